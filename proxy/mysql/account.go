@@ -51,14 +51,6 @@ func accessDenied(err error) bool {
 	return ok && e.Code == packet.CodeAccessDenied
 }
 
-// loginParams is how the session logs in to a server as a user.
-func (s *session) loginParams(user User) backend.Login {
-	p := s.srv.loginParams(user)
-	p.Caps, p.Extended, p.MaxPacket, p.Collation, p.ChangedTo = s.caps, s.extended, s.maxPacket, s.collation, s.changedTo
-	p.Database, p.Attrs, p.Track = s.state.loginDatabase(), s.attrs, true
-	return p
-}
-
 // loginParams returns a user's login to a server, without the options that a client negotiates.
 func (srv *Server) loginParams(user User) backend.Login {
 	p := accountOf(user)
@@ -70,11 +62,11 @@ func (srv *Server) loginParams(user User) backend.Login {
 	return p
 }
 
-// logIn opens a connection to a server with the session's account and options. It replays no state.
-func (s *session) logIn(ctx context.Context, server gate.Primary) (*backend.Conn, error) {
-	nc, res, err := s.srv.logInAs(ctx, server.Address, s.user, s.loginParams)
+// openAs is logInAs for a connection that serves a session. It replays no state.
+func (srv *Server) openAs(ctx context.Context, server gate.Primary, user User, params func(User) backend.Login) (*backend.Conn, error) {
+	nc, res, err := srv.logInAs(ctx, server.Address, user, params)
 	if err != nil {
 		return nil, err
 	}
-	return backend.NewConn(nc, res, server, s.srv.cfg.WriteTimeout), nil
+	return backend.NewConn(nc, res, server, srv.cfg.WriteTimeout), nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -44,7 +45,7 @@ func TestExpiredPassword(t *testing.T) {
 	a.exec(t, "CREATE USER plain IDENTIFIED BY 'app-password'")
 	if !onMySQL(t) { // MySQL's default
 		a.exec(t, "SET GLOBAL disconnect_on_expired_password=ON")
-	} else { // the witness connects after the change, and must tell from whole seconds that the server is older
+	} else { // the commitChecker connects after the change, and must tell from whole seconds that the server is older
 		patiently(t, "the server has run for some seconds", func() bool {
 			return a.scalar(t, "SELECT VARIABLE_VALUE>=6 FROM performance_schema.global_status WHERE VARIABLE_NAME='Uptime'") == "1"
 		})
@@ -63,7 +64,7 @@ func TestExpiredPassword(t *testing.T) {
 				group.Pool.Max = 2
 				p.dir.setGroup(group)
 			}
-			unable := backend.Login{User: plainUser, Password: testPassword, Caps: rawCaps &^ capExpiredPasswords, Collation: 45, MaxPacket: 1 << 24}
+			unable := backend.Login{User: plainUser, Password: testPassword, Caps: rawCaps &^ login.CapExpiredPasswords, Collation: 45, MaxPacket: 1 << 24}
 			nc, _, err := Dialer{Timeout: 20 * time.Second}.dial(t.Context(), address, unable)
 			if err == nil {
 				nc.Close()

@@ -32,21 +32,21 @@ const (
 // open a transaction. Nothing was sent yet, so admit waits for a held gate or an unreachable
 // server.
 func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error) {
-	x.seq = x.cmd.seq
-	if s.bound() {
-		if s.backend == nil || s.ticket == nil && s.holdsLock() {
+	x.seq = x.Cmd.Seq
+	if s.state.Bound() {
+		if s.ctl.backend == nil || s.ctl.ticket == nil && s.state.HoldsLock() {
 			return nil, s.errLost("the server connection ended")
 		}
-		if s.ticket != nil && !s.ticket.Valid() {
-			why := whyInvalid(s.ticket)
+		if s.ctl.ticket != nil && !s.ctl.ticket.Valid() {
+			why := whyInvalid(s.ctl.ticket)
 			s.loseBackend() // R12d
-			s.release()
+			s.ctl.releaseTicket()
 			return nil, s.errLost(why.Error())
 		}
-		if s.ticket != nil {
-			s.ticket.Work()
+		if s.ctl.ticket != nil {
+			s.ctl.ticket.Work()
 		}
-		return s.backend, nil
+		return s.ctl.backend, nil
 	}
 	var since, denied time.Time
 	pause := retryMin
@@ -55,12 +55,12 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error)
 		if err == nil {
 			return b, nil
 		}
-		s.release()
+		s.ctl.releaseTicket()
 		if since.IsZero() {
 			since = time.Now()
 		}
 		switch {
-		case accessDenied(err) && s.worked: // the account has worked, so its password may be changing
+		case accessDenied(err) && s.accepted: // the account has worked, so its password may be changing
 			if denied.IsZero() {
 				denied = time.Now()
 			}
@@ -73,7 +73,7 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error)
 		if time.Since(since) > s.backendWait() {
 			return nil, err
 		}
-		if werr := s.pause(ctx, pause); werr != nil {
+		if werr := s.ctl.pause(ctx, s.group.Gate, pause); werr != nil {
 			return nil, werr
 		}
 		pause = min(2*pause, retryMax)
@@ -88,12 +88,12 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, err
 	}
 	s.group = group
 	primary, _, known := group.Gate.Current()
-	if x.info.NeedsTicket(s.autocommit()) || x.info.SeesFence && seesFence(group.Gate) {
+	if x.Info.NeedsTicket(s.state.Autocommit()) || x.Info.SeesFence && seesFence(group.Gate) {
 		t, err := s.acquire(ctx, x)
 		if err != nil {
 			return nil, err
 		}
-		s.take(t)
+		s.ctl.holdTicket(t)
 		primary, known = t.Primary(), true
 	} else if group.Gate.ReadsHeld() {
 		if group.Flavor == api.FlavorMySQL {
@@ -105,9 +105,9 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, err
 		return nil, errNoPrimary
 	}
 	if s.needsNoPeek(x, primary) {
-		return s.backend, nil
+		return s.ctl.backend, nil
 	}
-	return s.connectionWhile(ctx, primary, s.ticket != nil)
+	return s.connectionWhile(ctx, primary, s.ctl.ticket != nil)
 }
 
 // seesFence reports whether a read of read_only needs a ticket, so that it runs before a switch's fence or after the promotion.
@@ -144,13 +144,15 @@ func (s *session) acquire(ctx context.Context, x *exchange) (*gate.Ticket, error
 	if t, ok := s.group.Gate.TryAcquire(); ok {
 		return t, nil
 	}
-	if err := s.ask(); err != nil { // AskAhead reaches only idle sessions
+	if err := s.inspect(); err != nil { // AskAhead reaches only idle sessions
 		return nil, err
 	}
-	if err := s.yieldWhileHeld(); err != nil {
-		return nil, err
+	if s.borrower.yieldsWhileHeld() {
+		if err := s.giveBack(); err != nil {
+			return nil, err
+		}
 	}
-	ctx, done, err := s.waiting(ctx)
+	ctx, done, err := s.ctl.beginWait(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -158,8 +160,8 @@ func (s *session) acquire(ctx context.Context, x *exchange) (*gate.Ticket, error
 	s.srv.stats.held.Add(1)
 	defer s.srv.stats.held.Add(-1)
 	t, err := s.group.Gate.AcquireFor(ctx, gate.Need{
-		Size: len(x.cmd.raw), Moved: func(p gate.Primary) { s.prewarm(ctx, p) }, After: s.state.lastTicket,
-		Single: x.info.Locks == nil && (!x.info.CountedOn || x.info.Opaque || x.info.Class < sqltext.ClassBegin) && s.autocommit(),
+		Size: len(x.Cmd.Raw), Moved: func(p gate.Primary) { s.prewarm(ctx, p) }, After: s.lastTicket,
+		Single: x.Info.Locks == nil && (!x.Info.CountedOn || x.Info.Opaque || x.Info.Class < sqltext.ClassBegin) && s.state.Autocommit(),
 	})
 	if err != nil {
 		return nil, err
@@ -171,173 +173,18 @@ func (s *session) acquire(ctx context.Context, x *exchange) (*gate.Ticket, error
 	return t, nil
 }
 
-// waiting registers a wait that a KILL or a shutdown can cancel. The caller must call done
-// afterwards.
-func (s *session) waiting(ctx context.Context) (_ context.Context, done func(), _ error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.stop != stopNone {
-		cancel(nil)
-		return nil, nil, errStopped
-	}
-	s.wait = cancel
-	return ctx, func() {
-		s.mu.Lock()
-		s.wait = nil
-		s.mu.Unlock()
-		cancel(nil)
-	}, nil
-}
+// freshAnswer is how long after a read the server cannot have closed the connection for its wait_timeout, which is at least 1 s.
+const freshAnswer = 100 * time.Millisecond
 
-// pause waits for d, or until the gate changes. It fails if the client has gone meanwhile.
-func (s *session) pause(ctx context.Context, d time.Duration) error {
-	ctx, done, err := s.waiting(ctx)
-	if err != nil {
-		return err
+// needsNoPeek reports whether a command may use the session's connection without checking that the server has not closed it.
+// That check costs a system call. A plain read can do without, because it is retried if the connection turns out to be dead.
+func (s *session) needsNoPeek(x *exchange, primary gate.Primary) bool {
+	b := s.ctl.backend
+	if b == nil || s.next != nil || s.ctl.ticket != nil || !b.Primary.Same(primary) || x.Info.Class != sqltext.ClassRead || x.tries > 0 || !x.repeatable() {
+		return false
 	}
-	defer done()
-	var changed <-chan struct{}
-	if s.group.Gate != nil {
-		changed = s.group.Gate.Changed()
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-changed:
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	done() // a KILL QUERY can cancel ctx between the select and this call
-	if why := context.Cause(ctx); errors.Is(why, errQueryKilled) {
-		return why
-	}
-	if link.Gone(s.client.Net) {
-		return errClientGone
-	}
-	return nil
-}
-
-// connection returns the session's connection to the primary. It connects and moves the session if
-// necessary.
-func (s *session) connection(ctx context.Context, primary gate.Primary) (*backend.Conn, error) {
-	if s.next != nil && !s.next.Primary.Same(primary) { // the switch was rolled back
-		s.dropNext()
-	}
-	if b := s.backend; b != nil && b.Primary.Same(primary) {
-		if link.Quiet(b.Net) {
-			return b, nil
-		}
-		s.loseBackend() // closed by the server while the session was idle
-	}
-	if err := s.ask(); err != nil {
-		return nil, err
-	}
-	if s.connected {
-		if reason := s.unmovable(); reason != "" {
-			s.loseBackend()
-			return nil, errUnmovable(s.group.Name, reason)
-		}
-	}
-	b := s.next
-	s.next = nil
-	if b != nil && !link.Quiet(b.Net) {
-		b.Close()
-		b = nil
-	}
-	moves := s.backend != nil
-	if b == nil {
-		if s.group.Pool.Max > 0 { // a session that waits for a pool must hold nothing of it
-			s.leaveBackend()
-		}
-		var err error
-		if b, err = s.open(ctx, primary, false); err != nil {
-			return nil, err
-		}
-	}
-	if moves {
-		s.leaveBackend()
-		s.srv.stats.moves.Add(1)
-	}
-	if !s.setBackend(b) {
-		return nil, errStopped
-	}
-	s.srv.stats.backends.Add(1)
-	if !s.connected {
-		s.connected, s.status = true, b.Status
-		s.start = start{flags: b.Status}
-	}
-	s.state.falseModes = (s.status ^ b.Status) & backend.ModeFlags
-	return b, nil
-}
-
-// prewarm connects to the primary while the session is held, to save time when the gate opens. A
-// failure is harmless: the session connects again on demand.
-func (s *session) prewarm(ctx context.Context, primary gate.Primary) {
-	if s.backend != nil && s.backend.Primary.Same(primary) || s.unmovable() != "" {
-		return
-	}
-	if s.next != nil && s.next.Primary.Same(primary) {
-		return
-	}
-	s.dropNext()
-	if err := s.ask(); err != nil || s.unmovable() != "" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.srv.cfg.Dialer.Timeout) // includes the wait in the dial queue
-	defer cancel()
-	ctx, stop := s.whileNamed(ctx, primary, false)
-	defer stop()
-	b, err := s.open(ctx, primary, true)
-	if err != nil {
-		s.log.Debug("cannot connect ahead of the switch", "address", primary.Address, "error", err)
-		return
-	}
-	s.next = b
-}
-
-// unmovable returns the reason why the session cannot move to another connection, or "".
-func (s *session) unmovable() string {
-	if reason := s.state.unmovable(); reason != "" {
-		return reason
-	}
-	for _, st := range s.stmts {
-		if reason := st.unmovable(); reason != "" {
-			return reason
-		}
-	}
-	return ""
-}
-
-// open connects to a server, logs in and gives the connection the session's state.
-// A connection that is opened ahead of its need leaves half of a pool to others.
-func (s *session) open(ctx context.Context, primary gate.Primary, ahead bool) (b *backend.Conn, err error) {
-	switch limit := s.group.Pool.Max; {
-	case limit == 0:
-		var release func()
-		if release, err = s.srv.dialSlot(ctx, primary.Address, s.backendWait()); err != nil {
-			return nil, err
-		}
-		defer release()
-		b, err = s.logIn(ctx, primary)
-	case !ahead:
-		b, err = s.borrow(ctx, primary, 0)
-	case limit > 1:
-		b, err = s.borrow(ctx, primary, limit/2)
-	default:
-		err = errNoRoom
-	}
-	if err != nil {
-		return nil, err
-	}
-	s.worked = true
-	if err = s.restoreWhile(ctx, b); err == nil && s.group.Flavor == api.FlavorMySQL && !b.MariaDB && !b.Witnessed {
-		err = s.summonWitness(ctx, b)
-	}
-	if err != nil {
-		b.Close()
-		return nil, err
-	}
-	return b, nil
+	now := time.Now() // the lease's clock takes a system call
+	fresh := now.Sub(b.Asked) < freshAnswer
+	b.Asked = now
+	return fresh && x.Info.Variables == nil && x.Info.Reads == 0 && (x.Stmt == nil || b.Stmt(x.Stmt.ID) != nil)
 }

@@ -3,13 +3,14 @@ package mysql
 import (
 	"testing"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
 // TestQueryAttributes: the server gets a query's attributes as they came. The proxy reads the SQL behind the attributes, and writes
 // its own queries in the same layout.
 func TestQueryAttributes(t *testing.T) {
-	g := packet.Greeting{Version: "9.7.4", Caps: capAdvertised | packet.CapQueryAttributes, Collation: 255, Plugin: packet.PluginNative}
+	g := packet.Greeting{Version: "9.7.4", Caps: login.OfferedCaps | packet.CapQueryAttributes, Collation: 255, Plugin: packet.PluginNative}
 	a, b := (&fakeServer{greeting: g}).start(t), (&fakeServer{greeting: g}).start(t)
 	p := newProxy(t, a.addr, func(cfg *Config) { cfg.Greeting = func() ServerGreeting { return greetingOf(g) } })
 	c := raw(t, p.addr, rawCaps|packet.CapQueryAttributes)

@@ -8,6 +8,7 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -321,7 +322,7 @@ func TestChangeUser(t *testing.T) {
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	p.dir.addUser(User{Name: "second", Password: "2nd", HostGroup: "main", BackendUser: testUser, BackendPassword: testPassword})
-	login := func(c *rawClient, user, password, db, plugin string) []byte {
+	changeUser := func(c *rawClient, user, password, db, plugin string) []byte {
 		c.t.Helper()
 		auth := packet.NativeResponse(c.salt, password)
 		if plugin != packet.PluginNative {
@@ -355,7 +356,7 @@ func TestChangeUser(t *testing.T) {
 		c.must("SET @x=5, autocommit=0")
 		c.must("CREATE OR REPLACE TABLE changes (a INT)")
 		c.must("INSERT INTO changes VALUES (1)")
-		c.mustOK(packet.ParseOK(login(c, "second", "2nd", "mysql", plugin)))
+		c.mustOK(packet.ParseOK(changeUser(c, "second", "2nd", "mysql", plugin)))
 		if got := c.value("SELECT CONCAT_WS('|', @x, @@autocommit+0, DATABASE())"); got != "1|mysql" {
 			t.Errorf("after the change: %s", got)
 		}
@@ -363,11 +364,11 @@ func TestChangeUser(t *testing.T) {
 			t.Errorf("%d in flight", n)
 		}
 		c.must("SET @x=6")
-		for range maxRefusedChanges + 1 {
+		for range login.MaxRefusedChanges + 1 {
 			if plugin == packet.PluginNative {
 				c.salt = p.saltOf(c.id)
 			}
-			if e, err := packet.ParseERR(login(c, testUser, "wrong", "shop", plugin)); err != nil || e.Code != packet.CodeAccessDenied {
+			if e, err := packet.ParseERR(changeUser(c, testUser, "wrong", "shop", plugin)); err != nil || e.Code != packet.CodeAccessDenied {
 				t.Errorf("wrong password: %v %v", e, err)
 			}
 			if n := p.userCount("second"); n == 1 { // the old user goes on, in a new session
@@ -380,7 +381,7 @@ func TestChangeUser(t *testing.T) {
 	}
 	c := raw(t, p.addr, rawCaps)
 	c.salt = p.saltOf(c.id)
-	if e, err := packet.ParseERR(login(c, "second", "2nd", "no_such_db", packet.PluginNative)); err != nil || e.Code != 1049 {
+	if e, err := packet.ParseERR(changeUser(c, "second", "2nd", "no_such_db", packet.PluginNative)); err != nil || e.Code != 1049 {
 		t.Errorf("unknown database: %v %v", e, err)
 	}
 }
@@ -396,7 +397,7 @@ func (p *testProxy) userCount(name string) int {
 func (p *testProxy) saltOf(id uint32) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.sessions[id].salt
+	return p.sessions[id].login.Salt
 }
 
 func TestSessionTrackingIsRelayed(t *testing.T) {

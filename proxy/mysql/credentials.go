@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
@@ -15,54 +14,6 @@ import (
 
 // ErrUntested: a test login needs something that only a client's login tells, and no client has logged in yet.
 var ErrUntested = errors.New("no client of the user has logged in at this proxy yet")
-
-// verified returns the user as a client has proved it: Password is the one that the response fits.
-func (u User) verified(plugin string, salt, response []byte) (_ User, right bool) {
-	proved := u
-	for i, password := range []string{u.Password, u.SecondPassword} { // both, so that the time does not tell which
-		key, fits := "", false
-		switch {
-		case u.Hashed:
-			key, fits = backend.RecoverKey(salt, response, password)
-		case plugin == packet.PluginCachingSHA2:
-			fits = packet.VerifyCachingSHA2(salt, response, password)
-		default:
-			fits = packet.VerifyNative(salt, response, password)
-		}
-		if fits && !right && (i == 0 || password != "") {
-			proved.Password, proved.key, right = password, key, true
-		}
-	}
-	return proved, right
-}
-
-// origin is the client's address. It is not valid for the unix socket.
-func (s *session) origin() netip.AddrPort {
-	from, _ := netip.ParseAddrPort(s.remote)
-	return netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port())
-}
-
-// admits reports whether the user may connect from an address. An entry that cannot be read admits nobody.
-func (u User) admits(from netip.AddrPort) bool {
-	if u.Networks == "" {
-		return true
-	}
-	for entry := range strings.SplitSeq(u.Networks, ",") {
-		if network, err := netip.ParsePrefix(entry); err == nil && network.Contains(from.Addr()) || entry == "socket" && !from.IsValid() {
-			return true
-		}
-	}
-	return false
-}
-
-// CloseStrangers ends every session whose address its user's networks do not admit any more, and returns their number. Call it
-// after the Directory has changed.
-func (srv *Server) CloseStrangers() int {
-	return srv.endWhere(stopRemoved, func(s *session) bool {
-		now, ok := srv.cfg.Directory.LookupUser(s.user.Name)
-		return ok && !now.admits(s.user.from)
-	})
-}
 
 // Visit is what a Server has learned from the logins of a user's clients. Test logins need it.
 type Visit struct {

@@ -16,12 +16,12 @@ func (s *mariadb) running(t *testing.T, prefix string) string {
 	return s.scalar(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE '"+prefix+"%'")
 }
 
-// deserted reports whether a server was told of a client that has gone.
-func (p *testProxy) deserted() bool {
+// halfClosed reports whether a server was told of a client that has gone.
+func (p *testProxy) halfClosed() bool {
 	for _, s := range p.all() {
-		s.mu.Lock()
-		told := s.backend != nil && s.backend.Deserted
-		s.mu.Unlock()
+		s.ctl.mu.Lock()
+		told := s.ctl.backend != nil && s.ctl.backend.HalfClosed
+		s.ctl.mu.Unlock()
 		if told {
 			return true
 		}
@@ -75,7 +75,7 @@ func TestDeadClientsWriteKeepsItsTicket(t *testing.T) {
 	c.send(packet.ComQuery, []byte("UPDATE deserted SET n=n+1")...)
 	eventually(t, "the write waits", func() bool { return b.running(t, "UPDATE deserted") == "1" })
 	link.CloseWrite(c.l.Net) // such a client still gets its answer from a server
-	eventually(t, "the server is told", p.deserted)
+	eventually(t, "the server is told", p.halfClosed)
 	if n := p.gate.InFlight(); n != 1 {
 		t.Errorf("%d tickets while the write runs", n)
 	}

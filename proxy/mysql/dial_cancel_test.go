@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -68,7 +69,7 @@ func TestLoginLeavesASilentPrimary(t *testing.T) {
 	in := make(chan error, 1)
 	go func() {
 		nc, _, err := Dialer{Timeout: 2 * bound}.dial(t.Context(), p.addr, backend.Login{User: testUser, Password: testPassword,
-			Caps: capAdvertised, Database: "shop", Collation: 45, MaxPacket: 1 << 24})
+			Caps: login.OfferedCaps, Database: "shop", Collation: 45, MaxPacket: 1 << 24})
 		if err == nil {
 			err = nc.Close()
 		}

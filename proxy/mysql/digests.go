@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/digest"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/slowlog"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/api"
@@ -74,17 +75,17 @@ type activity struct {
 }
 
 // shapeOf returns the digest of a statement's text, or nil without digests.
-func (s *session) shapeOf(cmd *command, text []byte) *digest.Statement {
+func (s *session) shapeOf(cmd *frontend.Command, text []byte) *digest.Statement {
 	table := s.srv.queries.table
 	if table == nil {
 		return nil
 	}
 	return table.Find(s.user.HostGroup, text, digest.Mode{
-		NoBackslash: s.noBackslash(), AnsiQuotes: s.modes()&statusAnsiQuotes != 0, Truncated: !cmd.complete,
+		NoBackslash: s.state.NoBackslash(), AnsiQuotes: s.state.Modes()&statusAnsiQuotes != 0, Truncated: !cmd.Complete,
 	})
 }
 
-// timed is exchange for a statement that counts towards the digest st. With nil it does not count.
+// timed calls exchange, and adds the time and the rows to the digest st and to the slow log. With a nil st it measures nothing.
 func (s *session) timed(ctx context.Context, x *exchange, st *digest.Statement) error {
 	if st == nil {
 		return s.exchange(ctx, x)
@@ -96,14 +97,14 @@ func (s *session) timed(ctx context.Context, x *exchange, st *digest.Statement) 
 	if a.statement.Load() != st {
 		a.statement.Store(st)
 	}
-	database := s.showDatabase()
+	database := a.showDatabase(s.state.Database())
 
 	err := s.exchange(ctx, x)
 
 	ended, code := w.now(), a.refusal
 	a.since.Store(int64(ended))
-	if x.err != nil {
-		code = x.err.Code
+	if x.Err != nil {
+		code = x.Err.Code
 	} else if err != nil && code == 0 {
 		code = codeServerLost
 	}
@@ -111,7 +112,7 @@ func (s *session) timed(ctx context.Context, x *exchange, st *digest.Statement) 
 		st = w.table.Find(st.Group, syntaxError, digest.Mode{})
 		a.statement.Store(st)
 	}
-	sample := digest.Sample{Took: ended - began, Rows: a.rows, Affected: a.affected, Failed: code != 0, Kind: kindOf(x.info), User: s.user.Name, Database: database}
+	sample := digest.Sample{Took: ended - began, Rows: a.rows, Affected: a.affected, Failed: code != 0, Kind: kindOf(x.Info), User: s.user.Name, Database: database}
 	w.table.Record(st, &sample)
 	if w.slow != nil && sample.Took >= w.slowAt() {
 		waited := sample.Took
@@ -119,7 +120,7 @@ func (s *session) timed(ctx context.Context, x *exchange, st *digest.Statement) 
 			waited = a.sent - began
 		}
 		w.slow.Add(slowlog.Entry{
-			End: time.Now(), Took: sample.Took, Waited: waited, User: s.user.Name, Host: host(s.remote), Database: database, Connection: s.id,
+			End: time.Now(), Took: sample.Took, Waited: waited, User: s.user.Name, Host: s.client.Host(), Database: database, Connection: s.client.ID,
 			Group: st.Group, Server: a.server, Rows: a.rows, Affected: a.affected, Error: code, Digest: st.ID, Text: st.Text,
 		})
 	}
@@ -127,22 +128,22 @@ func (s *session) timed(ctx context.Context, x *exchange, st *digest.Statement) 
 }
 
 // showDatabase publishes the session's database for the list of sessions, and returns it.
-func (s *session) showDatabase() string {
-	name := shownName(s.state.db)
-	if shown := s.activity.database.Load(); shown != nil && *shown == name {
+func (a *activity) showDatabase(database string) string {
+	name := shownName(database)
+	if shown := a.database.Load(); shown != nil && *shown == name {
 		return *shown
 	}
 	own := string([]byte(name)) // without the memory of a longer name
-	s.activity.database.Store(&own)
+	a.database.Store(&own)
 	return own
 }
 
 func shownName(name string) string { return name[:min(len(name), maxShownName)] }
 
 // sending notes that the statement's wait is over.
-func (s *session) sending(b *backend.Conn) {
-	if w := &s.srv.queries; w.slow != nil {
-		s.activity.sent, s.activity.server = w.now(), b.Primary.Address
+func (a *activity) sending(w *queryWatch, b *backend.Conn) {
+	if w.slow != nil {
+		a.sent, a.server = w.now(), b.Primary.Address
 	}
 }
 

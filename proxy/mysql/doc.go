@@ -3,16 +3,35 @@
 //
 // # The path of a command
 //
-// A [Server] runs one session, in one goroutine, for each client. The session:
+// A [Server] runs one session, in one goroutine, for each client. A query passes through these files, in this order:
 //
-//   - logs the client in, and tells it its server's status flags (clientauth.go, login_ok.go, flags.go);
-//   - reads a command (session.go, dispatch.go) and classifies its text (package sqltext);
-//   - sends a plain read to a replica, if its user has ReadSplit (split.go, internal/route);
-//   - otherwise gets a ticket from the host group's gate, and a server connection (admit.go);
-//   - sends the command and relays the answer (exchange.go, relay.go);
-//   - records its state, to restore it on another server (state.go, restore.go, stmt.go, scope.go).
+//  1. Login: session_login.go checks the user, and connects to the primary so that the OK has the server's status flags.
+//  2. Waiting: session.go has the loop of commands, and idle.go waits for the next one.
+//  3. Classification: dispatch.go asks package sqltext whether the text may write, and what it does to the session.
+//  4. Routing: exchange.go sends a command to the primary. For a user with ReadSplit, split.go first decides
+//     whether a replica may serve it, and split_read.go runs it there.
+//  5. Admission: admit.go takes a ticket from the host group's gate for a write. This is where a switch holds it.
+//  6. Connection: connect.go returns the session's connection. If the primary has changed, it opens or borrows
+//     another (pool_borrow.go), and replays the session's state.
+//  7. Relay: exchange.go sends the command, and relay.go passes the answer on. The final OK first passes the
+//     checks of lease.go and commit_check.go.
+//  8. State: afterAnswer in exchange.go records what the statement has changed, and releases the ticket unless a
+//     transaction is open.
 //
-// Package packet holds the wire format, internal/link the buffered connection, and internal/backend a server connection with its login.
+// If the server connection fails, failure.go decides between a retry and an error. refuse.go answers a command that was
+// never sent. Between commands the session may give its connection back to the pool (pool_return.go), or read its hidden
+// state for a switch (inspect.go).
+//
+// # The parts of a session
+//
+//   - internal/frontend is the client's connection, and internal/backend a server's. Both build on internal/link.
+//   - internal/login speaks the handshake with the client.
+//   - internal/state records, tracks, inspects and replays the session's state.
+//   - internal/prepared holds the prepared statements.
+//   - control (session_control.go) is what other goroutines may touch: the server connection, the ticket and the idleState.
+//   - borrower (pool_borrow.go) is the session's side of internal/pool.
+//
+// Package packet holds the wire format, and internal/route chooses replicas.
 //
 // # Invariants
 //
@@ -24,7 +43,7 @@
 //     of an answer arrived.
 //   - The OK of a write is relayed only under a live lease of the same primary (R12c). Otherwise
 //     the OK waits for such a lease, or the client gets "outcome unknown".
-//   - In a MySQL group, the OK of a commit is relayed only if the server was not shutting down (witness.go).
+//   - In a MySQL group, the OK of a commit is relayed only if the server was not shutting down (commit_check.go).
 //   - The end of a lease aborts open transactions and running writes (R12d).
 //   - Answers are relayed unchanged, except the statement id in the answer to a prepare.
 //   - The size of a peer's input is checked before memory is allocated.

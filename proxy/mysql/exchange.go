@@ -1,52 +1,77 @@
 package mysql
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net"
-	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
-// maxTries bounds the attempts of a command whose connection turns out to be dead.
-const maxTries = 3
+// exchange is one command and the progress of its answer. It adds to state.Statement what the relay and the retries need.
+type exchange struct {
+	state.Statement
 
-var past = time.Unix(1, 0)
+	body   []byte // whole packets that replace the client's bytes
+	answer answerKind
 
-// soon is the deadline for the last message on a connection.
-func soon() time.Time { return time.Now().Add(time.Second) }
+	// With diverted set, the answer goes to sink and not to the client. A nil sink drops it.
+	diverted bool
+	sink     *link.Link
 
-// exchange sends a command to the server and its answer to the client. It returns an error when the session is
-// over.
+	preparing    *prepared.Stmt // the statement that a COM_STMT_PREPARE creates
+	mentions     mentions       // set only for a pooled session
+	wantsCursor  bool           // the client has asked for one
+	suppliesGTID bool           // body has replaced @@last_gtid, so the names of the columns must be changed back
+
+	tries      int
+	mayHaveRun bool          // an earlier try was sent, and not answered
+	readOnlyOn *backend.Conn // where forbidWrites has acted
+	fenced     time.Time     // of the first refusal by a read-only server
+
+	sentAt time.Time // not after the first byte went out; set only if the server's commits are checked
+	sent   bool      // bytes went out to the server
+	began  bool      // the answer's first byte came in
+	seq    byte      // of the latest packet from or to the client
+}
+
+func newExchange(cmd *frontend.Command, info *sqltext.Analysis, answer answerKind) *exchange {
+	return &exchange{Statement: state.Statement{Cmd: cmd, Info: info}, answer: answer}
+}
+
+// divert sends the answer to sink and not to the client. A nil sink drops it.
+func (x *exchange) divert(sink *link.Link) { x.diverted, x.sink = true, sink }
+
+// exchange routes a command to a server, and its answer to the client. It returns an error only if the session is over.
 func (s *session) exchange(ctx context.Context, x *exchange) error {
-	if s.state.scopeUnknown && s.backend != nil && x.preparesStatement() {
-		s.unread, s.state.scopeUnknown = append(s.unread, scopeVariables...), false
+	if err := s.afterInspection(s.inspector().ReadBackBefore(&x.Statement)); err != nil {
+		return err
 	}
-	if len(s.unread) > 0 && (s.needsScope(x) || !x.asksAboutLast()) {
-		if err := s.readBack(); err != nil {
-			return err
-		}
-	}
-	if s.pooling.turn.reluctant {
-		if err := s.takeTurns(x); err != nil {
+	if s.borrower.yieldsBefore(x.Info) {
+		if err := s.giveBack(); err != nil {
 			return err
 		}
 	}
 	s.followWriteTimeout()
-	if s.group.Reads != nil || s.state.lastRead.pending {
+	if s.group.Reads != nil || s.splitting.lastRead.pending {
 		return s.split(ctx, x)
 	}
 	return s.onPrimary(ctx, x)
 }
 
-// onPrimary is exchange for a command that goes to the primary.
+// followWriteTimeout waits for a slow client as long as the session's net_write_timeout, and at least Config.WriteTimeout.
+func (s *session) followWriteTimeout() {
+	s.client.WriteTimeout = max(s.srv.cfg.WriteTimeout, s.state.WriteTimeout())
+}
+
+// onPrimary runs a command on the primary. Each try gets a ticket and a connection, supplies what the command needs from
+// earlier connections, sends it and relays the answer. afterFailure decides whether another try is safe.
 func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 	defer s.permitWrites(x)
 	for {
@@ -54,24 +79,23 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 		if err != nil {
 			return s.refuse(x, err)
 		}
-		s.beforePooled(x)
-		s.restoreFoundRows(b, x)
-		reason := cmp.Or(s.state.left.missed(x.info), s.supplyGTID(x))
-		if reason == "" {
-			reason, err = s.missedUnnamed(b, x.info)
+		s.borrower.beforeCommand(x)
+		withGTID, reason, err := s.state.Restorer(b).SupplyValues(&x.Statement)
+		if withGTID != nil {
+			x.body, x.suppliesGTID = withGTID, true
 		}
 		if reason != "" {
-			return s.refuse(x, errUnmovable(s.group.Name, reason))
+			return s.refuse(x, state.ErrUnmovable(s.group.Name, reason))
 		}
-		x.inTx = s.inTransaction()
-		if b.Witnessed {
-			s.wrote, x.sentAt = s.wrote && x.inTx || x.info.Class >= sqltext.ClassDML, time.Now()
+		x.InTx = s.state.InTransaction()
+		if b.ChecksCommits {
+			s.wrote, x.sentAt = s.wrote && x.InTx || x.Info.Class >= sqltext.ClassDML, time.Now()
 		}
 		if err == nil && len(b.Unprepared) > 0 {
-			err = s.prepareRefused(b, x)
+			err = s.state.Restorer(b).PrepareRefused(&x.Statement)
 		}
 		if err == nil {
-			err = s.watchPending(b, x)
+			err = s.state.Recorder(b).WatchPending(&x.Statement)
 		}
 		if err == nil {
 			err = s.forbidWrites(b, x)
@@ -80,9 +104,9 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 			err = s.performSparingCommits(ctx, b, x)
 		}
 		if err == nil {
-			return s.concluded(b, x)
+			return s.afterAnswer(b, x)
 		}
-		again, err := s.failed(b, x, err)
+		again, err := s.afterFailure(b, x, err)
 		if !again {
 			return err
 		}
@@ -91,8 +115,9 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 
 // perform sends the command and passes the answer on.
 func (s *session) perform(b *backend.Conn, x *exchange) error {
-	// An earlier KILL does not concern a new command. It ends one that a read-only server has refused, because the server forgets a KILL between two tries.
-	if x.mayCommit() && s.kills.take() && !x.fenced.IsZero() {
+	// take forgets the KILLs of earlier commands. But a KILL between two tries on a read-only server is meant for this
+	// command, and the server has forgotten it.
+	if x.mayCommit() && s.ctl.kills.take() && !x.fenced.IsZero() {
 		return errQueryKilled
 	}
 	if err := b.ReadWithin(s.srv.cfg.AnswerTimeout); err != nil {
@@ -102,10 +127,14 @@ func (s *session) perform(b *backend.Conn, x *exchange) error {
 		return err
 	}
 	b.Busy = true
-	b.PassTo(&s.client)
-	s.awaiting.Store(!s.pipelined(x.cmd))
-	err := x.read(s, b, x)
-	s.awaiting.Store(false)
+	if x.diverted {
+		b.PassTo(x.sink)
+	} else {
+		b.PassTo(&s.client.Link)
+	}
+	s.ctl.awaiting.Store(!s.client.Pipelined(x.Cmd))
+	err := s.relay(b, x)
+	s.ctl.awaiting.Store(false)
 	if err != nil {
 		return err
 	}
@@ -120,9 +149,9 @@ func (s *session) perform(b *backend.Conn, x *exchange) error {
 
 // sendCommand sends the client's bytes, or their replacement in x.body.
 func (s *session) sendCommand(b *backend.Conn, x *exchange) error {
-	s.sending(b)
-	x.seq = x.cmd.seq
-	if err := s.maySend(); err != nil { // R12b: COMMIT too
+	s.activity.sending(&s.srv.queries, b)
+	x.seq = x.Cmd.Seq
+	if err := s.ctl.maySend(); err != nil { // R12b: COMMIT too
 		return err
 	}
 	b.Busy = true
@@ -133,19 +162,22 @@ func (s *session) sendCommand(b *backend.Conn, x *exchange) error {
 
 // sendTracked sends the command, directly behind any change of trackers that it needs.
 func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
-	if x.stmt != nil {
+	if x.Stmt != nil {
 		if err := s.prepareExecution(b, x); err != nil {
 			return err
 		}
 	}
-	trackers := s.trackersFor(b, x)
-	if s.state.reportDue && trackers != b.Tracking.Proxy { // the answer to the proxy's SET would swallow the report
-		if err := s.pingForStatus(b); err != nil {
+	trackers, err := s.state.Recorder(b).TrackersFor(&x.Statement)
+	if err != nil {
+		return err
+	}
+	if s.state.NeedsCounts(&x.Statement) {
+		if err := s.state.Restorer(b).RestoreCounts(trackers); err != nil {
 			return err
 		}
-	}
-	if err := s.restoreCounts(b, x, trackers); err != nil {
-		return err
+		if err := s.ctl.maySend(); err != nil { // R12b: the lease may have ended meanwhile
+			return err
+		}
 	}
 	if err := b.SendTrackers(trackers); err != nil {
 		return err
@@ -156,14 +188,15 @@ func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 	return b.ReadTrackers(trackers)
 }
 
+// sendBytes writes the command itself.
 func (s *session) sendBytes(b *backend.Conn, x *exchange) error {
 	switch {
 	case x.body != nil:
 		return s.send(b, x, x.body)
-	case x.cmd.complete && x.cmd.raw != nil:
-		return s.send(b, x, x.cmd.raw)
-	case x.cmd.complete: // after readWhole
-		return s.send(b, x, packet.AppendPackets(nil, x.cmd.data))
+	case x.Cmd.Complete && x.Cmd.Raw != nil:
+		return s.send(b, x, x.Cmd.Raw)
+	case x.Cmd.Complete: // after ReadWhole
+		return s.send(b, x, packet.AppendPackets(nil, x.Cmd.Data))
 	}
 	// The command is longer than the buffer: stream it.
 	x.sent = true
@@ -172,8 +205,8 @@ func (s *session) sendBytes(b *backend.Conn, x *exchange) error {
 		return &link.PassError{Err: err}
 	}
 	c.PassTo(&b.Link)
-	x.cmd.raw = nil
-	seq, err := s.pastPacket(x.cmd.head())
+	x.Cmd.Raw = nil
+	seq, err := s.ctl.passClientPacket(x.Cmd.Head())
 	if err == nil {
 		err = swapSides(c.Pass())
 	}
@@ -192,56 +225,35 @@ func (s *session) send(b *backend.Conn, x *exchange, p []byte) error {
 		if p = p[n:]; err != nil || len(p) == 0 {
 			return err
 		}
-		if err := s.maySend(); err != nil { // R12b
+		if err := s.ctl.maySend(); err != nil { // R12b
 			return err
 		}
 	}
 }
 
-// concluded updates the session after a complete answer.
-func (s *session) concluded(b *backend.Conn, x *exchange) error {
-	s.finishCommand(x.cmd)
+// afterAnswer updates the session after a complete answer.
+func (s *session) afterAnswer(b *backend.Conn, x *exchange) error {
+	s.client.FinishCommand(x.Cmd)
 	s.srv.stats.queries.Add(1)
-	if x.err != nil {
+	if x.Err != nil {
 		s.srv.stats.errors.Add(1)
-		s.expectReport(b, x)
-		s.noteFailedPrepare(x)
-		if readOnly(x.err) && !x.inTx && s.countedOn(x) {
-			return fmt.Errorf("%w: %w", errSessionOver, x.err) // pipelined statements might find the server writable
+		statusUnknown := s.state.Recorder(b).RecordError(&x.Statement)
+		if readOnly(x.Err) && !x.InTx && s.state.CountedOn(&x.Statement) {
+			return fmt.Errorf("%w: %w", errSessionOver, x.Err) // pipelined statements might find the server writable
 		}
-		if s.ticket != nil && (x.inTx || !s.autocommit() || !x.info.Settled() || s.state.reportDue) {
-			// An ERR packet does not say whether a transaction is open now.
-			if err := s.learnStatus(b); err != nil {
-				return s.lost(x.inTx, err)
-			}
-		}
-		s.noteFailedXA(x)
-	} else if x.info.Opaque {
-		for i := range x.info.Count {
-			if x.info.Ends(i) {
-				s.noteEnd()
-			}
-			if i < len(x.info.Effects) {
-				s.applyEffects(x, x.info.Effects[i])
+		if s.ctl.ticket != nil && statusUnknown {
+			if err := s.state.LearnStatus(b); err != nil {
+				return s.afterLoss(x.InTx, err)
 			}
 		}
 	}
-	if x.info.Unseen != "" { // whether it succeeded or not
-		s.state.unseen = x.info.Unseen
+	s.state.Recorder(b).RecordAnswer(&x.Statement)
+	if err := s.inspector().CheckLocks(&x.Statement); err != nil {
+		return s.afterLoss(true, err)
 	}
-	s.noteReports(b, x)
-	s.noteLeftovers(b, x)
-	s.notePooled(b, x)
-	s.noteOneTimeSettings(b, x)
-	s.unread = append(s.unread, x.captures...)
-	if err := s.noteLocks(b, x); err != nil {
-		return s.lost(true, err)
-	}
-	if x.info.Class == sqltext.ClassBegin && x.err == nil {
-		s.state.tableLocks = false // BEGIN unlocks tables
-	}
-	if s.warned = b.MySQL8 && (x.err != nil || x.last.Warnings > 0); !s.warned || s.hasToAsk() {
-		if err := s.askIfHeld(); err != nil {
+	s.borrower.afterAnswer(b, x)
+	if !s.state.WarningsAtRisk() || s.state.NeedsInspection() { // a mere verification is not worth the client's warnings
+		if err := s.inspectIfHeld(); err != nil {
 			return err
 		}
 	}
@@ -250,10 +262,10 @@ func (s *session) concluded(b *backend.Conn, x *exchange) error {
 
 // settleTicket makes the session hold a ticket exactly while a transaction is open or a lock is held.
 func (s *session) settleTicket(b *backend.Conn) error {
-	switch in := s.bound(); {
+	switch in := s.state.Bound(); {
 	case !in:
-		s.release()
-	case s.ticket == nil:
+		s.ctl.releaseTicket()
+	case s.ctl.ticket == nil:
 		// The statement opened a transaction unexpectedly. The session takes a ticket now, or ends
 		// if a switch has begun.
 		t, ok := s.group.Gate.TryAcquire()
@@ -264,162 +276,11 @@ func (s *session) settleTicket(b *backend.Conn) error {
 			s.loseBackend()
 			return fmt.Errorf("%w: a transaction was opened by a statement that reads, during a switch", errSessionOver)
 		}
-		s.take(t)
+		s.ctl.holdTicket(t)
 	}
-	if t := s.ticket; t != nil {
-		s.state.lastTicket = t
-		t.Rest(s.holdsLock())
-	}
-	return nil
-}
-
-// learnStatus asks the server whether a transaction is open.
-func (s *session) learnStatus(b *backend.Conn) error {
-	if err := b.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
-		return err
-	}
-	return s.pingForStatus(b)
-}
-
-// pingForStatus is learnStatus under the connection's current deadline.
-func (s *session) pingForStatus(b *backend.Conn) error {
-	ok, _, err := b.Ping()
-	if err != nil {
-		return fmt.Errorf("ask for status: %v", err) // not wrapped: a refusal is not the answer to the client's command
-	}
-	if s.noteStatus(ok.Status, sqltext.InfoSession); b.MySQL8 {
-		if s.state.reportDue && ok.Status&packet.StatusStateChanged != 0 {
-			s.state.changeUnseen()
-		}
-		s.state.reportDue = false
+	if t := s.ctl.ticket; t != nil {
+		s.lastTicket = t
+		t.Rest(s.state.HoldsLock())
 	}
 	return nil
-}
-
-// lost handles a server connection that failed after a complete answer. Inside a transaction the
-// session ends. Otherwise the session continues on a new connection.
-func (s *session) lost(inTx bool, err error) error {
-	s.loseBackend()
-	s.release()
-	if inTx {
-		return fmt.Errorf("server connection ended inside a transaction: %w", err)
-	}
-	return nil
-}
-
-// failed handles a failed exchange. It reports whether to retry the command. A non-nil error ends
-// the session.
-func (s *session) failed(b *backend.Conn, x *exchange, err error) (again bool, _ error) {
-	var pass *link.PassError
-	if errors.As(err, &pass) {
-		return false, fmt.Errorf("client: %w", pass.Err)
-	}
-	var refused *packet.Error
-	if errors.As(err, &refused) && x.wouldWrite(refused) { // already as the statement was prepared again
-		err, x.sent, x.began = errReadWrites, true, true
-	} else if refused != nil && !x.sent {
-		// The prepared statement could not be restored, or a KILL was refused. The client gets that error.
-		s.finishCommand(x.cmd)
-		if slices.Contains(missingObject, refused.Code) { // the execution gets the same error on a direct connection
-			s.state.left.made(sqltext.LeftWarnings)
-			return false, errors.Join(s.settleTicket(b), s.sendError(x.seq, refused))
-		}
-		return false, errors.Join(s.settleTicket(b), s.deny(x, refused, false))
-	}
-	if errors.Is(err, errFenced) {
-		return s.afterFence(x)
-	}
-	if errors.Is(err, errQueryKilled) {
-		return false, errors.Join(s.settleTicket(b), s.refuse(x, err))
-	}
-	stopped := s.stopped()
-	if errors.Is(err, errLeaseOver) && !x.sent && !x.inTx && x.tries+1 < maxTries {
-		// Nothing was sent and the connection is intact, so the command waits for the next lease.
-		x.tries++
-		s.release()
-		return true, nil
-	}
-	split := b.Split || b.Pass() != nil
-	s.mu.Lock()
-	lapsed, deserted := s.lapsed, b.Deserted
-	if s.killing {
-		stopped = stopKilled
-	}
-	s.mu.Unlock()
-	uncommitted := s.cannotHaveCommitted(x)
-	s.loseBackend()
-	defer s.release()
-	if deserted && x.sent {
-		return false, errClientGone // the server has abandoned the statement, which must not run again
-	}
-	s.log.Debug("server connection failed", "address", b.Primary.Address, "sent", x.sent, "began", x.began,
-		"in_transaction", x.inTx, "error", err)
-	retry := (stopped == stopNone || stopped == stopDrain) &&
-		(!x.sent && !x.inTx && x.tries+1 < maxTries || !x.began && x.repeatable())
-	if retry {
-		x.tries++
-		s.release()
-		x.mayHaveRun = x.mayHaveRun || x.sent
-		x.sent, x.began, x.results, x.captures = false, false, 0, nil
-		s.srv.stats.retries.Add(1)
-		return true, nil
-	}
-	if split {
-		return false, fmt.Errorf("server connection failed in the middle of a packet: %w", err)
-	}
-	why := failureReason(err, stopped, lapsed)
-	var e *packet.Error
-	switch {
-	case !x.sent && !x.inTx:
-		e = errUnreachable(s.group.Name, err)
-	case !errors.Is(err, errUnconfirmed) && (!x.sent || uncommitted):
-		e = errTransactionLost(s.group.Name, why)
-	case x.info.Class <= sqltext.ClassBegin && !x.inTx && !errors.Is(err, errReadWrites):
-		e = errReadLost(s.group.Name, why)
-	default:
-		e = errOutcomeUnknown(s.group.Name, why)
-		s.srv.stats.unknown.Add(1)
-	}
-	if werr := s.sendError(x.seq, e); werr != nil {
-		return false, fmt.Errorf("client: %w", werr)
-	}
-	return false, fmt.Errorf("%w: %w", errSessionOver, err)
-}
-
-// cannotHaveCommitted reports whether all work of an unanswered command belongs to a transaction that ends with the connection.
-func (s *session) cannotHaveCommitted(x *exchange) bool {
-	info := x.info
-	if !info.NeverCommits && (info.Class == sqltext.ClassWrite || x.endsTransaction()) {
-		return false
-	}
-	if info.Class < sqltext.ClassDML {
-		return x.inTx
-	}
-	return s.defersCommit()
-}
-
-// endsTransaction reports whether the command may end its transaction. The test is coarse, because
-// COMMIT shares ClassSession with other statements, and has no part in the class of a text of several.
-func (x *exchange) endsTransaction() bool {
-	return x.info != sqltext.InfoSession && (x.info.Class == sqltext.ClassSession || x.info.Class == sqltext.ClassBegin || x.info.Count > 1)
-}
-
-// failureReason says in few words why a server connection ended.
-func failureReason(err error, stopped stopReason, lapsed error) string {
-	var timeout net.Error
-	switch {
-	case stopped != stopNone && stopped != stopDrain:
-		return stopped.String()
-	case lapsed != nil:
-		return lapseReason(lapsed)
-	case errors.Is(err, errLeaseOver):
-		return errLeaseOver.Error()
-	case errors.Is(err, errUnconfirmed):
-		return errUnconfirmed.Error()
-	case errors.Is(err, errInvalidTicket), errors.Is(err, errFenceEnded), errors.Is(err, errCommitHit), errors.Is(err, errReadWrites):
-		return err.Error()
-	case errors.As(err, &timeout) && timeout.Timeout():
-		return "the server did not answer in time"
-	}
-	return "the server closed the connection"
 }

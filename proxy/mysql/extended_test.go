@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -13,7 +14,7 @@ import (
 func extendedClient(t *testing.T, p *testProxy) *rawClient {
 	t.Helper()
 	nc, res, err := Dialer{}.dial(t.Context(), p.addr, backend.Login{User: testUser, Password: testPassword,
-		Caps: rawCaps, Extended: extAdvertised, Database: "shop", Collation: 45, MaxPacket: 1 << 24})
+		Caps: rawCaps, Extended: login.ExtendedCaps, Database: "shop", Collation: 45, MaxPacket: 1 << 24})
 	if err != nil {
 		t.Fatal(err)
 	}

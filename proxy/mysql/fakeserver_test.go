@@ -11,6 +11,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -39,7 +40,7 @@ func (f *fakeServer) start(t testing.TB) *fakeServer {
 	}
 	f.addr = ln.Addr().String()
 	if f.greeting.Caps == 0 {
-		f.greeting = packet.Greeting{Version: "8.0.36", Caps: capAdvertised, Collation: 45, Status: packet.StatusAutocommit, Plugin: packet.PluginNative}
+		f.greeting = packet.Greeting{Version: "8.0.36", Caps: login.OfferedCaps, Collation: 45, Status: packet.StatusAutocommit, Plugin: packet.PluginNative}
 	}
 	f.greeting.Salt = packet.NewSalt()
 	f.wg.Go(func() {
@@ -216,7 +217,7 @@ func TestUnusableServers(t *testing.T) {
 		f    *fakeServer
 		want string
 	}{
-		{"no deprecate EOF", &fakeServer{greeting: packet.Greeting{Version: "5.5.1", Caps: capAdvertised &^ packet.CapDeprecateEOF, Plugin: packet.PluginNative}}, "5.5.1 lacks capabilities"},
+		{"no deprecate EOF", &fakeServer{greeting: packet.Greeting{Version: "5.5.1", Caps: login.OfferedCaps &^ packet.CapDeprecateEOF, Plugin: packet.PluginNative}}, "5.5.1 lacks capabilities"},
 		{"another plugin", &fakeServer{login: func(int) []byte {
 			return packet.AppendAuthSwitch(nil, packet.AuthSwitch{Plugin: "auth_gssapi_client", Salt: packet.NewSalt()})
 		}}, "auth_gssapi_client; give it mysql_native_password"},

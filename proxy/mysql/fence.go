@@ -29,11 +29,11 @@ func readOnly(e *packet.Error) bool {
 // START TRANSACTION READ WRITE outside a transaction. A transaction cannot move, so it stops
 // waiting when the gate is held or the proxy stops. backendWait bounds the wait.
 func (s *session) waitsForFence(x *exchange, e *packet.Error) bool {
-	plain := x.info.Class == sqltext.ClassDML || x.info.Class == sqltext.ClassBegin && !x.inTx
-	if !readOnly(e) || !x.cmd.complete || !plain || x.info.Count != 1 || x.stmt != nil && x.stmt.longLost {
+	plain := x.Info.Class == sqltext.ClassDML || x.Info.Class == sqltext.ClassBegin && !x.InTx
+	if !readOnly(e) || !x.Cmd.Complete || !plain || x.Info.Count != 1 || x.Stmt != nil && x.Stmt.LongDataLost() {
 		return false
 	}
-	if _, open, _ := s.group.Gate.Current(); x.inTx && (!open || s.stopped() != stopNone) {
+	if _, open, _ := s.group.Gate.Current(); x.InTx && (!open || s.ctl.stopped() != stopNone) {
 		return false
 	}
 	return x.fenced.IsZero() || time.Since(x.fenced) < s.backendWait()
@@ -43,13 +43,13 @@ func (s *session) waitsForFence(x *exchange, e *packet.Error) bool {
 // survived, or a retry would commit its remainder alone.
 func (s *session) fenced(b *backend.Conn, x *exchange) error {
 	x.sent, x.began = false, false
-	if !x.inTx && s.autocommit() {
+	if !x.InTx && s.state.Autocommit() {
 		return errFenced
 	}
-	if err := s.learnStatus(b); err != nil {
+	if err := s.state.LearnStatus(b); err != nil {
 		return err
 	}
-	if x.inTx && !s.inTransaction() {
+	if x.InTx && !s.state.InTransaction() {
 		return errFenceEnded
 	}
 	return errFenced
@@ -63,15 +63,15 @@ func (s *session) afterFence(x *exchange) (again bool, _ error) {
 	} else {
 		pause = min(max(time.Since(x.fenced)/2, retryMin), retryMax)
 	}
-	open := s.bound()
+	open := s.state.Bound()
 	if !open {
-		s.release()
+		s.ctl.releaseTicket()
 	}
-	if st := x.stmt; st != nil { // the server has dropped the long data and the types
-		st.longOn, st.typesOn = nil, nil
+	if st := x.Stmt; st != nil { // the server has dropped the long data and the types
+		st.Unbind()
 	}
 	s.srv.stats.retries.Add(1)
-	err := s.pause(s.srv.ctx, pause)
+	err := s.ctl.pause(s.srv.ctx, s.group.Gate, pause)
 	if err == nil || open && !errors.Is(err, errQueryKilled) && !errors.Is(err, errClientGone) {
 		return true, nil // in a transaction, the next try reports why the wait ended
 	}

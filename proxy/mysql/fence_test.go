@@ -84,7 +84,7 @@ func TestFencedTransaction(t *testing.T) {
 			raw(t, p.addr, rawCaps).must(fmt.Sprintf("KILL QUERY %d", c.id))
 		}},
 		"KILL QUERY at the server, between two tries": {begin: one, code: packet.CodeQueryInterrupted, rows: "1", during: func(c *rawClient) {
-			p.session(c.id).kills.begin()(true)
+			p.session(c.id).ctl.kills.begin()(true)
 		}},
 		"a switch begins": {begin: one, code: packet.CodeReadOnly, say: "read-only", rows: "1", during: func(*rawClient) { p.gate.Hold() }},
 		"severed":         {begin: one, code: packet.CodeConnectionKilled, say: "rolled back", during: func(*rawClient) { p.Sever("main") }},

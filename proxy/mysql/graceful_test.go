@@ -29,7 +29,7 @@ func TestShutdownIsGraceful(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	go func() { done <- p.Shutdown(ctx) }()
-	eventually(t, "the shutdown has reached the query", func() bool { return p.session(running.id).stopped() == stopDrain })
+	eventually(t, "the shutdown has reached the query", func() bool { return p.session(running.id).ctl.stopped() == stopDrain })
 	unlock()
 	idle.dropped()
 	if r := running.result(); r.err != nil || len(r.rows) != 1 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -34,7 +35,7 @@ func TestGreetsAsTheServer(t *testing.T) {
 	t.Parallel()
 	a, _ := servers(t)
 	fake := func(version string, collation byte) string {
-		return (&fakeServer{greeting: packet.Greeting{Version: version, Caps: capAdvertised, Collation: collation, Status: packet.StatusAutocommit, Plugin: packet.PluginNative}}).start(t).addr
+		return (&fakeServer{greeting: packet.Greeting{Version: version, Caps: login.OfferedCaps, Collation: collation, Status: packet.StatusAutocommit, Plugin: packet.PluginNative}}).start(t).addr
 	}
 	for name, address := range map[string]string{
 		"the server of the tests": a.addr,
@@ -47,7 +48,7 @@ func TestGreetsAsTheServer(t *testing.T) {
 			_ = Dialer{Greeted: func(g ServerGreeting) { heard = g }}.Probe(t.Context(), address, "nobody", "wrong") // refused by the real one
 			p := newProxy(t, address, func(cfg *Config) { cfg.Greeting = func() ServerGreeting { return heard } })
 			got, want := greetingAt(t, p.addr), greetingAt(t, address)
-			if want.Extended &= extAdvertised; got != want {
+			if want.Extended &= login.ExtendedCaps; got != want {
 				t.Errorf("clients are greeted with %+v, by the server with %+v", got, want)
 			}
 		})

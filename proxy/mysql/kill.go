@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
@@ -23,33 +24,33 @@ const (
 func isProxyID(id uint64) bool { return id >= proxyIDs && id < proxyIDs+proxyIDCount }
 
 // processKill serves COM_PROCESS_KILL.
-func (s *session) processKill(ctx context.Context, cmd *command) error {
-	if len(cmd.data) >= 5 {
-		if id := binary.LittleEndian.Uint32(cmd.data[1:5]); isProxyID(uint64(id)) {
+func (s *session) processKill(ctx context.Context, cmd *frontend.Command) error {
+	if len(cmd.Data) >= 5 {
+		if id := binary.LittleEndian.Uint32(cmd.Data[1:5]); isProxyID(uint64(id)) {
 			return s.kill(ctx, cmd, id, false)
 		}
 	}
-	return s.exchange(ctx, &exchange{cmd: cmd, info: sqltext.InfoSession, read: relayOne})
+	return s.exchange(ctx, newExchange(cmd, sqltext.InfoSession, answerOne))
 }
 
 // kill serves a KILL of a proxy connection id. It kills the target's server connection with the
 // caller's privileges, and relays the server's answer. The proxy itself kills a target that is held
 // or has no server connection. Such a target must belong to the same user.
-func (s *session) kill(ctx context.Context, cmd *command, id uint32, query bool) error {
-	if err := s.skipCommand(cmd); err != nil {
+func (s *session) kill(ctx context.Context, cmd *frontend.Command, id uint32, query bool) error {
+	if err := s.client.SkipCommand(cmd); err != nil {
 		return err
 	}
-	if id == s.id { // as a server does when a connection kills itself
+	if id == s.client.ID { // as a server does when a connection kills itself
 		e := packet.Errorf(packet.CodeQueryInterrupted, "70100", "Query execution was interrupted")
 		if query {
-			return s.sendError(cmd.seq, e)
+			return s.sendError(cmd.Seq, e)
 		}
 		return s.fatal(cmd, e)
 	}
 	if e := s.srv.killSession(ctx, s, id, query); e != nil {
-		return s.sendError(cmd.seq, e)
+		return s.sendError(cmd.Seq, e)
 	}
-	return s.sendOK(cmd.seq)
+	return s.sendOK(cmd.Seq)
 }
 
 // killSession kills a session or its current statement on behalf of by. The session may be on
@@ -76,9 +77,9 @@ func (srv *Server) KillFor(ctx context.Context, user string, id uint32, query bo
 		return false, nil
 	}
 	if target := srv.session(id); target != nil {
-		target.mu.Lock()
+		target.ctl.mu.Lock()
 		owner := target.user
-		target.mu.Unlock()
+		target.ctl.mu.Unlock()
 		if g, _ := srv.cfg.Directory.LookupGroup(by.HostGroup); owner.Name == by.Name {
 			by = owner // with its address and its key
 		} else if g.ClientAddress {
@@ -97,32 +98,32 @@ func (srv *Server) killFor(ctx context.Context, by User, login backend.Login, id
 	if found, err := srv.killRead(ctx, target, by, login, query); found {
 		return true, err
 	}
-	target.mu.Lock()
+	target.ctl.mu.Lock()
 	owner := target.user.Name
-	held := target.wait
+	held := target.ctl.wait
 	var address string
 	var threadID uint32
 	var mariaDB bool
-	if b := target.backend; b != nil && held == nil {
+	if b := target.ctl.backend; b != nil && held == nil {
 		address, threadID, mariaDB = b.Primary.Address, b.ThreadID, b.MariaDB
-		target.killing = target.killing || !query
+		target.ctl.killing = target.ctl.killing || !query
 		b.Private = true // the KILL must not reach the connection's next owner
 	}
 	if address == "" && owner == by.Name && query && held != nil {
 		held(errQueryKilled)
 	}
-	target.mu.Unlock()
+	target.ctl.mu.Unlock()
 
 	if address != "" {
-		e := srv.killThread(ctx, login, serverThread{address, threadID, mariaDB, &target.kills}, query)
+		e := srv.killThread(ctx, login, serverThread{address, threadID, mariaDB, &target.ctl.kills}, query)
 		if e == errCommitting && !query && owner == by.Name {
 			e = nil // the commit goes on waiting, and only the client's connection ends
 		}
 		if e != nil {
 			if !query {
-				target.mu.Lock()
-				target.killing = false
-				target.mu.Unlock()
+				target.ctl.mu.Lock()
+				target.ctl.killing = false
+				target.ctl.mu.Unlock()
 			}
 			return true, e
 		}
@@ -130,7 +131,7 @@ func (srv *Server) killFor(ctx context.Context, by User, login backend.Login, id
 		return true, packet.Errorf(packet.CodeNotOwner, packet.StateGeneral, "You are not owner of thread %d", id)
 	}
 	if !query {
-		target.end(stopKilled)
+		target.ctl.end(stopKilled)
 	}
 	return true, nil
 }

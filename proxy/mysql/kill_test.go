@@ -12,6 +12,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -93,12 +94,12 @@ func TestKillAtTheEndOfAPause(t *testing.T) {
 		s, _, _ := fuzzSession(nil, rawCaps)
 		s.group.Gate = g
 		ended := make(chan error)
-		go func() { ended <- s.pause(t.Context(), time.Hour) }()
+		go func() { ended <- s.ctl.pause(t.Context(), s.group.Gate, time.Hour) }()
 		synctest.Wait()
-		s.mu.Lock()
+		s.ctl.mu.Lock()
 		g.Close() // any change of the gate ends the pause
-		s.wait(errQueryKilled)
-		s.mu.Unlock()
+		s.ctl.wait(errQueryKilled)
+		s.ctl.mu.Unlock()
 		if err := <-ended; !errors.Is(err, errQueryKilled) {
 			t.Errorf("the pause ended with %v", err)
 		}
@@ -108,7 +109,7 @@ func TestKillAtTheEndOfAPause(t *testing.T) {
 // TestKillOfAnIDThatMayBeTheServers: a server that has counted connections up to the proxy's ids has threads that look
 // like the proxy's sessions. Neither is killed in place of the other.
 func TestKillOfAnIDThatMayBeTheServers(t *testing.T) {
-	f := (&fakeServer{greeting: packet.Greeting{Version: "8.0.36", ConnectionID: 0x7000_0005, Caps: capAdvertised, Plugin: packet.PluginNative}}).start(t)
+	f := (&fakeServer{greeting: packet.Greeting{Version: "8.0.36", ConnectionID: 0x7000_0005, Caps: login.OfferedCaps, Plugin: packet.PluginNative}}).start(t)
 	p := newProxy(t, f.addr)
 	victim, killer := raw(t, p.addr, rawCaps), raw(t, p.addr, rawCaps)
 	r := killer.query(fmt.Sprintf("KILL %d", victim.id))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -12,7 +13,7 @@ import (
 func latestSteps() [][][]byte {
 	command := func(code byte, parts ...[]byte) []byte { return append([]byte{code}, slices.Concat(parts...)...) }
 	prepare := func(text string) []byte { return command(packet.ComStmtPrepare, []byte(text)) }
-	latest := u32(lastPrepared)
+	latest := u32(prepared.LatestID)
 	execute := func(tail ...byte) []byte { return command(packet.ComStmtExecute, latest, []byte{0, 1, 0, 0, 0}, tail) }
 	text := func(s string) []byte { return execute(append([]byte{0, 1, 253, 0, byte(len(s))}, s...)...) }
 	query := func(s string) []byte { return command(packet.ComQuery, []byte(s)) }

@@ -1,12 +1,14 @@
 package mysql
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
@@ -24,12 +26,12 @@ var (
 )
 
 // maySend checks the ticket before each packet of a write or a transaction (R12b).
-func (s *session) maySend() error {
+func (ctl *control) maySend() error {
 	// R12b: the lease is live and the primary is unchanged.
-	if s.ticket == nil || s.ticket.Valid() {
+	if ctl.ticket == nil || ctl.ticket.Valid() {
 		return nil
 	}
-	return whyInvalid(s.ticket)
+	return whyInvalid(ctl.ticket)
 }
 
 func whyInvalid(t *gate.Ticket) error {
@@ -42,108 +44,108 @@ func whyInvalid(t *gate.Ticket) error {
 // mayRelay checks the ticket between reading an OK and relaying it (R12c). Without a lease, the OK
 // of a write or COMMIT waits for a new lease of the same primary. An OK inside a transaction does
 // not wait, because the transaction ends with the lease (R12d).
-func (s *session) mayRelay(b *backend.Conn, ok packet.OK) error {
-	if s.ticket == nil || s.ticket.Valid() || !leases {
+func (ctl *control) mayRelay(ctx context.Context, b *backend.Conn, inTransaction bool) error {
+	if ctl.ticket == nil || ctl.ticket.Valid() || !leases {
 		return nil
 	}
-	if err := whyInvalid(s.ticket); err != errLeaseOver {
+	if err := whyInvalid(ctl.ticket); err != errLeaseOver {
 		return err
 	}
-	if ok.Status&packet.StatusInTrans != 0 || s.state.tableLocks || s.state.globalLock {
+	if inTransaction {
 		return errLeaseOver
 	}
 	// R12c: keep the OK.
-	s.keeping(true) // before the wait: giveUp spares a kept OK
-	defer s.keeping(false)
-	ctx, done, err := s.waiting(s.srv.ctx)
+	ctl.setKept(true) // before the wait: abortWork spares a kept OK
+	defer ctl.setKept(false)
+	ctx, done, err := ctl.beginWait(ctx)
 	if err != nil {
 		return errLeaseOver
 	}
 	defer done()
-	s.srv.stats.kept.Add(1)
-	switch err := s.ticket.Await(ctx); {
+	ctl.stats.kept.Add(1)
+	switch err := ctl.ticket.Await(ctx); {
 	case errors.Is(err, gate.ErrReplaced):
 		return errInvalidTicket
 	case err != nil:
 		return fmt.Errorf("%w: %w", errLeaseOver, err)
 	}
-	// Replace the deadlines that giveUp has set.
-	b.ReadBy, s.client.ReadBy, s.client.WriteBy = time.Time{}, time.Time{}, time.Time{}
+	// Replace the deadlines that abortWork has set.
+	b.ReadBy, ctl.client.ReadBy, ctl.client.WriteBy = time.Time{}, time.Time{}, time.Time{}
 	return nil
 }
 
-func (s *session) keeping(on bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.kept = on
+func (ctl *control) setKept(on bool) {
+	ctl.mu.Lock()
+	defer ctl.mu.Unlock()
+	ctl.kept = on
 }
 
 // TicketEnded aborts the session's work in flight. The gate calls it when the lease ends (R12d),
 // the primary changes, or the gate is severed.
-func (s *session) TicketEnded(t *gate.Ticket, why error) {
+func (ctl *control) TicketEnded(t *gate.Ticket, why error) {
 	if !leases && errors.Is(why, gate.ErrLeaseOver) {
 		return
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ticket == t {
-		s.giveUp(why)
+	ctl.mu.Lock()
+	defer ctl.mu.Unlock()
+	if ctl.ticket == t {
+		ctl.abortWork(why)
 	}
 }
 
-// giveUp closes the server connection of the work in flight. The session's goroutine then sends the
+// abortWork closes the server connection of the work in flight. The session's goroutine then sends the
 // error and releases the ticket. At the end of a lease, an arriving answer gets answerGrace. The
 // caller holds mu.
-func (s *session) giveUp(why error) {
+func (ctl *control) abortWork(why error) {
 	over := errors.Is(why, gate.ErrLeaseOver)
-	if s.kept && over {
+	if ctl.kept && over {
 		return // the kept OK waits for a new lease
 	}
-	s.lapsed = why
-	if s.wait != nil { // for a connection, or with a kept answer
-		s.wait(why)
+	ctl.abortedBy = why
+	if ctl.wait != nil { // for a connection, or with a kept answer
+		ctl.wait(why)
 	}
-	if s.backend == nil {
+	if ctl.backend == nil {
 		return
 	}
-	switch nc := s.backend.Net; { // R12d: the server must not continue the work
-	case !s.idle && over && link.PeekSocket(nc) == link.PeekData:
+	switch nc := ctl.backend.Net; { // R12d: the server must not continue the work
+	case !ctl.idle.waiting() && over && link.PeekSocket(nc) == link.PeekData:
 		_ = nc.SetReadDeadline(time.Now().Add(answerGrace))
 	default:
 		_ = nc.Close()
 	}
-	_ = s.client.Net.SetReadDeadline(past) // wakes an idle transaction or a file upload
-	if !s.idle {
-		_ = s.client.Net.SetWriteDeadline(soon())
+	_ = ctl.client.Net.SetReadDeadline(past) // wakes an idle transaction or a file upload
+	if !ctl.idle.waiting() {
+		_ = ctl.client.Net.SetWriteDeadline(soon())
 	}
 }
 
-// abandon cleans up a transaction that was aborted between two commands. The client gets the error
+// cleanUpAbort cleans up a transaction that was aborted between two commands. The client gets the error
 // at its next command.
-func (s *session) abandon() {
-	s.mu.Lock()
-	why := s.lapsed
-	s.mu.Unlock()
+func (s *session) cleanUpAbort() {
+	s.ctl.mu.Lock()
+	why := s.ctl.abortedBy
+	s.ctl.mu.Unlock()
 	if why == nil {
 		return
 	}
 	s.loseBackend()
-	s.release()
-	s.aborted = s.errLost(lapseReason(why))
+	s.ctl.releaseTicket()
+	s.aborted = s.errLost(abortReason(why))
 }
 
 // tellAborted answers the next command after an aborted transaction.
-func (s *session) tellAborted(cmd *command) error {
-	switch cmd.code() {
+func (s *session) tellAborted(cmd *frontend.Command) error {
+	switch cmd.Code() {
 	case packet.ComQuit:
 		return errSessionOver
 	case packet.ComStmtClose, packet.ComStmtSendLongData: // have no answer
-		return s.skipCommand(cmd)
+		return s.client.SkipCommand(cmd)
 	}
 	return s.fatal(cmd, s.aborted)
 }
 
-func lapseReason(why error) string {
+func abortReason(why error) string {
 	switch {
 	case errors.Is(why, gate.ErrLeaseOver):
 		return errLeaseOver.Error()
@@ -155,31 +157,31 @@ func lapseReason(why error) string {
 	return why.Error()
 }
 
-// pastPacket relays or drops a client's packet and its continuations. It calls maySend before each
+// passClientPacket relays or drops a client's packet and its continuations. It calls maySend before each
 // packet.
-func (s *session) pastPacket(h link.Head) (seq byte, err error) {
-	c := &s.client
+func (ctl *control) passClientPacket(h link.Head) (seq byte, err error) {
+	c := ctl.client
 	for {
-		if err := s.maySend(); err != nil {
+		if err := ctl.maySend(); err != nil {
 			return h.Seq, err
 		}
 		if err := c.Skip(packet.HeaderSize + h.Size); err != nil {
-			return h.Seq, s.clientFault(err)
+			return h.Seq, ctl.clientFault(err)
 		}
 		if h.Size < packet.MaxPayload {
 			return h.Seq, nil
 		}
 		if h, err = c.Peek(0); err != nil {
-			return h.Seq, s.clientFault(err)
+			return h.Seq, ctl.clientFault(err)
 		}
 	}
 }
 
-// clientFault is swapSides, except after giveUp: then the error carries giveUp's reason.
-func (s *session) clientFault(err error) error {
-	s.mu.Lock()
-	why := s.lapsed
-	s.mu.Unlock()
+// clientFault converts an error in reading from the client. abortWork interrupts such a read, and then the client is not at fault.
+func (ctl *control) clientFault(err error) error {
+	ctl.mu.Lock()
+	why := ctl.abortedBy
+	ctl.mu.Unlock()
 	if why != nil {
 		return fmt.Errorf("%w: %v", errLeaseOver, why)
 	}

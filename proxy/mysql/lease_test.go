@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -208,13 +209,13 @@ func TestOKIsKept(t *testing.T) {
 				eventually(t, "it was sent", func() bool { return strings.Contains(f.seen(), query) })
 				// The answer comes to a proxy that was paused: it is there when the lease's end is noticed.
 				s := p.session(c.id)
-				s.mu.Lock()
+				s.ctl.mu.Lock()
 				time.Sleep(short) // the thing tested: nobody notices that the lease ends
 				sent := f.answered.Load() + 1
 				close(end)
 				eventually(t, "the answer is there", func() bool { return f.answered.Load() == sent })
 				resumed := time.Now()
-				s.mu.Unlock()
+				s.ctl.mu.Unlock()
 				eventually(t, "it is kept", func() bool { return p.Stats().Kept == 1 })
 				if n := p.gate.InFlight(); n != 1 && time.Since(resumed) < p.gate.HoldTimeout() {
 					t.Errorf("%d in flight", n)
@@ -321,10 +322,10 @@ func TestLoadDataEndsWithTheLease(t *testing.T) {
 // TestLeaseEndsBeforeTheSending: what was admitted and not sent waits for the next lease, on the connection that it has.
 func TestLeaseEndsBeforeTheSending(t *testing.T) {
 	s, b, _ := fuzzSession(nil, rawCaps)
-	s.backend = b
-	x := &exchange{cmd: &command{}, info: sqltext.InfoWrite}
-	if again, err := s.failed(b, x, errLeaseOver); !again || err != nil || s.backend != b {
-		t.Errorf("again %v, %v, backend %v", again, err, s.backend)
+	s.ctl.backend = b
+	x := newExchange(&frontend.Command{}, sqltext.InfoWrite, answerResults)
+	if again, err := s.afterFailure(b, x, errLeaseOver); !again || err != nil || s.ctl.backend != b {
+		t.Errorf("again %v, %v, backend %v", again, err, s.ctl.backend)
 	}
 	if why := failureReason(errLeaseOver, stopNone, nil); why != errLeaseOver.Error() {
 		t.Error(why)

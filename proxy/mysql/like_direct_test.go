@@ -5,18 +5,19 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
 // prepared is a statement that is sent to be prepared, with one parameter of text, and executed.
-type prepared struct{ text, arg string }
+type preparedStep struct{ text, arg string }
 
 // say sends a statement, a text or a prepared one, and returns what a client reads of the answer.
 func (c *rawClient) say(statement any) (answer string) {
 	c.t.Helper()
-	if s, ok := statement.(prepared); ok {
+	if s, ok := statement.(preparedStep); ok {
 		c.send(packet.ComStmtPrepare, []byte(s.text)...)
-		id := u32(lastPrepared)
+		id := u32(prepared.LatestID)
 		if h, err := c.l.Peek(5); err == nil && onMySQL(c.t) {
 			id = slices.Clone(h.Data[1:])
 		}
@@ -46,19 +47,19 @@ func TestMovedLikeDirect(t *testing.T) {
 	writer.must("INSERT INTO dirty VALUES (1)")
 	const isolation = "SELECT COUNT(*) FROM dirty" // 1 with READ UNCOMMITTED alone
 	for name, script := range map[string][]any{
-		"time zone, prepared":          {prepared{"SET time_zone = ?", "+05:00"}, "SELECT @@time_zone, FROM_UNIXTIME(0)", prepared{"SELECT FROM_UNIXTIME(?)", "0"}},
-		"sql_mode, prepared":           {prepared{"SET SESSION sql_mode = ?", "ANSI_QUOTES"}, `SELECT "id" FROM ids`, "SELECT @@sql_mode"},
+		"time zone, prepared":          {preparedStep{"SET time_zone = ?", "+05:00"}, "SELECT @@time_zone, FROM_UNIXTIME(0)", preparedStep{"SELECT FROM_UNIXTIME(?)", "0"}},
+		"sql_mode, prepared":           {preparedStep{"SET SESSION sql_mode = ?", "ANSI_QUOTES"}, `SELECT "id" FROM ids`, "SELECT @@sql_mode"},
 		"a setting put back":           {"SET @old = @@time_zone, time_zone = '+03:00'", "SET time_zone = @old", "SELECT @@time_zone, @old"},
 		"settings of a pool":           {"SET @@SESSION.sql_mode = '', @@SESSION.auto_increment_increment = 2, @@SESSION.wait_timeout = 2147483", "SELECT @@sql_mode, @@auto_increment_increment, @@wait_timeout"},
 		"timestamp":                    {"SET timestamp = 1563768000", "SELECT NOW() = FROM_UNIXTIME(1563768000)", "SET timestamp = DEFAULT", "SELECT NOW() = FROM_UNIXTIME(1563768000)"},
 		"names":                        {"SET NAMES latin1", "SELECT HEX('\xe9'), @@collation_connection", "SET lc_time_names = 'de_DE'", "SELECT DAYNAME('2024-01-01')"},
-		"last insert id":               {prepared{"INSERT INTO ids (a) VALUES (?)", "x"}, prepared{"SELECT LAST_INSERT_ID(), ?", "x"}, "SELECT @@identity", "INSERT INTO ids (a) VALUES (LAST_INSERT_ID())", "SELECT a FROM ids ORDER BY id"},
+		"last insert id":               {preparedStep{"INSERT INTO ids (a) VALUES (?)", "x"}, preparedStep{"SELECT LAST_INSERT_ID(), ?", "x"}, "SELECT @@identity", "INSERT INTO ids (a) VALUES (LAST_INSERT_ID())", "SELECT a FROM ids ORDER BY id"},
 		"several statements":           {"INSERT INTO ids (a) VALUES ('x'); SELECT LAST_INSERT_ID()", "SELECT LAST_INSERT_ID()"},
 		"insert id for one":            {"SET insert_id = 50", "INSERT INTO ids (a) VALUES ('x')", "INSERT INTO ids (a) VALUES ('y')", "SELECT * FROM ids"},
 		"random seeds for one":         {"SET rand_seed1 = 5, rand_seed2 = 6", "SELECT RAND()"},
 		"isolation for one":            {"SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", "BEGIN", isolation, "COMMIT", "BEGIN", isolation, "ROLLBACK"},
 		"isolation and BEGIN":          {"SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; BEGIN", "INSERT INTO ids (a) VALUES ('x')", isolation, "ROLLBACK", "SELECT * FROM ids"},
-		"ROLLBACK without auto":        {"SET autocommit = 0", prepared{"INSERT INTO ids (a) VALUES (?)", "x"}, "ROLLBACK", "SELECT * FROM ids", "COMMIT", "SET autocommit = 1", "SELECT @@autocommit"},
+		"ROLLBACK without auto":        {"SET autocommit = 0", preparedStep{"INSERT INTO ids (a) VALUES (?)", "x"}, "ROLLBACK", "SELECT * FROM ids", "COMMIT", "SET autocommit = 1", "SELECT @@autocommit"},
 		"savepoints":                   {"BEGIN", "INSERT INTO ids (a) VALUES ('x')", "SAVEPOINT s", "INSERT INTO ids (a) VALUES ('y')", "ROLLBACK TO s", "COMMIT", "SELECT a FROM ids"},
 		"XA":                           {"XA START 'x'", "INSERT INTO ids (a) VALUES ('x')", "SELECT a FROM ids", "XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'", "SELECT a FROM ids"},
 		"DDL in a transaction":         {"BEGIN", "INSERT INTO ids (a) VALUES ('x')", "ALTER TABLE ids ADD b INT", "ROLLBACK", "SELECT a, b FROM ids"},

@@ -449,9 +449,9 @@ func TestPingTellsOfLoss(t *testing.T) {
 			s := p.session(c.id)
 			a.exec(t, "KILL "+id)
 			eventually(t, "the connection is closed", func() bool {
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				return !link.Quiet(s.backend.Net)
+				s.ctl.mu.Lock()
+				defer s.ctl.mu.Unlock()
+				return !link.Quiet(s.ctl.backend.Net)
 			})
 			c.send(packet.ComPing)
 			r := c.result()

@@ -31,12 +31,6 @@ func errCountedOn(refusal *packet.Error) *packet.Error {
 		"%s. The connection was closed, as statements sent behind this one may count on it: connect again", refusal.Message)
 }
 
-// errUnmovable ends a session that has state which cannot be carried to another server.
-func errUnmovable(group, reason string) *packet.Error {
-	return packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure,
-		"Connection was closed: host group [%s] needs another server connection, to which this session cannot be moved: %s; connect again", group, reason)
-}
-
 // errReadLost: a read got no complete answer and could not be retried.
 func errReadLost(group, why string) *packet.Error {
 	return packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure,
@@ -63,8 +57,6 @@ func errNoGroup(group string) *packet.Error {
 	return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral, "host group [%s] is not configured on this proxy", group)
 }
 
-// errUnknownStmt is the server's answer to a COM_STMT_ command that names no statement.
-func errUnknownStmt(id uint32, command byte) *packet.Error {
-	name := map[byte]string{packet.ComStmtExecute: "execute", packet.ComStmtFetch: "fetch", packet.ComStmtReset: "reset"}[command]
-	return packet.Errorf(packet.CodeUnknownStmt, packet.StateGeneral, "Unknown prepared statement handler (%d) given to mysqld_stmt_%s", id, name)
+func errUnknownCommand(code byte) *packet.Error {
+	return packet.Errorf(packet.CodeUnknownCommand, packet.StateConnectionFailure, "Unknown command %#02x", code)
 }

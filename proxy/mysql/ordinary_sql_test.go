@@ -27,10 +27,10 @@ const routinesWithCursors = `CREATE PROCEDURE shop.fetches() BEGIN DECLARE n INT
 func (p *testProxy) keepsTicket(c *rawClient) (keeps bool) {
 	s := p.session(c.id)
 	eventually(c.t, "the session is idle", func() bool {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		keeps = s.ticket != nil
-		return s.idle
+		s.ctl.mu.Lock()
+		defer s.ctl.mu.Unlock()
+		keeps = s.ctl.ticket != nil
+		return s.ctl.idle.waiting()
 	})
 	return keeps
 }
@@ -184,7 +184,7 @@ func TestLastGTIDFollowsAPooledSession(t *testing.T) {
 		t.Errorf("columns %q, %v", names, err)
 	}
 	_, err = c.ExecContext(t.Context(), "SELECT @@last_gtid, ?", 1)
-	wantError(t, err, packet.CodeConnectionKilled, gtidLost)
+	wantError(t, err, packet.CodeConnectionKilled, "its @@last_gtid is lost")
 }
 
 // TestXAOutlastsADeadlock: the server clears its transaction flag, but refuses writes until the client finishes the XA

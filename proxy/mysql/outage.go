@@ -40,10 +40,10 @@ func (s *session) pingThroughOutage() *packet.Error {
 		return nil
 	}
 	e := group.outage()
-	if e == nil || s.backend == nil && group.Pool.Max > 0 && e.Code == packet.CodeConCount { // the pool has connections
+	if e == nil || s.ctl.backend == nil && group.Pool.Max > 0 && e.Code == packet.CodeConCount { // the pool has connections
 		return nil
 	}
-	if b := s.backend; b != nil && b.ReadWithin(s.srv.cfg.Dialer.Timeout) == nil && s.pingForStatus(b) == nil {
+	if b := s.ctl.backend; b != nil && b.ReadWithin(s.srv.cfg.Dialer.Timeout) == nil && s.state.PingForStatus(b) == nil {
 		return nil
 	}
 	s.loseBackend() // a late answer must not reach a pool's next client

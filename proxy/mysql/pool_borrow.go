@@ -5,15 +5,45 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/pool"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
+
+// borrower is a session's side of the pool. It takes a connection (this file), and decides when that may go back
+// (pool_return.go).
+type borrower struct {
+	srv   *Server
+	ctl   *control
+	state *state.State
+
+	group  *groupPools // nil until the session first borrows
+	recall func()      // wakes the idle session; kept here so that a query does not allocate it
+
+	optionSetOn *backend.Conn // the connection on which the client has run COM_SET_OPTION
+	idReadOn    *backend.Conn // the connection whose CONNECTION_ID() the client has read
+	keptBecause string        // why giveBack has failed; valid until the next answer
+	wrote       bool          // the session has written since it borrowed the connection
+
+	readsCounts bool // some session of the user has read a value that cannot follow a session, as in SELECT ROW_COUNT()+1
+	counting    bool // the latest query had SQL_CALC_FOUND_ROWS, so FOUND_ROWS() probably follows
+	grace       grace
+}
+
+// borrowRequest describes the connection that a session needs.
+type borrowRequest struct {
+	group  *Group
+	server gate.Primary
+	user   *User
+	params func(User) backend.Login // the session's login with one of the user's passwords
+	wait   time.Duration            // for a full pool
+	most   int                      // if above 0, do not wait, and fail if this many connections are taken
+}
 
 // errNoRoom: a pool has no connection for a session that must not wait.
 var errNoRoom = errors.New("the pool has no room")
@@ -31,16 +61,15 @@ func errPoolFull(group Group, why error) *packet.Error {
 		"Too many connections: the %d of host group [%s] (max_conn) are in use, and %v; nothing was executed, try again", group.Pool.Max, group.Name, why)
 }
 
-// borrow takes a connection from a server's pool, as after a login of the session. With most above 0 it does not wait,
-// and fails if that many connections are taken.
-func (s *session) borrow(ctx context.Context, server gate.Primary, most int) (*backend.Conn, error) {
-	p, login := s.srv.poolOf(s.group, server.Address), s.loginParams(s.srv.account(s.user))
-	s.noteModel(p, keyOf(server, login), login)
-	began, patience := time.Now(), s.srv.cfg.Dialer.Timeout
+// borrow takes a connection from a server's pool. The connection is as after a new login of the session.
+func (br *borrower) borrow(ctx context.Context, r borrowRequest) (*backend.Conn, error) {
+	p, login := br.srv.poolOf(*r.group, r.server.Address), r.params(br.srv.account(*r.user))
+	br.joinGroup(p, r, keyOf(r.server, login), login)
+	began, patience := time.Now(), br.srv.cfg.Dialer.Timeout
 	for pause := retryMin; ; pause = min(2*pause, retryMax) {
-		b, err := s.tryBorrow(ctx, p, server, login, most)
+		b, err := br.tryBorrow(ctx, p, r, login)
 		// A server counts a closed connection until its thread has ended.
-		if at := p.yielded.Load(); !atServerLimit(err) || most > 0 || at == nil || time.Since(*at) > patience || time.Since(began) > patience {
+		if at := p.yielded.Load(); !atServerLimit(err) || r.most > 0 || at == nil || time.Since(*at) > patience || time.Since(began) > patience {
 			return b, err
 		}
 		select {
@@ -58,22 +87,22 @@ func atServerLimit(err error) bool {
 }
 
 // tryBorrow is one try of borrow. At a server's limit it closes the idle connections that count against that limit.
-func (s *session) tryBorrow(ctx context.Context, p *connPool, server gate.Primary, login backend.Login, most int) (*backend.Conn, error) {
-	key := keyOf(server, login)
-	slot, err := s.takeSlot(ctx, p, key, most)
+func (br *borrower) tryBorrow(ctx context.Context, p *connPool, r borrowRequest, login backend.Login) (*backend.Conn, error) {
+	key := keyOf(r.server, login)
+	slot, err := br.takeSlot(ctx, p, r, key)
 	if err != nil {
 		return nil, err
 	}
 	if b := slot.Conn; b != nil {
 		b.Slot, b.Unused, slot.Conn = slot, false, nil
 		err := errServerGone
-		if link.Quiet(b.Net) && !b.Severed(s.group.Gate) {
-			err = during(ctx, b, func() error { return b.Renew(login, b.Tracks() && !s.state.setsTrackers(), s.srv.cfg.Dialer.Timeout) })
+		if link.Quiet(b.Net) && !b.Severed(r.group.Gate) {
+			err = during(ctx, b, func() error { return b.Renew(login, b.Tracks() && !br.state.SetsTrackers(), br.srv.cfg.Dialer.Timeout) })
 		}
 		if b.Renewed = err == nil; b.Renewed {
 			return b, nil
 		}
-		s.log.Debug("cannot reuse a connection", "address", server.Address, "error", err)
+		br.srv.cfg.Logger.Debug("cannot reuse a connection", "address", r.server.Address, "error", err)
 		b.Slot = nil
 		b.Close()
 		p.yielded.Store(new(time.Now()))
@@ -82,13 +111,13 @@ func (s *session) tryBorrow(ctx context.Context, p *connPool, server gate.Primar
 		}
 	}
 	// A new login also gets the server's own answer to a refused account.
-	release, err := s.srv.dialSlot(ctx, server.Address, s.backendWait())
+	release, err := br.srv.dialSlot(ctx, r.server.Address, r.wait)
 	if err != nil {
 		slot.Free()
 		return nil, err
 	}
 	defer release()
-	b, err := s.srv.openInto(ctx, slot, server, s.user, s.loginParams)
+	b, err := br.srv.openInto(ctx, slot, r.server, *r.user, r.params)
 	if e, _ := errors.AsType[*packet.Error](err); atServerLimit(err) {
 		p.Drop(func(k any, _ *backend.Conn) bool {
 			counts := e.Code == packet.CodeConCount || k.(poolKey).user == key.user
@@ -107,31 +136,31 @@ func unknownDatabase(err error) bool {
 	return ok && (e.Code == 1044 || e.Code == 1049)
 }
 
-// takeSlot waits for a slot, unless most is above 0. A statement whose client has gone meanwhile does not run.
-func (s *session) takeSlot(ctx context.Context, p *connPool, key poolKey, most int) (*backend.Slot, error) {
-	if most > 0 {
-		if slot := p.TryGet(key, most); slot != nil {
+// takeSlot waits for a slot, unless r.most is above 0. A statement whose client has gone meanwhile does not run.
+func (br *borrower) takeSlot(ctx context.Context, p *connPool, r borrowRequest, key poolKey) (*backend.Slot, error) {
+	if r.most > 0 {
+		if slot := p.TryGet(key, r.most); slot != nil {
 			return slot, nil
 		}
 		return nil, errNoRoom
 	}
-	if s.wait == nil {
-		waiting, done, err := s.waiting(ctx)
+	if br.ctl.wait == nil {
+		waiting, done, err := br.ctl.beginWait(ctx)
 		if err != nil {
 			return nil, err
 		}
 		defer done()
 		ctx = waiting
 	}
-	slot, err := p.Get(ctx, key, s.backendWait())
+	slot, err := p.Get(ctx, key, r.wait)
 	switch {
-	case err != nil && s.start.told || errors.Is(err, errStopped):
+	case err != nil && br.state.FlagsTold() || errors.Is(err, errStopped):
 		return nil, err
 	case errors.Is(err, pool.ErrQueueFull):
-		return nil, fmt.Errorf("%w: %w", err, errPoolFull(s.group, err))
+		return nil, fmt.Errorf("%w: %w", err, errPoolFull(*r.group, err))
 	case err != nil: // a login goes on without a connection, because it may have come to send a KILL
 		return nil, fmt.Errorf("wait for a connection of the pool: %w", err)
-	case s.start.told && link.Gone(s.client.Net):
+	case br.state.FlagsTold() && link.Gone(br.ctl.client.Net):
 		if slot.Conn != nil {
 			slot.Put(key, slot.Conn)
 		} else {
@@ -142,49 +171,14 @@ func (s *session) takeSlot(ctx context.Context, p *connPool, key poolKey, most i
 	return slot, nil
 }
 
-// noteModel makes the connections of init_conn like this session's. The first client replaces those that were guessed.
-func (s *session) noteModel(p *connPool, key poolKey, login backend.Login) {
-	if s.pooling.group == nil {
-		s.pooling.group = s.srv.pools.of(s.group.Name)
+// joinGroup shares what the sessions of a host group learn from each other. Connections of init_conn are opened with the
+// options of the latest client, so the first client closes those that were opened with guessed options.
+func (br *borrower) joinGroup(p *connPool, r borrowRequest, key poolKey, login backend.Login) {
+	if br.group == nil {
+		br.group = br.srv.pools.of(r.group.Name)
 	}
-	_, s.pooling.careful = s.pooling.group.careful.Load(s.user.Name)
-	if s.group.Pool.Init > 0 && s.pooling.group.model.Swap(&model{s.user, login}) == nil {
+	_, br.readsCounts = br.group.readsCounts.Load(r.user.Name)
+	if r.group.Pool.Init > 0 && br.group.latest.Swap(&warmLogin{*r.user, login}) == nil {
 		p.Drop(func(k any, b *backend.Conn) bool { return b.Unused && k != key })
 	}
-}
-
-// setsTrackers reports whether a replay sets one of the server's trackers.
-func (s *sessionState) setsTrackers() bool {
-	for key := range s.records {
-		if strings.HasPrefix(key, "session_track_") {
-			return true
-		}
-	}
-	return false
-}
-
-// handBack ends the session's use of a connection that no other goroutine can find any more. The connection goes to its
-// pool if it has one, and is closed otherwise.
-func (s *session) handBack(b *backend.Conn) {
-	slot := b.Slot
-	// MariaDB hands a prepared XA transaction to other sessions only when its connection closes. After a reset its locks stay.
-	mayBePrepared := s.state.xa || s.state.unseen != "" && s.inTransaction()
-	if slot == nil || mayBePrepared || b.Busy || b.Private || b.Deserted || len(b.Unread()) > 0 {
-		b.Leave()
-		return
-	}
-	// The next owner's login clears everything. A reset frees at once what others may wait for.
-	holds := s.pooling.wrote || s.inTransaction() || len(b.Stmts) > 0 || s.state.countPrepared() > 0 || s.unmovable() != ""
-	if group, _ := s.srv.cfg.Directory.LookupGroup(s.group.Name); !reusable(group, b) || holds && b.Reset(s.srv.cfg.Dialer.Timeout) != nil {
-		b.Leave()
-		return
-	}
-	key := slot.Key().(poolKey)
-	if b == s.pooling.optioned {
-		key.caps = s.caps &^ unkeyedCaps
-	}
-	b.PassTo(nil)
-	b.Settle()
-	b.Slot, b.Stmts, s.pooling.optioned = nil, nil, nil
-	slot.Put(key, b)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -306,7 +307,7 @@ func TestPoolUnderLoad(t *testing.T) {
 type busyConn struct{ net.Conn }
 
 func (c busyConn) SetReadDeadline(at time.Time) error {
-	if !at.IsZero() && time.Until(at) <= 2*leavingTimeout {
+	if !at.IsZero() && time.Until(at) <= 2*state.LeavingTimeout {
 		at = past
 	}
 	return c.Conn.SetReadDeadline(at)

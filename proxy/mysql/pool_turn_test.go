@@ -52,9 +52,9 @@ func TestProfilesPinTheirSession(t *testing.T) {
 		c.say(text)
 		c.must("DO 1") // the session has rested before it
 		s := p.session(c.id)
-		s.mu.Lock()
-		reason := s.pinned
-		s.mu.Unlock()
+		s.ctl.mu.Lock()
+		reason := s.ctl.pinned
+		s.ctl.mu.Unlock()
 		if strings.Contains(reason, "profiling") != pins {
 			t.Errorf("%s: pinned for %q", text, reason)
 		}

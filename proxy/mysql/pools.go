@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/pool"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
@@ -47,20 +48,20 @@ type poolName struct{ group, address string }
 // connPool is the pool of one server.
 type connPool struct {
 	*pool.Pool[*backend.Conn]
-	used    time.Time                 // by poolOf; guarded by the mutex of pools
+	used    time.Time                 // when poolOf last returned it; guarded by the mutex of pools
 	yielded atomic.Pointer[time.Time] // when a connection was last closed to make room on the server
 }
 
 // groupPools is what the pools of a host group share.
 type groupPools struct {
-	model   atomic.Pointer[model] // of the latest client; nil: none came
-	careful sync.Map              // the users who have read a value that cannot follow a session
-	warming atomic.Bool           // a goroutine runs warm, and owns retry
-	retry   time.Time
+	latest      atomic.Pointer[warmLogin] // the login of the latest client; nil until one has come
+	readsCounts sync.Map                  // the users who have read a value that cannot follow a session
+	warming     atomic.Bool               // a goroutine runs warm, and owns retry
+	retry       time.Time
 }
 
-// model is how connections are opened beforehand.
-type model struct {
+// warmLogin is the login with which the connections of init_conn are opened, before any client needs them.
+type warmLogin struct {
 	user  User
 	login backend.Login // only the options that a client negotiates count
 }
@@ -72,7 +73,7 @@ type pools struct {
 	groups  map[string]*groupPools
 }
 
-// poolKey holds all that COM_CHANGE_USER does not set, and the account.
+// poolKey holds what two sessions must agree on to use one connection: the account, and the options that COM_CHANGE_USER cannot change.
 type poolKey struct {
 	generation     uint64
 	user, password string
@@ -154,7 +155,7 @@ func (srv *Server) sweepPools(needed map[string]bool) {
 				keep = group.Pool.Init
 			}
 		} else {
-			p.SetLimit(srv.cfg.MaxConnections) // frees those who wait
+			p.SetLimit(srv.cfg.MaxConnections) // the pool was turned off, so its waiting clients may all connect
 		}
 		p.Drop(func(_ any, b *backend.Conn) bool { return draining || !reusable(group, b) || !link.Quiet(b.Net) })
 		p.Sweep(keep)
@@ -199,13 +200,13 @@ func (srv *Server) warm(g *groupPools, first User) {
 		if !open {
 			return
 		}
-		m := model{first, backend.Login{Caps: guessedCaps, MaxPacket: 1 << 30, Collation: 45, Attrs: []byte{}}}
+		m := warmLogin{first, backend.Login{Caps: guessedCaps, MaxPacket: 1 << 30, Collation: 45, Attrs: []byte{}}}
 		if group.Greeting != nil {
-			m.login.Extended = group.Greeting.Extended & extAdvertised
+			m.login.Extended = group.Greeting.Extended & login.ExtendedCaps
 		}
-		if latest := g.model.Load(); latest != nil {
+		if latest := g.latest.Load(); latest != nil {
 			if user, ok := srv.cfg.Directory.LookupUser(latest.user.Name); ok && user.HostGroup == group.Name {
-				m = model{latest.user, latest.login} // with its address and its key
+				m = warmLogin{latest.user, latest.login} // with its address and its key
 			}
 		}
 		if m.user = srv.account(m.user); m.user.needsClient(group) {
@@ -293,15 +294,15 @@ func pinKind(reason string) string {
 func (srv *Server) Pools() []PoolStats {
 	pinned := map[poolName]map[string]int{}
 	for _, s := range srv.all() {
-		s.mu.Lock()
-		if s.pinned != "" && s.backend != nil {
-			name := poolName{s.user.HostGroup, s.backend.Primary.Address}
+		s.ctl.mu.Lock()
+		if s.ctl.pinned != "" && s.ctl.backend != nil {
+			name := poolName{s.user.HostGroup, s.ctl.backend.Primary.Address}
 			if pinned[name] == nil {
 				pinned[name] = map[string]int{}
 			}
-			pinned[name][pinKind(s.pinned)]++
+			pinned[name][pinKind(s.ctl.pinned)]++
 		}
-		s.mu.Unlock()
+		s.ctl.mu.Unlock()
 	}
 	var list []PoolStats
 	for name, p := range srv.pools.all() {

@@ -47,7 +47,7 @@ func TestOrigin(t *testing.T) {
 		{"from elsewhere", []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}, told(2, false), ""},
 		{"without an end", here, []byte("PROXY TCP4 " + strings.Repeat("1", 200)), ""},
 		{"nonsense", here, []byte("PROXY nobody from nowhere\r\n"), ""},
-		{"a length that lies", here, append([]byte(originV2), 0x21, 0x11, 0xff, 0xff), ""},
+		{"a length that lies", here, append([]byte("\r\n\r\n\x00\r\nQUIT\n"), 0x21, 0x11, 0xff, 0xff), ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

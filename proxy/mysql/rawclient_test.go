@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -19,7 +20,7 @@ type rawClient struct {
 	salt []byte
 }
 
-const rawCaps = capAdvertised &^ (packet.CapConnectWithDB | packet.CapSessionTrack)
+const rawCaps = login.OfferedCaps &^ (packet.CapConnectWithDB | packet.CapSessionTrack)
 
 // raw logs in to address with the given capabilities.
 func raw(t *testing.T, address string, caps uint32) *rawClient {

@@ -18,11 +18,11 @@ var errReadWrites = errors.New("the answer to a read was lost, and that read wri
 
 // forbidWrites makes the next transaction read-only, if an earlier try of the read may have committed.
 func (s *session) forbidWrites(b *backend.Conn, x *exchange) error {
-	if !x.mayHaveRun || x.info.Class != sqltext.ClassRead || !s.autocommit() {
+	if !x.mayHaveRun || x.Info.Class != sqltext.ClassRead || !s.state.Autocommit() {
 		return nil
 	}
 	x.readOnlyOn = b
-	if err := s.runOwn(b, "SET TRANSACTION READ ONLY"); err != nil {
+	if err := b.Exec("SET TRANSACTION READ ONLY", s.srv.cfg.ReadTimeout); err != nil {
 		return fmt.Errorf("repeat a read: %v", err) // not wrapped: a refusal is not the answer to the client's command
 	}
 	return nil
@@ -36,23 +36,14 @@ func (x *exchange) wouldWrite(e *packet.Error) bool {
 // permitWrites undoes forbidWrites, because a read without a transactional table leaves that setting to the next transaction.
 func (s *session) permitWrites(x *exchange) {
 	b := x.readOnlyOn
-	if b == nil || b != s.backend || b.Busy {
+	if b == nil || b != s.ctl.backend || b.Busy {
 		return
 	}
 	if b.MySQL8 {
-		s.state.left.lose(sqltext.LeftWarnings)
+		s.state.LoseWarnings()
 	}
-	if err := s.runOwn(b, "ROLLBACK AND NO CHAIN NO RELEASE"); err != nil {
+	if err := b.Exec("ROLLBACK AND NO CHAIN NO RELEASE", s.srv.cfg.ReadTimeout); err != nil {
 		s.log.Debug("cannot end the repetition of a read", "address", b.Primary.Address, "error", err)
 		s.loseBackend()
 	}
-}
-
-// runOwn runs a statement of the proxy's that returns no rows.
-func (s *session) runOwn(b *backend.Conn, text string) error {
-	if err := b.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
-		return err
-	}
-	_, err := b.RunAll([]string{text})
-	return err
 }

@@ -5,26 +5,26 @@ import (
 	"fmt"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
-	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
 // refuse answers a command that was not sent.
 func (s *session) refuse(x *exchange, err error) error {
-	if serr := s.skipCommand(x.cmd); serr != nil {
+	if serr := s.client.SkipCommand(x.Cmd); serr != nil {
 		return serr
 	}
-	x.seq = x.cmd.seq
+	x.seq = x.Cmd.Seq
 	var e *packet.Error
 	var over bool
 	switch {
 	case errors.As(err, &e):
 		over = true // the server refuses the session, or the session cannot move
-	case errors.Is(err, errStopped) && s.stopped() == stopKilled:
+	case errors.Is(err, errStopped) && s.ctl.stopped() == stopKilled:
 		e, over = packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure, "Connection was killed"), true
-	case errors.Is(err, errStopped) && s.stopped() == stopRemoved:
+	case errors.Is(err, errStopped) && s.ctl.stopped() == stopRemoved:
 		e, over = errUserRemoved(), true
-	case errors.Is(err, errStopped) && s.stopped() == stopRewound:
+	case errors.Is(err, errStopped) && s.ctl.stopped() == stopRewound:
 		e, over = errRewound(s.user.HostGroup), true
 	case errors.Is(err, errStopped):
 		e, over = packet.Errorf(packet.CodeServerShutdown, packet.StateConnectionFailure, "Server shutdown in progress"), true
@@ -35,7 +35,7 @@ func (s *session) refuse(x *exchange, err error) error {
 		s.srv.stats.heldOut.Add(1)
 	case poolFull(err):
 		// A connector's opening SET is a part of its login, and fails like one.
-		e, over = errPoolFull(s.group, err), !s.connected && s.countedOn(x)
+		e, over = errPoolFull(s.group, err), !s.state.Connected() && s.state.CountedOn(&x.Statement)
 	case errors.Is(err, errGroupUnknown):
 		e = errNoGroup(s.user.HostGroup)
 	case errors.Is(err, errClientGone):
@@ -50,7 +50,7 @@ func (s *session) refuse(x *exchange, err error) error {
 // statements may depend on the command. Writes after a refused BEGIN would commit one by one, and
 // writes after a refused USE would reach the wrong database.
 func (s *session) deny(x *exchange, e *packet.Error, over bool) error {
-	if !over && s.countedOn(x) {
+	if !over && s.state.CountedOn(&x.Statement) {
 		e, over = errCountedOn(e), true
 	}
 	if err := s.sendError(x.seq, e); err != nil {
@@ -62,42 +62,34 @@ func (s *session) deny(x *exchange, e *packet.Error, over bool) error {
 	return nil
 }
 
-// countedOn reports whether later statements may depend on the command's effect on the session,
-// such as an open transaction.
-func (s *session) countedOn(x *exchange) bool {
-	info := x.info
-	if x.prepares != nil {
-		info = x.prepares
-	}
-	return !s.inTransaction() && (info.CountedOn || info.Class > sqltext.ClassRead && !s.autocommit())
-}
-
 // reject answers a command with the proxy's own error. The session continues.
-func (s *session) reject(cmd *command, e *packet.Error) error {
-	if err := s.skipCommand(cmd); err != nil {
+func (s *session) reject(cmd *frontend.Command, e *packet.Error) error {
+	if err := s.client.SkipCommand(cmd); err != nil {
 		return err
 	}
-	if err := s.sendError(cmd.seq, e); err != nil {
+	if err := s.sendError(cmd.Seq, e); err != nil {
 		return fmt.Errorf("client: %w", err)
 	}
 	return nil
 }
 
-// skipCommand consumes a command, including the part beyond the buffer.
-func (s *session) skipCommand(cmd *command) error {
-	if cmd.raw == nil {
-		return nil
+// fatal answers a command with an error and ends the session.
+func (s *session) fatal(cmd *frontend.Command, e *packet.Error) error {
+	if err := s.reject(cmd, e); err != nil {
+		return err
 	}
-	if !cmd.complete {
-		if err := s.client.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
-			return err
-		}
-	}
-	cmd.raw = nil
-	seq, err := s.client.SkipPacket(cmd.head())
-	cmd.seq = seq
-	if err != nil {
-		return fmt.Errorf("read command: %w", err)
-	}
-	return nil
+	return fmt.Errorf("%w: %w", errSessionOver, e)
+}
+
+// sendError answers the client with an error. seq is that of the packet before.
+func (s *session) sendError(seq byte, e *packet.Error) error {
+	s.activity.refusal = e.Code
+	s.srv.stats.errors.Add(1)
+	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendERR(nil, e)))
+}
+
+// sendOK answers the client with a plain OK.
+func (s *session) sendOK(seq byte) error {
+	s.login.ForgetGreeting()
+	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendOK(nil, s.state.Status())))
 }

@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -37,6 +40,7 @@ func (c *scriptConn) Write(p []byte) (int, error) {
 	return c.out.Write(p)
 }
 
+func (c *scriptConn) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
 func (c *scriptConn) Close() error                     { return nil }
 func (c *scriptConn) SetReadDeadline(time.Time) error  { return nil }
 func (c *scriptConn) SetWriteDeadline(time.Time) error { return nil }
@@ -46,9 +50,10 @@ func (c *scriptConn) SetDeadline(time.Time) error      { return nil }
 func fuzzSession(answer []byte, caps uint32) (*session, *backend.Conn, *scriptConn) {
 	rng := rand.New(rand.NewPCG(uint64(len(answer)), 1))
 	out := &scriptConn{}
-	s := &session{client: link.New(out, 16), state: sessionState{limit: 1000}}
+	s := newSession(&Server{cfg: Config{MaxStateBytes: 1000}.withDefaults()}, out)
+	s.client.Link = link.New(out, 16)
 	b := &backend.Conn{Link: link.Link{Net: &scriptConn{in: answer, rng: rng, most: 1 + len(answer)/3}}, Caps: caps}
-	b.PassTo(&s.client)
+	b.PassTo(&s.client.Link)
 	return s, b, out
 }
 
@@ -79,13 +84,12 @@ func FuzzRelay(f *testing.F) {
 		if deprecated {
 			caps = packet.CapDeprecateEOF
 		}
-		for i, read := range []func(*session, *backend.Conn, *exchange) error{relayResults, relayFetched, relayOne,
-			func(s *session, b *backend.Conn, x *exchange) error { return s.relayPrepared(b, x, &stmt{}) }} {
+		for i, kind := range []answerKind{answerResults, answerRows, answerOne, answerPrepared} {
 			s, b, out := fuzzSession(bytes.Clone(answer), caps)
-			s.srv = &Server{cfg: Config{}.withDefaults()}
 			s.client.Net.(*scriptConn).rng = rand.New(rand.NewPCG(1, 1))
-			x := &exchange{cmd: &command{raw: []byte{}, complete: true}, info: sqltext.InfoWrite}
-			err := read(s, b, x)
+			x := newExchange(&frontend.Command{Raw: []byte{}, Complete: true}, sqltext.InfoWrite, kind)
+			x.preparing = &prepared.Stmt{}
+			err := s.relay(b, x)
 			if err == nil {
 				err = b.Pass()
 			}
@@ -98,7 +102,7 @@ func FuzzRelay(f *testing.F) {
 		s, b, _ := fuzzSession(bytes.Clone(answer), caps)
 		b.PassTo(nil)
 		if kind, row, err := b.ReadSingleRow(); err == nil {
-			if set, err := literal(kind.Code, row); err == nil && set == "" {
+			if set, err := state.Literal(kind.Code, row); err == nil && set == "" {
 				t.Error("an empty literal")
 			}
 		}

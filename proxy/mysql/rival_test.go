@@ -27,7 +27,7 @@ func newRivalry(p *testProxy, primary, replica *mariadb, limit int) *rivalry {
 // sessionOf returns the session of the client with a local address, or nil.
 func (r *rivalry) sessionOf(address string) *session {
 	for _, s := range r.all() {
-		if s.remote == address {
+		if s.client.Remote == address {
 			return s
 		}
 	}
@@ -41,12 +41,12 @@ func (r *rivalry) whenIdle(address string, f func(*session)) error {
 		if s == nil {
 			return nil
 		}
-		s.mu.Lock()
-		woken, idle := s.ahead, s.idle && s.ahead == nil
+		s.ctl.mu.Lock()
+		woken, idle := s.ctl.idle.done, s.ctl.idle.waiting() && s.ctl.idle.done == nil
 		if idle {
 			f(s)
 		}
-		s.mu.Unlock()
+		s.ctl.mu.Unlock()
 		if idle {
 			return nil
 		}
@@ -60,8 +60,7 @@ func (r *rivalry) whenIdle(address string, f func(*session)) error {
 
 // inGrace reports whether an idle session may keep its connection for a question about its last statement.
 func inGrace(s *session) bool {
-	left := s.state.left.present
-	return s.pooling.counting || left&sqltext.LeftWarnings != 0 || s.pooling.careful && left&sqltext.LeftCounts != 0
+	return s.borrower.counting || s.state.Has(sqltext.LeftWarnings) || s.borrower.readsCounts && s.state.Has(sqltext.LeftCounts)
 }
 
 // take takes a client's server connection, unless its session is pinned. With graceOver, it does so as after a long
@@ -84,16 +83,16 @@ func (r *rivalry) take(address string, graceOver bool) (taken, kept bool, err er
 	for asked, end := false, time.Now().Add(time.Minute); time.Now().Before(end); asked = true {
 		var key any
 		err := r.whenIdle(address, func(s *session) {
-			kept = s.backend != nil
-			if !kept || s.backend.Slot == nil || s.pinReason() != "" || inGrace(s) && !graceOver {
+			kept = s.ctl.backend != nil
+			if !kept || s.ctl.backend.Slot == nil || s.borrower.pinReason() != "" || inGrace(s) && !graceOver {
 				return
 			}
-			if key = s.backend.Slot.Key(); inGrace(s) {
-				s.backend.Slot.Rest(pool.Plain, func() {
-					s.mu.Lock()
-					defer s.mu.Unlock()
-					if s.idle {
-						s.wake()
+			if key = s.ctl.backend.Slot.Key(); inGrace(s) {
+				s.ctl.backend.Slot.Rest(pool.Plain, func() {
+					s.ctl.mu.Lock()
+					defer s.ctl.mu.Unlock()
+					if s.ctl.idle.waiting() {
+						s.ctl.wake()
 					}
 				})
 			}

@@ -126,7 +126,7 @@ func TestPrewarm(t *testing.T) {
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps)
 	c.must("SET @x = 4")
-	on := func(s *mariadb) string { // MySQL's witness has the same user, and no database
+	on := func(s *mariadb) string { // MySQL's commitChecker has the same user, and no database
 		return s.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE user = ? AND db = 'shop'", testUser)
 	}
 	old, _, _ := p.gate.Current()

@@ -96,23 +96,23 @@ func awaitKillable(ctx context.Context, b *backend.Conn, thread uint32, timeout 
 // killedThread reports whether the command may run a KILL on the server, and of which thread.
 func (s *session) killedThread(x *exchange) (thread uint32, kills bool) {
 	switch {
-	case x.cmd.code() == packet.ComProcessKill && len(x.cmd.data) >= 5:
-		return binary.LittleEndian.Uint32(x.cmd.data[1:5]), true
-	case x.info.Kill != nil:
-		return uint32(x.info.Kill.ID), true
-	case x.info.Kills:
+	case x.Cmd.Code() == packet.ComProcessKill && len(x.Cmd.Data) >= 5:
+		return binary.LittleEndian.Uint32(x.Cmd.Data[1:5]), true
+	case x.Info.Kill != nil:
+		return uint32(x.Info.Kill.ID), true
+	case x.Info.Kills:
 		return unknownThread, true
 	}
-	hides := x.info.Opaque && x.info.Dynamic // EXECUTE, or a compound statement
-	if !hides && x.info.Effects == nil {
+	hides := x.Info.Opaque && x.Info.Dynamic // EXECUTE, or a compound statement
+	if !hides && x.Info.Effects == nil {
 		return unknownThread, false
 	}
-	text := x.cmd.body()
-	if x.stmt != nil {
-		text = x.stmt.text
+	text := x.Cmd.Body()
+	if x.Stmt != nil {
+		text = x.Stmt.Text
 	}
 	named := killWord.Match(text)
-	s.storedKill = s.storedKill || named && x.info.Effects != nil
+	s.storedKill = s.storedKill || named && x.Info.Effects != nil
 	return unknownThread, hides && (named || s.storedKill)
 }
 
@@ -122,21 +122,21 @@ func (s *session) performSparingCommits(ctx context.Context, b *backend.Conn, x 
 	if !kills {
 		return s.perform(b, x)
 	}
-	x.seq = x.cmd.seq
+	x.seq = x.Cmd.Seq
 	seen, err := awaitKillable(ctx, b, thread, s.srv.cfg.ReadTimeout)
 	if e := (*packet.Error)(nil); errors.As(err, &e) {
-		if err := s.skipCommand(x.cmd); err != nil {
+		if err := s.client.SkipCommand(x.Cmd); err != nil {
 			return &link.PassError{Err: err}
 		}
-		x.seq = x.cmd.seq
+		x.seq = x.Cmd.Seq
 	}
 	if err != nil {
 		return err
 	}
 	if seen {
 		if target := s.srv.sessionOn(b.Primary.Address, thread); target != nil {
-			done := target.kills.begin()
-			defer func() { done(x.sent && x.err == nil) }()
+			done := target.ctl.kills.begin()
+			defer func() { done(x.sent && x.Err == nil) }()
 		}
 	}
 	return s.perform(b, x)
@@ -145,13 +145,13 @@ func (s *session) performSparingCommits(ctx context.Context, b *backend.Conn, x 
 // sessionOn returns the session that uses a server's thread, or nil.
 func (srv *Server) sessionOn(address string, thread uint32) *session {
 	for _, s := range srv.all() {
-		s.mu.Lock()
-		b := s.backend
+		s.ctl.mu.Lock()
+		b := s.ctl.backend
 		uses := b != nil && b.ThreadID == thread && b.Primary.Address == address
 		if uses {
 			b.Private = true // the KILL must not reach the connection's next owner
 		}
-		s.mu.Unlock()
+		s.ctl.mu.Unlock()
 		if uses {
 			return s
 		}
@@ -187,11 +187,11 @@ func (w *killWatch) take() bool {
 // mayCommit reports whether the command may commit a write. It is false for a KILL by id, so two
 // sessions that kill each other never wait for each other's killWatch.
 func (x *exchange) mayCommit() bool {
-	return x.info.Kill == nil && (x.info.Class >= sqltext.ClassDML || x.inTx && x.endsTransaction())
+	return x.Info.Kill == nil && (x.Info.Class >= sqltext.ClassDML || x.InTx && x.EndsTransaction())
 }
 
 // mayHaveCommitted reports whether the result that ends with ok may stand for a commit.
 func (x *exchange) mayHaveCommitted(ok packet.OK) bool {
-	uncommitted := x.info.Class == sqltext.ClassDML && x.info.Count == 1 && ok.Status&packet.StatusInTrans != 0
+	uncommitted := x.Info.Class == sqltext.ClassDML && x.Info.Count == 1 && ok.Status&packet.StatusInTrans != 0
 	return x.mayCommit() && !uncommitted
 }

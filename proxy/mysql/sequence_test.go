@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -131,7 +132,7 @@ func (q *sequencer) play(t *testing.T, rounds []round, caps uint32, want []strin
 	address, proxied := q.primary.addr, want != nil
 	if proxied {
 		address = q.addr
-		q.pools.of("main").careful.Clear()
+		q.pools.of("main").readsCounts.Clear()
 	}
 	client, rival := newSequenceClient(t, address, caps), newSequenceClient(t, address, caps)
 	defer client.l.Net.Close()
@@ -140,7 +141,7 @@ func (q *sequencer) play(t *testing.T, rounds []round, caps uint32, want []strin
 	rival.do("execute SELECT id FROM items WHERE name=? ORDER BY id <- 12345")
 	step := func(who string, c sequenceClient, statements []string) (same bool) {
 		for i, statement := range statements {
-			if i > 0 && strings.Contains(answers[len(answers)-1], "=> error") && asksCount.MatchString(statement) {
+			if i > 0 && strings.Contains(answers[len(answers)-1], "=> error") && state.AsksCount.MatchString(statement) {
 				statement = "SHOW ERRORS" // a failed statement has no counts
 			}
 			do := c.do

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/newcomers"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -23,12 +24,12 @@ var ErrServerClosed = errors.New("mysql: server is closed")
 type Server struct {
 	cfg Config
 
-	functions sync.Map // by a server's version: see functionsOf
+	functions sync.Map // the results of functionsOf, by a server's version
 
 	tls   *tls.Config // nil: clients are not offered TLS
 	stats counters
 
-	failed  failedLogins
+	failed  login.Throttle
 	visits  visits
 	queries queryWatch
 	pools   pools
@@ -36,22 +37,22 @@ type Server struct {
 
 	ctx    context.Context // cancelled to abort all sessions
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // sessions, witnesses and the sweeper
+	wg     sync.WaitGroup // sessions, commitCheckers and the sweeper
 
 	examining chan struct{} // a slot for each idle session that is being examined
 
-	mu        sync.Mutex
-	draining  bool
-	sweeping  bool
-	listeners map[net.Listener]bool
-	sessions  map[uint32]*session
-	logins    newcomers.List[*session] // sessions that have not logged in
-	warned    time.Time
-	perUser   map[string]int
-	refusals  map[string]time.Time // the last one at each user's limit
-	overflow  time.Time            // the last refusal at the server's limit
-	nextID    uint32
-	witnesses map[string]*witness // by address
+	mu             sync.Mutex
+	draining       bool
+	sweeping       bool
+	listeners      map[net.Listener]bool
+	sessions       map[uint32]*session
+	logins         newcomers.List[*session] // sessions that have not logged in
+	warned         time.Time
+	perUser        map[string]int
+	refusals       map[string]time.Time // the last one at each user's limit
+	overflow       time.Time            // the last refusal at the server's limit
+	nextID         uint32
+	commitCheckers map[string]*commitChecker // by address
 
 	dialMu sync.Mutex
 	dials  map[string]*dialQueue
@@ -63,16 +64,16 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	srv := &Server{
-		cfg:       cfg.withDefaults(),
-		tls:       clientTLS(cfg.TLS),
-		examining: make(chan struct{}, maxExamining),
-		listeners: make(map[net.Listener]bool),
-		sessions:  make(map[uint32]*session),
-		perUser:   make(map[string]int),
-		refusals:  make(map[string]time.Time),
-		witnesses: make(map[string]*witness),
-		dials:     make(map[string]*dialQueue),
-		nextID:    rand.Uint32(), // makes equal ids on two proxies unlikely
+		cfg:            cfg.withDefaults(),
+		tls:            login.TLSConfig(cfg.TLS),
+		examining:      make(chan struct{}, maxExamining),
+		listeners:      make(map[net.Listener]bool),
+		sessions:       make(map[uint32]*session),
+		perUser:        make(map[string]int),
+		refusals:       make(map[string]time.Time),
+		commitCheckers: make(map[string]*commitChecker),
+		dials:          make(map[string]*dialQueue),
+		nextID:         rand.Uint32(), // makes equal ids on two proxies unlikely
 	}
 	if err := srv.queries.open(srv.cfg); err != nil {
 		return nil, err
@@ -136,9 +137,6 @@ func (srv *Server) unlisten(ln net.Listener) {
 	_ = ln.Close() // closed already, unless accepting failed
 }
 
-// idleBufferSize is what a client's link keeps between commands. Most commands fit.
-const idleBufferSize = 1 << 10
-
 // welcome starts a client's session or refuses the client. At the limit, an unfinished login of
 // the source with the most is closed, so that silent connections cannot keep clients out.
 func (srv *Server) welcome(nc net.Conn) {
@@ -148,8 +146,7 @@ func (srv *Server) welcome(nc net.Conn) {
 			srv.cfg.Logger.Debug("cannot enable keep-alive", "client", nc.RemoteAddr().String(), "error", err)
 		}
 	}
-	s := &session{srv: srv, log: srv.cfg.Logger, remote: remoteOf(nc), local: nc.RemoteAddr().Network() == "unix", salt: packet.NewSalt(),
-		client: link.New(link.Prompt(nc), idleBufferSize)}
+	s := newSession(srv, nc)
 	var silent *session
 	source := newcomers.Source(nc.RemoteAddr())
 	srv.mu.Lock()
@@ -164,11 +161,11 @@ func (srv *Server) welcome(nc net.Conn) {
 	if !closed && !full {
 		for {
 			srv.nextID++
-			if s.id = proxyIDs + srv.nextID%proxyIDCount; srv.sessions[s.id] == nil {
+			if s.client.ID = proxyIDs + srv.nextID%proxyIDCount; srv.sessions[s.client.ID] == nil {
 				break
 			}
 		}
-		srv.sessions[s.id] = s
+		srv.sessions[s.client.ID] = s
 		srv.logins.AddFrom(s, source)
 		srv.stats.connections.Add(1)
 		srv.wg.Go(func() { s.run(srv.ctx) })
@@ -179,7 +176,7 @@ func (srv *Server) welcome(nc net.Conn) {
 	}
 	if silent != nil {
 		srv.stats.refused.Add(1)
-		silent.end(stopDrain)
+		silent.ctl.end(stopDrain)
 	}
 	switch {
 	case closed:
@@ -198,7 +195,7 @@ func (srv *Server) remove(s *session) {
 	srv.uncountUser(s)
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
-	delete(srv.sessions, s.id)
+	delete(srv.sessions, s.client.ID)
 	srv.logins.Remove(s)
 	srv.stats.connections.Add(-1)
 }
@@ -259,17 +256,17 @@ func (srv *Server) Shutdown(ctx context.Context) error {
 	}
 	srv.mu.Unlock()
 	for _, s := range srv.all() {
-		s.end(stopDrain)
+		s.ctl.end(stopDrain)
 	}
 	srv.waitSessions(ctx)
 	cut := srv.all()
 	for _, s := range cut {
-		s.end(stopShutdown)
+		s.ctl.end(stopShutdown)
 	}
 	srv.cancel()
 	srv.wg.Wait()
 	srv.queries.close()
-	srv.dismissWitnesses(nil, 0)
+	srv.closeIdleCheckers(nil, 0)
 	srv.closePools()
 	srv.sweepRouters(true)
 	if len(cut) > 0 {

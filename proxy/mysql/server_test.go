@@ -19,6 +19,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -88,7 +89,7 @@ func TestPlugins(t *testing.T) {
 			t.Fatal(err)
 		}
 		g, err := packet.ParseGreeting(payload)
-		if err != nil || g.Caps&capAdvertised != capAdvertised || g.Version != defaultGreeting.Version || g.Plugin != packet.PluginNative {
+		if err != nil || g.Caps&login.OfferedCaps != login.OfferedCaps || g.Version != defaultGreeting.Version || g.Plugin != packet.PluginNative {
 			t.Fatalf("greeting %+v, %v", g, err)
 		}
 		r := packet.HandshakeResponse{Caps: rawCaps, User: testUser, Plugin: tt.named, Auth: make([]byte, 32), Collation: 45}

@@ -14,8 +14,8 @@ const sessionsPageBytes = 400 << 10
 
 // Sessions returns a page of the sessions that match.
 func (srv *Server) Sessions(r api.ProxySessionsRequest) (page api.ProxySessionsAnswer) {
-	all := slices.DeleteFunc(srv.all(), func(s *session) bool { return s.id <= r.After || r.ID != 0 && s.id != r.ID })
-	slices.SortFunc(all, func(a, b *session) int { return cmp.Compare(a.id, b.id) })
+	all := slices.DeleteFunc(srv.all(), func(s *session) bool { return s.client.ID <= r.After || r.ID != 0 && s.client.ID != r.ID })
+	slices.SortFunc(all, func(a, b *session) int { return cmp.Compare(a.client.ID, b.client.ID) })
 	size := 0
 	for _, s := range all {
 		v := s.view()
@@ -24,7 +24,7 @@ func (srv *Server) Sessions(r api.ProxySessionsRequest) (page api.ProxySessionsA
 		}
 		page.Sessions = append(page.Sessions, v)
 		if size += 700 + 6*(len(v.User)+len(v.Database)+len(v.Pinned)+len(v.Statement)); size > sessionsPageBytes {
-			page.Next = s.id
+			page.Next = s.client.ID
 			break
 		}
 	}
@@ -33,29 +33,29 @@ func (srv *Server) Sessions(r api.ProxySessionsRequest) (page api.ProxySessionsA
 
 // view describes the session to another goroutine.
 func (s *session) view() api.ClientSession {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	v := api.ClientSession{ID: s.id, User: s.user.Name, Client: s.remote, HostGroup: s.user.HostGroup, State: "running", ForMS: -1}
+	s.ctl.mu.Lock()
+	defer s.ctl.mu.Unlock()
+	v := api.ClientSession{ID: s.client.ID, User: s.user.Name, Client: s.client.Remote, HostGroup: s.user.HostGroup, State: "running", ForMS: -1}
 	if name := s.activity.database.Load(); name != nil {
 		v.Database = *name
 	}
 	switch {
 	case s.user.Name == "":
 		v.State = "login"
-	case s.idle: // the session's own fields rest
-		if v.State, v.Database = "idle", shownName(s.state.db); s.inTransaction() {
+	case s.ctl.idle.waiting(): // the session's goroutine does not change its state meanwhile
+		if v.State, v.Database = "idle", shownName(s.state.Database()); s.state.InTransaction() {
 			v.State = "transaction"
 		}
-	case s.wait != nil:
+	case s.ctl.wait != nil:
 		v.State = "waiting"
 	}
-	if b := s.backend; b != nil {
+	if b := s.ctl.backend; b != nil {
 		v.Server, v.Thread = b.Primary.Address, b.ThreadID
 	}
-	if r := s.reading; r != nil && r.conn != nil {
+	if r := s.ctl.reading; r != nil && r.conn != nil {
 		v.Server, v.Thread = r.conn.Primary.Address, r.conn.ThreadID
 	}
-	v.Pinned = shownName(s.pinned)
+	v.Pinned = shownName(s.ctl.pinned)
 	if since := s.activity.since.Load(); since != 0 && s.srv.queries.table != nil {
 		v.ForMS = (s.srv.queries.now() - time.Duration(since)).Milliseconds()
 	}
@@ -73,9 +73,9 @@ func (srv *Server) KillSession(ctx context.Context, r api.ProxySessionKillReques
 	if target == nil {
 		return answer, gone
 	}
-	target.mu.Lock()
+	target.ctl.mu.Lock()
 	owner := target.user
-	target.mu.Unlock()
+	target.ctl.mu.Unlock()
 	if owner.Name != r.User {
 		return answer, gone
 	}
@@ -87,7 +87,7 @@ func (srv *Server) KillSession(ctx context.Context, r api.ProxySessionKillReques
 		return answer, api.Errorf(api.MySQLQuery, "the statement of session %d was not killed: %v", r.ID, err)
 	case err != nil:
 		answer.Running = err.Error()
-		target.end(stopKilled)
+		target.ctl.end(stopKilled)
 	}
 	return answer, nil
 }

@@ -5,15 +5,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 	"unique"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/route"
-	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/lease"
 )
@@ -22,30 +20,29 @@ import (
 
 // splitting is a session's state of the read split.
 type splitting struct {
-	gate    *gate.Gate // of router
+	gate    *gate.Gate // the gate for which router was looked up
 	router  *route.Router
 	user    User          // as configured at the latest command
 	began   lease.Instant // the user's first command; an older connection may have privileges that were revoked
-	wrote   bool          // since the last read, or unknown
+	wrote   bool          // the session may have written since its last read on a replica
 	since   lease.Instant // the session's own writes ended before this moment
 	knowsID bool          // the client has read CONNECTION_ID(), and may KILL by that id
+
+	settings *replicaSettings // as last computed
+	lastRead lastRead
 }
 
-// replicaSettings is what a connection to a replica needs of a session.
+// replicaSettings are a session's settings, with the key under which it shares connections to replicas.
 type replicaSettings struct {
-	of    settingsVersion
-	key   route.Key
-	texts []string
-	scope scope
-	bound bool // a setting makes reads depend on the connection
+	state.Settings
+	of  settingsVersion
+	key route.Key
 }
 
 // settingsVersion changes whenever replicaSettings may.
 type settingsVersion struct {
-	seq          uint64
-	db           string
-	caps         uint32
-	start, flags uint16
+	state state.SettingsVersion
+	caps  uint32
 
 	user                     User // as configured
 	clientAddress, encrypted bool
@@ -53,38 +50,29 @@ type settingsVersion struct {
 
 // replicaKey holds all that sessions must agree on to share a connection to a replica.
 type replicaKey struct {
-	user     string
-	login    poolKey
-	settings string
+	user      string
+	login     poolKey
+	collation int // of COM_CHANGE_USER, or -1
+	settings  string
 }
 
-// textOf returns the SQL of a query or an execution, or nil.
-func (s *session) textOf(x *exchange) (text []byte) {
-	switch x.cmd.code() {
-	case packet.ComQuery:
-		text, _ = packet.QueryText(x.cmd.body(), s.caps)
-	case packet.ComStmtExecute:
-		text = x.stmt.text
-	}
-	return text
-}
-
-// split is exchange for a host group in which some user has ReadSplit.
+// split routes a command of a host group in which some user has ReadSplit. A plain read tries a replica. All other commands, and
+// the reads that no replica can serve, go to the primary.
 func (s *session) split(ctx context.Context, x *exchange) error {
-	sp, text := &s.splitting, s.textOf(x)
+	sp, text := &s.splitting, x.Text()
 	splits := s.followSplit()
-	sp.wrote = sp.wrote || !splits || x.info.Class >= sqltext.ClassBegin
+	sp.wrote = sp.wrote || !splits || x.Info.Class >= sqltext.ClassBegin
 	sp.knowsID = sp.knowsID || splits && mentionsOf(text).connectionID
 	switch {
-	case sp.router != nil && x.info.Class == sqltext.ClassWrite && mayChangeViews(text):
+	case sp.router != nil && x.Info.Class == sqltext.ClassWrite && mayChangeViews(text):
 		defer sp.router.Views.Changing()()
-	case splits && x.info.Class == sqltext.ClassRead:
+	case splits && x.Info.Class == sqltext.ClassRead:
 		why, err := s.tryReplica(ctx, x, text)
 		if why == route.None {
 			return err
 		}
 		sp.router.OnPrimary(why)
-		if err := s.awaitTruePrimary(ctx, x); err != nil {
+		if err := s.awaitCurrentPrimary(ctx, x); err != nil {
 			return s.refuse(x, err)
 		}
 	}
@@ -105,17 +93,17 @@ func (s *session) followSplit() bool {
 		sp.gate, sp.router, sp.began = group.Gate, s.srv.routerOf(group), lease.Now()
 		sp.wrote = sp.wrote || !s.user.ReadSplit // the split began after the login
 	}
-	if !s.bound() {
+	if !s.state.Bound() {
 		s.group = group
 	}
 	sp.user, _ = directory.LookupUser(s.user.Name)
 	return sp.user.ReadSplit && sp.user.HostGroup == s.user.HostGroup
 }
 
-// awaitTruePrimary delays a read that would go to a primary which this proxy has not yet seen replaced. Other proxies may
+// awaitCurrentPrimary delays a read that would go to a primary which this proxy has not yet seen replaced. Other proxies may
 // be writing to the successor. A statement with a ticket needs no such check, because it runs under a lease.
-func (s *session) awaitTruePrimary(ctx context.Context, x *exchange) error {
-	if s.bound() || x.info.NeedsTicket(s.autocommit()) {
+func (s *session) awaitCurrentPrimary(ctx context.Context, x *exchange) error {
+	if s.state.Bound() || x.Info.NeedsTicket(s.state.Autocommit()) {
 		return nil
 	}
 	var since time.Time
@@ -123,7 +111,7 @@ func (s *session) awaitTruePrimary(ctx context.Context, x *exchange) error {
 		if since = cmp.Or(since, time.Now()); time.Since(since) > s.backendWait() {
 			return errReplaced
 		}
-		if err := s.pause(ctx, retryMin); err != nil {
+		if err := s.ctl.pause(ctx, s.group.Gate, retryMin); err != nil {
 			return err
 		}
 		if !s.followSplit() {
@@ -151,15 +139,16 @@ func mayChangeViews(text []byte) bool {
 // tryReplica serves a read on a replica, or says why the primary must. With route.None the command is over, and the error
 // is that of exchange.
 func (s *session) tryReplica(ctx context.Context, x *exchange, text []byte) (route.Reason, error) {
-	if s.inTransaction() || !s.autocommit() {
+	if s.state.InTransaction() || !s.state.Autocommit() {
 		return route.Transaction, nil
 	}
-	by := route.Reader{User: s.user.Name, Database: s.state.db, NoBackslash: s.noBackslash()}
-	read, plain := sqltext.PlainRead(text, x.info, by.NoBackslash)
+	by := route.Reader{User: s.user.Name, Database: s.state.Database(), NoBackslash: s.state.NoBackslash()}
+	read, plain := sqltext.PlainRead(text, x.Info, by.NoBackslash)
 	switch {
-	case !plain || len(read.Tables) == 0 || !x.cmd.complete || x.stmt != nil && !s.plainExecution(x):
+	case !plain || len(read.Tables) == 0 || !x.Cmd.Complete || x.Stmt != nil && !x.Stmt.SelfContained(x.Cmd):
 		return route.Statement, nil
-	case s.boundToPrimary() || x.stmt != nil && !x.stmt.scope.equal(s.replicaSettings().scope):
+	case s.ctl.ticket != nil || s.splitting.knowsID || s.state.ReadsNeedPrimary() || s.replicaSettings().NeedPrimary,
+		x.Stmt != nil && !x.Stmt.Scope.Equal(s.replicaSettings().Scope):
 		return route.Session, nil
 	case s.splitting.router.Views.Unsafe(by, read.Tables):
 		return route.View, nil
@@ -170,56 +159,20 @@ func (s *session) tryReplica(ctx context.Context, x *exchange, text []byte) (rou
 	return s.readOnReplica(ctx, x, read, by, route.Need{Staleness: s.splitting.user.MaxStaleness, Since: s.splitting.since})
 }
 
-func (sc scope) equal(o scope) bool { return sc.db == o.db && slices.Equal(sc.settings, o.settings) }
-
-// plainExecution reports whether an execution is complete in itself, and opens no cursor.
-func (s *session) plainExecution(x *exchange) bool {
-	const cursorFlags = 0x07
-	st, data := x.stmt, x.cmd.data
-	if len(data) < 10 || data[5]&cursorFlags != 0 || st.cursor || st.long != nil || st.longLost {
-		return false
-	}
-	layout, ok := packet.ParseExecute(data, st.params, s.caps)
-	return st.params == 0 || ok && (layout.Bound || st.types != nil && layout.Count == st.params)
-}
-
-// boundToPrimary reports whether a plain read may depend on the session's own connection, or would change it. A read
-// clears the warnings, and uses up a SET TRANSACTION.
-func (s *session) boundToPrimary() bool {
-	st := &s.state
-	return !s.connected || s.bound() || s.ticket != nil || s.splitting.knowsID || len(s.unread) > 0 || len(st.once) > 0 || st.scopeUnknown || st.reportDue ||
-		st.falseModes != 0 || st.left.present&sqltext.LeftWarnings != 0 || st.unmovable() != "" || s.replicaSettings().bound
-}
-
-// replicaSettings returns the session's settings. A plain read needs neither user variables nor the statements of PREPARE.
+// replicaSettings returns the session's settings, which it computes again only after a change.
 func (s *session) replicaSettings() *replicaSettings {
-	st := &s.state
-	version := settingsVersion{st.seq, st.db, s.caps, s.start.flags & backend.ModeFlags, s.status & backend.ModeFlags,
-		s.splitting.user, s.group.ClientAddress, s.group.TLS != nil}
-	if st.forReads != nil && st.forReads.of == version {
-		return st.forReads
+	sp := &s.splitting
+	version := settingsVersion{s.state.SettingsVersion(), s.client.Caps, sp.user, s.group.ClientAddress, s.group.TLS != nil}
+	if sp.settings != nil && sp.settings.of == version {
+		return sp.settings
 	}
-	set := &replicaSettings{of: version, scope: st.scope(), bound: sqltext.SystemSchema(st.db)}
-	if use, ok := st.records[useKey]; ok && !slices.Equal(use.scope.settings, set.scope.settings) {
-		set.bound = true // a replica gets only the latest character set
-	}
-	var records []record
-	for key, r := range st.records {
-		if key[0] != '@' && key != insertIDKey && !strings.HasPrefix(key, "prepare ") {
-			records, set.bound = append(records, r), set.bound || bindsReads(key, r.text)
-		}
-	}
-	slices.SortFunc(records, record.compare)
-	for _, r := range records {
-		set.texts = append(set.texts, r.text)
-	}
+	set := &replicaSettings{Settings: s.state.Settings(), of: version}
 	collation := -1
-	if s.changedTo != nil {
-		collation = int(*s.changedTo)
+	if s.client.ChangedTo != nil {
+		collation = int(*s.client.ChangedTo)
 	}
-	set.key = unique.Make(replicaKey{s.user.Name, keyOf(gate.Primary{}, s.replicaLogin(s.srv.account(s.user))),
-		fmt.Sprintf("%d %t %q %d %d %q", collation, st.wasReset, st.db, version.start, version.flags, set.texts)})
-	st.forReads = set
+	set.key = unique.Make(replicaKey{s.user.Name, keyOf(gate.Primary{}, s.replicaLogin(s.srv.account(s.user))), collation, set.Key})
+	sp.settings = set
 	return set
 }
 
@@ -228,18 +181,4 @@ func (s *session) replicaLogin(user User) backend.Login {
 	p := s.loginParams(user)
 	p.Attrs = nil
 	return p
-}
-
-// bindsReads reports whether a recorded SET makes reads depend on the session's own connection.
-func bindsReads(key, text string) bool {
-	switch key {
-	case "sql_log_bin": // its writes may have reached no replica
-		return true
-	case "rand_seed1", "rand_seed2": // each RAND() changes the connection
-		return true
-	case "profiling", "optimizer_trace", "sql_auto_is_null", "session_track_transaction_info":
-		value := strings.ToUpper(strings.Trim(text[strings.IndexByte(text, '=')+1:], "'"))
-		return value != "0" && value != "OFF"
-	}
-	return false
 }

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/api"
@@ -17,33 +20,32 @@ import (
 
 // lastRead is the session's latest read, if a replica has served it.
 type lastRead struct {
-	pending bool
+	pending bool // the primary's connection lacks the read's counts and warnings
 	latest  bool // no statement has followed
 	rows    uint64
 	// again is the command, if only running it restores what it left: it had warnings, or skipped rows.
 	// After an error it is a SIGNAL of that error.
 	again []byte
-	stmt  *stmt // of again; nil for a query
-	scope scope // of again
+	stmt  *prepared.Stmt // of again; nil for a query
+	scope prepared.Scope // of again
 }
 
-// servedByReplica is concluded for a read on a replica. y is the exchange that ran there.
+// servedByReplica is afterAnswer for a read on a replica. y is the exchange that ran there.
 func (s *session) servedByReplica(x, y *exchange, read sqltext.Read, rows uint64) {
 	last := lastRead{pending: true, latest: true, rows: rows}
-	if y.err == nil && (y.last.Warnings > 0 || read.Skips || rows > maxFoundRows) {
-		last.again, last.stmt, last.scope = slices.Clone(x.cmd.data), y.stmt, s.replicaSettings().scope
+	if y.Err == nil && (y.Last.Warnings > 0 || read.Skips || rows > state.MaxFoundRows) {
+		last.again, last.stmt, last.scope = slices.Clone(x.Cmd.Data), y.Stmt, s.replicaSettings().Scope
 	}
-	if e := y.err; e != nil && nameLike(e.State) { // for SHOW ERRORS
+	if e := y.Err; e != nil && state.NameLike(e.State) { // for SHOW ERRORS
 		signal := fmt.Sprintf("SIGNAL SQLSTATE '%s' SET MYSQL_ERRNO=%d,MESSAGE_TEXT=X'%x'", e.State, e.Code, e.Message)
-		last.again, last.scope = packet.AppendQuery(nil, s.caps, signal)[packet.HeaderSize:], s.replicaSettings().scope
+		last.again, last.scope = packet.AppendQuery(nil, s.client.Caps, signal)[packet.HeaderSize:], s.replicaSettings().Scope
 	}
-	y.stmt, y.read, y.body = x.stmt, x.read, nil
-	*x, s.state.lastRead, s.state.found = *y, last, foundRows{}
-	s.pooling.counts, s.pooling.counting = nil, false
-	s.state.left.recorded(sqltext.LeftCounts | sqltext.LeftWarnings)
-	s.warned = false
-	s.finishCommand(x.cmd)
-	if s.srv.stats.queries.Add(1); x.err != nil {
+	y.Stmt, y.body, y.diverted, y.sink = x.Stmt, nil, false, nil
+	*x, s.splitting.lastRead = *y, last
+	s.state.RecordReplicaRead()
+	s.borrower.counting = false
+	s.client.FinishCommand(x.Cmd)
+	if s.srv.stats.queries.Add(1); x.Err != nil {
 		s.srv.stats.errors.Add(1)
 	}
 }
@@ -51,60 +53,60 @@ func (s *session) servedByReplica(x, y *exchange, read sqltext.Read, rows uint64
 // restoreLastRead runs before each command that goes to the primary. If the command asks about a read that a replica has
 // served, the primary first runs a statement that leaves the same values.
 func (s *session) restoreLastRead(ctx context.Context, x *exchange, text []byte) error {
-	last := s.state.lastRead
-	if !last.pending || text == nil && x.cmd.code() != packet.ComInitDB {
+	last := s.splitting.lastRead
+	if !last.pending || text == nil && x.Cmd.Code() != packet.ComInitDB {
 		return nil
 	}
-	s.state.lastRead = lastRead{}
-	counts := x.info.Reads&sqltext.LeftCounts != 0 && (last.latest || bytes.Contains(bytes.ToUpper(text), []byte("FOUND_ROWS")))
+	s.splitting.lastRead = lastRead{}
+	counts := x.Info.Reads&sqltext.LeftCounts != 0 && (last.latest || bytes.Contains(bytes.ToUpper(text), []byte("FOUND_ROWS")))
 	// MariaDB keeps older warnings until a statement uses a table. MySQL has none left, and would warn of the counting query.
-	warnings := x.info.Reads&sqltext.LeftWarnings != 0 && last.latest && (last.again != nil || s.group.Flavor != api.FlavorMySQL)
+	warnings := x.Info.Reads&sqltext.LeftWarnings != 0 && last.latest && (last.again != nil || s.group.Flavor != api.FlavorMySQL)
 	if !counts && !warnings {
-		if x.info.Unseen != "" && last.latest { // for restoreCounts
-			s.pooling.counts = []string{fmt.Sprint(last.rows), "-1"}
+		if x.Info.Unseen != "" && last.latest { // a routine may read the counts
+			s.state.SaveReadCounts(last.rows)
 		}
-		if x.info.Class == sqltext.ClassSession || x.info.Class == sqltext.ClassBegin { // these keep FOUND_ROWS()
+		if x.Info.Class == sqltext.ClassSession || x.Info.Class == sqltext.ClassBegin { // these keep FOUND_ROWS()
 			last.latest = false
-			s.state.lastRead = last
+			s.splitting.lastRead = last
 		}
 		return nil
 	}
-	y := &exchange{cmd: &command{complete: true}, info: sqltext.InfoRead, read: relayResultsTo(nil)}
-	if last.again != nil && last.scope.equal(s.state.scope()) {
-		y.cmd.data = last.again
-		if y.stmt = last.stmt; y.stmt != nil { // the client may have closed its own
-			y.stmt.id, y.stmt.typesOn = s.newStmtID(), nil
-			defer s.closeOnServer(y.stmt)
+	y := newExchange(&frontend.Command{Complete: true, Caps: s.client.Caps}, sqltext.InfoRead, answerResults)
+	y.divert(nil)
+	if last.again != nil && last.scope.Equal(s.state.Scope()) {
+		y.Cmd.Data = last.again
+		if y.Stmt = last.stmt; y.Stmt != nil { // the client may have closed its own
+			y.Stmt.ID = s.state.Prepared.NewID()
+			y.Stmt.Unbind()
+			defer func() { s.ctl.backend.Forget(y.Stmt.ID) }()
 		}
 	} else {
-		y.cmd.data = packet.AppendQuery(nil, s.caps, countingQuery(last.rows))[packet.HeaderSize:]
+		y.Cmd.Data = packet.AppendQuery(nil, s.client.Caps, state.CountingQuery(last.rows))[packet.HeaderSize:]
 	}
-	return s.runUnseen(ctx, y, foundRows{n: last.rows, saved: last.again == nil})
+	return s.repeatRead(ctx, y, last)
 }
 
-// runUnseen runs a read on the primary for what it leaves there. Neither the client nor the digests see its rows. found
-// is its count, if that is known beforehand.
-func (s *session) runUnseen(ctx context.Context, y *exchange, found foundRows) error {
+// repeatRead runs y on the primary, so that it leaves the counts and warnings of last there. Neither the client nor the digests
+// see its rows.
+func (s *session) repeatRead(ctx context.Context, y *exchange, last lastRead) error {
 	defer func(rows uint64) { s.activity.rows = rows }(s.activity.rows)
 	for {
 		b, err := s.admit(ctx, y)
 		if err != nil {
 			return err
 		}
-		y.inTx, y.sentAt = s.inTransaction(), time.Now()
+		y.InTx, y.sentAt = s.state.InTransaction(), time.Now()
 		if err = s.perform(b, y); err == nil {
-			s.state.left.made(sqltext.LeftCounts)
-			s.noteLeftovers(b, y)
-			s.state.found = found
+			s.state.Recorder(b).RecordRepeatedRead(&y.Statement, last.rows, last.again == nil)
 			return s.settleTicket(b)
 		}
-		if s.lost(s.bound(), err) != nil {
+		if s.afterLoss(s.state.Bound(), err) != nil {
 			return s.errLost(errServerGone.Error())
 		}
 		if y.tries++; y.tries == maxTries {
-			s.state.left.lost |= sqltext.LeftCounts | sqltext.LeftWarnings // as after any other loss of the primary's connection
+			s.state.LoseReplicaRead() // as after any other loss of the primary's connection
 			return nil
 		}
-		y.sent, y.began, y.results = false, false, 0
+		y.sent, y.began, y.Results = false, false, 0
 	}
 }

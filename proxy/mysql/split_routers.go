@@ -11,11 +11,11 @@ import (
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
-// ReadServers is the keepers' word on which servers of a host group may serve reads. It must not be changed.
+// ReadServers is the keepers' list of the servers that may serve a host group's reads. It must not be changed.
 type ReadServers struct {
-	Primary   gate.Primary  // the word holds under this primary only
+	Primary   gate.Primary  // the list holds under this primary only
 	PrimaryID string        // its server_id
-	Until     lease.Instant // the word expires then
+	Until     lease.Instant // the list expires then
 	Servers   []api.ReadServer
 }
 

@@ -453,9 +453,9 @@ func TestSplitListsADesertedRead(t *testing.T) {
 	s := p.session(v.ID)
 	leave()
 	patiently(t, "the proxy notices that the client has gone", func() bool {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.reading == nil || s.reading.deserted
+		s.ctl.mu.Lock()
+		defer s.ctl.mu.Unlock()
+		return s.ctl.reading == nil || s.ctl.reading.halfClosed
 	})
 	if listed := p.Sessions(api.ProxySessionsRequest{}).Sessions; len(listed) != 1 || listed[0].Thread != v.Thread || !running() {
 		t.Errorf("the replica's thread %d is not among %+v", v.Thread, listed)

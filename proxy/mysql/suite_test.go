@@ -271,8 +271,4 @@ func TestMariaDBSuiteCanFail(t *testing.T) {
 	}
 }
 
-func forgetVariables(s *session) {
-	for key := range s.state.records {
-		s.state.forget(key)
-	}
-}
+func forgetVariables(s *session) { s.state.ForgetRecords() }

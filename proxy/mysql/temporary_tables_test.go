@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
 // manualsProcedure returns the CREATE PROCEDURE of the manual.
 func manualsProcedure(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/temporary-tables.md")
+	page, err := os.ReadFile("../../docs/proxy/applications.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,9 +93,9 @@ func TestDroppedTemporaryTables(t *testing.T) {
 	t.Run("no trace", func(t *testing.T) {
 		c, _ := logInWith(t, a.addr)
 		c.must("SET autocommit=0")
-		texts := checkTables(false)
+		texts := state.CheckTables(false)
 		r := c.query(texts[0])
-		if r.err == nil || r.err.Message != noTables {
+		if r.err == nil || r.err.Message != state.NoTables {
 			t.Fatalf("the procedure answers %v", r.err)
 		}
 		for _, text := range texts[1:] {
@@ -141,9 +142,13 @@ func (p *testProxy) askHeld(t *testing.T) {
 	eventually(t, "idle", func() bool { idle, _ := p.resting(); return idle })
 	p.gate.Hold()
 	s := p.all()[0]
-	s.mu.Lock()
-	asked := s.wake()
-	s.mu.Unlock()
+	var asked chan struct{}
+	eventually(t, "woken", func() bool { // the sweeper may have made the session busy meanwhile
+		s.ctl.mu.Lock()
+		defer s.ctl.mu.Unlock()
+		asked = s.ctl.wake()
+		return asked != nil
+	})
 	eventually(t, "asked", func() bool { return answered(asked) })
 }
 

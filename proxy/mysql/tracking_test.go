@@ -36,9 +36,9 @@ func hiddenSession(t *testing.T, address string, kind uint32) *rawClient {
 func (p *testProxy) resting() (idle, asks bool) {
 	idle = true
 	for _, s := range p.all() {
-		s.mu.Lock()
-		idle, asks = idle && s.idle && s.ahead == nil, asks || s.asks
-		s.mu.Unlock()
+		s.ctl.mu.Lock()
+		idle, asks = idle && s.ctl.idle.waiting() && s.ctl.idle.done == nil, asks || s.ctl.idle.unread()
+		s.ctl.mu.Unlock()
 	}
 	return idle, asks
 }
@@ -57,7 +57,7 @@ func (p *testProxy) event(t *testing.T, step string, from, to *mariadb) {
 	}
 	switch step {
 	case "rollback":
-		if err := p.gate.Open(p.all()[0].backend.Primary, forever); err != nil {
+		if err := p.gate.Open(p.all()[0].ctl.backend.Primary, forever); err != nil {
 			t.Fatal(err)
 		}
 	case "switch", "crash":

@@ -10,6 +10,9 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
@@ -70,7 +73,7 @@ func TestFoundRowsMoves(t *testing.T) {
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
 	for i, n := range []uint64{0, 1, 16, 17, 4321} {
-		mustExec(t, c, countingQuery(n))
+		mustExec(t, c, state.CountingQuery(n))
 		p.moveTo(t, []string{b.addr, a.addr}[i%2])
 		var found uint64
 		if err := c.QueryRowContext(t.Context(), "SELECT FOUND_ROWS()+?", 0).Scan(&found); err != nil || found != n {
@@ -115,9 +118,10 @@ func TestOutage(t *testing.T) {
 }
 
 func TestWriteTimeoutFollowsTheSession(t *testing.T) {
-	s := &session{srv: &Server{cfg: Config{WriteTimeout: time.Minute}}, state: sessionState{limit: 1 << 10}}
+	s := newSession(&Server{cfg: Config{WriteTimeout: time.Minute, MaxStateBytes: 1 << 10}}, &scriptConn{})
 	for value, want := range map[string]time.Duration{"600": 10 * time.Minute, "1": time.Minute, "DEFAULT": time.Minute} {
-		s.state.keep("net_write_timeout", "SET SESSION `net_write_timeout`="+value)
+		set := &frontend.Command{Complete: true}
+		s.state.Recorder(&backend.Conn{}).RecordResult(&state.Statement{Cmd: set, Info: s.classify(set, []byte("SET net_write_timeout="+value))}, packet.OK{}, true)
 		if s.followWriteTimeout(); s.client.WriteTimeout != want {
 			t.Errorf("%s: %v, want %v", value, s.client.WriteTimeout, want)
 		}
@@ -146,12 +150,14 @@ func TestUnansweredQuestionSpoilsTheConnection(t *testing.T) {
 	near, far := net.Pipe()
 	b.Net = near
 	far.Close()
-	s := &session{srv: &Server{cfg: p.cfg}, log: p.cfg.Logger, user: User{HostGroup: "main"}, backend: b}
-	s.state.found.saved, s.state.left.lost = true, sqltext.LeftCounts
-	if s.restoreFoundRows(b, &exchange{info: &sqltext.Analysis{Reads: sqltext.LeftCounts}}); !b.Busy {
+	s := newSession(&Server{cfg: p.cfg}, &scriptConn{})
+	s.user.HostGroup, s.ctl.backend = "main", b
+	s.state.Recorder(b).RecordRepeatedRead(&state.Statement{Info: sqltext.InfoRead}, 0, true)
+	s.state.Detach() // FOUND_ROWS() is saved, and its connection is gone
+	if _, missing, _ := s.state.Restorer(b).SupplyValues(&state.Statement{Info: &sqltext.Analysis{Reads: sqltext.LeftCounts}}); !b.Busy || missing == "" {
 		t.Error("the connection is reusable after a failed count")
 	}
-	if e := s.pingThroughOutage(); e == nil || s.backend != nil {
-		t.Errorf("a failed ping gives %v, and keeps the connection: %v", e, s.backend != nil)
+	if e := s.pingThroughOutage(); e == nil || s.ctl.backend != nil {
+		t.Errorf("a failed ping gives %v, and keeps the connection: %v", e, s.ctl.backend != nil)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -87,25 +88,25 @@ func TestUnseenStateIsNotMoved(t *testing.T) {
 	for _, query := range []string{"CREATE TEMPORARY TABLE basket (n INT)", "CALL mk()", "CALL mk_and_fail()", "CALL locks()", "SELECT fmk()",
 		"SET @x = fmk()", "UPDATE basket SET n = fmk()", "EXECUTE IMMEDIATE 'CREATE TEMPORARY TABLE basket (n INT)'",
 		"BEGIN NOT ATOMIC CREATE TEMPORARY TABLE basket (n INT); END"} {
-		for _, prepared := range []bool{false, true} {
+		for _, binary := range []bool{false, true} {
 			name := query
-			if prepared {
+			if binary {
 				name += ", prepared"
 			}
-			if prepared && strings.HasPrefix(query, "EXECUTE") {
+			if binary && strings.HasPrefix(query, "EXECUTE") {
 				continue // the server prepares none
 			}
 			t.Run(name, func(t *testing.T) {
 				p.moveTo(t, a.addr)
 				c := raw(t, p.addr, rawCaps&^packet.CapNoSchema)
 				run := func() {
-					if !prepared {
+					if !binary {
 						c.query(query)
 						return
 					}
 					c.send(packet.ComStmtPrepare, []byte(dialect(t, query)[0])...)
 					c.answerTo(packet.ComStmtPrepare)
-					c.execute(lastPrepared, 0)
+					c.execute(prepared.LatestID, 0)
 				}
 				run()
 				c.send(packet.ComResetConnection)

@@ -18,24 +18,24 @@ type Conn struct {
 	link.Link
 
 	// These never change.
-	Primary   gate.Primary // the server; only Address is set for a replica
-	ThreadID  uint32
-	Caps      uint32 // agreed at the login
-	Extended  uint32
-	Opened    lease.Instant
-	MariaDB   bool
-	MySQL8    bool // MySQL 8 or later. The proxy tracks no sessions on a server that is neither
-	Witnessed bool // the server's OK of a commit needs a confirmation
+	Primary       gate.Primary // the server; only Address is set for a replica
+	ThreadID      uint32
+	Caps          uint32 // agreed at the login
+	Extended      uint32
+	Opened        lease.Instant
+	MariaDB       bool
+	MySQL8        bool // MySQL 8 or later. The proxy tracks no sessions on a server that is neither
+	ChecksCommits bool // before it relays the OK of a commit, the proxy checks that the server is not shutting down
 
-	Status   uint16    // SessionFlags after the login, or after the proxy's own latest statement
-	Welcome  Welcome   // of the login
-	Deserted bool      // the server was told that the client has gone; guarded by the session's mutex
-	Busy     bool      // between the first byte of a command and the last of its answer
-	Expired  bool      // MySQL has refused the proxy's first statement, because the password has expired
-	Asked    time.Time // when the latest plain read was sent
-	Tracking Tracking
-	Values   []string         // sequences and variables that are known to have a value on this connection
-	Stmts    map[uint32]*Stmt // the prepared statements that the server knows, by the proxy's id
+	Status     uint16    // SessionFlags after the login, or after the proxy's own latest statement
+	Welcome    Welcome   // of the login
+	HalfClosed bool      // the sending half is closed, because the client has gone; guarded by the session's mutex
+	Busy       bool      // between the first byte of a command and the last of its answer
+	Expired    bool      // MySQL has refused the proxy's first statement, because the password has expired
+	Asked      time.Time // when the latest plain read was sent
+	Tracking   Tracking
+	Values     []string         // sequences and variables that are known to have a value on this connection
+	Stmts      map[uint32]*Stmt // the prepared statements that the server knows, by the proxy's id
 
 	Unprepared []string // the session's statements of PREPARE that this connection has refused in a replay
 

@@ -29,6 +29,15 @@ func (b *Conn) QueryRow(text string, columns int, timeout time.Duration) ([][]by
 	return OnlyRow(b.Query(text, columns, timeout))
 }
 
+// Exec runs a statement of the proxy's own that returns no rows.
+func (b *Conn) Exec(text string, timeout time.Duration) error {
+	if err := b.ReadWithin(timeout); err != nil {
+		return err
+	}
+	_, err := b.RunAll([]string{text})
+	return err
+}
+
 // Type is the type of a column.
 type Type struct {
 	Code     byte // such as packet.TypeLongLong

@@ -28,7 +28,7 @@ func (c Choice) Admit(conn *Conn) Reason { return c.replica.reach(c.want, conn.O
 // A lossless failover keeps whatever a recorded replica has received (R27). Another replica may be alone with a
 // transaction, so its rows wait until a recorded replica has all that the primary has sent by now.
 func (c Choice) Vouch(list *List) Reason {
-	g := c.replica.reign
+	g := c.replica.generation
 	if why := g.admits(list); why != None {
 		return why
 	}
@@ -39,15 +39,15 @@ func (c Choice) Vouch(list *List) Reason {
 	case list.Servers[i].Recorded:
 		return None
 	}
-	witness := g.witness(list)
-	if witness == nil {
+	recorded := g.recordedReplica(list)
+	if recorded == nil {
 		return Doubt
 	}
 	sent, why := g.ask(true)
 	if why != None {
 		return why
 	}
-	if witness.reach(sent.position, 0) != None {
+	if recorded.reach(sent.position, 0) != None {
 		return Doubt
 	}
 	return None
@@ -59,9 +59,9 @@ func (c Choice) Lose(err error) { c.replica.fail(Lost, "it does not answer: "+er
 // Silent reports whether the replica has stopped answering, and asks it again for the next call. A read on a host that
 // hangs or has vanished would otherwise wait for hours.
 func (c Choice) Silent() bool {
-	g := c.replica.reign.router.current() // a read outlasts a switch
+	g := c.replica.generation.router.current() // a read outlasts a switch
 	p := g.replica(&api.ReadServer{Address: c.replica.address, ServerID: c.replica.serverID})
 	silent := p.silent.Load()
-	p.line.join(nil, false)
+	p.poller.join(nil, false)
 	return silent
 }

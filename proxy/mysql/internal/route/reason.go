@@ -3,7 +3,7 @@ package route
 // Reason is why a read goes to the primary.
 type Reason uint8
 
-// The reasons. Their names are labels of a metric, and docs/read-split.md explains each.
+// The reasons. Their names are labels of a metric, and docs/proxy/read-write-splitting.md explains each.
 const (
 	None        Reason = iota
 	Transaction        // a transaction is open, or autocommit is off

@@ -19,9 +19,9 @@ func (r *Router) Replaced(list *List) bool {
 		}
 		switch p := g.replica(s); {
 		case p.answers():
-			asked[p] = p.line.join(nil, false)
+			asked[p] = p.poller.join(nil, false)
 		case p.due():
-			p.line.join(nil, false) // for later reads
+			p.poller.join(nil, false) // for later reads
 		}
 	}
 	timer := time.NewTimer(questionTimeout)

@@ -28,11 +28,11 @@ const (
 // identity names a replica as the keepers do.
 type identity struct{ address, serverID string }
 
-// replica is what the proxy itself has seen of a server in one reign.
+// replica is what the proxy itself has seen of a server in one generation.
 type replica struct {
 	identity
-	reign *reign
-	line  line
+	generation *generation
+	poller     poller
 
 	latest   atomic.Pointer[sample]
 	trouble  atomic.Pointer[trouble] // nil: none
@@ -52,12 +52,12 @@ type trouble struct {
 	at   lease.Instant
 }
 
-func (g *reign) replica(s *api.ReadServer) *replica {
+func (g *generation) replica(s *api.ReadServer) *replica {
 	id := identity{s.Address, s.ServerID}
 	found, ok := g.replicas.Load(id)
 	if !ok {
-		p := &replica{identity: id, reign: g}
-		p.line = line{reign: g, address: s.Address, answered: p.answered}
+		p := &replica{identity: id, generation: g}
+		p.poller = poller{generation: g, address: s.Address, answered: p.answered}
 		found, _ = g.replicas.LoadOrStore(id, p)
 	}
 	return found.(*replica)
@@ -66,7 +66,7 @@ func (g *reign) replica(s *api.ReadServer) *replica {
 func (p *replica) answered(q *question) {
 	_, refused := errors.AsType[*packet.Error](q.err)
 	unreadable := errors.Is(q.err, errAnswer) || errors.Is(q.err, packet.ErrMalformed)
-	p.silent.Store(q.err != nil && !refused && !unreadable && p.reign.ctx.Err() == nil)
+	p.silent.Store(q.err != nil && !refused && !unreadable && p.generation.ctx.Err() == nil)
 	if q.err == nil && q.sample.defaults != p.defaults {
 		p.defaults = q.sample.defaults
 		p.defaultsSince.Store(int64(lease.Now()))
@@ -135,7 +135,7 @@ func (p *replica) reach(want *position, since lease.Instant) Reason {
 	timer := time.NewTimer(longestWait)
 	defer timer.Stop()
 	for {
-		q := p.line.join(want, false)
+		q := p.poller.join(want, false)
 		select {
 		case <-q.done:
 		case <-timer.C:
@@ -173,9 +173,9 @@ func (p *replica) state() Reason {
 		pause = lagPause
 	}
 	if lease.Since(t.at) >= pause && p.probing.CompareAndSwap(false, true) {
-		p.reign.router.cfg.Go(func() {
+		p.generation.router.cfg.Go(func() {
 			defer p.probing.Store(false)
-			if want, why := p.reign.ask(false); why == None && p.reach(want.position, lease.Now()) == None {
+			if want, why := p.generation.ask(false); why == None && p.reach(want.position, lease.Now()) == None {
 				p.trouble.Store(nil)
 			}
 		})

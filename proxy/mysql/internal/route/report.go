@@ -25,7 +25,7 @@ func (r *Router) Report(list *List) api.ReadReport {
 	for why := None + 1; why < reasons; why++ {
 		report.OnPrimary[why.String()] = r.onPrimary[why].Load()
 	}
-	g := r.reign.Load()
+	g := r.generation.Load()
 	for _, s := range list.Servers {
 		if s.Weight == 0 {
 			continue
@@ -42,7 +42,7 @@ func (r *Router) Report(list *List) api.ReadReport {
 }
 
 // objection says why the proxy sends no reads to a server that the keepers have called fit. g may be nil.
-func (g *reign) objection(list *List, s *api.ReadServer) string {
+func (g *generation) objection(list *List, s *api.ReadServer) string {
 	switch {
 	case lease.Now() >= list.Until:
 		return "the keepers have said nothing fresh about it"

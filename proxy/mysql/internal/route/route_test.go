@@ -64,12 +64,12 @@ func TestAnswerCountsOnlyUnderItsLease(t *testing.T) {
 		if err := g.Open(first, lease.Now().Add(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
-		reign := New(Config{Context: context.Background(), Gate: g, Log: hclog.NewNullLogger()}).current()
+		generation := New(Config{Context: context.Background(), Gate: g, Log: hclog.NewNullLogger()}).current()
 		if err := meanwhile(g); err != nil {
 			t.Fatal(err)
 		}
 		q := &question{sample: &sample{position: &position{}}}
-		if reign.answered(q); (q.err == nil) != (what == "") || (reign.newest.Load() != nil) != (what == "") {
+		if generation.answered(q); (q.err == nil) != (what == "") || (generation.newest.Load() != nil) != (what == "") {
 			t.Errorf("%q: the answer gives %v", what, q.err)
 		}
 	}
@@ -86,8 +86,8 @@ func TestReplacedForgetsAnOldFailure(t *testing.T) {
 	list := &List{Servers: []api.ReadServer{{Address: "b:1", ServerID: "2", Recorded: true}}}
 	p := r.current().replica(&list.Servers[0])
 	p.failed.Store(int64(lease.Now().Add(-failureMemory)))
-	p.line.next = &question{done: make(chan struct{}), sample: &sample{position: &position{serverID: "2"}}}
-	close(p.line.next.done)
+	p.poller.next = &question{done: make(chan struct{}), sample: &sample{position: &position{serverID: "2"}}}
+	close(p.poller.next.done)
 	if !r.Replaced(list) {
 		t.Error("the proxy does not wait for the answer of a writable server")
 	}

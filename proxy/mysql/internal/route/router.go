@@ -32,7 +32,7 @@ type Config struct {
 	Budget *Budget
 }
 
-// List is the keepers' word on a group's servers. It has the fields of mysql.ReadServers.
+// List is the keepers' list of the servers that may serve a group's reads. It has the fields of mysql.ReadServers.
 type List struct {
 	Primary   gate.Primary
 	PrimaryID string
@@ -50,12 +50,12 @@ type Need struct {
 
 // Router routes the reads of one host group. Its methods may be called from any goroutine.
 type Router struct {
-	Shelf Shelf
+	Conns ConnPool
 	Views Views
 
-	cfg   Config
-	reign atomic.Pointer[reign]
-	mu    sync.Mutex // replaces reign
+	cfg        Config
+	generation atomic.Pointer[generation]
+	mu         sync.Mutex // replaces generation
 
 	questions atomic.Uint64
 	onPrimary [reasons]atomic.Uint64
@@ -63,30 +63,30 @@ type Router struct {
 }
 
 // New returns a router without connections.
-func New(cfg Config) *Router { return &Router{cfg: cfg, Shelf: Shelf{budget: cfg.Budget}} }
+func New(cfg Config) *Router { return &Router{cfg: cfg, Conns: ConnPool{budget: cfg.Budget}} }
 
-// current returns the reign of the gate's primary.
-func (r *Router) current() *reign {
+// current returns the generation of the gate's primary.
+func (r *Router) current() *generation {
 	primary, _, _ := r.cfg.Gate.Current()
-	if g := r.reign.Load(); g != nil && g.primary.Same(primary) {
+	if g := r.generation.Load(); g != nil && g.primary.Same(primary) {
 		return g
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	primary, _, _ = r.cfg.Gate.Current()
-	g := r.reign.Load()
+	g := r.generation.Load()
 	if g == nil || !g.primary.Same(primary) {
 		if g != nil {
 			g.end()
 		}
-		g = newReign(r, primary)
-		r.reign.Store(g)
+		g = newGeneration(r, primary)
+		r.generation.Store(g)
 	}
 	return g
 }
 
 // admits says why a list allows no read on a replica now.
-func (g *reign) admits(list *List) Reason {
+func (g *generation) admits(list *List) Reason {
 	switch {
 	case !g.leased():
 		return NoLease
@@ -96,8 +96,8 @@ func (g *reign) admits(list *List) Reason {
 	return None
 }
 
-// witness returns a recorded replica without trouble, or nil.
-func (g *reign) witness(list *List) *replica {
+// recordedReplica returns a recorded replica without trouble, or nil.
+func (g *generation) recordedReplica(list *List) *replica {
 	for i := range list.Servers {
 		if s := &list.Servers[i]; s.Recorded && s.Unfit == "" {
 			if p := g.replica(s); p.state() == None {
@@ -116,7 +116,7 @@ type candidate struct {
 }
 
 // candidates appends the read servers that are worth a question to the primary. The reason is why another one is not.
-func (g *reign) candidates(found []candidate, list *List, need Need) (_ []candidate, missing Reason) {
+func (g *generation) candidates(found []candidate, list *List, need Need) (_ []candidate, missing Reason) {
 	missing = NoReplica
 	for i := range list.Servers {
 		s := &list.Servers[i]
@@ -124,7 +124,7 @@ func (g *reign) candidates(found []candidate, list *List, need Need) (_ []candid
 			continue
 		}
 		switch p := g.replica(s); {
-		case !s.Recorded && g.witness(list) == nil:
+		case !s.Recorded && g.recordedReplica(list) == nil:
 			missing = Doubt
 		default:
 			if why := p.state(); why == None || why == Lag && need.Staleness > 0 {
@@ -141,7 +141,7 @@ func (g *reign) candidates(found []candidate, list *List, need Need) (_ []candid
 func (r *Router) Choose(list *List, need Need) (Choice, Reason) {
 	g := r.current()
 	if why := g.admits(list); why != None {
-		r.Shelf.Keep(nil) // a replica that is being promoted needs its connections for the sessions
+		r.Conns.Keep(nil) // a replica that is being promoted needs its connections for the sessions
 		return Choice{}, why
 	}
 	found, missing := g.candidates(make([]candidate, 0, 8), list, need)
@@ -178,15 +178,15 @@ func draw(found []candidate) *replica {
 // Sweep closes the connections that are unused, or that lead to a server which serves no reads now. list may be nil.
 func (r *Router) Sweep(list *List) {
 	g := r.current()
-	g.rest(linger)
+	g.closeIdle(linger)
 	if g.admits(list) != None {
 		list = nil
 	}
-	r.Shelf.Keep(list)
+	r.Conns.Keep(list)
 }
 
 // Close closes all unused connections. Reads that still run close theirs when they end.
 func (r *Router) Close() {
-	r.Shelf.close()
+	r.Conns.close()
 	r.current().end()
 }

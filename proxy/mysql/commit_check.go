@@ -1,0 +1,237 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+)
+
+// A MySQL server that shuts down stops waiting for a replica that it lacks, and answers OK. It turns its semi-sync status off first, and
+// only a replica that has caught up turns the status on again. The proxy therefore relays the OK of a commit only after a later question
+// has found the status on. The question would overwrite a session's ROW_COUNT() and warnings, so a connection of its own asks it.
+
+const (
+	semiSyncQuery = "SELECT VARIABLE_NAME,VARIABLE_VALUE FROM performance_schema.session_status " +
+		"WHERE VARIABLE_NAME IN ('Rpl_semi_sync_master_status','Rpl_semi_sync_source_status') LIMIT 1"
+	uptimeQuery = "SELECT VARIABLE_VALUE FROM performance_schema.session_status WHERE VARIABLE_NAME='Uptime' LIMIT 1"
+
+	// checkerLinger is how long a commitChecker keeps its connection without any session on its server.
+	checkerLinger = 10 * time.Second
+)
+
+var (
+	errUnconfirmed = errors.New("the server may be shutting down, and a replica may lack the commit")
+	errRestarted   = errors.New("the server may have restarted since the statement was sent")
+)
+
+// commitChecker asks one MySQL server whether its OKs still mean that a replica has the commit. All sessions on that server share it.
+type commitChecker struct {
+	srv     *Server
+	address string
+
+	mu     sync.Mutex
+	next   *question // not yet sent; nil: nobody waits for one
+	asking bool      // a goroutine runs answer, and owns the fields below
+	used   time.Time
+
+	conn  *backend.Conn // nil: none open
+	since time.Time     // the mysqld process behind conn has run at least since then
+}
+
+// question is one run of semiSyncQuery. Its answer serves all sessions whose commit had finished before it was sent.
+type question struct {
+	user User // whose account opens a connection, if there is none
+	done chan struct{}
+
+	err   error
+	since time.Time // the process that answered has run at least since then
+}
+
+// commitCheckerOf returns the commitChecker of a server.
+func (srv *Server) commitCheckerOf(address string) *commitChecker {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	w := srv.commitCheckers[address]
+	if w == nil {
+		w = &commitChecker{srv: srv, address: address}
+		srv.commitCheckers[address] = w
+	}
+	return w
+}
+
+// join returns a question that is sent after this call.
+func (w *commitChecker) join(user User) *question {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.next == nil {
+		w.next = &question{user: user, done: make(chan struct{})}
+	}
+	if !w.asking {
+		w.asking = true
+		w.srv.wg.Go(w.answer)
+	}
+	return w.next
+}
+
+// answer sends one question after the other, until nobody waits.
+func (w *commitChecker) answer() {
+	for {
+		w.mu.Lock()
+		q := w.next
+		w.next, w.asking, w.used = nil, q != nil, time.Now()
+		w.mu.Unlock()
+		if q == nil {
+			return
+		}
+		q.err = w.ask(q.user)
+		q.since = w.since
+		close(q.done)
+	}
+}
+
+// ask returns nil if the server had not given up a wait for a replica because of a shutdown.
+func (w *commitChecker) ask(user User) error {
+	if w.conn != nil {
+		if gaveUp, err := w.gaveUp(); err != nil {
+			w.hangUp()
+		} else if !gaveUp {
+			return nil
+		}
+	}
+	return w.connect(user) // a server accepts no login from the first moment of its shutdown
+}
+
+// gaveUp reports whether semi-sync is enabled and yet off. A shutdown causes that, and so does a timeout.
+func (w *commitChecker) gaveUp() (bool, error) {
+	status, err := w.query(w.conn, semiSyncQuery, 2)
+	if err != nil || status == nil || string(status[1]) == "ON" {
+		return false, err // a server without the plugin has no row
+	}
+	variable := "rpl_semi_sync_source_enabled"
+	if strings.Contains(string(status[0]), "master") {
+		variable = "rpl_semi_sync_master_enabled"
+	}
+	enabled, err := w.query(w.conn, "SELECT @@global."+variable+" LIMIT 1", 1)
+	return enabled == nil || string(enabled[0]) != "0", err
+}
+
+// connect replaces the connection by a new one.
+func (w *commitChecker) connect(user User) error {
+	nc, res, err := w.srv.logInAs(w.srv.ctx, w.address, user, w.srv.loginParams)
+	if err != nil {
+		return err
+	}
+	b := &backend.Conn{Link: link.Link{Net: nc, WriteTimeout: w.srv.cfg.WriteTimeout}, Caps: res.Caps}
+	row, err := w.query(b, uptimeQuery, 1)
+	if err != nil {
+		b.Close()
+		return err
+	}
+	w.hangUp()
+	w.conn, w.since = b, time.Now()
+	if row != nil {
+		if seconds, err := strconv.ParseUint(string(row[0]), 10, 32); err == nil && seconds > 0 {
+			w.since = w.since.Add(-time.Duration(seconds-1) * time.Second) // the server counts whole seconds
+		}
+	}
+	return nil
+}
+
+// query returns the first row of an answer, or nil. It ends with the Server.
+func (w *commitChecker) query(b *backend.Conn, text string, columns int) ([][]byte, error) {
+	defer context.AfterFunc(w.srv.ctx, func() { _ = b.Net.Close() })()
+	rows, err := b.Query(text, columns, w.srv.cfg.ReadTimeout)
+	if err != nil {
+		return nil, fmt.Errorf("ask %s for its status: %w", w.address, err)
+	}
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	return rows[0], nil
+}
+
+func (w *commitChecker) hangUp() {
+	if w.conn != nil {
+		w.conn.Quit()
+		w.conn.Close()
+		w.conn = nil
+	}
+}
+
+// closeIdleCheckers closes the connections of the checkers that were not used for linger, unless a session is on their server.
+func (srv *Server) closeIdleCheckers(needed map[string]bool, linger time.Duration) {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	for _, w := range srv.commitCheckers {
+		w.mu.Lock()
+		if !w.asking && !needed[w.address] && time.Since(w.used) >= linger {
+			w.hangUp()
+		}
+		w.mu.Unlock()
+	}
+}
+
+// startCommitChecks makes sure that the server of a new connection can be asked about commits. If the server has no room for
+// the checker's connection, a statement thus waits before it is sent, and does not end with "outcome unknown".
+func (srv *Server) startCommitChecks(ctx context.Context, b *backend.Conn, user User) error {
+	b.ChecksCommits = true
+	if b.Expired {
+		return nil // this account can ask nothing yet
+	}
+	q := srv.commitCheckerOf(b.Primary.Address).join(user)
+	select {
+	case <-q.done:
+		return q.err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// confirm checks the packet that ends a result. It returns an error if that packet may acknowledge a commit whose wait for a
+// replica was cut short by a shutdown.
+func (s *session) confirm(b *backend.Conn, x *exchange, ok packet.OK, rows bool) error {
+	if !b.ChecksCommits || !s.wrote || x.Info == sqltext.InfoSession || !x.mayHaveEnded(ok, rows) {
+		return nil
+	}
+	q := s.srv.commitCheckerOf(b.Primary.Address).join(s.user)
+	look := time.NewTicker(answerGrace)
+	defer look.Stop()
+	for {
+		select {
+		case <-q.done:
+			err := q.err
+			if err == nil && q.since.After(x.sentAt) {
+				err = errRestarted
+			}
+			if err == nil {
+				return nil
+			}
+			s.srv.warn("withholding the OK of a commit: its client gets \"outcome unknown\"", "address", b.Primary.Address, "error", err)
+			return fmt.Errorf("%w: %v", errUnconfirmed, err) // not wrapped: a refusal is not the answer to the client's command
+		case <-look.C:
+			s.ctl.mu.Lock()
+			aborted := s.ctl.abortedBy != nil || s.ctl.stop.immediate()
+			s.ctl.mu.Unlock()
+			if aborted {
+				return errUnconfirmed
+			}
+		}
+	}
+}
+
+// mayHaveEnded reports whether a transaction may have ended before the result that ends with ok. An open transaction proves the
+// opposite only after one plain statement, because BEGIN, COMMIT AND CHAIN and routines end one transaction and open the next.
+func (x *exchange) mayHaveEnded(ok packet.OK, rows bool) bool {
+	info := x.Info
+	plain := info.Count == 1 && !info.Opaque && (rows || info.Class == sqltext.ClassDML || info.Class == sqltext.ClassRead)
+	return !plain || ok.Status&packet.StatusInTrans == 0
+}

@@ -1,0 +1,34 @@
+package state
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+)
+
+// A server reads a login's database in the login's character set. A name outside ASCII that the client has sent after
+// SET NAMES would name another database there, so a replay selects it with USE, under the settings of that time.
+
+// useKey is the key of that USE among the records.
+const useKey = "use database"
+
+// Database returns the current database, or "".
+func (s *State) Database() string { return s.db }
+
+// SetDatabase records the current database, as the session's character set spells it. "" is none.
+func (s *State) SetDatabase(name string) {
+	s.db = name
+	s.forget(useKey)
+	if strings.ContainsFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }) && s.Scope().Settings != nil {
+		s.keep(useKey, "USE "+sqltext.QuoteName(name))
+	}
+}
+
+// LoginDatabase returns the database for a login to a server, or "" if the replay selects it.
+func (s *State) LoginDatabase() string {
+	if _, replayed := s.records[useKey]; replayed {
+		return ""
+	}
+	return s.db
+}

@@ -1,0 +1,196 @@
+package state
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+)
+
+// Config holds the limits of a State.
+type Config struct {
+	MaxBytes      int           // of the recorded statements
+	SetupTimeout  time.Duration // for setting a connection up, or giving it back
+	ReadTimeout   time.Duration // for a query of the proxy's own
+	AnswerTimeout time.Duration // for a statement of the client's
+	Log           hclog.Logger
+}
+
+// State is the state of one session.
+type State struct {
+	// Prepared holds the statements of COM_STMT_PREPARE. Those of the SQL statement PREPARE are among the records.
+	Prepared prepared.Set
+
+	cfg   Config
+	group string // the host group's name, for errors
+	db    string // the current database; "" is none
+
+	status    uint16     // the lastingFlags of the latest answer
+	start     startFlags // the flags before the first statement
+	connected bool       // the session has had a server connection since its login, or since Reset
+
+	changedRows bool     // ROW_COUNT() is positive
+	warned      bool     // on MySQL, the latest statement has left warnings, which any query of the proxy's would clear
+	savedCounts []string // FOUND_ROWS() and ROW_COUNT() of the latest statement, if that ran on another connection
+
+	resettable
+}
+
+// resettable is the part of a State that COM_RESET_CONNECTION clears.
+type resettable struct {
+	// What a replay repeats.
+	records      map[string]record // by variable or other key
+	seq          uint64            // grows with each change of records
+	bytes        int               // the size of records
+	hasVariables bool              // records has a user variable
+	once         map[string]string // SETs for the next transaction or statement only
+	lastInsertID uint64
+	wasReset     bool // by COM_RESET_CONNECTION, which undoes init_connect
+
+	// What only the server knows.
+	unread        []string // variables that were assigned an expression, and that ReadBack has still to read
+	unverified    bool     // LAST_INSERT_ID() or a user variable may differ from its record; see Verify
+	unseen        string   // names the routine or statement that may have changed the session invisibly
+	changedUnseen bool     // on MySQL, that routine or statement has changed the session, or ran without the tracker
+	reportDue     bool     // MySQL may still report a change by an earlier statement
+	scopeUnknown  bool     // sql_mode or a character set may differ from the records
+
+	// What no statement can set on another connection.
+	left     leftovers
+	found    foundRows
+	lastGTID string // @@last_gtid of the connections that went back to the pool
+	profiled bool   // the connection may have profiles or optimizer traces
+
+	// What prevents a move.
+	tempTables      map[string]bool
+	hidden          hiddenTables
+	userLocks       map[string]int // GET_LOCK by name; "" for names that are not literals
+	locks           namedLocks
+	computed        map[string]string // by name: why a PREPAREd statement cannot be replayed
+	nextTransaction bool              // a routine's SET TRANSACTION is pending
+	pins            map[string]bool   // further reasons, which last until a reset
+
+	// What the status flags omit or get wrong.
+	tableLocks bool   // LOCK TABLES
+	globalLock bool   // FLUSH TABLES WITH READ LOCK
+	savepoint  bool   // a SAVEPOINT has begun a transaction that the server's flag does not show yet
+	xa         bool   // an XA transaction, which after a deadlock refuses writes without the flag
+	falseModes uint16 // the status flags that contradict sql_mode
+}
+
+// New returns the state of a session that has not logged in.
+func New(cfg Config) State { return State{cfg: cfg} }
+
+// Reset clears everything except the current database, as COM_CHANGE_USER does. The session has no server connection.
+func (s *State) Reset() {
+	s.resettable, s.connected = resettable{}, false
+	s.Prepared.Clear()
+}
+
+// RecordReset records a COM_RESET_CONNECTION, which keeps the current database and the role. b has run that command. If b is
+// nil, the session's next connection runs it.
+func (s *State) RecordReset(b *backend.Conn) error {
+	role := s.records["role"].text
+	s.Reset()
+	if s.wasReset = true; role != "" {
+		s.keep("role", role)
+	}
+	if b == nil {
+		return nil
+	}
+	s.connected = true
+	b.Tracking, b.Values, b.Stmts = backend.Tracking{}, nil, nil
+	if b.MySQL8 {
+		if err := b.MendAutocommitFlag(); err != nil {
+			return err
+		}
+		s.status = b.Status
+	}
+	s.start = startFlags{flags: s.status & backend.SessionFlags}
+	return nil
+}
+
+// Attach records that the session now uses b, which Restore has set up. The first connection decides the status flags.
+func (s *State) Attach(b *backend.Conn) {
+	if !s.connected {
+		s.connected, s.status = true, b.Status
+		s.start = startFlags{flags: b.Status}
+	}
+	s.falseModes = (s.status ^ b.Status) & backend.ModeFlags
+}
+
+// Connected reports whether the session has had a server connection since its login, or since Reset.
+func (s *State) Connected() bool { return s.connected }
+
+// Detach records that the session has left its connection. That ends any transaction, and loses all values that were not read.
+func (s *State) Detach() {
+	s.status &^= transactionFlags
+	s.savepoint, s.xa = false, false
+	if s.left.present&sqltext.LeftGTID != 0 {
+		s.lastGTID = "" // a later one was not read
+	}
+	if s.pendingTransaction() == nil {
+		s.unread = slices.DeleteFunc(s.unread, func(key string) bool { return key == watchedKey })
+	}
+	s.hidden.own = 0
+	s.left.lose(s.left.present)
+	s.unverified, s.changedRows, s.reportDue = false, false, false
+	if len(s.unread) > 0 {
+		s.pin("the value of " + s.unread[0] + " could not be read before its server was gone")
+		s.unread = nil
+	}
+}
+
+// Unmovable returns why the session cannot move to another connection, or "".
+func (s *State) Unmovable() string {
+	if reason := s.PinReason(); reason != "" {
+		return reason
+	}
+	return s.Prepared.Unmovable()
+}
+
+// PinReason is Unmovable without the look at each prepared statement. It is cheap enough to call for every query.
+func (s *State) PinReason() string {
+	switch {
+	case len(s.tempTables) > 0:
+		return "it has temporary tables"
+	case s.hidden.reason != "":
+		return s.hidden.reason
+	case len(s.userLocks) > 0:
+		return "it holds a lock of GET_LOCK"
+	case s.tableLocks || s.globalLock:
+		return "it has locked tables"
+	case s.nextTransaction:
+		return "a routine has run SET TRANSACTION for its next transaction"
+	}
+	for _, reason := range s.computed { // all are the same
+		return reason
+	}
+	if s.unseen != "" {
+		return "it has run " + s.unseen + ", whose effects on the session are not seen"
+	}
+	if len(s.pins) > 0 {
+		return slices.Min(slices.Collect(maps.Keys(s.pins))) // the same reason every time
+	}
+	return ""
+}
+
+// pin makes the session unmovable until its next reset.
+func (s *State) pin(reason string) {
+	if s.pins == nil {
+		s.pins = make(map[string]bool)
+	}
+	s.pins[reason] = true
+}
+
+// ErrUnmovable ends a session that has state which cannot be carried to another server.
+func ErrUnmovable(group, reason string) *packet.Error {
+	return packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure,
+		"Connection was closed: host group [%s] needs another server connection, to which this session cannot be moved: %s; connect again", group, reason)
+}

@@ -1,0 +1,74 @@
+package state
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+)
+
+// Statement is a client's command on its way through a server: what it says, and what the server has answered so far.
+type Statement struct {
+	Cmd      *frontend.Command
+	Info     *sqltext.Analysis // of the SQL that the command runs
+	Stmt     *prepared.Stmt    // the statement that a COM_STMT_ command names
+	Prepares *sqltext.Analysis // of the text of a COM_STMT_PREPARE
+
+	InTx    bool          // the command was sent inside a transaction
+	Cursor  bool          // the server has opened a cursor
+	Results int           // the number of complete results
+	Last    packet.OK     // the end of the latest result
+	Err     *packet.Error // the ERR packet that ended the answer
+
+	watched  bool     // the tracker watches whether the command uses up a SET TRANSACTION
+	captures []string // variables whose values are to be read from the server
+}
+
+// Restart forgets the results, before the command is sent again.
+func (x *Statement) Restart() { x.Results, x.captures = 0, nil }
+
+// Text returns the SQL of a query or an execution, or nil.
+func (x *Statement) Text() (text []byte) {
+	switch x.Cmd.Code() {
+	case packet.ComQuery:
+		text, _ = x.Cmd.QueryText()
+	case packet.ComStmtExecute:
+		text = x.Stmt.Text
+	}
+	return text
+}
+
+// EndsTransaction reports whether the command may end its transaction. The test is coarse, because
+// COMMIT shares ClassSession with other statements, and has no part in the class of a text of several.
+func (x *Statement) EndsTransaction() bool {
+	return x.Info != sqltext.InfoSession && (x.Info.Class == sqltext.ClassSession || x.Info.Class == sqltext.ClassBegin || x.Info.Count > 1)
+}
+
+// preparesStatement reports whether the command is COM_STMT_PREPARE or contains PREPARE.
+func (x *Statement) preparesStatement() bool {
+	return x.Prepares != nil || slices.ContainsFunc(slices.Concat(x.Info.Effects...), func(e sqltext.Effect) bool { return e.Kind == sqltext.EffPrepare })
+}
+
+// looksBack are words of statements that ask about the statement before them.
+var looksBack = [][]byte{[]byte("FOUND_ROWS"), []byte("ROW_COUNT"), []byte("WARNING"), []byte("ERROR"), []byte("DIAGNOSTICS")}
+
+// asksAboutLast reports whether a statement may ask about the previous statement.
+func (x *Statement) asksAboutLast() bool {
+	var text []byte
+	switch {
+	case x.Stmt != nil:
+		text = x.Stmt.Text
+	case x.Cmd.Code() == packet.ComQuery || x.Cmd.Code() == packet.ComStmtPrepare:
+		text = x.Cmd.Body()
+	}
+	text = bytes.ToUpper(text)
+	for _, word := range looksBack {
+		if bytes.Contains(text, word) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,46 @@
+package mysql
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+)
+
+// ParseNetworks reads a list of networks and addresses.
+func ParseNetworks(list []string) ([]netip.Prefix, error) {
+	var networks []netip.Prefix
+	for _, text := range list {
+		if address, err := netip.ParseAddr(text); err == nil {
+			networks = append(networks, netip.PrefixFrom(address, address.BitLen()))
+			continue
+		}
+		network, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, fmt.Errorf("%q: want an address or a network, such as 10.0.0.0/24", text)
+		}
+		networks = append(networks, network.Masked())
+	}
+	return networks, nil
+}
+
+// admits reports whether the user may connect from an address. An entry that cannot be read admits nobody.
+func (u User) admits(from netip.AddrPort) bool {
+	if u.Networks == "" {
+		return true
+	}
+	for entry := range strings.SplitSeq(u.Networks, ",") {
+		if network, err := netip.ParsePrefix(entry); err == nil && network.Contains(from.Addr()) || entry == "socket" && !from.IsValid() {
+			return true
+		}
+	}
+	return false
+}
+
+// CloseStrangers ends every session whose address its user's networks do not admit any more, and returns their number. Call it
+// after the Directory has changed.
+func (srv *Server) CloseStrangers() int {
+	return srv.endWhere(stopRemoved, func(s *session) bool {
+		now, ok := srv.cfg.Directory.LookupUser(s.user.Name)
+		return ok && !now.admits(s.user.from)
+	})
+}

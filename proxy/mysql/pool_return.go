@@ -1,0 +1,147 @@
+package mysql
+
+import (
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+)
+
+// When a session gives its pooled connection back
+//
+// A session keeps its connection between commands, because a change of owner costs several statements. It gives the
+// connection back at three points, each of which calls giveBack:
+//
+//  1. It is idle, and the pool recalls the connection (offer, endOffer). The pool does so when another client needs
+//     one, or after a second without a command. A client that may still ask for warnings or counts gets longer
+//     (pool_grace.go).
+//  2. It has used that grace while other clients wait, and its next statement asks for no such value (yieldsBefore).
+//  3. A switch is about to hold its write, and more than half of the pool is taken (yieldsWhileHeld).
+//
+// It keeps the connection at all three while pinReason gives a reason, such as an open transaction or a temporary table.
+// A session that ends, changes its user or moves to another primary leaves its connection in any case (putBack).
+
+// pinReason says why the session must keep its connection, or "". It runs after every command, so it leaves the look at
+// each prepared statement to giveBack.
+func (br *borrower) pinReason() string {
+	switch {
+	case br.state.InTransaction() && !br.state.LocksTables():
+		return "it has an open transaction"
+	case br.idReadOn == br.ctl.backend:
+		return "it has read CONNECTION_ID()"
+	case br.state.Has(sqltext.LeftSequence):
+		return "it has advanced a sequence"
+	case br.state.Profiled():
+		return "it has turned on profiling or the optimizer trace"
+	case br.keptBecause != "":
+		return br.keptBecause
+	}
+	if reason := br.state.PinReason(); reason != "" || br.ctl.ticket == nil {
+		return reason
+	}
+	return "a switch waits for it"
+}
+
+// offer lets the pool recall the connection of a session that has become idle. It returns the slot for endOffer, or nil if
+// the session has no pooled connection or must keep it.
+func (br *borrower) offer(limits PoolLimits) *backend.Slot {
+	var slot *backend.Slot
+	reason := ""
+	if br.ctl.backend != nil && br.ctl.backend.Slot != nil && limits.Max > 0 {
+		slot, reason = br.ctl.backend.Slot, br.pinReason()
+	}
+	if reason != br.ctl.pinned {
+		br.ctl.mu.Lock()
+		br.ctl.pinned = reason
+		br.ctl.mu.Unlock()
+	}
+	if slot == nil || reason != "" {
+		return nil
+	}
+	if br.recall == nil {
+		br.recall = func() {
+			br.ctl.mu.Lock()
+			defer br.ctl.mu.Unlock()
+			br.ctl.wake()
+		}
+	}
+	slot.Rest(br.claimGrace(slot), br.recall)
+	return slot
+}
+
+// endOffer gives the connection back if the pool has recalled it and the client is still silent. A command that arrives at
+// the same moment wins: the session keeps the connection, and the pool recalls another.
+func (s *session) endOffer(slot *backend.Slot, silent bool) error {
+	if slot == nil {
+		return nil
+	}
+	if silent && slot.Recalled() {
+		if err := s.giveBack(); err != nil || s.ctl.backend == nil {
+			return err
+		}
+	}
+	slot.Resume()
+	return nil
+}
+
+// yieldsWhileHeld reports whether a session gives its connection back before it waits for the gate. The switch waits for open
+// transactions, and their applications may first read on a second connection. Held sessions must leave room for those reads.
+func (br *borrower) yieldsWhileHeld() bool {
+	b := br.ctl.backend
+	return b != nil && b.Slot != nil && br.pinReason() == "" && b.Slot.Crowded()
+}
+
+// giveBack reads what only the server knows about the session, and returns the connection to its pool. The next command
+// borrows one and replays the state. If some state cannot be replayed, the session keeps the connection.
+func (s *session) giveBack() error {
+	b, br := s.ctl.backend, &s.borrower
+	if br.keptBecause = s.state.Unmovable(); br.keptBecause != "" {
+		return nil
+	}
+	if !link.Quiet(b.Net) || b.Severed(s.group.Gate) {
+		s.loseBackend()
+		return nil
+	}
+	if saved, err := s.inspector().SaveLeftovers(br.wrote); err != nil {
+		return s.afterLoss(false, err)
+	} else if !saved {
+		br.keptBecause = "the server does not describe its state"
+		return nil
+	}
+	// inspect verifies too, but its short timeout would take a busy server for a dead one.
+	if err := s.afterInspection(s.inspector().Verify(s.srv.cfg.Dialer.Timeout)); err != nil {
+		return err
+	}
+	if err := s.inspect(); err != nil {
+		return err
+	}
+	if br.keptBecause = s.state.Unmovable(); br.keptBecause == "" && s.ctl.backend != nil {
+		s.leaveBackend()
+		br.counting, br.wrote, br.grace = false, false, grace{}
+	}
+	return nil
+}
+
+// putBack disposes of a connection that no other goroutine can find any more. The connection goes to its pool if another
+// client can safely use it, and is closed otherwise.
+func (br *borrower) putBack(b *backend.Conn, hostGroup string) {
+	slot := b.Slot
+	// MariaDB hands a prepared XA transaction to other sessions only when its connection closes. After a reset its locks stay.
+	if slot == nil || br.state.MayHavePreparedXA() || b.Busy || b.Private || b.HalfClosed || len(b.Unread()) > 0 {
+		b.Leave()
+		return
+	}
+	// The next owner's login clears everything. A reset frees at once what others may wait for.
+	holds := br.wrote || len(b.Stmts) > 0 || br.state.HoldsResources()
+	if group, _ := br.srv.cfg.Directory.LookupGroup(hostGroup); !reusable(group, b) || holds && b.Reset(br.srv.cfg.Dialer.Timeout) != nil {
+		b.Leave()
+		return
+	}
+	key := slot.Key().(poolKey)
+	if b == br.optionSetOn {
+		key.caps = br.ctl.client.Caps &^ unkeyedCaps
+	}
+	b.PassTo(nil)
+	b.Settle()
+	b.Slot, b.Stmts, br.optionSetOn = nil, nil, nil
+	slot.Put(key, b)
+}
