@@ -14,9 +14,8 @@ import (
 )
 
 const (
-	statusAnsiQuotes = 1 << 15 // MariaDB's status flag
-	codeSyntax       = 1064    // ER_PARSE_ERROR
-	codeServerLost   = 2013    // what a client calls an answer that breaks off
+	codeSyntax     = 1064 // ER_PARSE_ERROR
+	codeServerLost = 2013 // what a client calls an answer that breaks off
 
 	digestsPerPage = 48  // fit into a frame, however JSON escapes them
 	maxShownName   = 256 // bytes of a database's name, which a client chooses
@@ -80,8 +79,9 @@ func (s *session) shapeOf(cmd *frontend.Command, text []byte) *digest.Statement 
 	if table == nil {
 		return nil
 	}
+	mode := s.state.Mode()
 	return table.Find(s.user.HostGroup, text, digest.Mode{
-		NoBackslash: s.state.NoBackslash(), AnsiQuotes: s.state.Modes()&statusAnsiQuotes != 0, Truncated: !cmd.Complete,
+		NoBackslash: mode.NoBackslashEscapes, AnsiQuotes: mode.ANSIQuotes, Truncated: !cmd.Complete,
 	})
 }
 

@@ -88,7 +88,7 @@ func (s *session) query(ctx context.Context, cmd *frontend.Command) error {
 
 // classify analyses the text of a COM_QUERY or COM_STMT_PREPARE.
 func (s *session) classify(cmd *frontend.Command, text []byte) *sqltext.Analysis {
-	info := sqltext.Classify(text, s.state.NoBackslash(), !cmd.Complete, s.srv.functionsOf(s.group.Greeting))
+	info := s.state.Mode().Classify(text, !cmd.Complete, s.srv.functionsOf(s.group.Greeting))
 	if !cmd.Complete && s.client.Caps&packet.CapMultiStmts != 0 && info.Unseen == "" {
 		info.Unseen = "a very long query" // more statements may follow the part that was read
 		info.Dynamic = true

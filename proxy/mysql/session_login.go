@@ -43,7 +43,7 @@ func (s *session) handshake(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.state.SetDatabase(r.Database)
+	s.state.RecordLogin(r.Database, uint16(s.client.Collation))
 	s.presumeFlags()
 	if autocommitByGreeting := s.login.RecognizeConnector(); autocommitByGreeting {
 		if err := s.state.ForceFlags(nil, packet.StatusAutocommit, s.login.Greeted()); err != nil {

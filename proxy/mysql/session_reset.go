@@ -41,7 +41,7 @@ func (s *session) changeUser(ctx context.Context, cmd *frontend.Command) error {
 	}
 	s.client.ChangedTo = new(r.Collation)
 	s.splitting.gate = nil // the same user too gets new connections to replicas, with the current privileges
-	s.state.SetDatabase(r.Database)
+	s.state.RecordLogin(r.Database, r.Collation)
 	s.presumeFlags() // the new user may have another host group
 	return s.finishLogin(ctx, seq)
 }

@@ -142,8 +142,9 @@ func (s *session) tryReplica(ctx context.Context, x *exchange, text []byte) (rou
 	if s.state.InTransaction() || !s.state.Autocommit() {
 		return route.Transaction, nil
 	}
-	by := route.Reader{User: s.user.Name, Database: s.state.Database(), NoBackslash: s.state.NoBackslash()}
-	read, plain := sqltext.PlainRead(text, x.Info, by.NoBackslash)
+	mode := s.state.Mode()
+	by := route.Reader{User: s.user.Name, Database: s.state.Database(), NoBackslash: mode.NoBackslashEscapes}
+	read, plain := mode.PlainRead(text, x.Info)
 	switch {
 	case !plain || len(read.Tables) == 0 || !x.Cmd.Complete || x.Stmt != nil && !x.Stmt.SelfContained(x.Cmd):
 		return route.Statement, nil

@@ -16,8 +16,8 @@ const useKey = "use database"
 // Database returns the current database, or "".
 func (s *State) Database() string { return s.db }
 
-// SetDatabase records the current database, as the session's character set spells it. "" is none.
-func (s *State) SetDatabase(name string) {
+// setDatabase records the current database, as the session's character set spells it. "" is none.
+func (s *State) setDatabase(name string) {
 	s.db = name
 	s.forget(useKey)
 	if strings.ContainsFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }) && s.Scope().Settings != nil {

@@ -186,7 +186,7 @@ func (in Inspector) examine(account GroupAccount) (found inspection, err error) 
 	slices.Sort(found.keys) // a character set precedes its collation
 	found.keys = slices.Compact(found.keys)
 	if found.db != s.db {
-		s.SetDatabase(found.db)
+		s.setDatabase(found.db)
 	}
 	s.setInsertID(found.lastInsertID)
 	return found, nil

@@ -41,7 +41,7 @@ func (rs Restorer) supplyGTID(x *Statement) (replacement []byte, missing string)
 		}
 		return nil, gtidLost
 	}
-	return packet.AppendQuery(nil, x.Cmd.Caps, sqltext.ReplaceVariable(text, s.NoBackslash(), "last_gtid", func(written string) string {
+	return packet.AppendQuery(nil, x.Cmd.Caps, s.Mode().ReplaceVariable(text, "last_gtid", func(written string) string {
 		return " IF(LENGTH(@@last_gtid)," + written + ",'" + s.lastGTID + "')"
 	})), ""
 }

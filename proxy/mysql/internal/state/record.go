@@ -37,6 +37,7 @@ const tooMuchState = "it has set more session state than the proxy records"
 // keep records the statement that sets key. A later record replaces the earlier one and moves to
 // the end, so the last assignment also wins on replay.
 func (s *State) keep(key, text string) {
+	s.quotes = s.quotes.After(key, text)
 	s.forget(key)
 	r := record{text: text, seq: s.seq + 1}
 	if strings.HasPrefix(key, "prepare ") {
@@ -119,12 +120,12 @@ func (s *State) apply(e sqltext.Effect) {
 		}
 		s.once[e.Key] = e.Text
 	case sqltext.EffUse:
-		s.SetDatabase(e.Key)
+		s.setDatabase(e.Key)
 		s.forget("character_set_database") // USE sets both
 		s.forget("collation_database")
 	case sqltext.EffDropDatabase:
 		if e.Key == s.db { // see unreplayable for another case of letters
-			s.SetDatabase("")
+			s.setDatabase("")
 		}
 	case sqltext.EffTempTable:
 		if s.tempTables == nil {

@@ -31,6 +31,8 @@ type State struct {
 	group string // the host group's name, for errors
 	db    string // the current database; "" is none
 
+	collation uint16 // of the login, or of the latest COM_CHANGE_USER
+
 	status    uint16     // the lastingFlags of the latest answer
 	start     startFlags // the flags before the first statement
 	connected bool       // the session has had a server connection since its login, or since Reset
@@ -54,7 +56,7 @@ type resettable struct {
 	wasReset     bool // by COM_RESET_CONNECTION, which undoes init_connect
 
 	// What only the server knows.
-	unread        []string // variables that were assigned an expression, and that ReadBack has still to read
+	unread        []string // variables that were assigned an expression, and that readBack has still to read
 	unverified    bool     // LAST_INSERT_ID() or a user variable may differ from its record; see Verify
 	unseen        string   // names the routine or statement that may have changed the session invisibly
 	changedUnseen bool     // on MySQL, that routine or statement has changed the session, or ran without the tracker
@@ -77,15 +79,21 @@ type resettable struct {
 	pins            map[string]bool   // further reasons, which last until a reset
 
 	// What the status flags omit or get wrong.
-	tableLocks bool   // LOCK TABLES
-	globalLock bool   // FLUSH TABLES WITH READ LOCK
-	savepoint  bool   // a SAVEPOINT has begun a transaction that the server's flag does not show yet
-	xa         bool   // an XA transaction, which after a deadlock refuses writes without the flag
-	falseModes uint16 // the status flags that contradict sql_mode
+	tableLocks bool         // LOCK TABLES
+	globalLock bool         // FLUSH TABLES WITH READ LOCK
+	savepoint  bool         // a SAVEPOINT has begun a transaction that the server's flag does not show yet
+	xa         bool         // an XA transaction, which after a deadlock refuses writes without the flag
+	falseModes uint16       // the status flags that contradict sql_mode
+	quotes     sqltext.Mode // what the recorded sql_mode and character set say about quotes
 }
 
 // New returns the state of a session that has not logged in.
 func New(cfg Config) State { return State{cfg: cfg} }
+
+// RecordLogin records the database and the collation of a login or a COM_CHANGE_USER.
+func (s *State) RecordLogin(database string, collation uint16) {
+	s.db, s.collation = database, collation
+}
 
 // Reset clears everything except the current database, as COM_CHANGE_USER does. The session has no server connection.
 func (s *State) Reset() {

@@ -87,12 +87,18 @@ func setsMode(e sqltext.Effect) bool {
 	return e.Key == "sql_mode" && (e.Kind == sqltext.EffSet || e.Kind == sqltext.EffCapture)
 }
 
-// Modes returns the flags of the sql_mode by which the server reads the next text. A server restores sql_mode after a
-// routine and after SET STATEMENT, but its answer has the flags of the mode inside.
-func (s *State) Modes() uint16 { return (s.status ^ s.falseModes) & backend.ModeFlags }
-
-// NoBackslash reports whether the server reads the next text with NO_BACKSLASH_ESCAPES.
-func (s *State) NoBackslash() bool { return s.Modes()&packet.StatusNoBackslashEscapes != 0 }
+// Mode says how the server reads the quotes of the next text. A server restores sql_mode after a routine and after
+// SET STATEMENT, but its answer has the flags of the mode inside. falseModes corrects that.
+func (s *State) Mode() sqltext.Mode {
+	m := s.quotes
+	for _, key := range s.unread { // a text is classified before ReadBackBefore
+		m = m.After(key, "")
+	}
+	m = m.WithLogin(s.collation)
+	flags := s.status ^ s.falseModes
+	m.ANSIQuotes, m.NoBackslashEscapes = flags&backend.StatusANSIQuotes != 0, flags&packet.StatusNoBackslashEscapes != 0
+	return m
+}
 
 // defersCommit reports whether a write stays uncommitted. Under LOCK TABLES alone, each write commits.
 func (s *State) defersCommit() bool { return s.status&packet.StatusInTrans != 0 || !s.Autocommit() }

@@ -81,7 +81,7 @@ func (in Inspector) captureOne(key string) error {
 	case sqltext.KeyDatabase:
 		none, err := in.isTrue("DATABASE() IS NULL")
 		if none {
-			in.state.SetDatabase("")
+			in.state.setDatabase("")
 		}
 		return err
 	case nextInsertID:
