@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 var (
@@ -27,6 +28,8 @@ const (
 	retryMin = 20 * time.Millisecond
 	retryMax = 500 * time.Millisecond
 )
+
+var retryPauses = wait.Backoff{Min: retryMin, Max: retryMax}
 
 // admit returns a connection to the right server, and takes a ticket if the command may write or
 // open a transaction. Nothing was sent yet, so admit waits for a held gate or an unreachable
@@ -76,7 +79,7 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error)
 		if werr := s.ctl.pause(ctx, s.group.Gate, pause); werr != nil {
 			return nil, werr
 		}
-		pause = min(2*pause, retryMax)
+		pause = retryPauses.After(pause)
 	}
 }
 

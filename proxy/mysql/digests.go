@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/slowlog"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 const (
@@ -138,7 +139,7 @@ func (a *activity) showDatabase(database string) string {
 	return own
 }
 
-func shownName(name string) string { return name[:min(len(name), maxShownName)] }
+func shownName(name string) string { return clip.Head(name, maxShownName) }
 
 // sending notes that the statement's wait is over.
 func (a *activity) sending(w *queryWatch, b *backend.Conn) {

@@ -66,7 +66,7 @@ func (br *borrower) borrow(ctx context.Context, r borrowRequest) (*backend.Conn,
 	p, login := br.srv.poolOf(*r.group, r.server.Address), r.params(br.srv.account(*r.user))
 	br.joinGroup(p, r, keyOf(r.server, login), login)
 	began, patience := time.Now(), br.srv.cfg.Dialer.Timeout
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	for pause := retryMin; ; pause = retryPauses.After(pause) {
 		b, err := br.tryBorrow(ctx, p, r, login)
 		// A server counts a closed connection until its thread has ended.
 		if at := p.yielded.Load(); !atServerLimit(err) || r.most > 0 || at == nil || time.Since(*at) > patience || time.Since(began) > patience {

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // A source's first wrong passwords are refused at once. Each further refusal waits twice as long as the one before.
@@ -48,7 +50,7 @@ func (f *Throttle) Add(source netip.Addr, now time.Time) (penalty time.Duration,
 		return 0, func() {}
 	}
 	s.waiting++
-	return min(FirstPenalty<<(s.count-FreeFailures-1), maxPenalty), func() {
+	return wait.Backoff{Min: FirstPenalty, Max: maxPenalty}.At(s.count - FreeFailures - 1), func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		s.waiting--
