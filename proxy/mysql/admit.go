@@ -110,7 +110,13 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, err
 	if s.needsNoPeek(x, primary) {
 		return s.ctl.backend, nil
 	}
-	return s.connectionWhile(ctx, primary, s.ctl.ticket != nil)
+	needsTicket := s.ctl.ticket != nil
+	b, err := s.connectionWhile(ctx, primary, needsTicket)
+	if err == nil && needsTicket && s.ctl.ticket == nil {
+		// R12b: the former connection failed while its state was read, which has released the ticket. The next try takes another.
+		return nil, errServerGone
+	}
+	return b, err
 }
 
 // seesFence reports whether a read of read_only needs a ticket, so that it runs before a switch's fence or after the promotion.
