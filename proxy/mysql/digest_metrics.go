@@ -7,21 +7,28 @@ var (
 		"Time from a statement's arrival to the end of its answer, waits included.", []string{"host_group", "kind"}, nil)
 	slowEntries = prometheus.NewDesc("zero_proxy_slow_log_entries_total",
 		"Slow statements that were written to the slow log, or dropped because its disk is full or slow.", []string{"result"}, nil)
+	sessionPanics = prometheus.NewDesc("zero_proxy_session_panics_total",
+		"Client sessions that a fault of the proxy has ended. The log has the stack of each.", nil, nil)
 )
 
-// QueryMetrics exports the latency histograms and the slow log's counters.
-func (srv *Server) QueryMetrics() prometheus.Collector { return queryMetrics{&srv.queries} }
+// QueryMetrics exports the latency histograms, the slow log's counters and the number of sessions that have panicked.
+func (srv *Server) QueryMetrics() prometheus.Collector { return queryMetrics{&srv.queries, &srv.stats} }
 
-type queryMetrics struct{ *queryWatch }
+type queryMetrics struct {
+	*queryWatch
+	stats *counters
+}
 
 // Describe names the metrics.
 func (queryMetrics) Describe(out chan<- *prometheus.Desc) {
 	out <- querySeconds
 	out <- slowEntries
+	out <- sessionPanics
 }
 
 // Collect reads the metrics.
 func (m queryMetrics) Collect(out chan<- prometheus.Metric) {
+	out <- prometheus.MustNewConstMetric(sessionPanics, prometheus.CounterValue, float64(m.stats.panics.Load()))
 	if m.table == nil {
 		return
 	}
