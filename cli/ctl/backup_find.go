@@ -31,9 +31,9 @@ Exit code 5 means that a part of the archive could not be searched. It needs no 
 	flags.String("since", "", "begin at this `time`, such as 2026-03-01T14:30:00Z, or this long ago, such as 2h")
 	flags.String("until", "", "stop before this `time`, or this long ago")
 	flags.StringArray("table", nil, "only changes of this table, as `DB.TABLE`; repeatable")
-	flags.StringArray("database", nil, "only changes in the database of this `name`; repeatable")
+	flags.StringArray("database", nil, "only changes in this `database`; repeatable")
 	flags.StringSliceVar(&q.Kinds, "kind", nil, "only these `kinds`: "+strings.Join(search.Kinds(), ", "))
-	flags.IntVar(&q.Limit, "limit", 100, "show at most this `number` of transactions, the newest")
+	flags.IntVar(&q.Limit, "limit", 100, "`number` of newest transactions to show")
 	branch := flags.String("branch", "", "search the lost branch that ends at this `position`")
 	flags.String("as-of", "", "ignore what the group wrote after this `time`, to get behind an earlier restore or a reinstallation")
 	return a.onStorage(cmd, func(ctx context.Context, archive backup.Archive) (err error) {

@@ -42,7 +42,7 @@ func (a *app) tableRestore(cmd *cobra.Command) *tableRestore {
 	t.login.StringVar(&t.passwordRef, "password-ref", "", "`reference` to the password of --user: ${file:/path} or ${env:NAME}")
 	importTLSFlags(t.login, &t.tls)
 	t.own.StringArray("table", nil, "restore only this table, as `DB.TABLE`; repeatable")
-	t.own.StringArray("database", nil, "restore only the database of this `name`; repeatable")
+	t.own.StringArray("database", nil, "restore only this `database`; repeatable")
 	t.own.StringArrayVar(&t.as, "as", nil, "new `name` of the table, as DB.TABLE, or of the database; one for each, in their order")
 	t.own.StringVar(&t.into, "into", "", "load through the proxy or primary at this `host:port`, instead of printing SQL")
 	t.own.StringVar(&t.scratch, "scratch", "/var/tmp", "`directory` with room for all data and the binary logs, for --table and --database")

@@ -21,7 +21,7 @@ func (a *app) cloneStartCommand() *cobra.Command {
 	var request api.CloneStartRequest
 	var noWait bool
 	cmd := &cobra.Command{
-		Use: "start SERVER", Short: "Replace a replica's data with a copy of a donor's data", Args: oneName,
+		Use: "start SERVER", Short: "Replace a replica's data with a donor's", Args: oneName,
 		Long: `Copies a donor's data to SERVER, restarts that server with the copy, and
 starts replication. The command shows the progress until the clone ends. The clone
 continues if the command is interrupted.
@@ -92,8 +92,10 @@ func (a *app) cloneStatusCommand() *cobra.Command {
 
 func (a *app) cloneCancelCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "cancel SERVER", Short: "Stop a server's clone and keep the old data", Args: oneName,
-		Long: "Stops the clone of SERVER, and waits until the agent confirms the end.\nauto_clone then leaves that server alone for 24 hours.",
+		Use: "cancel SERVER", Short: "Stop a clone; MariaDB keeps the old data, but MySQL is left without data", Args: oneName,
+		Long: "Stops the clone of SERVER, and waits until the agent confirms the end.\n" +
+			"A MariaDB server gets its old data back. MySQL deletes the old data when the copy begins,\n" +
+			"so a MySQL server is left without data. auto_clone then leaves the server alone for 24 hours.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.serverAddress(cmd.Context(), "", &args[0]); err != nil {
 				return err

@@ -25,7 +25,7 @@ func (a *app) configCommand() *cobra.Command {
 
 // clusterFlag adds --cluster.
 func clusterFlag(cmd *cobra.Command, f *configFlags) *cobra.Command {
-	cmd.Flags().StringVar(&f.cluster, "cluster", "", "name of the cluster; optional if there is only one")
+	cmd.Flags().StringVar(&f.cluster, "cluster", "", "cluster name; optional if there is only one")
 	return cmd
 }
 

@@ -25,7 +25,7 @@ type consoleFlags struct {
 func (a *app) consoleCommand() *cobra.Command {
 	var f consoleFlags
 	cmd := &cobra.Command{
-		Use: "console", Short: "Serve the fleet's pages for a browser, and their data as JSON", Args: cobra.NoArgs,
+		Use: "console", Short: "Serve the web console and its JSON API", Args: cobra.NoArgs,
 		Long: `Prints the console's address, and serves it until it is interrupted. Without a login the
 console only reads, and listens only on loopback. --login prints a link that lets you act
 in your own name. --logins names a file of people, for a console that a team shares.
@@ -37,9 +37,9 @@ With the storage flags, which need Linux, the page of backups shows what a resto
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.listen, "listen", "127.0.0.1:7400", "`host:port` to serve on; beyond loopback it needs a login and an https --url")
-	flags.BoolVar(&f.login, "login", false, "make a token for you, and print a link that logs in with it")
+	flags.BoolVar(&f.login, "login", false, "print a login link with a new token")
 	flags.StringVar(&f.logins, "logins", "", "YAML `file` of the people who may log in")
-	flags.StringVar(&f.url, "url", "", "the `address` that browsers use, with the path prefix if there is one")
+	flags.StringVar(&f.url, "url", "", "`address` that browsers use, with any path prefix")
 	flags.StringVar(&f.cert, "tls-cert", "", "certificate `file` to serve https with, PEM")
 	flags.StringVar(&f.key, "tls-key", "", "key `file` of that certificate")
 	return a.withOptionalStorage(cmd, func(ctx context.Context, storage console.Storage) error { return a.serveConsole(ctx, &f, storage) })

@@ -82,8 +82,8 @@ their agents. For MySQL the configuration names the flavor and turns auto_clone 
 	flags.StringVar(&f.passwordRef, "password-ref", "", "password of --user: ${file:/path} or ${env:NAME} (default: no password)")
 	flags.StringVar(&f.probeUser, "probe-user", f.probeUser, "probe account to put in the configuration (zeroagent init prints it)")
 	flags.StringVar(&f.probeRef, "probe-password-ref", "", "password of --probe-user on the proxies' hosts: ${file:/path} or ${env:NAME} (default: --password-ref)")
-	flags.StringVar(&f.group, "group", f.group, "name of the host group in the configuration")
-	flags.StringVar(&f.cluster, "cluster", f.cluster, "name of the cluster in the configuration")
+	flags.StringVar(&f.group, "group", f.group, "host group name to print")
+	flags.StringVar(&f.cluster, "cluster", f.cluster, "cluster name to print")
 	importTLSFlags(flags, &f.tls)
 	require(cmd, "primary")
 	return cmd

@@ -14,7 +14,7 @@ import (
 // importTLSFlags adds the flags for the TLS of the import's own logins.
 func importTLSFlags(flags *pflag.FlagSet, t *api.ReplicationTLS) {
 	flags.BoolVar(&t.Enabled, "tls", false, "log in over TLS only; the other TLS flags imply it (default: TLS if a server offers it)")
-	flags.StringVar(&t.CA, "tls-ca", "", "authorities that must have signed the servers' certificates (PEM)")
+	flags.StringVar(&t.CA, "tls-ca", "", "CAs that must sign the servers' certificates (PEM)")
 	flags.BoolVar(&t.Verify, "tls-verify", false, "verify that each server's certificate names its host")
 	flags.StringVar(&t.Cert, "tls-cert", "", "client certificate to log in with (PEM)")
 	flags.StringVar(&t.Key, "tls-key", "", "key of --tls-cert (PEM)")

@@ -35,8 +35,8 @@ func (a *app) monitorCommand() *cobra.Command {
 		group("task", "Immediate checks and remote commands", a.monitorTaskRunCommand(), a.monitorTaskShowCommand(),
 			monitorTasks.command(a, "list", "List the tasks and who asked for them, newest first", "proxy", "host")),
 		monitorAvailability.command(a, "availability", "Show whether the proxies reach the hosts' Zabbix agents", "proxy", "host"),
-		monitorDiscoveries.command(a, "discovery", "List the addresses and services that the discovery rules have found", "proxy"),
-		monitorUnknown.command(a, "unknown", "List the callers that the keepers refused as unknown"),
+		monitorDiscoveries.command(a, "discovery", "List the discovered addresses and services", "proxy"),
+		monitorUnknown.command(a, "unknown", "List the callers refused as unknown"),
 		a.monitorImportCommand(nil), a.monitorHistoryCommand(), a.monitorStatusCommand())
 }
 

@@ -34,8 +34,8 @@ var proxyForm = &monitorForm{
 		f.StringSliceVar(&p.Allow, "allow", nil, "`addresses` or CIDR prefixes from which an active proxy may call; default: loopback")
 		f.StringVar(&p.Subject, "subject", "", "require TLS and a certificate with this subject, such as CN=dc1")
 		f.BoolVar(&p.Commands, "commands", false, "permit remote commands and system.run items")
-		secondsFlag(f, &p.ConfigEveryS, "config-every", "`interval` at which a passive proxy gets its configuration; default: 1m")
-		secondsFlag(f, &p.DataEveryS, "data-every", "`interval` at which a passive proxy is polled for values; default: 1s")
+		secondsFlag(f, &p.ConfigEveryS, "config-every", "`interval` for sending a passive proxy its configuration; default: 1m")
+		secondsFlag(f, &p.DataEveryS, "data-every", "`interval` for polling a passive proxy's values; default: 1s")
 		return func(to *api.MonitorPutRequest, args []string) error {
 			p.Name = args[0]
 			to.Proxies = append(to.Proxies, p)

@@ -59,7 +59,7 @@ func (l monitorList[T]) command(a *app, use, short string, filters ...string) *c
 	}}
 	fields := map[string]*string{"proxy": &filter.Proxy, "host": &filter.Host}
 	for _, name := range filters {
-		cmd.Flags().StringVar(fields[name], name, "", "only the rows of this "+name)
+		cmd.Flags().StringVar(fields[name], name, "", "only this "+name)
 	}
 	return a.consistencyFlag(a.completeMonitor(cmd))
 }

@@ -27,7 +27,7 @@ type proxyPool struct {
 
 func (a *app) proxyPoolsCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "pools", Short: "Show the pools of server connections, and why sessions are pinned", Args: cobra.NoArgs,
+		Use: "pools", Short: "Show the connection pools, and why sessions are pinned", Args: cobra.NoArgs,
 		Long: `Shows each proxy's pools of server connections. A pinned session keeps its connection
 while it is idle. The command names each proxy that is up and does not answer.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -49,8 +49,8 @@ proxy does not answer, the command names it and exits with 5.`,
 	cmd.Flags().StringVar(&match.HostGroup, "group", "", "only this host group")
 	cmd.Flags().StringVar(&match.User, "user", "", "only this user")
 	cmd.Flags().BoolVar(&active, "active", false, "leave out sessions that are idle outside a transaction")
-	cmd.Flags().BoolVar(&pinned, "pinned", false, "only sessions that cannot give their server connection back to the pool")
-	cmd.Flags().DurationVar(&longer, "longer-than", 0, "only sessions that have been in their state for this long")
+	cmd.Flags().BoolVar(&pinned, "pinned", false, "only sessions that cannot return their connection to the pool")
+	cmd.Flags().DurationVar(&longer, "longer-than", 0, "only sessions in their state for this long")
 	cmd.Flags().BoolVar(&full, "full", false, "do not shorten statements")
 	cmd.AddCommand(a.sessionKillCommand())
 	return cmd

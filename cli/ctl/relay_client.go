@@ -34,7 +34,7 @@ func (a *app) clientListCommand() *cobra.Command {
 			return a.answer(view{JSON: map[string]any{"clients": clients}, Text: func(t *text) { clientTable(t, clients) }})
 		},
 	}
-	cmd.Flags().StringVar(&nodeID, "node", "", "only the clients that are logged in at this node")
+	cmd.Flags().StringVar(&nodeID, "node", "", "only clients logged in at this node")
 	a.complete(cmd, "node", a.nodeIDs)
 	return a.consistencyFlag(cmd)
 }

@@ -52,7 +52,7 @@ A pipe gets the status whenever a finding, a role or a member changes; with -o j
 			return a.status(cmd.Context(), o)
 		},
 	})
-	cmd.Flags().StringVar(&o.group, "group", "", "leave out the other host groups and their findings")
+	cmd.Flags().StringVar(&o.group, "group", "", "only this host group and its findings")
 	cmd.Flags().BoolVar(&o.all, "all", false,
 		fmt.Sprintf("print more than %d findings of a kind, and the servers of more than %d host groups", findingsPerKind, manyGroups))
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "keep the status current until interrupted")

@@ -35,7 +35,7 @@ func (a *app) switchListCommand() *cobra.Command {
 			return a.answer(view{JSON: map[string]any{"switches": switches}, Text: func(t *text) { switchTable(t, switches) }})
 		},
 	})
-	cmd.Flags().StringVar(&groupName, "group", "", "list only the switches of this host group")
+	cmd.Flags().StringVar(&groupName, "group", "", "only this host group")
 	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of switches")
 	a.complete(cmd, "group", a.groupNames)
 	return cmd

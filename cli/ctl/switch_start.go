@@ -48,10 +48,10 @@ func (f *startFlags) unplanned(flags *pflag.FlagSet) {
 func (a *app) startCommand(f *startFlags, own func(*pflag.FlagSet), cmd *cobra.Command) *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVar(&f.group, "group", "", "host group, instead of the argument")
-	flags.StringVar(&f.to, "to", "", "`server` that becomes the primary: its name, address or index")
+	flags.StringVar(&f.to, "to", "", "`server` to promote: name, address or index")
 	flags.StringVar(&f.from, "from", "", "refuse unless this `server` is the primary now")
 	flags.StringVar(&f.reason, "reason", "", "reason to record")
-	flags.BoolVar(&f.noWait, "no-wait", false, "return as soon as the keepers accept the switch")
+	flags.BoolVar(&f.noWait, "no-wait", false, "return once the keepers accept the switch")
 	flags.DurationVar(&f.wait, "wait", 5*time.Minute, "how long to watch; the switch continues afterwards")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check every rule and start nothing")
 	flags.BoolVar(&f.all, "all", false, "with --dry-run: also show the rules that passed")

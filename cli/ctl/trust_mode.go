@@ -22,7 +22,7 @@ const confirmWait = 5 * time.Second
 type allowances struct{ op0, keep []string }
 
 func (f *allowances) register(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.op0, "op0", nil, "serve plain op 0 to `network[=prefix,...]`, for the section ids with these prefixes or for all; may be repeated")
+	cmd.Flags().StringArrayVar(&f.op0, "op0", nil, "serve plain op 0 to `network[=prefix,...]`, for the section ids with these prefixes or for all; repeatable")
 	cmd.Flags().StringSliceVar(&f.keep, "keep", nil, "`zabbix`: serve plain Zabbix on the keepers' port, under its own allow-lists")
 }
 

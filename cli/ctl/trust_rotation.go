@@ -30,7 +30,7 @@ type rotated struct {
 
 func (a *app) trustRotationCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "rotation", Short: "Show for whom a rotation of the keys or of the CA waits", Args: cobra.NoArgs,
+		Use: "rotation", Short: "Show whom a key or CA rotation awaits", Args: cobra.NoArgs,
 		Long: "Exits with 5 while a rotation is unfinished.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			now, err := a.rotation(cmd.Context())

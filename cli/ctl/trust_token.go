@@ -70,7 +70,7 @@ A token of the role tunnel registers one tunnel client under NAME.`,
 		},
 	}
 	f := cmd.Flags()
-	f.DurationVar(&valid, "valid", 24*time.Hour, "how long the token waits for its use")
+	f.DurationVar(&valid, "valid", 24*time.Hour, "how long the token stays valid")
 	f.BoolVar(&request.Replace, "replace", false, "for a daemon that lost its directory: the token's use revokes the old key")
 	f.StringVar(&request.Cluster, "cluster", "", "admit a proxy only to this cluster")
 	f.StringVar(&request.Datasource, "datasource", "", "admit an agent only for the server at `host:port`")

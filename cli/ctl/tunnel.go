@@ -24,7 +24,7 @@ func (a *app) tunnelRunCommand() *cobra.Command {
 	opts := tunnel.Options{Version: daemon.Version}
 	var enrolKeyRef, logLevel string
 	cmd := &cobra.Command{
-		Use: "run --dir DIR", Short: "Run a tunnel client until it is interrupted", Args: cobra.NoArgs,
+		Use: "run --dir DIR", Short: "Run a tunnel client until interrupted", Args: cobra.NoArgs,
 		Long: `The client registers at its first start, and stores its identity in DIR/client.json.
 It needs only a node, not the keepers. It learns the other nodes and fails over to them.
 
@@ -59,7 +59,7 @@ their own: 0.0.0.0/0:* does not include them.`,
 	f := cmd.Flags()
 	f.StringSliceVar(&opts.Nodes, "node", nil, "`host:port,...` of nodes, in order of preference; required for the first start")
 	f.StringSliceVar(&opts.Fingerprints, "fingerprint", nil, "trusted `fingerprints` from zeroctl node list, or the CA from zeroctl trust status (default: trust the first node)")
-	f.StringVar(&opts.Name, "name", "", "label of a new client (default: the host's name)")
+	f.StringVar(&opts.Name, "name", "", "label of a new client (default: the hostname)")
 	f.StringVar(&enrolKeyRef, "enrol-key-ref", "", "token of zeroctl trust token tunnel, or the nodes' key, for the registration: ${file:/path} or ${env:NAME}")
 	f.StringSliceVar(&opts.Allow, "allow", nil, "`rules` for the targets that this client connects to (default: none)")
 	f.StringSliceVar(&opts.AllowListen, "allow-listen", nil, "`networks` that this client may listen on besides loopback; 0.0.0.0: all")
@@ -102,7 +102,7 @@ func (a *app) showTunnelEvent(e tunnel.Event) (err error) {
 func (a *app) tunnelShowCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
-		Use: "show --dir DIR", Short: "Print the ids and the auth code of a client on this host", Args: cobra.NoArgs,
+		Use: "show --dir DIR", Short: "Print a local client's ids and auth code", Args: cobra.NoArgs,
 		Long: `The tunnel id and the auth code make this client a transfer's target.
 With "zeroctl tunnel connect", they let anybody reach the targets of its --allow.`,
 		Example: `  zeroctl tunnel show --dir ~/.zero/tunnel`,

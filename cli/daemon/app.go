@@ -160,7 +160,7 @@ type frame struct {
 
 // table returns the daemon's flags and the shared flags.
 func (f *frame) table() []settings.Flag {
-	port := settings.Flag{Name: "http", Value: &f.httpAddr, Arg: "host:port", Usage: "HTTP address for health checks and metrics; empty disables the port"}
+	port := settings.Flag{Name: "http", Value: &f.httpAddr, Arg: "host:port", Usage: "address for health checks and metrics; empty: off"}
 	return append(slices.Concat(f.app.Flags, []settings.Flag{port}, f.access.flags()),
 		settings.Flag{Name: "log-level", Value: &f.logLevel, Arg: "level", Usage: "trace, debug, info, warn or error; changes at run time with SIGUSR1, SIGUSR2 or PUT /loglevel?level="},
 		settings.Flag{Name: "log-json", Value: &f.logJSON, Usage: "log one JSON object per line"},

@@ -38,13 +38,13 @@ type cloneOptions struct {
 func (c *cloneOptions) flags() []settings.Flag {
 	c.rate, c.keepOld = clone.DefaultRate, clone.DefaultKeepOld
 	return []settings.Flag{
-		{Name: "clone-start-command", Value: &c.start, Arg: "command", Usage: "shell command that starts the database server; it allows restarts and clones of this server, and clones from it with --listen"},
+		{Name: "clone-start-command", Value: &c.start, Arg: "command", Usage: "shell command that starts the server; allows restarts and clones of this server, and clones from it with --listen"},
 		{Name: "clone-stop-command", Value: &c.stop, Arg: "command", Usage: "shell command that stops the database server (default: the agent sends SIGTERM)"},
 		{Name: "clone-donate", Value: &c.donate, Usage: "allow clones from this server without --clone-start-command; needs --listen"},
 		{Name: "clone-donate-outside", Value: &c.outside, Usage: "in a closed fleet, still give a clone to whoever proves --clone-token-ref, without a permit of the keepers"},
 		{Name: "clone-token-ref", Value: &c.token, Arg: "reference", Usage: "token that protects clones while one side has no identity in the fleet: ${file:/path} or ${env:NAME} (default: --peer-token-ref, which failsafe sends in clear)"},
-		{Name: "clone-rate", Value: &c.rate, Usage: "most data that this server donates in a second"},
-		{Name: "clone-keep-old", Value: &c.keepOld, Usage: "how long the data that a clone replaced stays on disk"},
+		{Name: "clone-rate", Value: &c.rate, Usage: "most data to donate per second"},
+		{Name: "clone-keep-old", Value: &c.keepOld, Usage: "how long to keep the data that a clone replaced"},
 		{Name: "clone-external-donor", Value: &c.external.Address, Arg: "host:port", Usage: "donor outside the group: the --listen address of a MariaDB server's agent, or a MySQL server"},
 		{Name: "clone-external-user", Value: &c.external.User, Arg: "name", Usage: "account with BACKUP_ADMIN on an external MySQL donor"},
 		{Name: "clone-external-secret-ref", Value: &c.secret, Arg: "reference", Usage: "clone token of the external donor's agent, or password of --clone-external-user: ${file:/path} or ${env:NAME}"},

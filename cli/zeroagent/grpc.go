@@ -22,7 +22,7 @@ func (g *grpcOptions) flags() []settings.Flag {
 	return []settings.Flag{
 		{Name: "grpc", Value: &g.Address, Arg: "host:port", Usage: "address of the gRPC API for health, clones and binary logs; loopback only without a join file, a token or a CA"},
 		{Name: "grpc-token-ref", Value: &g.token, Arg: "reference", Usage: "token that gRPC callers present: ${file:/path} or ${env:NAME}"},
-		{Name: "grpc-tls-cert", Value: &g.Cert, Arg: "file", Usage: "certificate chain of the gRPC port, PEM; read again when it changes"},
+		{Name: "grpc-tls-cert", Value: &g.Cert, Arg: "file", Usage: "certificate chain of the gRPC port, PEM; reloaded on change"},
 		{Name: "grpc-tls-key", Value: &g.Key, Arg: "file", Usage: "key of --grpc-tls-cert, PEM"},
 		{Name: "grpc-tls-ca", Value: &g.CA, Arg: "file", Usage: "CA whose client certificates may make every gRPC call, PEM"},
 	}

@@ -19,8 +19,8 @@ type replicationTLSOptions struct {
 
 func (t *replicationTLSOptions) flags() []settings.Flag {
 	return []settings.Flag{
-		{Name: "replication-tls", Value: &t.on, Usage: "replicate over TLS; the other flags of replication's TLS imply it, and without any a replica keeps the TLS that it has"},
-		{Name: "replication-tls-ca", Value: &t.ca, Arg: "path", Usage: "authorities that must have signed the source's certificate (PEM)"},
+		{Name: "replication-tls", Value: &t.on, Usage: "replicate over TLS; the other replication TLS flags imply it, and without any a replica keeps the TLS that it has"},
+		{Name: "replication-tls-ca", Value: &t.ca, Arg: "path", Usage: "CAs that must sign the source's certificate (PEM)"},
 		{Name: "replication-tls-verify", Value: &t.verify, Usage: "verify that the source's certificate names its host, as the configuration writes it"},
 		{Name: "replication-tls-cert", Value: &t.cert, Arg: "path", Usage: "client certificate that this server replicates with (PEM)"},
 		{Name: "replication-tls-key", Value: &t.key, Arg: "path", Usage: "key of --replication-tls-cert (PEM)"},

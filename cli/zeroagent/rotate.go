@@ -18,7 +18,7 @@ func (r *rotateOptions) flags() []settings.Flag {
 	r.keep = 5
 	return []settings.Flag{
 		{Name: "rotate-logs-size", Value: &r.size, Usage: "rotate the server's slow log and error log at this size, such as 100MiB; 0: never"},
-		{Name: "rotate-logs-keep", Value: &r.keep, Usage: "old files that are kept of each rotated log"},
+		{Name: "rotate-logs-keep", Value: &r.keep, Usage: "old files to keep per rotated log"},
 	}
 }
 

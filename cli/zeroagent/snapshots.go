@@ -23,8 +23,8 @@ type snapshotOptions struct {
 func (s *snapshotOptions) flags() []settings.Flag {
 	s.every, s.keep = time.Hour, 168
 	return []settings.Flag{
-		{Name: "backup-keepers-every", Value: &s.every, Usage: "time between two snapshots of the keepers in --backup-storage; 0: store none"},
-		{Name: "backup-keepers-keep", Value: &s.keep, Arg: "n", Usage: "number of those snapshots that stay; older ones are deleted"},
+		{Name: "backup-keepers-every", Value: &s.every, Usage: "time between snapshots of the keepers in --backup-storage; 0: store none"},
+		{Name: "backup-keepers-keep", Value: &s.keep, Arg: "n", Usage: "how many of those snapshots to keep"},
 	}
 }
 

@@ -54,7 +54,7 @@ func (o *zabbixOptions) flags() []settings.Flag {
 		{Name: "zabbix-config-interval", Value: &o.interval, Arg: "duration", Usage: "how often to fetch the items from Zabbix, and to repeat registrations and availability"},
 		{Name: "zabbix-buffer-mib", Value: &o.bufferMiB, Arg: "number", Usage: "disk space in MiB for values that wait for Zabbix; a full buffer drops its oldest values"},
 		{Name: "zabbix-tls-ca-file", Value: &o.ca, Arg: "file", Usage: "PEM certificates of the CA that signed the Zabbix server's certificate (default: no TLS)"},
-		{Name: "zabbix-tls-cert-file", Value: &o.cert, Arg: "file", Usage: "PEM certificate chain to present to Zabbix, reloaded when the file changes"},
+		{Name: "zabbix-tls-cert-file", Value: &o.cert, Arg: "file", Usage: "PEM certificate chain to present to Zabbix, reloaded on change"},
 		{Name: "zabbix-tls-key-file", Value: &o.key, Arg: "file", Usage: "RSA key of --zabbix-tls-cert-file, PEM (default: in the same file)"},
 		{Name: "zabbix-tls-subject", Value: &o.subject, Arg: "subject", Usage: "subject of the Zabbix server's certificate, such as CN=zabbix,O=Example; required with TLS"},
 	}

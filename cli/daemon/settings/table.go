@@ -71,7 +71,7 @@ func New(program string, flags []Flag, fs *pflag.FlagSet) (*Set, error) {
 	s := &Set{program: program, fs: fs, root: "/etc/zero", sources: map[string]Source{}}
 	all := append([]Flag{{
 		Name: ConfigFlag, Value: &s.path, Arg: "file",
-		Usage: "settings file, YAML; its keys are the names of the flags (default " + s.DefaultPath() + ", if it exists)",
+		Usage: "settings file, YAML; its keys are the flags' names (default " + s.DefaultPath() + ", if it exists)",
 	}}, flags...)
 	for _, f := range all {
 		switch {

@@ -69,8 +69,8 @@ func (n *Network) Flags(program string) []settings.Flag {
 	s.joinFile = filepath.Join(joinDir, program+".join")
 	s.defaultJoinFile = s.joinFile
 	return []settings.Flag{
-		{Name: "join-file", Value: &s.joinFile, Arg: "path", Usage: "file of zeroctl trust init or trust token that lets this daemon enrol; it may appear later"},
-		{Name: "trust-cert", Value: &s.pki.Certificate, Arg: "path", Usage: "PEM certificate chain from your own PKI, in place of --join-file; reloaded when it changes"},
+		{Name: "join-file", Value: &s.joinFile, Arg: "path", Usage: "enrolment file from zeroctl trust init or trust token; may appear later"},
+		{Name: "trust-cert", Value: &s.pki.Certificate, Arg: "path", Usage: "PEM certificate chain from your own PKI, in place of --join-file; reloaded on change"},
 		{Name: "trust-key", Value: &s.pki.Key, Arg: "path", Usage: "PEM key of --trust-cert"},
 		{Name: "trust-ca", Value: &s.pki.CA, Arg: "path", Usage: "PEM certificates of the CAs that sign the fleet's identities, with --trust-cert"},
 		{Name: "trust-strict-expiry", Value: &s.pki.StrictExpiry, Usage: "with --trust-cert, refuse every peer whose certificate has expired; that can stop writes"},
