@@ -15,6 +15,10 @@ for program in "$DIR"/bin/*; do
 	[ "$name" = zeroctl ] || "$program" settings example >"$DIR/examples/$name.yaml"
 done
 
+# The underscore hides the copies of Go files from `go build ./...`.
+rm -rf $DIR/_manual
+.ci/manual.sh $DIR/_manual
+
 DEB_VERSION=${1//-/\~} # dpkg sorts 0.4.0~dev before 0.4.0
 DEB_ARCH=$(go env GOARCH)
 DEB_LIBC=$(getconf GNU_LIBC_VERSION | cut -d' ' -f2)

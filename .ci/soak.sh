@@ -53,7 +53,7 @@ part() {
 	mirror) .ci/deps.sh --soak && make mirror FULL=1 ;;
 	mirror-settings) make mirror-settings RUNS=5 ;;
 	sequences) make mysql-server && go test -count=1 -timeout 1h -run SessionSequences ./proxy/mysql -seed 0 -sequences 200 ;;
-	sim) ZERO_SIM_SEED=$SRANDOM ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim ;;
+	sim) ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim ;;
 	jepsen) make jepsen && bin/zerojepsen -bin bin -soak 10m ;;
 	*) make -k "$1" ONCE=1 ;;
 	esac

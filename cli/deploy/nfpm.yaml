@@ -36,5 +36,5 @@ contents:
   - {src: cli/deploy/prometheus/*, dst: /usr/share/zero/prometheus/, file_info: *text}
   - {src: cli/deploy/grafana/*, dst: /usr/share/zero/grafana/, file_info: *text}
   - {src: cli/deploy/zabbix/*, dst: /usr/share/zero/zabbix/, file_info: *text}
-  - {src: docs, dst: /usr/share/doc/zero, type: tree}
+  - {src: bin/package/_manual, dst: /usr/share/doc/zero, type: tree}
   - {src: LICENSE, dst: /usr/share/doc/zero/copyright, file_info: *text}
