@@ -6,7 +6,10 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -323,4 +326,23 @@ func TestWithdrawnFenceKillsNothing(t *testing.T) {
 			t.Error("the lease still allows a promotion")
 		}
 	})
+}
+
+// Without keepers the reconcile loop has no grant, so the lease's fence is the one that finds the server writable.
+func TestFenceWarnsOfAWritableReplica(t *testing.T) {
+	for named, warns := range map[string]bool{primary: true, own: false} {
+		simnet.Run(t, named, func(t *testing.T) {
+			var log strings.Builder
+			r := newRig(t, replica(), func(c *Config) { c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log}) })
+			r.amend(func(m *memory.Memory) { m.Primary = named })
+			stop := r.runUntil(&keeper{down: true})
+			defer stop()
+			synctest.Wait()
+			r.db.set(func() { r.db.state.ReadOnly = false })
+			eventually(t, "the server is read-only again", r.db.readOnly)
+			if stop(); strings.Contains(log.String(), "not the primary, but writable") != warns {
+				t.Errorf("want a warning: %v; the log has\n%s", warns, &log)
+			}
+		})
+	}
 }

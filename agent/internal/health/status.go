@@ -70,3 +70,9 @@ func (s Status) Hangs() bool { return s.Hung >= hangsAfter }
 
 // Unfenceable reports whether a fence would wait in vain, because the server hangs or its commits are stalled.
 func (s Status) Unfenceable() bool { return s.Hangs() || s.Stalled >= hangsAfter }
+
+// WritableReplica reports whether the server was last seen writable although the memory names another primary.
+func (s *Server) WritableReplica() bool {
+	now := s.Status()
+	return now.State.Reachable && !now.State.ReadOnly && now.Memory.Primary != "" && now.Memory.Primary != now.Memory.Address
+}

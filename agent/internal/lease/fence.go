@@ -3,6 +3,7 @@ package lease
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -38,6 +39,8 @@ type Server interface {
 	Kill(ctx context.Context, why string) error
 	Acted(change func(*mysql.State)) mysql.State
 	Recheck()
+	// WritableReplica reports whether the server was last seen writable although another is the primary. It does no I/O.
+	WritableReplica() bool
 }
 
 // Fencer makes the server read-only before the lease ends, or kills the server (R15).
@@ -70,6 +73,9 @@ func (f *Fencer) Run(ctx context.Context) {
 func (f *Fencer) fence(ctx context.Context) {
 	began := clock.Now()
 	f.EndBackups()
+	var warning sync.WaitGroup
+	defer warning.Wait()
+	warning.Go(f.warnOfWritableReplica)
 	killAt := f.Lease.killTime(began)
 	confirm := f.Lease.BeginFence()
 	ctx, cancel := context.WithCancel(ctx)
@@ -95,6 +101,7 @@ func (f *Fencer) fence(ctx context.Context) {
 			running = false
 			if failure == nil {
 				confirm()
+				warning.Wait() // it reads the state from before the fence
 				f.Server.Acted(func(s *mysql.State) { s.ReadOnly = true })
 				f.Log.Info("read-only: no lease allows this server to be writable", "after", clock.Since(began))
 				f.Lease.Secure()
@@ -123,6 +130,14 @@ func (f *Fencer) fence(ctx context.Context) {
 	}
 	confirm()
 	f.Lease.Secure()
+}
+
+// warnOfWritableReplica gives the reconcile loop's warning, because that loop finds nothing wrong if the fence comes first.
+// It needs its own goroutine, so that neither a lock nor a blocked log delays the fence's statement.
+func (f *Fencer) warnOfWritableReplica() {
+	if f.Server.WritableReplica() {
+		f.Log.Warn("this server is not the primary, but writable: making it read-only")
+	}
 }
 
 // spare reports whether a server that missed the deadline escapes the kill. A server without a lease does. So does a

@@ -15,6 +15,7 @@ import (
 type hung struct{ kills int }
 
 func (*hung) SetReadOnly(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+func (*hung) WritableReplica() bool                 { return false }
 func (*hung) Dead() bool                            { return false }
 func (*hung) CheckDead(context.Context) bool        { return false }
 func (h *hung) Kill(context.Context, string) error  { h.kills++; return nil }

@@ -3,8 +3,11 @@ package e2e
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // recovery bounds how long an agent takes to make its server again what it is to
@@ -79,6 +82,8 @@ func (s *scene) replicaWritable(t *testing.T, ctx context.Context) {
 		t.Fatal(err)
 	}
 	s.readOnly(t, ctx, i, "1")
-	has(t, "the agent's log", s.Agents[i].LogTail(20), "this server is not the primary, but writable: making it read-only")
+	testkit.Eventually(t, "the agent's log has the warning", func() bool { // the fence does not wait for the log
+		return strings.Contains(s.Agents[i].LogTail(20), "this server is not the primary, but writable: making it read-only")
+	})
 	s.readOnly(t, ctx, 1-i, "0")
 }
