@@ -4,19 +4,19 @@ import (
 	"encoding/binary"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
 var (
-	firstSeed     = flag.Uint64("seed", 1, "the first seed of the session sequences; 0 draws one")
+	firstSeed     = flag.Uint64("seed", 0, "the first seed of the session sequences; 0 takes ZERO_SEED")
 	sequenceCount = flag.Uint64("sequences", 12, "how many session sequences to play")
 )
 
@@ -221,7 +221,7 @@ func TestMySQLSessionSequences(t *testing.T) { TestSessionSequences(t) }
 func TestSessionSequences(t *testing.T) {
 	q, first := newSequencer(t), *firstSeed
 	if first == 0 {
-		first = uint64(rand.Uint32())
+		first = testkit.Seed()
 	}
 	for seed := first; seed < first+*sequenceCount; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
