@@ -16,7 +16,7 @@ const gateFiles = `alias ansi bool case empty_string_literal empty_table errors 
 // statusCounter matches a row of SHOW STATUS. A server counts for each connection, and counts the proxy's statements too.
 var statusCounter = regexp.MustCompile(`(?im)^((?:Handler|Column|Sort|Created_tmp|Select|Qcache|Com|Feature|Key|Rows|Subquery_cache|Open|Opened|Empty|Last_query|Slow|Table_locks|Table_open_cache|Optimizer_join)_\w+)\t[\d.]+$`)
 
-// inherent lists the other differences, which docs/proxy/applications.md explains. A file is excused only if sign matches its first
+// inherent lists the other differences, which TESTING.md explains. A file is excused only if sign matches its first
 // difference, with the lines before it.
 var inherent = []struct{ cause, sign, files string }{
 	{"status counters", `(?i)_STATUS|SHOW .*STATUS|should be true|_PASSES|_statistics|key reads|Handler_reads`, "greedy_optimizer information_schema_parameters information_schema_routines " +

@@ -45,7 +45,7 @@ func (s *State) ForceFlags(b *backend.Conn, mask, flags uint16) error {
 	return s.Restorer(b).setFlags(mask, flags)
 }
 
-// readFlags makes the connection.Status of a new connection current. A reset undoes init_connect, so a session that was reset repeats it.
+// readFlags makes the Status of a new connection current. A reset undoes init_connect, so a session that was reset repeats it.
 func (rs Restorer) readFlags() error {
 	b := rs.conn
 	if rs.state.wasReset {
@@ -84,7 +84,7 @@ func (rs Restorer) restoreFlags(noAutocommit bool) error {
 	return rs.setFlags(mask, s.start.flags)
 }
 
-// setFlags sets the flags in mask on a connection whose the connection.Status is current. It changes no other part of sql_mode.
+// setFlags sets the flags in mask on a connection whose Status is current. It changes no other part of sql_mode.
 func (rs Restorer) setFlags(mask, flags uint16) error {
 	b := rs.conn
 	if !b.MariaDB {
