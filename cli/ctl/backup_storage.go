@@ -3,6 +3,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	backupstore "github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/cli/internal/storage"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // storageCommands are the commands of "zeroctl backup" that open the storage or its keys. backup_other.go repeats their names.
@@ -126,7 +128,7 @@ Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 		if done(); err != nil {
 			return err
 		}
-		if oldest := began.Add(-maxAge); maxAge > 0 && s.Reached().Before(oldest) {
+		if oldest := began.Add(-maxAge); maxAge > 0 && recoveryPoint(s).Before(oldest) {
 			s.Problems = append(s.Problems, fmt.Sprintf("no backup reaches %s, which --max-age asks for", targetTime(oldest)))
 		}
 		if len(s.Problems) > 0 {
@@ -144,6 +146,21 @@ Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 	})
 	cmd.Flags().DurationVar(&maxAge, "max-age", 0, "also fail unless a restore reaches a moment of this `age` or less, such as 5m")
 	return cmd
+}
+
+// recoveryPoint returns the latest time up to which a restore has all of the primary's writes, or zero.
+// A new backup serves no --to-time until a transaction or the primary's next mark follows it. If it reaches the
+// position of the last mark, it still has everything up to that mark. Its own age proves nothing, because it may
+// come from a lagging replica.
+func recoveryPoint(s restore.Survey) time.Time {
+	point, mark := s.Reached(), s.Primary
+	for _, w := range s.Backups {
+		end, err := gtid.Parse(w.ToGTID)
+		if err == nil && !w.Lost && w.FromTime.After(mark.Time) && mark.Time.After(point) && end.Covers(mark.Set()) {
+			point = mark.Time
+		}
+	}
+	return point
 }
 
 // targetTime formats a time as --to-time takes it.
@@ -164,7 +181,7 @@ func surveyText(t *text, s restore.Survey) {
 	}))
 	primary := "never confirmed"
 	if m := s.Primary; !m.Time.IsZero() {
-		primary = fmt.Sprintf("%s at %s, confirmed %s", m.Server, m.Set(), targetTime(m.Time))
+		primary = fmt.Sprintf("%s at %s, confirmed %s", m.Server, cmp.Or(m.Set().String(), "an empty position"), targetTime(m.Time))
 	}
 	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, bytesText(uint64(s.Stored))),
 		"primary", primary, "lost branches", strings.Join(s.Branches, " ")}
