@@ -83,7 +83,7 @@ func (a *app) agentBinlogCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "binlog SERVER", Short: "Show a binlog position of a database", Args: cobra.ExactArgs(1),
 		Long: `Shows a binlog position of SERVER. --role master shows the
-datasource's own binlog. --role slave shows how far it has executed its source's binlog.`,
+server's own binlog. --role slave shows how far it has executed its source's binlog.`,
 		Example: "  zeroctl agent binlog 10.0.0.1:3306 --role master\n  zeroctl agent binlog 10.0.0.2:3306 --role slave",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if role != api.BinlogMaster && role != api.BinlogSlave {

@@ -19,7 +19,7 @@ func (a *app) backupCreateCommand() *cobra.Command {
 	var noWait bool
 	cmd := &cobra.Command{
 		Use: "create GROUP", Short: "Take a full backup now", Args: oneName,
-		Long:    "An agent copies its server to its configured storage, and reads the copy back.",
+		Long:    "An agent copies its server to its backup repository, and reads the copy back.",
 		Example: "  zeroctl backup create orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.HostGroup = args[0]

@@ -31,7 +31,7 @@ func (a *app) backupFetchCommand() *cobra.Command {
 	var f fetchFlags
 	var asOf string
 	cmd := &cobra.Command{
-		Use: "fetch GROUP", Short: "Get the keepers' snapshot and the configuration from the storage",
+		Use: "fetch GROUP", Short: "Get the keepers' snapshot and the configuration from the repository",
 		Long: `Writes the newest snapshot of the keepers in the host group's archive to a file, or the
 configuration that was stored with it, or both. It needs no keeper.
 "zerokeeper restore" makes a new keeper group from the snapshot.`,

@@ -34,7 +34,7 @@ Exit code 5 means that a part of the archive could not be searched. It needs no 
 	flags.StringArray("database", nil, "only changes in this `database`; repeatable")
 	flags.StringSliceVar(&q.Kinds, "kind", nil, "only these `kinds`: "+strings.Join(search.Kinds(), ", "))
 	flags.IntVar(&q.Limit, "limit", 100, "`number` of newest transactions to show")
-	branch := flags.String("branch", "", "search the lost branch that ends at this `position`")
+	branch := flags.String("branch", "", "search the lost timeline that ends at this `position`")
 	flags.String("as-of", "", "ignore what the group wrote after this `time`, to get behind an earlier restore or a reinstallation")
 	return a.onStorage(cmd, func(ctx context.Context, archive backup.Archive) (err error) {
 		for flag, t := range map[string]*time.Time{"since": &q.Since, "until": &q.Until, "as-of": &q.AsOf} {

@@ -10,7 +10,7 @@ func (a *app) storageCommands() (refusing []*cobra.Command) {
 		refusing = append(refusing, &cobra.Command{
 			Use: name, Short: "Needs Linux", DisableFlagParsing: true,
 			RunE: func(cmd *cobra.Command, _ []string) error {
-				return badInput("%s needs Linux: run it on a database host, or on another Linux host that reaches the storage", cmd.CommandPath())
+				return badInput("%s needs Linux: run it on a database host, or on another Linux host that reaches the backup repository", cmd.CommandPath())
 			},
 		})
 	}

@@ -38,7 +38,7 @@ func (d *restoreDisplay) show(p restore.Progress) {
 	case waiting && (!d.waiting || stale), !waiting && !d.waiting && !d.terminal && stale:
 		d.line(p.String())
 	case !waiting && d.waiting:
-		d.line("the storage answers again")
+		d.line("the repository answers again")
 	case !waiting && d.terminal && time.Since(d.printed) >= progressAfter:
 		p.Phase = fmt.Sprintf("  %.0f s", time.Since(d.printed).Seconds())
 		fmt.Fprintf(d.to, "\r\x1b[K%.*s", progressWidth, p)

@@ -22,7 +22,7 @@ func TestRestoreProgressInALog(t *testing.T) {
 			}
 			d.show(p)
 		}
-		if want := "fetching\nfetching: 30%, 1m10s left\nfetching: 40%; waiting\nthe storage answers again\n"; log.String() != want {
+		if want := "fetching\nfetching: 30%, 1m10s left\nfetching: 40%; waiting\nthe repository answers again\n"; log.String() != want {
 			t.Errorf("%q, want %q", &log, want)
 		}
 	})

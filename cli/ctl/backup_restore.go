@@ -80,7 +80,7 @@ func ownerOf(name string) (uid, gid int, err error) {
 func (a *app) backupDrillCommand() *cobra.Command {
 	var scratch string
 	cmd := a.restoring(&cobra.Command{
-		Use: "drill GROUP", Short: "Try a restore in a scratch directory, and check every table",
+		Use: "drill GROUP", Short: "Test a restore in a scratch directory, and check every table",
 		Long: `Restores into a temporary directory, checks and counts every table, and removes the
 directory. It changes no backup and no running server, and needs no keeper.`,
 		Example: "  zeroctl backup drill orders --storage /mnt/backups",
@@ -94,7 +94,7 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 	var r restore.Request
 	target := targetFlags(cmd)
 	cmd.Flags().StringArrayVar(&r.Options, "server-option", nil, "`option` for the private server, such as innodb-buffer-pool-size=8G; repeatable")
-	cmd.Flags().DurationVar(&r.Patience, "storage-wait", restore.DefaultPatience, "how long to wait for a storage that fails or throttles")
+	cmd.Flags().DurationVar(&r.Patience, "storage-wait", restore.DefaultPatience, "how long to wait for a repository that fails or throttles")
 	return a.onStorage(cmd, func(ctx context.Context, archive backup.Archive) (err error) {
 		if r.Target, err = target(); err != nil {
 			return err

@@ -32,21 +32,21 @@ func (a *app) backupRewindCommand() *cobra.Command {
 		abort               string
 	)
 	cmd := &cobra.Command{
-		Use: "rewind GROUP", Short: "Return a live host group to an earlier point", Args: oneName,
+		Use: "rewind GROUP", Short: "Recover a live host group in place, to a point in time", Args: oneName,
 		Long: `Shows the plan and what would be given up. With --yes, the primary's agent restores the
 target while the group serves. The keepers then stop writes, swap the data, rebuild the
 other servers, reopen writes and take a full backup. The rewind continues if the command
-is interrupted. The old data stays on disk, and the old history in the archive.`,
+is interrupted. The old data stays on disk, and the old timeline in the archive.`,
 		Example: `  zeroctl backup rewind orders --before-gtid 0-1-4712
   zeroctl backup rewind orders --to-time 2026-03-01T14:30:00Z --yes
   zeroctl backup rewind orders --status`,
 	}
 	target, flags := targetFlags(cmd), cmd.Flags()
 	flags.BoolVar(&yes, "yes", false, "carry the plan out")
-	flags.BoolVar(&noWait, "no-wait", false, "return without following the rewind to its end")
-	flags.BoolVar(&status, "status", false, "show the group's last rewind, and follow it if it is open")
-	flags.StringVar(&abort, "abort", "", "undo the open rewind for this `reason`, if it has not passed its commit point")
-	flags.StringVar(&request.KeyRef, "identity-ref", "", "`reference` to the key of an encrypted storage, which the primary's agent reads on its own host")
+	flags.BoolVar(&noWait, "no-wait", false, "return once the rewind has started")
+	flags.BoolVar(&status, "status", false, "show the group's last rewind, and watch it if it is running")
+	flags.StringVar(&abort, "abort", "", "undo the running rewind for this `reason`, if it has not passed its commit point")
+	flags.StringVar(&request.KeyRef, "identity-ref", "", "`reference` to the key of an encrypted repository, which the primary's agent reads on its own host")
 	flags.StringVar(&request.Address, "on", "", "`server` to restore, if a rewound primary is lost before any replica is rebuilt")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, group := cmd.Context(), args[0]
@@ -191,7 +191,7 @@ func (a *app) followRewind(ctx context.Context, rewind *api.Rewind) error {
 func rewindProgress(r api.Rewind) (line, phase string) {
 	state, work := r.State, r.Progress
 	if r.Committed && r.WritesOpen {
-		state += " (writes are open)"
+		state += " (the primary is writable)"
 	}
 	for _, s := range r.Replicas {
 		if s.Clone != nil {
@@ -223,7 +223,7 @@ func (a *app) showRewind(r api.Rewind, aborted bool) error {
 		fields := []string{"rewind", r.ID, "host group", r.HostGroup, "datasource", r.Address, "started", clock(time.UnixMilli(r.StartedMS)) + " by " + r.By,
 			"state", state, "writes", writes, "reason", r.Error}
 		if r.Committed {
-			fields = append(fields, "position", r.Position, "old history", "ends at "+cmp.Or(r.Abandoned, "an unknown position"), "old data", r.OldData,
+			fields = append(fields, "position", r.Position, "old timeline", "ends at "+cmp.Or(r.Abandoned, "an unknown position"), "old data", r.OldData,
 				"notes", r.Notes)
 		}
 		t.Fields(fields...)

@@ -76,9 +76,9 @@ func (a *app) withStorage(cmd *cobra.Command, run func(context.Context, backup.A
 
 func (a *app) backupListCommand() *cobra.Command {
 	return a.withStorage(&cobra.Command{
-		Use: "list [GROUP]", Short: "Show what a storage holds, or the full backups of a host group",
+		Use: "list [GROUP]", Short: "Show what a repository holds, or the full backups of a host group",
 		Long: `With GROUP, shows its full backups and the targets that each can reach. Without GROUP, sums
-up every host group in the storage, with the snapshots of the keepers. It needs no keeper.`,
+up every host group in the repository, with the snapshots of the keepers. It needs no keeper.`,
 		Example: "  zeroctl backup list --storage /mnt/backups\n  zeroctl backup list orders --storage /mnt/backups",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -175,7 +175,7 @@ func surveyText(t *text, s restore.Survey) {
 	t.Table([]string{"BACKUP", "SERVER", "STORED", "FROM TIME", "TO TIME", "FROM GTID", "TO GTID"}, each(s.Backups, func(w restore.Window) []any {
 		to := targetTime(w.ToTime)
 		if w.Lost {
-			to = "(lost branch)"
+			to = "(lost timeline)"
 		}
 		return []any{w.ID, w.Server, bytesText(uint64(w.Stored)), targetTime(w.FromTime), to, w.GTID, w.ToGTID}
 	}))
@@ -184,7 +184,7 @@ func surveyText(t *text, s restore.Survey) {
 		primary = fmt.Sprintf("%s at %s, confirmed %s", m.Server, cmp.Or(m.Set().String(), "an empty position"), targetTime(m.Time))
 	}
 	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, bytesText(uint64(s.Stored))),
-		"primary", primary, "lost branches", strings.Join(s.Branches, " ")}
+		"primary", primary, "lost timelines", strings.Join(s.Branches, " ")}
 	for _, a := range s.Abandoned {
 		fields = append(fields, "abandoned", fmt.Sprintf("after %s, by the rewind of %s: restore or rewind with --as-of %[2]s, or with --to-gtid %s",
 			a.After, targetTime(a.Time), a.End))

@@ -26,7 +26,7 @@ func (a *app) benchCommand() *cobra.Command {
 const benchLong = `
 
 Each client has its own connection and one request in flight. The benchmark writes
-real log entries, so take care with busy keepers. Its sections have the id "zero-bench"
+real log entries, so take care with busy keepers. Its keys have the id "zero-bench"
 and stay until "zeroctl bench clean".`
 
 // loadFlags adds the flags that all loads share.
@@ -43,8 +43,8 @@ func loadFlags(cmd *cobra.Command, load *bench.Load) *cobra.Command {
 func (a *app) benchPutCommand() *cobra.Command {
 	load := new(bench.Load)
 	return loadFlags(&cobra.Command{
-		Use: "put", Short: "Write sections", Args: cobra.NoArgs,
-		Long:    "Writes sections with op 0. An answer means that a majority has the write on disk." + benchLong,
+		Use: "put", Short: "Write key-value entries", Args: cobra.NoArgs,
+		Long:    "Writes key-value entries with op 0. An answer means that a majority has the write on disk." + benchLong,
 		Example: "  zeroctl bench put --clients 256 --size 1024 --duration 30s",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.bench(cmd.Context(), load) },
 	}, load)
@@ -53,8 +53,8 @@ func (a *app) benchPutCommand() *cobra.Command {
 func (a *app) benchGetCommand() *cobra.Command {
 	load := &bench.Load{Reads: 100}
 	return loadFlags(a.consistencyFlag(&cobra.Command{
-		Use: "get", Short: "Read sections", Args: cobra.NoArgs,
-		Long: `Writes the sections once, then reads them. Linearizable reads use op 0; leader and stale
+		Use: "get", Short: "Read key-value entries", Args: cobra.NoArgs,
+		Long: `Writes the key-value entries once, then reads them. Linearizable reads use op 0; leader and stale
 reads use op 2. Stale reads are spread over all keepers.` + benchLong,
 		Example: "  zeroctl bench get --clients 256\n  zeroctl bench get --consistency stale -o json",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.bench(cmd.Context(), load) },
@@ -64,7 +64,7 @@ reads use op 2. Stale reads are spread over all keepers.` + benchLong,
 func (a *app) benchMixedCommand() *cobra.Command {
 	load := new(bench.Load)
 	cmd := loadFlags(a.consistencyFlag(&cobra.Command{
-		Use: "mixed", Short: "Read and write sections", Args: cobra.NoArgs,
+		Use: "mixed", Short: "Read and write key-value entries", Args: cobra.NoArgs,
 		Long:    "Reads and writes concurrently, and reports the two separately." + benchLong,
 		Example: "  zeroctl bench mixed --reads 50",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.bench(cmd.Context(), load) },

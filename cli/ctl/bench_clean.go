@@ -20,8 +20,8 @@ type cleaned struct {
 
 func (a *app) benchCleanCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "clean", Short: "Delete the sections that benchmarks wrote", Args: cobra.NoArgs,
-		Long: `Deletes every section whose id begins with "` + bench.KeyPrefix + `", 128 per log entry.
+		Use: "clean", Short: "Delete the entries that benchmarks wrote", Args: cobra.NoArgs,
+		Long: `Deletes every key-value entry whose id begins with "` + bench.KeyPrefix + `", 128 per log entry.
 After an error, run the command again to delete the rest.`,
 		Example: "  zeroctl bench clean",
 		RunE: func(cmd *cobra.Command, _ []string) error {

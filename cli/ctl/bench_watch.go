@@ -13,7 +13,7 @@ import (
 func (a *app) benchWatchCommand() *cobra.Command {
 	var load bench.Watch
 	cmd := &cobra.Command{
-		Use: "watch", Short: "Watch sections that one client writes", Args: cobra.NoArgs,
+		Use: "watch", Short: "Watch entries that one client writes", Args: cobra.NoArgs,
 		Long: `One client writes while the others watch, spread over the keepers. Latency runs from the
 start of a write to the arrival of its event at one watcher.` + benchLong,
 		Example: "  zeroctl bench watch --clients 1000 --rate 50",

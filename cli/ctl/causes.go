@@ -70,7 +70,7 @@ func (a *app) explainPlanned(ctx context.Context, group string, failure error) e
 	}
 	for _, f := range cluster.Findings {
 		if f.Kind == string(finding.PrimaryDown) && f.Group == group {
-			return fmt.Errorf("%w\nA planned switch needs a working primary, and %s", failure, finding.Lines([]api.Finding{f})[0])
+			return fmt.Errorf("%w\nA switchover needs a working primary, and %s", failure, finding.Lines([]api.Finding{f})[0])
 		}
 	}
 	return failure

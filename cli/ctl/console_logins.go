@@ -95,7 +95,7 @@ func (a *app) loginOf(e loginEntry) (console.Login, error) {
 // holder reads the operator's own identity. The keepers record a certificate's name, so the console's would hide the person.
 func (e loginEntry) holder(needed bool) (*trust.Holder, error) {
 	if e.Identity == "" && needed {
-		return nil, fmt.Errorf("an operator needs an identity, or the event log could not name them: `zeroctl trust issue operator %s --out FILE` makes one", e.Name)
+		return nil, fmt.Errorf("an operator needs an identity, or the audit log could not name them: `zeroctl trust issue operator %s --out FILE` makes one", e.Name)
 	} else if e.Identity == "" {
 		return nil, nil
 	}

@@ -46,7 +46,7 @@ func readerOf(in backup.Archive) console.Storage {
 		if err := backupstore.GetJSON(ctx, in.Store, backupstore.Name(group)+"/drills/record.json", &record); err == nil {
 			archive.Drill = record.Last
 		} else if !errors.Is(err, backupstore.ErrNotFound) {
-			archive.Problems = append(archive.Problems, fmt.Sprintf("the record of the drills cannot be read: %v", err))
+			archive.Problems = append(archive.Problems, fmt.Sprintf("the record of the restore tests cannot be read: %v", err))
 		}
 		return archive, nil
 	}

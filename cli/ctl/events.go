@@ -40,7 +40,7 @@ func (a *app) eventsCommand() *cobra.Command {
 	e := &eventReader{app: a}
 	cmd := &cobra.Command{
 		Use: "events", Short: "Show who changed what, from where, when, and with which outcome", Args: cobra.NoArgs,
-		Long: `Prints the keepers' event log, oldest first. The table shows the last 50 events unless a
+		Long: `Prints the keepers' audit log, oldest first. The table shows the last 50 events unless a
 flag gives a range. A name with "?" is only claimed: no certificate has proved it.
 
 With -o json each line is one event, from the start of the log, and errors go to stderr.
@@ -85,8 +85,8 @@ A line of the kind "dropped" says that the log's bound has removed events of the
 
 func (a *app) eventsStartCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "start", Short: "Start the event log of an upgraded open fleet", Args: cobra.NoArgs,
-		Long: `Starts the event log, which needs feature level 11 of every keeper. Afterwards no keeper can
+		Use: "start", Short: "Start the audit log of an upgraded fleet without mTLS", Args: cobra.NoArgs,
+		Long: `Starts the audit log, which needs feature level 11 of every keeper. Afterwards no keeper can
 go back to an older program. A new fleet, or one with join files, has started its log already.`,
 		Example: "  zeroctl events start",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -114,7 +114,7 @@ func (e *eventReader) run(ctx context.Context) error {
 			}
 			waiting = true
 		case errors.Is(err, &api.Error{Code: api.UnknownRequest}):
-			return failed(api.UpgradeFirst, "the keepers are too old to keep an event log: upgrade them first")
+			return failed(api.UpgradeFirst, "the keepers are too old to keep an audit log: upgrade them first")
 		case err != nil:
 			return err
 		case !page.Started:

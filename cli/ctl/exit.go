@@ -151,14 +151,14 @@ func codeOf(err error) api.Code {
 // advice returns a next step for errors whose message may lack one.
 func advice(err error) string {
 	if errors.Is(err, link.ErrNoTLS) {
-		return "zeroctl has an identity, and so never falls back to plain. --identity none calls an open fleet without TLS."
+		return "zeroctl has an identity, and so never falls back to plain. --identity none calls a fleet that does not require mTLS."
 	}
 	if errors.Is(err, errLeaderUnreachable) {
 		return "--keepers must name an address that reaches the leader. \"zeroctl status --consistency stale\" shows what a follower knows."
 	}
 	switch codeOf(err) {
 	case api.NetConnect:
-		return "Are the keepers running, and does --keepers (or ZERO_KEEPERS) name their machine ports?"
+		return "Are the keepers running, and does --keepers (or ZERO_KEEPERS) name their control ports?"
 	case api.NoLeader, api.NotLeader, api.NotReady:
 		return "A majority of the keepers must be up and reach each other; \"zeroctl member list\" shows which are."
 	case api.OutcomeUnknown:

@@ -118,7 +118,7 @@ func TestGolden(t *testing.T) {
 		{"status-braked", "status", func(f *fake) {
 			f.handlers[api.ClusterView] = say(api.ClusterViewAnswer{
 				ClusterID: "5f3c", Epoch: 1, Leader: members[0], Members: members, Brake: &api.Hold{By: "ada@bastion", Reason: "storm", Since: at(0)},
-				Problems: []string{"THE BRAKE IS ON, by ada@bastion since 2026-03-01 02:03:04 UTC, until it is taken off: storm: nothing is switched automatically in the whole cluster"},
+				Problems: []string{"AUTOMATIC FAILOVER IS PAUSED, by ada@bastion since 2026-03-01 02:03:04 UTC, until it is taken off: storm: nothing is switched automatically in the whole cluster"},
 			})
 		}, 5},
 		{"status-nodes", "status", func(f *fake) {

@@ -31,7 +31,7 @@ func (a *app) groupListCommand() *cobra.Command {
 
 func (a *app) groupShowCommand() *cobra.Command {
 	cmd := a.consistencyFlag(&cobra.Command{
-		Use: "show GROUP", Short: "Show a host group and its datasources", Args: cobra.ExactArgs(1),
+		Use: "show GROUP", Short: "Show a host group and its servers", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			groups, err := a.groups(cmd.Context(), args[0])
 			if err != nil {

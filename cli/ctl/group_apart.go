@@ -16,12 +16,12 @@ func (a *app) handsOffCommand() *cobra.Command {
 	var why string
 	var length time.Duration
 	cmd := &cobra.Command{
-		Use: "hands-off GROUP SERVER on|off [--reason TEXT] [--for DURATION]", Short: "Take a replica out of zero's hands, or give it back",
+		Use: "hands-off GROUP SERVER on|off [--reason TEXT] [--for DURATION]", Short: "Start or end a replica's server maintenance",
 		Args: cobra.ExactArgs(3),
-		Long: `With "on", the replica stops acknowledging and leaves the record. Once the command has
+		Long: `With "on", the replica stops acknowledging and leaves the semi-sync set. Once the command has
 returned, zero neither starts nor repoints its replication, and does not clone or promote it.
 Its agent still keeps it read-only. The primary and the last acknowledging replica are refused.
-After --for, or with "off", the replica follows the current primary again.`,
+After --for, or with "off", the server replicates from the current primary again.`,
 		Example: "  zeroctl group hands-off orders db3 on --reason \"rescue a table\" --for 2h\n  zeroctl group hands-off orders db3 off",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			on, err := onOff(args[2])
@@ -42,15 +42,15 @@ After --for, or with "off", the replica follows the current primary again.`,
 			}
 			switch {
 			case !on:
-				return a.done("replica", args[1], "is in zero's hands again")
+				return a.done("replica", args[1], "has left server maintenance")
 			case length > 0:
-				return a.done("replica", args[1], "is out of zero's hands for "+length.String())
+				return a.done("replica", args[1], "is in server maintenance for "+length.String())
 			}
-			return a.done("replica", args[1], "is out of zero's hands until it is given back")
+			return a.done("replica", args[1], "is in server maintenance until that is turned off")
 		},
 	}
 	cmd.Flags().StringVar(&why, "reason", "", "reason, shown to other operators; required with on")
-	cmd.Flags().DurationVar(&length, "for", 0, "time until zero takes the replica back (default: until turned off)")
+	cmd.Flags().DurationVar(&length, "for", 0, "length of the maintenance (default: until turned off)")
 	a.completeArg(cmd, a.groupNames)
 	return cmd
 }
@@ -62,7 +62,7 @@ func (a *app) relaxZonesCommand() *cobra.Command {
 		Use: "relax-zones GROUP on|off [--reason TEXT]", Short: "Let replicas in the primary's zone acknowledge despite cross_zone_ack", Args: cobra.ExactArgs(2),
 		Long: `With cross_zone_ack, writes wait while no replica outside the primary's zone acknowledges.
 "on" lets every replica acknowledge; the loss of the primary's zone can then lose writes.
-"off" applies the rule again, and is refused until a replica outside that zone is recorded.`,
+"off" applies the rule again, and is refused until a replica outside that zone is in the semi-sync set.`,
 		Example: "  zeroctl group relax-zones orders on --reason \"zone b is down\"\n  zeroctl group relax-zones orders off",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			on, err := onOff(args[1])

@@ -218,7 +218,7 @@ func (s Server) delayOption() string {
 func delayFindings(replicas []Server) (list []Finding) {
 	problem, detail := false, "the configuration makes it an observer, which keeps its delay and is never promoted"
 	if len(observersOf(replicas)) == 0 {
-		problem, detail = true, "no planned switch goes to a delayed replica, and there is no other: lift the delay, or add a replica"
+		problem, detail = true, "no switchover goes to a delayed replica, and there is no other: lift the delay, or add a replica"
 	}
 	for _, r := range replicas {
 		if r.DelayS > 0 {

@@ -18,7 +18,7 @@ var readReasons = map[string]string{
 	"no-lease":    "the proxy had no lease, or a switch was underway",
 	"no-replica":  "the keepers named no fit read server",
 	"lag":         "the replica was behind",
-	"doubt":       "a position was unknown or of another history, or no recorded replica vouched",
+	"doubt":       "a position was unknown or of another timeline, or no semi-sync replica confirmed it",
 	"refused":     "the replica refused an account or a setting",
 	"busy":        "the limit of connections to replicas was reached",
 	"lost":        "the replica did not answer",

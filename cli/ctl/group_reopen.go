@@ -10,7 +10,7 @@ import (
 func (a *app) groupReopenCommand() *cobra.Command {
 	request := api.GroupReopenRequest{}
 	cmd := &cobra.Command{
-		Use: "reopen GROUP --reason TEXT", Short: "Open a restarted primary although replicas may have more", Args: cobra.ExactArgs(1),
+		Use: "reopen GROUP --reason TEXT", Short: "Make a restarted primary writable although replicas may have more", Args: cobra.ExactArgs(1),
 		Long: `A restarted primary stays read-only while it lacks what a replica has received, or while the
 keepers cannot tell. This command gives those writes up. The primary skips its next GTIDs, and
 every replica that has more needs a rebuild. To keep the writes, fail over instead.`,
@@ -23,8 +23,8 @@ every replica that has more needs a rebuild. To keep the writes, fail over inste
 			if err := a.write(cmd.Context(), 0, api.GroupReopen, request, &answer); err != nil {
 				return err
 			}
-			return a.done("group", request.HostGroup, "its primary opens for writes; given up: "+answer.GivenUp+
-				"; now rebuild the replicas that status names, and take a full backup, because older backups do not lead to the new history")
+			return a.done("group", request.HostGroup, "its primary becomes writable; given up: "+answer.GivenUp+
+				"; now rebuild the replicas that status names, and take a full backup, because older backups do not lead to the new timeline")
 		},
 	}
 	cmd.Flags().StringVar(&request.Reason, "reason", "", "reason to record")

@@ -20,9 +20,9 @@ func (a *app) groupRestartCommand() *cobra.Command {
 	var since string
 	cmd := &cobra.Command{
 		Use: "restart GROUP", Short: "Restart a host group's servers in turn", Args: oneName,
-		Long: `Restarts each replica, and waits until it has rejoined and caught up. A planned switch then
+		Long: `Restarts each replica, and waits until it has rejoined and caught up. A switchover then
 moves the primary, and the old primary restarts last. Each agent needs --clone-start-command.
-A server that is out of zero's hands is skipped.
+A server that is in server maintenance is skipped.
 
 The command checks the group first and before each server, and stops at the first failure.
 An agent finishes its restart if the command is interrupted. Running the command again is
@@ -95,7 +95,7 @@ func (r *rollingRestart) run(ctx context.Context) error {
 		case s.Address == "":
 			r.skip(address, "it has left the host group")
 		case s.HandsOff:
-			r.skip(address, "it is out of zero's hands")
+			r.skip(address, "it is in server maintenance")
 		case s.Primary && len(r.Left) > 1: // somebody else has switched
 			r.Left = append(r.Left, address)
 		case s.Primary && r.Switch != "":
@@ -122,7 +122,7 @@ func (r *rollingRestart) check(ctx context.Context, plan api.RestartPlanAnswer) 
 	for _, s := range plan.Servers {
 		switch {
 		case s.HandsOff:
-			r.skip(s.Address, "it is out of zero's hands")
+			r.skip(s.Address, "it is in server maintenance")
 			continue
 		case r.resumed && time.Duration(s.UptimeS)*time.Second <= r.app.deps.Now().Sub(r.since):
 			r.skip(s.Address, "it has started since "+r.since.UTC().Format(time.RFC3339))

@@ -54,7 +54,7 @@ func (a *app) loadIdentity() (holder *trust.Holder, path string, err error) {
 		return nil, "", nil
 	}
 	if holder, err = trust.Load(path); err != nil {
-		return nil, "", badInput("the identity cannot be used: %w; name another with --identity, or call an open fleet with --identity %s", err, noIdentity)
+		return nil, "", badInput("the identity cannot be used: %w; name another with --identity, or call a fleet without mTLS with --identity %s", err, noIdentity)
 	}
 	if id, _ := holder.Identity(); !slices.Contains(callerRoles, id.Role) {
 		return nil, "", badInput("%s is the identity of %s %s: zeroctl needs that of an operator, a viewer or a client", path, id.Role, id.Name)

@@ -24,7 +24,7 @@ func (a *app) groupMaintenanceCommand() *cobra.Command {
 	var why string
 	var length time.Duration
 	cmd := &cobra.Command{
-		Use: "maintenance NAME on|off [--reason TEXT] [--for DURATION]", Short: "Suspend automatic switches of a host group", Args: cobra.ExactArgs(2),
+		Use: "maintenance NAME on|off [--reason TEXT] [--for DURATION]", Short: "Pause automatic failover of a host group", Args: cobra.ExactArgs(2),
 		Long: `During maintenance the keepers start no automatic failover of the group and refuse the
 proxies' switch requests. An operator can still switch; the switch record then notes the
 maintenance. Maintenance ends after --for, or with "off".`,
@@ -62,9 +62,9 @@ maintenance. Maintenance ends after --for, or with "off".`,
 func (a *app) brakeCommand() *cobra.Command {
 	var why string
 	cmd := &cobra.Command{
-		Use: "brake on|off [--reason TEXT]", Short: "Suspend automatic switches in the whole cluster", Args: cobra.ExactArgs(1),
-		Long: `While the brake is on, the keepers start no automatic failover and refuse the proxies'
-switch requests. An operator can still switch. "zeroctl status" shows the brake first
+		Use: "brake on|off [--reason TEXT]", Short: "Pause automatic failover in the whole cluster", Args: cobra.ExactArgs(1),
+		Long: `With "on", the keepers start no automatic failover and refuse the proxies'
+switch requests. An operator can still switch. "zeroctl status" shows the pause first
 and exits with 5.`,
 		Example: "  zeroctl brake on --reason \"network maintenance\"\n  zeroctl brake off",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -173,7 +173,7 @@ func refusesFailover(g *api.Group) []string {
 	say(!g.Detail.Settings.EnableSwitch, "enable_switch is false")
 	say(!g.Detail.Settings.AutoFailover, "auto_failover is false")
 	say(g.Frozen != "", "it is frozen, "+g.Frozen)
-	say(g.Brake != nil, "the brake is on, "+holdText(g.Brake))
+	say(g.Brake != nil, "automatic failover is paused, "+holdText(g.Brake))
 	say(g.Maintenance != nil, "it is in maintenance, "+holdText(g.Maintenance))
 	if a := g.AckPending; a != nil {
 		say(true, fmt.Sprintf("%s is not acknowledged (zeroctl switch ack %s), until %s", a.Switch, a.Switch, clock(a.Until)))

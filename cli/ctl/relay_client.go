@@ -18,7 +18,7 @@ func (a *app) clientCommand() *cobra.Command {
 "zeroctl client delete" locks it out.`
 	return group("client", "The tunnel clients; ID is a client id or a tunnel id",
 		a.clientListCommand(), a.clientShowCommand(), kick, a.clientRotateCommand(), a.clientPruneCommand(),
-		a.nameCommand("delete ID", "Permanently delete a client and its transfers", a.clientIDs, "client", "deleted", api.TunnelClientDelete, body))
+		a.nameCommand("delete ID", "Permanently delete a client and its port forwards", a.clientIDs, "client", "deleted", api.TunnelClientDelete, body))
 }
 
 func (a *app) clientListCommand() *cobra.Command {
@@ -41,7 +41,7 @@ func (a *app) clientListCommand() *cobra.Command {
 
 func (a *app) clientShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show ID", Short: "Show a client's login and transfers", Args: oneName,
+		Use: "show ID", Short: "Show a client's login and port forwards", Args: oneName,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.tunnelClient(cmd.Context(), args[0])
 			if err != nil {
@@ -110,7 +110,7 @@ func (a *app) rotationLeft(ctx context.Context, id string) (string, error) {
 func (a *app) clientPruneCommand() *cobra.Command {
 	var offline time.Duration
 	cmd := &cobra.Command{
-		Use: "prune --offline DURATION", Short: "Delete the offline clients that have no transfer", Args: cobra.NoArgs,
+		Use: "prune --offline DURATION", Short: "Delete the offline clients that have no port forward", Args: cobra.NoArgs,
 		Example: "  zeroctl client prune --offline 24h",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var pruned api.TunnelClientPruneAnswer
@@ -169,6 +169,6 @@ func clientText(t *text, c *api.TunnelClient, now time.Time) {
 		t.Line("The old token works until %s.", clock(c.OldTokenUntil))
 	}
 	if now.Before(c.LockedUntil) {
-		t.Marked(bad, "Wrong auth codes block new transfers to this client until %s.", clock(c.LockedUntil))
+		t.Marked(bad, "Wrong auth codes block new port forwards to this client until %s.", clock(c.LockedUntil))
 	}
 }

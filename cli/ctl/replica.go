@@ -12,15 +12,15 @@ import (
 func (a *app) dropReplicaCommand() *cobra.Command {
 	request := api.ReplicaDropRequest{}
 	cmd := &cobra.Command{
-		Use: "drop-replica GROUP SERVER --reason TEXT", Short: "Remove a permanently lost replica from the group's record", Args: cobra.ExactArgs(2),
-		Long: `Forces a replica out of a host group's record. A recorded replica may have acknowledged
+		Use: "drop-replica GROUP SERVER --reason TEXT", Short: "Remove a permanently lost replica from the semi-sync set", Args: cobra.ExactArgs(2),
+		Long: `Forces a replica out of a host group's semi-sync set. A member may have acknowledged
 writes, so a lossless failover waits for its report. A permanently lost replica never
 reports.
 
 A write that only this replica acknowledged is lost if the primary fails before another
-replica has the write. First check that the other replicas follow the primary and have
+replica has the write. First check that the other replicas replicate from the primary and have
 caught up. Also check that the dropped server cannot reach the primary. A replica that
-returns and follows the primary is recorded again automatically.`,
+returns and replicates from the primary rejoins the set automatically.`,
 		Example: "  zeroctl group drop-replica orders 10.0.0.3:3306 --reason \"host burnt down\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.HostGroup, request.Address = args[0], args[1]
@@ -30,14 +30,14 @@ returns and follows the primary is recorded again automatically.`,
 			if err := a.serverAddress(cmd.Context(), args[0], &request.Address); err != nil {
 				return err
 			}
-			done := a.progress("dropping %s from the record of %s", request.Address, request.HostGroup)
+			done := a.progress("dropping %s from the semi-sync set of %s", request.Address, request.HostGroup)
 			defer done()
 			var answer api.ReplicaDropAnswer
 			if err := a.write(cmd.Context(), 0, api.ReplicaDrop, request, &answer); err != nil {
 				return err
 			}
 			done()
-			what := "dropped from the record"
+			what := "dropped from the semi-sync set"
 			if answer.GivenUp != "" {
 				what += "; given up with it: " + answer.GivenUp
 			}

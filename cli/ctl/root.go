@@ -132,7 +132,7 @@ func formatOf(output string, args []string) string {
 // table is zeroctl's own flags.
 func (a *app) table() []settings.Flag {
 	return []settings.Flag{
-		{Name: "keepers", Value: &a.keepers, Arg: "host:port,...", Usage: "machine ports of the keepers, any or all of them"},
+		{Name: "keepers", Value: &a.keepers, Arg: "host:port,...", Usage: "control ports of the keepers, any or all of them"},
 		{Name: "identity", Value: &a.identity, Arg: "file", Usage: "your key and certificate, or none (default ~/.config/zero/identity.pem, if it exists)"},
 		{Name: "output", Short: "o", Value: &a.output, Arg: "format", Usage: "table for people or json for programs"},
 		{Name: "timeout", Value: &a.timeout, Arg: "duration", Usage: "timeout of one request, including redirects and retries"},
@@ -144,7 +144,7 @@ func (a *app) table() []settings.Flag {
 func (a *app) command() (*cobra.Command, error) {
 	root := &cobra.Command{
 		Use:   "zeroctl",
-		Short: "Operate a fleet of MySQL proxies from anywhere",
+		Short: "Operate high availability for MySQL and MariaDB",
 		Long: `zeroctl connects to any keeper and finds the leader automatically.
 
 It prints tables for people and, with -o json, one object for programs. Its exit

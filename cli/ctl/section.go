@@ -17,7 +17,7 @@ const maxSection = 380 << 10
 
 // sectionCommand is "zeroctl section".
 func (a *app) sectionCommand() *cobra.Command {
-	return group("section", "Stored data, by id and section", a.sectionGetCommand(), a.sectionPutCommand(),
+	return group("section", "Key-value entries, by id and section", a.sectionGetCommand(), a.sectionPutCommand(),
 		a.sectionListCommand(), a.sectionDeleteCommand(), a.sectionApplyCommand())
 }
 
@@ -51,7 +51,7 @@ func keyOf(args []string, asHex bool) (api.SectionRequest, error) {
 func (a *app) sectionGetCommand() *cobra.Command {
 	var asHex, withTime bool
 	cmd := a.consistencyFlag(&cobra.Command{
-		Use: "get ID SECTION", Short: "Print the data of a section, byte for byte", Args: cobra.ExactArgs(2),
+		Use: "get ID SECTION", Short: "Print the data of a key-value entry, byte for byte", Args: cobra.ExactArgs(2),
 		Long: `Writes the data to stdout: byte for byte to a pipe or file, with control characters
 escaped on a terminal. With -o json the data is in base64.`,
 		Example: "  zeroctl section get host-17 disks > disks.bin\n  zeroctl section get --hex 00ff 01",
@@ -97,7 +97,7 @@ func (a *app) sectionPutCommand() *cobra.Command {
 	var ttl time.Duration
 	var only condition
 	cmd := &cobra.Command{
-		Use: "put ID SECTION [DATA|-]", Short: "Store the data of a section", Args: cobra.RangeArgs(2, 3),
+		Use: "put ID SECTION [DATA|-]", Short: "Store the data of a key-value entry", Args: cobra.RangeArgs(2, 3),
 		Long: `Stores DATA, or the standard input if DATA is - or omitted. The write applies once, even
 if zeroctl retries the request.`,
 		Example: `  zeroctl section put host-17 role primary
@@ -133,7 +133,7 @@ if zeroctl retries the request.`,
 	}
 	hexFlag(cmd, &asHex)
 	only.flags(cmd, "store")
-	cmd.Flags().DurationVar(&ttl, "ttl", 0, "delete the section this long after its last write; whole seconds, 0: never")
+	cmd.Flags().DurationVar(&ttl, "ttl", 0, "delete the entry this long after its last write; whole seconds, 0: never")
 	return cmd
 }
 

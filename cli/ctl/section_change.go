@@ -26,8 +26,8 @@ const (
 
 // flags adds the condition's flags. what is the verb for their help.
 func (c *condition) flags(cmd *cobra.Command, what string) {
-	cmd.Flags().Uint64Var(&c.version, flagIfVersion, 0, what+" only if the section is at this version (see get --info); 0: only if it does not exist")
-	cmd.Flags().Uint64Var(&c.index, flagIfIndex, 0, what+" only if the section was last written at this index; 0: only if it does not exist")
+	cmd.Flags().Uint64Var(&c.version, flagIfVersion, 0, what+" only if the entry is at this version (see get --info); 0: only if it does not exist")
+	cmd.Flags().Uint64Var(&c.index, flagIfIndex, 0, what+" only if the entry was last written at this index; 0: only if it does not exist")
 }
 
 // on copies the given condition, if any, to change.
@@ -76,7 +76,7 @@ func (a *app) sectionDeleteCommand() *cobra.Command {
 	var asHex bool
 	var only condition
 	cmd := &cobra.Command{
-		Use: "delete ID SECTION", Short: "Delete a section", Args: cobra.ExactArgs(2),
+		Use: "delete ID SECTION", Short: "Delete an entry", Args: cobra.ExactArgs(2),
 		Example: "  zeroctl section delete host-17 role\n  zeroctl section delete host-17 role --if-version 3",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request, err := keyOf(args, asHex)
@@ -121,7 +121,7 @@ type fileChange struct {
 func (a *app) sectionApplyCommand() *cobra.Command {
 	var asHex bool
 	cmd := &cobra.Command{
-		Use: "apply FILE|-", Short: "Change several sections at once, all or none", Args: cobra.ExactArgs(1),
+		Use: "apply FILE|-", Short: "Change several entries at once, all or none", Args: cobra.ExactArgs(1),
 		Long: `Reads up to 128 changes from a JSON file, or from the standard input:
 
   {"changes": [
@@ -132,7 +132,7 @@ func (a *app) sectionApplyCommand() *cobra.Command {
   ]}
 
 The changes apply atomically. If any ifVersion or ifIndex fails, nothing changes.
-The value 0 requires that the section does not exist. "check" only compares.`,
+The value 0 requires that the entry does not exist. "check" only compares.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			changes, err := a.readChanges(args[0], asHex)
 			if err != nil {

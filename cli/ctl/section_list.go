@@ -14,8 +14,8 @@ func (a *app) sectionListCommand() *cobra.Command {
 	var asHex, withData bool
 	var limit int
 	cmd := a.consistencyFlag(&cobra.Command{
-		Use: "list [PREFIX]", Short: "List sections, by id and section", Args: cobra.MaximumNArgs(1),
-		Long: `Lists all sections, or the sections whose id begins with PREFIX. zeroctl reads a long
+		Use: "list [PREFIX]", Short: "List entries, by id and section", Args: cobra.MaximumNArgs(1),
+		Long: `Lists all key-value entries, or those whose id begins with PREFIX. zeroctl reads a long
 list in pages, so concurrent writes may or may not appear. With -o json, ids, sections
 and data are in base64.`,
 		Example: "  zeroctl section list host-\n  zeroctl section list host- --data -o json",
@@ -57,7 +57,7 @@ and data are in base64.`,
 	})
 	hexFlag(cmd, &asHex)
 	cmd.Flags().BoolVar(&withData, "data", false, "include the data; needs -o json")
-	cmd.Flags().IntVar(&limit, "limit", 0, "maximum number of sections; 0: all, up to 100,000")
+	cmd.Flags().IntVar(&limit, "limit", 0, "maximum number of entries; 0: all, up to 100,000")
 	return cmd
 }
 

@@ -81,7 +81,7 @@ input and output until the target closes. It then exits with 1 if no byte came b
 			return a.dialListen(cmd.Context(), d, listen)
 		},
 	}
-	cmd.Flags().StringSliceVar(&d.proxies, "proxy", nil, "frame ports of the proxies as `host:port,...`; an unreachable proxy is skipped")
+	cmd.Flags().StringSliceVar(&d.proxies, "proxy", nil, "relay ports of the proxies as `host:port,...`; an unreachable proxy is skipped")
 	cmd.Flags().StringVar(&d.field, "field", "", "field of the service's host (default: the default host)")
 	cmd.Flags().StringVar(&ref, "token-ref", "", "the service's token: ${file:/path} or ${env:NAME}")
 	cmd.Flags().StringVar(&listen, "listen", "", "local `host:port`; port 0 picks a free port")

@@ -28,7 +28,7 @@ func statusHead(t *text, s *statusAnswer, all bool) {
 		t.Marked(bad, "WARNING  %s", look)
 	}
 	if s.ClusterViewAnswer != nil && s.Brake != nil {
-		t.Marked(bad, "THE BRAKE IS ON  %s", holdText(s.Brake))
+		t.Marked(bad, "AUTOMATIC FAILOVER IS PAUSED  %s", holdText(s.Brake))
 	}
 	findingsText(t, s.Findings, all || s.ClusterViewAnswer == nil)
 }

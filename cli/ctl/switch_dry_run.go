@@ -92,5 +92,5 @@ func kindName(kind string) string {
 	if kind == api.KindFailover {
 		return "failover"
 	}
-	return "planned switch"
+	return "switchover"
 }

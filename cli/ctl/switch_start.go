@@ -78,8 +78,8 @@ func (a *app) switchStartCommand() *cobra.Command {
 		f.unplanned(flags)
 	}
 	return a.startCommand(&f, own, &cobra.Command{
-		Use: "start GROUP [--to SERVER] --reason TEXT", Short: "Move the primary of a host group to another datasource",
-		Long: `Starts a planned switch and shows each step until the switch is done (exit code 0) or
+		Use: "start GROUP [--to SERVER] --reason TEXT", Short: "Move the primary of a host group to another server",
+		Long: `Starts a switchover and shows each step until the switch is done (exit code 0) or
 rolled back (1, with the reason). Proxies hold writes meanwhile: clients see a pause,
 not an error.
 
@@ -88,11 +88,11 @@ promote the replica that received the most, unless --to names another. The lossl
 policy refuses a failover that might lose acknowledged writes. --policy available
 promotes the best replica and records the possible loss.
 
-The keepers refuse a planned switch if the new primary differs in a way that breaks
+The keepers refuse a switchover if the new primary differs in a way that breaks
 clients or alters data. Examples are accounts, replication filters, sql_mode and the
 time zone. --accept-differences overrides the refusal, and the record says so.
 
-A planned switch waits for the holders of GET_LOCK as for transactions. A holder that
+A switchover waits for the holders of GET_LOCK as for transactions. A holder that
 outlasts drain_timeout rolls the switch back, unless --close-lock-holders closes its
 session. Another session can then take the lock while the first one's job still runs.
 
@@ -117,9 +117,9 @@ func (f *startFlags) check(toGiven bool) error {
 	case !toGiven && !f.failover && !f.choose:
 		return usage("--to is missing: name the new primary, or let `zeroctl switchover %s` choose", f.group)
 	case f.accept && f.failover:
-		return usage("--accept-differences is for planned switches: no failover is refused for differences")
+		return usage("--accept-differences is for switchovers: no failover is refused for differences")
 	case f.closeLocks && f.failover:
-		return usage("--close-lock-holders is for planned switches: a failover always closes them")
+		return usage("--close-lock-holders is for switchovers: a failover always closes them")
 	case f.policy != "" && !f.failover:
 		return usage("--policy is for --failover")
 	case f.policy != "" && f.policy != api.PolicyLossless && f.policy != api.PolicyAvailable:

@@ -20,13 +20,13 @@ func (a *app) switchoverCommand() *cobra.Command {
 	f := startFlags{choose: true}
 	return a.startCommand(&f, f.planned, &cobra.Command{
 		Use: "switchover GROUP [--to SERVER] [--reason TEXT]", Short: "Move a running primary to the best replica, or to a named one",
-		Long: `Starts a planned switch and shows each step. Proxies hold writes meanwhile: clients see a
+		Long: `Starts a switchover and shows each step. Proxies hold writes meanwhile: clients see a
 pause, not an error. The exit code is 0 if it is done, 1 if it was rolled back, and 4 if
 it was refused.
 
 Without --to, zeroctl takes the first replica that passes a dry run. It tries those in
 prefer first, then those in the primary's zone, then those with the least lag. It skips
-observers, replicas in never, and replicas that are out of zero's hands.
+observers, replicas in never, and replicas that are in server maintenance.
 
 Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
 		Example: `  zeroctl switchover orders --dry-run

@@ -26,15 +26,15 @@ var transferFlags = map[string][]string{
 // transferCommand is "zeroctl transfer".
 func (a *app) transferCommand() *cobra.Command {
 	return group("transfer", "The listeners and targets of tunnels", a.transferListCommand(), a.transferAddCommand(),
-		a.nameCommand("delete NAME", "Delete a transfer and cut its connections", a.transferIDs, "transfer", "deleted",
+		a.nameCommand("delete NAME", "Delete a port forward and cut its connections", a.transferIDs, "transfer", "deleted",
 			api.TransferDelete, func(id string) any { return api.TransferRequest{ID: id} }))
 }
 
 func (a *app) transferListCommand() *cobra.Command {
 	var client string
 	cmd := &cobra.Command{
-		Use: "list", Short: "List the transfers", Args: cobra.NoArgs,
-		Long: `Lists the transfers. FROM and TO are tunnel ids. NODES shows where both clients are logged in.
+		Use: "list", Short: "List the port forwards", Args: cobra.NoArgs,
+		Long: `Lists the port forwards. FROM and TO are tunnel ids. NODES shows where both clients are logged in.
 STATE shows the open port or why it is not open, and a target that is offline or outside its client's
 --allow. Only the logs show a target that refuses connections.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -49,7 +49,7 @@ STATE shows the open port or why it is not open, and a target that is offline or
 			return a.answer(view{JSON: map[string]any{"transfers": transfers}, Text: func(t *text) { transferTable(t, transfers) }})
 		},
 	}
-	cmd.Flags().StringVar(&client, "client", "", "only the transfers from or to this client")
+	cmd.Flags().StringVar(&client, "client", "", "only the port forwards from or to this client")
 	a.complete(cmd, "client", a.clientIDs)
 	return a.consistencyFlag(cmd)
 }
@@ -60,7 +60,7 @@ func (a *app) transferAddCommand() *cobra.Command {
 	var port uint16
 	var visitors visitorFlags
 	cmd := &cobra.Command{
-		Use: "add NAME --tunnel ID --auth-code-ref REF", Short: "Connect a listener to a target", Args: oneName,
+		Use: "add NAME --tunnel ID --auth-code-ref REF", Short: "Forward a port to a target", Args: oneName,
 		Long: `Connects a listener to a target behind a tunnel client. "zeroctl tunnel show" on that client's
 host prints the tunnel id and the auth code. That client's --allow must permit the target.
 
@@ -68,7 +68,7 @@ For tcp, udp and socks5, a client listens on a local address. With --port, every
 for tcp or udp instead, if its --transfer-ports permits. For http and tls, every node serves a host name.
 
 The command waits up to 3 s for the port and the target client. If the port cannot open, or the
-client forbids the target, the transfer stays, and the command exits with 5.`,
+client forbids the target, the port forward stays, and the command exits with 5.`,
 		Example: `  zeroctl transfer add ssh --port 2222 --tunnel $HOME_ID --auth-code-ref '${env:CODE}' --target 127.0.0.1:22
   zeroctl transfer add ssh --client $LAPTOP --listen 127.0.0.1:2222 \
           --tunnel $OFFICE --auth-code-ref '${env:CODE}' --target 127.0.0.1:22
@@ -128,7 +128,7 @@ type single struct {
 
 func (s *single) Set(text string) error {
 	if s.given && text != s.String() {
-		return errors.New("a transfer has only one: add a transfer for each")
+		return errors.New("a port forward has only one: add a port forward for each")
 	}
 	s.given = true
 	return s.Value.Set(text)

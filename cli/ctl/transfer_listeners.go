@@ -88,7 +88,7 @@ func transferStateCell(v listedTransfer) cell {
 func (a *app) transferAdded(ctx context.Context, spec api.TransferSpec) error {
 	listeners, target, err := a.awaitEnds(ctx, spec.ID)
 	if err != nil && !errors.Is(err, api.ErrUnknownRequest) {
-		a.warn("cannot ask whether the transfer works: %v", err)
+		a.warn("cannot ask whether the port forward works: %v", err)
 	}
 	if listeners == nil && spec.Kind != api.TransferHTTP && spec.Kind != api.TransferTLS {
 		listeners = []api.Listener{{Status: api.ListenerUnknown}}
@@ -110,9 +110,9 @@ func (a *app) transferAdded(ctx context.Context, spec api.TransferSpec) error {
 	case err != nil:
 		return err
 	case hasListener(listeners, api.ListenerFailed):
-		return unhealthy("the listener of transfer %s keeps trying: free or permit the port, or delete the transfer", spec.ID)
+		return unhealthy("the listener of port forward %s keeps trying: free or permit the port, or delete the port forward", spec.ID)
 	case target == api.TargetForbidden:
-		return unhealthy("every visitor of transfer %s fails, because client %s does not allow %s: change its --allow, or delete the transfer",
+		return unhealthy("every visitor of port forward %s fails, because client %s does not allow %s: change its --allow, or delete the port forward",
 			spec.ID, spec.TargetTunnelID, cmp.Or(spec.TargetAddr, "any target"))
 	}
 	return nil

@@ -75,7 +75,7 @@ for keepers, proxies and agents. It needs no keeper, and overwrites nothing.`,
 	cmd.Flags().StringVar(&dir, "dir", ".", "`directory` for the join files")
 	cmd.Flags().StringVar(&fleet, "fleet", "", "name of the fleet, such as shop-eu (default: a random one)")
 	cmd.Flags().StringVar(&name, "name", "", "your name as an operator (default: USER@HOST)")
-	cmd.Flags().BoolVar(&nodes, "nodes", false, "let the proxies' file also make new nodes, which may use every section")
+	cmd.Flags().BoolVar(&nodes, "nodes", false, "let the proxies' file also make new nodes, which may use every key-value entry")
 	return cmd
 }
 
@@ -88,7 +88,7 @@ func (f founded) text(t *text) {
 	t.Raw("\n")
 	t.Line("%s holds the CA's key, and rebuilds a lost site. Move it to offline storage afterwards.", f.Keeper)
 	t.Line(`The other two work for 24 hours after the keepers get theirs. Later hosts use "zeroctl trust token".`)
-	t.Line(`A new fleet starts closed. A running one needs no restart, and "zeroctl trust close" closes it.`)
+	t.Line(`A new fleet requires mTLS from the start. A running one needs no restart, and requires it after "zeroctl trust close".`)
 }
 
 // createAll creates the files and their directories. It replaces none, and after an error it leaves none.

@@ -92,7 +92,7 @@ accept". With --out it reads nothing, makes the key here, and writes a whole ide
 			case len(request.Prefixes) > 0 && request.Role != api.RoleClient:
 				return usage("--prefix confines only a client")
 			case slices.Contains(request.Prefixes, ""):
-				return usage("--prefix is empty, which would allow every section")
+				return usage("--prefix is empty, which would allow every key-value entry")
 			case out == "" && a.streams.InTTY:
 				return usage(`give the output of "zeroctl trust request" on the standard input, or --out`)
 			case out == "":
@@ -110,7 +110,7 @@ accept". With --out it reads nothing, makes the key here, and writes a whole ide
 		},
 	}
 	f := cmd.Flags()
-	f.StringArrayVar(&request.Prefixes, "prefix", nil, "confine a client to the sections whose id begins with `text`; repeatable")
+	f.StringArrayVar(&request.Prefixes, "prefix", nil, "confine a client to the key-value entries whose id begins with `text`; repeatable")
 	f.StringVar(&out, "out", "", "write a new key and its certificate to this `file`, which must not exist")
 	f.BoolVar(&request.Replace, "replace", false, "revoke the keys that have this name now")
 	return roleAndName(cmd, callerRoles, `; daemons use "zeroctl trust token"`)

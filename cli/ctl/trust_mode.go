@@ -22,7 +22,7 @@ const confirmWait = 5 * time.Second
 type allowances struct{ op0, keep []string }
 
 func (f *allowances) register(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.op0, "op0", nil, "serve plain op 0 to `network[=prefix,...]`, for the section ids with these prefixes or for all; repeatable")
+	cmd.Flags().StringArrayVar(&f.op0, "op0", nil, "serve plain op 0 to `network[=prefix,...]`, for the ids with these prefixes or for all; repeatable")
 	cmd.Flags().StringSliceVar(&f.keep, "keep", nil, "`zabbix`: serve plain Zabbix on the keepers' port, under its own allow-lists")
 }
 
@@ -83,7 +83,7 @@ func (a *app) trustCloseCommand() *cobra.Command {
 		quiet time.Duration
 	)
 	cmd := &cobra.Command{
-		Use: "close", Short: "Refuse every caller without a certificate", Args: cobra.NoArgs,
+		Use: "close", Short: "Require mTLS: refuse every caller without a certificate", Args: cobra.NoArgs,
 		Long: `Closes the fleet without a restart. The keepers refuse while a daemon has no certificate, or
 while they have recently served a caller without one. The refusal lists each with its remedy.`,
 		Example: "  zeroctl trust close\n  zeroctl trust close --keep zabbix --op0 10.0.5.0/24=host-,rack-",
@@ -100,7 +100,7 @@ while they have recently served a caller without one. The refusal lists each wit
 	}
 	allow.register(cmd)
 	cmd.Flags().DurationVar(&quiet, "quiet", 10*time.Minute, "how long a plain caller must have been gone; keepers remember a day, for nightly jobs")
-	cmd.Flags().BoolVar(&force, "force", false, "close anyway, and lock out the listed daemons and callers")
+	cmd.Flags().BoolVar(&force, "force", false, "require mTLS anyway, and lock out the listed daemons and callers")
 	return cmd
 }
 
@@ -117,7 +117,7 @@ func (a *app) trustReopenCommand() *cobra.Command {
 			return a.changeMode(cmd.Context(), api.TrustReopen, api.ReopenRequest{Mode: mode})
 		},
 	}
-	cmd.Flags().StringVar(&to, "to", string(api.TrustMixed), "`mode` mixed, or open, in which a plain caller may also use an enrolled daemon's name")
+	cmd.Flags().StringVar(&to, "to", string(api.TrustMixed), "`mode` mixed (mTLS permissive), or open (off), in which a plain caller may also use an enrolled daemon's name")
 	return cmd
 }
 
@@ -127,7 +127,7 @@ func (a *app) trustAllowCommand() *cobra.Command {
 		drop  []string
 	)
 	cmd := &cobra.Command{
-		Use: "allow", Short: "Change which plain callers a closed fleet serves", Args: cobra.NoArgs,
+		Use: "allow", Short: "Change which plain callers are exempt from mTLS", Args: cobra.NoArgs,
 		Example: "  zeroctl trust allow --op0 10.0.6.7=host-\n  zeroctl trust allow --drop 10.0.5.0/24 --drop zabbix",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			rule, err := allow.rule()

@@ -43,7 +43,7 @@ func (a *app) readTrust(ctx context.Context) (*trustStatus, error) {
 
 func (a *app) trustStatusCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "Show the fleet's mode, and who would be locked out by closing it", Args: cobra.NoArgs,
+		Use: "status", Short: "Show the mTLS mode, and whom requiring mTLS would lock out", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := a.readTrust(cmd.Context())
 			if err != nil {

@@ -74,7 +74,7 @@ A token of the role tunnel registers one tunnel client under NAME.`,
 	f.BoolVar(&request.Replace, "replace", false, "for a daemon that lost its directory: the token's use revokes the old key")
 	f.StringVar(&request.Cluster, "cluster", "", "admit a proxy only to this cluster")
 	f.StringVar(&request.Datasource, "datasource", "", "admit an agent only for the server at `host:port`")
-	f.BoolVar(&request.Node, "node", false, "let a proxy also be a node, which a frame port needs")
+	f.BoolVar(&request.Node, "node", false, "let a proxy also be a node, which a relay port needs")
 	return roleAndName(cmd, append(slices.Clone(daemonRoles), api.RoleTunnel), `; people and programs use "zeroctl trust issue"`)
 }
 

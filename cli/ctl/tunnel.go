@@ -103,7 +103,7 @@ func (a *app) tunnelShowCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use: "show --dir DIR", Short: "Print a local client's ids and auth code", Args: cobra.NoArgs,
-		Long: `The tunnel id and the auth code make this client a transfer's target.
+		Long: `The tunnel id and the auth code make this client a port forward's target.
 With "zeroctl tunnel connect", they let anybody reach the targets of its --allow.`,
 		Example: `  zeroctl tunnel show --dir ~/.zero/tunnel`,
 		RunE: func(*cobra.Command, []string) error {

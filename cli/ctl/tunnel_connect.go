@@ -19,7 +19,7 @@ func (a *app) tunnelConnectCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "connect ID --node HOST:PORT --auth-code-ref REF --target HOST:PORT", Short: "Reach a target with a tunnel id and its auth code", Args: oneName,
 		Long: `Connects to a TCP target that the --allow of the tunnel client ID permits. The command needs one
-node, and neither a keeper, an identity nor a transfer. Five wrong auth codes lock the tunnel.
+node, and neither a keeper, an identity nor a port forward. Five wrong auth codes lock the tunnel.
 
 With --listen it serves a local port until interrupted. Otherwise it relays the standard
 input and output until the target closes.`,
@@ -27,7 +27,7 @@ input and output until the target closes.`,
   ssh -o ProxyCommand="zeroctl tunnel connect 48151623 --node n1:4885 --auth-code-ref '\${env:CODE}' --target 127.0.0.1:22" home`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(user.Nodes) == 0 {
-				return usage("--node is empty: name the frame port of a node")
+				return usage("--node is empty: name the relay port of a node")
 			}
 			for _, node := range user.Nodes {
 				if checkAddress(node) != nil {

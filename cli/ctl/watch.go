@@ -44,7 +44,7 @@ too old: read the current state, then resume from the index of that answer.`,
 			return a.watch(cmd.Context(), request)
 		},
 	}
-	cmd.Flags().StringVar(&prefix, api.WatchSection, "", "sections whose id has this prefix; empty: all sections")
+	cmd.Flags().StringVar(&prefix, api.WatchSection, "", "key-value entries whose id has this prefix; empty: all")
 	for kind, text := range map[string]string{
 		api.WatchConfig: "versions of configurations", api.WatchGroup: "host groups", api.WatchProxy: "proxies",
 		api.WatchAgent: "agents", api.WatchSwitch: "switches and their steps",

@@ -41,7 +41,7 @@ func (c *cloneOptions) flags() []settings.Flag {
 		{Name: "clone-start-command", Value: &c.start, Arg: "command", Usage: "shell command that starts the server; allows restarts and clones of this server, and clones from it with --listen"},
 		{Name: "clone-stop-command", Value: &c.stop, Arg: "command", Usage: "shell command that stops the database server (default: the agent sends SIGTERM)"},
 		{Name: "clone-donate", Value: &c.donate, Usage: "allow clones from this server without --clone-start-command; needs --listen"},
-		{Name: "clone-donate-outside", Value: &c.outside, Usage: "in a closed fleet, still give a clone to whoever proves --clone-token-ref, without a permit of the keepers"},
+		{Name: "clone-donate-outside", Value: &c.outside, Usage: "with mTLS required, still give a clone to whoever proves --clone-token-ref, without a permit of the keepers"},
 		{Name: "clone-token-ref", Value: &c.token, Arg: "reference", Usage: "token that protects clones while one side has no identity in the fleet: ${file:/path} or ${env:NAME} (default: --peer-token-ref, which failsafe sends in clear)"},
 		{Name: "clone-rate", Value: &c.rate, Usage: "most data to donate per second"},
 		{Name: "clone-keep-old", Value: &c.keepOld, Usage: "how long to keep the data that a clone replaced"},

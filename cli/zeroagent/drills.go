@@ -29,17 +29,17 @@ type drillOptions struct {
 
 func (d *drillOptions) flags() []settings.Flag {
 	return []settings.Flag{
-		{Name: "backup-drill-every", Value: &d.every, Usage: "time between the group's restore drills, the same on all its agents; 0: this agent runs none"},
-		{Name: "backup-drill-offset", Value: &d.offset, Usage: "shift of the drills' schedule: 5h with --backup-drill-every 24h means 05:00 UTC"},
-		{Name: "backup-drill-dir", Value: &d.dir, Arg: "directory", Usage: "where a drill restores; needs room for the data and the binary logs (default: --data)"},
-		{Name: "backup-drill-reserve", Value: &d.reserve, Usage: "space that a drill leaves free on its disk; 0: a tenth of the disk, and at least 1 GiB"},
+		{Name: "backup-drill-every", Value: &d.every, Usage: "time between the group's restore tests, the same on all its agents; 0: this agent runs none"},
+		{Name: "backup-drill-offset", Value: &d.offset, Usage: "shift of that schedule: 5h with --backup-drill-every 24h means 05:00 UTC"},
+		{Name: "backup-drill-dir", Value: &d.dir, Arg: "directory", Usage: "where a restore test runs; needs room for the data and the binary logs (default: --data)"},
+		{Name: "backup-drill-reserve", Value: &d.reserve, Usage: "space that a restore test leaves free on its disk; 0: a tenth of the disk, and at least 1 GiB"},
 	}
 }
 
 func (d *drillOptions) validate(hasStorage bool) error {
 	switch {
 	case d.every != 0 && d.every < time.Second:
-		return fmt.Errorf("--backup-drill-every %v: want at least 1s, or 0 for no drills", d.every)
+		return fmt.Errorf("--backup-drill-every %v: want at least 1s, or 0 for no restore tests", d.every)
 	case d.offset < 0 || d.offset > 0 && d.offset >= d.every:
 		return fmt.Errorf("--backup-drill-offset %v: want 0 or more, and less than --backup-drill-every", d.offset)
 	case d.dir != "" && !filepath.IsAbs(d.dir):
@@ -71,7 +71,7 @@ func (h *host) openDrills(o *options, storage store.Store) func() api.Drills {
 // drillCommand is the hidden command that runs one drill, with the agent's settings.
 func (o *options) drillCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: drillName, Short: "Run a restore drill for the agent that started this process", Hidden: true, Args: cobra.NoArgs,
+		Use: drillName, Short: "Run a restore test for the agent that started this process", Hidden: true, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			keys, err := o.backup.storage.Keys(os.LookupEnv)
 			if err != nil {

@@ -35,7 +35,7 @@ func (q *eventQueue) add(e api.Event) {
 	select {
 	case q.waiting <- e:
 	default:
-		q.log.Warn("a call is missing from the event log, because too many wait for the keepers", "request", e.Request, "from", e.From)
+		q.log.Warn("a call is missing from the audit log, because too many wait for the keepers", "request", e.Request, "from", e.From)
 	}
 }
 
@@ -55,7 +55,7 @@ func (q *eventQueue) run(ctx context.Context) {
 		for sent := false; !sent; {
 			err := q.send(ctx, batch)
 			if sent = err == nil || errors.Is(err, &api.Error{Code: api.UnknownRequest}); !sent {
-				q.log.Debug("cannot report calls to the event log yet", "error", err)
+				q.log.Debug("cannot report calls to the audit log yet", "error", err)
 			}
 			if !wait.Sleep(ctx, eventsEvery) {
 				return

@@ -40,7 +40,7 @@ type nodeOptions struct {
 
 func (o *nodeOptions) flags() []settings.Flag {
 	return append([]settings.Flag{
-		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses of a tunnel node in this process, usually port 4885; without --join, a new keeper founds a closed fleet alone (default: off)"},
+		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses of a tunnel node in this process, usually port 4885; without --join, a new keeper founds its own fleet, with mTLS required (default: off)"},
 		{Name: "frame-advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which tunnel clients and other nodes reach that node (default: the first of --frame-listen)"},
 	}, o.visitors.Flags()...)
 }

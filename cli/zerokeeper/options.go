@@ -66,7 +66,7 @@ func (o *options) app() daemon.App {
   zerokeeper --name k1 --data /var/lib/zero/k1 --listen 10.0.0.1:7001 --http 10.0.0.1:7101 \
              --bootstrap-expect 3 --join 10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001
 
-  One process as keeper and tunnel node, in a closed fleet of its own:
+  One process as keeper and tunnel node, in a fleet of its own that requires mTLS:
   zerokeeper --data ~/zero --frame-listen :4885 --frame-advertise vps.example.com:4885 --transfer-ports 2222
 
   One keeper in memory, to try things:
@@ -75,9 +75,9 @@ func (o *options) app() daemon.App {
 		Flags: slices.Concat([]settings.Flag{
 			{Name: "name", Value: &o.name, Arg: "name", Usage: "display name of this keeper, unique in the group (default: the hostname)"},
 			{Name: "data", Value: &o.data, Arg: "dir", Usage: "this keeper's own data directory; required without --dev"},
-			{Name: "listen", Value: &o.listen, Arg: "host:port", Usage: "machine port's address, for keepers, proxies, agents and zeroctl"},
-			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "machine port address that other hosts connect to (default: --listen)"},
-			{Name: "join", Value: &o.join, Arg: "host:port,…", Usage: "machine ports of the keepers to form a group with, or to join; may include this keeper"},
+			{Name: "listen", Value: &o.listen, Arg: "host:port", Usage: "control port's address, for keepers, proxies, agents and zeroctl"},
+			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "control port address that other hosts connect to (default: --listen)"},
+			{Name: "join", Value: &o.join, Arg: "host:port,…", Usage: "control ports of the keepers to form a group with, or to join; may include this keeper"},
 			{Name: "bootstrap-expect", Value: &o.expect, Arg: "n", Usage: "number of fresh keepers that form a new group; the same on each keeper"},
 			{Name: "raft-profile", Value: &o.profile, Arg: "name", Usage: "default or fast; fast elects sooner and needs dedicated cores and disks"},
 			{Name: "snapshot-entries", Value: &o.snapshotEntries, Arg: "n", Usage: "log entries between snapshots"},
@@ -92,7 +92,7 @@ func (o *options) app() daemon.App {
 			{Name: "lost-after", Value: &o.lostAfter, Arg: "duration", Usage: "silence after which a proxy or agent counts as lost; the same on each keeper"},
 			{Name: "remove-after", Value: &o.removeAfter, Arg: "duration", Usage: "silence after which switches ignore a proxy or agent that is lost or not up yet; the same on each keeper"},
 			{Name: "session-idle", Value: &o.sessionIdle, Arg: "duration", Usage: "how long the keepers remember their answers to an idle client, to recognise retries; the same on each keeper"},
-			{Name: "rehearse-every", Value: &o.rehearse, Arg: "duration", Usage: "interval of harmless checks of this keeper's disk and hooks; six times as long for a webhook"},
+			{Name: "rehearse-every", Value: &o.rehearse, Arg: "duration", Usage: "interval of readiness checks of this keeper's disk and hooks; six times as long for a webhook"},
 			{Name: "hooks", Value: &o.hooksFile, Arg: "path", Usage: "YAML file of programs and webhooks that the leader notifies of switches; writable by its owner only; the same on each keeper"},
 			{Name: "dev", Value: &o.dev, Usage: "run a single keeper in memory and accept literal passwords; all state is lost at exit"},
 		}, o.network.Flags("zerokeeper"), o.monitoring.flags(), o.node.flags()),

@@ -21,7 +21,7 @@ func (m *monitoring) flags() []settings.Flag {
 	m.History.MaxAge, m.historySize, m.maxFrame = history.DefaultMaxAge, history.DefaultMaxBytes, zabbix.DefaultMaxSize
 	port, remote := &m.Exchange.Port, &m.RemoteWrite
 	return []settings.Flag{
-		{Name: "zabbix-listen", Value: &port.Address, Arg: "host:port", Usage: "address for Zabbix proxies, agents and senders only; the machine port serves them too"},
+		{Name: "zabbix-listen", Value: &port.Address, Arg: "host:port", Usage: "address for Zabbix proxies, agents and senders only; the control port serves them too"},
 		{Name: "zabbix-tls-cert-file", Value: &port.CertFile, Arg: "path", Usage: "RSA certificate for --zabbix-listen and for polling passive proxies"},
 		{Name: "zabbix-tls-key-file", Value: &port.KeyFile, Arg: "path", Usage: "private key of --zabbix-tls-cert-file"},
 		{Name: "zabbix-tls-ca-file", Value: &port.CAFile, Arg: "path", Usage: "CA that signs the certificates of Zabbix programs"},

@@ -33,10 +33,10 @@ func (o *frameOptions) flags() []settings.Flag {
 	return append([]settings.Flag{
 		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses for services and tunnels, usually port 4885 (default: off)"},
 		{Name: "frame-advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which tunnel clients and other nodes reach this node (default: the first of --frame-listen)"},
-		{Name: "frame-sections-from", Value: &o.sectionsFrom, Arg: "network,…", Usage: "sources that may update and query sections (op 0) at --frame-listen, or none"},
+		{Name: "frame-sections-from", Value: &o.sectionsFrom, Arg: "network,…", Usage: "sources that may update and query key-value entries (op 0) at --frame-listen, or none"},
 		{Name: "allow-targets", Value: &o.allowTargets, Arg: "network,…", Usage: "networks in which services may reach loopback, link-local and metadata addresses, and the cluster's own ports"},
-		{Name: "enrol-key-ref", Value: &o.enrolKeyRef, Arg: "reference", Usage: "key that lets a tunnel client register without a join token: ${file:/path} or ${env:NAME} (default: anybody may register, unless the fleet is closed)"},
-		{Name: "register-anybody", Value: &o.registerAnybody, Usage: "without --enrol-key-ref, let anybody register a tunnel client even in a closed fleet"},
+		{Name: "enrol-key-ref", Value: &o.enrolKeyRef, Arg: "reference", Usage: "key that lets a tunnel client register without a join token: ${file:/path} or ${env:NAME} (default: anybody may register, unless mTLS is required)"},
+		{Name: "register-anybody", Value: &o.registerAnybody, Usage: "without --enrol-key-ref, let anybody register a tunnel client even with mTLS required"},
 		{Name: "register-rate", Value: &o.registerRate, Arg: "number", Usage: "registrations of tunnel clients per minute from one source"},
 	}, o.visitors.Flags()...)
 }

@@ -22,7 +22,7 @@ func newReadCollector(p *proxy.Proxy, s *mysql.Server) *readCollector {
 		onReplica: prometheus.NewDesc("zero_proxy_replica_reads_total", "Reads that a replica has served.", server, nil),
 		onPrimary: prometheus.NewDesc("zero_proxy_primary_reads_total", "Reads of users with read_split that went to the primary.", []string{"host_group", "reason"}, nil),
 		serving:   prometheus.NewDesc("zero_proxy_read_server_up", "1 while a server of the read list gets reads.", server, nil),
-		questions: prometheus.NewDesc("zero_proxy_position_questions_total", "Questions for the primary's position.", []string{"host_group"}, nil),
+		questions: prometheus.NewDesc("zero_proxy_position_questions_total", "Queries for the primary's position.", []string{"host_group"}, nil),
 	}
 }
 

@@ -52,7 +52,7 @@ func TestFitForClients(t *testing.T) {
 		beatOnce(everybody)
 		f.beatAll(everybody...) // what a silent proxy said counts no more
 
-		if text := f.problems(); !strings.Contains(text, "datasource "+db1+" of host group orders is not fit for clients, so no planned switch goes to it: it differs from the primary in login of web, sql_mode") || strings.Contains(text, db2+" of host group orders is not fit") {
+		if text := f.problems(); !strings.Contains(text, "server "+db1+" of host group orders is not fit for clients, so no switchover goes to it: it differs from the primary in login of web, sql_mode") || strings.Contains(text, db2+" of host group orders is not fit") {
 			t.Errorf("problems:\n%s", text)
 		}
 		if members := f.group().Datasources; len(members[0].Differences) != 0 || len(members[1].Differences) != 3 || len(members[2].Differences) != 0 {

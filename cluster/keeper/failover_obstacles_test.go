@@ -33,7 +33,7 @@ func TestObstacles(t *testing.T) {
 			p.set(func(p *actor) { p.noLogin = map[string]string{db1: "1045 Access denied", db2: "1045 Access denied"} })
 		}
 		eventually(t, "the refused account is said", said("0 of 2 proxies could vote for it: p1 cannot log in to "+db1+" (1045 Access denied); p2"))
-		if text := f.problems(); !strings.Contains(text, "datasource "+db2+" of host group orders: the probes of proxies cannot log in from p1, p2: 1045 Access denied") {
+		if text := f.problems(); !strings.Contains(text, "server "+db2+" of host group orders: the probes of proxies cannot log in from p1, p2: 1045 Access denied") {
 			t.Errorf("problems:\n%s", text)
 		}
 		for _, p := range f.proxies {

@@ -68,7 +68,7 @@ func TestBrakeHoldsEverything(t *testing.T) {
 		wantCode(t, "a proxy's request", f.proxyAsks(fsm.KindFailover, api.AnyIndex), api.Braked)
 		var view api.ClusterViewAnswer
 		f.must(api.ClusterView, struct{}{}, &view)
-		if view.Brake == nil || !slices.ContainsFunc(view.Problems, func(p string) bool { return strings.Contains(p, "THE BRAKE IS ON") }) {
+		if view.Brake == nil || !slices.ContainsFunc(view.Problems, func(p string) bool { return strings.Contains(p, "AUTOMATIC FAILOVER IS PAUSED") }) {
 			t.Errorf("brake %+v, problems %q", view.Brake, view.Problems)
 		}
 		f.must(api.BrakeSet, api.BrakeRequest{}, nil)

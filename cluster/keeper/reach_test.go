@@ -24,7 +24,7 @@ func TestReach(t *testing.T) {
 		p.on(api.ProxyVoteFetch, says(api.ProxyVote{HostGroup: "orders", FromIndex: 0, ToIndex: 1})) // it does not reach the candidate
 		p.set(func(p *actor) { p.noLogin = map[string]string{db1: unknown} })
 		eventually(t, "the proxy is named", func() bool {
-			return strings.Contains(f.problems(), "datasource "+db1+" of host group orders: the probes of proxies cannot log in from p1: "+unknown) && refused(ruleReached)
+			return strings.Contains(f.problems(), "server "+db1+" of host group orders: the probes of proxies cannot log in from p1: "+unknown) && refused(ruleReached)
 		})
 		p.set(func(p *actor) { p.noLogin = map[string]string{db0: unknown, db1: unknown} })
 		eventually(t, "a wrong account for the probes refuses nothing", func() bool { return !refused(ruleReached) })
@@ -55,7 +55,7 @@ func TestReach(t *testing.T) {
 		}
 		follows(2)
 		eventually(t, "the replica is named", func() bool {
-			return strings.Contains(f.problems(), "datasource "+db1+" of host group orders: replication from it could not be set up on "+db2+": "+unknown) && !refused(ruleFollowed)
+			return strings.Contains(f.problems(), "server "+db1+" of host group orders: replication from it could not be set up on "+db2+": "+unknown) && !refused(ruleFollowed)
 		})
 		follows(0, 2)
 		eventually(t, "nobody could acknowledge", func() bool { return refused(ruleFollowed) })

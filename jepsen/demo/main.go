@@ -36,7 +36,7 @@ func main() {
 	flavor := flag.String("flavor", "", "of the servers, mariadb or mysql; empty: what ZERO_FLAVOR says, or mariadb")
 	once := flag.Bool("once", false, "end after the report")
 	report := flag.String("report", "demo-report.json", "file for the report")
-	switches := flag.Int("switches", 0, "measure so many planned switches instead of the play, and end")
+	switches := flag.Int("switches", 0, "measure so many switchovers instead of the play, and end")
 	errant := flag.Bool("errant", false, "give the killed server an errant transaction, so that it needs a clone")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -55,7 +55,7 @@ func (d *demo) rejoin(ctx context.Context) error {
 	if len(clones.Tasks) > 0 {
 		d.say("%s could not rejoin, so auto_clone rebuilt it from %s", d.deadName(), clones.Tasks[0].Donor)
 	}
-	d.say("%s was started again and follows %s", d.deadName(), d.stage.Agents[d.primary].Name())
+	d.say("%s was started again and replicates from %s", d.deadName(), d.stage.Agents[d.primary].Name())
 	return d.stage.CaughtUp(ctx, d.primary)
 }
 

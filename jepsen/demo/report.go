@@ -105,10 +105,10 @@ func (r *report) print(w io.Writer) {
 	if len(blackouts) > 2 {
 		slices.Sort(blackouts)
 		at := func(percent int) float64 { return blackouts[min(len(blackouts)*percent/100, len(blackouts)-1)] }
-		fmt.Fprintf(w, "  %d planned switches: pause p50 %.0f ms, p95 %.0f ms, longest %.0f ms\n", len(blackouts), at(50), at(95), at(100))
+		fmt.Fprintf(w, "  %d switchovers: pause p50 %.0f ms, p95 %.0f ms, longest %.0f ms\n", len(blackouts), at(50), at(95), at(100))
 	}
 	for _, s := range r.Switches {
-		what := "planned switch "
+		what := "switchover "
 		if s.Kind == kindFailover {
 			what = "primary killed, "
 		}

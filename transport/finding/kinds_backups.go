@@ -11,9 +11,9 @@ var (
 
 // Kinds about the backup storage. The subject is a server's address for ArchiveBehind, and otherwise a host group's name.
 var (
-	ArchiveBehind     = warning("archive-behind", "Repair the storage, or fix the quoted error, before the server purges those binary logs.")
+	ArchiveBehind     = warning("archive-behind", "Repair the backup repository, or fix the quoted error, before the server purges those binary logs.")
 	ArchiveGap        = warning("archive-gap", "The keepers start a full backup. If none runs, take one. Later moments can be restored from that one.")
-	ArchiveUnreadable = warning("archive-unreadable", "Repair the storage, or the agent's access to it.")
+	ArchiveUnreadable = warning("archive-unreadable", "Repair the backup repository, or the agent's access to it.")
 	BackupOverdue     = warning("backup-overdue", "Take a full backup, and read in the agents' logs why the schedule takes none.")
 	BackupMissing     = note("backup-missing", "Take a full backup.")
 	BackupStopped     = warning("backup-stopped", "Give the primary's agent its backup settings again, and restart it.")

@@ -2,7 +2,7 @@ package finding
 
 // Kinds about the keepers as a whole. The subject is "cluster".
 var (
-	Brake      = warning("brake", "Take the brake off when the work is done.")
+	Brake      = warning("brake", "Resume automatic failover when the work is done.")
 	FewKeepers = warning("few-keepers", "Run three or five keepers.")
 )
 
@@ -25,8 +25,8 @@ var (
 var (
 	NodeLost          = warning("node-lost", "Start the node. `zeroctl node forget` removes one that is gone for good.")
 	NodeDraining      = warning("node-draining", "Let the node take clients again when the work is done.")
-	ListenerDown      = warning("listener-down", "Free the port or permit it on the listener, which keeps trying. Or delete the transfer.")
-	TargetForbidden   = warning("target-forbidden", "Restart the client with an --allow that permits the target. Or delete the transfer.")
+	ListenerDown      = warning("listener-down", "Free the port or permit it on the listener, which keeps trying. Or delete the port forward.")
+	TargetForbidden   = warning("target-forbidden", "Restart the client with an --allow that permits the target. Or delete the port forward.")
 	NodeUnreachable   = warning("node-unreachable", "Correct the node's --frame-advertise, or open that port between the nodes.")
 	TunnelClientsFull = warning("tunnel-clients-full", "Delete unused clients. --enrol-key-ref on the nodes keeps unknown clients out.")
 )

@@ -83,7 +83,7 @@ groups:
         keep_firing_for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Maintenance or the brake has held {{ $labels.host_group }} for 12 hours."
+          summary: "Automatic failover of {{ $labels.host_group }} has been paused for 12 hours."
       - alert: ZeroSwitchStuck
         expr: max by (job, host_group) (zero_keeper_switch_open_seconds) > 120
         keep_firing_for: 1m
@@ -229,7 +229,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The frame port of proxy {{ $labels.instance }} is at a limit."
+          summary: "The relay port of proxy {{ $labels.instance }} is at a limit."
       - alert: ZeroServiceFailing
         expr: sum by (job, service, reason) (rate(zero_traffic_refused_total{reason=~"limit|forbidden|unreachable"}[3m])) > 0
         for: 5m
@@ -288,13 +288,13 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The backups of host group {{ $labels.host_group }} failed their last restore drill."
+          summary: "The backups of host group {{ $labels.host_group }} failed their last restore test."
       - alert: ZeroDrillOverdue
         expr: max by (job, host_group) (zero_keeper_group_drill_overdue) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "No restore drill proves the backups of host group {{ $labels.host_group }}."
+          summary: "No restore test proves the backups of host group {{ $labels.host_group }}."
 
   - name: zero-zabbix-and-history
     rules:

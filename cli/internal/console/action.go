@@ -173,7 +173,7 @@ func (r *request) run(params url.Values) (outcome, error) {
 	}
 	code, _ := api.CodeOf(err)
 	if _, partly := errors.AsType[partOutcome](err); !partly && slices.Contains(inDoubt, code) {
-		err = unknownOutcome{fmt.Errorf("%s. It may or may not have happened: read the event log before you try again", explain(err))}
+		err = unknownOutcome{fmt.Errorf("%s. It may or may not have happened: read the audit log before you try again", explain(err))}
 	}
 	return back, err
 }

@@ -88,19 +88,21 @@ func planBrake(r *request, params url.Values) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	on, saw, err := wanted(params, "the brake", view.Brake)
+	on, saw, err := wanted(params, "the pause of automatic failover", view.Brake)
 	if err != nil {
 		return nil, err
 	}
 	p := &plan{Back: home, words: []string{"brake", params.Get("to")}, saw: saw}
+	done := "Automatic failover is resumed."
 	if on {
-		p.Title, p.Button, p.Reason = "Pull the brake", "Pull the brake", reasonRequired
-		p.Effect = "No host group fails over automatically until somebody releases the brake. An operator can still switch."
+		done = "Automatic failover is paused."
+		p.Title, p.Button, p.Reason = "Pause automatic failover", "Pause automatic failover", reasonRequired
+		p.Effect = "No host group fails over automatically until somebody resumes automatic failover. An operator can still switch."
 	} else {
-		p.Title, p.Button = "Release the brake", "Release the brake"
-		p.Effect = fmt.Sprintf("Every group's rules for automatic failover hold again. %s pulled the brake: %s", view.Brake.By, view.Brake.Reason)
+		p.Title, p.Button = "Resume automatic failover", "Resume automatic failover"
+		p.Effect = fmt.Sprintf("Every group's rules for automatic failover hold again. %s paused it: %s", view.Brake.By, view.Brake.Reason)
 	}
-	return p.sends(api.BrakeSet, "The brake is "+params.Get("to")+".", func(reason string) any { return api.BrakeRequest{On: on, Reason: reason} }), nil
+	return p.sends(api.BrakeSet, done, func(reason string) any { return api.BrakeRequest{On: on, Reason: reason} }), nil
 }
 
 func planKill(r *request, params url.Values) (*plan, error) {
@@ -169,7 +171,7 @@ func planBackup(r *request, params url.Values) (*plan, error) {
 	}
 	p := &plan{
 		Title: "Back up " + g.Name, Button: "Start the backup", Back: link("backups", "group", g.Name),
-		Effect: "An agent copies its server to the backup storage, and reads the copy back. The keepers prefer a replica.",
+		Effect: "An agent copies its server to the backup repository, and reads the copy back. The keepers prefer a replica.",
 		words:  []string{"backup", "create", g.Name}, saw: last.ID,
 	}
 	return p.sends(api.BackupCreate, "The backup of "+g.Name+" has started.", func(string) any { return api.BackupCreateRequest{HostGroup: g.Name} }), nil

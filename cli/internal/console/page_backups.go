@@ -15,7 +15,7 @@ const (
 
 // Backups is the page of backups and clones.
 type Backups struct {
-	Storage bool           `json:"storage" doc:"the console was given the backup storage"`
+	Storage bool           `json:"storage" doc:"the console was given the backup repository"`
 	Groups  []GroupBackups `json:"groups"`
 	Running List[api.Task] `json:"running"`
 	Ended   List[api.Task] `json:"ended" doc:"newest first"`

@@ -15,7 +15,7 @@ type Move struct {
 	Group  GroupRow                `json:"group"`
 	Kind   string                  `json:"kind"`
 	To     string                  `json:"to,omitempty"`
-	DryRun *api.SwitchDryRunAnswer `json:"dryRun,omitempty" doc:"absent until a planned switch has its new primary"`
+	DryRun *api.SwitchDryRunAnswer `json:"dryRun,omitempty" doc:"absent until a switchover has its new primary"`
 	Form   *form                   `json:"-"`
 }
 

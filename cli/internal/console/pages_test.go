@@ -101,7 +101,7 @@ func TestDeadPrimaryOffersTheFailover(t *testing.T) {
 	b.tick()
 	b.get(home).says("orders Primary down", "Fail over orders")
 	b.get("group?name=orders").says("Fail over orders", "no primary")
-	b.get("move?group=orders").says("A planned switch needs a working primary.")
+	b.get("move?group=orders").says("A switchover needs a working primary.")
 	b.get("group?name=billing").says("!Primary down", "!no primary")
 }
 
@@ -310,7 +310,7 @@ func TestOtherPages(t *testing.T) {
 	if _, p := data[Backups](b.get("api/v1/backups")); len(p.Groups[0].Ranges) != 1 || len(p.Groups[1].Ranges) != 2 {
 		t.Errorf("the ranges are %+v", p.Groups)
 	}
-	b.get("backups").says("drill passed", "drill failed", "have a gap", "31 GiB of about 80 GiB", "the disk is full")
+	b.get("backups").says("restore test passed", "restore test failed", "have a gap", "31 GiB of about 80 GiB", "the disk is full")
 	b.get("config").says("From 2.0.0 to 3.0.0", "+ - name: reports", "!Edit")
 	b.get("tunnels?q=laptop").says("ssh listener offline", "!stock")
 	b.get("tunnels").says("git port not open p2: address already in use", "p1 at [::]:2200", "stock target online")
@@ -345,7 +345,7 @@ func TestServe(t *testing.T) {
 	f.with(func() { f.move(2) })
 	f.changes <- struct{}{}
 	shows(home, "orders OK 10.1.0.3:3306")
-	shows("backups", "drill passed")
+	shows("backups", "restore test passed")
 	shows("queries", "UPDATE stock")
 }
 

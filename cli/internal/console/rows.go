@@ -177,9 +177,9 @@ func (m *rowMaker) duringOutage(s *Server) {
 func (m *rowMaker) replication(g *api.Group, d api.GroupMember, s *Server) (acknowledges bool, words string) {
 	switch {
 	case d.Apart != "":
-		return false, "apart: " + d.Apart
+		return false, "asynchronous: " + d.Apart
 	case d.Replica == "":
-		return false, "not recorded"
+		return false, "not in the semi-sync set"
 	case d.Replica != api.ReplicaMember:
 		return false, d.Replica
 	case g.Degraded != nil:

@@ -28,7 +28,7 @@ type Visitors struct {
 func (v *Visitors) Flags() []settings.Flag {
 	v.connectFrom = []string{"0.0.0.0/0", "::/0"}
 	return []settings.Flag{
-		{Name: "transfer-ports", Value: &v.ports, Arg: "port,low-high,…", Usage: "ports that tcp and udp transfers may open on this node, at the host of the first --frame-listen (default: none)"},
+		{Name: "transfer-ports", Value: &v.ports, Arg: "port,low-high,…", Usage: "ports that tcp and udp port forwards may open on this node, at the host of the first --frame-listen (default: none)"},
 		{Name: "connect-from", Value: &v.connectFrom, Arg: "network,…", Usage: "sources that may reach a target with zeroctl tunnel connect and its auth code, or none"},
 		{Name: "frame-proxy-protocol", Value: &v.proxyProtocol, Arg: "network,…", Usage: "networks of load balancers that send the client's address to --frame-listen (PROXY protocol 1 or 2)"},
 	}

@@ -30,7 +30,7 @@ type Settings struct {
 // rows is the table of settings, under zeroctl's names.
 func (s *Settings) rows() []settings.Flag {
 	return []settings.Flag{
-		{Name: "storage", Value: &s.Location, Arg: "location", Usage: "where the backups are: an existing directory's absolute path, or s3://bucket/prefix"},
+		{Name: "storage", Value: &s.Location, Arg: "location", Usage: "backup repository: an existing directory's absolute path, or s3://bucket/prefix"},
 		{Name: "s3-endpoint", Value: &s.Endpoint, Arg: "url", Usage: "address of the S3 service, as https://host:port"},
 		{Name: "s3-region", Value: &s.Region, Arg: "name", Usage: "region of the bucket"},
 		{Name: "s3-virtual-host", Value: &s.VirtualHost, Usage: "put the bucket into the host name instead of the path"},

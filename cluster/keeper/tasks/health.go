@@ -33,19 +33,19 @@ func (v view) findings() (list []api.Finding) {
 	}
 	for _, address := range v.group.Datasources {
 		if v.running(address, api.TaskClone) != "" {
-			add(finding.RebuildRunning.About(address, "datasource %s of host group %s is being rebuilt: `zeroctl clone status %s` shows the progress",
+			add(finding.RebuildRunning.About(address, "server %s of host group %s is being rebuilt: `zeroctl clone status %s` shows the progress",
 				address, name, address))
 		}
 	}
 	for _, address := range v.broken() {
-		add(finding.RebuildNeeded.About(address, "datasource %s of host group %s needs a rebuild: %s", address, name, v.advice(address)).
+		add(finding.RebuildNeeded.About(address, "server %s of host group %s needs a rebuild: %s", address, name, v.advice(address)).
 			With(finding.Zeroctl("clone", "start", address, "--force")))
 	}
 	if t := v.failedBackup(); t != nil {
 		add(finding.BackupFailed.About(name, "the last full backup of host group %s did not succeed on %s: %s", name, t.Key.Address, t.Outcome.Error))
 	}
 	if t := v.stoppedBackups(); t != nil {
-		add(finding.BackupStopped.About(name, "host group %s had a full backup at %s, and the agent of its primary %s has no backup storage now",
+		add(finding.BackupStopped.About(name, "host group %s had a full backup at %s, and the agent of its primary %s has no backup repository now",
 			name, time.Unix(0, t.Ended).UTC().Format(time.RFC3339), v.primary()))
 	}
 	if filters := v.logFilters(); filters != "" {

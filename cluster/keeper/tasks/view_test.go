@@ -265,12 +265,12 @@ func TestProblems(t *testing.T) {
 	failed, old := had("b", fsm.TaskBackup, fsm.TaskFailed, 0), had("b", fsm.TaskBackup, fsm.TaskDone, missed)
 	bare := func(s *server) { s.Tasks.CanBackup = false }
 	for _, c := range []decision{
-		{"no agent has its storage", all(had("b", fsm.TaskBackup, fsm.TaskDone, 0), on("abcx", bare)), "has no backup storage now"},
+		{"no agent has its storage", all(had("b", fsm.TaskBackup, fsm.TaskDone, 0), on("abcx", bare)), "has no backup repository now"},
 		{"a rebuilt site", all(had("b", fsm.TaskBackup, fsm.TaskDone, 0), on("abcx", bare), func(v *view) {
 			v.group.Committed, v.group.Thawed = 7, "by an operator in generation 7, primary a"
 		}), "auto_clone is starting"},
 		{"backups ended long ago", all(old, on("abcx", bare)), "auto_clone is starting"},
-		{"only the primary's agent lacks it", all(old, on("a", bare)), "has no backup storage now"},
+		{"only the primary's agent lacks it", all(old, on("a", bare)), "has no backup repository now"},
 		{"off", func(v *view) { v.group.Settings.AutoClone = false }, "run `zeroctl clone start x --force`"},
 		{"held", maintenance, "auto_clone waits: host group g is in maintenance"},
 		{"failed", had("x", fsm.TaskClone, fsm.TaskFailed, 0), "error: disk full"},

@@ -63,11 +63,11 @@ func TestScheduledDrills(t *testing.T) {
 			return expect(len(left) == 0, "left: %v", left)
 		})
 	}()
-	s.shows("no drill has restored host group orders yet")
+	s.shows("no restore test has restored host group orders yet")
 	stop := s.tally(0)
 	s.fullBackup()
 	stop()
-	s.shows("a drill has restored host group orders up to", `zero_keeper_group_restore_proven_timestamp_seconds{host_group="orders"} 1.`)
+	s.shows("a restore test has restored host group orders up to", `zero_keeper_group_restore_proven_timestamp_seconds{host_group="orders"} 1.`)
 	s.must(expect(strings.Contains(s.agents[1].LogTail(100), "the drill passed"), "the replica's agent has not drilled"))
 	if !*long {
 		return
@@ -79,11 +79,11 @@ func TestScheduledDrills(t *testing.T) {
 			s.must(agent.Kill())
 			s.must(agent.Start(s.Context()))
 		}
-		s.shows("a drill has restored host group orders up to")
+		s.shows("a restore test has restored host group orders up to")
 	})
 	s.step("a damaged backup fails the drill", func(s *scene) {
 		s.spoil("parts/*/*")
-		s.shows("drill-failed", "damaged", `zero_keeper_group_drill_failed{host_group="orders"} 1`, "a drill has restored")
+		s.shows("drill-failed", "damaged", `zero_keeper_group_drill_failed{host_group="orders"} 1`, "a restore test has restored")
 	})
 	s.step("no host has room", func(s *scene) {
 		s.shows(`zero_keeper_group_drill_failed{host_group="orders"} 0`)
@@ -112,7 +112,7 @@ func TestDrillNeedsTheKey(t *testing.T) {
 	priorities, err := s.fleet.RunInput(s.Context(), "", "sh", "-c", children)
 	s.must(expect(strings.Contains(priorities.Stdout, "10 1000"), "the drill does not give way: %+v, %v", priorities, err))
 	release()
-	s.shows("a drill has restored host group orders up to", `zero_keeper_group_drill_overdue{host_group="orders"} 0`)
+	s.shows("a restore test has restored host group orders up to", `zero_keeper_group_drill_overdue{host_group="orders"} 0`)
 }
 
 func TestGapStartsABackup(t *testing.T) {

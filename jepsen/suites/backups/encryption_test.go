@@ -152,7 +152,7 @@ func TestEncryption(t *testing.T) {
 		drills := []string{both, "--backup-drill-every=16s", "--backup-drill-reserve=64MiB"}
 		s.must(s.agents[0].Start(s.Context(), drills...))
 		s.must(s.agents[1].Start(s.Context(), append(drills, "--backup-"+firstKey[2:])...))
-		s.shows("a drill has restored host group orders up to")
+		s.shows("a restore test has restored host group orders up to")
 		for _, agent := range s.agents {
 			s.must(agent.Kill())
 		}

@@ -63,7 +63,7 @@ func TestMySQLLostSite(t *testing.T) {
 	s := newMySQLScene(t, 2, "--backup-continuous", "--backup-drill-every", "1h", "--backup-drill-dir", t.TempDir(), "--backup-drill-reserve", "64MiB")
 	s.note(0)
 	s.fullBackup()
-	s.shows("a drill has restored host group orders up to")
+	s.shows("a restore test has restored host group orders up to")
 	s.unusualWrites(0)
 	s.awaitEnd(0)
 	want := s.mysqlContent(s.dbs[0])

@@ -127,7 +127,7 @@ func (s *scene) otherPages(p *tab) {
 	p.open("switches").shows("orders-1").judge("switches")
 	p.open("events").shows("ConfigPush", "ProxySessionKill").judge("events")
 	if p.open("backups?group=orders").has(".range-bar .range"); *long {
-		p.shows("drill passed")
+		p.shows("restore test passed")
 	}
 	p.judge("backups")
 	p.open("").shows("Fleet healthy", "3 of 3 up").judge("fleet")
@@ -217,6 +217,6 @@ func TestManyGroups(t *testing.T) {
 	within(t, "the fleet's page with 256 groups", best, 200*time.Millisecond)
 	t.Logf("Chromium had loaded that page after %.0f ms", eval[float64](p.open(""), `performance.getEntriesByType("navigation")[0].domComplete`))
 
-	p.open("?q=shard-25").shows("shard-255").click(`a[href*="do=brake"]`).confirm("a test").shows("The brake is on.")
+	p.open("?q=shard-25").shows("shard-255").click(`a[href*="do=brake"]`).confirm("a test").shows("Automatic failover is paused.")
 	p.open("events").shows(person + " operator, claimed BrakeSet ok")
 }

@@ -76,7 +76,7 @@ func (s *scene) semiSyncTurnedOff(t *testing.T, ctx context.Context) {
 	s.complains(t, ctx, "commits wait for an acknowledgement")
 	succeeds(t, primary.Exec(ctx, primary.SQL("SET GLOBAL rpl_semi_sync_master_enabled=0")))
 	t.Logf("the client's answer: %v", <-answer)
-	s.complains(t, ctx, "semi-sync was off on the primary", "a lossless failover needs a recorded replica with")
+	s.complains(t, ctx, "semi-sync was off on the primary", "a lossless failover needs a semi-sync replica with")
 
 	succeeds(t, primary.Kill())
 	for _, f := range resume {

@@ -271,7 +271,7 @@ func (s *scene) reusedGTIDs(t *testing.T, ctx context.Context) {
 	succeeds(t, s.Servers[old].Restart(ctx))
 	s.refuses(t, ctx, "under GTIDs that its replicas know as others", "group", "reopen", stage.Group, "--reason", "end-to-end test")
 	s.failsOverByHand(t, ctx)
-	s.complains(t, ctx, "datasource "+s.Servers[old].Addr()+" of host group "+stage.Group+": this server does not follow", "errant")
+	s.complains(t, ctx, "server "+s.Servers[old].Addr()+" of host group "+stage.Group+": this server does not follow", "errant")
 	s.counts(t, ctx, s.primary(t, ctx), "real", 3)
 	s.counts(t, ctx, s.primary(t, ctx), "root", 0)
 }
@@ -288,7 +288,7 @@ func (s *scene) crashedLazily(t *testing.T, ctx context.Context) {
 	s.startServer(t, ctx, old)
 	s.complains(t, ctx, "was restarted without the data of its last transactions", "innodb_flush_log_at_trx_commit=0")
 	s.failsOverByHand(t, ctx)
-	s.complains(t, ctx, "datasource "+s.Servers[old].Addr()+" of host group "+stage.Group+": this server does not follow", "errant")
+	s.complains(t, ctx, "server "+s.Servers[old].Addr()+" of host group "+stage.Group+": this server does not follow", "errant")
 	s.counts(t, ctx, s.primary(t, ctx), "lazy", 5)
 }
 
@@ -303,7 +303,7 @@ func (s *scene) reopened(t *testing.T, ctx context.Context) {
 	old := s.returnsOlder(t, ctx, "given up")
 	has(t, "reopen", s.ctl(t, ctx, exitOK, "group", "reopen", stage.Group, "--reason", "end-to-end test").Stdout, "given up: the transactions")
 	s.readOnly(t, ctx, old, "0")
-	s.complains(t, ctx, "datasource "+replica.Addr()+" of host group "+stage.Group+": this server does not follow", "rebuild", "errant transactions were saved")
+	s.complains(t, ctx, "server "+replica.Addr()+" of host group "+stage.Group+": this server does not follow", "rebuild", "errant transactions were saved")
 	position, err := s.Servers[old].Value(ctx, "SELECT SUBSTRING_INDEX(@@gtid_binlog_pos, '-', -1)")
 	succeeds(t, err)
 	ahead, err := replica.Value(ctx, "SELECT SUBSTRING_INDEX(@@gtid_slave_pos, '-', -1)")

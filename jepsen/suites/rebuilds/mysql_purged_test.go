@@ -17,7 +17,7 @@ func (s *scene) purgedCandidate(primary, candidate, slow *host) {
 		candidate.sql("FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
 		return expect(candidate.value(written+"@@gtid_purged)") == "1", "%s has not purged the transaction", candidate.name)
 	})
-	s.awaitRefusal("could not follow it", func() error { return s.zeroctl("status") })
+	s.awaitRefusal("could not replicate from it", func() error { return s.zeroctl("status") })
 	s.awaitRefusal("let it catch up", func() error { return s.switchover("--to", candidate.index, "--dry-run") })
 	_, err = lock.ExecContext(s.Context(), "UNLOCK TABLES")
 	s.must(err)

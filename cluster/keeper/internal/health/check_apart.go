@@ -14,7 +14,7 @@ import (
 // checkApart reports the replicas that stay outside the record, and what their absence means for the group.
 func (r *Reporter) checkApart(state *fsm.State, g *fsm.HostGroup, out *report) {
 	for _, h := range g.HandsOff {
-		out.add(finding.HandsOff.About(h.Address, "%s is out of zero's hands, %s", datasource(g, h.Address), h.Hold).With(giveBack(g, h.Address)))
+		out.add(finding.HandsOff.About(h.Address, "%s is in server maintenance, %s", datasource(g, h.Address), h.Hold).With(giveBack(g, h.Address)))
 	}
 	if g.OpenSwitch != "" || g.IsFrozen() || !r.leading() {
 		return
@@ -31,7 +31,7 @@ func (r *Reporter) checkApart(state *fsm.State, g *fsm.HostGroup, out *report) {
 func (r *Reporter) checkApartServer(state *fsm.State, g *fsm.HostGroup, address, apart string, out *report) {
 	beat, primary, name := r.Presence.Agent(address), g.Datasources[g.Writable], datasource(g, address)
 	if g.Replica(address) != "" {
-		out.add(finding.ApartRecorded.About(address, "%s is still recorded, although %s: %s", name, fsm.WhyApart(apart), r.Replicas.Awaited(state, g, address)))
+		out.add(finding.ApartRecorded.About(address, "%s is still in the semi-sync set, although %s: %s", name, fsm.WhyApart(apart), r.Replicas.Awaited(state, g, address)))
 	}
 	follows := beat.Source == primary && beat.Receiving
 	switch {
@@ -41,7 +41,7 @@ func (r *Reporter) checkApartServer(state *fsm.State, g *fsm.HostGroup, address,
 	case !beat.KnowsApart && apart == fsm.ApartObserver:
 		out.add(finding.ApartAgentOld.About(address, "%s: its agent is too old for an observer: it may lift the delay, or back up delayed data", name))
 	case !beat.KnowsApart && beat.Source == "":
-		out.add(finding.ApartAgentOld.About(address, "%s: its agent is too old to let a former primary follow outside the record", name))
+		out.add(finding.ApartAgentOld.About(address, "%s: its agent is too old to let a former primary replicate outside the semi-sync set", name))
 	case !follows && apart != fsm.ApartHandsOff:
 		out.add(finding.ApartNotFollowing.About(address, "%s does not receive from the primary %s", name, primary))
 	}

@@ -17,7 +17,7 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 		beat := r.Presence.Agent(address)
 		if a := beat.Archive; beat.Fresh() && beat.MySQL.Status == 1 && a.AgeMS != nil && fromMS(*a.AgeMS) > archiveLimit {
 			out.add(finding.ArchiveBehind.About(address, "%s: the archive of its binary logs is %s behind: %s",
-				datasource(g, address), fromMS(*a.AgeMS).Round(time.Second), cmp.Or(a.Error, "the storage is slow, or hangs")))
+				datasource(g, address), fromMS(*a.AgeMS).Round(time.Second), cmp.Or(a.Error, "the repository is slow, or hangs")))
 		}
 	}
 	r.checkDrills(g, out)
@@ -27,7 +27,7 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 	}
 	audit, backup := beat.Archive, finding.Zeroctl("backup", "create", g.Name)
 	if audit.Unread != "" {
-		out.add(finding.ArchiveUnreadable.About(g.Name, "the backup storage of host group %s cannot be read: %s", g.Name, audit.Unread))
+		out.add(finding.ArchiveUnreadable.About(g.Name, "the backup repository of host group %s cannot be read: %s", g.Name, audit.Unread))
 	}
 	if audit.Gap != "" {
 		out.add(finding.ArchiveGap.About(g.Name, "host group %s cannot be restored to the present: %s", g.Name, audit.Gap).With(backup))
@@ -43,7 +43,7 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 		out.add(finding.BackupOverdue.About(g.Name, "host group %s has had no full backup for %s, which is over twice --backup-every",
 			g.Name, fromMS(audit.OverdueMS).Round(time.Minute)).With(backup))
 	case audit.NoBackup:
-		out.add(finding.BackupMissing.About(g.Name, "host group %s has a backup storage without a usable full backup, so nothing can be restored", g.Name).
+		out.add(finding.BackupMissing.About(g.Name, "host group %s has a backup repository without a usable full backup, so nothing can be restored", g.Name).
 			With(backup))
 	}
 }

@@ -32,7 +32,7 @@ func (r *Reporter) checkAwaited(state *fsm.State, g *fsm.HostGroup, out *report)
 		if len(kept) > 0 {
 			f.Text += "; " + strings.Join(kept, ", ") + ", and a failover may lose every later write"
 		}
-		f = f.Advise("Start the primary's host and its server, and the group opens by itself. If the primary is lost for good, give up those writes: `%s`",
+		f = f.Advise("Start the primary's host and its server, which then becomes writable by itself. If the primary is lost for good, give up those writes: `%s`",
 			finding.Zeroctl("switch", "start", "--group", g.Name, "--failover", "--policy", fsm.PolicyAvailable, "--reason", "lost").Shell)
 	}
 	out.add(f)

@@ -46,7 +46,7 @@ func (r *Reporter) checkFit(state *fsm.State, g *fsm.HostGroup, out *report) {
 			if slices.ContainsFunc(differences, func(d api.Difference) bool { return d.Refuses && d.Primary == d.Candidate }) {
 				how = "it would lack data or fail clients, even where the primary is set alike, because of"
 			}
-			f := finding.ReplicaDiffers.About(address, "%s is not fit for clients, so no planned switch goes to it: %s %s",
+			f := finding.ReplicaDiffers.About(address, "%s is not fit for clients, so no switchover goes to it: %s %s",
 				datasource(g, address), how, misfit)
 			out.add(align(f, address, differences))
 		}

@@ -10,9 +10,9 @@ import (
 )
 
 var (
-	metricProven       = groupMetric("zero_keeper_group_restore_proven_timestamp_seconds", "The newest moment that a drill has restored; 0 before the first. Only with drills.")
-	metricDrillFailed  = groupMetric("zero_keeper_group_drill_failed", "1 when the host group's last drill failed. Only with drills.")
-	metricDrillOverdue = groupMetric("zero_keeper_group_drill_overdue", "1 while two scheduled drills are missing, or no agent can run one. Only with drills.")
+	metricProven       = groupMetric("zero_keeper_group_restore_proven_timestamp_seconds", "The newest moment that a restore test has restored; 0 before the first. Only with restore tests.")
+	metricDrillFailed  = groupMetric("zero_keeper_group_drill_failed", "1 when the host group's last restore test failed. Only with restore tests.")
+	metricDrillOverdue = groupMetric("zero_keeper_group_drill_overdue", "1 while two scheduled restore tests are missing, or no agent can run one. Only with restore tests.")
 	metricArchiveGap   = groupMetric("zero_keeper_group_archive_gap", "1 while a restore from the newest full backup would stop at a gap.")
 )
 
@@ -42,20 +42,20 @@ func (r *Reporter) checkDrills(g *fsm.HostGroup, out *report) {
 	d := r.drills(g)
 	stamp := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 	if d.Error != "" {
-		out.add(finding.DrillFailed.About(g.Name, "the backups of host group %s failed the drill on %s at %s: %s", g.Name, d.Server, stamp(d.EndedMS), d.Error))
+		out.add(finding.DrillFailed.About(g.Name, "the backups of host group %s failed the restore test on %s at %s: %s", g.Name, d.Server, stamp(d.EndedMS), d.Error))
 	}
 	switch {
 	case d.Unable != "":
-		out.add(finding.DrillImpossible.About(g.Name, "no agent of host group %s can run a drill: %s", g.Name, d.Unable))
+		out.add(finding.DrillImpossible.About(g.Name, "no agent of host group %s can run a restore test: %s", g.Name, d.Unable))
 	case d.OverdueMS > 0:
-		out.add(finding.DrillOverdue.About(g.Name, "host group %s has finished no drill for %s, which is over twice --backup-drill-every",
+		out.add(finding.DrillOverdue.About(g.Name, "host group %s has finished no restore test for %s, which is over twice --backup-drill-every",
 			g.Name, fromMS(d.OverdueMS).Round(time.Minute)))
 	}
 	switch {
 	case d.ProvenMS != 0:
-		out.add(finding.RestorePoint.About(g.Name, "a drill has restored host group %s up to %s, at position %q", g.Name, stamp(d.ProvenMS), d.Position))
+		out.add(finding.RestorePoint.About(g.Name, "a restore test has restored host group %s up to %s, at position %q", g.Name, stamp(d.ProvenMS), d.Position))
 	case d.Scheduled && d.Error == "":
-		out.add(finding.RestorePoint.About(g.Name, "no drill has restored host group %s yet", g.Name))
+		out.add(finding.RestorePoint.About(g.Name, "no restore test has restored host group %s yet", g.Name))
 	}
 }
 

@@ -17,9 +17,9 @@ func (r *Reporter) checkEvidence(state *fsm.State, g *fsm.HostGroup, out *report
 		case !beat.Heard:
 			out.add(finding.AgentSilent.About(address, "%s: this leader has not heard its agent yet", datasource(g, address)))
 		case beat.Fresh() && beat.MySQL.Status == 1 && beat.Version != "" && beat.Started == 0: // newer agents name the server's start
-			unchecked := "rehearses no failover"
+			unchecked := "runs no readiness checks"
 			if i == g.Writable {
-				unchecked += " and looks for no strangers, so a lossless failover could lose writes"
+				unchecked += " and looks for no unmanaged semi-sync replicas, so a lossless failover could lose writes"
 			}
 			out.add(finding.AgentOutdated.About(address, "%s: its agent has the version %s, which %s", datasource(g, address), beat.Version, unchecked))
 		}

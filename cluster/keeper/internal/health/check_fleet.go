@@ -12,7 +12,7 @@ import (
 // checkKeepers reports the brake, and a keeper group that survives no loss.
 func (r *Reporter) checkKeepers(state *fsm.State, out *report) {
 	if brake := state.Brake(); brake.Active(r.Env.Now().UnixNano()) {
-		out.add(finding.Brake.About(finding.Cluster, "THE BRAKE IS ON, %s: nothing is switched automatically in the whole cluster", brake).
+		out.add(finding.Brake.About(finding.Cluster, "AUTOMATIC FAILOVER IS PAUSED, %s: nothing is switched automatically in the whole cluster", brake).
 			With(finding.Zeroctl("brake", "off")))
 	}
 	voters := 0

@@ -43,7 +43,7 @@ func (r *Reporter) checkFrozen(state *fsm.State, g *fsm.HostGroup, out *report) 
 		if s := beat.Stamp; beat.Heard && beat.HostGroup == g.Name {
 			if ahead, sensible := g.Ahead(state.Epoch(), s.Epoch, s.Generation, s.Step); ahead && !sensible {
 				out.add(finding.StampImplausible.About(address,
-					"the agent of %s says that it has seen the stamp %s of host group %s, which no restore explains; it obeys nothing lower", address, s, g.Name))
+					"the agent of %s says that it has seen the fencing token %s of host group %s, which no restore explains; it obeys nothing lower", address, s, g.Name))
 			}
 		}
 	}

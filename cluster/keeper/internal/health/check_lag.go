@@ -47,7 +47,7 @@ func judgeDelays(g *fsm.HostGroup, delays map[string]time.Duration) (list []api.
 	for _, address := range g.Datasources {
 		if delay := delays[address]; delay > cmp.Or(time.Duration(g.Settings.SafeLag), lagLimit) {
 			list = append(list, finding.ReplicaDelayed.About(address,
-				"%s has a MASTER_DELAY of %s: no planned switch goes to it, and a failover to it first applies that much", datasource(g, address), delay))
+				"%s has a MASTER_DELAY of %s: no switchover goes to it, and a failover to it first applies that much", datasource(g, address), delay))
 		}
 	}
 	if len(list) < len(delays) {

@@ -44,13 +44,13 @@ func (r *Reporter) checkStranger(state *fsm.State, g *fsm.HostGroup, out *report
 	switch mark := r.Replicas.Stranger(state, g); {
 	case mark.Until != "":
 		out.add(finding.StrangerWrites.About(g.Name,
-			"host group %s: %s: a lossless failover needs a recorded replica with %s", g.Name, replicas.StrangerDeed(mark),
+			"host group %s: %s: a lossless failover needs a semi-sync replica with %s", g.Name, replicas.StrangerDeed(mark),
 			position.Brief(mark.Until)))
 	case replicas.IsRelease(mark):
 		out.add(finding.StrangerWrites.About(g.Name,
 			"host group %s: %s: no failover is lossless until the primary runs with semi-sync again", g.Name, replicas.StrangerDeed(mark)))
 	case mark.Marked():
-		out.add(finding.Stranger.About(g.Name, "host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless",
+		out.add(finding.Stranger.About(g.Name, "host group %s: %s acknowledges writes since %s and is not in the semi-sync set, so no failover is lossless",
 			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339)).
 			With(stopAcknowledging(r.Presence.Agent(g.Datasources[g.Writable]).Acknowledgers, mark.Hosts)...))
 	}
@@ -74,9 +74,9 @@ func (r *Reporter) checkRestart(g *fsm.HostGroup, out *report) {
 	default:
 		f.Text += ", and stays read-only: " + hold.Doubt
 		if hold.Lasting && g.Stranger.Marked() {
-			f = f.Advise("Put the primary's newest data back. Or save what only that server has, and open the primary with `%s`.", reopen)
+			f = f.Advise("Put the primary's newest data back. Or save what only that server has, and make the primary writable with `%s`.", reopen)
 		} else if hold.Lasting {
-			f = f.Advise("Bring that server and its agent back, or open the primary with `%s`.", reopen)
+			f = f.Advise("Bring that server and its agent back, or make the primary writable with `%s`.", reopen)
 		}
 	}
 	out.add(f)

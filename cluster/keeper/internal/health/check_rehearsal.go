@@ -99,7 +99,7 @@ func untried(g *fsm.HostGroup, s liveServer, up []liveServer) []api.Finding {
 	if len(unknown) == 0 {
 		return nil
 	}
-	return located(g, s.Address, finding.Bound([]api.Finding{finding.RehearsalUnknown.New("its agent could not rehearse %s", strings.Join(unknown, "; "))}))
+	return located(g, s.Address, finding.Bound([]api.Finding{finding.RehearsalUnknown.New("its agent could not check %s", strings.Join(unknown, "; "))}))
 }
 
 // failedTrials reports the servers that cannot reach s. NoFollow counts too: older agents send only that, and switches heed it.
@@ -147,7 +147,7 @@ func differences(g *fsm.HostGroup, s liveServer, up []liveServer) (list []api.Fi
 		}
 	}
 	if len(stranded) > 0 {
-		list = append(list, finding.BinlogsPurged.New("its binary logs begin after %s, so %s could not follow it", position.Brief(purged), strings.Join(stranded, ", ")))
+		list = append(list, finding.BinlogsPurged.New("its binary logs begin after %s, so %s could not replicate from it", position.Brief(purged), strings.Join(stranded, ", ")))
 	}
 	return located(g, s.Address, finding.Bound(list))
 }
@@ -184,7 +184,7 @@ func unlikePrimary(s liveServer, primary *api.Rehearsal) (list []api.Finding) {
 			own.Domain, primary.Domain).With(finding.SQL("", fmt.Sprint("SET GLOBAL gtid_domain_id=", primary.Domain))))
 	}
 	if own.Series != primary.Series {
-		list = append(list, finding.SeriesDiffers.New("it runs %s and the primary %s, so no planned switch goes to it, and older servers may fail to follow it",
+		list = append(list, finding.SeriesDiffers.New("it runs %s and the primary %s, so no switchover goes to it, and older servers may fail to replicate from it",
 			own.Series, primary.Series))
 	}
 	return list

@@ -41,7 +41,7 @@ func (r *Reporter) checkForgottenRewind(g *fsm.HostGroup, out *report) {
 		beat := r.Presence.Agent(address)
 		if h := beat.History; !g.IsFrozen() && beat.Fresh() && beat.HostGroup == g.Name && h != nil && h.Rewound > g.History.Rewound &&
 			fsm.History(*h).Abandons(address) {
-			out.add(finding.HistoryAbandoned.About(address, "%s has the history that a rewind gave up, and the keepers were restored from before that rewind: "+
+			out.add(finding.HistoryAbandoned.About(address, "%s has the timeline that a rewind gave up, and the keepers were restored from before that rewind: "+
 				"clone the server, and then restart its agent with an empty data directory", datasource(g, address)))
 		}
 	}

@@ -89,7 +89,7 @@ func judgeRoutes(keepers []rehearsal.Keeper, callers []caller) (list []api.Findi
 // judgeProxy words a proxy's own findings, and one for all the agents that it could not borrow from.
 func judgeProxy(name string, report *api.Rehearsal, lenders []string) []api.Finding {
 	if report == nil {
-		return []api.Finding{finding.RehearsalMissing.About(name, "proxy %s is too old to rehearse, so its disk, its routes and its lend token are untried", name)}
+		return []api.Finding{finding.RehearsalMissing.About(name, "proxy %s is too old for readiness checks, so its disk, its routes and its lend token are untried", name)}
 	}
 	list, unknown := slices.Clone(report.Findings), slices.Clone(report.Unknown)
 	tried, failed, untried := outcomes(report, api.TrialPeer), map[string]string{}, map[string]string{}
@@ -107,7 +107,7 @@ func judgeProxy(name string, report *api.Rehearsal, lenders []string) []api.Find
 		unknown = append(unknown, "its login to the agent of "+who+": it has not been tried lately")
 	}
 	if len(unknown) > 0 {
-		list = append(list, finding.RehearsalUnknown.New("it could not rehearse %s", strings.Join(unknown, "; ")))
+		list = append(list, finding.RehearsalUnknown.New("it could not check %s", strings.Join(unknown, "; ")))
 	}
 	list = finding.Bound(list)
 	for i := range list {

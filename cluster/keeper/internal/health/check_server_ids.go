@@ -15,7 +15,7 @@ func twins(g *fsm.HostGroup, s liveServer, up []liveServer) []api.Finding {
 		if other.Address == s.Address || s.ServerID == "" || s.ServerID != other.ServerID || !yields(g, s, other) {
 			continue
 		}
-		f := finding.ServerIDTwice.New("its server_id %s is also that of %s, so neither can follow the other", s.ServerID, other.Address)
+		f := finding.ServerIDTwice.New("its server_id %s is also that of %s, so neither can replicate from the other", s.ServerID, other.Address)
 		if len(up) == len(g.Datasources) { // an absent server may have any id
 			f = f.With(finding.SQL("", "SET GLOBAL server_id="+freeID(s, up)))
 		}

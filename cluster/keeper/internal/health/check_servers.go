@@ -14,7 +14,7 @@ import (
 
 // datasource names a server at the start of a finding's text.
 func datasource(g *fsm.HostGroup, address string) string {
-	return fmt.Sprintf("datasource %s of host group %s", address, g.Name)
+	return fmt.Sprintf("server %s of host group %s", address, g.Name)
 }
 
 // checkServers reports each agent that is away, and what the others say of their servers.
@@ -22,7 +22,7 @@ func (r *Reporter) checkServers(state *fsm.State, g *fsm.HostGroup, out *report)
 	for i, address := range g.Datasources {
 		switch agent, beat := state.Agent(address), r.Presence.Agent(address); {
 		case agent == nil && i == g.Writable:
-			out.add(finding.AgentMissing.About(address, "datasource %s is the writable one of host group %s: %s", address, g.Name, switching.Unfenceable))
+			out.add(finding.AgentMissing.About(address, "server %s is the writable one of host group %s: %s", address, g.Name, switching.Unfenceable))
 		case agent == nil:
 			out.add(finding.AgentMissing.About(address, "%s: agent none", datasource(g, address)))
 		case agent.Status != fsm.StatusUp:
@@ -78,7 +78,7 @@ func checkRole(g *fsm.HostGroup, address string, beat fleet.AgentBeat, out *repo
 		}
 		out.add(down)
 	case primary && beat.ReadOnly && !g.Rewind.Holds():
-		out.add(finding.PrimaryReadOnly.About(address, "datasource %s is the writable one of host group %s, but read-only", address, g.Name))
+		out.add(finding.PrimaryReadOnly.About(address, "server %s is the writable one of host group %s, but read-only", address, g.Name))
 	case !primary && !beat.ReadOnly && beat.Role != "" && (beat.Role == "primary" || !pluginClones(beat)):
 		out.add(finding.ReplicaWritable.About(address, "%s is not the writable one, but not read-only", datasource(g, address)))
 	}

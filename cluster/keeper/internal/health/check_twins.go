@@ -13,7 +13,7 @@ func (r *Reporter) checkTwins(out *report) {
 	for _, twin := range r.Twins() {
 		switch twin.Role {
 		case api.RoleAgent:
-			out.add(finding.TwinAgent.About(twin.Name, "a second agent for the datasource %s runs on %s: the keepers refuse it, and the first one keeps serving",
+			out.add(finding.TwinAgent.About(twin.Name, "a second agent for the server %s runs on %s: the keepers refuse it, and the first one keeps serving",
 				twin.Name, twin.Host))
 		case api.RoleNode:
 			out.add(finding.TwinNode.About(twin.Name, "a second node named %s runs on %s, at %s: it refuses logins, and the first one keeps serving",

@@ -16,7 +16,7 @@ var mysqlRemedies = map[finding.Kind]string{
 	finding.SecondSource:       "Find the name with SHOW REPLICA STATUS. Run STOP REPLICA FOR CHANNEL 'name' and RESET REPLICA ALL FOR CHANNEL 'name'.",
 	finding.Stranger: "Set rpl_semi_sync_replica_enabled=0 there and in its my.cnf, and restart its IO thread. " +
 		"The old plugin calls that rpl_semi_sync_slave_enabled. Or add it to the group with an agent. " +
-		"A recorded replica shows here after another has used its server_id: only restart its IO thread.",
+		"A replica of the semi-sync set shows here after another has used its server_id: only restart its IO thread.",
 	finding.ReplicaDelayed: "Run STOP REPLICA SQL_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0; START REPLICA SQL_THREAD there. " +
 		"To keep the delay, make it an observer.",
 	finding.StartUnsafe: "Put the named settings into my.cnf, and undo any SET PERSIST of them. The finding clears at the server's next start.",

@@ -43,7 +43,7 @@ func (r *Runner) ask(ctx context.Context, name string, m api.Member) ([]api.Find
 	err := rpc.Call(ctx, rpc.To(r.Env.CallAt, m.Address), api.KeeperRehearsal, nil, struct{}{}, &theirs)
 	if errors.Is(err, api.ErrUnknownRequest) {
 		r.answers.heard(m.ID, nil)
-		return []api.Finding{finding.RehearsalMissing.About(name, "keeper %s is too old to rehearse, so its disk, its routes and its hooks are untried", name)}, nil
+		return []api.Finding{finding.RehearsalMissing.About(name, "keeper %s is too old for readiness checks, so its disk, its routes and its hooks are untried", name)}, nil
 	}
 	if err != nil {
 		r.answers.lost(m.ID)
@@ -90,7 +90,7 @@ func worded(name string, report *api.Rehearsal) (findings []api.Finding) {
 		findings = append(findings, f)
 	}
 	if len(report.Unknown) > 0 {
-		findings = append(findings, finding.RehearsalUnknown.About(name, "keeper %s could not rehearse %s", name, strings.Join(report.Unknown, "; ")))
+		findings = append(findings, finding.RehearsalUnknown.About(name, "keeper %s could not check %s", name, strings.Join(report.Unknown, "; ")))
 	}
 	return findings
 }
