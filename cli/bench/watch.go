@@ -52,8 +52,8 @@ func (w *Watch) load() *Load {
 	return &Load{Dial: w.Dial, Clients: w.Clients, Size: w.Size, Keys: w.Keys, Reads: 100, Warmup: w.Warmup, Duration: w.Duration}
 }
 
-// watching is a running Watch. A value begins with its write time in nanoseconds since start, or 0 during warm-up.
-type watching struct {
+// watchRun is a running Watch. A value begins with its write time in nanoseconds since start, or 0 during warm-up.
+type watchRun struct {
 	run
 	watch   *Watch
 	start   time.Time
@@ -66,7 +66,7 @@ func (w *Watch) Run(ctx context.Context, live func(Progress)) (*Report, error) {
 	if err := w.Check(); err != nil {
 		return nil, err
 	}
-	r := &watching{run: run{Load: w.load()}, watch: w, start: time.Now()}
+	r := &watchRun{run: run{Load: w.load()}, watch: w, start: time.Now()}
 	conn, err := w.Dial(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("connect the client that writes: %w", err)
@@ -101,7 +101,7 @@ func (w *Watch) Run(ctx context.Context, live func(Progress)) (*Report, error) {
 }
 
 // follow starts a watcher and returns when it has begun.
-func (r *watching) follow(ctx context.Context, followers *sync.WaitGroup) error {
+func (r *watchRun) follow(ctx context.Context, followers *sync.WaitGroup) error {
 	begun := make(chan struct{})
 	ended := make(chan error, 1)
 	followers.Go(func() {
@@ -126,7 +126,7 @@ func (r *watching) follow(ctx context.Context, followers *sync.WaitGroup) error 
 	}
 }
 
-func (r *watching) event(value []byte) {
+func (r *watchRun) event(value []byte) {
 	if len(value) < MinWatched {
 		return // another client's
 	}
@@ -137,7 +137,7 @@ func (r *watching) event(value []byte) {
 }
 
 // write writes until the end and returns how many writes count.
-func (r *watching) write(ctx context.Context, conn Conn) (written int64, err error) {
+func (r *watchRun) write(ctx context.Context, conn Conn) (written int64, err error) {
 	key, value := []byte(KeyPrefix+"000000"), r.value(0)
 	rate := time.NewTicker(time.Second / time.Duration(r.watch.Rate))
 	defer rate.Stop()
@@ -165,7 +165,7 @@ func (r *watching) write(ctx context.Context, conn Conn) (written int64, err err
 }
 
 // settle waits for the last events and counts those that are missing then.
-func (r *watching) settle(ctx context.Context, want int64, timeout time.Duration) error {
+func (r *watchRun) settle(ctx context.Context, want int64, timeout time.Duration) error {
 	for end := time.Now().Add(timeout); r.arrived.Load() < want && time.Now().Before(end); {
 		if !wait.Sleep(ctx, errorPause) {
 			return ctx.Err()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -24,7 +25,7 @@ func (a *app) agentListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"agents": agents}, Text: func(t *text) { agentTable(t, agents) }})
+			return a.answer(output{JSON: map[string]any{"agents": agents}, Text: func(t *text) { agentTable(t, agents) }})
 		},
 	})
 }
@@ -63,7 +64,7 @@ func (a *app) agentLoadCommand() *cobra.Command {
 				return err
 			}
 			done()
-			return a.answer(view{JSON: load, Text: func(t *text) { hostText(t, args[0], &load) }})
+			return a.answer(output{JSON: load, Text: func(t *text) { hostText(t, args[0], &load) }})
 		},
 	}
 	a.completeArg(cmd, a.agentAddresses)
@@ -72,9 +73,9 @@ func (a *app) agentLoadCommand() *cobra.Command {
 
 func hostText(t *text, address string, l *api.Load) {
 	t.Fields("datasource", address,
-		"load", fmt.Sprintf("%.2f %.2f %.2f (1, 5, 15 minutes; %s)", l.Load1, l.Load5, l.Load15, count(l.Cores, "core", "cores")),
-		"memory", fmt.Sprintf("%s available of %s", bytesText(l.MemAvailable), bytesText(l.MemTotal)),
-		"disk free", bytesText(l.DiskFree),
+		"load", fmt.Sprintf("%.2f %.2f %.2f (1, 5, 15 minutes; %s)", l.Load1, l.Load5, l.Load15, view.Count(l.Cores, "core", "cores")),
+		"memory", fmt.Sprintf("%s available of %s", view.Size(l.MemAvailable), view.Size(l.MemTotal)),
+		"disk free", view.Size(l.DiskFree),
 		"connections", strconv.Itoa(l.Connections))
 }
 
@@ -99,7 +100,7 @@ server's own binlog. --role slave shows how far it has executed its source's bin
 				return err
 			}
 			done()
-			return a.answer(view{JSON: position, Text: func(t *text) {
+			return a.answer(output{JSON: position, Text: func(t *text) {
 				t.Fields("datasource", args[0], "role", role)
 				binlogText(t, &position)
 			}})

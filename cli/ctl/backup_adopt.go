@@ -62,7 +62,7 @@ func (a *app) backupAdopt(ctx context.Context, archive backup.Archive, yes bool)
 			return err
 		}
 	}
-	return a.answer(view{JSON: result, Text: func(t *text) {
+	return a.answer(output{JSON: result, Text: func(t *text) {
 		t.Fields("this cluster", result.Cluster, "owner so far", shown)
 		switch {
 		case result.Changed:

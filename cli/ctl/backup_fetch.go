@@ -94,7 +94,7 @@ func (a *app) backupFetch(ctx context.Context, archive backup.Archive, f fetchFl
 			return err
 		}
 	}
-	return a.answer(view{JSON: m, Err: unreadable, Text: func(t *text) {
+	return a.answer(output{JSON: m, Err: unreadable, Text: func(t *text) {
 		t.Fields("keepers", m.ClusterID, "taken", targetTime(m.Time), "index", fmt.Sprint(m.Index), "configuration", m.Cluster+" "+m.ConfigID)
 	}})
 }

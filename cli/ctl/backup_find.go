@@ -62,7 +62,7 @@ Exit code 5 means that a part of the archive could not be searched. It needs no 
 		if len(found.Problems) > 0 {
 			err = unhealthy("the list may lack transactions of %s", archive.Group)
 		}
-		return a.answer(view{JSON: found, Err: err, Text: func(t *text) { foundText(t, found) }})
+		return a.answer(output{JSON: found, Err: err, Text: func(t *text) { foundText(t, found) }})
 	})
 }
 

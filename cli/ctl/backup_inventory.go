@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/backup/snapshots"
 	backupstore "github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -106,7 +107,7 @@ func (a *app) listStorage(ctx context.Context, archive backup.Archive) error {
 	if len(all.Groups) == 0 {
 		return failed(api.KeyMissing, "%s holds no backups: --storage must be the agents' --backup-storage, without a host group's name", archive.Store)
 	}
-	return a.answer(view{JSON: all, Text: all.text})
+	return a.answer(output{JSON: all, Text: all.text})
 }
 
 func sumUp(ctx context.Context, archive backup.Archive) (storedGroup, error) {
@@ -170,7 +171,7 @@ func (all inventory) text(t *text) {
 		}
 		for _, r := range ranges {
 			backups = append(backups, []any{
-				g.Name, strings.Join(g.Versions, " "), g.Backups, bytesText(uint64(g.Stored)), targetTime(r.From), targetTime(r.To), g.ToGTID,
+				g.Name, strings.Join(g.Versions, " "), g.Backups, view.Size(uint64(g.Stored)), targetTime(r.From), targetTime(r.To), g.ToGTID,
 			})
 		}
 		for _, k := range g.Keepers {

@@ -36,7 +36,7 @@ without FILE, so keep copies of it outside the site. It needs no keeper.`,
 			} else if err != nil {
 				return badInput("cannot write the private key: %w", err)
 			}
-			return a.answer(view{JSON: newKey{recipient, args[0]}, Text: func(t *text) { t.Line("%s", recipient) }})
+			return a.answer(output{JSON: newKey{recipient, args[0]}, Text: func(t *text) { t.Line("%s", recipient) }})
 		},
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/cli/internal/view"
 )
 
 func (a *app) backupRestoreCommand() *cobra.Command {
@@ -113,12 +114,12 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 }
 
 func (a *app) showRestore(report restore.Report) error {
-	return a.answer(view{JSON: report, Text: func(t *text) { restoreText(t, report) }})
+	return a.answer(output{JSON: report, Text: func(t *text) { restoreText(t, report) }})
 }
 
 func restoreText(t *text, r restore.Report) {
 	fields := []string{"backup", r.Backup + " at " + r.From, "replayed", fmt.Sprint(r.Transactions, " transactions"),
-		"position", r.Position, "last write", targetTime(r.LastTime), "proof", r.Proof, "took", millis(1000 * r.Seconds)}
+		"position", r.Position, "last write", targetTime(r.LastTime), "proof", r.Proof, "took", view.Millis(1000 * r.Seconds)}
 	if len(r.Tables) > 0 {
 		var rows int64
 		for _, table := range r.Tables {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -114,7 +115,7 @@ func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, ye
 	if done(); err != nil || yes && a.output == formatJSON {
 		return err
 	}
-	return a.answer(view{JSON: plan, Text: func(t *text) {
+	return a.answer(output{JSON: plan, Text: func(t *text) {
 		replayed, reopen := fmt.Sprintf("%d transactions", plan.Transactions), "after the swap"
 		if plan.LastMS != 0 {
 			replayed += ", the last of " + time.UnixMilli(plan.LastMS).UTC().Format(time.RFC3339)
@@ -122,7 +123,7 @@ func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, ye
 		if plan.Waits {
 			reopen = "once a rebuilt replica acknowledges"
 		}
-		t.Fields("host group", plan.HostGroup, "restored on", plan.Address, "backup", fmt.Sprintf("%s (%s)", plan.Backup, bytesText(uint64(plan.Bytes))),
+		t.Fields("host group", plan.HostGroup, "restored on", plan.Address, "backup", fmt.Sprintf("%s (%s)", plan.Backup, view.Size(uint64(plan.Bytes))),
 			"replayed", replayed, "position", plan.Position, "given up", givenUp(plan), "writes", "stop after the restore, and reopen "+reopen,
 			"accounts", "get their passwords and grants of the target, except zero's own: repeat later changes afterwards")
 		for _, s := range plan.Replicas {
@@ -212,7 +213,7 @@ func rewindProgress(r api.Rewind) (line, phase string) {
 
 // showRewind prints a rewind. An undone rewind is an error, unless this command has aborted it.
 func (a *app) showRewind(r api.Rewind, aborted bool) error {
-	v := view{JSON: r, Text: func(t *text) {
+	v := output{JSON: r, Text: func(t *text) {
 		state, writes := r.State, "closed"
 		if r.Open {
 			state, _ = rewindProgress(r)

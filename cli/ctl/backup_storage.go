@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	backupstore "github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/cli/internal/storage"
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -98,7 +99,7 @@ up every host group in the repository, with the snapshots of the keepers. It nee
 		if done(); err != nil {
 			return err
 		}
-		return a.answer(view{JSON: s, Text: func(t *text) { surveyText(t, s) }})
+		return a.answer(output{JSON: s, Text: func(t *text) { surveyText(t, s) }})
 	})
 }
 
@@ -134,7 +135,7 @@ Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 		if len(s.Problems) > 0 {
 			err = unhealthy("the backups of %s failed the verification", archive.Group)
 		}
-		return a.answer(view{JSON: s, Err: err, Text: func(t *text) {
+		return a.answer(output{JSON: s, Err: err, Text: func(t *text) {
 			if surveyText(t, s); err == nil {
 				t.Line("Every checksum matches, and the binary logs have no gap.")
 			}
@@ -177,13 +178,13 @@ func surveyText(t *text, s restore.Survey) {
 		if w.Lost {
 			to = "(lost timeline)"
 		}
-		return []any{w.ID, w.Server, bytesText(uint64(w.Stored)), targetTime(w.FromTime), to, w.GTID, w.ToGTID}
+		return []any{w.ID, w.Server, view.Size(uint64(w.Stored)), targetTime(w.FromTime), to, w.GTID, w.ToGTID}
 	}))
 	primary := "never confirmed"
 	if m := s.Primary; !m.Time.IsZero() {
 		primary = fmt.Sprintf("%s at %s, confirmed %s", m.Server, cmp.Or(m.Set().String(), "an empty position"), targetTime(m.Time))
 	}
-	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, bytesText(uint64(s.Stored))),
+	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, view.Size(uint64(s.Stored))),
 		"primary", primary, "lost timelines", strings.Join(s.Branches, " ")}
 	for _, a := range s.Abandoned {
 		fields = append(fields, "abandoned", fmt.Sprintf("after %s, by the rewind of %s: restore or rewind with --as-of %[2]s, or with --to-gtid %s",

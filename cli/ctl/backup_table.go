@@ -206,7 +206,7 @@ func (t *tableRestore) show(report restore.Report) error {
 		restoreText(out, report)
 	}
 	if t.loads() {
-		return t.answer(view{Text: describe, JSON: struct {
+		return t.answer(output{Text: describe, JSON: struct {
 			restore.Report
 			Loaded dump.Result `json:"loaded"`
 		}{report, t.result}})

@@ -97,7 +97,7 @@ func (a *app) benchAnswer(report *bench.Report, err error) error {
 	if err != nil {
 		return err
 	}
-	return a.answer(view{JSON: report, Text: func(t *text) { benchText(t, report) }, Err: benchError(report)})
+	return a.answer(output{JSON: report, Text: func(t *text) { benchText(t, report) }, Err: benchError(report)})
 }
 
 // benchDial picks the keepers and the protocol for the requested consistency.

@@ -13,8 +13,8 @@ import (
 // cleanAtOnce is the maximum number of changes in one log entry.
 const cleanAtOnce = 128
 
-// cleaned is the JSON of "bench clean".
-type cleaned struct {
+// cleanAnswer is the JSON of "bench clean".
+type cleanAnswer struct {
 	Deleted int `json:"deleted"`
 }
 
@@ -32,7 +32,7 @@ After an error, run the command again to delete the rest.`,
 			if err != nil {
 				return fmt.Errorf("after %d sections were deleted: %w", deleted, err)
 			}
-			return a.answer(view{JSON: cleaned{deleted}, Text: func(t *text) { t.Line("%d sections deleted", deleted) }})
+			return a.answer(output{JSON: cleanAnswer{deleted}, Text: func(t *text) { t.Line("%d sections deleted", deleted) }})
 		},
 	}
 }

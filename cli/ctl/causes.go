@@ -14,7 +14,7 @@ import (
 var errLeaderUnreachable = errors.New("the leader is not reachable from here")
 
 // unreachableLeader returns an errLeaderUnreachable if the keepers' answers show one, and otherwise nil.
-func (a *app) unreachableLeader(ctx context.Context, members []member) error {
+func (fr fleetReader) unreachableLeader(ctx context.Context, members []member) error {
 	follows := func(n node) bool {
 		return n.Reachable && n.Status.State == "follower" && n.Status.Ready && n.Status.Leader.Address != ""
 	}
@@ -27,7 +27,7 @@ func (a *app) unreachableLeader(ctx context.Context, members []member) error {
 	tried := slices.DeleteFunc(nodes, func(n node) bool { return n.Endpoint != hint.Address })
 	if len(tried) == 0 {
 		var err error
-		if tried, err = a.askNodes(ctx, []string{hint.Address}); err != nil {
+		if tried, err = fr.askNodes(ctx, []string{hint.Address}); err != nil {
 			return nil
 		}
 	}
@@ -39,7 +39,7 @@ func (a *app) unreachableLeader(ctx context.Context, members []member) error {
 		leader.Error = "keeper " + leader.Status.Name + " answers there"
 	}
 	// A follower names a dead leader until its heartbeat timeout, which may have passed meanwhile.
-	if again, err := a.askNodes(ctx, []string{follower.Endpoint}); err != nil || !follows(again[0]) || again[0].Status.Leader != hint {
+	if again, err := fr.askNodes(ctx, []string{follower.Endpoint}); err != nil || !follows(again[0]) || again[0].Status.Leader != hint {
 		return nil
 	}
 	return &exitError{code: ExitUnreachable, api: api.NotLeader,
@@ -51,8 +51,8 @@ func (a *app) explainRedirect(ctx context.Context, failure error) error {
 	if failure == nil || codeOf(failure) != api.NotLeader || errors.Is(failure, errLeaderUnreachable) || ctx.Err() != nil {
 		return failure
 	}
-	if members, err := a.askMembers(ctx, nil); err == nil {
-		if cause := a.unreachableLeader(ctx, members); cause != nil {
+	if members, err := a.reader().askMembers(ctx, nil); err == nil {
+		if cause := a.reader().unreachableLeader(ctx, members); cause != nil {
 			return &exitError{code: exitOf(failure), api: api.NotLeader, err: fmt.Errorf("%w (%w)", cause, failure)}
 		}
 	}

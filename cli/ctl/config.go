@@ -37,7 +37,7 @@ func (a *app) configListCommand(f *configFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"configs": configs}, Text: func(t *text) { configTable(t, configs) }})
+			return a.answer(output{JSON: map[string]any{"configs": configs}, Text: func(t *text) { configTable(t, configs) }})
 		},
 	}), f)
 }
@@ -94,14 +94,14 @@ stderr, so you can redirect, edit and push the YAML again.`,
 				return err
 			}
 			if a.output == formatJSON {
-				return a.answer(view{JSON: shown})
+				return a.answer(output{JSON: shown})
 			}
 			about := newText(a.streams.Err, a.streams.color(a.streams.ErrTTY))
 			aboutConfig(about, shown)
 			if err := about.flush(); err != nil {
 				return fmt.Errorf("write about the version: %w", err)
 			}
-			return a.answer(view{Text: func(t *text) { t.Raw(shown.Content) }})
+			return a.answer(output{Text: func(t *text) { t.Raw(shown.Content) }})
 		},
 	}), f)
 	a.completeArg(cmd, a.configVersions(f))

@@ -56,7 +56,7 @@ func (a *app) configDiff(ctx context.Context, cluster, from, to string) error {
 		return err
 	}
 	diff := conf.Diff(before, after)
-	return a.answer(view{
+	return a.answer(output{
 		JSON: map[string]any{"from": from, "to": to, "equal": diff == "", "diff": diff},
 		Text: func(t *text) {
 			if diff == "" {

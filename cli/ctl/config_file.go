@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -82,7 +83,7 @@ func (a *app) validate(name string, content []byte, dev bool) error {
 			return badInput("%s: %w", name, err)
 		}
 		v.Errors = issuesOf(wrong.Issues)
-		return a.answer(view{JSON: v, Err: invalid(name, wrong), Text: func(*text) {}})
+		return a.answer(output{JSON: v, Err: invalid(name, wrong), Text: func(*text) {}})
 	}
 	v.Valid, v.Cluster, v.Digest, v.Users = true, parsed.Name, parsed.Digest(), len(parsed.Users)
 	v.Warnings = issuesOf(parsed.Warnings)
@@ -90,12 +91,12 @@ func (a *app) validate(name string, content []byte, dev bool) error {
 		g := &parsed.HostGroups[i]
 		v.Groups = append(v.Groups, groupBrief{Name: g.Name, Write: g.Addresses(), Reads: len(g.Read), CanSwitch: g.EnableSwitch})
 	}
-	return a.answer(view{JSON: v, Text: func(t *text) {
+	return a.answer(output{JSON: v, Text: func(t *text) {
 		for _, w := range parsed.Warnings {
 			t.Line("%s: warning: %s", name, w)
 		}
 		t.Marked(good, "%s is valid: cluster %s, %s, %s", name, v.Cluster,
-			count(len(v.Groups), "host group", "host groups"), count(v.Users, "user", "users"))
+			view.Count(len(v.Groups), "host group", "host groups"), view.Count(v.Users, "user", "users"))
 	}})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -96,7 +97,7 @@ func checkWait(wait time.Duration) error {
 
 // pushed shows the outcome of a push, or of a rollback. of is the version that a rollback has published again.
 func (a *app) pushed(p *api.ConfigPushAnswer, of string) error {
-	v := view{JSON: p, Text: func(t *text) {
+	v := output{JSON: p, Text: func(t *text) {
 		pushedText(t, p)
 		if of != "" && p.RolledBack == "" {
 			t.Line("It has the content of version %s.", of)
@@ -137,7 +138,7 @@ func pushedText(t *text, p *api.ConfigPushAnswer) {
 	if p.RolledBack != "" {
 		state = "rolled back"
 	}
-	t.Line("version %s of cluster %s is %s; %d of %s applied it", p.ConfigID, p.Cluster, state, applied, count(len(p.Proxies), "proxy", "proxies"))
+	t.Line("version %s of cluster %s is %s; %d of %s applied it", p.ConfigID, p.Cluster, state, applied, view.Count(len(p.Proxies), "proxy", "proxies"))
 	if applied < len(p.Proxies) {
 		ackTable(t, p.Proxies)
 		if p.RolledBack == "" {

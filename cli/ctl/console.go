@@ -102,7 +102,7 @@ func (a *app) serveConsole(ctx context.Context, f *consoleFlags, storage console
 	if f.login {
 		said["login"] = address + "login#" + cfg.Logins[0].Token
 	}
-	if err := a.answer(view{JSON: said, Text: func(t *text) {
+	if err := a.answer(output{JSON: said, Text: func(t *text) {
 		if t.Line("console: %s", address); f.login {
 			t.Line("log in as %s: %s", cfg.Logins[0].Name, said["login"])
 		}

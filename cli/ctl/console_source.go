@@ -13,8 +13,8 @@ import (
 // commandSource feeds the console from the code of status, "group show", "proxy top" and "proxy sessions".
 type commandSource struct {
 	*ClientKeepers
-	app    *app
-	before *counted // the previous Count
+	reader fleetReader
+	before *digestTables // the previous Count
 }
 
 // consoleSource connects with the identity that identify has found.
@@ -23,8 +23,12 @@ func (a *app) consoleSource() (*commandSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.client, a.busy = client, true // many goroutines ask, and none may draw progress
-	return &commandSource{ClientKeepers: client, app: a}, nil
+	a.client = client // Main closes it
+	return &commandSource{ClientKeepers: client, reader: fleetReader{
+		keepers: a.keepers, timeout: a.timeout,
+		connect:  func() (Keepers, error) { return client, nil },
+		progress: func(string, ...any) func() { return func() {} },
+	}}, nil
 }
 
 // ReadStale implements console.Source.
@@ -45,8 +49,8 @@ func (s *commandSource) ReadStale(ctx context.Context, endpoint, name string, in
 
 // RollCall implements console.Source.
 func (s *commandSource) RollCall(ctx context.Context, known []api.Member) (roll console.Roll) {
-	members, refusal := s.app.askMembers(ctx, known)
-	noRoute := s.app.unreachableLeader(ctx, members)
+	members, refusal := s.reader.askMembers(ctx, known)
+	noRoute := s.reader.unreachableLeader(ctx, members)
 	roll.Judge = func(view *api.ClusterViewAnswer, problem error) []api.Finding {
 		if refusal != nil {
 			problem = refusal
@@ -75,7 +79,7 @@ func (*commandSource) Refusals(g *api.Group) []string { return refusesFailover(g
 
 // Count implements console.Source.
 func (s *commandSource) Count(ctx context.Context) (total console.Digests, recent *console.Digests, err error) {
-	now, err := s.app.countedSoFar(ctx, proxyChoice{})
+	now, err := s.reader.countedSoFar(ctx, proxyChoice{})
 	if err != nil {
 		return total, nil, err
 	}
@@ -89,8 +93,8 @@ func (s *commandSource) Count(ctx context.Context) (total console.Digests, recen
 }
 
 // clone returns a copy that subtract may change.
-func (c *counted) clone() counted {
-	out := counted{proxies: c.proxies, tables: slices.Clone(c.tables), silent: slices.Clone(c.silent)}
+func (c *digestTables) clone() digestTables {
+	out := digestTables{proxies: c.proxies, tables: slices.Clone(c.tables), silent: slices.Clone(c.silent)}
 	for i, table := range out.tables {
 		if table != nil {
 			out.tables[i] = new(*table)
@@ -117,7 +121,7 @@ func silentOf(proxies []silentProxy) (list []console.Silent) {
 
 // Sessions implements console.Source.
 func (s *commandSource) Sessions(ctx context.Context) (list []console.Session, _ []console.Silent, _ error) {
-	sessions, silent, err := s.app.sessionsOf(ctx, proxyChoice{}, api.ProxySessionsRequest{})
+	sessions, silent, err := s.reader.sessionsOf(ctx, proxyChoice{}, api.ProxySessionsRequest{})
 	for _, session := range sessions {
 		list = append(list, console.Session(session))
 	}

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/cli/internal/view"
 )
 
 // debugCommand is "zeroctl debug".
@@ -64,8 +66,8 @@ exit code is 0 whenever the archive was written.`,
 				return err
 			}
 			done()
-			return a.answer(view{JSON: map[string]any{"file": file, "bytes": len(data), "missing": b.missing}, Text: func(t *text) {
-				t.Fields("file", file, "size", bytesText(uint64(len(data))), "contents", count(len(b.files), "file", "files"))
+			return a.answer(output{JSON: map[string]any{"file": file, "bytes": len(data), "missing": b.missing}, Text: func(t *text) {
+				t.Fields("file", file, "size", view.Size(uint64(len(data))), "contents", view.Count(len(b.files), "file", "files"))
 				for _, line := range b.missing {
 					t.Marked(bad, "missing  %s", line)
 				}

@@ -38,7 +38,7 @@ type collector struct {
 
 // collect fills a bundle. Without a leader it reads what any keeper has.
 func (a *app) collect(ctx context.Context, b *bundle, ports *httpPorts) error {
-	nodes, err := a.askNodes(ctx, a.keepers)
+	nodes, err := a.reader().askNodes(ctx, a.keepers)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (a *app) collect(ctx context.Context, b *bundle, ports *httpPorts) error {
 			b.add("groups, proxies and agents", nil, err)
 		}
 	}
-	members, err := a.askMembers(ctx, cluster.Members)
+	members, err := a.reader().askMembers(ctx, cluster.Members)
 	b.addJSON("members.json", members, err)
 	c.status(ctx)
 	c.records(ctx, cluster)

@@ -93,7 +93,7 @@ go back to an older program. A new fleet, or one with join files, has started it
 			if err := a.write(cmd.Context(), 0, api.EventStart, struct{}{}, nil); err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]bool{"started": true}, Text: func(t *text) { t.Line("the keepers record events") }})
+			return a.answer(output{JSON: map[string]bool{"started": true}, Text: func(t *text) { t.Line("the keepers record events") }})
 		},
 	}
 }

@@ -24,7 +24,7 @@ func (a *app) groupListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"groups": groups}, Text: func(t *text) { groupTable(t, groups) }})
+			return a.answer(output{JSON: map[string]any{"groups": groups}, Text: func(t *text) { groupTable(t, groups) }})
 		},
 	})
 }
@@ -40,7 +40,7 @@ func (a *app) groupShowCommand() *cobra.Command {
 			if len(groups) == 0 {
 				return api.Errorf(api.KeyMissing, "there is no host group %q; \"zeroctl group list\" shows all", args[0])
 			}
-			return a.answer(view{JSON: map[string]any{"groups": groups}, Text: func(t *text) { groupText(t, groups) }})
+			return a.answer(output{JSON: map[string]any{"groups": groups}, Text: func(t *text) { groupText(t, groups) }})
 		},
 	})
 	a.completeArg(cmd, a.groupNames)

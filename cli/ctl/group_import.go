@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/internal/slips"
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -148,12 +149,12 @@ func (a *app) imported(found *Topology, content string) error {
 			return fmt.Errorf("write the findings: %w", err)
 		}
 	}
-	v := view{
+	v := output{
 		JSON: map[string]any{"config": content, "topology": found},
 		Text: func(t *text) { t.Raw(content) },
 	}
 	if problems > 0 {
-		v.Err = unhealthy("%s of this setup; a switch would fail or be unsafe until they are gone", count(problems, "problem", "problems"))
+		v.Err = unhealthy("%s of this setup; a switch would fail or be unsafe until they are gone", view.Count(problems, "problem", "problems"))
 	}
 	return a.answer(v)
 }

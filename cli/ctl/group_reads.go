@@ -39,7 +39,7 @@ counts the reads that went to the primary, by reason. All counts begin with the 
 				return api.Errorf(api.KeyMissing, "there is no host group %q; \"zeroctl group list\" shows all", args[0])
 			}
 			reports := append([]api.ReadReport{}, groups[0].Detail.Reads...)
-			return a.answer(view{JSON: map[string]any{"reads": reports}, Text: func(t *text) { readsText(t, args[0], reports) }})
+			return a.answer(output{JSON: map[string]any{"reads": reports}, Text: func(t *text) { readsText(t, args[0], reports) }})
 		},
 	}
 	a.completeArg(cmd, a.groupNames)

@@ -353,7 +353,7 @@ func (r *rollingRestart) finish(err error) error {
 		r.Left = []string{}
 	}
 	list := func(addresses []string) string { return cmp.Or(strings.Join(addresses, ", "), "none") }
-	return r.app.answer(view{JSON: r, Err: err, Text: func(t *text) {
+	return r.app.answer(output{JSON: r, Err: err, Text: func(t *text) {
 		switch {
 		case r.DryRun:
 			t.Line("would restart, in this order: %s", list(r.Left))

@@ -60,7 +60,7 @@ func (a *app) groupThaw(ctx context.Context, request api.GroupThawRequest) error
 	if err := a.write(ctx, thawTime, api.GroupThaw, request, &answer); err != nil {
 		return err
 	}
-	return a.answer(view{JSON: answer, Text: func(t *text) { thawText(t, request, answer) }})
+	return a.answer(output{JSON: answer, Text: func(t *text) { thawText(t, request, answer) }})
 }
 
 func thawText(t *text, request api.GroupThawRequest, answer api.GroupThawAnswer) {

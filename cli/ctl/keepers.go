@@ -41,18 +41,6 @@ type Connection struct {
 // nodeTimeout bounds the request to one keeper, so that a black-holed keeper cannot hide the others.
 const nodeTimeout = 2 * time.Second
 
-// read sends a query within --timeout.
-func (a *app) read(ctx context.Context, name string, in, out any) error {
-	client, err := a.connect()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, a.timeout)
-	defer cancel()
-	defer a.progress("waiting for the keepers")()
-	return client.Read(ctx, name, in, out)
-}
-
 // write sends a change within --timeout plus extra.
 func (a *app) write(ctx context.Context, extra time.Duration, name string, in, out any) error {
 	client, err := a.connect()

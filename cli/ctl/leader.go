@@ -41,7 +41,7 @@ func (a *app) leader(ctx context.Context) (api.Member, error) {
 }
 
 func (a *app) showLeader(m api.Member) error {
-	return a.answer(view{
+	return a.answer(output{
 		JSON: map[string]any{"leader": m},
 		Text: func(t *text) {
 			t.Fields("leader", m.Name, "id", m.ID, "address", m.Address, "http", m.HTTP, "version", m.Version)

@@ -26,12 +26,12 @@ func (a *app) memberListCommand() *cobra.Command {
 			defer done()
 			var list api.MemberListAnswer
 			problem := a.ask(cmd.Context(), api.MemberList, &list)
-			members, err := a.askMembers(cmd.Context(), list.Members)
+			members, err := a.reader().askMembers(cmd.Context(), list.Members)
 			if err != nil {
 				return err
 			}
 			done()
-			return a.answer(view{
+			return a.answer(output{
 				JSON: map[string]any{"members": members},
 				Text: func(t *text) { memberTable(t, members) },
 				Err:  problem,

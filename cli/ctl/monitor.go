@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -147,9 +148,9 @@ func (a *app) monitorStatus(ctx context.Context) error {
 		if k.MaxBytes == 0 { // the keeper did not answer
 			return []any{k.Name, "", "", "", state}
 		}
-		return []any{k.Name, k.Values, fmt.Sprintf("%s of %s", bytesText(uint64(k.Bytes)), bytesText(uint64(k.MaxBytes))), clock(k.Oldest), state}
+		return []any{k.Name, k.Values, fmt.Sprintf("%s of %s", view.Size(uint64(k.Bytes)), view.Size(uint64(k.MaxBytes))), clock(k.Oldest), state}
 	})
-	v := view{JSON: status, Text: func(t *text) { t.Table([]string{"KEEPER", "VALUES", "SIZE", "OLDEST", "STATE"}, rows) }}
+	v := output{JSON: status, Text: func(t *text) { t.Table([]string{"KEEPER", "VALUES", "SIZE", "OLDEST", "STATE"}, rows) }}
 	if len(behind) > 0 {
 		v.Err = unhealthy("the history may be incomplete on %s", strings.Join(behind, ", "))
 	}

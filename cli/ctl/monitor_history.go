@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -52,7 +53,7 @@ missing, because too few keepers answered. Without a leader, add --consistency s
 				return err
 			}
 			if h.More {
-				a.note("The output stops at the newest %s. A higher --limit includes older values.", count(len(h.Values), "value", "values"))
+				a.note("The output stops at the newest %s. A higher --limit includes older values.", view.Count(len(h.Values), "value", "values"))
 			}
 			if h.Partial != "" {
 				err = unhealthy("values may be missing: %s", h.Partial)
@@ -60,7 +61,7 @@ missing, because too few keepers answered. Without a leader, add --consistency s
 			if asCSV {
 				return errors.Join(a.writeCSV(h.Values), err)
 			}
-			return a.answer(view{JSON: h, Err: err, Text: func(t *text) { historyText(t, h, tail) }})
+			return a.answer(output{JSON: h, Err: err, Text: func(t *text) { historyText(t, h, tail) }})
 		},
 	}
 	f := cmd.Flags()
@@ -141,7 +142,7 @@ func historyText(t *text, h itemHistory, tail uint) {
 		t.Line("%s %s: no values", h.Item.Host, h.Item.Key)
 		return
 	}
-	t.Line("%s %s: %s from %s to %s UTC", h.Item.Host, h.Item.Key, count(n, "value", "values"), clock(h.Values[0].Time()), clock(h.Values[n-1].Time()))
+	t.Line("%s %s: %s from %s to %s UTC", h.Item.Host, h.Item.Key, view.Count(n, "value", "values"), clock(h.Values[0].Time()), clock(h.Values[n-1].Time()))
 	if h.Item.ValueType == "float" || h.Item.ValueType == "unsigned" {
 		drawSparkline(t, h.Values)
 	}

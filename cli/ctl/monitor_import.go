@@ -78,7 +78,7 @@ func (a *app) monitorImport(ctx context.Context, all api.MonitorPutRequest) erro
 		}
 		total = api.MonitorPutAnswer{Index: put.Index, Added: total.Added + put.Added, Changed: total.Changed + put.Changed, Unchanged: total.Unchanged + put.Unchanged}
 	}
-	return a.answer(view{JSON: total, Text: func(t *text) { t.Line("%s", counts()) }})
+	return a.answer(output{JSON: total, Text: func(t *text) { t.Line("%s", counts()) }})
 }
 
 // putParts are requests that each fit one frame.

@@ -55,7 +55,7 @@ func (l monitorList[T]) command(a *app, use, short string, filters ...string) *c
 			a.note("The list lacks the contacts of these keepers, which did not answer: %s.", strings.Join(silent, ", "))
 		}
 		header := each(strings.Fields(l.header), strings.NewReplacer("_", " ").Replace)
-		return a.answer(view{JSON: answer, Text: func(t *text) { t.Table(header, each(rows, l.row)) }})
+		return a.answer(output{JSON: answer, Text: func(t *text) { t.Table(header, each(rows, l.row)) }})
 	}}
 	fields := map[string]*string{"proxy": &filter.Proxy, "host": &filter.Host}
 	for _, name := range filters {

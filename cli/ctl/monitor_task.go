@@ -56,7 +56,7 @@ func (a *app) monitorTaskShowCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.answer(monitorTaskView(task))
+		return a.answer(monitorTaskOutput(task))
 	}}
 }
 
@@ -85,7 +85,7 @@ func (a *app) followMonitorTask(ctx context.Context, id string, wait time.Durati
 	if err != nil {
 		return failed(api.OutcomeUnknown, "%v; see \"zeroctl monitor task show %s\"", err, id)
 	}
-	v := monitorTaskView(task)
+	v := monitorTaskOutput(task)
 	switch task.State {
 	case api.MonitorTaskFailed:
 		v.Err = failed(api.Common, "task %s failed", id)
@@ -97,8 +97,8 @@ func (a *app) followMonitorTask(ctx context.Context, id string, wait time.Durati
 	return a.answer(v)
 }
 
-func monitorTaskView(task api.MonitorTask) view {
-	return view{JSON: task, Text: func(t *text) {
+func monitorTaskOutput(task api.MonitorTask) output {
+	return output{JSON: task, Text: func(t *text) {
 		t.Fields("task", fmt.Sprint(task.ID), "host", task.Host, "proxy", task.Proxy, "check", task.Key, "command", task.Command, "via", task.Via,
 			"created", clock(task.Created)+" by "+task.By+" from "+task.From, "state", task.State)
 		if task.Output != "" {

@@ -26,12 +26,12 @@ type node struct {
 }
 
 // askNodes fetches each endpoint's status concurrently, within nodeTimeout. The result is in endpoint order.
-func (a *app) askNodes(ctx context.Context, endpoints []string) ([]node, error) {
-	client, err := a.connect()
+func (fr fleetReader) askNodes(ctx context.Context, endpoints []string) ([]node, error) {
+	client, err := fr.connect()
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(a.timeout, nodeTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(fr.timeout, nodeTimeout))
 	defer cancel()
 	nodes := make([]node, len(endpoints))
 	var asked sync.WaitGroup
@@ -65,7 +65,7 @@ func reason(err error) string {
 
 // ask checks that a keeper is reachable before it reads, so that an outage fails fast instead of after --timeout.
 func (a *app) ask(ctx context.Context, name string, out any) error {
-	nodes, err := a.askNodes(ctx, a.keepers)
+	nodes, err := a.reader().askNodes(ctx, a.keepers)
 	if err != nil {
 		return err
 	}
@@ -114,8 +114,8 @@ type member struct {
 
 // askMembers asks every member and every keeper of the command line. A keeper
 // that is a member under another address is shown once.
-func (a *app) askMembers(ctx context.Context, known []api.Member) ([]member, error) {
-	nodes, err := a.askNodes(ctx, endpointsOf(known, a.keepers))
+func (fr fleetReader) askMembers(ctx context.Context, known []api.Member) ([]member, error) {
+	nodes, err := fr.askNodes(ctx, endpointsOf(known, fr.keepers))
 	if err != nil {
 		return nil, err
 	}
@@ -158,8 +158,8 @@ func (a *app) askMembers(ctx context.Context, known []api.Member) ([]member, err
 	return out, nil
 }
 
-// troubles words the findings in the members' answers.
-func troubles(members []member) []api.Finding {
+// keeperFindings words the findings in the members' answers.
+func keeperFindings(members []member) []api.Finding {
 	var out []api.Finding
 	group := groupOf(members)
 	for _, m := range members {
@@ -178,7 +178,7 @@ func troubles(members []member) []api.Finding {
 		case m.left(group):
 			out = append(out, finding.KeepersSplit.About(name,
 				"keeper %s (%s) is a member here, but belongs to cluster %s: it was recovered alone, or its address is another's",
-				name, m.Endpoint, m.Status.ClusterID).Advise("%s.", endOne))
+				name, m.Endpoint, m.Status.ClusterID).Advise("%s.", splitAdvice))
 		case !m.Status.Ready:
 			out = append(out, finding.KeeperNotReady.About(name, "keeper %s (%s) is not ready", name, m.Endpoint))
 		}
@@ -186,7 +186,7 @@ func troubles(members []member) []api.Finding {
 			out = append(out, finding.KeeperDiskLow.About(name, "keeper %s (%s): its disk is nearly full (%d MiB free)", name, m.Endpoint, m.Status.DiskFree>>20))
 		}
 	}
-	return slices.Concat(out, strangers(members), disagreements(members, group))
+	return slices.Concat(out, foreignKeepers(members), disagreements(members, group))
 }
 
 // disagreements are keepers whose states differ at the same index.

@@ -115,7 +115,7 @@ func TestBlackHole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &app{client: &hanging{healthy(), "10.0.0.2:7001"}, timeout: time.Minute}
 		started := time.Now()
-		nodes, err := a.askNodes(t.Context(), []string{"10.0.0.1:7001", "10.0.0.2:7001", "10.0.0.3:7001"})
+		nodes, err := a.reader().askNodes(t.Context(), []string{"10.0.0.1:7001", "10.0.0.2:7001", "10.0.0.3:7001"})
 		if err != nil || time.Since(started) != nodeTimeout {
 			t.Fatalf("%v after %s", err, time.Since(started))
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -179,7 +180,7 @@ func refusesFailover(g *api.Group) []string {
 		say(true, fmt.Sprintf("%s is not acknowledged (zeroctl switch ack %s), until %s", a.Switch, a.Switch, clock(a.Until)))
 	}
 	planned := g.Detail.Last != nil && g.Detail.Last.Kind == api.KindPlanned // its cooldown delays no failover
-	say(g.CooldownLeftMS > 0 && !planned, "the cooldown of the last switch ends in "+millis(float64(g.CooldownLeftMS)))
+	say(g.CooldownLeftMS > 0 && !planned, "the cooldown of the last switch ends in "+view.Millis(float64(g.CooldownLeftMS)))
 	return append(why, g.Detail.Obstacles...)
 }
 
@@ -194,5 +195,5 @@ func cooldownText(ms int64) string {
 	if ms <= 0 {
 		return "none"
 	}
-	return millis(float64(ms))
+	return view.Millis(float64(ms))
 }

@@ -13,8 +13,8 @@ const (
 	formatJSON  = "json"
 )
 
-// view is an answer in both output formats. A non-nil Err becomes the JSON member "error" and sets the exit code.
-type view struct {
+// output is an answer in both output formats. A non-nil Err becomes the JSON member "error" and sets the exit code.
+type output struct {
 	JSON any         // marshals to an object
 	Text func(*text) // for people
 	Err  error
@@ -23,7 +23,7 @@ type view struct {
 // printer writes a command's output.
 type printer interface {
 	// Answer shows an answer on the standard output.
-	Answer(v view) error
+	Answer(v output) error
 	// Failure shows an error without an answer.
 	Failure(err error)
 }
@@ -39,7 +39,7 @@ func newPrinter(format string, s *Streams) printer {
 // tablePrinter writes for people: answers to stdout, errors to stderr.
 type tablePrinter struct{ streams *Streams }
 
-func (p *tablePrinter) Answer(v view) error {
+func (p *tablePrinter) Answer(v output) error {
 	t := newText(p.streams.Out, p.streams.color(p.streams.OutTTY))
 	v.Text(t)
 	if err := t.flush(); err != nil {
@@ -72,7 +72,7 @@ func errorBody(err error) jsonError {
 	return jsonError{Code: int32(codeOf(err)), Message: err.Error(), Exit: exitOf(err)}
 }
 
-func (p *jsonPrinter) Answer(v view) error {
+func (p *jsonPrinter) Answer(v output) error {
 	if v.Err == nil {
 		return p.write(v.JSON)
 	}

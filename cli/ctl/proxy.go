@@ -20,26 +20,26 @@ func (a *app) proxyListCommand() *cobra.Command {
 		Long: `Lists the proxies with their status: ready (registered, without a configuration
 yet), up, lost (its heartbeats stopped), unreg (unregistered).`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			proxies, err := a.proxies(cmd.Context())
+			proxies, err := a.reader().proxies(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"proxies": proxies}, Text: func(t *text) { proxyTable(t, proxies) }})
+			return a.answer(output{JSON: map[string]any{"proxies": proxies}, Text: func(t *text) { proxyTable(t, proxies) }})
 		},
 	})
 }
 
-func (a *app) proxies(ctx context.Context) ([]api.Proxy, error) {
+func (fr fleetReader) proxies(ctx context.Context) ([]api.Proxy, error) {
 	return pages(ctx, 0, func(ctx context.Context, page api.Page) ([]api.Proxy, string, error) {
 		var list api.ProxyListAnswer
-		err := a.read(ctx, api.ProxyList, api.ProxyListRequest{Page: page}, &list)
+		err := fr.read(ctx, api.ProxyList, api.ProxyListRequest{Page: page}, &list)
 		return list.Proxies, list.Next, err
 	})
 }
 
 // proxyIDs lists candidates for shell completion.
 func (a *app) proxyIDs(ctx context.Context) ([]string, error) {
-	proxies, err := a.proxies(ctx)
+	proxies, err := a.reader().proxies(ctx)
 	out := make([]string, len(proxies))
 	for i, p := range proxies {
 		out[i] = p.ID + "\t" + p.Address + " " + p.Status
@@ -102,7 +102,7 @@ func require(cmd *cobra.Command, flags ...string) {
 
 // done prints a confirmation, such as "proxy p1 activated".
 func (a *app) done(kind, name, what string) error {
-	return a.answer(view{
+	return a.answer(output{
 		JSON: map[string]string{kind: name, "result": what},
 		Text: func(t *text) { t.Line("%s %s %s", kind, name, what) },
 	})

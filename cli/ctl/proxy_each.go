@@ -27,8 +27,8 @@ type proxyChoice struct{ cluster, proxy string }
 
 // chosenProxies lists the processes to ask. During a reload a proxy has two, and its name chooses both. An unregistered proxy counts
 // only while it is connected.
-func (a *app) chosenProxies(ctx context.Context, c proxyChoice) ([]api.Proxy, error) {
-	all, err := a.proxies(ctx)
+func (fr fleetReader) chosenProxies(ctx context.Context, c proxyChoice) ([]api.Proxy, error) {
+	all, err := fr.proxies(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -47,12 +47,12 @@ func (a *app) chosenProxies(ctx context.Context, c proxyChoice) ([]api.Proxy, er
 type pageReader func(name string, in, out any) error
 
 // askEach runs ask for each proxy, side by side. It returns the complete answers by index, with nil for the others.
-func askEach[T any](ctx context.Context, a *app, proxies []api.Proxy, ask func(key string, read pageReader) (*T, error)) ([]*T, []silentProxy, error) {
-	client, err := a.connect()
+func askEach[T any](ctx context.Context, fr fleetReader, proxies []api.Proxy, ask func(key string, read pageReader) (*T, error)) ([]*T, []silentProxy, error) {
+	client, err := fr.connect()
 	if err != nil {
 		return nil, nil, err
 	}
-	defer a.progress("asking the proxies")()
+	defer fr.progress("asking the proxies")()
 	answers, errs, slots := make([]*T, len(proxies)), make([]error, len(proxies)), make(chan struct{}, maxAsked)
 	var asking sync.WaitGroup
 	for i, p := range proxies {
@@ -64,7 +64,7 @@ func askEach[T any](ctx context.Context, a *app, proxies []api.Proxy, ask func(k
 				if pages++; pages > maxProxyPages {
 					return errors.New("its answer does not end")
 				}
-				ctx, cancel := context.WithTimeout(ctx, a.timeout)
+				ctx, cancel := context.WithTimeout(ctx, fr.timeout)
 				defer cancel()
 				return client.Read(ctx, name, in, out)
 			})

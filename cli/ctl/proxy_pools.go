@@ -31,7 +31,7 @@ func (a *app) proxyPoolsCommand() *cobra.Command {
 		Long: `Shows each proxy's pools of server connections. A pinned session keeps its connection
 while it is idle. The command names each proxy that is up and does not answer.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			proxies, err := a.proxies(cmd.Context())
+			proxies, err := a.reader().proxies(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -55,7 +55,7 @@ while it is idle. The command names each proxy that is up and does not answer.`,
 			if len(silent) > 0 && len(silent) == len(errs) {
 				return fmt.Errorf("no proxy has described its pools: %w", errors.Join(errs...))
 			}
-			return a.answer(view{JSON: map[string]any{"pools": pools, "silent": silent}, Text: func(t *text) { poolTables(t, pools, silent) }})
+			return a.answer(output{JSON: map[string]any{"pools": pools, "silent": silent}, Text: func(t *text) { poolTables(t, pools, silent) }})
 		},
 	}
 }

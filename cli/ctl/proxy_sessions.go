@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -33,14 +34,14 @@ waiting (for a switch, a server or the pool), transaction (idle within one) or i
 proxy does not answer, the command names it and exits with 5.`,
 		Example: "  zeroctl proxy sessions --active --longer-than 5s",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, silent, err := a.sessionsOf(cmd.Context(), choice, match)
+			list, silent, err := a.reader().sessionsOf(cmd.Context(), choice, match)
 			if err != nil {
 				return err
 			}
 			list = slices.DeleteFunc(list, func(s proxySession) bool {
 				return active && s.State == "idle" || pinned && s.Pinned == "" || s.ForMS >= 0 && s.ForMS < longer.Milliseconds()
 			})
-			return a.answer(view{
+			return a.answer(output{
 				JSON: map[string]any{"sessions": list, "unanswered": silent}, Text: func(t *text) { sessionTable(t, list, full) }, Err: incomplete(silent),
 			})
 		},
@@ -56,12 +57,12 @@ proxy does not answer, the command names it and exits with 5.`,
 	return cmd
 }
 
-func (a *app) sessionsOf(ctx context.Context, choice proxyChoice, match api.ProxySessionsRequest) ([]proxySession, []silentProxy, error) {
-	proxies, err := a.chosenProxies(ctx, choice)
+func (fr fleetReader) sessionsOf(ctx context.Context, choice proxyChoice, match api.ProxySessionsRequest) ([]proxySession, []silentProxy, error) {
+	proxies, err := fr.chosenProxies(ctx, choice)
 	if err != nil {
 		return nil, nil, err
 	}
-	answers, silent, err := askEach(ctx, a, proxies, func(key string, read pageReader) (*[]api.ClientSession, error) {
+	answers, silent, err := askEach(ctx, fr, proxies, func(key string, read pageReader) (*[]api.ClientSession, error) {
 		var all []api.ClientSession
 		r := match
 		for r.Proxy = key; ; {
@@ -97,7 +98,7 @@ func sessionTable(t *text, list []proxySession, full bool) {
 	for i, s := range list {
 		var since, server string
 		if s.ForMS >= 0 {
-			since = millis(float64(s.ForMS))
+			since = view.Millis(float64(s.ForMS))
 		}
 		if s.Server != "" {
 			server = fmt.Sprintf("%s #%d", s.Server, s.Thread)
@@ -132,7 +133,7 @@ statement ends. A commit that waits for a replica is never interrupted.`,
 }
 
 func (a *app) killSession(ctx context.Context, choice proxyChoice, r api.ProxySessionKillRequest) error {
-	found, silent, err := a.sessionsOf(ctx, choice, api.ProxySessionsRequest{ID: r.ID})
+	found, silent, err := a.reader().sessionsOf(ctx, choice, api.ProxySessionsRequest{ID: r.ID})
 	switch {
 	case err != nil:
 		return err
@@ -153,7 +154,7 @@ func (a *app) killSession(ctx context.Context, choice proxyChoice, r api.ProxySe
 	if r.Query {
 		result = "interrupted"
 	}
-	v := view{
+	v := output{
 		JSON: map[string]any{"session": s, "result": result},
 		Text: func(t *text) { t.Line("session %d of %s on proxy %s %s", s.ID, s.User, s.Proxy, result) },
 	}

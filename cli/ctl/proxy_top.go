@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,19 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
 )
-
-// topOrders are the values of --sort.
-var topOrders = map[string]func(api.QueryFigures) uint64{
-	"time":   func(f api.QueryFigures) uint64 { return f.TotalUS },
-	"calls":  func(f api.QueryFigures) uint64 { return f.Calls },
-	"mean":   func(f api.QueryFigures) uint64 { return f.TotalUS / max(f.Calls, 1) },
-	"max":    func(f api.QueryFigures) uint64 { return f.MaxUS },
-	"errors": func(f api.QueryFigures) uint64 { return f.Errors },
-	"rows":   func(f api.QueryFigures) uint64 { return f.Rows + f.Affected },
-}
 
 type topFlags struct {
 	proxyChoice
@@ -59,7 +49,7 @@ names it and exits with 5.`,
 	}
 	f.proxyChoice.declare(cmd)
 	cmd.Flags().StringVar(&f.group, "group", "", "only this host group")
-	cmd.Flags().StringVar(&f.sort, "sort", "time", "order: time, calls, mean, max, errors or rows")
+	cmd.Flags().StringVar(&f.sort, "sort", "time", "order: "+view.DigestOrders)
 	cmd.Flags().IntVar(&f.limit, "limit", 20, "most statements to show")
 	cmd.Flags().DurationVar(&f.window, "for", 0, "watch for this long, and count only that time")
 	cmd.Flags().BoolVar(&f.full, "full", false, "do not shorten statements")
@@ -72,20 +62,20 @@ func (c *proxyChoice) declare(cmd *cobra.Command) {
 }
 
 func (a *app) top(ctx context.Context, f topFlags) error {
-	order := topOrders[f.sort]
+	order := view.DigestOrder(f.sort)
 	switch {
 	case order == nil:
-		return usage("--sort %q: want time, calls, mean, max, errors or rows", f.sort)
+		return usage("--sort %q: want %s", f.sort, view.DigestOrders)
 	case f.limit < 1 || f.window < 0:
 		return usage("--limit must be at least 1, and --for must not be negative")
 	}
-	now, err := a.countedSoFar(ctx, f.proxyChoice)
+	now, err := a.reader().countedSoFar(ctx, f.proxyChoice)
 	if err == nil && f.window > 0 {
 		before := now
 		done := a.progress("watching for %s", f.window)
 		wait.Sleep(ctx, f.window)
 		done()
-		if now, err = a.countedSoFar(ctx, f.proxyChoice); err == nil {
+		if now, err = a.reader().countedSoFar(ctx, f.proxyChoice); err == nil {
 			now.subtract(before)
 		}
 	}
@@ -93,25 +83,23 @@ func (a *app) top(ctx context.Context, f topFlags) error {
 		return err
 	}
 	top := now.merged(f.group)
-	slices.SortFunc(top.Digests, func(x, y topDigest) int {
-		return cmp.Or(cmp.Compare(order(y.QueryFigures), order(x.QueryFigures)), cmp.Compare(x.ID, y.ID), cmp.Compare(x.HostGroup, y.HostGroup))
-	})
+	slices.SortFunc(top.Digests, func(x, y topDigest) int { return order(x.QueryDigest, y.QueryDigest) })
 	top.Digests = top.Digests[:min(len(top.Digests), f.limit)]
-	return a.answer(view{JSON: top, Text: func(t *text) { topTable(t, top, f.full) }, Err: incomplete(top.Silent)})
+	return a.answer(output{JSON: top, Text: func(t *text) { topTable(t, top, f.full) }, Err: incomplete(top.Silent)})
 }
 
-// counted is what the proxies had counted at one time.
-type counted struct {
+// digestTables is what the proxies had counted at one time.
+type digestTables struct {
 	proxies []api.Proxy
 	tables  []*api.ProxyDigestsAnswer // by index in proxies; nil: unknown
 	silent  []silentProxy
 }
 
-func (a *app) countedSoFar(ctx context.Context, choice proxyChoice) (c counted, err error) {
-	if c.proxies, err = a.chosenProxies(ctx, choice); err != nil {
+func (fr fleetReader) countedSoFar(ctx context.Context, choice proxyChoice) (c digestTables, err error) {
+	if c.proxies, err = fr.chosenProxies(ctx, choice); err != nil {
 		return c, err
 	}
-	c.tables, c.silent, err = askEach(ctx, a, c.proxies, func(key string, read pageReader) (*api.ProxyDigestsAnswer, error) {
+	c.tables, c.silent, err = askEach(ctx, fr, c.proxies, func(key string, read pageReader) (*api.ProxyDigestsAnswer, error) {
 		var all api.ProxyDigestsAnswer
 		for from := 0; ; {
 			var page api.ProxyDigestsAnswer
@@ -134,7 +122,7 @@ func (a *app) countedSoFar(ctx context.Context, choice proxyChoice) (c counted, 
 }
 
 // subtract leaves what was counted since before. A process that has started since counts whole.
-func (c *counted) subtract(before counted) {
+func (c *digestTables) subtract(before digestTables) {
 	earlier := map[string]*api.ProxyDigestsAnswer{}
 	for _, table := range before.tables {
 		if table != nil {
@@ -192,7 +180,7 @@ func addFigures(sum *api.QueryFigures, f api.QueryFigures) {
 }
 
 // merged sums the proxies' tables. Displaced calls have no host group, so a group's total lacks them.
-func (c *counted) merged(group string) topAnswer {
+func (c *digestTables) merged(group string) topAnswer {
 	top := topAnswer{Digests: []topDigest{}, Proxies: []string{}, Silent: c.silent}
 	places := map[[3]string]int{}
 	for i, table := range c.tables {
@@ -225,7 +213,7 @@ func topTable(t *text, top topAnswer, full bool) {
 	if len(top.Proxies) == 0 {
 		return // nothing is known
 	}
-	t.Line("%d calls and %d errors in %s, on %s", top.Total.Calls, top.Total.Errors, micros(top.Total.TotalUS), count(len(top.Proxies), "proxy", "proxies"))
+	t.Line("%d calls and %d errors in %s, on %s", top.Total.Calls, top.Total.Errors, view.Micros(top.Total.TotalUS), view.Count(len(top.Proxies), "proxy", "proxies"))
 	if top.Unlisted > 0 {
 		t.Line("%d calls belong to rare statements that have lost their rows", top.Unlisted)
 	}
@@ -233,17 +221,10 @@ func topTable(t *text, top topAnswer, full bool) {
 	for i, d := range top.Digests {
 		longest := ""
 		if d.MaxUS > 0 {
-			longest = micros(d.MaxUS)
+			longest = view.Micros(d.MaxUS)
 		}
-		rows[i] = []any{d.ID, d.HostGroup, micros(d.TotalUS), fmt.Sprintf("%.0f%%", 100*float64(d.TotalUS)/float64(max(top.Total.TotalUS, 1))), d.Calls,
-			micros(d.TotalUS / d.Calls), longest, d.Errors, d.Rows + d.Affected, d.User, shortened(d.Text, full)}
+		rows[i] = []any{d.ID, d.HostGroup, view.Micros(d.TotalUS), fmt.Sprintf("%.0f%%", 100*float64(d.TotalUS)/float64(max(top.Total.TotalUS, 1))), d.Calls,
+			view.Micros(d.TotalUS / d.Calls), longest, d.Errors, d.Rows + d.Affected, d.User, shortened(d.Text, full)}
 	}
 	t.Table([]string{"DIGEST", "GROUP", "TIME", "SHARE", "CALLS", "MEAN", "MAX", "ERRORS", "ROWS", "USER", "STATEMENT"}, rows)
-}
-
-func micros(us uint64) string {
-	if us < 1000 {
-		return fmt.Sprintf("%d µs", us)
-	}
-	return millis(float64(us) / 1000)
 }

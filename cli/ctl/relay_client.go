@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -31,7 +32,7 @@ func (a *app) clientListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"clients": clients}, Text: func(t *text) { clientTable(t, clients) }})
+			return a.answer(output{JSON: map[string]any{"clients": clients}, Text: func(t *text) { clientTable(t, clients) }})
 		},
 	}
 	cmd.Flags().StringVar(&nodeID, "node", "", "only clients logged in at this node")
@@ -55,7 +56,7 @@ func (a *app) clientShowCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"client": c, "transfers": transfers}, Text: func(t *text) {
+			return a.answer(output{JSON: map[string]any{"client": c, "transfers": transfers}, Text: func(t *text) {
 				clientText(t, c, a.deps.Now())
 				if len(transfers) > 0 {
 					t.Title("TRANSFERS")
@@ -117,7 +118,7 @@ func (a *app) clientPruneCommand() *cobra.Command {
 			if err := a.write(cmd.Context(), 0, api.TunnelClientPrune, api.TunnelClientPruneRequest{OfflineMs: offline.Milliseconds()}, &pruned); err != nil {
 				return err
 			}
-			return a.answer(view{JSON: pruned, Text: func(t *text) { t.Line("%s deleted", count(pruned.Deleted, "client", "clients")) }})
+			return a.answer(output{JSON: pruned, Text: func(t *text) { t.Line("%s deleted", view.Count(pruned.Deleted, "client", "clients")) }})
 		},
 	}
 	cmd.Flags().DurationVar(&offline, "offline", 0, "only clients that have been offline this long")

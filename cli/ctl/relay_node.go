@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -26,7 +27,7 @@ stopped). A tunnel client verifies a node by the fingerprint.`,
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: api.NodeListAnswer{Nodes: nodes}, Text: func(t *text) { nodeTable(t, nodes, true) }})
+			return a.answer(output{JSON: api.NodeListAnswer{Nodes: nodes}, Text: func(t *text) { nodeTable(t, nodes, true) }})
 		},
 	})
 }
@@ -68,7 +69,7 @@ func (a *app) clientsLeft(ctx context.Context, id string) (string, error) {
 	nodes, err := a.tunnelNodes(ctx)
 	for _, n := range nodes {
 		if n.NodeID == id && n.Clients > 0 {
-			return count(n.Clients, "client has", "clients have") + ` reached no other node; see "zeroctl client list --node ` + id + `"`, nil
+			return view.Count(n.Clients, "client has", "clients have") + ` reached no other node; see "zeroctl client list --node ` + id + `"`, nil
 		}
 	}
 	return "", err

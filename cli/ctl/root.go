@@ -100,8 +100,8 @@ type saidError struct{ err error }
 func (e *saidError) Error() string { return e.err.Error() }
 func (e *saidError) Unwrap() error { return e.err }
 
-// answer prints a view and returns the view's error.
-func (a *app) answer(v view) error {
+// answer prints an output and returns its error.
+func (a *app) answer(v output) error {
 	if err := newPrinter(a.output, &a.streams).Answer(v); err != nil {
 		return err
 	}

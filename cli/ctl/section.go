@@ -65,7 +65,7 @@ escaped on a terminal. With -o json the data is in base64.`,
 				return err
 			}
 			if a.output == formatJSON {
-				return a.answer(view{JSON: answer})
+				return a.answer(output{JSON: answer})
 			}
 			if withTime {
 				fmt.Fprintf(a.streams.Err, "written %s, version %d, index %d, %d bytes%s\n", clock(time.Unix(answer.Timestamp, 0)), answer.Version, answer.Index, len(answer.Data), ttlText(answer.TTL))
@@ -123,7 +123,7 @@ if zeroctl retries the request.`,
 			if err != nil {
 				return err
 			}
-			return a.answer(view{
+			return a.answer(output{
 				JSON: map[string]any{"id": request.ID, "section": request.Section, "bytes": len(request.Data), "version": done.Versions[0], "index": done.Index, "result": "stored"},
 				Text: func(t *text) {
 					t.Line("section %s %s stored, %d bytes, version %d", args[0], args[1], len(request.Data), done.Versions[0])

@@ -94,7 +94,7 @@ func (a *app) sectionDeleteCommand() *cobra.Command {
 			if done.Versions[0] == 0 {
 				return &api.Error{Code: api.KeyMissing, Msg: fmt.Sprintf("no section %q of id %q", args[1], args[0])}
 			}
-			return a.answer(view{
+			return a.answer(output{
 				JSON: map[string]any{"id": request.ID, "section": request.Section, "version": done.Versions[0], "index": done.Index, "result": "deleted"},
 				Text: func(t *text) {
 					t.Line("section %s %s deleted, it was at version %d", args[0], args[1], done.Versions[0])
@@ -153,7 +153,7 @@ The value 0 requires that the entry does not exist. "check" only compares.`,
 				list[i] = result{c.Do, c.ID, c.Section, done.Versions[i]}
 				rows[i] = []any{c.Do, keyText(c.ID, asHex), keyText(c.Section, asHex), done.Versions[i]}
 			}
-			return a.answer(view{
+			return a.answer(output{
 				JSON: map[string]any{"index": done.Index, "changes": list},
 				Text: func(t *text) { t.Table([]string{"DONE", "ID", "SECTION", "VERSION"}, rows) },
 			})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -39,7 +40,7 @@ and data are in base64.`,
 			if err != nil {
 				return err
 			}
-			return a.answer(view{
+			return a.answer(output{
 				JSON: map[string]any{"sections": sections},
 				Text: func(t *text) {
 					rows := make([][]any, len(sections))
@@ -48,7 +49,7 @@ and data are in base64.`,
 						if s.TTL != 0 {
 							ttl = (time.Duration(s.TTL) * time.Second).String()
 						}
-						rows[i] = []any{keyText(s.ID, asHex), keyText(s.Section, asHex), bytesText(uint64(s.Size)), clock(time.Unix(s.Timestamp, 0)), s.Version, s.Index, ttl}
+						rows[i] = []any{keyText(s.ID, asHex), keyText(s.Section, asHex), view.Size(uint64(s.Size)), clock(time.Unix(s.Timestamp, 0)), s.Version, s.Index, ttl}
 					}
 					t.Table([]string{"ID", "SECTION", "SIZE", "WRITTEN", "VERSION", "INDEX", "TTL"}, rows)
 				},

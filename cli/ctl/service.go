@@ -27,7 +27,7 @@ func (a *app) serviceListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"services": services}, Text: func(t *text) { serviceTable(t, services) }})
+			return a.answer(output{JSON: map[string]any{"services": services}, Text: func(t *text) { serviceTable(t, services) }})
 		},
 	})
 }
@@ -40,7 +40,7 @@ func (a *app) serviceShowCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"service": s}, Text: func(t *text) { serviceText(t, s) }})
+			return a.answer(output{JSON: map[string]any{"service": s}, Text: func(t *text) { serviceText(t, s) }})
 		},
 	}
 	a.completeArg(cmd, a.serviceNames)

@@ -52,7 +52,7 @@ func (a *app) tokenRevokeCommand() *cobra.Command {
 			if err := a.write(cmd.Context(), 0, api.ServiceTokenRevoke, api.ServiceTokenRevokeRequest{Name: args[0], ID: args[1], Cut: cut}, nil); err != nil {
 				return err
 			}
-			return a.answer(view{JSON: tokenAnswer{Service: args[0], Result: "revoked", TokenID: args[1]}, Text: func(t *text) {
+			return a.answer(output{JSON: tokenAnswer{Service: args[0], Result: "revoked", TokenID: args[1]}, Text: func(t *text) {
 				t.Line("token %s of service %s revoked", args[1], args[0])
 				if !cut {
 					t.Line("Its running connections continue. The same command with --cut ends them.")
@@ -87,7 +87,7 @@ func (a *app) writeToken(ctx context.Context, name string, request any, r tokenA
 		r.Result = "possibly " + r.Result
 	}
 	r.TokenID = written.ID
-	return a.answer(view{JSON: r, Err: err, Text: func(t *text) {
+	return a.answer(output{JSON: r, Err: err, Text: func(t *text) {
 		t.Line("service %s %s", r.Service, r.Result)
 		t.Fields("token id", r.TokenID, "token", r.Token, "warning", r.Warning)
 		if r.Token != "" {

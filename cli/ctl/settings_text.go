@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -17,7 +18,7 @@ func settingsText(t *text, s api.GroupSettings) {
 		load = fmt.Sprint(s.SafeLoad)
 	}
 	if s.NeedBinlogCheck {
-		binlog = bytesText(uint64(s.SafeBinlogDelay))
+		binlog = view.Size(uint64(s.SafeBinlogDelay))
 	}
 	votes, ack, lag := "not needed", "not needed", "not checked"
 	if s.NeedVote {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -65,8 +66,8 @@ Overwriting an existing file needs --force. "zerokeeper restore" restores it.`,
 			}
 			bad := snapshot.verify()
 			done()
-			return a.answer(view{JSON: saved, Err: bad, Text: func(t *text) {
-				t.Fields("file", saved.File, "size", bytesText(uint64(saved.Bytes)), "sha256", saved.SHA256,
+			return a.answer(output{JSON: saved, Err: bad, Text: func(t *text) {
+				t.Fields("file", saved.File, "size", view.Size(uint64(saved.Bytes)), "sha256", saved.SHA256,
 					"index", fmt.Sprint(saved.Index), "term", fmt.Sprint(saved.Term), "state hash", saved.Hash)
 			}})
 		},

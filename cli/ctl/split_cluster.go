@@ -11,8 +11,8 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// endOne is the advice for a split group: the other keepers survived a `zerokeeper recover --alone`.
-const endOne = "Two groups live. Keep one, and look first at what each has (`zeroctl --keepers ADDRESS status`): what only the other one has is lost. " +
+// splitAdvice is the advice for a split group: the other keepers survived a `zerokeeper recover --alone`.
+const splitAdvice = "Two groups live. Keep one, and look first at what each has (`zeroctl --keepers ADDRESS status`): what only the other one has is lost. " +
 	"Then stop the other one's keepers, `zeroctl member remove` them where they are still members, delete their data directories, and start them again to join"
 
 // oneGroup refuses keepers of different clusters, because chance would decide which cluster answers. clusters maps
@@ -31,7 +31,7 @@ func oneGroup(clusters map[string]string) error {
 	for _, id := range slices.SortedFunc(maps.Keys(of), func(a, b string) int { return cmp.Compare(of[a][0], of[b][0]) }) {
 		list = append(list, fmt.Sprintf("%s of cluster %s", strings.Join(of[id], ","), id))
 	}
-	return api.Errorf(api.ForeignCluster, "--keepers names keepers of different groups: %s. Nothing was asked or changed: name those of one. %s", strings.Join(list, "; "), endOne)
+	return api.Errorf(api.ForeignCluster, "--keepers names keepers of different groups: %s. Nothing was asked or changed: name those of one. %s", strings.Join(list, "; "), splitAdvice)
 }
 
 // clustersOf are the clusters of the keepers that answered.
@@ -60,9 +60,9 @@ func groupOf(members []member) string {
 	return ""
 }
 
-// strangers lists, once each, the foreign keepers that members refused recently. It omits keepers already shown as
+// foreignKeepers lists, once each, the foreign keepers that members refused recently. It omits keepers already shown as
 // members.
-func strangers(members []member) []api.Finding {
+func foreignKeepers(members []member) []api.Finding {
 	var out []api.Finding
 	told := make(map[string]bool)
 	for _, m := range members {
@@ -84,7 +84,7 @@ func strangers(members []member) []api.Finding {
 				what = "which is no member: it was removed, or this group was recovered without it"
 			}
 			out = append(out, finding.KeepersSplit.About(cmp.Or(f.Address, f.MemberID), "keeper %s refuses the keeper at %s, %s",
-				cmp.Or(m.Name, m.Endpoint), cmp.Or(f.Address, "an unknown address"), what).Advise("%s.", endOne))
+				cmp.Or(m.Name, m.Endpoint), cmp.Or(f.Address, "an unknown address"), what).Advise("%s.", splitAdvice))
 		}
 	}
 	return out

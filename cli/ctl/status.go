@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -65,7 +66,7 @@ func (a *app) status(ctx context.Context, o statusOptions) error {
 	if err != nil {
 		return err
 	}
-	return a.answer(view{JSON: s, Err: s.problem, Text: func(t *text) {
+	return a.answer(output{JSON: s, Err: s.problem, Text: func(t *text) {
 		statusHead(t, s, o.all)
 		statusTables(t, s, o.all)
 	}})
@@ -76,12 +77,12 @@ func (a *app) readStatus(ctx context.Context, group string) (*statusAnswer, erro
 	defer a.progress("asking the keepers")()
 	var cluster api.ClusterViewAnswer
 	problem := a.ask(ctx, api.ClusterView, &cluster)
-	members, err := a.askMembers(ctx, cluster.Members)
+	members, err := a.reader().askMembers(ctx, cluster.Members)
 	if err != nil {
 		return nil, err
 	}
 	if problem != nil {
-		return statusWithout(members, problem, a.unreachableLeader(ctx, members)), nil
+		return statusWithout(members, problem, a.reader().unreachableLeader(ctx, members)), nil
 	}
 	if group != "" {
 		if err := narrow(&cluster, group); err != nil {
@@ -89,10 +90,10 @@ func (a *app) readStatus(ctx context.Context, group string) (*statusAnswer, erro
 		}
 	}
 	s := &statusAnswer{Keepers: members, ClusterViewAnswer: &cluster, Findings: fleetFindings(&cluster, members)}
-	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(troubles(members))...)
-	urgent := len(finding.Problems(s.Findings))
-	if s.Healthy = urgent == 0; !s.Healthy {
-		s.problem = unhealthy("%s", count(urgent, "thing needs a look", "things need a look"))
+	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(keeperFindings(members))...)
+	if s.Healthy = view.Verdict(s.Findings) == view.Healthy; !s.Healthy {
+		critical, warnings := view.Tally(s.Findings)
+		s.problem = unhealthy("%s", view.Count(critical+warnings, "thing needs a look", "things need a look"))
 	}
 	return s, nil
 }
@@ -139,17 +140,9 @@ func statusWithout(members []member, problem, noRoute error) *statusAnswer {
 		m.Known = true
 		asked = append(asked, m)
 	}
-	own := troubles(asked)
+	own := keeperFindings(asked)
 	return &statusAnswer{
 		Keepers: members, problem: problem, Trouble: append([]string{problem.Error()}, finding.Lines(own)...),
 		Findings: append([]api.Finding{kind.About(finding.Cluster, "%s", problem)}, own...),
 	}
-}
-
-// count is a number with its noun.
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

@@ -23,7 +23,7 @@ func findingsOf(cluster *api.ClusterViewAnswer) []api.Finding {
 
 // fleetFindings returns the keepers' findings and what zeroctl saw of the keepers itself, the most severe first.
 func fleetFindings(cluster *api.ClusterViewAnswer, members []member) []api.Finding {
-	own := troubles(members)
+	own := keeperFindings(members)
 	theirs := slices.DeleteFunc(append([]api.Finding{}, findingsOf(cluster)...), func(f api.Finding) bool { // both may miss one keeper
 		return slices.ContainsFunc(own, func(o api.Finding) bool { return o.Kind == f.Kind && o.Subject == f.Subject })
 	})

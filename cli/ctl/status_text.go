@@ -5,24 +5,20 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // statusHead shows the verdict and the findings.
 func statusHead(t *text, s *statusAnswer, all bool) {
-	problems, critical := finding.Problems(s.Findings), 0
-	for _, f := range s.Findings {
-		if f.Severity == api.SeverityCritical {
-			critical++
-		}
-	}
-	switch look := count(len(problems), "thing needs a look", "things need a look"); {
+	critical, warnings := view.Tally(s.Findings)
+	switch look := view.Count(critical+warnings, "thing needs a look", "things need a look"); {
 	case s.Healthy:
 		t.Marked(good, "healthy  nothing needs a look")
 	case s.ClusterViewAnswer == nil:
 		t.Marked(bad, "UNKNOWN  the keepers give no view of the fleet")
-	case critical > 0:
+	case view.Verdict(s.Findings) == view.Critical:
 		t.Marked(bad, "CRITICAL  %s, %d critical", look, critical)
 	default:
 		t.Marked(bad, "WARNING  %s", look)
@@ -73,7 +69,7 @@ func statusTables(t *text, s *statusAnswer, all bool) {
 	t.Line("")
 	t.Fields("cluster", fmt.Sprintf("%s (epoch %d)", s.ClusterID, s.Epoch),
 		"leader", fmt.Sprintf("%s (%s)", cmp.Or(s.Leader.Name, "-"), s.Leader.Address),
-		"keepers", fmt.Sprintf("%d of %d reachable, %s", reachable, len(s.Members), count(voters, "voter", "voters")),
+		"keepers", fmt.Sprintf("%d of %d reachable, %s", reachable, len(s.Members), view.Count(voters, "voter", "voters")),
 		"level", levelText(s.ClusterViewAnswer))
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -32,7 +33,7 @@ func (a *app) switchListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"switches": switches}, Text: func(t *text) { switchTable(t, switches) }})
+			return a.answer(output{JSON: map[string]any{"switches": switches}, Text: func(t *text) { switchTable(t, switches) }})
 		},
 	})
 	cmd.Flags().StringVar(&groupName, "group", "", "only this host group")
@@ -65,14 +66,14 @@ func switchTable(t *text, switches []api.Switch) {
 	for _, s := range switches {
 		blackout := ""
 		if s.BlackoutMS > 0 {
-			blackout = millis(s.BlackoutMS)
+			blackout = view.Millis(s.BlackoutMS)
 			if s.Kind == api.KindFailover { // the record does not say when the primary failed
 				blackout += " + detection"
 			}
 		}
 		rows = append(rows, []any{
 			s.ID, s.HostGroup, s.Kind, fmt.Sprintf("%d → %d", s.FromIndex, s.ToIndex), stateCell(&s),
-			clock(startOf(&s)), millis(s.TotalMS), blackout, s.RequestedBy, cmp.Or(s.Error, s.Reason),
+			clock(startOf(&s)), view.Millis(s.TotalMS), blackout, s.RequestedBy, cmp.Or(s.Error, s.Reason),
 		})
 	}
 	t.Table([]string{"ID", "GROUP", "KIND", "INDEX", "STATE", "STARTED (UTC)", "TOOK", "BLACKOUT", "BY", "ERROR OR REASON"}, rows)
@@ -89,7 +90,7 @@ and every vote with its evidence.`,
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"switch": record}, Text: func(t *text) { switchText(t, record) }})
+			return a.answer(output{JSON: map[string]any{"switch": record}, Text: func(t *text) { switchText(t, record) }})
 		},
 	})
 	a.completeArg(cmd, a.switchIDs)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -19,7 +20,7 @@ func (a *app) dryRun(ctx context.Context, request api.SwitchStartRequest) (*api.
 
 // showDryRun prints a dry run. Only all lists the rules that passed.
 func (a *app) showDryRun(found *api.SwitchDryRunAnswer, all bool) error {
-	v := view{JSON: map[string]any{"dryRun": found}, Text: func(t *text) { dryRunText(t, found, all) }}
+	v := output{JSON: map[string]any{"dryRun": found}, Text: func(t *text) { dryRunText(t, found, all) }}
 	if !found.Would {
 		v.Err = &exitError{code: ExitRefused, api: found.Code, err: fmt.Errorf("the switch would be refused: %s (%d, %s)", found.Error, int32(found.Code), found.Code)}
 	}
@@ -47,7 +48,7 @@ func dryRunText(t *text, f *api.SwitchDryRunAnswer, all bool) {
 			if f.Kind == api.KindFailover && f.Policy == api.PolicyAvailable {
 				risk = " under the policy available, which may give up writes"
 			}
-			t.Line("%s passed%s; --all shows every rule.", count(passed, "rule", "rules"), risk)
+			t.Line("%s passed%s; --all shows every rule.", view.Count(passed, "rule", "rules"), risk)
 		}
 		t.Line("An automatic failover %s.", byItself)
 	} else {
@@ -80,7 +81,7 @@ func candidateTable(t *text, candidates []api.SwitchCandidate) {
 		}
 		behind := ""
 		if c.BehindMS >= 0 {
-			behind = millis(float64(c.BehindMS))
+			behind = view.Millis(float64(c.BehindMS))
 		}
 		rows = append(rows, []any{c.Address, mark, common.cell(c.Received), common.cell(c.Applied), behind, c.Zone, c.Excluded})
 	}

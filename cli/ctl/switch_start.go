@@ -181,7 +181,7 @@ func (a *app) switchStart(ctx context.Context, f startFlags, fromGiven, toGiven 
 		return err
 	}
 	if f.noWait {
-		return a.answer(view{JSON: started, Text: func(t *text) {
+		return a.answer(output{JSON: started, Text: func(t *text) {
 			t.Line("switch %s accepted, generation %d; \"zeroctl switch show %s\" shows how it goes", started.ID, started.Generation, started.ID)
 		}})
 	}
@@ -194,7 +194,7 @@ func (a *app) switchStart(ctx context.Context, f startFlags, fromGiven, toGiven 
 
 // switchEnd shows how a switch ended.
 func (a *app) switchEnd(record *api.Switch) error {
-	v := view{JSON: map[string]any{"switch": record}, Text: func(t *text) {
+	v := output{JSON: map[string]any{"switch": record}, Text: func(t *text) {
 		t.Line("")
 		if record.State == stateDone {
 			t.Marked(good, "%s", verdict(record))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -82,7 +83,7 @@ func hookTable(t *text, hooks []api.SwitchHook) {
 		if !h.OK {
 			result = cell{"FAILED", bad}
 		}
-		rows = append(rows, []any{h.Hook, h.Event, result, millis(h.TookMS), h.Tries, h.Keeper, h.Note})
+		rows = append(rows, []any{h.Hook, h.Event, result, view.Millis(h.TookMS), h.Tries, h.Keeper, h.Note})
 	}
 	t.Table([]string{"HOOK", "EVENT", "RESULT", "TOOK", "TRIES", "KEEPER", "NOTE"}, rows)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -51,11 +52,11 @@ func verdict(s *api.Switch) string {
 		return text
 	case s.State == stateDone && s.BlackoutMS > 0 && s.Kind == api.KindFailover:
 		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; clients also waited from the failure until the request.",
-			s.HostGroup, from, to, millis(s.TotalMS))
+			s.HostGroup, from, to, view.Millis(s.TotalMS))
 	case s.State == stateDone && s.BlackoutMS > 0:
-		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; writes were held for at most %s.", s.HostGroup, from, to, millis(s.TotalMS), millis(s.BlackoutMS))
+		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; writes were held for at most %s.", s.HostGroup, from, to, view.Millis(s.TotalMS), view.Millis(s.BlackoutMS))
 	case s.State == stateDone:
-		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s.", s.HostGroup, from, to, millis(s.TotalMS))
+		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s.", s.HostGroup, from, to, view.Millis(s.TotalMS))
 	case s.State == stateSuperseded:
 		return fmt.Sprintf("Superseded: the primary of %s was given to %s, but that was lost before it took writes; %s.", s.HostGroup, to, strings.TrimSuffix(s.Error, "."))
 	}
@@ -81,7 +82,7 @@ func switchText(t *text, s *api.Switch) {
 	t.Line("")
 	blackout := ""
 	if s.BlackoutMS > 0 {
-		blackout = millis(s.BlackoutMS) + " without writes, from stopping to recovering"
+		blackout = view.Millis(s.BlackoutMS) + " without writes, from stopping to recovering"
 		if s.Kind == api.KindFailover {
 			blackout += "; the outage also includes the detection and the vote"
 		}
@@ -100,7 +101,7 @@ func switchText(t *text, s *api.Switch) {
 		"from", place(s.FromIndex, s.From), "to", place(s.ToIndex, s.To),
 		"generation", fmt.Sprint(s.Generation), "supersedes", s.Supersedes, "policy", s.Policy, "state", s.State,
 		"old primary", fenced, "may be lost", s.MayBeLost,
-		"took", millis(s.TotalMS), "blackout", blackout, "acknowledged", ackText(s))
+		"took", view.Millis(s.TotalMS), "blackout", blackout, "acknowledged", ackText(s))
 	t.Title("STEPS (UTC)")
 	stepTable(t, s)
 	if len(s.Checks) > 0 {
@@ -154,7 +155,7 @@ func took(ms float64) string {
 	if ms <= 0 {
 		return ""
 	}
-	return millis(ms)
+	return view.Millis(ms)
 }
 
 func stepTable(t *text, s *api.Switch) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -75,7 +76,7 @@ func (a *app) aimFailover(ctx context.Context, request *api.SwitchStartRequest) 
 	}
 	return api.Errorf(api.InvalidSwitch, "nothing was done: %s is the primary of %s, and was running and writable %s ago. "+
 		"`zeroctl switchover %[2]s` moves a working primary. To fail over anyway, add --from %[4]s",
-		dbServer{name: agent.ID, address: g.Primary}, g.Name, millis(float64(agent.AgeMS)), cmp.Or(agent.ID, g.Primary))
+		dbServer{name: agent.ID, address: g.Primary}, g.Name, view.Millis(float64(agent.AgeMS)), cmp.Or(agent.ID, g.Primary))
 }
 
 // chooseSuccessor aims a planned switch at the best replica whose dry run passes, and returns that dry run. If none

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -76,10 +77,10 @@ func progressText(t api.Task) string {
 		parts = append(parts, fmt.Sprintf("[%-*s] %3d%%", taskBar, strings.Repeat("#", int(share*taskBar)), int(share*100)))
 	}
 	if t.Bytes > 0 {
-		parts = append(parts, bytesText(uint64(t.Bytes)))
+		parts = append(parts, view.Size(uint64(t.Bytes)))
 	}
 	if t.Rate > 0 {
-		parts = append(parts, bytesText(uint64(t.Rate))+"/s")
+		parts = append(parts, view.Size(uint64(t.Rate))+"/s")
 	}
 	if left := (time.Duration(t.LeftMS) * time.Millisecond).Round(time.Second); left > 0 {
 		parts = append(parts, left.String()+" left")
@@ -93,7 +94,7 @@ func taskText(t api.Task) string {
 	case t.State == api.TaskRunning:
 		return progressText(t)
 	case t.State == api.TaskDone:
-		return fmt.Sprintf("%s in %s", bytesText(uint64(t.Bytes)), millis(float64(t.EndedMS-t.StartedMS)))
+		return fmt.Sprintf("%s in %s", view.Size(uint64(t.Bytes)), view.Millis(float64(t.EndedMS-t.StartedMS)))
 	case t.Phase == "":
 		return t.Error
 	}
@@ -102,7 +103,7 @@ func taskText(t api.Task) string {
 
 // showTask prints one task. An outcome other than want is an error.
 func (a *app) showTask(task api.Task, want string) error {
-	v := view{JSON: task, Text: func(t *text) {
+	v := output{JSON: task, Text: func(t *text) {
 		place := "location"
 		if task.Kind == api.TaskClone {
 			place = "old data"
@@ -131,7 +132,7 @@ func (a *app) listTasks(ctx context.Context, request api.TaskListRequest) error 
 	if err != nil {
 		return err
 	}
-	return a.answer(view{JSON: api.TaskListAnswer{Tasks: tasks}, Text: func(t *text) {
+	return a.answer(output{JSON: api.TaskListAnswer{Tasks: tasks}, Text: func(t *text) {
 		t.Table([]string{"STARTED", "KIND", "GROUP", "DATASOURCE", "BY", "STATE", "PROGRESS"}, each(tasks, func(task api.Task) []any {
 			state := cell{task.State, plain}
 			if task.State == api.TaskFailed || task.State == api.TaskLost {

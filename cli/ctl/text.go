@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/zerokeeper/zero/cli/internal/view"
 )
 
 // gap separates two columns.
@@ -190,36 +192,10 @@ func clock(t time.Time) string {
 	return t.UTC().Format("2006-01-02 15:04:05.000")
 }
 
-// millis formats milliseconds in a suitable unit.
-func millis(ms float64) string {
-	switch {
-	case ms < 10:
-		return fmt.Sprintf("%.1f ms", ms)
-	case ms < 1000:
-		return fmt.Sprintf("%.0f ms", ms)
-	case ms < 60_000:
-		return fmt.Sprintf("%.2f s", ms/1000)
-	}
-	return time.Duration(ms * float64(time.Millisecond)).Round(time.Second).String()
-}
-
 // age formats an age. A negative age means never and returns "".
 func age(ms int64) string {
 	if ms < 0 {
 		return ""
 	}
-	return millis(float64(ms)) + " ago"
-}
-
-// bytesText is a size in binary units.
-func bytesText(n uint64) string {
-	const units = "KMGTPE"
-	if n < 1024 {
-		return fmt.Sprintf("%d B", n)
-	}
-	value, unit := float64(n)/1024, 0
-	for value >= 1024 && unit < len(units)-1 {
-		value, unit = value/1024, unit+1
-	}
-	return fmt.Sprintf("%.1f %ciB", value, units[unit])
+	return view.Millis(float64(ms)) + " ago"
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/cli/internal/view"
 )
 
 func TestPrintable(t *testing.T) {
@@ -104,9 +106,9 @@ func TestBrokenOutput(t *testing.T) {
 
 func TestUnits(t *testing.T) {
 	for _, test := range []struct{ got, want string }{
-		{millis(1.25), "1.2 ms"}, {millis(250), "250 ms"}, {millis(1500), "1.50 s"}, {millis(90_000), "1m30s"},
+		{view.Millis(1.25), "1.2 ms"}, {view.Millis(250), "250 ms"}, {view.Millis(1500), "1.50 s"}, {view.Millis(90_000), "1m30s"},
 		{age(-1), ""}, {age(20), "20 ms ago"},
-		{bytesText(1023), "1023 B"}, {bytesText(1536), "1.5 KiB"}, {bytesText(1 << 40), "1.0 TiB"},
+		{view.Size(1023), "1023 B"}, {view.Size(1536), "1.5 KiB"}, {view.Size(1 << 40), "1.0 TiB"},
 		{clock(time.Time{}), ""}, {clock(moment), "2026-03-01 02:03:04.005"},
 	} {
 		if test.got != test.want {

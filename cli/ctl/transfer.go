@@ -46,7 +46,7 @@ STATE shows the open port or why it is not open, and a target that is offline or
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: map[string]any{"transfers": transfers}, Text: func(t *text) { transferTable(t, transfers) }})
+			return a.answer(output{JSON: map[string]any{"transfers": transfers}, Text: func(t *text) { transferTable(t, transfers) }})
 		},
 	}
 	cmd.Flags().StringVar(&client, "client", "", "only the port forwards from or to this client")
@@ -112,7 +112,7 @@ client forbids the target, the port forward stays, and the command exits with 5.
 	visitors.define(flags)
 	for _, name := range []string{"host", "listen", "port", "target"} {
 		flag := flags.Lookup(name)
-		flag.Value = &single{Value: flag.Value}
+		flag.Value = &singleValue{Value: flag.Value}
 	}
 	require(cmd, "tunnel")
 	a.complete(cmd, "client", a.clientIDs)
@@ -120,13 +120,13 @@ client forbids the target, the port forward stays, and the command exits with 5.
 	return cmd
 }
 
-// single refuses a flag's second value, which would silently replace the first.
-type single struct {
+// singleValue refuses a flag's second value, which would silently replace the first.
+type singleValue struct {
 	pflag.Value
 	given bool
 }
 
-func (s *single) Set(text string) error {
+func (s *singleValue) Set(text string) error {
 	if s.given && text != s.String() {
 		return errors.New("a port forward has only one: add a port forward for each")
 	}

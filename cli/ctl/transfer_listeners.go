@@ -100,7 +100,7 @@ func (a *app) transferAdded(ctx context.Context, spec api.TransferSpec) error {
 	if target != "" {
 		result["targetStatus"] = target
 	}
-	err = a.answer(view{JSON: result, Text: func(t *text) {
+	err = a.answer(output{JSON: result, Text: func(t *text) {
 		t.Line("transfer %s added%s", spec.ID, portsOutcome(listeners))
 		if target == api.TargetOffline {
 			t.Line("its visitors fail until client %s is online", spec.TargetTunnelID)

@@ -11,8 +11,8 @@ import (
 	"github.com/zerokeeper/zero/transport/trust"
 )
 
-// founded is the JSON of "zeroctl trust init". Its last four members are paths.
-type founded struct {
+// trustInitAnswer is the JSON of "zeroctl trust init". Its last four members are paths.
+type trustInitAnswer struct {
 	Fleet    string `json:"fleet"`
 	Operator string `json:"operator"`
 	Identity string `json:"identity"`
@@ -57,7 +57,7 @@ for keepers, proxies and agents. It needs no keeper, and overwrites nothing.`,
 			if err != nil {
 				return err
 			}
-			f := founded{
+			f := trustInitAnswer{
 				Fleet: holder.Roster().Fleet, Operator: name, Identity: identity,
 				Keeper: filepath.Join(dir, "zerokeeper.join"), Proxy: filepath.Join(dir, "zeroproxy.join"), Agent: filepath.Join(dir, "zeroagent.join"),
 			}
@@ -69,7 +69,7 @@ for keepers, proxies and agents. It needs no keeper, and overwrites nothing.`,
 			} else if err != nil {
 				return badInput("nothing was made: %w", err)
 			}
-			return a.answer(view{JSON: f, Text: f.text})
+			return a.answer(output{JSON: f, Text: f.text})
 		},
 	}
 	cmd.Flags().StringVar(&dir, "dir", ".", "`directory` for the join files")
@@ -79,7 +79,7 @@ for keepers, proxies and agents. It needs no keeper, and overwrites nothing.`,
 	return cmd
 }
 
-func (f founded) text(t *text) {
+func (f trustInitAnswer) text(t *text) {
 	t.Line("You are operator %s of the new fleet %s. Your identity is %s.", f.Operator, f.Fleet, f.Identity)
 	t.Title("Copy one file to each host, after installing the package:")
 	t.Line("  ssh KEEPER   install -m 640 -g zerokeeper /dev/stdin /etc/zero/zerokeeper.join < %s", f.Keeper)

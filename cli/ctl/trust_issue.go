@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -30,15 +31,15 @@ const (
 	pemCertificate = "CERTIFICATE"
 )
 
-// issued is the JSON of the commands that make an identity.
-type issued struct {
+// identityAnswer is the JSON of the commands that make an identity.
+type identityAnswer struct {
 	api.Identity
 	Expires     time.Time `json:"expires,omitzero"`
 	File        string    `json:"file,omitempty"`        // the identity file that was written
 	Certificate string    `json:"certificate,omitempty"` // in PEM, with the CAs
 }
 
-func (i issued) String() string {
+func (i identityAnswer) String() string {
 	s := fmt.Sprintf("%s %s of fleet %s", i.Role, i.Name, i.Fleet)
 	if scope := scopeText(i.Identity); scope != "" {
 		s += ", for " + scope
@@ -70,7 +71,7 @@ secret, to an operator. The command needs no keeper.`,
 			}
 			request := encodePEM(pemRequest, der)
 			a.note(`An operator gives this request to "zeroctl trust issue ROLE NAME". Give the answer to "zeroctl trust accept".`)
-			return a.answer(view{JSON: map[string]string{"request": request}, Text: func(t *text) { t.Raw(request) }})
+			return a.answer(output{JSON: map[string]string{"request": request}, Text: func(t *text) { t.Raw(request) }})
 		},
 	}
 }
@@ -134,10 +135,10 @@ func (a *app) issueFor(ctx context.Context, request api.IssueRequest) error {
 	if err != nil {
 		return fmt.Errorf("the keepers' answer: %w", err)
 	}
-	result := issued{Identity: id, Expires: answer.Expires}
+	result := identityAnswer{Identity: id, Expires: answer.Expires}
 	result.Certificate = encodePEM(pemCertificate, answer.Certificate) + encodePEM(pemCertificate, answer.Roster.Authorities...)
 	a.note(`This certifies %s. Its owner gives it to "zeroctl trust accept".`, result)
-	return a.answer(view{JSON: result, Text: func(t *text) { t.Raw(result.Certificate) }})
+	return a.answer(output{JSON: result, Text: func(t *text) { t.Raw(result.Certificate) }})
 }
 
 // certify makes a key in memory, and has the keepers certify it.
@@ -218,8 +219,8 @@ func (a *app) storeIdentity(path string, holder *trust.Holder) error {
 		return fmt.Errorf("store the identity: %w", err)
 	}
 	id, _ := holder.Identity()
-	result := issued{Identity: id, Expires: holder.Expires(), File: path}
-	return a.answer(view{JSON: result, Text: func(t *text) { t.Line("%s is the identity of %s", path, result) }})
+	result := identityAnswer{Identity: id, Expires: holder.Expires(), File: path}
+	return a.answer(output{JSON: result, Text: func(t *text) { t.Line("%s is the identity of %s", path, result) }})
 }
 
 func encodePEM(kind string, blocks ...[]byte) (s string) {
@@ -236,7 +237,7 @@ func readPEM(in io.Reader, kind, maker string) (blocks [][]byte, err error) {
 		return nil, badInput("read the standard input: %w", err)
 	}
 	if len(data) > maxPEM {
-		return nil, badInput("the input has more than %s: want the output of %q", bytesText(maxPEM), maker)
+		return nil, badInput("the input has more than %s: want the output of %q", view.Size(maxPEM), maker)
 	}
 	var clean []byte
 	for line := range bytes.Lines([]byte(conf.TrimBOM(string(data)))) {

@@ -170,13 +170,13 @@ func (a *app) changeMode(ctx context.Context, name string, request any) error {
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Code == api.Conflict {
 		var obstacles api.CloseObstacles
 		if json.Unmarshal([]byte(refusal.Data), &obstacles) == nil {
-			return a.answer(view{JSON: map[string]any{"obstacles": obstacles}, Err: err, Text: func(t *text) { obstaclesText(t, obstacles) }})
+			return a.answer(output{JSON: map[string]any{"obstacles": obstacles}, Err: err, Text: func(t *text) { obstaclesText(t, obstacles) }})
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return a.answer(view{JSON: answer, Text: func(t *text) {
+	return a.answer(output{JSON: answer, Text: func(t *text) {
 		t.Line("the fleet is %s", modeText(answer.Mode))
 		if len(answer.Behind) > 0 {
 			t.Marked(bad, "Not confirmed by %s. Each keeps the old rule on its own ports until it reaches the keepers.", strings.Join(answer.Behind, ", "))

@@ -22,8 +22,8 @@ const (
 	rotationLook = 200 * time.Millisecond
 )
 
-// rotated is the answer of the commands about rotations.
-type rotated struct {
+// rotationAnswer is the answer of the commands about rotations.
+type rotationAnswer struct {
 	api.RotationAnswer
 	JoinFile string `json:"joinFile,omitempty"` // has the new CA's key
 }
@@ -37,7 +37,7 @@ func (a *app) trustRotationCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.showRotation(rotated{RotationAnswer: now})
+			return a.showRotation(rotationAnswer{RotationAnswer: now})
 		},
 	}
 }
@@ -64,7 +64,7 @@ ends. A daemon that is off follows when it is back. Against a stolen key use "ze
 			if err != nil {
 				return err
 			}
-			return a.showRotation(rotated{RotationAnswer: now})
+			return a.showRotation(rotationAnswer{RotationAnswer: now})
 		},
 	}
 	cmd.Flags().DurationVar(&patience, "wait", rotationWait, "how long to wait for the daemons; the rotation goes on afterwards")
@@ -105,7 +105,7 @@ func (a *app) trustRenewCommand() *cobra.Command {
 			if len(a.network.Trust.Roster().Authorities) > 1 && a.output == formatTable {
 				a.note("The old CA may retire now. Replace each copy of this file, and restart the programs that have read it.")
 			}
-			return a.answer(view{JSON: result, Text: func(t *text) { t.Line("%s is the identity of %s", result.File, result) }})
+			return a.answer(output{JSON: result, Text: func(t *text) { t.Line("%s is the identity of %s", result.File, result) }})
 		},
 	}
 }
@@ -128,7 +128,7 @@ func (a *app) rotateCA(ctx context.Context, dir string, patience time.Duration) 
 	if err != nil {
 		return err
 	}
-	result := rotated{RotationAnswer: now}
+	result := rotationAnswer{RotationAnswer: now}
 	if len(now.Authorities) == 1 || !now.Signs {
 		if result, err = a.addAuthority(ctx, now.Fleet, dir); err != nil {
 			return err
@@ -154,35 +154,35 @@ func (a *app) rotateCA(ctx context.Context, dir string, patience time.Duration) 
 }
 
 // addAuthority stores the new CA's key before it sends it, so that the key of a trusted CA is never only on a keeper.
-func (a *app) addAuthority(ctx context.Context, fleet, dir string) (rotated, error) {
+func (a *app) addAuthority(ctx context.Context, fleet, dir string) (rotationAnswer, error) {
 	authority, err := trust.NewAuthority(fleet)
 	if err != nil {
-		return rotated{}, err
+		return rotationAnswer{}, err
 	}
-	result := rotated{JoinFile: filepath.Join(dir, "zerokeeper-"+authority.Hash()[:8]+".join")}
+	result := rotationAnswer{JoinFile: filepath.Join(dir, "zerokeeper-"+authority.Hash()[:8]+".join")}
 	if err := durable.Write(result.JoinFile, authority.JoinFile(), 0o600); err != nil {
-		return rotated{}, badInput("the new CA's key cannot be stored, and nothing was changed: %w; name another place with --dir", err)
+		return rotationAnswer{}, badInput("the new CA's key cannot be stored, and nothing was changed: %w; name another place with --dir", err)
 	}
 	err = a.writeTrust(ctx, api.TrustRotateCA, api.RotateCARequest{Authority: string(authority.PEM())}, &result.RotationAnswer)
 	switch code, _ := api.CodeOf(err); {
 	case err == nil && len(result.Authorities) > 0:
 		return result, nil
 	case apiExit[code] == ExitRefused || apiExit[code] == ExitBadInput:
-		return rotated{}, errors.Join(err, os.Remove(result.JoinFile))
+		return rotationAnswer{}, errors.Join(err, os.Remove(result.JoinFile))
 	case err == nil:
 		err = api.Errorf(api.DataRead, "the keepers name no CA")
 	}
-	return rotated{}, fmt.Errorf(`%w; keep %s if "zeroctl trust rotation" shows the CA %s`, err, result.JoinFile, shorten(authority.Hash()))
+	return rotationAnswer{}, fmt.Errorf(`%w; keep %s if "zeroctl trust rotation" shows the CA %s`, err, result.JoinFile, shorten(authority.Hash()))
 }
 
 // renewIdentity rewrites the identity file. If current is given, it repeats that until current accepts the hashes of the file's CAs.
-func (a *app) renewIdentity(ctx context.Context, current func(trusted []string) bool) (issued, error) {
+func (a *app) renewIdentity(ctx context.Context, current func(trusted []string) bool) (identityAnswer, error) {
 	if err := a.needIdentity(); err != nil {
-		return issued{}, err
+		return identityAnswer{}, err
 	}
 	path, err := a.identityFile()
 	if err != nil {
-		return issued{}, err
+		return identityAnswer{}, err
 	}
 	holder := a.network.Trust
 	ask := func(ctx context.Context, r api.RenewRequest) (answer api.RenewAnswer, err error) {
@@ -201,10 +201,10 @@ func (a *app) renewIdentity(ctx context.Context, current func(trusted []string) 
 		}
 		if err == nil {
 			id, _ := holder.Identity()
-			return issued{Identity: id, Expires: holder.Expires(), File: path}, nil
+			return identityAnswer{Identity: id, Expires: holder.Expires(), File: path}, nil
 		}
 		if current == nil || !errors.Is(err, api.ErrNotReady) || time.Since(began) > a.timeout || !wait.Sleep(ctx, rotationLook) {
-			return issued{}, err
+			return identityAnswer{}, err
 		}
 	}
 }
@@ -227,9 +227,9 @@ func (a *app) awaitRotation(ctx context.Context, patience time.Duration) (api.Ro
 	}
 }
 
-func (a *app) showRotation(r rotated) error {
+func (a *app) showRotation(r rotationAnswer) error {
 	replacing := len(r.Authorities) > 1 && !r.External
-	v := view{JSON: r, Text: func(t *text) {
+	v := output{JSON: r, Text: func(t *text) {
 		switch signer := shorten(r.Authorities[len(r.Authorities)-1]); {
 		case r.External:
 			t.Line("The fleet uses an own PKI, so the keepers rotate nothing.")

@@ -49,7 +49,7 @@ func (a *app) trustStatusCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.answer(view{JSON: s, Text: s.text})
+			return a.answer(output{JSON: s, Text: s.text})
 		},
 	}
 }
@@ -158,7 +158,7 @@ key that a daemon uses now. BY is the operator who issued the certificate or its
 				return err
 			}
 			list := slices.DeleteFunc(append([]api.Enrolment{}, s.Identities...), func(e api.Enrolment) bool { return !all && !e.Revoked.IsZero() })
-			return a.answer(view{JSON: map[string]any{"identities": list}, Text: func(t *text) {
+			return a.answer(output{JSON: map[string]any{"identities": list}, Text: func(t *text) {
 				t.Table([]string{"ROLE", "NAME", "SCOPE", "KEY", "SINCE", "BY", "ROTATED", "STATE"}, each(list, func(e api.Enrolment) []any {
 					return []any{e.Role, e.Name, scopeText(e.Identity), shorten(e.Key), minute(e.Since), e.By, rotatedText(e), enrolmentState(e, a.deps.Now())}
 				}))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -24,7 +25,7 @@ func roleAndName(cmd *cobra.Command, roles []string, other string) *cobra.Comman
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) != 2:
-			return usage("want a role and a name, not %s", count(len(args), "argument", "arguments"))
+			return usage("want a role and a name, not %s", view.Count(len(args), "argument", "arguments"))
 		case !slices.Contains(roles, args[0]):
 			return usage("role %q: want one of %s%s", args[0], strings.Join(roles, ", "), other)
 		case args[1] == "":
@@ -66,7 +67,7 @@ A token of the role tunnel registers one tunnel client under NAME.`,
 				use = "Give it to the client as --enrol-key-ref."
 			}
 			a.note("The token admits %s %s once, until %s. %s", request.Role, request.Name, minute(answer.Expires), use)
-			return a.answer(view{JSON: answer, Text: func(t *text) { t.Line("%s", answer.Token) }})
+			return a.answer(output{JSON: answer, Text: func(t *text) { t.Line("%s", answer.Token) }})
 		},
 	}
 	f := cmd.Flags()
@@ -96,7 +97,7 @@ afterwards, for a new key.`,
 			if err := a.writeTrust(cmd.Context(), api.TrustRevoke, request, &answer); err != nil {
 				return err
 			}
-			return a.answer(view{JSON: answer, Text: func(t *text) {
+			return a.answer(output{JSON: answer, Text: func(t *text) {
 				for _, id := range answer.Revoked {
 					if request.Key != "" {
 						t.Line("key %s of %s %s revoked; the name's other keys stay", shorten(id.Key), id.Role, id.Name)
@@ -105,7 +106,7 @@ afterwards, for a new key.`,
 					}
 				}
 				if answer.Tokens > 0 {
-					t.Line("%s withdrawn", count(answer.Tokens, "unused token", "unused tokens"))
+					t.Line("%s withdrawn", view.Count(answer.Tokens, "unused token", "unused tokens"))
 				}
 				if len(answer.Revoked)+answer.Tokens == 0 {
 					t.Line("%s %s was revoked already", request.Role, request.Name)

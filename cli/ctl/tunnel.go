@@ -114,7 +114,7 @@ With "zeroctl tunnel connect", they let anybody reach the targets of its --allow
 			if err != nil {
 				return err
 			}
-			return a.answer(view{
+			return a.answer(output{
 				JSON: map[string]string{"clientId": id.ClientID, "tunnelId": id.TunnelID, "authCode": id.AuthCode},
 				Text: func(t *text) { t.Fields("client", id.ClientID, "tunnel", id.TunnelID, "auth code", id.AuthCode) },
 			})

@@ -20,13 +20,13 @@ func (a *app) versionCommand() *cobra.Command {
 				done := a.progress("asking the keepers")
 				defer done()
 				var err error
-				if nodes, err = a.askNodes(cmd.Context(), a.keepers); err != nil {
+				if nodes, err = a.reader().askNodes(cmd.Context(), a.keepers); err != nil {
 					return err
 				}
 				done()
 				answer["keepers"] = nodes
 			}
-			return a.answer(view{JSON: answer, Err: noneReachable(nodes), Text: func(t *text) {
+			return a.answer(output{JSON: answer, Err: noneReachable(nodes), Text: func(t *text) {
 				t.Line("zeroctl %s", build)
 				for _, n := range nodes {
 					if !n.Reachable {

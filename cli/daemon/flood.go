@@ -21,8 +21,8 @@ const (
 	floodSummary = "a message was repeated, and some of its lines were left out; --log-level debug shows all"
 )
 
-// floods limits the lines of each message.
-type floods struct {
+// logLimiter limits the lines of each message.
+type logLimiter struct {
 	log hclog.Logger // set before the first line
 
 	mu     sync.Mutex
@@ -30,7 +30,7 @@ type floods struct {
 }
 
 // exclude reports whether to leave a line out. It runs under the logger's lock.
-func (f *floods) exclude(level hclog.Level, message string, _ ...any) bool {
+func (f *logLimiter) exclude(level hclog.Level, message string, _ ...any) bool {
 	if level < hclog.Warn || message == floodSummary || f.log.IsDebug() {
 		return false
 	}
@@ -46,7 +46,7 @@ func (f *floods) exclude(level hclog.Level, message string, _ ...any) bool {
 }
 
 // summarize ends a window, and logs how many lines of each message it has left out.
-func (f *floods) summarize() {
+func (f *logLimiter) summarize() {
 	f.mu.Lock()
 	counts := f.counts
 	f.counts = nil
@@ -59,7 +59,7 @@ func (f *floods) summarize() {
 }
 
 // watch ends a window each floodWindow, and the last one at stop.
-func (f *floods) watch() (stop func()) {
+func (f *logLimiter) watch() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
 	watching.Go(func() {

@@ -111,10 +111,10 @@ func (h *health) handler(live bool) http.Handler {
 type probe struct {
 	Check
 	mu      sync.Mutex
-	current *probing // nil while the check does not run
+	current *probeCall // nil while the check does not run
 }
 
-type probing struct {
+type probeCall struct {
 	done chan struct{}
 	err  error
 }
@@ -133,13 +133,13 @@ func (p *probe) run(ctx context.Context) error {
 }
 
 // start runs the check unless it is running. The run outlives the request, because other requests may wait for it.
-func (p *probe) start() *probing {
+func (p *probe) start() *probeCall {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.current != nil {
 		return p.current
 	}
-	now := &probing{done: make(chan struct{})}
+	now := &probeCall{done: make(chan struct{})}
 	p.current = now
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)

@@ -85,13 +85,13 @@ type httpConn struct {
 	known, closed bool     // under the listener's lock
 }
 
-// peeked is a connection whose first bytes wait in a buffer.
-type peeked struct {
+// peekedConn is a connection whose first bytes wait in a buffer.
+type peekedConn struct {
 	net.Conn
 	in *bufio.Reader
 }
 
-func (p peeked) Read(b []byte) (int, error) { return p.in.Read(b) }
+func (p peekedConn) Read(b []byte) (int, error) { return p.in.Read(b) }
 
 func (c *httpConn) Read(b []byte) (int, error) {
 	if c.listener.tls == nil {
@@ -103,7 +103,7 @@ func (c *httpConn) Read(b []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if c.stream = (peeked{c.Conn, in}); first[0] == tlsHandshake {
+		if c.stream = (peekedConn{c.Conn, in}); first[0] == tlsHandshake {
 			c.stream = tls.Server(c.stream, c.listener.tls)
 		}
 	}

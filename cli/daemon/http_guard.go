@@ -180,14 +180,14 @@ func (g *guard) watchExpiry(registry prometheus.Registerer) (stop func()) {
 	if g.cert == "" {
 		return func() {}
 	}
-	return expiry.Watch(g.log, sharing{registry}, func() []expiry.File { return []expiry.File{expiry.Chain("http-tls-cert", g.cert, g.key)} })
+	return expiry.Watch(g.log, sharedRegisterer{registry}, func() []expiry.File { return []expiry.File{expiry.Chain("http-tls-cert", g.cert, g.key)} })
 }
 
-// sharing registers a collector whose metrics' names another collector has too: the daemon watches its other certificates itself.
-type sharing struct{ prometheus.Registerer }
+// sharedRegisterer registers a collector whose metrics' names another collector has too: the daemon watches its other certificates itself.
+type sharedRegisterer struct{ prometheus.Registerer }
 
 // MustRegister implements prometheus.Registerer.
-func (s sharing) MustRegister(collectors ...prometheus.Collector) {
+func (s sharedRegisterer) MustRegister(collectors ...prometheus.Collector) {
 	for _, c := range collectors {
 		s.Registerer.MustRegister(undescribed{c})
 	}

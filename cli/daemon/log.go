@@ -25,8 +25,8 @@ func parseLevel(name string) (hclog.Level, error) {
 }
 
 // newLogger makes the root logger. Named loggers share its level, so a change at run time reaches them all.
-func newLogger(name string, level hclog.Level, json bool, out io.Writer) (hclog.Logger, *floods) {
-	f := new(floods)
+func newLogger(name string, level hclog.Level, json bool, out io.Writer) (hclog.Logger, *logLimiter) {
+	f := new(logLimiter)
 	f.log = hclog.New(&hclog.LoggerOptions{Name: name, Level: level, JSONFormat: json, Output: out, Exclude: f.exclude})
 	return f.log, f
 }

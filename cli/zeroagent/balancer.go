@@ -15,14 +15,14 @@ const (
 	replicaPath = "/replica"
 )
 
-// balanced says whether a load balancer may send clients to the server: see agent.Agent.
-type balanced interface {
+// balancerChecks says whether a load balancer may send clients to the server: see agent.Agent.
+type balancerChecks interface {
 	ServesWrites() error
 	ServesReads(maxLag time.Duration) error
 }
 
 // serveBalancers answers /primary and /replica with 200, or with 503 and the reason.
-func serveBalancers(mux *http.ServeMux, server balanced) {
+func serveBalancers(mux *http.ServeMux, server balancerChecks) {
 	for _, method := range []string{http.MethodGet, http.MethodOptions} { // GET includes HEAD; OPTIONS is HAProxy's default
 		mux.HandleFunc(method+" "+primaryPath, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.RawQuery != "" {

@@ -40,7 +40,7 @@ func Extend(fs *pflag.FlagSet) {
 // extend wraps a value of one of pflag's own types, and reports whether it did.
 func extend(f *pflag.Flag) bool {
 	switch f.Value.(type) {
-	case respelled, *list, named, namedList:
+	case translatedValue, *list, named, namedList:
 		return false
 	}
 	switch f.Value.Type() {
@@ -62,20 +62,20 @@ func extend(f *pflag.Flag) bool {
 	return true
 }
 
-// respelled translates a text into the spelling that pflag's value reads.
-type respelled struct {
+// translatedValue translates a text into the spelling that pflag's value reads.
+type translatedValue struct {
 	pflag.Value
 	translate func(string) (string, error)
 }
 
-func respell[T any](inner pflag.Value, read func(string) (T, error), format func(T) string) respelled {
-	return respelled{inner, func(text string) (string, error) {
+func respell[T any](inner pflag.Value, read func(string) (T, error), format func(T) string) translatedValue {
+	return translatedValue{inner, func(text string) (string, error) {
 		v, err := read(text)
 		return format(v), err
 	}}
 }
 
-func (r respelled) Set(text string) error {
+func (r translatedValue) Set(text string) error {
 	text, err := r.translate(text)
 	if err != nil {
 		return err

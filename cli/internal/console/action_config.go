@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -200,7 +201,7 @@ func ruleChanges(was, next *conf.Config) (lines []string) {
 		groups := groupsOf[change]
 		line := change + " for " + strings.Join(groups[:min(len(groups), namedGroups)], ", ")
 		if more := len(groups) - namedGroups; more > 0 {
-			line += " and " + plural(more, "more group", "more groups")
+			line += " and " + view.Count(more, "more group", "more groups")
 		}
 		lines = append(lines, line)
 	}
@@ -227,7 +228,7 @@ func (p *plan) publishes(name string, body func(comment string) any) *plan {
 		if pushed.RolledBack != "" || len(refusers) > 0 {
 			return outcome{}, partOutcome{errors.New(strings.Join(slices.Concat(said, refusers), " "))}
 		}
-		said = append(said, plural(len(pushed.Proxies), "proxy has", "proxies have")+" applied it.")
+		said = append(said, view.Count(len(pushed.Proxies), "proxy has", "proxies have")+" applied it.")
 		for _, w := range pushed.Warnings {
 			said = append(said, sentence(w))
 		}

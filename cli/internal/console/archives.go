@@ -12,8 +12,8 @@ const (
 	surveyTimeout = 2 * time.Minute
 )
 
-// survey is one reading of a group's archive.
-type survey struct {
+// archiveReading is one reading of a group's archive.
+type archiveReading struct {
 	at      time.Time
 	archive Archive
 	err     error
@@ -23,19 +23,19 @@ type survey struct {
 type archives struct {
 	cfg      Config
 	observer *observer
-	interest interest
+	demand   demand
 
 	mu      sync.Mutex
-	surveys map[string]survey
+	surveys map[string]archiveReading
 }
 
 func newArchives(cfg Config, o *observer) *archives {
-	return &archives{cfg: cfg, observer: o, interest: interest{bell: newBell(), now: cfg.Now}, surveys: map[string]survey{}}
+	return &archives{cfg: cfg, observer: o, demand: demand{wakeup: newBell(), now: cfg.Now}, surveys: map[string]archiveReading{}}
 }
 
 func (a *archives) run(ctx context.Context) {
-	for a.cfg.Storage != nil && a.interest.sleep(ctx, viewEvery) {
-		if a.interest.shown() {
+	for a.cfg.Storage != nil && a.demand.sleep(ctx, viewEvery) {
+		if a.demand.shown() {
 			a.round(ctx)
 		}
 	}
@@ -43,7 +43,7 @@ func (a *archives) run(ctx context.Context) {
 
 // round reads the archives that are due, one after the other.
 func (a *archives) round(ctx context.Context) {
-	known := map[string]survey{}
+	known := map[string]archiveReading{}
 	for _, g := range a.observer.snapshot().view.Groups {
 		s, ok := a.of(g.Name)
 		if now := a.cfg.Now(); ctx.Err() == nil && (!ok || since(now, s.at) >= surveyEvery) {
@@ -62,7 +62,7 @@ func (a *archives) round(ctx context.Context) {
 	a.surveys = known
 }
 
-func (a *archives) of(group string) (survey, bool) {
+func (a *archives) of(group string) (archiveReading, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s, ok := a.surveys[group]

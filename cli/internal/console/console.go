@@ -92,12 +92,12 @@ func since(now, then time.Time) time.Duration {
 	return max(now.Sub(then), now.Round(0).Sub(then.Round(0)))
 }
 
-// bell wakes a loop early. Rings that the loop has not heard yet count as one.
-type bell chan struct{}
+// wakeup wakes a loop early. Rings that the loop has not heard yet count as one.
+type wakeup chan struct{}
 
-func newBell() bell { return make(bell, 1) }
+func newBell() wakeup { return make(wakeup, 1) }
 
-func (b bell) ring() {
+func (b wakeup) ring() {
 	select {
 	case b <- struct{}{}:
 	default:
@@ -105,7 +105,7 @@ func (b bell) ring() {
 }
 
 // sleep waits for d or a ring. It returns false once ctx has ended.
-func (b bell) sleep(ctx context.Context, d time.Duration) bool {
+func (b wakeup) sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

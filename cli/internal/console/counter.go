@@ -17,16 +17,16 @@ const (
 	attention = time.Minute
 )
 
-// interest knows whether somebody looks at the result of a loop.
-type interest struct {
-	bell
+// demand knows whether somebody looks at the result of a loop.
+type demand struct {
+	wakeup
 	now   func() time.Time
 	mu    sync.Mutex
 	asked time.Time
 }
 
 // show notes a request. The first one after a pause wakes the loop.
-func (i *interest) show() {
+func (i *demand) show() {
 	if !i.shown() {
 		defer i.ring()
 	}
@@ -35,7 +35,7 @@ func (i *interest) show() {
 	i.asked = i.now()
 }
 
-func (i *interest) shown() bool {
+func (i *demand) shown() bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return !i.asked.IsZero() && since(i.now(), i.asked) < attention
@@ -56,14 +56,14 @@ type counter struct {
 	cfg      Config
 	observer *observer
 	samples  *samples
-	interest interest
+	demand   demand
 
 	mu   sync.Mutex
 	last count
 }
 
 func newCounter(cfg Config, o *observer, s *samples) *counter {
-	return &counter{cfg: cfg, observer: o, samples: s, interest: interest{bell: newBell(), now: cfg.Now}}
+	return &counter{cfg: cfg, observer: o, samples: s, demand: demand{wakeup: newBell(), now: cfg.Now}}
 }
 
 func (c *counter) run(ctx context.Context) {
@@ -76,7 +76,7 @@ func (c *counter) run(ctx context.Context) {
 			continue
 		}
 		previous = c.read(ctx, previous)
-		if !wait.Sleep(ctx, countEvery) || !c.interest.shown() && !c.interest.sleep(ctx, countIdle-countEvery) {
+		if !wait.Sleep(ctx, countEvery) || !c.demand.shown() && !c.demand.sleep(ctx, countIdle-countEvery) {
 			return
 		}
 	}
@@ -109,7 +109,7 @@ func (c *counter) read(ctx context.Context, previous time.Time) time.Time {
 
 // latest returns the newest reading. An old one is an error.
 func (c *counter) latest() count {
-	c.interest.show()
+	c.demand.show()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.last.at.IsZero() || since(c.cfg.Now(), c.last.at) > 2*countIdle {

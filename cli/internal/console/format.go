@@ -10,6 +10,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/zerokeeper/zero/cli/internal/view"
 )
 
 // absent stands for a value that is unknown.
@@ -20,14 +22,14 @@ var templateFuncs = template.FuncMap{
 	"list":     func(items ...any) []any { return items },
 	"sentence": sentence,
 	"prose":    prose,
-	"plural":   plural,
+	"plural":   view.Count,
 	"kinds":    kindsOf,
 	"clock":    clock,
 	"unixMS":   time.UnixMilli,
 	"number":   numeric(number),
-	"bytes":    numeric(size),
-	"ms":       numeric(func(ms float64) string { return duration(ms * 1e6) }),
-	"us":       numeric(func(us float64) string { return duration(us * 1e3) }),
+	"bytes":    numeric(func(n float64) string { return view.Size(uint64(max(n, 0))) }),
+	"ms":       numeric(func(ms float64) string { return view.Millis(max(ms, 0)) }),
+	"us":       numeric(func(us float64) string { return view.Micros(uint64(us)) }),
 	"age":      numeric(func(ms float64) string { return span(time.Duration(ms * 1e6)) }),
 	"percent":  numeric(func(part float64) string { return fmt.Sprintf("%.0f%%", 100*part) }),
 	// at is a place in a drawing, as a share of its width.
@@ -70,29 +72,6 @@ func number(n float64) string {
 	return digits
 }
 
-func size(n float64) string {
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB"}
-	for n >= 1024 && len(units) > 1 {
-		n, units = n/1024, units[1:]
-	}
-	return number(n) + " " + units[0]
-}
-
-// duration words a measured time, given in nanoseconds.
-func duration(ns float64) string {
-	switch {
-	case ns <= 0:
-		return "0 ms"
-	case ns < 1e6:
-		return number(ns/1e3) + " µs"
-	case ns < 1e9:
-		return number(ns/1e6) + " ms"
-	case ns < 120e9:
-		return number(ns/1e9) + " s"
-	}
-	return span(time.Duration(ns))
-}
-
 // span words an age in its largest sensible unit.
 func span(d time.Duration) string {
 	switch {
@@ -112,13 +91,6 @@ func clock(t time.Time) string {
 		return absent
 	}
 	return t.UTC().Format(time.DateTime)
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return number(float64(n)) + " " + many
 }
 
 // sentence ends a message with a full stop. It begins with a capital, unless the first word may be a name.

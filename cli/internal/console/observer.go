@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -28,8 +29,8 @@ const (
 // errNoAnswer stands for a read that is still waiting.
 var errNoAnswer = api.Errorf(api.Deadline, "no leader has answered within %s", viewLife)
 
-// sighting is a view of the cluster.
-type sighting struct {
+// timedView is a view of the cluster.
+type timedView struct {
 	view   *api.ClusterViewAnswer
 	at     time.Time // when it was true; zero: unknown
 	keeper Keeper    // that gave it
@@ -39,13 +40,13 @@ type sighting struct {
 type observer struct {
 	cfg              Config
 	samples          *samples
-	viewNow, rollNow bell
+	viewNow, rollNow wakeup
 	started          time.Time
 
 	mu      sync.Mutex
-	led     sighting // from the leader
-	problem error    // of the last read from the leader
-	stale   sighting // from any keeper, while no leader answers
+	led     timedView // from the leader
+	problem error     // of the last read from the leader
+	stale   timedView // from any keeper, while no leader answers
 	roll    Roll
 	rollAt  time.Time
 	rollOf  []api.Member
@@ -76,7 +77,7 @@ func (o *observer) look(ctx context.Context) {
 	if o.problem = err; err != nil {
 		return
 	}
-	o.led, o.stale = sighting{view, asked, Keeper{Name: view.Leader.Name, Address: view.Leader.Address}}, sighting{}
+	o.led, o.stale = timedView{view, asked, Keeper{Name: view.Leader.Name, Address: view.Leader.Address}}, timedView{}
 	if since(o.cfg.Now(), asked) > viewLife || !slices.Equal(view.Members, o.rollOf) {
 		o.viewNow.ring() // the read has waited for an election, so its time is unknown
 		o.rollNow.ring()
@@ -124,7 +125,7 @@ func (o *observer) callRoll(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, staleTimeout)
 	defer cancel()
-	s := sighting{view: new(api.ClusterViewAnswer), keeper: slices.MaxFunc(reachable, func(a, b Keeper) int { return cmp.Compare(a.Applied, b.Applied) })}
+	s := timedView{view: new(api.ClusterViewAnswer), keeper: slices.MaxFunc(reachable, func(a, b Keeper) int { return cmp.Compare(a.Applied, b.Applied) })}
 	asked = o.cfg.Now()
 	age, err := o.cfg.Source.ReadStale(ctx, s.keeper.Address, api.ClusterView, struct{}{}, s.view)
 	if err != nil {
@@ -148,14 +149,6 @@ func (o *observer) trouble() error {
 	}
 	return o.problem
 }
-
-// The verdicts on the fleet.
-const (
-	verdictHealthy  = "healthy"
-	verdictWarning  = "warning"
-	verdictCritical = "critical"
-	verdictUnknown  = "unknown"
-)
 
 // State says how the fleet is, and how far the rest of an answer can be trusted.
 type State struct {
@@ -189,7 +182,7 @@ func (o *observer) snapshot() *snapshot {
 	matches := seen.view != nil && slices.EqualFunc(seen.view.Members, o.rollOf, func(a, b api.Member) bool { return a.ID == b.ID })
 	o.mu.Unlock()
 
-	s := &snapshot{State: State{Verdict: verdictUnknown}, view: new(api.ClusterViewAnswer), led: trouble == nil}
+	s := &snapshot{State: State{Verdict: view.Unknown}, view: new(api.ClusterViewAnswer), led: trouble == nil}
 	if rolled {
 		s.keepers = roll.Keepers
 	}
@@ -218,33 +211,11 @@ func (o *observer) snapshot() *snapshot {
 	if !seen.at.IsZero() {
 		s.AgeMS = new(since(now, seen.at).Milliseconds())
 	}
-	s.Critical, s.Warnings = tally(s.findings)
+	s.Critical, s.Warnings = view.Tally(s.findings)
 	if s.Live {
-		s.Verdict = verdictOf(s.Critical, s.Warnings)
+		s.Verdict = view.Verdict(s.findings)
 	}
 	return s
-}
-
-// tally counts findings. A severity that the console does not know is a warning, because status exits with 5 for it.
-func tally(findings []api.Finding) (critical, warnings int) {
-	for _, f := range findings {
-		if f.Severity == api.SeverityCritical {
-			critical++
-		} else if f.Severity != api.SeverityNote {
-			warnings++
-		}
-	}
-	return critical, warnings
-}
-
-func verdictOf(critical, warnings int) string {
-	switch {
-	case critical > 0:
-		return verdictCritical
-	case warnings > 0:
-		return verdictWarning
-	}
-	return verdictHealthy
 }
 
 // group finds a host group in the view.

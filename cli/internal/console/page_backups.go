@@ -44,7 +44,7 @@ func loadBackups(r *request) (*Backups, error) {
 			return nil, err
 		}
 	}
-	r.archives.interest.show()
+	r.archives.demand.show()
 	p := &Backups{Storage: r.cfg.Storage != nil, Groups: []GroupBackups{}}
 	for _, g := range keep(r.view.Groups, func(g api.Group) bool { return name == "" || g.Name == name }) {
 		row := GroupBackups{Name: g.Name, Ranges: []Range{}}

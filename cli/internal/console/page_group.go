@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -50,7 +51,7 @@ func loadGroup(r *request) (*Group, error) {
 		err = api.Errorf(api.DataRead, "the keepers gave no details of the group")
 	}
 	if err != nil {
-		p.Failover = Readiness{Verdict: verdictUnknown, Reasons: []string{explain(err)}}
+		p.Failover = Readiness{Verdict: view.Unknown, Reasons: []string{explain(err)}}
 		p.Switches = listOf[api.Switch](nil, 0, false, err) // a second read would only delay the page
 		return p, nil
 	}
@@ -64,9 +65,9 @@ func loadGroup(r *request) (*Group, error) {
 func (r *request) readiness(g *api.Group, findings []api.Finding) Readiness {
 	switch state := r.currentState(); {
 	case !state.Live:
-		return Readiness{Verdict: verdictUnknown, Reasons: []string{"only a leading keeper can tell"}}
+		return Readiness{Verdict: view.Unknown, Reasons: []string{"only a leading keeper can tell"}}
 	case g.OpenSwitch != "": // the leader lists no obstacles meanwhile
-		return Readiness{Verdict: verdictUnknown, Reasons: []string{"switch " + g.OpenSwitch + " is under way"}}
+		return Readiness{Verdict: view.Unknown, Reasons: []string{"switch " + g.OpenSwitch + " is under way"}}
 	}
 	refusals, settings := r.cfg.Source.Refusals(g), g.Detail.Settings
 	var critical []string
@@ -99,6 +100,6 @@ func loadCharts(r *request) (Charts, error) {
 	if err != nil {
 		return Charts{}, err
 	}
-	r.counter.interest.show()
+	r.counter.demand.show()
 	return Charts{r.samples.charts(g.Name, r.cfg.Now())}, nil
 }

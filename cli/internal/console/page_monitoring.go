@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -86,7 +87,7 @@ func loadHost(r *request) (*Host, error) {
 	p.Values, p.Partial = listOf(newest, maxValues, false, err), history.Partial
 	if drawn && err == nil {
 		if p.Charts = []Chart{chartOf(p.Item.Key, history.Values)}; history.More {
-			p.Partial = cmp.Or(p.Partial, "the chart has only the newest "+plural(len(history.Values), "value", "values"))
+			p.Partial = cmp.Or(p.Partial, "the chart has only the newest "+view.Count(len(history.Values), "value", "values"))
 		}
 	}
 	return p, nil

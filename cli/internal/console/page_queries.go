@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -13,16 +14,6 @@ const (
 	maxDigests      = 25
 	maxListSessions = 100
 )
-
-// orders are the values of the parameter sort, as for `zeroctl proxy top`.
-var orders = map[string]func(api.QueryFigures) uint64{
-	"time":   func(f api.QueryFigures) uint64 { return f.TotalUS },
-	"calls":  func(f api.QueryFigures) uint64 { return f.Calls },
-	"mean":   func(f api.QueryFigures) uint64 { return f.TotalUS / max(f.Calls, 1) },
-	"max":    func(f api.QueryFigures) uint64 { return f.MaxUS },
-	"errors": func(f api.QueryFigures) uint64 { return f.Errors },
-	"rows":   func(f api.QueryFigures) uint64 { return f.Rows + f.Affected },
-}
 
 // Queries is the page of statements and sessions.
 type Queries struct {
@@ -37,9 +28,9 @@ type Queries struct {
 
 func loadQueries(r *request) (*Queries, error) {
 	p := &Queries{Sort: cmp.Or(r.query.Get("sort"), "time"), Silent: []Silent{}}
-	group, user, span, order := r.query.Get("group"), r.query.Get("user"), cmp.Or(r.query.Get("span"), "total"), orders[p.Sort]
+	group, user, span, order := r.query.Get("group"), r.query.Get("user"), cmp.Or(r.query.Get("span"), "total"), view.DigestOrder(p.Sort)
 	if order == nil || span != "total" && span != "recent" {
-		return nil, api.Errorf(api.BadRequest, "sort is time, calls, mean, max, errors or rows, and span is total or recent")
+		return nil, api.Errorf(api.BadRequest, "sort is %s, and span is total or recent", view.DigestOrders)
 	}
 	if err := r.needLeader(); err != nil {
 		return nil, err
@@ -60,9 +51,7 @@ func loadQueries(r *request) (*Queries, error) {
 	for _, d := range top {
 		p.TotalUS += d.TotalUS
 	}
-	slices.SortFunc(top, func(a, b api.QueryDigest) int {
-		return cmp.Or(cmp.Compare(order(b.QueryFigures), order(a.QueryFigures)), cmp.Compare(a.ID, b.ID), cmp.Compare(a.HostGroup, b.HostGroup))
-	})
+	slices.SortFunc(top, order)
 	p.Digests = listOf(top, maxDigests, false, n.err)
 
 	type answer struct {

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/net/html"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -185,7 +186,7 @@ func TestNoVerdictFromOldData(t *testing.T) {
 			}
 			b.get("group?name=orders").says("10.1.0.1:3306", "!writable", "!Switch primary")
 			state, fleet := data[Fleet](b.get("api/v1/fleet"))
-			if g := fleet.Groups[0]; state.Live || state.Verdict != verdictUnknown || g.Tone != toneUnknown || g.LagMS != nil || g.Servers[0].Up {
+			if g := fleet.Groups[0]; state.Live || state.Verdict != view.Unknown || g.Tone != toneUnknown || g.LagMS != nil || g.Servers[0].Up {
 				t.Errorf("the API says %+v and %+v", state, g)
 			}
 		})
@@ -310,7 +311,7 @@ func TestOtherPages(t *testing.T) {
 	if _, p := data[Backups](b.get("api/v1/backups")); len(p.Groups[0].Ranges) != 1 || len(p.Groups[1].Ranges) != 2 {
 		t.Errorf("the ranges are %+v", p.Groups)
 	}
-	b.get("backups").says("restore test passed", "restore test failed", "have a gap", "31 GiB of about 80 GiB", "the disk is full")
+	b.get("backups").says("restore test passed", "restore test failed", "have a gap", "31.0 GiB of about 80.0 GiB", "the disk is full")
 	b.get("config").says("From 2.0.0 to 3.0.0", "+ - name: reports", "!Edit")
 	b.get("tunnels?q=laptop").says("ssh listener offline", "!stock")
 	b.get("tunnels").says("git port not open p2: address already in use", "p1 at [::]:2200", "stock target online")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -89,7 +90,7 @@ func (r *request) rows() *rowMaker {
 
 // toneOf is the tone of the worst finding.
 func toneOf(findings []api.Finding) string {
-	if verdict := verdictOf(tally(findings)); verdict != verdictHealthy {
+	if verdict := view.Verdict(findings); verdict != view.Healthy {
 		return verdict
 	}
 	return toneOK

@@ -70,7 +70,7 @@ type Process struct {
 		syscall.Conn
 		Close() error
 	}
-	standIn *standIn // nil unless this process must outlive its successors
+	signalForwarder *signalForwarder // nil unless this process must outlive its successors
 
 	mu        sync.Mutex
 	inherited map[string]*os.File
@@ -204,16 +204,16 @@ func (p *Process) ownPaths(own bool) {
 // Defer returns a listener that accepts only once this process has the ports, for a server that starts earlier.
 func (p *Process) Defer(ln net.Listener) net.Listener {
 	closed := make(chan struct{})
-	return &deferred{ln, p.serving, closed, sync.OnceValue(func() error { close(closed); return ln.Close() })}
+	return &deferredListener{ln, p.serving, closed, sync.OnceValue(func() error { close(closed); return ln.Close() })}
 }
 
-type deferred struct {
+type deferredListener struct {
 	net.Listener
 	serving, closed <-chan struct{}
 	close           func() error
 }
 
-func (d *deferred) Accept() (net.Conn, error) {
+func (d *deferredListener) Accept() (net.Conn, error) {
 	select {
 	case <-d.serving:
 		return d.Listener.Accept()
@@ -222,4 +222,4 @@ func (d *deferred) Accept() (net.Conn, error) {
 	}
 }
 
-func (d *deferred) Close() error { return d.close() }
+func (d *deferredListener) Close() error { return d.close() }

@@ -36,7 +36,7 @@ type Daemon struct {
 // or a successor has the ports and nothing keeps this process any more.
 func (p *Process) Serve(ctx context.Context, d Daemon) error {
 	if !p.Succeeds() && !p.offer.Notifies {
-		p.standIn = newStandIn(p.dir)
+		p.signalForwarder = newStandIn(p.dir)
 	}
 	if p.Succeeds() {
 		if err := p.awaitTurn(ctx, d.Log); err != nil || ctx.Err() != nil {
@@ -193,8 +193,8 @@ func (p *Process) reload(ctx context.Context, d Daemon, c *control) (answer mess
 	} else {
 		d.HandOver(0)
 	}
-	if p.standIn != nil {
-		p.standIn.begin(s.Pid)
+	if p.signalForwarder != nil {
+		p.signalForwarder.begin(s.Pid)
 	}
 	err = errors.Join(s.peer.send(message{Say: sayGo}), s.expect(sayServing, 2*settleTimeout))
 	p.each(func(part Part) func() { return part.Retire })

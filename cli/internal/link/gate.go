@@ -47,10 +47,10 @@ func (p *Port) guard(cfg transport.ServerConfig) transport.ServerConfig {
 	cfg.OnConnect = func(inv *wire.Invoker) {
 		caller := inv.Principal()
 		if isStranger(caller) {
-			p.admitted.expire(inv, strangerTime, func() { inv.Stop(nil) })
+			p.openConns.expire(inv, strangerTime, func() { inv.Stop(nil) })
 			return
 		}
-		p.admitted.add(inv, func() {
+		p.openConns.add(inv, func() {
 			if err := n.admits(caller); err != nil {
 				p.refusals.Log("an open connection", caller, err)
 				inv.Stop(err)
@@ -61,7 +61,7 @@ func (p *Port) guard(cfg transport.ServerConfig) transport.ServerConfig {
 		}
 	}
 	cfg.OnClose = func(inv *wire.Invoker, reason error) {
-		p.admitted.remove(inv)
+		p.openConns.remove(inv)
 		if inner.OnClose != nil && !isStranger(inv.Principal()) {
 			inner.OnClose(inv, reason)
 		}
@@ -115,15 +115,15 @@ func (n Network) mode() api.TrustMode {
 	return n.Trust.Mode()
 }
 
-// admitted holds a port's open connections. Each has a review, which closes it if the roster no longer allows it.
-type admitted struct {
+// openConns holds a port's open connections. Each has a review, which closes it if the roster no longer allows it.
+type openConns struct {
 	mu      sync.Mutex
 	reviews map[any]func()
 	timers  map[any]*time.Timer
 }
 
 // add also reviews the connection, because the roster may have changed since its handshake.
-func (a *admitted) add(conn any, review func()) {
+func (a *openConns) add(conn any, review func()) {
 	a.mu.Lock()
 	if a.reviews == nil {
 		a.reviews = make(map[any]func())
@@ -134,7 +134,7 @@ func (a *admitted) add(conn any, review func()) {
 }
 
 // expire calls end after a while, unless the connection is removed before. The first call for a connection counts.
-func (a *admitted) expire(conn any, after time.Duration, end func()) {
+func (a *openConns) expire(conn any, after time.Duration, end func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.timers == nil {
@@ -145,7 +145,7 @@ func (a *admitted) expire(conn any, after time.Duration, end func()) {
 	}
 }
 
-func (a *admitted) remove(conn any) {
+func (a *openConns) remove(conn any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if timer := a.timers[conn]; timer != nil {
@@ -155,7 +155,7 @@ func (a *admitted) remove(conn any) {
 	delete(a.reviews, conn)
 }
 
-func (a *admitted) review() {
+func (a *openConns) review() {
 	a.mu.Lock()
 	reviews := slices.Collect(maps.Values(a.reviews))
 	a.mu.Unlock()

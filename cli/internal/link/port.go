@@ -22,9 +22,9 @@ type Port struct {
 	mux      *transport.Mux
 	frames   net.Listener
 
-	network  Network
-	admitted admitted
-	refusals *access.Refusals
+	network   Network
+	openConns openConns
+	refusals  *access.Refusals
 }
 
 // Listen opens a port for TLS and plain callers. maxUndecided bounds the connections that have not named their protocol; 0 is the default of
@@ -56,7 +56,7 @@ func (p *Port) Serve(ctx context.Context) error {
 	defer reviewing.Wait()
 	defer cancel()
 	reviewing.Go(func() {
-		_ = p.network.await(ctx, func() (bool, error) { p.admitted.review(); return false, nil }) // it ends with ctx
+		_ = p.network.await(ctx, func() (bool, error) { p.openConns.review(); return false, nil }) // it ends with ctx
 	})
 	return p.mux.Serve(ctx)
 }

@@ -68,7 +68,7 @@ func (c *raftConn) Read(p []byte) (int, error) {
 // Close sends no TLS alert, which would wait for a peer that has stopped reading.
 func (c *raftConn) Close() error {
 	if c.port != nil {
-		c.port.admitted.remove(c)
+		c.port.openConns.remove(c)
 	}
 	inner, _ := transport.Unwrap(c.Conn)
 	if secured, ok := inner.(*tls.Conn); ok {
@@ -102,7 +102,7 @@ func (l raftListener) Accept() (net.Conn, error) {
 	if _, err := c.Keeper(); err != nil {
 		c.refusal = err
 	} else {
-		l.port.admitted.add(c, c.review)
+		l.port.openConns.add(c, c.review)
 	}
 	return c, nil
 }
@@ -118,7 +118,7 @@ func (c *raftConn) review() {
 		grace = 0
 		c.port.refusals.Log("Raft", wire.Principal{Role: api.RoleKeeper, ID: name, Identity: c.peer, Remote: c.RemoteAddr()}, err)
 	}
-	c.port.admitted.expire(c, grace, func() {
+	c.port.openConns.expire(c, grace, func() {
 		c.expelled.Store(true)
 		_ = c.Close() // it fails only if Raft has closed the connection
 	})

@@ -60,7 +60,7 @@ func (s *Settings) Flags() []settings.Flag {
 func (s *Settings) CommandFlags() *pflag.FlagSet {
 	table, flags := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("storage", pflag.ContinueOnError)
 	rows := append(s.rows(), settings.Flag{
-		Name: "s3-versions-at", Value: (*moment)(&s.VersionsAt), Usage: "read a versioned bucket as it was at this time, such as 2026-03-01T14:30:00Z",
+		Name: "s3-versions-at", Value: (*timeFlag)(&s.VersionsAt), Usage: "read a versioned bucket as it was at this time, such as 2026-03-01T14:30:00Z",
 	})
 	if _, err := settings.New("", rows, table); err != nil {
 		panic(err) // the table is constant
@@ -113,21 +113,21 @@ func (s *Settings) resolve(lookupEnv func(string) (string, bool), dev bool) (cfg
 	return cfg, nil
 }
 
-// moment is a flag that takes a time with its zone.
-type moment time.Time
+// timeFlag is a flag that takes a time with its zone.
+type timeFlag time.Time
 
-func (m *moment) Type() string { return "time" }
+func (m *timeFlag) Type() string { return "time" }
 
-func (m *moment) Set(text string) error {
+func (m *timeFlag) Set(text string) error {
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
 		return errors.New("want a time with its zone, such as 2026-03-01T14:30:00Z")
 	}
-	*m = moment(t)
+	*m = timeFlag(t)
 	return nil
 }
 
-func (m *moment) String() string {
+func (m *timeFlag) String() string {
 	if time.Time(*m).IsZero() {
 		return ""
 	}

@@ -20,8 +20,8 @@ import (
 // doorLook is the pause between two looks at stop_service.
 const doorLook = 250 * time.Millisecond
 
-// door opens and closes the ports for MySQL clients: at a start, in a reload, and for stop_service.
-type door struct {
+// clientPorts opens and closes the ports for MySQL clients: at a start, in a reload, and for stop_service.
+type clientPorts struct {
 	log    hclog.Logger
 	proxy  *proxy.Proxy
 	server *mysql.Server
@@ -33,7 +33,7 @@ type door struct {
 }
 
 // part is the MySQL side's share of a reload.
-func (d *door) part(ctx context.Context, succeeds bool) handover.Part {
+func (d *clientPorts) part(ctx context.Context, succeeds bool) handover.Part {
 	return handover.Part{
 		Check: d.proxy.CanHandOver, Writable: d.writable, Release: d.proxy.HandOver, Retire: d.shut,
 		Busy:  func() (int, error) { return int(d.server.Stats().Connections), d.proxy.Rejected() },
@@ -55,7 +55,7 @@ func (d *door) part(ctx context.Context, succeeds bool) handover.Part {
 }
 
 // writable lists the host groups to which this process may write.
-func (d *door) writable() (names []string) {
+func (d *clientPorts) writable() (names []string) {
 	for _, g := range d.proxy.Groups() {
 		if g.Open && g.Lease > 0 {
 			names = append(names, g.Name)
@@ -65,7 +65,7 @@ func (d *door) writable() (names []string) {
 }
 
 // ready returns nil once this process can write wherever its predecessor could.
-func (d *door) ready(_ context.Context, needed []string) error {
+func (d *clientPorts) ready(_ context.Context, needed []string) error {
 	if err := d.proxy.Rejected(); err != nil {
 		return fmt.Errorf("%w: %w", handover.ErrHopeless, err)
 	}
@@ -78,14 +78,14 @@ func (d *door) ready(_ context.Context, needed []string) error {
 	return cmp.Or(d.proxy.Ready(), held)
 }
 
-func (d *door) accept(ctx context.Context) {
+func (d *clientPorts) accept(ctx context.Context) {
 	for _, ln := range d.listeners {
 		d.accepting.Go(func() { _ = d.server.Serve(ctx, ln) }) // it ends only with its listener
 	}
 }
 
 // close returns when every accepted client has its session.
-func (d *door) close() {
+func (d *clientPorts) close() {
 	for _, ln := range d.listeners {
 		_ = ln.Close() // a listener has nothing to flush
 	}
@@ -94,7 +94,7 @@ func (d *door) close() {
 }
 
 // shut closes the ports for good.
-func (d *door) shut() {
+func (d *clientPorts) shut() {
 	if d.unwatch != nil {
 		d.unwatch()
 	}
@@ -102,7 +102,7 @@ func (d *door) shut() {
 }
 
 // watch follows stop_service until ctx ends. The ports serve until serving ends.
-func (d *door) watch(ctx, serving context.Context) {
+func (d *clientPorts) watch(ctx, serving context.Context) {
 	for failed := false; wait.Sleep(ctx, doorLook); {
 		switch closed := d.proxy.PortClosed(); {
 		case closed && d.listeners != nil:

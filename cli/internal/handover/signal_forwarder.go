@@ -14,9 +14,9 @@ import (
 // stragglerTimeout bounds the wait for old processes after the last holder's end.
 const stragglerTimeout = 30 * time.Second
 
-// standIn keeps a service's first process alive for a supervisor that knows only that process, such as a container's runtime.
+// signalForwarder keeps a service's first process alive for a supervisor that knows only that process, such as a container's runtime.
 // It passes a stop on to the process that has the ports, and ends with that process. Its goroutines end with the program.
-type standIn struct {
+type signalForwarder struct {
 	dir     string
 	signals chan os.Signal
 
@@ -24,8 +24,8 @@ type standIn struct {
 	code   chan int     // the program's exit code; nil before the first reload
 }
 
-func newStandIn(dir string) *standIn {
-	s := &standIn{dir: dir, signals: make(chan os.Signal, 2)}
+func newStandIn(dir string) *signalForwarder {
+	s := &signalForwarder{dir: dir, signals: make(chan os.Signal, 2)}
 	signal.Notify(s.signals, syscall.SIGTERM, syscall.SIGINT)
 	// A handler keeps these from ending the process after the daemon's frame has returned.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2)
@@ -33,7 +33,7 @@ func newStandIn(dir string) *standIn {
 }
 
 // begin follows the successors, which are all children of this process.
-func (s *standIn) begin(pid int) {
+func (s *signalForwarder) begin(pid int) {
 	s.holder.Store(int64(pid))
 	s.code = make(chan int, 3)
 	stop, orphaned := make(chan struct{}), make(chan struct{})
@@ -50,7 +50,7 @@ func (s *standIn) begin(pid int) {
 	go s.reap(orphaned)
 }
 
-func (s *standIn) reap(orphaned <-chan struct{}) {
+func (s *signalForwarder) reap(orphaned <-chan struct{}) {
 	code := 1
 	for {
 		var status syscall.WaitStatus
@@ -75,9 +75,9 @@ func (s *standIn) reap(orphaned <-chan struct{}) {
 
 // End returns the program's exit code, given the daemon's. A stand-in first waits for the end of its successors.
 func (p *Process) End(code int) int {
-	if p.standIn == nil || p.standIn.code == nil {
+	if p.signalForwarder == nil || p.signalForwarder.code == nil {
 		return code
 	}
 	debug.FreeOSMemory()
-	return <-p.standIn.code
+	return <-p.signalForwarder.code
 }
