@@ -1,10 +1,14 @@
 package console
 
 import (
+	"bytes"
 	"context"
 	_ "embed"
 	"flag"
 	"fmt"
+	"image"
+	"image/draw"
+	"image/png"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -268,6 +272,11 @@ func (p *tab) photograph(file string) {
 	if !strings.Contains(string(manual), file) {
 		return
 	}
+	p.savePicture(file, p.screenshot())
+}
+
+func (p *tab) screenshot() []byte {
+	p.Helper()
 	// The window grows to the page's height, so that the navigation reaches the bottom.
 	size := eval[[]int64](p, "[innerWidth, innerHeight, document.documentElement.scrollHeight]")
 	p.do(chromedp.EmulateViewport(size[0], size[2]))
@@ -276,9 +285,37 @@ func (p *tab) photograph(file string) {
 	picture, err := chromedp.Run(ctx, chromedp.FullScreenshot(100))
 	must(p.T, err)
 	p.do(chromedp.EmulateViewport(size[0], size[1]))
+	return picture
+}
+
+func (p *tab) savePicture(file string, picture []byte) {
+	p.Helper()
 	if *pictures != "" {
 		must(p.T, os.WriteFile(filepath.Join(*pictures, file), picture, 0o644))
 	}
+}
+
+// photographTop takes the README's picture: the page without its navigation, from the top to the end of an element.
+func (p *tab) photographTop(file, selector string) *tab {
+	p.Helper()
+	const margin = 14 // less than the gap to the next card
+	box := eval[[]int](p, `(r => [r.left, r.right, r.bottom + scrollY].map(Math.round))(document.querySelector("`+selector+`").getBoundingClientRect())`)
+	whole, err := png.Decode(bytes.NewReader(p.screenshot()))
+	must(p.T, err)
+	top := image.NewRGBA(image.Rect(box[0]-margin, 0, box[1]+margin, box[2]+margin))
+	draw.Draw(top, top.Rect, whole, top.Rect.Min, draw.Src)
+	var picture bytes.Buffer
+	must(p.T, png.Encode(&picture, top))
+	p.savePicture(file, picture.Bytes())
+	return p
+}
+
+// markupOr returns a text with markup, which a page must show as text. The manual's pictures get the ordinary text instead.
+func markupOr(markup, ordinary string) string {
+	if *pictures != "" {
+		return ordinary
+	}
+	return markup
 }
 
 // audit checks the page with axe, and for its width.

@@ -68,7 +68,7 @@ func (s *scene) switches(p *tab) []api.Switch {
 }
 
 func (s *scene) switchUnderLoad(p *tab) {
-	const reason = `kernel update of <db1>`
+	reason := markupOr("kernel update of <db1>", "kernel update of db1")
 	to := s.Servers[1].Addr()
 	choice := "move?group=orders&to=" + url.QueryEscape(to)
 	outdated := newTab(p.T, s.browser, s.base).reopen("move?group=orders&to="+url.QueryEscape(s.Servers[2].Addr()), "#run")
@@ -107,12 +107,12 @@ func (s *scene) kill(p *tab) {
 	defer db.Close()
 	ctx, cancel := context.WithCancel(p.Context())
 	defer cancel()
-	ended := make(chan error, 1)
+	ended, alias := make(chan error, 1), markupOr("<b>report</b>", "report")
 	go func() {
-		_, err := db.ExecContext(ctx, "SELECT SLEEP(120) AS `<b>report</b>`")
+		_, err := db.ExecContext(ctx, "SELECT SLEEP(120) AS `"+alias+"`")
 		ended <- err
 	}()
-	const row = `[...document.querySelectorAll("#sessions tr")].find(r => r.innerText.includes("<b>report</b>"))`
+	row := `[...document.querySelectorAll("#sessions tr")].find(r => r.innerText.includes("` + alias + `"))`
 	p.open("queries").shows("insert into").until(row).judge("queries")
 	p.until(`(r => r && !r.querySelector(".kill").click())(`+row+`)`).shows("zeroctl proxy sessions kill", "select sleep").confirm("blocks the night")
 	if p.shows("is killed."); <-ended == nil {
@@ -132,7 +132,7 @@ func (s *scene) otherPages(p *tab) {
 	p.judge("backups")
 	p.open("").shows("Fleet healthy", "3 of 3 up").judge("fleet")
 	p.open(groupPage).shows("Fleet healthy", works).until(`/all\W*[1-9]/.test(document.querySelector("[data-chart=queries]").innerText)`)
-	p.judge("group").judgeDarkPhone("group")
+	p.judge("group").photographTop("console-topology.png", "#topology").judgeDarkPhone("group")
 }
 
 func (s *scene) killedPrimary(p *tab) {
