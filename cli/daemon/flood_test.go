@@ -10,7 +10,7 @@ import (
 
 func TestFloodsAreSummarized(t *testing.T) {
 	var out bytes.Buffer
-	log, logLimiter := newLogger("test", hclog.Info, false, &out)
+	log, limiter := newLogger("test", hclog.Info, false, &out)
 	repeat := func() {
 		out.Reset()
 		for i := range 200 {
@@ -18,7 +18,7 @@ func TestFloodsAreSummarized(t *testing.T) {
 			log.Info("changed")
 		}
 		log.Warn("something else")
-		logLimiter.summarize()
+		limiter.summarize()
 	}
 	for range 2 { // each window starts afresh
 		repeat()

@@ -22,8 +22,8 @@ var errStopping = errors.New("stopping")
 // serve sets up log and HTTP port, and runs the daemon until it ends.
 func (f *frame) serve(ctx context.Context) (int, error) {
 	recent := new(recentLog)
-	log, logLimiter := newLogger(f.app.Name, f.level, f.logJSON, io.MultiWriter(recent, f.process.err))
-	defer logLimiter.watch()()
+	log, limiter := newLogger(f.app.Name, f.level, f.logJSON, io.MultiWriter(recent, f.process.err))
+	defer limiter.watch()()
 	secretLog.Store(&log)
 	slips.WarnOfSpaces(func(path string) { log.Warn(slips.TrailingSpace, "file", path) })
 	for _, warning := range f.warnings {

@@ -167,7 +167,7 @@ func (r *request) run(params url.Values) (outcome, error) {
 	done, err := p.do(ctx, r.session.Write, reason)
 	r.cfg.Logger.Info("action", "name", r.session.Name, "from", r.http.RemoteAddr, "command", finding.Zeroctl(p.words...).Shell, "error", explain(err))
 	r.cache.forget()
-	r.observer.viewNow.ring()
+	r.observer.viewNow.signal()
 	if err == nil {
 		return done, nil
 	}

@@ -30,7 +30,7 @@ type archives struct {
 }
 
 func newArchives(cfg Config, o *observer) *archives {
-	return &archives{cfg: cfg, observer: o, demand: demand{wakeup: newBell(), now: cfg.Now}, surveys: map[string]archiveReading{}}
+	return &archives{cfg: cfg, observer: o, demand: demand{wakeup: newWakeup(), now: cfg.Now}, surveys: map[string]archiveReading{}}
 }
 
 func (a *archives) run(ctx context.Context) {

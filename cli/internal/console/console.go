@@ -92,12 +92,12 @@ func since(now, then time.Time) time.Duration {
 	return max(now.Sub(then), now.Round(0).Sub(then.Round(0)))
 }
 
-// wakeup wakes a loop early. Rings that the loop has not heard yet count as one.
+// wakeup wakes a loop early. Signals that the loop has not received yet count as one.
 type wakeup chan struct{}
 
-func newBell() wakeup { return make(wakeup, 1) }
+func newWakeup() wakeup { return make(wakeup, 1) }
 
-func (b wakeup) ring() {
+func (b wakeup) signal() {
 	select {
 	case b <- struct{}{}:
 	default:

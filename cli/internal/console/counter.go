@@ -28,7 +28,7 @@ type demand struct {
 // show notes a request. The first one after a pause wakes the loop.
 func (i *demand) show() {
 	if !i.shown() {
-		defer i.ring()
+		defer i.signal()
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -63,7 +63,7 @@ type counter struct {
 }
 
 func newCounter(cfg Config, o *observer, s *samples) *counter {
-	return &counter{cfg: cfg, observer: o, samples: s, demand: demand{wakeup: newBell(), now: cfg.Now}}
+	return &counter{cfg: cfg, observer: o, samples: s, demand: demand{wakeup: newWakeup(), now: cfg.Now}}
 }
 
 func (c *counter) run(ctx context.Context) {

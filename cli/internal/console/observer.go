@@ -53,7 +53,7 @@ type observer struct {
 }
 
 func newObserver(cfg Config, s *samples) *observer {
-	return &observer{cfg: cfg, samples: s, viewNow: newBell(), rollNow: newBell(), started: cfg.Now()}
+	return &observer{cfg: cfg, samples: s, viewNow: newWakeup(), rollNow: newWakeup(), started: cfg.Now()}
 }
 
 // follow reads the leader's view again and again.
@@ -79,8 +79,8 @@ func (o *observer) look(ctx context.Context) {
 	}
 	o.led, o.stale = timedView{view, asked, Keeper{Name: view.Leader.Name, Address: view.Leader.Address}}, timedView{}
 	if since(o.cfg.Now(), asked) > viewLife || !slices.Equal(view.Members, o.rollOf) {
-		o.viewNow.ring() // the read has waited for an election, so its time is unknown
-		o.rollNow.ring()
+		o.viewNow.signal() // the read has waited for an election, so its time is unknown
+		o.rollNow.signal()
 	}
 	o.samples.addView(asked, view)
 }
@@ -90,7 +90,7 @@ func (o *observer) watch(ctx context.Context) {
 	for {
 		err := o.cfg.Source.Watch(ctx, api.WatchRequest{Kinds: []string{api.WatchGroup, api.WatchSwitch, api.WatchConfig}}, func(line api.WatchLine) error {
 			if len(line.Events) > 0 {
-				o.viewNow.ring()
+				o.viewNow.signal()
 			}
 			return nil
 		})

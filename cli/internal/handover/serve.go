@@ -36,7 +36,7 @@ type Daemon struct {
 // or a successor has the ports and nothing keeps this process any more.
 func (p *Process) Serve(ctx context.Context, d Daemon) error {
 	if !p.Succeeds() && !p.offer.Notifies {
-		p.signalForwarder = newStandIn(p.dir)
+		p.signalForwarder = newSignalForwarder(p.dir)
 	}
 	if p.Succeeds() {
 		if err := p.awaitTurn(ctx, d.Log); err != nil || ctx.Err() != nil {

@@ -24,7 +24,7 @@ type signalForwarder struct {
 	code   chan int     // the program's exit code; nil before the first reload
 }
 
-func newStandIn(dir string) *signalForwarder {
+func newSignalForwarder(dir string) *signalForwarder {
 	s := &signalForwarder{dir: dir, signals: make(chan os.Signal, 2)}
 	signal.Notify(s.signals, syscall.SIGTERM, syscall.SIGINT)
 	// A handler keeps these from ending the process after the daemon's frame has returned.
@@ -73,7 +73,7 @@ func (s *signalForwarder) reap(orphaned <-chan struct{}) {
 	}
 }
 
-// End returns the program's exit code, given the daemon's. A stand-in first waits for the end of its successors.
+// End returns the program's exit code, given the daemon's. A signal forwarder first waits for the end of its successors.
 func (p *Process) End(code int) int {
 	if p.signalForwarder == nil || p.signalForwarder.code == nil {
 		return code

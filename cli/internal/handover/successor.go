@@ -51,7 +51,7 @@ func (p *Process) spawn(o offer) (_ *successor, err error) {
 		return nil, err
 	}
 	attr := &syscall.ProcAttr{Env: append(os.Environ(), variable+"="+string(text)), Files: files}
-	if p.signalForwarder == nil { // the service manager or the stand-in must see the successor's end
+	if p.signalForwarder == nil { // the service manager or the signal forwarder must see the successor's end
 		attr.Sys = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_PARENT}
 	}
 	pid, err := syscall.ForkExec(p.program, os.Args, attr)
