@@ -86,7 +86,7 @@ func TestWatchThatFails(t *testing.T) {
 }
 
 func TestMissingEventsAreErrors(t *testing.T) {
-	r := new(watching)
+	r := new(watchRun)
 	r.arrived.Store(7)
 	for _, want := range []int64{7, 9} {
 		if err := r.settle(t.Context(), want, 20*time.Millisecond); err != nil {
