@@ -11,4 +11,7 @@
 // without gap or overlap. The storage is the only record of the chain, so a killed agent resumes from a listing.
 //
 // A MySQL manifest has [MySQLFormat]. Its outline has a word SET@WRITER@FIRST@LAST for each [Run], with times in microseconds.
+//
+// Files that are held across a RESET MASTER still leave a gap if the agent may not write in their directory, or if replicated
+// transactions follow the errant FLUSH. Any other failure to link prevents the reset.
 package backup

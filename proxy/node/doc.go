@@ -24,4 +24,11 @@
 //
 // A running TCP stream outlives its login. Deleting the transfer or kicking one of its clients cuts the stream.
 // So does the login of another process of that client. The node that holds the old process's connections cuts them.
+//
+// # HTTP
+//
+// A response during an upload is relayed at once, and the HTTP/1 connection closes after the upload. If the target stops reading
+// after a status of 300 or above, the node discards the rest so that the visitor can read the answer. After a 2xx it resets the
+// visitor. A visitor that stops sending resets the target. In HTTP/2, a complete response or a status of 300 or above ends the
+// upload.
 package node

@@ -8,4 +8,8 @@
 // The stream is mariadb-backup's, or for MySQL a tar archive of the copy that CLONE LOCAL has made.
 //
 // The agents share the schedule through the storage, so backups continue while the keepers are unreachable.
+//
+// The primary's agent audits the archive, and reports a gap that shows twice. The keepers then start a backup, and repeat it
+// after 15 minutes, an hour, and every 4 hours. A stalled storage can make a busy server overwrite its redo log before the
+// backup's patience ends.
 package full

@@ -26,4 +26,12 @@
 // # Examples
 //
 // The comments of route (walk.go) and setPath (mysql_path.go) follow a restore across a failover, GTID by GTID.
+//
+// # Reused GTIDs
+//
+// A write on a replica whose state went backwards is omitted if no other log has it, and the group provably had its GTID first.
+// On MariaDB, another server must have archived the writer's last surviving GTID before the write. On MySQL, the proof is the
+// primary's log or gtid_purged, or a log that went on longer.
+//
+// A MySQL rewind puts one GTID of an invented UUID into gtid_purged, so abandoned replicas get error 13114.
 package history

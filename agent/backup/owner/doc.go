@@ -6,4 +6,7 @@
 // Recovered keepers have a new id, and older archives have no record. An agent then adopts the archive if its server
 // provably continues the archive. Names, addresses and GTIDs prove nothing alone, because a staging copy of the settings
 // produces the same ones. [Assign] is the operator's way around a missing proof.
+//
+// A server continues the archive if it has all transactions of the last primary, or was restored to the end and has no source. A
+// last primary outside the group must also have been silent for 30 s.
 package owner

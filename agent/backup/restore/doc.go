@@ -7,4 +7,7 @@
 //
 //	DIR/.zero-restore/data           the data directory; its files move to DIR after the proof
 //	DIR/.zero-restore/relay.000001   the transactions
+//
+// Like a replica, the replay uses global values where the log lacks a session's. sysdate-is-now and des-key-file are not
+// recorded, and max_allowed_packet is 1 GiB; these matter only for statement-based logging.
 package restore

@@ -8,4 +8,8 @@
 //   - Refusals, counts and later outcomes wait in memory, and share an entry when no switch is running.
 //
 // Only the last way can lose an event, and no operator's change depends on it.
+//
+// Each kind has its own limit, so that refusals cannot displace a change. Buffered events are stored within a minute, and counts
+// of sections within 10 minutes. A started event is followed by an End event with its id, or by the same request again. An agent
+// reports its gRPC calls afterwards, with reportedBy, and loses them if it stops first.
 package events

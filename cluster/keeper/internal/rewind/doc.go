@@ -7,4 +7,8 @@
 //	plan.go     what refuses a rewind
 //	driver.go   the leader's loop
 //	steps.go    the work of each state
+//
+// The check that a replica can be cloned runs in the plan, at the start, after restoring and after swapping. After restoring, the
+// group stays writable until the cause is repaired, but tables that MySQL cannot clone end the rewind. After swapping, 15 s of
+// failures bring the old data back.
 package rewind

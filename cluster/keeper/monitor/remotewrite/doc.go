@@ -15,4 +15,7 @@
 //	TimeSeries    1: repeated Label, sorted by name   2: repeated Sample, oldest first
 //	Label         1: string name                      2: string value
 //	Sample        1: double value                     2: int64 Unix milliseconds
+//
+// After "too old sample", values up to a sixteenth younger than the receiver's limit may be dropped too. An item that is removed
+// while no keeper leads gets no stale marker.
 package remotewrite
