@@ -104,7 +104,7 @@ func (b wakeup) signal() {
 	}
 }
 
-// sleep waits for d or a ring. It returns false once ctx has ended.
+// sleep waits for d or a signal. It returns false once ctx has ended.
 func (b wakeup) sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

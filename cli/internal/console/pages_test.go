@@ -299,7 +299,7 @@ func TestOtherPages(t *testing.T) {
 	b := newBench(t, newFake(6))
 	b.get("switch?id=orders-2").says("No acknowledged write is missing", "37 ms at most", "pager switch/done ok")
 	b.get("switch?id=orders-1").says("has all that any replica had received", "p1 yes 3", "Acknowledge")
-	b.get("switches").says("failover 10.1.0.2:3306 → 10.1.0.1:3306 37 ms + detection", "planned 10.1.0.2:3306 → 10.1.0.1:3306 37 ms 2026")
+	b.get("switches").says("failover 10.1.0.2:3306 → 10.1.0.1:3306 37 ms + detection", "switchover 10.1.0.2:3306 → 10.1.0.1:3306 37 ms 2026")
 	_, s := data[Switch](b.get("api/v1/switch?id=orders-2"))
 	if held := keep(s.Timeline, func(s Step) bool { return s.Held }); held[0].State != "stopping" || held[len(held)-1].State != "recovering" || s.LengthMS != 92 {
 		t.Errorf("the timeline is %+v", s)

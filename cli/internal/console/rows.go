@@ -180,7 +180,7 @@ func (m *rowMaker) replication(g *api.Group, d api.GroupMember, s *Server) (ackn
 	case d.Apart != "":
 		return false, "asynchronous: " + d.Apart
 	case d.Replica == "":
-		return false, "not in the semi-sync set"
+		return false, "not semi-sync"
 	case d.Replica != api.ReplicaMember:
 		return false, d.Replica
 	case g.Degraded != nil:

@@ -30,7 +30,7 @@ import (
 
 var (
 	long     = flag.Bool("long", false, "hold the console to its stated times, and wait for a drill")
-	pictures = flag.String("pictures", "", "directory that gets the screenshots which the manual shows")
+	pictures = flag.String("pictures", "", "directory that gets the screenshots which the manual shows; they need the font Inter (fonts-inter)")
 )
 
 // patience bounds each wait.
