@@ -21,7 +21,8 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// components are the parts of the keeper that fail over MySQL. Each is a package below internal, with its own state and locks.
+// components are the parts of the keeper that manage host groups, trust and listeners. Each is a package below internal, with its own
+// state and locks.
 type components struct {
 	fleet     fleet.Fleet
 	server    *fleet.Server
@@ -58,7 +59,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
 	r.rotation = rotation.New(env)
-	// Two leases let a new leader hear every agent, or miss it, before a hook learns anything.
+	// A finding must last two leases before hooks get it. By then a new leader knows which agents are really silent.
 	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.Findings() })
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),

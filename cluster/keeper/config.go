@@ -29,9 +29,9 @@ type Config struct {
 	Now        func() time.Time // the clock that stamps proposals; time.Now
 	Hooks      []hook.Spec      // this keeper's own, run while it leads
 	Monitor    monitor.Config
-	Trust      *trust.Holder // the keeper's credentials, which it keeps up with the roster; nil: it has none
+	Trust      *trust.Holder // the keeper's certificate and its copy of the roster; nil: it has none
 	JoinCA     func() string // returns the hash of the CA whose key is in the join file, or ""; nil: there is no file
-	DataDir    string        // where the rehearsal writes; empty: nowhere
+	DataDir    string        // where the periodic disk check writes; empty: no such check
 	// StartEvents lets a group that stores nothing yet start its event log, and raise its feature level for that.
 	StartEvents bool
 

@@ -8,13 +8,18 @@
 //
 // # Components
 //
-//	internal/fleet       who is there: connections, heartbeats, proofs of leadership, leases
+//	internal/fleet       proxies and agents: connections, heartbeats, proofs of leadership, leases
 //	internal/replicas    who may have acknowledged a write: recorded replicas, high-water marks, strangers, restarts
 //	internal/switching   planned switches and failovers: the detector, the driver, the choice of a candidate
 //	internal/freeze      host groups whose primary the keepers may have forgotten
 //	internal/configs     publishing, pushing and rolling back configurations
 //	internal/hooks       the delivery of a switch's events to hooks
-//	internal/health      views, problems and metrics
+//	internal/rewind      returning a host group to an earlier point of its archive
+//	internal/rehearsal   periodic checks of each keeper's disk, hooks and routes
+//	internal/roster      the fleet's certificates: enrolment, revocation, the trust mode
+//	internal/rotation    replacing keys and the CA
+//	internal/listeners   the nodes' reports on the ports of transfers
+//	internal/health      views, findings and metrics
 //
 // DESIGN.md has the rules between the components, and the order of their locks.
 //

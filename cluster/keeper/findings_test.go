@@ -13,7 +13,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// briefly words the findings of a view that are no notes as "kind subject: commands".
+// briefly describes the findings of a view that are no notes as "kind subject: commands".
 func briefly(view api.ClusterViewAnswer) (list []string) {
 	for _, f := range view.Findings {
 		if f.Severity != api.SeverityNote {

@@ -14,7 +14,7 @@ import (
 // maxBackground limits concurrent background tasks. The next heartbeat requests skipped work again.
 const maxBackground = 256
 
-// pointOver is where a test may keep this keeper from noticing that its term is over.
+// pointOver is the fault point at which a test may keep this keeper from noticing that its term is over.
 const pointOver = "keeper/lead/over"
 
 // term is the time in which this keeper leads. It owns the background tasks that requests start.

@@ -29,7 +29,7 @@ type beat struct {
 	at      time.Time // zero: no heartbeat came
 }
 
-// hear notes a heartbeat. Only silent adds registrations, so callers cannot grow the table.
+// hear notes a heartbeat of a known registration. Only the method silent adds registrations, so callers cannot grow the table.
 func (b *beats) hear(node api.NodeRef) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

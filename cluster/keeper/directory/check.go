@@ -93,7 +93,7 @@ func checkAddress(what, address string) error {
 	return checkTarget(what, host, port)
 }
 
-// label makes a stranger's text short, and safe for an operator's terminal.
+// label shortens a text that a tunnel client has chosen, and makes it safe for an operator's terminal.
 func label(text string) string {
 	return printable(clip.Valid(text, maxLabel))
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
-// connect judges a user's AuthCode. The right code passes through the log too, so that it cannot overtake the lock.
+// connect checks a user's AuthCode. A correct code goes through the log like a wrong one, so that it cannot succeed ahead of the wrong
+// guesses that lock the client.
 func (f *Feature) connect(ctx context.Context, c *rpc.Request[api.TunnelConnectRequest]) (answer api.TunnelConnectAnswer, err error) {
 	b := c.Body
 	if err := ownNode(c.Caller, b.NodeID); err != nil {

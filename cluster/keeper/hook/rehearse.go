@@ -39,7 +39,7 @@ func (s Spec) Rehearse(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("its receiver cannot be reached: %w", err)
 	}
-	_ = conn.Close() // the connection has shown all that was asked
+	_ = conn.Close() // the check only needed to connect
 	return nil
 }
 

@@ -38,7 +38,7 @@ type upstream struct {
 	at time.Time
 }
 
-// finding words the report of the named zeroproxy.
+// finding describes the report of the named zeroproxy.
 func (u upstream) finding(name string) api.Finding {
 	symptom := "that polls it, but sends no items: its version is not " + u.Speaks + ", or its ProxyConfigFrequency is high"
 	switch {

@@ -82,7 +82,7 @@ func (v view) commitsWouldWait(recipient string) bool {
 		!slices.ContainsFunc(v.group.Datasources, acknowledges)
 }
 
-// operatorsOwn fails for a server whose data only an operator may replace.
+// operatorsOwn refuses an automatic clone into a server whose data only an operator may replace.
 func (v view) operatorsOwn(address string) error {
 	switch s := v.servers[address]; {
 	case !s.alive():

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// doubtWait bounds a request's wait for the heartbeats that end a doubt.
+	// doubtWait bounds how long a request waits for heartbeats that may lift its refusal: see inDoubt.
 	doubtWait = 3 * time.Second
 	doubtLook = 100 * time.Millisecond
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// refused is final for an agent, which then discards its copy. Conditions that may pass have other codes.
+// refused returns the error after which an agent gives up and discards its copy. Temporary conditions need other codes.
 func refused(format string, args ...any) error { return api.Errorf(api.TaskRefused, format, args...) }
 
 // settled fails while the group's primary is in question.
@@ -28,7 +28,8 @@ func (v view) rewinding() error {
 	return refused("rewind %s of host group %s is %s: try again afterwards", v.group.Rewind.ID, v.group.Name, v.group.Rewind.State)
 }
 
-// mayReplace holds the guards of a server's data, except R27, which needs the primary's answer. Nothing overrides them.
+// mayReplace checks that a server's data may be replaced. No option overrides these checks. R27 needs the primary's answer, so
+// primaryHasAll checks it.
 func (v view) mayReplace(address string) error {
 	if err := v.settled(); err != nil {
 		return err

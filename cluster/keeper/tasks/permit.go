@@ -16,7 +16,7 @@ func (f *Feature) permit(ctx context.Context, c *rpc.Request[api.ClonePermitRequ
 	var answer api.ClonePermitAnswer
 	address := c.Caller.Hello.Address
 	state, err := f.decidable(ctx, around(address), func(_ *fsm.State, v view) error {
-		if c.Body.Swap { // the agent holds its turn, and asks again
+		if c.Body.Swap { // the agent holds its role lock meanwhile, and asks again
 			return nil
 		}
 		_, err := v.begin(address, c.Body)

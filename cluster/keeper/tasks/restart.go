@@ -124,7 +124,7 @@ func (s server) restart() *api.TaskReport {
 	return nil
 }
 
-// mayRestart holds the guards of one server's restart.
+// mayRestart checks that one server may restart now.
 func (r restartView) mayRestart(address string, allowLast bool) error {
 	switch {
 	case address == r.primary():
@@ -143,7 +143,7 @@ func (r restartView) mayRestart(address string, allowLast bool) error {
 	return nil
 }
 
-// calm fails unless every server that zero manages is in its place, and no task is in the way.
+// calm fails unless every server that zero manages runs in its role, and no task conflicts with a restart.
 func (r restartView) calm() error {
 	if err := r.settled(); err != nil {
 		return err
@@ -172,7 +172,7 @@ func (r restartView) unable(address string) string {
 	return fmt.Sprintf("the agent of %s cannot start its server: it needs --clone-start-command, and a version that knows restarts", address)
 }
 
-// unsettled says why a server is not in its place, or "". A replica must have applied reach.
+// unsettled says why a server does not run in its role, or returns "". A replica must have applied the position reach.
 func (r restartView) unsettled(address string, reach gtid.Set) string {
 	s := r.servers[address]
 	switch {

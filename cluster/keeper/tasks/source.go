@@ -62,7 +62,7 @@ func (v view) backupSource(named string) (string, error) {
 }
 
 // source returns the best server to copy. A backup has no recipient.
-// unable gives the job's own objection to a server.
+// unable says why a server cannot serve this kind of task, or returns "".
 func (v view) source(job, named, recipient string, unable func(address string, s server) string) (string, error) {
 	candidates := v.group.Datasources
 	if named != "" {

@@ -10,8 +10,8 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 )
 
-// fanoutBreath is how many members the reader serves before it yields the processor.
-const fanoutBreath = 16
+// yieldEvery is how many members the reader serves before it yields the processor.
+const yieldEvery = 16
 
 // fanout is a set of watches that are up to date. One member, the reader, serves all while the others
 // sleep. A member that would block the reader is dismissed and catches up alone.
@@ -167,7 +167,7 @@ func (c *fanout) each(f func(*follower) bool) {
 		if w := c.members[i]; !f(w) {
 			c.dismiss(w)
 		}
-		if i%fanoutBreath == fanoutBreath-1 {
+		if i%yieldEvery == yieldEvery-1 {
 			runtime.Gosched()
 		}
 	}

@@ -52,7 +52,7 @@ func (pub *Publisher) deliver(ctx context.Context, term uint64, cluster, id, of 
 	return list
 }
 
-// deliverTo waits for its turn with the proxy.
+// deliverTo pushes a version to one proxy, after any other delivery to that proxy has ended.
 func (pub *Publisher) deliverTo(ctx context.Context, term uint64, row *fsm.Proxy, id, of string) delivery {
 	key := fleet.ProxyKey(row.Cluster, row.ID)
 	d := delivery{ack: api.ProxyAck{ID: row.ID}}

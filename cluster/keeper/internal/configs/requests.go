@@ -99,7 +99,7 @@ func (pub *Publisher) rollback(ctx context.Context, c *rpc.Request[api.ConfigRol
 	return answer, published(id, err)
 }
 
-// published adds to an error that the version is live anyway.
+// published wraps an error to say that the version went live in spite of it.
 func published(id string, err error) error {
 	if err == nil {
 		return nil

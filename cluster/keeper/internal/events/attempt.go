@@ -21,13 +21,13 @@ const (
 	outcomeUnknown = "unknown"
 )
 
-// progress is how much of a request the log has.
+// progress says how much of a request the event log has recorded.
 type progress uint8
 
 const (
 	unrecorded progress = iota
 	inDoubt             // a proposal carried the event, and its outcome is unknown
-	announced           // the event says "started", and the outcome is still owed
+	announced           // the event says "started", and the outcome must still be recorded
 	recorded            // in the entry of its change
 	handedOver          // to a switch, whose end the state machine records
 )
@@ -123,7 +123,8 @@ func (a *attempt) finish(req *wire.Request, err error) {
 	case a.progress == unrecorded && err != nil:
 		e.Cause.Kind, e.Outcome = fsm.EventRefusal, outcomeRefused
 	case a.progress == unrecorded:
-		// A join has the state machine's event, and is repeated at each start. Without a proposal, a thaw was a preview and an enrolment a retry.
+		// These need no event here. The state machine records a join itself, and keepers repeat the request at each start. A thaw that
+		// proposed nothing was a preview, and such an enrolment was a retry.
 		if _, again, _ := propose.Replied(l.store.State(), req); again || slices.Contains([]string{api.KeeperJoin, api.GroupThaw, api.TrustEnrol}, req.Name) {
 			return
 		}
@@ -138,7 +139,7 @@ func (a *attempt) finish(req *wire.Request, err error) {
 	l.backlog.add(e)
 }
 
-// explain words an error for an event. Most messages stay out, because they may quote the body. The roster's refusals quote only names.
+// explain describes an error for an event. Most messages stay out, because they may quote the body. The roster's refusals quote only names.
 func explain(request string, err error) string {
 	switch code, msg := api.CodeOf(err); {
 	case strings.HasPrefix(request, "Trust") && slices.Contains([]api.Code{api.Conflict, api.BadJoinToken, api.KeyMissing}, code):

@@ -11,14 +11,14 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// paces gives each kind the longest time between two of its log entries. The pause begins below a round, and doubles while
-// events keep coming. Changes do not wait.
+// paces gives each kind of event the longest pause between two of its log entries. The pause starts shorter than a round, and doubles
+// while events keep coming, so that a flood costs few entries. Events of changes are written without a pause.
 var paces = map[string]time.Duration{fsm.EventChange: 0, fsm.EventRoutine: time.Minute, fsm.EventRefusal: time.Minute, fsm.EventSections: 10 * time.Minute}
 
 // Bounds of the events that wait. Further events are only counted.
 const (
 	maxChanges   = 100
-	maxDistinct  = 16 // of another kind; proved and unproved callers each have so many, so that strangers hide no known caller
+	maxDistinct  = 16 // of any other kind; counted apart for callers with and without a certificate, so that the latter cannot displace the former
 	maxPerSource = 8
 )
 

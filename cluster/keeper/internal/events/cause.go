@@ -15,9 +15,9 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// subjects lists the members of each changing request's body that its event may show. No other member leaves the body.
-// "a.b" is a member of a member, and of a list of nameless objects the event has the length. The member "reason" or "comment"
-// becomes the event's detail.
+// subjects lists, for each request that changes something, the JSON members that its event may show. All other members stay out of the
+// event, because they may hold secrets. "a.b" is the member b of a. For a list of objects without names, the event shows the list's
+// length. The member "reason" or "comment" becomes the event's detail.
 var subjects = map[string]string{
 	api.MemberRemove:   "member",
 	api.LeaderTransfer: "to",
@@ -116,8 +116,8 @@ func causeOf(who wire.Principal, req *wire.Request) fsm.Cause {
 	return c
 }
 
-// members returns the text of each path in a body. It decodes into a struct, as handlers do. A member that comes twice or in
-// another case then reads here as it does there.
+// members returns the text of each path in a body. It decodes into a struct, as handlers do, so that the event shows the value that
+// the handler used even if a member comes twice or in different letter case.
 func members(body []byte, paths []string) []string {
 	values := make([]string, len(paths))
 	if len(paths) == 0 {
@@ -188,7 +188,7 @@ func (m *member) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// pair quotes a value that could pass for further pairs.
+// pair formats a key and its value. It quotes a value that a reader could mistake for further pairs.
 func pair(key, value string) string {
 	value = clip.Marked(value, maxValue)
 	if strings.ContainsFunc(value, func(r rune) bool { return r == ' ' || r == '"' || r == '=' || !unicode.IsPrint(r) }) {

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	round     = time.Second     // between two looks at the backlog
+	round     = time.Second     // between two checks of the backlog
 	flushTime = 5 * time.Second // for one entry, or one report to the leader
 	// reportSize is how many events fit into one frame, even if JSON escapes every byte of their texts.
 	reportSize = 16

@@ -129,7 +129,7 @@ func shown(e *fsm.Event) api.Event {
 	}
 }
 
-// stored reverses shown.
+// stored converts an event from its form in the API to its form in the state machine.
 func stored(e api.Event) fsm.Event {
 	return fsm.Event{
 		Cause: fsm.Cause{Kind: e.Kind, Role: e.Role, Name: e.Name, Proved: e.Proved, From: e.From, Request: e.Request, Subject: e.Subject, Detail: e.Detail},

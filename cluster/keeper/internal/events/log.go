@@ -45,8 +45,8 @@ func (l *Log) Lead(context.Context, uint64) {}
 
 func (l *Log) started() bool { return l.store.State().FeatureLevel() >= fsm.EventLevel }
 
-// startsUnasked reports whether the log may raise the feature level by itself. That closes the way back to an older program,
-// which only a group without any data does not need.
+// startsUnasked reports whether the log may raise the feature level without an operator's request. A higher level prevents a
+// downgrade, so only a keeper group that stores no data yet does that.
 func (l *Log) startsUnasked() bool {
 	s := l.store.State()
 	return l.startsNew && s.FeatureLevel() == fsm.BaseLevel && s.SectionCount() == 0 && len(s.Configs("")) == 0 &&

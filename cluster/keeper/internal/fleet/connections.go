@@ -19,7 +19,7 @@ type Connections struct {
 	log   hclog.Logger
 	names *Names
 
-	mu   sync.Mutex                        // a leaf
+	mu   sync.Mutex                        // no other lock is taken while it is held
 	open map[name]map[string]*wire.Invoker // by incarnation
 }
 

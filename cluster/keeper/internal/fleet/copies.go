@@ -29,7 +29,8 @@ func (n *Names) RefuseCopies(handlers wire.Handlers) {
 	}
 }
 
-// refuseCopy notes no twin, because the caller may be a reload's successor that has sent no heartbeat yet.
+// refuseCopy refuses a request from a process that does not hold its name. It records no [Twin], because the caller may be the new
+// process of a reload that has sent no heartbeat yet.
 func (n *Names) refuseCopy(ctx context.Context, who wire.Principal, request string) error {
 	if who.Role != api.RoleProxy && who.Role != api.RoleAgent {
 		return nil

@@ -1,7 +1,7 @@
-// Package fleet knows who is there: the proxies and agents, their connections, their last heartbeats and their leases.
+// Package fleet tracks the proxies and agents: their connections, their last heartbeats and their leases.
 //
-// A [Fleet] is five parts, which share no lock. Other components take the parts that they need. The [Server] answers
-// heartbeats, and hands their news to the components that act on it.
+// The parts of a [Fleet] share no lock. Other components take the parts that they need. The [Server] answers heartbeats, and passes
+// each to the components that act on it.
 //
 //	connections.go       the command connections, and orders over them
 //	presence.go          the last heartbeats, and how long ago they came

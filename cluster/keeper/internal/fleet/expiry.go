@@ -36,7 +36,7 @@ func (v *Voters) watch(ctx context.Context, term uint64) {
 	}
 }
 
-// expiry is a command that is due while silent returns least or more.
+// expiry is a command that marks a process as lost or removes it. It is due only while silent() >= least.
 type expiry struct {
 	command fsm.Command
 	silent  func() time.Duration
@@ -67,7 +67,7 @@ func (v *Voters) expired(state *fsm.State) []expiry {
 		age := silent()
 		out := v.leases.proxyLeftAnywhere(state, row) == 0 // R5
 		switch {
-		case row.IsInstance() && out && age > v.times.Lease: // nobody misses it; a process that comes back is listed again
+		case row.IsInstance() && out && age > v.times.Lease: // no operator needs to see this row, and a process that comes back is listed again
 			v.env.Log.Info("silent process of a reload removed", "cluster", row.Cluster, "proxy", row.ID, "silent", age.Round(time.Millisecond))
 			list = append(list, expiry{&fsm.RemoveProxy{Cluster: row.Cluster, ID: row.ID, From: row.Status}, silent, v.times.Lease})
 		case row.Status == fsm.StatusUp && age >= v.times.LostAfter:

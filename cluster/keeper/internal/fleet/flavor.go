@@ -19,8 +19,9 @@ func Foreign(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) string {
 	return ""
 }
 
-// withoutPart returns a heartbeat as the keepers' decisions read it. A foreign server is unfit and unsupported, has no
-// positions, and offers no tasks. An older agent may call a running MySQL server dead, so that word does not count.
+// withoutPart rewrites the heartbeat of a server that [Foreign] excludes, so that no decision relies on that server: it is unfit and
+// unsupported, has no positions, and offers no tasks. A report that it is dead is ignored too, because an older agent may say that of
+// a running MySQL server.
 func withoutPart(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) api.AgentHeartbeatRequest {
 	if g == nil {
 		return beat

@@ -19,7 +19,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 	if row := cmp.Or(callersRows(state, who)); row != nil {
 		answer.Status, answer.Instance = row.Status, row.IsInstance()
 		listed = row.Status != fsm.StatusUnreg && !leaving
-		if listed && answer.Instance != beat.Beside { // the name is about to pass
+		if listed && answer.Instance != beat.Beside { // a reload is about to move the name to the new process
 			answer.IntervalMS = max(s.times.HeartbeatInterval.Milliseconds()/8, 1)
 		}
 	}
@@ -105,7 +105,7 @@ func (s *Server) mayShowPhantoms(g *fsm.HostGroup) bool {
 	}
 	beat := s.fleet.Presence.Agent(g.Datasources[g.Writable])
 	verdict, held := s.Replicas.Admission(g)
-	// The heartbeat that ends a death is stored before the replicas are asked about it.
+	// When the server is back, its first heartbeat is stored before the leader has compared it with the replicas.
 	unjudged := beat.Restart != nil && beat.Primary == beat.Address && verdict.Started != beat.Started
 	return held || beat.Dead || unjudged
 }

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// maxInstances bounds the processes of one proxy beside the one that has its name.
+	// maxInstances bounds the instances of one proxy. During a reload a proxy has several processes. One is listed under the proxy's name,
+	// and each other under an id of its own, as an instance.
 	maxInstances = 8
 	// reloadLevel is the feature level of the first release that lists instances. They need no new command, so the level does not rise.
 	reloadLevel = 13
@@ -42,7 +43,7 @@ func (v *Voters) Named(state *fsm.State, cluster string) []*fsm.Proxy {
 	return slices.DeleteFunc(v.Active(state, cluster), (*fsm.Proxy).IsInstance)
 }
 
-// Passing reports whether a proxy's name is on its way to a successor that already serves the proxy's clients.
+// Passing reports whether a reload's new process already serves the proxy's clients, but is still listed as an instance.
 func (v *Voters) Passing(state *fsm.State, p *fsm.Proxy) bool {
 	return slices.ContainsFunc(instancesOf(state, p.Cluster, p.ID), func(heir *fsm.Proxy) bool {
 		beat := v.presence.Proxy(heir)
@@ -73,7 +74,8 @@ func (s *Server) staysBeside(ctx context.Context, who wire.Principal, beat api.P
 	state := s.env.Store.State()
 	named, instance := callersRows(state, who)
 	if instance != nil {
-		// R5: a predecessor's late heartbeat must not unlist its instance, because the name may be passing on the strength of it.
+		// R5: a late heartbeat of the old process must not remove its instance. The new process may be taking the name right now, and switches
+		// then find the old process only by that instance.
 		if last := s.fleet.Presence.Proxy(instance); last.Beside && last.Seq > beat.Seq {
 			return true
 		}

@@ -20,7 +20,7 @@ const (
 	twinMemory = 5 * time.Second
 	// maxTwins bounds the twins that are remembered.
 	maxTwins = 1000
-	// holderLook is the pause between two looks at a holder that may be gone.
+	// holderLook is the pause between two checks of a name's holder that may be gone.
 	holderLook = 20 * time.Millisecond
 )
 
@@ -55,7 +55,7 @@ type Names struct {
 	// yields reports whether a name's holder has handed its ports over, and needs the name no more.
 	yields func(name) bool
 
-	mu      sync.Mutex // a leaf
+	mu      sync.Mutex // no other lock is taken while it is held
 	since   time.Time  // the term's start
 	holders map[name]holder
 	twins   map[claimant]Twin
@@ -87,7 +87,7 @@ func (n *Names) holderOf(of name) holder {
 	return n.lookup(of)
 }
 
-// lookup needs the lock.
+// The caller of lookup must hold the lock.
 func (n *Names) lookup(of name) holder {
 	if h, ok := n.holders[of]; ok {
 		return h
@@ -113,7 +113,7 @@ func (n *Names) claim(ctx context.Context, who wire.Principal, refused bool) err
 			if (twin || refused) && silent < n.lease || inv != nil && n.answers(ctx, inv) {
 				return n.refuse(who, inv)
 			}
-			if silent < n.patience(c.role, h, inv) || inv != nil && ctx.Err() != nil { // a ping that was given up says nothing
+			if silent < n.patience(c.role, h, inv) || inv != nil && ctx.Err() != nil { // a ping that was cancelled does not show that the holder is gone
 				if !wait.Sleep(ctx, holderLook) {
 					return api.Errorf(api.NotReady, "the previous %s %s may still run: %v", c.role, c.id, ctx.Err())
 				}

@@ -42,7 +42,7 @@ type agentEntry struct {
 	before, appliedBefore string    // GTID positions in the previous heartbeat
 	moved                 time.Time // when the received position last changed
 
-	shut      bool      // the server answers, and is read-only
+	shut      bool      // the server is running and read-only
 	confirmed api.Stamp // an order below this stamp made the server writable
 }
 
@@ -122,7 +122,7 @@ func (p *Presence) Agent(address string) AgentBeat {
 	}
 }
 
-// contact needs the lock.
+// The caller of contact must hold the lock.
 func (p *Presence) contact(at time.Time, heard bool) Contact {
 	if !heard {
 		at = p.since

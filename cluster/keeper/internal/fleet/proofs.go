@@ -62,7 +62,7 @@ func (p *Proofs) await(ctx context.Context, urgent bool) error {
 // errTermOver answers heartbeats at the end of a term. Waiting would keep their senders from the next leader.
 var errTermOver = api.Errorf(api.NoLeader, "this keeper does not lead any more")
 
-// begins opens a term.
+// begins lets heartbeats wait for proofs. It is called at the start of a term.
 func (p *Proofs) begins() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

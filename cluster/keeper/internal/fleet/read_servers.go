@@ -59,7 +59,7 @@ func unfitForReads(g *fsm.HostGroup, apart string, beat AgentBeat) string {
 	return ""
 }
 
-// unlikePrimary says why a sound replica would answer a read otherwise than the primary, or returns "".
+// unlikePrimary says why a healthy replica could answer a read differently from the primary, or returns "".
 func unlikePrimary(primary, replica AgentBeat) string {
 	if !primary.Fresh() || primary.Clients == nil {
 		return "the primary's agent is silent"

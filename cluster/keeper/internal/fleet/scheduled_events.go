@@ -7,8 +7,8 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 )
 
-// eventsToWake lists the scheduled events that ran on a former primary and that replication disabled on this one. For each
-// event, the latest former primary on which the event was not asleep decides.
+// eventsToWake lists the scheduled events that ran on a former primary and that replication disabled on this one. An event that
+// replication had disabled on a former primary too says nothing of the operator's wish, so the primary before that one decides.
 func (s *Server) eventsToWake(state *fsm.State, g *fsm.HostGroup) []string {
 	primary := g.Datasources[g.Writable]
 	beat := s.fleet.Presence.Agent(primary)

@@ -42,7 +42,8 @@ type adoption struct {
 // (R25). Every agent must answer, because a silent agent's server may be the primary. seen holds the proxies' highest
 // stamps.
 //
-// A second agent or a proxy must confirm a commit. Orders of its generation went to the candidate, the other replicas and every proxy.
+// A second agent or a proxy must confirm a commit, so that one wrong report cannot choose the primary. The orders of a real commit
+// went to the candidate, the other replicas and every proxy.
 func adopt(g *fsm.HostGroup, reports []agentReport, seen []api.Stamp) adoption {
 	a := adoption{primary: g.Datasources[g.Writable], committed: g.Committed, generation: max(g.Generation, g.Heard), reason: "no agent knows of a later commit than the record"}
 	var best []agentReport // of the highest commit

@@ -97,7 +97,7 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 	return answer, err
 }
 
-// viewReports lists each agent's idea of the primary, and its server's position.
+// viewReports lists which server each agent takes for the primary, and the position of the agent's own server.
 func viewReports(reports []agentReport) []api.GroupWitness {
 	var most gtid.Set
 	for _, w := range reports {

@@ -15,8 +15,8 @@ func checkHooks(state *fsm.State, out *report) {
 	}
 }
 
-// failedHooks words the failures that nobody has acknowledged. A switch that is done outdates the earlier ones of its
-// group, because its hooks ran for a newer primary.
+// failedHooks describes the hook failures that nobody has acknowledged. Failures from before the group's last completed switch are
+// left out, because the hooks have since run for a newer primary.
 func failedHooks(records []*fsm.Switch) (list []api.Finding) {
 	newest := map[string]uint64{}
 	for _, s := range records {

@@ -39,7 +39,8 @@ func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report)
 	out.add(f)
 }
 
-// withFailover adds the failover that the keepers would accept. One that gives up writes takes a decision, so only the remedy names it.
+// withFailover adds the failover command that the keepers would accept. A failover that loses writes needs an operator's decision, so
+// it appears only in the remedy's text, and not among the commands.
 func (r *Reporter) withFailover(state *fsm.State, g *fsm.HostGroup, f api.Finding) api.Finding {
 	if g.OpenSwitch != "" {
 		return f.Advise("Switch %s is under way. `%s` shows how far it is.", g.OpenSwitch, finding.Zeroctl("switch", "show", g.OpenSwitch).Shell)

@@ -78,7 +78,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	return out.list
 }
 
-// identity tells one finding from all others.
+// identity is the key by which findings are deduplicated.
 type identity struct{ kind, subject, group string }
 
 func identityOf(f api.Finding) identity { return identity{f.Kind, f.Subject, f.Group} }

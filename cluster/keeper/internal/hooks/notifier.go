@@ -79,7 +79,8 @@ func (n *Notifier) Lead(ctx context.Context, term uint64) {
 	}
 }
 
-// resume takes over what earlier leaders told the hooks. Those findings stand until this leader has missed them for long enough.
+// resume loads the findings that earlier leaders sent to the hooks. They stay raised until this leader has not seen them for the
+// settle time.
 func (n *Notifier) resume(notices []*fsm.Notice) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -7,7 +7,8 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// sightings debounce findings. They count looks, not time, so that a paused keeper settles nothing. The keys name no hook.
+// sightings debounce findings. They count checks instead of time, so that a pause of the keeper neither raises nor clears a finding.
+// They are shared by all hooks, so the keys' hook names are empty.
 type sightings map[fsm.NoticeKey]*sighting
 
 type sighting struct {
@@ -17,8 +18,8 @@ type sighting struct {
 	standing     bool
 }
 
-// look takes the current findings, without the notes. A finding stands once it was seen in looksPerSettle looks, and ends
-// when as many looks in a row have missed it. A finding that flaps thus stands, and stays.
+// look counts one check of the current findings, and ignores notes. A finding is raised once looksPerSettle checks have seen it, and
+// cleared when as many checks in a row have not. A finding that flaps is thus raised once, and stays raised.
 func (all sightings) look(list []api.Finding, now time.Time) {
 	for _, s := range all {
 		s.missed++
@@ -42,7 +43,7 @@ func (all sightings) look(list []api.Finding, now time.Time) {
 	}
 }
 
-// assume lets a finding stand that an earlier leader has raised.
+// assume marks a finding as raised, because an earlier leader has raised it.
 func (all sightings) assume(n fsm.Notice) {
 	n.Key.Hook = ""
 	all[n.Key] = &sighting{since: n.Since, standing: true}

@@ -43,7 +43,7 @@ func forbiddenTargets(state *fsm.State, current map[api.NodeRef]*reports) (list 
 	return list
 }
 
-// unreachableNodes names one witness for each node.
+// unreachableNodes reports each node that other nodes cannot reach, and names one of those others.
 func unreachableNodes(state *fsm.State, current map[api.NodeRef]*reports) (list []api.Finding) {
 	found := map[string]bool{}
 	for _, from := range slices.SortedFunc(maps.Keys(current), func(a, b api.NodeRef) int { return cmp.Compare(a.NodeID, b.NodeID) }) {

@@ -73,7 +73,7 @@ func (r *Registry) prune() {
 	}
 }
 
-// counts reports whether a node speaks for the listener of a transfer that exists.
+// counts reports whether a transfer exists, and the node is the one to report on its listener.
 func counts(state *fsm.State, node string, s api.ListenerState) bool {
 	t := state.Transfer(s.Transfer)
 	if t == nil || t.Index != s.Created || !hasPort(t) {
@@ -86,7 +86,7 @@ func counts(state *fsm.State, node string, s api.ListenerState) bool {
 	return client != nil && client.Login.NodeID == node && client.Login.Epoch == s.Epoch
 }
 
-// targetCounts reports whether a node speaks for the target client of a transfer that exists.
+// targetCounts reports whether a transfer exists, and the node is the one to report on its target client.
 func targetCounts(state *fsm.State, node string, s api.TargetState) bool {
 	t := state.Transfer(s.Transfer)
 	if t == nil || t.Index != s.Created {
@@ -179,7 +179,7 @@ func (r *Registry) list(ctx context.Context, c *rpc.Request[api.ListenerListRequ
 	return answer, nil
 }
 
-// targetOf returns the status of a transfer's target. It needs r.mu.
+// targetOf returns the status of a transfer's target. The caller holds r.mu.
 func (r *Registry) targetOf(state *fsm.State, t *fsm.Transfer) string {
 	var n *fsm.Node
 	if client := state.Client(t.TargetClient); client != nil {
@@ -197,7 +197,7 @@ func (r *Registry) targetOf(state *fsm.State, t *fsm.Transfer) string {
 	return api.TargetOnline
 }
 
-// listenersOf returns the listening client's port, or that of each online node. It needs r.mu.
+// listenersOf returns the listening client's port, or that of each online node. The caller holds r.mu.
 func (r *Registry) listenersOf(state *fsm.State, t *fsm.Transfer) (list []api.Listener) {
 	if t.ListenClient == "" {
 		for _, n := range state.Nodes() {

@@ -1,4 +1,5 @@
 // Package rehearsal tries, without harm, what a keeper needs once it leads: its disk and its hooks.
 //
-// Every keeper rehearses, because a follower leads next. The leader asks the others for their results, and words them.
+// Every keeper runs these checks, because any follower may become the leader. The leader collects the results, and turns them into
+// findings.
 package rehearsal

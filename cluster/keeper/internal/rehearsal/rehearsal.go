@@ -72,12 +72,12 @@ func (r *Runner) report() *api.Rehearsal {
 	return report
 }
 
-// switching reports whether a switch holds writes. Its log entries then have the disk to themselves.
+// switching reports whether a switch holds writes. The checks then pause, so that they do not delay the switch's log entries.
 func (r *Runner) switching() bool {
 	return slices.ContainsFunc(r.Env.Store.State().Groups(), func(g *fsm.HostGroup) bool { return g.OpenSwitch != "" && !g.Open() })
 }
 
-// tryDisk writes to the volume. In calm times the log may get no entry for days.
+// tryDisk writes to the data volume. An idle keeper may write no log entry for days, and would not notice a broken disk.
 func (r *Runner) tryDisk(context.Context) ([]api.Finding, error) {
 	if err := durable.Probe(r.Dir); err != nil {
 		return []api.Finding{finding.KeeperDisk.New("it could not store the steps of a failover: %v", err)}, nil
@@ -85,7 +85,7 @@ func (r *Runner) tryDisk(context.Context) ([]api.Finding, error) {
 	return nil, nil
 }
 
-// hookCheck tries a webhook seldom, because its receiver may be another's service.
+// hookCheck checks one hook. It connects to a webhook only rarely, because the receiver may be a third party's service.
 func hookCheck(spec hook.Spec) drill.Check {
 	return drill.Check{Name: "hook " + spec.Name, Seldom: spec.URL != "", Try: func(ctx context.Context) ([]api.Finding, error) {
 		switch err := spec.Rehearse(ctx); {

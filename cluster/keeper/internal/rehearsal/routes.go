@@ -17,7 +17,7 @@ type Keeper struct {
 
 // answers holds the other keepers' latest answers, by id. A failed question removes the answer.
 type answers struct {
-	mu   sync.Mutex // a leaf
+	mu   sync.Mutex // no other lock is taken while it is held
 	term time.Time  // when this keeper began to lead
 	last map[string]answer
 }

@@ -32,7 +32,7 @@ func (v recordView) degraded() *fsm.SetDegraded {
 	return nil
 }
 
-// stuck is why commits wait in vain, empty when they do not.
+// stuck says why the primary's commits get no semi-sync acknowledgement, or returns "".
 func (v recordView) stuck() string {
 	s := v.beats[v.primary].SemiSync
 	if !v.beats[v.primary].Fresh() || !s.Managed || s.Waiting == 0 || time.Duration(s.WaitMS)*time.Millisecond < ackStuck {
@@ -59,7 +59,7 @@ func (v recordView) caughtUp() string {
 	return ""
 }
 
-// Stuck says why a group's commits wait in vain, or returns "".
+// Stuck says why a group's commits get no semi-sync acknowledgement, or returns "".
 func (r *Record) Stuck(state *fsm.State, g *fsm.HostGroup) string {
 	return r.viewRecord(state, g).stuck()
 }

@@ -15,7 +15,7 @@ import (
 // handsOffWait bounds an operator's wait for a replica to leave the record. A few heartbeats are enough.
 const handsOffWait = 15 * time.Second
 
-// groupHandsOff takes a replica out of zero's hands, or gives it back. It answers when the operator may change the server.
+// groupHandsOff makes zero stop managing a replica, or manage it again. It answers when the operator may change the server.
 func (r *Record) groupHandsOff(ctx context.Context, c *rpc.Request[api.GroupHandsOffRequest]) (rpc.None, error) {
 	if err := r.Env.Leads(); err != nil {
 		return rpc.None{}, err
@@ -47,7 +47,7 @@ func (r *Record) groupHandsOff(ctx context.Context, c *rpc.Request[api.GroupHand
 	return rpc.None{}, r.awaitHandsOff(ctx, body.HostGroup, body.Address)
 }
 
-// mayTake holds the guards that need heartbeats. The state machine has the others.
+// mayTake runs the checks for hands-off that need heartbeats. The state machine runs the others.
 func (v recordView) mayTake(address string) error {
 	refused := func(format string, args ...any) error { return api.Errorf(api.InvalidSwitch, format, args...) }
 	cloning := func(t api.TaskReport) bool { return t.Kind == api.TaskClone && t.State == api.TaskRunning }

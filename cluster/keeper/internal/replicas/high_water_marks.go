@@ -33,7 +33,8 @@ type highestPosition struct {
 	at       time.Time // when the server last reported
 }
 
-// reign names the time since the last commit, or since the primary lost its history.
+// reign identifies the period in which a group's positions can be compared. A new one begins when a switch commits, or when the
+// primary's history is deleted.
 type reign struct {
 	group            string
 	committed, began uint64
@@ -53,7 +54,7 @@ func (r *highestPositions) forget(address string) {
 	delete(r.of, address)
 }
 
-// note updates a server's receipt. It ignores a replica's own writes, and writes from another source or reign.
+// note raises a server's highest position. It ignores a replica's own writes, and writes from another source or reign.
 // A replica's unreadable position makes its mark unknown for the rest of the reign.
 func (r *highestPositions) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 	primary := g.Datasources[g.Writable]
@@ -124,7 +125,8 @@ func AddMark(list []fsm.Received, address string, had gtid.Set) []fsm.Received {
 	return list
 }
 
-// Missing describes the marked transactions that has lacks, and which servers had them. It is empty only if has covers every mark.
+// Missing describes the marked transactions that are not in the set has, and which servers had them. It is empty only if that set
+// covers every mark.
 func Missing(marks []fsm.Received, has gtid.Set) string {
 	if err := has.Err(); err != nil {
 		return fmt.Sprintf("what is left cannot be read (%v)", err)

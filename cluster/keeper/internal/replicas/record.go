@@ -157,7 +157,7 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, handovers map[st
 	if g.Rewind.Disturbs() || g.Rewind.Undecided() && g.Rewind.Holds() {
 		return nil // R17, as during a switch
 	}
-	last := r.highestPositions.last(g.Datasources[g.Writable]) // before the heartbeats: beside a newer receipt, a position would seem to have fallen
+	last := r.highestPositions.last(g.Datasources[g.Writable]) // read before the heartbeats: compared with a newer mark, their position would seem to have fallen
 	v := r.viewRecord(state, g)
 	v.handovers = handovers
 	if c := v.degraded(); c != nil {

@@ -71,7 +71,7 @@ func (f restartFacts) judge() restartVerdict {
 	return v
 }
 
-// shortBy describes the transactions of want that has lacks. It is empty only if has covers want.
+// shortBy describes the transactions that are in the set want and not in the set has. It is empty only if there are none.
 func shortBy(has, want gtid.Set) string {
 	short := want.Minus(has)
 	if short.IsMySQL() {

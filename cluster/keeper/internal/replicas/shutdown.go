@@ -17,8 +17,8 @@ import (
 // A MySQL server that shuts down answers OK to the commits that still wait for a replica. So every transaction in its closed
 // binary log counts as acknowledged, until a recorded replica has it (R32).
 
-// afterShutdown returns what a group owes after one more shutdown. A later log includes an earlier one, unless the
-// server was restored in between.
+// afterShutdown returns the transactions that count as acknowledged after one more shutdown. A later log includes an earlier one,
+// unless the server was restored in between.
 func afterShutdown(owed, closedLog string) string {
 	if closedLog == "" {
 		return owed

@@ -18,7 +18,7 @@ import (
 // A stranger is a server outside the record that acknowledges the primary's commits (R28). A failover cannot ask it, and it
 // may have the only copy of an acknowledged write.
 
-// These stand in the mark when the primary itself confirmed commits that no replica had acknowledged.
+// A mark has one of these texts in place of host names when the primary itself confirmed commits that no replica had acknowledged.
 const (
 	releasingKill    = "a KILL on the primary"
 	releasingSetting = "the primary with semi-sync off"
@@ -29,7 +29,7 @@ func IsRelease(mark fsm.Stranger) bool {
 	return mark.Hosts == releasingKill || mark.Hosts == releasingSetting
 }
 
-// StrangerDeed says what a mark records.
+// StrangerDeed says who confirmed commits without a recorded replica, according to the mark.
 func StrangerDeed(mark fsm.Stranger) string {
 	if mark.Hosts == releasingSetting {
 		return "semi-sync was off on the primary, so clients may have got OK for unreplicated writes"

@@ -31,14 +31,14 @@ type Driver struct {
 	// Silence is how long writes wait for a silent agent before the rewind is undone. It outlasts a restart of the agent.
 	Silence time.Duration
 
-	driven sync.Map // the names of the groups that have a driver
+	driven sync.Map // the names of the groups for which drive runs
 	waits  sync.Map // by group: what its last round waited for
 }
 
 // New returns the Driver.
 func New(needs Needs) *Driver { return &Driver{Needs: needs, Silence: 15 * time.Second} }
 
-// Lead gives a driver to each group that has work.
+// Lead runs drive for each group that has work.
 func (d *Driver) Lead(ctx context.Context, term uint64) {
 	var drivers sync.WaitGroup
 	defer drivers.Wait()
@@ -108,7 +108,7 @@ func (d *Driver) advance(ctx context.Context, term uint64, g *fsm.HostGroup, ste
 	return nil
 }
 
-// stray is an agent's running rewind that the record has given up.
+// stray is a rewind that an agent still runs, although the keepers have ended it or are undoing it.
 type stray struct{ address, id string }
 
 func wanted(g *fsm.HostGroup, id string) bool {

@@ -105,7 +105,8 @@ func unable(servers []api.RewindServer) string {
 	return strings.Join(list, "; ")
 }
 
-// agentsReady does not wait for a silent replica. The record keeps that server out when it returns (R31).
+// agentsReady checks that the group's agents can take part in a rewind. It ignores a silent replica, because the record keeps that
+// server out when it returns (R31).
 func (d *Driver) agentsReady(g *fsm.HostGroup, restored string) error {
 	for _, address := range g.Datasources {
 		switch beat := d.Presence.Agent(address); {
@@ -135,7 +136,7 @@ func (d *Driver) proxiesReady(state *fsm.State, g *fsm.HostGroup) error {
 	return nil
 }
 
-// plan changes nothing.
+// plan shows what a rewind would do, and changes nothing.
 func (d *Driver) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest]) (answer api.RewindPlanAnswer, err error) {
 	state, g, err := d.current(ctx, c.Body.HostGroup)
 	if err != nil {

@@ -137,8 +137,8 @@ type refusal struct {
 	first, last time.Time
 }
 
-// confirm holds back a step that closes writes or passes the commit point, unless writes could open again.
-// While the group serves, the restored data waits for a repair. Held writes wait only as long as for a silent agent.
+// confirm delays a step that closes writes or passes the commit point, until the agents expect the rebuilds that reopening needs to
+// work. While the group still serves, the step waits for an operator's repair. Once writes are held, it waits at most Driver.Silence.
 func (r round) confirm(ctx context.Context, step outcome) outcome {
 	if step.To != fsm.RewindStopping && step.To != fsm.RewindCommitting {
 		return step

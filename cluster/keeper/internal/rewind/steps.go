@@ -37,7 +37,7 @@ func next(state string) outcome { return outcome{AdvanceRewind: fsm.AdvanceRewin
 
 func waiting(format string, args ...any) outcome { return outcome{waits: fmt.Sprintf(format, args...)} }
 
-// round is one look at one rewind. Record and stamp come from one state.
+// round is one run of a rewind's current step. Record and stamp come from one state.
 type round struct {
 	*Driver
 	state  *fsm.State
@@ -78,7 +78,7 @@ func (r round) run(ctx context.Context) outcome {
 	return out
 }
 
-// undo goes back. Nothing needs undoing while the group still serves.
+// undo abandons the rewind. While the group still serves, nothing has changed that would need undoing.
 func (r round) undo(format string, args ...any) outcome {
 	out := next(fsm.RewindUndoing)
 	if r.rewind.State == fsm.RewindRestoring {
@@ -243,14 +243,15 @@ func (r round) rebuilding(context.Context) outcome {
 		b := r.Presence.Agent(row.Address)
 		return row.State != fsm.ReplicaLeaving && b.Fresh() && b.Receiving && b.Source == r.primary() && (b.SemiSync.Replica || !b.SemiSync.Managed)
 	}
-	if !needsReplica(r.group) || slices.ContainsFunc(r.group.Recorded, acknowledges) || r.leavesHeir() {
+	if !needsReplica(r.group) || slices.ContainsFunc(r.group.Recorded, acknowledges) || r.needsFailover() {
 		return next(fsm.RewindReopening)
 	}
 	return waiting("no rebuilt replica acknowledges yet")
 }
 
-// leavesHeir reports whether the primary is lost after a server was rebuilt from it. The rewind must then let a failover in.
-func (r round) leavesHeir() bool {
+// needsFailover reports whether the primary is lost after a server was rebuilt from it. The rewind must then move on, because it
+// blocks the failover to that server.
+func (r round) needsFailover() bool {
 	beat := r.Presence.Agent(r.primary())
 	return (beat.Silent || beat.Dead) && slices.ContainsFunc(r.group.Datasources, func(address string) bool {
 		b := r.Presence.Agent(address)
@@ -263,7 +264,7 @@ func (r round) reopening(context.Context) outcome {
 	beat := r.Presence.Agent(r.primary())
 	member := slices.ContainsFunc(r.group.Recorded, func(row fsm.Recorded) bool { return row.State == fsm.ReplicaMember })
 	switch {
-	case r.leavesHeir():
+	case r.needsFailover():
 	case !writable(beat):
 		return waiting("%s is not writable yet", r.primary())
 	case !member && needsReplica(r.group):

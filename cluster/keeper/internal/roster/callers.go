@@ -48,7 +48,7 @@ type caller struct {
 
 var started = time.Now()
 
-// uptime is monotonic, so a clock that is set hides no caller.
+// uptime is monotonic, so that setting the system's clock cannot make a recent caller look old.
 func uptime() int64 { return int64(time.Since(started)) }
 
 func addrOf(remote net.Addr) netip.Addr {
@@ -98,7 +98,7 @@ func (c *Callers) count(who wire.Principal, change int) {
 	}
 }
 
-// enter returns a source's record. A full memory forgets the caller that has been gone longest. It needs the lock.
+// enter returns a source's record. A full memory forgets the caller that has been gone longest. The caller holds the lock.
 func (c *Callers) enter(key source) *caller {
 	if known := c.known[key]; known != nil {
 		return known
@@ -156,7 +156,7 @@ func (c *Callers) list() (list []api.PlainCaller, incomplete bool) {
 // idSet is a few sorted prefixes that cover all ids of one caller. It never changes. nil is empty.
 type idSet struct {
 	prefixes  []string
-	shortened bool // some are no whole ids
+	shortened bool // some prefixes are shorter than the ids that they cover
 }
 
 func (s *idSet) has(id string) bool {

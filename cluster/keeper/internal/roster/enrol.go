@@ -77,7 +77,7 @@ func (r *Registrar) certify(ctx context.Context, req api.EnrolRequest) (api.Enro
 	id.Key = key
 	command := &fsm.Enrol{Digest: trust.Digest(req.Secret), Credential: propose.Credential(id)}
 	command.Credential.Issuer = ca.Hash()
-	// The caller is a stranger so far: a refusal must cost no entry of the log.
+	// The caller has proved nothing yet. The command is previewed, so that refused callers cannot fill the log.
 	granted, refusal := state.PreviewEnrol(command, r.now())
 	if refusal != nil {
 		return api.EnrolAnswer{}, &api.Error{Code: api.Code(refusal.Code), Msg: refusal.Msg}

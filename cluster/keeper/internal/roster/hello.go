@@ -45,7 +45,7 @@ func (r *Registrar) credentialFrom(caller wire.Principal) fsm.Credential {
 	return c
 }
 
-// news reports whether the state lacks the credential, or a part of it.
+// news reports whether the credential must be recorded, because the state lacks it or a part of it.
 func news(state *fsm.State, c fsm.Credential) bool {
 	return !(&fsm.AdoptCredential{Credential: c}).Recorded(state)
 }

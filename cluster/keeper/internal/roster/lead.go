@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// The pause between two rounds of the leader doubles from the first to the second, and starts again at any news.
+	// Bounds of the pause between two rounds of the leader. The pause doubles while nothing changes.
 	shortestPause, longestPause = 25 * time.Millisecond, 3 * time.Second
 	reportTimeout               = 2 * time.Second
 )

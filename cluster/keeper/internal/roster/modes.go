@@ -16,7 +16,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// movePause is the pause between two looks at daemons that have enrolled, and are moving their links.
+// movePause is the pause between two checks of daemons that have enrolled, and are moving their links.
 const movePause = 100 * time.Millisecond
 
 func (r *Registrar) close(ctx context.Context, c *rpc.Request[api.CloseRequest]) (api.ModeAnswer, error) {
@@ -75,7 +75,7 @@ func refuseClose(o api.CloseObstacles) error {
 
 func head[T any](list []T, n int) []T { return list[:min(len(list), n)] }
 
-// some words the first few items of a list.
+// some describes the first few items of a list.
 func some[T any](list []T, word func(T) string) string {
 	const shown = 5
 	var words []string

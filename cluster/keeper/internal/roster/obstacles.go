@@ -10,7 +10,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// obstacles is who would be locked out by closing.
+// obstacles lists the daemons and callers that closing the fleet would lock out.
 type obstacles struct {
 	api.CloseObstacles
 	moving bool // a daemon has its certificate, and may have moved its links in a moment

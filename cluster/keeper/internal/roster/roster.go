@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// Registrar answers the requests about trust, and keeps this keeper's Holder up with the replicated roster.
+// Registrar answers the requests about trust, and copies each change of the replicated roster into this keeper's Holder.
 type Registrar struct {
 	Callers Callers
 
@@ -26,7 +26,7 @@ type Registrar struct {
 	refreshing sync.Mutex // orders the changes of view and of the Holder
 	view       atomic.Pointer[view]
 
-	mu   sync.Mutex                // a leaf
+	mu   sync.Mutex                // no other lock is taken while it is held
 	seen map[string]fsm.Credential // by key: what this keeper has verified, and the roster lacks
 	term *leading                  // nil on a follower
 }

@@ -18,7 +18,7 @@ const (
 	confirmTime = 3 * time.Second // how long an operator's command waits for the daemons
 )
 
-// confirmation is what a daemon has last said that it holds.
+// confirmation is the roster that a daemon last reported to have.
 type confirmation struct {
 	version uint64 // 0 if its roster is none of this group's
 	at      time.Time
@@ -100,7 +100,8 @@ func (r *Registrar) lacks(held api.Roster) bool {
 	})
 }
 
-// takeBack merges a caller's roster if a keeper has sealed it. It fails for any other that the caller would keep instead of the keepers'.
+// takeBack merges a caller's roster if a keeper has signed it. An unsigned roster is ignored, unless its version is above the
+// keepers'. That is an error, because the caller would never accept the keepers' roster.
 func (r *Registrar) takeBack(ctx context.Context, caller wire.Principal, held api.Roster) error {
 	err := r.env.Trust.CheckSeal(held)
 	if err == nil {

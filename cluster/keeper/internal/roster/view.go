@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// followPause is the least time between two looks at the state, which may change thousands of times a second.
+	// followPause is the least time between two checks of the state, which may change thousands of times a second.
 	followPause = 20 * time.Millisecond
 	// storeRetry is the pause before a roster is offered again to a Holder that refused it.
 	storeRetry = 30 * time.Second
@@ -35,7 +35,7 @@ func newView() *view {
 // name is what a daemon claims in its Hello. An agent is known by its datasource.
 type name struct{ role, cluster, id string }
 
-// namesOf lists what a daemon's credential speaks for.
+// namesOf lists the names that a daemon with this credential may claim.
 func namesOf(c *fsm.Credential) []name {
 	switch {
 	case c.Role == api.RoleAgent:
@@ -53,7 +53,7 @@ func (v *view) linked(n name) bool {
 	return slices.ContainsFunc(v.valid[n], func(c *fsm.Credential) bool { return c.Linked })
 }
 
-// Run keeps the Holder up with the applied state, on a leader and on a follower, until ctx ends.
+// Run copies each change of the applied roster into the Holder, on a leader and on a follower, until ctx ends.
 func (r *Registrar) Run(ctx context.Context) {
 	for {
 		applied, held := r.env.Store.Changed(), r.env.Trust.Changed()

@@ -17,7 +17,7 @@ import (
 
 const fetchTimeout = 3 * time.Second
 
-// giveAuthorities hands the trusted CAs' keys to another keeper, whose certificate the table of requests has demanded.
+// giveAuthorities sends the trusted CAs' keys to another keeper. Package access has already required a keeper's certificate.
 func (r *Rotator) giveAuthorities(_ context.Context, c *rpc.Request[struct{}]) (answer api.AuthorityAnswer, err error) {
 	caller, err := proved(c.Caller)
 	if err != nil {

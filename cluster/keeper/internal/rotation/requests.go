@@ -23,7 +23,7 @@ const (
 
 var errNotBegun = api.Errorf(api.NotReady, "trust has not begun: give every keeper the file zerokeeper.join of `zeroctl trust init`")
 
-// proved returns the identity of a caller. The table of requests has refused those without one.
+// proved returns the identity in a caller's certificate. Package access has already refused callers without one.
 func proved(caller wire.Principal) (api.Identity, error) {
 	if caller.Identity == nil {
 		return api.Identity{}, api.Errorf(api.PlainRefused, "this request needs a certificate")
@@ -77,7 +77,7 @@ func (r *Rotator) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (
 	return answer, unsigned
 }
 
-// stamp returns a date as the state stores it. A date that it cannot hold is none.
+// stamp converts a date to its stored form. A date outside the range of that form is stored as no date.
 func stamp(t time.Time) int64 {
 	if t.IsZero() || t.Year() > 2200 {
 		return 0

@@ -1,3 +1,3 @@
-// Package scope keeps a caller with a certificate to what is its own: an agent to its host group, a proxy to its cluster,
-// and an op-0 connection to its sections. Package access has decided before whether the role may send the request at all.
+// Package scope limits what a caller with a certificate may name: an agent only its host group, a proxy only its cluster, and an op-0
+// connection only its sections. Package access has already decided whether the role may send the request at all.
 package scope

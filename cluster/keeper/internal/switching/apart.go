@@ -42,8 +42,9 @@ func (v Survey) toNeighbour(s *fsm.Switch) bool {
 	return g != nil && !failover(s) && state.Neighbour(g, s.ToAddress)
 }
 
-// liveMember names a member whose agent is heard, or returns "". No failsafe round asks a neighbour, so a switch to a neighbour
-// prepares this member too (R13, R17).
+// liveMember names a member whose agent sends heartbeats, or returns "". A neighbour, which is a replica in the primary's zone, gives
+// no failsafe promises. Preparing it alone would not end the old primary's failsafe lease, so a switch to a neighbour prepares this
+// member too (R13, R17).
 func (v Survey) liveMember(s *fsm.Switch) string {
 	for _, address := range v.recorded(s) {
 		if v.membership(s.Group, address) == fsm.ReplicaMember && v.Presence.Agent(address).Fresh() {
@@ -66,7 +67,8 @@ func (d *driver) checkNeighbour(s *fsm.Switch) fsm.Check {
 	return check
 }
 
-// excuseNeighbour passes the rule of the candidate's agent that its server acknowledges, which a neighbour must not do.
+// excuseNeighbour overrides the agent's check that the candidate acknowledges commits, because the zone rule forbids a neighbour to do
+// so.
 func (v Survey) excuseNeighbour(s *fsm.Switch, checks []api.Check) []api.Check {
 	if i := slices.IndexFunc(checks, func(c api.Check) bool { return c.Rule == "semi_sync" }); i >= 0 && v.toNeighbour(s) {
 		checks[i].OK, checks[i].Detail = true, "it is in the primary's zone"

@@ -134,7 +134,8 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 	return choice{address: list[best].address, lost: strings.Join(lost, "; "), why: reason(list, eligible, full, best)}, nil
 }
 
-// shortOf says that a replica has less than all. Two long MySQL sets look alike, so the text names their difference.
+// shortOf describes a replica that lacks some of the received transactions. Two long MySQL sets look alike, so the text names their
+// difference.
 func shortOf(address string, has, all gtid.Set) string {
 	if all.IsMySQL() {
 		return fmt.Sprintf("%s lacks %s", address, position.Text(all.Minus(has)))

@@ -44,7 +44,7 @@ type driver struct {
 	term     uint64
 	id       string
 	accepts  bool           // a dry run accepts differences; real switches use memory.accepted
-	closes   bool           // likewise for memory.closing
+	closes   bool           // a dry run assumes --close-lock-holders; real switches use memory.closing
 	stamp    api.Stamp      // of the current step
 	tries    int            // how often this driver has let held writes through
 	parking  *parking       // ParkDatasource at one replica; nil until started
@@ -188,8 +188,8 @@ func (d *driver) advance(ctx context.Context, s *fsm.Switch, out outcome, took t
 	wait.Sleep(ctx, refusedPause)
 }
 
-// settle waits until the state shows every entry of this term that was in
-// doubt (R9: ask, never guess).
+// settle waits until every entry of this term whose outcome was unknown has been applied or lost. The driver can then read the outcome
+// from the record (R9).
 func (d *driver) settle(ctx context.Context) {
 	for ctx.Err() == nil {
 		attempt, cancel := context.WithTimeout(ctx, d.Times.CallTimeout)

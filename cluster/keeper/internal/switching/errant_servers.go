@@ -50,10 +50,10 @@ func outsideMySQL(c contender, primaryUUID string, state api.AgentState) contend
 	return c
 }
 
-// screenErrants excludes the MySQL replicas that have transactions of the group's replicas which came not through the
-// primary (R33). Such a replica acknowledges without an error, and its agent may not have noticed yet. It would otherwise
-// seem to have received most. The primary's known set and the other replicas' sets vouch for a transaction. So does the
-// replica's high-water mark, because a new leader has not seen what the primary adopted.
+// screenErrants excludes the MySQL replicas that have transactions which a replica wrote and the primary never had (R33). Such a
+// replica acknowledges without an error, and its agent may not have noticed yet. It would otherwise seem to have received most. A
+// transaction is not errant if it is in the primary's known set or in another replica's set. The replica's high-water mark counts too,
+// because a new leader has not seen what the primary adopted.
 func (v Survey) screenErrants(g *fsm.HostGroup, list []contender) {
 	if g == nil || !g.IsMySQL() {
 		return

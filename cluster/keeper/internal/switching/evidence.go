@@ -172,7 +172,7 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 type Diagnosis struct {
 	Gone     bool
 	Why      string
-	ReadOnly bool  // by its agent's word, or by the probes of most proxies
+	ReadOnly bool  // according to its agent, or to the probes of most proxies
 	Awaited  error // why no automatic failover begins if it is gone (R36)
 }
 

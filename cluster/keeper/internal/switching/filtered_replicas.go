@@ -7,8 +7,8 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 )
 
-// A replica with a replication filter of its own has every GTID and not every row. A lossless failover promotes it only if
-// an operator names it.
+// A replica with a replication filter of its own has every GTID but lacks rows, so its position hides the loss. A lossless failover
+// promotes it only if an operator names it.
 
 const hasFilters = "its replication filters have left rows out"
 

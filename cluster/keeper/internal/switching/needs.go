@@ -99,7 +99,7 @@ type Waits struct {
 	Restore time.Duration // reopening the old primary; heartbeats take over afterwards
 	Repoint time.Duration // ordering replicas to follow; heartbeats take over afterwards
 	Sweep   time.Duration // between checks for open switches without a driver
-	Ahead   time.Duration // an entry waits this long for the next step's outcome, about the cost of the entry saved
+	Ahead   time.Duration // how long an entry waits to be written with the next step's; about the time that this saves
 	Release time.Duration // the held writes commit before the remaining servers are repointed
 }
 

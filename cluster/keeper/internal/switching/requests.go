@@ -146,7 +146,7 @@ func (sw *Switches) start(ctx context.Context, c *rpc.Request[api.SwitchStartReq
 	if c.Body.AcceptDifferences { // in memory only: another leader's preflight would refuse, which is harmless
 		sw.memory.accepted.Store(id, true)
 	}
-	if c.Body.CloseLockHolders { // likewise: another leader would roll back, and name the holder
+	if c.Body.CloseLockHolders { // in memory only: another leader would roll back, and name the lock's holder
 		sw.memory.closing.Store(id, true)
 	}
 	sw.startDriver(id)

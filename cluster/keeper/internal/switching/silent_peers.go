@@ -12,8 +12,8 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// The driver does not wait for a proxy or agent that has been silent for a lease. That process cannot write, and its next
-// heartbeat brings the same news.
+// The driver does not wait for a proxy or agent that has been silent for a lease. That process cannot write, and the answer to its
+// next heartbeat tells it what the order would have.
 
 // whileHeard returns a context that ends when silent exceeds a lease. The caller must call cancel.
 func (d *driver) whileHeard(ctx context.Context, silent func() time.Duration) (_ context.Context, cancel context.CancelFunc) {

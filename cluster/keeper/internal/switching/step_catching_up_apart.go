@@ -51,8 +51,8 @@ func (d *driver) takeFromApart(ctx context.Context, s *fsm.Switch, g *stoppedRep
 	return err
 }
 
-// aheadApart stops the replicas that are apart and could supply transactions, and returns the one that has received most beyond
-// the position has.
+// aheadApart stops the replicas outside the record that could supply transactions. It returns the one that is furthest ahead of the
+// given position.
 func (d *driver) aheadApart(ctx context.Context, s *fsm.Switch, has string) (best contender, ahead bool) {
 	addresses := slices.DeleteFunc(slices.Clone(s.Members), func(address string) bool { return !d.survey.suppliesApart(s, address) })
 	ctx, cancel := context.WithTimeout(ctx, d.Waits.Point)

@@ -31,8 +31,8 @@ func (g *stoppedReplicas) tell(check fsm.Check, sentence string) {
 	g.checks, g.story = append(g.checks, check), sentences(g.story, sentence)
 }
 
-// settleOnPrimary brings the best replica level, and has it apply everything. If that replica fails to, another one that
-// loses no more takes its place. Each round excludes a replica, which bounds the loop.
+// settleOnPrimary lets the best replica fetch what it lacks from the others, and apply everything. If that fails, another replica
+// takes its place, provided that no further write is lost. Each round excludes a replica, which bounds the loop.
 func (d *driver) settleOnPrimary(ctx context.Context, s *fsm.Switch, g *stoppedReplicas) (found choice, drained api.AgentState, err error) {
 	var (
 		failure error  // of the first choice
@@ -82,9 +82,9 @@ func givenUp(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || stale(err) || errors.Is(err, &api.Error{Code: api.PrimaryAlive})
 }
 
-// catchUp tries the planned catch-ups until none would give a better primary. It sends no order if the best candidate is
-// level. Catch-ups that only serve a preference share one binlog_wait_time. A failed catch-up is no error: the choice
-// that follows decides.
+// catchUp tries the planned catch-ups until none would give a better primary. It sends no order if the best candidate lacks nothing.
+// Catch-ups that only serve a preference share one binlog_wait_time. A failed catch-up is no error, because choose then judges the
+// replicas as they are.
 func (d *driver) catchUp(ctx context.Context, s *fsm.Switch, g *stoppedReplicas) error {
 	limit := time.Duration(s.Settings.BinlogWait)
 	shared := time.Now().Add(limit)

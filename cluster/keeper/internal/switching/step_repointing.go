@@ -21,9 +21,9 @@ func followers(s *fsm.Switch) []string {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(address string) bool { return address == s.ToAddress })
 }
 
-// firstFollowers lists the servers that are repointed during the promotion, because the first write may need their
-// acknowledgement. It includes the old primary only if no other server can acknowledge. Repointing the old primary costs
-// the most disk and CPU, and clients would wait for that. Beside a parked replica the list is empty.
+// firstFollowers lists the servers that are repointed during the promotion, because the first write may need their acknowledgement. It
+// includes the old primary only if no other server can acknowledge. Repointing the old primary costs the most disk and CPU, and
+// clients would wait for that. The list is empty if a parked replica already receives from the candidate.
 func (d *driver) firstFollowers(s *fsm.Switch) []string {
 	if d.parkedReceives(s) {
 		return nil

@@ -80,7 +80,7 @@ func (d *driver) candidates(s *fsm.Switch) []string {
 // prepare prepares the candidates. When the keeper chooses, one is enough, and slow candidates drop out. A failover that
 // takes joining replicas must prepare every recorded replica.
 func (d *driver) prepare(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, error) {
-	if !failover(s) && !d.survey.promotable(s, s.ToAddress) { // only a neighbour passes the preflight so
+	if !failover(s) && !d.survey.promotable(s, s.ToAddress) { // only a neighbour passes the preflight without being a member
 		return d.prepareNeighbour(ctx, s)
 	}
 	list, joining := d.candidates(s), d.survey.takesJoining(s)

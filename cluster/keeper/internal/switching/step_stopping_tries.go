@@ -12,8 +12,9 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// A request with two connections deadlocks a drain: its transaction or lock waits for a held write on the other connection,
-// which may pass another proxy. The leader then lets held writes through at every proxy, and stops them all again.
+// An application that uses two connections can deadlock a drain. The drain waits for the transaction or lock on the first connection.
+// The application ends that only after a write on the second, which this or another proxy holds. The leader then lets held writes
+// through at every proxy, and stops them all again. Each such attempt is a try.
 
 const (
 	// maxTries bounds how often one leader lets writes through in one switch.
@@ -22,8 +23,8 @@ const (
 	patience = 250 * time.Millisecond
 )
 
-// passages are what a try lets through. Each lets more begin that can stall the drain again, so the next is used only
-// after the one before has not helped.
+// passages are the kinds of held writes that a try lets through, narrowest first. A wider kind starts more work that can stall the
+// drain again, so it is used only after the narrower one has not helped.
 var passages = []string{api.LetSingles, api.LetNewcomers, api.LetEverything}
 
 // triesTime is the time after the first hold in which writes may be let through.

@@ -23,7 +23,7 @@ const (
 	acceptPause      = 100 * time.Millisecond
 )
 
-// acceptedConn is an accepted connection.
+// acceptedConn is a caller's connection, which the lane may evict until its request has arrived.
 type acceptedConn struct {
 	caller
 	evict context.CancelFunc

@@ -28,7 +28,8 @@ type partError struct {
 func (e *partError) Error() string { return "a large batch was cut short: " + e.cause.Error() }
 func (e *partError) Unwrap() error { return e.cause }
 
-// activeParts returns the taker of an active proxy's parts. A real proxy names itself before its history.
+// activeParts returns the function that stores each part of an active proxy's large batch. It needs the proxy's name, which a Zabbix
+// proxy sends before its history.
 func (s *Server) activeParts(ctx context.Context, l *link, v *acceptedConn) func(*zabbix.Message) error {
 	return func(m *zabbix.Message) error {
 		if m.Request != zabbix.ProxyData || m.Host == "" {
@@ -67,7 +68,7 @@ func (s *Server) takePart(ctx context.Context, l *link, proxy string, m *zabbix.
 	return l.metered.hold()
 }
 
-// blocks reports whether a read has failed in a way that the same batch can meet again.
+// blocks reports whether a read error may recur each time the proxy sends the same batch.
 func blocks(err error) bool {
 	_, inPart := errors.AsType[*partError](err)
 	return inPart || errors.Is(err, zabbix.ErrTooLarge) || errors.Is(err, zabbix.ErrBusy) || errors.Is(err, os.ErrDeadlineExceeded)

@@ -88,7 +88,7 @@ func reportOf(state *fsm.State, proxy string, m *zabbix.Message) fsm.MonitorRepo
 // itemFinder returns the item of a value, or says why the sender may not write that value.
 type itemFinder func(*fsm.State, *zabbix.Value) (*fsm.MonitorItem, error)
 
-// batch is the values of one request, sorted by their fate.
+// batch is the values of one request, divided into those to store and those to skip.
 type batch struct {
 	values                       []api.HistoryValue
 	lastIDs                      map[session]uint64

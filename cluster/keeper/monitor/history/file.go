@@ -197,7 +197,7 @@ func (f *file) close() error {
 	return f.closeDB()
 }
 
-// view runs a short read. Its rows are valid only during the call.
+// view runs a short read transaction. Its rows are valid only during the call.
 func (f *file) view(ctx context.Context, read func(*tables) error) error {
 	return f.use(ctx, func() error {
 		return f.db.View(func(tx *bbolt.Tx) error { return read(f.begin(tx)) })

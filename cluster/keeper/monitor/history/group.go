@@ -100,7 +100,7 @@ func (rs replies[A]) failure() error {
 	return fmt.Errorf("%w: %s", kind, strings.Join(causes, "; "))
 }
 
-// completeness is embedded in the answer to a read.
+// completeness is embedded in the answer to a read. It says whether the file has copied all that was acknowledged before its creation.
 type completeness struct {
 	Complete bool `json:"complete"`
 }

@@ -122,7 +122,8 @@ func (s *Sender) retryHeld(ctx context.Context, h *hold) (settled int, ok bool) 
 	return 0, true
 }
 
-// overtake drops a series' first sample if the receiver decides on the second, but still fails on the first.
+// overtake sends a series' second sample. If the receiver stores or clearly refuses that one and still fails on the first, the first
+// is the cause, and is dropped.
 func (s *Sender) overtake(ctx context.Context, h *hold) (settled int, ok bool) {
 	if failure, ok := s.settle(ctx, h.samples[1:2]); !ok || failure != nil {
 		return 0, ok
