@@ -30,15 +30,15 @@ Keepers, proxies and agents follow these rules to keep five guarantees. [Concept
 
 ` + "A comment such as `// R12c` marks the code that enforces a rule. `go test ./jepsen -v -run TestRulesOfTheSwitch` lists each rule's code and tests.\n" +
 		"`make model` checks a model of the protocol, and checks that removing a rule breaks a guarantee.\n" +
-		"[Assumptions](#assumptions) lists what the rules take for granted.\n"
+		"[rules.go](../../jepsen/model/rules.go) has each rule's further conditions and exceptions.\n"
 	assumptionsIntro = `
 ## Assumptions
 
 A *finding* is what ` + "`zeroctl status`" + ` reports when an assumption is broken. Most come from the readiness checks, so they appear some seconds after their cause.
-An *entry* breaks the assumption in a test, or tries its limits: ` + "`make healthy ENTRIES=NAME`" + ` applies it, follows the remedy, and kills the primary.
+[assumptions.go](../../jepsen/model/assumptions.go) names the entries of ` + "`make healthy`" + ` that break each assumption.
 
-| rules | assumption | findings | entries |
-|---|---|---|---|
+| rules | assumption | findings |
+|---|---|---|
 `
 )
 
@@ -47,13 +47,11 @@ func rulesPage(rules []model.Rule) string {
 	page.WriteString(rulesIntro)
 	for _, r := range rules {
 		fmt.Fprintf(&page, "\n## %s: %s\n\n%s\n", r.ID, r.Title, r.Text)
-		bullet := ""
 		if r.Clauses != "" {
-			bullet = "- "
 			page.WriteString("\n")
-		}
-		for _, detail := range r.Details {
-			page.WriteString(bullet + detail + "\n")
+			for _, clause := range r.Details {
+				page.WriteString("- " + clause + "\n")
+			}
 		}
 		fmt.Fprintf(&page, "\n*Without this rule:* %s\n", r.Without)
 		if !r.Modelled {
@@ -66,8 +64,8 @@ func rulesPage(rules []model.Rule) string {
 		for _, kind := range a.Kinds {
 			kinds = append(kinds, fmt.Sprintf("[`%s`](../runbook.md#%[1]s)", kind))
 		}
-		fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", strings.Join(a.Rules, ", "), strings.TrimSpace(a.Text+" "+a.Note),
-			cmp.Or(strings.Join(kinds, ", "), "none"), cmp.Or(strings.Join(a.Entries, ", "), "none"))
+		fmt.Fprintf(&page, "| %s | %s | %s |\n", strings.Join(a.Rules, ", "), strings.TrimSpace(a.Text+" "+a.Note),
+			cmp.Or(strings.Join(kinds, ", "), "none"))
 	}
 	return page.String()
 }
