@@ -79,7 +79,7 @@ var topics = map[string]string{
 	"zeroctl backup keygen":     "../backup/storage.md#encryption",
 	"zeroctl backup restore":    "../backup/pitr.md#restore-a-data-directory",
 	"zeroctl brake":             "../ha/failover.md#pausing-automatic-failover",
-	"zeroctl clone start":       "../ha/rebuilds.md",
+	"zeroctl clone start":       "../ha/replicas.md#rebuilds",
 	"zeroctl console":           "../operate/console.md",
 	"zeroctl config push":       "configuration.md#changing-the-configuration",
 	"zeroctl config rollback":   "configuration.md#changing-the-configuration",

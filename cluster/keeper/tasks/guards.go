@@ -108,7 +108,7 @@ func (v view) plan(address, donor string) (string, error) {
 	case v.running(address, api.TaskClone) != "":
 		own = v.oneAtATime(address)
 	case !v.servers[address].Tasks.CanClone:
-		own = refused("the agent of %s is not set up for clones: see docs/ha/rebuilds.md", address)
+		own = refused("the agent of %s is not set up for clones: see docs/ha/replicas.md", address)
 	}
 	if err := cmp.Or(v.mayBegin(address), own); err != nil {
 		return "", err

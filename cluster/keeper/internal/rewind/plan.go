@@ -92,7 +92,7 @@ func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string) er
 		return err
 	}
 	if beat := d.Presence.Agent(address); len(others) > 0 && (!beat.Tasks.CanDonate || beat.Listen == "") {
-		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/ha/rebuilds.md", address)
+		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/ha/replicas.md", address)
 	}
 	return nil
 }
