@@ -13,7 +13,7 @@ import (
 type startFlags struct {
 	flags   uint16
 	fixed   uint16 // the flags that every connection gets, whatever its server and init_connect say
-	told    bool   // the client got the flags before any server connection existed; false while its login waits for one
+	told    bool   // the client has got the flags; false while its login waits for a server connection
 	guessed bool   // no server of the host group had greeted this proxy by then
 }
 
@@ -26,7 +26,7 @@ func (s *State) Presume(group string, flags uint16, guessed bool) {
 // SetFlagsTold records whether the client has got the OK of its login or reset. Until then a server may still decide the flags.
 func (s *State) SetFlagsTold(told bool) { s.start.told = told }
 
-// FlagsTold reports what SetFlagsTold has recorded. Presume sets it, and the first Attach and a reset on the server clear it.
+// FlagsTold reports what SetFlagsTold has recorded. Presume sets it too.
 func (s *State) FlagsTold() bool { return s.start.told }
 
 // ForceFlags gives the flags in mask their values, on b and on all later connections of the session. b may be nil.

@@ -37,9 +37,8 @@ type State struct {
 	start     startFlags // the flags before the first statement
 	connected bool       // the session has had a server connection since its login, or since Reset
 
-	changedRows bool     // ROW_COUNT() is positive
-	warned      bool     // on MySQL, the latest statement has left warnings, which any query of the proxy's would clear
-	savedCounts []string // FOUND_ROWS() and ROW_COUNT() of the latest statement, if that ran on another connection
+	changedRows bool // ROW_COUNT() is positive
+	warned      bool // on MySQL, the latest statement has left warnings, which any query of the proxy's would clear
 
 	resettable
 }
@@ -64,10 +63,11 @@ type resettable struct {
 	scopeUnknown  bool     // sql_mode or a character set may differ from the records
 
 	// What no statement can set on another connection.
-	left     leftovers
-	found    foundRows
-	lastGTID string // @@last_gtid of the connections that went back to the pool
-	profiled bool   // the connection may have profiles or optimizer traces
+	left        leftovers
+	found       foundRows
+	savedCounts []string // FOUND_ROWS() and ROW_COUNT() of the latest statement, if that ran on another connection
+	lastGTID    string   // @@last_gtid of the connections that went back to the pool
+	profiled    bool     // the connection may have profiles or optimizer traces
 
 	// What prevents a move.
 	tempTables      map[string]bool
@@ -120,7 +120,7 @@ func (s *State) RecordReset(b *backend.Conn) error {
 		}
 		s.status = b.Status
 	}
-	s.start = startFlags{flags: s.status & backend.SessionFlags}
+	s.start = startFlags{flags: s.status & backend.SessionFlags, told: s.start.told}
 	return nil
 }
 
@@ -128,7 +128,7 @@ func (s *State) RecordReset(b *backend.Conn) error {
 func (s *State) Attach(b *backend.Conn) {
 	if !s.connected {
 		s.connected, s.status = true, b.Status
-		s.start = startFlags{flags: b.Status}
+		s.start = startFlags{flags: b.Status, told: s.start.told}
 	}
 	s.falseModes = (s.status ^ b.Status) & backend.ModeFlags
 }

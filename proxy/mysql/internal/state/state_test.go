@@ -119,3 +119,27 @@ func TestReplicaSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestNextUserGetsNoSavedCount(t *testing.T) {
+	s := after()
+	s.savedCounts = []string{"3", "7"}
+	query, _ := s.SupplyCount(statement(s, "SELECT ROW_COUNT()"))
+	wantPart(t, "the same user's query", string(query), "SELECT 7")
+	s.Reset()
+	if query, _ := s.SupplyCount(statement(s, "SELECT ROW_COUNT()")); query != nil {
+		t.Errorf("after COM_CHANGE_USER the proxy sends %q", query)
+	}
+}
+
+// The pool takes a session whose flags are untold for one that still logs in, and does not check that its client has gone.
+func TestFlagsStayTold(t *testing.T) {
+	s := New(Config{})
+	s.Presume("orders", 0, false)
+	b, _ := server()
+	if s.Attach(b); !s.FlagsTold() {
+		t.Error("untold after a first connection that came after the login")
+	}
+	if err := s.RecordReset(b); err != nil || !s.FlagsTold() {
+		t.Errorf("after COM_RESET_CONNECTION: told %t, %v", s.FlagsTold(), err)
+	}
+}
