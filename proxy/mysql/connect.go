@@ -156,7 +156,7 @@ func (s *session) loginParams(user User) backend.Login {
 
 // leaveBackend ends the use of a healthy server connection, which goes back to its pool if it has one.
 func (s *session) leaveBackend() {
-	s.detachBackend(func(b *backend.Conn) { s.borrower.putBack(b, s.group.Name) })
+	s.detachBackend(func(b *backend.Conn) { s.borrower.poolOrClose(b, s.group.Name) })
 }
 
 // loseBackend closes the server connection, which ends any open transaction.

@@ -84,7 +84,7 @@ func (s *session) becomeIdle(wokenForSwitch *bool) (idle bool, _ error) {
 	case canVerify && state.VerifiesUnnoticed(ctl.backend):
 		ctl.idle.begin(idleVerifyLater)
 	case st.Unverified() || st.NeedsInspection():
-		ctl.idle.begin(idleUnread)
+		ctl.idle.begin(idleNeedsInspection)
 	default:
 		ctl.idle.begin(idleRecorded)
 	}

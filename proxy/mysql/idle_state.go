@@ -10,9 +10,9 @@ const (
 	busy idlePhase = iota
 	// idleRecorded: the proxy has all of the session's state. Only the pool wakes such a session.
 	idleRecorded
-	// idleUnread: only the server knows a part of the state, as after a CALL. A switch wakes the session to read it.
-	idleUnread
-	// idleVerifyLater is idleUnread with values that can be verified without the client noticing, as LAST_INSERT_ID() after
+	// idleNeedsInspection: only the server knows a part of the state, as after a CALL. A switch wakes the session to read it.
+	idleNeedsInspection
+	// idleVerifyLater is idleNeedsInspection with values that can be verified without the client noticing, as LAST_INSERT_ID() after
 	// an INSERT on MariaDB. The next sweep may come at once, so it only moves the session on to idleVerifyNext.
 	idleVerifyLater
 	// idleVerifyNext: at the next sweep the client has been quiet for a whole interval, and the sweeper wakes the session.
@@ -61,7 +61,7 @@ func (i *idleState) wake() bool {
 		return false
 	case idleRecorded:
 		i.phase = wokenRecorded
-	case idleUnread, idleVerifyLater, idleVerifyNext:
+	case idleNeedsInspection, idleVerifyLater, idleVerifyNext:
 		i.phase = wokenUnread
 	}
 	i.done = make(chan struct{})

@@ -9,7 +9,7 @@ func TestIdlePhases(t *testing.T) {
 		due    [2]bool // at the first and the second sweep
 	}{
 		{idleRecorded, false, [2]bool{}},
-		{idleUnread, true, [2]bool{}},
+		{idleNeedsInspection, true, [2]bool{}},
 		{idleVerifyLater, true, [2]bool{false, true}},
 	} {
 		var i idleState

@@ -44,7 +44,7 @@ func (br *borrower) claimGrace(slot *backend.Slot) pool.Rest {
 	case g.overdue() && !answered:
 		return pool.Plain
 	}
-	return pool.Reluctant
+	return pool.WithGrace
 }
 
 // yieldsBefore reports whether the session gives its connection to a waiting client before a statement, and joins the end of

@@ -14,11 +14,11 @@ import (
 //  1. It is idle, and the pool recalls the connection (offer, endOffer). The pool does so when another client needs
 //     one, or after a second without a command. A client that may still ask for warnings or counts gets longer
 //     (pool_grace.go).
-//  2. It has used that grace while other clients wait, and its next statement asks for no such value (yieldsBefore).
+//  2. It has claimed that grace while other clients wait, and its next statement asks for no such value (yieldsBefore).
 //  3. A switch is about to hold its write, and more than half of the pool is taken (yieldsWhileHeld).
 //
 // It keeps the connection at all three while pinReason gives a reason, such as an open transaction or a temporary table.
-// A session that ends, changes its user or moves to another primary leaves its connection in any case (putBack).
+// A session that ends, changes its user or moves to another primary leaves its connection in any case (poolOrClose).
 
 // pinReason says why the session must keep its connection, or "". It runs after every command, so it leaves the look at
 // each prepared statement to giveBack.
@@ -121,9 +121,9 @@ func (s *session) giveBack() error {
 	return nil
 }
 
-// putBack disposes of a connection that no other goroutine can find any more. The connection goes to its pool if another
+// poolOrClose disposes of a connection that no other goroutine can find any more. The connection goes to its pool if another
 // client can safely use it, and is closed otherwise.
-func (br *borrower) putBack(b *backend.Conn, hostGroup string) {
+func (br *borrower) poolOrClose(b *backend.Conn, hostGroup string) {
 	slot := b.Slot
 	// MariaDB hands a prepared XA transaction to other sessions only when its connection closes. After a reset its locks stay.
 	if slot == nil || br.state.MayHavePreparedXA() || b.Busy || b.Private || b.HalfClosed || len(b.Unread()) > 0 {

@@ -48,7 +48,7 @@ func (t *Tree) fences() (list []Sighting) {
 func (t *Tree) Rewinds() []Rewind {
 	return slices.DeleteFunc(slices.Clone(t.recorded), func(w Rewind) bool {
 		if t.MySQL() {
-			return w.Origin == "" || !t.logs.wrote(w.Origin)
+			return w.Origin == "" || !t.logs.knowsServer(w.Origin)
 		}
 		return !slices.ContainsFunc(t.reigns, func(r reign) bool { return r.last.Server == w.Writer || r.since.Server == w.Writer })
 	})

@@ -184,19 +184,19 @@ func upToDate(parts []part) (list []part) {
 
 // reused returns the uncopied writes of a part whose GTIDs a higher source had before their commits.
 // A server that is reset, or restored from an old image, gives its next writes such GTIDs.
-func (src source) reused(low part) gtid.Set {
-	if low.uncopied.Empty() {
+func (src source) reused(lessTrusted part) gtid.Set {
+	if lessTrusted.uncopied.Empty() {
 		return gtid.Set{}
 	}
-	n := sort.Search(len(src.upToDate), func(n int) bool { return !src.upToDate[n].First.Before(low.First) })
+	n := sort.Search(len(src.upToDate), func(n int) bool { return !src.upToDate[n].First.Before(lessTrusted.First) })
 	if n == 0 {
 		return gtid.Set{}
 	}
 	earlier := src.upToDate[n-1]
-	if earlier.Last.Before(low.First) {
-		return low.uncopied.Intersect(earlier.after())
+	if earlier.Last.Before(lessTrusted.First) {
+		return lessTrusted.uncopied.Intersect(earlier.after())
 	}
-	return low.uncopied.Intersect(earlier.parent)
+	return lessTrusted.uncopied.Intersect(earlier.parent)
 }
 
 // settled returns the GTIDs that the marked primary had when its oldest file began, and that the archive knew by then.
@@ -219,10 +219,10 @@ func (l *logs) settled(m Mark) (set gtid.Set) {
 }
 
 // inPrimaryLog returns the transactions of a part that the primary's log has too.
-func (p *setPath) inPrimaryLog(low part) (set gtid.Set) {
+func (p *setPath) inPrimaryLog(lessTrusted part) (set gtid.Set) {
 	for _, src := range p.sources {
 		for i := 0; src.primary && i < len(src.parts); i++ {
-			if at := &src.parts[i]; at.overlaps(&low.stretch) {
+			if at := &src.parts[i]; at.overlaps(&lessTrusted.stretch) {
 				set = set.Union(at.share)
 			}
 		}

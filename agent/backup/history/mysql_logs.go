@@ -107,8 +107,8 @@ func (l *logs) all(yield func(stretch) bool) {
 	}
 }
 
-// wrote reports whether the archive knows of the server with that UUID.
-func (l *logs) wrote(uuid string) bool {
+// knowsServer reports whether the archive knows of the server with that UUID.
+func (l *logs) knowsServer(uuid string) bool {
 	for _, series := range l.series {
 		if last := series[len(series)-1]; last.in.ServerUUID == uuid || !last.after().From(uuid).Empty() {
 			return true
@@ -135,7 +135,7 @@ func (l *logs) inferMark() (m Mark) {
 		if m = (Mark{ServerID: newest.Writer}); own.in != nil {
 			m.ServerUUID = own.in.ServerUUID
 		} else {
-			own.parent = own.parent.Union(l.spread(newest.parent))
+			own.parent = own.parent.Union(l.withoutUnreplicated(newest.parent))
 		}
 		m.State = own.after().String()
 	}
@@ -147,8 +147,8 @@ func (l *logs) inferMark() (m Mark) {
 	return m
 }
 
-// spread returns set without the transactions that only their writer's log has, because those may be errant.
-func (l *logs) spread(set gtid.Set) gtid.Set {
+// withoutUnreplicated returns set without the transactions that only their writer's log has, because those may be errant.
+func (l *logs) withoutUnreplicated(set gtid.Set) gtid.Set {
 	var own, copied gtid.Set
 	for s := range l.all {
 		if s.firsthand() {

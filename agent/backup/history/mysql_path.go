@@ -10,7 +10,7 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// setPath is MySQL's Path. It decides which archived transactions a restore takes, from which server's binary log, and in
+// setPath is the Path through MySQL's GTID sets. It decides which archived transactions a restore takes, from which server's binary log, and in
 // which order. Every server archives its own log, so the archive has most transactions several times, and also those that
 // a failover lost.
 //
@@ -157,24 +157,24 @@ func (p *setPath) dropStale(share gtid.Set, v staleGTIDs) gtid.Set {
 func (p *setPath) dropSuperseded(rank int) {
 	parts := p.sources[rank].parts
 	for i := range parts {
-		low := &parts[i]
-		fromOtherWriters := p.fromOtherWriters(*low)
+		lessTrusted := &parts[i]
+		fromOtherWriters := p.fromOtherWriters(*lessTrusted)
 		for _, higher := range p.sources[:rank] {
-			if successor, found := higher.firstAfter(low.Last); found {
-				lacked := low.share.Minus(successor.parent)
+			if successor, found := higher.firstAfter(lessTrusted.Last); found {
+				lacked := lessTrusted.share.Minus(successor.parent)
 				if !lacked.Empty() && !higher.primary {
-					lacked = lacked.Minus(p.inPrimaryLog(*low))
+					lacked = lacked.Minus(p.inPrimaryLog(*lessTrusted))
 				}
-				low.share = p.dropStale(low.share, staleGTIDs{lacked, successor.share, successor.First})
+				lessTrusted.share = p.dropStale(lessTrusted.share, staleGTIDs{lacked, successor.share, successor.First})
 			}
-			low.share = low.share.Minus(higher.reused(*low))
+			lessTrusted.share = lessTrusted.share.Minus(higher.reused(*lessTrusted))
 		}
-		low.share = low.share.Minus(fromOtherWriters)
+		lessTrusted.share = lessTrusted.share.Minus(fromOtherWriters)
 	}
 	for _, at := range parts {
 		p.choose(at)
 	}
-	p.sources[rank].parts = slices.DeleteFunc(parts, func(low part) bool { return low.share.Empty() })
+	p.sources[rank].parts = slices.DeleteFunc(parts, func(lessTrusted part) bool { return lessTrusted.share.Empty() })
 	p.sources[rank].upToDate = upToDate(p.sources[rank].parts)
 }
 
@@ -189,9 +189,9 @@ func (p *setPath) needs(at part) gtid.Set {
 	return needs
 }
 
-// opened adds to pos the GTID with which a rewind begins its new history, once pos has reached that rewind's target. No
+// withRewindGTIDs adds to pos the GTID with which a rewind begins its new history, once pos has reached that rewind's target. No
 // binary log has that transaction, so a restore would otherwise see a gap.
-func (p *setPath) opened(pos gtid.Set) gtid.Set {
+func (p *setPath) withRewindGTIDs(pos gtid.Set) gtid.Set {
 	for _, r := range p.logs.tree.recorded {
 		if opening := r.Opening(); p.tip.Covers(opening) && pos.Covers(setOf(r.To)) {
 			pos = pos.Union(opening)
@@ -324,9 +324,9 @@ func (c *cursor) next(pos gtid.Set) (at part, rank int, ok bool) {
 // follow advances from a position, part by part, until the tip, a gap, or until visit returns false. It downloads no
 // segment.
 func (c *cursor) follow(from gtid.Set, visit func(part) bool) Progress {
-	w := Progress{Position: c.opened(from)}
+	w := Progress{Position: c.withRewindGTIDs(from)}
 	for at, _, ok := c.next(w.Position); ok && visit(at); at, _, ok = c.next(w.Position) {
-		if w.Position = c.opened(w.Position.Union(at.share.Intersect(c.tip))); w.Position.Covers(at.Set) {
+		if w.Position = c.withRewindGTIDs(w.Position.Union(at.share.Intersect(c.tip))); w.Position.Covers(at.Set) {
 			w.Time = later(w.Time, at.Last)
 		}
 	}

@@ -123,7 +123,7 @@ func (r *reading) cross(ctx context.Context, rank int, pos gtid.Set, begin func(
 	case k.count == 0:
 		r.left[rank] = r.left[rank][1:]
 	}
-	return r.opened(pos.Union(k.taken.Set())), true, nil
+	return r.withRewindGTIDs(pos.Union(k.taken.Set())), true, nil
 }
 
 // following returns a source's next segments.
@@ -176,7 +176,7 @@ func (a *appender) step(r *binlog.Reader) error {
 func (p *setPath) Copy(ctx context.Context, to *os.File, from gtid.Set, until time.Time) (w Progress, err error) {
 	r := p.reading(until)
 	defer r.source.close()
-	from = p.opened(from)
+	from = p.withRewindGTIDs(from)
 	w.Position, w.Seen = from, from
 	var size int64
 	var secondhand gtid.Set // not from the primary's log
@@ -283,7 +283,7 @@ func (p *setPath) scan(ctx context.Context, since, until time.Time, decode decod
 		c.Begins, c.Position = first.First, p.needs(first)
 	}
 	for err == nil {
-		c.Position = p.opened(c.Position)
+		c.Position = p.withRewindGTIDs(c.Position)
 		switch at, rank, ok := r.next(c.Position); {
 		case !ok:
 			if err = r.jump(&c, since); c.Ended {

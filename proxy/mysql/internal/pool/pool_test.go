@@ -74,7 +74,7 @@ func TestRecall(t *testing.T) {
 		t.Errorf("500 idle owners: %+v", st)
 	}
 	reluctant := get(t, p, 1)
-	reluctant.Rest(Reluctant, func() {})
+	reluctant.Rest(WithGrace, func() {})
 	now = now.Add(atLast[Plain])
 	if p.Sweep(2); p.Stats().Idle != few || reluctant.Recalled() {
 		t.Errorf("after a rest: %+v", p.Stats())

@@ -8,8 +8,8 @@ type Rest uint8
 const (
 	// Plain loses nothing.
 	Plain Rest = iota
-	// Reluctant loses values that the owner's next statement may read.
-	Reluctant
+	// WithGrace loses values that the owner's next statement may read.
+	WithGrace
 	rests
 )
 
@@ -18,7 +18,7 @@ const (
 	few = 32
 	// pause is the rest after which a larger pool recalls a connection rather than open one.
 	pause = 10 * time.Millisecond
-	// Grace is the rest after which a full pool recalls a Reluctant slot.
+	// Grace is the rest after which a full pool recalls a WithGrace slot.
 	Grace = time.Second
 	// leastGrace is what a long queue leaves of Grace. A connector asks for its warnings within one round trip.
 	leastGrace = 20 * time.Millisecond
@@ -27,7 +27,7 @@ const (
 )
 
 // atLast is the rest before Sweep recalls a slot.
-var atLast = [rests]time.Duration{Plain: time.Second, Reluctant: 5 * time.Second}
+var atLast = [rests]time.Duration{Plain: time.Second, WithGrace: 5 * time.Second}
 
 // Rest lets the pool recall the slot. recall must not block. It may run in any goroutine, during this call, and even
 // after Resume.
@@ -98,11 +98,11 @@ func (p *Pool[C]) recallAny(w *waiter[C]) bool {
 	grace := min(max(Grace*time.Duration(p.limit)/time.Duration(p.queue.Len()), leastGrace), Grace)
 	s := p.rested(Plain, 0)
 	if s == nil {
-		s = p.rested(Reluctant, grace)
+		s = p.rested(WithGrace, grace)
 	}
 	if s != nil {
 		p.call(s, w)
-	} else if e := p.resting[Reluctant].Front(); e != nil && grace < Grace { // Sweep would come too late
+	} else if e := p.resting[WithGrace].Front(); e != nil && grace < Grace { // Sweep would come too late
 		p.dispatchIn(grace - p.now().Sub(e.Value.(*Slot[C]).since))
 	}
 	return s != nil

@@ -20,7 +20,7 @@ func TestALongQueueSharesTheGrace(t *testing.T) {
 					return
 				}
 				began, recalled := time.Now(), make(chan struct{})
-				s.Rest(Reluctant, func() { close(recalled) })
+				s.Rest(WithGrace, func() { close(recalled) })
 				if <-recalled; time.Since(began) < leastGrace {
 					t.Errorf("recalled after %v", time.Since(began))
 				}
