@@ -133,16 +133,16 @@ func giveBack(g *fsm.HostGroup, address string) api.RemedyCommand {
 
 // Findings of other checks that mean less for a server that is apart.
 var (
-	// ofCandidates matter only for a server that may become the primary.
+	// ofCandidates are the findings that matter only for a server that may become the primary.
 	ofCandidates = []finding.Kind{finding.ReplicaDiffers, finding.ProbeRefused, finding.SourceRefused}
-	// ofFencing keep their weight on every server.
+	// ofFencing are the findings that keep their severity on every server.
 	ofFencing = []finding.Kind{finding.ReplicaWritable, finding.StampImplausible}
-	// ofHandsOff say that a hold may not be obeyed.
+	// ofHandsOff are the findings that say that an agent may not obey hands-off.
 	ofHandsOff = []finding.Kind{finding.AgentSilent, finding.ApartAgentOld}
 )
 
-// weighApart adapts the findings about observers and servers out of zero's hands. No failover needs such a server, so its
-// trouble is a warning at most. An operator who has taken a server expects trouble, and gets notes.
+// weighApart lowers the severity of findings about observers and hands-off servers. No failover needs such a server, so its findings
+// are warnings at most. An operator who works on a hands-off server expects trouble, and gets only notes.
 func weighApart(state *fsm.State, all []api.Finding) (list []api.Finding) {
 	for _, f := range all {
 		apart, kind, g := "", finding.Kind(f.Kind), state.Group(f.Group)

@@ -9,7 +9,8 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// checkAwaited reports a primary that is away after its replicas' hosts have restarted (R36), and whether it did.
+// checkAwaited adds a finding if the primary is still down after its replicas' hosts have restarted (R36). It returns whether it added
+// one.
 func (r *Reporter) checkAwaited(state *fsm.State, g *fsm.HostGroup, out *report) bool {
 	primary := g.Datasources[g.Writable]
 	if !r.leading() || g.IsFrozen() || g.OpenSwitch != "" {

@@ -8,7 +8,7 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// checkEvidence reports the agents whose silence about trouble proves nothing.
+// checkEvidence reports the agents that could not report a problem, so that an operator does not take the lack of findings for health.
 func (r *Reporter) checkEvidence(state *fsm.State, g *fsm.HostGroup, out *report) {
 	for i, address := range g.Datasources {
 		agent, beat := state.Agent(address), r.Presence.Agent(address)

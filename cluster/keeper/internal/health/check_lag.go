@@ -42,7 +42,7 @@ func (r *Reporter) checkDelays(state *fsm.State, g *fsm.HostGroup, out *report) 
 	out.add(judgeDelays(g, delays)...)
 }
 
-// judgeDelays words the candidates' delays above the limit of lag. They are notes while a failover has a prompt candidate.
+// judgeDelays describes the candidates' delays above the limit of lag. They are notes while a failover has a prompt candidate.
 func judgeDelays(g *fsm.HostGroup, delays map[string]time.Duration) (list []api.Finding) {
 	for _, address := range g.Datasources {
 		if delay := delays[address]; delay > cmp.Or(time.Duration(g.Settings.SafeLag), lagLimit) {

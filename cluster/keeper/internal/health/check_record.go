@@ -39,16 +39,16 @@ func (r *Reporter) checkRecord(state *fsm.State, g *fsm.HostGroup, out *report) 
 	}
 }
 
-// checkStranger reports a group's stranger.
+// checkStranger reports a server outside the record that has acknowledged commits (R28).
 func (r *Reporter) checkStranger(state *fsm.State, g *fsm.HostGroup, out *report) {
 	switch mark := r.Replicas.Stranger(state, g); {
 	case mark.Until != "":
 		out.add(finding.StrangerWrites.About(g.Name,
-			"host group %s: %s: a lossless failover needs a semi-sync replica with %s", g.Name, replicas.StrangerDeed(mark),
+			"host group %s: %s: a lossless failover needs a semi-sync replica with %s", g.Name, replicas.DescribeStranger(mark),
 			position.Brief(mark.Until)))
 	case replicas.IsRelease(mark):
 		out.add(finding.StrangerWrites.About(g.Name,
-			"host group %s: %s: no failover is lossless until the primary runs with semi-sync again", g.Name, replicas.StrangerDeed(mark)))
+			"host group %s: %s: no failover is lossless until the primary runs with semi-sync again", g.Name, replicas.DescribeStranger(mark)))
 	case mark.Marked():
 		out.add(finding.Stranger.About(g.Name, "host group %s: %s acknowledges writes since %s and is not in the semi-sync set, so no failover is lossless",
 			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339)).
@@ -56,7 +56,8 @@ func (r *Reporter) checkStranger(state *fsm.State, g *fsm.HostGroup, out *report
 	}
 }
 
-// checkRestart reports a primary that is held back. No command gives up writes: that takes a decision.
+// checkRestart reports a restarted primary that is kept read-only. It offers no command that loses writes, because an operator must
+// decide that.
 func (r *Reporter) checkRestart(g *fsm.HostGroup, out *report) {
 	hold, held := r.Replicas.Hold(g)
 	if !held {

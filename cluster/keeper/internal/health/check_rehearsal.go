@@ -16,7 +16,7 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// liveServer is a server whose agent is heard.
+// liveServer is a server whose agent sends heartbeats.
 type liveServer struct {
 	fleet.AgentBeat
 	mayLead bool // a switch may make it the primary
@@ -83,7 +83,7 @@ func (s liveServer) trial(of, address string) (_ api.Trial, tried bool) {
 	return api.Trial{}, false
 }
 
-// untried reports what the agent of s should know, and does not.
+// untried reports the checks for which the agent of s has no result yet.
 func untried(g *fsm.HostGroup, s liveServer, up []liveServer) []api.Finding {
 	if s.Rehearsal == nil || s.Rehearsal.Suspended {
 		return nil

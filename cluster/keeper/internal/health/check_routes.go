@@ -56,7 +56,7 @@ func (r *Reporter) checkRoutes(state *fsm.State, out *report) {
 	out.add(judgeRoutes(keepers, callers)...)
 }
 
-// judgeRoutes words one finding for each keeper, however many daemons miss it. An older daemon has a finding of its own.
+// judgeRoutes describes one finding for each keeper, however many daemons miss it. An older daemon has a finding of its own.
 func judgeRoutes(keepers []rehearsal.Keeper, callers []caller) (list []api.Finding) {
 	failed, untried := make([]map[string]string, len(keepers)), make([]map[string]string, len(keepers))
 	for i := range keepers {
@@ -86,7 +86,7 @@ func judgeRoutes(keepers []rehearsal.Keeper, callers []caller) (list []api.Findi
 	return list
 }
 
-// judgeProxy words a proxy's own findings, and one for all the agents that it could not borrow from.
+// judgeProxy returns a proxy's own findings, and one finding for all agents that the proxy could not ask for a failsafe lease.
 func judgeProxy(name string, report *api.Rehearsal, lenders []string) []api.Finding {
 	if report == nil {
 		return []api.Finding{finding.RehearsalMissing.About(name, "proxy %s is too old for readiness checks, so its disk, its routes and its lend token are untried", name)}

@@ -29,8 +29,8 @@ func IsRelease(mark fsm.Stranger) bool {
 	return mark.Hosts == releasingKill || mark.Hosts == releasingSetting
 }
 
-// StrangerDeed says who confirmed commits without a recorded replica, according to the mark.
-func StrangerDeed(mark fsm.Stranger) string {
+// DescribeStranger says who confirmed commits without a recorded replica, according to the mark.
+func DescribeStranger(mark fsm.Stranger) string {
 	if mark.Hosts == releasingSetting {
 		return "semi-sync was off on the primary, so clients may have got OK for unreplicated writes"
 	}
@@ -158,5 +158,5 @@ func (r *Record) StrangerRisk(group, received string) string {
 	if position.Required(received).Covers(position.Required(mark.Until)) {
 		return ""
 	}
-	return StrangerDeed(mark) + ", and no recorded replica is known to have them"
+	return DescribeStranger(mark) + ", and no recorded replica is known to have them"
 }
