@@ -24,7 +24,7 @@ func (a *app) cloneStartCommand() *cobra.Command {
 		Use: "start SERVER", Short: "Replace a replica's data with a donor's", Args: oneName,
 		Long: `Copies a donor's data to SERVER, restarts that server with the copy, and
 starts replication. The command shows the progress until the clone ends. The clone
-continues if the command is interrupted.
+continues if the command is interrupted. MySQL deletes the old data when the copy begins.
 
 The keepers never replace a primary or the last copy of a received write, even with
 --force. They also refuse during a switch, and while the primary is down.`,

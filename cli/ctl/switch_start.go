@@ -80,11 +80,11 @@ func (a *app) switchStartCommand() *cobra.Command {
 	return a.startCommand(&f, own, &cobra.Command{
 		Use: "start GROUP [--to SERVER] --reason TEXT", Short: "Move the primary of a host group to another server",
 		Long: `Starts a switchover and shows each step until the switch is done (exit code 0) or
-rolled back (1, with the reason). Proxies hold writes meanwhile: clients see a pause,
-not an error.
+rolled back (1, with the reason). Proxies hold writes meanwhile: clients see a pause.
+A session whose state cannot move gets error 1927.
 
 With --failover the keepers treat the primary as lost and do not depend on it. They
-promote the replica that received the most, unless --to names another. The lossless
+promote the best replica, unless --to names another. The lossless
 policy refuses a failover that might lose acknowledged writes. --policy available
 promotes the best replica and records the possible loss.
 

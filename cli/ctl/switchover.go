@@ -22,8 +22,8 @@ func (a *app) switchoverCommand() *cobra.Command {
 	return a.startCommand(&f, f.planned, &cobra.Command{
 		Use: "switchover GROUP [--to SERVER] [--reason TEXT]", Short: "Move a running primary to the best replica, or to a named one",
 		Long: `Starts a switchover and shows each step. Proxies hold writes meanwhile: clients see a
-pause, not an error. The exit code is 0 if it is done, 1 if it was rolled back, and 4 if
-it was refused.
+pause. A session whose state cannot move gets error 1927. The exit code is 0 if the
+switchover is done, 1 if it was rolled back, and 4 if it was refused.
 
 Without --to, zeroctl takes the first replica that passes a dry run. It tries those in
 prefer first, then those in the primary's zone, then those with the least lag. It skips
@@ -41,8 +41,8 @@ func (a *app) failoverCommand() *cobra.Command {
 	f := startFlags{choose: true, failover: true}
 	return a.startCommand(&f, f.unplanned, &cobra.Command{
 		Use: "failover GROUP [--to SERVER] [--reason TEXT]", Short: "Replace a lost primary",
-		Long: `The keepers treat the primary as lost and do not depend on it. They promote the replica
-that received the most, unless --to names another.
+		Long: `The keepers treat the primary as lost and do not depend on it. They promote the best
+replica, unless --to names another.
 
 The command refuses to replace a primary that answers and is writable, unless --from names
 it. "zeroctl switchover" moves such a primary. --dry-run assumes that the primary is lost.
