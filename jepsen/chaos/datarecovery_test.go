@@ -9,9 +9,9 @@ func TestAFailedRecoveryIsNamedByItsFirstError(t *testing.T) {
 		aborted = "\n0 [ERROR] InnoDB: Plugin initialization aborted with error Data structure corruption\n"
 	)
 	for log, want := range map[string]string{
-		start:                                     "",
-		start + cause:                             "",
-		start + cause + aborted:                   cause,
+		start:                   "",
+		start + cause:           "",
+		start + cause + aborted: cause,
 		aborted + start + cause + aborted + start: cause, // the end of a log begins and ends within a start
 	} {
 		if got := failedRecovery(log); got != want {

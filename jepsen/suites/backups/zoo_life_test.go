@@ -153,8 +153,8 @@ func (z *zoo) caughtUp(db int) {
 	})
 }
 
-// deed draws the statements of one session.
-func (z *zoo) deed(r *rand.Rand) []string {
+// action draws the statements of one session.
+func (z *zoo) action(r *rand.Rand) []string {
 	table, id, values := z.tables[r.IntN(len(z.tables))], 2+r.IntN(40), fmt.Sprintf(" (n, body) VALUES (%d, '%s')", r.IntN(1000), phrase(r))
 	switch kind := r.IntN(100); {
 	case kind < 35:
@@ -195,7 +195,7 @@ func (z *zoo) write() (stop func()) {
 				const deadlock = 1213
 				z.still.RLock()
 				limited, done := context.WithTimeout(context.WithoutCancel(ctx), patience)
-				err := z.dbs[0].Exec(limited, z.deed(r)...)
+				err := z.dbs[0].Exec(limited, z.action(r)...)
 				done()
 				z.still.RUnlock()
 				if refusal, ok := errors.AsType[*mysql.MySQLError](err); err != nil && (!ok || refusal.Number != deadlock) {
