@@ -152,7 +152,7 @@ $(SUITES): build tools
 	$(SUITE_TEST) -run '$(ONLY)' $(NO_MYSQL) ./jepsen/suites/$@ $(if $(call on,$(LONG)),-long) $(SUITE_FLAGS) $(ARGS)
 
 suites: build tools package released backup-peers zabbix-programs clients suites-build ## every suite but e2e, side by side
-	$(SUITE_TEST) -p 3 $(NO_MYSQL) $(filter-out %/e2e,$(SUITE_DIRS))
+	$(SUITE_TEST) -p $(words $(SUITES)) $(NO_MYSQL) $(filter-out %/e2e,$(SUITE_DIRS))
 
 e2e: control-build ## the end-to-end tests, with real processes; ONLY=Failover picks
 
@@ -221,7 +221,7 @@ mysql-unit: mysql-server build tools ## the contract suite, and the packages' te
 	$(RACE_TEST) -run '$(ON_MYSQL)' $(filter-out $(SUITE_DIRS),$(MYSQL))
 
 mysql-fleets: mysql-server build tools package released backup-peers clients ## switches, failovers, clones and restores on MySQL
-	$(SUITE_TEST) -p 3 -run '$(ON_MYSQL)' $(filter $(SUITE_DIRS),$(MYSQL))
+	$(SUITE_TEST) -p $(words $(SUITES)) -run '$(ON_MYSQL)' $(filter $(SUITE_DIRS),$(MYSQL))
 
 mysql-endings: mysql-server jepsen-build ## a MySQL primary is killed and shut down under load; FULL=1: 100 kills and 20 shutdowns
 	bin/zerojepsen -bin bin -only G19 -seed $(SEED) $(if $(call on,$(FULL)),-full)
