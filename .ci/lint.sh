@@ -33,6 +33,8 @@ vet_tagged() {
 }
 # cross compiles and links zeroctl for another system. Nobody runs the result, so the compiler optimises nothing.
 cross() { CGO_ENABLED=0 GOOS=$1 GOARCH=$2 go build -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o /dev/null ./cli/zeroctl; }
+# exhaustive finds a switch that forgets a value of an enum. api.Code is no enum, because a newer peer may send any code.
+exhaustive() { bin/tools/exhaustive -d -typeignore '/api\.Code$|/token\.|^(syscall|reflect|time|io/fs)\.' ./...; }
 module_tidy() { (cd "$1" && go mod tidy -diff); }
 shell_syntax() {
 	local script
@@ -52,7 +54,7 @@ else
 	check gofmt formatted
 	check 'go vet' go vet ./...
 	check staticcheck bin/tools/staticcheck ./...
-	check exhaustive bin/tools/exhaustive -d -typeonly '^github\.com/zerokeeper/' ./...
+	check exhaustive exhaustive
 	check 'go mod tidy' go mod tidy -diff
 	check 'bash -n' shell_syntax
 fi

@@ -216,8 +216,9 @@ func (v verdict) refusal() string {
 		return "the sender runs on an older copy of its data directory"
 	case secondSender:
 		return "another process answers as that member, so the sender runs on a copy of its data directory: turn the sender's host off"
+	default:
+		return "none"
 	}
-	return "none"
 }
 
 // target combines a member id and an address into a raft address. Dial thus

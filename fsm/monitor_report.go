@@ -97,6 +97,7 @@ func siftList[T any](records []T, dropped *int, keyOf func(*T) []byte, judge fun
 			changes = append(changes, record)
 		case recordDropped:
 			*dropped++
+		case recordKnown: // already stored
 		}
 	}
 	return changes

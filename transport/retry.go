@@ -130,7 +130,9 @@ func (c *Client) do(ctx context.Context, r *request) (*wire.Response, error) {
 				return resp, err
 			case callWrite:
 				r.unknown = true
+			case callQuery: // changes nothing, so it can be repeated
 			}
+		case refused: // nothing ran, so the call is repeated
 		}
 		if r.shutOut(c.cfg.Endpoints) {
 			return nil, fmt.Errorf("call %s: %w", r.name, r.distrust)

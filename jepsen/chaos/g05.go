@@ -146,6 +146,7 @@ func (r *Run) lease(e check.LeaseEvent) {
 		r.leases.lost[e.Holder] = true
 	case check.Stopped:
 		delete(r.leases.lost, e.Holder)
+	case check.Heartbeat, check.MaybeHeartbeat, check.Held: // only recorded
 	}
 }
 

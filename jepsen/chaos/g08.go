@@ -239,6 +239,7 @@ func (g *striking) aim(s strike, leader *Node, from, to int) (*hit, error) {
 	case hitServer:
 		h.excuse = g.side(s.role, from, to)
 		target = g.Data.Hosts[h.excuse].Proc
+	case hitLeader: // is the target already
 	}
 	at, what := target, s.act
 	if !s.own() {
@@ -282,6 +283,7 @@ func (g *striking) request(ctx context.Context, way path, leader *Node, group ap
 		err = g.crash(g.Data.Hosts[group.Writable])
 	case rolledBack:
 		stop, err = arm(leader.Proc, "keeper/"+fsm.StateStopping+"/after", actWait)
+	case planned: // the request is complete
 	}
 	if err != nil {
 		return err

@@ -166,6 +166,7 @@ func (r *Run) judgeSet(dirs []string, ops []check.Op) {
 			acked = append(acked, op.Value)
 		case check.Unknown:
 			unknown = append(unknown, op.Value)
+		case check.Failed, check.Refused: // added nothing
 		}
 	}
 	final := map[string][]string{}

@@ -70,6 +70,7 @@ func Summarize(out io.Writer, results []Result) bool {
 			green++
 		case Skipped:
 			skipped++
+		case Violation, Undecided, Void, Failed: // count only as runs
 		}
 		for _, c := range r.Faults {
 			if total[c.Kind] == nil {

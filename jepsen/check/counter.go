@@ -83,6 +83,7 @@ func countKey(f *finding, key string, writes []Op, final map[string]uint64) (ack
 			if read && op.GotVersion > version {
 				f.problem("%v: the final version of the key is %d", op, version)
 			}
+		case Failed, Refused: // changed nothing
 		}
 	}
 	switch low, high := uint64(acked), uint64(acked+unknown); {

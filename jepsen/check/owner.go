@@ -60,6 +60,7 @@ func OneOwner(ops []OwnerOp) Verdict {
 		Step: func(state, op, _ any) (bool, any) { return state.(ownership).step(op.(OwnerOp)) },
 	}
 	switch result, _ := porcupine.CheckOperationsVerbose(model, history, defaultTimeout); result {
+	case porcupine.Ok:
 	case porcupine.Illegal:
 		f.problem("%d logins, closes and reads are not linearizable", len(ops))
 	case porcupine.Unknown:

@@ -120,6 +120,7 @@ func (m *machineRegister) explains(r register, op Op) (bool, register, error) {
 		return s.code == fsm.CodeConflict, s.next, nil
 	case Unknown: // a write that never happened can be ordered last, where no read sees it
 		return true, s.next, nil
+	default:
+		return false, r, nil
 	}
-	return false, r, nil
 }

@@ -97,6 +97,7 @@ func Transactions(ops []Op, log *RaftLog, timeout time.Duration) Verdict {
 	}
 	for _, key := range sorted(keys) {
 		switch porcupine.CheckOperationsTimeout(transactional, keys[key], timeout/time.Duration(len(keys))) {
+		case porcupine.Ok:
 		case porcupine.Illegal:
 			f.problem("id %s: %d transactions and reads have no order that explains them", key, len(keys[key]))
 		case porcupine.Unknown:

@@ -19,6 +19,7 @@ func (x *expansion) faults(i uint8) {
 				m.crashAgent(&n.Servers[i], i)
 			})
 		}
+	case Woken: // no fault before its first check
 	}
 	if s.Budget.MysqlRestarts > 0 {
 		x.happen(event{Kind: restartedMysqld, On: i}, func(n *State) { m.restartMysqld(n, i) })

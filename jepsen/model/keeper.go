@@ -98,8 +98,9 @@ func (m *Model) forward(s *State, r *Record, counts *Countdowns) (Step, bool) {
 	case RollingBack:
 		// With Level, the grants that follow open the proxies again.
 		return Idle, m.has(Level) || m.allProxies(s, s.Answers.Reopened, counts)
+	default:
+		return Idle, false
 	}
-	return Idle, false
 }
 
 // mayTurnBack allows a rollback before the commit point. Without CAS a stale proposal can roll back later.
@@ -126,6 +127,7 @@ func (m *Model) enter(s *State, step Step, target uint8) {
 		if r.Step == Promoting {
 			s.History[r.Gen] |= completed
 		}
+	case Stopping, CatchingUp: // leave nothing in the history
 	}
 	r.Step = step
 }

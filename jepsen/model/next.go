@@ -98,6 +98,7 @@ func (m *Model) normalize(s *State) {
 		s.Answers = Answers{}
 	case Promoting:
 		s.Answers = Answers{Promoted: s.Answers.Promoted, Reopened: s.Answers.Reopened}
+	case Stopping, Fencing, CatchingUp, RollingBack: // still need their answers
 	}
 }
 

@@ -66,6 +66,7 @@ func (m *Model) revive(s *State) {
 			a.Process = Woken
 		case Dead:
 			m.startAgent(a)
+		case Running, Woken: // alive already
 		}
 		for range 2 { // the first check after waking, and what is due by the clock
 			m.setReadOnly(s, i)
@@ -111,6 +112,7 @@ func (m *Model) deliver(s *State) {
 				m.fence(s, i, g)
 			case Promoting, RollingBack:
 				m.obey(s, i, g)
+			case CatchingUp, Idle: // no command to repeat
 			}
 		}
 		m.stopIO(s, i)

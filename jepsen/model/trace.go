@@ -135,6 +135,7 @@ func (e event) String() string {
 		fallthrough
 	case answeredProxy, answeredAgent:
 		pairs = append(pairs, "{k}", actorNames[e.By])
+	default: // the other templates need no more
 	}
 	return strings.NewReplacer(pairs...).Replace(templates[e.Kind])
 }

@@ -76,6 +76,7 @@ func (w *world) report() Report {
 			r.Unknown++
 		case failed:
 			r.Failed++
+		case done, refused: // not counted
 		}
 		if o.attempts > 1 {
 			r.Retried++

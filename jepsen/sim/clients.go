@@ -190,6 +190,7 @@ func (c *client) write(ctx context.Context, o operation, command fsm.Command) {
 		}
 	case unknown:
 		delete(c.seen, o.key)
+	case failed: // changed nothing
 	}
 	c.settle(ctx, o, header, command, result)
 }

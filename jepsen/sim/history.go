@@ -84,6 +84,7 @@ func resolve(ops []operation, rec *recorder) []operation {
 				continue
 			}
 			o.ret = max(e.first, o.call+1)
+		case done, refused: // stay as they are
 		}
 		out = append(out, o)
 	}
@@ -106,6 +107,7 @@ func linearizable(ops []operation) (illegal map[string][]operation, undecided []
 			history = append(history, porcupine.Operation{ClientId: o.client, Input: o, Call: o.call, Return: o.ret})
 		}
 		switch porcupine.CheckOperationsTimeout(register, history, maxCheck) {
+		case porcupine.Ok:
 		case porcupine.Illegal:
 			slices.SortFunc(list, func(a, b operation) int { return cmp.Compare(a.call, b.call) })
 			illegal[key] = list

@@ -92,6 +92,7 @@ func plan(rng *rand.Rand, nodes int, length time.Duration) []fault {
 			f.length = between(rng, 100, 4500) // past the watchdog, at times
 		case crash, crashAll, shutdown, replace, diskError:
 			f.length = between(rng, 20, 1200)
+		default: // keeps that length
 		}
 		faults = append(faults, f)
 	}
@@ -148,8 +149,9 @@ func (f fault) shape(target, nodes int) func(from, to int) bool {
 		return func(from, to int) bool {
 			return from != target && to != target && f.side(from, nodes) != f.side(to, nodes)
 		}
+	default:
+		return func(from, to int) bool { return f.side(from, nodes) != f.side(to, nodes) }
 	}
-	return func(from, to int) bool { return f.side(from, nodes) != f.side(to, nodes) }
 }
 
 // side is the part of a split that a node is in; neither part is empty.

@@ -184,8 +184,9 @@ func (r rule) counts(primary, candidate string) bool {
 		return cmp.Or(candidate, r.only) != r.only
 	case adds:
 		return !on(primary) && on(candidate)
+	default:
+		return primary != candidate
 	}
-	return primary != candidate
 }
 
 func on(value string) bool { return value == "ON" || value == "1" || value == Loaded }

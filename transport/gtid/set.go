@@ -48,8 +48,9 @@ func (k kind) compare(a, b stream) int {
 		return cmp.Compare(a.domain, b.domain)
 	case state:
 		return cmp.Or(cmp.Compare(a.domain, b.domain), cmp.Compare(a.server, b.server))
+	default:
+		return cmp.Or(strings.Compare(a.uuid, b.uuid), strings.Compare(a.tag, b.tag))
 	}
-	return cmp.Or(strings.Compare(a.uuid, b.uuid), strings.Compare(a.tag, b.tag))
 }
 
 // collect unites streams of the same name, and reorders its argument. The first stream with the highest number names the writer.

@@ -36,6 +36,7 @@ func (inv *Invoker) dispatch(payload []byte) error {
 			return inv.refuse(m.ID, api.Errorf(api.BadRequest, "%v", err))
 		case KindOneWay:
 			return nil
+		case KindResponse, KindCancel, KindPart: // ends the connection
 		}
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}

@@ -79,6 +79,7 @@ func AppendMessage(dst []byte, m *Message) ([]byte, error) {
 		dst = m.Meta.append(dst)
 	case KindPart:
 		dst = AppendBinary(dst, m.Data)
+	case KindCancel: // has only its id
 	}
 	return dst, nil
 }

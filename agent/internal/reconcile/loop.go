@@ -156,6 +156,7 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 			retry.Ended(err)
 			return err
 		}
+	case setReadOnly, stopReceiving, rename, renew: // needs no further check
 	}
 	err = l.changeRole(ctx, taken, v.do, grant)
 	if !rolelock.GaveWay(taken) {
@@ -267,6 +268,7 @@ func (l *Loop) changeRole(ctx, yielding context.Context, do action, grant api.Gr
 			// R22: no replica will acknowledge an old primary's commits. Only killing the process ends them without an OK.
 			err = errors.Join(err, l.Server.Kill(ctx, "sessions wait for an acknowledgement that never comes"))
 		}
+	case nothing, rename, renew: // no change of role
 	}
 	late, _ := errors.AsType[*mysql.PositionTimeoutError](err)
 	switch {

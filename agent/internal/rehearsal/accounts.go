@@ -120,8 +120,9 @@ func remedyOf(refusal mysql.Refusal, flag string) (remedy, clause string) {
 			"WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 1000"
 	case mysql.RefusedFull:
 		return "Close idle connections on this server, or raise max_connections.", ""
+	default:
+		return "If the password was changed on purpose, put it where " + flag + " points. Otherwise restore zero's accounts on this server.", ""
 	}
-	return "If the password was changed on purpose, put it where " + flag + " points. Otherwise restore zero's accounts on this server.", ""
 }
 
 // host returns the host pattern of an account. A refused login does not learn it, so the last working login's is kept.

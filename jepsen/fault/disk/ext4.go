@@ -148,8 +148,9 @@ func (e *Ext4) Supports(f fault.DiskFault) bool {
 	switch f {
 	case fault.DiskFull, fault.DiskHung, fault.DiskGone, fault.ReadOnly:
 		return true
+	default:
+		return false
 	}
-	return false
 }
 
 // Break starts a fault and verifies it.

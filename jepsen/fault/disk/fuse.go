@@ -152,8 +152,9 @@ func (f *FUSE) Supports(d fault.DiskFault) bool {
 	switch d {
 	case fault.DiskHung, fault.DiskGone, fault.ReadOnly, fault.WriteError, fault.SyncError, fault.WriteFull, fault.SlowSync, fault.HungSync, fault.TornWrite:
 		return true
+	default:
+		return false
 	}
-	return false
 }
 
 // Break starts a fault. Among several active faults the worst applies. Affected counts the hits.

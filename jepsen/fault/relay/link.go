@@ -159,6 +159,7 @@ func (f *flow) write(ctx context.Context, to *net.TCPConn, other *flow) ending {
 			return closed
 		case broken:
 			return broken
+		case open: // more follows
 		}
 	}
 }

@@ -149,6 +149,7 @@ func (p *plan) execute(ctx context.Context, out io.Writer) bool {
 			bad++
 		case unfinished:
 			open++
+		case holds: // not counted
 		}
 	}
 	for _, j := range p.mutants {

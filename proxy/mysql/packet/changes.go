@@ -49,6 +49,7 @@ func CutChanges(p []byte, hidden Trackers) (Changes, []byte, error) {
 			changes.Variables = append(changes.Variables, string(data.bytes("variable")))
 		case TrackCharacteristics:
 			changes.Characteristics = string(data.bytes("characteristics"))
+		default: // only noted in From
 		}
 		if data.err != nil {
 			return Changes{}, nil, data.err

@@ -288,6 +288,7 @@ func (c *classifier) literalToken(n int, userVar bool) bool {
 		}
 		return n == 0 && !strings.HasPrefix(word, "CURRENT") && !strings.HasPrefix(word, "LOCALTIME") &&
 			!strings.HasPrefix(word, "UTC_") && word != "?"
+	default:
+		return false
 	}
-	return false
 }

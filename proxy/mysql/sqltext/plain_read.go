@@ -105,6 +105,7 @@ func (r *readScanner) next() {
 			r.doubt = r.doubt || (c == '\\' || c == '`') && rest[i] >= 0x80 && !endsPair(rest[:i+1])
 		}
 		r.doubt = r.doubt || b[0] == '"' && bytes.IndexByte(b, '\\') >= 0 // a name under ANSI_QUOTES
+	default: // no other token has quotes
 	}
 	r.doubt = r.doubt || r.tok.conditional
 	r.advance()

@@ -27,6 +27,7 @@ func (r *Registrar) Findings(state *fsm.State) (list []api.Finding) {
 	case api.TrustMixed:
 		list = append(list, finding.TrustMixed.About(finding.Cluster,
 			"the fleet is mixed, which protects nothing yet: a caller without a certificate can still act as an operator"))
+	case api.TrustClosed: // nothing to report
 	}
 	if differ := differences(term.keepers); differ != "" {
 		list = append(list, finding.TrustCADiffers.About(finding.Cluster, "%s, so they cannot all prove themselves to each other", differ))

@@ -100,6 +100,7 @@ func (rec Recorder) applyEffects(x *Statement, effects []sqltext.Effect) {
 			if setsMode(e) {
 				s.falseModes = 0
 			}
+		default: // apply records the others
 		}
 		if e.Kind == sqltext.EffCapture {
 			x.captures = append(x.captures, e.Key)
@@ -179,6 +180,7 @@ func (s *State) apply(e sqltext.Effect) {
 			s.setInsertID(id)
 		}
 	case sqltext.EffCapture: // its value comes from the server: see capture
+	case sqltext.EffSavepoint, sqltext.EffXAStart, sqltext.EffXAFinish: // the caller reads these from the status flags
 	}
 }
 
