@@ -11,10 +11,10 @@ BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
-TEST_MAIN := deps-main build lint unit-main e2e-main demo
+TEST_MAIN := deps-main build lint unit-main demo-build e2e-main+demo
 TEST_MORE := deps-main \
 	deps,mysql-server,mysql-test-files,zabbix-programs,clients,tools,lint-more,backup-peers,unit-build+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-more+mysql-test unit-norace e2e-more,demo-control+suites mysql-unit mysql-fleets jepsen fuzz-smoke
+	unit-more+mysql-test,demo-control e2e-more+suites mysql-unit+unit-norace mysql-fleets jepsen fuzz-smoke
 
 # Each folder of jepsen/suites is a target.
 SUITE_DIRS := $(wildcard ./jepsen/suites/*)
@@ -74,7 +74,7 @@ PICTURES ?=
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
-COMPILERS := build demo-build control-build suites-build package tools lint lint-more compat released jepsen-build backup-peers
+COMPILERS := build demo-build control-build suites-build package tools lint lint-more cross compat released jepsen-build backup-peers
 $(COMPILERS): export GOGC = 400
 $(COMPILERS): export GOMEMLIMIT = 2GiB
 
@@ -139,7 +139,7 @@ unit-build:
 	@$(RACE_BUILD) $(UNIT_MORE)
 
 unit-more: build tools unit-build ## the other packages
-	@$(RACE_TEST) $(NO_MYSQL) -p 3 $(UNIT_MORE)
+	@$(RACE_TEST) $(NO_MYSQL) -p 4 $(UNIT_MORE)
 
 stall: ## the in-process tests, stopped for 2.5 s of every 4 s; PACKAGES picks, RUNS (5) repeats
 	PACKAGES='$(PACKAGES)' RUNS=$(if $(filter file,$(origin RUNS)),5,$(RUNS)) .ci/stall.sh
@@ -234,10 +234,10 @@ released: ## bin/released: the programs of each release, built from git history
 	bin/zerojepsen -build-released -bin bin
 
 jepsen-build: build released
-	bin/zerojepsen -build -bin bin
+	bin/zerojepsen -build -bin bin $(if $(call on,$(SHORT)),-short)
 
 jepsen: deps jepsen-build ## partitions, kills and power cuts under load; ONLY=G2 picks, SEED=7 repeats; more in jepsen/README.md
-	bin/zerojepsen -bin bin -only '$(ONLY)' -seed $(SEED) -count $(RUNS) $(if $(call on,$(FULL)),-full) $(if $(call on,$(ALONE)),-alone) -log-store '$(LOGSTORE)' -report jepsen-report.json
+	bin/zerojepsen -bin bin -only '$(ONLY)' -seed $(SEED) -count $(RUNS) $(if $(call on,$(SHORT)),-short) $(if $(call on,$(FULL)),-full) $(if $(call on,$(ALONE)),-alone) -log-store '$(LOGSTORE)' -report jepsen-report.json
 
 compat: ## another module compiles a use of every exported name of each release
 	.ci/compat.sh
@@ -245,13 +245,16 @@ compat: ## another module compiles a use of every exported name of each release
 model: ## search the model of the datasource switch: every scope must hold, every rule's removal be caught
 	go run ./jepsen/model/zeromodel -all -trace=false
 
-verify: lint lint-more ## all static checks
+verify: lint lint-more cross ## all static checks
 
 lint: tools ## gofmt, vet, staticcheck, switches over enums, go.mod and shell syntax
 	@.ci/lint.sh
 
 lint-more: ## the static checks of the builds with tags and the other modules
 	@.ci/lint.sh more
+
+cross: ## zeroctl compiles for macOS and Windows
+	@.ci/lint.sh cross
 
 tools: ## bin/tools: staticcheck, exhaustive, gotestsum and benchstat, at the versions of jepsen/tools/go.mod
 	@mkdir -p bin/tools bin/results

@@ -20,10 +20,13 @@ if [ ${#targets[@]} -eq 0 ]; then
 	exit 1
 fi
 
+# Only this module is instrumented for coverage, because -fuzz would compile every library again.
+instrumented=('-gcflags=./...=-d=libfuzzer -dwarf=false')
 lanes=1 workers=$(nproc)
 case ${1:-} in
 --budget)
 	lanes=$workers workers=1 # short runs spend much of their time starting
+	instrumented=()          # compiling with coverage would take longer than these runs
 	milliseconds=$(($2 * 1000 * lanes / ${#targets[@]}))
 	[ "$milliseconds" -le 3000 ] || milliseconds=3000
 	[ "$milliseconds" -ge 1000 ] || milliseconds=1000
@@ -40,10 +43,8 @@ cache=$(go env GOCACHE)/fuzz/zero
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# Only this module is instrumented for coverage, because -fuzz would compile every library again.
-readonly INSTRUMENTED='-gcflags=./...=-d=libfuzzer -dwarf=false'
 # build links the tests of a directory; one binary serves all its targets.
-build() { go test -c -vet=off "$INSTRUMENTED" -ldflags=-w -o "$(binary_of "$1")" "./$1"; }
+build() { go test -c -vet=off "${instrumented[@]}" -ldflags=-w -o "$(binary_of "$1")" "./$1"; }
 # run fuzzes one target for a time, with its output in $out.
 run() {
 	local dir=$1 name=$2 binary=$3 time=$4
@@ -91,7 +92,7 @@ in_lanes() {
 }
 
 mapfile -t dirs < <(printf '%s\n' "${targets[@]% *}" | sort -u)
-GOGC=400 GOMEMLIMIT=2GiB go list -test -export -f '{{"" -}}' "$INSTRUMENTED" "${dirs[@]/#/.\/}"
+GOGC=400 GOMEMLIMIT=2GiB go list -test -export -f '{{"" -}}' "${instrumented[@]}" "${dirs[@]/#/.\/}"
 GOGC=400 in_lanes "$(nproc)" build "${dirs[@]}"
 
 echo "fuzz: ${#targets[@]} targets, $time each"

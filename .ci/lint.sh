@@ -2,7 +2,8 @@
 # The checks that run nothing of zero: form, vet, staticcheck, switches over enums, module files, shell syntax. All are run, even after a failure.
 #
 #	.ci/lint.sh          the ordinary build and the main module
-#	.ci/lint.sh more     the builds with tags, zeroctl for other systems, and the modules of tools and peers
+#	.ci/lint.sh more     the builds with tags, and the modules of tools and peers
+#	.ci/lint.sh cross    zeroctl for other systems
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
@@ -41,10 +42,11 @@ shell_syntax() {
 	for script in .ci/run .ci/*.sh cli/deploy/debian/*; do bash -n "$script" || return 1; done
 }
 
-if [ "${1:-}" = more ]; then
-	for tags in nohold nolease control,faultpoint; do check "go vet -tags $tags" vet_tagged $tags; done
+if [ "${1:-}" = cross ]; then
 	check 'zeroctl for macOS' cross darwin arm64
 	check 'zeroctl for Windows' cross windows amd64
+elif [ "${1:-}" = more ]; then
+	for tags in nohold nolease control,faultpoint; do check "go vet -tags $tags" vet_tagged $tags; done
 	check 'go mod tidy (tools)' module_tidy jepsen/tools
 	check 'go mod tidy (peers)' module_tidy jepsen/peers
 	check 'go mod tidy (frp)' module_tidy jepsen/peers/frp

@@ -18,7 +18,7 @@ m) limit=$((BASH_REMATCH[1] * 60)) ;;
 *) limit=${BASH_REMATCH[1]} ;;
 esac
 shift
-[ $# -gt 0 ] || set -- model unit stall sim demo go-install $(ls jepsen/suites) mirror-settings applications mysql-test sequences jepsen \
+[ $# -gt 0 ] || set -- model unit stall sim demo go-install cross fuzz $(ls jepsen/suites) mirror-settings applications mysql-test sequences jepsen \
 	{mysql-8.4,mysql-8.0,mysql-9,mariadb-11.8}:{tests,healthy,chaos}
 
 export CI=true ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1 ZERO_SEED=${ZERO_SEED:-random}
@@ -52,6 +52,7 @@ part() {
 	healthy) make -k healthy-control healthy ARGS='-draw 40' ;;
 	mirror) .ci/deps.sh --soak && make mirror FULL=1 ;;
 	mirror-settings) make mirror-settings RUNS=5 ;;
+	fuzz) make fuzz FUZZTIME=5s ;;
 	sequences) make mysql-server && go test -count=1 -timeout 1h -run SessionSequences ./proxy/mysql -seed 0 -sequences 200 ;;
 	sim) ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim ;;
 	jepsen) make jepsen && bin/zerojepsen -bin bin -soak 10m ;;

@@ -21,7 +21,7 @@ touch "$dir/made" "$dir/failed" "$dir/began"
 
 # All parts but these keep their files in memory, where the machine has room and TMPDIR is not set. On one disk, a test's writes
 # stall the syncs of another's keepers, which then lose their leader.
-ON_DISK='e2e-main demo jepsen'
+ON_DISK='demo jepsen'
 MEMORY=/dev/shm
 ROOM_KIB=$((8 << 20))
 roomy() {
@@ -73,11 +73,11 @@ lane() {
 	done
 }
 
-# slowest lists the tests of this run that took longest.
+# slowest lists the unit tests of this run that took longest. A suite's test also counts, and logs, its wait for a place.
 slowest() {
 	[ -d bin/results ] || return 0
-	printf '\nthe slowest tests:\n'
-	find bin/results -name '*.json' -newer "$dir/began" -exec cat {} + | bin/tools/gotestsum tool slowest --num 10
+	printf '\nthe slowest unit tests:\n'
+	find bin/results -name '*unit*.json' -newer "$dir/began" -exec cat {} + | bin/tools/gotestsum tool slowest --num 10
 }
 
 row part seconds 'of cores' result

@@ -32,7 +32,11 @@ func TestDamagedSnapshotIsRefused(t *testing.T) {
 	good := buf.Bytes()
 	m := New()
 	before := m.State().Hash()
-	for i := range good {
+	step := 1
+	if testing.Short() {
+		step = 7 // make soak damages every byte
+	}
+	for i := 0; i < len(good); i += step {
 		flipped := bytes.Clone(good)
 		flipped[i] ^= 0x10
 		for name, data := range map[string][]byte{"cut": good[:i], "flipped": flipped} {

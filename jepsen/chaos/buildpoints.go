@@ -19,8 +19,11 @@ var withPoints = []string{"zerokeeper", "zeroagent", "zeroproxy"}
 
 // buildPoints builds the programs that have fault points into directories of
 // their own.
-func buildPoints(ctx context.Context, dir string) error {
+func buildPoints(ctx context.Context, dir string, controls bool) error {
 	for sub, tags := range map[string]string{dirPoints: "faultpoint", dirBroken: "faultpoint,control"} {
+		if sub == dirBroken && !controls {
+			continue
+		}
 		out := filepath.Join(dir, sub)
 		if err := os.MkdirAll(out, 0o755); err != nil {
 			return fmt.Errorf("build programs with fault points: %w", err)

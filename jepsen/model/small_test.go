@@ -4,6 +4,9 @@ import "testing"
 
 // TestSmallModels (R28, R29, R32, R33, R34): each rule holds with all its guards, and fails without any one.
 func TestSmallModels(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make soak searches the model")
+	}
 	for _, m := range SmallModels() {
 		if states, wrong, way := m.Search(""); wrong != "" || states < 1000 {
 			t.Errorf("%s with all guards: %d states, %s: %q", m.Rule, states, wrong, way)

@@ -31,6 +31,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -50,6 +51,7 @@ type flags struct {
 	duration, soak          time.Duration
 	list, build, released   bool
 	sound, full, alone      bool
+	short                   bool
 	kills                   int
 	calm                    time.Duration
 	profile, logStore       string
@@ -90,6 +92,7 @@ func main() {
 		return err
 	})
 	flag.BoolVar(&f.sound, "sound", false, "run the controls of the switch with programs that are whole: they must not be found out")
+	flag.BoolVar(&f.short, "short", false, "leave out the controls and the variants on the WAL log store, unless -only names them")
 	flag.BoolVar(&f.alone, "alone", false, "run one scenario at a time, as a machine needs that has other work")
 	flag.BoolVar(&f.build, "build", false, "build the other programs that runs need into -bin, and end")
 	flag.BoolVar(&f.released, "build-released", false, "build the programs of the releases into -bin, and end")
@@ -114,7 +117,7 @@ func main() {
 		return
 	}
 	if f.build {
-		if err := chaos.Build(context.Background(), f.bin); err != nil {
+		if err := chaos.Build(context.Background(), f.bin, !f.short); err != nil {
 			fail(err)
 		}
 		return
@@ -158,6 +161,9 @@ func run(ctx context.Context, tier fault.Tier, f flags) int {
 	picked, err := chaos.Scenarios(only, f.soak > 0)
 	if err != nil {
 		fail(err)
+	}
+	if f.short && len(only) == 0 {
+		picked = slices.DeleteFunc(picked, func(s *chaos.Scenario) bool { return s.Control != "" || strings.HasSuffix(s.Name, "-wal") })
 	}
 	if f.seed == 0 {
 		f.seed = testkit.Seed()
