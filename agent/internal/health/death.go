@@ -66,7 +66,7 @@ func (s *Server) Ending(ctx context.Context, err error) bool {
 	if _, err := s.Probe(ctx); err == nil || ctx.Err() != nil {
 		return false
 	}
-	return mysql.ShuttingDown(s.Status().Trouble) || s.CheckDead(ctx)
+	return mysql.ShuttingDown(s.Status().Trouble) || s.diesWithin(ctx, deathNotice)
 }
 
 // CheckDead asks whether a server that does not answer is dead.
@@ -83,6 +83,16 @@ func (s *Server) CheckDead(ctx context.Context) bool {
 
 // deathNotice is how long a process's exit may lag behind the closing of its connections.
 const deathNotice = 300 * time.Millisecond
+
+// diesWithin reports whether the server is dead now, or before limit is over.
+func (s *Server) diesWithin(ctx context.Context, limit time.Duration) bool {
+	for until := time.Now().Add(limit); !s.CheckDead(ctx); wait.Sleep(ctx, deadLook) {
+		if ctx.Err() != nil || !time.Now().Before(until) {
+			return false
+		}
+	}
+	return true
+}
 
 var errDied = errors.New("the server's process has ended")
 
@@ -116,11 +126,8 @@ func (s *Server) UnlessDead(ctx context.Context, err error) error {
 	case api.MySQLUnreachable, api.OutcomeUnknown:
 		notice = deathNotice
 	}
-	for until := time.Now().Add(notice); !s.CheckDead(ctx); {
-		if ctx.Err() != nil || !time.Now().Before(until) {
-			return err
-		}
-		wait.Sleep(ctx, deadLook)
+	if !s.diesWithin(ctx, notice) {
+		return err
 	}
 	return api.Errorf(api.ServerDead, "%s is dead: %v", s.db.Address(), err)
 }
