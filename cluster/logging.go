@@ -29,21 +29,25 @@ var levels = map[string]hclog.Level{
 	"Election timeout reached, restarting election":                                                                  hclog.Info,
 	"failed to get previous log":                                                                                     hclog.Debug,
 	"appendEntries rejected, sending older logs":                                                                     hclog.Debug,
-	"failed to get log":                                        hclog.Debug, // a panic or a snapshot follows
-	"found temporary snapshot":                                 hclog.Debug,
-	"rejecting vote request since we have a leader":            hclog.Info,
-	"rejecting pre-vote request since we have a leader":        hclog.Info,
-	"failed to heartbeat to":                                   hclog.Warn,
-	"failed to appendEntries to":                               hclog.Warn,
-	"failed to send snapshot to":                               hclog.Warn,
-	"failed to install snapshot":                               hclog.Warn,
-	"failed to receive whole snapshot":                         hclog.Warn, // its sender died or was cut off
-	"failed to copy snapshot":                                  hclog.Warn,
-	"failed to make requestVote RPC":                           hclog.Warn,
-	"failed to decode incoming command":                        hclog.Warn,
-	"failed to flush response":                                 hclog.Warn,
-	"peer has newer term, stopping replication":                hclog.Info,
-	"unable to get address for server, using fallback address": hclog.Debug,
+	"failed to get log":                                          hclog.Debug, // a panic or a snapshot follows
+	"found temporary snapshot":                                   hclog.Debug,
+	"rejecting vote request since we have a leader":              hclog.Info,
+	"rejecting pre-vote request since we have a leader":          hclog.Info,
+	"rejecting vote request since our last term is greater":      hclog.Info,
+	"rejecting vote request since our last index is greater":     hclog.Info,
+	"rejecting pre-vote request since our last term is greater":  hclog.Info,
+	"rejecting pre-vote request since our last index is greater": hclog.Info,
+	"failed to heartbeat to":                                     hclog.Warn,
+	"failed to appendEntries to":                                 hclog.Warn,
+	"failed to send snapshot to":                                 hclog.Warn,
+	"failed to install snapshot":                                 hclog.Warn,
+	"failed to receive whole snapshot":                           hclog.Warn, // its sender died or was cut off
+	"failed to copy snapshot":                                    hclog.Warn,
+	"failed to make requestVote RPC":                             hclog.Warn,
+	"failed to decode incoming command":                          hclog.Warn,
+	"failed to flush response":                                   hclog.Warn,
+	"peer has newer term, stopping replication":                  hclog.Info,
+	"unable to get address for server, using fallback address":   hclog.Debug,
 }
 
 // raftLogger rate-limits raft's warnings and errors and logs its info messages
