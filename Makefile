@@ -11,10 +11,10 @@ BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
-TEST_MAIN := deps-main build lint unit-main demo-build e2e-main+demo
+TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
 	deps,mysql-server,mysql-test-files,zabbix-programs,clients,tools,lint-more,backup-peers,unit-build+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-more+mysql-test,demo-control e2e-more+suites mysql-unit+unit-norace mysql-fleets jepsen fuzz-smoke
+	unit-more+mysql-test unit-norace e2e-more,demo-control+suites mysql-unit mysql-fleets jepsen fuzz-smoke
 
 # Each folder of jepsen/suites is a target.
 SUITE_DIRS := $(wildcard ./jepsen/suites/*)
@@ -139,7 +139,7 @@ unit-build:
 	@$(RACE_BUILD) $(UNIT_MORE)
 
 unit-more: build tools unit-build ## the other packages
-	@$(RACE_TEST) $(NO_MYSQL) -p 4 $(UNIT_MORE)
+	@$(RACE_TEST) $(NO_MYSQL) -p 3 $(UNIT_MORE)
 
 stall: ## the in-process tests, stopped for 2.5 s of every 4 s; PACKAGES picks, RUNS (5) repeats
 	PACKAGES='$(PACKAGES)' RUNS=$(if $(filter file,$(origin RUNS)),5,$(RUNS)) .ci/stall.sh
