@@ -293,7 +293,7 @@ const (
 type TaskServiceClient interface {
 	// CloneStatus describes the running or the last clone.
 	CloneStatus(ctx context.Context, in *CloneStatusRequest, opts ...grpc.CallOption) (*CloneProgress, error)
-	// CancelClone asks a running clone to give up and keep the old data.
+	// CancelClone asks a running clone to give up. MariaDB keeps its old data, but MySQL has deleted it.
 	CancelClone(ctx context.Context, in *CancelCloneRequest, opts ...grpc.CallOption) (*CloneProgress, error)
 	// BinlogStatus describes the running or the last job, and the continuous archive.
 	BinlogStatus(ctx context.Context, in *BinlogStatusRequest, opts ...grpc.CallOption) (*BinlogStatusResponse, error)
@@ -345,7 +345,7 @@ func (c *taskServiceClient) BinlogStatus(ctx context.Context, in *BinlogStatusRe
 type TaskServiceServer interface {
 	// CloneStatus describes the running or the last clone.
 	CloneStatus(context.Context, *CloneStatusRequest) (*CloneProgress, error)
-	// CancelClone asks a running clone to give up and keep the old data.
+	// CancelClone asks a running clone to give up. MariaDB keeps its old data, but MySQL has deleted it.
 	CancelClone(context.Context, *CancelCloneRequest) (*CloneProgress, error)
 	// BinlogStatus describes the running or the last job, and the continuous archive.
 	BinlogStatus(context.Context, *BinlogStatusRequest) (*BinlogStatusResponse, error)
