@@ -115,7 +115,8 @@ func (n Network) mode() api.TrustMode {
 	return n.Trust.Mode()
 }
 
-// openConns holds a port's open connections. Each has a review, which closes it if the roster no longer allows it.
+// openConns holds a port's open connections. Each has a function that checks its caller against the current roster, and
+// closes the connection if the roster refuses that caller.
 type openConns struct {
 	mu      sync.Mutex
 	reviews map[any]func()

@@ -54,8 +54,8 @@ func (r *Rotator) Findings(state *fsm.State) (list []api.Finding) {
 	return append(list, expiries(credentials, now)...)
 }
 
-// expiries reports each name whose newest certificate ends within trust.ExpiryNotice. A person's certificate is no longer reported
-// once it has expired.
+// expiries reports each name whose newest certificate ends within trust.ExpiryNotice. It skips a person's certificate
+// that has already expired.
 func expiries(credentials []*fsm.Credential, now time.Time) (list []api.Finding) {
 	ends := func(c *fsm.Credential) int64 { return cmp.Or(c.Ends, c.Expires) }
 	newest := map[string]*fsm.Credential{}
