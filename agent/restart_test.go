@@ -17,7 +17,7 @@ import (
 func TestRestartNeedsAdmission(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		state := fenced()
-		state.Started = 1000
+		state.Started, state.Uptime = 1000, 1
 		r := newLeased(t, state)
 		open := grant(stamp(1, api.StepIdle), 1, own, true)
 		hear := func(a *api.Admission) {
@@ -83,7 +83,7 @@ func TestFailsafeComparesARestart(t *testing.T) {
 		restarted.granted(last)
 		startsAt := func(started int64, position string) {
 			s := &restarted.db.state
-			restarted.db.set(func() { s.Started, s.GTIDBinlogPos, s.ReadOnly = started, position, true })
+			restarted.db.set(func() { s.Started, s.Uptime, s.GTIDBinlogPos, s.ReadOnly = started, 1, position, true })
 		}
 		startsAt(1000, "0-1-5")
 		eventually(t, "failsafe ends", func() bool { return !g.holds() })

@@ -8,6 +8,8 @@ import (
 const (
 	// deadLook is the pause between checks for a dead server's return.
 	deadLook = 50 * time.Millisecond
+	// startLook is the pause between checks of a server in the first second of its process.
+	startLook = 100 * time.Millisecond
 	// ackLook is the pause between checks of a server whose commits wait for an acknowledgement.
 	ackLook = 100 * time.Millisecond
 )
@@ -20,6 +22,8 @@ func (s *Server) Watch(ctx context.Context) {
 		switch now := s.Status(); {
 		case now.Dead:
 			pause = deadLook // R21: a returning server must be made read-only at once
+		case now.State.Started != 0 && now.State.Uptime == 0:
+			pause = startLook // R29: a restarted primary is compared once its first second is over
 		case now.Unacknowledged > 0:
 			pause = ackLook
 		}

@@ -44,7 +44,8 @@ type Restarts struct {
 
 // Start is what the agent knows about the start of its server's process.
 type Start struct {
-	started  int64 // the process that the next three fields describe
+	started  int64 // the process that the next four fields describe
+	early    bool  // they were read in its first second, so they may describe an earlier process with the same start time
 	position gtid.Set
 	rewound  bool // its data files are older than its binary log
 	ahead    bool // its data files may have more than its binary log
@@ -52,6 +53,9 @@ type Start struct {
 	before   string // the last position of an admitted process
 	promised int64  // the process that all replicas accepted in a failsafe round
 }
+
+// describes reports whether the start was certainly read from the process that s shows.
+func (st Start) describes(s mysql.State) bool { return st.started == s.Started && !st.early }
 
 // Hold returns the state, which cannot change before release.
 func (r *Restarts) Hold() (_ Start, release func()) {
@@ -67,9 +71,12 @@ func (r *Restarts) now() (Start, health.Status) {
 }
 
 // Look notes an admitted process's position, or reads the position with which another process started.
+//
+// A process is known by its start time in whole seconds. A reading counts only once that second is over, because no later
+// process can then have the same start time.
 func (r *Restarts) Look(ctx context.Context, s mysql.State) {
 	r.mu.Lock()
-	admitted, known := r.Memory.Get().Admits(s), r.start.started == s.Started
+	admitted, known := r.Memory.Get().Admits(s), r.start.describes(s)
 	if admitted {
 		r.start.before = s.GTIDBinlogPos
 	}
@@ -90,6 +97,7 @@ func (r *Restarts) Look(ctx context.Context, s mysql.State) {
 	rewound := r.dataBehindLog(ctx, s)
 	r.mu.Lock()
 	r.start.started, r.start.position, r.start.rewound, r.start.ahead = s.Started, atStart, rewound, r.redo.MayBeAhead(s)
+	r.start.early = s.Uptime == 0
 	r.mu.Unlock()
 	r.Keepers.Hurry()
 }
@@ -100,7 +108,7 @@ func (st Start) Report(now health.Status) *api.Restart {
 	if !s.Reachable || now.Memory.Admits(s) || now.Clone.Rewinding {
 		return nil
 	}
-	report := &api.Restart{AtStart: st.position.String(), Before: st.before, SyncBinlog: s.SyncBinlog == 1, Unread: st.started != s.Started}
+	report := &api.Restart{AtStart: st.position.String(), Before: st.before, SyncBinlog: s.SyncBinlog == 1, Unread: !st.describes(s)}
 	if at, forked := st.fork(now); forked {
 		report.AtStart, report.Unread, report.Rewound = at.String(), false, st.rewound && st.started == s.Started
 	}
@@ -133,7 +141,7 @@ func (r *Restarts) NoteAdmission(m memory.Memory, grant api.Grant) memory.Memory
 	case !s.Reachable:
 	case mine && grant.Open && m.Admits(s):
 		m.Admitted, m.Forked, m.Fork = s.Started, false, ""
-	case mine && PrimaryBehind(grant) && !forked && start.started == s.Started:
+	case mine && PrimaryBehind(grant) && !forked && start.describes(s):
 		m.Forked, m.Fork = true, start.position.String()
 		if _, forked = storedFork(m, s); !forked {
 			m.Forked, m.Fork = false, ""

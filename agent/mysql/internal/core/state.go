@@ -61,7 +61,7 @@ type State struct {
 
 	Connections uint64 `json:"connections"` // open now
 	Uptime      uint64 `json:"uptime"`      // seconds
-	// Started is when the server's process started, in unix seconds. It tells one process from the next.
+	// Started is when the server's process started, in unix seconds. Once Uptime is above 0, it tells the process from the next.
 	Started int64 `json:"started,omitempty"`
 	// Sequence numbers of InnoDB's redo log: its end, and the part that is on disk.
 	RedoCurrent uint64 `json:"-"`
