@@ -27,8 +27,9 @@ const (
 type registration struct {
 	dir     *directory.Directory
 	log     hclog.Logger
-	record  api.NodeRecord // without a ConnectionID
-	changed func()         // called when the registration ends or its silence passes a limit
+	record  api.NodeRecord       // without a ConnectionID
+	changed func()               // called when the registration ends or its silence passes a limit
+	now     func() lease.Instant // measures silence and pauses
 
 	ref      atomic.Pointer[api.NodeRef]
 	conflict atomic.Pointer[string] // why the keepers refuse the node's name; nil: they do not
@@ -45,7 +46,7 @@ func (m *moment) set(at lease.Instant) { m.v.Store(int64(at)) }
 func (m *moment) get() lease.Instant   { return lease.Instant(m.v.Load()) }
 
 func newRegistration(cfg Config, fingerprint string, changed func()) *registration {
-	r := &registration{dir: cfg.Directory, log: cfg.Logger, changed: changed, record: api.NodeRecord{
+	r := &registration{dir: cfg.Directory, log: cfg.Logger, changed: changed, now: lease.Now, record: api.NodeRecord{
 		NodeRef: api.NodeRef{NodeID: cfg.ID}, ServiceAddr: cfg.Address, Fingerprint: fingerprint, Version: cfg.Version,
 	}}
 	r.renewed.set(lease.Now())
@@ -56,7 +57,7 @@ func newRegistration(cfg Config, fingerprint string, changed func()) *registrati
 // current returns nil while the node is not registered.
 func (r *registration) current() *api.NodeRef { return r.ref.Load() }
 
-func (r *registration) silence() time.Duration { return lease.Since(r.renewed.get()) }
+func (r *registration) silence() time.Duration { return r.now().Sub(r.renewed.get()) }
 
 // fenced reports whether the process has just resumed from a pause that may have ended the registration.
 func (r *registration) fenced(now lease.Instant) bool {
@@ -72,7 +73,7 @@ func (r *registration) keep(ctx context.Context) {
 	defer r.withdraw()
 	var logged time.Time
 	for {
-		sent := lease.Now()
+		sent := r.now()
 		if err := r.renew(ctx); err == nil {
 			r.renewed.set(sent)
 			if !logged.IsZero() {
@@ -87,7 +88,7 @@ func (r *registration) keep(ctx context.Context) {
 			r.log.Warn("the keepers do not confirm the node, so it refuses logins", "error", err)
 			logged = time.Now()
 		}
-		if !wait.Sleep(ctx, api.NodeBeat-lease.Since(sent)) {
+		if !wait.Sleep(ctx, api.NodeBeat-r.now().Sub(sent)) {
 			return
 		}
 	}
@@ -141,7 +142,7 @@ func (r *registration) withdraw() {
 func (r *registration) watch(ctx context.Context) {
 	var before [2]bool
 	for wait.Sleep(ctx, api.NodeBeat/4) {
-		r.tick(lease.Now())
+		r.tick(r.now())
 		silence := r.silence()
 		if passed := [2]bool{silence > doubtAfter, silence > abandonAfter}; passed != before {
 			before = passed

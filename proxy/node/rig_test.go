@@ -20,6 +20,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/stream"
 	"github.com/zerokeeper/zero/transport/tunnel"
@@ -29,7 +30,7 @@ import (
 const patience = 20 * time.Second
 
 func TestMain(m *testing.M) {
-	flag.Set("test.parallel", "8") // the slow tests only wait for timers
+	flag.Set("test.parallel", "4") // the slow tests only wait for timers
 	goleak.VerifyTestMain(m)
 }
 
@@ -92,13 +93,14 @@ func (r *rig) echo() string {
 
 type testNode struct {
 	*Node
-	isolate func() // from the keeper
+	isolate func() // from the keeper, for so long that the node doubts its registration
 }
 
 func (r *rig) node(id string, tune ...func(*Config)) testNode {
 	door, port := r.listen(), r.listen()
 	link, isolate := context.WithCancel(context.Background())
-	r.wg.Go(func() { r.serve(link, door) })
+	isolated := make(chan struct{})
+	r.wg.Go(func() { r.serve(link, door); close(isolated) })
 	keepers, err := transport.NewClient(transport.ClientConfig{
 		Endpoints: []string{door.Addr().String()}, Hello: api.HelloRequest{Role: api.RoleNode, ID: id},
 		Dial: func(_ context.Context, network, address string) (net.Conn, error) {
@@ -115,6 +117,10 @@ func (r *rig) node(id string, tune ...func(*Config)) testNode {
 	}
 	n, err := New(cfg)
 	r.must(err)
+	// The registration's clock stands still, because a busy machine must not look like a silent keeper or a paused node.
+	var clock moment
+	clock.set(lease.Now())
+	n.registration.now = clock.get
 	server := ingress.New(ingress.Config{Tunnel: n.ServeTunnel, Plain: n.ServePlain, PlainMagic: stream.Magic, TLS: n.ServeTLS, HTTP: n.ServeHTTP})
 	var running sync.WaitGroup
 	running.Go(func() { server.Serve(port) })
@@ -131,7 +137,11 @@ func (r *rig) node(id string, tune ...func(*Config)) testNode {
 	r.until("the node is ready", func() bool { return n.Ready() == nil })
 	r.nodes = append(r.nodes, n)
 	r.caughtUp()
-	return testNode{n, isolate}
+	return testNode{n, func() {
+		isolate()
+		next(r, isolated)
+		clock.set(clock.get().Add(doubtAfter + api.NodeBeat))
+	}}
 }
 
 // caughtUp waits until every node has the keeper's rows. A busy machine can miss the bound of a node's own recheck.

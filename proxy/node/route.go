@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/stream"
 	"github.com/zerokeeper/zero/transport/tunnel"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -83,7 +82,7 @@ func (n *Node) permit(from *caller, header []byte) (f *flow, open tunnel.Open, e
 	}
 	if from.login != nil {
 		open.Hops = 0
-		if from.login.ctx.Err() != nil || from.login.registration != n.registration.current() || n.registration.fenced(lease.Now()) {
+		if from.login.ctx.Err() != nil || from.login.registration != n.registration.current() || n.registration.fenced(n.registration.now()) {
 			return nil, open, refusal(stream.Moved, "the login at node %s is no longer confirmed", n.cfg.ID)
 		}
 	} else if peer := n.dir.Node(from.TerminalID); peer == nil || peer.Fingerprint != from.fingerprint {
@@ -172,7 +171,7 @@ func codeOf(err error) stream.Code {
 
 // attempt opens the stream once, at the target or at the next node.
 func (n *Node) attempt(ctx context.Context, f *flow, open tunnel.Open, first []byte, again bool) (*leg, error) {
-	if n.registration.fenced(lease.Now()) {
+	if n.registration.fenced(n.registration.now()) {
 		return nil, refusal(stream.Moved, "node %s was paused and waits for the keepers", n.cfg.ID)
 	}
 	first, err := f.announced(open, first) // not in open, because a header alone does not forbid a repeat
