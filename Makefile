@@ -13,8 +13,8 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
-	deps,mysql-server,mysql-test-files,zabbix-programs,clients,tools,lint-more,backup-peers,unit-build+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-more+mysql-test unit-norace e2e-more,demo-control+suites mysql-unit mysql-fleets jepsen fuzz-smoke
+	deps,mysql-server,mysql-test-files,zabbix-programs,clients,tools,lint-more,backup-peers,unit-build+build,control-build,package,compat,released,jepsen-build,suites-build \
+	unit-more unit-norace e2e-more+suites mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
 
 # Each folder of jepsen/suites is a target.
 SUITE_DIRS := $(wildcard ./jepsen/suites/*)
@@ -32,6 +32,7 @@ MYSQL      = $(sort $(patsubst %/,./%,$(dir $(shell grep -rl --include='*_test.g
 
 # Fills Go's build cache, so that go test compiles no package while it runs another's tests.
 RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
+NO_INLINING := $(foreach host,github.com golang.org google.golang.org,-gcflags=$(host)/...=-l)
 # $(call on,VALUE) is empty if a switch such as LONG is off.
 on = $(filter-out 0 false no,$(1))
 # gotestsum runs go test, and records each test's result and seconds in a new file of bin/results.
@@ -39,8 +40,8 @@ on = $(filter-out 0 false no,$(1))
 GO_TEST = ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers bin/tools/gotestsum --jsonfile bin/results/$@.$$$$.json \
 	--format $(if $(call on,$(LONG)),standard-verbose,pkgname) --format-icons text --format-hide-empty-pkg --hide-summary skipped -- \
 	-count=1 -vet=off -shuffle=$(subst random,on,$(or $(ZERO_SEED),1)) $(if $(call on,$(SHORT)),-short)
-# By default, the race detector sleeps for a second at the end of each package.
-RACE_TEST  = GORACE="atexit_sleep_ms=50 $$GORACE" $(GO_TEST) -race -timeout 10m
+# By default, the race detector sleeps for a second at the end of each package. The linker gives way to the tests that already run.
+RACE_TEST  = GORACE="atexit_sleep_ms=50 $$GORACE" $(GO_TEST) -race -toolexec nice -timeout 10m
 # All of a suite's tests may begin at once, because each fleet waits for its place in the machine's budget.
 SUITE_TEST = ZERO_MIRROR=$(if $(call on,$(FULL)),all) $(GO_TEST) -parallel 64 -timeout $(if $(call on,$(SHORT)),20m,3h)
 
@@ -186,9 +187,9 @@ healthy-control: released ## that test with the programs of e8d12b4: ok only if 
 backups: backup-peers released ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
 
 backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
-	@# The server's cloud and vault clients never run here, and compile faster without optimisation.
-	cd jepsen/peers/s3 && go build $(foreach m,hashicorp aws/aws-sdk-go-v2/service segmentio Azure AzureAD,'-gcflags=github.com/$(m)/...=-N -l') -o $(CURDIR)/bin/peers/ tool
-	cd jepsen/peers/probe && go build -o $(CURDIR)/bin/peers/ tool
+	@# Neither program has to be fast, and they compile sooner without inlining.
+	cd jepsen/peers/s3 && go build $(NO_INLINING) -o $(CURDIR)/bin/peers/ tool
+	cd jepsen/peers/probe && go build $(NO_INLINING) -o $(CURDIR)/bin/peers/ tool
 
 zabbix: zabbix-programs ## the monitoring exchange against real Zabbix programs; LONG=1 adds random faults and floods, ONLY picks
 

@@ -45,6 +45,9 @@ func (c slowConn) Write(p []byte) (int, error) {
 // A follower behind a slow link gets a large snapshot, although entries come
 // and snapshots are taken all the time, and although it is killed in the middle.
 func TestSlowFollowerLargeSnapshot(t *testing.T) {
+	if testing.Short() {
+		t.Skip("sends a snapshot of 13 MiB: runs without -short")
+	}
 	simnet.Bubble(t, func(t *testing.T) {
 		f := newFleet(t)
 		const sections, size = 26, 500 << 10 // 13 MiB

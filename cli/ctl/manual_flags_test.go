@@ -3,6 +3,7 @@ package ctl
 import (
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -86,8 +87,11 @@ func subcommandList(t *testing.T, line ...string) (list []string) {
 
 // TestManualFlags runs the daemons, because a test cannot import the table of a main package.
 func TestManualFlags(t *testing.T) {
-	daemons, bin := []string{"zerokeeper", "zeroproxy", "zeroagent"}, t.TempDir()
-	outputOf(t, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", bin, "../zerokeeper", "../zeroproxy", "../zeroagent")
+	daemons, bin := []string{"zerokeeper", "zeroproxy", "zeroagent"}, os.Getenv("ZERO_BIN")
+	if bin == "" {
+		bin = t.TempDir()
+		outputOf(t, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", bin, "../zerokeeper", "../zeroproxy", "../zeroagent")
+	}
 	var entries []string
 	owners := map[string][]string{}
 	for _, name := range daemons {

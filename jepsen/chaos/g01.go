@@ -14,7 +14,7 @@ func init() {
 		},
 	})
 	register(&Scenario{
-		Name: "G1-lines", Title: "registers on bad lines", Invariants: "I1 I3 I12 I14",
+		Name: "G1-lines", Variant: true, Title: "registers on bad lines", Invariants: "I1 I3 I12 I14",
 		Nodes: 3, AlsoNodes: []int{5}, Fabric: shaped,
 		Play: func(ctx context.Context, r *Run) error {
 			return r.playRegisters(ctx, badLines(), pace{on: 1200 * time.Millisecond, off: 300 * time.Millisecond})

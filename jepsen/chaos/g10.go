@@ -19,7 +19,7 @@ func init() {
 		},
 	})
 	register(&Scenario{
-		Name: "G10-calls", Title: "a set on disks that refuse calls", Invariants: "I2 I3 I12 I14",
+		Name: "G10-calls", Variant: true, Title: "a set on disks that refuse calls", Invariants: "I2 I3 I12 I14",
 		Nodes: 3, AlsoNodes: []int{5}, Fabric: bridged, Volume: fuse, Args: smallLogs, Quiet: diskLines,
 		Play: func(ctx context.Context, r *Run) error {
 			return r.playSet(ctx, []nemesis{

@@ -9,7 +9,7 @@ import (
 
 // withWAL is a scenario whose keepers have their logs in a WAL.
 func withWAL(s Scenario) *Scenario {
-	s.Name, s.Title = s.Name+"-wal", s.Title+", with the log in a WAL"
+	s.Name, s.Title, s.Variant = s.Name+"-wal", s.Title+", with the log in a WAL", true
 	s.Args = append(slices.Clone(s.Args), "--log-store", "wal")
 	return &s
 }

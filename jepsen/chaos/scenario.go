@@ -46,6 +46,7 @@ type Scenario struct {
 	Most       float64       // share of unknown outcomes above which the run is void; 0: 0.1
 	Limit      time.Duration // of the whole run; 0: 90 s
 	Longer     bool          // runs only in soaks or by name
+	Variant    bool          // varies another scenario, so a short run leaves it out
 	Data       *dataPlan     // proxies and databases behind the keepers; nil: none
 
 	// Play runs the workload and the faults. An error means that the run could not continue. Violations go to r.Violation.
@@ -80,6 +81,11 @@ func Scenarios(only []string, soak bool) ([]*Scenario, error) {
 		}
 	}
 	return picked, nil
+}
+
+// Short returns the main scenarios. It leaves out the variants, and those that need keepers with a movable clock or a bug.
+func Short(all []*Scenario) []*Scenario {
+	return slices.DeleteFunc(slices.Clone(all), func(s *Scenario) bool { return s.Variant || s.Clock || s.Control != "" })
 }
 
 // Full replaces each name with its "-full" family, if that exists.

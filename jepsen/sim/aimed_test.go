@@ -9,6 +9,9 @@ import (
 
 // Each schedule that aims comes to its point, and the product stands it.
 func TestAimed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("searches up to 60 seeds for each fault: runs without -short")
+	}
 	const limit = 60 // seeds; a schedule needs three or five nodes, or a remote one
 	for _, kind := range []faultKind{backlog, strand, lateRead, halfVote} {
 		t.Run(string(kind), func(t *testing.T) {

@@ -31,7 +31,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -92,7 +91,7 @@ func main() {
 		return err
 	})
 	flag.BoolVar(&f.sound, "sound", false, "run the controls of the switch with programs that are whole: they must not be found out")
-	flag.BoolVar(&f.short, "short", false, "leave out the controls and the variants on the WAL log store, unless -only names them")
+	flag.BoolVar(&f.short, "short", false, "leave out the controls, the variants and the moved clocks, unless -only names them")
 	flag.BoolVar(&f.alone, "alone", false, "run one scenario at a time, as a machine needs that has other work")
 	flag.BoolVar(&f.build, "build", false, "build the other programs that runs need into -bin, and end")
 	flag.BoolVar(&f.released, "build-released", false, "build the programs of the releases into -bin, and end")
@@ -163,7 +162,7 @@ func run(ctx context.Context, tier fault.Tier, f flags) int {
 		fail(err)
 	}
 	if f.short && len(only) == 0 {
-		picked = slices.DeleteFunc(picked, func(s *chaos.Scenario) bool { return s.Control != "" || strings.HasSuffix(s.Name, "-wal") })
+		picked = chaos.Short(picked)
 	}
 	if f.seed == 0 {
 		f.seed = testkit.Seed()

@@ -124,6 +124,9 @@ func itoa(n int) string {
 // bounded time. The bound is generous; without the guards these take minutes,
 // or overflow the stack.
 func TestHostile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("parses many files of the largest size: runs without -short")
+	}
 	fill := func(s string) string { return strings.Repeat(s, MaxContent/len(s)) }
 	lines := func(s string) string {
 		n := min(MaxLine/len(s), MaxContent/len(s))

@@ -48,9 +48,11 @@ func TestPartsGiveWhatOneFrameWould(t *testing.T) {
 		random, texts := rand.New(rand.NewPCG(seed, 0)), make([]string, 300)
 		alphabet := []rune(`"\,[]{}ä:u` + "\x01\n")[:1+seed] // few letters compress well
 		for i := range texts {
-			for range random.IntN(600) {
-				texts[i] += string(alphabet[random.IntN(len(alphabet))])
+			text := make([]rune, random.IntN(600))
+			for j := range text {
+				text[j] = alphabet[random.IntN(len(alphabet))]
 			}
+			texts[i] = string(text)
 		}
 		body := batchOf(t, texts...)
 		want, err := Parse(body)

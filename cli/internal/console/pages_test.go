@@ -206,6 +206,9 @@ func TestUnreadableIsNotEmpty(t *testing.T) {
 }
 
 func TestTwentyTabsCostWhatOneCosts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures the cost of twenty tabs: runs without -short")
+	}
 	cost := func(tabs int) map[string]int {
 		b := newBench(t, newFake(6))
 		var polled []string // what the open pages ask for

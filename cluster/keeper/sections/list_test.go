@@ -18,6 +18,9 @@ import (
 // TestUnreadListsTakeNoMemory: a client asks for 100 pages of 4 MiB and reads none. When it
 // does at last, their time is over and they are cut short.
 func TestUnreadListsTakeNoMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("asks for 100 lists of 4 MiB: runs without -short")
+	}
 	simnet.Bubble(t, func(t *testing.T) {
 		f := keepertest.Start(t, 1)
 		for i := range 14 {

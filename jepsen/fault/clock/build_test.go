@@ -76,6 +76,9 @@ func (p *process) sees(offset, first time.Duration, started time.Time) {
 }
 
 func TestBuild(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the standard library: runs without -short")
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	program := filepath.Join(t.TempDir(), "skewed")

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/codes"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // noStorage leaves the agents only the storage that a request names.
@@ -91,6 +93,7 @@ func badRequests(s *scene) {
 }
 
 func TestBinlogStorageFaults(t *testing.T) {
+	fleet.Variant(t, "TestBinlogBackup")
 	s := newScene(t, 1, "--binlog-retention=0")
 	for _, c := range []struct {
 		rule

@@ -7,10 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // A FLUSH on a replica makes its agent reset the binary log, while the storage is out of reach.
 func TestResetKeepsUnarchivedLogs(t *testing.T) {
+	fleet.Variant(t, "TestPurgeGuards")
 	s := newScene(t, 2)
 	held := func() int {
 		paths, err := filepath.Glob(filepath.Join(s.dbs[1].DataDir(), "zero-held-*"))
@@ -44,6 +47,7 @@ func TestResetKeepsUnarchivedLogs(t *testing.T) {
 }
 
 func TestIncompleteLogs(t *testing.T) {
+	fleet.Variant(t, "TestRestore")
 	s := newScene(t, 1, "--backup-continuous")
 	s.sql(0, "SET GLOBAL gtid_slave_pos=CONCAT(@@gtid_binlog_pos, ',5-9-3')")
 	stop := s.tally(0)

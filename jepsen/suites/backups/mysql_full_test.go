@@ -82,6 +82,7 @@ const runningClones = "SELECT COUNT(*) FROM performance_schema.threads WHERE pro
 
 // No agent runs here, so nothing mends what the test breaks.
 func TestMySQLFullBackupRefusals(t *testing.T) {
+	fleet.Variant(t, "TestMySQLBackups")
 	t.Parallel()
 	primary, replica := newLoneMySQL(t, 1, true), newLoneMySQL(t, 2, false)
 	primary.sql("SET GLOBAL read_only=0", "CREATE DATABASE app", "CREATE TABLE app.t (n INT PRIMARY KEY)")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // adopted waits until the archive belongs to the keepers' cluster, and returns its id.
@@ -23,6 +24,7 @@ func (s *scene) adopted() (id string) {
 }
 
 func TestOwner(t *testing.T) {
+	fleet.Variant(t, "TestContinuous")
 	s := newScene(t, 1, "--backup-continuous", "--backup-keepers-every=1h")
 	s.archived(0)
 	first := s.adopted()

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // refused runs zeroctl until it fails with the text, which may need the next heartbeat.
@@ -17,6 +19,7 @@ func (s *scene) refused(text string, args ...string) {
 }
 
 func TestReplicaAsSource(t *testing.T) {
+	fleet.Variant(t, "TestContinuous")
 	s := newScene(t, 2, "--backup-continuous")
 	replica := s.dbs[1].Addr()
 

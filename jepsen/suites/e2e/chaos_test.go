@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -39,6 +40,7 @@ func fromEnv(t *testing.T, name string, preset int) int {
 // TestDisturbed plays on a smaller stage: what is killed here takes part of the
 // service with it.
 func TestDisturbed(t *testing.T) {
+	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx := limit(t, 4*time.Minute+time.Duration(fromEnv(t, "ZERO_E2E_ROUNDS", chaosRounds))*10*time.Second)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, Features: drawFeatures(t, 1)})

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 )
@@ -13,6 +14,7 @@ import (
 // waited for by a planned switch whose drain_timeout allows it, and ends well; so do
 // the writes of everybody else, which are held meanwhile.
 func TestDrainOutlivesLease(t *testing.T) {
+	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	const length = 4 * time.Second

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -16,6 +17,7 @@ import (
 // TestFitForClients: a replica that follows, and is another server for clients, takes nobody's place unasked. What the scheduler ran goes on
 // on the new primary.
 func TestFitForClients(t *testing.T) {
+	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, ManageEvents: true})

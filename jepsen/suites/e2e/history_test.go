@@ -15,6 +15,7 @@ import (
 // positions that it never reaches again. A person is told, sets them up again, and the next failover asks for nothing
 // that nobody has (R27).
 func TestHistoryDeleted(t *testing.T) {
+	fleet.Variant(t, "TestAcknowledgedRows")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Servers: 2, Switch: []string{"  policy: lossless"}})

@@ -21,6 +21,7 @@ const back = settled
 
 // TestQuorum plays with three keepers and nothing else.
 func TestQuorum(t *testing.T) {
+	fleet.Variant(t, "TestKeepersTrust")
 	t.Parallel()
 	ctx := limit(t, 4*time.Minute)
 	q := &quorum{f: newFleet(t)}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -18,6 +19,7 @@ import (
 // TestSiteLost: two of three keepers and the primary are lost together, under load. An operator types
 // what the programs tell him, and no SQL.
 func TestSiteLost(t *testing.T) {
+	fleet.Variant(t, "TestRestore")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -15,6 +16,7 @@ import (
 // TestVotesCanBeGiven: what would refuse a failover is said before the primary dies, and neither a proxy that dies with
 // it nor a replica that died before keeps it from being replaced.
 func TestVotesCanBeGiven(t *testing.T) {
+	fleet.Variant(t, "TestFailover")
 	t.Parallel()
 	ctx := limit(t, 3*time.Minute)
 	s := newScene(t, ctx, stage.Config{Switch: []string{"  auto_failover: true", "  auto_ack_after: 0"}, KeeperArgs: []string{"--lost-after", "4s", "--remove-after", "5s"}})

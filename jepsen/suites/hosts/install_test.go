@@ -74,8 +74,12 @@ func TestManual(t *testing.T) {
 	o.backup(operating, runbook)
 	o.drills()
 	o.nights()
-	o.tasks(operating)
-	o.whole("db1", "db2", "db4")
+	if testing.Short() {
+		o.whole("db1", "db2", "db3")
+	} else {
+		o.tasks(operating)
+		o.whole("db1", "db2", "db4")
+	}
 	o.closed()
 	o.purge("k1")
 }

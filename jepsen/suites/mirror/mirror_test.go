@@ -14,8 +14,14 @@ import (
 // playTime bounds all runs of all clients together.
 const playTime = 12 * time.Minute
 
-// TestMirror: every client gets through the proxy what the server itself gives it.
-func TestMirror(t *testing.T) { mirrorAll(t, testkit.DefaultFlavor(), nil) }
+// TestMirror: every client gets through the proxy what the server itself gives it. -short plays the clients of Go, Node.js, PHP and Python.
+func TestMirror(t *testing.T) {
+	var names []string
+	if testing.Short() {
+		names = slices.Concat([]string{"go-sql-driver"}, pooledClients, fixedClients)
+	}
+	mirrorAll(t, testkit.DefaultFlavor(), names)
+}
 
 // TestMySQLMirror has few clients. With ZERO_FLAVOR=mysql, TestMirror has all.
 func TestMySQLMirror(t *testing.T) {

@@ -3,9 +3,12 @@ package rebuilds
 import (
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 func TestReplicaAsDonor(t *testing.T) {
+	fleet.Variant(t, "TestAutoClone")
 	s := newScene(t)
 	primary, donor, h := s.plain(), s.plain(), s.plain()
 	s.group(nil)

@@ -118,6 +118,7 @@ func enrolment(l lab) {
 
 // The target's host disappears without closing its connections.
 func TestClientLosesItsNetwork(t *testing.T) {
+	fleet.Variant(t, "TestNodeKilled")
 	l := newLab(t).startClients()
 	d, address := door{address: l.transfer(l.echo())}, l.fleet.Net().Addr(plant)
 	renumber := func(l lab) {

@@ -108,11 +108,14 @@ func (l lab) recovers(d door) time.Duration {
 
 func TestNodeKilled(t *testing.T) { nodeFails(t, kill, time.Second) }
 func TestNodeFrozen(t *testing.T) {
-	fleet.Variant(t, "TestNodeCutOff")
+	fleet.Variant(t, "TestNodeKilled")
 	nodeFails(t, freeze, 2*time.Second)
 }
 
-func TestNodeCutOff(t *testing.T) { nodeFails(t, isolate, 2*time.Second) }
+func TestNodeCutOff(t *testing.T) {
+	fleet.Variant(t, "TestNodeKilled")
+	nodeFails(t, isolate, 2*time.Second)
+}
 
 func TestNodeAndLeaderKilled(t *testing.T) {
 	fleet.Variant(t, "TestNodeKilled")
@@ -156,6 +159,7 @@ func nodeFails(t *testing.T, strike nemesis, limit time.Duration) {
 
 // The node still reaches its clients, but the keepers declare it dead.
 func TestNodeLosesTheKeepers(t *testing.T) {
+	fleet.Variant(t, "TestKeeperOutage")
 	l := newLab(t).startClients()
 	d, node := door{address: l.transfer(l.echo())}, l.nodeOf(l.target)
 	running, requests := l.hold(d), l.loop(d.ping)
@@ -287,6 +291,7 @@ func TestKilledEndsReset(t *testing.T) {
 
 // A stream that a crash cuts must not look complete.
 func TestAllNodesKilled(t *testing.T) {
+	fleet.Variant(t, "TestKilledEndsReset")
 	l := newLab(t).startClients()
 	d := door{address: l.transfer(l.echo())}
 	visitor, server := l.pairs(routes["tunnel"])(l)

@@ -19,6 +19,7 @@ import (
 )
 
 func TestSlowHandshakes(t *testing.T) {
+	fleet.Variant(t, "TestDescriptorsRunOut")
 	l := newLab(t).startClients()
 	port := l.echo()
 	service, tunnel := l.door(l.service(port), n1), door{address: l.transfer(port)}
@@ -119,6 +120,7 @@ func (l lab) usage(p *fleet.Proc) usage {
 }
 
 func TestChurnLeaksNothing(t *testing.T) {
+	fleet.Variant(t, "TestStreams")
 	const pooled = 100 // what the pools may keep beyond the baseline
 	l := newLab(t).startClients()
 	for _, host := range []int{n1, n2, office, plant} { // otherwise TIME_WAIT takes all ports

@@ -90,6 +90,7 @@ func (l lab) iperf(via route, flags string) received {
 }
 
 func TestUnmodifiedTools(t *testing.T) {
+	fleet.Variant(t, "TestStreams")
 	l := newLab(t).startClients()
 	l.sh("openssl rand -out blob %d", size(8<<20, 1<<30))
 	l.startNginx()

@@ -44,6 +44,7 @@ func TestClosedFleetShowsNothingOnTheWire(t *testing.T) {
 
 // TestOpenFleetShowsEverything is the control.
 func TestOpenFleetShowsEverything(t *testing.T) {
+	fleet.Variant(t, "TestClosedFleetShowsNothingOnTheWire")
 	seen := capture(t, api.TrustOpen)
 	for _, marker := range markers {
 		if _, found := seen.found[marker]; !found {

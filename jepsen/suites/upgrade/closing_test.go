@@ -27,6 +27,7 @@ type closing struct {
 
 // TestUpgradeAndClose follows docs/operate/upgrades.md and docs/operate/security.md while clients write. Only the proxies' restarts may fail a write.
 func TestUpgradeAndClose(t *testing.T) {
+	fleet.Variant(t, "TestRollingUpgrade")
 	testkit.NeedMaria(t)
 	today := todaysPrograms(t)
 	t.Parallel()

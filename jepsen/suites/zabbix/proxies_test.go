@@ -101,6 +101,7 @@ func (l *lab) checkTasks() {
 
 // The operator starts a proxy before adding it, and then allows the wrong address.
 func TestUnknownProxyIsAdded(t *testing.T) {
+	fleet.Variant(t, "TestActiveProxy")
 	l := newLab(t)
 	l.startKeepers()
 	proxy := l.startProxy("Server=" + l.at((l.leader()+1)%3, fleet.KeeperPort))

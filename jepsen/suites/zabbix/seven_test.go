@@ -11,9 +11,17 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-func TestActiveProxy70(t *testing.T)  { acceptProxy(newLabOf(t, zabbix70(t)), false) }
+func TestActiveProxy70(t *testing.T) {
+	fleet.Variant(t, "TestActiveProxy")
+	acceptProxy(newLabOf(t, zabbix70(t)), false)
+}
+
 func TestPassiveProxy70(t *testing.T) { acceptProxy(newLabOf(t, zabbix70(t)), true) }
-func TestActiveAgent70(t *testing.T)  { acceptAgent70(newLabOf(t, zabbix70(t)), (*lab).startWebAgent) }
+func TestActiveAgent70(t *testing.T) {
+	fleet.Variant(t, "TestActiveAgent270")
+	acceptAgent70(newLabOf(t, zabbix70(t)), (*lab).startWebAgent)
+}
+
 func TestActiveAgent270(t *testing.T) { acceptAgent70(newLabOf(t, zabbix70(t)), (*lab).startWebAgent2) }
 
 // slowKey takes longer than the 3 seconds that an item without a timeout has at a 7.0 proxy.
@@ -53,6 +61,7 @@ func acceptAgent70(l *lab, start func(*lab, string) *fleet.Proc) {
 
 // The reporters find or are told the version, and follow the server's increments: a new item, a deleted host and a changed macro.
 func TestUpstream70(t *testing.T) {
+	fleet.Variant(t, "TestUpstreamSeesTheFleet")
 	s := newSite(t, zabbix70(t))
 	s.checkFleet()
 	const current = 1

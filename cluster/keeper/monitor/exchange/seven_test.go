@@ -62,6 +62,9 @@ func TestRevisionCoversWhatTheTablesHold(t *testing.T) {
 }
 
 func TestUnchangedConfigurationCostsUnder1KiB(t *testing.T) {
+	if testing.Short() {
+		t.Skip("stores 50,000 items: runs without -short")
+	}
 	t.Parallel()
 	simnet.Bubble(t, func(t *testing.T) {
 		r := newRig(t, Config{})

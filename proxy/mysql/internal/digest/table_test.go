@@ -70,6 +70,9 @@ func heap() int64 {
 
 // TestAMillionStatements: memory stays fixed, the totals stay exact, and frequent statements keep their figures.
 func TestAMillionStatements(t *testing.T) {
+	if testing.Short() {
+		t.Skip("floods the table: runs without -short")
+	}
 	each := 250_000
 	if raceDetector {
 		each /= 10
