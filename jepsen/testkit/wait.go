@@ -13,8 +13,14 @@ const AttemptTimeout = 2 * time.Second
 // ErrUnbounded refuses a wait whose context cannot end.
 var ErrUnbounded = errors.New("wait: the context has neither deadline nor cancellation")
 
+// restAfter is the least pause after a check that took so long. A check that starts zeroctl takes longer than most intervals. Without
+// a pause it would occupy a whole core, and starve the fleet that it waits for. The pause prolongs a wait by at most a fifth.
+func restAfter(took, waited time.Duration) time.Duration {
+	return min(4*took, waited/5, 300*time.Millisecond)
+}
+
 // Poll calls check at once and then every interval, until check returns nil or ctx ends.
-// An interval of zero begins with a millisecond and grows to ten.
+// An interval of zero begins with a millisecond and grows to ten. A slow check is called less often; see restAfter.
 //
 // The error wraps the cause of ctx and the last complaint of check. An attempt that the end of ctx cut short says nothing about the
 // condition, so it counts only if it was the first. An attempt that ran into AttemptTimeout is reported beside the last complaint.
@@ -28,7 +34,7 @@ func Poll(ctx context.Context, interval time.Duration, check func(context.Contex
 		if pause == 0 {
 			pause = min(max(time.Since(begun)/20, time.Millisecond), 10*time.Millisecond)
 		}
-		next := time.After(pause)
+		called := time.Now()
 		attempt, cancel := context.WithTimeout(ctx, AttemptTimeout)
 		err := check(attempt)
 		late := ended(attempt)
@@ -44,9 +50,10 @@ func Poll(ctx context.Context, interval time.Duration, check func(context.Contex
 		default:
 			last = err
 		}
+		took := time.Since(called)
 		select {
 		case <-ctx.Done():
-		case <-next:
+		case <-time.After(max(pause-took, restAfter(took, time.Since(begun)))):
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("%w (gave up after %v: %w)", last, time.Since(begun).Round(time.Millisecond), context.Cause(ctx))

@@ -67,6 +67,23 @@ func TestPollReportsTheLastComplaint(t *testing.T) {
 	}
 }
 
+func TestPollRestsAfterASlowCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const check, wait = 30 * time.Millisecond, 10 * time.Second
+		begun, busy := time.Now(), time.Duration(0)
+		err := Poll(t.Context(), time.Millisecond, func(context.Context) error {
+			<-time.After(check)
+			if busy += check; time.Since(begun) < wait {
+				return errors.New("not yet")
+			}
+			return nil
+		})
+		if late := time.Since(begun) - wait; err != nil || busy > wait/4 || late > 5*check {
+			t.Errorf("the checks took %v of %v, and the wait ended %v late: %v", busy, wait, late, err)
+		}
+	})
+}
+
 func TestEventually(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for after, want := range map[time.Duration]string{time.Second: "", time.Minute: "fatal"} {
