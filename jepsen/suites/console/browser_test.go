@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -318,10 +319,16 @@ func markupOr(markup, ordinary string) string {
 	return markup
 }
 
+// mainPages are those that axe checks under -short too. Each check takes seconds.
+var mainPages = []string{"login", "group", "checks", "trouble"}
+
 // audit checks the page with axe, and for its width.
 func (p *tab) audit(name string) *tab {
 	p.Helper()
 	p.until("document.documentElement.scrollWidth <= innerWidth")
+	if testing.Short() && !slices.Contains(mainPages, name) {
+		return p
+	}
 	if !eval[bool](p, `"axe" in window`) {
 		eval[bool](p, axe+";true")
 	}
