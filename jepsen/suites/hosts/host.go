@@ -128,7 +128,7 @@ func ownFiles(files, disk string) error {
 			return fmt.Errorf("mount %s: %w", dir, err)
 		}
 	}
-	err = mountOpened(storage, storageMount)
+	err = errors.Join(newBootID(), mountOpened(storage, storageMount))
 	if err == nil && mysql != nil {
 		err = mountOpened(mysql, mysqlMount)
 	}
@@ -149,6 +149,19 @@ func boot() error {
 		if err := exec.Command("/usr/bin/systemctl", "start", filepath.Base(mark)).Start(); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// newBootID gives this start of the host a boot id of its own. By that id an agent tells a reboot from a crash of its server.
+func newBootID() error {
+	const kernel, own = "/proc/sys/kernel/random/", "/run/boot_id"
+	id, err := os.ReadFile(kernel + "uuid")
+	if err == nil {
+		err = errors.Join(os.WriteFile(own, id, 0o444), unix.Mount(own, kernel+"boot_id", "", unix.MS_BIND, ""))
+	}
+	if err != nil {
+		return fmt.Errorf("set the host's boot id: %w", err)
 	}
 	return nil
 }
