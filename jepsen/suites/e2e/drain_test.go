@@ -25,6 +25,7 @@ func TestDrainOutlivesLease(t *testing.T) {
 	}
 	defer db.Close()
 	l := s.underLoad(t, ctx)
+	succeeds(t, s.Fleet.AwaitSettled(ctx, stage.Group, 1)) // a wait for the candidate must not use up the transaction's time
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		t.Fatal(err)
