@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"runtime"
 	"time"
@@ -22,6 +23,9 @@ const (
 	Standard Cost = 6  // a whole installation with few writes, or MySQL servers
 	Loaded   Cost = 8  // a whole installation under a load or a browser
 	Core     Cost = 12 // MySQL servers under a load, or many clients at once
+
+	// Machine is for a test that measures a speed or floods a daemon. No other fleet runs beside it.
+	Machine Cost = math.MaxInt
 )
 
 const (

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // sysbench runs oltp_write_only on the first server.
@@ -35,6 +37,7 @@ func (s *scene) checkAgentMemory() {
 
 func TestBinlogSpeed(t *testing.T) {
 	onlyLong(t)
+	fleet.Reserve(t, fleet.Machine)
 	s := newScene(t, 1, noStorage...)
 	_, err := s.sysbench("prepare")
 	s.must(err)
@@ -70,6 +73,7 @@ func TestBinlogSpeed(t *testing.T) {
 // TestBinlogLag measures from a commit until the agent reports that the storage has that commit.
 func TestBinlogLag(t *testing.T) {
 	onlyLong(t)
+	fleet.Reserve(t, fleet.Machine)
 	s := newScene(t, 1, "--backup-continuous")
 	_, err := s.sysbench("prepare")
 	s.must(err)

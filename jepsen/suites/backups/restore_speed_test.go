@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // byHand restores with MariaDB's programs alone, from local files. Its arguments are the directory, the stream and the binary logs.
@@ -27,6 +28,7 @@ mariadb-binlog --no-defaults "$@" | mariadb --no-defaults -uroot -S "$dir/s"`
 // TestRestoreSpeed compares a restore from S3 with the same work by hand.
 func TestRestoreSpeed(t *testing.T) {
 	onlyLong(t)
+	fleet.Reserve(t, fleet.Machine)
 	s := newScene(t, 1, "--backup-continuous")
 	s.sql(0, "SET GLOBAL sync_binlog = 0, GLOBAL innodb_flush_log_at_trx_commit = 0")
 	_, err := s.sysbench("prepare")

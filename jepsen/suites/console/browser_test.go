@@ -26,6 +26,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -39,6 +40,16 @@ const patience = testkit.Patience(time.Minute)
 
 //go:embed testdata/axe.min.js
 var axe string
+
+// reserve waits for a place on the machine. The stated times hold only while no other fleet runs.
+func reserve(t *testing.T) {
+	t.Helper()
+	cost := fleet.Loaded
+	if *long {
+		cost = fleet.Machine
+	}
+	fleet.Reserve(t, cost)
+}
 
 // within fails a time above the stated one. Without -long it allows ten times as much, because other tests share the machine.
 func within(t *testing.T, what string, took, stated time.Duration) {

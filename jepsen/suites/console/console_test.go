@@ -191,7 +191,7 @@ func (s *scene) hangingConsole(p *tab) {
 // TestManyGroups has 256 host groups without agents, so that each has findings. It also uses --login in an open fleet.
 func TestManyGroups(t *testing.T) {
 	fleet.Variant(t, "TestNight")
-	fleet.Reserve(t, fleet.Loaded)
+	reserve(t)
 	browser := startBrowser(t)
 	f := fleet.ForTest(t, fleet.Options{Trust: api.TrustOpen})
 	_, err := f.StartKeepers(t.Context(), 1)

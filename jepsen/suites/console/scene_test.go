@@ -75,7 +75,7 @@ func startCtl(t *testing.T, f *fleet.Fleet, name, phrase string, args ...string)
 
 func newScene(t *testing.T) *scene {
 	ctx := t.Context()
-	fleet.Reserve(t, fleet.Loaded)
+	reserve(t)
 	s := &scene{whole: t, browser: startBrowser(t)}
 	f := fleet.ForTest(t, fleet.Options{Trust: api.TrustClosed})
 	hooks := filepath.Join(f.Dir(), "hooks.yaml")

@@ -19,6 +19,7 @@ type bench struct {
 // TestNumbers measures the figures of docs/reference/benchmarks.md for clones, and checks their targets. It needs a machine that does nothing else.
 func TestNumbers(t *testing.T) {
 	onlyLong(t)
+	fleet.Reserve(t, fleet.Machine)
 	s := newScene(t)
 	donor, h := s.plain("--innodb-buffer-pool-size=512M", "--innodb-log-file-size=512M"), s.plain()
 	donor.seed()

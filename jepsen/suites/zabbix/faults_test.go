@@ -203,7 +203,7 @@ func TestRandomFaults(t *testing.T) {
 
 func TestLeaderSurvivesZlibBombs(t *testing.T) {
 	onlyLong(t)
-	l := newLab(t)
+	l := newLabAt(t, zabbix60(t), fleet.Machine)
 	l.startKeepers()
 	l.monitor("host", "add", "batch", "--allow", l.ip(fault.Driver))
 	l.addItem("batch", "result", "trapper", "text")

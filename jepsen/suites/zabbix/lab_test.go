@@ -33,9 +33,11 @@ type lab struct {
 // newLab makes the hosts and starts nothing.
 func newLab(t *testing.T) *lab { return newLabOf(t, zabbix60(t)) }
 
-func newLabOf(t *testing.T, programs release) *lab {
+func newLabOf(t *testing.T, programs release) *lab { return newLabAt(t, programs, fleet.Idle) }
+
+func newLabAt(t *testing.T, programs release, cost fleet.Cost) *lab {
 	t.Parallel()
-	l := &lab{T: t, fleet: fleet.ForTest(t, fleet.Options{Cost: fleet.Idle, Hosts: branch + 1}), programs: programs}
+	l := &lab{T: t, fleet: fleet.ForTest(t, fleet.Options{Cost: cost, Hosts: branch + 1}), programs: programs}
 	t.Cleanup(l.checkLogs)
 	return l
 }
