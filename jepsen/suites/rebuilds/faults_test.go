@@ -184,7 +184,9 @@ func TestDonorWaitsForTheRecipient(t *testing.T) {
 	s.configure("policy: available")
 	s.await(func() error { return expect(len(written) > 0, "the commit still waits") })
 	s.must(<-written)
-	s.must(s.zeroctl("clone", "start", h.db.Addr(), "--force"))
+	// The keepers learn from the donor's next heartbeat that no commit waits.
+	s.await(func() error { return s.zeroctl("clone", "start", h.db.Addr(), "--force", "--no-wait") })
+	h.ends("done")
 	s.sameRows(primary, h)
 }
 
