@@ -156,13 +156,20 @@ func (s *site) powerOn(hosts ...int) {
 	var starts sync.WaitGroup
 	defer starts.Wait()
 	for _, i := range hosts {
-		s.await("the agent lets its server start", func(ctx context.Context) error { return s.Agents[i].Probe(ctx, "/startz") })
+		s.awaitStart(i)
 		starts.Go(func() {
 			if err := s.StartServer(s.Context(), i); err != nil {
 				s.Error(err)
 			}
 		})
 	}
+}
+
+// awaitStart waits as the server's unit does. A primary's agent that starts beside a server in crash recovery cannot make it
+// read-only, and kills it (R15).
+func (s *site) awaitStart(i int) {
+	s.Helper()
+	s.await("the agent lets its server start", func(ctx context.Context) error { return s.Agents[i].Probe(ctx, "/startz") })
 }
 
 // write inserts rows through the proxy.

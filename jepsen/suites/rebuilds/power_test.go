@@ -158,6 +158,7 @@ func (s *site) unsyncedPrimary() {
 	s.cut()
 	s.powerOn(1, 2)
 	s.must(s.Agents[0].Launch())
+	s.awaitStart(0)
 	s.must(s.Servers[0].Start(s.Context(), "--sync-binlog=0"))
 	primary := s.writable()
 	if n := s.count(primary); n != s.rows {
