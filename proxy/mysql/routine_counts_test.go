@@ -20,6 +20,8 @@ func TestValuesOfATakenConnection(t *testing.T) {
 		{three, "SELECT SQL_CALC_FOUND_ROWS v FROM t LIMIT 1", "CALL counts()"},
 		{"PREPARE q FROM 'SET @got=ROW_COUNT()'", single, "EXECUTE q"},
 		{single, "take", "INSERT t (v) VALUES (5),(1)", "SET @got=LAST_INSERT_ID()"},
+		{"SET @b=''", "SET @b=NULL", "SET @got=COLLATION(@b)"},
+		{"SET @got=0", "SET div_precision_increment=99", "DELETE FROM t", "GET DIAGNOSTICS @got=NUMBER"},
 	}
 	if !onMySQL(t) {
 		scripts = append(scripts, [][]string{

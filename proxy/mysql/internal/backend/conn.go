@@ -38,6 +38,7 @@ type Conn struct {
 	Stmts      map[uint32]*Stmt // the prepared statements that the server knows, by the proxy's id
 
 	Unprepared []string // the session's statements of PREPARE that this connection has refused in a replay
+	Warned     bool     // the statements of the latest RunAll have left warnings
 
 	Slot    *Slot // in a pool, while the connection has an owner; nil: none
 	Private bool  // no other session may get the connection; guarded by the session's mutex

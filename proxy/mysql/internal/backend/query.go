@@ -134,6 +134,7 @@ func (b *Conn) RunAll(texts []string) (refused string, first error) {
 
 // RunTolerating is RunAll, except that it passes over the refusals for which tolerate reports true. tolerate may be nil.
 func (b *Conn) RunTolerating(texts []string, tolerate func(text string) bool) (refused string, first error) {
+	b.Warned = false
 	if len(texts) == 0 {
 		return "", nil
 	}
@@ -166,6 +167,7 @@ func (b *Conn) readAll(texts []string, tolerate func(text string) bool) (refused
 			return text, err
 		}
 		b.Status = ok.Status & SessionFlags
+		b.Warned = ok.Warnings > 0 || b.Warned && b.MariaDB // MariaDB keeps them until a statement uses a table
 	}
 	return refused, first
 }

@@ -22,6 +22,11 @@ func needsItsScope(key, text string) bool {
 		(strings.Contains(text, "`='") || strings.ContainsFunc(key, func(r rune) bool { return r >= utf8.RuneSelf }))
 }
 
+// assignsNull reports whether a statement sets a user variable to a bare NULL. The variable keeps its earlier type and collation.
+func assignsNull(key, text string) bool {
+	return strings.HasPrefix(key, "@") && strings.EqualFold(text, "SET "+userVariable(key)+"=NULL")
+}
+
 // unreplayable returns the variables to read from the server, because a replay would give them other values once the effect
 // is recorded. earlier are the effects of the same statement before it.
 func (rec Recorder) unreplayable(x *Statement, e sqltext.Effect, earlier []sqltext.Effect) []string {
@@ -45,6 +50,7 @@ func (rec Recorder) unreplayable(x *Statement, e sqltext.Effect, earlier []sqlte
 		return scopeVariables
 	case e.Kind == sqltext.EffCapture:
 	case again && slices.Contains(cumulative, e.Key) && old.text != e.Text,
+		again && assignsNull(e.Key, e.Text) && !assignsNull(e.Key, old.text),
 		needsItsScope(e.Key, e.Text) && rec.parsedInOtherScope(x, earlier):
 		return []string{e.Key}
 	}

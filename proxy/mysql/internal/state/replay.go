@@ -56,6 +56,10 @@ func (rs Restorer) replayOn(noAutocommit bool) error {
 		}
 	}
 	text, err := runReplay(b, texts)
+	// The client's SHOW WARNINGS must not list those of the replay. Clearing them could use up a pending SET TRANSACTION.
+	if err == nil && b.Warned && len(s.once) == 0 {
+		text, err = b.RunAll([]string{clearSignal})
+	}
 	if e, refused := errors.AsType[*packet.Error](err); refused {
 		return ErrUnmovable(s.group, fmt.Sprintf("%q failed: %v", sqltext.Abbreviate(text), e))
 	}

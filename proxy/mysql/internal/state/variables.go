@@ -139,7 +139,11 @@ func (in Inspector) readVariable(key string) (string, error) {
 		return "", err
 	}
 	if key[0] == '@' {
-		return "SET " + name + "=" + typed(kind, value), nil
+		value = typed(kind, value)
+		if charset, collation := string(row[2]), string(row[3]); value == "NULL" && charset != "binary" && NameLike(charset) && NameLike(collation) {
+			value = "CONVERT(NULL USING " + charset + ") COLLATE " + collation
+		}
+		return "SET " + name + "=" + value, nil
 	}
 	return "SET SESSION " + sqltext.QuoteName(key) + "=" + value, nil
 }
