@@ -32,7 +32,6 @@ MYSQL      = $(sort $(patsubst %/,./%,$(dir $(shell grep -rl --include='*_test.g
 
 # Fills Go's build cache, so that go test compiles no package while it runs another's tests.
 RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
-NO_INLINING := $(foreach host,github.com golang.org google.golang.org,-gcflags=$(host)/...=-l)
 # $(call on,VALUE) is empty if a switch such as LONG is off.
 on = $(filter-out 0 false no,$(1))
 # gotestsum runs go test, and records each test's result and seconds in a new file of bin/results.
@@ -187,9 +186,9 @@ healthy-control: released ## that test with the programs of e8d12b4: ok only if 
 backups: backup-peers released ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
 
 backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
-	@# Neither program has to be fast, and they compile sooner without inlining.
-	cd jepsen/peers/s3 && go build $(NO_INLINING) -o $(CURDIR)/bin/peers/ tool
-	cd jepsen/peers/probe && go build $(NO_INLINING) -o $(CURDIR)/bin/peers/ tool
+	@# The server's cloud and vault clients never run here, and compile faster without optimisation.
+	cd jepsen/peers/s3 && go build $(foreach m,hashicorp aws/aws-sdk-go-v2/service segmentio Azure AzureAD,'-gcflags=github.com/$(m)/...=-N -l') -o $(CURDIR)/bin/peers/ tool
+	cd jepsen/peers/probe && go build -o $(CURDIR)/bin/peers/ tool
 
 zabbix: zabbix-programs ## the monitoring exchange against real Zabbix programs; LONG=1 adds random faults and floods, ONLY picks
 
