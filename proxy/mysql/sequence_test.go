@@ -73,8 +73,7 @@ func (c sequenceClient) do(statement string) (answer string) {
 			return answer + fmt.Sprintf("error %d: %s", r.err.Code, r.err.Message)
 		}
 		// The proxy answers these itself. MySQL would repeat the last count of warnings, or warn that FOUND_ROWS() is deprecated.
-		// MySQL's answer to COM_INIT_DB repeats that count too, which belongs to the connection's previous statement.
-		if onMySQL(c.t) && (slices.Contains([]string{"ping", "close", "SELECT FOUND_ROWS()"}, statement) || strings.HasPrefix(statement, "init_db ")) {
+		if onMySQL(c.t) && slices.Contains([]string{"ping", "close", "SELECT FOUND_ROWS()"}, statement) {
 			r.ok.Warnings = 0
 		}
 		answer += fmt.Sprintf("%q, %d affected, id %d, %d warnings, status %#x; ", r.rows, r.ok.Affected, r.ok.InsertID, r.ok.Warnings, r.ok.Status&actedOn)
