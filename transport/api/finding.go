@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // Severity says how soon a finding needs a person.
@@ -26,6 +27,10 @@ type Finding struct {
 	// Commands carry out the remedy when typed in turn. The list is empty where no command can, as for a full disk.
 	Commands []RemedyCommand `json:"commands,omitempty"`
 	Anchor   string          `json:"anchor"` // the place in the runbook
+
+	// Since is when the finding began, as far as the leading keeper knows. It is zero if no leader has made the finding.
+	Since     time.Time `json:"since,omitzero"`
+	OrEarlier bool      `json:"orEarlier,omitempty"` // it may have begun before Since, under another leader
 }
 
 // Advise returns the finding with a remedy of its own.

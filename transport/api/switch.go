@@ -89,6 +89,12 @@ type Switch struct {
 	Ack        *Ack         `json:"ack,omitempty"`
 	AckPending *PendingAck  `json:"ackPending,omitempty"`
 	Hooks      []SwitchHook `json:"hooks,omitempty"`
+
+	// Of a failover.
+	Provisional   bool    `json:"provisional,omitempty"`   // the keepers have not chosen yet, and To is only their first guess
+	Choice        string  `json:"choice,omitempty"`        // why the keepers chose To
+	OutageMS      float64 `json:"outageMs,omitempty"`      // from the old primary's last sign of life until writes resumed; 0: unknown
+	OutageAtLeast bool    `json:"outageAtLeast,omitempty"` // no proxy saw the start, so the outage may have been longer
 }
 
 // SwitchStep is one step with its time and outcome.
