@@ -83,7 +83,7 @@ var topics = map[string]string{
 	"zeroctl console":           "../operate/console.md",
 	"zeroctl config push":       "configuration.md#changing-the-configuration",
 	"zeroctl config rollback":   "configuration.md#changing-the-configuration",
-	"zeroctl group import":      "../start/install.md",
+	"zeroctl group import":      "../start/install-by-hand.md",
 	"zeroctl group maintenance": "../ha/failover.md#pausing-automatic-failover",
 	"zeroctl group hands-off":   "../ha/replicas.md#server-maintenance",
 	"zeroctl group relax-zones": "../ha/replicas.md#the-zone-rule",

@@ -3,7 +3,7 @@
 // A host is a set of namespaces: network, mounts, processes and host name. Each host has the address that the manual gives it.
 // The hosts run Debian's MariaDB and zero's daemons from their packaged unit files.
 //
-//	docs/start/install.md    ──┐                     k1 k2 k3   p1 p2   db1 db2 db3   ops
+//	docs/start/install-by-hand.md    ──┐                     k1 k2 k3   p1 p2   db1 db2 db3   ops
 //	docs/operate/maintenance.md  ──┼─ Block ─▶ Lab.Type ─▶ bash, on the hosts that the block's first line names
 //	docs/runbook.md    ──┘
 //

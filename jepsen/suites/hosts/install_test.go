@@ -41,11 +41,11 @@ func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...strin
 	}
 }
 
-// TestManual installs the package as docs/start/install.md says, injects faults, and follows docs/operate/maintenance.md and docs/runbook.md.
+// TestManual installs the package as docs/start/install-by-hand.md says, injects faults, and follows docs/operate/maintenance.md and docs/runbook.md.
 // An application writes throughout and must lose nothing, except what one of the nights gives up.
 func TestManual(t *testing.T) {
 	ctx := limit(t, 20*time.Minute)
-	install, operating, runbook := page(t, "start/install.md"), page(t, "operate/maintenance.md#back-up-the-keepers#adding-and-removing-hosts"), page(t, "runbook.md")
+	install, operating, runbook := page(t, "start/install-by-hand.md"), page(t, "operate/maintenance.md#back-up-the-keepers#adding-and-removing-hosts"), page(t, "runbook.md")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")
 	o := &operator{T: t, ctx: ctx, lab: l}
 	typed(t, ctx, l, install, "Package")

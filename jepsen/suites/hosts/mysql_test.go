@@ -15,7 +15,7 @@ func TestMySQLManual(t *testing.T) {
 	}
 	testkit.NeedMySQL(t)
 	ctx := limit(t, 15*time.Minute)
-	install, own := page(t, "start/install.md"), page(t, "start/install-mysql.md")
+	install, own := page(t, "start/install-by-hand.md"), page(t, "start/install-mysql.md")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")
 	o := &operator{T: t, ctx: ctx, lab: l, mysql: true}
 	typed(t, ctx, l, install, "Package", "Identities", "Keepers", "Passwords")
