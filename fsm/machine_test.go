@@ -96,6 +96,7 @@ var chapters = []struct {
 	{"testdata/level14-users.golden", users},
 	{"testdata/level14-visitors.golden", visitorRules},
 	{"testdata/level14-timeouts.golden", itemTimeouts},
+	{"testdata/level15-stops.golden", cleanStops},
 }
 
 // story is a run through every command.

@@ -94,15 +94,15 @@ func (t *txn) restrained(c *RequestSwitch, g *HostGroup, superseding bool) (warn
 		return nil, refuse(CodeBraked, "the brake is on, %s; only an operator may switch (zeroctl brake off)", brake)
 	case g.Maintenance.Active(now):
 		return nil, refuse(CodeMaintenance, "host group %s is in maintenance, %s; only an operator may switch it (zeroctl group maintenance %s off)", g.Name, g.Maintenance, g.Name)
-	case pending != "" && !superseding: // R23: a superseding failover continues the same incident
+	case pending != "" && !superseding && !c.CleanStop: // R23: a superseding failover continues the same incident
 		return nil, refuse(CodeAckPending, "host group %s: nobody has acknowledged the failover %s yet; the next one by itself is allowed after `zeroctl switch ack %s`, or from %s on (switch.auto_ack_after)", g.Name, pending, pending, utc(until))
 	}
 	return nil, nil
 }
 
-// awaitAck marks a completed automatic failover as pending.
+// awaitAck marks a completed automatic failover as pending. After a clean stop, only a possible loss needs an operator.
 func (g *HostGroup) awaitAck(s *Switch, now int64) {
-	if s.Kind == KindFailover && !s.ByOperator && s.State == StateDone {
+	if s.Kind == KindFailover && !s.ByOperator && s.State == StateDone && (!s.CleanStop || s.MayBeLost != "") {
 		g.Pending = Pending{Switch: s.ID, Since: now}
 	}
 }

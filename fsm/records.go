@@ -180,6 +180,8 @@ type Switch struct {
 	Acked     Ack
 	Hooks     []HookResult
 	HooksOpen bool // hooks may still have to be run
+
+	CleanStop bool `level:"15"` // see RequestSwitch
 }
 
 // Prepared is a candidate whose agent confirmed that it is prepared.

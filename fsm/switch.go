@@ -87,6 +87,10 @@ type RequestSwitch struct {
 
 	Policy string // of a failover; empty: the group's
 	Any    bool   // in a failover: To is provisional, and the commit names the final choice
+
+	// CleanStop means that the primary's agent has announced a stop of its server. The cooldown and the acknowledgement
+	// limit repeated failures, so they neither refuse such a switch nor block a failover after it.
+	CleanStop bool `level:"15"`
 }
 
 func (*RequestSwitch) commandType() Type { return typeRequestSwitch }
@@ -112,7 +116,7 @@ func (c *RequestSwitch) apply(t *txn) ([]byte, *Refusal) {
 		From: c.From, To: c.To, FromAddress: g.Datasources[c.From], ToAddress: g.Datasources[c.To],
 		Reason: clip(c.Reason), RequestedBy: clip(c.RequestedBy), ByOperator: c.ByOperator,
 		State: StateRequested, Epoch: t.meta().Epoch, Generation: g.Generation, Number: t.index,
-		Members: g.Datasources, Settings: g.Settings, Warnings: warnings, HooksOpen: true,
+		Members: g.Datasources, Settings: g.Settings, Warnings: warnings, HooksOpen: true, CleanStop: c.CleanStop,
 		Steps: []Step{{State: StateRequested, Time: t.header.Time, Term: t.term}},
 	}
 	s.FromServer, s.ToServer = t.serverID(s.FromAddress), t.serverID(s.ToAddress)
@@ -169,7 +173,8 @@ func (t *txn) superseding(c *RequestSwitch, g *HostGroup) bool {
 func (t *txn) cools(c *RequestSwitch, g *HostGroup, superseding bool) bool {
 	last, m := first[Switch](t.Txn, tableSwitches, key(g.LastSwitch)), t.meta()
 	planned := last != nil && last.Kind == KindPlanned && (last.State == StateRolledBack || m.featureLevel() >= levelUncooled)
-	return !superseding && !(c.Kind == KindFailover && planned)
+	stopped := last != nil && last.CleanStop && last.State == StateDone
+	return !superseding && !c.CleanStop && !(c.Kind == KindFailover && (planned || stopped))
 }
 
 // levelUncooled is the feature level from which a failover may directly follow a completed planned

@@ -150,6 +150,8 @@ type Grant struct {
 	Flavor string `json:"flavor,omitempty"` // of the group: FlavorMySQL, or empty for MariaDB
 
 	Readers []ReadServer `json:"readers,omitempty"` // to a proxy that splits reads: which servers may serve them
+
+	Stop *StopVerdict `json:"stop,omitempty"` // to an agent that reports Stopping; nil from an older keeper
 }
 
 // MySQLStatus describes the database server in an agent's heartbeat.
@@ -178,6 +180,10 @@ type AgentHeartbeatRequest struct {
 	HostGroup   string `json:"hostGroup,omitempty"`
 	Alarm       string `json:"alarm,omitempty"` // a problem that needs an operator
 	Unfit       string `json:"unfit,omitempty"` // why the server cannot become the primary in any switch
+
+	// Stopping identifies a clean stop of the server, from its announcement until the server runs again. It asks the
+	// keepers to move the server's role elsewhere.
+	Stopping string `json:"stopping,omitempty"`
 
 	// Twin means that the keepers refused this process, because another agent runs for the datasource.
 	Twin bool `json:"twin,omitempty"`
