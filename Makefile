@@ -13,7 +13,7 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
-	deps,mysql-server,mysql-test-files,zabbix-programs,clients,tools,lint-more,backup-peers,unit-build+build,control-build,package,compat,released,jepsen-build,suites-build \
+	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,clients,tools,lint-more,backup-peers,unit-build+build,control-build,package,compat,released,jepsen-build,suites-build \
 	unit-more unit-norace e2e-more+suites mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
 
 # Each folder of jepsen/suites is a target.
@@ -151,7 +151,7 @@ unit-norace: tools ## the tests that need a build tag, or skip themselves under 
 $(SUITES): build tools
 	$(SUITE_TEST) -run '$(ONLY)' $(NO_MYSQL) ./jepsen/suites/$@ $(if $(call on,$(LONG)),-long) $(SUITE_FLAGS) $(ARGS)
 
-suites: build tools package released backup-peers zabbix-programs clients suites-build ## every suite but e2e, side by side
+suites: build tools package host-image released backup-peers zabbix-programs clients suites-build ## every suite but e2e, side by side
 	$(SUITE_TEST) -p $(words $(SUITES)) $(NO_MYSQL) $(filter-out %/e2e,$(SUITE_DIRS))
 
 e2e: control-build ## the end-to-end tests, with real processes; ONLY=Failover picks
@@ -168,7 +168,13 @@ upgrade: released ## today's programs open what released programs stored
 
 security: ## a closed fleet shows nothing on the wire, and refuses bad certificates, tokens and keepers
 
-hosts: package ## install the package and run the commands of the manual on separate hosts; LONG=1 adds the long drills
+hosts: package host-image ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills
+
+host-image: ## bin/_image: the Debian system of those hosts; needs root
+	.ci/host-image.sh
+
+lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs commands on them, reboots them and cuts their power
+	cd jepsen/suites/hosts && ZERO_BIN=$(CURDIR)/bin go test -v -timeout 0 -run '^TestKeep$$' -keep $(CURDIR)/bin/lab
 
 console: ## the console in Chromium, against a real fleet; LONG=1 checks the stated times, PICTURES=1 takes the manual's screenshots
 console: SUITE_FLAGS = $(if $(call on,$(PICTURES)),-pictures $(CURDIR)/docs/images)
@@ -220,7 +226,7 @@ mysql: mysql-unit mysql-fleets mysql-endings ## the tests on MySQL
 mysql-unit: mysql-server build tools ## the contract suite, and the packages' tests on MySQL servers
 	$(RACE_TEST) -run '$(ON_MYSQL)' $(filter-out $(SUITE_DIRS),$(MYSQL))
 
-mysql-fleets: mysql-server build tools package released backup-peers clients ## switches, failovers, clones and restores on MySQL
+mysql-fleets: mysql-server build tools package host-image released backup-peers clients ## switches, failovers, clones and restores on MySQL
 	$(SUITE_TEST) -p $(words $(SUITES)) -run '$(ON_MYSQL)' $(filter $(SUITE_DIRS),$(MYSQL))
 
 mysql-endings: mysql-server jepsen-build ## a MySQL primary is killed and shut down under load; FULL=1: 100 kills and 20 shutdowns

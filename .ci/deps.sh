@@ -29,7 +29,7 @@ WANTED=(
 # What only `make test-more` plays with.
 readonly MORE=(
 	prometheus:promtool     # jepsen/suites/monitoring loads the alert rules
-	systemd:systemd-analyze # checks the units of the package
+	systemd:journalctl      # reads the journals of jepsen/suites/hosts
 	# jepsen/suites/backups reads an archive without zero
 	age:age
 	zstd:zstd

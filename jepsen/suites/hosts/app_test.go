@@ -1,9 +1,11 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,12 +20,13 @@ type app struct {
 	dbs []*sql.DB
 }
 
-// open connects as the application does, with the account that the manual makes.
+// open connects as the application does, with the account that the manual makes. The host may have a port, as in db1:6033.
 func open(t *testing.T, l *Lab, host string) *sql.DB {
 	t.Helper()
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.Net, cfg.DBName, cfg.Timeout = "app", "app-secret", "tcp", "shop", 5*time.Second
-	cfg.Addr = net.JoinHostPort(l.Addr(host), "3306")
+	name, port, _ := strings.Cut(host, ":")
+	cfg.Addr = net.JoinHostPort(l.Addr(name), cmp.Or(port, "3306"))
 	connector, err := mysql.NewConnector(cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -5,15 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
@@ -24,19 +24,17 @@ import (
 // scriptTimeout bounds one block of the manual on one host.
 const scriptTimeout = 3 * time.Minute
 
-// bootTimeout bounds the start of a host, which takes a tenth of a second of a processor.
-const bootTimeout = 2 * time.Minute
+// bootTimeout bounds a boot or a shutdown.
+const bootTimeout = 3 * time.Minute
 
 // packageFile is the name of zero's package on the hosts.
 const packageFile = "zero_lab.deb"
 
-// memoryDir is a tmpfs below a host's files, for its changes to /usr. Twelve installations on one disk would stall the keepers' syncs.
-const memoryDir = "memory"
-
-// All hosts have the directory storageDir of the lab's disk at storageMount. It is the backup storage, and outlives every host.
+// Directories that all hosts share. They outlive every host.
 const (
-	storageDir   = "storage"
 	storageMount = "/mnt/backups"
+	sharedMount  = "/mnt/shared" // has zero's package
+	mysqlMount   = "/mnt/mysql"  // the directory of a MySQL server, if this machine has one
 )
 
 // addresses are the hosts of the manual, by the last number of their address in 10.0.0.0/24. Applications are at .254, where the test runs.
@@ -46,25 +44,24 @@ var addresses = map[string]byte{
 
 // Lab is one network with the manual's hosts.
 type Lab struct {
-	fleet *fleet.Fleet
-	net   *netns.Bridge
-	names []string // by number in the network
+	fleet  *fleet.Fleet
+	net    *netns.Bridge
+	cgroup *cgroup
+	image  string
+	binds  []string // options of systemd-nspawn for the shared directories
+	names  []string // by number in the network
 
-	mu     sync.Mutex
-	hosts  map[string]*fleet.Proc // each host's first process, by the host's name
-	mounts []string
+	mu    sync.Mutex
+	hosts map[string]*host
 }
 
-// NewLab creates the network. Every host gets the Debian package at the path deb.
+// NewLab creates the network. Every host starts from the root file system at the absolute path image, and gets the Debian package deb.
 // The process must run in its own namespaces (package enter), and joins the network as the applications' host.
-func NewLab(f *fleet.Fleet, deb string) (*Lab, error) {
-	packages := filepath.Join(f.Dir(), "disk", "packages")
-	content, err := os.ReadFile(deb)
-	err = errors.Join(err, os.MkdirAll(filepath.Join(f.Dir(), "disk", storageDir), 0o755))
-	if err := errors.Join(err, os.MkdirAll(packages, 0o755), os.WriteFile(filepath.Join(packages, packageFile), content, 0o644)); err != nil {
+func NewLab(f *fleet.Fleet, image, deb string) (_ *Lab, err error) {
+	l := &Lab{fleet: f, image: image, hosts: map[string]*host{}}
+	if err := l.share(deb); err != nil {
 		return nil, err
 	}
-	l := &Lab{fleet: f, hosts: map[string]*fleet.Proc{}}
 	cfg := netns.Config{Prefix: netip.MustParsePrefix("10.0.0.0/24")}
 	for name := range addresses {
 		l.names = append(l.names, name)
@@ -74,29 +71,47 @@ func NewLab(f *fleet.Fleet, deb string) (*Lab, error) {
 		cfg.Hosts = append(cfg.Hosts, addresses[name])
 	}
 	cfg.Nodes = len(cfg.Hosts)
-	l.net, err = netns.NewBridge(cfg)
-	return l, err
+	if l.net, err = netns.NewBridge(cfg); err != nil {
+		return nil, err
+	}
+	if l.cgroup, err = newCgroup(); err != nil {
+		return nil, errors.Join(err, l.net.Close())
+	}
+	return l, nil
 }
 
-// Close removes the network and the mounts. The fleet stops the hosts.
-func (l *Lab) Close() error {
-	err := l.net.Close()
-	for _, dir := range l.mounts {
-		err = errors.Join(err, unix.Unmount(dir, unix.MNT_DETACH))
-	}
-	return err
+// path is a place in the lab's directory.
+func (l *Lab) path(parts ...string) string {
+	return filepath.Join(l.fleet.Dir(), filepath.Join(parts...))
 }
 
-func (l *Lab) mountMemory(dir string) error {
-	if err := errors.Join(os.MkdirAll(dir, 0o755), unix.Mount("tmpfs", dir, "tmpfs", 0, "mode=755")); err != nil {
-		return fmt.Errorf("mount %s: %w", dir, err)
+// share writes the files that all hosts use.
+func (l *Lab) share(deb string) error {
+	if _, err := os.Stat(testkit.MySQLDir()); err == nil {
+		l.binds = append(l.binds, "--bind-ro="+testkit.MySQLDir()+":"+mysqlMount)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
+	content, err := os.ReadFile(deb)
+	for _, mount := range []string{storageMount, sharedMount} {
+		err = errors.Join(err, os.MkdirAll(l.path(mount), 0o755))
+		l.binds = append(l.binds, "--bind="+l.path(mount)+":"+mount)
+	}
+	return errors.Join(err,
+		os.WriteFile(l.path(sharedMount, packageFile), content, 0o644),
+		os.WriteFile(l.path("boot.sh"), []byte(bootScript), 0o644),
+		os.WriteFile(l.path("enter.sh"), []byte(enterScript), 0o644),
+	)
+}
+
+// Close ends the hosts, and removes their cgroups and the network.
+func (l *Lab) Close() error { return errors.Join(l.cgroup.close(), l.net.Close()) }
+
+// Hosts lists the hosts that were added, whether on or off.
+func (l *Lab) Hosts() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !slices.Contains(l.mounts, dir) {
-		l.mounts = append(l.mounts, dir)
-	}
-	return nil
+	return slices.Sorted(maps.Keys(l.hosts))
 }
 
 // Addr is a host's address.
@@ -110,98 +125,6 @@ func (l *Lab) Add(ctx context.Context, names ...string) error {
 		}
 		return l.PowerOn(ctx, name)
 	})
-}
-
-// dirs returns the directories of the files that a host has changed, and of its data.
-func (l *Lab) dirs(name string) (files, disk string) {
-	return filepath.Join(l.fleet.Dir(), "files", name), filepath.Join(l.fleet.Dir(), "disk", name)
-}
-
-// furnish makes the files of a new host.
-func (l *Lab) furnish(name string) error {
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	files, disk := l.dirs(name)
-	packages := filepath.Join(l.fleet.Dir(), "disk", "packages")
-	err = l.mountMemory(filepath.Join(files, memoryDir))
-	for _, dir := range []string{"etc", "var/cache", "var/log", ".work/etc", ".work/var", memoryDir + "/usr/bin", memoryDir + "/.work/usr"} {
-		err = errors.Join(err, os.MkdirAll(filepath.Join(files, dir), 0o755))
-	}
-	for _, dir := range []string{"mysql", "zero"} {
-		err = errors.Join(err, os.MkdirAll(filepath.Join(disk, dir), 0o755))
-	}
-	err = errors.Join(err, os.Symlink(packages, filepath.Join(files, packageDir)))
-	for _, program := range []string{"systemctl", "apt-get", "ssh"} {
-		err = errors.Join(err, os.Symlink(self, filepath.Join(files, memoryDir, "usr/bin", program)))
-	}
-	// Names are resolved, both ways, as in a network with a name service.
-	return errors.Join(err, os.WriteFile(filepath.Join(files, "etc/hosts"), []byte(l.nameService(name)), 0o644))
-}
-
-func (l *Lab) create(name string) error {
-	number := slices.Index(l.names, name)
-	if number < 0 {
-		return fmt.Errorf("%w: the lab has no address for it", ErrPage)
-	}
-	self, err := os.Executable()
-	if err := errors.Join(err, l.furnish(name)); err != nil {
-		return err
-	}
-	files, disk := l.dirs(name)
-	// The first process dies with unshare, and takes the host's other processes along.
-	proc, err := l.fleet.NewProc(fleet.ProcConfig{
-		Name: name, Path: "unshare", NetNS: l.net.Namespace(number), KillOnClose: true,
-		Args: []string{"--mount", "--uts", "--ipc", "--pid", "--fork", "--mount-proc", "--kill-child=KILL", self},
-		Env:  []string{envHost + "=" + name, envFiles + "=" + files, envDisk + "=" + disk, envUp + "=" + l.upFile(name), envMySQL + "=" + testkit.MySQLDir()},
-		Ready: func(context.Context) error {
-			if up, err := os.Stat(l.upFile(name)); err != nil || up.Size() == 0 {
-				return errors.New("it has not started its services yet")
-			}
-			return nil
-		},
-		ReadyTimeout: bootTimeout,
-	})
-	if err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.hosts[name] = proc
-	return nil
-}
-
-func (l *Lab) nameService(self string) string {
-	text := "127.0.0.1 localhost\n127.0.1.1 " + self + "\n" // as Debian's installer has it
-	for _, name := range l.names {
-		text += l.Addr(name) + " " + name + "\n"
-	}
-	return text
-}
-
-// PowerOn starts a host, and with it the services that are enabled there.
-func (l *Lab) PowerOn(ctx context.Context, name string) error {
-	h, err := l.host(name)
-	if err != nil {
-		return err
-	}
-	if err := os.Remove(l.upFile(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return h.Start(ctx)
-}
-
-// upFile is not empty once the host has started.
-func (l *Lab) upFile(name string) string { return filepath.Join(l.fleet.Dir(), "files", name, ".up") }
-
-// PowerOff ends all of a host's processes at once.
-func (l *Lab) PowerOff(name string) error {
-	h, err := l.host(name)
-	if err != nil {
-		return err
-	}
-	return h.Kill()
 }
 
 // Cut pulls the network cables of these hosts, and plugs in all others.
@@ -219,7 +142,7 @@ func (l *Lab) Cut(names ...string) error {
 	return l.net.Set(rules)
 }
 
-func (l *Lab) host(name string) (*fleet.Proc, error) {
+func (l *Lab) host(name string) (*host, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if h := l.hosts[name]; h != nil {
@@ -236,10 +159,7 @@ func (l *Lab) Run(ctx context.Context, name, script string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, scriptTimeout)
 	defer cancel()
-	outer := fmt.Sprintf("/proc/%d/ns/", h.PID())
-	res, err := l.fleet.Run(ctx, "nsenter", "--net="+outer+"net", "--mount="+outer+"mnt", "--uts="+outer+"uts", "--ipc="+outer+"ipc",
-		"--pid="+outer+"pid_for_children",
-		"/usr/bin/env", "-i", "--chdir=/root", "HOME=/root", "TERM=dumb", "LANG=C.UTF-8", "/bin/bash", "--login", "-e", "-o", "pipefail", "-c", script)
+	res, err := l.fleet.Run(ctx, "bash", l.path("enter.sh"), h.cgroup, "-e", "-o", "pipefail", "-c", script)
 	if err != nil {
 		return res.Stdout, fmt.Errorf("on %s: %w", name, err)
 	}
@@ -281,21 +201,18 @@ func each(names []string, do func(name string) error) error {
 	return errors.Join(errs...)
 }
 
-// Logs returns the last lines of every service's log.
+// Logs returns the last lines that each host's journal has of zero and the database server, also of a host that is off.
+// It writes each whole journal to HOST.journal.log in the fleet's directory.
 func (l *Lab) Logs(lines int) string {
-	files, err := filepath.Glob(filepath.Join(l.fleet.Dir(), "files", "*", "var/log", "*.log"))
-	if err != nil {
-		return err.Error()
-	}
 	var b strings.Builder
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
+	for _, name := range l.Hosts() {
+		read := []string{"--directory", l.path("hosts", name, "files/var/log/journal"), "--output=short-precise", "--no-hostname"}
+		whole, errWhole := exec.Command("journalctl", read...).CombinedOutput()
+		last, errLast := exec.Command("journalctl", append(read, "--unit=zero*", "--unit=mariadb", "--unit=mysql", fmt.Sprint("--lines=", lines))...).CombinedOutput()
+		fmt.Fprintf(&b, "--- %s\n%s", name, last)
+		if err := errors.Join(errWhole, errLast, os.WriteFile(l.path(name+".journal.log"), whole, 0o644)); err != nil {
 			fmt.Fprintln(&b, err)
-			continue
 		}
-		all := strings.Split(strings.TrimRight(string(text), "\n"), "\n")
-		fmt.Fprintf(&b, "--- %s\n%s\n", strings.TrimPrefix(file, l.fleet.Dir()), strings.Join(all[max(0, len(all)-lines):], "\n"))
 	}
 	return b.String()
 }

@@ -1,9 +1,11 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -21,9 +23,6 @@ import (
 var tier fault.Tier
 
 func TestMain(m *testing.M) {
-	if code, played := Play(); played {
-		os.Exit(code)
-	}
 	want, err := enter.Wanted()
 	if err == nil {
 		tier, err = enter.Enter(want)
@@ -38,21 +37,38 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// newLab creates hosts of the manual. Without root the test is skipped.
-func newLab(t *testing.T, ctx context.Context, names ...string) *Lab {
+func needRoot(t *testing.T) {
 	t.Helper()
 	if tier < fault.TierA {
 		t.Skipf("NOT TESTED: this runs in tier %s and needs A: run as root", tier)
 	}
-	testkit.NeedMaria(t)
+}
+
+// image returns the hosts' root file system.
+func image(t *testing.T) string {
+	t.Helper()
+	dir, err := filepath.Abs(filepath.Join(cmp.Or(os.Getenv("ZERO_BIN"), "../../../bin"), "_image"))
+	if err == nil {
+		_, err = os.Stat(filepath.Join(dir, "complete"))
+	}
+	if err != nil {
+		testkit.Missing(t, "the image of make host-image", err)
+	}
+	return filepath.Join(dir, "root")
+}
+
+// newLab creates hosts of the manual. Without root the test is skipped.
+func newLab(t *testing.T, ctx context.Context, names ...string) *Lab {
+	t.Helper()
+	needRoot(t)
 	f := fleet.ForTest(t, fleet.Options{})
-	l, err := NewLab(f, debianPackage(t, ctx, f))
+	l, err := NewLab(f, image(t), debianPackage(t, ctx, f))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { // before the fleet is closed
 		if t.Failed() {
-			t.Log(l.Logs(15))
+			t.Log(l.Logs(30))
 		}
 		if err := l.Close(); err != nil {
 			t.Error(err)

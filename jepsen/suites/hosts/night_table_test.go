@@ -9,6 +9,7 @@ import (
 // tableNight deletes rows of a table and then drops it, while the application writes. docs/backup/pitr.md brings everything back.
 func (o *operator) tableNight() {
 	const sum = "mariadb -N -e 'CHECKSUM TABLE shop.invoices'"
+	o.on("ops", "apt-get install --yes mariadb-server-core mariadb-backup") // for the scratch server
 	primary := o.primary()
 	o.on(primary, `mariadb shop -e "CREATE TABLE invoices (id INT PRIMARY KEY, due TIMESTAMP DEFAULT NOW(), scan BLOB);
 		INSERT INTO invoices (id, scan) SELECT seq, UNHEX(MD5(seq)) FROM seq_1_to_200"`)

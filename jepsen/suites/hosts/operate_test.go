@@ -3,6 +3,7 @@ package hosts
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -67,7 +68,7 @@ func (o *operator) drills() {
 	})
 	o.drill("proxies are restarted", noProxy, func() { restart("zeroproxy", "p1", "p2") })
 	o.drill("a proxy's host dies, and then the primary's server", noProxy, func() {
-		if err := o.lab.PowerOff("p2"); err != nil {
+		if err := o.lab.CutPower("p2"); err != nil {
 			o.Fatal(err)
 		}
 		o.lose(func(primary string) { o.on(primary, killServer) })
@@ -77,20 +78,9 @@ func (o *operator) drills() {
 		}
 	})
 	o.drill("the power fails everywhere", noProxy, func() {
-		for _, host := range o.lab.names {
-			if _, err := o.lab.host(host); err == nil && host != "ops" {
-				if err := o.lab.PowerOff(host); err != nil {
-					o.Fatal(err)
-				}
-			}
-		}
-		for _, host := range o.lab.names {
-			if _, err := o.lab.host(host); err == nil && host != "ops" {
-				if err := o.lab.PowerOn(o.ctx, host); err != nil {
-					o.Fatal(err)
-				}
-			}
-		}
+		site := slices.DeleteFunc(o.lab.Hosts(), func(host string) bool { return host == "ops" })
+		o.must(o.lab.CutPower(site...))
+		o.must(o.lab.PowerOn(o.ctx, site...))
 	})
 }
 

@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,15 +20,26 @@ const (
 	failoverWithin = 40 * time.Second
 )
 
-// operator manages the fleet from the host ops.
+// operator manages the fleet from one of its hosts.
 type operator struct {
 	*testing.T
 	ctx   context.Context
 	lab   *Lab
-	mysql bool // the servers are MySQL
+	mysql bool   // the servers are MySQL
+	desk  string // the host on which zeroctl runs; empty: ops
 
 	app  *app // that writes now
 	apps []*app
+}
+
+// at is the host on which zeroctl runs.
+func (o *operator) at() string { return cmp.Or(o.desk, "ops") }
+
+func (o *operator) must(err error) {
+	o.Helper()
+	if err != nil {
+		o.Fatal(err)
+	}
 }
 
 // write lets the application go on at these hosts.
@@ -64,7 +76,7 @@ func (o *operator) eventually(d time.Duration, what string, fn func(ctx context.
 type group struct{ Primary, OpenSwitch, LastSwitch string }
 
 func (o *operator) group(ctx context.Context) (group, error) {
-	out, err := o.lab.Run(ctx, "ops", "zeroctl group list -o json")
+	out, err := o.lab.Run(ctx, o.at(), "zeroctl group list -o json")
 	if err != nil {
 		return group{}, err
 	}
@@ -104,14 +116,14 @@ func (o *operator) lose(do func(primary string)) {
 		}
 		return err
 	})
-	o.on("ops", "zeroctl switch ack "+now.LastSwitch+" --reason 'a test'")
+	o.on(o.at(), "zeroctl switch ack "+now.LastSwitch+" --reason 'a test'")
 }
 
 // green waits until zeroctl status exits with 0.
 func (o *operator) green() {
 	o.Helper()
 	o.eventually(greenWithin, "a green status", func(ctx context.Context) error {
-		_, err := o.lab.Run(ctx, "ops", "zeroctl status")
+		_, err := o.lab.Run(ctx, o.at(), "zeroctl status")
 		return err
 	})
 }
@@ -120,7 +132,7 @@ func (o *operator) green() {
 func (o *operator) names(want string) {
 	o.Helper()
 	o.eventually(greenWithin, "a status that names "+want, func(ctx context.Context) error {
-		out, err := o.lab.Run(ctx, "ops", "zeroctl status && exit 1; [ $? = 5 ]")
+		out, err := o.lab.Run(ctx, o.at(), "zeroctl status && exit 1; [ $? = 5 ]")
 		if err == nil && !strings.Contains(out, want) {
 			err = fmt.Errorf("it says: %s", out)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
@@ -41,7 +40,7 @@ func (o *operator) prints(host, script, want string) {
 
 // freshPackage checks a host that has the package and no settings.
 func (o *operator) freshPackage(host string) {
-	o.prints(host, "find "+runDir+" "+enabledDir+" -type f", "")                                        // nothing was started or enabled
+	o.prints(host, "systemctl show --value -p ActiveState,UnitFileState zero{keeper,proxy,agent} | sort -u | xargs", "disabled inactive")
 	o.prints(host, "systemd-analyze verify --recursive-errors=no zero{keeper,proxy,agent}.service", "") // a bad key is only a warning
 	o.on(host, "for unit in mariadb{,-extra}.socket; do grep -q '^Condition.*=!.*/zeroagent.service$' /usr/lib/systemd/system/$unit.d/zero.conf; done")
 	o.on(host, `for p in zero{keeper,proxy,agent,ctl}; do . /usr/share/bash-completion/completions/$p; complete -p $p; done
@@ -50,10 +49,11 @@ func (o *operator) freshPackage(host string) {
 		zeroctl config validate cluster.yaml
 		ls ../prometheus/alerts.yml ../grafana/zero.json`)
 	for _, service := range []string{"zerokeeper", "zeroproxy", "zeroagent"} {
-		if _, err := o.lab.Run(o.ctx, host, "systemctl start "+service); err == nil || !strings.Contains(err.Error(), "exit status 64") {
-			o.Errorf("%s without settings must exit with 64 and stay down: %v", service, err)
-		}
+		// Without settings it must exit with 64 and stay down.
+		o.prints(host, "systemctl start "+service+" 2>/dev/null || systemctl show -p ActiveState,ExecMainStatus,NRestarts "+service+" | sort | xargs",
+			"ActiveState=failed ExecMainStatus=64 NRestarts=0")
 	}
+	o.on(host, "systemctl reset-failed")
 }
 
 // rights checks that the daemons run under their units' restrictions.
@@ -75,7 +75,7 @@ func (o *operator) reinstall(host string) {
 	o.on("p1", "cp /etc/zero/zeroproxy.yaml good.yaml; echo 'drain-timeout: 0s' >> /etc/zero/zeroproxy.yaml")
 	o.prints("p1", "systemctl reload zeroproxy >/dev/null 2>&1 || echo failed; cat good.yaml > /etc/zero/zeroproxy.yaml", "failed")
 	o.on("p1", "apt-get install --yes --reinstall ./zero_*.deb")
-	o.on("p1", "grep -q 'a new process has the ports' /var/log/zeroproxy.log; kill "+old+" || true; while [ -e /proc/"+old+" ]; do sleep 0.1; done")
+	o.on("p1", "until journalctl -u zeroproxy --grep 'a new process has the ports'; do sleep 0.2; done; kill "+old+" || true; while [ -e /proc/"+old+" ]; do sleep 0.1; done")
 	o.on("p1", "systemctl is-active zeroproxy; systemctl reload zeroproxy")
 	// The restart ends every process, so the later drills meet none that is left from a reload.
 	o.drill("a restart after reloads", noProxy, func() { o.on("p1", "systemctl restart zeroproxy") })
