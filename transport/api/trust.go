@@ -37,7 +37,7 @@ type Roster struct {
 	Version     uint64    `json:"version"`
 	Mode        TrustMode `json:"mode"`
 	Authorities [][]byte  `json:"authorities"`       // the trusted CAs' certificates in DER; the last one signs
-	Revoked     []string  `json:"revoked,omitempty"` // each is an Identity.Key
+	Revoked     []string  `json:"revoked,omitempty"` // each is an Identity.Key, or an entry of trust.NextBar
 	Plain       PlainRule `json:"plain,omitzero"`
 	// Keys says, by KeyIndex, which key a daemon uses. A daemon that still may use its first key has no entry.
 	Keys map[string]KeyState `json:"keys,omitempty"`

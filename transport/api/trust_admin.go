@@ -33,6 +33,7 @@ type TrustStatusAnswer struct {
 	Keepers     []KeeperTrust  `json:"keepers,omitempty"`
 	Obstacles   CloseObstacles `json:"obstacles,omitzero"` // what TrustClose would refuse now; empty in a closed fleet
 	Problem     string         `json:"problem,omitempty"`  // the keepers have different CAs, or why trust has not begun
+	Barred      []Identity     `json:"barred,omitempty"`   // names that no key admits; Key is the entry of Roster.Revoked, and all that a restore leaves
 }
 
 // Enrolment is one key that the roster knows.
@@ -49,6 +50,10 @@ type Enrolment struct {
 	Current string    `json:"current,omitempty"`
 	// RetiredCA says that the last certificate that the keepers know is of a retired CA. After a restore its holder may have a later one.
 	RetiredCA bool `json:"retiredCA,omitempty"`
+	// Ends is when a daemon's or a client's certificate from an own PKI expires. Only peers with strict expiry refuse it then.
+	Ends time.Time `json:"ends,omitzero"`
+	// Replaced says that the daemon has gone on to another key from an own PKI.
+	Replaced bool `json:"replaced,omitempty"`
 }
 
 // PendingToken is a join secret that can still be used.
@@ -145,15 +150,18 @@ type RevokeRequest struct {
 	Cluster string `json:"cluster,omitempty"` // needed if proxies of several clusters have the name
 	Key     string `json:"key,omitempty"`     // only this key of the name, which the roster need not know
 	Force   bool   `json:"force,omitempty"`   // even a primary's agent, the last proxy, a needed keeper or the caller
+	Bar     bool   `json:"bar,omitempty"`     // also refuse every other key that an own PKI gives the name
 }
 
 // RevokeAnswer answers TrustRevoke.
 type RevokeAnswer struct {
 	Revoked []Identity `json:"revoked"`
 	Tokens  int        `json:"tokens,omitempty"` // how many unused tokens were withdrawn
-	// What a revoked operator has issued stays valid.
+	// What a revoked operator has issued, directly or through other operators, stays valid.
 	Issued       []Identity     `json:"issued,omitempty"`
 	IssuedTokens []PendingToken `json:"issuedTokens,omitempty"`
+	Barred       bool           `json:"barred,omitempty"`    // no key admits the name
+	Renewable    bool           `json:"renewable,omitempty"` // an own PKI's next key for the name would be admitted
 }
 
 // CloseRequest is the body of TrustClose. Its rule is added to the stored one.
@@ -174,6 +182,7 @@ type AllowRequest struct {
 	Add    []PlainSections `json:"add,omitempty"`    // each replaces the entry of its network
 	Remove []string        `json:"remove,omitempty"` // networks
 	Zabbix *bool           `json:"zabbix,omitempty"` // nil: unchanged
+	Unbar  *Identity       `json:"unbar,omitempty"`  // role, name and cluster: admit new keys of this barred name again
 }
 
 // ModeAnswer answers TrustClose, TrustReopen and TrustAllow.

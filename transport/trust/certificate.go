@@ -34,6 +34,9 @@ type certificate struct {
 	identity   api.Identity
 	digest     string // of the public key
 	generation uint64 // 0 for the first key
+
+	paths  [][]*x509.Certificate // to a root, without dates; identify sets them
+	period period                // judge sets it
 }
 
 // replacedBy reports whether the daemon has confirmed a later key, or another key of the same generation.
@@ -191,20 +194,25 @@ func parseChain(ders [][]byte) (chain []*x509.Certificate, err error) {
 // verify returns the last certificate of the chain that is for the proved key and leads to a root.
 // While a CA is replaced, a chain holds one certificate from each CA for the same key.
 func verify(chain []*x509.Certificate, roots *x509.CertPool) (*x509.Certificate, error) {
+	c, _, err := verifyPaths(chain, roots)
+	return c, err
+}
+
+// verifyPaths is verify with that certificate's paths to the roots.
+func verifyPaths(chain []*x509.Certificate, roots *x509.CertPool) (_ *x509.Certificate, paths [][]*x509.Certificate, err error) {
 	if len(chain) == 0 || len(chain) > maxChain {
-		return nil, fmt.Errorf("the chain has %d certificates, and may have 1 to %d", len(chain), maxChain)
+		return nil, nil, fmt.Errorf("the chain has %d certificates, and may have 1 to %d", len(chain), maxChain)
 	}
 	options := x509.VerifyOptions{Roots: roots, Intermediates: poolOf(chain[1:]), CurrentTime: always, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
-	var err error
 	for _, c := range slices.Backward(chain) {
 		if !sameKey(c, chain[0]) {
 			continue
 		}
-		if _, err = undated(c).Verify(options); err == nil {
-			return c, nil
+		if paths, err = undated(c).Verify(options); err == nil {
+			return c, paths, nil
 		}
 	}
-	return nil, err
+	return nil, nil, err
 }
 
 func sameKey(a, b *x509.Certificate) bool {

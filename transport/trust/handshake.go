@@ -157,21 +157,11 @@ func (h *Holder) judge(chain []*x509.Certificate) (certificate, error) {
 	}
 	if c.replacedBy(s.roster.Keys[api.KeyIndex(id.Key)]) {
 		return certificate{}, api.Errorf(api.Revoked, "%s %s shows a key that a rotation has replaced: if its directory came from a backup, "+
-			"remove the folder trust there, and join with `zeroctl trust token %s %s --replace`", id.Role, id.Name, id.Role, id.Name)
+			"stop it, run its command `trust reset`, and join with `zeroctl trust token %s %s --replace`", id.Role, id.Name, id.Role, id.Name)
 	}
-	ends := c.NotAfter
-	strict := h.external != nil && h.external.StrictExpiry
-	if strict {
-		if issuers := expiry(chain, s.trusted); !issuers.IsZero() && issuers.Before(ends) {
-			ends = issuers
-		}
-	}
-	if (strict || expires(id.Role) && s.own.identity.Role == api.RoleKeeper) && time.Now().After(ends) {
-		remedy := "get a new one from another operator, or with `zerokeeper trust operator` on a keeper's host"
-		if h.external != nil {
-			remedy = "have your PKI issue a new one"
-		}
-		return certificate{}, api.Errorf(api.IdentityExpired, "the certificate of %s %s expired at %s: %s", id.Role, id.Name, ends.UTC().Format(time.RFC3339), remedy)
+	c.period = longestPeriod(c.paths, slices.Concat(chain, s.trusted))
+	if err := h.checkDates(s, c); err != nil {
+		return certificate{}, err
 	}
 	return c, nil
 }
@@ -183,14 +173,14 @@ func (s *state) foreign(id api.Identity) error {
 
 // identify verifies a chain, and reads the identity in it.
 func identify(chain []*x509.Certificate, roots *x509.CertPool, ownPKI bool) (certificate, error) {
-	leaf, err := verify(chain, roots)
+	leaf, paths, err := verifyPaths(chain, roots)
 	if err != nil {
 		name := chain[0].Subject.CommonName
 		if claimed, err := readCertificate(chain[0]); err == nil {
 			name = claimed.identity.Role + " " + claimed.identity.Name
 		}
 		remedy := "one side is of another fleet, or has a CA that `zeroctl trust rotate-ca` retired; " +
-			"that side needs a new identity file, or a new token and an empty folder trust"
+			"that side needs a new identity file, or its command `trust reset` and a new token"
 		if ownPKI {
 			remedy = "add its CA to this side's --trust-ca or identity file, or put its former certificate back"
 		}
@@ -200,6 +190,7 @@ func identify(chain []*x509.Certificate, roots *x509.CertPool, ownPKI bool) (cer
 	if err != nil {
 		return certificate{}, api.Errorf(api.ForeignIdentity, "%v: have it issued again", err)
 	}
+	c.paths = paths
 	return c, nil
 }
 
@@ -207,6 +198,9 @@ func identify(chain []*x509.Certificate, roots *x509.CertPool, ownPKI bool) (cer
 func (h *Holder) Check(id api.Identity) error { return h.now().check(id) }
 
 func (s *state) check(id api.Identity) error {
+	if len(s.bars) > 0 && s.bars[nameDigest(id)]%2 == 1 {
+		return api.Errorf(api.Revoked, "%s %s is revoked, and its name is barred: a new key counts only after `zeroctl trust unbar %[1]s %[2]s`", id.Role, id.Name)
+	}
 	if s.revoked[id.Key] {
 		return api.Errorf(api.Revoked, "%s %s is revoked: it needs a new token or identity file, or a new key from your own PKI", id.Role, id.Name)
 	}

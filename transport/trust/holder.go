@@ -18,8 +18,9 @@ import (
 
 // Holder is one program's live credentials. It is safe for concurrent use. A nil Holder, or one without an identity, means plain links.
 type Holder struct {
-	dir      string // empty: nothing is stored
-	external *PKI   // nil unless the files of an own PKI give the identity
+	dir      string  // empty: nothing is stored
+	external *PKI    // nil unless the files of an own PKI give the identity
+	source   *source // nil unless Follow has made the Holder
 	state    atomic.Pointer[state]
 
 	mu       sync.Mutex    // orders the changes, and guards the following
@@ -73,10 +74,7 @@ func (h *Holder) Mode() api.TrustMode { return cmp.Or(h.now().roster.Mode, api.T
 func (h *Holder) Changed() <-chan struct{} { return h.now().changed }
 
 // Expires returns when the first of the certificates that the identity rests on expires. It is zero if none does.
-func (h *Holder) Expires() time.Time {
-	s := h.now()
-	return expiry(s.chain, s.trusted)
-}
+func (h *Holder) Expires() time.Time { return h.now().dates().ends }
 
 // SetRoster uses and stores a roster. It ignores an older one, and one without a fleet. A roster that cannot be stored is still used.
 // A Holder without an identity stores none.
@@ -113,6 +111,13 @@ func (h *Holder) Request() ([]byte, error) {
 		return nil, err
 	}
 	return x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
+}
+
+// DropRequest gives up the key of Request, which the keepers have revoked. The next Request makes another.
+func (h *Holder) DropRequest() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.next = nil
 }
 
 func (h *Holder) nextKey() (crypto.Signer, error) {
@@ -158,8 +163,8 @@ func (h *Holder) Install(der []byte, r api.Roster) error {
 	defer h.mu.Unlock()
 	s := *h.now()
 	if s.key != nil && s.roster.Version > 0 && s.roster.Fleet != c.identity.Fleet { // version 0: no group has taken the identity yet
-		return api.Errorf(api.ForeignIdentity, "this program belongs to the fleet %q, and the certificate to %q: to move it, stop it and remove %s",
-			s.roster.Fleet, c.identity.Fleet, h.dir)
+		return api.Errorf(api.ForeignIdentity, "this program belongs to the fleet %q, and the certificate to %q: to move it, stop it and run its command `trust reset`",
+			s.roster.Fleet, c.identity.Fleet)
 	}
 	if r.Fleet != s.roster.Fleet || r.Version >= s.roster.Version {
 		s.roster = r

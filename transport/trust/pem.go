@@ -49,6 +49,8 @@ func parseBundle(data []byte) (bundle, error) {
 		}
 	}
 	switch begun := bytes.Count(data, []byte("-----BEGIN")); {
+	case begun == 0 && bytes.Contains(data, []byte("B\x00E\x00G\x00I\x00N")):
+		return bundle{}, errors.New("the text is UTF-16; save the file as UTF-8")
 	case begun == 0:
 		return bundle{}, errors.New("it holds no PEM block")
 	case begun != blocks:

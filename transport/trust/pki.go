@@ -37,7 +37,7 @@ func OpenPKI(dir string, files PKI) (*Holder, error) {
 	h.dir, h.external = dir, &files
 	roster, _, err := h.readRoster()
 	if err != nil {
-		return nil, fmt.Errorf("the trust directory %s cannot be used: %w; restore it, or remove it", dir, err)
+		return nil, fmt.Errorf("the trust directory %s cannot be used: %w; restore it, or run this program's command `trust reset`", dir, err)
 	}
 	s, err := files.read(roster)
 	if err != nil {

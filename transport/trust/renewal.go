@@ -21,6 +21,7 @@ type Proof struct {
 	Digest     string    // of the public key
 	Issuer     string    // hash of the newest trusted CA that has signed the key
 	Expires    time.Time // zero: never
+	Alarm      Alarm
 
 	request api.RenewRequest
 	chain   []*x509.Certificate
@@ -62,7 +63,7 @@ func (h *Holder) Verify(caller api.Identity, r api.RenewRequest) (Proof, error) 
 			p.Issuer = Hash(ca.Raw)
 		}
 	}
-	p.Expires = expiry(slices.DeleteFunc(chain, func(other *x509.Certificate) bool { return other != c.Certificate && sameKey(other, c.Certificate) }), trusted)
+	p.Expires, p.Alarm = c.period.ends, c.period.alarm
 	return p, nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -25,6 +24,7 @@ type state struct {
 	trusted   []*x509.Certificate
 	roots     *x509.CertPool
 	revoked   map[string]bool
+	bars      map[string]int // of barCounts
 	presented *tls.Certificate
 }
 
@@ -39,6 +39,7 @@ func (s *state) derive() (err error) {
 		s.trusted = append(s.trusted, c)
 	}
 	s.roots = poolOf(s.trusted)
+	s.bars = barCounts(s.roster.Revoked)
 	s.revoked = make(map[string]bool, len(s.roster.Revoked))
 	for _, key := range s.roster.Revoked {
 		s.revoked[key] = true
@@ -89,30 +90,6 @@ func signedBy(chain []*x509.Certificate, ca *x509.Certificate) bool {
 	return slices.ContainsFunc(chain, func(c *x509.Certificate) bool {
 		return slices.Equal(c.RawIssuer, ca.RawSubject) && c.CheckSignatureFrom(ca) == nil
 	})
-}
-
-// expiry returns when a chain stops being valid, or zero if it never does. Of the key's own certificates, the newest CA's counts.
-func expiry(chain, trusted []*x509.Certificate) time.Time {
-	own, issuers := never, never
-	for _, c := range chain {
-		if sameKey(c, chain[0]) {
-			own = c.NotAfter
-		} else if c.NotAfter.Before(issuers) {
-			issuers = c.NotAfter
-		}
-	}
-	for _, ca := range trusted {
-		if ca.NotAfter.Before(issuers) && signedBy(chain, ca) {
-			issuers = ca.NotAfter
-		}
-	}
-	if issuers.Before(own) {
-		return issuers
-	}
-	if own.Equal(never) {
-		return time.Time{}
-	}
-	return own
 }
 
 // add takes in a certificate for the key. It keeps one certificate from each trusted CA, in the roster's order.

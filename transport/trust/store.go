@@ -29,7 +29,8 @@ func Open(dir string) (*Holder, error) {
 	h := New()
 	h.dir = dir
 	if err := h.open(); err != nil {
-		return nil, fmt.Errorf("the trust directory %s cannot be used: %w; mend or restore it, or remove it and join again with a new token", dir, err)
+		return nil, fmt.Errorf("the trust directory %s cannot be used: %w; mend or restore it, "+
+			"or run this program's command `trust reset` and join again with a new token", dir, err)
 	}
 	return h, nil
 }
@@ -181,15 +182,20 @@ func (h *Holder) storeAuthorities(s state) error {
 
 // Load reads an identity file: one key, its certificates, and the trusted CAs. The Holder's mode is closed, and it stores nothing.
 func Load(path string) (*Holder, error) {
+	h, _, err := load(path)
+	return h, err
+}
+
+func load(path string) (*Holder, []byte, error) {
 	data, err := readSecret(path)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	h, err := Parse(data)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return h, nil
+	return h, data, nil
 }
 
 // Parse is Load for the content of an identity file.

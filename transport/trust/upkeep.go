@@ -16,11 +16,12 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// ExpiryNotice is how long before a certificate's expiry the alarms begin.
+// ExpiryNotice is how long before a certificate's expiry the alarms begin at most.
 const ExpiryNotice = 30 * 24 * time.Hour
 
 const (
-	confirmEvery = time.Minute // a new leader, or a restored one, learns the key and the problems
+	confirmEvery = time.Minute      // a new leader, or a restored one, learns the key and the problems
+	reportEvery  = 10 * time.Second // the same with an own PKI, whose dates the leader keeps in memory
 	reloadEvery  = time.Second
 	warnEvery    = 24 * time.Hour
 	askTimeout   = 10 * time.Second
@@ -40,8 +41,19 @@ func (e localError) Unwrap() error { return e.error }
 // Renew has the key of an identity file certified again, with a new date and by the newest CA.
 // It calls save with the file's new content, and only then confirms the certificate to the keepers.
 func (h *Holder) Renew(ctx context.Context, ask Renewer, save func(file []byte) error) error {
+	return h.renew(ctx, ask, save, true)
+}
+
+// RenewIfDue is Renew if half of the certificate's lifetime is over at now, or the CA is being replaced. Otherwise it does not call save.
+func (h *Holder) RenewIfDue(ctx context.Context, now time.Time, ask Renewer, save func(file []byte) error) error {
+	ends := h.Expires()
+	// Only a new certificate comes with the roster, and so tells that the old CA has retired.
+	return h.renew(ctx, ask, save, !ends.IsZero() && ends.Sub(now) < Lifetime/2 || len(h.now().trusted) > 1)
+}
+
+func (h *Holder) renew(ctx context.Context, ask Renewer, save func(file []byte) error, extend bool) error {
 	for i := range maxExchanges {
-		if installed, err := h.exchange(ctx, ask, api.RenewRequest{Extend: i == 0}); err != nil || !installed {
+		if installed, err := h.exchange(ctx, ask, api.RenewRequest{Extend: extend && i == 0}); err != nil || !installed {
 			return err
 		}
 		if err := save(h.File()); err != nil {
@@ -94,6 +106,9 @@ func (h *Holder) Maintain(ctx context.Context, ask Renewer, log hclog.Logger) {
 		}
 		u.tell(err)
 		pause := confirmEvery
+		if h.External() {
+			pause = reportEvery
+		}
 		if err != nil || u.fault != "" || u.behind(h.now()) {
 			pause = pauses.Next()
 		} else {
@@ -222,6 +237,7 @@ func (u *upkeep) rest(ctx context.Context, pause time.Duration) {
 func (h *Holder) watchFiles(ctx context.Context, log hclog.Logger) {
 	var logged string
 	var warned time.Time
+	dates := h.now().dates()
 	for ok := true; ok; ok = wait.Sleep(ctx, reloadEvery) {
 		changed, err := h.Reload()
 		switch {
@@ -231,14 +247,14 @@ func (h *Holder) watchFiles(ctx context.Context, log hclog.Logger) {
 			logged = err.Error()
 			log.Error("the identity's files have changed and cannot be used; the former identity stays", "error", err)
 		}
-		ends := h.Expires()
 		if changed {
-			log.Info("the identity's files were read again", "valid-until", ends.UTC().Format(time.RFC3339))
+			dates, warned = h.now().dates(), time.Time{}
+			log.Info("the identity's files were read again", "valid-until", dates.ends.UTC().Format(time.RFC3339))
 		}
-		if !ends.IsZero() && time.Until(ends) < ExpiryNotice && (changed || time.Since(warned) > warnEvery) {
+		if dates.alarm.Due(time.Now()) && time.Since(warned) > warnEvery {
 			warned = time.Now()
 			log.Warn("the identity's certificate expires soon or has expired; replace the file, without a restart",
-				"file", h.external.Certificate, "valid-until", ends.UTC().Format(time.RFC3339), "strict", h.external.StrictExpiry)
+				"file", h.external.Certificate, "valid-until", dates.alarm.Expires.UTC().Format(time.RFC3339), "strict", h.external.StrictExpiry)
 		}
 	}
 }
