@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/journal"
 	"github.com/zerokeeper/zero/cli/internal/slips"
 )
 
@@ -132,7 +133,8 @@ func execute(app App, p process) int {
 		// Cobra's own refusals (unknown command, wrong arguments) have no type.
 		err = usageError{err}
 	}
-	fmt.Fprintf(p.err, "%s: %v\n", app.Name, err)
+	fmt.Fprintf(journal.Adapt(app.Name, p.err), "%s: %v\n", app.Name, err)
+	f.slowRestart(err)
 	code := exitCode(err)
 	if code == ExitUsage {
 		fmt.Fprintf(p.err, "%s --help shows the flags; %s settings show, where each value comes from.\n", app.Name, app.Name)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/cli/internal/journal"
 	"github.com/zerokeeper/zero/cli/internal/slips"
 )
 
@@ -22,7 +23,7 @@ var errStopping = errors.New("stopping")
 // serve sets up log and HTTP port, and runs the daemon until it ends.
 func (f *frame) serve(ctx context.Context) (int, error) {
 	recent := new(recentLog)
-	log, limiter := newLogger(f.app.Name, f.level, f.logJSON, io.MultiWriter(recent, f.process.err))
+	log, limiter := newLogger(f.app.Name, f.level, f.logJSON, io.MultiWriter(recent, journal.Adapt(f.app.Name, f.process.err)))
 	defer limiter.watch()()
 	secretLog.Store(&log)
 	slips.WarnOfSpaces(func(path string) { log.Warn(slips.TrailingSpace, "file", path) })
@@ -47,6 +48,8 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 	r := &running{log: log, health: state, socket: socket, stops: make(chan string, 1)}
 	env.ready, env.stops = r.ready, r.stops
 	env.handOver = func(pid int) { server.release(); r.handOver(pid) }
+	limit, _ := f.process.getenv("WATCHDOG_USEC")
+	defer r.startWatchdog(limit)()
 	log.Info("starting", "version", ThisBuild().Version, "http", env.HTTPAddr)
 
 	ctx, cancel := context.WithCancel(ctx)
@@ -60,6 +63,7 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 	}
 	if err != nil && !(r.isStopping() && errors.Is(err, context.Canceled)) {
 		log.Error("stopped", "error", err)
+		f.slowRestart(err)
 		return exitCode(err), nil
 	}
 	if !r.isStopping() {
@@ -68,6 +72,21 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 	}
 	log.Info("stopped")
 	return ExitOK, nil
+}
+
+// bindPause lies between two starts of a service that cannot bind its address.
+const bindPause = 2 * time.Second
+
+// slowRestart delays the exit of a service whose address is taken or not there yet. The agent's unit restarts it within 100 ms,
+// to save the lease after a crash, and would otherwise fill the journal.
+func (f *frame) slowRestart(err error) {
+	if socket, _ := f.process.getenv("NOTIFY_SOCKET"); socket == "" || !errors.Is(err, syscall.EADDRINUSE) && !errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return
+	}
+	select {
+	case <-time.After(bindPause):
+	case <-f.process.signals:
+	}
 }
 
 // wait handles signals until App.Run returns, the shutdown times out or a second signal arrives. A code other than
@@ -164,11 +183,12 @@ func (r *running) stop() {
 }
 
 // handOver is the last word to the service manager, which listens only to the main process.
+// It turns the watchdog off, because the successor may be an older release, which never reports to it.
 func (r *running) handOver(pid int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if pid > 0 {
-		r.tell(fmt.Sprintf("MAINPID=%d", pid))
+		r.tell(fmt.Sprintf("MAINPID=%d\nWATCHDOG_USEC=0", pid))
 	}
 	r.socket = ""
 }

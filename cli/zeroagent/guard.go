@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/guard"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/cli/internal/journal"
 )
 
 // guardName is the command that an agent starts its guard with.
@@ -18,7 +19,7 @@ func (o *options) guardCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: guardName, Short: "Make the server read-only when the agent that started this process is gone", Hidden: true, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			out := guard.NewLog(cmd.ErrOrStderr())
+			out := guard.NewLog(journal.Adapt("zeroagent", cmd.ErrOrStderr()))
 			defer func() { err = errors.Join(err, out.Close()) }()
 			log := hclog.New(&hclog.LoggerOptions{
 				Name: "zeroagent.guard", Output: out,
