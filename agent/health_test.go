@@ -222,3 +222,18 @@ func TestShutdownRaisesNoAlarm(t *testing.T) {
 		}
 	})
 }
+
+// The keepers can keep a hung_after of 5 s only if the agent reports the hang before that, and counts from its beginning.
+func TestHangIsReportedInTime(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, fenced())
+		r.run(&keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}})
+		eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
+		r.db.set(func() { r.db.hang["State"], r.db.hang["Greets"] = true, true })
+		<-time.After(5 * time.Second)
+		if hung := r.heartbeat(1).HungMS; hung < 4500 || hung > 5000 {
+			t.Errorf("after 5 s, the hang is reported as %d ms", hung)
+		}
+	})
+}

@@ -23,7 +23,7 @@ const (
 
 // hangTimer tracks how long a server has answered no query or login and has sent no greeting.
 type hangTimer struct {
-	since time.Time // the first failed check; zero: the server answers
+	since time.Time // when the first failed check began; zero: the server answers
 	last  time.Time // the newest failed check
 	looks int
 }
@@ -49,21 +49,25 @@ func (m *hangTimer) duration(now time.Time) time.Duration {
 	return now.Sub(m.since)
 }
 
-// checkHung records whether the server answered the query that returned err. A refusal counts as an answer, and so does a
-// busy server's greeting.
-func (s *Server) checkHung(ctx context.Context, err error) {
-	began := s.cfg.Now()
-	answered := err == nil || mysql.Answered(err)
-	if !answered && !s.Dead() {
-		bounded, cancel := context.WithTimeout(ctx, greetTimeout)
-		answered = s.db.Greets(bounded) == nil
-		cancel()
+// checkHung records whether the server answered the query that was sent at asked, and returned err. A refusal counts as an
+// answer, and so does a busy server's greeting.
+func (s *Server) checkHung(ctx context.Context, asked time.Time, err error) {
+	now := s.cfg.Now()
+	waited := min(now.Sub(asked), s.cfg.Timeout) // any longer, and the agent itself was paused
+	answered := err == nil || mysql.Answered(err) || s.Dead() || s.greets(ctx)
+	looks := []time.Time{now.Add(-waited)}
+	if !answered && waited == s.cfg.Timeout {
+		// The query and two greetings time out in 4 s. Three whole rounds would take 9 s, which is more than hung_after may be.
+		looks = append(looks, now, s.cfg.Now())
+		answered = s.greets(ctx)
 	}
 	if ctx.Err() != nil {
 		return
 	}
 	s.mu.Lock()
-	s.mute.look(began, answered || s.dead)
+	for _, began := range looks {
+		s.mute.look(began, answered || s.dead)
+	}
 	hung, pid, stopping := s.hungFor(), s.pid, mysql.ShuttingDown(s.trouble)
 	s.mu.Unlock()
 	switch {
@@ -72,6 +76,12 @@ func (s *Server) checkHung(ctx context.Context, err error) {
 	case hung >= hangsAfter:
 		s.alarms.SetWarning(finding.ServerHangs, fmt.Sprintf("the server hangs: its process %d is there and answers nothing, not even a new connection", pid))
 	}
+}
+
+func (s *Server) greets(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
+	defer cancel()
+	return s.db.Greets(ctx) == nil
 }
 
 // hungFor returns how long a live server process has been silent, or 0. The caller holds mu.

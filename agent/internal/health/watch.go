@@ -54,6 +54,7 @@ func (s *Server) Check(ctx context.Context) {
 		first = false
 	default:
 	}
+	asked := s.cfg.Now()
 	state, err := s.Probe(ctx)
 	if first && err == nil && !s.State().Reachable { // the start's fence overtook the probe, so nothing was cached
 		state, err = s.Probe(ctx)
@@ -61,7 +62,7 @@ func (s *Server) Check(ctx context.Context) {
 	if err != nil && ctx.Err() == nil {
 		s.CheckDead(ctx)
 	}
-	s.checkHung(ctx, err)
+	s.checkHung(ctx, asked, err)
 	unsupported := s.checkSupport(ctx)
 	s.checkStandstill()
 	if err == nil {

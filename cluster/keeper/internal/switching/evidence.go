@@ -132,7 +132,9 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 		e.zabbix = lostByZabbix(state.MonitorHostsAt(primary), v.Env.Now(), e.silent)
 		e.tieWins = !g.Settings.NeedVote || g.Settings.VoteRatio < 50
 	}
-	e.hung = time.Duration(max(0, agent.HungMS)) * time.Millisecond
+	if agent.HungMS > 0 { // the report holds until the next one is due
+		e.hung = time.Duration(agent.HungMS)*time.Millisecond + min(agent.Age, v.Times.HeartbeatInterval)
+	}
 	e.stalled = time.Duration(max(0, agent.StalledMS)) * time.Millisecond
 	for _, p := range state.Proxies(g.Cluster) {
 		beat := v.Presence.Proxy(p)
