@@ -11,5 +11,6 @@
 //     fenced.
 //   - A dead or hung guard causes an alarm, never a fence.
 //   - An orphaned guard exits once it is disarmed, or the server is read-only or dead.
+//     Beside a parked replica it first waits up to a minute for the promotion, and then starts the applier.
 //   - Only the newest guard is in charge of a page.
 package guard

@@ -29,6 +29,7 @@ type page struct {
 	kill  atomic.Int64 // lease.Instant at which an unfenced server is killed
 
 	flavor atomic.Int64 // index in flavors
+	parked atomic.Bool  // a switch has stopped the replica's applier
 }
 
 // flavors lists the flavors of a host group, after the unknown one.
@@ -131,6 +132,9 @@ func (p *Post) Arm(fence, kill lease.Instant) {
 
 // ExpectFlavor names the flavor of the server's host group. The guard leaves a server of another flavor alone.
 func (p *Post) ExpectFlavor(f mysql.Flavor) { p.flavor.Store(int64(slices.Index(flavors, f))) }
+
+// SetParked says whether a switch has parked the replica. The guard starts its applier if the agent dies meanwhile.
+func (p *Post) SetParked(parked bool) { p.parked.Store(parked) }
 
 // Disarm clears the deadlines.
 func (p *Post) Disarm() { p.fence.Store(0) }

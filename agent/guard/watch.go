@@ -48,6 +48,8 @@ type watch struct {
 	parent func() int
 	self   int64
 	over   lease.Instant // fence deadline of the last lease handled
+
+	endParking func(ctx context.Context, now bool) (parked, promoted bool, err error) // mysql.EndParking; optional
 }
 
 // Watch runs the guard in a process that Start created. It returns when another guard takes over, or when the agent is
@@ -58,6 +60,9 @@ func Watch(ctx context.Context, db Server, log hclog.Logger) error {
 		return err
 	}
 	w := &watch{post: post, db: db, log: log, now: lease.Now, parent: os.Getppid, self: int64(os.Getpid())}
+	if server, own := db.(*mysql.Server); own {
+		w.endParking = func(ctx context.Context, now bool) (bool, bool, error) { return mysql.EndParking(ctx, server, now) }
+	}
 	w.run(ctx)
 	return post.Close()
 }
@@ -74,6 +79,7 @@ func (w *watch) run(ctx context.Context) {
 		fence, kill := w.post.Armed()
 		idle := fence == 0 || fence == w.over
 		if !w.inCharge() || idle && w.orphan() {
+			w.unpark(ctx)
 			return
 		}
 		pause := tick

@@ -22,3 +22,13 @@ func (s *Server) Adopt(ctx context.Context, may Permit, set gtid.Set) error {
 	}
 	return s.mysql8.Adopt(ctx, may, set)
 }
+
+// WriteFirst makes a primary without any GTID log one transaction that changes no data. It returns ErrFencedMeanwhile if
+// the server is read-only or may does not hold.
+func WriteFirst(ctx context.Context, s *Server, may Permit) error {
+	f, err := s.flavor(ctx)
+	if err != nil {
+		return err
+	}
+	return f.WriteFirst(ctx, may)
+}

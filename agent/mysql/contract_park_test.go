@@ -43,6 +43,23 @@ func (g *trio) parking() {
 	g.has(g.c, "1,2,3")
 }
 
+func (g *trio) parkingEnds() {
+	end := func(now, wantParked, wantPromoted bool) {
+		g.Helper()
+		parked, promoted, err := mysql.EndParking(g.ctx, g.c.Server, now)
+		g.holds(err == nil && parked == wantParked && promoted == wantPromoted, "EndParking: parked %t, promoted %t, %v", parked, promoted, err)
+	}
+	g.park()
+	end(true, true, false)
+	g.promote(g.b)
+	g.insert(g.b, 1)
+	end(false, true, true)
+	end(true, true, true)
+	g.caughtUp(g.b, g.c)
+	g.has(g.c, "1")
+	end(true, false, false)
+}
+
 func (g *trio) parkingKeeps() {
 	g.stopReceiving(g.c)
 	g.insert(g.a, 1)

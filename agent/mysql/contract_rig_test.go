@@ -71,6 +71,14 @@ type trio struct {
 }
 
 func newTrio(t *testing.T, flavor mysql.Flavor) *trio {
+	g := newEmptyTrio(t, flavor)
+	g.ok(g.a.root.Exec(g.ctx, "CREATE DATABASE app", "CREATE TABLE app.t (id INT PRIMARY KEY)"))
+	g.caughtUp(g.a, g.b, g.c)
+	return g
+}
+
+// newEmptyTrio has no table and no transaction.
+func newEmptyTrio(t *testing.T, flavor mysql.Flavor) *trio {
 	servers := pools[flavor].Take(t).Servers
 	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
 	t.Cleanup(cancel)
@@ -79,8 +87,6 @@ func newTrio(t *testing.T, flavor mysql.Flavor) *trio {
 	g.promote(g.a)
 	g.follow(g.b, g.a)
 	g.follow(g.c, g.a)
-	g.ok(g.a.root.Exec(ctx, "CREATE DATABASE app", "CREATE TABLE app.t (id INT PRIMARY KEY)"))
-	g.caughtUp(g.a, g.b, g.c)
 	return g
 }
 

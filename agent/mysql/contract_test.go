@@ -20,6 +20,7 @@ var contract = []struct {
 	{"a healthy group passes every examination", (*trio).examinations},
 	{"a switch can be repeated at every step", (*trio).plannedSwitch},
 	{"a parked replica acknowledges, and applies nothing", (*trio).parking},
+	{"parking ends without the agent only after a promotion", (*trio).parkingEnds},
 	{"parking needs two servers that have caught up", (*trio).parkingKeeps},
 	{"a replica follows the last good address while DNS fails", (*trio).withoutDNS},
 	{"only a permit opens a server", (*trio).permits},
@@ -42,6 +43,7 @@ func runContract(t *testing.T, flavor mysql.Flavor) {
 	for _, c := range contract {
 		t.Run(c.name, func(t *testing.T) { c.run(newTrio(t, flavor)) })
 	}
+	t.Run("a new primary writes its first transaction once", func(t *testing.T) { newEmptyTrio(t, flavor).firstWrite() })
 }
 
 func (g *trio) roles() {
@@ -289,4 +291,15 @@ func (g *trio) killAndRestart() {
 	crashed, err := g.a.Crashed(g.ctx)
 	g.holds(err == nil && crashed, "Crashed: %t, %v", crashed, err)
 	g.has(g.a, "1,2")
+}
+
+func (g *trio) firstWrite() {
+	g.fails("on a replica", mysql.WriteFirst(g.ctx, g.b.Server, permit{}), mysql.ErrFencedMeanwhile)
+	g.fails("without a lease", mysql.WriteFirst(g.ctx, g.a.Server, permit{errors.New("no lease")}), mysql.ErrFencedMeanwhile)
+	for range 2 {
+		g.ok(mysql.WriteFirst(g.ctx, g.a.Server, permit{}))
+	}
+	g.caughtUp(g.a, g.b)
+	executed := g.state(g.b).Sets().Executed
+	g.holds(executed.Count() == 1 && executed.From(g.state(g.a).Origin()).Equal(executed), "the replica has %s", executed)
 }

@@ -36,6 +36,7 @@ type fencer interface {
 	Fence(ctx context.Context, o FenceOptions) (FenceResult, error)
 	SetReadOnly(ctx context.Context) error
 	Promote(ctx context.Context, may Permit) (Promoted, error)
+	WriteFirst(ctx context.Context, may Permit) error
 	Unfence(ctx context.Context, may Permit) error
 	StandBy(ctx context.Context) error
 	Rotate(ctx context.Context, limit uint64) error
@@ -49,6 +50,7 @@ type follower interface {
 	Resume(ctx context.Context) error
 	Drain(ctx context.Context, timeout time.Duration) (Received, error)
 	Follow(ctx context.Context, src Source) (Following, error)
+	EndParking(ctx context.Context, now bool) (parked, promoted bool, err error)
 	Park(ctx context.Context, src Source) (*Replication, error)
 	WaitPosition(ctx context.Context, gtid string, timeout time.Duration) error
 	Supply(ctx context.Context, timeout time.Duration) (Received, error)

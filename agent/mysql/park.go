@@ -20,3 +20,13 @@ func (s *Server) Park(ctx context.Context, src Source) (*Replication, error) {
 	}
 	return f.Park(ctx, src)
 }
+
+// EndParking is for the guard of a parked replica whose agent has died. It reports whether the replica is still parked,
+// and whether its source is writable. If both hold and now is set, it starts the applier.
+func EndParking(ctx context.Context, s *Server, now bool) (parked, promoted bool, err error) {
+	f, err := s.flavor(ctx)
+	if err != nil {
+		return false, false, err
+	}
+	return f.EndParking(ctx, now)
+}

@@ -100,3 +100,12 @@ func (l *Lease) tellGuard() {
 		l.post.Arm(l.end.Add(-l.times.Fence), l.end.Add(-l.times.Kill))
 	}
 }
+
+// SetParked tells the guard whether a switch has parked the replica.
+func (l *Lease) SetParked(parked bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.post != nil {
+		l.post.SetParked(parked)
+	}
+}

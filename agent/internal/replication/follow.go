@@ -36,13 +36,14 @@ type RepairDatabase interface {
 // Follower makes the server a replica of the primary. Callers of methods that take a context hold the role lock.
 type Follower struct {
 	Env
-	Database FollowDatabase
-	Repairs  RepairDatabase  // optional
-	Accounts AccountDatabase // optional
-	Restarts *Restarts
-	Vouch    func(own gtid.Set) // takes the transactions of a MySQL replica's own UUID that the primary has
-	Dir      string             // for copies of errant transactions
-	CanClone bool               // a clone may rebuild this server
+	Database  FollowDatabase
+	Repairs   RepairDatabase  // optional
+	Accounts  AccountDatabase // optional
+	Restarts  *Restarts
+	Vouch     func(own gtid.Set) // takes the transactions of a MySQL replica's own UUID that the primary has
+	SetParked func(bool)         // tells the guard; optional
+	Dir       string             // for copies of errant transactions
+	CanClone  bool               // a clone may rebuild this server
 
 	// The role lock guards these.
 	kept         refusal
@@ -58,6 +59,9 @@ type Follower struct {
 // Follow follows source unless the server has errant data. In that case it saves the errant transactions to files
 // and leaves the server for a rebuild.
 func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Following, error) {
+	if f.SetParked != nil {
+		defer f.SetParked(false) // also after an error: the guard must not start the applier of an errant replica
+	}
 	if err := f.endDetour(ctx, source); err != nil {
 		return mysql.Following{}, err
 	}

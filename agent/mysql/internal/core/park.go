@@ -127,3 +127,25 @@ func (o *Roles) unpark(ctx context.Context, c *Session, src Source, f *Following
 	}
 	return true, f.Replication.Err()
 }
+
+// EndParking reports whether the replica receives with a cleanly stopped applier, and whether its source is writable. If
+// both hold and now is set, it starts the applier. A read-only source is no primary, and may have sent errant transactions.
+func (o *Roles) EndParking(ctx context.Context, now bool) (parked, promoted bool, err error) {
+	err = o.s.Change(ctx, "end of parking", func(c *Session) error {
+		r, err := c.SingleSource(ctx)
+		if parked = err == nil && r != nil && r.IORunning == "Yes" && r.SQLRunning == "No" && r.Err() == nil; !parked {
+			return err
+		}
+		source, err := o.s.DialSource(ctx, r.SourceHost, r.SourcePort)
+		if err != nil {
+			return err
+		}
+		defer source.End()
+		readOnly, err := source.ReadOnly(ctx)
+		if promoted = err == nil && !readOnly; !promoted || !now {
+			return err
+		}
+		return c.Exec(ctx, "start the applier", o.sql.StartApplier)
+	})
+	return parked, promoted, err
+}

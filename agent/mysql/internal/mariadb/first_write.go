@@ -1,0 +1,27 @@
+package mariadb
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+)
+
+// WriteFirst logs a harmless FLUSH if the server has no transaction. MariaDB logs no empty transaction.
+func (s *Server) WriteFirst(ctx context.Context, may core.Permit) error {
+	return s.Change(ctx, "first transaction", func(c *core.Session) error {
+		has, err := c.Value(ctx, "read the position", "SELECT CONCAT(@@global.gtid_binlog_pos, @@global.gtid_slave_pos)")
+		if err != nil || has != "" {
+			return err
+		}
+		if fenced, err := c.ReadOnly(ctx); err != nil || fenced {
+			return cmp.Or(err, fmt.Errorf("%w: it is read-only", core.ErrFencedMeanwhile))
+		}
+		if err := may.Holds(); err != nil {
+			return errors.Join(core.ErrFencedMeanwhile, err)
+		}
+		return c.Exec(ctx, "log a statement", "FLUSH QUERY CACHE")
+	})
+}
