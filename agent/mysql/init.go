@@ -13,6 +13,22 @@ import (
 // as hashes. MySQL's script also installs the missing plugins, and needs one session for all of its statements.
 func InitSQL(p InitParams) (string, error) { return render(p, mariadb.InitSQL, mysql8.InitSQL) }
 
+// InitStatements returns the statements of InitSQL for a driver, which must run all of them in one session.
+func InitStatements(p InitParams) ([]string, error) {
+	script, err := InitSQL(p)
+	return core.ScriptStatements(script), err
+}
+
+// What InitParams.Strict adds to a server.
+const (
+	CloneUser      = core.CloneUser      // the account of clones, on MySQL
+	ChecksDatabase = core.ChecksDatabase // has no table, and a procedure that proxies call in their clients' sessions
+)
+
+// GrantChecks returns the statement that lets an account, spelled as in SQL, call the procedure of ChecksDatabase. It may
+// be replicated to a server that lacks the database.
+func GrantChecks(account string) string { return core.GrantChecks(account) }
+
 // Settings returns the lines for a server's configuration file, and ignores p's accounts. A primary or replica may be
 // restarted with these settings at any time, even before its agent runs.
 func Settings(p InitParams) (string, error) { return render(p, mariadb.Settings, mysql8.Settings) }

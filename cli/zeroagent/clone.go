@@ -115,7 +115,7 @@ func (o *options) canDonate() bool { return o.canClone() || o.clone.donate }
 // accounts returns the SQL that lets zero into a copy. A copy from the group has the group's remote accounts already,
 // with the host patterns that the operator chose.
 func (o *options) accounts(flavor mysql.Flavor, external bool) (string, error) {
-	p := mysql.InitParams{Flavor: flavor, AgentUser: o.user, ReplicationUser: o.replUser, ProbeUser: probeUser, ManageEvents: o.events, LocalOnly: !external}
+	p := mysql.InitParams{Flavor: flavor, AgentUser: o.user, ReplicationUser: o.replUser, ProbeUser: probeUser, ManageEvents: o.events, LocalOnly: !external, Strict: o.strict}
 	o.replTLS.require(&p)
 	if err := o.passwords(&p); err != nil {
 		return "", err
@@ -127,10 +127,11 @@ func (o *options) accounts(flavor mysql.Flavor, external bool) (string, error) {
 func (h *host) openClones(o *options) (*clone.Recipient, error) {
 	c, changed := &o.clone, make(chan struct{}, 1)
 	c.external.Secret, c.external.InitPassword = o.token(&c.secret), o.token(&c.initPassword)
+	donorUser, donorPassword := mysql.AccountsOf(h.db).CloneLogin()
 	r, err := clone.Open(clone.Config{
 		StateDir: o.data, Server: h.db, Host: h.agent, Trust: o.network.Trust, Token: o.cloneToken(), Dial: o.network.Dial,
 		StartCommand: c.start, StopCommand: c.stop, Accounts: func(external bool) (string, error) { return o.accounts(h.db.Flavor(), external) },
-		External: c.external, DonorUser: o.replUser, DonorPassword: o.secret(o.replPass), KeepOld: c.keepOld, Logger: h.Log.Named("clone"),
+		External: c.external, DonorUser: donorUser, DonorPassword: donorPassword, KeepOld: c.keepOld, Logger: h.Log.Named("clone"),
 		Changed: func() {
 			select {
 			case changed <- struct{}{}:

@@ -18,6 +18,9 @@ import (
 // initFailed makes the SQL client at the end of a pipe fail, because the pipe hides init's exit code.
 const initFailed = "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT='zeroagent init failed, nothing was changed: its own message says why';\n"
 
+// sharedProbePassword warns of the default that only --strict-accounts changes.
+const sharedProbePassword = "-- Warning: a new probe account gets the agent's password, which every proxy could then read. Add --probe-password-ref.\n"
+
 // importUser is the account of zeroctl group import.
 const importUser = "zero_import"
 
@@ -52,6 +55,10 @@ passwords as hashes. With --backup-password-ref, init adds an account for full b
 With --replication-tls the replication account requires TLS, and with
 --replication-tls-cert a client certificate. Otherwise it keeps what it requires.
 
+Use --strict-accounts for a new installation, and give it to the agents too. The accounts
+then need different passwords, MySQL's replication account may not clone, and the SQL
+installs the procedure with which proxies look for temporary tables.
+
 The settings appear as comments in the SQL. If the SQL goes to a pipe or a file, init
 also prints the settings on stderr. You can restart a server with these settings at any
 time, even before its agent runs.
@@ -83,7 +90,7 @@ plugins for semi-sync and clones, and lifts super_read_only while it runs.`,
 	cmd.Flags().StringVar(&f.replHost, "replication-host", "%", "host pattern that replicas connect from")
 	cmd.Flags().StringVar(&f.probeUser, "probe-user", probeUser, "account with which proxies probe the server; empty: print none")
 	cmd.Flags().StringVar(&f.probeHost, "probe-host", "%", "host pattern that proxies connect from")
-	cmd.Flags().StringVar(&f.probePass, "probe-password-ref", "", "password of --probe-user: ${file:/path} or ${env:NAME} (default: an existing account keeps its password, a new account gets --password-ref)")
+	cmd.Flags().StringVar(&f.probePass, "probe-password-ref", "", "password of --probe-user: ${file:/path} or ${env:NAME} (default: an existing account keeps its password, a new account gets --password-ref, or with --strict-accounts a random one)")
 	cmd.Flags().StringVar(&f.importHost, "import-host", "", "also print the account "+importUser+", with which zeroctl group import inspects the server from this host; drop the account afterwards")
 	cmd.Flags().StringVar(&f.importPass, "import-password-ref", "", "password of the import account: ${file:/path} or ${env:NAME}")
 	return cmd
@@ -99,7 +106,7 @@ func (o *options) printInit(f initFlags, out, notes io.Writer) error {
 	p := mysql.InitParams{
 		Flavor: mysql.Flavor(f.flavor), AgentUser: o.user, AgentHosts: f.hosts, ReplicationUser: o.replUser, ReplicationHost: f.replHost,
 		ProbeUser: f.probeUser, ProbeHost: f.probeHost,
-		ManageEvents: o.events, SemiSync: o.semiSync, ServerID: f.serverID, ServerConf: o.serverConf, LogBin: f.logBin, HTTP: f.http,
+		Strict: o.strict, ManageEvents: o.events, SemiSync: o.semiSync, ServerID: f.serverID, ServerConf: o.serverConf, LogBin: f.logBin, HTTP: f.http,
 	}
 	o.replTLS.require(&p)
 	var err error
@@ -134,6 +141,9 @@ func (o *options) printInit(f initFlags, out, notes io.Writer) error {
 	sql, err := mysql.InitSQL(p)
 	if err != nil {
 		return err
+	}
+	if p.ProbeUser != "" && p.ProbePassword == "" && !p.Strict {
+		sql = sharedProbePassword + sql
 	}
 	if _, err = io.WriteString(out, sql); err != nil || isTerminal(out) {
 		return err

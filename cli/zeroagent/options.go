@@ -36,6 +36,7 @@ type options struct {
 	adminUsers []string
 	semiSync   bool
 	events     bool
+	strict     bool // --strict-accounts
 	guard      bool
 	dev        bool
 	rehearse   time.Duration
@@ -81,6 +82,7 @@ func (o *options) app() daemon.App {
 			{Name: "replication-password-ref", Value: &o.replPass, Arg: "reference", Usage: "password of --replication-user: ${file:/path} or ${env:NAME}; required"},
 			{Name: "admin-users", Value: &o.adminUsers, Arg: "name,…", Usage: "accounts allowed to hold READ_ONLY ADMIN"},
 			{Name: "semi-sync", Value: &o.semiSync, Usage: "enable semi-synchronous replication to match the server's role"},
+			{Name: "strict-accounts", Value: &o.strict, Usage: "use the accounts that init prints with this flag, which share no password and give MySQL's clones their own; host-based grants that a proxy would merge are then critical"},
 			{Name: "manage-events", Value: &o.events, Usage: "turn the event scheduler on and off with the server's role; --user needs SUPER"},
 			{Name: "guard", Value: &o.guard, Usage: "run a guard process: if the agent dies or hangs, the guard makes the server read-only before the lease ends"},
 			{Name: "listen", Value: &o.listen, Arg: "host:port", Usage: "address for clones, and for failsafe: the group's other agents and proxies call it while no keeper is reachable"},
@@ -149,6 +151,6 @@ func (o *options) database() mysql.Config {
 		ReplicationUser: o.replUser, ReplicationPassword: o.secret(o.replPass),
 		ReplicationTLS: o.replTLS.settings(), TLSMemory: filepath.Join(o.data, tlsMemoryName),
 		SourceNames: filepath.Join(o.data, "source-names.json"),
-		AdminUsers:  o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events,
+		AdminUsers:  o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events, StrictAccounts: o.strict,
 	}
 }

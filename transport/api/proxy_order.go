@@ -109,6 +109,10 @@ type LockHoldersFetchRequest struct {
 // LockHoldersAnswer lists the oldest holders.
 type LockHoldersAnswer struct {
 	Holders []InFlight `json:"holders"`
+	// Unmovable counts the sessions that a switch would close, by the reason.
+	Unmovable map[string]int `json:"unmovable,omitempty"`
+	// Unexamined counts the other sessions that have run routines or dynamic SQL. Only a switch asks the server about those.
+	Unexamined int `json:"unexamined,omitempty"`
 }
 
 // RecoverWritingProxyDatasourceRequest releases the held writes.

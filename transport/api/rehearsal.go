@@ -12,6 +12,11 @@ type Rehearsal struct {
 	// Trials are attempts on other hosts. The keepers judge them, because only they know whether those hosts are up.
 	Trials []Trial `json:"trials,omitempty"`
 
+	// UnevenUsers are the users with several accounts whose privileges differ, on an agent's server. StrictAccounts is the
+	// agent's --strict-accounts.
+	UnevenUsers    []string `json:"unevenUsers,omitempty"`
+	StrictAccounts bool     `json:"strictAccounts,omitempty"`
+
 	// Of an agent, for comparison with the group's other servers.
 	Series string `json:"series,omitempty"` // of the server's release; empty: unknown, as are Domain and LogsAfter
 	Domain uint32 `json:"domain,omitempty"` // gtid_domain_id

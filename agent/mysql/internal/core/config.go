@@ -59,6 +59,9 @@ type Config struct {
 	// enabled events is not fenced.
 	ManageEvents bool
 
+	// StrictAccounts means that the accounts are those of InitParams.Strict.
+	StrictAccounts bool
+
 	// StatementTimeout bounds each statement and each connect that has no bound
 	// of its own. 0 means DefaultStatementTimeout.
 	StatementTimeout time.Duration

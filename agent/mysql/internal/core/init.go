@@ -1,6 +1,7 @@
 package core
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"regexp"
@@ -42,6 +43,10 @@ type InitParams struct {
 	HTTP         string // the agent's --http, empty: the default
 	ReportPort   uint16 // 0: 3306
 	LogBin       string // name of a new server's binary log; empty: keep the existing name
+
+	// Strict prepares the server for Config.StrictAccounts. The probe account never gets the agent's password, only
+	// CloneUser may clone a MySQL server, and the script creates ChecksDatabase.
+	Strict bool
 }
 
 // Names go unescaped into SQL and a configuration file.
@@ -62,6 +67,14 @@ func InitDefaults(p InitParams) InitParams {
 		p.ProbeHost = "%"
 	}
 	return p
+}
+
+// FirstProbePassword returns the password of a new probe account for which p has none. Under Strict nobody knows it.
+func FirstProbePassword(p InitParams) string {
+	if p.Strict {
+		return rand.Text()
+	}
+	return p.AgentPassword
 }
 
 // Account spells an account for SQL. Both names must match their patterns.
@@ -108,7 +121,7 @@ func ValidateInit(p InitParams) error {
 			errs = append(errs, fmt.Errorf("probe user %s: it needs an account of its own, without privileges", p.ProbeUser))
 		}
 	}
-	errs = append(errs, validateImport(p), validateBackup(p))
+	errs = append(errs, validateImport(p), validateBackup(p), validateStrict(p))
 	if p.AgentPassword == "" || p.ReplicationPassword == "" {
 		errs = append(errs, errors.New("a password is empty"))
 	}
@@ -116,6 +129,19 @@ func ValidateInit(p InitParams) error {
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
+}
+
+func validateStrict(p InitParams) error {
+	switch {
+	case !p.Strict:
+	case slices.Contains([]string{p.AgentUser, p.ReplicationUser, p.ProbeUser, p.ImportUser, p.BackupUser}, CloneUser):
+		return fmt.Errorf("user %s: that name is reserved for the account of clones", CloneUser)
+	case p.ReplicationPassword == p.AgentPassword:
+		return errors.New("the replication account has the agent's password: choose another, because replicas store it in clear text")
+	case p.ProbePassword != "" && slices.Contains([]string{p.AgentPassword, p.ReplicationPassword, p.BackupPassword}, p.ProbePassword):
+		return errors.New("the probe account has the password of a privileged account: choose another, because every proxy can read it")
+	}
+	return nil
 }
 
 func validateBackup(p InitParams) error {

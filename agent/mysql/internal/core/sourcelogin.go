@@ -65,11 +65,15 @@ func (s *Server) logInAsReplica(ctx context.Context, host string, port uint16) (
 	if s.Cfg.ReplicationUser == "" {
 		return nil, errors.New("no replication account is configured")
 	}
+	return s.logInWithSourceTLS(ctx, host, port, s.Cfg.ReplicationUser, s.Cfg.ReplicationPassword)
+}
+
+func (s *Server) logInWithSourceTLS(ctx context.Context, host string, port uint16, user string, password func() (string, error)) (*Remote, error) {
 	t, err := s.SourceTLS(ctx)
 	if err != nil {
 		return nil, err
 	}
-	d := dialConfig{address: Source{Host: host, Port: port}.Address(), user: s.Cfg.ReplicationUser, password: s.Cfg.ReplicationPassword,
+	d := dialConfig{address: Source{Host: host, Port: port}.Address(), user: user, password: password,
 		timeout: s.Cfg.StatementTimeout, log: s.Cfg.Logger, dialects: s.dialects, route: new(resolve.Route)}
 	if t == nil {
 		return logIn(ctx, d, anyTLS())

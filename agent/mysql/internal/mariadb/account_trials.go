@@ -15,7 +15,7 @@ func (s *Server) TryAgent(ctx context.Context) (core.Access, error) {
 		needed = slices.Concat(needed, eventGrants)
 	}
 	return s.TryOwn(ctx, func(c *core.Session) (core.Access, error) {
-		return s.wrap(c).access(ctx, s.Cfg.User, needed, agentTables)
+		return s.wrap(c).access(ctx, s.Cfg.User, needed, tablesOf(s.Cfg.StrictAccounts))
 	})
 }
 

@@ -3,6 +3,7 @@ package mariadb
 import (
 	"crypto/sha1"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
@@ -21,6 +22,14 @@ var agentGrants = []string{
 // agentTables are the tables that the agent reads.
 var agentTables = []string{"mysql.event", "mysql.global_priv", "mysql.roles_mapping"}
 
+// tablesOf adds the grant tables under strict accounts, so that the agent can compare the accounts of one user.
+func tablesOf(strict bool) []string {
+	if !strict {
+		return agentTables
+	}
+	return slices.Concat(agentTables, []string{"mysql.db", "mysql.tables_priv", "mysql.columns_priv", "mysql.procs_priv"})
+}
+
 // InitSQL returns the SQL that an administrator runs on each server, with the server's settings as comments. The SQL
 // can be rerun, also to change a password. It writes no binary log, so it is safe on a replica. Passwords appear only
 // as hashes.
@@ -36,7 +45,7 @@ func InitSQL(p core.InitParams) (string, error) {
 		a := account{p.AgentUser, host}.String()
 		writeAccount(&b, a, p.AgentPassword, "")
 		fmt.Fprintf(&b, "GRANT %s ON *.* TO %s;\n", strings.Join(agentGrants, ", "), a)
-		for _, table := range agentTables {
+		for _, table := range tablesOf(p.Strict) {
 			fmt.Fprintf(&b, "GRANT SELECT ON %s TO %s;\n", table, a)
 		}
 		if p.ManageEvents {
@@ -46,6 +55,9 @@ func InitSQL(p core.InitParams) (string, error) {
 	}
 	if !p.LocalOnly {
 		writeRemote(&b, p)
+	}
+	if p.Strict && !p.LocalOnly {
+		writeChecks(&b, p)
 	}
 	if p.BackupUser != "" {
 		writeBackup(&b, p)
@@ -67,11 +79,20 @@ func writeRemote(b *strings.Builder, p core.InitParams) {
 		b.WriteString("-- Proxies log in with this one to see whether the server lives. It may do nothing.\n")
 		name := account{p.ProbeUser, p.ProbeHost}.String()
 		if p.ProbePassword == "" {
-			createAccount(b, name, p.AgentPassword)
+			createAccount(b, name, core.FirstProbePassword(p))
 		} else {
 			writeAccount(b, name, p.ProbePassword, " REQUIRE NONE")
 		}
 	}
+}
+
+// writeChecks writes the procedure for the proxies. EXECUTE IMMEDIATE spares the script a DELIMITER, which only the
+// command-line client knows.
+func writeChecks(b *strings.Builder, p core.InitParams) {
+	prepare, create := core.ChecksSQL(p)
+	b.WriteString("-- Proxies call this procedure in a client's session, to see that it has no temporary table. PUBLIC exists from 10.11 on.\n")
+	fmt.Fprintf(b, "%s;\nEXECUTE IMMEDIATE '%s';\n", strings.Join(prepare, ";\n"), strings.ReplaceAll(create, "'", "''"))
+	fmt.Fprintf(b, "EXECUTE IMMEDIATE IF(VERSION() REGEXP '^10[.]([0-9]|10)[.]', 'DO 0', '%s');\n", core.GrantChecks(publicRole))
 }
 
 func writeAccount(b *strings.Builder, account, password, require string) {

@@ -48,7 +48,7 @@ func (s *Server) TryBackup(ctx context.Context, user string, password func() (st
 	return s.TryLocal(ctx, user, password, func(c *core.Session) (core.Access, error) { return access(ctx, c, user, backupGrants) })
 }
 
-// TrySource logs in to another server as replication and a clone would. It requests no binary log.
+// TrySource logs in to another server as replication would. It requests no binary log.
 func (s *Server) TrySource(ctx context.Context, src core.Source) (core.Access, error) {
 	a := core.Access{User: s.Cfg.ReplicationUser}
 	if s.Cfg.ReplicationPassword != nil {
@@ -71,7 +71,18 @@ func (s *Server) TrySource(ctx context.Context, src core.Source) (core.Access, e
 		return a, err
 	}
 	defer c.End()
-	return access(ctx, c.Session, a.User, replicationGrants)
+	return access(ctx, c.Session, a.User, replicationGrants(s.Cfg.StrictAccounts))
+}
+
+// TryDonor logs in to another server as a clone would.
+func (s *Server) TryDonor(ctx context.Context, src core.Source) (core.Access, error) {
+	user, _ := s.CloneLogin()
+	c, err := s.DialDonor(ctx, src)
+	if err != nil {
+		return core.Access{User: user}, err
+	}
+	defer c.End()
+	return access(ctx, c.Session, user, cloneGrants)
 }
 
 func access(ctx context.Context, c *core.Session, user string, needed []string) (core.Access, error) {

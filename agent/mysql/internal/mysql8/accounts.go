@@ -14,14 +14,22 @@ var (
 		"BACKUP_ADMIN", "BINLOG_ADMIN", "CLONE_ADMIN", "CONNECTION_ADMIN", "EVENT", "PROCESS", "RELOAD", "REPLICATION CLIENT", "REPLICATION SLAVE",
 		"REPLICATION_SLAVE_ADMIN", "SYSTEM_USER", "SYSTEM_VARIABLES_ADMIN", "XA_RECOVER_ADMIN",
 	}
-	replicationGrants = []string{"BACKUP_ADMIN", "REPLICATION SLAVE"} // a clone logs in to its donor with this account
-	backupGrants      = []string{"BACKUP_ADMIN", "PROCESS"}
-	importGrants      = []string{"PROCESS", "REPLICATION CLIENT"}
+	cloneGrants  = []string{"BACKUP_ADMIN"}
+	backupGrants = []string{"BACKUP_ADMIN", "PROCESS"}
+	importGrants = []string{"PROCESS", "REPLICATION CLIENT"}
 
 	// These let the agent keep an event's definer. 8.2 has split the first into the other two.
 	oldDefinerGrants = []string{"SET_USER_ID"}
 	definerGrants    = []string{"ALLOW_NONEXISTENT_DEFINER", "SET_ANY_DEFINER"}
 )
+
+// replicationGrants include cloneGrants unless clones have an account of their own.
+func replicationGrants(strict bool) []string {
+	if strict {
+		return []string{"REPLICATION SLAVE"}
+	}
+	return []string{"BACKUP_ADMIN", "REPLICATION SLAVE"}
+}
 
 const (
 	performanceSchema = "performance_schema.*"
@@ -64,6 +72,12 @@ func InitSQL(p core.InitParams) (string, error) {
 	}
 	if !p.LocalOnly {
 		s.remote(p)
+	}
+	if p.Strict && !p.LocalOnly {
+		if err := s.clones(p); err != nil {
+			return "", err
+		}
+		s.checks(p)
 	}
 	if p.BackupUser != "" {
 		s.comment("Full backups log in with this one.")
@@ -141,18 +155,39 @@ func (s *script) agent(name string, p core.InitParams) {
 
 // remote writes the accounts of replicas and proxies.
 func (s *script) remote(p core.InitParams) {
-	s.account(core.Account(p.ReplicationUser, p.ReplicationHost), p.ReplicationPassword, core.RequireClause(p), replicationGrants)
+	s.account(core.Account(p.ReplicationUser, p.ReplicationHost), p.ReplicationPassword, core.RequireClause(p), replicationGrants(p.Strict))
 	if p.ProbeUser == "" {
 		return
 	}
-	s.comment("Proxies log in with this one to see whether the server lives. It may read only the names of user variables.")
+	s.comment("Proxies log in with this one to see whether the server lives. It may read only replication filters and the names of user variables.")
 	name := core.Account(p.ProbeUser, p.ProbeHost)
 	if p.ProbePassword == "" {
-		s.run("CREATE USER IF NOT EXISTS " + name + identified(p.AgentPassword, ""))
+		s.run("CREATE USER IF NOT EXISTS " + name + identified(core.FirstProbePassword(p), ""))
 	} else {
 		s.account(name, p.ProbePassword, " REQUIRE NONE", nil)
 	}
 	s.run("GRANT SELECT (THREAD_ID, VARIABLE_NAME) ON performance_schema.user_variables_by_thread TO " + name)
+	s.run("GRANT SELECT ON performance_schema.replication_applier_filters TO " + name)
+}
+
+// clones writes the account of clones, and takes its privilege from the replication account of an earlier script.
+func (s *script) clones(p core.InitParams) error {
+	password, err := core.ClonePassword(p.AgentPassword)
+	if err != nil {
+		return fmt.Errorf("init sql: the password of %s: %w", core.CloneUser, err)
+	}
+	s.comment("A clone logs in to its donor with this one. Its password is derived from the agent's.")
+	s.account(core.Account(core.CloneUser, p.ReplicationHost), password, core.RequireClause(p), cloneGrants)
+	s.run("REVOKE " + strings.Join(cloneGrants, ", ") + " ON *.* FROM " + core.Account(p.ReplicationUser, p.ReplicationHost))
+	return nil
+}
+
+// checks writes the procedure for the proxies. MySQL cannot prepare CREATE PROCEDURE, so the client needs a DELIMITER.
+func (s *script) checks(p core.InitParams) {
+	prepare, create := core.ChecksSQL(p)
+	s.comment("Proxies call this procedure in a client's session, to see that it has no temporary table.")
+	s.run(prepare...)
+	s.WriteString("DELIMITER //\n" + create + "//\nDELIMITER ;\n")
 }
 
 // account creates an account, or gives an existing one the password.

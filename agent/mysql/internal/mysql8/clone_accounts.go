@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// SaveAccounts returns statements that create the agent's and the replication account again on MySQL. The statements
+// SaveAccounts returns statements that create the accounts of the agent, replication and clones again. The statements
 // hold password hashes.
 func (s *Server) SaveAccounts(ctx context.Context) (statements []string, err error) {
 	c, err := s.PluginSession(ctx)
@@ -18,7 +18,8 @@ func (s *Server) SaveAccounts(ctx context.Context) (statements []string, err err
 	if err := c.Exec(ctx, what, "SET SESSION print_identified_with_as_hex=1"); err != nil {
 		return nil, err
 	}
-	accounts, err := c.Query(ctx, what, "SELECT User, Host FROM mysql.user WHERE User IN (?, ?) AND User <> ''", s.Cfg.User, s.Cfg.ReplicationUser)
+	cloneUser, _ := s.CloneLogin()
+	accounts, err := c.Query(ctx, what, "SELECT User, Host FROM mysql.user WHERE User IN (?, ?, ?) AND User <> ''", s.Cfg.User, s.Cfg.ReplicationUser, cloneUser)
 	if err != nil {
 		return nil, err
 	}

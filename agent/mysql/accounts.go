@@ -1,0 +1,27 @@
+package mysql
+
+import "context"
+
+// Accounts are the operations on a server that depend on Config.StrictAccounts.
+type Accounts struct{ s *Server }
+
+// AccountsOf does no I/O.
+func AccountsOf(s *Server) Accounts { return Accounts{s} }
+
+// Strict returns Config.StrictAccounts.
+func (a Accounts) Strict() bool { return a.s.shared.Cfg.StrictAccounts }
+
+// CloneLogin returns the account with which a clone logs in to a MySQL donor of its group.
+func (a Accounts) CloneLogin() (user string, password func() (string, error)) {
+	return a.s.shared.CloneLogin()
+}
+
+// TryDonor logs in to another MySQL server as a clone would.
+func (a Accounts) TryDonor(ctx context.Context, src Source) (Access, error) {
+	return a.s.mysql8.TryDonor(ctx, src)
+}
+
+// UnevenUsers returns, sorted, the users with several accounts whose privileges differ.
+func (a Accounts) UnevenUsers(ctx context.Context) ([]string, error) {
+	return a.s.shared.UnevenUsers(ctx)
+}

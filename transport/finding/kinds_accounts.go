@@ -1,0 +1,12 @@
+package finding
+
+const separateUsers = "Give each set of privileges its own user, or drop the unused accounts. On MariaDB, client_address keeps them apart."
+
+// Kinds about database accounts.
+var (
+	// The subject is a host group. The first kind replaces the second under --strict-accounts.
+	HostGrantsMerged = critical("host-grants-merged", separateUsers)
+	HostGrantsDiffer = note("host-grants-differ", separateUsers)
+	// The subject is a proxy's name.
+	FiltersUnreadable = note("filters-unreadable", "Run the SQL of `zeroagent init --flavor mysql --print-sql` again on those servers.")
+)
