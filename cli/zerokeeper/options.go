@@ -45,8 +45,9 @@ type options struct {
 	monitoring monitoring
 	node       nodeOptions
 
-	hooksFile string
-	hooks     []hook.Spec // of that file
+	hooksFile  string
+	hooks      []hook.Spec // of that file
+	skipVetoes bool
 
 	end verdict
 }
@@ -93,6 +94,7 @@ func (o *options) app() daemon.App {
 			{Name: "remove-after", Value: &o.removeAfter, Arg: "duration", Usage: "silence after which switches ignore a proxy or agent that is lost or not up yet; the same on each keeper"},
 			{Name: "session-idle", Value: &o.sessionIdle, Arg: "duration", Usage: "how long the keepers remember their answers to an idle client, to recognise retries; the same on each keeper"},
 			{Name: "rehearse-every", Value: &o.rehearse, Arg: "duration", Usage: "interval of readiness checks of this keeper's disk and hooks; six times as long for a webhook"},
+			{Name: "skip-broken-vetoes", Value: &o.skipVetoes, Usage: "let a failover go on if a veto hook gives no answer; the same on each keeper"},
 			{Name: "hooks", Value: &o.hooksFile, Arg: "path", Usage: "YAML file of programs and webhooks that the leader notifies of switches; writable by its owner only; the same on each keeper"},
 			{Name: "dev", Value: &o.dev, Usage: "run a single keeper in memory and accept literal passwords; all state is lost at exit"},
 		}, o.network.Flags("zerokeeper"), o.monitoring.flags(), o.node.flags()),
@@ -141,6 +143,9 @@ func (o *options) validate() error {
 	}
 	if o.hooks, err = loadHooks(o.hooksFile, o.dev); err != nil {
 		return fmt.Errorf("--hooks: %w", err)
+	}
+	for i := range o.hooks {
+		o.hooks[i].SkipBroken = o.skipVetoes
 	}
 	if err := o.memory.validate(); err != nil {
 		return err

@@ -33,6 +33,20 @@ const (
 // ErrFailed: the hook failed, could not start, or timed out.
 var ErrFailed = errors.New("hook failed")
 
+// ErrNoAnswer is matched, beside ErrFailed, if a hook is broken and has not said no. A program could not start, was killed
+// or timed out. A webhook was not reached, or its status is neither 2xx nor 4xx.
+var ErrNoAnswer = errors.New("the hook gave no answer")
+
+// refusal marks a failure that is the hook's own answer.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error { return r.error }
+
+// noAnswer marks every other failure.
+type noAnswer struct{ error }
+
+func (n noAnswer) Unwrap() []error { return []error{n.error, ErrNoAnswer} }
+
 // Spec is one hook. Either Program or URL is given.
 type Spec struct {
 	Name    string
@@ -43,6 +57,8 @@ type Spec struct {
 	Veto    bool          // its failure at "switch/before" refuses the switch
 	// Secret returns the key that signs a webhook's body, and is called for each request. nil means unsigned.
 	Secret func() (string, error)
+	// SkipBroken lets a failover go on if this veto fails with ErrNoAnswer.
+	SkipBroken bool
 }
 
 // Phases of a subject, the whole switch or one of its steps.
@@ -138,10 +154,15 @@ func (s Spec) Run(ctx context.Context, e Event) (note string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("%w: encode the event: %w", ErrFailed, err)
 	}
+	run := s.exec
 	if s.URL != "" {
-		return s.post(ctx, e, body)
+		run = s.post
 	}
-	return s.exec(ctx, e, body)
+	note, err = run(ctx, e, body)
+	if _, answered := errors.AsType[refusal](err); err != nil && !answered {
+		err = noAnswer{err}
+	}
+	return note, err
 }
 
 // environment returns a program's whole environment.

@@ -14,6 +14,12 @@ import (
 // pipeWait limits reading after the program has ended, because a child may hold the pipe.
 const pipeWait = 200 * time.Millisecond
 
+// The exit codes of a shell, or of env, that could not start a command.
+const (
+	exitCannotRun = 126
+	exitNotFound  = 127
+)
+
 // exec runs the program in its own process group, in /, without a shell. The program dies with the keeper, because nothing
 // else would enforce its timeout. Its children survive. The next leader runs the hook again.
 func (s Spec) exec(ctx context.Context, e Event, body []byte) (string, error) {
@@ -40,7 +46,11 @@ func (s Spec) exec(ctx context.Context, e Event, body []byte) (string, error) {
 	case ctx.Err() != nil:
 		return out.String(), fmt.Errorf("%w: given up, killed: %w", ErrFailed, ctx.Err())
 	}
-	return out.String(), fmt.Errorf("%w: %w%s", ErrFailed, err, said(&out))
+	err = fmt.Errorf("%w: %w%s", ErrFailed, err, said(&out))
+	if code := cmd.ProcessState.ExitCode(); code > 0 && code != exitCannotRun && code != exitNotFound {
+		err = refusal{err}
+	}
+	return out.String(), err
 }
 
 func said(out *bounded) string {

@@ -72,13 +72,16 @@ func (s Spec) post(ctx context.Context, e Event, body []byte) (string, error) {
 	}
 	defer resp.Body.Close()
 	var out bounded
-	if _, err := io.Copy(&out, io.LimitReader(resp.Body, maxAnswer)); err != nil {
+	refused := resp.StatusCode >= 400 && resp.StatusCode < 500 // whatever becomes of the body
+	if _, err := io.Copy(&out, io.LimitReader(resp.Body, maxAnswer)); err != nil && !refused {
 		return "", fmt.Errorf("%w: read the answer: %w", ErrFailed, withoutURL(err))
 	}
 	note := fmt.Sprintf("status %d%s", resp.StatusCode, said(&out))
 	switch {
 	case resp.StatusCode >= 300 && resp.StatusCode < 400:
 		return note, fmt.Errorf("%w: status %d, and redirects are not followed: name the final url", ErrFailed, resp.StatusCode)
+	case refused:
+		return note, refusal{fmt.Errorf("%w: %s", ErrFailed, note)}
 	case resp.StatusCode < 200 || resp.StatusCode >= 300:
 		return note, fmt.Errorf("%w: %s", ErrFailed, note)
 	}

@@ -205,6 +205,9 @@ func (h *Delivery) run(ctx context.Context, spec hook.Spec, s *fsm.Switch, what 
 		if result.OK, result.Note = err == nil, note; err != nil {
 			result.Note = err.Error()
 		}
+		if what.name() == beforeSwitch && skips(spec, s, err) {
+			result.Note = skipped + result.Note
+		}
 		if err == nil || result.Tries >= tries || ctx.Err() != nil {
 			break
 		}

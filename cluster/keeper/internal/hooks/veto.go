@@ -2,6 +2,7 @@ package hooks
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,15 @@ import (
 // asked reports whether a hook may veto a switch. No hook may veto a superseding failover, because writes are already held.
 func asked(spec hook.Spec, s *fsm.Switch) bool { return spec.Veto && s.Supersedes == "" }
 
+// skipped begins the recorded note of a veto that did not count, so that the next leader decides alike. A hook cannot
+// forge it, because the note of every other failure begins with hook.ErrFailed.
+const skipped = "skipped, because it gave no answer: "
+
+// skips reports whether a switch goes on despite a veto's error. A planned switch can wait for the hook's repair.
+func skips(spec hook.Spec, s *fsm.Switch, err error) bool {
+	return asked(spec, s) && spec.SkipBroken && s.Kind == fsm.KindFailover && errors.Is(err, hook.ErrNoAnswer)
+}
+
 // Vetoes lists the names of the veto hooks.
 func (h *Delivery) Vetoes() []string {
 	var names []string
@@ -25,7 +35,8 @@ func (h *Delivery) Vetoes() []string {
 	return names
 }
 
-// Ask runs the veto hooks, before the switch touches anything. A hook that fails, hangs or cannot start vetoes the switch.
+// Ask runs the veto hooks, before the switch touches anything. A hook that fails, hangs or cannot start vetoes the switch,
+// unless it is skipped.
 func (h *Delivery) Ask(ctx context.Context, term uint64, s *fsm.Switch) error {
 	var (
 		all  sync.WaitGroup
@@ -48,7 +59,7 @@ func (h *Delivery) Ask(ctx context.Context, term uint64, s *fsm.Switch) error {
 				recorded := h.recordResult(ctx, term, s, t)
 				h.keep(s.ID, r, recorded)
 			}
-			if !result.OK {
+			if !result.OK && !strings.HasPrefix(result.Note, skipped) {
 				mu.Lock()
 				defer mu.Unlock()
 				said = append(said, result.Hook+": "+result.Note)
