@@ -6,12 +6,20 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 readonly DIR=bin/package
-mkdir -p $DIR/{bash,zsh,fish,examples}
+declare -rA SUMMARY=(
+	[zerokeeper]='member of the Raft group that decides which MySQL server is writable'
+	[zeroproxy]='MySQL proxy that holds writes while the primary changes'
+	[zeroagent]='control, fence and back up one MySQL or MariaDB server'
+	[zeroctl]='set up and administer a fleet of zero'
+)
+made=@${SOURCE_DATE_EPOCH:-$(date +%s)}
+mkdir -p $DIR/{bash,zsh,fish,examples,man,doc}
 for program in "$DIR"/bin/*; do
 	name=${program##*/}
 	"$program" completion bash >"$DIR/bash/$name"
 	"$program" completion zsh >"$DIR/zsh/_$name"
 	"$program" completion fish >"$DIR/fish/$name.fish"
+	.ci/manpage.sh "$program" "${SUMMARY[$name]}" "$1" "$(date -ud "$made" +%F)" | gzip -9n >"$DIR/man/$name.1.gz"
 	[ "$name" = zeroctl ] || "$program" settings example >"$DIR/examples/$name.yaml"
 done
 
@@ -23,5 +31,18 @@ DEB_VERSION=${1//-/\~} # dpkg sorts 0.4.0~dev before 0.4.0
 DEB_ARCH=$(go env GOARCH)
 DEB_LIBC=$(getconf GNU_LIBC_VERSION | cut -d' ' -f2)
 export DEB_VERSION DEB_ARCH DEB_LIBC
+
+gzip -9n <CHANGELOG.md >$DIR/doc/NEWS.gz
+printf 'zero (%s) unstable; urgency=medium\n\n  * NEWS.gz lists the changes.\n\n -- %s  %s\n' \
+	"$DEB_VERSION" "$(sed -n 's/^maintainer: //p' cli/deploy/nfpm.yaml)" "$(date -Rud "$made")" | gzip -9n >$DIR/doc/changelog.gz
+{
+	echo "go $(go env GOVERSION) $(go env GOROOT)"
+	go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cli/zero* | sort -u
+	echo "console $1 cli/internal/console/static/vendor"
+} | while read -r library version dir; do
+	printf '\n==== %s %s\n\n' "$library" "$version"
+	find "$dir/" -maxdepth 1 -type f -iregex '.*/[^/]*\(licen[cs]e\|notice\|copying\)[^/]*' ! -name '*.go' -print0 | sort -z | xargs -0r cat
+done | gzip -9n >$DIR/doc/libraries.gz
+
 rm -f bin/zero_*.deb
 go tool -modfile=jepsen/tools/go.mod nfpm package --config cli/deploy/nfpm.yaml --packager deb --target bin/

@@ -37,4 +37,6 @@ contents:
   - {src: cli/deploy/grafana/*, dst: /usr/share/zero/grafana/, file_info: *text}
   - {src: cli/deploy/zabbix/*, dst: /usr/share/zero/zabbix/, file_info: *text}
   - {src: bin/package/_manual, dst: /usr/share/doc/zero, type: tree}
-  - {src: LICENSE, dst: /usr/share/doc/zero/copyright, file_info: *text}
+  - {src: bin/package/man/*, dst: /usr/share/man/man1/, file_info: *text}
+  - {src: bin/package/doc/*, dst: /usr/share/doc/zero/, file_info: *text}
+  - {src: cli/deploy/debian/copyright, dst: /usr/share/doc/zero/copyright, file_info: *text}
