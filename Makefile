@@ -99,6 +99,10 @@ package: ## bin/zero_VERSION_ARCH.deb: programs, systemd units, completion and e
 	go build $(BUILDFLAGS) -ldflags '-s $(LDFLAGS)' -o bin/package/bin/ $(PROGRAMS:%=./cli/%)
 	.ci/package.sh $(VERSION)
 
+lintian: package ## Debian's checker finds no error in the package
+	@.ci/deps.sh lintian:lintian
+	lintian --fail-on error bin/zero_*.deb
+
 go-install: ## `go install` of the last commit from a git URL, then a planned switch with those programs
 	.ci/go-install.sh
 
@@ -284,6 +288,11 @@ bench-mysql: build ## sysbench directly, through HAProxy, MySQL Router and zerop
 	go build -o bin/zeromysqlbench ./jepsen/bench/mysqlbench
 	bin/zeromysqlbench -bin bin -router bin/router -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),2s,$(POINT)) -only '$(ONLY)' -with '$(WITH)' -report bench-mysql.json
 
+bench-peers: build mysql-server ## zero beside Galera and Group Replication; ROUNDS=5 of POINT=5s, RUNS=1 of each failure, FLAVOR picks; bench-peers.json
+	@.ci/deps.sh haproxy:haproxy galera-4:/usr/lib/galera/libgalera_smm.so socat:socat
+	go build -o bin/zeropeerbench ./jepsen/bench/peerbench
+	bin/zeropeerbench -bin bin -rounds $(ROUNDS) -duration $(POINT) -events $(RUNS) -only '$(FLAVOR)'
+
 bench-relay: build ## services beside HAProxy, and tunnels beside frp; ROUNDS=5, POINT=1s, ONLY picks; bench-relay.json
 	@.ci/deps.sh haproxy:haproxy
 	cd jepsen/peers/frp && go build -o $(CURDIR)/bin/peers/ tool
@@ -317,4 +326,4 @@ fuzz-smoke: ## every fuzz target for a moment, 30 s in all without compilation
 	.ci/fuzz.sh --budget 30
 
 clean: ## remove what was built
-	rm -rf bin bench-keeper*.json bench-monitor.json bench-mysql.json bench-relay.json demo-report.json jepsen-report.json jepsen-runs
+	rm -rf bin bench-keeper*.json bench-monitor.json bench-mysql.json bench-peers.json bench-relay.json demo-report.json jepsen-report.json jepsen-runs

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/fleet/stage"
+)
+
+func startZero(ctx context.Context, f *fleet.Fleet) (*system, error) {
+	st, err := stage.Set(ctx, f, stage.Config{
+		Proxies: 1, Clones: true, Failsafe: true, Lease: 2 * time.Second, ServerArgs: serverArgs(f.Flavor()), ProxyArgs: []string{"--pprof"},
+		Switch: []string{"auto_failover: true", "auto_clone: true", "auto_ack_after: 0s", "hung_after: 5s"},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &system{
+		name: "zero", fleet: f, servers: st.Servers, proxy: st.Proxies[0].MySQL(), password: st.Password(), background: st.Supervise,
+		ready: func(ctx context.Context) error { return errors.Join(st.Healthy(ctx), f.AwaitDryRun(ctx, stage.Group)) },
+		move: func(ctx context.Context, from int) error {
+			_, err := f.Switch(ctx, stage.Group, (from+1)%len(st.Servers), "benchmark")
+			return err
+		},
+		rejoin: func(ctx context.Context, i int) error {
+			if err := await(ctx, "the agent lets its server start", func(ctx context.Context) error { return st.Agents[i].Probe(ctx, "/startz") }); err != nil {
+				return err
+			}
+			return st.StartServer(ctx, i)
+		},
+	}, nil
+}
