@@ -97,6 +97,7 @@ var chapters = []struct {
 	{"testdata/level14-visitors.golden", visitorRules},
 	{"testdata/level14-timeouts.golden", itemTimeouts},
 	{"testdata/level15-stops.golden", cleanStops},
+	{"testdata/level15-clones.golden", clonesAlone},
 }
 
 // story is a run through every command.

@@ -133,9 +133,10 @@ type Settings struct {
 	SafeLag         int64    // a candidate with more lag is skipped; 0: no limit
 	Failsafe        bool     // agents may keep the primary writable without keepers (R18)
 	HungAfter       int64    // until a hung primary counts as dead; 0: never
-	AutoClone       bool     `level:"6"` // the leader rebuilds a replica that cannot rejoin
-	Observers       []string `level:"9"` // addresses that never acknowledge and are never promoted
-	CrossZoneAck    bool     `level:"9"` // only replicas outside the primary's zone acknowledge
+	AutoClone       bool     `level:"6"`  // the leader rebuilds a replica that cannot rejoin
+	Observers       []string `level:"9"`  // addresses that never acknowledge and are never promoted
+	CrossZoneAck    bool     `level:"9"`  // only replicas outside the primary's zone acknowledge
+	CloneAlone      bool     `level:"15"` // a lossless primary without a replica can donate one
 }
 
 // Switch is the record of one switch.

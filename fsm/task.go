@@ -69,6 +69,7 @@ type Task struct {
 	Ended     int64
 	Reported  bool // the agent has reported the task
 	Outcome   Outcome
+	Closes    bool `level:"15"` // the primary takes no writes while the clone runs
 }
 
 // Running reports whether the task has no outcome yet.
@@ -138,6 +139,7 @@ type StartTask struct {
 	Donor      string
 	By         string
 	Auto       bool
+	Closes     bool `level:"15"`
 }
 
 func (*StartTask) commandType() Type { return typeStartTask }
@@ -161,7 +163,7 @@ func (c *StartTask) apply(t *txn) ([]byte, *Refusal) {
 		}
 	}
 	row := t.newTask(g, k, c.By)
-	row.Donor, row.Auto = clip(c.Donor), c.Auto
+	row.Donor, row.Auto, row.Closes = clip(c.Donor), c.Auto, c.Closes
 	t.putTask(g, row)
 	return []byte(k.ID), nil
 }

@@ -33,7 +33,7 @@ func TestConfigIsRefused(t *testing.T) {
 		{"a literal password", docAB, "2.0.0", false, "literal"},
 		{"a secret that is not there", secret, "2.0.0", false, "password of host group orders"},
 		{"no version", docAB, "two", true, "version"},
-		{"a group's memory that is damaged", document("", "orders "+addrA, "broken "+addrC), "2.0.0", true, "move it away"},
+		{"a group's memory that is damaged", document("", "orders "+addrA, "broken "+addrC), "2.0.0", true, "set it aside with this program's reset command"},
 	} {
 		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newRig(t, func(c *Config) {

@@ -48,6 +48,7 @@ var requestSpecs = map[string]requestSpec{
 	api.RestartStart:     {roles: operator, body: `{"id":"i","address":"a:1","allowLast":true}`, optional: []string{"allowLast"}},
 	api.DebugRelay:       {roles: operator, body: `{"role":"agent","name":"a:1"}`},
 	api.CloneCancel:      {roles: operator, body: `{"address":"a:1"}`},
+	api.ServerRepair:     {roles: operator, body: `{"id":"i","address":"a:1","kind":"rebuilt"}`},
 	api.BackupCreate:     {roles: operator, body: `{"hostGroup":"g","address":"a:1"}`, optional: []string{"address"}},
 	api.TaskList:         {roles: operator, body: `{"kind":"clone"}`, optional: []string{"kind"}},
 	api.AdoptGTIDs:       {roles: []string{api.RoleAgent}, body: `{"gtids":"aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1"}`},

@@ -16,7 +16,7 @@ var requests = []row{
 		api.MemberRemove, api.LeaderTransfer, api.ProxyActivate, api.ProxyDrop, api.ConfigPush, api.ConfigRollback,
 		api.SwitchStart, api.SwitchAbort, api.SwitchAck, api.BrakeSet,
 		api.GroupMaintenance, api.GroupThaw, api.GroupHandsOff, api.GroupRelaxZones, api.GroupReopen, api.ReplicaDrop,
-		api.CloneStart, api.CloneCancel, api.BackupCreate, api.RestartStart, api.RewindStart, api.RewindAbort,
+		api.CloneStart, api.CloneCancel, api.BackupCreate, api.RestartStart, api.ServerRepair, api.RewindStart, api.RewindAbort,
 	}},
 
 	{topic: "Queries", roles: readers, reads: names{api.ProxyDigests, api.ProxySessions}},
@@ -96,7 +96,7 @@ var orders = []row{
 		changes: names{
 			api.PrepareDatasource, api.FenceDatasource, api.PromoteDatasource, api.FollowDatasource, api.RestoreDatasource,
 			api.StopReceivingDatasource, api.DrainDatasource, api.SupplyDatasource, api.CatchUpDatasource, api.ResumeDatasource,
-			api.ParkDatasource, api.CloneDatasource, api.CancelClone, api.BackupDatasource, api.RestartDatasource, api.AdoptDatasource,
+			api.ParkDatasource, api.CloneDatasource, api.CancelClone, api.BackupDatasource, api.RestartDatasource, api.RepairDatasource, api.AdoptDatasource,
 			api.RewindRestore, api.RewindArchive, api.RewindSwap, api.RewindCommit, api.RewindCancel,
 		},
 	},

@@ -156,6 +156,7 @@ type GroupSettings struct {
 	Prefer          []string `json:"prefer,omitempty"`
 	Never           []string `json:"never,omitempty"`
 	AutoClone       bool     `json:"autoClone,omitempty"`
+	CloneAlone      bool     `json:"cloneAlone,omitempty"`
 	Observers       []string `json:"observers,omitempty"`
 	CrossZoneAck    bool     `json:"crossZoneAck,omitempty"`
 }

@@ -152,6 +152,10 @@ type Grant struct {
 	Readers []ReadServer `json:"readers,omitempty"` // to a proxy that splits reads: which servers may serve them
 
 	Stop *StopVerdict `json:"stop,omitempty"` // to an agent that reports Stopping; nil from an older keeper
+
+	// ClosedForClone tells the primary's agent to keep its server read-only, because no replica acknowledges and waiting
+	// commits would block the copy that makes one.
+	ClosedForClone bool `json:"closedForClone,omitempty"`
 }
 
 // MySQLStatus describes the database server in an agent's heartbeat.

@@ -7,11 +7,15 @@ const GroupReopen = "GroupReopen"
 type GroupReopenRequest struct {
 	HostGroup string `json:"hostGroup"`
 	Reason    string `json:"reason"`
+	// RenewsUUID says that the caller acts on GroupReopenAnswer.NeedsUUID.
+	RenewsUUID bool `json:"renewsUuid,omitempty"`
 }
 
 // GroupReopenAnswer says what the group gives up.
 type GroupReopenAnswer struct {
 	GivenUp string `json:"givenUp"`
+	// NeedsUUID is the address of a MySQL primary that stays closed until RepairUUID and another request.
+	NeedsUUID string `json:"needsUuid,omitempty"`
 }
 
 // Restart describes a server process that the keepers have not admitted as the primary yet (R29).

@@ -38,6 +38,8 @@ type TaskReport struct {
 	Position string `json:"position,omitempty"` // GTID position of the copy
 	Location string `json:"location,omitempty"` // of a backup, or of the data that a clone replaced
 	Error    string `json:"failure,omitempty"`  // "error" is taken in zeroctl's JSON
+	// InPlace says why a MySQL clone deletes the old data first, although its agent has --clone-beside.
+	InPlace string `json:"inPlace,omitempty"`
 }
 
 // Task is a clone or a backup as the keepers know it.
@@ -55,11 +57,14 @@ type CloneStartRequest struct {
 	Address string `json:"address"`
 	Donor   string `json:"donor,omitempty"` // default: the keepers choose
 	Force   bool   `json:"force,omitempty"` // replace a server that is not empty
+	// HoldWrites lets the keepers close a primary that has no other acknowledging replica, until the clone ends.
+	HoldWrites bool `json:"holdWrites,omitempty"`
 }
 
 // CloneCancelRequest cancels the running clone of a datasource.
 type CloneCancelRequest struct {
 	Address string `json:"address"`
+	Force   bool   `json:"force,omitempty"` // also if that leaves the server without data
 }
 
 // BackupCreateRequest starts a full backup of a host group.

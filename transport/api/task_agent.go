@@ -25,6 +25,8 @@ type AgentTasks struct {
 	CanBackup bool `json:"canBackup,omitempty"` // the agent is set up for full backups
 	// CanRestart means that the agent obeys RestartDatasource.
 	CanRestart bool `json:"canRestart,omitempty"`
+	// CanRepair means that the agent obeys RepairDatasource and Grant.ClosedForClone.
+	CanRepair bool `json:"canRepair,omitempty"`
 	// CanRewind means that the agent is set up to obey RewindRestore and the orders after it.
 	CanRewind bool `json:"canRewind,omitempty"`
 	// InspectsClones means that the agent answers DonorInspect and RecipientInspect.

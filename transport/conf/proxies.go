@@ -13,7 +13,7 @@ import (
 )
 
 // keepersKeys are read only by keepers. Older proxies refuse them as unknown.
-var keepersKeys = []string{"auto_clone", "cross_zone_ack", "observers"}
+var keepersKeys = []string{"auto_clone", "clone_alone", "cross_zone_ack", "observers"}
 
 // ForProxies returns a valid document in a form that older proxies accept: in the basic syntax, and without the keys
 // that only keepers read. The document stays unchanged if the new text would mean anything else to a proxy.
@@ -62,7 +62,9 @@ func proxiesView(content []byte) *Config {
 	if err != nil {
 		return nil
 	}
-	forget := func(s *Switch) { s.AutoClone, s.CrossZoneAck, s.Prefer, s.Never = false, false, "", "" } // only keepers act on these
+	forget := func(s *Switch) {
+		s.AutoClone, s.CloneAlone, s.CrossZoneAck, s.Prefer, s.Never = false, false, false, "", ""
+	} // only keepers act on these
 	c.Warnings, c.digest = nil, ""
 	forget(&c.Switch)
 	for i := range c.HostGroups {

@@ -97,6 +97,7 @@ var schema = []Key{
 	duration("switch.auto_ack_after", time.Hour, 0, 30*24*time.Hour, "An automatic failover blocks the host group's next automatic failover for this long, or until an operator acknowledges it (zeroctl switch ack). 0 disables the block."),
 	boolean("switch.failsafe", "false", "Keep the primary writable while no keeper is reachable, provided that the agents of all replicas promise to refuse promotion. Every agent of the group then needs --listen, and every proxy a join file or --lend-token-ref."),
 	boolean("switch.auto_clone", "false", "Rebuild a replica automatically when it cannot rejoin, because it has errant transactions or needs purged binary logs. The agents must be set up for clones."),
+	boolean("switch.clone_alone", "false", "A lossless primary without a replica can donate one. Writes go on until a single server has its first replica, and wait in the proxies during a later rebuild."),
 	boolean("switch.cross_zone_ack", "false", "Only replicas outside the primary's zone acknowledge writes, so the loss of a zone loses none. Every agent needs --zone."),
 
 	{Path: "host_groups", Kind: KindList, Default: "required", Range: fmt.Sprintf("1 to %d host groups", MaxHostGroups), Doc: "The host groups, each a primary and its replicas."},

@@ -47,6 +47,8 @@ type Switch struct {
 	HungAfter time.Duration
 	// AutoClone lets the keepers rebuild a replica that cannot rejoin.
 	AutoClone bool
+	// CloneAlone lets a lossless primary without an acknowledging replica be the donor of one.
+	CloneAlone bool
 	// CrossZoneAck lets only replicas outside the primary's zone acknowledge writes.
 	CrossZoneAck bool
 }
@@ -79,6 +81,7 @@ type switchValues struct {
 	hungAfter     optional[time.Duration]
 	autoClone     optional[bool]
 	crossZoneAck  optional[bool]
+	cloneAlone    optional[bool]
 }
 
 const maxLoad = 10000
@@ -115,6 +118,7 @@ func readSwitch(m *mapping) switchValues {
 		failsafe:         m.boolean("failsafe"),
 		hungAfter:        readHungAfter(m),
 		autoClone:        m.boolean("auto_clone"),
+		cloneAlone:       m.boolean("clone_alone"),
 		crossZoneAck:     m.boolean("cross_zone_ack"),
 	}
 }
@@ -173,6 +177,7 @@ func (v switchValues) over(base switchValues) switchValues {
 		failsafe:         v.failsafe.over(base.failsafe),
 		hungAfter:        v.hungAfter.over(base.hungAfter),
 		autoClone:        v.autoClone.over(base.autoClone),
+		cloneAlone:       v.cloneAlone.over(base.cloneAlone),
 		crossZoneAck:     v.crossZoneAck.over(base.crossZoneAck),
 	}
 }
@@ -204,6 +209,7 @@ func (v switchValues) resolve() Switch {
 		Failsafe:         v.failsafe.or(false),
 		HungAfter:        v.hungAfter.or(presetTime("switch.hung_after")),
 		AutoClone:        v.autoClone.or(false),
+		CloneAlone:       v.cloneAlone.or(false),
 		CrossZoneAck:     v.crossZoneAck.or(false),
 	}
 	s.HoldTimeout = v.holdTimeout.or(s.mustOutlast() + holdMargin)

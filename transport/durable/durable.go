@@ -98,7 +98,7 @@ func ReadJSON(path string, v any) (found bool, err error) {
 		return false, err
 	}
 	if err := json.Unmarshal(data, v); err != nil {
-		return false, fmt.Errorf("%s: %w (%w): move it away to start without it", path, ErrDamaged, err)
+		return false, fmt.Errorf("%s: %w (%w): restore it, or set it aside with this program's reset command", path, ErrDamaged, err)
 	}
 	return true, nil
 }

@@ -64,7 +64,7 @@ func TestReadJSON(t *testing.T) {
 	if err := os.WriteFile(path, []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ReadJSON(path, &v); err == nil || !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "move it away") {
+	if _, err := ReadJSON(path, &v); err == nil || !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "set it aside with this program's reset command") {
 		t.Errorf("a damaged file: %v", err)
 	}
 	if err := os.WriteFile(path, make([]byte, MaxFile+1), 0o600); err != nil {

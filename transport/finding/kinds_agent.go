@@ -23,6 +23,7 @@ var (
 	SocketActivation   = critical("socket-activation", "Run systemctl disable --now for the named socket units. The server keeps running.")
 	CommitsStalled     = critical("commits-stalled", "End the named lock, or free or repair the disk. Otherwise fail over.")
 	StartUnsafe        = warning("start-unsafe", "Put the named settings into my.cnf. The finding clears at the server's next start.")
+	OptionFilesUnsafe  = warning("option-files-unsafe", "Correct the named settings in my.cnf before the server's next start.")
 	ReadOnlyBypassed   = warning("read-only-bypassed", "Revoke those privileges, or list the accounts in --admin-users.")
 	AgentLoginRefused  = critical("agent-login-refused", "Give the agent's account and its password file the same password.")
 	HostsBlockable     = warning("hosts-blockable", "Set max_connect_errors to 4294967295, in my.cnf and with SET GLOBAL.")

@@ -8,7 +8,7 @@ var (
 	KeeperDiskLow     = critical("keeper-disk-low", "Free space on the volume of its data directory. When no keeper has room, changes are refused.")
 	KeeperNoMember    = warning("keeper-no-member", "Start that keeper, or correct --keepers.")
 	KeepersDiffer     = critical("keepers-differ", "Copy each data directory, and stop the keeper whose log reports the mismatch.")
-	KeepersSplit      = critical("keepers-split", "Keep one of the two groups, and start the other's keepers with empty data directories.")
+	KeepersSplit      = critical("keepers-split", "Keep one of the two groups, and run `zerokeeper reset` for the other's keepers.")
 	KeeperProblem     = warning("keeper-problem", "Follow the text. Upgraded keepers give each problem its own kind and remedy.")
 	StatusUnknown     = warning("status-unknown", "Ask the leader: check --keepers, --consistency, the network and the keepers' services.")
 )

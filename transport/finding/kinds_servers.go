@@ -7,7 +7,7 @@ var (
 	AgentAlarm        = critical("agent-alarm", "Fix what the text names. The agent's log has the details.")
 	AgentOutdated     = warning("agent-outdated", "Upgrade zeroagent on that host.")
 	AgentNotListening = warning("agent-not-listening", "Give the agent --listen, and a join file or both tokens.")
-	StampImplausible  = critical("stamp-implausible", "Stop the agent, move its --data directory aside, and start it.")
+	StampImplausible  = critical("stamp-implausible", "Stop the agent, run `zeroagent reset`, and start it.")
 	ServerDown        = critical("server-down", "Read the agent's log. Start the server.")
 	PrimaryReadOnly   = critical("primary-read-only", "Read the agent's log, and check its connection to the keepers.")
 	ReplicaWritable   = critical("replica-writable", "Read the agent's log. Stop any tool that changes read_only.")

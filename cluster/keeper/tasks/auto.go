@@ -64,9 +64,10 @@ func (v view) planAuto(address string) (string, error) {
 			return "", refused("the outcome of the clone of %s is unknown", other)
 		}
 	}
+	v = v.closingFor(address, false)
 	donor, err := v.plan(address, "")
-	if err == nil && donor == v.primary() && v.commitsWouldWait(address) {
-		return "", refused("no other replica acknowledges, so the commits of %s would block the copy (set `policy: available` meanwhile)", donor)
+	if err == nil && !v.closing && donor == v.primary() && v.commitsWouldWait(address) {
+		return "", refused("no other replica acknowledges, so the commits of %s would block the copy (set `clone_alone: true`)", donor)
 	}
 	return donor, err
 }

@@ -43,7 +43,7 @@ func (v view) mayReplace(address string) error {
 		return refused("%s is out of zero's hands: run `zeroctl group hands-off %s %s off` first", address, v.group.Name, address)
 	case !p.alive() && v.group.Alone() && v.group.History.Abandons(address):
 		return api.Errorf(api.NotWritable, "the primary %s does not answer: repair it, or if it is lost, repeat the rewind with `--on %s`", v.primary(), address)
-	case !p.alive() || p.ReadOnly && !v.group.Rewind.Closed: // a rewound primary opens after the first clone
+	case !p.alive() || p.ReadOnly && !v.group.Rewind.Closed && !v.closedFor(address): // a rewound primary opens after the first clone
 		return api.Errorf(api.NotWritable, "the primary %s is not known to be alive and writable (%s), so %s may have the last copy of a write: repair the primary or fail over first",
 			v.primary(), cmp.Or(p.trouble(), "it is read-only"), address)
 	case !v.servers[address].fresh:
@@ -64,8 +64,8 @@ func (v view) mayBegin(address string) error {
 		}
 	}
 	waits := v.group.Settings.Policy != fsm.PolicyAvailable && v.servers[v.primary()].SemiSync.Source
-	if waits && v.acknowledges(address) && !slices.ContainsFunc(others, v.acknowledges) {
-		return refused("only %s acknowledges commits, so writes would stop during its clone: add or repair another replica, or set `policy: available` meanwhile", address)
+	if waits && !v.closing && !v.closedFor(address) && v.acknowledges(address) && !slices.ContainsFunc(others, v.acknowledges) {
+		return refused("only %s acknowledges commits, so writes would stop during its clone: add or repair another replica, accept the pause with --hold-writes, or set `policy: available` meanwhile", address)
 	}
 	return nil
 }
@@ -114,4 +114,12 @@ func (v view) plan(address, donor string) (string, error) {
 		return "", err
 	}
 	return v.donor(address, donor)
+}
+
+// mayCancel refuses to leave a server without data whose operator expects clones to keep the old data.
+func (v view) mayCancel(clone *fsm.Task) error {
+	if why := v.show(clone).InPlace; why != "" {
+		return refused("a cancel would leave %s without data, because this clone deletes the old data first (%s): add --force", clone.Key.Address, why)
+	}
+	return nil
 }

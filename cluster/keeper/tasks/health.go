@@ -33,8 +33,12 @@ func (v view) findings() (list []api.Finding) {
 	}
 	for _, address := range v.group.Datasources {
 		if v.running(address, api.TaskClone) != "" {
-			add(finding.RebuildRunning.About(address, "server %s of host group %s is being rebuilt: `zeroctl clone status %s` shows the progress",
-				address, name, address))
+			writes := ""
+			if v.closedFor(address) && v.servers[v.primary()].ReadOnly {
+				writes = ", and the primary is read-only until then, because no replica acknowledges"
+			}
+			add(finding.RebuildRunning.About(address, "server %s of host group %s is being rebuilt%s: `zeroctl clone status %s` shows the progress",
+				address, name, writes, address))
 		}
 	}
 	for _, address := range v.broken() {

@@ -90,7 +90,7 @@ func (f *Feature) autoClone(ctx context.Context, term uint64, v view) error {
 		if err != nil {
 			continue // Problems shows the reason
 		}
-		command := v.startTask(fsm.TaskClone, address, donor, "auto_clone")
+		command := v.closingFor(address, false).startTask(fsm.TaskClone, address, donor, "auto_clone")
 		command.Auto = true
 		return f.launch(ctx, term, v, command)
 	}
@@ -108,7 +108,7 @@ func (f *Feature) launch(ctx context.Context, term uint64, v view, command *fsm.
 	if err != nil {
 		return err
 	}
-	if command.Kind == fsm.TaskClone {
+	if command.Kind == fsm.TaskClone && !command.Closes { // a primary whose commits wait may not answer, and the permit asks it again
 		err = f.primaryHasAll(ctx, v)
 	}
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -97,15 +98,20 @@ func (f *Feature) restartStart(ctx context.Context, c *rpc.Request[api.RestartSt
 		return rpc.None{}, err
 	}
 	f.env.Log.Info("a server is to be restarted", "group", g.Name, "datasource", key.Address, "id", key.ID, "by", c.Caller.ID)
+	return rpc.None{}, f.orderRestart(ctx, key)
+}
+
+// orderRestart returns when the agent reports the restart.
+func (f *Feature) orderRestart(ctx context.Context, key fsm.TaskKey) error {
 	if err := f.env.Agents.Order(ctx, key.Address, api.RestartDatasource, api.RestartDatasourceRequest{ID: key.ID}, nil); err != nil {
-		return rpc.None{}, err
+		return err
 	}
 	for !f.reported(key) {
 		if !wait.Sleep(ctx, reportLook) {
-			return rpc.None{}, api.Errorf(api.OutcomeUnknown, "the agent of %s took the order, and has not reported the restart", key.Address)
+			return api.Errorf(api.OutcomeUnknown, "the agent of %s took the order, and has not reported the restart", key.Address)
 		}
 	}
-	return rpc.None{}, nil
+	return nil
 }
 
 func (f *Feature) reported(key fsm.TaskKey) bool {
@@ -163,6 +169,11 @@ func (r restartView) calm() error {
 
 // unable says why a server's agent cannot restart it, or "". A silent agent makes its server unsettled instead.
 func (r restartView) unable(address string) string {
+	for _, f := range r.servers[address].Findings {
+		if f.Kind == string(finding.OptionFilesUnsafe) {
+			return address + ": " + f.Text
+		}
+	}
 	switch s := r.servers[address]; {
 	case !s.fresh || s.Tasks.CanRestart:
 		return ""

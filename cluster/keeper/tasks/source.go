@@ -100,8 +100,8 @@ func (v view) unsound(address string) string {
 		return "is being rebuilt"
 	case v.running(address, api.TaskBackup) != "":
 		return "is being backed up"
-	case s.SemiSync.Waiting > 0 && s.SemiSync.WaitMS >= ackStuck.Milliseconds():
-		return "has commits that wait for a replica and would block the copy (set `policy: available` meanwhile)"
+	case s.commitsStuck() && !v.closing:
+		return "has commits that wait for a replica and would block the copy (`zeroctl clone start --hold-writes` ends them)"
 	case address == v.primary() && s.Restart != nil: // R29
 		return "was restarted, and may lack what its replicas have"
 	case address == v.primary():

@@ -13,7 +13,7 @@ import (
 
 func (f *Feature) cloneStart(ctx context.Context, c *rpc.Request[api.CloneStartRequest]) (api.Task, error) {
 	state, err := f.decidable(ctx, around(c.Body.Address), func(_ *fsm.State, v view) error {
-		_, err := v.plan(c.Body.Address, c.Body.Donor)
+		_, err := v.closingFor(c.Body.Address, c.Body.HoldWrites).plan(c.Body.Address, c.Body.Donor)
 		return err
 	})
 	if err != nil {
@@ -23,12 +23,16 @@ func (f *Feature) cloneStart(ctx context.Context, c *rpc.Request[api.CloneStartR
 	if err != nil {
 		return api.Task{}, err
 	}
+	v = v.closingFor(c.Body.Address, c.Body.HoldWrites)
 	return f.start(ctx, c.Raw, v, c.Body.Force, func() (*fsm.StartTask, error) {
 		donor, err := v.plan(c.Body.Address, c.Body.Donor)
 		if err != nil {
 			return nil, err
 		}
-		return v.startTask(fsm.TaskClone, c.Body.Address, donor, c.Caller.ID), f.primaryHasAll(ctx, v)
+		if !v.closing { // a primary whose commits wait may not answer, and the permit asks it again
+			err = f.primaryHasAll(ctx, v)
+		}
+		return v.startTask(fsm.TaskClone, c.Body.Address, donor, c.Caller.ID), err
 	})
 }
 
@@ -56,7 +60,7 @@ func (f *Feature) backupCreate(ctx context.Context, c *rpc.Request[api.BackupCre
 }
 
 func (v view) startTask(kind, address, donor, by string) *fsm.StartTask {
-	return &fsm.StartTask{Group: v.group.Name, Generation: v.group.Generation, Kind: kind, Address: address, Donor: donor, By: by}
+	return &fsm.StartTask{Group: v.group.Name, Generation: v.group.Generation, Kind: kind, Address: address, Donor: donor, By: by, Closes: v.closing}
 }
 
 // start records an operator's task and orders it. An order that the agent refuses leaves no record.
@@ -110,6 +114,11 @@ func (f *Feature) started(v view, result fsm.Result) (*fsm.Task, error) {
 // order tells an agent to run a recorded task, and returns the agent's refusal.
 // An unknown outcome is no refusal (R9): the agent reports the task, or the task becomes lost.
 func (f *Feature) order(ctx context.Context, t *fsm.Task, force bool) error {
+	if t.Closes {
+		if err := f.awaitClosed(ctx, t); err != nil {
+			return err
+		}
+	}
 	name, body := api.BackupDatasource, any(api.BackupDatasourceRequest{ID: t.Key.ID, HostGroup: t.Group})
 	if t.Key.Kind == fsm.TaskClone {
 		name, body = api.CloneDatasource, api.CloneDatasourceRequest{ID: t.Key.ID, HostGroup: t.Group, Donor: f.peer(t.Donor), Force: force}

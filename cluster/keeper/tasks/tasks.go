@@ -37,6 +37,7 @@ func (f *Feature) Handlers() wire.Handlers {
 		api.TaskList:     rpc.Handle(f.list, nil),
 		api.RestartPlan:  rpc.Handle(f.restartPlan, []string{"hostGroup"}),
 		api.RestartStart: rpc.Handle(f.restartStart, []string{"id", "address"}),
+		api.ServerRepair: rpc.Handle(f.repair, []string{"id", "address", "kind"}),
 		api.ClonePermit:  rpc.Handle(f.permit, []string{"id"}),
 		api.DonorPermit:  rpc.Handle(f.donorPermit, []string{"id", "recipient"}),
 		api.AdoptGTIDs:   rpc.Handle(f.adopt, []string{"gtids"}),
@@ -115,6 +116,9 @@ func (f *Feature) cloneCancel(ctx context.Context, c *rpc.Request[api.CloneCance
 	clones := v.history(address, fsm.TaskClone)
 	if len(clones) == 0 || !clones[0].Running() {
 		return api.Task{}, refused("no clone of %s is running: see `zeroctl clone status %s`", address, address)
+	}
+	if err := v.mayCancel(clones[0]); err != nil && !c.Body.Force {
+		return api.Task{}, err
 	}
 	f.env.Log.Info("a clone is to be cancelled", "datasource", address, "id", clones[0].Key.ID, "by", c.Caller.ID)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)

@@ -52,6 +52,7 @@ type view struct {
 	tasks   []*fsm.Task // newest first
 	brake   fsm.Hold
 	now     time.Time
+	closing bool // the clone that is being planned closes the primary
 }
 
 func viewOf(env *feature.Env, state *fsm.State, g *fsm.HostGroup) view {

@@ -48,6 +48,7 @@ switch:
   policy: lossless                    # or available: what a failover may lose (default lossless)
   failsafe: false                     # stay writable without keepers while all replicas promise to refuse promotion (default false)
   auto_clone: false                   # rebuild a replica that cannot rejoin (default false)
+  clone_alone: false                  # a lossless primary without a replica can donate one (default false)
   cross_zone_ack: false               # only replicas outside the primary's zone acknowledge (default false)
   hung_after: 10s                     # a primary that runs and answers nobody is killed and replaced; 0: never (default 10s)
   # Preferred failover candidates, and datasources that only an operator may promote:

@@ -158,7 +158,7 @@ func settings(parsed *conf.Config, g *conf.HostGroup) fsm.Settings {
 		AckAfter: int64(s.AutoAckAfter), SafeLag: int64(s.SafeLag),
 		Failsafe:  s.Failsafe,
 		HungAfter: int64(s.HungAfter),
-		AutoClone: s.AutoClone,
+		AutoClone: s.AutoClone, CloneAlone: s.CloneAlone,
 		Observers: g.Observers, CrossZoneAck: s.CrossZoneAck,
 	}
 }

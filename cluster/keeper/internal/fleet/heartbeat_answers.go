@@ -32,7 +32,8 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 	for _, g := range state.Groups() {
 		if g.Cluster == cluster && !g.IsFrozen() && (beat.KnowsFlavor || !g.IsMySQL()) { // R25: a frozen group gets no grant
 			one := baseGrant(state, g)
-			one.Open = one.Open && listed
+			closed, _ := s.closedForClone(state, g)
+			one.Open = one.Open && listed && !closed
 			if one.Open && slices.Contains(beat.Leaseless, g.Name) && s.awaitsWritable(state, g) {
 				one.Open, answer.IntervalMS = false, max(s.times.HeartbeatInterval.Milliseconds()/8, 1) // the proxy asks again soon
 			}
@@ -84,6 +85,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		if one.Primary.Address == address {
 			one.Lost = s.fleet.Presence.lostReplicas(state, g)
 			one.Events = s.eventsToWake(state, g)
+			_, one.ClosedForClone = s.closedForClone(state, g)
 		}
 		one.Failsafe, one.Peers = failsafe(state, g)
 		one.Cluster, one.Donors = g.Cluster, s.donors(g, address)

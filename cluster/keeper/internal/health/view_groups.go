@@ -150,6 +150,6 @@ func viewSettings(s fsm.Settings) api.GroupSettings {
 		NeedLoadCheck: s.NeedLoadCheck, SafeLoad: float64(s.SafeLoad) / 1000, NeedBinlogCheck: s.NeedBinlogCheck, SafeBinlogDelay: s.SafeBinlogDelay,
 		BinlogWaitMS: ms(s.BinlogWait), FrequencyMS: ms(s.Cooldown), DrainTimeoutMS: ms(s.DrainTimeout), FenceTimeoutMS: ms(s.FenceTimeout),
 		AutoAckAfterMS: ms(s.AckAfter), SafeLagMS: ms(s.SafeLag), Prefer: s.Prefer, Never: s.Never, AutoClone: s.AutoClone,
-		Observers: s.Observers, CrossZoneAck: s.CrossZoneAck,
+		Observers: s.Observers, CrossZoneAck: s.CrossZoneAck, CloneAlone: s.CloneAlone,
 	}
 }

@@ -20,7 +20,7 @@ func (v recordView) degraded() *fsm.SetDegraded {
 	switch d := g.Degraded; {
 	case (!d.On() || d.Restoring) && available && stuck != "" && p.SemiSync.Source && (!d.On() || v.acted(p, d.Index)):
 		return &fsm.SetDegraded{To: fsm.SemiSyncOff, Why: stuck}
-	case d.On() && !d.Restoring && !available:
+	case d.On() && !d.Restoring && !available && !g.AwaitsFirstReplica():
 		return &fsm.SetDegraded{To: fsm.SemiSyncRestoring, Why: "the policy is " + fsm.PolicyLossless}
 	case d.On() && !d.Restoring:
 		if who := v.caughtUp(); who != "" {
@@ -48,11 +48,13 @@ func (v recordView) stuck() string {
 // caughtUp names a recorded replica that is connected and has what the primary had
 // a heartbeat ago.
 func (v recordView) caughtUp() string {
-	want := position.Required(v.beats[v.primary].PositionBefore)
+	p := v.beats[v.primary]
+	want := position.Required(p.PositionBefore)
+	unwritten := v.group.AwaitsFirstReplica() && p.Fresh() && p.MySQL.Status == 1 && p.Position == ""
 	for _, r := range v.group.Recorded {
 		b := v.beats[r.Address]
 		if r.State != fsm.ReplicaLeaving && b.Fresh() && b.Receiving && b.Source == v.primary && b.SemiSync.Replica && v.acted(b, r.Index) &&
-			position.Required(b.Received).Covers(want) {
+			(unwritten || position.Required(b.Received).Covers(want)) {
 			return r.Address
 		}
 	}

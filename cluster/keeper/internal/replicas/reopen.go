@@ -48,8 +48,11 @@ func (r *Record) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 				"all clients away, because the first read of a MEMORY table is logged too",
 			primary, beat.Restart.AtStart)
 	case g.IsMySQL() && !has.Union(p.verdict.position).From(beat.ServerUUID).Empty():
+		if c.Body.RenewsUUID && beat.Tasks.CanRepair && beat.Tasks.CanRestart {
+			return api.GroupReopenAnswer{NeedsUUID: primary}, nil
+		}
 		return answer, api.Errorf(api.InvalidSwitch, "MySQL cannot skip GTIDs, so %s would reuse numbers that replicas may have: "+
-			"stop the server, delete auto.cnf in its data directory to give it a new UUID, start it, and try again", primary)
+			"give it a new UUID with `zeroctl repair uuid %[1]s`, and try again", primary)
 	}
 	answer.GivenUp = cmp.Or(p.verdict.lacks, "whatever only the silent servers have received")
 	waiver := &fsm.SetShortfall{

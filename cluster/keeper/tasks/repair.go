@@ -1,0 +1,59 @@
+package tasks
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+)
+
+// repair records an operator's repair, and passes it on to the server's agent.
+func (f *Feature) repair(ctx context.Context, c *rpc.Request[api.RepairRequest]) (answer api.RepairAnswer, _ error) {
+	v, err := f.groupOf(ctx, c.Body.Address)
+	if err != nil {
+		return answer, err
+	}
+	if err := v.mayRepair(c.Body); err != nil {
+		return answer, err
+	}
+	if err := propose.Announce(ctx); err != nil {
+		return answer, err
+	}
+	f.env.Log.Info("a server is to be repaired", "datasource", c.Body.Address, "kind", c.Body.Kind, "by", c.Caller.ID)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if c.Body.Kind == api.RepairUUID {
+		key := fsm.TaskKey{Address: c.Body.Address, Kind: api.TaskRestart, ID: api.NewUUIDRestart + c.Body.ID}
+		return api.RepairAnswer{Done: "restarted under a new server_uuid", Restart: key.ID}, f.orderRestart(ctx, key)
+	}
+	err = f.env.Agents.Order(ctx, c.Body.Address, api.RepairDatasource, c.Body, &answer)
+	return answer, err
+}
+
+// mayRepair checks what only the keepers know. The agent judges its own server.
+func (v view) mayRepair(r api.RepairRequest) error {
+	kinds := []string{api.RepairRebuilt, api.RepairTLS, api.RepairOldData, api.RepairUUID}
+	switch s := v.servers[r.Address]; {
+	case r.ID == "" || len(r.ID) > maxRestartID/2 || !slices.Contains(kinds, r.Kind):
+		return api.Errorf(api.BadRequest, "a repair needs an id of 1 to %d bytes, and one of the kinds %s", maxRestartID/2, strings.Join(kinds, ", "))
+	case !s.fresh:
+		return refused("the agent of %s is silent: start the agent", r.Address)
+	case !s.Tasks.CanRepair:
+		return refused("the agent of %s (version %s) knows no repairs: upgrade it", r.Address, s.Version)
+	case v.cloning(r.Address):
+		return v.oneAtATime(r.Address)
+	case v.group.Rewind.IsOpen():
+		return v.rewinding()
+	case r.Kind != api.RepairUUID:
+		return nil
+	case !v.group.IsMySQL():
+		return refused("%s runs MariaDB, which has no server_uuid", r.Address)
+	case !s.Tasks.CanRestart:
+		return refused("the agent of %s cannot start its server: it needs --clone-start-command", r.Address)
+	}
+	return v.settled()
+}
