@@ -25,6 +25,9 @@ func (s *Store) catchUp(ctx context.Context) {
 		if err != nil {
 			s.replica.level.Store(false)
 		}
+		if created != 0 { // the file has opened
+			s.replica.reclaim(ctx)
+		}
 		switch {
 		case err != nil && !warned && inUse(reports) && ctx.Err() == nil:
 			warned = true

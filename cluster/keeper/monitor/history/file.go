@@ -56,6 +56,8 @@ type file struct {
 	metrics *metrics
 	usage   atomic.Pointer[usage]
 
+	reclaimAfter time.Time // only reclaim uses it
+
 	// turn admits one transaction, and guards the fields below. A panic can leave bbolt's own locks held,
 	// so nothing may ever wait for those locks.
 	turn     chan struct{}
