@@ -27,6 +27,7 @@ func (a *app) storageCommands() []*cobra.Command {
 	return []*cobra.Command{
 		a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupDrillCommand(),
 		a.backupFindCommand(), a.backupRewindCommand(), a.backupFetchCommand(), a.backupAdoptCommand(), a.backupKeygenCommand(),
+		allowPlainCommand(a), cleanLoadCommand(a),
 	}
 }
 

@@ -40,6 +40,21 @@ func (n *notices) keep(archive string) {
 	n.archive, n.checked = archive, time.Now()
 }
 
+func noticeKey(group string) string { return store.Name(group) + "/encrypted.json" }
+
+// AllowPlain lets hosts without recipients add to a host group's archive again, and reports whether they were refused.
+// A host that still has recipients marks the archive again with its next upload.
+func AllowPlain(ctx context.Context, s store.Store, group string) (changed bool, err error) {
+	body, err := s.Get(ctx, noticeKey(group))
+	if errors.Is(err, store.ErrNotFound) {
+		return false, nil
+	}
+	if err == nil {
+		err = errors.Join(body.Close(), s.Delete(ctx, noticeKey(group)))
+	}
+	return err == nil, err
+}
+
 // Admit must precede each upload of data to a host group's archive. With recipients it marks the archive as encrypted.
 // Without recipients it refuses a marked archive with ErrPlainText, unless the recipients are None.
 func (k *Keys) Admit(ctx context.Context, s store.Store, group string) error {
@@ -47,7 +62,7 @@ func (k *Keys) Admit(ctx context.Context, s store.Store, group string) error {
 	if k != nil && k.notices != nil {
 		seen = k.notices
 	}
-	key := store.Name(group) + "/encrypted.json"
+	key := noticeKey(group)
 	archive := key + " in " + s.String()
 	if k != nil && k.plain || seen.fresh(archive) {
 		return nil

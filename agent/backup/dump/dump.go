@@ -20,6 +20,8 @@ var (
 // noTriggers ends a load whose tables have their rows and names.
 const noTriggers = "the rows are restored, but triggers are missing: create those that the warnings name"
 
+const readOnly = "the server is read-only: use a proxy or the primary"
+
 // Selection says what to dump, and under which name. As is of the same kind as Source, or equals it.
 type Selection struct{ Source, As Name }
 
@@ -63,7 +65,7 @@ func (s Selection) Check(ctx context.Context, to *sql.Conn) error {
 	return nil
 }
 
-// Load runs the SQL on a server. It removes nothing after a failure, and its error says what may be left.
+// Load runs the SQL on a server. It removes nothing after a failure, which may have closed the connection: see [Clean].
 func (s Selection) Load(ctx context.Context, from, to *sql.Conn) (Result, error) {
 	if err := s.Check(ctx, to); err != nil {
 		return Result{}, err
@@ -84,12 +86,8 @@ func (s Selection) Load(ctx context.Context, from, to *sql.Conn) (Result, error)
 		return Result{}, err
 	case strings.Contains(err.Error(), noTriggers):
 		return Result{}, fmt.Errorf("load %s: %w: %s", s.As, err, strings.Join(d.Warnings, "; "))
-	case s.As.Table == "" && d.out.mysql:
-		return Result{}, fmt.Errorf("load %s: %w; if the load has created the database, drop it before the next attempt", s.As, err)
-	case s.As.Table == "":
-		return Result{}, fmt.Errorf("load %s: %w; if the database has the comment %q, drop it before the next attempt", s.As, err, d.incomplete())
 	default:
-		return Result{}, fmt.Errorf("load %s: %w; if %s exists, it is incomplete: drop it before the next attempt", s.As, err, d.partial(0))
+		return Result{}, fmt.Errorf("load %s: %w; before the next attempt, `zeroctl backup clean-load` with the same --as and --into clears the incomplete restore", s.As, err)
 	}
 }
 
@@ -105,7 +103,7 @@ func (s Selection) begin(ctx context.Context, out *script) {
 	if s.As.Table != "" {
 		taken = "information_schema.tables WHERE " + s.As.matches("table_schema", "table_name")
 	}
-	out.sendIf(ctx, "NOT @@global.read_only", "DO 0", "the server is read-only: use a proxy or the primary")
+	out.sendIf(ctx, "NOT @@global.read_only", "DO 0", readOnly)
 	out.sendIf(ctx, "NOT EXISTS (SELECT 1 FROM "+taken+")", "DO 0", "the name is taken, and a restore overwrites nothing: choose another with --as")
 }
 
@@ -145,7 +143,7 @@ func (d *dumper) partial(n int) Name {
 	return Name{d.As.Database, fmt.Sprintf("zero_partial_%s_%d", d.token, n)}
 }
 
-func (d *dumper) incomplete() string { return "incomplete restore " + d.token }
+func (d *dumper) incomplete() string { return incompleteMark + d.token }
 
 // newName returns the name that one of the dump's tables gets.
 func (d *dumper) newName(old Name) (name Name, included bool) {

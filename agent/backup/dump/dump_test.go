@@ -241,6 +241,9 @@ func TestDump(t *testing.T) {
 		if _, err := b.load(Selection{whole, Name{Database: "partial"}}); err == nil || !strings.Contains(err.Error(), "incomplete restore") {
 			b.Error(err)
 		}
+		b.cleans(b.query)
+		b.query("CREATE DATABASE partial")
+		b.equal(b.clean(Name{Database: "partial"}, false), "") // no load has created it
 	})
 	run("the SQL overwrites nothing, and undoes a DROP", func(b bench) {
 		definitions, text := b.definitions(), b.print(Selection{whole, whole})

@@ -101,6 +101,7 @@ func TestMySQLDump(t *testing.T) {
 	if names := query("SHOW TABLES FROM partial"); !strings.HasPrefix(names, "zero_partial_") || !strings.Contains(out, "the loaded rows differ from the restored rows of shop.parts") {
 		t.Errorf("a changed row: %s: %s", names, out)
 	}
+	b.cleans(query)
 
 	text := b.print(Selection{whole, whole})
 	if out, err := client(text); err == nil || !strings.Contains(out, "the name is taken") {
