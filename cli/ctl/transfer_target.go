@@ -3,7 +3,6 @@ package ctl
 import (
 	"encoding/json"
 	"io"
-	"strings"
 )
 
 // maxShown bounds the output of "zeroctl tunnel show", in bytes.
@@ -26,5 +25,5 @@ func (a *app) targetTunnel(tunnel, ref string, hasRef bool) (id, code string, er
 		return "", "", usage("--auth-code-ref is missing")
 	}
 	code, err = a.secret("auth-code-ref", ref)
-	return tunnel, strings.TrimSpace(code), err
+	return tunnel, typedAuthCode(code), err
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
@@ -17,9 +18,10 @@ func (a *app) tunnelConnectCommand() *cobra.Command {
 	var listen, ref string
 	user := new(tunnel.User)
 	cmd := &cobra.Command{
-		Use: "connect ID --node HOST:PORT --auth-code-ref REF --target HOST:PORT", Short: "Reach a target with a tunnel id and its auth code", Args: oneName,
+		Use: "connect ID --node HOST:PORT --target HOST:PORT [--auth-code-ref REF]", Short: "Reach a target with a tunnel id and its auth code", Args: oneName,
 		Long: `Connects to a TCP target that the --allow of the tunnel client ID permits. The command needs one
 node, and neither a keeper, an identity nor a port forward. Five wrong auth codes lock the tunnel.
+Without --auth-code-ref it asks for the code on the terminal.
 
 With --listen it serves a local port until interrupted. Otherwise it relays the standard
 input and output until the target closes.`,
@@ -37,11 +39,11 @@ input and output until the target closes.`,
 			if checkAddress(user.Target) != nil {
 				return usage("--target %q: want host:port, such as 127.0.0.1:22", user.Target)
 			}
-			code, err := a.secret("auth-code-ref", ref)
+			code, err := connectCode(cmd.Context(), a, args[0], ref)
 			if err != nil {
 				return err
 			}
-			user.TunnelID, user.AuthCode = args[0], strings.TrimSpace(code)
+			user.TunnelID, user.AuthCode = args[0], typedAuthCode(code)
 			if user.AuthCode == "" || len(user.AuthCode) > sha256.Size {
 				return badInput(`--auth-code-ref: this is no auth code; "zeroctl tunnel show" prints it on the target's host`)
 			}
@@ -57,8 +59,34 @@ input and output until the target closes.`,
 	f.StringVar(&ref, "auth-code-ref", "", "auth code of the tunnel: ${file:/path} or ${env:NAME}")
 	f.StringVar(&user.Target, "target", "", "`host:port` that the tunnel client dials")
 	f.StringVar(&listen, "listen", "", "local `host:port`; port 0 picks a free port")
-	require(cmd, "node", "auth-code-ref", "target")
+	require(cmd, "node", "target")
 	return cmd
+}
+
+// connectCode resolves --auth-code-ref, or asks the person.
+func connectCode(ctx context.Context, a *app, id, ref string) (string, error) {
+	if ref != "" {
+		return a.secret("auth-code-ref", ref)
+	}
+	if !a.streams.ErrTTY {
+		return "", usage("--auth-code-ref is missing, and there is no terminal to ask on")
+	}
+	code, err := askSecret(ctx, ownTerminal(), a.streams.Err, "Auth code of tunnel "+printable(id, false)+": ")
+	if err != nil {
+		return "", badInput("no auth code was typed (%v): type it, or give --auth-code-ref", err)
+	}
+	return code, nil
+}
+
+// drawnCode matches the auth codes that nodes draw, in either case.
+var drawnCode = regexp.MustCompile(`^[A-Za-z2-7]{16}$`)
+
+// typedAuthCode corrects the case of a code, because a wrong code counts towards the tunnel's lock.
+func typedAuthCode(code string) string {
+	if code = strings.TrimSpace(code); drawnCode.MatchString(code) {
+		return strings.ToUpper(code)
+	}
+	return code
 }
 
 // connectListen checks the auth code, prints the local address, and serves it until ctx ends.

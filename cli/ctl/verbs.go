@@ -2,6 +2,9 @@ package ctl
 
 import (
 	"context"
+	"path"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -59,6 +62,11 @@ func (a *app) await(ctx context.Context, limit time.Duration, what string, pendi
 
 // secret resolves a flag's reference. It drops the byte order mark that some editors write.
 func (a *app) secret(flag, ref string) (string, error) {
+	// No shell expands the ~ of a quoted reference.
+	home, _ := a.streams.LookupEnv(homeVariable)
+	if rest, atHome := strings.CutPrefix(ref, "${file:~/"); atHome && home != "" {
+		ref = "${file:" + path.Join(filepath.ToSlash(strings.TrimPrefix(home, filepath.VolumeName(home))), rest)
+	}
 	s, err := conf.ResolveSecret(ref, func(name string) ([]byte, error) {
 		content, err := slips.ReadSecret(name)
 		return []byte(conf.TrimBOM(string(content))), err

@@ -35,13 +35,17 @@ func TestHomePage(t *testing.T) {
 	r.enter(first[2])
 	r.enter(first[3])
 
+	await(t, func() error {
+		_, err := r.try("vps", "zeroctl --identity zero/operator.pem status")
+		return err
+	})
 	clients := decode[api.TunnelClientListAnswer](r.lab, r.as("vps", "zeroctl --identity zero/operator.pem client list -o json")).Clients
 	r.must(expect(len(clients) == 1 && clients[0].Login != nil, "the clients are %+v", clients))
 	r.must(expect(strings.HasPrefix(clients[0].Login.RemoteAddr, r.ip("router")+":"), "home has not passed the NAT: %+v", clients[0].Login))
 	r.logged(vps, "transfer=ssh visitor="+r.ip("laptop")+":")
 
 	shown := decode[struct{ TunnelID, AuthCode string }](r.lab, r.as("home", "zeroctl tunnel show --dir ~/.zero -o json"))
-	r.write("laptop/home.code", shown.AuthCode+"\n")
+	r.write("laptop/home.code", strings.ToLower(shown.AuthCode)+"\n")
 	user := func(b *hosts.Block) *hosts.Block {
 		b.Script = strings.ReplaceAll(b.Script, "48151623", shown.TunnelID)
 		return b
@@ -74,7 +78,7 @@ func TestHomePage(t *testing.T) {
 			t.Errorf("%s was not typed", b)
 		}
 	}
-	found, err := r.fleet.RunInput(r.Context(), shown.AuthCode, "sh", "-c", "grep -rlFf- *.log vps k2 k3")
+	found, err := r.fleet.RunInput(r.Context(), shown.AuthCode, "sh", "-c", "grep -rilFf- *.log vps k2 k3")
 	r.must(expect(err == nil && found.Code == 1, "the search for the auth code in clear: %+v, %v", found, err))
 }
 

@@ -22,7 +22,12 @@ func (r *Reporter) checkKeepers(state *fsm.State, out *report) {
 		}
 	}
 	if voters < 3 && !r.Dev {
-		out.add(finding.FewKeepers.About(finding.Cluster, "%d voting keepers: the loss of one stops all changes", voters))
+		few := finding.FewKeepers.About(finding.Cluster, "%d voting keepers: the loss of one stops all changes", voters)
+		if voters == 1 && len(state.Nodes()) == 1 && len(state.Groups()) == 0 { // a tunnel server on one host, which more keepers would not save
+			few.Severity, few.Text = api.SeverityNote, "one keeper and one node serve the tunnels, so they depend on both"
+			few = few.Advise("To survive the loss of a host, run three keepers and a second node.")
+		}
+		out.add(few)
 	}
 }
 

@@ -1,0 +1,67 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// prompted calls itself for each text that a prompt shows.
+type prompted func(text string)
+
+func (p prompted) Write(text []byte) (int, error) { p(string(text)); return len(text), nil }
+
+func TestAskSecret(t *testing.T) {
+	for keys, want := range map[string]error{"abcx\x7f\r": nil, "abc\x03": io.EOF, "": os.ErrDeadlineExceeded} {
+		keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { keyboard.Close() })
+		fd := int(keyboard.Fd())
+		number, err := unix.IoctlGetUint32(fd, unix.TIOCGPTN)
+		if err := errors.Join(err, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0)); err != nil {
+			t.Fatal(err)
+		}
+		echoes := func() bool {
+			state, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+			return err == nil && state.Lflag&unix.ECHO != 0
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		secret, err := askSecret(ctx, fmt.Sprint("/dev/pts/", number), prompted(func(text string) {
+			if strings.Contains(text, "a") || echoes() {
+				t.Errorf("the terminal shows what is typed: %q", text)
+			}
+			if keys == "" {
+				cancel()
+			} else if text == "Code: " {
+				fmt.Fprint(keyboard, keys)
+			}
+		}), "Code: ")
+		if cancel(); !errors.Is(err, want) || err == nil && secret != "abc" || !echoes() {
+			t.Errorf("%q gives %q and %v; the terminal echoes again: %t", keys, secret, err, echoes())
+		}
+	}
+}
+
+func TestAuthCodeAsPeopleGiveIt(t *testing.T) {
+	home := t.TempDir()
+	if err := os.WriteFile(filepath.Join(home, "home.code"), []byte("abcdefgh234567ab \n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	a := new(app)
+	a.streams.LookupEnv = func(name string) (string, bool) { return home, name == homeVariable }
+	if _, code, err := a.targetTunnel("48151623", "${file:~/home.code}", true); code != "ABCDEFGH234567AB" || err != nil {
+		t.Errorf("%q, %v", code, err)
+	}
+	if _, err := connectCode(t.Context(), a, "48151623", ""); exitOf(err) != ExitUsage {
+		t.Errorf("without a terminal: %v", err)
+	}
+}
