@@ -67,7 +67,9 @@ func switchTable(t *text, switches []api.Switch) {
 		blackout := ""
 		if s.BlackoutMS > 0 {
 			blackout = view.Millis(s.BlackoutMS)
-			if s.Kind == api.KindFailover { // the record does not say when the primary failed
+			if s.OutageMS > 0 {
+				blackout = view.Outage(&s)
+			} else if s.Kind == api.KindFailover { // the record does not say when the primary failed
 				blackout += " + detection"
 			}
 		}

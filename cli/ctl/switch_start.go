@@ -198,6 +198,7 @@ func (a *app) switchEnd(record *api.Switch) error {
 		t.Line("")
 		if record.State == stateDone {
 			t.Marked(good, "%s", verdict(record))
+			choiceText(t, record)
 			warnOfLoss(t, record)
 		} else {
 			t.Marked(bad, "Not done: the primary of %s did not move by this switch; it was %s.", record.HostGroup, place(record.FromIndex, record.From))
@@ -270,7 +271,7 @@ func (a *app) showSteps(record *api.Switch, shown int) (int, error) {
 	}
 	t := newText(out, color)
 	if shown == 0 {
-		t.Line("switch %s of %s: %s → %s", record.ID, record.HostGroup, place(record.FromIndex, record.From), place(record.ToIndex, record.To))
+		t.Line("switch %s of %s: %s → %s", record.ID, record.HostGroup, place(record.FromIndex, record.From), destination(record))
 	}
 	for i := shown; i < len(record.Steps); i++ {
 		step := record.Steps[i]

@@ -42,7 +42,7 @@ func why(s *api.Switch) string {
 
 // verdict returns the outcome of a switch in one sentence.
 func verdict(s *api.Switch) string {
-	from, to := place(s.FromIndex, s.From), place(s.ToIndex, s.To)
+	from, to := place(s.FromIndex, s.From), destination(s)
 	switch {
 	case s.Open:
 		text := fmt.Sprintf("In progress (%s): the primary of %s moves from %s to %s.", s.State, s.HostGroup, from, to)
@@ -50,6 +50,8 @@ func verdict(s *api.Switch) string {
 			text += " " + s.Progress + "."
 		}
 		return text
+	case s.State == stateDone && s.OutageMS > 0:
+		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; the whole outage lasted %s.", s.HostGroup, from, to, view.Millis(s.TotalMS), view.Outage(s))
 	case s.State == stateDone && s.BlackoutMS > 0 && s.Kind == api.KindFailover:
 		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; clients also waited from the failure until the request.",
 			s.HostGroup, from, to, view.Millis(s.TotalMS))
@@ -61,6 +63,21 @@ func verdict(s *api.Switch) string {
 		return fmt.Sprintf("Superseded: the primary of %s was given to %s, but that was lost before it took writes; %s.", s.HostGroup, to, strings.TrimSuffix(s.Error, "."))
 	}
 	return fmt.Sprintf("Not done (%s): %s. The primary of %s did not move by this switch: it was %s.", s.State, strings.TrimSuffix(why(s), "."), s.HostGroup, from)
+}
+
+// destination names the new primary, unless a failover has yet to choose it.
+func destination(s *api.Switch) string {
+	if s.Provisional {
+		return "the best replica, chosen once all have stopped receiving"
+	}
+	return place(s.ToIndex, s.To)
+}
+
+// choiceText says why the keepers chose a failover's new primary.
+func choiceText(t *text, s *api.Switch) {
+	if s.Choice != "" {
+		t.Line("The keepers chose %s: %s.", place(s.ToIndex, s.To), s.Choice)
+	}
 }
 
 // place is an index with its address.
@@ -78,12 +95,15 @@ func switchText(t *text, s *api.Switch) {
 		style = stateCell(s).style
 	}
 	t.Marked(style, "%s", plainWords(verdict(s)))
+	choiceText(t, s)
 	storyText(t, s)
 	t.Line("")
 	blackout := ""
 	if s.BlackoutMS > 0 {
 		blackout = view.Millis(s.BlackoutMS) + " without writes, from stopping to recovering"
-		if s.Kind == api.KindFailover {
+		if s.OutageMS > 0 {
+			blackout += "; " + view.Outage(s) + " since the old primary last answered"
+		} else if s.Kind == api.KindFailover {
 			blackout += "; the outage also includes the detection and the vote"
 		}
 	}
@@ -98,7 +118,7 @@ func switchText(t *text, s *api.Switch) {
 	}
 	t.Fields("switch", s.ID, "group", s.HostGroup, "cluster", s.Cluster,
 		"kind", s.Kind, "requested by", s.RequestedBy, "reason", s.Reason,
-		"from", place(s.FromIndex, s.From), "to", place(s.ToIndex, s.To),
+		"from", place(s.FromIndex, s.From), "to", destination(s),
 		"generation", fmt.Sprint(s.Generation), "supersedes", s.Supersedes, "policy", s.Policy, "state", s.State,
 		"old primary", fenced, "may be lost", s.MayBeLost,
 		"took", view.Millis(s.TotalMS), "blackout", blackout, "acknowledged", ackText(s))

@@ -116,16 +116,17 @@ type actor struct {
 	prepared uint64
 	serverID string
 
-	listen    string // of an agent
-	dead      bool   // an agent's server
-	receiving bool
-	zone      string
-	lag       int64 // ms
-	received  string
-	applied   string
-	failing   bool              // a proxy's probes of db0
-	noLogin   map[string]string // datasources that a proxy cannot log in to
-	users     *api.UserLogins   // of a proxy
+	listen      string // of an agent
+	dead        bool   // an agent's server
+	receiving   bool
+	zone        string
+	lag         int64 // ms
+	received    string
+	applied     string
+	failing     bool // a proxy's probes of db0
+	unreachedMS int64
+	noLogin     map[string]string // datasources that a proxy cannot log in to
+	users       *api.UserLogins   // of a proxy
 
 	says    func(*api.AgentHeartbeatRequest) // what else an agent's heartbeat says
 	stamps  map[string]api.Stamp             // that a proxy has seen

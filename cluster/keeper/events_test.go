@@ -84,6 +84,9 @@ func TestEventsSurviveTheLeader(t *testing.T) {
 		f.event(api.LeaderTransfer, fsm.EventOK)
 
 		leader := f.leader()
+		eventually(t, "the event of the election", func() bool {
+			return strings.HasPrefix(f.event("LeaderElected", fsm.EventOK).Subject, "member="+leader.name+" term=")
+		})
 		follower := f.members[slices.IndexFunc(f.members, func(m *member) bool { return m != leader })]
 		eventually(t, "the follower has the log", func() bool { return follower.node.State().FeatureLevel() >= fsm.EventLevel })
 		client := f.client(api.HelloRequest{Role: api.RoleClient, ID: "app"}, nil)

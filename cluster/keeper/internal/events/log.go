@@ -2,6 +2,7 @@ package events
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
@@ -40,8 +41,19 @@ func (l *Log) Handlers() wire.Handlers {
 	}
 }
 
-// Lead implements [feature.Feature]. The background work is in Run, because followers have some too.
-func (l *Log) Lead(context.Context, uint64) {}
+// Lead implements [feature.Feature]. It records the election. The background work is in Run, because followers have some too.
+// The event is routine, so that a night of repeated elections cannot displace the operators' changes.
+func (l *Log) Lead(ctx context.Context, term uint64) {
+	if !l.started() {
+		return
+	}
+	elected := fsm.Event{Time: l.env.Now().UnixNano(), Outcome: fsm.EventOK, Count: 1, Cause: fsm.Cause{
+		Kind: fsm.EventRoutine, Role: fsm.RoleZero, Proved: true, Request: "LeaderElected", Subject: fmt.Sprintf("%s term=%d", pair("member", l.env.Name()), term),
+	}}
+	if switching(l.store.State()) || l.write(ctx, []fsm.Event{elected}) != nil {
+		l.backlog.put(elected)
+	}
+}
 
 func (l *Log) started() bool { return l.store.State().FeatureLevel() >= fsm.EventLevel }
 

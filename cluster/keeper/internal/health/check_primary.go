@@ -25,12 +25,13 @@ func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report)
 	if outage.Runs {
 		condition = "unusable"
 	}
-	since := r.Env.Now().Add(-outage.Length).UTC().Format(time.RFC3339)
+	began := r.Env.Now().Add(-outage.Length).UTC().Truncate(time.Second)
+	since := began.Format(time.RFC3339)
 	if !outage.Dated {
 		since += " or earlier"
 	}
 	f := finding.PrimaryDown.About(g.Name, "host group %s takes no writes: its primary %s has been %s since %s: %s", g.Name, primary, condition, since, outage.Why)
-	f.Group = g.Name
+	f.Group, f.Since, f.OrEarlier = g.Name, began, !outage.Dated
 	f = r.withFailover(state, g, f)
 	last := state.Switch(g.LastSwitch)
 	if left := g.CooldownLeft(r.Env.Now().UnixNano()); left > 0 && g.OpenSwitch == "" && last != nil && last.Kind == fsm.KindFailover {

@@ -75,6 +75,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.withholdRebuilds()
 	out.list = weighApart(state, out.list)
 	finding.Sort(out.list)
+	r.onsets.date(out.list, r.Env.Now())
 	return out.list
 }
 

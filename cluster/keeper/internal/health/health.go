@@ -1,8 +1,6 @@
 package health
 
 import (
-	"context"
-
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
@@ -112,11 +110,14 @@ type Notifier interface {
 	Failing() map[string]string
 }
 
-// Reporter answers an operator's questions. It has no state. On a follower it lacks the heartbeats, and shows less.
-type Reporter struct{ Needs }
+// Reporter answers an operator's questions. On a follower it lacks the heartbeats, and shows less.
+type Reporter struct {
+	Needs
+	onsets onsets
+}
 
 // New returns a Reporter.
-func New(needs Needs) *Reporter { return &Reporter{needs} }
+func New(needs Needs) *Reporter { return &Reporter{Needs: needs} }
 
 // Handlers implements feature.Feature.
 func (r *Reporter) Handlers() wire.Handlers {
@@ -129,8 +130,5 @@ func (r *Reporter) Handlers() wire.Handlers {
 		api.SwitchShow:  rpc.Handle(r.switchShow, []string{"id"}),
 	}
 }
-
-// Lead implements feature.Feature. Every view is made on request.
-func (*Reporter) Lead(context.Context, uint64) {}
 
 func (r *Reporter) leading() bool { return r.Env.Leads() == nil }

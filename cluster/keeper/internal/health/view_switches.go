@@ -2,6 +2,7 @@ package health
 
 import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -29,6 +30,12 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 	}
 	if stopped != 0 && recovered != 0 {
 		view.BlackoutMS = milliseconds(recovered - stopped)
+	}
+	if since, dated := switching.DownSince(state, s); !since.IsZero() && recovered != 0 && s.Committed() {
+		view.OutageMS, view.OutageAtLeast = max(milliseconds(recovered-since.UnixNano()), view.BlackoutMS), !dated
+	}
+	if s.Any {
+		view.Provisional, view.Choice = s.IsOpen() && !s.Committed(), switching.Choice(s)
 	}
 	view.TotalMS = milliseconds(s.Steps[len(s.Steps)-1].Time - s.Steps[0].Time)
 	for _, c := range s.Checks {

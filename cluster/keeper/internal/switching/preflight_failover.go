@@ -15,6 +15,7 @@ import (
 
 const (
 	ruleGone     = "the primary is gone"
+	ruleDeclared = "an operator treats the primary as lost" // instead of ruleGone, if the evidence does not support that
 	ruleReplicas = "every recorded replica can be asked"
 	ruleReceived = "nothing that was received is missing"
 	ruleMember   = "the candidate is a recorded replica"
@@ -63,6 +64,12 @@ func (d *driver) checkGone(state *fsm.State, s *fsm.Switch) fsm.Check {
 	check := fsm.Check{Rule: ruleGone, OK: ok, Input: why}
 	if s.ByOperator {
 		check.OK, check.Detail = true, "an operator asked for it"
+		if !ok {
+			check.Rule = ruleDeclared
+		}
+	}
+	if outage, down := d.survey.Outage(state, g); down && check.OK {
+		check.Detail = sentences(check.Detail, outage.note(d.Env.Now()))
 	}
 	return check
 }

@@ -1,0 +1,56 @@
+package health
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// lookEvery is how often the leader runs the checks while nobody asks, so that a finding has its start before anybody reads it.
+const lookEvery = 10 * time.Second
+
+// onsets remembers when this leader first saw each finding.
+type onsets struct {
+	mu    sync.Mutex
+	led   time.Time // start of the term; zero on a follower
+	first map[identity]time.Time
+}
+
+// Lead implements feature.Feature. It dates the findings.
+func (r *Reporter) Lead(ctx context.Context, _ uint64) {
+	r.onsets.reset(r.Env.Now())
+	defer r.onsets.reset(time.Time{})
+	for wait.Sleep(ctx, lookEvery) {
+		r.Findings()
+	}
+}
+
+func (o *onsets) reset(led time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.led, o.first = led, nil
+}
+
+// date gives a start to each finding that has none, and forgets those that have cleared.
+// What a leader finds by its first look may be older than its term.
+func (o *onsets) date(list []api.Finding, now time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.led.IsZero() {
+		return
+	}
+	first := make(map[identity]time.Time, len(list))
+	for i, f := range list {
+		at, seen := o.first[identityOf(f)]
+		if !seen {
+			at = now
+		}
+		if first[identityOf(f)] = at; f.Since.IsZero() {
+			list[i].Since, list[i].OrEarlier = at.UTC().Truncate(time.Second), at.Sub(o.led) < 2*lookEvery
+		}
+	}
+	o.first = first
+}
