@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -28,6 +29,9 @@ const (
 
 // maxReason bounds a reason, in bytes.
 const maxReason = 512
+
+// actionWait covers what the keepers wait for before they answer: proxies that apply a version, or a replica that stops acknowledging.
+const actionWait = 20 * time.Second
 
 // plan is an action as it would run now.
 type plan struct {
@@ -51,6 +55,7 @@ type outcome struct{ next, notice string }
 var planners = map[string]func(*request, url.Values) (*plan, error){
 	"switch": planSwitch, "abort": planAbort, "ack": planAck, "maintenance": planMaintenance, "brake": planBrake,
 	"kill": planKill, "backup": planBackup, "cancel-clone": planCancelClone, "push": planPush, "rollback": planRollback,
+	"hands-off": planHandsOff,
 }
 
 // form is a plan on a page.
@@ -122,6 +127,10 @@ func act(w http.ResponseWriter, r *request) {
 		return
 	}
 	params := r.http.PostForm
+	if params.Has("revise") {
+		showEditor(w, r, params, nil)
+		return
+	}
 	if params.Has("preview") {
 		previewPush(w, r, params)
 		return
@@ -162,7 +171,7 @@ func (r *request) run(params url.Values) (outcome, error) {
 	case len(reason) > maxReason:
 		return back, api.Errorf(api.BadRequest, "the reason has %d bytes, and at most %d are allowed", len(reason), maxReason)
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.Timeout+pushWait)
+	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.Timeout+actionWait)
 	defer cancel()
 	done, err := p.do(ctx, r.session.Write, reason)
 	r.cfg.Logger.Info("action", "name", r.session.Name, "from", r.http.RemoteAddr, "command", finding.Zeroctl(p.words...).Shell, "error", explain(err))

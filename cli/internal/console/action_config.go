@@ -32,15 +32,21 @@ func loadEditor(r *request) (*editor, error) {
 
 // previewPush shows what a push would do. If the text cannot be pushed, the editor returns with it and the errors.
 func previewPush(w http.ResponseWriter, r *request, params url.Values) {
-	p := page{Title: "Configuration", Section: "Configuration", Still: true}
 	push, err := planPush(r, params)
 	if err != nil {
-		p.Data = &editor{params.Get("cluster"), params.Get("base"), params.Get("content"), strings.Split(explain(err), "\n")}
-		r.render(w, http.StatusOK, "edit", p)
+		showEditor(w, r, params, strings.Split(explain(err), "\n"))
 		return
 	}
-	p.Data = r.form("push", params, push)
-	r.render(w, http.StatusOK, "act", p)
+	r.render(w, http.StatusOK, "act", configPage(r.form("push", params, push)))
+}
+
+// showEditor returns to the editor with the text of a form.
+func showEditor(w http.ResponseWriter, r *request, params url.Values, problems []string) {
+	r.render(w, http.StatusOK, "edit", configPage(&editor{params.Get("cluster"), params.Get("base"), params.Get("content"), problems}))
+}
+
+func configPage(data any) page {
+	return page{Title: "Configuration", Section: "Configuration", Still: true, Data: data}
 }
 
 func planPush(r *request, params url.Values) (*plan, error) {

@@ -39,6 +39,8 @@ func TestActions(t *testing.T) {
 		{"act?do=ack&id=orders-1", "switch ack orders-1", api.SwitchAck, api.SwitchRef{ID: "orders-1", Reason: "why"}},
 		{"act?do=maintenance&group=orders&to=on", "group maintenance orders on", api.GroupMaintenance,
 			api.GroupMaintenanceRequest{HostGroup: "orders", On: true, Reason: "why"}},
+		{handsOff + "&to=on&for=8h", "group hands-off orders 10.1.0.2:3306 on --for 8h --reason TEXT", api.GroupHandsOff,
+			api.GroupHandsOffRequest{HostGroup: "orders", Address: "10.1.0.2:3306", On: true, Reason: "why", ForMS: 8 * 3600_000}},
 		{"act?do=brake&to=on", "zeroctl brake on", api.BrakeSet, api.BrakeRequest{On: true, Reason: "why"}},
 		{"act?do=kill&cluster=prod&proxy=p1&id=1893452811&only=query", "proxy sessions kill 1893452811 --cluster prod --proxy p1 --query", api.ProxySessionKill,
 			api.ProxySessionKillRequest{Proxy: "prod/p1", ID: 1893452811, User: "reports", Query: true, Reason: "why"}},
@@ -122,7 +124,10 @@ func TestPush(t *testing.T) {
 	preview(strings.Replace(liveConfig, "prod", "test", 1)).says("cannot be published", "this cluster is prod")
 
 	next := strings.Replace(firstConfig, "10.1.0.3", "10.1.0.4", 1)
-	form := preview(next).says("Removes user reports", "Adds server 10.1.0.4:3306", "Takes 10.1.0.3:3306 out", "- - name: reports", "--expect 3.0.0").form("why")
+	form := preview(next).says("Removes user reports", "Adds server 10.1.0.4:3306", "Takes db3 out", "- - name: reports", "--expect 3.0.0").form("why")
+	form.Set("revise", "1")
+	b.post("act", form).says("Edit the configuration", "10.1.0.4:3306", "!name: reports")
+	form.Del("revise")
 	b.wrote()
 	b.get(b.post("act", form).is(http.StatusSeeOther).Header().Get("Location")).says("Version 4.0.0 is live. 1 proxy has applied it.")
 	b.wrote(written{"anna", api.ConfigPush, api.ConfigPushRequest{Content: next, Comment: "why", Expect: "3.0.0", WaitMS: 10000}})

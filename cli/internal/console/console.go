@@ -28,15 +28,16 @@ type Config struct {
 
 // Console is the handler of all pages, and the loops that feed them.
 type Console struct {
-	cfg      Config
-	handler  http.Handler
-	observer *observer
-	cache    *cache
-	samples  *samples
-	counter  *counter
-	archives *archives
-	sessions *sessions
-	runs     *runs
+	cfg       Config
+	handler   http.Handler
+	observer  *observer
+	cache     *cache
+	samples   *samples
+	counter   *counter
+	archives  *archives
+	sessions  *sessions
+	runs      *runs
+	templates templates
 }
 
 // New makes a console. It asks the keepers nothing before Serve.
@@ -49,6 +50,7 @@ func New(cfg Config) *Console {
 	}
 	c := &Console{cfg: cfg, cache: newCache(cfg.Now), samples: newSamples(), sessions: newSessions(cfg.Logins, cfg.Now), runs: newRuns()}
 	c.observer = newObserver(cfg, c.samples)
+	c.templates = newTemplates(c.observer.names)
 	c.counter = newCounter(cfg, c.observer, c.samples)
 	c.archives = newArchives(cfg, c.observer)
 	c.handler = c.guard(c.mux())
@@ -67,7 +69,7 @@ func (c *Console) Serve(ctx context.Context, l net.Listener) error {
 	server := &http.Server{
 		Handler: c.handler, ErrorLog: c.cfg.Logger.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
-		WriteTimeout: time.Minute + pushWait + 3*c.cfg.Timeout,
+		WriteTimeout: time.Minute + actionWait + 3*c.cfg.Timeout,
 	}
 	for _, loop := range []func(context.Context){c.observer.follow, c.observer.watch, c.observer.callRolls, c.counter.run, c.archives.run} {
 		loops.Go(func() { loop(ctx) })

@@ -186,15 +186,17 @@ func data[T any](r reply) (State, T) {
 
 // examples has queries for each route that needs any, or that shows more with them.
 var examples = map[string][][]string{
-	"group":   {{"name", "orders"}, {"name", "billing"}},
-	"charts":  {{"name", "orders"}},
-	"move":    {{"group", "orders"}, {"group", "orders", "to", "10.1.0.2:3306"}, {"group", "orders", "kind", "failover"}},
-	"switch":  {{"id", "orders-2"}, {"id", "orders-1"}, {"id", "users-1"}},
-	"queries": {{}, {"span", "recent", "group", "orders", "user", "reports"}},
-	"backups": {{}, {"group", "billing"}},
-	"config":  {{}, {"version", "2.0.0", "against", "3.0.0"}},
-	"host":    {{"name", "db1"}, {"name", "db1", "key", "system.uname"}},
-	"act":     {{"do", "ack", "id", "orders-1"}, {"do", "kill", "cluster", "prod", "proxy", "p1", "id", "1893452811"}, {"do", "maintenance", "group", "orders", "to", "on"}},
+	"group":         {{"name", "orders"}, {"name", "billing"}},
+	"server":        {{"address", "10.1.0.1:3306"}, {"address", "db2"}, {"address", "db3"}},
+	"server-charts": {{"address", "db2"}},
+	"charts":        {{"name", "orders"}},
+	"move":          {{"group", "orders"}, {"group", "orders", "to", "10.1.0.2:3306"}, {"group", "orders", "kind", "failover"}},
+	"switch":        {{"id", "orders-2"}, {"id", "orders-1"}, {"id", "users-1"}},
+	"queries":       {{}, {"span", "recent", "group", "orders", "user", "reports"}},
+	"backups":       {{}, {"group", "billing"}},
+	"config":        {{}, {"version", "2.0.0", "against", "3.0.0"}},
+	"host":          {{"name", "db1"}, {"name", "db1", "key", "system.uname"}},
+	"act":           {{"do", "ack", "id", "orders-1"}, {"do", "kill", "cluster", "prod", "proxy", "p1", "id", "1893452811"}, {"do", "maintenance", "group", "orders", "to", "on"}},
 }
 
 // addresses lists a route's examples below path. The names in them get mark.

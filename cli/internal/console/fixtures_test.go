@@ -221,6 +221,20 @@ func listsAt(now time.Time) map[string]any {
 			Proxies: []api.MonitorProxyView{{MonitorProxy: api.MonitorProxy{Name: "fra"}, Hosts: 2, Contact: api.MonitorContact{Seen: now, Version: "6.0.14"}}},
 			Items:   []api.MonitorItem{{ID: 1, Host: "db1", Key: "system.cpu.load", ValueType: "float", DelayS: 60}, {ID: 2, Host: "db1", Key: "system.uname", ValueType: "char"}},
 		},
+		api.TrustStatus: api.TrustStatusAnswer{
+			TrustSummary: api.TrustSummary{Mode: api.TrustMixed}, Authorities: []string{"5be1c0ffee5be1c0ffee"},
+			Identities: []api.Enrolment{
+				{Identity: api.Identity{Role: api.RoleOperator, Name: "old-ci"}, Revoked: then},
+				{Identity: api.Identity{Role: api.RoleAgent, Name: "db1", Datasource: "10.1.0.1:3306"}, Expires: now.Add(time.Hour)},
+				{Identity: api.Identity{Role: api.RoleViewer, Name: "wall"}, Expires: then},
+			},
+			Tokens:  []api.PendingToken{{Role: api.RoleProxy, Expires: now}},
+			Keepers: []api.KeeperTrust{{Name: "k1", Signs: true}, {Name: "k2", Error: "connection refused"}},
+			Plain:   api.PlainRule{Zabbix: true, Sections: []api.PlainSections{{From: "10.2.0.0/16", Prefixes: []string{"app/"}}}},
+			Obstacles: api.CloseObstacles{
+				Unenrolled: []api.Identity{{Role: api.RoleProxy, Name: "p3"}}, Callers: []api.PlainCaller{{From: "10.0.0.9", Last: then}}, Silent: []string{"k2"},
+			},
+		},
 		api.EventList: api.EventListAnswer{Started: true, Events: []api.Event{
 			{Cursor: "1-1", Time: then, Role: "operator", Name: "anna", Proved: true, From: "10.0.0.9:40112", Request: api.SwitchStart,
 				Subject: "hostGroup=orders toIndex=0", Outcome: "started", Detail: "kernel update", Count: 1},

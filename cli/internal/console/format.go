@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/cli/internal/view"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // absent stands for a value that is unknown.
@@ -24,6 +25,8 @@ var templateFuncs = template.FuncMap{
 	"prose":    prose,
 	"plural":   view.Count,
 	"kinds":    kindsOf,
+	"runbook":  runbook,
+	"outage":   func(s api.Switch) string { return view.Outage(&s) },
 	"clock":    clock,
 	"unixMS":   time.UnixMilli,
 	"number":   numeric(number),

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"sync"
@@ -50,6 +51,13 @@ type observer struct {
 	roll    Roll
 	rollAt  time.Time
 	rollOf  []api.Member
+	named   names // of the newest view
+}
+
+func (o *observer) names() names {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.named
 }
 
 func newObserver(cfg Config, s *samples) *observer {
@@ -78,6 +86,7 @@ func (o *observer) look(ctx context.Context) {
 		return
 	}
 	o.led, o.stale = timedView{view, asked, Keeper{Name: view.Leader.Name, Address: view.Leader.Address}}, timedView{}
+	o.named = namesOf(view.Agents)
 	if since(o.cfg.Now(), asked) > viewLife || !slices.Equal(view.Members, o.rollOf) {
 		o.viewNow.signal() // the read has waited for an election, so its time is unknown
 		o.rollNow.signal()
@@ -138,7 +147,7 @@ func (o *observer) callRoll(ctx context.Context) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.trouble() != nil {
-		o.stale = s
+		o.stale, o.named = s, namesOf(s.view.Agents)
 	}
 }
 
@@ -159,6 +168,22 @@ type State struct {
 	Keeper   string `json:"keeper,omitempty" doc:"the keeper that gave the data; absent if none has"`
 	AgeMS    *int64 `json:"ageMs,omitempty" doc:"age of the data; absent if it is unknown"`
 	Problem  string `json:"problem,omitempty" doc:"why the data is not live"`
+	NoLeader bool   `json:"noLeader,omitempty" doc:"keepers answer, but have no leader; writes stop, except in failsafe mode"`
+}
+
+// Alarm begins the title of a browser's tab. It is empty for a healthy fleet.
+func (s State) Alarm() string {
+	switch {
+	case s.NoLeader:
+		return "✖ No leader · "
+	case !s.Live:
+		return "? Unknown · "
+	case s.Critical > 0:
+		return fmt.Sprintf("✖ %d critical · ", s.Critical)
+	case s.Warnings > 0:
+		return "▲ " + view.Count(s.Warnings, "warning", "warnings") + " · "
+	}
+	return ""
 }
 
 // snapshot is what the console knows at one moment. Its parts are shared, and nobody changes them.
@@ -211,6 +236,7 @@ func (o *observer) snapshot() *snapshot {
 	if !seen.at.IsZero() {
 		s.AgeMS = new(since(now, seen.at).Milliseconds())
 	}
+	s.NoLeader = hasKind(s.findings, finding.NoLeader)
 	s.Critical, s.Warnings = view.Tally(s.findings)
 	if s.Live {
 		s.Verdict = view.Verdict(s.findings)

@@ -101,5 +101,5 @@ func loadCharts(r *request) (Charts, error) {
 		return Charts{}, err
 	}
 	r.counter.demand.show()
-	return Charts{r.samples.charts(g.Name, r.cfg.Now())}, nil
+	return Charts{r.samples.charts(g.Name, r.cfg.Now(), r.observer.names())}, nil
 }

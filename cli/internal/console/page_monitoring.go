@@ -103,5 +103,5 @@ func chartOf(key string, values []api.HistoryValue) Chart {
 		}
 		times, numbers = append(times, v.Clock), append(numbers, point)
 	}
-	return Chart{ID: "item", Times: times, Series: []Series{{key, numbers}}}
+	return Chart{ID: "item", Times: times, Series: []Series{{Name: key, Values: numbers}}}
 }

@@ -82,7 +82,7 @@ func TestMarkupStaysText(t *testing.T) {
 
 func TestFleetAndGroup(t *testing.T) {
 	b := newBench(t, newFake(6))
-	b.get(home).says("Fleet healthy", "6 of 6 OK", "18 of 18 up", "orders OK 10.1.0.1:3306 db1", "9,612", "Read-only")
+	b.get(home).says("Fleet healthy", "6 of 6 OK", "18 of 18 up", "orders OK db1 10.1.0.1:3306", "9,612", "Read-only")
 	b.get("./?q=10.1.1.").says("billing", "!orders")
 	b.get("group?name=orders").says("An automatic failover would work now.", "acknowledges", "fra-b")
 	b.get("group?name=nothing").is(http.StatusNotFound)
@@ -197,7 +197,7 @@ func TestUnreadableIsNotEmpty(t *testing.T) {
 	for request, target := range map[string]string{
 		api.SwitchList: "switches", api.ProxyDigests: "queries", api.ProxySessions: "queries", api.TaskList: "backups", "storage": "backups",
 		api.ConfigList: "config", api.TransferList: "tunnels", api.TunnelClientList: "tunnels", api.ServiceList: "tunnels",
-		api.ListenerList: "tunnels", api.MonitorList: "monitoring", api.HistoryRead: "host?name=db1", api.EventList: "events",
+		api.ListenerList: "tunnels", api.MonitorList: "monitoring", api.HistoryRead: "host?name=db1", api.EventList: "events", api.TrustStatus: "trust",
 	} {
 		f := newFake(2)
 		f.broken[request] = errors.New("a broken wire")
@@ -243,7 +243,7 @@ func TestManyGroups(t *testing.T) {
 	f.spoil()
 	b := newBench(t, f)
 	b.get(home).says("254 of 256 OK", "orders Critical", "254 groups without a finding", "sessions-255")
-	b.get("./?q=sessions-255").says("sessions-255 OK 10.1.255.1:3306")
+	b.get("./?q=sessions-255").says("sessions-255 OK db766 10.1.255.1:3306")
 }
 
 // BenchmarkFleetPage renders 256 groups. In the worst case each has a finding and a row.
@@ -302,7 +302,7 @@ func TestOtherPages(t *testing.T) {
 	b := newBench(t, newFake(6))
 	b.get("switch?id=orders-2").says("No acknowledged write is missing", "37 ms at most", "pager switch/done ok")
 	b.get("switch?id=orders-1").says("has all that any replica had received", "p1 yes 3", "Acknowledge")
-	b.get("switches").says("failover 10.1.0.2:3306 → 10.1.0.1:3306 37 ms + detection", "switchover 10.1.0.2:3306 → 10.1.0.1:3306 37 ms 2026")
+	b.get("switches").says("failover db2 → db1 37 ms + detection", "switchover db2 → db1 37 ms 2026")
 	_, s := data[Switch](b.get("api/v1/switch?id=orders-2"))
 	if held := keep(s.Timeline, func(s Step) bool { return s.Held }); held[0].State != "stopping" || held[len(held)-1].State != "recovering" || s.LengthMS != 92 {
 		t.Errorf("the timeline is %+v", s)
@@ -348,7 +348,7 @@ func TestServe(t *testing.T) {
 	shows(home, "Fleet healthy")
 	f.with(func() { f.move(2) })
 	f.changes <- struct{}{}
-	shows(home, "orders OK 10.1.0.3:3306")
+	shows(home, "orders OK db3 10.1.0.3:3306")
 	shows("backups", "restore test passed")
 	shows("queries", "UPDATE stock")
 }

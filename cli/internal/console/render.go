@@ -23,16 +23,23 @@ var files embed.FS
 // ownHeader marks the console's answers, so that a page never takes a reverse proxy's error for news.
 const ownHeader = "Zero-Console"
 
-// templates has a set for each page: its own file, with layout.html and parts.html. Other commands of zeroctl never parse them.
-var templates = sync.OnceValue(func() map[string]*template.Template {
-	base := template.Must(template.New("").Funcs(templateFuncs).ParseFS(files, "templates/layout.html", "templates/parts.html"))
-	names, _ := fs.Glob(files, "templates/page_*.html") // the pattern is well formed
-	sets := map[string]*template.Template{}
-	for _, name := range names {
-		sets[strings.TrimSuffix(strings.TrimPrefix(name, "templates/page_"), ".html")] = template.Must(template.Must(base.Clone()).ParseFS(files, name))
+// templates has a set for each page: its own file, with layout.html and parts.html. A set is parsed at its first use.
+type templates map[string]func() *template.Template
+
+func newTemplates(known func() names) templates {
+	naming := template.FuncMap{
+		"name":  func(address string) string { return known().of(address) },
+		"named": func(text string) string { return known().in(text) },
+	}
+	paths, _ := fs.Glob(files, "templates/page_*.html") // the pattern is well formed
+	sets := templates{}
+	for _, file := range paths {
+		sets[strings.TrimSuffix(strings.TrimPrefix(file, "templates/page_"), ".html")] = sync.OnceValue(func() *template.Template {
+			return template.Must(template.New("").Funcs(templateFuncs).Funcs(naming).ParseFS(files, "templates/layout.html", "templates/parts.html", file))
+		})
 	}
 	return sets
-})
+}
 
 // page is what a template gets.
 type page struct {
@@ -47,6 +54,7 @@ type page struct {
 	Person   string // empty: nobody has logged in
 	Operator bool
 	Notice   string
+	Alarm    string // begins the title; the login page has none
 }
 
 // With is the page's address with another value of one parameter.
@@ -89,9 +97,11 @@ func (r *request) render(w http.ResponseWriter, status int, name string, p page)
 	default:
 		p.Notice = r.sessions.swapNotice(r.session, "")
 	}
-	p.State = r.currentState()
+	if p.State = r.currentState(); part == "layout" {
+		p.Alarm = p.State.Alarm()
+	}
 	var body bytes.Buffer
-	if err := templates()[name].ExecuteTemplate(&body, part, p); err != nil {
+	if err := r.templates[name]().ExecuteTemplate(&body, part, p); err != nil {
 		r.broken(w, err)
 		return
 	}

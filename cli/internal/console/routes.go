@@ -46,10 +46,11 @@ func loads[T any](load func(*request) (T, error)) loader {
 }
 
 var (
-	groupName   = param{"name", "the host group", true}
-	groupFilter = param{"group", "only this host group", false}
-	textFilter  = param{"q", "only rows with this text in a name or an address", false}
-	clusterName = param{"cluster", "the cluster; default: the first", false}
+	groupName     = param{"name", "the host group", true}
+	serverAddress = param{"address", "the server's address or name", true}
+	groupFilter   = param{"group", "only this host group", false}
+	textFilter    = param{"q", "only rows with this text in a name or an address", false}
+	clusterName   = param{"cluster", "the cluster; default: the first", false}
 )
 
 // routes is everything that the console shows. A test holds static/openapi.json to it.
@@ -58,6 +59,10 @@ var routes = []route{
 		params: []param{textFilter}},
 	{name: "group", page: "group", section: "Fleet", summary: "A host group's servers, and whether a failover would work", loader: loads(loadGroup),
 		params: []param{groupName}},
+	{name: "server", page: "server", section: "Fleet", summary: "One database server, with its maintenance, findings and history", loader: loads(loadServer),
+		params: []param{serverAddress}},
+	{name: "server-charts", summary: "A server's lag, connections and host load in the last 15 minutes", loader: loads(loadServerCharts),
+		params: []param{serverAddress}},
 	{name: "charts", summary: "A host group's lag, queries and held writes in the last 15 minutes", loader: loads(loadCharts),
 		params: []param{groupName}},
 	{name: "move", page: "move", section: "Switches", summary: "The checks of a switch; it starts nothing", loader: loads(loadMove), still: true,
@@ -85,6 +90,8 @@ var routes = []route{
 		params: []param{textFilter}},
 	{name: "host", page: "host", section: "Monitoring", summary: "A monitored host's items, and the values of one", loader: loads(loadHost),
 		params: []param{{"name", "the host", true}, {"key", "the item; default: the first", false}, {"span", "1h (the default), 6h, 24h or 7d", false}}},
+	{name: "trust", page: "trust", section: "Trust", summary: "The mTLS mode, identities, join tokens and callers without a certificate", loader: loads(loadTrust),
+		params: []param{textFilter}},
 	{name: "events", page: "events", section: "Events", summary: "The audit log, newest first", loader: loads(loadEvents),
 		params: []param{
 			{"subject", "only subjects that contain this text", false}, {"by", "only this name or role", false},
@@ -156,7 +163,7 @@ func (rt route) value(r *request) (any, error) {
 func (rt route) servePage(w http.ResponseWriter, r *request) {
 	p := page{Title: rt.section, Section: rt.section, Still: rt.still}
 	if len(rt.params) > 0 && rt.params[0].required {
-		p.Title = r.query.Get(rt.params[0].name)
+		p.Title = r.observer.names().of(r.query.Get(rt.params[0].name))
 	}
 	var err error
 	if p.Data, err = rt.value(r); err != nil {

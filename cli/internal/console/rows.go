@@ -62,6 +62,7 @@ type Server struct {
 	Position     string           `json:"position,omitempty"`
 	Connections  *int             `json:"connections,omitempty"`
 	Load         *float64         `json:"load,omitempty"`
+	Maintenance  *api.Hold        `json:"maintenance,omitempty" doc:"zero leaves its replication alone"`
 	Differences  []api.Difference `json:"differences,omitempty" doc:"from the primary, as clients would notice them"`
 }
 
@@ -128,7 +129,7 @@ func (m *rowMaker) group(g *api.Group) GroupRow {
 }
 
 func (m *rowMaker) server(g *api.Group, d api.GroupMember) Server {
-	s := Server{Index: d.Index, Address: d.Address, Primary: d.Index == g.Writable, Tone: toneUnknown, DelayS: d.DelayS}
+	s := Server{Index: d.Index, Address: d.Address, Primary: d.Index == g.Writable, Tone: toneUnknown, DelayS: d.DelayS, Maintenance: d.HandsOff}
 	a := cmp.Or(m.agents[d.Address], &api.Agent{AgeMS: -1})
 	s.Name, s.Zone, s.Version = a.ID, a.Zone, a.ServerVersion
 	switch {
@@ -177,6 +178,8 @@ func (m *rowMaker) duringOutage(s *Server) {
 // replication says whether a replica acknowledges the primary's commits.
 func (m *rowMaker) replication(g *api.Group, d api.GroupMember, s *Server) (acknowledges bool, words string) {
 	switch {
+	case d.HandsOff != nil:
+		return false, "in maintenance"
 	case d.Apart != "":
 		return false, "asynchronous: " + d.Apart
 	case d.Replica == "":

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -25,6 +26,7 @@ type Chart struct {
 // Series is one line of a chart.
 type Series struct {
 	Name   string     `json:"name"`
+	Label  string     `json:"label,omitempty" doc:"the name of the server whose address is in name"`
 	Values []*float64 `json:"values" doc:"one for each time; null where it is unknown"`
 }
 
@@ -63,11 +65,14 @@ func (t *track) at(second int64) *float64 {
 // groupTracks is the recent past of a host group.
 type groupTracks struct {
 	first                 int64
-	lag                   map[string]*track // by address
+	servers               map[string]*serverTracks // by address
 	held, queries, failed *track
 	primary               string
 	moves                 []int64
 }
+
+// serverTracks is the recent past of a server.
+type serverTracks struct{ lag, connections, load *track }
 
 // samples is the console's memory for charts. It begins with the console.
 type samples struct {
@@ -87,6 +92,12 @@ func (s *samples) addView(at time.Time, view *api.ClusterViewAnswer) {
 	if now-s.last == 2 { // views are a little more than a second apart
 		first--
 	}
+	running := make(map[string]*api.Agent, len(view.Agents))
+	for i, a := range view.Agents {
+		if a.Connected && a.Heard() && a.MySQL.Status == 1 {
+			running[a.Address] = &view.Agents[i]
+		}
+	}
 	groups := make(map[string]*groupTracks, len(view.Groups))
 	for _, g := range view.Groups {
 		t := s.groups[g.Name]
@@ -98,19 +109,24 @@ func (s *samples) addView(at time.Time, view *api.ClusterViewAnswer) {
 			held = max(held, *was)
 		}
 		t.held.put(first, now, held)
-		lags := make(map[string]*track, len(g.Datasources))
+		servers := make(map[string]*serverTracks, len(g.Datasources))
 		for _, d := range g.Datasources {
-			if lags[d.Address] = t.lag[d.Address]; lags[d.Address] == nil {
-				lags[d.Address] = newTrack(now)
+			own := t.servers[d.Address]
+			if own == nil {
+				own = &serverTracks{newTrack(now), newTrack(now), newTrack(now)}
 			}
-			if d.LagMS != nil {
-				lags[d.Address].put(first, now, float64(*d.LagMS)/1000)
+			if servers[d.Address] = own; d.LagMS != nil {
+				own.lag.put(first, now, float64(*d.LagMS)/1000)
+			}
+			if a := running[d.Address]; a != nil {
+				own.connections.put(first, now, float64(a.MySQL.Connected))
+				own.load.put(first, now, a.SystemInfo.LoadAvg.Avg1Min)
 			}
 		}
 		if t.primary != g.Primary {
 			t.moves = append(slices.DeleteFunc(t.moves, func(m int64) bool { return m <= now-chartSpan }), now)
 		}
-		t.lag, t.primary, groups[g.Name] = lags, g.Primary, t
+		t.servers, t.primary, groups[g.Name] = servers, g.Primary, t
 	}
 	s.groups, s.last = groups, now
 }
@@ -126,35 +142,56 @@ func (s *samples) addCounts(from, to time.Time, byGroup map[string]api.QueryFigu
 	}
 }
 
-// charts returns a group's lag, queries and held writes. They span at least a minute.
-func (s *samples) charts(group string, at time.Time) []Chart {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now, t := at.Unix(), s.groups[group]
-	if t == nil {
-		t = &groupTracks{first: now}
+// chartTimes are the seconds that charts show.
+type chartTimes []int64
+
+func (times chartTimes) series(name string, from *track) Series {
+	values := make([]*float64, len(times))
+	for i, second := range times {
+		values[i] = from.at(second)
 	}
-	var times []int64
+	return Series{Name: name, Values: values}
+}
+
+// past returns a group's tracks and their times, which span at least a minute. The caller holds mu.
+func (s *samples) past(group string, at time.Time) (t *groupTracks, times chartTimes) {
+	now := at.Unix()
+	t = cmp.Or(s.groups[group], &groupTracks{first: now})
 	for second := max(min(t.first, now-60), now-chartSpan+1); second <= now; second++ {
 		times = append(times, second)
 	}
-	series := func(name string, from *track) Series {
-		values := make([]*float64, len(times))
-		for i, second := range times {
-			values[i] = from.at(second)
-		}
-		return Series{name, values}
-	}
+	return t, times
+}
+
+// charts returns a group's lag, queries and held writes.
+func (s *samples) charts(group string, at time.Time, known names) []Chart {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t, times := s.past(group, at)
 	lags := []Series{}
-	for _, address := range slices.Sorted(maps.Keys(t.lag)) {
-		if lag := series(address, t.lag[address]); address != t.primary || slices.ContainsFunc(lag.Values, func(v *float64) bool { return v != nil }) {
+	for _, address := range slices.Sorted(maps.Keys(t.servers)) {
+		lag := times.series(address, t.servers[address].lag)
+		if lag.Label = known[address]; address != t.primary || slices.ContainsFunc(lag.Values, func(v *float64) bool { return v != nil }) {
 			lags = append(lags, lag)
 		}
 	}
 	moves := slices.Clone(t.moves)
 	return []Chart{
 		{"lag", "s", times, lags, moves},
-		{"queries", "/s", times, []Series{series("all", t.queries), series("failed", t.failed)}, moves},
-		{"held", "", times, []Series{series("held", t.held)}, moves},
+		{"queries", "/s", times, []Series{times.series("all", t.queries), times.series("failed", t.failed)}, moves},
+		{"held", "", times, []Series{times.series("held", t.held)}, moves},
+	}
+}
+
+// serverCharts returns a server's lag, connections and host load.
+func (s *samples) serverCharts(group, address string, at time.Time) []Chart {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t, times := s.past(group, at)
+	own, moves := cmp.Or(t.servers[address], &serverTracks{}), slices.Clone(t.moves)
+	return []Chart{
+		{"lag", "s", times, []Series{times.series("lag", own.lag)}, moves},
+		{"connections", "", times, []Series{times.series("connections", own.connections)}, moves},
+		{"load", "", times, []Series{times.series("load", own.load)}, moves},
 	}
 }

@@ -39,6 +39,7 @@ func TestNight(t *testing.T) {
 		play func(*tab)
 	}{
 		{"a backup", s.backup}, {"a push", s.push}, {"a switch under load", s.switchUnderLoad}, {"a kill", s.kill}, {"the other pages", s.otherPages},
+		{"a server's maintenance", s.serverMaintenance},
 		{"a killed primary", s.killedPrimary}, {"a rollback", s.rollback}, {"a lost quorum", s.lostQuorum}, {"a console that hangs", s.hangingConsole},
 	} {
 		if !t.Run(act.name, func(t *testing.T) { act.play(&tab{T: t, ctx: p.ctx, base: p.base}) }) {
@@ -57,6 +58,7 @@ func (s *scene) backup(p *tab) {
 func (s *scene) push(p *tab) {
 	p.open("config").click("#edit").has("#yaml").judge("edit")
 	eval[bool](p, `yaml.value = yaml.value.replace("auto_failover: false", "auto_failover: true"), true`)
+	p.click("#preview").click("#revise").until(`window.yaml?.value.includes("auto_failover: true")`)
 	p.click("#preview").shows("auto_failover: true", "Turns automatic failover on for orders.", "zeroctl config push").judge("push").confirm("fail over automatically")
 	p.shows("is live. 2 proxies have applied it.", "fail over automatically", "oncall").judge("configuration")
 	p.open(groupPage).shows(works)
@@ -124,6 +126,7 @@ func (s *scene) otherPages(p *tab) {
 	p.open("tunnels").shows("metrics listening", "office online", "n1 online", "health").judge("tunnels")
 	p.open("monitoring").shows("zero-group-orders").judge("monitoring").click(`a[href*="zero-agent"]`)
 	p.click(`.picks a[href*="zero.agent.connections"]`).has(`[data-charts*="connections"]`).has("#values td").judge("item")
+	p.open("trust").shows("mTLS is required.", "oncall operator valid").judge("trust").judgeDarkPhone("trust")
 	p.open("switches").shows("orders-1").judge("switches")
 	p.open("events").shows("ConfigPush", "ProxySessionKill").judge("events")
 	if p.open("backups?group=orders").has(".range-bar .range"); *long {
@@ -135,6 +138,13 @@ func (s *scene) otherPages(p *tab) {
 	p.judge("group").photographTop("console-topology.png", "#topology").judgeDarkPhone("group")
 }
 
+func (s *scene) serverMaintenance(p *tab) {
+	p.open(groupPage).click(".replicas a.named").shows("Replica of orders", "Semi-sync acknowledges", "orders-1").judge("server")
+	p.click("#hands-off").shows("zeroctl group hands-off orders " + s.Servers[0].Addr() + " on").confirm("new disks")
+	p.shows("Semi-sync in maintenance", "oncall began it", "new disks").judgeDarkPhone("server")
+	p.click("#hands-on").confirm("").shows("has ended.", "Semi-sync acknowledges", "Fleet healthy")
+}
+
 func (s *scene) killedPrimary(p *tab) {
 	p.open(groupPage).shows(works)
 	must(p.T, s.Servers[1].Kill())
@@ -143,7 +153,8 @@ func (s *scene) killedPrimary(p *tab) {
 		p.Errorf("the dead server is still the primary")
 	}
 	s.agrees(p, "critical")
-	p.judge("trouble").click(`#failover a`).has(`#outcome[data-state="done"]`).shows("p1 yes", "Check the group").judge("failover").judgeDarkPhone("failover")
+	p.has(".finding .since").until(`document.title.includes("critical")`)
+	p.judge("trouble").click(`#failover a`).has(`#outcome[data-state="done"]`).shows("p1 yes", "Whole outage", "The keepers chose", "Check the group").judge("failover").judgeDarkPhone("failover")
 	p.click("#ack").confirm("power supply").shows("oncall acknowledged it")
 	s.work.Stop()
 }
@@ -162,11 +173,14 @@ func (s *scene) lostQuorum(p *tab) {
 	leader, err := s.Fleet.Leader(p.Context())
 	must(p.T, err)
 	others := slices.DeleteFunc(slices.Clone(s.Keepers), func(k *fleet.Keeper) bool { return k == leader })
+	hidden := newTab(p.T, s.browser, s.base).open(groupPage).has("#state")
+	eval[bool](hidden, `Object.defineProperty(document, "hidden", {value: true}), true`)
 	must(p.T, leader.Kill())
 	must(p.T, others[0].Kill())
 	p.shows("State unknown", "Nobody can tell now whether a failover would work.", "s ago", s.Servers[1].Addr()).until(`!document.querySelector(".acknowledges, .node .ok")`)
 	s.agrees(p, "unknown")
-	p.open("").shows("no-leader", "unreachable").judge("no-leader").judgeDarkPhone("no-leader")
+	hidden.until(`document.title.includes("No leader")`).close()
+	p.open("").has(".verdict.critical").shows("writes stop", "no-leader", "unreachable").judge("no-leader").judgeDarkPhone("no-leader")
 	p.open("events").shows("State unknown", "SwitchStart")
 	p.open("move?group=orders").shows("needs a leading keeper")
 
@@ -178,12 +192,13 @@ func (s *scene) lostQuorum(p *tab) {
 	p.open("")
 	must(p.T, fleet.StartAll(p.Context(), leader, others[0]))
 	p.shows("Live from", "3 of 3 ready")
+	p.open("events").shows("LeaderElected")
 }
 
 func (s *scene) hangingConsole(p *tab) {
 	p.open(groupPage).has("#failover")
 	must(p.T, s.console.Pause(p.Context()))
-	p.shows("The console does not answer.").until(`!state.checkVisibility() && !failover.checkVisibility()`).audit("lost")
+	p.shows("The console does not answer.").until(`!state.checkVisibility() && !failover.checkVisibility()`).until(`document.title.includes("No answer")`).audit("lost")
 	must(p.T, s.console.Resume())
 	p.until("state.checkVisibility()")
 }

@@ -48,12 +48,12 @@
       axes: [
         {...axis, grid: {show: false}, size: 24, space: 80, values: (u, ticks, _, __, step) =>
           ticks.map(t => step >= 86400 ? time(t).slice(5, 10) : time(t).slice(11, step < 60 ? 19 : 16))},
-        {...axis, size: 48, values: (u, ticks) => ticks.map(v => chart.id === "held" && v % 1 ? null : compact.format(v) + unit)},
+        {...axis, size: 48, values: (u, ticks) => ticks.map(v => ["held", "connections"].includes(chart.id) && v % 1 ? null : compact.format(v) + unit)},
       ],
       series: [
         {value: (u, t) => t == null ? "" : time(t).slice(11, 19) + " UTC"},
         ...chart.series.map((s, i) => ({
-          label: s.name, stroke: colour(`--series-${i % 4 + 1}`), width: 1.6, dash: dashes[i % 4].map(d => d * devicePixelRatio),
+          label: s.label ?? s.name, stroke: colour(`--series-${i % 4 + 1}`), width: 1.6, dash: dashes[i % 4].map(d => d * devicePixelRatio),
           points: {show: u => item && u.data[0].length < 30, size: 4},
           // Without the pointer, the legend has the newest value of the last seconds.
           value: (u, v, series, at) => {
@@ -68,7 +68,7 @@
   }
 
   function draw(element, chart) {
-    const names = chart.series.map(s => s.name).join();
+    const names = chart.series.map(s => s.label ?? s.name).join();
     let u = plots.get(element);
     if (u?.names !== names) {
       u?.destroy();

@@ -6,8 +6,22 @@ const lostAfter = 3000;
 const live = document.getElementById("live");
 let heard = Date.now(), asked = heard, verdict = live?.querySelector(".verdict").textContent;
 
+// entitle puts the alarm of a state bar into the tab's title. Without a bar the console has not answered.
+function entitle(state) {
+  const title = (state?.dataset.alarm ?? "? No answer · ") + document.querySelector("title").dataset.page;
+  if (document.title !== title) document.title = title;
+}
+
+// A hidden tab asks only for the state bar, which costs the keepers nothing.
+async function entitleHidden() {
+  if (!document.hidden) return;
+  const bar = await fetch("pulse", {headers: {"HX-Request": "true"}, signal: AbortSignal.timeout(lostAfter)}).then(r => r.text()).catch(() => "");
+  entitle(new DOMParser().parseFromString(bar, "text/html").getElementById("state"));
+}
+
 function judge() {
   const silence = Math.abs(Date.now() - heard);
+  if (!document.hidden) entitle(silence > lostAfter ? null : document.getElementById("state"));
   document.documentElement.classList.toggle("lost", silence > lostAfter);
   if (silence > lostAfter) {
     document.getElementById("lost-for").textContent = silence < 120000 ? `${Math.floor(silence / 1000)} s` : `${Math.floor(silence / 60000)} min`;
@@ -16,7 +30,8 @@ function judge() {
 
 if (live) {
   setInterval(judge, 250);
-  // A hidden tab asks nothing, and asks at once when it returns.
+  setInterval(entitleHidden, 5000);
+  // A hidden tab does not refresh its page, and does so at once when it returns.
   document.addEventListener("htmx:before:request", event => document.hidden ? event.preventDefault() : asked = Date.now());
   document.addEventListener("visibilitychange", () => {
     judge();
