@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport/api"
@@ -22,8 +21,6 @@ const (
 	noIdentity = "none"
 	// unusedSuffix names the mark that "trust init" leaves beside the identity. It goes when the keepers first prove themselves.
 	unusedSuffix = ".unused"
-	// expiryNotice is how long before its expiry an identity warns.
-	expiryNotice = 30 * 24 * time.Hour
 )
 
 // identityFile returns the path of the identity, which need not exist.
@@ -53,7 +50,7 @@ func (a *app) loadIdentity() (holder *trust.Holder, path string, err error) {
 	if _, err := os.Lstat(path); err != nil && a.identity == "" {
 		return nil, "", nil
 	}
-	if holder, err = trust.Load(path); err != nil {
+	if holder, err = trust.Follow(path); err != nil {
 		return nil, "", badInput("the identity cannot be used: %w; name another with --identity, or call a fleet without mTLS with --identity %s", err, noIdentity)
 	}
 	if id, _ := holder.Identity(); !slices.Contains(callerRoles, id.Role) {
@@ -87,11 +84,15 @@ func (a *app) identify() error {
 
 func (a *app) warnOfExpiry(holder *trust.Holder) {
 	id, _ := holder.Identity()
-	expires := holder.Expires()
-	if left := expires.Sub(a.deps.Now()); expires.IsZero() || left > expiryNotice || left <= 0 {
+	alarm, now := holder.Alarm(), a.deps.Now()
+	if !alarm.Due(now) || !holder.Expires().After(now) {
 		return // the keepers' clock decides whether it has expired, and their refusal says so
 	}
-	a.warn(`the identity of %s %s expires at %s: run "zeroctl trust renew"`, id.Role, id.Name, minute(expires))
+	remedy := `run "zeroctl trust renew"`
+	if !holder.SignedByKeepers() {
+		remedy = "have your PKI issue a new one"
+	}
+	a.warn("the identity of %s %s expires at %s: %s", id.Role, id.Name, minute(alarm.Expires), remedy)
 }
 
 // warn prints a warning on stderr, in either output format.

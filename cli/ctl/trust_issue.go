@@ -239,6 +239,9 @@ func readPEM(in io.Reader, kind, maker string) (blocks [][]byte, err error) {
 	if len(data) > maxPEM {
 		return nil, badInput("the input has more than %s: want the output of %q", view.Size(maxPEM), maker)
 	}
+	if bytes.Contains(data, []byte("B\x00E\x00G\x00I\x00N")) {
+		return nil, badInput("the input is UTF-16, as Windows PowerShell's > writes it: save the output of %q as UTF-8", maker)
+	}
 	var clean []byte
 	for line := range bytes.Lines([]byte(conf.TrimBOM(string(data)))) {
 		clean = append(append(clean, bytes.TrimSpace(line)...), '\n')

@@ -93,20 +93,56 @@ the new one. While a rotation is unfinished, the command continues that one.`,
 }
 
 func (a *app) trustRenewCommand() *cobra.Command {
-	return &cobra.Command{
+	var ifDue bool
+	cmd := &cobra.Command{
 		Use: "renew", Short: "Renew your identity file: a new date, and the newest CA", Args: cobra.NoArgs,
 		Long:    "Rewrites the identity file of an operator, a viewer or a client. The key stays the same.",
 		Example: "  zeroctl trust renew\n  zeroctl --identity /etc/app/zero.pem trust renew",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if ifDue {
+				return renewIfDue(cmd.Context(), a)
+			}
 			result, err := a.renewIdentity(cmd.Context(), nil)
 			if err != nil {
 				return err
 			}
 			if len(a.network.Trust.Roster().Authorities) > 1 && a.output == formatTable {
-				a.note("The old CA may retire now. Replace each copy of this file, and restart the programs that have read it.")
+				a.note("The old CA may retire now. Replace each copy of this file, and restart your own programs that have read it.")
 			}
 			return a.answer(output{JSON: result, Text: func(t *text) { t.Line("%s is the identity of %s", result.File, result) }})
 		},
+	}
+	cmd.Flags().BoolVar(&ifDue, "if-due", false, "for a timer: renew only after half of the lifetime, or for a new CA")
+	return cmd
+}
+
+// renewIfDue prints nothing for people unless it has rewritten the file.
+func renewIfDue(ctx context.Context, a *app) error {
+	if err := a.needIdentity(); err != nil {
+		return err
+	}
+	path, err := a.identityFile()
+	if err != nil {
+		return err
+	}
+	holder, renewed := a.network.Trust, false
+	err = holder.RenewIfDue(ctx, a.deps.Now(), renewerOf(a), func(file []byte) error { renewed = true; return replaceSecret(path, file) })
+	if err != nil {
+		return err
+	}
+	id, _ := holder.Identity()
+	result := identityAnswer{Identity: id, Expires: holder.Expires(), File: path}
+	return a.answer(output{JSON: result, Text: func(t *text) {
+		if renewed {
+			t.Line("%s is the identity of %s", path, result)
+		}
+	}})
+}
+
+func renewerOf(a *app) trust.Renewer {
+	return func(ctx context.Context, r api.RenewRequest) (answer api.RenewAnswer, err error) {
+		err = a.read(ctx, api.TrustRenew, r, &answer) // a renewal may be repeated
+		return answer, err
 	}
 }
 
@@ -185,13 +221,9 @@ func (a *app) renewIdentity(ctx context.Context, current func(trusted []string) 
 		return identityAnswer{}, err
 	}
 	holder := a.network.Trust
-	ask := func(ctx context.Context, r api.RenewRequest) (answer api.RenewAnswer, err error) {
-		err = a.read(ctx, api.TrustRenew, r, &answer) // a renewal may be repeated
-		return answer, err
-	}
 	save := func(file []byte) error { return replaceSecret(path, file) }
 	for began := time.Now(); ; {
-		err := holder.Renew(ctx, ask, save)
+		err := holder.Renew(ctx, renewerOf(a), save)
 		var trusted []string
 		for _, der := range holder.Roster().Authorities {
 			trusted = append(trusted, trust.Hash(der))

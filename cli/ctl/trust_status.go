@@ -158,10 +158,20 @@ key that a daemon uses now. BY is the operator who issued the certificate or its
 				return err
 			}
 			list := slices.DeleteFunc(append([]api.Enrolment{}, s.Identities...), func(e api.Enrolment) bool { return !all && !e.Revoked.IsZero() })
-			return a.answer(output{JSON: map[string]any{"identities": list}, Text: func(t *text) {
+			whole := map[string]any{"identities": list}
+			if len(s.Barred) > 0 {
+				whole["barred"] = s.Barred
+			}
+			return a.answer(output{JSON: whole, Text: func(t *text) {
 				t.Table([]string{"ROLE", "NAME", "SCOPE", "KEY", "SINCE", "BY", "ROTATED", "STATE"}, each(list, func(e api.Enrolment) []any {
 					return []any{e.Role, e.Name, scopeText(e.Identity), shorten(e.Key), minute(e.Since), e.By, rotatedText(e), enrolmentState(e, a.deps.Now())}
 				}))
+				if len(s.Barred) > 0 {
+					t.Title("BARRED NAMES")
+					t.Table([]string{"ROLE", "NAME", "SCOPE"}, each(s.Barred, func(id api.Identity) []any {
+						return []any{id.Role, cmp.Or(id.Name, "(barred after the restored snapshot)"), scopeText(id)}
+					}))
+				}
 			}})
 		},
 	}
@@ -175,6 +185,14 @@ func enrolmentState(e api.Enrolment, now time.Time) cell {
 		return cell{"revoked " + minute(e.Revoked), weak}
 	case !e.Expires.IsZero() && !e.Expires.After(now):
 		return cell{"expired " + minute(e.Expires), bad}
+	case !e.Ends.IsZero() && !e.Ends.After(now) && e.Replaced:
+		return cell{"replaced, expired " + minute(e.Ends), weak}
+	case !e.Ends.IsZero() && !e.Ends.After(now):
+		return cell{"expired " + minute(e.Ends), bad}
+	case e.Replaced:
+		return cell{"replaced", weak}
+	case !e.Ends.IsZero():
+		return cell{"valid until " + minute(e.Ends), plain}
 	case e.RetiredCA:
 		return cell{"CA retired; refused unless renewed", bad}
 	case e.Expires.IsZero():

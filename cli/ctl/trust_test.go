@@ -107,6 +107,7 @@ func TestTrustIssueKeepsTheKeyWithItsOwner(t *testing.T) {
 		t.Errorf("a key has left its host:\n%s%s", f.stdin, answer)
 	}
 	accept(answer[:len(answer)-40]).is(t, ExitBadInput, "no whole CERTIFICATE")
+	accept("\xff\xfe"+strings.Join(strings.Split(answer, ""), "\x00")).is(t, ExitBadInput, "UTF-16")
 	accept(f.stdin).is(t, ExitBadInput, "holds a CERTIFICATE REQUEST")
 	accept("\ufeff  "+strings.ReplaceAll(answer, "\n", " \r\n  ")).is(t, ExitOK, "viewer alice of fleet shop")
 	accept(answer).is(t, ExitBadInput, "no key waits")
@@ -196,4 +197,14 @@ func TestTrustCommands(t *testing.T) {
 		fmt.Fprintf(&page, "%s%sexit %d\n\n", got.out, said, got.code)
 	}
 	golden(t, "table/trust.txt", page.String())
+}
+
+func TestARevocationSaysWhetherItLasts(t *testing.T) {
+	bob := []api.Identity{{Role: api.RoleOperator, Name: "bob"}}
+	f := found(t).with(t, map[string]handler{api.TrustRevoke: say(api.RevokeAnswer{Revoked: bob, Renewable: true})})
+	f.do("trust", "revoke", "operator", "bob").is(t, ExitOK, "again with --bar")
+	f.do("trust", "revoke", "operator", "bob", "--bar").is(t, ExitRefused, "too old")
+	f.with(t, map[string]handler{api.TrustRevoke: say(api.RevokeAnswer{Revoked: bob, Barred: true}), api.TrustStatus: say(api.TrustStatusAnswer{Barred: bob})})
+	f.do("trust", "revoke", "operator", "bob", "--bar").is(t, ExitOK, "trust unbar")
+	f.do("trust", "list").is(t, ExitOK, "BARRED")
 }

@@ -84,7 +84,7 @@ func (a *app) trustRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "revoke ROLE NAME", Short: "Revoke an identity, and end its connections",
 		Long: `Revokes every key of the name for good, and withdraws its unused token. The name is free
-afterwards, for a new key.`,
+afterwards, for a new key. Your own PKI may issue one by routine: --bar refuses those too.`,
 		Example: "  zeroctl trust revoke operator alice\n  zeroctl trust revoke agent db3",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Role, request.Name = args[0], args[1]
@@ -96,6 +96,12 @@ afterwards, for a new key.`,
 			var answer api.RevokeAnswer
 			if err := a.writeTrust(cmd.Context(), api.TrustRevoke, request, &answer); err != nil {
 				return err
+			}
+			if request.Bar && !answer.Barred {
+				return api.Errorf(api.UpgradeFirst, "the keys are revoked, but the keepers are too old to bar the name: upgrade them first")
+			}
+			if answer.Renewable {
+				a.warn("the next key that your PKI issues lets %s %s in again: to keep the name out, run this command again with --bar", request.Role, request.Name)
 			}
 			return a.answer(output{JSON: answer, Text: func(t *text) {
 				for _, id := range answer.Revoked {
@@ -111,6 +117,9 @@ afterwards, for a new key.`,
 				if len(answer.Revoked)+answer.Tokens == 0 {
 					t.Line("%s %s was revoked already", request.Role, request.Name)
 				}
+				if answer.Barred {
+					t.Line(`the name is barred: no new key admits it before "zeroctl trust unbar"`)
+				}
 				issuedText(t, request.Name, answer)
 			}})
 		},
@@ -118,8 +127,26 @@ afterwards, for a new key.`,
 	f := cmd.Flags()
 	f.StringVar(&request.Cluster, "cluster", "", "the proxy's cluster, if several have a proxy of this name")
 	f.StringVar(&request.Key, "key", "", "revoke only this key, as \"zeroctl trust list\" shows it")
+	f.BoolVar(&request.Bar, "bar", false, "also refuse every other key that your own PKI gives this name")
 	f.BoolVar(&request.Force, "force", false, "revoke even a primary's agent, the last proxy, a needed keeper or yourself")
 	return roleAndName(cmd, slices.Concat(daemonRoles, callerRoles, []string{api.RoleTunnel}), "")
+}
+
+func trustUnbarCommand(a *app) *cobra.Command {
+	var id api.Identity
+	cmd := &cobra.Command{
+		Use: "unbar ROLE NAME", Short: "Admit a barred name again; its revoked keys stay revoked",
+		Example: "  zeroctl trust unbar operator alice",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id.Role, id.Name = args[0], args[1]
+			if err := a.writeTrust(cmd.Context(), api.TrustAllow, api.AllowRequest{Unbar: &id}, nil); err != nil {
+				return err
+			}
+			return a.done(id.Role, id.Name, "unbarred")
+		},
+	}
+	cmd.Flags().StringVar(&id.Cluster, "cluster", "", "the proxy's cluster")
+	return roleAndName(cmd, slices.Concat(daemonRoles, callerRoles), "")
 }
 
 // issuedText lists what a revoked operator leaves behind.
@@ -129,7 +156,7 @@ func issuedText(t *text, operator string, answer api.RevokeAnswer) {
 	if len(rows) > 0 {
 		t.Title("STILL VALID")
 		t.Table([]string{"ROLE", "NAME", "SECRET"}, rows)
-		t.Line(`%s has issued these. Revoke each whose secret %s may have kept.`, operator, operator)
+		t.Line(`%s has issued these, directly or through other operators. Revoke each whose secret %s may have kept.`, operator, operator)
 	}
 }
 

@@ -135,6 +135,7 @@ func (n *ownNode) run(ctx context.Context, files *relay.Files) error {
 	}
 	defer keepers.Close()
 	rows := directory.New(keepers, log.Named("directory"))
+	rows.DropWhile(network.Revoked)
 	tunnels, err := node.New(node.Config{
 		ID: own.Name, Address: cmp.Or(n.node.advertise, n.listeners[0].Addr().String()), Dir: dir, Version: daemon.Version,
 		Trust: network.Trust, Directory: rows, Visitors: n.node.visitors.Config(), Files: files, Logger: log,

@@ -257,7 +257,8 @@ func (o *options) recertify(out *printer) error {
 	}
 	if ca != "" {
 		out.line("trust", "this keeper has a new key, signed by the CA %.12s; the other keepers need that CA's join file, or a token", ca)
-		out.line("if", "zeroctl trust rotate-ca has retired that CA, delete %s, and give every keeper the newest join file", link.TrustDir(o.data))
+		out.line("if", "zeroctl trust rotate-ca has retired that CA, run zerokeeper trust reset, and give every keeper the newest join file")
+		out.line("tokens", tokensWithdrawn)
 	}
 	return nil
 }

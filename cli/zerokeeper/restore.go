@@ -11,6 +11,8 @@ import (
 	"github.com/zerokeeper/zero/transport/trust"
 )
 
+const tokensWithdrawn = "unused tokens and the first join files of proxies and agents are withdrawn: zeroctl trust token makes new ones"
+
 // restoreCommand makes the data directory of a new group from a saved snapshot.
 func (o *options) restoreCommand() *cobra.Command {
 	var (
@@ -62,6 +64,7 @@ older than a rotation of the CA.`,
 				out.line("trust", "fleet %s is %s: before its start, each keeper needs the keepers' join file", roster.Fleet, roster.Mode)
 				out.line("or", "if the CA was rotated, the join file that rotate-ca wrote, or a saved ca.key in %s", link.TrustDir(o.data))
 				out.line("ca", "%.12s; if a later rotation has retired it, restore again with --forget-trust", trust.Hash(roster.Authorities[len(roster.Authorities)-1]))
+				out.line("tokens", tokensWithdrawn)
 			} else if forget {
 				out.line("trust", "forgotten: the fleet is open until its keepers have the newest join file, a saved ca.key, or the files of a new zeroctl trust init")
 			}

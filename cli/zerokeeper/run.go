@@ -82,7 +82,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	}
 	member := o.caller(env)
 	member.Admitted = func() bool { return node.Status().Recorded }
-	stopTrust, err := o.network.KeepTrust(ctx, member)
+	stopTrust, err := o.network.Itself(o.advertise, port.Addr()).KeepTrust(ctx, member)
 	if err != nil {
 		return errors.Join(err, node.Close(ctx))
 	}

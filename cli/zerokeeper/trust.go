@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cluster"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/trust"
@@ -53,9 +54,20 @@ it and zeroctl trust revoke ends it. Other keys of that name stay valid.`,
 		},
 	}
 	operator.Flags().StringVar(&out, "out", "", "new `file` for the identity (default: standard output)")
-	cmd := &cobra.Command{Use: "trust", Short: "Use the CA key in a keeper's data directory", Args: cobra.NoArgs}
-	cmd.AddCommand(operator)
+	cmd := &cobra.Command{Use: "trust", Short: "Use the CA key or the identity in a keeper's data directory", Args: cobra.NoArgs}
+	cmd.AddCommand(operator, link.ResetCommand(&o.data, notRunning))
 	return cmd
+}
+
+// notRunning fails while a keeper has the directory open. A missing or damaged log is no obstacle.
+func notRunning(dir string) error {
+	switch offline, err := cluster.OpenOffline(dir, false, nil); {
+	case err == nil:
+		return offline.Close()
+	case errors.Is(err, cluster.ErrInUse):
+		return err
+	}
+	return nil
 }
 
 func (o *options) issueOperator(name string) (*trust.Holder, error) {

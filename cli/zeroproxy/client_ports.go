@@ -20,12 +20,13 @@ import (
 // doorLook is the pause between two looks at stop_service.
 const doorLook = 250 * time.Millisecond
 
-// clientPorts opens and closes the ports for MySQL clients: at a start, in a reload, and for stop_service.
+// clientPorts opens and closes the ports for MySQL clients: at a start, in a reload, for stop_service, and at a revocation.
 type clientPorts struct {
-	log    hclog.Logger
-	proxy  *proxy.Proxy
-	server *mysql.Server
-	listen func(context.Context) ([]net.Listener, error)
+	log     hclog.Logger
+	proxy   *proxy.Proxy
+	server  *mysql.Server
+	revoked func() error
+	listen  func(context.Context) ([]net.Listener, error)
 
 	listeners []net.Listener // nil: closed
 	accepting sync.WaitGroup
@@ -44,6 +45,7 @@ func (d *clientPorts) part(ctx context.Context, succeeds bool) handover.Part {
 					d.log.Error("the data directory lags behind this process", "error", err)
 				}
 			}
+			d.closeIfRevoked()
 			d.accept(ctx)
 			watching, cancel := context.WithCancel(ctx)
 			var running sync.WaitGroup
@@ -101,10 +103,24 @@ func (d *clientPorts) shut() {
 	d.close()
 }
 
-// watch follows stop_service until ctx ends. The ports serve until serving ends.
+// closeIfRevoked ends all service of a revoked proxy, which would otherwise read from a primary that may have moved.
+func (d *clientPorts) closeIfRevoked() (revoked bool) {
+	err := d.revoked()
+	if err != nil && d.listeners != nil {
+		d.log.Error("this proxy is revoked: closing the MySQL port and its sessions", "reason", err)
+		d.close()
+		d.server.Dismiss()
+		for _, g := range d.proxy.Groups() { // an open transaction would go on reading
+			d.server.CloseGroup(g.Name)
+		}
+	}
+	return err != nil
+}
+
+// watch follows revocations and stop_service until ctx ends. The ports serve until serving ends.
 func (d *clientPorts) watch(ctx, serving context.Context) {
 	for failed := false; wait.Sleep(ctx, doorLook); {
-		switch closed := d.proxy.PortClosed(); {
+		switch closed := d.closeIfRevoked() || d.proxy.PortClosed(); {
 		case closed && d.listeners != nil:
 			d.log.Warn("stop_service: closing the MySQL port and its sessions")
 			d.close()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -35,6 +36,7 @@ type frames struct {
 	keepers   *transport.Client // not the MySQL side's, whose heartbeats must never wait behind logins
 	directory *directory.Directory
 	saved     string // the file of the directory's services
+	saves     bool   // that file is in use
 	targets   *traffic.Targets
 	traffic   *traffic.Proxy
 	node      *node.Node
@@ -51,7 +53,7 @@ func relayFiles(files int) int { return max(files-files/10-64, files/4) }
 
 // openFrames opens the frame ports. The caller must then call serve.
 func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int) (_ *frames, err error) {
-	f := &frames{log: env.Log, saved: filepath.Join(o.data, "services.json"), succeeds: o.process.Succeeds()}
+	f := &frames{log: env.Log, saved: filepath.Join(o.data, "services.json"), saves: o.frames.savedServices, succeeds: o.process.Succeeds()}
 	f.owned, f.accepting = make(chan struct{}), make(chan struct{})
 	defer func() {
 		if err != nil {
@@ -74,6 +76,7 @@ func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int)
 		return nil, err
 	}
 	f.directory = directory.New(f.keepers, env.Log.Named("directory"))
+	f.directory.DropWhile(o.network.Revoked)
 	if f.node, err = node.New(node.Config{
 		ID: o.name, Address: advertised, Dir: o.data, Version: daemon.Version, EnrolKey: o.frames.enrolKey, RegisterRate: o.frames.registerRate,
 		Trust: o.network.Trust, RegisterAnybody: o.frames.registerAnybody, Visitors: o.frames.visitors.Config(),
@@ -158,7 +161,14 @@ func (f *frames) start(live context.Context, running *sync.WaitGroup) {
 	saving, cancel := context.WithCancel(live)
 	saved := make(chan struct{})
 	f.release = func() { cancel(); <-saved }
-	running.Go(func() { defer close(saved); f.directory.KeepServices(saving, f.saved) })
+	running.Go(func() {
+		defer close(saved)
+		if f.saves {
+			f.directory.KeepServices(saving, f.saved)
+		} else if err := os.Remove(f.saved); err != nil && !errors.Is(err, os.ErrNotExist) {
+			f.log.Warn("the saved services stay on disk, and would count again with --saved-services", "error", err)
+		}
+	})
 	running.Go(func() { f.node.Run(live) })
 	for began := time.Now(); f.succeeds && !f.node.Registered() && time.Since(began) < registerWait; {
 		wait.Sleep(live, 2*time.Millisecond)

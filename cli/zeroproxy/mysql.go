@@ -69,7 +69,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 		}
 	})
 	running.Go(func() { p.Run(linked, client) })
-	ports := &clientPorts{log: env.Log, proxy: p, server: server, listen: o.listen, listeners: listeners}
+	ports := &clientPorts{log: env.Log, proxy: p, server: server, revoked: o.network.Revoked, listen: o.listen, listeners: listeners}
 	o.process.Add(ports.part(linked, o.process.Succeeds()))
 	env.Log.Info("serving", "name", o.name, "cluster", o.cluster, "mysql", listeners[0].Addr(), "http", env.HTTPAddr, "max-clients", clients)
 	err = o.serve(ctx, env)

@@ -34,6 +34,7 @@ type Directory struct {
 	log     hclog.Logger
 	writes  chan struct{} // one token for each write in flight
 	fetched atomic.Pointer[time.Time]
+	revoked func() error // nil: never
 
 	syncMu    sync.Mutex
 	next      *round             // what callers of Sync wait for; nil: nobody waits
@@ -57,9 +58,15 @@ func New(keepers *transport.Client, log hclog.Logger) *Directory {
 	return d
 }
 
+// DropWhile makes the directory empty while revoked returns an error. A revoked node would never learn of a revoked token. Call it before Run.
+func (d *Directory) DropWhile(revoked func() error) { d.revoked = revoked }
+
 // Run follows the leader until ctx ends.
 func (d *Directory) Run(ctx context.Context) {
-	for failing := false; ctx.Err() == nil; {
+	for first, failing := true, false; ctx.Err() == nil; first = false {
+		if (first || failing) && d.revoked != nil && d.revoked() != nil {
+			d.Apply(&api.DirectoryUpdate{Full: true}) // at position zero, so the next fetch brings all rows
+		}
 		pause := time.After(fetchPace)
 		switch err := d.follow(ctx); {
 		case errors.Is(err, context.Canceled):

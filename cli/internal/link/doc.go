@@ -21,6 +21,9 @@
 //
 //	joined     the digest of the join secret that gave the identity
 //	tls-only   empty; the daemon began with a join file and an empty data directory
+//	revoked    a keeper's word that the identity is revoked, until a keeper accepts the daemon again
+//
+// Beside that directory, trust.closed says that the fleet requires mTLS. It is empty, or holds an api.Roster in JSON.
 //
 // Tunnel clients and nodes dial on their own, because they have their own TLS, identities and socket options.
 // The ports for other software are not links: MySQL, HTTP, gRPC and Zabbix.

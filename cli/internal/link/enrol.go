@@ -34,7 +34,8 @@ const (
 	redialEnrol = 100 * time.Millisecond
 )
 
-var errNoIdentity = errors.New("the fleet uses certificates: give the keeper the join file of `zeroctl trust init`, a token, or a saved ca.key")
+var errNoIdentity = errors.New("the fleet uses certificates: give the daemon a token, or a keeper the join file of `zeroctl trust init` or a saved ca.key; " +
+	"if the fleet has given up mTLS, stop the daemon and run its command `trust reset --open`")
 
 // followJoinFile gets an identity whenever the daemon needs one and the join file can give it, until ctx ends.
 func (n Network) followJoinFile(ctx context.Context, c Caller) {
@@ -48,7 +49,7 @@ func (n Network) followJoinFile(ctx context.Context, c Caller) {
 		switch j := n.readJoinFile(); {
 		case j == nil:
 			if _, enrolled := n.Trust.Identity(); !enrolled && n.Trust.Mode() != api.TrustOpen {
-				m.warn("this keeper has no identity, and the others refuse it", errNoIdentity, "file", m.joinFile)
+				m.warn("this daemon has no identity, and the others refuse it", errNoIdentity, "file", m.joinFile)
 			}
 		case j.Authority() != nil:
 			n.found(j)
@@ -201,6 +202,9 @@ func (n Network) enrol(ctx context.Context, c Caller, j *trust.Join) error {
 	body := api.EnrolRequest{Secret: j.Secret(), Request: request, Claim: n.member.claim}
 	// The keepers answer a repeated request for the same key, so a lost answer is harmless.
 	if err := rpc.Call(ctx, client.Query, api.TrustEnrol, nil, body, &answer); err != nil {
+		if code, _ := api.CodeOf(err); code == api.Revoked { // the key was enrolled, the answer lost, and the key revoked
+			n.Trust.DropRequest()
+		}
 		return err
 	}
 	if err := n.Trust.Install(answer.Certificate, answer.Roster); err != nil {
@@ -214,8 +218,8 @@ func (n Network) enrol(ctx context.Context, c Caller, j *trust.Join) error {
 func (n Network) mayMove(conn *tls.Conn, j *trust.Join) error {
 	keeper, err := trust.Under(new(conn.ConnectionState()), j.Hash())
 	if own, enrolled := n.Trust.Identity(); err == nil && enrolled && n.Trust.Roster().Version > 0 && own.Fleet != keeper.Fleet {
-		return api.Errorf(api.ForeignIdentity, "this daemon is of the fleet %s, and the join file of %s: to move the daemon, stop it, and remove %s",
-			own.Fleet, keeper.Fleet, n.member.dir)
+		return api.Errorf(api.ForeignIdentity, "this daemon is of the fleet %s, and the join file of %s: to move the daemon, stop it, and run its command `trust reset`",
+			own.Fleet, keeper.Fleet)
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"maps"
 	"net"
 
 	"github.com/zerokeeper/zero/transport"
@@ -34,6 +35,18 @@ func (n Network) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return d.Conn, err
 }
 
+// Itself returns a Network that reaches the program's own advertised address at its port. A host behind NAT may have no route to that address.
+func (n Network) Itself(advertised string, port net.Addr) Network {
+	local := *port.(*net.TCPAddr)
+	if local.IP.IsUnspecified() {
+		local.IP = net.IPv4(127, 0, 0, 1)
+	}
+	relays := map[string]string{advertised: local.String()}
+	maps.Copy(relays, n.Relays)
+	n.Relays = relays
+	return n
+}
+
 // dialPlain connects with bare TCP. proves is that of resolve.Dialer.
 func (n Network) dialPlain(ctx context.Context, address string, proves bool) (transport.Dialled, error) {
 	conn, route, err := resolve.Dialer{Proves: proves}.Dial(ctx, "tcp", cmp.Or(n.Relays[address], address))
@@ -52,6 +65,7 @@ func (n Network) DialFramePort(ctx context.Context, address string) (*net.TCPCon
 // SecureFramePort starts TLS on a connection of DialFramePort, and checks that a node of the fleet answers.
 // It shows no certificate, because a service knows its clients by their tokens.
 func (n Network) SecureFramePort(ctx context.Context, conn *net.TCPConn) (*tls.Conn, error) {
+	n.Trust.Reread()
 	config := n.Trust.ClientTLS(api.RoleNode)
 	config.NextProtos = []string{serviceALPN}
 	secure := tls.Client(relay.Direct(conn), config)

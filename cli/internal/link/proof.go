@@ -64,6 +64,7 @@ func (n Network) fallsBack() bool { return n.member != nil && n.Trust.Mode() == 
 
 // dialProved never gives a plain connection.
 func (n Network) dialProved(ctx context.Context, address, wantRole string) (transport.Dialled, error) {
+	n.Trust.Reread()
 	own, _ := n.Trust.Identity()
 	conn, err := n.Dial(ctx, address)
 	if err != nil {

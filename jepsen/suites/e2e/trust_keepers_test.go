@@ -184,12 +184,15 @@ func (s *trusting) restoredWithoutCA(t *testing.T, ctx context.Context) {
 	s.found(t, "cid")
 	succeeds(t, s.Keepers()[0].Start(ctx))
 	eventually(t, ctx, settled, "the node says what it needs", func(context.Context) error {
-		if len(grep(t, s.Fleet, regexp.MustCompile(`cannot enrol.*stop it, and remove`))) == 0 {
+		if len(grep(t, s.Fleet, regexp.MustCompile(`cannot enrol.*stop it, and run its command .trust reset`))) == 0 {
 			return fmt.Errorf("its log ends with %s", s.node.LogTail(3))
 		}
 		return nil
 	})
-	succeeds(t, s.node.Kill(), os.RemoveAll(filepath.Join(dataOf(s.node.Proc), "trust")), s.node.Start(ctx))
+	has(t, "a running keeper's reset", run(t, ctx, s.Fleet, "zerokeeper", "trust", "reset", "--data", dataOf(s.Keepers()[0].Proc)).Stderr, "another process")
+	succeeds(t, s.node.Kill())
+	has(t, "zeroproxy trust reset", run(t, ctx, s.Fleet, "zeroproxy", "trust", "reset", "--data", dataOf(s.node.Proc)).Stdout, "the former identity")
+	succeeds(t, s.node.Start(ctx))
 	s.reaches(t, ctx, "cid", api.TrustMixed)
 	s.must(t, ctx, "cid", "section", "get", "before", "the restore")
 }
