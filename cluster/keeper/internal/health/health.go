@@ -113,7 +113,8 @@ type Notifier interface {
 // Reporter answers an operator's questions. On a follower it lacks the heartbeats, and shows less.
 type Reporter struct {
 	Needs
-	onsets onsets
+	proxied proxiedUsers
+	onsets  onsets
 }
 
 // New returns a Reporter.
