@@ -91,7 +91,7 @@ func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hol
 	order := route.Order{Address: choice.Address(), Key: s.replicaSettings().key, Since: s.splitting.began, Limit: replicaLimit,
 		Open: func() (*backend.Conn, route.Reason) { return s.openReplica(ctx, choice) }}
 	if s.group.Pool.Max > 0 { // clients share connections
-		order.Since, order.Limit = 0, s.group.Pool.Max
+		order.Since, order.Limit = order.Since.Add(-route.SharedLogin), s.group.Pool.Max
 	}
 	order.Since = max(order.Since, choice.DefaultsSince())
 	c, why := router.Conns.Take(order)

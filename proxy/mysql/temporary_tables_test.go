@@ -11,19 +11,19 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
-// manualsProcedure returns the CREATE PROCEDURE of the manual.
-func manualsProcedure(t *testing.T) string {
+// initsProcedure returns the procedure that zeroagent init installs. This layer may not import the agent's.
+func initsProcedure(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/proxy/applications.md")
+	source, err := os.ReadFile("../../agent/mysql/internal/core/init_checks.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, text, _ := strings.Cut(string(page), "DELIMITER //\n")
-	text, _, found := strings.Cut(text, "//\n")
+	_, text, _ := strings.Cut(string(source), "tablesProcedure = `")
+	text, _, found := strings.Cut(text, "`")
 	if !found {
-		t.Fatal("the page has no procedure")
+		t.Fatal("the file has no procedure")
 	}
-	return text
+	return "CREATE PROCEDURE zero_checks.temporary_tables() SQL SECURITY DEFINER " + text
 }
 
 func TestMySQLDroppedTemporaryTables(t *testing.T) { TestDroppedTemporaryTables(t) }
@@ -35,7 +35,7 @@ func TestDroppedTemporaryTables(t *testing.T) {
 	const create, drop = "CREATE TEMPORARY TABLE w (n INT)", "DROP TEMPORARY TABLE IF EXISTS w"
 	for _, s := range []*mariadb{a, b} {
 		s.exec(t, "CREATE USER plain IDENTIFIED BY 'app-password'; GRANT ALL ON shop.* TO plain; SET GLOBAL binlog_format='ROW'; CREATE DATABASE zero_checks")
-		s.exec(t, manualsProcedure(t))
+		s.exec(t, initsProcedure(t))
 		for name, body := range map[string]string{
 			"scratch": create + "; " + drop, "leaves": drop + "; " + create, "drops": drop, "idles": "DO 1", "renames": "ALTER TABLE w RENAME v",
 			"swallows": "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; " + create + "; DROP TEMPORARY TABLE missing",
@@ -90,6 +90,18 @@ func TestDroppedTemporaryTables(t *testing.T) {
 	for _, tt := range cases {
 		t.Run("with it/"+tt.script, func(t *testing.T) { play(t, tt.script, tt.gone) })
 	}
+	t.Run("a dry run counts", func(t *testing.T) {
+		p := newProxy(t, a.addr)
+		p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main"})
+		for _, script := range []string{create, create, create + "|" + drop, "CALL leaves()", "SET @a=NOW()"} {
+			c, _ := logInWith(t, p.addr, func(l *backend.Login) { l.Database = "shop" })
+			c.play(strings.Split(script, "|"), nil)
+		}
+		patiently(t, "two sessions would close, and one might", func() bool {
+			reasons, unexamined := p.Unmovable(t.Context(), "main")
+			return len(reasons) == 1 && reasons["it has temporary tables"] == 2 && unexamined == 1
+		})
+	})
 	t.Run("no trace", func(t *testing.T) {
 		c, _ := logInWith(t, a.addr)
 		c.must("SET autocommit=0")

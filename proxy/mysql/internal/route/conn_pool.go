@@ -15,6 +15,9 @@ import (
 const (
 	// maxAge ends the reuse of a connection, which keeps the privileges and the server's defaults of its login.
 	maxAge = time.Minute
+	// SharedLogin is how much older than a pooled session its connection may be. A REVOKE holds for clients that log in that
+	// much later, and short sessions cost each connection one login in that time.
+	SharedLogin = time.Second
 	// maxSpare is the number of unused connections to one server above which a new connection replaces one.
 	maxSpare = 32
 	// refusalPause is how long a refused login is not tried again.

@@ -150,6 +150,7 @@ func (p *poller) connect() error {
 		if err == nil {
 			p.filters = mysqlFilters
 		}
+		p.generation.router.unreadFilters.Store(p.address, err != nil)
 	}
 	return nil
 }

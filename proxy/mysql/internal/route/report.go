@@ -59,3 +59,13 @@ func (g *generation) objection(list *List, s *api.ReadServer) string {
 	}
 	return "it is not recorded, and no recorded replica can vouch for its rows"
 }
+
+// UnreadFilters lists the read servers whose replication filters the group's account could not read.
+func (r *Router) UnreadFilters(list *List) (addresses []string) {
+	for _, s := range list.Servers {
+		if unread, _ := r.unreadFilters.Load(s.Address); unread == true && s.Weight > 0 && s.Unfit == "" {
+			addresses = append(addresses, s.Address)
+		}
+	}
+	return addresses
+}

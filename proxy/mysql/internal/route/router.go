@@ -57,9 +57,10 @@ type Router struct {
 	generation atomic.Pointer[generation]
 	mu         sync.Mutex // replaces generation
 
-	questions atomic.Uint64
-	onPrimary [reasons]atomic.Uint64
-	served    sync.Map // *atomic.Uint64 by address
+	questions     atomic.Uint64
+	onPrimary     [reasons]atomic.Uint64
+	served        sync.Map // *atomic.Uint64 by address
+	unreadFilters sync.Map // bool by address: the last login to that MySQL replica could not read its filters
 }
 
 // New returns a router without connections.

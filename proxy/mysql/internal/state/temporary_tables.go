@@ -10,7 +10,7 @@ import (
 )
 
 // A server counts a session's attempts to create and drop temporary tables, which does not say whether one is left.
-// It knows that only in a check that needs a privilege, so the proxy calls the procedure of docs/proxy/applications.md.
+// It knows that only in a check that needs a privilege, so the proxy calls a procedure that zeroagent init installs.
 
 const (
 	tablesCheck = "CALL zero_checks.temporary_tables()"
