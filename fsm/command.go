@@ -95,6 +95,11 @@ const (
 	typeRotateKeys        Type = 197
 	typeAddAuthority      Type = 198
 	typeRetireAuthorities Type = 199
+
+	typePutSecret    Type = 210
+	typeDeleteSecret Type = 211
+	typeInviteHosts  Type = 212
+	typeJoinHost     Type = 213
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -150,6 +155,7 @@ func init() {
 	)
 	enter(12, (*SetShutdown)(nil))
 	enter(14, (*CheckAuthCode)(nil))
+	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))
 }
 
 // enter puts commands of one level into the table.

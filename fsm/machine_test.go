@@ -98,6 +98,7 @@ var chapters = []struct {
 	{"testdata/level14-timeouts.golden", itemTimeouts},
 	{"testdata/level15-stops.golden", cleanStops},
 	{"testdata/level15-clones.golden", clonesAlone},
+	{"testdata/level15-secrets.golden", secretsAndHosts},
 }
 
 // story is a run through every command.

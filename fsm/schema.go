@@ -34,6 +34,7 @@ const (
 	tableTrust       = "trust"
 	tableCredentials = "credentials"
 	tableJoinTokens  = "join tokens"
+	tableSecrets     = "secrets"
 
 	tableMonitorProxies = "monitor proxies"
 	tableMonitorHosts   = "monitor hosts"
@@ -90,6 +91,7 @@ var tables = []table{
 	{28, tableTrust, func() any { return new(Trust) }, func(any) []byte { return []byte{0} }},
 	{29, tableCredentials, func() any { return new(Credential) }, func(r any) []byte { return key(r.(*Credential).Key) }},
 	{30, tableJoinTokens, func() any { return new(JoinToken) }, func(r any) []byte { return key(r.(*JoinToken).Digest) }},
+	{31, tableSecrets, func() any { return new(Secret) }, func(r any) []byte { return key(r.(*Secret).Name) }},
 }
 
 // Names of the secondary indexes.

@@ -22,6 +22,8 @@ type JoinToken struct {
 	UsedBy     string // a key
 	Obsolete   bool   // it was made before the newest CA came, and ends with the old ones
 	By         string // the operator who made it; empty for a first join file
+
+	Hosts uint32 `level:"15"` // how many more hosts an invitation admits
 }
 
 // Usable reports whether the token can enrol a key at that time.
@@ -61,7 +63,7 @@ func (t *txn) addJoinToken(j *JoinToken) *Refusal {
 // endRoleSecrets lets the secrets of the first join files expire at that time at the latest.
 func (t *txn) endRoleSecrets(at int64) {
 	for _, j := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
-		if j.Name == "" && j.Expires > at {
+		if j.Name == "" && j.Hosts == 0 && j.Expires > at {
 			ended := *j
 			ended.Expires = at
 			t.put(tableJoinTokens, &ended)

@@ -59,6 +59,8 @@ type ClientConfig struct {
 	DialPeer func(ctx context.Context, address string) (Dialled, error)
 	// PlainHello replaces Hello on a connection without TLS, for a role that older keepers do not serve. It may be nil.
 	PlainHello *api.HelloRequest
+	// Members returns the addresses of all keepers as the caller last learnt them, which the client tries besides Endpoints. It may be nil.
+	Members func() []string
 }
 
 // Validate refuses a client without endpoints, endpoints without a port and
@@ -139,6 +141,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	c := &Client{cfg: cfg.withDefaults()}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.guide = newGuide(c.cfg.Endpoints, c.cfg.GreyTime)
+	c.guide.members = c.cfg.Members
 	c.pool = &pool{client: c, entries: make(map[string]*pooled)}
 	return c, nil
 }

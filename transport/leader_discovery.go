@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 // costs only time.
 type guide struct {
 	endpoints []string
+	members   func() []string // may be nil
 	greyTime  time.Duration
 
 	mu     sync.Mutex
@@ -37,9 +39,10 @@ func (g *guide) pick(now time.Time) string {
 		return g.leader.Address
 	}
 	best := ""
-	for range g.endpoints {
-		e := g.endpoints[g.next]
-		g.next = (g.next + 1) % len(g.endpoints)
+	all := g.addresses(!slices.ContainsFunc(g.endpoints, func(e string) bool { return !g.isGrey(e, now) }))
+	for range all {
+		e := all[g.next%len(all)]
+		g.next = (g.next + 1) % len(all)
 		if !g.isGrey(e, now) {
 			return e
 		}
@@ -48,6 +51,23 @@ func (g *guide) pick(now time.Time) string {
 		}
 	}
 	return best
+}
+
+// addresses returns the endpoints, and then the other members. As many endpoints as members are probably the same keepers under
+// other names. The members' own addresses may then be out of reach, so they count only when the endpoints have failed.
+func (g *guide) addresses(failed bool) []string {
+	all := slices.Clip(g.endpoints)
+	if g.members == nil {
+		return all
+	}
+	if members := g.members(); failed || len(members) > len(all) {
+		for _, m := range members {
+			if !slices.Contains(all, m) {
+				all = append(all, m)
+			}
+		}
+	}
+	return all
 }
 
 func (g *guide) isGrey(address string, now time.Time) bool {

@@ -25,7 +25,8 @@ func (c *Client) Watch(ctx context.Context, r api.WatchRequest, each func(api.Wa
 	pause := wait.Backoff{Min: c.cfg.BackoffMin, Max: c.cfg.BackoffMax}
 	for next := rand.IntN(len(c.cfg.Endpoints)); ; {
 		w.begun = false
-		err := w.attempt(ctx, c.cfg.Endpoints[next%len(c.cfg.Endpoints)])
+		all := c.guide.addresses(true)
+		err := w.attempt(ctx, all[next%len(all)])
 		switch {
 		case w.failed != nil:
 			return w.failed

@@ -11,6 +11,8 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
+	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cli/internal/secrets"
 	"github.com/zerokeeper/zero/proxy"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -30,9 +32,18 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if o.cluster == "" {
 		return o.runWithoutMySQL(ctx, env)
 	}
+	// Open already reads the stored configuration's passwords, so this link cannot wait for the proxy's own Hello.
+	keepers, err := o.network.Keepers(link.Caller{
+		Keepers: o.keepers, Hello: api.HelloRequest{Role: api.RoleProxy, ID: o.name, Cluster: o.cluster, Address: o.advertise, Incarnation: "secrets"},
+	})
+	if err != nil {
+		return err
+	}
+	defer keepers.Close()
+	passwords := &secrets.Files{DataDir: o.data, Keepers: keepers.Query, ReadFile: daemon.ReadSecretFile, Log: env.Log.Named("secrets")}
 	p, err := proxy.Open(proxy.Config{
 		ID: o.name, Cluster: o.cluster, Address: o.advertise, DataDir: o.data, Version: daemon.Version, Dev: o.dev, Logger: env.Log.Named("proxy"),
-		ReadSecretFile: daemon.ReadSecretFile, RehearseEvery: o.rehearse, Locked: true, Successor: o.process.Succeeds(),
+		ReadSecretFile: passwords.Read, RehearseEvery: o.rehearse, Locked: true, Successor: o.process.Succeeds(),
 	})
 	if err != nil {
 		return final(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rewind"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/roster"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rotation"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/secrets"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -36,6 +37,7 @@ type components struct {
 	rehearsal *rehearsal.Runner
 	rotation  *rotation.Rotator
 	roster    *roster.Registrar
+	secrets   *secrets.Store
 	listeners *listeners.Registry
 	health    *health.Reporter
 }
@@ -59,20 +61,25 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
 	r.rotation = rotation.New(env)
+	r.secrets = secrets.New(env)
+	r.roster.ReadSecret = r.secrets.Read
+	ofKeys := func(state *fsm.State) []api.Finding {
+		return append(r.rotation.Findings(state), r.secrets.Findings()...)
+	}
 	// A finding must last two leases before hooks get it. By then a new leader knows which agents are really silent.
 	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.Findings() })
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
-		Rewinds: r.rewinds, Rotations: r.rotation.Findings, Trust: r.roster, Listeners: r.listeners.Findings,
+		Rewinds: r.rewinds, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings,
 	})
 	return r
 }
 
 // list returns the components, which answer requests and lead as features do.
 func (r components) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.rotation, r.roster, r.listeners, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.rotation, r.roster, r.secrets, r.listeners, r.health}
 }
 
 // beginTerm makes the components forget what earlier terms heard and granted.

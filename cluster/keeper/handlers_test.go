@@ -165,6 +165,17 @@ var requestSpecs = map[string]requestSpec{
 	api.TrustReopen: {proved: true, roles: operator, body: `{}`},
 	api.TrustAllow:  {proved: true, roles: operator, body: `{}`},
 
+	api.HostJoin:        {proved: true, body: `{}`},
+	api.HostInvite:      {proved: true, roles: operator, body: `{}`},
+	api.KeeperAddresses: {proved: true, roles: []string{api.RoleProxy, api.RoleNode, api.RoleAgent, api.RoleOperator}, body: `{}`},
+	api.SecretGet:       {proved: true, roles: []string{api.RoleProxy, api.RoleOperator}, body: `{}`},
+	api.SecretList:      {proved: true, roles: operator, body: `{}`},
+	api.SecretCreate:    {proved: true, roles: operator, body: `{}`},
+	api.SecretDelete:    {proved: true, roles: operator, body: `{}`},
+	api.SecretRecover:   {proved: true, roles: operator, body: `{}`},
+	api.AccountShow:     {proved: true, roles: operator, body: `{}`},
+	api.AccountChange:   {proved: true, roles: operator, body: `{}`},
+
 	api.TrustRenew:          {proved: true, body: `{}`},
 	api.TrustRotateKeys:     {proved: true, roles: operator, body: `{}`},
 	api.TrustRotateCA:       {proved: true, roles: operator, body: `{}`},

@@ -71,6 +71,13 @@ var requests = []row{
 		api.TrustToken, api.TrustIssue, api.TrustRevoke, api.TrustClose, api.TrustReopen, api.TrustAllow,
 	}},
 
+	{topic: "Trust", roles: anyone, needs: encryption, changes: names{api.HostJoin}},
+	{topic: "Trust", roles: readers | proxy | node | agent, needs: certificate, reads: names{api.KeeperAddresses}},
+	{topic: "Hosts and secrets", roles: operator | proxy, needs: certificate, reads: names{api.SecretGet}},
+	{topic: "Hosts and secrets", roles: operator, needs: certificate, reads: names{api.SecretList, api.AccountShow}, changes: names{
+		api.HostInvite, api.SecretCreate, api.SecretDelete, api.SecretRecover, api.AccountChange,
+	}},
+
 	{
 		topic: "Between keepers", roles: keeper,
 		reads: names{
@@ -100,6 +107,7 @@ var orders = []row{
 			api.RewindRestore, api.RewindArchive, api.RewindSwap, api.RewindCommit, api.RewindCancel,
 		},
 	},
+	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange}},
 	{
 		topic: "Orders to proxies", roles: keeper, reads: names{api.LockHoldersFetch, api.ProxyVoteFetch},
 		changes: names{

@@ -2,7 +2,7 @@ package api
 
 // The requests by which a daemon gets its certificate and follows the roster.
 const (
-	// TrustEnrol exchanges a join secret for a certificate. It is the only request of a TLS caller without a certificate.
+	// TrustEnrol exchanges a join secret for a certificate. It and HostJoin are the only requests of a TLS caller without a certificate.
 	TrustEnrol = "TrustEnrol"
 	// TrustSync confirms the caller's roster, and waits for a newer one.
 	TrustSync = "TrustSync"

@@ -50,7 +50,8 @@ func (n Network) Leader(c Caller, redialMost time.Duration, orders wire.Handler)
 func (n Network) config(c Caller) transport.ClientConfig {
 	return transport.ClientConfig{
 		Endpoints: c.Keepers, Hello: c.Hello, PlainHello: c.PlainHello, MaxConns: c.MaxConns, Logger: c.Logger, DialPeer: n.dialKeeper,
-		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return n.Dial(ctx, address) },
+		Dial:    func(ctx context.Context, _, address string) (net.Conn, error) { return n.Dial(ctx, address) },
+		Members: func() []string { return n.members(c) },
 	}
 }
 

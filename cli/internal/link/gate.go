@@ -34,7 +34,7 @@ func (p *Port) guard(cfg transport.ServerConfig) transport.ServerConfig {
 	cfg.Invoker.Handler = func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 		caller := wire.PrincipalFrom(ctx)
 		err := n.admits(caller)
-		if err == nil && isStranger(caller) && req.Name != api.TrustEnrol {
+		if err == nil && isStranger(caller) && req.Name != api.TrustEnrol && req.Name != api.HostJoin {
 			err = api.Errorf(api.Unauthenticated, "%.64s needs a certificate: give a daemon a join file, and zeroctl --identity", req.Name)
 		}
 		if err != nil {

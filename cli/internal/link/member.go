@@ -51,6 +51,8 @@ type member struct {
 	rejected atomic.Bool               // the keepers have refused the identity for good
 	joined   string                    // digest of the join secret that gave the identity; only OpenTrust and followJoinFile use it
 
+	keepers atomic.Pointer[KnownKeepers]
+
 	mu     sync.Mutex
 	warned map[string]time.Time
 }
@@ -111,6 +113,7 @@ func (n *Network) OpenTrust(dataDir string, claim api.Identity, log hclog.Logger
 	}
 	m := n.member
 	m.claim, m.log = claim, log
+	m.readKeepers()
 	fresh, err := isFresh(dataDir)
 	if err != nil {
 		return err

@@ -59,6 +59,11 @@ func (n Network) upkeep(ctx context.Context, c Caller, ownsKey bool) (stop func(
 		}
 	})
 	running.Go(func() {
+		if c.Hello.Role != api.RoleKeeper && n.await(ctx, n.hasRoster) == nil { // Raft tells a keeper
+			n.followKeepers(ctx, c, keepers.Query, ownsKey)
+		}
+	})
+	running.Go(func() {
 		if !ownsKey {
 			return
 		}

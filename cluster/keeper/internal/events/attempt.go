@@ -124,8 +124,9 @@ func (a *attempt) finish(req *wire.Request, err error) {
 		e.Cause.Kind, e.Outcome = fsm.EventRefusal, outcomeRefused
 	case a.progress == unrecorded:
 		// These need no event here. The state machine records a join itself, and keepers repeat the request at each start. A thaw that
-		// proposed nothing was a preview, and such an enrolment was a retry.
-		if _, again, _ := propose.Replied(l.store.State(), req); again || slices.Contains([]string{api.KeeperJoin, api.GroupThaw, api.TrustEnrol}, req.Name) {
+		// proposed nothing was a preview, and the others were retries.
+		idle := []string{api.KeeperJoin, api.GroupThaw, api.TrustEnrol, api.HostJoin, api.SecretCreate, api.SecretDelete}
+		if _, again, _ := propose.Replied(l.store.State(), req); again || slices.Contains(idle, req.Name) {
 			return
 		}
 	case slices.Contains([]api.Code{api.OutcomeUnknown, api.Deadline, api.Cancelled, api.NotLeader, api.NoLeader}, code):

@@ -71,6 +71,13 @@ var subjects = map[string]string{
 	api.TransferAdd:        "id kind listenClientId listenAddr targetTunnelId targetAddr",
 	api.TransferDelete:     "id",
 
+	api.HostInvite:    "hosts replace",
+	api.HostJoin:      "name",
+	api.SecretCreate:  "name cluster",
+	api.SecretDelete:  "name",
+	api.SecretRecover: "",
+	api.AccountChange: "hostGroup action user host database",
+
 	api.MonitorPut:     "proxies hosts items macros rules replace",
 	api.MonitorRemove:  "kind host name",
 	api.MonitorTaskRun: "host via",
@@ -99,7 +106,7 @@ func causeOf(who wire.Principal, req *wire.Request) fsm.Cause {
 	if who.Remote != nil {
 		c.From = who.Remote.String()
 	}
-	if c.Role == api.RoleOperator || req.Name == api.TrustEnrol || req.Name == api.ClusterDatasourcesSwitch {
+	if c.Role == api.RoleOperator || req.Name == api.TrustEnrol || req.Name == api.HostJoin || req.Name == api.ClusterDatasourcesSwitch {
 		c.Kind = fsm.EventChange
 	}
 	var pairs []string

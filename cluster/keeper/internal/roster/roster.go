@@ -18,6 +18,8 @@ import (
 // Registrar answers the requests about trust, and copies each change of the replicated roster into this keeper's Holder.
 type Registrar struct {
 	Callers Callers
+	// ReadSecret opens a secret for a host that joins. Set it before the first request.
+	ReadSecret func(state *fsm.State, name string) (api.Secret, error)
 
 	env      *feature.Env
 	refusals *access.Refusals
@@ -61,6 +63,10 @@ func (r *Registrar) Handlers() wire.Handlers {
 		api.TrustClose:  rpc.Handle(r.close, nil),
 		api.TrustReopen: rpc.Handle(r.reopen, nil),
 		api.TrustAllow:  rpc.Handle(r.allow, nil),
+
+		api.HostInvite:      rpc.Handle(r.invite, nil),
+		api.HostJoin:        rpc.Handle(r.joinHost, []string{"secret", "name"}),
+		api.KeeperAddresses: rpc.Handle(r.keeperAddresses, nil),
 	}
 }
 

@@ -78,7 +78,7 @@ func (r *Rotator) header() fsm.Header { return fsm.Header{Time: r.env.Now().Unix
 func (r *Rotator) next(state *fsm.State) fsm.Command {
 	row, now := state.Trust(), r.env.Now().UnixNano()
 	if len(row.Authorities) > 1 {
-		if len(r.withOldCA(state)) > 0 {
+		if len(r.withOldCA(state)) > 0 || r.sealsSecrets(state) {
 			return nil
 		}
 		return &fsm.RetireAuthorities{Certificate: signer(row), Hash: trust.Hash(signer(row))}
@@ -88,6 +88,17 @@ func (r *Rotator) next(state *fsm.State) fsm.Command {
 		return &fsm.RotateKeys{OnlyAged: true}
 	}
 	return nil
+}
+
+// sealsSecrets reports whether an old CA must stay until its secrets are sealed anew. A key that the leader cannot get from
+// another keeper within a minute may be lost, and replacing the CA is the remedy for that.
+func (r *Rotator) sealsSecrets(state *fsm.State) bool {
+	row := state.Trust()
+	recent := r.env.Now().Sub(time.Unix(0, row.Replacing)).Abs() < time.Minute
+	return slices.ContainsFunc(row.Authorities[:len(row.Authorities)-1], func(old []byte) bool {
+		hash := trust.Hash(old)
+		return (recent || r.env.Trust.AuthorityOf(old) != nil) && slices.ContainsFunc(fsm.Secrets(state), func(s *fsm.Secret) bool { return s.Authority == hash })
+	})
 }
 
 func signer(row *fsm.Trust) []byte { return row.Authorities[len(row.Authorities)-1] }

@@ -1,0 +1,32 @@
+package secrets
+
+import (
+	"context"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+)
+
+const accountTimeout = 15 * time.Second
+
+// account passes a request to the agent of the group's primary.
+func (s *Store) account(ctx context.Context, c *rpc.Request[api.AccountRequest]) (answer api.AccountAnswer, err error) {
+	state, err := s.env.Store.Linearizable(ctx)
+	if err != nil {
+		return answer, err
+	}
+	g := state.Group(c.Body.HostGroup)
+	switch {
+	case g == nil || g.Removed:
+		return answer, api.Errorf(api.KeyMissing, "no host group %.64q: `zeroctl group list` shows them", c.Body.HostGroup)
+	case s.env.Trust.Mode() != api.TrustClosed: // an agent's link may be plain
+		return answer, api.Errorf(api.Forbidden, "agents change accounts only in a closed fleet: run `zeroctl trust close`")
+	case g.OpenSwitch != "":
+		return answer, api.Errorf(api.NotReady, "the switch %s runs: try again when it has ended", g.OpenSwitch)
+	}
+	ctx, cancel := context.WithTimeout(ctx, accountTimeout)
+	defer cancel()
+	err = s.env.Agents.Order(ctx, g.Datasources[g.Writable], c.Raw.Name, c.Body, &answer)
+	return answer, err
+}

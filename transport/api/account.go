@@ -1,0 +1,31 @@
+package api
+
+// Requests of an operator about an application's database account. The leader passes each on to the primary's agent, under the
+// same name. Both take an AccountRequest, answer with an AccountAnswer, and are safe to repeat.
+const (
+	AccountShow   = "AccountShow"
+	AccountChange = "AccountChange"
+)
+
+// The actions of AccountChange.
+const (
+	AccountCreate   = "create"   // the account at Host and Database if they are missing, with all privileges on it; then as AccountGrant
+	AccountGrant    = "grant"    // only what proxies need to check a session
+	AccountPassword = "password" // set Password
+	AccountDrop     = "drop"
+)
+
+// AccountRequest names the accounts of one user.
+type AccountRequest struct {
+	HostGroup string `json:"hostGroup"`
+	Action    string `json:"action,omitempty"`
+	User      string `json:"user"`
+	Host      string `json:"host,omitempty"` // empty: each host for which the user has an account
+	Database  string `json:"database,omitempty"`
+	Password  string `json:"password,omitempty"`
+}
+
+// AccountAnswer lists the hosts for which the user had an account before the request.
+type AccountAnswer struct {
+	Hosts []string `json:"hosts"`
+}
