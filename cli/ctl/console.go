@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/internal/console"
+	"github.com/zerokeeper/zero/transport/auth"
 )
 
 // consoleFlags are the flags of "zeroctl console".
@@ -84,17 +85,20 @@ func (a *app) serveConsole(ctx context.Context, f *consoleFlags, storage console
 	if a.verbose {
 		cfg.Logger.SetLevel(hclog.Debug)
 	}
-	if cfg.Logins, err = a.consoleLogins(f); err != nil {
+	watch := &leavers{file: f.logins, own: a.network.Trust, log: cfg.Logger}
+	if cfg.Logins, err = a.consoleLogins(f, watch); err != nil {
 		return err
 	}
 	if cfg.Source, err = a.consoleSource(); err != nil {
 		return err
 	}
-	listener, address, err := f.open()
+	listener, address, err := f.open(cfg.Logger)
 	if err != nil {
 		return err
 	}
 	defer listener.Close()
+	watch.read, cfg.Left = cfg.Source.Read, watch.left
+	defer watch.follow(ctx)()
 	if public != nil {
 		address = public.String()
 	}
@@ -113,14 +117,14 @@ func (a *app) serveConsole(ctx context.Context, f *consoleFlags, storage console
 }
 
 // open listens, and returns the address for a browser on this machine.
-func (f *consoleFlags) open() (net.Listener, string, error) {
+func (f *consoleFlags) open(log hclog.Logger) (net.Listener, string, error) {
 	var secure *tls.Config
 	if f.cert != "" {
-		pair, err := tls.LoadX509KeyPair(f.cert, f.key)
+		pair, err := auth.Load(f.cert, f.key, log)
 		if err != nil {
 			return nil, "", badInput("--tls-cert and --tls-key: %w", err)
 		}
-		secure = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
+		secure = &tls.Config{GetCertificate: pair.Get, MinVersion: tls.VersionTLS12}
 	}
 	listener, err := net.Listen("tcp", f.listen)
 	if err != nil {

@@ -29,8 +29,8 @@ type loginEntry struct {
 	Identity string `yaml:"identity"` // a file
 }
 
-// consoleLogins returns the people who may log in.
-func (a *app) consoleLogins(f *consoleFlags) ([]console.Login, error) {
+// consoleLogins returns the people who may log in, and tells watch of them.
+func (a *app) consoleLogins(f *consoleFlags, watch *leavers) ([]console.Login, error) {
 	if f.login {
 		own := console.Login{Name: Operator(), Token: rand.Text()}
 		id, proved := a.network.Trust.Identity()
@@ -40,20 +40,17 @@ func (a *app) consoleLogins(f *consoleFlags) ([]console.Login, error) {
 		if !proved || id.Role == api.RoleOperator {
 			own.Write = a.writerFor(own.Name, func() (*trust.Holder, error) { return a.network.Trust, nil })
 		}
+		watch.people = []loginEntry{{Name: own.Name}}
 		return []console.Login{own}, nil
 	}
 	if f.logins == "" {
 		return nil, nil
 	}
-	content, err := os.ReadFile(f.logins)
+	entries, err := readLogins(f.logins)
 	if err != nil {
-		return nil, badInput("--logins: %w", err)
+		return nil, err
 	}
-	var entries []loginEntry
-	if err := yaml.UnmarshalWithOptions([]byte(conf.TrimBOM(string(content))), &entries, yaml.Strict()); err != nil {
-		// The parser's own message would quote the file, which may have a token by mistake.
-		return nil, badInput("--logins: %s is no list of name, role, token and identity: %s", f.logins, yaml.FormatError(err, false, false))
-	}
+	watch.people = entries
 	if len(entries) == 0 {
 		return nil, badInput("--logins: %s names nobody", f.logins)
 	}
@@ -69,6 +66,18 @@ func (a *app) consoleLogins(f *consoleFlags) ([]console.Login, error) {
 		logins = append(logins, l)
 	}
 	return logins, nil
+}
+
+func readLogins(path string) (entries []loginEntry, err error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, badInput("--logins: %w", err)
+	}
+	if err := yaml.UnmarshalWithOptions([]byte(conf.TrimBOM(string(content))), &entries, yaml.Strict()); err != nil {
+		// The parser's own message would quote the file, which may have a token by mistake.
+		return nil, badInput("--logins: %s is no list of name, role, token and identity: %s", path, yaml.FormatError(err, false, false))
+	}
+	return entries, nil
 }
 
 func (a *app) loginOf(e loginEntry) (console.Login, error) {

@@ -20,6 +20,8 @@ type Config struct {
 	Storage Storage       // nil: the console knows no backup storage
 	// Logins are the people who may log in. Without any, the console asks for no login and changes nothing.
 	Logins []Login
+	// Left reports whether one of them has lost the right to read. It must not block, and may be nil.
+	Left func(name string) bool
 	// URL is where browsers reach the console. It gives a host name to accept, and a path prefix. Loopback names are always accepted.
 	URL    *url.URL
 	Logger hclog.Logger
@@ -48,7 +50,7 @@ func New(cfg Config) *Console {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	c := &Console{cfg: cfg, cache: newCache(cfg.Now), samples: newSamples(), sessions: newSessions(cfg.Logins, cfg.Now), runs: newRuns()}
+	c := &Console{cfg: cfg, cache: newCache(cfg.Now), samples: newSamples(), sessions: newSessions(cfg.Logins, cfg.Left, cfg.Now), runs: newRuns()}
 	c.observer = newObserver(cfg, c.samples)
 	c.templates = newTemplates(c.observer.names)
 	c.counter = newCounter(cfg, c.observer, c.samples)

@@ -34,6 +34,7 @@ type session struct {
 // sessions live in memory, so a restart of the console ends them.
 type sessions struct {
 	logins []Login
+	left   func(name string) bool
 	now    func() time.Time
 	// cookie has a name of its own, because the consoles on one host share the browser's cookies.
 	cookie string
@@ -42,15 +43,18 @@ type sessions struct {
 	open map[[sha256.Size]byte]*session // by the digest of the cookie's value
 }
 
-func newSessions(logins []Login, now func() time.Time) *sessions {
-	return &sessions{logins: logins, now: now, cookie: "zero_" + rand.Text()[:8], open: map[[sha256.Size]byte]*session{}}
+func newSessions(logins []Login, left func(string) bool, now func() time.Time) *sessions {
+	if left == nil {
+		left = func(string) bool { return false }
+	}
+	return &sessions{logins: logins, left: left, now: now, cookie: "zero_" + rand.Text()[:8], open: map[[sha256.Size]byte]*session{}}
 }
 
-// holder finds a token's owner in constant time.
+// holder finds a token's owner in constant time. A person who has left owns none.
 func (s *sessions) holder(token string) (found *Login) {
 	given := sha256.Sum256([]byte(token))
 	for i, l := range s.logins {
-		if want := sha256.Sum256([]byte(l.Token)); subtle.ConstantTimeCompare(given[:], want[:]) == 1 {
+		if want := sha256.Sum256([]byte(l.Token)); subtle.ConstantTimeCompare(given[:], want[:]) == 1 && !s.left(l.Name) {
 			found = &s.logins[i]
 		}
 	}
@@ -86,7 +90,7 @@ func (s *sessions) of(r *http.Request) *session {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if found := s.open[sha256.Sum256([]byte(cookie.Value))]; found != nil && since(s.now(), found.began) < sessionLife {
+	if found := s.open[sha256.Sum256([]byte(cookie.Value))]; found != nil && since(s.now(), found.began) < sessionLife && !s.left(found.Name) {
 		return found
 	}
 	return nil
