@@ -73,7 +73,7 @@ func (o *operator) sharedHost(host string) {
 		o.Fatal(err)
 	}
 	o.on(host, blocks[0].Script)
-	o.on("ops", "until mariadb --host="+o.lab.Addr(host)+" --user=app --password=app-secret --execute='SELECT 1'; do sleep 0.2; done")
+	o.on("ops", "apt-get install --yes mariadb-client; until mariadb --host="+o.lab.Addr(host)+" --user=app --password=app-secret --execute='SELECT 1'; do sleep 0.2; done")
 
 	// "as" runs a command with a daemon's mounts, user and groups. The kernel guards /proc/PID/root and mem by the rule of ptrace.
 	o.prints(host, `
