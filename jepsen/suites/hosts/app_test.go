@@ -23,8 +23,14 @@ type app struct {
 // open connects as the application does, with the account that the manual makes. The host may have a port, as in db1:6033.
 func open(t *testing.T, l *Lab, host string) *sql.DB {
 	t.Helper()
+	return openWith(t, l, host, "")
+}
+
+// openWith is open with the password that zeroctl has generated. An empty one stands for the manual's.
+func openWith(t *testing.T, l *Lab, host, password string) *sql.DB {
+	t.Helper()
 	cfg := mysql.NewConfig()
-	cfg.User, cfg.Passwd, cfg.Net, cfg.DBName, cfg.Timeout = "app", "app-secret", "tcp", "shop", 5*time.Second
+	cfg.User, cfg.Passwd, cfg.Net, cfg.DBName, cfg.Timeout = "app", cmp.Or(password, "app-secret"), "tcp", "shop", 5*time.Second
 	name, port, _ := strings.Cut(host, ":")
 	cfg.Addr = net.JoinHostPort(l.Addr(name), cmp.Or(port, "3306"))
 	connector, err := mysql.NewConnector(cfg)

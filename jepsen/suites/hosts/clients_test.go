@@ -22,7 +22,7 @@ type client struct {
 func (cs *clients) start(o *operator, addresses ...string) error {
 	cs.stop()
 	for _, address := range addresses {
-		a, after := &app{dbs: []*sql.DB{open(o.T, o.lab, address)}}, int64(0)
+		a, after := &app{dbs: []*sql.DB{openWith(o.T, o.lab, address, o.password)}}, int64(0)
 		if o.app != nil {
 			after = o.app.Last() + 10_000_000
 		} else if err := load.Prepare(o.ctx, a.dbs[0]); err != nil {
@@ -40,6 +40,7 @@ func (cs *clients) start(o *operator, addresses ...string) error {
 func (cs *clients) stop() {
 	for _, c := range cs.writing {
 		c.Stop()
+		c.dbs[0].SetMaxIdleConns(0) // ends its sessions
 	}
 	cs.writing = nil
 }

@@ -172,11 +172,7 @@ func (l *Lab) Run(ctx context.Context, name, script string) (string, error) {
 // Type runs blocks of the manual, one after the other, on the hosts that they name.
 func (l *Lab) Type(ctx context.Context, blocks []*Block) error {
 	for _, b := range blocks {
-		hosts := [][]string{b.Hosts}
-		if b.InTurn {
-			hosts = slices.Collect(slices.Chunk(b.Hosts, 1))
-		}
-		for _, some := range hosts {
+		for _, some := range b.turns() {
 			err := each(some, func(name string) error {
 				_, err := l.Run(ctx, name, b.Script)
 				return err

@@ -39,6 +39,14 @@ type Block struct {
 // String says where the block is.
 func (b *Block) String() string { return fmt.Sprintf("%s:%d, %q", b.Page, b.Line, b.Section) }
 
+// turns groups the hosts that run the block at the same time.
+func (b *Block) turns() [][]string {
+	if b.InTurn {
+		return slices.Collect(slices.Chunk(b.Hosts, 1))
+	}
+	return [][]string{b.Hosts}
+}
+
 // inTurn is how a block says that the order among its hosts matters.
 const inTurn = "one after the other"
 

@@ -23,10 +23,11 @@ const (
 // operator manages the fleet from one of its hosts.
 type operator struct {
 	*testing.T
-	ctx   context.Context
-	lab   *Lab
-	mysql bool   // the servers are MySQL
-	desk  string // the host on which zeroctl runs; empty: ops
+	ctx      context.Context
+	lab      *Lab
+	mysql    bool   // the servers are MySQL
+	desk     string // the host on which zeroctl runs; empty: ops
+	password string // of the account app; empty: the manual's
 
 	app  *app // that writes now
 	apps []*app
@@ -166,7 +167,7 @@ func (o *operator) whole(servers ...string) {
 		}
 		sum := o.on(name, client+" -N -e 'CHECKSUM TABLE shop.writes'")
 		sums[sum] = append(sums[sum], name)
-		db := open(o.T, o.lab, name)
+		db := openWith(o.T, o.lab, name, o.password)
 		for _, a := range o.apps {
 			loss, err := a.Examine(o.ctx, db, "shop")
 			if err != nil {

@@ -44,6 +44,7 @@ func (o *operator) freshPackage(host string) {
 	o.prints(host, "systemd-analyze verify --recursive-errors=no zero{keeper,proxy,agent}.service", "") // a bad key is only a warning
 	o.on(host, "for unit in mariadb{,-extra}.socket; do grep -q '^Condition.*=!.*/zeroagent.service$' /usr/lib/systemd/system/$unit.d/zero.conf; done")
 	o.on(host, `for p in zero{keeper,proxy,agent,ctl}; do . /usr/share/bash-completion/completions/$p; complete -p $p; done
+		for p in zero{keeper,proxy,agent,ctl}; do zgrep -i "^\.TH .*$p" /usr/share/man/man1/$p.1.gz; done
 		cd /usr/share/zero/examples
 		for p in zero{keeper,proxy,agent}; do $p settings show --config $p.yaml; done
 		zeroctl config validate cluster.yaml
