@@ -99,6 +99,7 @@ var chapters = []struct {
 	{"testdata/level15-stops.golden", cleanStops},
 	{"testdata/level15-clones.golden", clonesAlone},
 	{"testdata/level15-secrets.golden", secretsAndHosts},
+	{"testdata/level15-choices.golden", operatorChoices},
 }
 
 // story is a run through every command.

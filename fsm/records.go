@@ -182,7 +182,9 @@ type Switch struct {
 	Hooks     []HookResult
 	HooksOpen bool // hooks may still have to be run
 
-	CleanStop bool `level:"15"` // see RequestSwitch
+	CleanStop         bool `level:"15"` // see RequestSwitch
+	AcceptDifferences bool `level:"15"`
+	CloseLockHolders  bool `level:"15"`
 }
 
 // Prepared is a candidate whose agent confirmed that it is prepared.

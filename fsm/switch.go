@@ -91,6 +91,10 @@ type RequestSwitch struct {
 	// CleanStop means that the primary's agent has announced a stop of its server. The cooldown and the acknowledgement
 	// limit repeated failures, so they neither refuse such a switch nor block a failover after it.
 	CleanStop bool `level:"15"`
+
+	// The operator's choices are in the record, so that a new leader keeps them.
+	AcceptDifferences bool `level:"15"`
+	CloseLockHolders  bool `level:"15"`
 }
 
 func (*RequestSwitch) commandType() Type { return typeRequestSwitch }
@@ -117,6 +121,7 @@ func (c *RequestSwitch) apply(t *txn) ([]byte, *Refusal) {
 		Reason: clip(c.Reason), RequestedBy: clip(c.RequestedBy), ByOperator: c.ByOperator,
 		State: StateRequested, Epoch: t.meta().Epoch, Generation: g.Generation, Number: t.index,
 		Members: g.Datasources, Settings: g.Settings, Warnings: warnings, HooksOpen: true, CleanStop: c.CleanStop,
+		AcceptDifferences: c.AcceptDifferences, CloseLockHolders: c.CloseLockHolders,
 		Steps: []Step{{State: StateRequested, Time: t.header.Time, Term: t.term}},
 	}
 	s.FromServer, s.ToServer = t.serverID(s.FromAddress), t.serverID(s.ToAddress)
