@@ -184,11 +184,14 @@ func (a *app) expandKey(ctx context.Context, request *api.RevokeRequest) error {
 
 func (a *app) trustWithdrawCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "withdraw proxy|agent", Short: "End the 24 hours of a first join file early; enrolled daemons stay",
-		ValidArgs: []string{api.RoleProxy, api.RoleAgent}, Args: cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
+		Use: "withdraw proxy|agent|operator", Short: "End a first join file early, or with operator the tokens for hosts; enrolled daemons stay",
+		ValidArgs: []string{api.RoleProxy, api.RoleAgent, api.RoleOperator}, Args: cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.writeTrust(cmd.Context(), api.TrustRevoke, api.RevokeRequest{Role: args[0]}, nil); err != nil {
 				return err
+			}
+			if args[0] == api.RoleOperator {
+				return a.done("tokens", "for hosts", "withdrawn")
 			}
 			return a.done("file", "zero"+args[0]+".join", "withdrawn")
 		},

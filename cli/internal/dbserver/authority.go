@@ -1,0 +1,106 @@
+package dbserver
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/base64"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+)
+
+// Protection is how replicas connect to their source. A greater value is stronger.
+type Protection int
+
+// The levels of Protection. They are stored.
+const (
+	Clear     Protection = iota // a server offers no TLS
+	Encrypted                   // a server has a certificate of its own
+	Verified                    // every certificate is of the group's CA
+)
+
+// The certificates are valid at any date, because an expiry or a wrong clock would stop replication, and with it all writes.
+var (
+	validFrom  = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+	validUntil = time.Date(2199, 1, 1, 0, 0, 0, 0, time.UTC)
+)
+
+// Authority signs the certificates of one host group's servers.
+type Authority struct {
+	certificate *x509.Certificate
+	key         *ecdsa.PrivateKey
+}
+
+// NewAuthority makes a CA, as one line of text that includes its key.
+func NewAuthority() (string, error) {
+	certificate, key, err := Authority{}.sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: "zero replication CA"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+	})
+	return base64.StdEncoding.EncodeToString(certificate) + "." + base64.StdEncoding.EncodeToString(key), err
+}
+
+// ParseAuthority reads the text of NewAuthority.
+func ParseAuthority(text string) (a Authority, _ error) {
+	first, second, _ := strings.Cut(text, ".")
+	certificate, certificateErr := base64.StdEncoding.DecodeString(first)
+	key, keyErr := base64.StdEncoding.DecodeString(second)
+	if certificateErr == nil && keyErr == nil {
+		a.certificate, certificateErr = x509.ParseCertificate(certificate)
+		a.key, keyErr = x509.ParseECPrivateKey(key)
+	}
+	if err := errors.Join(certificateErr, keyErr); err != nil {
+		return Authority{}, fmt.Errorf("read the CA of the group's servers: %w", err)
+	}
+	return a, nil
+}
+
+// sign makes a key and its certificate, in DER. The zero Authority lets the key sign itself.
+func (a Authority) sign(template *x509.Certificate) (certificate, key []byte, err error) {
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	if template.NotBefore, template.NotAfter = validFrom, validUntil; a.key == nil {
+		a = Authority{template, private}
+	}
+	if certificate, err = x509.CreateCertificate(rand.Reader, template, a.certificate, private.Public(), a.key); err != nil {
+		return nil, nil, err
+	}
+	key, err = x509.MarshalECPrivateKey(private)
+	return certificate, key, err
+}
+
+// issue returns the PEM files of the server at an IP address, by name.
+func (a Authority) issue(ip string) (map[string][]byte, error) {
+	certificate, key, err := a.sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: ip}, IPAddresses: []net.IP{net.ParseIP(ip)},
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+	})
+	if err != nil {
+		return nil, fmt.Errorf("make the certificate of %s: %w", ip, err)
+	}
+	encode := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
+	return map[string][]byte{
+		caFile: encode("CERTIFICATE", a.certificate.Raw), certificateFile: encode("CERTIFICATE", certificate), keyFile: encode("EC PRIVATE KEY", key),
+	}, nil
+}
+
+// Protection returns the strongest protection that works whichever of the servers is the primary.
+func (a Authority) Protection(servers []Peer) Protection {
+	strongest := Verified
+	for _, p := range servers {
+		if p.Certificate == nil {
+			return Clear
+		}
+		if p.Certificate.CheckSignatureFrom(a.certificate) != nil {
+			strongest = Encrypted
+		}
+	}
+	return strongest
+}

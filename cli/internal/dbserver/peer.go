@@ -1,0 +1,120 @@
+package dbserver
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/transport/gtid"
+)
+
+// visitTimeout bounds the login and the queries of one Visit.
+const visitTimeout = 5 * time.Second
+
+// Peer is a server of a host group, as an account without privileges sees it.
+type Peer struct {
+	Address string
+	Variables
+	Executed    string
+	Certificate *x509.Certificate // unverified; nil: it offers no TLS
+}
+
+// Visit reads a server over the network with the probe account.
+func Visit(ctx context.Context, address, probePassword string) (Peer, error) {
+	p := Peer{Address: address}
+	cfg := driver.NewConfig()
+	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd = "tcp", address, ProbeUser, probePassword
+	cfg.AllowFallbackToPlaintext = true
+	cfg.TLS = &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error {
+		p.Certificate = s.PeerCertificates[0] // Authority.Protection judges it
+		return nil
+	}}
+	err := connect(ctx, cfg, visitTimeout, func(ctx context.Context, s session) error {
+		rows, err := s.query(ctx, showVariables)
+		if err != nil {
+			return err
+		}
+		p.Variables = variablesOf(rows)
+		return s.conn.QueryRowContext(ctx, p.selectExecuted()).Scan(&p.Executed)
+	})
+	return p, err
+}
+
+// Contains refuses a replica with transactions that the primary lacks. Read the replica first, because the primary goes on writing.
+func (p Peer) Contains(replica, executed string) error {
+	has, err := gtid.ParseState(executed)
+	if err != nil {
+		return fmt.Errorf("the GTIDs of %s: %w", replica, err)
+	}
+	primary, err := gtid.ParseState(p.Executed)
+	if err != nil {
+		return fmt.Errorf("the GTIDs of %s: %w", p.Address, err)
+	}
+	errant := has.Minus(primary)
+	if uuid := p.Variables["server_uuid"]; uuid != "" {
+		errant = errant.Without(uuid) // MySQL sends a transaction before gtid_executed has it
+	}
+	if errant.Empty() {
+		return nil
+	}
+	return fmt.Errorf("%s has the errant transactions %.200s, which the primary %s lacks, and auto_clone would overwrite them: "+
+		"save what you need with %s, then join with a newly initialised data directory", replica, errant, p.Address, p.pick("mariadb-binlog", "mysqlbinlog"))
+}
+
+// Fits says why the server cannot become a replica of the primary without losing data. others are the group's replicas.
+func (f Facts) Fits(primary Peer, others []Peer) error {
+	if f.Flavor() != primary.Flavor() || f.Empty() && !slices.Equal(f.release()[:2], primary.release()[:2]) {
+		return fmt.Errorf("this server has version %s, and the primary %s has %s: install the primary's major version",
+			f.Variables["version"], primary.Address, primary.Variables["version"])
+	}
+	if f.Empty() {
+		return f.takesClone(primary)
+	}
+	if len(f.Sources) == 0 {
+		return fmt.Errorf("this server has other data (databases: %.200s; replicas: %d), and does not replicate from %s: "+
+			"make it a GTID replica, join with an empty server, or give it a group of its own with --group", strings.Join(f.Databases, ", "), f.Replicas, primary.Address)
+	}
+	for _, p := range append([]Peer{primary}, others...) {
+		if id := f.Variables["server_id"]; id == p.Variables["server_id"] {
+			return fmt.Errorf("this server and %s both have server_id %s: give this one another in its option file, and restart it", p.Address, id)
+		}
+		if id := f.Variables["server_uuid"]; id != "" && id == p.Variables["server_uuid"] {
+			return fmt.Errorf("this server and %s both have server_uuid %s, as after a copy of the data directory: restart this one without the copied auto.cnf", p.Address, id)
+		}
+	}
+	source := f.Sources[0]
+	if source.Running && source.ServerID != primary.Variables["server_id"] {
+		return fmt.Errorf("this server replicates from %s, and the group's primary is %s: point it at the primary, or check --group", source.Address, primary.Address)
+	}
+	if err := primary.Contains("this server", f.Executed); err != nil {
+		return err
+	}
+	switch {
+	case !source.Running:
+		return fmt.Errorf("this server's replication from %s does not run: SHOW REPLICA STATUS says why; repair it first", source.Address)
+	case !source.GTID:
+		return fmt.Errorf("this server replicates by file position: run STOP REPLICA; %s; START REPLICA",
+			f.pick("CHANGE MASTER TO MASTER_USE_GTID=slave_pos", "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION=1"))
+	}
+	return nil
+}
+
+func (f Facts) takesClone(primary Peer) error {
+	for _, name := range []string{"innodb_page_size", "lower_case_table_names"} {
+		if f.Variables[name] != primary.Variables[name] {
+			return fmt.Errorf("%s is %s here and %s on the primary %s, so a clone would not start: initialise this server with the primary's value",
+				name, f.Variables[name], primary.Variables[name], primary.Address)
+		}
+	}
+	if f.Executed != "" {
+		return fmt.Errorf("this server has no database, but its binary log has the transactions %.200s: if nobody needs them, run %s",
+			f.Executed, f.pick("RESET MASTER", "RESET BINARY LOGS AND GTIDS (before 8.4: RESET MASTER)"))
+	}
+	return nil
+}

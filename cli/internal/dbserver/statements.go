@@ -1,0 +1,116 @@
+package dbserver
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// zero's accounts have the daemons' default names.
+const (
+	ProbeUser       = "zero_probe"
+	agentUser       = "zero_agent"
+	replicationUser = "zero_repl"
+)
+
+// The two sides of semi-sync, under both of their names.
+var (
+	semiSyncSource  = []string{"rpl_semi_sync_master_enabled", "rpl_semi_sync_source_enabled"}
+	semiSyncReplica = []string{"rpl_semi_sync_slave_enabled", "rpl_semi_sync_replica_enabled"}
+)
+
+// Passwords are those of zero's accounts.
+type Passwords struct{ Agent, Replication, Probe string }
+
+func (s *Server) params() mysql.InitParams {
+	return mysql.InitParams{
+		Flavor: s.Found.Flavor(), AgentUser: agentUser, ReplicationUser: replicationUser, ProbeUser: ProbeUser,
+		ManageEvents: true, SemiSync: true, Strict: true,
+	}
+}
+
+// CreateAccounts runs the SQL of zeroagent init, which writes no binary log.
+func (s *Server) CreateAccounts(ctx context.Context, a Admin, passwords Passwords) error {
+	p := s.params()
+	p.AgentPassword, p.ReplicationPassword, p.ProbePassword = passwords.Agent, passwords.Replication, passwords.Probe
+	p.ReplicationTLS = s.Protection != Clear
+	statements, err := mysql.InitStatements(p)
+	if err != nil {
+		return err
+	}
+	return a.Exec(ctx, statements...)
+}
+
+// turnOff returns the statements for those of the variables that are on.
+func (v Variables) turnOff(names ...string) (statements []string) {
+	for _, name := range names {
+		if v.On(name) {
+			statements = append(statements, "SET GLOBAL "+name+" = 0")
+		}
+	}
+	return statements
+}
+
+// PreparePrimary gives a running primary the settings that need no restart. It turns semi-sync off, because replicas do not
+// acknowledge while they restart, and on MySQL not before the primary has its agent.
+func (a Admin) PreparePrimary(ctx context.Context) error {
+	f, err := a.Inspect(ctx)
+	if err != nil {
+		return err
+	}
+	statements := append(f.turnOff(semiSyncSource...),
+		"SET GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1, GLOBAL binlog_format = 'ROW', GLOBAL max_connect_errors = 4294967295",
+		f.pick("SET GLOBAL gtid_strict_mode = 1, GLOBAL slave_net_timeout = 2, GLOBAL relay_log_recovery = 0", "SET GLOBAL replica_net_timeout = 2"))
+	if f.Executed+f.Variables["gtid_slave_pos"] == "" {
+		// Without any GTID, nothing tells a clone from an empty server. This statement takes one, and changes no data.
+		first := "DROP DATABASE IF EXISTS zero_first_gtid_" + rand.Text()
+		if f.On("super_read_only") {
+			first = "SET GLOBAL super_read_only = 0; " + first + "; SET GLOBAL super_read_only = 1"
+		}
+		statements = append(statements, first)
+	}
+	return a.Exec(ctx, statements...)
+}
+
+// Release is what Admin.Release does beside dropping zero's accounts.
+type Release struct {
+	Managed  bool // semi-sync has zero's endless timeout, and is turned off
+	Detach   bool // forget the source
+	Writable bool
+}
+
+// Release makes the server a plain one. Its agent and guard must have ended. The replication account stays while replicas are connected.
+func (a Admin) Release(ctx context.Context, r Release) error {
+	f, err := a.Inspect(ctx)
+	if err != nil {
+		return err
+	}
+	var statements []string
+	if r.Managed {
+		statements = f.turnOff(slices.Concat(semiSyncSource, semiSyncReplica)...)
+	}
+	if r.Detach && len(f.Sources) > 0 {
+		statements = append(statements, "STOP REPLICA", "RESET REPLICA ALL")
+	}
+	if r.Writable {
+		statements = append(statements, "SET GLOBAL read_only = 0")
+	} else if r.Managed {
+		statements = append(statements, "SET GLOBAL read_only = 1")
+	}
+	statements = append(statements, mysql.Unlogged(f.Flavor(), "DROP DATABASE IF EXISTS "+mysql.ChecksDatabase))
+	users := []string{agentUser, ProbeUser, mysql.CloneUser}
+	if f.Replicas == 0 {
+		users = append(users, replicationUser)
+	}
+	accounts, err := a.query(ctx, "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS account FROM mysql.user WHERE User IN ('"+strings.Join(users, "', '")+"')")
+	if err != nil {
+		return err
+	}
+	for _, found := range accounts[0] {
+		statements = append(statements, mysql.Unlogged(f.Flavor(), "DROP USER "+found["account"]))
+	}
+	return a.Exec(ctx, statements...)
+}

@@ -1,0 +1,165 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/cli/internal/dbserver"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const stepManage = "read-only start"
+
+// Arm ends an adoption: the primary gets its agent, empty servers get their clones, and failover becomes automatic.
+func (s Session) Arm(ctx context.Context, o Options) (Result, error) {
+	r, _, err := begin(o)
+	if err != nil {
+		return Result{}, err
+	}
+	if !r.did(stepLast) {
+		return Result{}, refuse("--arm comes last: first run `zeroctl setup` on the primary's host, and `zeroctl join` on the others")
+	}
+	h := s.on(r)
+	defer h.fleet.close()
+	v, err := h.fleet.view(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	var steps []step
+	if g := v.group(h.Group); h.Origin != adoptedPrimary && awaitsArming(g) {
+		return Result{}, refuse("--arm starts the primary's agent: run it on the host of %s", g.Primary)
+	} else if h.Origin == adoptedPrimary && !h.did(stepFailover) {
+		if steps, err = h.armSteps(ctx, v); err != nil {
+			return Result{}, err
+		}
+	}
+	if err := h.carryOut(ctx, "Do all applications of "+h.Group+" use the proxies?", steps); err != nil || h.DryRun {
+		return h.result, err
+	}
+	if h.result.Changed && h.Server.Protection == dbserver.Clear {
+		h.result.next("To encrypt replication, run `zeroctl group restart %s`, and then `zeroctl setup` on each database host in turn.", h.Group)
+	}
+	h.result.Findings, err = h.fleet.settle(ctx)
+	return h.result, err
+}
+
+func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
+	g := v.group(h.Group)
+	switch {
+	case !slices.ContainsFunc(g.Datasources, func(m api.GroupMember) bool { return m.Address != g.Primary && m.Apart == "" }):
+		return nil, refuse("%s has no replica to fail over to: run `zeroctl join` on the other hosts first", h.Group)
+	case !slices.ContainsFunc(v.Proxies, func(p api.Proxy) bool { return p.Status == api.StatusUp }):
+		return nil, refuse("no proxy is up, so the applications cannot use one: join a host with the role proxy")
+	}
+	if !h.reached(api.RoleAgent) { // later a server may be down for its clone
+		if err := h.noErrantReplica(ctx); err != nil {
+			return nil, refuse("%w", err)
+		}
+	}
+	now, err := h.inspect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	h.result.note("The server is read-only for about a second while its agent starts. The proxies hold writes meanwhile, and a direct client gets error 1290.")
+	if direct := directClients(now.Clients, v); len(direct) > 0 {
+		h.result.note("These clients seem to be connected without a proxy: %.500s.", strings.Join(direct, ", "))
+	}
+	if len(v.Members) < fullQuorum {
+		h.result.note("The fleet has fewer than %d keepers, so the loss of one keeper's host can stop all writes.", fullQuorum)
+	}
+	if now.Events > 0 && !now.On("event_scheduler") {
+		h.result.note("The agent turns event_scheduler on, so the server's enabled events (%d) begin to run.", now.Events)
+	}
+	steps := []step{
+		{stepManage, "Write " + h.Server.ManagedFile() + ". The server is not restarted.", func(context.Context) error { return h.Server.WriteManaged() }},
+		h.agentStep(),
+	}
+	for _, m := range g.Datasources {
+		if m.Address == g.Primary {
+			continue
+		}
+		text, empty := "Wait until "+m.Address+" acknowledges writes.", m.Role != api.BinlogSlave
+		if empty {
+			text = "Clone the data into " + m.Address + ", if that is still empty."
+		}
+		steps = append(steps, step{"replica " + m.Address, text, func(ctx context.Context) error { return h.replicate(ctx, m.Address, empty) }})
+	}
+	return append(steps, step{stepFailover, "Turn auto_failover and auto_clone on.", func(ctx context.Context) error {
+		if err := h.noErrantReplica(ctx); err != nil {
+			return err
+		}
+		return h.fleet.edit(ctx, h.Cluster, "", "the applications of "+h.Group+" use the proxies", automation(h.Group, true)...)
+	}}), nil
+}
+
+// noErrantReplica keeps auto_clone from overwriting what was written to a replica before zero guarded it.
+func (h *host) noErrantReplica(ctx context.Context) error {
+	secrets, err := h.fleet.secretsOf(ctx, h.Cluster, h.Group, false)
+	if err != nil {
+		return err
+	}
+	v, err := h.fleet.view(ctx)
+	if err != nil {
+		return err
+	}
+	primary, replicas, silent, err := visit(ctx, v.group(h.Group), secrets.Probe)
+	if err != nil {
+		return err
+	}
+	if len(silent) > 0 {
+		return fmt.Errorf("a replica cannot be checked for errant transactions: %w: start it, or take it out with `zeroctl server remove`", errors.Join(silent...))
+	}
+	for _, replica := range replicas {
+		if err := primary.Contains(replica.Address, replica.Executed); err != nil {
+			return fmt.Errorf("%w (`zeroctl leave` on its host keeps the data)", err)
+		}
+	}
+	return nil
+}
+
+// directClients lists the sessions that come from no proxy's host. The server may show a host by its name.
+func directClients(clients []dbserver.Client, v view) (direct []string) {
+	for _, c := range clients {
+		proxied := slices.ContainsFunc(v.Proxies, func(p api.Proxy) bool {
+			return strings.HasPrefix(p.Address, net.JoinHostPort(c.Host, "")) || strings.HasPrefix(c.Host+".", p.ID+".")
+		})
+		if !proxied && !strings.HasPrefix(c.User, "zero_") {
+			direct = append(direct, c.User+"@"+c.Host)
+		}
+	}
+	return direct
+}
+
+// encryptionSteps turn TLS on for an adopted server, once every server of its group has restarted with a certificate.
+func (h *host) encryptionSteps(ctx context.Context) ([]step, error) {
+	if !h.did(stepLast) || !h.did(api.RoleAgent) || h.Server.Protection != dbserver.Clear {
+		return nil, nil
+	}
+	secrets, err := h.fleet.secretsOf(ctx, h.Cluster, h.Group, false)
+	if err != nil {
+		return nil, err
+	}
+	possible, complete, err := h.groupProtection(ctx, secrets)
+	if err != nil || !complete || possible == dbserver.Clear {
+		return nil, err
+	}
+	return []step{{"encryption", "Replicate over TLS, which every server offers now, and restart the agent for that.", func(ctx context.Context) error {
+		h.Server.Protection = possible
+		text, err := os.ReadFile(settingsFile(api.RoleAgent))
+		if err == nil && !strings.Contains(string(text), "\nreplication-tls") {
+			err = writeSettings(api.RoleAgent, strings.TrimSuffix(string(text), "\n")+"\n", h.tlsSettings()...)
+		}
+		if err != nil {
+			return err
+		}
+		if err := systemctl(ctx, "restart", program(api.RoleAgent)); err != nil {
+			return err
+		}
+		return h.awaitAgent(ctx)
+	}}}, nil
+}
