@@ -95,6 +95,7 @@ const (
 	typeRotateKeys        Type = 197
 	typeAddAuthority      Type = 198
 	typeRetireAuthorities Type = 199
+	typeForgetKeys        Type = 239
 
 	typePutSecret    Type = 210
 	typeDeleteSecret Type = 211
@@ -153,6 +154,7 @@ func init() {
 		(*IssueCredential)(nil), (*AdoptCredential)(nil), (*RevokeCredentials)(nil),
 		(*ConfirmKey)(nil), (*RotateKeys)(nil), (*AddAuthority)(nil), (*RetireAuthorities)(nil),
 	)
+	enter(ForgetLevel, (*ForgetKeys)(nil))
 	enter(12, (*SetShutdown)(nil))
 	enter(14, (*CheckAuthCode)(nil))
 	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))

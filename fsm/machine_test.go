@@ -100,6 +100,7 @@ var chapters = []struct {
 	{"testdata/level15-clones.golden", clonesAlone},
 	{"testdata/level15-secrets.golden", secretsAndHosts},
 	{"testdata/level15-choices.golden", operatorChoices},
+	{"testdata/level15-keys.golden", forgottenKeys},
 }
 
 // story is a run through every command.

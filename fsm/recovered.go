@@ -3,7 +3,7 @@ package fsm
 import "fmt"
 
 // Recovered returns the first state of a recovered Raft group, at index and term. That state has a
-// new cluster id, the next epoch, and every host group frozen (R25). Recovery is not a command,
+// new cluster id, the next epoch, no usable join token, and every host group frozen (R25). Recovery is not a command,
 // because only one keeper takes part.
 func (s *State) Recovered(index, term uint64, clusterID string) (*State, error) {
 	return s.RecoveredAt(index, term, clusterID, 0)
@@ -23,6 +23,7 @@ func (s *State) RecoveredAt(index, term uint64, clusterID string, now int64) (*S
 	t.put(tableMeta, &m)
 	t.freezeAll("the keepers were recovered: who the primary is has to be asked")
 	t.doubtMonitorTasks()
+	withdrawJoinTokens(t)
 	if t.logsEvents() {
 		t.record(restored(m.Epoch))
 	}

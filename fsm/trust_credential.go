@@ -150,7 +150,7 @@ func (t *txn) knownKey(c *Credential) (bool, *Refusal) {
 	case old == nil:
 		return false, nil
 	case old.Revoked != 0:
-		return true, refuse(CodeRevoked, "the key is revoked: a daemon makes a new one when the folder trust in its data directory is deleted")
+		return true, refuse(CodeRevoked, "the key is revoked: a daemon tries a new one by itself, and a person gets one with `zeroctl trust request`")
 	case !old.sameIdentity(c):
 		return true, refuse(CodeConflict, "the key belongs to %s %s, with other details: each identity needs a key of its own", old.Role, old.Name)
 	}
@@ -230,6 +230,8 @@ func (c *AdoptCredential) apply(t *txn) ([]byte, *Refusal) {
 type RevokeCredentials struct {
 	Credentials []Credential // of a known key, only Key counts
 	Tokens      []string     // digests
+	// Bars says that one of the keys stands for a whole name. It writes nothing, and waits for keepers that obey such a key.
+	Bars bool `level:"15"`
 }
 
 func (*RevokeCredentials) commandType() Type { return typeRevokeCredentials }

@@ -12,3 +12,36 @@ func (s *State) WithoutTrust() (*State, error) {
 	}
 	return &State{database: t.commit(), index: s.index, term: s.term}, nil
 }
+
+// ForgetLevel is the feature level of ForgetKeys.
+const ForgetLevel = 15
+
+// ForgetKeys drops keys that an own PKI has replaced. The leader has chosen them. A revoked key stays, because that PKI may certify it again.
+type ForgetKeys struct {
+	Keys []string
+}
+
+func (*ForgetKeys) commandType() Type { return typeForgetKeys }
+
+func (c *ForgetKeys) apply(t *txn) ([]byte, *Refusal) {
+	row, refusal := t.trust()
+	if refusal != nil {
+		return nil, refusal
+	}
+	for _, k := range c.Keys {
+		if old := t.credential(k); old != nil && old.Revoked == 0 && old.Generation == 0 && old.Due == 0 { // the daemons' roster names the others
+			t.drop(tableCredentials, old)
+		}
+	}
+	t.touchTrust(row)
+	return nil, nil
+}
+
+// withdrawJoinTokens drops the unused tokens of a saved state, because each may have been used or withdrawn since.
+func withdrawJoinTokens(t *txn) {
+	for _, j := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
+		if j.UsedBy == "" {
+			t.drop(tableJoinTokens, j)
+		}
+	}
+}

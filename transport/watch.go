@@ -34,6 +34,8 @@ func (c *Client) Watch(ctx context.Context, r api.WatchRequest, each func(api.Wa
 			return fmt.Errorf("watch: %w: %w (last attempt: %w)", ErrNoKeeper, ctx.Err(), err)
 		case ctx.Err() != nil:
 			return fmt.Errorf("watch: %w", ctx.Err())
+		case w.distrust != nil && w.undialled >= len(c.cfg.Endpoints): // no keeper accepts this identity
+			return fmt.Errorf("watch: %w", w.distrust)
 		case !resumable(err):
 			return err
 		}
@@ -70,6 +72,9 @@ type watcher struct {
 	begun   bool    // this attempt has received Begin
 	reached bool    // any attempt had a connection
 	failed  error   // the error that each returned
+
+	undialled int   // attempts in a row without a connection
+	distrust  error // the last refusal of a certificate among them
 }
 
 // attempt watches at one keeper until the stream ends.
@@ -80,10 +85,13 @@ func (w *watcher) attempt(ctx context.Context, address string) error {
 	}
 	e, _, err := w.client.pool.get(ctx, address)
 	if err != nil {
+		if w.undialled++; isDistrust(err) {
+			w.distrust = err
+		}
 		return fmt.Errorf("watch: %w", err)
 	}
 	defer w.client.pool.put(e)
-	w.reached = true
+	w.reached, w.undialled, w.distrust = true, 0, nil
 	err = e.inv.Stream(ctx, api.Watch, nil, body, func(part []byte) error {
 		lines, err := api.DecodeWatch(part)
 		if err != nil {

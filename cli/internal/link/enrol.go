@@ -229,7 +229,7 @@ func (n Network) noteJoined(digest string) {
 	m := n.member
 	m.joined = digest
 	m.rejected.Store(false)
-	m.revoked.Store(nil)
+	m.setRevoked(nil)
 	if err := m.store(joinedFile, m.joined); err != nil {
 		m.warn("cannot record which join file was used", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,9 +48,10 @@ type member struct {
 	tlsOnly  bool         // without an identity, the daemon waits and speaks no plain
 	log      hclog.Logger
 
-	revoked  atomic.Pointer[api.Error] // a keeper's word that the identity is revoked
-	rejected atomic.Bool               // the keepers have refused the identity for good
-	joined   string                    // digest of the join secret that gave the identity; only OpenTrust and followJoinFile use it
+	revoked   atomic.Pointer[api.Error] // a keeper's word that the identity is revoked
+	rejected  atomic.Bool               // the keepers have refused the identity for good
+	succeeded atomic.Bool               // another process has the data directory now
+	joined    string                    // digest of the join secret that gave the identity; only OpenTrust and followJoinFile use it
 
 	keepers atomic.Pointer[KnownKeepers]
 
@@ -81,7 +83,7 @@ func (n *Network) Flags(program string) []settings.Flag {
 
 // Expects reports, before OpenTrust, whether the daemon has an identity or the means to get one.
 func (n Network) Expects(dataDir string) bool {
-	return n.sources.pki.Certificate != "" || exists(n.sources.joinFile) || dataDir != "" && exists(TrustDir(dataDir))
+	return n.sources.pki.Certificate != "" || exists(n.sources.joinFile) || dataDir != "" && (exists(TrustDir(dataDir)) || exists(TrustDir(dataDir)+closedSuffix))
 }
 
 func exists(path string) bool {
@@ -118,6 +120,11 @@ func (n *Network) OpenTrust(dataDir string, claim api.Identity, log hclog.Logger
 	if err != nil {
 		return err
 	}
+	m.readRevoked()
+	wasClosed, err := n.stayClosed()
+	if err != nil {
+		return err
+	}
 	if n.Trust.External() {
 		// The keepers would refuse the daemon, and a reload keeps role and name. Only a keeper may differ from its certificate's name.
 		own, _ := n.Trust.Identity()
@@ -137,7 +144,8 @@ func (n *Network) OpenTrust(dataDir string, claim api.Identity, log hclog.Logger
 		if err := m.chooseTLSOnly(fresh, exists(m.joinFile) || n.Trust.Authority() != nil); err != nil {
 			return err
 		}
-		if m.joinFile != n.sources.defaultJoinFile && m.joinFile != "" && !exists(m.joinFile) {
+		m.tlsOnly = m.tlsOnly || wasClosed
+		if !wasClosed && m.joinFile != n.sources.defaultJoinFile && m.joinFile != "" && !exists(m.joinFile) {
 			log.Info("the join file is absent; the links are plain until it appears", "file", m.joinFile)
 		}
 	}
@@ -161,7 +169,7 @@ func isFresh(dataDir string) (bool, error) {
 		return false, fmt.Errorf("open data directory: %w", err)
 	}
 	return !slices.ContainsFunc(found, func(e fs.DirEntry) bool {
-		return e.Name() != "lost+found" && e.Name() != "trust" && e.Name() != "trust"+draftSuffix
+		return e.Name() != "lost+found" && e.Name() != "trust" && !strings.HasPrefix(e.Name(), "trust.")
 	}), nil
 }
 

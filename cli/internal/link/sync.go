@@ -31,6 +31,7 @@ func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err erro
 // FollowTrust replaces KeepTrust in a process that has left its data directory to a successor. It follows the roster in memory.
 func (n Network) FollowTrust(ctx context.Context, c Caller) (stop func(), err error) {
 	n.Trust.StopStoring()
+	n.member.succeeded.Store(true)
 	return n.upkeep(ctx, c, false)
 }
 
@@ -50,6 +51,9 @@ func (n Network) upkeep(ctx context.Context, c Caller, ownsKey bool) (stop func(
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
+	if ownsKey {
+		running.Go(func() { n.markClosed(ctx) })
+	}
 	if ownsKey && !n.Trust.External() {
 		running.Go(func() { n.followJoinFile(ctx, c) })
 	}
@@ -118,16 +122,16 @@ func (n Network) followRoster(ctx context.Context, keepers *transport.Client) {
 		err := n.syncRoster(ctx, keepers.Query)
 		if err == nil {
 			m.rejected.Store(false)
-			m.revoked.Store(nil)
+			m.setRevoked(nil)
 			retry.Reset()
 			continue
 		}
 		code, _ := api.CodeOf(err)
 		if now, _ := n.Trust.Identity(); now.Key == own.Key && (code == api.Revoked || code == api.ForeignIdentity) {
-			m.rejected.Store(true)
-			if _, dialling := errors.AsType[dialError](err); code == api.Revoked && !dialling {
+			again := m.rejected.Swap(true) // one refusal may be for a key that was replaced during the handshake
+			if _, dialling := errors.AsType[dialError](err); code == api.Revoked && !dialling && again {
 				refusal, _ := errors.AsType[*api.Error](err)
-				m.revoked.Store(refusal)
+				m.setRevoked(refusal)
 			}
 		}
 		// The other links report keepers that are away.
@@ -151,7 +155,7 @@ func (n Network) syncRoster(ctx context.Context, leader rpc.Sender) error {
 	holds := n.Trust.Roster()
 	brief := api.Roster{Fleet: holds.Fleet, Version: holds.Version}
 	if holds.Seal != nil {
-		brief.Seal = &api.RosterSeal{Digest: holds.Seal.Digest}
+		brief.Seal = &api.RosterSeal{Digest: holds.Seal.Digest, Signature: holds.Seal.Signature}
 	}
 	next, err := ask(brief)
 	if err == nil && next != nil && !follows(*next, holds) {

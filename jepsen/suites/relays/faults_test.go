@@ -223,6 +223,25 @@ func TestProxyRestartsWithoutKeepers(t *testing.T) {
 	l.must(l.refused(l.door(revoked, n1)))
 }
 
+func TestProxyWithoutSavedServicesMissesNoRevocation(t *testing.T) {
+	fleet.Variant(t, "TestProxyRestartsWithoutKeepers")
+	l := newLab(t)
+	revoked, saved := l.service(l.echo()), l.path("n1", "data", "services.json")
+	valid := decode[service](l, l.ctl("service", "token", "add", revoked.Service))
+	await(t, func() error { _, err := l.exec("grep", "-q", revoked.TokenID, saved); return err })
+	kill(l, n1)
+	l.ctl("service", "token", "revoke", revoked.Service, revoked.TokenID)
+	repairs := []func(){kill(l, k1), kill(l, k2), kill(l, k3)}
+	l.must(l.daemons[n1].Launch("--saved-services=false"))
+	await(t, func() error { _, err := l.exec("test", "!", "-e", saved); return err })
+	l.must(l.refused(l.door(revoked, n1)))
+	for _, heal := range repairs {
+		heal()
+	}
+	l.recovers(l.door(valid, n1))
+	l.must(l.refused(l.door(revoked, n1)))
+}
+
 // An upgrade takes each node away in turn, with or without `node drain`. No connection may fail.
 func TestDrain(t *testing.T) {
 	l := newLab(t).startClients()

@@ -85,10 +85,10 @@ var subjects = map[string]string{
 	api.TrustEnrol:  "claim.role claim.name claim.cluster claim.datasource",
 	api.TrustToken:  "role name cluster datasource node replace",
 	api.TrustIssue:  "role name prefixes replace",
-	api.TrustRevoke: "role name cluster key force",
+	api.TrustRevoke: "role name cluster key force bar",
 	api.TrustClose:  "force allow.sections allow.zabbix",
 	api.TrustReopen: "mode",
-	api.TrustAllow:  "add remove zabbix",
+	api.TrustAllow:  "add remove zabbix unbar.role unbar.name unbar.cluster",
 
 	api.TrustRotateKeys: "role name",
 	api.TrustRotateCA:   "",

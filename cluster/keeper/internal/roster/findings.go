@@ -45,7 +45,7 @@ func (r *Registrar) Findings(state *fsm.State) (list []api.Finding) {
 	list = append(list, r.turnedAway(v, daemons)...)
 	list = append(list, r.oldJoinFiles(v, term.keepers)...)
 	if time.Since(term.since) > behindAfter {
-		list = append(list, formerKeepers(state, term.keepers)...)
+		list = append(list, r.formerKeepers(state, term.keepers)...)
 		if time.Since(v.since) > behindAfter {
 			list = append(list, r.stragglers(state, v, daemons, term.keepers)...)
 		}
@@ -85,11 +85,13 @@ func retired(state *fsm.State, d daemon) bool {
 	return slices.ContainsFunc(state.Credentials(), func(c *fsm.Credential) bool { return c.Revoked != 0 && slices.Contains(namesOf(c), d.name) })
 }
 
-// formerKeepers finds the valid keys of keepers that have left, or have got another identity.
-func formerKeepers(state *fsm.State, keepers []report) (list []api.Finding) {
+// formerKeepers finds the valid keys of keepers that have left, or have got another identity. An own PKI's renewal is routine.
+func (r *Registrar) formerKeepers(state *fsm.State, keepers []report) (list []api.Finding) {
+	renewed := r.replaced(state)
 	for _, c := range state.Credentials() {
 		replaced := func(k report) bool { return c.Member != "" && k.member.ID == c.Member && !k.uses(c) }
-		if c.Revoked == 0 && (left(state, c) || slices.ContainsFunc(keepers, replaced)) {
+		refused := r.env.Trust.StrictExpiry() && c.Ends != 0 && c.Ends < r.now()
+		if c.Revoked == 0 && !renewed[c.Key] && !refused && (left(state, c) || !r.env.Trust.External() && slices.ContainsFunc(keepers, replaced)) {
 			list = append(list, finding.TrustFormerKeeper.About(c.Name, "key %.12s of keeper %s is valid, and no member uses it", c.Key, c.Name).
 				With(finding.Zeroctl("trust", "revoke", api.RoleKeeper, c.Name, "--key", c.Key)))
 		}
@@ -109,8 +111,10 @@ func (k report) uses(c *fsm.Credential) bool {
 func (r *Registrar) stragglers(state *fsm.State, v *view, daemons []daemon, keepers []report) (list []api.Finding) {
 	const text = "%s runs and has not confirmed version %d of the roster, so it may accept a revoked certificate or refuse a valid one"
 	behind, _ := r.behind(state, v)
+	replaced := r.replaced(state)
+	current := func(c *fsm.Credential) bool { return !replaced[c.Key] && !slices.Contains(behind, c) }
 	for _, d := range daemons {
-		if keys := v.valid[d.name]; d.up && len(keys) > 0 && !slices.ContainsFunc(keys, func(c *fsm.Credential) bool { return !slices.Contains(behind, c) }) {
+		if keys := v.valid[d.name]; d.up && len(keys) > 0 && !slices.ContainsFunc(keys, current) {
 			list = append(list, finding.TrustBehind.About(d.id, text, describe(d.identity), v.row.Version))
 		}
 	}

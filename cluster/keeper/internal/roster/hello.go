@@ -37,10 +37,16 @@ func (r *Registrar) Hello(caller wire.Principal) error {
 // credentialFrom describes a caller's certificate.
 func (r *Registrar) credentialFrom(caller wire.Principal) fsm.Credential {
 	c := propose.Credential(*caller.Identity)
-	if c.Role == api.RoleOperator || c.Role == api.RoleViewer {
-		if _, end, err := r.env.Trust.PeerUntil(caller.TLS); err == nil && end.Year() < 2262 { // where nanoseconds overflow
-			c.Expires = end.UnixNano()
-		}
+	person := c.Role == api.RoleOperator || c.Role == api.RoleViewer
+	if !person && (!r.env.Trust.External() || r.env.Store.State().Credential(c.Key) != nil) {
+		return c
+	}
+	switch _, end, err := r.env.Trust.PeerUntil(caller.TLS); {
+	case err != nil || end.Year() >= 2262: // where nanoseconds overflow
+	case person:
+		c.Expires = end.UnixNano()
+	default:
+		c.Ends = end.UnixNano()
 	}
 	return c
 }

@@ -150,7 +150,7 @@ func (r *Registrar) round(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.adopt(ctx, keepers)
+	return errors.Join(r.adopt(ctx, keepers), r.forget(ctx))
 }
 
 // begin stores the first roster, or says what hinders that. It says nothing while no keeper has a certificate.

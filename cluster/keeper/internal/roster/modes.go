@@ -117,6 +117,14 @@ func (r *Registrar) allow(ctx context.Context, c *rpc.Request[api.AllowRequest])
 	}
 	row := state.Trust()
 	rule := ruleOf(row.Plain)
+	if c.Body.Unbar != nil {
+		if err := r.unbar(ctx, state, *c.Body.Unbar); err != nil {
+			return api.ModeAnswer{}, err
+		}
+		if c.Body.Zabbix == nil && len(c.Body.Add)+len(c.Body.Remove) == 0 {
+			return r.spread(ctx), nil
+		}
+	}
 	if c.Body.Zabbix != nil {
 		rule.Zabbix = *c.Body.Zabbix
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 func (r *Registrar) revoke(ctx context.Context, c *rpc.Request[api.RevokeRequest]) (api.RevokeAnswer, error) {
@@ -31,6 +32,15 @@ func (r *Registrar) revoke(ctx context.Context, c *rpc.Request[api.RevokeRequest
 		return api.RevokeAnswer{}, err
 	}
 	command := &fsm.RevokeCredentials{Credentials: keys}
+	bar, barred := r.nextBar(nameToBar(req, keys))
+	if req.Bar {
+		if err := r.checkBar(req, keys); err != nil {
+			return api.RevokeAnswer{}, err
+		}
+		if !barred {
+			command.Credentials, command.Bars, barred = append(slices.Clone(keys), bar), true, true
+		}
+	}
 	for _, j := range state.JoinTokens() {
 		if req.Key == "" && j.Role == req.Role && j.Name == req.Name && (req.Cluster == "" || j.Cluster == "" || j.Cluster == req.Cluster) && j.Usable(r.now()) {
 			command.Tokens = append(command.Tokens, j.Digest)
@@ -48,7 +58,8 @@ func (r *Registrar) revoke(ctx context.Context, c *rpc.Request[api.RevokeRequest
 		return api.RevokeAnswer{}, err
 	}
 	r.spread(ctx)
-	answer := api.RevokeAnswer{Revoked: []api.Identity{}, Tokens: len(command.Tokens)}
+	answer := api.RevokeAnswer{Revoked: []api.Identity{}, Tokens: len(command.Tokens), Barred: barred}
+	answer.Renewable = r.env.Trust.External() && !barred && req.Key == ""
 	for _, key := range keys {
 		answer.Revoked = append(answer.Revoked, identityOf(state.Trust().Fleet, &key))
 	}
@@ -58,22 +69,40 @@ func (r *Registrar) revoke(ctx context.Context, c *rpc.Request[api.RevokeRequest
 	return answer, nil
 }
 
-// issuedBy lists the valid identities and the unused tokens that an operator has made.
+// issuedBy lists the valid identities and the unused tokens that an operator has made, directly or through other operators.
 func (r *Registrar) issuedBy(operator string) (identities []api.Identity, tokens []api.PendingToken) {
 	state, now := r.env.Store.State(), r.now()
+	makers := heirsOf(state, operator)
 	for _, c := range state.Credentials() {
-		if c.By == operator && c.Valid(now) {
+		if makers[c.By] && c.Valid(now) {
 			identities = append(identities, identityOf(state.Trust().Fleet, c))
 		}
 	}
 	for _, j := range state.JoinTokens() {
-		if j.By == operator && j.Usable(now) {
+		if makers[j.By] && j.Usable(now) {
 			tokens = append(tokens, pending(j))
 		}
 	}
 	slices.SortStableFunc(identities, func(a, b api.Identity) int { return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.Name, b.Name)) })
 	slices.SortFunc(tokens, byRoleAndName)
 	return identities, tokens
+}
+
+// heirsOf returns the names of an operator and of all operators that descend from it. A revoked or expired one still links the chain.
+func heirsOf(state *fsm.State, operator string) map[string]bool {
+	issued := map[string][]string{}
+	for _, c := range state.Credentials() {
+		if c.Role == api.RoleOperator {
+			issued[c.By] = append(issued[c.By], c.Name)
+		}
+	}
+	heirs := map[string]bool{}
+	for queue := []string{operator}; len(queue) > 0; queue = queue[1:] {
+		if next := queue[0]; !heirs[next] {
+			heirs[next], queue = true, append(queue, issued[next]...)
+		}
+	}
+	return heirs
 }
 
 func nothingToRevoke(req api.RevokeRequest) error {
@@ -89,6 +118,7 @@ func keysOf(state *fsm.State, req api.RevokeRequest) ([]fsm.Credential, error) {
 	var valid, revoked []fsm.Credential
 	for _, c := range state.Credentials() {
 		switch {
+		case trust.IsBar(c.Key):
 		case c.Role != req.Role || c.Name != req.Name || c.Name == "" || req.Cluster != "" && c.Cluster != req.Cluster || !strings.HasPrefix(c.Key, req.Key):
 		case c.Revoked == 0:
 			valid = append(valid, *c)

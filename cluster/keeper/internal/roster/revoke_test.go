@@ -105,3 +105,23 @@ func TestKeepersTakeBackOnlyASealedRoster(t *testing.T) {
 		after.refused(err, api.Conflict, "p1 is enrolled")
 	})
 }
+
+func TestARevocationListsAllDescendants(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := closed(t, newFiles())
+		ann := r.op
+		r.issue(api.RoleViewer, "unrelated")
+		for _, name := range []string{"bob", "old-ci", "new-ci"} {
+			r.op = r.ClientAs(r.issue(api.RoleOperator, name), api.HelloRequest{Role: api.RoleOperator, ID: name})
+		}
+		r.token(api.TokenRequest{Role: api.RoleProxy, Name: "p9"})
+		r.op = ann
+		must(0, r.revoke(api.RoleOperator, "old-ci", false))
+		var answer api.RevokeAnswer
+		r.ask(api.TrustRevoke, api.RevokeRequest{Role: api.RoleOperator, Name: "bob"}, &answer)
+		if len(answer.Issued) != 1 || answer.Issued[0].Name != "new-ci" || len(answer.IssuedTokens) != 1 || answer.Renewable {
+			t.Errorf("%+v", answer)
+		}
+	})
+}

@@ -51,10 +51,16 @@ func (r *Registrar) status(ctx context.Context, _ *rpc.Request[struct{}]) (api.T
 	for _, der := range authorities {
 		answer.Authorities = append(answer.Authorities, trust.Hash(der))
 	}
+	replaced := r.replaced(state)
+	answer.Barred = r.barred(state)
 	for _, c := range state.Credentials() {
+		if trust.IsBar(c.Key) {
+			continue
+		}
 		entry := api.Enrolment{
 			Identity: identityOf(row.Fleet, c), Since: timeOf(c.Since), Expires: timeOf(c.Expires), Revoked: timeOf(c.Revoked), Adopted: c.Adopted,
 			By: c.By, Rotated: timeOf(c.Rotated), Current: c.Digest, RetiredCA: r.untrusted(row.Authorities, c.Issuer),
+			Ends: timeOf(c.Ends), Replaced: replaced[c.Key],
 		}
 		r.inTerm(func(t *leading) { entry.Holds = t.confirmed[c.Key].version })
 		answer.Identities = append(answer.Identities, entry)

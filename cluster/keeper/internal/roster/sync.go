@@ -54,7 +54,7 @@ func (r *Registrar) sync(ctx context.Context, c *rpc.Request[api.SyncRequest]) (
 		}
 		t.confirmed[caller.Key] = confirmed
 	})
-	for v.is(held) {
+	for v.is(held) && !r.resealed(v, held, caller.Role) {
 		select {
 		case <-v.outdated:
 			v = r.view.Load()
@@ -83,6 +83,12 @@ func (v *view) is(held api.Roster) bool {
 	return held.Seal != nil && held.Seal.Digest == v.roster.Seal.Digest
 }
 
+// resealed reports whether a daemon needs the same roster with this keeper's seal. Under strict expiry, restored keepers would
+// not believe the seal of a certificate that has long been replaced. A keeper seals its own roster.
+func (r *Registrar) resealed(v *view, held api.Roster, role string) bool {
+	return r.env.Trust.StrictExpiry() && role != api.RoleKeeper && held.Seal.Signature != nil && !bytes.Equal(held.Seal.Signature, v.roster.Seal.Signature)
+}
+
 // lacks reports whether a stored roster has something that the keepers have forgotten.
 func (r *Registrar) lacks(held api.Roster) bool {
 	v := r.refresh()
@@ -109,8 +115,8 @@ func (r *Registrar) takeBack(ctx context.Context, caller wire.Principal, held ap
 	}
 	r.refusals.Log(api.TrustSync, caller, err)
 	if own := r.refresh().row.Version; held.Version > own {
-		return api.Errorf(api.Conflict, "the keepers have roster %d, and do not believe this daemon's roster %d (%v): stop the daemon, delete the folder "+
-			"trust in its data directory, and give it a token made with --replace", own, held.Version, err)
+		return api.Errorf(api.Conflict, "the keepers have roster %d, and do not believe this daemon's roster %d (%v): stop the daemon, "+
+			"run its command `trust reset`, and give it a token made with --replace", own, held.Version, err)
 	}
 	return nil
 }
@@ -137,7 +143,10 @@ func (r *Registrar) merge(ctx context.Context, held api.Roster, from string) err
 // or may still be looking for a new leader.
 func (r *Registrar) behind(state *fsm.State, v *view) (list []*fsm.Credential, present bool) {
 	own, _ := r.env.Trust.Identity()
-	daemons := slices.DeleteFunc(state.Credentials(), func(c *fsm.Credential) bool { return !c.Linked || c.Revoked != 0 || c.Key == own.Key || left(state, c) })
+	replaced := r.replaced(state)
+	daemons := slices.DeleteFunc(state.Credentials(), func(c *fsm.Credential) bool {
+		return !c.Linked || c.Revoked != 0 || replaced[c.Key] || c.Key == own.Key || left(state, c)
+	})
 	r.inTerm(func(t *leading) {
 		for _, c := range daemons {
 			if confirmed := t.confirmed[c.Key]; confirmed.version < v.row.Version {

@@ -119,6 +119,9 @@ func (r *Registrar) rebuild(always bool) *view {
 
 // sealed reports whether a view has the best seal that this keeper can give.
 func (r *Registrar) sealed(v *view) bool {
+	if seal := v.roster.Seal; r.env.Trust.StrictExpiry() && len(seal.Chain) > 0 { // a seal ends with its certificate
+		return slices.Equal(seal.Chain[0], r.env.Trust.Certificate().Certificate[0])
+	}
 	_, proved := r.env.Trust.Identity()
 	return !proved || v.roster.Seal.Signature != nil
 }

@@ -1,14 +1,12 @@
 package rotation
 
 import (
-	"cmp"
 	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
-	"github.com/zerokeeper/zero/transport/trust"
 )
 
 const (
@@ -51,35 +49,7 @@ func (r *Rotator) Findings(state *fsm.State) (list []api.Finding) {
 				subjectOf(c), since.UTC().Format(time.RFC3339)))
 		}
 	}
-	return append(list, expiries(credentials, now)...)
-}
-
-// expiries reports each name whose newest certificate ends within trust.ExpiryNotice. It skips a person's certificate
-// that has already expired.
-func expiries(credentials []*fsm.Credential, now time.Time) (list []api.Finding) {
-	ends := func(c *fsm.Credential) int64 { return cmp.Or(c.Ends, c.Expires) }
-	newest := map[string]*fsm.Credential{}
-	for _, c := range credentials {
-		if known := newest[subjectOf(c)]; c.Valid(now.UnixNano()) && ends(c) != 0 && (known == nil || ends(c) > ends(known)) {
-			newest[subjectOf(c)] = c
-		}
-	}
-	for subject, c := range newest {
-		at := time.Unix(0, ends(c))
-		date := at.UTC().Format(time.RFC3339)
-		switch {
-		case at.Sub(now) > trust.ExpiryNotice:
-		case !c.Daemon():
-			list = append(list, finding.TrustIdentityExpires.About(subject, "the certificate of %s expires at %s, and the keepers refuse it then", subject, date))
-		case at.After(now):
-			list = append(list, finding.TrustCertificateExpires.About(subject,
-				"the certificate of %s, or one of its CAs, expires at %s: peers with --trust-strict-expiry refuse it then", subject, date))
-		default:
-			list = append(list, finding.TrustCertificateExpires.About(subject,
-				"the certificate of %s, or one of its CAs, expired at %s: only peers without --trust-strict-expiry accept it", subject, date))
-		}
-	}
-	return list
+	return append(list, r.dates.findings(credentials, now, r.env.Trust.External())...)
 }
 
 func subjectOf(c *fsm.Credential) string {

@@ -73,6 +73,9 @@ func (r *Rotator) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (
 			return api.RenewAnswer{}, err
 		}
 	}
+	if seen.Daemon() {
+		r.dates.report(seen, c.Caller.ID, proof)
+	}
 	r.noteProblem(seen.Key, c.Body.Problem)
 	return answer, unsigned
 }

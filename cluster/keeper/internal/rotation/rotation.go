@@ -23,7 +23,8 @@ const (
 
 // Rotator is the keeper's part of the rotations.
 type Rotator struct {
-	env *feature.Env
+	env   *feature.Env
+	dates dates
 
 	mu       sync.Mutex
 	problems map[string]string // by key: what a daemon has last reported to this leader
@@ -51,6 +52,8 @@ func (r *Rotator) Lead(ctx context.Context, term uint64) {
 		defer r.mu.Unlock()
 		clear(r.problems) // the daemons tell the next leader
 	}()
+	r.dates.begin()
+	defer r.dates.end()
 	var seen uint64
 	var looked time.Time
 	for wait.Sleep(ctx, leadEvery) {
