@@ -35,6 +35,7 @@ func (s *Server) BeginClone(ctx context.Context) (wasComplete bool, err error) {
 
 // CloneFrom runs CLONE INSTANCE, which deletes the server's data, copies the donor's, and ends the server.
 // A nil error is no success, because the connection may end with the server: ask PluginStatus.
+// With donor.Into, the server keeps its data, and a nil error means that the copy is complete.
 func (s *Server) CloneFrom(ctx context.Context, donor CloneDonor) error {
 	return s.mysql8.CloneFrom(ctx, donor)
 }

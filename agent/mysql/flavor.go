@@ -95,6 +95,7 @@ type accountTester interface {
 type copier interface {
 	Contents(ctx context.Context) (Contents, error)
 	Unacknowledged(ctx context.Context) (bool, error)
+	CloseAlone(ctx context.Context) error
 	ContinueAt(ctx context.Context, position, donorState string) error
 	Provenance(ctx context.Context) (Provenance, error)
 	LoggedAt(ctx context.Context, file string, offset uint64) (GTIDPos, error)

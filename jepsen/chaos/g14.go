@@ -187,7 +187,10 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 		if err != nil {
 			return err
 		}
-		return now.Ping(ctx)
+		if err := now.Ping(ctx); err != nil {
+			return err
+		}
+		return endDelays(ctx, slices.DeleteFunc(slices.Clone(replicas), func(h *DBHost) bool { return h == now }))
 	}); err != nil {
 		return err
 	}
@@ -199,6 +202,17 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 		r.Violation("I8: not everything was in order %v after %s was back %q: %v", wholeAgain+rebuildTime, primary.Name(), outcomes, err)
 	}
 	return ctx.Err()
+}
+
+// endDelays is the operator's part after a round, because a replica keeps its delay through a failover.
+func endDelays(ctx context.Context, replicas []*DBHost) error {
+	return each(len(replicas), func(i int) error {
+		rows, err := replicas[i].Rows(ctx, "SHOW SLAVE STATUS")
+		if err != nil || len(rows) == 0 || rows[0]["SQL_Delay"] == "0" {
+			return err
+		}
+		return replicas[i].Exec(ctx, "STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY=0", "START SLAVE")
+	})
 }
 
 // intervene runs an intervention on each replica. An early intervention always bites. A late intervention bites only if the replica has unapplied transactions.

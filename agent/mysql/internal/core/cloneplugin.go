@@ -2,8 +2,12 @@ package core
 
 import (
 	"context"
+	"errors"
 	"fmt"
 )
+
+// ErrCloneDirectory means that the server cannot create the files of a copy beside its data.
+var ErrCloneDirectory = errors.New("the server cannot write the copy there")
 
 // PluginStatus is MySQL's record of its last clone. The record survives a restart.
 type PluginStatus struct {
@@ -24,6 +28,7 @@ type CloneDonor struct {
 	User, Password string // an account with BACKUP_ADMIN
 	Rate           int64  // bytes a second, unless clone_max_data_bandwidth is set; 0: no limit
 	InGroup        bool   // the login has the certificates of replication
+	Into           string // a new directory for the copy; empty: the copy replaces the server's data
 }
 
 // PluginSession takes a connection that may change an unsupported MySQL server. Only an operator's request for a clone

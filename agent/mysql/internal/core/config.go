@@ -45,6 +45,8 @@ type Config struct {
 	TLSMemory string
 	// SourceNames is a file that keeps the source's name while the server has its IP address because DNS fails. Optional.
 	SourceNames string
+	// LiftedSettings is a file that keeps MASTER_DELAY and slave_parallel_mode while a drain has changed them. Optional.
+	LiftedSettings string
 
 	// DataDir is where free disk space is measured; empty means the server's
 	// own @@datadir.

@@ -278,7 +278,7 @@ func markClashes(t *Topology) {
 		}
 		if other, ok := uuids[m.State.ServerUUID]; ok && m.State.ServerUUID != "" {
 			m.Findings = append(m.Findings, Finding{Rule: "server_uuid", Input: m.State.ServerUUID,
-				Detail: "the server_uuid is also that of " + OrNone(other) + ": stop this server, delete auto.cnf in its data directory, and start it"})
+				Detail: "the server_uuid is also that of " + OrNone(other) + ": import the group without this server, and rebuild it with a clone"})
 		}
 		seen[m.ServerID], uuids[m.State.ServerUUID] = m.Address, m.Address
 	}

@@ -68,6 +68,8 @@ type Server struct {
 	operations uint64 // counts the operations that have begun
 	parked     uint64 // the last operation that parked the replica
 	standingBy uint64 // the last operation that made the candidate stand by
+
+	lifted liftedMemory
 }
 
 // New checks cfg. It does no I/O.

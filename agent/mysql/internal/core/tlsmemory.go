@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -213,4 +214,26 @@ func (s *Server) tlsVariables(ctx context.Context) (Record, error) {
 	}
 	defer c.Close()
 	return c.Settings(ctx, "read TLS variables", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('ssl_ca','ssl_cert','ssl_key','datadir')")
+}
+
+// ForgetTLS drops the remembered settings, so that the server's next source gets those of the group's other servers.
+func (s *Server) ForgetTLS() error {
+	m := &s.tls
+	m.disk.Lock()
+	defer m.disk.Unlock()
+	m.mu.Lock()
+	inUse := m.replica && orClear(m.known.Own).Enabled
+	m.mu.Unlock()
+	if inUse || s.Cfg.ReplicationTLS.Enabled {
+		return errors.New("the server replicates with TLS, or its agent has replication-tls settings: turn those off first")
+	}
+	if m.path != "" {
+		if err := durable.WriteJSON(m.path, tlsKnown{}); err != nil {
+			return err
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.loaded, m.stored, m.known, m.damage = true, tlsKnown{}, tlsKnown{}, nil
+	return nil
 }

@@ -12,3 +12,12 @@ func (s *Server) SetDelay(ctx context.Context, seconds int64) error {
 		return c.Exec(ctx, "set the delay", "CHANGE MASTER TO MASTER_DELAY="+strconv.FormatInt(seconds, 10))
 	})
 }
+
+// delayOption returns the end of a CHANGE MASTER that restores a lifted delay, or "".
+func (c *session) delayOption(ctx context.Context) (string, error) {
+	seconds, err := c.local.OwedDelay(ctx, c.Session)
+	if seconds == 0 {
+		return "", err
+	}
+	return ", MASTER_DELAY=" + strconv.FormatInt(seconds, 10), nil
+}

@@ -63,11 +63,16 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 			return err
 		}
 	}
+	delay, err := c.delayOption(ctx)
+	if err != nil {
+		return err
+	}
 	stop := s.Unblock(ctx) // a blocked applier delays STOP SLAVE, and so the acknowledgements
-	err = s.repoint(ctx, c, src, change, nil, f)
+	err = s.repoint(ctx, c, src, change+delay, nil, f)
 	if stop(); err != nil {
 		return err
 	}
+	s.ForgetDelay()
 	f.Replication, err = c.AwaitConnected(ctx, s.Cfg.StatementTimeout)
 	if err == nil {
 		err = f.Replication.Err()

@@ -46,10 +46,15 @@ func (c *session) restart(ctx context.Context, r *core.Replication, timeout time
 	if _, err := c.stopApplying(ctx); err != nil {
 		return err
 	}
-	// A CHANGE MASTER that omits the heartbeat period resets it.
-	if err := c.Exec(ctx, "use gtid", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos, MASTER_HEARTBEAT_PERIOD="+core.HeartbeatSeconds); err != nil {
+	delay, err := c.delayOption(ctx)
+	if err != nil {
 		return err
 	}
+	// A CHANGE MASTER that omits the heartbeat period resets it.
+	if err := c.Exec(ctx, "use gtid", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos, MASTER_HEARTBEAT_PERIOD="+core.HeartbeatSeconds+delay); err != nil {
+		return err
+	}
+	c.local.ForgetDelay()
 	return c.Exec(ctx, "start slave", "START SLAVE")
 }
 
@@ -144,6 +149,9 @@ func (c *session) applyRelayLog(ctx context.Context, r *core.Replication, scan r
 	file, err := core.QuoteMax("relay log", scan.file, core.MaxPathLiteral)
 	if err != nil {
 		return err
+	}
+	if delaySeconds == 0 {
+		c.local.LiftingDelay(r)
 	}
 	err = c.Exec(ctx, "keep relay log", "CHANGE MASTER TO RELAY_LOG_FILE="+file+
 		", RELAY_LOG_POS="+strconv.FormatUint(scan.pos, 10)+

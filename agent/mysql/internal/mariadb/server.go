@@ -13,9 +13,8 @@ type Server struct {
 	*core.Server
 	*core.Roles
 
-	filters      atomic.Pointer[map[string]string] // of the binary log, as last seen
-	parallelMode atomic.Pointer[string]            // what applySerially has replaced
-	beforeReset  atomic.Pointer[func(context.Context, []string, core.GTIDState) error]
+	filters     atomic.Pointer[map[string]string] // of the binary log, as last seen
+	beforeReset atomic.Pointer[func(context.Context, []string, core.GTIDState) error]
 }
 
 // New does no I/O.

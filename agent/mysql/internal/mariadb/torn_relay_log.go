@@ -18,20 +18,24 @@ func (c *session) applySerially(ctx context.Context) error {
 		return err
 	}
 	c.local.Log.Warn("the relay log ends within an event: applying it with slave_parallel_mode=none", "mode_afterwards", mode)
-	c.local.parallelMode.Store(&mode)
+	c.local.NoteLifted(func(l *core.Lifted) { l.ParallelMode = mode })
 	return c.Exec(ctx, "apply serially", "SET GLOBAL slave_parallel_mode='none'")
 }
 
 // restoreParallelMode undoes applySerially. The SQL thread must be stopped.
 func (c *session) restoreParallelMode(ctx context.Context) error {
-	mode := c.local.parallelMode.Load()
-	if mode == nil {
+	mode := c.local.Lifted().ParallelMode
+	if mode == "" {
 		return nil
 	}
-	if err := c.Exec(ctx, "restore slave_parallel_mode", "SET GLOBAL slave_parallel_mode='"+*mode+"'"); err != nil {
+	mode, err := core.Quote(mode)
+	if err != nil {
 		return err
 	}
-	c.local.parallelMode.Store(nil)
+	if err := c.Exec(ctx, "restore slave_parallel_mode", "SET GLOBAL slave_parallel_mode="+mode); err != nil {
+		return err
+	}
+	c.local.NoteLifted(func(l *core.Lifted) { l.ParallelMode = "" })
 	return nil
 }
 

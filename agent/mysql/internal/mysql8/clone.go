@@ -17,6 +17,14 @@ import (
 // errRestartFailed ends a successful CLONE on a server without a supervisor. The server then shuts down.
 const errRestartFailed = 3707
 
+// Errors of a clone into a directory, as under AppArmor, or for a tablespace with an absolute path.
+const (
+	errCreateFile      = 1004
+	errCreateDirectory = 1006
+	errOpenFile        = 1016
+	errFileExists      = 1086
+)
+
 // errXAFailed answers XA RECOVER without XA_RECOVER_ADMIN.
 const errXAFailed = 1401
 
@@ -27,6 +35,8 @@ const stopBeforeClone = 90 * time.Second
 // no success, because the connection may end with the server: ask PluginStatus.
 //
 // The deletion needs super_read_only=0. read_only stays on, and GuardClone narrows the gap.
+//
+// With d.Into the server keeps its data and goes on running, and a nil error means that the copy is complete.
 func (s *Server) CloneFrom(ctx context.Context, d core.CloneDonor) error {
 	host, port, err := core.SplitAddress(d.Address)
 	if err != nil {
@@ -47,7 +57,13 @@ func (s *Server) CloneFrom(ctx context.Context, d core.CloneDonor) error {
 		return err
 	}
 	err = setGlobals(ctx, c, "allow the clone", append(changes, global{"clone_valid_donor_list", d.Address}))
-	if err == nil {
+	if err == nil && d.Into != "" {
+		_, err = c.Conn.ExecContext(ctx, "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY=? REQUIRE SSL", d.User, host, port, d.Password, d.Into)
+		switch core.ErrNumber(err) {
+		case errCreateFile, errCreateDirectory, errOpenFile, errFileExists:
+			err = fmt.Errorf("%w: %w", core.ErrCloneDirectory, err)
+		}
+	} else if err == nil {
 		_, err = c.Conn.ExecContext(ctx, "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? REQUIRE SSL", d.User, host, port, d.Password)
 		if n := core.ErrNumber(err); n == 0 || n == errRestartFailed {
 			return nil
@@ -66,7 +82,7 @@ type global struct{ name, value string }
 
 // cloneSettings lists what a clone changes of the settings was, in order.
 func (s *Server) cloneSettings(ctx context.Context, d core.CloneDonor, was core.Record) (changes []global, _ error) {
-	if was["event_scheduler"] == "ON" { // super_read_only=0 would start it, and read_only does not stop every definer
+	if was["event_scheduler"] == "ON" && d.Into == "" { // super_read_only=0 would start it, and read_only does not stop every definer
 		changes = append(changes, global{"event_scheduler", "OFF"})
 	}
 	if d.Rate > 0 && was["clone_max_data_bandwidth"] == "0" {
@@ -81,6 +97,9 @@ func (s *Server) cloneSettings(ctx context.Context, d core.CloneDonor, was core.
 			files := []global{{"clone_ssl_ca", t.CA}, {"clone_ssl_cert", t.Cert}, {"clone_ssl_key", t.Key}}
 			changes = append(changes, slices.DeleteFunc(files, func(g global) bool { return g.value == "" })...)
 		}
+	}
+	if d.Into != "" {
+		return changes, nil
 	}
 	return append(changes, global{"read_only", "ON"}, global{"super_read_only", "OFF"}), nil
 }

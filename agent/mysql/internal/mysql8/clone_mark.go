@@ -96,14 +96,14 @@ func refuseIncomplete(ctx context.Context, c *core.Session) error {
 	if _, err := os.Stat(mark); err != nil { // an agent that cannot see the directory has made no mark
 		return nil
 	}
-	return incompleteError(mark)
+	return incompleteError{}
 }
 
-// incompleteError names the mark. It matches core.ErrPurged, because only a rebuild helps.
-type incompleteError string
+// incompleteError matches core.ErrPurged, because only a rebuild helps.
+type incompleteError struct{}
 
-func (e incompleteError) Error() string {
-	return "a clone that failed may have deleted this server's data (after a repair by hand, delete " + string(e) + ")"
+func (incompleteError) Error() string {
+	return "a clone that failed may have deleted this server's data (after a repair by hand, run `zeroctl repair rebuilt`)"
 }
 
 func (incompleteError) Is(target error) bool { return target == core.ErrPurged }

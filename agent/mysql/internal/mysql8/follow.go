@@ -55,8 +55,8 @@ func (t steps) Follow(ctx context.Context, c *core.Session, src core.Source, f *
 	applying := false
 	if f.Demoted = r == nil; f.Demoted {
 		err = noClientWaits(ctx, c)
-	} else {
-		applying, err = t.leaveSource(ctx, c, src, theirs, same)
+	} else if applying, err = t.leaveSource(ctx, c, src, theirs, same); err == nil {
+		err = t.restoreDelay(ctx, c)
 	}
 	if err == nil {
 		err = t.repoint(ctx, c, src, options, applying)

@@ -95,7 +95,8 @@ func (s *Server) drain(ctx context.Context, c *core.Session, timeout time.Durati
 		return r.positions(), nil
 	}
 	if r.SQLDelay > 0 { // the delay only guards against mistakes on a live primary
-		err = s.liftDelay(ctx, c)
+		s.LiftingDelay(r.Replication)
+		err = s.changeDelay(ctx, c, 0)
 	}
 	if err == nil {
 		err = s.startApplying(ctx, c)
@@ -113,9 +114,9 @@ func (s *Server) drain(ctx context.Context, c *core.Session, timeout time.Durati
 	return now.positions(), err
 }
 
-// liftDelay sets SOURCE_DELAY=0 and keeps the relay log. The change needs a stopped applier, so the receiver must run.
+// changeDelay sets SOURCE_DELAY and keeps the relay log. The change needs a stopped applier, so the receiver must run.
 // It logs in as nobody, because this replica has promised to receive nothing more (R19). The server stores no such login.
-func (s *Server) liftDelay(ctx context.Context, c *core.Session) (err error) {
+func (s *Server) changeDelay(ctx context.Context, c *core.Session, seconds int64) (err error) {
 	if err := c.Exec(ctx, "start a receiver that gets nothing", startReceiver+" USER='"+nobody+"' PASSWORD='"+rand.Text()+"'"); err != nil {
 		return err
 	}
@@ -129,9 +130,31 @@ func (s *Server) liftDelay(ctx context.Context, c *core.Session) (err error) {
 		return err
 	}
 	if r.IORunning == "No" {
-		return fmt.Errorf("%w: the receiver has stopped, so lifting the delay would delete the relay log: %s", core.ErrReplication, r.IOError)
+		return fmt.Errorf("%w: the receiver has stopped, so changing the delay would delete the relay log: %s", core.ErrReplication, r.IOError)
 	}
-	return c.Exec(ctx, "lift the delay", changeSource+"SOURCE_DELAY=0")
+	return c.Exec(ctx, "change the delay", changeSource+"SOURCE_DELAY="+strconv.FormatInt(seconds, 10))
+}
+
+// restoreDelay gives a replica its lifted delay back. It keeps the relay log, and whether the applier runs.
+func (s *Server) restoreDelay(ctx context.Context, c *core.Session) error {
+	seconds, err := s.OwedDelay(ctx, c)
+	if err != nil {
+		return err
+	}
+	if seconds > 0 {
+		was, err := c.Replica(ctx)
+		if err == nil {
+			err = s.changeDelay(ctx, c, seconds)
+		}
+		if err == nil && was.SQLRunning == "Yes" {
+			err = s.startApplying(ctx, c)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.ForgetDelay()
+	return nil
 }
 
 // startApplying starts the applier unless it runs. With the semi-sync source on, it would wait for acknowledgements (H10).
@@ -238,12 +261,15 @@ func (s *Server) Resume(ctx context.Context) error {
 			return err
 		case r.UsingGTID != core.UsingSlavePos:
 			return fmt.Errorf("%w: SOURCE_AUTO_POSITION is 0: make it follow its source again", core.ErrNotGTID)
-		case r.SourceUser == nobody: // an agent ended within liftDelay
+		case r.SourceUser == nobody: // an agent ended within changeDelay
 			err = steps{s}.StopReceiver(ctx, c)
 		case r.IORunning == "No" && r.SQLRunning == "No" && r.SQLDelay == 0:
 			if _, err = s.drain(ctx, c, s.Cfg.StatementTimeout); err == nil {
 				err = s.discardRelayLog(ctx, c)
 			}
+		}
+		if err == nil {
+			err = s.restoreDelay(ctx, c)
 		}
 		if err == nil {
 			err = c.Exec(ctx, "start the receiver", startReceiver)
