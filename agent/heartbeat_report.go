@@ -41,6 +41,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		Rehearsal: rehearsed,
 		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: reports},
 	}
+	beat.Tasks.CanRepair = a.handlers[api.RepairDatasource] != nil
 	a.released.Report(&beat)
 	beat.Dead, beat.ClosedLog = a.death(now)
 	beat.CatchesUp, beat.Parks = a.catchesUp(s), a.parks(now)

@@ -144,6 +144,8 @@ func (b *Binlogs) Run(ctx context.Context) {
 	}
 	if b.host.Storage != nil {
 		background.Go(func() { b.host.drainHeld(ctx) })
+	} else {
+		background.Go(func() { b.host.expireHeld(ctx) })
 	}
 	for {
 		select {

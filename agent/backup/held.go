@@ -14,9 +14,12 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // The agent resets the binary log to take back an errant FLUSH. Replication must not wait for the storage, so hard links
@@ -118,6 +121,45 @@ func (h *host) drainHeld(ctx context.Context) {
 		}
 		warned = failed
 	}
+}
+
+// heldLife is how long held files wait on a host without a storage. Backups may return, or a request may name a storage.
+const heldLife = 7 * 24 * time.Hour
+
+// expireHeld deletes the held files that nobody has archived in time, until ctx ends.
+func (h *host) expireHeld(ctx context.Context) {
+	for wait.Sleep(ctx, time.Hour) {
+		current, err := h.files.Committed(ctx)
+		if err != nil {
+			continue // the agent reports a server that does not answer
+		}
+		h.draining.Lock()
+		deleted, err := deleteHeld(filepath.Dir(current.Path), time.Now().Add(-heldLife))
+		h.draining.Unlock()
+		if deleted > 0 || err != nil && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, fs.ErrNotExist) { // such an agent has held nothing
+			h.Logger.Warn("giving up the binary logs from before a reset, because backups are off", "files", deleted, "error", err)
+		}
+	}
+}
+
+// deleteHeld deletes the files that were held before a time. Linking a file sets its ctime.
+func deleteHeld(dir string, before time.Time) (deleted int, _ error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if !heldPrefix.MatchString(e.Name()) || !e.Type().IsRegular() {
+			continue
+		}
+		var stat unix.Stat_t
+		path := filepath.Join(dir, e.Name())
+		failure := unix.Lstat(path, &stat)
+		if failure == nil && time.Unix(stat.Ctim.Unix()).Before(before) {
+			if failure = os.Remove(path); failure == nil {
+				deleted++
+			}
+		}
+		err = cmp.Or(err, failure)
+	}
+	return deleted, err
 }
 
 // archiveHeld archives and removes the held files, and reports whether it has seen a file that stays.

@@ -48,6 +48,9 @@ type Config struct {
 	DonorUser     string
 	DonorPassword func() (string, error)
 
+	// Beside makes a MySQL server keep its data until the copy is complete, where that is possible.
+	Beside bool
+
 	KeepOld time.Duration // 0: DefaultKeepOld
 	Logger  hclog.Logger
 	Changed func() // optional; called after each change of phase or state

@@ -34,7 +34,7 @@ const (
 
 var (
 	errNotEnrolled = errors.New("this agent has no identity")
-	errCommitsWait = errors.New("its commits wait for an acknowledgement, and a backup waits for them: bring a replica back, or set switch.policy to available for the clone")
+	errCommitsWait = errors.New("its commits wait for an acknowledgement, and a backup waits for them: bring a replica back, or start the clone with --hold-writes")
 )
 
 // Donor gives the local server to one recipient at a time. It streams MariaDB, and watches over MySQL's own copy.

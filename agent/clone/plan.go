@@ -106,7 +106,7 @@ func (r *Recipient) planStream(p *plan, donor api.Peer) (err error) {
 	case p.from.Secret == nil && !r.cfg.enrolled():
 		return errNoProof
 	case len(r.journal.read().Kept) >= maxKept:
-		return fmt.Errorf("earlier clones left %d directories: delete some, such as %s", maxKept, r.journal.read().Kept[0].Dir)
+		return fmt.Errorf("earlier clones left %d directories: run `zeroctl repair old-data`", maxKept)
 	}
 	if err := mariabackup.Installed(); err != nil {
 		return err

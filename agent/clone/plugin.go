@@ -38,8 +38,8 @@ const (
 	startPause = 2 * time.Second
 )
 
-// runPlugin clones MySQL. The plugin deletes the server's data before it copies, so every check and the keepers' second
-// permit come first.
+// runPlugin clones MySQL. Unless it copies beside the data, the plugin deletes that first. So every check and the keepers'
+// second permit come first.
 func (r *Recipient) runPlugin(ctx context.Context, p plan) error {
 	password, err := p.from.Secret()
 	if err != nil {
@@ -51,14 +51,24 @@ func (r *Recipient) runPlugin(ctx context.Context, p plan) error {
 	copying, hangUp := context.WithCancel(r.life) // closing the connection would not cancel the statement
 	defer hangUp()
 	c := &pluginClone{Recipient: r, hangUp: hangUp}
+	var size int64
 	if donor.InGroup {
-		l, rate, err := r.borrowDonor(ctx, copying, p)
+		l, o, err := r.borrowDonor(ctx, copying, p)
 		if err != nil {
 			return err
 		}
 		withdrawn := make(chan error, 1)
 		helpers.Go(func() { withdrawn <- awaitWithdrawal(l) })
-		c.withdrawn, donor.Rate = withdrawn, rate
+		c.withdrawn, donor.Rate, size = withdrawn, o.Plugin.Rate, o.Size
+	}
+	if r.cfg.Beside && p.Force { // without Force the server has no data to keep
+		obstacle, err := c.beside(ctx, p, donor, size)
+		if obstacle == nil || err != nil {
+			return err
+		}
+		r.cfg.Logger.Warn("this clone deletes the old data before it copies", "why", obstacle)
+		r.journal.note(func(rec *record) { rec.Status.InPlace, rec.Places = obstacle.Error(), nil })
+		r.cfg.Changed()
 	}
 	resume, err := r.cfg.Host.Suspend(ctx, p.ID, true)
 	if err != nil {

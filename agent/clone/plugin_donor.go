@@ -88,9 +88,13 @@ func (d *Donor) offerPlugin(ctx context.Context, has mysql.Contents) (o offer, e
 	if stuck, err := d.Server.Unacknowledged(ctx); err != nil || stuck {
 		return o, cmp.Or(err, errCommitsWait)
 	}
+	files, err := survey(has.Layout)
+	if err != nil {
+		return o, err
+	}
 	p := &pluginOffer{Rate: cmp.Or(d.Rate, DefaultRate)}
 	p.login, err = loginOf(d.Server)
-	return offer{Version: has.Version, Format: has.Format, Plugin: p}, err
+	return offer{Version: has.Version, Format: has.Format, Size: files.size, Plugin: p}, err
 }
 
 // onlyInnoDB refuses a data directory with tables of other engines, which the plugin copies without their rows (L12).
@@ -136,32 +140,31 @@ func (d *Donor) watchFilters(ctx context.Context) error {
 	return nil
 }
 
-// borrowDonor gets the consent of the donor's agent to a clone, and returns the donor's rate limit. ctx bounds the
+// borrowDonor gets the consent of the donor's agent to a clone, and returns the donor's offer. ctx bounds the
 // handshake. The returned link stays open until life ends.
-func (r *Recipient) borrowDonor(ctx, life context.Context, p plan) (_ *link, rate int64, err error) {
+func (r *Recipient) borrowDonor(ctx, life context.Context, p plan) (_ *link, o offer, err error) {
 	l, err := r.cfg.reach(life, p.peer, p.ID)
 	if err != nil {
-		return nil, 0, fmt.Errorf("connect to the donor's agent at %s: %w", p.peer.Listen, err)
+		return nil, o, fmt.Errorf("connect to the donor's agent at %s: %w", p.peer.Listen, err)
 	}
 	defer context.AfterFunc(ctx, l.close)()
-	var o offer
 	if err := l.expectJSON(kindOffer, &o); err != nil {
-		return nil, 0, err
+		return nil, o, err
 	}
 	if err := o.fits(p.layout); err != nil {
-		return nil, 0, err
+		return nil, o, err
 	}
 	if o.Plugin == nil {
-		return nil, 0, errors.New("the donor's agent cannot lend a MySQL server: upgrade it")
+		return nil, o, errors.New("the donor's agent cannot lend a MySQL server: upgrade it")
 	}
 	if err := o.Plugin.matches(r.cfg.Server); err != nil {
-		return nil, 0, err
+		return nil, o, err
 	}
 	if err := l.send(kindGo, nil); err != nil {
-		return nil, 0, err
+		return nil, o, err
 	}
 	_, _, err = l.receive(kindWait) // the donor has its agent's permit
-	return l, o.Plugin.Rate, err
+	return l, o, err
 }
 
 // awaitWithdrawal returns why the link to the donor's agent has ended.

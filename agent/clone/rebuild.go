@@ -22,7 +22,7 @@ const (
 	undoPause    = 5 * time.Second
 )
 
-// staged is a copy of MariaDB on its way into the data directory.
+// staged is a copy on its way into the data directory.
 type staged struct {
 	plan
 	*Recipient
@@ -60,6 +60,12 @@ func (r *Recipient) rebuild(ctx context.Context, p plan) error {
 	if err := r.walk(ctx, step{PhaseConnect, s.fetch}, step{PhasePrepare, s.prepare}, step{PhaseStop, s.recheck}); err != nil {
 		return err
 	}
+	return s.swapIn(ctx)
+}
+
+// swapIn restarts the server on the complete copy, or brings the old data back.
+func (s *staged) swapIn(ctx context.Context) error {
+	r, p := s.Recipient, s.plan
 	resume, err := r.cfg.Host.Suspend(ctx, p.ID, true)
 	if err != nil {
 		return err
@@ -208,6 +214,7 @@ func (s *staged) follow(ctx context.Context) error {
 	if err := s.cfg.Server.ContinueAt(ctx, s.position, s.donorState); err != nil {
 		return err
 	}
+	mysql.IgnoreSource(s.cfg.Server, false)
 	if err := s.restoreDelay(ctx); err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func Open(cfg Config) (*Recipient, error) {
 		}
 		r.enqueue(was.Status.ID, r.resumePlugin(resume))
 	case was.Status.State == Running:
-		r.enqueue(was.Status.ID, func(context.Context) error { return errInterrupted })
+		r.enqueue(was.Status.ID, func(context.Context) error { return also(errInterrupted, r.endOrphanedCopy()) })
 	}
 	return r, nil
 }

@@ -116,7 +116,7 @@ func checkRestored(ctx context.Context, server *mysql.Server, f rewindFlavor, po
 	return f.refuseReplicas(ctx, position)
 }
 
-// commit begins the new history, and gives the server back to the agent. The old data stays until an operator deletes it.
+// commit begins the new history, and gives the server back to the agent. The old data stays until DeleteOld.
 func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 	faultpoint.Reach("rewind/commit")
 	from, server := j.Position, w.server(j)

@@ -65,8 +65,9 @@ type Status struct {
 	Started time.Time     `json:"started"`
 	Ended   time.Time     `json:"ended,omitzero"`
 	Error   string        `json:"error,omitempty"`
-	GTID    string        `json:"gtid,omitempty"`   // the copy's position
-	OldDir  string        `json:"oldDir,omitempty"` // holds the replaced data
+	GTID    string        `json:"gtid,omitempty"`    // the copy's position
+	OldDir  string        `json:"oldDir,omitempty"`  // holds the replaced data
+	InPlace string        `json:"inPlace,omitempty"` // why MySQL deletes the old data first despite Config.Beside
 }
 
 // advance notes the progress of the copy.

@@ -24,7 +24,8 @@ func (a *app) cloneStartCommand() *cobra.Command {
 		Use: "start SERVER", Short: "Replace a replica's data with a donor's", Args: oneName,
 		Long: `Copies a donor's data to SERVER, restarts that server with the copy, and
 starts replication. The command shows the progress until the clone ends. The clone
-continues if the command is interrupted. MySQL deletes the old data when the copy begins.
+continues if the command is interrupted. MySQL deletes the old data when the copy begins,
+unless its agent has --clone-beside and room for both.
 
 The keepers never replace a primary or the last copy of a received write, even with
 --force. They also refuse during a switch, and while the primary is down.`,
@@ -39,6 +40,7 @@ The keepers never replace a primary or the last copy of a received write, even w
 	}
 	cmd.Flags().StringVar(&request.Donor, "from", "", "`server` that gives the copy (default: a healthy replica, otherwise the primary)")
 	cmd.Flags().BoolVar(&request.Force, "force", false, "replace a server that has data or does not answer")
+	cmd.Flags().BoolVar(&request.HoldWrites, "hold-writes", false, "if no other replica acknowledges, stop all writes until the clone ends")
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return when the clone has started")
 	return cmd
 }
@@ -91,20 +93,24 @@ func (a *app) cloneStatusCommand() *cobra.Command {
 }
 
 func (a *app) cloneCancelCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "cancel SERVER", Short: "Stop a clone; MariaDB keeps the old data, but MySQL is left without data", Args: oneName,
+	var force bool
+	cmd := &cobra.Command{
+		Use: "cancel SERVER", Short: "Stop a clone; MariaDB keeps the old data, but MySQL can be left without data", Args: oneName,
 		Long: "Stops the clone of SERVER, and waits until the agent confirms the end.\n" +
 			"A MariaDB server gets its old data back. MySQL deletes the old data when the copy begins,\n" +
-			"so a MySQL server is left without data. auto_clone then leaves the server alone for 24 hours.",
+			"so a MySQL server is left without data, unless it copies beside the data (--clone-beside).\n" +
+			"auto_clone then leaves the server alone for 24 hours.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.serverAddress(cmd.Context(), "", &args[0]); err != nil {
 				return err
 			}
 			var task api.Task
-			if err := a.write(cmd.Context(), 0, api.CloneCancel, api.CloneCancelRequest{Address: args[0]}, &task); err != nil {
+			if err := a.write(cmd.Context(), 0, api.CloneCancel, api.CloneCancelRequest{Address: args[0], Force: force}, &task); err != nil {
 				return err
 			}
 			return a.finishTask(cmd.Context(), task, api.TaskCancelled)
 		},
 	}
+	cmd.Flags().BoolVar(&force, "force", false, "also cancel a clone that could not keep the old data despite --clone-beside")
+	return cmd
 }

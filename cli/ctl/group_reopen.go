@@ -1,26 +1,31 @@
 package ctl
 
 import (
+	"context"
+	"time"
+
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // groupReopenCommand is "zeroctl group reopen".
 func (a *app) groupReopenCommand() *cobra.Command {
-	request := api.GroupReopenRequest{}
+	request := api.GroupReopenRequest{RenewsUUID: true}
 	cmd := &cobra.Command{
 		Use: "reopen GROUP --reason TEXT", Short: "Make a restarted primary writable although replicas may have more", Args: cobra.ExactArgs(1),
 		Long: `A restarted primary stays read-only while it lacks what a replica has received, or while the
 keepers cannot tell. This command gives those writes up. The primary skips its next GTIDs, and
-every replica that has more needs a rebuild. To keep the writes, fail over instead.`,
+every replica that has more needs a rebuild. To keep the writes, fail over instead.
+MySQL cannot skip GTIDs, so its primary is restarted under a new server_uuid.`,
 		Example: "  zeroctl group reopen orders --reason \"restored to 14:30 on purpose\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if request.HostGroup = args[0]; request.Reason == "" {
 				return usage("--reason is empty: say why, it is kept")
 			}
-			var answer api.GroupReopenAnswer
-			if err := a.write(cmd.Context(), 0, api.GroupReopen, request, &answer); err != nil {
+			answer, err := reopen(cmd.Context(), a, request)
+			if err != nil {
 				return err
 			}
 			return a.done("group", request.HostGroup, "its primary becomes writable; given up: "+answer.GivenUp+
@@ -31,4 +36,24 @@ every replica that has more needs a rebuild. To keep the writes, fail over inste
 	require(cmd, "reason")
 	a.completeArg(cmd, a.groupNames)
 	return cmd
+}
+
+// comparedWithin bounds the wait for the keepers to compare a restarted primary with its replicas.
+const comparedWithin = 30 * time.Second
+
+// reopen sends the request, and renews a MySQL primary's UUID if the keepers ask for that.
+func reopen(ctx context.Context, a *app, request api.GroupReopenRequest) (answer api.GroupReopenAnswer, err error) {
+	if err = a.write(ctx, 0, api.GroupReopen, request, &answer); err != nil || answer.NeedsUUID == "" {
+		return answer, err
+	}
+	if _, err := repair(ctx, a, request.HostGroup, answer.NeedsUUID, api.RepairUUID); err != nil {
+		return answer, err
+	}
+	request.RenewsUUID = false
+	for until := time.Now().Add(comparedWithin); ; {
+		err = a.write(ctx, 0, api.GroupReopen, request, &answer)
+		if codeOf(err) != api.InvalidSwitch || time.Now().After(until) || !wait.Sleep(ctx, pollEvery) {
+			return answer, err
+		}
+	}
 }

@@ -188,9 +188,9 @@ func (r *rollingRestart) restart(ctx context.Context, s api.RestartServer) error
 	return r.follow(ctx, s.Address, request.ID)
 }
 
-// follow waits until a server has restarted, rejoined, and applied what the primary had by then.
-func (r *rollingRestart) follow(ctx context.Context, address, id string) error {
-	err := r.poll(ctx, r.limit, api.Deadline, func(ctx context.Context) (string, error) {
+// awaitRestart waits until an agent reports the end of a restart.
+func (r *rollingRestart) awaitRestart(ctx context.Context, address, id string) error {
+	return r.poll(ctx, r.limit, api.Deadline, func(ctx context.Context) (string, error) {
 		plan, err := r.plan(ctx, "")
 		switch s := serverIn(plan, address); {
 		case err != nil:
@@ -206,6 +206,11 @@ func (r *rollingRestart) follow(ctx context.Context, address, id string) error {
 		}
 		return "", nil
 	})
+}
+
+// follow waits until a server has restarted, rejoined, and applied what the primary had by then.
+func (r *rollingRestart) follow(ctx context.Context, address, id string) error {
+	err := r.awaitRestart(ctx, address, id)
 	if err != nil {
 		return err
 	}

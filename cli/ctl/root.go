@@ -171,7 +171,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 	addJob(root, "See what happens", a.statusCommand(), a.consoleCommand(), a.eventsCommand(), a.watchCommand())
 	addJob(root, "Move a primary", a.switchoverCommand(), a.failoverCommand(), a.switchCommand(), a.brakeCommand())
 	addJob(root, "Run the databases", a.configCommand(), a.groupCommand(), a.proxyCommand(), a.agentCommand())
-	addJob(root, "Back up, restore and rebuild", a.backupCommand(), a.cloneCommand())
+	addJob(root, "Back up, restore and rebuild", a.backupCommand(), a.cloneCommand(), repairCommand(a))
 	addJob(root, "Run the keepers", a.memberCommand(), a.leaderCommand(), a.snapshotCommand(), a.trustCommand())
 	addJob(root, "Relay other traffic", a.serviceCommand(), a.tunnelCommand(), a.nodeCommand(), a.clientCommand(), a.transferCommand())
 	addJob(root, "Store other data", a.monitorCommand(), a.sectionCommand())

@@ -28,6 +28,8 @@ type cloneOptions struct {
 	token       daemon.Secret
 	donate      bool
 	outside     bool
+	beside      bool
+	optionFiles bool
 	rate        settings.Size
 	keepOld     time.Duration
 
@@ -44,6 +46,8 @@ func (c *cloneOptions) flags() []settings.Flag {
 		{Name: "clone-donate-outside", Value: &c.outside, Usage: "with mTLS required, still give a clone to whoever proves --clone-token-ref, without a permit of the keepers"},
 		{Name: "clone-token-ref", Value: &c.token, Arg: "reference", Usage: "token that protects clones while one side has no identity in the fleet: ${file:/path} or ${env:NAME} (default: --peer-token-ref, which failsafe sends in clear)"},
 		{Name: "clone-rate", Value: &c.rate, Usage: "most data to donate per second"},
+		{Name: "clone-beside", Value: &c.beside, Usage: "keep a MySQL server's data until its clone is complete; where that is not possible, a cancel needs --force"},
+		{Name: "check-option-files", Value: &c.optionFiles, Usage: "warn, and refuse to restart the server, if my.cnf would start it writable, replicating or acknowledging"},
 		{Name: "clone-keep-old", Value: &c.keepOld, Usage: "how long to keep the data that a clone replaced"},
 		{Name: "clone-external-donor", Value: &c.external.Address, Arg: "host:port", Usage: "donor outside the group: the --listen address of a MariaDB server's agent, or a MySQL server"},
 		{Name: "clone-external-user", Value: &c.external.User, Arg: "name", Usage: "account with BACKUP_ADMIN on an external MySQL donor"},
@@ -132,6 +136,7 @@ func (h *host) openClones(o *options) (*clone.Recipient, error) {
 		StateDir: o.data, Server: h.db, Host: h.agent, Trust: o.network.Trust, Token: o.cloneToken(), Dial: o.network.Dial,
 		StartCommand: c.start, StopCommand: c.stop, Accounts: func(external bool) (string, error) { return o.accounts(h.db.Flavor(), external) },
 		External: c.external, DonorUser: donorUser, DonorPassword: donorPassword, KeepOld: c.keepOld, Logger: h.Log.Named("clone"),
+		Beside: c.beside,
 		Changed: func() {
 			select {
 			case changed <- struct{}{}:
@@ -145,6 +150,10 @@ func (h *host) openClones(o *options) (*clone.Recipient, error) {
 	if c.start != "" {
 		h.agent.ServeRestarts(r.RestartServer)
 	}
+	if c.optionFiles {
+		agent.CheckOptionFiles(h.agent)
+	}
+	agent.ServeRepairs(h.agent, h.db, r.DeleteOld)
 	h.Registry.MustRegister(r)
 	h.loops = append(h.loops, r.Run, func(ctx context.Context) { h.reportClones(ctx, r, changed) })
 	agent.Serve(h.agent, api.CloneDatasource, func(ctx context.Context, order api.CloneDatasourceRequest) error {
@@ -163,7 +172,7 @@ func (h *host) reportClones(ctx context.Context, r *clone.Recipient, changed <-c
 		if s := r.Status(); s.ID != "" {
 			h.agent.Report(api.TaskReport{
 				ID: s.ID, Kind: api.TaskClone, State: string(s.State), Phase: string(s.Phase), Donor: s.Donor, Bytes: s.Bytes, Total: s.Total,
-				Rate: s.Rate, LeftMS: s.Left.Milliseconds(), Position: s.GTID, Location: s.OldDir, Error: s.Error,
+				Rate: s.Rate, LeftMS: s.Left.Milliseconds(), Position: s.GTID, Location: s.OldDir, Error: s.Error, InPlace: s.InPlace,
 			})
 		}
 		select {

@@ -150,7 +150,7 @@ func (o *options) database() mysql.Config {
 		Address: o.mysql, Socket: o.socket, User: o.user, Password: o.secret(o.password),
 		ReplicationUser: o.replUser, ReplicationPassword: o.secret(o.replPass),
 		ReplicationTLS: o.replTLS.settings(), TLSMemory: filepath.Join(o.data, tlsMemoryName),
-		SourceNames: filepath.Join(o.data, "source-names.json"),
-		AdminUsers:  o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events, StrictAccounts: o.strict,
+		SourceNames: filepath.Join(o.data, "source-names.json"), LiftedSettings: filepath.Join(o.data, "lifted.json"),
+		AdminUsers: o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events, StrictAccounts: o.strict,
 	}
 }

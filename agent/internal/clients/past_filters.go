@@ -15,7 +15,7 @@ import (
 )
 
 // Removing a replication filter brings no row back, and the GTIDs never showed the gap. So a replica's filters stay in its
-// view until a clone replaces its data, or it becomes the primary. After a rebuild by hand an operator deletes the file.
+// view until a clone replaces its data, or it becomes the primary. After a rebuild by hand an operator runs zeroctl repair rebuilt.
 
 const (
 	filtersFile = "filters.json"

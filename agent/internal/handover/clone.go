@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -154,4 +155,27 @@ func (h *Handover) Rejoin(ctx context.Context) error {
 	h.Follower.ClearErrant()
 	h.Alarms.SetAlarm("")
 	return nil
+}
+
+// AcceptRebuilt takes an operator's word that the server has complete data again. Its GTIDs are still compared with the primary's.
+func (h *Handover) AcceptRebuilt(ctx context.Context, db *mysql.Server) error {
+	ctx, release, err := h.RoleLock.Take(ctx, rolelock.Clone)
+	if err != nil {
+		return err
+	}
+	defer release()
+	s, err := h.Server.Probe(ctx)
+	switch task := h.Server.Status().Clone; {
+	case task.Runs():
+		return errors.New(task.Why())
+	case err != nil:
+	case convert.Executed(s).Empty():
+		err = errors.New("it has no transactions, so it was not rebuilt: clone it, or restore a backup")
+	case s.Flavor == mysql.MySQL:
+		err = db.EndClone(ctx, true)
+	}
+	if err != nil || h.Clients == nil {
+		return err
+	}
+	return h.Clients.ForgetFilters()
 }

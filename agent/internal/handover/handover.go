@@ -47,6 +47,8 @@ type Handover struct {
 	Clients     *clients.Watcher // nil: the database has no client view
 	Log         hclog.Logger
 	RoleTimeout time.Duration // bounds Rejoin
+
+	MayStart func(context.Context) error // refuses a restart with unsafe option files; nil: they are not checked
 }
 
 // suspendWith repeats try for up to suspendWait. It gives up at once on TaskRefused, which no wait can cure.

@@ -10,6 +10,11 @@ import (
 
 // SuspendForRestart suspends the agent once the server is a replica that no failover needs (R19).
 func (h *Handover) SuspendForRestart(ctx context.Context) (resume func(), err error) {
+	if h.MayStart != nil {
+		if err := h.MayStart(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return h.suspendWith(ctx, func() error { return h.trySuspendForRestart(ctx) })
 }
 
@@ -40,4 +45,25 @@ func (h *Handover) CheckReplica() error {
 		return p.ErrPrimary()
 	}
 	return nil
+}
+
+// SuspendHeldPrimary suspends the agent of a primary that has not opened since its start, and so has no writers (R29).
+func (h *Handover) SuspendHeldPrimary(ctx context.Context) (resume func(), err error) {
+	return h.suspendWith(ctx, func() error {
+		_, release, err := h.RoleLock.Take(ctx, rolelock.Clone)
+		if err != nil {
+			return err
+		}
+		defer release()
+		switch now, p := h.Server.Status(), h.Locator.Place(); {
+		case p.Switching():
+			return p.ErrSwitch()
+		case !now.Dead && !now.State.Reachable:
+			return api.Errorf(api.NotReady, "%s does not answer", h.Database.Address())
+		case !now.Dead && (!now.State.ReadOnly || now.Memory.Admits(now.State)):
+			return p.ErrPrimary()
+		}
+		h.Server.SetSuspended(true)
+		return nil
+	})
 }

@@ -1,11 +1,14 @@
 package memory
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // WriteUnsynced replaces a small file atomically, without a sync. It is for files that a crash of the host may lose.
@@ -22,4 +25,13 @@ func WriteUnsynced(path string, v any) error {
 		return err
 	}
 	return os.Rename(tmp, path)
+}
+
+// ReadUnsynced reads a file of WriteUnsynced into v. It removes a file that a crash of the host has torn, and says so.
+func ReadUnsynced(path string, v any) error {
+	_, err := durable.ReadJSON(path, v)
+	if errors.Is(err, durable.ErrDamaged) {
+		return cmp.Or(os.Remove(path), fmt.Errorf("%s was incomplete, as after a power cut, and starts afresh", path))
+	}
+	return err
 }

@@ -48,6 +48,8 @@ type Config struct {
 	Restarts    *replication.Restarts
 	Log         hclog.Logger
 	RoleTimeout time.Duration // bounds one action
+
+	CloseAlone func(context.Context) error // see mysql.CloseAlone; nil: the database cannot
 }
 
 // Loop is the reconcile loop.
@@ -156,6 +158,10 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 			retry.Ended(err)
 			return err
 		}
+	case closeForClone:
+		if l.CloseAlone == nil {
+			return nil
+		}
 	case setReadOnly, stopReceiving, rename, renew: // needs no further check
 	}
 	err = l.changeRole(ctx, taken, v.do, grant)
@@ -246,6 +252,10 @@ func (l *Loop) changeRole(ctx, yielding context.Context, do action, grant api.Gr
 		l.Log.Warn("this server is not the primary, but writable: making it read-only", "primary", primary, "stamp", grant.Stamp)
 		err = l.Database.SetReadOnly(ctx)
 		now, wrong = func(s *mysql.State) { s.ReadOnly = true }, "this server is writable and should not be"
+	case closeForClone:
+		l.Log.Warn("no replica acknowledges: this primary is read-only until the clone ends")
+		err = l.CloseAlone(ctx)
+		now, wrong = func(s *mysql.State) { s.ReadOnly = true }, "this server should be read-only for a clone, and is not"
 	case stopReceiving:
 		why := cmp.Or(replication.IgnoresSource(l.Server.State()), "the primary lacks what replicas have received")
 		l.Log.Warn("taking nothing more from the primary", "primary", primary, "why", why)
@@ -289,8 +299,8 @@ func (l *Loop) changeRole(ctx, yielding context.Context, do action, grant api.Gr
 		l.Alarms.SetAlarm("")
 		l.Log.Info("the server is what the keepers say", "role", convert.Role(l.Server.State()), "primary", primary, "stamp", grant.Stamp)
 		l.Server.Recheck() // another action may be due
-		if do == promote {
-			l.Contact.Hurry() // proxies without a lease wait for this heartbeat
+		if do == promote || do == closeForClone {
+			l.Contact.Hurry() // proxies without a lease, or the clone, wait for this heartbeat
 		}
 	}
 	return convert.Error(err)

@@ -18,6 +18,7 @@ const (
 	nothing action = iota
 	promote
 	setReadOnly
+	closeForClone
 	stopReceiving
 	follow
 	rename // follow, if the source is the primary under another name
@@ -46,6 +47,10 @@ func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	switch {
 	case !grant.Open || memory.InSwitch(grant.Stamp.Step):
 		return verdict{quiet: true}
+	case grant.ClosedForClone && s.ReadOnly:
+		return verdict{quiet: true}
+	case grant.ClosedForClone:
+		return verdict{do: closeForClone}
 	case r == nil && s.Open():
 		return verdict{}
 	case r == nil, grant.Committed != 0 && m.Prepared == grant.Committed:

@@ -38,6 +38,7 @@ type Errant struct {
 	unsaved bool   // the server may have errant transactions of which no copy exists
 	copy    string // where the last attempt saved them
 	copies  int    // attempts to save the errant transactions since the server last followed
+	saved   string // the errant GTIDs of a MySQL server that a complete copy has
 }
 
 // Hold returns the state, which cannot change before release.
@@ -52,7 +53,10 @@ func (e Errant) Rebuild(now health.Status) (why string, unsaved bool) {
 	// An operator may be repairing the server. New data or another primary needs a new judgement.
 	changed := s.GTIDBinlogState != e.binlog || s.GTIDSlavePos != e.slave || s.Replication != nil && s.Replication.Running()
 	emptied := s.Flavor == mysql.MySQL && s.GTIDBinlogState == "" // by a clone that failed
-	if e.source != now.Memory.Primary || s.Reachable && changed && !emptied {
+	if s.Reachable && emptied {                                   // no primary can take such a server back
+		return e.rebuild, e.unsaved
+	}
+	if e.source != now.Memory.Primary || s.Reachable && changed {
 		return "", false
 	}
 	return e.rebuild, e.unsaved
@@ -82,7 +86,7 @@ func needsRebuild(err error) bool {
 // markErrant records why the server cannot follow source. It saves errant transactions before it asks for a rebuild.
 func (f *Follower) markErrant(ctx context.Context, s mysql.State, source mysql.Source, why error) {
 	was := f.errant
-	now := Errant{refusedAt: refusedPositions(s, source), copy: was.copy, copies: was.copies}
+	now := Errant{refusedAt: refusedPositions(s, source), copy: was.copy, copies: was.copies, saved: was.saved}
 	if was.refusedAt == now.refusedAt && was.rebuild != "" {
 		return // repeating a failed copy could keep the disk full
 	}
@@ -92,11 +96,17 @@ func (f *Follower) markErrant(ctx context.Context, s mysql.State, source mysql.S
 		if source.GTIDState == "" && (f.CanClone || onMySQL) { // a MariaDB replica's transactions are saved only if a clone may replace them
 			source.GTIDState, err = f.sourceState(ctx, source)
 		}
-		saved := false
-		if (source.GTIDState != "" || onMySQL && err == nil) && now.copies < maxCopies {
+		errant, _ := errantsOf(s, source.GTIDState) // no set covers an unknown one
+		copied, _ := gtid.Parse(was.saved)
+		// An interrupted clone deletes the binary logs, so a second attempt would call the saved transactions unsaved.
+		saved := onMySQL && err == nil && (was.saved != "" || errors.Is(why, mysql.ErrPurged)) && copied.Covers(errant)
+		if !saved && (source.GTIDState != "" || onMySQL && err == nil) && now.copies < maxCopies {
 			now.copy, saved, err = f.saveErrant(ctx, s, source.GTIDState, why)
 			if err == nil && (!onMySQL || !saved || now.copy != was.copy) {
 				now.copies++
+			}
+			if saved && onMySQL && errant.Err() == nil {
+				now.saved = errant.String()
 			}
 		}
 		if err == nil && !errors.Is(ctx.Err(), context.Canceled) {
@@ -128,8 +138,12 @@ func (f *Follower) saveErrant(ctx context.Context, s mysql.State, state string, 
 		f.Alarms.SetWarning(finding.ErrantTransactions, "its errant transactions could not be saved: "+err.Error())
 		return "", false, nil
 	}
-	f.Alarms.SetWarning(finding.ErrantTransactions, "the binary logs with its errant transactions were saved in "+path)
-	return path, errors.Is(why, mysql.ErrErrantData), nil // otherwise the binary logs may not hold those transactions
+	text := "the binary logs with its errant transactions were saved in " + path
+	if safe = errors.Is(why, mysql.ErrErrantData); !safe {
+		text += ", but may not hold all of them"
+	}
+	f.Alarms.SetWarning(finding.ErrantTransactions, text)
+	return path, safe, nil
 }
 
 // ClearErrant forgets why the server could not follow.

@@ -153,3 +153,30 @@ func TestClaimedGTIDStaysErrant(t *testing.T) {
 		}
 	})
 }
+
+// A failover interrupts the clone of an errant server, after the clone has deleted its binary logs.
+func TestInterruptedCloneNeedsNoOperator(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newReplica()
+		f, next := r.follower(t, t.TempDir()), mysql.Source{Host: "db2", Port: 3306}
+		rebuildable := func(when string) {
+			if why, unsaved := f.errant.Rebuild(r.now); why == "" || unsaved {
+				t.Errorf("%s: rebuild %q, unsaved %v", when, why, unsaved)
+			}
+		}
+		errant := r.has(primaryUUID+"1-7,"+ownUUID+"1", "", primaryUUID+"1-7")
+		f.markErrant(t.Context(), errant, primarySource, errors.Join(mysql.ErrErrant, mysql.ErrErrantData))
+		r.now.Memory.Primary = addressOf(next)
+		emptied := r.has("", "", primaryUUID+"1-7")
+		rebuildable("before the new primary is asked")
+		f.markErrant(t.Context(), errant, next, mysql.ErrPurged)
+		rebuildable("judged by its last state")
+		f.errant.copies = maxCopies
+		f.markErrant(t.Context(), emptied, next, mysql.ErrPurged)
+		rebuildable("without data")
+		f.markErrant(t.Context(), r.has(ownUUID+"1-2", "", primaryUUID+"1-7"), next, mysql.ErrErrant)
+		if _, unsaved := f.errant.Rebuild(r.now); !unsaved {
+			t.Error("a new errant transaction counts as saved")
+		}
+	})
+}

@@ -57,7 +57,7 @@ const uncheckedStart = "older data files beside current binary logs would go unn
 
 // LoadRedo reads what the agent's previous process stored. Call it before Look.
 func (r *Restarts) LoadRedo() {
-	if _, err := durable.ReadJSON(r.redoFile(), &r.redo); err != nil { // the file is not synced, so a host's crash may damage it
+	if err := memory.ReadUnsynced(r.redoFile(), &r.redo); err != nil {
 		r.Log.Warn(uncheckedStart, "error", err)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // Released notices commits that a primary confirmed without a replica's acknowledgement. A KILL does that on MariaDB (R28).
@@ -45,7 +44,7 @@ type releases struct {
 // Load prepares r, and reads what the previous agent process has left in dir. managed says whether the agent manages semi-sync.
 func (r *Released) Load(env Env, dir string, managed func() bool) {
 	r.address, r.log, r.managed, r.file = env.Address, env.Log, managed, filepath.Join(dir, "released.json")
-	if _, err := durable.ReadJSON(r.file, &r.saved); err != nil { // the file is unsynced, so a crash of the host may tear it
+	if err := memory.ReadUnsynced(r.file, &r.saved); err != nil {
 		r.log.Warn("cannot tell whether semi-sync was turned off while no agent ran", "error", err)
 	}
 	r.releases = r.saved

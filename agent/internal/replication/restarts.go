@@ -224,5 +224,5 @@ func reusesNone(s mysql.State, position string) error {
 		return reused.Err()
 	}
 	return api.Errorf(api.MayLoseWrites, "MySQL cannot skip the GTIDs %s, which replicas have: "+
-		"stop the server, delete auto.cnf in its data directory, start it, and reopen the group", reused)
+		"give this server a new UUID with `zeroctl repair uuid`", reused)
 }

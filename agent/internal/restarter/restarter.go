@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -28,6 +29,7 @@ type Config struct {
 	Handover interface {
 		CheckReplica() error
 		SuspendForRestart(context.Context) (resume func(), err error)
+		SuspendHeldPrimary(context.Context) (resume func(), err error)
 	}
 	Backups interface{ Cancel(why error) bool }
 	Reports *tasks.Reports
@@ -60,7 +62,7 @@ func (r *Restarter) Accept(_ context.Context, order api.RestartDatasourceRequest
 	if r.cfg.Reports.Has(api.TaskRestart, order.ID) {
 		return nil
 	}
-	if err := r.cfg.Handover.CheckReplica(); err != nil {
+	if err := r.cfg.Handover.CheckReplica(); err != nil && !(renewsUUID(order.ID) && r.cfg.Server.State().ReadOnly) {
 		return err
 	}
 	return r.begin(order.ID)
@@ -94,13 +96,22 @@ func (r *Restarter) Run(ctx context.Context) {
 
 func (r *Restarter) restart(ctx context.Context, id string) error {
 	r.cfg.Backups.Cancel(errors.New(health.UnderRestart))
-	resume, err := r.cfg.Handover.SuspendForRestart(ctx)
+	suspend := r.cfg.Handover.SuspendForRestart
+	if renewsUUID(id) && r.cfg.Handover.CheckReplica() != nil {
+		suspend = r.cfg.Handover.SuspendHeldPrimary
+	}
+	resume, err := suspend(ctx)
 	if err != nil {
 		return err
 	}
 	defer resume()
 	if err := durable.WriteJSON(r.path(), id); err != nil {
 		return fmt.Errorf("note the restart: %w", err)
+	}
+	if dir := r.cfg.Server.DataDir(); renewsUUID(id) && dir != "" { // MySQL reads the file only at its start
+		if err := os.Remove(filepath.Join(dir, "auto.cnf")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("drop the server_uuid: %w", err)
+		}
 	}
 	r.cfg.Log.Info("restarting the database server", "datasource", r.cfg.Address, "id", id)
 	r.report(api.TaskReport{ID: id, State: api.TaskRunning, Phase: "restarting"})
@@ -137,3 +148,5 @@ func (r *Restarter) forget() error {
 }
 
 func (r *Restarter) path() string { return filepath.Join(r.cfg.Dir, restartFile) }
+
+func renewsUUID(id string) bool { return strings.HasPrefix(id, api.NewUUIDRestart) }

@@ -36,6 +36,8 @@ func (h *host) SuspendForRestart(context.Context) (func(), error) {
 	return func() { h.did = append(h.did, "resume") }, h.refusal
 }
 
+func (*host) SuspendHeldPrimary(context.Context) (func(), error) { return nil, api.ErrNotReady }
+
 func (h *host) restart(ctx context.Context, _ string) error {
 	h.did = append(h.did, "restart")
 	wait.Sleep(ctx, time.Minute)

@@ -271,10 +271,12 @@ func (s *scene) reopensUnderNewUUID(t *testing.T, ctx context.Context) {
 	s.complains(t, ctx, server.Addr()+" was restarted without the transactions")
 	s.pushObserver(t, ctx, "auto_clone: false")
 	reopen := []string{"group", "reopen", stage.Group, "--reason", "end-to-end test"}
-	s.refuses(t, ctx, "MySQL cannot skip GTIDs", reopen...)
-
-	succeeds(t, server.Stop(ctx), os.Remove(filepath.Join(server.DataDir(), "auto.cnf")), server.Start(ctx))
-	eventually(t, ctx, settled, "the reopening", func(ctx context.Context) error { return s.Zeroctl(ctx, nil, reopen...) })
+	before, err := server.Value(ctx, "SELECT @@server_uuid")
+	succeeds(t, err)
+	s.ctl(t, ctx, exitOK, reopen...)
+	if after, err := server.Value(ctx, "SELECT @@server_uuid"); err != nil || after == before {
+		t.Fatalf("the primary was reopened under %q, and had %q: %v", after, before, err)
+	}
 	s.readOnly(t, ctx, i, "0")
 	s.ctl(t, ctx, exitOK, "group", "maintenance", stage.Group, "off")
 	for _, replica := range append(replicas, observing) {

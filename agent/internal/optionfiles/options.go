@@ -1,0 +1,97 @@
+package optionfiles
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/zerokeeper/zero/agent/internal/child"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// nextStart returns the options that a server's process would get now: those of its files, then those of its command line.
+func nextStart(ctx context.Context, pid int) ([]string, error) {
+	proc := "/proc/" + strconv.Itoa(pid)
+	path, err1 := os.Readlink(proc + "/exe")
+	line, err2 := os.ReadFile(proc + "/cmdline")
+	if err := cmp.Or(err1, err2); err != nil {
+		return nil, fmt.Errorf("find the server's process: %w", err)
+	}
+	return printDefaults(ctx, strings.TrimSuffix(path, " (deleted)"), strings.Split(string(line), "\x00")[1:]) // an upgrade replaces the program
+}
+
+func printDefaults(ctx context.Context, path string, args []string) ([]string, error) {
+	var files []string
+	for _, arg := range args {
+		name, value, _ := strings.Cut(arg, "=")
+		switch {
+		case name == "--no-defaults":
+			return args, nil
+		case !strings.HasPrefix(name, "--defaults-"):
+		case strings.HasSuffix(name, "-file") && !filepath.IsAbs(value):
+			return nil, fmt.Errorf("the server's %s is a relative path", name)
+		default:
+			files = append(files, arg)
+		}
+	}
+	program, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer program.Close()
+	info, err := program.Stat()
+	if err != nil {
+		return nil, err
+	}
+	// The agent may be root, so it runs no file that the server's user could have written.
+	if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != 0 && owner != os.Geteuid() || info.Mode()&0o002 != 0 {
+		return nil, fmt.Errorf("another user can change %s, so the agent does not run it", path)
+	}
+	var out strings.Builder // may hold a password
+	err = child.Command{
+		Name: filepath.Base(path), Path: "/proc/self/fd/3", Files: []*os.File{program}, Alias: path,
+		Args: append(files, "--print-defaults"), Stdout: &out, Log: &child.Log{},
+	}.Run(ctx)
+	return append(strings.Fields(out.String()), args...), err
+}
+
+// judge says what a server with these options would do wrong at its start.
+func judge(options []string, flavor mysql.Flavor) (wrong []string) {
+	readOnly, replica := "read_only", "slave"
+	if flavor == mysql.MySQL {
+		readOnly, replica = "super_read_only", "replica"
+	}
+	if !isOn(options, readOnly) {
+		wrong = append(wrong, "be writable (set "+readOnly+"=ON)")
+	}
+	if !isOn(options, "skip_slave_start", "skip_"+replica+"_start") {
+		wrong = append(wrong, "replicate before its agent has checked it (set skip_"+replica+"_start)")
+	}
+	if name := "rpl_semi_sync_" + replica + "_enabled"; isOn(options, name) {
+		wrong = append(wrong, "acknowledge before the keepers know (set "+name+"=OFF)")
+	}
+	return wrong
+}
+
+// isOn returns the last value of a boolean option, which is off by default.
+func isOn(options []string, names ...string) (on bool) {
+	for _, option := range options {
+		given, value, valued := strings.Cut(strings.ToLower(option), "=")
+		given = strings.Replace(strings.ReplaceAll(given, "-", "_"), "__loose_", "__", 1)
+		for _, name := range names {
+			switch given {
+			case "__" + name, "__enable_" + name:
+				on = !valued || slices.Contains([]string{"1", "on", "true", "no_lock", "no_lock_no_admin"}, value)
+			case "__skip_" + name, "__disable_" + name:
+				on = value == "0"
+			}
+		}
+	}
+	return on
+}

@@ -1,0 +1,30 @@
+package optionfiles
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+func TestJudge(t *testing.T) {
+	const safe = "--read-only --loose_skip_slave_start=1 "
+	for _, c := range []struct {
+		flavor        mysql.Flavor
+		options, want string
+	}{
+		{mysql.MariaDB, safe, ""},
+		{mysql.MariaDB, safe + "--innodb-read-only=0 --init_connect=SET read_only=0", ""},
+		{mysql.MariaDB, safe + "--read_only=OFF", "set read_only=ON"},
+		{mysql.MariaDB, safe + "--skip-read-only", "set read_only=ON"},
+		{mysql.MariaDB, "--read_only=ON", "set skip_slave_start"},
+		{mysql.MariaDB, safe + "--rpl-semi-sync-slave-enabled", "acknowledge"},
+		{mysql.MySQL, safe, "set super_read_only=ON"},
+		{mysql.MySQL, "--super_read_only=TRUE --skip-replica-start", ""},
+	} {
+		got := judge(strings.Fields(c.options), c.flavor)
+		if len(got) != min(len(c.want), 1) || !strings.Contains(strings.Join(got, ""), c.want) {
+			t.Errorf("%s with %s: %q, want %q", c.flavor, c.options, got, c.want)
+		}
+	}
+}
