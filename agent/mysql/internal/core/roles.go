@@ -15,6 +15,8 @@ type Roles struct {
 	sql   Statements
 
 	committed atomic.Pointer[string] // the position as State last saw it
+
+	ackReceiver ackReceiver
 }
 
 // NewRoles does no I/O.

@@ -29,6 +29,11 @@ func (o *Roles) State(ctx context.Context) (State, error) {
 		return st, nil
 	})
 	st.Address = o.s.Cfg.Address
+	if o.ackReceiver.due(st, err) {
+		if err := o.s.wakeAckReceiver(ctx); err != nil {
+			o.s.Log.Debug("cannot wake the semi-sync ACK receiver", "error", err)
+		}
+	}
 	if err == nil {
 		err = o.s.KeepReady(ctx)
 	}

@@ -68,6 +68,8 @@ type State struct {
 	RedoFlushed uint64 `json:"-"`
 	RedoPolicy  string `json:"-"` // innodb_flush_log_at_trx_commit
 	Kills       uint64 `json:"-"` // KILL statements since the start
+	// ReplicaLogins is MariaDB's Slave_connections.
+	ReplicaLogins uint64
 }
 
 // SemiSync is the server's part in semi-synchronous replication.

@@ -16,7 +16,7 @@ const variablesQuery = `SHOW GLOBAL VARIABLES WHERE Variable_name IN (
 // statusQuery reads the clock with the uptime. Both count to the statement's start, so their difference is exact.
 const statusQuery = `SELECT LOWER(VARIABLE_NAME) AS Variable_name, VARIABLE_VALUE AS Value FROM information_schema.GLOBAL_STATUS
 WHERE VARIABLE_NAME IN ('Threads_connected','Uptime','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients',
-'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx','Rpl_semi_sync_slave_status',
+'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx','Rpl_semi_sync_slave_status','Slave_connections',
 'Innodb_lsn_current','Innodb_lsn_flushed','Com_kill','Rpl_semi_sync_master_no_tx','Rpl_semi_sync_master_no_times')
 UNION ALL SELECT 'now', UNIX_TIMESTAMP()`
 
@@ -45,7 +45,7 @@ func (c *session) state(ctx context.Context) (core.State, error) {
 	st.RedoCurrent, st.RedoFlushed = status.Uint("innodb_lsn_current"), status.Uint("innodb_lsn_flushed")
 	st.SemiSync.Unacknowledged = status.Uint("rpl_semi_sync_master_no_tx")
 	st.SemiSync.SwitchOffs = status.Uint("rpl_semi_sync_master_no_times")
-	st.Kills = status.Uint("com_kill")
+	st.Kills, st.ReplicaLogins = status.Uint("com_kill"), status.Uint("slave_connections")
 	st.SemiSync.SourceActive = status.On("rpl_semi_sync_master_status")
 	st.SemiSync.Clients = status.Uint("rpl_semi_sync_master_clients")
 	st.SemiSync.WaitSessions = status.Uint("rpl_semi_sync_master_wait_sessions")
