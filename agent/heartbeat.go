@@ -132,6 +132,7 @@ func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatA
 	a.awaitClosedLog(ctx)
 	beat := a.heartbeat(seq)
 	beat.Twin, beat.Tasks.CanRestart = a.contact.Last().Conflict != "", a.handlers[api.RestartDatasource] != nil
+	beat.Stopping = a.contact.Stopping()
 	beat.Tasks.CanRewind = a.handlers[api.RewindRestore] != nil
 	beat.Tasks.InspectsClones = a.handlers[api.RecipientInspect] != nil
 	ctx, cancel := context.WithTimeout(ctx, a.beatTimeout())

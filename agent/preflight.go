@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/zerokeeper/zero/agent/internal/activation"
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -33,6 +34,9 @@ func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Requ
 	findings = append(findings, mysql.Finding{Rule: "can be killed (R15)", OK: now.Unkillable == "", Input: "process of the server", Detail: now.Unkillable})
 	if now.Clone.Runs() && body.Role == api.BinlogSlave {
 		findings = append(findings, mysql.Finding{Rule: "is not being cloned", Input: "tasks of the agent", Detail: now.Clone.Why()})
+	}
+	if _, own := a.cfg.Database.(*mysql.Server); body.Role == api.BinlogSlave && (a.contact.Stopping() != "" || own && activation.HostStopping(ctx)) {
+		findings = append(findings, mysql.Finding{Rule: "keeps running", Input: "its service and its host", Detail: "it is being stopped"})
 	}
 	if body.CandidateState != "" {
 		findings = append(findings, errantCheck(body.CandidateState, s))

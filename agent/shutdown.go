@@ -24,6 +24,15 @@ func PrepareStop(ctx context.Context, db *mysql.Server, dir string, bound time.D
 	return shutdown.Prepare(ctx, db, dir, bound, log)
 }
 
+// HandOver asks the running agent with the data directory dir to have its server's role moved before a clean stop. It
+// returns what the keepers did, or why they did nothing. It fails if no agent answers, and after bound.
+func HandOver(ctx context.Context, dir string, bound time.Duration) (outcome string, err error) {
+	if bound <= 0 {
+		return "", fmt.Errorf("a wait of %v for the hand-over: want more than 0", bound)
+	}
+	return shutdown.HandOver(ctx, dir, bound)
+}
+
 // writePermit is the permit to make the server writable: the lease, unless the server is about to stop.
 type writePermit struct {
 	lease  *lease.Lease

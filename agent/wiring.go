@@ -63,7 +63,12 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	if db, own := cfg.Database.(*mysql.Server); own {
 		a.wireAdoption(db)
 		a.wireSocketUnits(db.Socket())
+		fencer.Starting = func(ctx context.Context) bool {
+			p, err := db.Attach(ctx, a.server.DataDir())
+			return err == nil && lease.Unreachable(p.PID)
+		}
 		a.follower.Accounts = db
+		a.loops = append(a.loops, (&shutdown.Announcer{Dir: cfg.DataDir, Boot: boot, Status: a.server.Status, Contact: a.contact, Log: a.log}).Run)
 		a.loops = append(a.loops, (&shutdown.Watcher{Database: db, Server: a.server, Log: a.log}).Run)
 	}
 	return a, nil

@@ -53,11 +53,11 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 		Env: env, Times: times, Dev: cfg.Dev, Voters: f.Voters, Connections: f.Connections, Settled: cfg.Store.Settled, Background: t.background,
 		Presence: f.Presence,
 	})
-	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs})
 	r.switches = switching.New(switching.Needs{
 		Env: env, Times: times, Waits: switching.DefaultWaits, Entries: cfg.Store, Replicas: r.replicas, Hooks: r.hooks,
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases, Proofs: f.Proofs,
 	})
+	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs, Stops: r.switches.StopVerdict})
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
 	r.rotation = rotation.New(env)

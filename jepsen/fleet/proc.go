@@ -257,3 +257,10 @@ func (p *Proc) Dir() string { return p.dir }
 
 // LogPath is the file with the output of all runs.
 func (p *Proc) LogPath() string { return p.log }
+
+// SetProgram makes later starts run another program, as an upgrade of its package does.
+func (p *Proc) SetProgram(path string) {
+	p.control.Lock()
+	defer p.control.Unlock()
+	p.cfg.Path = path
+}

@@ -37,6 +37,17 @@ func UnderSystemd() bool {
 	return err == nil
 }
 
+// HostStopping reports whether systemd is known to be shutting the host down. The server's own stop may still wait for other units.
+func HostStopping(ctx context.Context) bool {
+	if !UnderSystemd() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	state, err := Systemctl(ctx, "show", "--property=SystemState", "--value")
+	return err == nil && strings.TrimSpace(state) == "stopping"
+}
+
 // Systemctl runs that program, and returns its output.
 func Systemctl(ctx context.Context, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)

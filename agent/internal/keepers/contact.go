@@ -35,6 +35,7 @@ type Contact struct {
 	mu   sync.Mutex // no other lock is taken under it
 	link Link
 	last Answer
+	stop string // see SetStopping
 }
 
 // Answer is the keepers' last answer.
@@ -92,6 +93,21 @@ func (c *Contact) StandIn(grant api.Grant) {
 	if !c.last.Heard {
 		c.last.Grants = []api.Grant{grant}
 	}
+}
+
+// SetStopping makes the heartbeats announce a clean stop of the server under that id. An empty id ends the announcement.
+func (c *Contact) SetStopping(id string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stop = id
+	c.Hurry()
+}
+
+// Stopping returns the id of the announced stop, or "".
+func (c *Contact) Stopping() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stop
 }
 
 // Hurry requests a heartbeat at once.

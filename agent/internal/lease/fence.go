@@ -48,7 +48,8 @@ type Fencer struct {
 	Lease      *Lease
 	Database   Database
 	Server     Server
-	EndBackups func() // their locks would block the fence
+	EndBackups func()                     // their locks would block the fence
+	Starting   func(context.Context) bool // optional: the server's process runs, and no client can reach it yet
 	Log        hclog.Logger
 }
 
@@ -93,6 +94,7 @@ func (f *Fencer) fence(ctx context.Context) {
 		}
 	}()
 	var failure error
+	tried := began
 	for {
 		select {
 		case <-ctx.Done():
@@ -117,14 +119,17 @@ func (f *Fencer) fence(ctx context.Context) {
 			renewed = true
 			return
 		}
+		if failure != nil {
+			f.excuseStarting(ctx)
+		}
 		if clock.Now() >= killAt && !f.spare(failure) {
 			if f.Server.Kill(ctx, "it could not be made read-only before its lease ends") == nil {
 				break
 			}
 			killAt = clock.Now().Add(4 * fenceRetry)
 		}
-		if !running && clock.Since(began) > fenceRetry {
-			running = true
+		if !running && clock.Since(tried) >= fenceRetry { // a server in crash recovery refuses at once, for minutes
+			running, tried = true, clock.Now()
 			go setReadOnly()
 		}
 	}

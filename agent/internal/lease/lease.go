@@ -56,7 +56,9 @@ type Lease struct {
 	loose bool // the server is not confirmed read-only
 	bound bool // keepers may rely on the lease's end, so a server that misses the deadline is killed
 	held  bool // this process has held a lease
-	yield bool // another agent answers for the server
+
+	excused bool // bound is off until the next lease, because the server was still starting
+	yield   bool // another agent answers for the server
 
 	loosened    uint64 // counts permissions to become writable
 	revocations uint64
@@ -93,6 +95,7 @@ func (l *Lease) Grant(sent clock.Instant, times clock.Times, stamp api.Stamp) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.end, l.times, l.stamp, l.open = sent.Add(times.Lease), times, stamp, true
+	l.bound, l.excused = l.bound || l.excused && l.loose, false
 	l.tellGuard()
 	close(l.changed)
 	l.changed = make(chan struct{})

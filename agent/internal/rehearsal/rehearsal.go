@@ -88,6 +88,7 @@ func (r *Rehearsal) Run(ctx context.Context) { r.schedule.Run(ctx) }
 func (r *Rehearsal) checks() []drill.Check {
 	now := r.cfg.Scene()
 	list := append(now.Routes, drill.Check{Name: "the agent's files", Try: r.tryDisks})
+	list = append(list, drill.OwnUnit()...)
 	if r.cfg.Database == nil || now.Retired {
 		return list
 	}
@@ -99,6 +100,7 @@ func (r *Rehearsal) checks() []drill.Check {
 		return list
 	}
 	add("the server's settings and directories", func(ctx context.Context) ([]api.Finding, error) { return r.tryServer(ctx, now) })
+	list = append(list, serverUnit(now.PID)...)
 	if r.Host.BackupUser != "" {
 		add(map[mysql.Flavor]string{mysql.MariaDB: "the account of mariadb-backup", mysql.MySQL: "the backup account"}[now.flavor()], r.tryBackup)
 	}

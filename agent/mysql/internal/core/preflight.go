@@ -56,11 +56,24 @@ func (s *Server) EventsFinding(st State, enabled []string) Finding {
 func CandidateFindings(st State, o PreflightOptions) []Finding {
 	list := []Finding{Check(RuleReadOnly, st.ReadOnly, OnOff(st.ReadOnly), "a replica must be read-only: somebody may be writing to it")}
 	if o.SourceVersion != "" {
-		source, err := ParseVersion(o.SourceVersion)
-		list = append(list, Check(RuleVersion, err == nil && source.Series() == st.Parsed.Series(), st.Version+", source "+Clip(o.SourceVersion),
-			"the servers of a group must be of one series"))
+		why := whyNotAfter(o.SourceVersion, st.Parsed)
+		list = append(list, Check(RuleVersion, why == "", st.Version+", source "+Clip(o.SourceVersion), why))
 	}
 	return list
+}
+
+// whyNotAfter says why a candidate's version cannot succeed the primary's, or returns "". The keepers check that no other
+// replica is older than the candidate.
+func whyNotAfter(primary string, candidate Version) string {
+	switch source, err := ParseVersion(primary); {
+	case err != nil || source.Flavor != candidate.Flavor:
+		return "the servers of a group must be of one flavor"
+	case !candidate.AtLeast(source.Major, source.Minor):
+		return "the candidate runs an older major version than the primary: upgrade it"
+	case source.Flavor == MySQL && !source.AtLeast(8, 4) && candidate.Major > 8:
+		return "MySQL cannot skip a long-term release: upgrade the group to 8.4 first"
+	}
+	return ""
 }
 
 // ReplicationFindings judges a candidate's replication, which is nil without a source.

@@ -90,6 +90,9 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		one.Failsafe, one.Peers = failsafe(state, g)
 		one.Cluster, one.Donors = g.Cluster, s.donors(g, address)
 		one.Members, one.ReplicationTLS = Members(state, g), s.groupTLS(g, address)
+		if s.Stops != nil {
+			one.Stop = s.Stops(address)
+		}
 		one.Reign, one.Position = g.Reign, s.Replicas.Reminder(g, address)
 		answer.Grants = append(answer.Grants, one)
 		if one.Open && one.Primary.Address == address {

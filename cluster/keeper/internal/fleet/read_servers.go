@@ -39,6 +39,8 @@ func unfitForReads(g *fsm.HostGroup, apart string, beat AgentBeat) string {
 		return "its agent is silent"
 	case !beat.KnowsFlavor: // such an agent forgets a removed filter
 		return "its agent is too old"
+	case beat.Stopping != "":
+		return "it is being stopped"
 	case beat.Unfit != "" || beat.Tasks.Rebuild != "":
 		return cmp.Or(beat.Unfit, beat.Tasks.Rebuild)
 	case beat.MySQL.Status != 1 || beat.HungMS > 0:

@@ -25,6 +25,8 @@ type Observers struct {
 	Stamps   Stamps
 	Replicas Replicas
 	Configs  Configs
+	// Stops returns the verdict on the stop that a server has announced, if there is one. It may be nil.
+	Stops func(address string) *api.StopVerdict
 }
 
 // Stamps notices that the keepers have forgotten a switch (R25).

@@ -40,7 +40,10 @@ func (r *Reporter) checkRehearsals(state *fsm.State, g *fsm.HostGroup, out *repo
 func judgeRehearsals(g *fsm.HostGroup, servers []liveServer) (list []api.Finding) {
 	for _, s := range servers {
 		if s.Rehearsal != nil { // an older agent has a finding of its own
-			list = append(list, located(g, s.Address, finding.Bound(s.Rehearsal.Findings))...)
+			found := slices.DeleteFunc(slices.Clone(s.Rehearsal.Findings), func(f api.Finding) bool {
+				return f.Kind == string(finding.HandOverMissing) && !g.Settings.AutoFailover // such a group hands nothing over
+			})
+			list = append(list, located(g, s.Address, finding.Bound(found))...)
 		}
 	}
 	if g.OpenSwitch != "" {
@@ -48,7 +51,7 @@ func judgeRehearsals(g *fsm.HostGroup, servers []liveServer) (list []api.Finding
 	}
 	up := slices.DeleteFunc(slices.Clone(servers), func(s liveServer) bool { return s.MySQL.Status != 1 || pluginClones(s.AgentBeat) }) // the others have their findings
 	for _, s := range up {
-		list = slices.Concat(list, untried(g, s, up), failedTrials(g, s, up), twins(g, s, up), differences(g, s, up), expiry(g, s, up))
+		list = slices.Concat(list, untried(g, s, up), failedTrials(g, s, up), twins(g, s, up), differences(g, s, up), expiry(g, s, up), upgradeStep(g, s, up))
 		for _, donor := range up {
 			list = append(list, located(g, s.Address, finding.Bound(missingPlugins(s, donor)))...)
 		}
@@ -182,10 +185,6 @@ func unlikePrimary(s liveServer, primary *api.Rehearsal) (list []api.Finding) {
 	if applied, _ := gtid.Parse(s.Applied); own.Domain != primary.Domain && applied.Last(own.Domain).Seq == 0 {
 		list = append(list, finding.DomainDiffers.New("its gtid_domain_id is %d and the primary's %d, so as the primary it would begin a second stream",
 			own.Domain, primary.Domain).With(finding.SQL("", fmt.Sprint("SET GLOBAL gtid_domain_id=", primary.Domain))))
-	}
-	if own.Series != primary.Series {
-		list = append(list, finding.SeriesDiffers.New("it runs %s and the primary %s, so no switchover goes to it, and older servers may fail to replicate from it",
-			own.Series, primary.Series))
 	}
 	return list
 }

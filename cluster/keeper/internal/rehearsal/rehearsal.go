@@ -40,7 +40,7 @@ type Runner struct {
 func New(needs Needs) *Runner {
 	r := &Runner{Needs: needs}
 	r.Every = cmp.Or(r.Every, drill.DefaultEvery)
-	var checks []drill.Check
+	checks := drill.OwnUnit()
 	if r.Dir != "" {
 		checks = append(checks, drill.Check{Name: "its disk", Try: r.tryDisk})
 	}

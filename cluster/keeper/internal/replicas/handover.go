@@ -11,7 +11,7 @@ import (
 
 // A replica that is apart may have the only copy of its last acknowledged writes, and its reported position may be older than
 // those. So it stays recorded until a member has all that the primary had after the acknowledgements stopped (R30).
-// The same holds for a replica that has acknowledged writes and dropped them.
+// The same holds for a replica that has acknowledged writes and dropped them, and for one that is being stopped.
 
 // handover is what a member must have before such a replica leaves the record.
 type handover struct {
@@ -29,7 +29,7 @@ func (v recordView) stopped(r fsm.Recorded) bool {
 // needsHandover reports whether a replica's own position may lack writes that it has acknowledged.
 func (v recordView) needsHandover(address string) bool {
 	b := v.beats[address]
-	return v.apart[address] != "" || b.IgnoresSource || b.DiskFault() != "" || b.HostCrashed // R36
+	return v.apart[address] != "" || v.stopping(address) || b.IgnoresSource || b.DiskFault() != "" || b.HostCrashed // R36
 }
 
 // handedOver reports whether a member has every write that the replica may have acknowledged.

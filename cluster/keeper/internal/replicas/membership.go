@@ -56,6 +56,12 @@ func (v recordView) replica(address string) (to, why string) {
 	if apart != "" && now != "" && now != fsm.ReplicaLeaving { // an agent has reported another zone
 		return fsm.ReplicaLeaving, fsm.WhyApart(apart)
 	}
+	if v.stopping(address) {
+		joins, returns = false, false
+		if (now == fsm.ReplicaJoining || now == fsm.ReplicaMember) && v.relieved(address) {
+			return fsm.ReplicaLeaving, "it is being stopped"
+		}
+	}
 	switch now {
 	case "":
 		switch {
@@ -92,6 +98,19 @@ func (v recordView) replica(address string) (to, why string) {
 		}
 	}
 	return now, ""
+}
+
+// stopping reports whether a server has announced a clean stop, in a group that acts on it.
+func (v recordView) stopping(address string) bool {
+	return v.group.Settings.AutoFailover && v.beats[address].Stopping != ""
+}
+
+// relieved reports whether the primary is open, and another member that keeps running acknowledges its commits.
+func (v recordView) relieved(address string) bool {
+	p := v.beats[v.primary]
+	return p.Fresh() && p.MySQL.Status == 1 && !p.ReadOnly && slices.ContainsFunc(v.group.Recorded, func(r fsm.Recorded) bool {
+		return r.Address != address && v.acknowledges(r) && !v.stopping(r.Address)
+	})
 }
 
 const othersHaveAll = ", and others have all that was written"

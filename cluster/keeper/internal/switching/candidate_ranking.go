@@ -18,12 +18,12 @@ func (c contender) caughtUp() bool {
 	return position.Required(c.applied).Covers(position.Required(c.received))
 }
 
-// strands names the replicas that could not follow c: they lack what c has purged, or run an older series of MySQL.
+// strands names the replicas that could not follow c: they lack what c has purged, or run an older series.
 func (c contender) strands(list []contender) string {
 	var stranded []string
 	for _, other := range list {
 		has := position.Required(other.received)
-		if other.address != c.address && !other.outside && has.IsMySQL() && (!has.Covers(position.Read(c.purged)) || olderSeries(other.version, c.version)) {
+		if other.address != c.address && !other.outside && (has.IsMySQL() && !has.Covers(position.Read(c.purged)) || olderSeries(other.version, c.version)) {
 			stranded = append(stranded, other.address)
 		}
 	}

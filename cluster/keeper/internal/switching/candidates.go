@@ -36,6 +36,8 @@ func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 		}
 		if c.excluded != "" {
 			c.noSource = c.excluded
+		} else if beat.Stopping != "" {
+			c.excluded = isStopping
 		} else if slices.Contains(g.Settings.Never, address) {
 			c.excluded = inNever
 		}
@@ -92,9 +94,14 @@ func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from
 		c.behind = time.Duration(beat.LastLagMS) * time.Millisecond
 	}
 	if c.noteCatchUp(beat); beat.Flavor == api.FlavorMySQL {
-		c.purged, c.version = cmp.Or(c.purged, beat.GTIDPurged), beat.ServerVersion
+		c.purged = cmp.Or(c.purged, beat.GTIDPurged)
 	}
 	c.delay, c.misfit = time.Duration(beat.DelayS)*time.Second, v.Misfit(state, from, c.address)
+	if olderSeries(beat.ServerVersion, v.Presence.Agent(from).ServerVersion) { // an upgrade does not go back for its sake
+		c.misfit = cmp.Or(c.misfit, "it runs an older major version than the primary")
+	} else {
+		c.version = beat.ServerVersion
+	}
 	c.filtered = v.filtered(state, from, c.address)
 	c.lagging = (c.delay > 0 || settings.SafeLag > 0 && c.behind > time.Duration(settings.SafeLag)) && !c.caughtUp()
 }

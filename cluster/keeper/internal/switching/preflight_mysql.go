@@ -117,7 +117,7 @@ func (d *driver) checkPurged(ctx context.Context, g *fsm.HostGroup, s *fsm.Switc
 	})
 }
 
-// checkVersions refuses a candidate of a newer series than another replica. MySQL replicates only to the same or a newer series.
+// checkVersions refuses a candidate of a newer series than another replica. A server replicates only to the same or a newer series.
 // The candidate's agent compares it with the primary.
 func (d *driver) checkVersions(g *fsm.HostGroup, s *fsm.Switch, version string) fsm.Check {
 	return d.everyFollower(g, s, fsm.Check{Rule: ruleVersions, OK: true, Input: "the candidate runs " + version}, func(beat fleet.AgentBeat) string {

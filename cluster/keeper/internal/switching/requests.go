@@ -25,6 +25,7 @@ func (sw *Switches) ClusterDatasourcesSwitch(ctx context.Context, c *rpc.Request
 		Group: c.Body.HostGroup, From: c.Body.FromIndex, To: c.Body.ToIndex, Kind: kind,
 		Reason: c.Body.Reason, RequestedBy: c.Caller.Role + " " + c.Caller.ID, ByOperator: byOperator,
 	}
+	request.CleanStop = kind == fsm.KindFailover && !byOperator && sw.Survey.stopsCleanly(sw.Env.Store.State().Group(request.Group))
 	if err := sw.refuted(request); err != nil {
 		return rpc.None{}, err
 	}

@@ -240,6 +240,8 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	switch prepared := incarnationOf(s, address); {
 	case !d.survey.promotable(s, address):
 		c.excluded = replicas.NotMember(d.survey.membership(s.Group, address))
+	case failover(s) && d.Presence.Agent(address).Stopping != "":
+		c.excluded = isStopping
 	case !slices.Contains(d.candidates(s), address):
 		c.excluded = anotherAsked
 		if s.Any {

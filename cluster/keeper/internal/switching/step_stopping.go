@@ -218,8 +218,11 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 	}
 }
 
-// proxyOut reports whether a proxy's lease for the group has expired.
+// proxyOut reports whether a proxy's lease for the group has expired, or was given back.
 func (d *driver) proxyOut(s *fsm.Switch, p *fsm.Proxy, reason string) (fsm.Stopped, bool) {
+	if now := d.Env.Store.State().Proxy(p.Cluster, p.ID); now != nil && now.Incarnation == p.Incarnation && now.Status == fsm.StatusUnreg {
+		return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: "it has unregistered"}, true // R5: it has no lease
+	}
 	beat := d.Presence.Proxy(p)
 	if !failover(s) && d.Connections.HasProxy(p) && beat.Age < d.Times.Lease {
 		return fsm.Stopped{}, false // the proxy is alive and draining

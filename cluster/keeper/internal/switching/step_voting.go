@@ -63,6 +63,8 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 	switch {
 	case s.ByOperator:
 		rule = "skipped: operator"
+	case !failover(s) && strings.HasPrefix(s.RequestedBy, byAgent):
+		rule = "skipped: clean stop"
 	case !s.Settings.NeedVote:
 		rule = "skipped: config"
 	case d.neverOpened(s):

@@ -38,6 +38,7 @@ type memory struct {
 	applying sync.Map // by switch: the candidate's progress while a failover waits for it
 	accepted sync.Map // switches started with --accept-differences
 	closing  sync.Map // switches started with --close-lock-holders
+	stops    sync.Map // by server: the *api.StopVerdict on its announced stop
 }
 
 // drivers are one term's drivers. The lock of Switches guards driving, and every call of running.Go.
@@ -73,6 +74,7 @@ func (sw *Switches) Lead(ctx context.Context, term uint64) {
 	sw.mu.Lock()
 	sw.drivers = all
 	all.running.Go(func() { sw.detect(ctx, term) })
+	all.running.Go(func() { sw.watchStops(ctx, term) })
 	sw.mu.Unlock()
 
 	sw.driveOpenSwitches(ctx)

@@ -1,0 +1,68 @@
+package lease
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	clock "github.com/zerokeeper/zero/transport/lease"
+)
+
+type refusing struct{}
+
+func (refusing) SetReadOnly(context.Context) error { return syscall.ECONNREFUSED }
+
+func TestOnlyAStartingServerEscapesTheKill(t *testing.T) {
+	for starting, kills := range map[bool]int{true: 0, false: 1} {
+		simnet.Bubble(t, func(t *testing.T) {
+			l, server := open(t, config(t), memory.Memory{ServerID: "1", Role: memory.RolePrimary}), new(hung)
+			f := Fencer{Lease: l, Database: refusing{}, Server: server, EndBackups: func() {}, Log: l.cfg.Log, Starting: func(context.Context) bool { return starting }}
+			fence := func() {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				f.Run(ctx)
+			}
+			if fence(); server.kills != kills {
+				t.Errorf("starting is %v: %d kills, want %d", starting, server.kills, kills)
+			}
+			starting = false // it opens its ports under a lease, which then ends
+			l.Grant(clock.Now(), clock.For(clock.Default), first)
+			if fence(); server.kills != 1 {
+				t.Errorf("%d kills after the lease's end, want 1", server.kills)
+			}
+		})
+	}
+}
+
+func TestUnreachable(t *testing.T) {
+	simnet.RealTime(t, "a process")
+	for kind, want := range map[int]bool{syscall.SOCK_DGRAM: true, syscall.SOCK_STREAM: false} {
+		fd, err := syscall.Socket(syscall.AF_UNIX, kind|syscall.SOCK_CLOEXEC, 0)
+		ok(t, err)
+		socket, cat := os.NewFile(uintptr(fd), "socket"), exec.Command("cat")
+		cat.ExtraFiles = []*os.File{socket}
+		in, err := cat.StdinPipe()
+		ok(t, err)
+		out, err := cat.StdoutPipe()
+		ok(t, err)
+		ok(t, cat.Start())
+		_, err = in.Write([]byte{1})
+		ok(t, err)
+		_, err = out.Read(make([]byte, 1)) // its loader has closed all files
+		ok(t, err)
+		if got := Unreachable(cat.Process.Pid); got != want {
+			t.Errorf("with a socket of type %d: %v", kind, got)
+		}
+		ok(t, in.Close())
+		ok(t, cat.Wait())
+		ok(t, socket.Close())
+	}
+	if Unreachable(0) {
+		t.Error("an unknown process counts as unreachable")
+	}
+}

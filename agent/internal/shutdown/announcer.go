@@ -1,0 +1,97 @@
+package shutdown
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/keepers"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
+	clock "github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// Announcer is the agent's side of [HandOver]. It puts the stop into the heartbeats, and passes the keepers' verdict back.
+type Announcer struct {
+	Dir     string // the agent's data directory
+	Boot    string
+	Status  func() health.Status
+	Contact *keepers.Contact
+	Log     hclog.Logger
+
+	verdict api.StopVerdict // on the newest request
+	written api.StopVerdict
+	pid     int       // of the server that is to stop
+	asked   time.Time // when the request was last seen
+	heard   time.Time // when the keepers last answered it
+}
+
+// Run answers requests until ctx ends.
+func (a *Announcer) Run(ctx context.Context) {
+	for wait.Sleep(ctx, handOverLook) {
+		var r request
+		found, err := durable.ReadJSON(requestFile(a.Dir), &r) // HandOver reports a request that gets no answer
+		switch {
+		case found && err == nil && r.Boot == a.Boot && clock.Until(r.Until) > 0:
+			a.answer(r.ID)
+		case a.Contact.Stopping() != "" && a.runsAgain():
+			a.Contact.SetStopping("")
+		}
+	}
+}
+
+// runsAgain reports whether the server was restarted, or was not stopped after all.
+func (a *Announcer) runsAgain() bool {
+	now := a.Status()
+	return now.State.Reachable && (now.PID != a.pid || time.Since(a.asked) > noticeLasts)
+}
+
+func (a *Announcer) answer(id string) {
+	if a.asked = time.Now(); id != a.verdict.ID {
+		a.begin(id)
+	}
+	if !a.verdict.Ready {
+		a.listen()
+	}
+	if a.verdict == a.written {
+		return
+	}
+	a.written = a.verdict
+	if err := memory.WriteUnsynced(verdictFile(a.Dir), a.verdict); err != nil {
+		a.Log.Warn("`zeroagent hand-over` gets no answer, and ends at its time limit", "error", err)
+	}
+}
+
+func (a *Announcer) begin(id string) {
+	a.verdict = api.StopVerdict{ID: id, Ready: true}
+	switch now := a.Status(); {
+	case now.Clone.Suspended: // the agent itself waits for this stop
+		a.verdict.Text = "nothing to hand over: " + now.Clone.Why()
+	case now.Dead: // a crash must not pass for a clean stop
+		a.verdict.Text = "nothing to hand over: the server has ended"
+	case now.Memory.HostGroup == "":
+		a.verdict.Text = "nothing to hand over: the server is in no host group"
+	default:
+		a.verdict = api.StopVerdict{ID: id, Text: "the keepers have not answered yet"}
+		a.pid, a.heard = now.PID, time.Now()
+		a.Log.Info("the database server is about to stop: asking the keepers to move its role")
+		a.Contact.SetStopping(id)
+	}
+}
+
+// listen takes the verdict from the last heartbeat's answer.
+func (a *Announcer) listen() {
+	last := a.Contact.Last()
+	for _, g := range last.Grants {
+		if g.Stop != nil && g.Stop.ID == a.verdict.ID {
+			a.verdict, a.heard = *g.Stop, last.Answered
+		}
+	}
+	if !a.verdict.Ready && time.Since(a.heard) > answerWait {
+		a.verdict.Ready, a.verdict.Text = true, "it keeps its role: the keepers are unreachable or too old, or the host group is frozen"
+	}
+}

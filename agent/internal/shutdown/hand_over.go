@@ -1,0 +1,65 @@
+package shutdown
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
+	clock "github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// handOverLook is the pause between two readings of the other process's file.
+	handOverLook = 100 * time.Millisecond
+	// answerWait is how long the agent, or the keepers, may be silent. It covers a restart or an election.
+	answerWait = 5 * time.Second
+)
+
+// ErrNotHandedOver means that the wait for a hand-over ended without the keepers' verdict.
+var ErrNotHandedOver = errors.New("the server's role was not handed over")
+
+// request is stop-request.json, which exists while HandOver waits. The agent answers in stop-verdict.json.
+type request struct {
+	ID    string        `json:"id"`
+	Boot  string        `json:"boot"` // of Until's clock
+	Until clock.Instant `json:"until"`
+}
+
+func requestFile(dir string) string { return filepath.Join(dir, "stop-request.json") }
+func verdictFile(dir string) string { return filepath.Join(dir, "stop-verdict.json") }
+
+// HandOver tells the agent with the data directory dir that its server is about to stop. It waits until the keepers have
+// moved the server's role or will not do so, at most for bound, and returns their words.
+func HandOver(ctx context.Context, dir string, bound time.Duration) (outcome string, err error) {
+	asked := request{ID: rand.Text(), Boot: memory.BootID(), Until: clock.Now().Add(bound)}
+	data, err := json.Marshal(asked)
+	if err == nil {
+		err = durable.Write(requestFile(dir), data, 0o644) // the agent may have another user
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w: tell the agent: %w", ErrNotHandedOver, err)
+	}
+	defer func() { err = errors.Join(err, os.Remove(requestFile(dir))) }()
+	for began := time.Now(); wait.Sleep(ctx, handOverLook); {
+		var verdict api.StopVerdict
+		_, unreadable := durable.ReadJSON(verdictFile(dir), &verdict) // an earlier stop's file may be torn
+		switch waited := time.Since(began); {
+		case verdict.ID == asked.ID && verdict.Ready:
+			return verdict.Text, nil
+		case verdict.ID != asked.ID && waited >= min(bound, answerWait):
+			return "", errors.Join(fmt.Errorf("%w: no agent answers in %s: it is stopped, or was not restarted after an upgrade", ErrNotHandedOver, dir), unreadable)
+		case waited >= bound:
+			return "", fmt.Errorf("%w within %v: %s", ErrNotHandedOver, bound, verdict.Text)
+		}
+	}
+	return "", ctx.Err()
+}

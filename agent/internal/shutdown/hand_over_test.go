@@ -1,0 +1,80 @@
+package shutdown
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/keepers"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+func TestHandOverEnds(t *testing.T) {
+	const bound = 30 * time.Second
+	for name, test := range map[string]struct {
+		server             health.Status
+		verdict            *api.StopVerdict
+		noAgent, restarted bool
+		says               string
+		after              time.Duration
+		announced          bool
+	}{
+		"a restart":        {verdict: &api.StopVerdict{Ready: true, Text: "moved"}, says: "moved<nil>", announced: true, restarted: true},
+		"no stop follows":  {verdict: &api.StopVerdict{Ready: true, Text: "moved"}, says: "moved<nil>", announced: true},
+		"a lasting lag":    {verdict: &api.StopVerdict{Text: "lag"}, says: "within 30s: lag", after: bound, announced: true},
+		"no keepers":       {says: "unreachable", after: answerWait, announced: true},
+		"no agent":         {noAgent: true, says: "no agent answers", after: answerWait},
+		"the agent's stop": {server: health.Status{Clone: health.Clone{Suspended: true}}, says: health.UnderClone},
+		"a crash":          {server: health.Status{Dead: true}, says: "has ended"},
+	} {
+		simnet.Bubble(t, func(t *testing.T) {
+			var pid atomic.Int64
+			contact := keepers.NewContact(time.Second)
+			a := &Announcer{Dir: t.TempDir(), Boot: memory.BootID(), Contact: contact, Log: hclog.NewNullLogger(), Status: func() health.Status {
+				now := test.server
+				now.PID, now.State.Reachable, now.Memory.HostGroup = int(pid.Load()), !now.Dead, "orders"
+				return now
+			}}
+			ctx, cancel := context.WithCancel(t.Context())
+			var all sync.WaitGroup
+			defer all.Wait()
+			defer cancel()
+			if !test.noAgent {
+				all.Go(func() { a.Run(ctx) })
+			}
+			all.Go(func() {
+				for test.verdict != nil && wait.Sleep(ctx, handOverLook) {
+					verdict := *test.verdict
+					verdict.ID = contact.Stopping()
+					contact.Record(api.HeartbeatAnswer{Grants: []api.Grant{{Stop: &verdict}}})
+				}
+			})
+			began := time.Now()
+			said := fmt.Sprint(HandOver(ctx, a.Dir, bound))
+			if took := time.Since(began); !strings.Contains(said, test.says) || took.Truncate(time.Second) != test.after {
+				t.Errorf("%s: %q after %v", name, said, took)
+			}
+			if wait.Sleep(ctx, time.Second); (contact.Stopping() != "") != test.announced {
+				t.Errorf("%s: the heartbeats announce %q", name, contact.Stopping())
+			}
+			ends := noticeLasts
+			if test.restarted {
+				pid.Add(1)
+				ends = time.Second
+			}
+			if wait.Sleep(ctx, ends); contact.Stopping() != "" {
+				t.Errorf("%s: a running server still counts as stopping", name)
+			}
+		})
+	}
+}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/agent"
+)
+
+// handOverCommand is for the database server's service manager.
+func (o *options) handOverCommand() *cobra.Command {
+	var wait time.Duration
+	cmd := &cobra.Command{
+		Use:   "hand-over",
+		Short: "Move the database server's role elsewhere before its service stops it",
+		Long: `The service manager runs hand-over before it stops the database server. In a group with
+auto_failover, the keepers switch over from a primary, and take a replica out of the
+semi-sync set unless it is the last one. hand-over prints what they did, or why they did
+nothing. It fails if the agent does not answer or --wait is over.
+
+hand-over reaches the agent through the data directory in the agent's settings file. If the
+agent gets --data on its command line, pass the same flag here. A server that keeps running
+rejoins the semi-sync set after 20 seconds.`,
+		Example: `  # /usr/lib/systemd/system/mariadb.service.d/50-zero-hand-over.conf
+  [Service]
+  ExecStop=-+/usr/bin/zeroagent hand-over`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if _, err := os.Stat(o.data); errors.Is(err, fs.ErrNotExist) { // the package's drop-in also applies on hosts without an agent
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "nothing to hand over: no agent has run with --data %q\n", o.data)
+				return err
+			}
+			outcome, err := agent.HandOver(cmd.Context(), o.data, wait)
+			if err == nil {
+				_, err = fmt.Fprintln(cmd.OutOrStdout(), "the server may stop:", outcome)
+			}
+			return err
+		},
+	}
+	cmd.Flags().DurationVar(&wait, "wait", 30*time.Second, "longest wait; keep it below the service's TimeoutStopSec")
+	return cmd
+}

@@ -1,0 +1,127 @@
+package keeper
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+func (a *actor) announcesStop(id string) {
+	a.set(func(a *actor) { a.says = func(beat *api.AgentHeartbeatRequest) { beat.Stopping = id } })
+	a.beat()
+}
+
+// hears waits for a verdict on an agent's stop.
+func (f *rig) hears(a *actor, ready bool, text string) {
+	f.t.Helper()
+	eventually(f.t, a.id+" hears: "+text, func() bool {
+		v := only(f.t, a.beat()).Stop
+		return v != nil && v.Ready == ready && strings.Contains(v.Text, text)
+	})
+}
+
+func TestCleanStopOfThePrimary(t *testing.T) {
+	t.Parallel()
+	veto := tuning{config: func(c *Config) {
+		c.Hooks = []hook.Spec{{Name: "gate", On: []string{"switch/before"}, Program: []string{"/bin/false"}, Veto: true}}
+	}}
+	for name, test := range map[string]struct {
+		content           string
+		tune              tuning
+		before            func(*rig)
+		says              string
+		primary, switches int
+	}{
+		"plain":              {autoDocument(""), short, nil, "outside the semi-sync set", 1, 1},
+		"prefer":             {autoDocument("") + "    switch:\n      prefer: " + db2 + "\n", short, nil, db2 + " is the primary", 2, 1},
+		"never":              {autoDocument("") + "    switch:\n      never: " + db1 + "\n", short, nil, db2 + " is the primary", 2, 1},
+		"no auto_failover":   {plainDocument, short, nil, "auto_failover is false", 0, 0},
+		"veto":               {autoDocument(""), veto, nil, "gate", 0, 1},
+		"a lagging replica":  {autoDocument(""), short, func(f *rig) { f.agents[1].on(api.PreflightDatasource, finding("lag")) }, db2 + " is the primary", 2, 1},
+		"a stopping replica": {autoDocument(""), short, func(f *rig) { f.agents[1].announcesStop("1") }, "last replica", 2, 1},
+		"the whole site": {autoDocument(""), short, func(f *rig) {
+			f.agents[1].announcesStop("1")
+			f.agents[2].announcesStop("2")
+		}, "no replica that may be promoted", 0, 0},
+		"brake": {autoDocument(""), short, func(f *rig) { f.must(api.BrakeSet, api.BrakeRequest{On: true, Reason: "storm"}, nil) }, "storm", 0, 0},
+		"maintenance": {autoDocument(""), short, func(f *rig) {
+			f.must(api.GroupMaintenance, api.GroupMaintenanceRequest{HostGroup: "orders", On: true, Reason: "disks"}, nil)
+		}, "disks", 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, test.content, test.tune)
+				f.beating()
+				if test.before != nil {
+					test.before(f)
+				}
+				f.agents[0].announcesStop("0")
+				f.hears(f.agents[0], true, test.says)
+				if g := f.state().Group("orders"); g.Writable != test.primary || int(g.Generation) != test.switches || g.Pending.Switch != "" {
+					t.Errorf("primary %d after %d switches, with %q unacknowledged", g.Writable, g.Generation, g.Pending.Switch)
+				}
+			})
+		})
+	}
+}
+
+// TestCleanStopOfReplicas (R30): a replica leaves only when another has its writes, and the last one stays.
+func TestCleanStopOfReplicas(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, _ := apartWorld(t)
+		f.agents[1].set(func(a *actor) { a.received = "0-1-98" })
+		f.agents[2].announcesStop("2")
+		f.replicaIs(db2, fsm.ReplicaLeaving)
+		for range 20 {
+			f.hears(f.agents[2], false, "once another replica")
+		}
+		f.agents[1].set(func(a *actor) { a.received = "0-1-99" })
+		f.hears(f.agents[2], true, "outside the semi-sync set")
+		f.agents[1].announcesStop("1")
+		f.hears(f.agents[1], true, "last replica")
+		if g := f.state().Group("orders"); g.Replica(db1) != fsm.ReplicaMember || g.Replica(db2) != "" || g.Generation != 0 {
+			t.Errorf("the record %v, after %d switches", g.Recorded, g.Generation)
+		}
+		f.agents[2].announcesStop("")
+		f.replicaIs(db2, fsm.ReplicaMember)
+	})
+}
+
+// A primary that fails the preflight stops at the time limit. Its failover leaves the group armed.
+func TestFailoverAfterACleanStop(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, _ := apartWorld(t)
+		eventually(t, "the keeper has recorded its feature level", func() bool { return len(f.state().Members()) > 0 })
+		f.agents[0].on(api.PreflightDatasource, finding("long transactions"))
+		f.agents[0].announcesStop("0")
+		f.hears(f.agents[0], false, "long transactions")
+		f.kill()
+		if s := f.opened(); s.Kind != api.KindFailover || s.State != fsm.StateDone || f.state().Group("orders").Pending.Switch != "" {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+// A proxy that unregisters while a switch orders it to hold writes is not waited for.
+func TestProxyLeavesDuringASwitch(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, tuning{})
+		f.beating()
+		p := f.proxies[0]
+		ordered, release := p.block(api.StopWritingProxyDatasource)
+		defer release()
+		id := f.startSwitch(1)
+		<-ordered
+		p.set(func(p *actor) { p.status = api.StatusUnreg })
+		if s := f.ended(id); s.State != fsm.StateDone || s.Proxies[0].How != api.ProxyStopped {
+			t.Errorf("%s %s, %+v", s.State, s.Error, s.Proxies)
+		}
+	})
+}

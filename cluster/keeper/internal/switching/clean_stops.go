@@ -1,0 +1,202 @@
+package switching
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// stopSwitches limits the switchovers for one stop, because each may hold writes for drain_timeout.
+	stopSwitches = 3
+	// byAgent begins the RequestedBy of a switchover before a clean stop. An agent can request no other switch.
+	byAgent = api.RoleAgent + " "
+	// isStopping is why a server that has announced its stop is no candidate.
+	isStopping = "it is being stopped"
+)
+
+// StopVerdict returns the answer to the stop that a server's agent has announced, or nil if there is none yet.
+func (sw *Switches) StopVerdict(address string) *api.StopVerdict {
+	stored, _ := sw.memory.stops.Load(address)
+	verdict, _ := stored.(*api.StopVerdict)
+	return verdict
+}
+
+// watchStops gives each announced stop a goroutine, so that one group's preflight delays no other group.
+func (sw *Switches) watchStops(ctx context.Context, term uint64) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	for wait.Sleep(ctx, max(sw.Times.HeartbeatInterval/4, time.Millisecond)) {
+		for _, g := range sw.Env.Store.State().Groups() {
+			for _, address := range g.Datasources {
+				beat := sw.Presence.Agent(address)
+				if beat.Stopping == "" || !beat.Fresh() || sw.StopVerdict(address) != nil {
+					continue
+				}
+				stop := &cleanStop{Switches: sw, term: term, address: address, id: beat.Stopping, began: time.Now()}
+				stop.tell(false, "the keepers are examining the host group")
+				all.Go(func() { stop.run(ctx) })
+			}
+		}
+	}
+}
+
+// cleanStop moves the role of one server that is about to stop. Another leader starts afresh from the next heartbeat.
+type cleanStop struct {
+	*Switches
+	term        uint64
+	address, id string
+	began       time.Time
+	opened      []string // the switches for this stop
+}
+
+func (c *cleanStop) tell(ready bool, text string) {
+	c.memory.stops.Store(c.address, &api.StopVerdict{ID: c.id, Ready: ready, Text: text})
+}
+
+// run lasts as long as the announcement. It starts nothing once the server may stop.
+func (c *cleanStop) run(ctx context.Context) {
+	defer c.memory.stops.Delete(c.address)
+	for ready, text := false, ""; ctx.Err() == nil; wait.Sleep(ctx, c.Times.HeartbeatInterval/2) {
+		beat := c.Presence.Agent(c.address)
+		if beat.Stopping != c.id || !beat.Fresh() {
+			return
+		}
+		if ready {
+			continue
+		}
+		if ready, text = c.step(ctx, beat); ready {
+			c.Env.Log.Info("a server may stop", "datasource", c.address, "why", text)
+		}
+		c.tell(ready, text)
+	}
+}
+
+// step does what is due, and reports whether the server may stop.
+func (c *cleanStop) step(ctx context.Context, beat fleet.AgentBeat) (ready bool, text string) {
+	state := c.Env.Store.State()
+	switch g, i := state.GroupOf(c.address); {
+	case g == nil:
+		return true, "it is in no host group"
+	case beat.Dead:
+		return true, "it has stopped already"
+	case !g.Settings.AutoFailover:
+		return true, "it keeps its role, because auto_failover is false"
+	case g.OpenSwitch != "":
+		return false, "switch " + g.OpenSwitch + " is running"
+	case i == g.Writable:
+		return c.switchOver(ctx, state, g)
+	case g.Replica(c.address) == "": // the proxies learn with their next heartbeat that it serves no reads
+		return time.Since(c.began) > c.Times.HeartbeatInterval, "it is a replica outside the semi-sync set, and " + g.Datasources[g.Writable] + " is the primary"
+	case !stays(c.Presence.Agent(g.Datasources[g.Writable])) && len(c.others(state, g)) == 0:
+		return c.heardAll(), "it stays in the semi-sync set, because no other server keeps running"
+	case !slices.ContainsFunc(c.others(state, g), func(address string) bool { return state.Apart(g, address) == "" }):
+		return c.heardAll(), "it is the last replica, and stays in the semi-sync set: under policy lossless, writes wait for its return"
+	}
+	return false, "it leaves the semi-sync set once another replica acknowledges and has all its transactions"
+}
+
+// heardAll reports whether a server that was started just before this stop, or an agent that looks for a new leader,
+// has had the time to report.
+func (c *cleanStop) heardAll() bool { return time.Since(c.began) > c.Times.Lease }
+
+// stays reports whether a server runs, and has announced no stop.
+func stays(beat fleet.AgentBeat) bool {
+	return beat.Fresh() && beat.MySQL.Status == 1 && beat.Stopping == ""
+}
+
+// others lists the replicas that keep running, and that acknowledge or could be promoted now or soon.
+func (c *cleanStop) others(state *fsm.State, g *fsm.HostGroup) []string {
+	return slices.DeleteFunc(slices.Clone(g.Datasources), func(address string) bool {
+		beat := c.Presence.Agent(address)
+		return address == g.Datasources[g.Writable] || !stays(beat) || beat.Unfit != "" || state.Apart(g, address) != "" && !state.Neighbour(g, address)
+	})
+}
+
+// successors orders the candidates as `zeroctl switchover` does: by prefer, the primary's zone, and lag.
+func (c *cleanStop) successors(state *fsm.State, g *fsm.HostGroup) []contender {
+	var list []contender
+	for _, address := range c.others(state, g) {
+		if !slices.Contains(g.Settings.Never, address) {
+			next := contender{address: address}
+			c.Survey.rank(&next, state, g.Settings, c.address)
+			list = append(list, next)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b contender) int {
+		return cmp.Or(a.prefer-b.prefer, far(a)-far(b), cmp.Compare(a.behind, b.behind))
+	})
+	return list
+}
+
+// switchOver opens a switch to the first candidate that passes a dry run. A dry run leaves no record and calls no
+// hook, so it can be repeated until a lag or a long transaction has ended.
+func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (ready bool, text string) {
+	const kept = "it stays the primary: "
+	if n := len(c.opened); n > 0 {
+		last := state.Switch(c.opened[n-1])
+		if last != nil && (n >= stopSwitches || last.Abort != "" || api.Code(last.Code) == api.HookVeto) {
+			return true, fmt.Sprintf("%sswitch %s was rolled back: %s", kept, last.ID, last.Error)
+		}
+	}
+	var objections []string
+	for _, next := range c.successors(state, g) {
+		request := c.request(state, g, next.address)
+		s, refusal := state.Preview(request, c.Env.Now().UnixNano())
+		if refusal != nil {
+			c.memory.refusals.note(state, c.Env.Now(), request, &api.Error{Code: api.Code(refusal.Code), Msg: refusal.Msg})
+			return refusal.Code != fsm.CodeTooFrequent, kept + refusal.Msg
+		}
+		if out := c.newDriver(0, s.ID).preflight(ctx, s); out.to != fsm.StateVoting {
+			objections = append(objections, next.address+": "+out.Error)
+			continue
+		}
+		result, err := feature.Refused(c.Env.Store.ProposeInTerm(ctx, c.term, fsm.Header{}, request))
+		if err != nil {
+			return false, kept + display.Line(err)
+		}
+		id := string(result.Data)
+		c.Env.Log.Info("the primary is about to stop: switching over", "switch", id, "from", c.address, "to", next.address)
+		c.opened = append(c.opened, id)
+		c.startDriver(id)
+		return false, "switch " + id + " is running"
+	}
+	if len(objections) == 0 {
+		return len(g.Datasources) == 1 || c.heardAll(), kept + "no replica that may be promoted keeps running"
+	}
+	return false, kept + strings.Join(objections, "; ")
+}
+
+// request sets CleanStop only where that matters, because the field raises the feature level. An ordinary reboot thus
+// leaves the keepers' rollback to the previous release possible.
+func (c *cleanStop) request(state *fsm.State, g *fsm.HostGroup, to string) *fsm.RequestSwitch {
+	name := c.address
+	if a := state.Agent(c.address); a != nil {
+		name = a.ID
+	}
+	now := c.Env.Now().UnixNano()
+	pending, _ := g.AckPending(now)
+	return &fsm.RequestSwitch{
+		Group: g.Name, From: g.Writable, To: slices.Index(g.Datasources, to), Kind: fsm.KindPlanned,
+		Reason: "the primary is being stopped", RequestedBy: byAgent + name,
+		CleanStop: (pending != "" || g.CooldownLeft(now) > 0) && c.Survey.stopsCleanly(g),
+	}
+}
+
+// stopsCleanly reports whether a switch of g may carry CleanStop. The last heartbeat counts even if it is old, because a
+// reboot also stops the agent.
+func (v Survey) stopsCleanly(g *fsm.HostGroup) bool {
+	return g != nil && !g.Removed && v.Presence.Agent(g.Datasources[g.Writable]).Stopping != "" && propose.Supported(v.Env, &fsm.RequestSwitch{CleanStop: true})
+}
