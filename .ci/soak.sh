@@ -18,7 +18,7 @@ m) limit=$((BASH_REMATCH[1] * 60)) ;;
 *) limit=${BASH_REMATCH[1]} ;;
 esac
 shift
-[ $# -gt 0 ] || set -- model unit stall sim demo demo-control go-install lintian cross fuzz $(ls jepsen/suites) mirror-settings applications mysql-test sequences jepsen \
+[ $# -gt 0 ] || set -- model unit stall sim demo demo-control go-install lintian cross fuzz $(ls jepsen/suites) mirror-settings applications mysql-test sequences jepsen major-upgrades \
 	{mysql-8.4,mysql-8.0,mysql-9,mariadb-11.8}:{tests,healthy,chaos}
 
 export CI=true ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1 ZERO_SEED=${ZERO_SEED:-random}
@@ -43,6 +43,14 @@ on() (
 	esac
 )
 
+# major_upgrades takes a group of each flavour to the next major version, under load.
+major_upgrades() {
+	local server all=$PWD/bin/servers
+	for server in mariadb-11.8 mysql-8.0 mysql-8.4; do .ci/servers.sh $server || return; done
+	go test -count=1 -v -run ^TestMajorUpgrade ./jepsen/suites/e2e -upgrade-to "$all/mariadb-11.8" &&
+		ZERO_MYSQL_DIR=$all/mysql-8.0 go test -count=1 -v -run ^TestMySQLMajorUpgrade ./jepsen/suites/e2e -upgrade-to "$all/mysql-8.4"
+}
+
 # part runs one part. Most are targets of the Makefile.
 part() {
 	case $1 in
@@ -52,6 +60,7 @@ part() {
 	healthy) make -k healthy-control healthy ARGS='-draw 40' ;;
 	mirror) .ci/deps.sh --soak && make mirror FULL=1 ;;
 	mirror-settings) make mirror-settings RUNS=5 ;;
+	major-upgrades) major_upgrades ;;
 	fuzz) make fuzz FUZZTIME=5s ;;
 	sequences) make mysql-server && go test -count=1 -timeout 1h -run SessionSequences ./proxy/mysql -seed 0 -sequences 200 ;;
 	sim) ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim ;;

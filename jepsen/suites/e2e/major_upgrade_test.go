@@ -23,7 +23,11 @@ func majorUpgrade(t *testing.T, flavor string) {
 		t.Skip("needs -upgrade-to: the part major-upgrades of `make soak` runs it")
 	}
 	ctx := limit(t, 10*time.Minute)
-	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Proxies: 1, Switch: []string{"auto_failover: true"}})
+	cfg := stage.Config{Proxies: 1, Switch: []string{"auto_failover: true"}}
+	if flavor == testkit.FlavorMariaDB {
+		cfg.ServerArgs = []string{"--collation-server=utf8mb4_general_ci"} // 11.8 has another default
+	}
+	set, err := stage.Set(ctx, newFleetOf(t, flavor), cfg)
 	succeeds(t, err)
 	s := &scene{set}
 	s.healthy(t, ctx)
