@@ -54,7 +54,7 @@ func (n *Node) enter(ctx context.Context) error {
 		if !n.fresh() {
 			return nil // another keeper bootstrapped first
 		}
-		return fmt.Errorf("bootstrap: %w: this directory took part in an election before; remove it and start again", err)
+		return fmt.Errorf("bootstrap: %w: this directory took part in an election before; run `zerokeeper reset` and start again", err)
 	}
 	n.log.Info("bootstrapped the group", "voters", len(members))
 	return nil

@@ -55,7 +55,7 @@ func (g *guard) check(op string, err error) error {
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raftboltdb.ErrKeyNotFound) || err.Error() == "not found" {
 		return err
 	}
-	err = fmt.Errorf("%w: %s: %w. Look at the disk, then start it again; if the error stays, remove this member and let it rejoin with an empty directory", ErrStore, op, err)
+	err = fmt.Errorf("%w: %s: %w. Look at the disk, then start it again; if the error stays, remove this member and let it rejoin after `zerokeeper reset`", ErrStore, op, err)
 	if !g.armed.Load() {
 		return err
 	}

@@ -160,7 +160,7 @@ func readIdentity(dir string) (*identity, error) {
 	}
 	id, err := decodeIdentity(data)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w. Do not delete it alone: remove the member from the group and the whole directory, and start again", ErrDamaged, path, err)
+		return nil, fmt.Errorf("%w: %s: %w. Its files belong together: remove the member from the group, run `zerokeeper reset`, and start again", ErrDamaged, path, err)
 	}
 	return &id, nil
 }

@@ -76,12 +76,12 @@ func checkJoin(req api.KeeperJoinRequest) error {
 func (n *Node) admit(req api.KeeperJoinRequest, state *fsm.State) error {
 	own := n.ClusterID()
 	if req.ClusterID != "" && own != "" && req.ClusterID != own {
-		return api.Errorf(api.ForeignCluster, "keeper %s has a data directory of cluster %s, this is cluster %s: start it with an empty directory, or at its own cluster", req.Name, req.ClusterID, own)
+		return api.Errorf(api.ForeignCluster, "keeper %s has a data directory of cluster %s, this is cluster %s: run `zerokeeper reset`, or start it at its own cluster", req.Name, req.ClusterID, own)
 	}
 	config := n.configuration()
 	_, member := find(config, raft.ServerID(req.MemberID))
 	if !member && req.ClusterID != "" {
-		return api.Errorf(api.Forbidden, "keeper %s (member %s) is not in the group any more: it was removed, or its join did not complete. Delete its data directory to let it join as a new member", req.Name, req.MemberID)
+		return api.Errorf(api.Forbidden, "keeper %s (member %s) is not in the group any more: it was removed, or its join did not complete. Run `zerokeeper reset` to let it join as a new member", req.Name, req.MemberID)
 	}
 	if !member && len(config.Servers) >= maxMembers {
 		return api.Errorf(api.Forbidden, "the group has %d keepers already", len(config.Servers))

@@ -50,7 +50,7 @@ func ownLog(cfg Config, inner logStore, room *space, snapshots raft.SnapshotStor
 		}
 	}
 	if isWAL := s.get().segments != nil; isWAL != (cfg.LogStore == LogWAL) {
-		log.Warn("the log stays in the store that this data directory was made with; for another one remove the member from the group, delete the directory and start it again as a new member", "dir", dir, "asked", cfg.LogStore)
+		log.Warn("the log stays in the store that this data directory was made with; for another one remove the member from the group, run `zerokeeper reset` and start it again as a new member", "dir", dir, "asked", cfg.LogStore)
 	}
 	if logs, err = openEntries(dir, s, walFiles{size: cfg.segmentSize, room: room.emergency}, log); err != nil {
 		return nil, id, err

@@ -131,7 +131,7 @@ func (n *Node) membershipLoop(ctx context.Context) {
 		// A removal revokes the keeper's key, so no other answer reaches it. The silence leaves time to enrol with a new token.
 		if errors.Is(err, &api.Error{Code: api.Revoked}) && !n.fresh() && time.Since(led) > silence*n.cfg.Timing.Election {
 			err = api.Errorf(api.Forbidden, "keeper %s has lost its identity: it was removed, or revoked. "+
-				"Delete its data directory, and give it a join file, to let it join as a new member", n.cfg.Name)
+				"Run `zerokeeper reset`, and give it a join file, to let it join as a new member", n.cfg.Name)
 		}
 		if err = n.judgeRefusal(err); err != nil {
 			n.fail(err)
@@ -236,7 +236,7 @@ func (n *Node) announce(ctx context.Context) error {
 }
 
 func elsewhere(id string, seen sweep) error {
-	return fmt.Errorf("%w: its directory is of cluster %s, and those that answer are of %v. Start the others; to join that cluster instead, delete the whole data directory first", errElsewhere, id, keys(seen.clusters))
+	return fmt.Errorf("%w: its directory is of cluster %s, and those that answer are of %v. Start the others; to join that cluster instead, run `zerokeeper reset` first", errElsewhere, id, keys(seen.clusters))
 }
 
 // inquire introduces this member to a leader that it does not hear. raft never

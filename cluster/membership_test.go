@@ -141,7 +141,7 @@ func TestJoinTwiceAndUnderAnothersID(t *testing.T) {
 		}
 		foreign := twin
 		foreign.MemberID, foreign.ClusterID = randomID(), randomID()
-		if err := join(foreign); !errors.Is(err, &api.Error{Code: api.ForeignCluster}) || !strings.Contains(err.Error(), "start it with an empty directory, or at its own cluster") {
+		if err := join(foreign); !errors.Is(err, &api.Error{Code: api.ForeignCluster}) || !strings.Contains(err.Error(), "run `zerokeeper reset`, or start it at its own cluster") {
 			t.Errorf("a keeper of another cluster: %v", err)
 		}
 		state, err := f.leader(nodes...).Linearizable(t.Context())

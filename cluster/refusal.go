@@ -23,7 +23,7 @@ var (
 const (
 	refusalFile   = "refused.json"
 	refusalFormat = 1
-	condemnedHint = "It must not vote again: remove this member from the group (zeroctl member remove), delete the whole data directory and start again, to join as a new member"
+	condemnedHint = "It must not vote again: remove this member from the group (zeroctl member remove), run `zerokeeper reset` and start again, to join as a new member"
 )
 
 // condemned are the errors that a refusal file can stand for, by name.

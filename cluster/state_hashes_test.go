@@ -82,7 +82,7 @@ func TestDivergedStops(t *testing.T) {
 				s.set(victim.cfg.Name)
 				f.mustPut("a", "1")
 				err := wantFatal(t, victim, ErrDiverged)
-				for _, say := range []string{"member remove", "delete the whole data directory"} {
+				for _, say := range []string{"member remove", "run `zerokeeper reset`"} {
 					if !strings.Contains(err.Error(), say) {
 						t.Errorf("%v does not say %q", err, say)
 					}

@@ -106,7 +106,7 @@ func checkBeforeOpen(dir string) error {
 	return nil
 }
 
-const rejoinHint = "It must not vote again: restore the whole directory as it was last, or remove the member from the group, delete the whole directory and start again as a new member"
+const rejoinHint = "It must not vote again: restore the whole directory as it was last, or remove the member from the group, run `zerokeeper reset` and start again as a new member"
 
 // openBolt opens raft.db, whose lock is the directory's.
 func openBolt(dir string) (*raftboltdb.BoltStore, error) { return openBoltAs(dir, false) }

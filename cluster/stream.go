@@ -209,7 +209,7 @@ func (v verdict) refusal() string {
 	case otherVersion:
 		return "unknown version of the preamble: upgrade this keeper"
 	case notMember:
-		return "the sender is not a member of this group: it was removed, or this group was recovered without it. Delete its data directory to let it join as a new member"
+		return "the sender is not a member of this group: it was removed, or this group was recovered without it. Run `zerokeeper reset` to let it join as a new member"
 	case olderHere:
 		return "the sender knows a later start of this data directory"
 	case olderSender:

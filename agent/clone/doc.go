@@ -2,7 +2,8 @@
 //
 // For MariaDB, a [Donor] streams mariadb-backup to a [Recipient]. The recipient prepares the copy beside the running
 // server, and only then stops the server and swaps the files. Until the copy replicates, any failure brings the old files
-// back. For MySQL, the recipient drives the server's clone plugin, which deletes the old data first. The link to the donor's
+// back. For MySQL, the recipient drives the server's clone plugin, which deletes the old data first unless
+// [Config.Beside] has it write into the work directory. The link to the donor's
 // agent then carries no data: only O, G, W and F follow the proofs.
 //
 // # The stream
@@ -48,5 +49,5 @@
 //	swapped               wait, suspended, for the order to commit or to cancel
 //	committing            go on
 //
-// The old data of a rewind never expires.
+// The old data of a rewind stays until [Recipient.DeleteOld].
 package clone

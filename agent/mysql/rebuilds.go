@@ -20,7 +20,7 @@ func CloseAlone(ctx context.Context, s *Server) error {
 }
 
 // ForgetTLS drops the TLS settings that the server last replicated with. It refuses settings that are in use or configured.
-func ForgetTLS(s *Server) error { return s.shared.ForgetTLS() }
+func ForgetTLS(s *Server) error { return core.ForgetTLS(s.shared) }
 
 // IgnoreSource keeps the TLS settings of the server's source out of Config.TLSMemory, while that source is a donor's.
 func IgnoreSource(s *Server, on bool) { s.shared.IgnoreSource(on) }

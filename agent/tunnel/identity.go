@@ -36,7 +36,7 @@ func ReadIdentity(dir string) (id Identity, err error) {
 	if err != nil {
 		return id, err
 	}
-	const advice = "restore the file, or remove it to register as a new client"
+	const advice = "restore the file, or run `zeroctl tunnel reset` to register as a new client"
 	if err := json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &id); err != nil {
 		return id, fmt.Errorf("%s: %w: %w; %s", path, durable.ErrDamaged, err, advice)
 	}

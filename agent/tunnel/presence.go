@@ -153,7 +153,7 @@ func (p *presence) logIn(l *link) (*login, error) {
 	err := l.call(protocol.Login, protocol.Terminal(id.ClientID), request, &answer)
 	if errors.Is(err, api.ErrUnauthenticated) {
 		if p.refusals++; p.refusals >= tokenTries {
-			err = fatal{fmt.Errorf("%w: %w; if client %s was deleted, remove %s in %s to register again", ErrRefused, err, id.ClientID, fileName, p.opts.Dir)}
+			err = fatal{fmt.Errorf("%w: %w; if client %s was deleted, run `zeroctl tunnel reset --dir %s` to register again", ErrRefused, err, id.ClientID, p.opts.Dir)}
 		}
 	}
 	if err != nil {

@@ -74,7 +74,7 @@ func (a *app) identify() error {
 		}
 		if proved {
 			if err := os.Remove(path + unusedSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				a.warn("%v: delete that file, because it lets zeroctl fall back to plain", err)
+				a.warn("%v: make its directory writable, because that file lets zeroctl fall back to plain", err)
 			}
 		}
 	}

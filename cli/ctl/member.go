@@ -45,7 +45,7 @@ func (a *app) memberRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove NAME|ID|ADDRESS", Short: "Remove a keeper from the group permanently", Args: cobra.ExactArgs(1),
 		Long: `Removes a keeper permanently. The keeper stops, and the group refuses its data directory
-from then on. Delete the directory to let the keeper join as a new member. A leader
+from then on. Run zerokeeper reset to let the keeper join as a new member. A leader
 transfers leadership first. The removal is refused if the remaining reachable keepers
 would not form a majority.`,
 		Example: "  zeroctl member remove k2",

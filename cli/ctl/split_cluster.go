@@ -13,7 +13,7 @@ import (
 
 // splitAdvice is the advice for a split group: the other keepers survived a `zerokeeper recover --alone`.
 const splitAdvice = "Two groups live. Keep one, and look first at what each has (`zeroctl --keepers ADDRESS status`): what only the other one has is lost. " +
-	"Then stop the other one's keepers, `zeroctl member remove` them where they are still members, delete their data directories, and start them again to join"
+	"Then stop the other one's keepers, `zeroctl member remove` them where they are still members, run `zerokeeper reset` for each, and start them again to join"
 
 // oneGroup refuses keepers of different clusters, because chance would decide which cluster answers. clusters maps
 // address to cluster id, empty if unknown.

@@ -17,7 +17,7 @@ import (
 
 // tunnelCommand is "zeroctl tunnel".
 func (a *app) tunnelCommand() *cobra.Command {
-	return group("tunnel", "Run a tunnel client on this host, or connect to one", a.tunnelRunCommand(), a.tunnelShowCommand(), a.tunnelConnectCommand())
+	return group("tunnel", "Run a tunnel client on this host, or connect to one", a.tunnelRunCommand(), a.tunnelShowCommand(), a.tunnelConnectCommand(), tunnelResetCommand(a))
 }
 
 func (a *app) tunnelRunCommand() *cobra.Command {

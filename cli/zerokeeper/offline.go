@@ -114,7 +114,7 @@ the group before you start any of them.
 Use --alone when a majority of the keepers is permanently lost. This keeper becomes the
 only member of a new group with a new id. Data that only the other keepers had is
 missing from the new group. Then let new keepers join. An old keeper can join only after
-you delete its data directory.
+you run zerokeeper reset there.
 
 With --snapshot FILE, the keeper continues as with --alone, but with the state that zeroctl
 snapshot save wrote to FILE. For an empty data directory, use zerokeeper restore.

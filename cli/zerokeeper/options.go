@@ -100,7 +100,7 @@ func (o *options) app() daemon.App {
 		}, o.network.Flags("zerokeeper"), o.monitoring.flags(), o.node.flags()),
 		Validate: o.validate,
 		Run:      o.run,
-		Commands: []*cobra.Command{o.inspectCommand(), o.recoverCommand(), o.restoreCommand(), o.trustCommand()},
+		Commands: []*cobra.Command{o.inspectCommand(), o.recoverCommand(), o.restoreCommand(), o.resetCommand(), o.trustCommand()},
 	}
 }
 

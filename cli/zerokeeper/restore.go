@@ -68,7 +68,7 @@ older than a rotation of the CA.`,
 			} else if forget {
 				out.line("trust", "forgotten: the fleet is open until its keepers have the newest join file, a saved ca.key, or the files of a new zeroctl trust init")
 			}
-			out.line("next", "start this keeper with that name and address, then the others with empty data directories")
+			out.line("next", "start this keeper with that name and address, then the others, after zerokeeper reset if they have data")
 			return out.err
 		},
 	}

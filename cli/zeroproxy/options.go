@@ -91,7 +91,7 @@ func (o *options) app() daemon.App {
 		Validate:   func() error { return o.process.Report(o.validate()) },
 		Run:        func(ctx context.Context, env *daemon.Env) error { return o.process.Report(o.run(ctx, env)) },
 		ListenHTTP: o.listenHTTP,
-		Commands:   []*cobra.Command{o.reloadCommand(), link.TrustCommand(&o.data)},
+		Commands:   []*cobra.Command{o.reloadCommand(), o.resetCommand(), link.TrustCommand(&o.data)},
 	}
 }
 

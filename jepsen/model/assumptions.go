@@ -129,7 +129,7 @@ func Assumptions() []Assumption {
 		{
 			Rules: list("R21"), Text: "Every `my.cnf` starts its server read-only.",
 			Kinds: list("start-unsafe"), Entries: list("starts-writable"),
-			Note: "Nothing reads `my.cnf`, so an edit shows only at the server's next start.",
+			Note: "With `--check-option-files`, the agent reports an edit before the server's next start.",
 		},
 		{
 			Rules: list("R22"), Text: "Nobody kills a commit that waits for an acknowledgement.",

@@ -21,7 +21,7 @@ func Pinned(file string) (tls.Certificate, error) {
 		}
 	}
 	if err != nil {
-		return cert, fmt.Errorf("certificate %s (restore the file, or delete it to get a new fingerprint): %w", file, err)
+		return cert, fmt.Errorf("certificate %s (restore the file, or set it aside with this program's reset command to get a new fingerprint): %w", file, err)
 	}
 	return cert, nil
 }

@@ -48,7 +48,7 @@ func Own(dir, name string, log hclog.Logger) (*Certificates, error) {
 			}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("certificate of this program's own (delete the file to have it made again): %w", err)
+			return nil, fmt.Errorf("certificate of this program's own (set the file aside with this program's reset command to have it made again): %w", err)
 		}
 		c.pairs = append(c.pairs, p)
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -169,7 +168,7 @@ func (h *Handover) AcceptRebuilt(ctx context.Context, db *mysql.Server) error {
 	case task.Runs():
 		return errors.New(task.Why())
 	case err != nil:
-	case convert.Executed(s).Empty():
+	case s.GTIDBinlogState == "" && s.GTIDSlavePos == "":
 		err = errors.New("it has no transactions, so it was not rebuilt: clone it, or restore a backup")
 	case s.Flavor == mysql.MySQL:
 		err = db.EndClone(ctx, true)

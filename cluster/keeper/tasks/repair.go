@@ -5,22 +5,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
-// repair records an operator's repair, and passes it on to the server's agent.
+// repair passes an operator's repair on to the server's agent.
 func (f *Feature) repair(ctx context.Context, c *rpc.Request[api.RepairRequest]) (answer api.RepairAnswer, _ error) {
 	v, err := f.groupOf(ctx, c.Body.Address)
 	if err != nil {
 		return answer, err
 	}
 	if err := v.mayRepair(c.Body); err != nil {
-		return answer, err
-	}
-	if err := propose.Announce(ctx); err != nil {
 		return answer, err
 	}
 	f.env.Log.Info("a server is to be repaired", "datasource", c.Body.Address, "kind", c.Body.Kind, "by", c.Caller.ID)

@@ -142,7 +142,7 @@ const forgetPause = 40 * time.Millisecond
 // failure or an agent crash is harmless: it sends nothing, and the next Promote drops it.
 func (o *Roles) forget(ctx context.Context) {
 	wait.Sleep(o.s.life, forgetPause)
-	o.s.ForgetDelay()
+	o.s.Lifts.ForgetDelay()
 	ctx, cancel := context.WithTimeout(ctx, o.s.Cfg.StatementTimeout)
 	defer cancel()
 	c, err := o.s.Session(ctx, o.s.Work)

@@ -69,7 +69,7 @@ type Server struct {
 	parked     uint64 // the last operation that parked the replica
 	standingBy uint64 // the last operation that made the candidate stand by
 
-	lifted liftedMemory
+	Lifts Lifts
 }
 
 // New checks cfg. It does no I/O.
@@ -82,6 +82,7 @@ func New(cfg Config, dialects Dialects) (*Server, error) {
 		StateOf: NewQuestion(), BinlogEnd: NewQuestion(), Bypassing: NewQuestion(), Viewing: NewQuestion(), Waking: NewQuestion(),
 		Filtering: NewQuestion(), Readying: NewQuestion(), OldestLog: NewQuestion()}
 	s.tls.path, s.tls.log = cfg.TLSMemory, s.Log
+	s.Lifts.path, s.Lifts.log = cfg.LiftedSettings, s.Log
 	s.sourceNames.path, s.sourceNames.log = cfg.SourceNames, s.Log
 	connector, err := newConnector(dialConfig{
 		address: cfg.Address, socket: cfg.Socket, user: cfg.User, password: cfg.Password,

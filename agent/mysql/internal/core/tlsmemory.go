@@ -217,7 +217,7 @@ func (s *Server) tlsVariables(ctx context.Context) (Record, error) {
 }
 
 // ForgetTLS drops the remembered settings, so that the server's next source gets those of the group's other servers.
-func (s *Server) ForgetTLS() error {
+func ForgetTLS(s *Server) error {
 	m := &s.tls
 	m.disk.Lock()
 	defer m.disk.Unlock()

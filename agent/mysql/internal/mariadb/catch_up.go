@@ -88,7 +88,7 @@ func (s *Server) CatchUp(ctx context.Context, req core.CatchUpRequest) (core.Rec
 			if applied, err := core.ParseGTIDPos(rec.Applied); err != nil || applied.Covers(want) {
 				return err
 			}
-			s.LiftingDelay(r)
+			s.Lifts.LiftingDelay(r)
 			if err := s.repointTo(ctx, c, src, req.ServerID, want, left()); err != nil {
 				return err
 			}

@@ -15,7 +15,7 @@ func (s *Server) SetDelay(ctx context.Context, seconds int64) error {
 
 // delayOption returns the end of a CHANGE MASTER that restores a lifted delay, or "".
 func (c *session) delayOption(ctx context.Context) (string, error) {
-	seconds, err := c.local.OwedDelay(ctx, c.Session)
+	seconds, err := c.local.Lifts.OwedDelay(ctx, c.Session)
 	if seconds == 0 {
 		return "", err
 	}

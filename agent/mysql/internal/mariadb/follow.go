@@ -72,7 +72,7 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 	if stop(); err != nil {
 		return err
 	}
-	s.ForgetDelay()
+	s.Lifts.ForgetDelay()
 	f.Replication, err = c.AwaitConnected(ctx, s.Cfg.StatementTimeout)
 	if err == nil {
 		err = f.Replication.Err()

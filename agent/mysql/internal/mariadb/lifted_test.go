@@ -31,5 +31,5 @@ func TestLiftedSettingsReturn(t *testing.T) {
 	}
 	drain()
 	promote(t, agent())
-	eventually(t, "the primary owes no delay", func() bool { return agent().Lifted() == core.Lifted{} })
+	eventually(t, "the primary owes no delay", func() bool { return agent().Lifts.Lifted() == core.Lifted{} })
 }

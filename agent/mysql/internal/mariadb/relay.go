@@ -54,7 +54,7 @@ func (c *session) restart(ctx context.Context, r *core.Replication, timeout time
 	if err := c.Exec(ctx, "use gtid", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos, MASTER_HEARTBEAT_PERIOD="+core.HeartbeatSeconds+delay); err != nil {
 		return err
 	}
-	c.local.ForgetDelay()
+	c.local.Lifts.ForgetDelay()
 	return c.Exec(ctx, "start slave", "START SLAVE")
 }
 
@@ -151,7 +151,7 @@ func (c *session) applyRelayLog(ctx context.Context, r *core.Replication, scan r
 		return err
 	}
 	if delaySeconds == 0 {
-		c.local.LiftingDelay(r)
+		c.local.Lifts.LiftingDelay(r)
 	}
 	err = c.Exec(ctx, "keep relay log", "CHANGE MASTER TO RELAY_LOG_FILE="+file+
 		", RELAY_LOG_POS="+strconv.FormatUint(scan.pos, 10)+

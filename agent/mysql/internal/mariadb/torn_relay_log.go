@@ -18,13 +18,13 @@ func (c *session) applySerially(ctx context.Context) error {
 		return err
 	}
 	c.local.Log.Warn("the relay log ends within an event: applying it with slave_parallel_mode=none", "mode_afterwards", mode)
-	c.local.NoteLifted(func(l *core.Lifted) { l.ParallelMode = mode })
+	c.local.Lifts.NoteLifted(func(l *core.Lifted) { l.ParallelMode = mode })
 	return c.Exec(ctx, "apply serially", "SET GLOBAL slave_parallel_mode='none'")
 }
 
 // restoreParallelMode undoes applySerially. The SQL thread must be stopped.
 func (c *session) restoreParallelMode(ctx context.Context) error {
-	mode := c.local.Lifted().ParallelMode
+	mode := c.local.Lifts.Lifted().ParallelMode
 	if mode == "" {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (c *session) restoreParallelMode(ctx context.Context) error {
 	if err := c.Exec(ctx, "restore slave_parallel_mode", "SET GLOBAL slave_parallel_mode="+mode); err != nil {
 		return err
 	}
-	c.local.NoteLifted(func(l *core.Lifted) { l.ParallelMode = "" })
+	c.local.Lifts.NoteLifted(func(l *core.Lifted) { l.ParallelMode = "" })
 	return nil
 }
 

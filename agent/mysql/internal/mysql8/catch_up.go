@@ -62,7 +62,7 @@ func (s *Server) CatchUp(ctx context.Context, req core.CatchUpRequest) (rec core
 			if applied, err := parseSet(rec.Applied); err != nil || applied.Covers(want) {
 				return err
 			}
-			s.LiftingDelay(r.Replication)
+			s.Lifts.LiftingDelay(r.Replication)
 			if err := s.repointTo(ctx, c, src, req.ServerID, want, left()); err != nil {
 				return err
 			}

@@ -12,7 +12,7 @@ func TestMySQLLiftedDelayReturns(t *testing.T) {
 		a.delivers(b)
 		b.drain()
 		goOn()
-		if r := b.state().Replication; r.SQLDelay != 3600 || r.IORunning == "No" || r.SQLRunning != "Yes" || b.Lifted().DelayS != 0 {
+		if r := b.state().Replication; r.SQLDelay != 3600 || r.IORunning == "No" || r.SQLRunning != "Yes" || b.Lifts.Lifted().DelayS != 0 {
 			t.Fatalf("round %d: %+v", i, r)
 		}
 	}

@@ -95,7 +95,7 @@ func (s *Server) drain(ctx context.Context, c *core.Session, timeout time.Durati
 		return r.positions(), nil
 	}
 	if r.SQLDelay > 0 { // the delay only guards against mistakes on a live primary
-		s.LiftingDelay(r.Replication)
+		s.Lifts.LiftingDelay(r.Replication)
 		err = s.changeDelay(ctx, c, 0)
 	}
 	if err == nil {
@@ -137,7 +137,7 @@ func (s *Server) changeDelay(ctx context.Context, c *core.Session, seconds int64
 
 // restoreDelay gives a replica its lifted delay back. It keeps the relay log, and whether the applier runs.
 func (s *Server) restoreDelay(ctx context.Context, c *core.Session) error {
-	seconds, err := s.OwedDelay(ctx, c)
+	seconds, err := s.Lifts.OwedDelay(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func (s *Server) restoreDelay(ctx context.Context, c *core.Session) error {
 			return err
 		}
 	}
-	s.ForgetDelay()
+	s.Lifts.ForgetDelay()
 	return nil
 }
 

@@ -42,7 +42,7 @@ func (r *Reporter) checkForgottenRewind(g *fsm.HostGroup, out *report) {
 		if h := beat.History; !g.IsFrozen() && beat.Fresh() && beat.HostGroup == g.Name && h != nil && h.Rewound > g.History.Rewound &&
 			fsm.History(*h).Abandons(address) {
 			out.add(finding.HistoryAbandoned.About(address, "%s has the timeline that a rewind gave up, and the keepers were restored from before that rewind: "+
-				"clone the server, and then restart its agent with an empty data directory", datasource(g, address)))
+				"clone the server, then stop its agent, run `zeroagent reset`, and start the agent", datasource(g, address)))
 		}
 	}
 }

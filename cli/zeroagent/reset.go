@@ -1,0 +1,25 @@
+package main
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/cli/internal/reset"
+)
+
+// roleFiles hold what the keepers have told the agent. The other files describe the server's data, and stay.
+var roleFiles = []string{"agent.json", "received.json", "lease.json", "promise.json"}
+
+func (o *options) resetCommand() *cobra.Command {
+	const long = `Without FILE, the agent forgets its server's role and its fencing tokens. It keeps its identity,
+and what it knows about the server's data. The keepers refuse a lossless failover until this
+replica has caught up. With FILE, reset sets only that file aside, as when it is damaged.`
+	return reset.Command(&o.data, "Make a stopped agent forget its role, or set a damaged file aside", long, func(named []string) ([]string, error) {
+		if len(named) > 0 {
+			return named, nil
+		}
+		all, err := reset.All(o.data)
+		return slices.DeleteFunc(all, func(name string) bool { return !slices.Contains(roleFiles, name) }), err
+	})
+}
