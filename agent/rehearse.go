@@ -36,9 +36,13 @@ func (a *Agent) Rehearse(more Rehearsed) {
 }
 
 func (a *Agent) wireRehearsal() {
+	var accounts rehearsal.Accounts
+	if db, own := a.cfg.Database.(*mysql.Server); own {
+		accounts = mysql.AccountsOf(db)
+	}
 	a.rehearsal = rehearsal.New(rehearsal.Config{
 		Address: a.db.Address(), Dir: a.cfg.DataDir, ServerConf: a.cfg.ServerConf, Database: unless[rehearsal.Database](a.lacks.rehearsal, a.db),
-		Every: a.cfg.RehearseEvery, Scene: a.scene, Switching: a.Switching,
+		Accounts: accounts, Every: a.cfg.RehearseEvery, Scene: a.scene, Switching: a.Switching,
 	})
 	a.loops = append(a.loops, a.rehearsal.Run)
 }

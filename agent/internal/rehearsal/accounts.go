@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
@@ -31,12 +33,54 @@ var (
 	agentUse = use{finding.AgentLoginRefused, finding.AgentPrivileges, "--password-ref",
 		"; the agent and its guard go on with their open connections, and a failover may fail"}
 	backupUse = use{finding.BackupAccount, finding.BackupAccount, "--backup-password-ref", "; clones and full backups from this server fail"}
+	cloneUse  = use{finding.DonorUnreachable, finding.DonorUnreachable, "--password-ref", ""}
 	sourceUse = use{finding.SourceRefused, finding.SourceRefused, "--replication-password-ref", ""}
 )
 
 func (r *Rehearsal) tryAgent(ctx context.Context) ([]api.Finding, error) {
 	access, err := r.cfg.Database.TryAgent(ctx)
+	if err == nil && access.Complete() {
+		err = r.compareAccounts(ctx)
+	}
 	return r.judge(agentUse, r.cfg.Address, access, err)
+}
+
+const (
+	compareEvery = 6    // rehearsals
+	maxUneven    = 1024 // users in a heartbeat
+)
+
+// compareAccounts looks for users whose accounts differ by host. Only the keepers know which of them use a proxy.
+func (r *Rehearsal) compareAccounts(ctx context.Context) error {
+	r.mu.Lock()
+	due := time.Since(r.compared) >= compareEvery*cmp.Or(r.cfg.Every, drill.DefaultEvery)
+	r.mu.Unlock()
+	if !due || r.cfg.Accounts == nil {
+		return nil
+	}
+	users, err := r.cfg.Accounts.UnevenUsers(ctx)
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.uneven, r.compared = users[:min(len(users), maxUneven)], time.Now()
+	return nil
+}
+
+func (r *Rehearsal) strict() bool { return r.cfg.Accounts != nil && r.cfg.Accounts.Strict() }
+
+// tryDonor reaches a donor's agent, and its server too if clones have an account of their own.
+func (r *Rehearsal) tryDonor(ctx context.Context, donor api.Peer) ([]api.Finding, error) {
+	if err := r.Host.Donor(ctx, donor); err != nil || !r.strict() || r.cfg.Scene().flavor() != mysql.MySQL {
+		return nil, err
+	}
+	source, err := convert.Source(api.Datasource{Address: donor.Address})
+	if err != nil {
+		return nil, err
+	}
+	access, err := r.cfg.Accounts.TryDonor(ctx, source)
+	return r.judge(cloneUse, donor.Address, access, err)
 }
 
 func (r *Rehearsal) tryBackup(ctx context.Context) ([]api.Finding, error) {
@@ -147,6 +191,9 @@ func (r *Rehearsal) reinit(flavor mysql.Flavor, address string) []api.RemedyComm
 	init, client := "zeroagent init", "mariadb"
 	if flavor == mysql.MySQL {
 		init, client = "zeroagent init --flavor mysql", "mysql"
+	}
+	if r.strict() {
+		init += " --strict-accounts"
 	}
 	return []api.RemedyCommand{{
 		On:    address,

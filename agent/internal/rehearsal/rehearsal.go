@@ -21,6 +21,13 @@ type Database interface {
 	LogsAfter(ctx context.Context) (mysql.GTIDPos, error)
 }
 
+// Accounts is [mysql.Accounts].
+type Accounts interface {
+	Strict() bool
+	TryDonor(ctx context.Context, donor mysql.Source) (mysql.Access, error)
+	UnevenUsers(ctx context.Context) ([]string, error)
+}
+
 // Scene is what the agent knows at the moment. It decides which checks apply.
 type Scene struct {
 	State   mysql.State
@@ -51,6 +58,7 @@ type Config struct {
 	Dir        string   // the agent's data directory
 	ServerConf string   // optional
 	Database   Database // optional
+	Accounts   Accounts // optional
 	Every      time.Duration
 	Scene      func() Scene
 	Switching  func() bool
@@ -71,7 +79,9 @@ type Rehearsal struct {
 	logsAfter string
 	expireS   int64 // of the binary logs
 	firstID   string
-	started   int64 // of the process that had firstID
+	started   int64     // of the process that had firstID
+	uneven    []string  // users whose accounts differ
+	compared  time.Time // when uneven was read
 }
 
 // New returns a Rehearsal that has tried nothing.
@@ -120,15 +130,16 @@ func (r *Rehearsal) trials(grant api.Grant) (list []drill.Check) {
 	for _, m := range grant.Members {
 		add(api.TrialSource, m.Address, m.ServerID, func(ctx context.Context) ([]api.Finding, error) { return r.trySource(ctx, m) })
 	}
-	reach := func(of string, peers []api.Peer, try func(context.Context, api.Peer) error) {
-		for _, p := range peers {
-			if try != nil {
-				add(of, p.Address, p.Listen, func(ctx context.Context) ([]api.Finding, error) { return nil, try(ctx, p) })
-			}
+	for _, p := range grant.Peers {
+		if r.Host.Peer != nil {
+			add(api.TrialPeer, p.Address, p.Listen, func(ctx context.Context) ([]api.Finding, error) { return nil, r.Host.Peer(ctx, p) })
 		}
 	}
-	reach(api.TrialPeer, grant.Peers, r.Host.Peer)
-	reach(api.TrialDonor, grant.Donors, r.Host.Donor)
+	for _, p := range grant.Donors {
+		if r.Host.Donor != nil {
+			add(api.TrialDonor, p.Address, p.Listen, func(ctx context.Context) ([]api.Finding, error) { return r.tryDonor(ctx, p) })
+		}
+	}
 	return list
 }
 
@@ -140,5 +151,6 @@ func (r *Rehearsal) Report() *api.Rehearsal {
 	defer r.mu.Unlock()
 	report.Series, report.Domain, report.LogsAfter = r.series, r.domain, r.logsAfter
 	report.FirstID, report.LogsExpireS = r.firstID, r.expireS
+	report.UnevenUsers, report.StrictAccounts = r.uneven, r.strict()
 	return report
 }
