@@ -30,8 +30,10 @@ func (a *Agent) parkDatasource(ctx context.Context, req *wire.Request, body api.
 	disk, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
 	source.Ready = disk.durable
+	a.lease.SetParked(true)
 	r, err := a.db.Park(o.ctx, source)
 	if err != nil {
+		a.lease.SetParked(false)
 		a.server.Recheck()
 		return api.AgentState{}, o.failed(err)
 	}

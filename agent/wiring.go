@@ -62,6 +62,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	a.handlers = a.handlerTable()
 	if db, own := cfg.Database.(*mysql.Server); own {
 		a.wireAdoption(db)
+		a.loops = append(a.loops, firstWriter(a, db).Run)
 		a.wireSocketUnits(db.Socket())
 		fencer.Starting = func(ctx context.Context) bool {
 			p, err := db.Attach(ctx, a.server.DataDir())
@@ -105,7 +106,7 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 	a.released.Load(env, a.cfg.DataDir, a.db.ManagesSemiSync)
 	a.follower = &replication.Follower{
 		Env: env, Database: a.db, Repairs: unless[replication.RepairDatabase](a.lacks.repairs, a.db),
-		Restarts: a.restarts, Vouch: a.memory.Vouch, Dir: a.cfg.DataDir, CanClone: a.cfg.CanClone,
+		Restarts: a.restarts, Vouch: a.memory.Vouch, SetParked: a.lease.SetParked, Dir: a.cfg.DataDir, CanClone: a.cfg.CanClone,
 	}
 	a.semiSync = &replication.SemiSync{
 		Env: env, Database: a.db, Replicas: unless[replication.ReplicaDatabase](a.lacks.replicas, a.db), Memory: a.memory, RoleLock: &a.roleLock,

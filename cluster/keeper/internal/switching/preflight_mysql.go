@@ -91,7 +91,7 @@ func (v Survey) foreseeShutdown(g *fsm.HostGroup, policy string) []fsm.Check {
 func (d *driver) examineMySQLPlanned(ctx context.Context, g *fsm.HostGroup, s *fsm.Switch, primary, candidate api.AgentState) []fsm.Check {
 	checks := []fsm.Check{d.survey.checkLength(g), d.checkPurged(ctx, g, s, candidate.GTIDPurged), d.checkVersions(g, s, candidate.Version)}
 	if primary.Binlog != nil && primary.Binlog.GTIDBinlogPos == "" {
-		checks = append(checks, fsm.Check{Rule: ruleWritten, Input: "gtid_executed is empty", Detail: "a switch needs a position: write once"})
+		checks = append(checks, fsm.Check{Rule: ruleWritten, Input: "gtid_executed is empty", Detail: "a switch needs a position: the primary's agent writes one once a replica acknowledges, or write once yourself"})
 	}
 	return checks
 }
