@@ -145,7 +145,7 @@ func (g *group) nameInFlight() string {
 }
 
 // lockHolders serves LockHoldersFetch. A heartbeat would lack the youngest holders.
-func (p *Proxy) lockHolders(_ context.Context, _ *wire.Request, body api.LockHoldersFetchRequest) (any, error) {
+func (p *Proxy) lockHolders(ctx context.Context, _ *wire.Request, body api.LockHoldersFetchRequest) (any, error) {
 	g, err := p.group(body.HostGroup)
 	if err != nil {
 		return nil, err
@@ -153,6 +153,9 @@ func (p *Proxy) lockHolders(_ context.Context, _ *wire.Request, body api.LockHol
 	answer := api.LockHoldersAnswer{Holders: []api.InFlight{}}
 	for _, f := range g.gate.LockHolders(maxInFlight, 0) {
 		answer.Holders = append(answer.Holders, api.InFlight{Client: f.Holder, ForMS: f.For.Milliseconds(), Lock: true})
+	}
+	if clients, ok := p.clients.(foreseer); ok {
+		answer.Unmovable, answer.Unexamined = clients.Unmovable(ctx, body.HostGroup)
 	}
 	return answer, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -27,11 +28,15 @@ func (p *Proxy) checks() []drill.Check {
 	p.mu.Lock()
 	link, voters := p.link, p.voters
 	clients, limited := p.clients.(limiter)
+	sessions, foresees := p.clients.(foreseer)
 	p.mu.Unlock()
 	list := append(drill.Routes(link, voters), drill.Check{Name: "its disk", Try: p.tryDisk})
 	list = append(list, drill.OwnUnit()...)
 	if limited {
 		list = append(list, drill.Check{Name: "its limits", Try: func(context.Context) ([]api.Finding, error) { return tryLimits(clients), nil }})
+	}
+	if foresees {
+		list = append(list, drill.Check{Name: "its probe account", Try: func(context.Context) ([]api.Finding, error) { return tryFilters(sessions, p.live.Load()), nil }})
 	}
 	for _, g := range p.live.Load().groups {
 		for _, peer := range api.SplitPeers(g.snapshot().Peers) {
@@ -43,6 +48,27 @@ func (p *Proxy) checks() []drill.Check {
 		}
 	}
 	return list
+}
+
+// foreseer is the part of the data plane that says what a switch or a filter would do. A released Clients need not have it.
+type foreseer interface {
+	Unmovable(ctx context.Context, hostGroup string) (reasons map[string]int, unexamined int)
+	UnreadFilters(hostGroup string) []string
+}
+
+var _ foreseer = (*mysql.Server)(nil)
+
+// tryFilters reports the replicas on which the read split would not see a new filter at once.
+func tryFilters(clients foreseer, now *live) []api.Finding {
+	var unread []string
+	for name := range now.groups {
+		unread = append(unread, clients.UnreadFilters(name)...)
+	}
+	if slices.Sort(unread); len(unread) == 0 {
+		return nil
+	}
+	return []api.Finding{finding.FiltersUnreadable.New(
+		"its probe account may not read performance_schema.replication_applier_filters on %s, so it would see a new filter late", strings.Join(unread, ", "))}
 }
 
 // limiter is the part of the data plane that limits connections.

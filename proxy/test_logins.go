@@ -53,10 +53,13 @@ func (a *allowance) take() bool {
 
 // userTests decides which test logins of a host group are made, and keeps their results.
 type userTests struct {
-	every time.Duration // between two rehearsals
-	visit func(user string) mysql.Visit
-	login func(ctx context.Context, l userLogin, u mysql.User, before attempt) (now attempt, silent bool)
+	every   time.Duration // between two rehearsals
+	visit   func(user string) mysql.Visit
+	login   func(ctx context.Context, l userLogin, u mysql.User, before attempt) (now attempt, silent bool)
+	changes func(ctx context.Context, address string) (string, error) // mysql.Dialer.AccountChanges; optional
 
+	counters map[string]string // the last answers of changes, by address
+	asked    wait.Window       // of changes
 	users    map[string]testedUser
 	attempts map[userLogin]attempt
 	routine  allowance // limits the repeated logins of accounts that work
@@ -110,6 +113,9 @@ func (t *userTests) round(ctx context.Context, addresses []string, all []mysql.U
 			oldest[l.name] = a.at
 		}
 	}
+	if len(chosen) > repeats { // fewer users are all tested in each period
+		t.noteChanges(ctx, addresses)
+	}
 	alarmed := map[string]uint64{} // a server has refused a client since the latest test
 	for _, u := range chosen {
 		if n := t.visit(u.Name).Refusals; n != t.users[u.Name].refusals && time.Since(oldest[u.Name]) >= t.every {
@@ -131,15 +137,42 @@ func (t *userTests) round(ctx context.Context, addresses []string, all []mysql.U
 	return needed, made
 }
 
-// test makes one user's due logins. A first login is always allowed, and a repeated one needs an allowance.
+// noteChanges outdates the results of each server that has changed an account. A server is asked again only when all its
+// results are renewed, so that steady changes starve no user.
+func (t *userTests) noteChanges(ctx context.Context, addresses []string) {
+	if t.changes == nil || !t.asked.Allow(time.Now(), 1, t.every) {
+		return
+	}
+	busy, changed, counters := map[string]bool{}, map[string]bool{}, map[string]string{}
+	for l, a := range t.attempts {
+		busy[l.address] = busy[l.address] || a.outdated
+	}
+	for _, address := range addresses {
+		if counters[address] = t.counters[address]; busy[address] {
+			continue
+		}
+		if now, err := t.changes(ctx, address); err == nil {
+			counters[address], changed[address] = now, now != t.counters[address]
+		}
+	}
+	t.counters = counters
+	for l, a := range t.attempts {
+		if changed[l.address] && a.known {
+			a.outdated = true
+			t.attempts[l] = a
+		}
+	}
+}
+
+// test makes one user's due logins. A first or outdated login is always allowed, and any other needs an allowance.
 func (t *userTests) test(ctx context.Context, u mysql.User, addresses []string, alarm bool, silent map[string]bool) (made int) {
 	var paid *allowance
 	for _, l := range loginsOf(addresses, []mysql.User{u}) {
 		before := t.attempts[l]
-		if silent[l.address] || !alarm && !before.due(t.every) {
+		if silent[l.address] || !alarm && !before.outdated && !before.due(t.every) {
 			continue
 		}
-		if !before.at.IsZero() && paid == nil {
+		if !before.at.IsZero() && !before.outdated && paid == nil {
 			from := &t.retries
 			if !alarm && before.known && before.refused == "" && !before.recheck {
 				from = &t.routine
@@ -150,6 +183,7 @@ func (t *userTests) test(ctx context.Context, u mysql.User, addresses []string, 
 			paid = from
 		}
 		now, quiet := t.login(ctx, l, u, before)
+		now.outdated = before.outdated && quiet
 		if t.attempts[l], silent[l.address] = now, quiet; !now.at.Equal(before.at) {
 			made++
 		}
@@ -167,6 +201,14 @@ func (pr *prober) tryUsers(ctx context.Context, p *Proxy) {
 	t.visit = p.visit
 	t.login = func(ctx context.Context, l userLogin, u mysql.User, before attempt) (attempt, bool) {
 		return pr.tryUser(ctx, p.dialer(name), l, u, p.visit(u.Name), before)
+	}
+	t.changes = func(ctx context.Context, address string) (string, error) {
+		a := p.live.Load().accounts[name]
+		counters, err := p.dialer(name).AccountChanges(ctx, address, a.user, a.password)
+		if err != nil {
+			pr.group.log.Debug("changes of accounts are not seen", "error", err) // the probes report such a server
+		}
+		return counters, err
 	}
 	var last []userLogin
 	var primary string

@@ -57,6 +57,36 @@ func TestManyUsersCostFewLogins(t *testing.T) {
 	})
 }
 
+// TestALostAccountIsFoundAmongMany: a changed account costs one login for each user, on that server alone.
+func TestALostAccountIsFoundAmongMany(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		var users []mysql.User
+		for i := range 1000 {
+			users = append(users, mysql.User{Name: fmt.Sprint("u", i), Password: "p"})
+		}
+		tests, dropped := newUserTests(5*time.Second), map[string]string{}
+		tests.visit = func(string) mysql.Visit { return mysql.Visit{} }
+		tests.changes = func(_ context.Context, address string) (string, error) { return "dropped " + dropped[address], nil }
+		tests.login = func(_ context.Context, l userLogin, _ mysql.User, _ attempt) (attempt, bool) {
+			if dropped[l.address] == l.name {
+				return attempt{at: time.Now(), known: true, refused: "1045"}, false
+			}
+			return attempt{at: time.Now(), known: true}, false
+		}
+		for _, step := range []struct {
+			drop   string
+			logins int
+		}{{"", 2000}, {"", 0}, {"u999", 1000}, {"u999", 1}} {
+			dropped["b:1"] = step.drop
+			time.Sleep(6 * time.Second)
+			needed, made := tests.round(t.Context(), []string{"a:1", "b:1"}, users)
+			if found := summary(needed, tests.attempts, nil); made != step.logins || (found.Refused["b:1"]["u999"] == "") != (step.drop == "") {
+				t.Fatalf("%+v: %d logins, %+v", step, made, found)
+			}
+		}
+	})
+}
+
 func TestPasswordFiles(t *testing.T) {
 	hash := "*" + strings.Repeat("ab", 20)
 	files := map[string]string{"/table": "a " + hash + "\nb plain\n", "/one": "first\n", "/empty": ""}

@@ -30,9 +30,10 @@ type attempt struct {
 	refused string // why the server refused it
 	known   bool   // the server answered this or an earlier attempt
 
-	grants  mysql.Grants // nil: unknown
-	short   time.Time    // since when the account seems to lack a privilege that it has on the primary; zero: it does not
-	recheck bool         // the account's privileges differ between the servers
+	grants   mysql.Grants // nil: unknown
+	short    time.Time    // since when the account seems to lack a privilege that it has on the primary; zero: it does not
+	recheck  bool         // the account's privileges differ between the servers
+	outdated bool         // the server has changed some account since
 }
 
 // due reports whether to try again. every is the pause between two rehearsals.
