@@ -91,6 +91,8 @@ func hookCheck(spec hook.Spec) drill.Check {
 		switch err := spec.Rehearse(ctx); {
 		case err == nil:
 			return nil, nil
+		case spec.Veto && spec.SkipBroken:
+			return []api.Finding{finding.VetoBroken.About(spec.Name, "hook %s would fail, so it would veto switchovers, and failovers would skip it: %v", spec.Name, err)}, nil
 		case spec.Veto:
 			return []api.Finding{finding.VetoBroken.About(spec.Name, "hook %s would fail, and so veto switches: %v", spec.Name, err)}, nil
 		default:

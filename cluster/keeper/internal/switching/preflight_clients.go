@@ -76,7 +76,7 @@ func (d *driver) checkFit(s *fsm.Switch, primary, candidate *api.ClientView) []f
 		switch {
 		case !one.Refuses:
 			check.OK = true
-		case accepted || d.accepts:
+		case accepted || d.accepts || s.AcceptDifferences:
 			check.OK, check.Detail = true, one.Effect+"; accepted by "+s.RequestedBy
 		default:
 			check.Detail += "; --accept-differences goes on all the same"

@@ -144,10 +144,10 @@ func (sw *Switches) start(ctx context.Context, c *rpc.Request[api.SwitchStartReq
 	if err != nil {
 		return api.SwitchStarted{}, err
 	}
-	if c.Body.AcceptDifferences { // in memory only: another leader's preflight would refuse, which is harmless
+	if c.Body.AcceptDifferences { // for a record below choicesLevel
 		sw.memory.accepted.Store(id, true)
 	}
-	if c.Body.CloseLockHolders { // in memory only: another leader would roll back, and name the lock's holder
+	if c.Body.CloseLockHolders {
 		sw.memory.closing.Store(id, true)
 	}
 	sw.startDriver(id)
@@ -169,6 +169,10 @@ func (sw *Switches) abort(ctx context.Context, c *rpc.Request[api.SwitchRef]) (r
 	return rpc.None{}, err
 }
 
+// choicesLevel is the feature level from which a switch's record holds the operator's choices. They do not raise the
+// level, because an ordinary switchover must not prevent a downgrade of the keepers.
+const choicesLevel = 15
+
 // operatorRequest turns a SwitchStartRequest into its command.
 func operatorRequest(state *fsm.State, who string, body api.SwitchStartRequest) *fsm.RequestSwitch {
 	from := 0
@@ -177,9 +181,11 @@ func operatorRequest(state *fsm.State, who string, body api.SwitchStartRequest) 
 	} else if g := state.Group(body.HostGroup); g != nil {
 		from = g.Writable
 	}
+	recorded := state.FeatureLevel() >= choicesLevel
 	return &fsm.RequestSwitch{
 		Group: body.HostGroup, From: from, To: body.ToIndex, Kind: cmp.Or(body.Kind, fsm.KindPlanned), Policy: body.Policy,
 		Reason: body.Reason, RequestedBy: "operator " + who, ByOperator: true,
+		AcceptDifferences: recorded && body.AcceptDifferences, CloseLockHolders: recorded && body.CloseLockHolders,
 	}
 }
 

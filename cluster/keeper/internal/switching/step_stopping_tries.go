@@ -118,7 +118,8 @@ func (d *driver) triesNote() string {
 
 func (d *driver) closesLockHolders() bool {
 	_, chosen := d.memory.closing.Load(d.id)
-	return chosen || d.closes
+	s := d.Env.Store.State().Switch(d.id)
+	return chosen || d.closes || s != nil && s.CloseLockHolders
 }
 
 // describeFlight names work in flight for an operator.
@@ -153,6 +154,7 @@ func (d *driver) foreseeLockHolders(ctx context.Context, s *fsm.Switch) []string
 			for _, f := range answer.Holders {
 				warnings[i] = append(warnings[i], fmt.Sprintf("%s: the switch waits up to drain_timeout for it, and then %s", describeFlight(f, p), outcome))
 			}
+			warnings[i] = append(warnings[i], closingSessions(p.ID, answer)...)
 		})
 	}
 	all.Wait()
