@@ -18,26 +18,32 @@ func TestMySQLPair(t *testing.T) {
 	newSceneWith(t, fleet.Options{Flavor: testkit.FlavorMySQL}).pair()
 }
 
-// pair grows a lossless group to two servers, and rebuilds the replica. Nobody changes the policy.
-func (s *scene) pair() {
-	settings, flags := []string{"auto_clone: true", "clone_alone: true", "hold_timeout: 1m"}, []string{"--check-option-files", "--clone-beside"}
+// A single server's lossless group takes writes until its first replica is there.
+func TestFirstReplica(t *testing.T) {
+	fleet.Variant(t, "TestPair")
+	s := newScene(t)
 	a := s.plain()
-	s.group(settings, flags...)
+	s.group([]string{"clone_alone: true"})
 	b := s.plain()
+	b.startAgent()
 	a.shows("SELECT @@read_only", "0")
+	s.configure("clone_alone: true")
+	s.statusSays("its first replica has not caught up")
+	a.sql("INSERT INTO app.t (v) VALUES ('alone')")
+	stop := s.write(a)
+	s.must(s.accepted(func() error { return s.zeroctl("clone", "start", b.db.Addr()) }))
+	s.settled(a)
+	stop()
+	a.showsStatus("Rpl_semi_sync_master_status", "ON")
+	s.sameRows(a, b)
+}
+
+// pair rebuilds the only replica of a lossless group. Nobody changes the policy.
+func (s *scene) pair() {
+	a, b := s.plain(), s.plain()
+	s.group([]string{"auto_clone: true", "clone_alone: true", "hold_timeout: 90s"}, "--check-option-files", "--clone-beside")
 	a.sql("GRANT ALL ON app.* TO app")
-	s.run("writes go on until the first replica is there", func() {
-		b.startAgent(flags...)
-		s.configure(settings...)
-		s.statusSays("its first replica has not caught up")
-		a.sql("INSERT INTO app.t (v) VALUES ('alone')")
-		stop := s.write(a)
-		s.must(s.accepted(func() error { return s.zeroctl("clone", "start", b.db.Addr()) }))
-		s.settled(a)
-		stop()
-		a.showsStatus("Rpl_semi_sync_master_status", "ON")
-		s.sameRows(a, b)
-	})
+	s.sameRows(a, b)
 	s.run("waiting commits get no OK, and do not block the rebuild", func() { s.rebuildsAlone(a, b) })
 	s.run("the old data is deleted on request", func() {
 		s.sh("ls db2/data.zero-clone/*/old/app/t.ibd")
