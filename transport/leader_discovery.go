@@ -39,7 +39,13 @@ func (g *guide) pick(now time.Time) string {
 		return g.leader.Address
 	}
 	best := ""
-	all := g.addresses(!slices.ContainsFunc(g.endpoints, func(e string) bool { return !g.isGrey(e, now) }))
+	down := 0
+	for _, e := range g.endpoints {
+		if g.isGrey(e, now) {
+			down++
+		}
+	}
+	all := g.addresses(2*down > len(g.endpoints))
 	for range all {
 		e := all[g.next%len(all)]
 		g.next = (g.next + 1) % len(all)
@@ -53,14 +59,15 @@ func (g *guide) pick(now time.Time) string {
 	return best
 }
 
-// addresses returns the endpoints, and then the other members. As many endpoints as members are probably the same keepers under
-// other names. The members' own addresses may then be out of reach, so they count only when the endpoints have failed.
+// addresses returns the endpoints, and then the other members. As many endpoints as members, with no address in common, are
+// probably the same keepers under other names.
+// The members' own addresses may then be out of reach, so they count only when most endpoints have failed.
 func (g *guide) addresses(failed bool) []string {
 	all := slices.Clip(g.endpoints)
 	if g.members == nil {
 		return all
 	}
-	if members := g.members(); failed || len(members) > len(all) {
+	if members := g.members(); failed || len(members) > len(all) || slices.ContainsFunc(all, func(e string) bool { return slices.Contains(members, e) }) {
 		for _, m := range members {
 			if !slices.Contains(all, m) {
 				all = append(all, m)

@@ -20,4 +20,4 @@ func (c *Client) Try(ctx context.Context, address string) (api.HelloAnswer, erro
 }
 
 // Endpoints returns the addresses at which the client looks for a leader.
-func (c *Client) Endpoints() []string { return slices.Clone(c.cfg.Endpoints) }
+func (c *Client) Endpoints() []string { return slices.Clone(c.guide.addresses(true)) }

@@ -25,7 +25,7 @@ func (a *app) consoleSource() (*commandSource, error) {
 	}
 	a.client = client // Main closes it
 	return &commandSource{ClientKeepers: client, reader: fleetReader{
-		keepers: a.keepers, timeout: a.timeout,
+		keepers: a.keepers, recalled: a.network.Recalled, timeout: a.timeout,
 		connect:  func() (Keepers, error) { return client, nil },
 		progress: func(string, ...any) func() { return func() {} },
 	}}, nil

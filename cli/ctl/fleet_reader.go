@@ -9,6 +9,7 @@ import (
 // and sessions. It is safe for concurrent use if its two functions are.
 type fleetReader struct {
 	keepers  []string      // --keepers
+	recalled []string      // those of keepers that are members, or once were
 	timeout  time.Duration // of one request
 	connect  func() (Keepers, error)
 	progress func(format string, args ...any) (done func())
@@ -16,7 +17,7 @@ type fleetReader struct {
 
 // reader returns a command's fleetReader, which connects on first use and draws progress on a terminal.
 func (a *app) reader() fleetReader {
-	return fleetReader{keepers: a.keepers, timeout: a.timeout, connect: a.connect, progress: a.progress}
+	return fleetReader{keepers: a.keepers, recalled: a.network.Recalled, timeout: a.timeout, connect: a.connect, progress: a.progress}
 }
 
 // read sends a query within --timeout.

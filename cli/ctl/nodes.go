@@ -145,7 +145,8 @@ func (fr fleetReader) askMembers(ctx context.Context, known []api.Member) ([]mem
 			return row.Endpoint == n.Endpoint || row.Address == n.Endpoint ||
 				(n.Status != nil && row.ID == n.Status.MemberID)
 		}
-		if slices.ContainsFunc(out, same) {
+		removed := len(known) > 0 && !n.Reachable && slices.Contains(fr.recalled, n.Endpoint)
+		if removed || slices.ContainsFunc(out, same) {
 			continue
 		}
 		row := member{node: n, Member: api.Member{Address: n.Endpoint}}

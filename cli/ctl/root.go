@@ -156,8 +156,15 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
   zeroctl switchover orders --to db2 --reason "kernel update"
   zeroctl config push zero.yaml --comment "more connections"`,
 		Version: daemon.ThisBuild().String(), Args: cobra.NoArgs, SilenceUsage: true, SilenceErrors: true,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.load(cmd) },
-		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			if err := a.load(cmd); err != nil {
+				return err
+			}
+			learn := recallKeepers(a)
+			cmd.Root().PersistentPostRun = func(cmd *cobra.Command, _ []string) { learn(cmd.Context()) }
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetIn(a.streams.In)
 	root.SetOut(a.streams.Out)
@@ -170,9 +177,9 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 	a.settings = set
 	addJob(root, "See what happens", a.statusCommand(), a.consoleCommand(), a.eventsCommand(), a.watchCommand())
 	addJob(root, "Move a primary", a.switchoverCommand(), a.failoverCommand(), a.switchCommand(), a.brakeCommand())
-	addJob(root, "Run the databases", a.configCommand(), a.groupCommand(), a.proxyCommand(), a.agentCommand())
+	addJob(root, "Run the databases", a.configCommand(), withGroupEdits(a, a.groupCommand()), serverCommand(a), userCommand(a), a.proxyCommand(), a.agentCommand())
 	addJob(root, "Back up, restore and rebuild", a.backupCommand(), a.cloneCommand(), repairCommand(a))
-	addJob(root, "Run the keepers", a.memberCommand(), a.leaderCommand(), a.snapshotCommand(), a.trustCommand())
+	addJob(root, "Run the keepers", a.memberCommand(), a.leaderCommand(), a.snapshotCommand(), a.trustCommand(), secretCommand(a))
 	addJob(root, "Relay other traffic", a.serviceCommand(), a.tunnelCommand(), a.nodeCommand(), a.clientCommand(), a.transferCommand())
 	addJob(root, "Store other data", a.monitorCommand(), a.sectionCommand())
 	addJob(root, otherJob, a.debugCommand(), a.benchCommand(), a.versionCommand())
@@ -205,7 +212,8 @@ func addJob(root *cobra.Command, job string, cmds ...*cobra.Command) {
 // group makes a parent command. An unknown subcommand is an error, not a help page.
 func group(use, short string, below ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
-		return usage("%s needs a command: %s", cmd.CommandPath(), strings.Join(names(below), ", "))
+		later := slices.DeleteFunc(names(cmd.Commands()), func(name string) bool { return slices.Contains(names(below), name) })
+		return usage("%s needs a command: %s", cmd.CommandPath(), strings.Join(append(names(below), later...), ", "))
 	}}
 	cmd.AddCommand(below...)
 	return cmd

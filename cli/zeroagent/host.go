@@ -36,6 +36,7 @@ func (h *host) open(ctx context.Context, o *options) error {
 	}
 	h.rehearse(o, clones)
 	h.openRotation(o.rotate)
+	agent.ServeAccounts(h.agent, h.db, o.dbaAccount())
 	if err := h.openPeers(ctx, o); err != nil {
 		return err
 	}

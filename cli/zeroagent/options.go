@@ -50,6 +50,7 @@ type options struct {
 	clone   cloneOptions
 	backup  backupOptions
 	rotate  rotateOptions
+	dba     dbaOptions
 
 	tunnel   tunnel.Options
 	enrolKey daemon.Secret
@@ -95,7 +96,7 @@ func (o *options) app() daemon.App {
 		Validate: o.validate,
 		Run:      o.run,
 	}
-	app.Flags = slices.Concat(app.Flags, o.network.Flags("zeroagent"), o.replTLS.flags(), o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
+	app.Flags = slices.Concat(app.Flags, o.network.Flags("zeroagent"), o.dba.flags(), o.replTLS.flags(), o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
 	app.Commands = append(app.Commands, o.initCommand(), o.awaitStartCommand(), o.handOverCommand(), o.prepareStopCommand(), o.guardCommand(), o.drillCommand())
 	return app
 }
@@ -134,7 +135,7 @@ func (o *options) validate() (err error) {
 	if _, err = o.secret(o.replPass)(); err != nil {
 		return fmt.Errorf("--replication-password-ref: %w", err)
 	}
-	return cmp.Or(o.replTLS.validate(), o.validateGRPC(), o.validateClone(), o.validateBackup(), o.rotate.validate(), o.validateTunnel())
+	return cmp.Or(o.validateDBA(), o.replTLS.validate(), o.validateGRPC(), o.validateClone(), o.validateBackup(), o.rotate.validate(), o.validateTunnel())
 }
 
 // secret rereads the password on every use.

@@ -20,7 +20,7 @@ type AccountRequest struct {
 	HostGroup string `json:"hostGroup"`
 	Action    string `json:"action,omitempty"`
 	User      string `json:"user"`
-	Host      string `json:"host,omitempty"` // empty: each host for which the user has an account
+	Host      string `json:"host,omitempty"` // of AccountCreate; the other actions change each account of the user
 	Database  string `json:"database,omitempty"`
 	Password  string `json:"password,omitempty"`
 }

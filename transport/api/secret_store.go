@@ -38,9 +38,11 @@ type SecretListAnswer struct {
 	Next    string   `json:"next,omitempty"`
 }
 
-// SecretRecoverRequest is the body of SecretRecover.
+// SecretRecoverRequest is the body of SecretRecover. If the former CA is lost, Name and Value bring one secret back from a host's copy.
 type SecretRecoverRequest struct {
-	Authority string `json:"authority"` // the former CA's key and certificate in PEM
+	Authority string `json:"authority,omitempty"` // the former CA's key and certificate in PEM
+	Name      string `json:"name,omitempty"`
+	Value     string `json:"value,omitempty"`
 }
 
 // SecretRecoverAnswer answers SecretRecover.

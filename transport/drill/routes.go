@@ -23,7 +23,7 @@ type dialer interface {
 func Routes(link any, voters []api.Voter) []Check {
 	list := KeeperTrials(link, voters, "")
 	if d, able := link.(dialer); able && len(voters) > 2 { // fewer keepers elect no leader without the old one
-		list = append(list, Check{Name: "its --keepers", Input: fmt.Sprint(voters), Try: func(ctx context.Context) ([]api.Finding, error) {
+		list = append(list, Check{Name: "its --keepers", Input: fmt.Sprint(voters, d.Endpoints()), Try: func(ctx context.Context) ([]api.Finding, error) {
 			return unlisted(ctx, d, voters), nil
 		}})
 	}

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,6 +25,7 @@ type KnownKeepers struct {
 	Fleet      string   `json:"fleet"`
 	Configured []string `json:"configured"` // --keepers at that time; an operator who changes it overrides Members
 	Members    []string `json:"members"`
+	Former     []string `json:"former,omitempty"` // those of Configured that once were members
 }
 
 // KeepersFile returns where a daemon stores its KnownKeepers.
@@ -56,6 +58,17 @@ func (k KnownKeepers) For(fleet string, configured []string) []string {
 		return nil
 	}
 	return k.Members
+}
+
+// Learn returns what is known once the leader has listed the members.
+func (k KnownKeepers) Learn(fleet string, configured, members []string) KnownKeepers {
+	next := KnownKeepers{Fleet: fleet, Configured: configured, Members: members}
+	for _, address := range configured {
+		if k.Fleet == fleet && !slices.Contains(members, address) && (slices.Contains(k.Members, address) || slices.Contains(k.Former, address)) {
+			next.Former = append(next.Former, address)
+		}
+	}
+	return next
 }
 
 // readKeepers loads the addresses of the last run.
@@ -98,7 +111,7 @@ func (n Network) followKeepers(ctx context.Context, c Caller, leader rpc.Sender,
 			wait.Sleep(ctx, syncRetry)
 			continue
 		}
-		known := KnownKeepers{Fleet: own.Fleet, Configured: c.Keepers, Members: answer.Keepers}
+		known := cmp.Or(m.keepers.Load(), new(KnownKeepers)).Learn(own.Fleet, c.Keepers, answer.Keepers)
 		m.keepers.Store(&known)
 		if !store || m.dir == "" || slices.Equal(stored, known.Members) {
 			continue

@@ -23,6 +23,8 @@ type Network struct {
 	Relays map[string]string
 	// Trust proves this program and judges its peers. Without an identity the links are plain. A daemon sets it with OpenTrust.
 	Trust *trust.Holder
+	// Recalled are the addresses at which zeroctl remembers a keeper. That keeper may have been removed since.
+	Recalled []string
 
 	sources sources
 	member  *member

@@ -87,15 +87,35 @@ func (s *Store) reseal(ctx context.Context, former *trust.Authority) (moved int,
 }
 
 func (s *Store) recover(ctx context.Context, c *rpc.Request[api.SecretRecoverRequest]) (api.SecretRecoverAnswer, error) {
+	state, err := s.env.Store.Linearizable(ctx)
+	if err != nil {
+		return api.SecretRecoverAnswer{}, err
+	}
+	if c.Body.Name != "" {
+		err := s.recoverCopy(ctx, state, c.Body)
+		return api.SecretRecoverAnswer{Recovered: 1, Left: len(s.unreadable())}, err
+	}
 	former, err := trust.ParseAuthority([]byte(c.Body.Authority))
 	if err != nil {
 		return api.SecretRecoverAnswer{}, api.Errorf(api.BadRequest, "the former CA cannot be read: %v", err)
 	}
-	if _, err := s.env.Store.Linearizable(ctx); err != nil {
-		return api.SecretRecoverAnswer{}, err
-	}
 	moved, err := s.reseal(ctx, former)
 	return api.SecretRecoverAnswer{Recovered: moved, Left: len(s.unreadable())}, err
+}
+
+// recoverCopy believes a copy only of a secret that the leader cannot open.
+func (s *Store) recoverCopy(ctx context.Context, state *fsm.State, r api.SecretRecoverRequest) error {
+	if r.Value == "" || len(r.Value) > maxValue {
+		return api.Errorf(api.BadRequest, "a secret has 1 to %d bytes", maxValue)
+	}
+	if row := fsm.SecretNamed(state, r.Name); row != nil && s.keys()[row.Authority] == nil {
+		return s.put(ctx, *row, r.Value)
+	}
+	stored, err := s.Read(state, r.Name)
+	if err == nil && stored.Value != r.Value {
+		err = api.Errorf(api.Conflict, "the secret %s is readable, and has another value: `zeroctl user password` changes a user's password", r.Name)
+	}
+	return err
 }
 
 func (s *Store) unreadable() []*fsm.Secret {

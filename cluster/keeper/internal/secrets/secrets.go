@@ -34,7 +34,7 @@ func (s *Store) Handlers() wire.Handlers {
 		api.SecretGet:     rpc.Handle(s.get, []string{"name"}),
 		api.SecretDelete:  rpc.Handle(s.delete, []string{"name"}),
 		api.SecretList:    rpc.Handle(s.list, nil),
-		api.SecretRecover: rpc.Handle(s.recover, []string{"authority"}),
+		api.SecretRecover: rpc.Handle(s.recover, nil),
 		api.AccountShow:   rpc.Handle(s.account, []string{"hostGroup", "user"}),
 		api.AccountChange: rpc.Handle(s.account, []string{"hostGroup", "user", "action"}),
 	}

@@ -1,0 +1,182 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha1"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// numOptionPrevents is MariaDB's refusal of a hash under strict_password_validation.
+const numOptionPrevents = 1290
+
+// DBA is the account that manages the applications' accounts, which the agent's own account cannot.
+type DBA struct {
+	User     string
+	Password func() (string, error)
+}
+
+// Apply carries out a request, and returns the hosts of the user's accounts before it. Without an action it only reads.
+// read_only does not stop an administrator, so Apply itself checks it, and the permit, before each statement.
+func (d DBA) Apply(ctx context.Context, s *Server, may Permit, r api.AccountRequest) (hosts []string, err error) {
+	if err := d.check(s, r); err != nil {
+		return nil, err
+	}
+	connector, err := newConnector(dialConfig{
+		address: s.Cfg.Address, socket: s.Cfg.Socket, tls: s.Cfg.TLS, user: d.User, password: d.Password, timeout: s.Cfg.StatementTimeout, log: s.Log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	db := sql.OpenDB(connector)
+	defer db.Close()
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("the agent of %s cannot log in as %s; check its --dba-user and --dba-password-ref: %w", s.Cfg.Address, d.User, err)
+	}
+	c := accountChange{Session: &Session{Conn: conn, Timeout: s.Cfg.StatementTimeout, local: s}, AccountRequest: r, may: may}
+	defer c.Close()
+	rows, err := c.Query(ctx, "list the accounts",
+		"SELECT Host AS host, Super_priv AS super, Create_user_priv AS creates, Grant_priv AS grants FROM mysql.user WHERE User = ? AND Host <> ''", r.User)
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range rows {
+		if r.Action != "" && strings.Contains(row["super"]+row["creates"]+row["grants"], "Y") {
+			return nil, api.Errorf(api.BadRequest, "%s is an administrator's account, which zero does not change: use SQL", Account(r.User, row["host"]))
+		}
+		hosts = append(hosts, row["host"])
+	}
+	if r.Action == "" {
+		return hosts, nil
+	}
+	if c.variables, err = c.Settings(ctx, "read the settings", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('aria_block_size', 'partial_revokes')"); err != nil {
+		return nil, err
+	}
+	return hosts, c.run(ctx, hosts)
+}
+
+func (d DBA) check(s *Server, r api.AccountRequest) error {
+	users := append([]string{d.User, s.Cfg.User, s.Cfg.ReplicationUser, "root", "mariadb.sys", "PUBLIC"}, s.Cfg.AdminUsers...)
+	databases := []string{"mysql", "sys", "information_schema", "performance_schema", ChecksDatabase}
+	_, unquotable := Quote(r.User + " " + r.Host + " " + r.Database + " " + r.Password)
+	switch {
+	case r.User == "" || unquotable != nil || strings.ContainsAny(r.User+r.Host+r.Database, `'\`):
+		return api.Errorf(api.BadRequest, "an account needs a name; no name may have a quote or a backslash, and no text a control character")
+	case slices.Contains(users, r.User) || strings.HasPrefix(r.User, "zero_") || strings.HasPrefix(r.User, "mysql."):
+		return api.Errorf(api.BadRequest, "the account %s belongs to the server or to zero: choose another name", r.User)
+	case slices.Contains(databases, strings.ToLower(r.Database)):
+		return api.Errorf(api.BadRequest, "the database %s belongs to the server or to zero: choose another name", r.Database)
+	case r.Password == "" && (r.Action == api.AccountCreate || r.Action == api.AccountPassword), r.Action == api.AccountCreate && r.Host == "":
+		return api.Errorf(api.BadRequest, "the account %s needs a host and a password", r.User)
+	}
+	return nil
+}
+
+// accountChange is a checked request in the administrator's session.
+type accountChange struct {
+	*Session
+	api.AccountRequest
+	may       Permit
+	variables Record
+}
+
+// onMariaDB does not trust the version, which a server's settings can change.
+func (c accountChange) onMariaDB() bool { return c.variables["aria_block_size"] != "" }
+
+func (c accountChange) run(ctx context.Context, hosts []string) (err error) {
+	if c.Action == api.AccountCreate {
+		return c.create(ctx)
+	}
+	if len(hosts) == 0 && c.Action != api.AccountDrop {
+		return api.Errorf(api.KeyMissing, "the primary has no account %s", c.User)
+	}
+	for _, host := range hosts {
+		switch account := Account(c.User, strings.ReplaceAll(host, "'", "''")); c.Action {
+		case api.AccountGrant:
+			err = c.grantChecks(ctx, account, host)
+		case api.AccountPassword:
+			err = c.setPassword(ctx, account)
+		case api.AccountDrop:
+			err = c.write(ctx, "drop "+account, "DROP USER IF EXISTS "+account)
+		default:
+			err = api.Errorf(api.BadRequest, "this agent knows no action %.32q: upgrade it", c.Action)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// write runs one statement as an operation of its own, so that a fence waits for one commit at most.
+func (c accountChange) write(ctx context.Context, what, statement string) error {
+	end, err := c.local.Begin(ctx, "change of an account")
+	if err != nil {
+		return err
+	}
+	defer end()
+	if fenced, err := c.ReadOnly(ctx); err != nil || fenced {
+		return cmp.Or(err, fmt.Errorf("%s: %w: it is read-only", what, ErrFencedMeanwhile))
+	}
+	if err := c.may.Holds(); err != nil {
+		return errors.Join(ErrFencedMeanwhile, err)
+	}
+	return c.Exec(ctx, what, statement)
+}
+
+func (c accountChange) literal() string { return "'" + strings.ReplaceAll(c.Password, "'", "''") + "'" }
+
+// create keeps the password out of the binary log. MySQL logs a hash by itself, but MariaDB logs CREATE USER as it was sent.
+func (c accountChange) create(ctx context.Context) (err error) {
+	if c.Database != "" {
+		if err := c.write(ctx, "create the database "+c.Database, "CREATE DATABASE IF NOT EXISTS "+Identifier(c.Database)); err != nil {
+			return err
+		}
+	}
+	account := Account(c.User, c.Host)
+	create := func(by string) error {
+		return c.write(ctx, "create "+account, "CREATE USER IF NOT EXISTS "+account+" IDENTIFIED BY "+by)
+	}
+	if once := sha1.Sum([]byte(c.Password)); !c.onMariaDB() {
+		err = create(c.literal())
+	} else if err = create(fmt.Sprintf("PASSWORD '*%X'", sha1.Sum(once[:]))); ErrNumber(err) == numOptionPrevents {
+		if err = create("'Zr0_" + rand.Text() + "'"); err == nil {
+			err = c.setPassword(ctx, account)
+		}
+	}
+	if pattern := c.Database; err == nil && pattern != "" {
+		if !c.variables.On("partial_revokes") { // GRANT otherwise reads these as wildcards
+			pattern = strings.NewReplacer("_", `\_`, "%", `\%`).Replace(pattern)
+		}
+		err = c.write(ctx, "grant "+c.Database+" to "+account, "GRANT ALL PRIVILEGES ON "+Identifier(pattern)+".* TO "+account)
+	}
+	if err != nil {
+		return err
+	}
+	return c.grantChecks(ctx, account, c.Host)
+}
+
+// setPassword keeps the account's plugin. Both flavours log only the hash.
+func (c accountChange) setPassword(ctx context.Context, account string) error {
+	statement := "ALTER USER " + account + " IDENTIFIED BY " + c.literal()
+	if c.onMariaDB() {
+		statement = "SET PASSWORD FOR " + account + " = PASSWORD(" + c.literal() + ")"
+	}
+	return c.write(ctx, "set the password of "+account, statement)
+}
+
+func (c accountChange) grantChecks(ctx context.Context, account, host string) error {
+	granted, err := c.Query(ctx, "read the grants", "SELECT 1 FROM mysql.db WHERE User = ? AND Host = ? AND Db = ? AND Execute_priv = 'Y'", c.User, host, ChecksDatabase)
+	if err != nil || len(granted) > 0 {
+		return err
+	}
+	return c.write(ctx, "let "+account+" call zero's checks", GrantChecks(account))
+}

@@ -1,0 +1,190 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/cli/internal/confedit"
+	"github.com/zerokeeper/zero/cli/internal/secrets"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
+)
+
+// unfinishedSuffix ends the name of the secret that holds a new account's password until the configuration has the user. With it a
+// second run, or one on another host, knows the account as its own.
+const unfinishedSuffix = "unfinished"
+
+func (u *userEditor) addCommand() *cobra.Command {
+	cmd := u.command(u.add, &cobra.Command{
+		Use: "add USER", Short: "Give an application an account, and print how to connect",
+		Long: `Creates the database and the account on the primary, with a generated password and all
+privileges on that database. It then adds the user to the configuration, and logs in through
+each proxy. The keepers carry the password to the proxies, also to later ones.
+
+An account that exists is adopted: the command asks for its password, and changes neither
+that nor its rights on your data. A second run prints the same again.`,
+		Example: "  zeroctl user add app --database shop\n  zeroctl user add legacy --existing --password-ref '${file:/root/legacy.password}'",
+	})
+	cmd.Flags().StringVar(&u.database, "database", "", "database of the application; it is created with a new account")
+	cmd.Flags().StringVar(&u.host, "host", "%", "host of a new account, which must match the proxies' addresses")
+	cmd.Flags().BoolVar(&u.existing, "existing", false, "create no account, so that the primary needs no agent")
+	cmd.Flags().StringVar(&u.proxyRef, "proxy-password-ref", "", "`reference` that each proxy resolves itself, where the keepers carry no secrets; implies --existing")
+	u.groupFlag(cmd, &u.group)
+	u.passwordFlags(cmd)
+	return cmd
+}
+
+func (u *userEditor) add(ctx context.Context, c *conf.Config) (err error) {
+	if u.group, err = chosenGroup(c, u.group); err != nil {
+		return err
+	}
+	given, err := u.given(ctx, false)
+	if err != nil {
+		return err
+	}
+	origin, err := u.configure(ctx, &given)
+	if err != nil {
+		return err
+	}
+	if _, c, err = u.live(ctx); err != nil {
+		return err
+	}
+	user, ok := c.User(u.name)
+	if !ok {
+		return failed(api.Conflict, "another push has removed user %s meanwhile: see `zeroctl config list`", u.name)
+	}
+	password, err := u.stored(ctx, user.Password)
+	switch {
+	case err != nil:
+		return err
+	case given != "" && password != "" && given != password:
+		return badInput("user %s has another password: `zeroctl user password %[1]s` changes it", u.name)
+	}
+	result := u.logIn(ctx, c, user, cmp.Or(password, given))
+	if origin == userAdopted && result.refused() {
+		u.yes = true
+		_, err := u.apply(ctx, "user add "+u.name+" is undone", confedit.RemoveUser(u.name))
+		return errors.Join(badInput("user %s was not added; check its password, its database, and that its host matches the proxies: %v", u.name, result.err), err)
+	}
+	if password != "" {
+		if err := u.forgetUnfinished(ctx); err != nil {
+			return err
+		}
+	}
+	if origin != userCreated && password != "" && !user.Mapped && result.err == nil {
+		if _, err := u.change(ctx, api.AccountRequest{Action: api.AccountGrant}); err != nil {
+			u.a.warn("the account may lack EXECUTE on zero_checks, with which proxies check its sessions: run this command again when the primary's agent can grant it (%v)", err)
+		}
+	}
+	if given == "" {
+		result.Password = password
+	}
+	state := "User " + u.name + " " + string(origin) + "."
+	if origin == userCreated && u.database == "" {
+		state += " The account has no privileges yet: GRANT them on the primary."
+	}
+	return u.show(result, state)
+}
+
+// userOrigin says what user add has done.
+type userOrigin string
+
+const (
+	userCreated userOrigin = "was added with a new account"
+	userAdopted userOrigin = "was added with its existing account"
+	userKnown   userOrigin = "exists already"
+)
+
+// configure makes sure that the account and the user exist. The account comes first, because the proxies test a new user at once.
+func (u *userEditor) configure(ctx context.Context, given *string) (origin userOrigin, err error) {
+	// A name that the configuration cannot hold must leave no account behind.
+	exists := func() (bool, error) {
+		live, _, err := u.live(ctx)
+		if err != nil {
+			return false, err
+		}
+		text, err := confedit.AddUser(u.name, u.group, secrets.Ref(unfinishedSuffix))(live.Content)
+		if err != nil {
+			return false, badInput("%w", err)
+		}
+		return text == live.Content, nil
+	}
+	if done, err := exists(); done || err != nil {
+		return userKnown, err
+	}
+	ref, password := u.proxyRef, ""
+	if !u.existing && ref == "" {
+		if password, err = u.createAccount(ctx, *given); err != nil {
+			return "", err
+		}
+		if done, err := exists(); done || err != nil { // another run may have finished meanwhile
+			return userKnown, err
+		}
+	}
+	if origin = userCreated; password == "" {
+		origin = userAdopted
+	}
+	if password+*given+ref == "" {
+		if *given, err = u.given(ctx, true); err != nil {
+			return "", err
+		}
+	}
+	if ref == "" {
+		if ref, err = u.store(ctx, cmp.Or(password, *given)); err != nil {
+			return "", fmt.Errorf("store the password: %w; --proxy-password-ref names a file on the proxies' hosts instead", err)
+		}
+	} else if conf.Ref(ref).Literal() {
+		return "", usage("--proxy-password-ref: want ${file:/path} or ${env:NAME}")
+	}
+	changed, err := u.apply(ctx, "user add "+u.name, confedit.AddUser(u.name, u.group, ref))
+	if !changed {
+		origin = userKnown
+	}
+	return origin, err
+}
+
+// createAccount returns the password of the account that it has made or completed, and "" if somebody else made the account.
+func (u *userEditor) createAccount(ctx context.Context, given string) (string, error) {
+	var account api.AccountAnswer
+	if err := u.a.read(ctx, api.AccountShow, api.AccountRequest{HostGroup: u.group, User: u.name, Host: u.host, Database: u.database}, &account); err != nil {
+		if codeOf(err) == api.BadRequest {
+			return "", err
+		}
+		return "", fmt.Errorf("ask the primary's agent: %w; without the agent, create the account with SQL and add --existing", err)
+	}
+	secret := api.Secret{Name: u.unfinishedName()}
+	err := u.a.read(ctx, api.SecretGet, api.SecretRequest{Name: secret.Name}, &secret)
+	if err != nil && codeOf(err) != api.KeyMissing {
+		return "", err
+	}
+	resumed := err == nil && cmp.Or(given, secret.Value) == secret.Value
+	if len(account.Hosts) > 0 && !resumed {
+		return "", nil
+	}
+	if err == nil && !resumed {
+		if err := u.forgetUnfinished(ctx); err != nil {
+			return "", err
+		}
+	}
+	if err := u.a.write(ctx, 0, api.SecretCreate, api.Secret{Name: secret.Name, Value: given}, &secret); err != nil {
+		return "", err
+	}
+	_, err = u.change(ctx, api.AccountRequest{Action: api.AccountCreate, Host: u.host, Database: u.database, Password: secret.Value})
+	if err != nil && codeOf(err) == api.MySQLQuery {
+		// The server has refused, perhaps the password. An account that is now made with SQL must not pass for this command's.
+		if u.a.read(ctx, api.AccountShow, api.AccountRequest{HostGroup: u.group, User: u.name}, &account) == nil && len(account.Hosts) == 0 {
+			err = errors.Join(err, u.forgetUnfinished(ctx))
+		}
+	}
+	return secret.Value, err
+}
+
+func (u *userEditor) unfinishedName() string { return u.secretName(unfinishedSuffix) }
+
+func (u *userEditor) forgetUnfinished(ctx context.Context) error {
+	return u.a.write(ctx, 0, api.SecretDelete, api.SecretRequest{Name: u.unfinishedName()}, nil)
+}
