@@ -175,8 +175,10 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 	if !failover(s) && d.Presence.Agent(s.ToAddress).LagMS == 0 { // a session keeps the privileges that it logged in with
 		body.Candidate = s.ToAddress
 	}
-	if !failover(s) && d.Presence.Proxy(p).KnowsTries {
-		body.Try, body.PatienceMS, body.CloseLockHolders = d.try(), patience.Milliseconds(), d.closesLockHolders()
+	beat := d.Presence.Proxy(p)
+	body.CloseLockHolders = !failover(s) && (beat.KnowsTries || !beat.Heard) && d.closesLockHolders() // a new leader may not have heard it yet
+	if !failover(s) && beat.KnowsTries {
+		body.Try, body.PatienceMS = d.try(), patience.Milliseconds()
 	}
 	answered := make(chan error, 1)
 	var asking sync.WaitGroup
