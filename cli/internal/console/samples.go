@@ -169,7 +169,7 @@ func (s *samples) charts(group string, at time.Time, known names) []Chart {
 	defer s.mu.Unlock()
 	t, times := s.past(group, at)
 	lags := []Series{}
-	for _, address := range slices.Sorted(maps.Keys(t.servers)) {
+	for _, address := range slices.SortedFunc(maps.Keys(t.servers), func(a, b string) int { return cmp.Compare(known.of(a), known.of(b)) }) {
 		lag := times.series(address, t.servers[address].lag)
 		if lag.Label = known[address]; address != t.primary || slices.ContainsFunc(lag.Values, func(v *float64) bool { return v != nil }) {
 			lags = append(lags, lag)
