@@ -34,7 +34,9 @@ debian() {
 		{
 			echo '#!/usr/bin/env bash'
 			echo 'first=(); [[ ${1:-} != --*defaults* ]] || { first=("$1"); shift; } # such an option must come first'
-			printf 'exec %q --library-path %q %q "${first[@]}" ' "$to/loaders/$name" "$lib" "$program"
+			printf 'exec %q ' "$to/loaders/$name"
+			[ "$name" != mariadb-upgrade ] || printf -- '--argv0 %q ' "$to/bin/$name" # it runs the clients that lie beside it
+			printf -- '--library-path %q %q "${first[@]}" ' "$lib" "$program"
 			case $name in
 			mysqld) printf '%q ' "--basedir=$root/usr" "--plugin-dir=$root/usr/lib/mysql/plugin" --secure-file-priv=NULL ;;
 			mariadbd) printf '%q ' "--basedir=$root/usr" "--plugin-dir=$root/usr/lib/mysql/plugin" "--lc-messages-dir=$root/usr/share/mariadb" ;;

@@ -2,11 +2,13 @@ package e2e
 
 import (
 	"context"
+	"database/sql"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
@@ -28,17 +30,38 @@ func cleanStops(t *testing.T, flavor string) {
 	succeeds(t, err)
 	s := &scene{set}
 	s.healthy(t, ctx)
-	l := s.underLoad(t, ctx)
+	l := s.underLightLoad(t, ctx)
 	for range 2 {
 		i := s.group(t, ctx).Writable
+		began := time.Now()
+		logPause := func(of string) {
+			t.Logf("%s: longest pause %v", of, l.work.Gap(load.Span{From: began, To: time.Now()}))
+			began = time.Now()
+		}
 		s.stopCleanly(t, ctx, i)
+		logPause("the server's stop")
 		succeeds(t, s.Agents[i].Stop(ctx), s.Keepers[i].Stop(ctx))
 		l.more(t, ctx, 50)
+		logPause("the daemons' stop")
 		succeeds(t, s.Keepers[i].Start(ctx), s.Agents[i].Launch())
 		s.startServer(t, ctx, i)
 		s.healthy(t, ctx)
+		logPause("the return")
 	}
 	l.endUnnoticed(t, ctx, 2)
+}
+
+// underLightLoad starts two writers, which leave processor time for servers that start and upgrade their files.
+func (s *scene) underLightLoad(t *testing.T, ctx context.Context) *loadedScene {
+	t.Helper()
+	db, err := s.Open(s.Proxies[0])
+	succeeds(t, err)
+	t.Cleanup(func() { _ = db.Close() })
+	succeeds(t, load.Prepare(ctx, db))
+	l := &loadedScene{scene: s, watch: s.watchWritable(t, ctx), work: load.Start(ctx, load.Config{DBs: []*sql.DB{db}, Connections: 2, Every: 50 * time.Millisecond, Timeout: settled})}
+	t.Cleanup(l.work.Stop)
+	l.more(t, ctx, 20)
+	return l
 }
 
 // stopCleanly stops a server as its unit does.

@@ -31,7 +31,7 @@ func majorUpgrade(t *testing.T, flavor string) {
 	succeeds(t, err)
 	s := &scene{set}
 	s.healthy(t, ctx)
-	l := s.underLoad(t, ctx)
+	l := s.underLightLoad(t, ctx)
 
 	s.upgradeServer(t, ctx, 1)
 	t.Log(s.complains(t, ctx, "point of no return", "Next step: upgrade"))
