@@ -73,7 +73,7 @@ func TestWritesAreWrites(t *testing.T) {
 		{[]string{"leader", "transfer", "--to", "k2"}, api.LeaderTransfer, true, `{"to":"k2"}`},
 		{[]string{"group", "hands-off", "g", "a:1", "on", "--reason", "r", "--for", "1s"}, api.GroupHandsOff, true, `{"hostGroup":"g","address":"a:1","on":true,"reason":"r","forMs":1000}`},
 		{[]string{"group", "relax-zones", "g", "off"}, api.GroupRelaxZones, true, `{"hostGroup":"g","on":false}`},
-		{[]string{"group", "reopen", "g", "--reason", "restored"}, api.GroupReopen, true, `{"hostGroup":"g","reason":"restored"}`},
+		{[]string{"group", "reopen", "g", "--reason", "restored"}, api.GroupReopen, true, `{"hostGroup":"g","reason":"restored","renewsUuid":true}`},
 		{[]string{"group", "drop-replica", "g", "a:1", "--reason", "gone"}, api.ReplicaDrop, true, `{"hostGroup":"g","address":"a:1","reason":"gone"}`},
 		{[]string{"proxy", "activate", "p1"}, api.ProxyActivate, true, `{"id":"p1"}`},
 		{[]string{"proxy", "unregister", "p1", "--reason", "disk", "--force"}, api.ProxyDrop, true, `{"id":"p1","reason":"disk","force":true}`},
