@@ -36,7 +36,7 @@ func (f mySQL) serve(ctx context.Context, s *stage, zone string, options []strin
 	if info, err := os.Stat(s.path(relayLog)); err != nil {
 		return err
 	} else if info.Size() > 0 { // the server cannot start its relay log after an empty file
-		if err := s.indexRelayLog(); err != nil {
+		if err := errors.Join(s.indexRelayLog(), withhold(s.path(relayLog))); err != nil {
 			return err
 		}
 	} else if err := os.Remove(s.path(relayLog)); err != nil {
@@ -83,12 +83,17 @@ const workersLag = 3 * time.Second
 // apply runs the applier until it has the target, or has passed the end of the file.
 // The applier needs a source's name. The thread that would connect to a source never starts.
 func (mySQL) apply(ctx context.Context, db session, c replayRange) error {
+	if err := db.exec(ctx, "CHANGE REPLICATION SOURCE TO SOURCE_HOST='none.invalid', RELAY_LOG_FILE='../"+relayLog+"', RELAY_LOG_POS=4"); err != nil {
+		return err
+	}
+	if err := release(c.file); err != nil {
+		return err
+	}
 	info, err := os.Stat(c.file)
 	if err != nil {
 		return err
 	}
-	err = db.exec(ctx, "CHANGE REPLICATION SOURCE TO SOURCE_HOST='none.invalid', RELAY_LOG_FILE='../"+relayLog+"', RELAY_LOG_POS=4", "START REPLICA SQL_THREAD")
-	if err != nil {
+	if err := db.exec(ctx, "START REPLICA SQL_THREAD"); err != nil {
 		return err
 	}
 	had, moved := "", time.Now()
