@@ -61,9 +61,16 @@ func (o *operator) mysqlDrills() {
 	o.drill("kill -9 of the primary's server", inDoubt, func() {
 		o.lose(func(primary string) { o.on(primary, "kill -9 $(pidof mysqld)") })
 	})
-	o.drill("the primary's service stops", inDoubt, func() {
+	o.drill("the primary's server shuts down without systemd", inDoubt, func() {
 		was := o.primary()
-		o.lose(func(primary string) { o.on(primary, "systemctl stop mysql") })
+		o.lose(func(primary string) { o.on(primary, "kill $(pidof mysqld)") })
+		o.on(was, "systemctl restart mysql")
+	})
+	o.drill("the primary's service stops", 0, func() {
+		was := o.primary()
+		if o.on(was, "systemctl stop mysql"); o.primary() == was {
+			o.Errorf("%s has stopped without a switchover", was)
+		}
 		o.on(was, "systemctl start mysql")
 	})
 }
