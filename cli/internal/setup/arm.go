@@ -76,7 +76,12 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 		h.result.note("The agent turns event_scheduler on, so the server's enabled events (%d) begin to run.", now.Events)
 	}
 	steps := []step{
-		{stepManage, "Write " + h.Server.ManagedFile() + ". The server is not restarted.", func(context.Context) error { return h.Server.WriteManaged() }},
+		{stepManage, "Write " + h.Server.ManagedFile() + ". The server is not restarted.", func(ctx context.Context) error {
+			if err := h.preparePrimary(ctx); err != nil { // it may have restarted since setup
+				return err
+			}
+			return h.Server.WriteManaged()
+		}},
 		h.agentStep(),
 	}
 	for _, m := range g.Datasources {

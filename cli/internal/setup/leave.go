@@ -74,6 +74,9 @@ func (h *host) surveyLeave(ctx context.Context, l Leaving) (*departure, error) {
 		// A replica that never had an agent still has its owner's replication.
 		follows := len(now.Sources) > 0 && (l.KeepReplicating || !h.reached(api.RoleAgent))
 		managed := h.Origin != adoptedPrimary || h.reached(stepManage)
+		if h.Server.Found.WaitsForReplicas() {
+			h.result.note("Semi-sync was on before zero came, and is left off: turn it on again, on the replicas first.")
+		}
 		// Without the keepers, nobody knows whether another server is the primary.
 		d.Release = &dbserver.Release{Managed: managed, Detach: !follows, Writable: managed && !follows && !(l.Local && h.reached(api.RoleAgent))}
 	}
