@@ -35,7 +35,7 @@ func settingsText(t *text, s api.GroupSettings) {
 		"safe_load", load, "safe_binlog_delay", binlog, "safe_lag", lag, "binlog_wait_time", length(s.BinlogWaitMS),
 		"drain_timeout", length(s.DrainTimeoutMS), "fence_timeout", length(s.FenceTimeoutMS),
 		"prefer", cmp.Or(strings.Join(s.Prefer, ", "), "none"), "never", cmp.Or(strings.Join(s.Never, ", "), "none"),
-		"observers", cmp.Or(strings.Join(s.Observers, ", "), "none"), "cross_zone_ack", fmt.Sprint(s.CrossZoneAck))
+		"observers", cmp.Or(strings.Join(s.Observers, ", "), "none"), "cross_zone_ack", fmt.Sprint(s.CrossZoneAck), "clone_alone", fmt.Sprint(s.CloneAlone))
 }
 
 // ackText describes a switch's acknowledgement, given or pending.

@@ -10,6 +10,9 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
+// onlyFewKeepers is the status of a scene that is in order, because a scene has one keeper.
+const onlyFewKeepers = " 1 thing needs a look"
+
 func TestPair(t *testing.T) { newScene(t).pair() }
 
 func TestMySQLPair(t *testing.T) {
@@ -60,7 +63,7 @@ func (s *scene) pair() {
 		s.statusSays("option-files-unsafe")
 		s.fails(restart(), "nothing was restarted")
 		s.sh("cp safe.cnf db2/my.cnf")
-		s.await(func() error { return s.zeroctl("status") })
+		s.statusSays(onlyFewKeepers)
 	})
 	s.run("an operator accepts the pause", func() {
 		s.fails(s.zeroctl("clone", "start", b.db.Addr(), "--force"), "--hold-writes")
@@ -96,7 +99,7 @@ func (s *scene) rebuildsAlone(a, b *host) {
 	b.ends("done")
 	s.settled(a)
 	s.sameRows(a, b)
-	s.await(func() error { return s.zeroctl("status") })
+	s.statusSays(onlyFewKeepers)
 }
 
 func (s *scene) statusSays(text string) {
