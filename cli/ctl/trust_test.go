@@ -208,3 +208,41 @@ func TestARevocationSaysWhetherItLasts(t *testing.T) {
 	f.do("trust", "revoke", "operator", "bob", "--bar").is(t, ExitOK, "trust unbar")
 	f.do("trust", "list").is(t, ExitOK, "BARRED")
 }
+
+func TestRenewIfDueRewritesTheFileOnlyThen(t *testing.T) {
+	f := found(t)
+	keeper, err := f.ca.Issue(api.Identity{Role: api.RoleKeeper, Name: "k1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var until time.Time
+	f.with(t, map[string]handler{api.TrustRenew: func(body []byte) (any, error) {
+		var r api.RenewRequest
+		if err := json.Unmarshal(body, &r); err != nil {
+			return nil, err
+		}
+		id, err := trust.IdentityOf(r.Certificates[0])
+		if err != nil {
+			return nil, err
+		}
+		proof, err := keeper.Verify(id, r)
+		if err != nil {
+			return nil, err
+		}
+		return keeper.Answer(proof, until)
+	}})
+	for _, step := range []struct {
+		days   int
+		renews bool
+	}{{100, false}, {200, true}, {300, false}, {400, true}} {
+		now, before := time.Now().AddDate(0, 0, step.days), fileText(t, f.identity)
+		until = now.Add(trust.Lifetime)
+		var out strings.Builder
+		streams := Streams{Out: &out, Err: &out, LookupEnv: func(name string) (string, bool) { value, ok := f.env[name]; return value, ok }}
+		deps := Dependencies{Now: func() time.Time { return now }, Connect: func(Connection) (Keepers, error) { return f.fake, nil }}
+		code := Main(t.Context(), []string{"trust", "renew", "--if-due"}, streams, deps)
+		if renewed := fileText(t, f.identity) != before; code != ExitOK || renewed != step.renews || renewed != (out.Len() > 0) {
+			t.Errorf("after %d days: exit %d, renewed %t: %s", step.days, code, renewed, &out)
+		}
+	}
+}
