@@ -3,10 +3,14 @@ package rehearsal
 import (
 	"context"
 	"database/sql"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
@@ -102,7 +106,21 @@ func strictAccounts(t *testing.T, flavor mysql.Flavor) {
 		}
 		must(t, server.Exec(ctx, found[0].Commands[0].SQL))
 		passes(r.tryDonor(ctx, donor))
+		// An in-place recovery drops and creates the procedure's definer.
+		script, err := db.RewindAccounts(ctx, "agent", mysql.CloneUser)
+		must(t, err)
+		do(strings.TrimSuffix(script, ";\n"))
+	} else { // the copy of an external donor gets the script before its first start
+		do("DROP DATABASE " + mysql.ChecksDatabase)
+		script, err := mysql.InitSQL(p)
+		must(t, err)
+		must(t, syscall.Kill(server.PID(), syscall.SIGTERM))
+		<-server.Exited()
+		must(t, os.WriteFile(filepath.Join(server.DataDir(), "backup-my.cnf"), nil, 0o600))
+		must(t, mariabackup.Bootstrap(ctx, server.DataDir(), "FLUSH PRIVILEGES;\n"+script))
+		must(t, server.Start(ctx))
 	}
+	fails(as("app:x", "CALL zero_checks.temporary_tables()"), "the session has no temporary table")
 
 	do("CREATE USER app@'10.0.1.%' IDENTIFIED BY 'y'", "CREATE ROLE writer", "CREATE DATABASE shop", "CREATE TABLE shop.t (n INT)", "CREATE PROCEDURE shop.p() DO 0")
 	for _, change := range []string{

@@ -133,7 +133,7 @@ func ValidateInit(p InitParams) error {
 
 func validateStrict(p InitParams) error {
 	switch {
-	case !p.Strict:
+	case !p.Strict || p.LocalOnly: // a rebuild must not fail for accounts that it leaves alone
 	case slices.Contains([]string{p.AgentUser, p.ReplicationUser, p.ProbeUser, p.ImportUser, p.BackupUser}, CloneUser):
 		return fmt.Errorf("user %s: that name is reserved for the account of clones", CloneUser)
 	case p.ReplicationPassword == p.AgentPassword:
