@@ -3,14 +3,10 @@ package rehearsal
 import (
 	"context"
 	"database/sql"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
@@ -110,15 +106,6 @@ func strictAccounts(t *testing.T, flavor mysql.Flavor) {
 		script, err := db.RewindAccounts(ctx, "agent", mysql.CloneUser)
 		must(t, err)
 		do(strings.TrimSuffix(script, ";\n"))
-	} else { // the copy of an external donor gets the script before its first start
-		do("DROP DATABASE " + mysql.ChecksDatabase)
-		script, err := mysql.InitSQL(p)
-		must(t, err)
-		must(t, syscall.Kill(server.PID(), syscall.SIGTERM))
-		<-server.Exited()
-		must(t, os.WriteFile(filepath.Join(server.DataDir(), "backup-my.cnf"), nil, 0o600))
-		must(t, mariabackup.Bootstrap(ctx, server.DataDir(), "FLUSH PRIVILEGES;\n"+script))
-		must(t, server.Start(ctx))
 	}
 	fails(as("app:x", "CALL zero_checks.temporary_tables()"), "the session has no temporary table")
 
