@@ -104,7 +104,7 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 		}
 		// One request from each block of names that proxies, agents or the connection itself answer.
 		others := []string{api.Hello, api.PushConfig, api.ActivateProxy, api.ProxyVoteFetch, api.LoadFetch, api.FenceDatasource, api.BorrowLease, api.CloneDatasource,
-			api.DebugFetch, api.RestartDatasource, api.RepairDatasource, api.RewindInspect, api.RewindRestore, api.AdoptDatasource, api.DonorInspect}
+			api.DebugFetch, api.RestartDatasource, api.RewindInspect, api.RewindRestore, api.AdoptDatasource, api.DonorInspect}
 		named := map[string]bool{}
 		for _, file := range files {
 			for _, block := range constants(t, file) {
@@ -118,6 +118,7 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 				}
 			}
 		}
+		delete(named, api.RepairDatasource) // an agent answers it, and it shares its block with ServerRepair
 		if len(named) < 30 {
 			t.Fatalf("only %d requests were found", len(named))
 		}
