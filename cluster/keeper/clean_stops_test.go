@@ -108,6 +108,26 @@ func TestFailoverAfterACleanStop(t *testing.T) {
 	})
 }
 
+// A failover passes over a stopping replica. During a major upgrade it keeps the primary's version while it can.
+func TestFailoverDuringAPatchNight(t *testing.T) {
+	t.Parallel()
+	for servers, want := range map[string]int{"11.8.2 stopping 11.8.2": 2, "10.11.9 11.8.2 10.11.9": 2, "11.8.2 10.11.9 11.8.2": 2, "10.11.9 11.8.2 11.8.2": 1} {
+		simnet.Bubble(t, func(t *testing.T) {
+			f, _ := apartWorld(t)
+			for i, version := range strings.Fields(servers) {
+				f.agents[i].set(func(a *actor) { a.says = func(beat *api.AgentHeartbeatRequest) { beat.ServerVersion = version } })
+				if f.agents[i].beat(); version == "stopping" {
+					f.agents[i].announcesStop("1")
+				}
+			}
+			f.kill()
+			if s := f.opened(); s.State != fsm.StateDone || s.ToIndex != want {
+				t.Errorf("%s: %s, to %d: %s", servers, s.State, s.ToIndex, s.Error)
+			}
+		})
+	}
+}
+
 // A proxy that unregisters while a switch orders it to hold writes is not waited for.
 func TestProxyLeavesDuringASwitch(t *testing.T) {
 	t.Parallel()

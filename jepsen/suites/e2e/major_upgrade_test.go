@@ -34,10 +34,10 @@ func majorUpgrade(t *testing.T, flavor string) {
 	l := s.underLightLoad(t, ctx)
 
 	s.upgradeServer(t, ctx, 1)
-	t.Log(s.complains(t, ctx, "point of no return", "Next step: upgrade"))
+	t.Log(s.complains(t, ctx, "WARNING", "point of no return", "Next step: upgrade"))
 	s.refuses(t, ctx, "upgrade it first", "switchover", stage.Group, "--to", s.Servers[1].Addr(), "--dry-run")
 	s.upgradeServer(t, ctx, 2)
-	s.complains(t, ctx, "Next step: `zeroctl switchover", "no way back")
+	s.complains(t, ctx, "WARNING", "Next step: `zeroctl switchover", "no way back")
 	s.ctl(t, ctx, exitOK, "switchover", stage.Group)
 	l.more(t, ctx, 100)
 	t.Log(s.complains(t, ctx, "There is no way back", "Next step: upgrade"))

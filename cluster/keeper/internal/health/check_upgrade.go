@@ -47,6 +47,9 @@ func upgradeStep(g *fsm.HostGroup, s liveServer, up []liveServer) []api.Finding 
 		case other.series() == nil:
 			f.Remedy = fmt.Sprintf("Next step: bring %s back, on %s and out of server maintenance.", address, own)
 			return located(g, s.Address, []api.Finding{f})
+		case !other.Receiving || other.LagMS < 0: // the next server may be the only one that acknowledges
+			f.Remedy = fmt.Sprintf("Next step: wait until %s replicates again.", address)
+			return located(g, s.Address, []api.Finding{f})
 		case slices.Compare(other.series(), s.series()) < 0:
 			f.Remedy = fmt.Sprintf("Next step: upgrade %s to %s. To go back instead, install %s on %s and rebuild it.", address, own, theirs, s.Address)
 		}
