@@ -23,7 +23,7 @@ var foreignNames = []string{
 	"caching_sha2_password", "gtid_next", "gtid_owned", "gtid_seq_no", "gtid_slave_pos", "insert_id", "log_bin", "log_slave_updates", "max_connect_errors", "max_user_connections",
 	"mysql_native_password", "pseudo_slave_mode", "pseudo_thread_id", "rand_seed1", "rand_seed2", "read_only", "server_id",
 	"gtid_domain_id", "gtid_strict_mode", "tx_read_only", "innodb_read_only", "innodb_force_recovery", "slave_skip_errors", "sql_slave_skip_counter",
-	"binlog_format", "relay_log_recovery", "event_scheduler", "slave_net_timeout", "slave_parallel_threads",
+	"character_set_server", "collation_server", "binlog_format", "relay_log_recovery", "event_scheduler", "slave_net_timeout", "slave_parallel_threads",
 	"rpl_semi_sync_slave_enabled", "skip_replication", "sync_binlog", "innodb_flush_log_at_trx_commit", "sql_auto_is_null", "sql_mode", "wait_timeout",
 	"net_write_timeout", "sql_warnings", "skip_slave_start", "skip_replica_start", "proxy_protocol_networks",
 	"binlog_expire_logs_seconds", "clone_donor_timeout_after_network_failure", "clone_max_data_bandwidth", "encrypt_binlog", "ignore_db_dirs", "innodb_log_file_size",
