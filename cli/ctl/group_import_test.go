@@ -26,7 +26,7 @@ func discoverer(t *testing.T, found Topology, wantPassword string) Discover {
 	}
 }
 
-var setup = Topology{
+var replicating = Topology{
 	Primary:  Server{Address: "10.0.1.1:3306", Version: "10.11.6-MariaDB", Reachable: true},
 	Replicas: []Server{{Address: "10.0.1.2:3306", Version: "10.11.6-MariaDB\nevil: true", ReadOnly: true, Reachable: true}, {Address: "10.0.1.3:3306"}},
 }
@@ -42,7 +42,7 @@ func TestGroupImport(t *testing.T) {
 		t.Fatal(err)
 	}
 	ref := "${file:" + secret + "}"
-	got := run{discover: discoverer(t, setup, "hunter2")}.do(importArgs(ref)...)
+	got := run{discover: discoverer(t, replicating, "hunter2")}.do(importArgs(ref)...)
 	if got.code != 0 || got.err != "" || strings.Contains(got.out, "hunter2") {
 		t.Fatalf("exit %d: %s%s", got.code, got.out, got.err)
 	}
@@ -55,14 +55,14 @@ func TestGroupImport(t *testing.T) {
 		t.Errorf("cluster %q, group %+v", parsed.Name, group)
 	}
 	golden(t, "import.yaml", strings.ReplaceAll(got.out, secret, "/etc/zero/db.pw"))
-	own := run{discover: discoverer(t, setup, "hunter2")}.do(importArgs(ref, "--probe-user", "prober", "--probe-password-ref", "${file:/etc/zero/probe.password}")...)
+	own := run{discover: discoverer(t, replicating, "hunter2")}.do(importArgs(ref, "--probe-user", "prober", "--probe-password-ref", "${file:/etc/zero/probe.password}")...)
 	if own.code != 0 || !strings.Contains(own.out, "user: \"prober\"\n  password: \"${file:/etc/zero/probe.password}\"\n") || strings.Contains(own.out, secret) {
 		t.Errorf("with an account of its own, exit %d: %s%s", own.code, own.out, own.err)
 	}
 }
 
 func TestGroupImportFindings(t *testing.T) {
-	found := setup
+	found := replicating
 	found.Findings = []Finding{
 		{Server: "10.0.1.2:3306", Rule: "using_gtid", Problem: true, Input: "No", Detail: "set MASTER_USE_GTID=slave_pos"},
 		{Server: "10.0.1.1:3306", Rule: "semi_sync", Input: "off"},
@@ -90,7 +90,7 @@ func TestGroupImportFindings(t *testing.T) {
 
 // A primary whose replicas have stopped looks like a server alone.
 func TestGroupImportWithoutReplicas(t *testing.T) {
-	found := Topology{Primary: setup.Primary}
+	found := Topology{Primary: replicating.Primary}
 	r := run{discover: discoverer(t, found, "pw"), env: map[string]string{"DB_PW": "pw"}}
 	if got := r.do(importArgs("${env:DB_PW}")...); got.code != ExitOK || !strings.Contains(got.err, "advice: replicas is none") {
 		t.Errorf("exit %d: %s", got.code, got.err)
@@ -124,7 +124,7 @@ func TestGroupImportFails(t *testing.T) {
 
 // TestGroupImportTLS: the configuration stays valid, names the agents' settings, and weak replicas get advice.
 func TestGroupImportTLS(t *testing.T) {
-	found := Topology{Primary: setup.Primary, Replicas: []Server{
+	found := Topology{Primary: replicating.Primary, Replicas: []Server{
 		{Address: "10.0.1.2:3306", Reachable: true, ReplicationTLS: &api.ReplicationTLS{Enabled: true, Verify: true, CA: "/ca.pem\nevil: true"}},
 		{Address: "10.0.1.3:3306", Reachable: true, ReplicationTLS: &api.ReplicationTLS{Enabled: true}},
 		{Address: "10.0.1.4:3306", Reachable: true},

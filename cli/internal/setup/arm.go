@@ -88,7 +88,7 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 		if m.Address == g.Primary {
 			continue
 		}
-		text, empty := "Wait until "+m.Address+" acknowledges writes.", m.Role != api.BinlogSlave
+		text, empty := "Wait until "+m.Address+" acknowledges writes.", m.Role != roleReplica
 		if empty {
 			text = "Clone the data into " + m.Address + ", if that is still empty."
 		}

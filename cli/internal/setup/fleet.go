@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/cli/internal/secrets"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -21,6 +22,10 @@ const (
 	settleTime = 20 * time.Second
 	// fullQuorum is the number of keepers that survives the loss of one.
 	fullQuorum = 3
+	// roleReplica is what an agent reports of a server that has a source.
+	roleReplica = "replica"
+	// newsTime is how long the status may lag behind a switch or a power cut.
+	newsTime = 3 * time.Second
 )
 
 // Keepers sends requests to the leader. Write applies a change once, in spite of retries.
@@ -130,6 +135,16 @@ func (f *fleet) until(ctx context.Context, limit time.Duration, check func(view)
 		}
 		return check(v)
 	})
+}
+
+// current returns the status. If check refuses it, the heartbeats first get the time to bring news.
+func (f *fleet) current(ctx context.Context, check func(view) error) (view, error) {
+	for end := time.Now().Add(newsTime); ; {
+		v, err := f.view(ctx)
+		if err != nil || check(v) == nil || time.Now().After(end) || !wait.Sleep(ctx, pollPause) {
+			return v, err
+		}
+	}
 }
 
 var errUnsettled = errors.New("the fleet has findings")

@@ -30,7 +30,12 @@ func (s Session) Invite(ctx context.Context, in Invitation) (Result, error) {
 		return result, err
 	}
 	f := &fleet{open: s.Configured}
-	v, err := f.view(ctx)
+	v, err := f.current(ctx, func(v view) (err error) {
+		if in.Replace != "" {
+			_, err = f.findLost(ctx, v, in.Replace)
+		}
+		return err
+	})
 	if err != nil {
 		return result, err
 	}

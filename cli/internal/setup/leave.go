@@ -83,7 +83,7 @@ func (h *host) surveyLeave(ctx context.Context, l Leaving) (*departure, error) {
 	if l.Local || !exists(settingsFile("ctl")) || h.First && !h.did(api.RoleKeeper) {
 		return d, nil
 	}
-	v, err := (&fleet{open: h.Configured}).view(ctx)
+	v, err := (&fleet{open: h.Configured}).current(ctx, func(v view) error { return primaryServes(v, v.group(h.Group)) })
 	if err != nil {
 		return nil, refuse("%w: if the fleet is gone, or has removed this host, add --local", err)
 	}

@@ -28,7 +28,7 @@ func (h *host) replicate(ctx context.Context, address string, empty bool) error 
 		switch m := serverOf(g, address); {
 		case address == g.Primary, m.Replica == api.ReplicaMember && g.Degraded == nil:
 			return nil
-		case m.Role == api.BinlogSlave && m.LagMS != nil && (m.Apart != "" || awaitsArming(g)):
+		case m.Role == roleReplica && m.LagMS != nil && (m.Apart != "" || awaitsArming(g)):
 			return nil
 		default:
 			return fmt.Errorf("%s does not acknowledge the primary's writes yet (%s): see `zeroctl status`", address, cmp.Or(m.Alarm, "it may be catching up"))
@@ -74,7 +74,7 @@ func (h *host) startClone(ctx context.Context, address string) (api.Task, error)
 	}
 	var task api.Task
 	v, err := h.fleet.view(ctx)
-	if err != nil || v.agent(address).Role == api.BinlogSlave || v.group(h.Group).Primary == address {
+	if err != nil || v.agent(address).Role == roleReplica || v.group(h.Group).Primary == address {
 		return task, err
 	}
 	err = h.fleet.write(ctx, api.CloneStart, api.CloneStartRequest{Address: address}, &task)
