@@ -74,6 +74,9 @@ type sharedFlags struct {
 
 // topics links the commands that another page explains.
 var topics = map[string]string{
+	"zeroctl setup":              "../start/install.md",
+	"zeroctl join":               "../start/install.md",
+	"zeroctl leave":              "../operate/hosts.md#leaving",
 	"zeroctl backup allow-plain": "../backup/storage.md#changing-the-keys",
 	"zeroctl backup clean-load":  "../backup/pitr.md#when-a-load-fails",
 	"zeroctl backup adopt":       "../backup/storage.md#one-cluster-for-each-archive",
