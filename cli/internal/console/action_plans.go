@@ -188,8 +188,9 @@ func planCancelClone(r *request, params url.Values) (*plan, error) {
 	}
 	p := &plan{
 		Title: "Cancel the clone of " + address, Button: "Cancel the clone", Grave: true, Back: "backups",
-		Effect: "The copy from " + t.Donor + " stops, and the server keeps its old data.",
-		words:  []string{"clone", "cancel", address}, saw: t.ID,
+		Effect: "The copy from " + t.Donor + " stops. A MariaDB server keeps its old data. " +
+			"A MySQL server is left without data, unless its agent copies beside the data (--clone-beside).",
+		words: []string{"clone", "cancel", address}, saw: t.ID,
 	}
 	return p.sends(api.CloneCancel, "The clone of "+address+" is cancelled.", func(string) any { return api.CloneCancelRequest{Address: address} }), nil
 }
