@@ -12,8 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 //go:embed scripts/sweep.sh
@@ -69,8 +67,7 @@ func ownCgroup() (string, error) {
 		return "", err
 	}
 	for _, mount := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} {
-		var fs unix.Statfs_t
-		if unix.Statfs(mount, &fs) != nil || fs.Type != unix.CGROUP2_SUPER_MAGIC {
+		if _, err := os.Stat(filepath.Join(mount, "cgroup.controllers")); err != nil { // only version 2 has it
 			continue
 		}
 		for line := range strings.Lines(string(groups)) {

@@ -10,7 +10,8 @@
 // A block of the manual is fenced as "sh". Its first line is a comment that begins with "# on" and names hosts.
 // A block that was not run fails the test.
 //
-// The pages that restore a table, a host group and a site run on the same installation. The flag -night picks among them.
+// TestYear installs with zeroctl setup, and plays reboots, patches, power cuts and upgrades. The flag -events picks among them.
+// TestManual installs by hand, and goes on with the pages that restore a table, a host group and a site. The flag -night picks.
 // Every host has the backup storage at /mnt/backups.
 //
 // make lab keeps three hosts up, and writes bin/lab, which runs commands on them, reboots them and cuts their power.

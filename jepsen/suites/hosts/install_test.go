@@ -5,6 +5,8 @@ import (
 	"flag"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // long adds the drills that take minutes. make soak sets it.
@@ -44,6 +46,7 @@ func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...strin
 // TestManual installs the package as docs/start/install-by-hand.md says, injects faults, and follows docs/operate/maintenance.md and docs/runbook.md.
 // An application writes throughout and must lose nothing, except what one of the nights gives up.
 func TestManual(t *testing.T) {
+	fleet.Variant(t, "TestYear")
 	ctx := limit(t, 20*time.Minute)
 	install, operating, runbook := page(t, "start/install-by-hand.md"), page(t, "operate/maintenance.md#back-up-the-keepers#adding-and-removing-hosts"), page(t, "runbook.md")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")
@@ -74,12 +77,8 @@ func TestManual(t *testing.T) {
 	o.backup(operating, runbook)
 	o.drills()
 	o.nights()
-	if testing.Short() {
-		o.whole("db1", "db2", "db3")
-	} else {
-		o.tasks(operating)
-		o.whole("db1", "db2", "db4")
-	}
+	o.tasks(operating)
+	o.whole("db1", "db2", "db4")
 	o.closed()
 	o.purge("k1")
 }

@@ -1,0 +1,153 @@
+package hosts
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// slowFirmware outlasts the leases and hung_after.
+const slowFirmware = 15 * time.Second
+
+// stopsCleanly runs an event that stops a host's server. A primary must move by one planned switch, and a replica causes none.
+func (y *year) stopsCleanly(what, host string, allowed cost, event func()) {
+	y.Helper()
+	want := 0
+	if y.primary() == host {
+		want = 1
+	}
+	if switches := y.during(what, allowed, event); len(switches) != want || y.primary() == host {
+		y.Errorf("%s: the primary is on %s after %d switches, want %d: %+v", what, y.primary(), len(switches), want, switches)
+	}
+}
+
+// other is a host of the fleet that is not this one.
+func (y *year) other(host string) string {
+	return y.hosts[(slices.Index(y.hosts, host)+1)%len(y.hosts)]
+}
+
+// reboots reboots every host in turn. In a second round, in reverse order, each stays off for slowFirmware.
+func (y *year) reboots() {
+	for _, host := range y.hosts {
+		y.stopsCleanly("a reboot of "+host, host, cost{down: []string{host}, brief: true}, func() { y.must(y.lab.Reboot(y.ctx, host)) })
+	}
+	if !*long {
+		return
+	}
+	for _, host := range slices.Backward(y.hosts) {
+		y.desk = y.other(host)
+		y.stopsCleanly("a slow reboot of "+host, host, cost{down: []string{host}, brief: true}, func() {
+			y.must(y.lab.Shutdown(y.ctx, host))
+			off := time.Now()
+			for time.Since(off) < slowFirmware {
+				y.writing(host)
+			}
+			y.must(y.lab.PowerOn(y.ctx, host))
+		})
+	}
+}
+
+// patchNight reinstalls the server's package on each host. Its scripts stop and start the server, as in an unattended upgrade.
+func (y *year) patchNight() {
+	flavor := "mariadb"
+	if y.mysql {
+		flavor = "mysql"
+	}
+	for _, host := range y.hosts {
+		y.stopsCleanly("a patch of "+host, host, cost{brief: true}, func() {
+			y.on(host, fmt.Sprintf(`run() { systemctl show --value -p InvocationID %[1]s; }
+				before=$(run); apt-get install --yes --reinstall %[1]s-server; [ "$(run)" != "$before" ]`, flavor))
+		})
+	}
+}
+
+func (y *year) siteShutdown() {
+	y.during("a shutdown of the site", cost{down: y.hosts}, func() {
+		began := time.Now()
+		y.must(y.lab.Shutdown(y.ctx, y.hosts...))
+		y.Logf("the site was off after %.0f s", time.Since(began).Seconds())
+		y.must(y.lab.PowerOn(y.ctx, y.hosts...))
+	})
+}
+
+func (y *year) powerCut() {
+	y.during("a power cut of the site", cost{down: y.hosts}, func() {
+		y.must(y.lab.CutPower(y.hosts...))
+		y.must(y.lab.PowerOn(y.ctx, y.hosts...))
+	})
+}
+
+// upgrade installs a package of a higher version, and restarts the daemons in the order of docs/operate/upgrades.md.
+func (y *year) upgrade() {
+	const next = sharedMount + "/zero_next.deb"
+	y.on(y.at(), `dpkg-deb --raw-extract zero_*.deb next; sed -i '/^Version:/s/$/+next/' next/DEBIAN/control
+		dpkg-deb -Znone --build next `+next+`; rm -r next`)
+	var list api.MemberListAnswer
+	y.must(json.Unmarshal([]byte(y.on(y.at(), "zeroctl member list -o json")), &list))
+	switches := y.during("an upgrade of zero", cost{}, func() {
+		for _, leader := range []bool{false, true} {
+			for _, keeper := range list.Members {
+				if keeper.Leader == leader {
+					y.on(keeper.Name, "apt-get install --yes "+next+"; systemctl restart zerokeeper")
+					y.green()
+				}
+			}
+		}
+		for _, host := range y.hosts {
+			y.on(host, "systemctl restart zeroagent")
+			y.green()
+		}
+	})
+	if len(switches) > 0 {
+		y.Errorf("the upgrade moved the primary: %+v", switches)
+	}
+	for _, host := range y.hosts { // the path of a replaced program ends in "(deleted)"
+		y.prints(host, "for pid in "+mainPIDs+"; do readlink /proc/$pid/exe; done", "/usr/bin/zerokeeper\n/usr/bin/zeroproxy\n/usr/bin/zeroagent")
+	}
+}
+
+// switchTo makes a host's server the primary.
+func (y *year) switchTo(host string) {
+	y.Helper()
+	if y.primary() == host {
+		return
+	}
+	command := "zeroctl switchover orders --reason 'a test' --to " + y.lab.Addr(host) + ":3306"
+	y.eventually(greenWithin, "a switchover that is allowed", func(ctx context.Context) error {
+		_, err := y.lab.Run(ctx, y.at(), command+" --dry-run")
+		return err
+	})
+	y.on(y.at(), command)
+}
+
+// replaceHost loses the primary's host for good. The writes resume before anybody types a command.
+func (y *year) replaceHost() {
+	y.desk = "db2"
+	y.switchTo("db3")
+	y.green()
+	y.during("db3 dies and is replaced", cost{down: []string{"db3"}, errors: inDoubt, failovers: 1}, func() {
+		y.must(y.lab.Wipe(y.ctx, "db3"))
+		y.writing("db3")
+		y.installPackages("db3")
+		y.follow("A replaced host")
+		if failover := y.switches()[0]; failover.AckPending != nil { // stands in for the hour of auto_ack_after
+			y.on(y.at(), "zeroctl switch ack "+failover.ID)
+		}
+	})
+}
+
+func (y *year) addHost() {
+	if testing.Short() {
+		return
+	}
+	y.must(y.lab.Add(y.ctx, "db4"))
+	y.installPackages("db4")
+	y.during("db4 joins", cost{}, func() { y.follow("Later hosts") })
+	y.hosts = append(y.hosts, "db4")
+	y.during("db4 becomes the primary", cost{}, func() { y.switchTo("db4") })
+}
