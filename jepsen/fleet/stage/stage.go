@@ -62,6 +62,8 @@ type Config struct {
 	AgentWrapper []string
 	// BeforeStart runs when the processes have their directories, and none has started. It may be nil.
 	BeforeStart func(*Stage)
+	// Application replaces the creation of the application's database and account, before the agents start. It may be nil.
+	Application func(*Stage, context.Context) error
 	// ServerArgs are further options of every database server.
 	ServerArgs []string
 	// AppConnections is max_connections of the application's account; 0: the configuration's default.
@@ -123,7 +125,10 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 		return nil, err
 	}
 	cfg.Say("db1 is the primary; the others replicate from it, semi-synchronously")
-	if err := s.application(ctx); err != nil {
+	if cfg.Application == nil {
+		cfg.Application = (*Stage).application
+	}
+	if err := cfg.Application(s, ctx); err != nil {
 		return nil, fmt.Errorf("create the application's account and tables: %w", err)
 	}
 	cfg.Say("starting an agent beside each server")
