@@ -8,6 +8,8 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
+const separateUsers = "Give each set of privileges its own user, or drop the unused accounts."
+
 // mysqlRemedies replace the remedies that name what only MariaDB knows.
 var mysqlRemedies = map[finding.Kind]string{
 	finding.ReceivedUnreadable: "Look at SHOW REPLICA STATUS there. The server must be a supported MySQL.",
@@ -20,6 +22,9 @@ var mysqlRemedies = map[finding.Kind]string{
 	finding.ReplicaDelayed: "Run STOP REPLICA SQL_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0; START REPLICA SQL_THREAD there. " +
 		"To keep the delay, make it an observer.",
 	finding.StartUnsafe: "Put the named settings into my.cnf, and undo any SET PERSIST of them. The finding clears at the server's next start.",
+
+	finding.HostGrantsMerged: separateUsers,
+	finding.HostGrantsDiffer: separateUsers,
 }
 
 // mysqlStatements replace statements of the keepers' own remedies. A stranger's plugin may have either name.
