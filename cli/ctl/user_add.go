@@ -62,7 +62,7 @@ func (u *userEditor) add(ctx context.Context, c *conf.Config) (err error) {
 	case err != nil:
 		return err
 	case given != "" && password != "" && given != password:
-		return badInput("user %s has another password: `zeroctl user password %[1]s` changes it", u.name)
+		return badInput("user %s has another password: `zeroctl user password %[1]s` changes it, with --existing only in the proxies", u.name)
 	}
 	result := u.logIn(ctx, c, user, cmp.Or(password, given))
 	if origin == userAdopted && result.refused() {

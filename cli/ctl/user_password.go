@@ -88,7 +88,11 @@ func (u *userEditor) changePassword(ctx context.Context, c *conf.Config) error {
 	if final {
 		return u.show(result, fmt.Sprintf("User %s has only the new password.", u.name))
 	}
-	return u.show(result, fmt.Sprintf("The proxies accept both passwords. Give the applications the new one, and then run `zeroctl user password %s --finish`.", u.name))
+	finish := "zeroctl user password " + u.name + " --finish"
+	if u.existing {
+		finish += " --existing"
+	}
+	return u.show(result, fmt.Sprintf("The proxies accept both passwords. Give the applications the new one, and then run `%s`.", finish))
 }
 
 // nextPassword returns the password of the open change, or stores a new one. The reference is empty if nothing is to do.

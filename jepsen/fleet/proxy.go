@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -14,6 +15,8 @@ type ProxyConfig struct {
 	Process
 	// Cluster names the proxy's cluster. Empty: the proxy has no MySQL port.
 	Cluster string
+	// Keepers is --keepers. Empty: all keepers.
+	Keepers string
 	// Frames opens the port for services and tunnels.
 	Frames bool
 	// NotReady skips the wait for readiness, for a proxy without keepers or configuration.
@@ -45,7 +48,7 @@ func (f *Fleet) StartProxy(ctx context.Context, cfg ProxyConfig) (*Proxy, error)
 
 // NewProxy makes a zeroproxy that is started later.
 func (f *Fleet) NewProxy(ctx context.Context, cfg ProxyConfig) (_ *Proxy, err error) {
-	p, own, j := new(Proxy), []string{"--keepers", f.KeeperAddrs()}, &joiner{role: api.RoleProxy}
+	p, own, j := new(Proxy), []string{"--keepers", cmp.Or(cfg.Keepers, f.KeeperAddrs())}, &joiner{role: api.RoleProxy}
 	if cfg.Cluster != "" {
 		p.mysql, err = f.Listen(cfg.Host, ProxyPort)
 		own = append(own, "--cluster", cfg.Cluster, "--mysql", p.mysql)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -61,7 +62,9 @@ func (s *Store) put(ctx context.Context, row fsm.Secret, value string) error {
 	}
 	former := row.Sealed
 	row.Authority, row.Sealed = ca.Hash(), aead.Seal(nil, nil, []byte(value), label(&row))
-	return propose.Report(ctx, s.env, &fsm.PutSecret{Secret: row, Reseals: former})
+	header := fsm.Header{Time: s.env.Now().UnixNano()} // collect judges the age by this clock
+	_, err = feature.Refused(s.env.Store.Propose(ctx, header, &fsm.PutSecret{Secret: row, Reseals: former}))
+	return err
 }
 
 // reseal moves the secrets of a former CA to the one that signs, and counts them.

@@ -1,0 +1,102 @@
+package mysql_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+type dbaPermit struct{ err error }
+
+func (p dbaPermit) Await(context.Context) error { return p.err }
+func (p dbaPermit) Holds() error                { return p.err }
+
+func TestDBA(t *testing.T) { managesAccounts(t, testkit.MariaDB()) }
+
+func TestMySQLDBA(t *testing.T) {
+	testkit.NeedMySQL(t)
+	managesAccounts(t, testkit.MySQL())
+}
+
+func managesAccounts(t *testing.T, programs testkit.Programs) {
+	ctx, server := t.Context(), testkit.StartServer(t, testkit.ServerConfig{Programs: programs, Args: []string{"--log-bin=binlog"}})
+	ok := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	fails := func(err error, text string) {
+		t.Helper()
+		if err == nil || !strings.Contains(err.Error(), text) {
+			t.Errorf("%v, want %q", err, text)
+		}
+	}
+	dba := mysql.DBA{User: "root", Password: func() (string, error) { return "", nil }}
+	db, err := mysql.New(mysql.Config{Address: server.Addr(), Socket: server.Socket(), User: "agent", Password: dba.Password})
+	ok(err)
+	defer db.Close()
+	var permit dbaPermit
+	apply := func(action, user, database, password string) error {
+		_, err := dba.Apply(ctx, db, permit, api.AccountRequest{Action: action, User: user, Host: "%", Database: database, Password: password})
+		return err
+	}
+	as := func(user, password, statement string) error {
+		client, err := sql.Open("mysql", user+":"+password+"@tcp("+server.Addr()+")/")
+		ok(err)
+		defer client.Close()
+		_, err = client.ExecContext(ctx, statement)
+		return err
+	}
+	const first, second = `Hidden-1 it's \`, `Hidden-2 \' ü`
+
+	ok(server.Exec(ctx, "SET GLOBAL read_only = 0", "CREATE USER boss", "GRANT CREATE USER ON *.* TO boss", "SET GLOBAL read_only = 1"))
+	before, err := server.Position(ctx)
+	ok(err)
+	fails(apply(api.AccountCreate, "app", "my_shop", first), "read-only")
+	ok(server.Exec(ctx, "SET GLOBAL read_only = 0"))
+	permit.err = errors.New("no lease")
+	fails(apply(api.AccountCreate, "app", "my_shop", first), "no lease")
+	permit.err = nil
+	fails(apply(api.AccountCreate, "app", "MySQL", first), "belongs to the server")
+	fails(apply(api.AccountCreate, "o'brien", "shop", first), "quote")
+	fails(apply(api.AccountDrop, "agent", "", ""), "belongs to the server")
+	fails(apply(api.AccountPassword, "boss", "", first), "administrator")
+	fails(apply(api.AccountPassword, "app", "", first), "no account")
+	if after, err := server.Position(ctx); after != before {
+		t.Errorf("refused requests have written from %s to %s (%v)", before, after, err)
+	}
+
+	ok(apply(api.AccountCreate, "app", "my_shop", first))
+	ok(apply(api.AccountCreate, "app", "my_shop", second))
+	ok(as("app", first, "CREATE TABLE my_shop.t (id INT PRIMARY KEY)"))
+	fails(as("app", first, "CREATE DATABASE myxshop"), "denied")
+	ok(apply(api.AccountPassword, "app", "", second))
+	ok(as("app", second, "DO 1"))
+	ok(apply(api.AccountDrop, "app", "", ""))
+	ok(apply(api.AccountDrop, "app", "", ""))
+	fails(apply(api.AccountGrant, "app", "", ""), "no account")
+	if server.Flavor() == testkit.FlavorMariaDB { // which then takes no hash
+		ok(server.Exec(ctx, "INSTALL SONAME 'simple_password_check'"))
+		ok(apply(api.AccountCreate, "checked", "", first))
+		ok(as("checked", first, "DO 1"))
+	}
+
+	end, err := server.BinlogEnd(ctx)
+	ok(err)
+	events, err := server.Rows(ctx, "SHOW BINLOG EVENTS IN '"+end["File"]+"'")
+	ok(err)
+	logged := ""
+	for _, e := range events {
+		logged += e["Info"] + "\n"
+	}
+	if strings.Contains(logged, "Hidden") || !strings.Contains(logged, mysql.ChecksDatabase) {
+		t.Errorf("the binary log has a password, or lacks a grant:\n%s", logged)
+	}
+}
