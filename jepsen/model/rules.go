@@ -104,7 +104,7 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R15", Title: "Fence before the lease ends", Modelled: true,
-			Text:    "The agent makes its server read-only, or kills the server, before the lease ends. An agent that has just started spares a server that has opened no port yet, as in crash recovery, because that server starts read-only (R21).",
+			Text:    "The agent makes its server read-only, or kills the server, before the lease ends.",
 			Without: "The old primary still takes writes when the leader promotes the candidate.",
 		},
 		{
