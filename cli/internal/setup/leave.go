@@ -168,14 +168,21 @@ func (h *host) leaveSteps() (steps []step) {
 		}
 		return stop(ctx, api.RoleKeeper)
 	})
-	add(d.Fleet, "revocation", "Revoke this host's identities.", func(ctx context.Context) error {
-		if err := h.fleet.revoke(ctx, func(id api.Enrolment) bool { return ofHost(id, h.Name) }); !hasCode(err, api.Revoked) {
-			return err
-		}
-		return nil // the caller's own key was the last
-	})
+	add(d.Fleet, "revocation", "Revoke this host's identities.", h.revokeSelf)
 	add(true, "move files", "Move zero's settings and data directories to "+d.Attic+".", h.moveFiles)
 	return steps
+}
+
+// revokeSelf ends with the caller's own key. That closes the connection before the answer, so the keepers' refusal is the proof.
+func (h *host) revokeSelf(ctx context.Context) error {
+	return await(ctx, patience, func() error {
+		attempt, cancel := context.WithTimeout(ctx, newsTime)
+		defer cancel()
+		if err := h.fleet.revoke(attempt, func(id api.Enrolment) bool { return ofHost(id, h.Name) }); !hasCode(err, api.Revoked) {
+			return err
+		}
+		return nil
+	})
 }
 
 func releaseText(r dbserver.Release) string {
