@@ -172,6 +172,7 @@ func (a *app) rotateCA(ctx context.Context, dir string, patience time.Duration) 
 		if a.output == formatTable {
 			a.note("%s has the new CA's key. Keep it offline, in place of zerokeeper.join.", result.JoinFile)
 			a.note("Replace or delete zerokeeper.join on each keeper's host too: a keeper with an empty directory cannot join with the old one.")
+			a.note("Keep the old file offline as long as you keep earlier snapshots, because only it opens their secrets.")
 		}
 	}
 	signer := result.Authorities[len(result.Authorities)-1]
