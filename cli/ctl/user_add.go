@@ -27,7 +27,7 @@ each proxy. The keepers carry the password to the proxies, also to later ones.
 
 An account that exists is adopted: the command asks for its password, and changes neither
 that nor its rights on your data. A second run prints the same again.`,
-		Example: "  zeroctl user add app --database shop\n  zeroctl user add legacy --existing --password-ref '${file:/root/legacy.password}'",
+		Example: "  zeroctl user add app --database shop\n  zeroctl user add legacy --existing --password-ref '${file:/etc/zero/legacy.password}'",
 	})
 	cmd.Flags().StringVar(&u.database, "database", "", "database of the application; it is created with a new account")
 	cmd.Flags().StringVar(&u.host, "host", "%", "host of a new account, which must match the proxies' addresses")
