@@ -50,6 +50,15 @@ func (s *Server) RecoveryFile() string {
 	return s.Found.pick(filepath.Join(filepath.Dir(s.Process.OptionDir), "zero.cnf"), "")
 }
 
+// Files lists all that WriteReplication and WriteManaged may write.
+func (s *Server) Files() []string {
+	files := []string{s.ReplicationFile(), s.ManagedFile(), s.CAFile(), s.file(certificateFile), s.file(keyFile)}
+	if s.RecoveryFile() != "" {
+		files = append(files, s.RecoveryFile())
+	}
+	return files
+}
+
 // WriteReplication writes ReplicationFile. With a CA, the server also gets a certificate.
 func (s *Server) WriteReplication(ca *Authority) error {
 	lines := []string{"server_id = " + s.ServerID, "sync_binlog = 1", "innodb_flush_log_at_trx_commit = 1", "loose_binlog_format = ROW"}

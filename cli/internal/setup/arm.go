@@ -72,6 +72,10 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 	if len(v.Members) < fullQuorum {
 		h.result.note("The fleet has fewer than %d keepers, so the loss of one keeper's host can stop all writes.", fullQuorum)
 	}
+	joined := slices.DeleteFunc(slices.Clone(g.Datasources), func(m api.GroupMember) bool { return m.Role != roleReplica })
+	if now.Replicas > len(joined) {
+		h.result.note("Readers of the binary log that have not joined (%d) will follow no switch.", now.Replicas-len(joined))
+	}
 	if now.Events > 0 && !now.On("event_scheduler") {
 		h.result.note("The agent turns event_scheduler on, so the server's enabled events (%d) begin to run.", now.Events)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -144,6 +145,9 @@ func (h *host) carryOut(ctx context.Context, question string, steps []step) erro
 	} else if stored != nil && (stored.Begun != h.Begun || !slices.Equal(stored.Done, h.Done)) {
 		return refuse("another zeroctl has worked on this host since this plan was made: run the command again")
 	}
+	if err := h.sweep(); err != nil {
+		return err
+	}
 	for i, s := range steps {
 		steps[i].do = func(ctx context.Context) error {
 			h.Begun = s.name
@@ -158,6 +162,27 @@ func (h *host) carryOut(ctx context.Context, question string, steps []step) erro
 		}
 	}
 	return h.perform(ctx, steps)
+}
+
+// sweep removes the temporary files of an interrupted step, because one may hold a password or a key.
+func (r *record) sweep() error {
+	if r.Begun == "" || r.did(r.Begun) {
+		return nil
+	}
+	written := []string{identityFile, settingsFile("*"), joinFile("*"), agentPasswordFile, replicationPasswordFile}
+	if r.Begun == stepOptions || r.Begun == stepManage { // later the agent writes there too
+		written = append(written, r.Server.Files()...)
+	}
+	for _, file := range written {
+		remains, err := filepath.Glob(filepath.Join(filepath.Dir(file), "."+filepath.Base(file)+".[0-9]*"))
+		for _, path := range remains {
+			err = errors.Join(err, os.RemoveAll(path))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (h *host) title() string {

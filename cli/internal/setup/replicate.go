@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -23,17 +24,29 @@ func (h *host) replicate(ctx context.Context, address string, empty bool) error 
 			return err
 		}
 	}
-	return h.fleet.until(ctx, patience, func(v view) error {
-		g := v.group(h.Group)
-		switch m := serverOf(g, address); {
-		case address == g.Primary, m.Replica == api.ReplicaMember && g.Degraded == nil:
-			return nil
-		case m.Role == roleReplica && m.LagMS != nil && (m.Apart != "" || awaitsArming(g)):
-			return nil
-		default:
-			return fmt.Errorf("%s does not acknowledge the primary's writes yet (%s): see `zeroctl status`", address, cmp.Or(m.Alarm, "it may be catching up"))
+	return await(ctx, copyPatience, func() error { // a long copy leaves much to catch up
+		err := h.fleet.until(ctx, patience, func(v view) error { return follows(v.group(h.Group), address) })
+		if !errors.Is(err, errCatchingUp) {
+			return finalUnless(err)
 		}
+		h.Say("      %v", err)
+		return err
 	})
+}
+
+var errCatchingUp = errors.New("it is catching up")
+
+// follows says what a server still lacks as a replica.
+func follows(g api.Group, address string) error {
+	m := serverOf(g, address)
+	applies := m.Role == roleReplica && m.LagMS != nil
+	switch {
+	case address == g.Primary, m.Replica == api.ReplicaMember && g.Degraded == nil, applies && (m.Apart != "" || awaitsArming(g)):
+		return nil
+	case applies && *m.LagMS > newsTime.Milliseconds():
+		return fmt.Errorf("%s is %d s behind: %w", address, *m.LagMS/1000, errCatchingUp)
+	}
+	return fmt.Errorf("%s does not acknowledge the primary's writes (%s): see `zeroctl status`", address, cmp.Or(m.Alarm, "its agent has no alarm"))
 }
 
 // clone fills a server that does not replicate, or follows the clone of an interrupted run. It never forces, so the agent refuses a server with data.
