@@ -131,8 +131,9 @@ func (y *year) replaceHost() {
 	y.switchTo("db3")
 	y.green()
 	y.during("db3 dies and is replaced", cost{down: []string{"db3"}, errors: inDoubt, failovers: 1}, func() {
-		y.must(y.lab.Wipe(y.ctx, "db3"))
+		y.must(y.lab.CutPower("db3"))
 		y.writing("db3")
+		y.must(y.lab.Wipe(y.ctx, "db3"))
 		y.installPackages("db3")
 		y.follow("A replaced host")
 		if failover := y.switches()[0]; failover.AckPending != nil { // stands in for the hour of auto_ack_after
