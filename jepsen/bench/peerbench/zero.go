@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
@@ -19,9 +20,24 @@ func startZero(ctx context.Context, f *fleet.Fleet) (*system, error) {
 	}
 	return &system{
 		name: "zero", fleet: f, servers: st.Servers, proxy: st.Proxies[0].MySQL(), password: st.Password(), background: st.Supervise,
-		ready: func(ctx context.Context) error { return errors.Join(st.Healthy(ctx), f.AwaitDryRun(ctx, stage.Group)) },
+		ready: func(ctx context.Context) error {
+			return await(ctx, "zero is healthy, and could switch", func(ctx context.Context) error {
+				return errors.Join(st.Zeroctl(ctx, nil, "status"), st.Zeroctl(ctx, nil, "switchover", stage.Group, "--dry-run"))
+			})
+		},
 		move: func(ctx context.Context, from int) error {
 			_, err := f.Switch(ctx, stage.Group, (from+1)%len(st.Servers), "benchmark")
+			return err
+		},
+		beforeStop: func(ctx context.Context, i int) error {
+			bin, err := f.BinDir(ctx)
+			if err != nil {
+				return err
+			}
+			out, err := f.Run(ctx, filepath.Join(bin, "zeroagent"), "hand-over", "--data", filepath.Join(st.Agents[i].Dir(), "data"))
+			if err == nil && out.Code != 0 {
+				err = errors.New(out.Stderr)
+			}
 			return err
 		},
 		rejoin: func(ctx context.Context, i int) error {
