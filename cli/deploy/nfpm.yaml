@@ -44,4 +44,4 @@ contents:
   - {src: bin/package/_manual, dst: /usr/share/doc/zero, type: tree}
   - {src: bin/package/man/*, dst: /usr/share/man/man1/, file_info: *text}
   - {src: bin/package/doc/*, dst: /usr/share/doc/zero/, file_info: *text}
-  - {src: cli/deploy/debian/copyright, dst: /usr/share/doc/zero/copyright, file_info: *text}
+  - {src: cli/deploy/copyright, dst: /usr/share/doc/zero/copyright, file_info: *text}
