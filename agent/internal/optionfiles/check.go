@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,7 @@ type Check struct {
 	Alarms *health.Alarms
 	Log    hclog.Logger
 
+	builtIn builtIn
 	failing atomic.Bool // the last check had no result
 }
 
@@ -53,18 +55,23 @@ func (c *Check) look(ctx context.Context) (text string) {
 	}
 	bounded, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	options, err := nextStart(bounded, now.PID)
+	program, options, err := nextStart(bounded, now.PID)
 	if exit, ended := errors.AsType[*exec.ExitError](err); ended && exit.ExitCode() == 1 {
 		text = "my.cnf: the server would not start: " + err.Error()
-	} else if err != nil {
-		if ctx.Err() == nil && !c.failing.Swap(true) {
-			c.Log.Warn("the server's option files cannot be checked", "error", err)
-		}
-		return ""
-	} else if wrong := judge(options, now.State.Flavor); len(wrong) > 0 {
-		text = "my.cnf: at its next start, the server would " + strings.Join(wrong, ", and ")
+		c.Alarms.SetWarning(finding.OptionFilesUnsafe, text)
+		return text
 	}
-	c.failing.Store(false)
-	c.Alarms.SetWarning(finding.OptionFilesUnsafe, text)
+	if err == nil {
+		var known []string
+		known, err = c.builtIn.of(bounded, now.PID, program) // without them, the other checks still count
+		wrong := slices.Concat(misspelt(options, known, now.State.Flavor), judge(options, now.State.Flavor), unreachable(options, now.State.Address))
+		if len(wrong) > 0 {
+			text = "my.cnf: at its next start, the server would " + strings.Join(wrong, ", and ")
+		}
+		c.Alarms.SetWarning(finding.OptionFilesUnsafe, text)
+	}
+	if failed := err != nil; !c.failing.Swap(failed) && failed && ctx.Err() == nil {
+		c.Log.Warn("the server's option files cannot be checked", "error", err)
+	}
 	return text
 }

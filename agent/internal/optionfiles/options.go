@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,15 +16,17 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// nextStart returns the options that a server's process would get now: those of its files, then those of its command line.
-func nextStart(ctx context.Context, pid int) ([]string, error) {
+// nextStart returns a server's program, and the options that it would get now: those of its files, then those of its command line.
+func nextStart(ctx context.Context, pid int) (path string, options []string, err error) {
 	proc := "/proc/" + strconv.Itoa(pid)
 	path, err1 := os.Readlink(proc + "/exe")
 	line, err2 := os.ReadFile(proc + "/cmdline")
 	if err := cmp.Or(err1, err2); err != nil {
-		return nil, fmt.Errorf("find the server's process: %w", err)
+		return "", nil, fmt.Errorf("find the server's process: %w", err)
 	}
-	return printDefaults(ctx, strings.TrimSuffix(path, " (deleted)"), strings.Split(string(line), "\x00")[1:]) // an upgrade replaces the program
+	path = strings.TrimSuffix(path, " (deleted)") // an upgrade replaces the program
+	options, err = printDefaults(ctx, path, strings.Split(string(line), "\x00")[1:])
+	return path, options, err
 }
 
 func printDefaults(ctx context.Context, path string, args []string) ([]string, error) {
@@ -40,25 +43,31 @@ func printDefaults(ctx context.Context, path string, args []string) ([]string, e
 			files = append(files, arg)
 		}
 	}
+	out, err := run(ctx, path, append(files, "--print-defaults")...)
+	return append(strings.Fields(out), args...), err
+}
+
+// run returns what the server's program prints.
+func run(ctx context.Context, path string, args ...string) (string, error) {
 	program, err := os.Open(path)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer program.Close()
 	info, err := program.Stat()
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	// The agent may be root, so it runs no file that the server's user could have written.
 	if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != 0 && owner != os.Geteuid() || info.Mode()&0o002 != 0 {
-		return nil, fmt.Errorf("another user can change %s, so the agent does not run it", path)
+		return "", fmt.Errorf("another user can change %s, so the agent does not run it", path)
 	}
 	var out strings.Builder // may hold a password
 	err = child.Command{
 		Name: filepath.Base(path), Path: "/proc/self/fd/3", Files: []*os.File{program}, Alias: path,
-		Args: append(files, "--print-defaults"), Stdout: &out, Log: &child.Log{},
+		Args: args, Stdout: &out, Log: &child.Log{},
 	}.Run(ctx)
-	return append(strings.Fields(out.String()), args...), err
+	return out.String(), err
 }
 
 // judge says what a server with these options would do wrong at its start.
@@ -77,6 +86,24 @@ func judge(options []string, flavor mysql.Flavor) (wrong []string) {
 		wrong = append(wrong, "acknowledge before the keepers know (set "+name+"=OFF)")
 	}
 	return wrong
+}
+
+// unreachable says why a server with these options would not listen at its address in the host group.
+func unreachable(options []string, address string) []string {
+	if isOn(options, "skip_networking") {
+		return []string{"take no TCP connections (remove skip_networking)"}
+	}
+	var bound string
+	for _, option := range options {
+		if name, value, _ := strings.Cut(option, "="); strings.ReplaceAll(name, "_", "-") == "--bind-address" {
+			bound = value
+		}
+	}
+	loopback := func(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+	if host, _, err := net.SplitHostPort(address); err == nil && loopback(bound) && !loopback(host) {
+		return []string{"listen only on " + bound + ", where no proxy or replica reaches it (correct bind_address)"}
+	}
+	return nil
 }
 
 // isOn returns the last value of a boolean option, which is off by default.

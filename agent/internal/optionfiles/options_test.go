@@ -28,3 +28,17 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreachable(t *testing.T) {
+	for options, want := range map[string]int{
+		"": 0, "--bind-address=127.0.0.1 --bind_address=0.0.0.0": 0, "--bind-address=127.0.0.1,10.0.0.21": 0, "--skip-networking=0": 0,
+		"--bind_address=0.0.0.0 --bind-address=127.0.0.1": 1, "--skip-networking": 1,
+	} {
+		if got := unreachable(strings.Fields(options), "10.0.0.21:3306"); len(got) != want {
+			t.Errorf("%s: %q", options, got)
+		}
+	}
+	if got := unreachable([]string{"--bind-address=127.0.0.1"}, "127.0.0.1:3306"); got != nil {
+		t.Errorf("a group on loopback: %q", got)
+	}
+}
