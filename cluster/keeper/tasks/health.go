@@ -40,6 +40,12 @@ func (v view) findings() (list []api.Finding) {
 			add(finding.RebuildRunning.About(address, "server %s of host group %s is being rebuilt%s: `zeroctl clone status %s` shows the progress",
 				address, name, writes, address))
 		}
+		if clones := v.history(address, fsm.TaskClone); len(clones) > 0 && clones[0].Auto && clones[0].Outcome.State == fsm.TaskDone {
+			if ended := time.Unix(0, clones[0].Ended); v.now.Sub(ended) < rebuiltLately {
+				add(finding.RebuildDone.About(address, "auto_clone has replaced the data of server %s of host group %s at %s, so writes that only this server had are in no database now",
+					address, name, ended.UTC().Format(time.RFC3339)))
+			}
+		}
 	}
 	for _, address := range v.broken() {
 		add(finding.RebuildNeeded.About(address, "server %s of host group %s needs a rebuild: %s", address, name, v.advice(address)).
@@ -58,6 +64,9 @@ func (v view) findings() (list []api.Finding) {
 	}
 	return list
 }
+
+// rebuiltLately is how long an automatic rebuild is noted. It outlasts a weekend.
+const rebuiltLately = 4 * 24 * time.Hour
 
 // missed is how long a group that has ended its backups on all agents is reminded of them.
 const missed = 7 * 24 * time.Hour

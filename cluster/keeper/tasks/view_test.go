@@ -290,3 +290,17 @@ func TestFilteredLogOfThePrimaryIsAFinding(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAutomaticRebuildLeavesANote(t *testing.T) {
+	v := night(had("b", fsm.TaskClone, fsm.TaskDone, 0))
+	clone := v.history("b", fsm.TaskClone)[0]
+	for _, c := range []struct {
+		auto, noted bool
+		age         time.Duration
+	}{{true, true, time.Hour}, {false, false, time.Hour}, {true, false, rebuiltLately}} {
+		clone.Auto, clone.Ended = c.auto, v.now.Add(-c.age).UnixNano()
+		if got := fmt.Sprint(v.findings()); strings.Contains(got, "rebuild-done") != c.noted {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
