@@ -175,7 +175,8 @@ func keeperFindings(members []member) []api.Finding {
 		case !m.Reachable:
 			out = append(out, finding.KeeperNoMember.About(m.Endpoint, "--keepers names %s, which is not reachable: %s", m.Endpoint, m.Error))
 		case !m.Known && m.Status.ClusterID != "":
-			out = append(out, finding.KeeperNoMember.About(m.Endpoint, "--keepers names %s, which is no member of this group", m.Endpoint))
+			out = append(out, finding.KeeperNoMember.About(m.Endpoint, "--keepers names %s, which is no member of this group", m.Endpoint).
+				Advise("If its host was replaced, run `zeroctl leave --local` there. Otherwise stop that keeper, or correct --keepers."))
 		case m.left(group):
 			out = append(out, finding.KeepersSplit.About(name,
 				"keeper %s (%s) is a member here, but belongs to cluster %s: it was recovered alone, or its address is another's",

@@ -140,9 +140,12 @@ func statusWithout(members []member, problem, noRoute error) *statusAnswer {
 		m.Known = true
 		asked = append(asked, m)
 	}
-	own := keeperFindings(asked)
+	own, first := keeperFindings(asked), kind.About(finding.Cluster, "%s", problem)
+	if slices.ContainsFunc(members, func(m member) bool { return m.refusal != nil && codeOf(m.refusal) == api.Revoked }) {
+		first = first.Advise("A keeper knows this identity as revoked, so ask from another host. If this host was replaced, run `zeroctl leave --local`.")
+	}
 	return &statusAnswer{
 		Keepers: members, problem: problem, Trouble: append([]string{problem.Error()}, finding.Lines(own)...),
-		Findings: append([]api.Finding{kind.About(finding.Cluster, "%s", problem)}, own...),
+		Findings: append([]api.Finding{first}, own...),
 	}
 }

@@ -70,6 +70,9 @@ func (u *userEditor) add(ctx context.Context, c *conf.Config) (err error) {
 		_, err := u.apply(ctx, "user add "+u.name+" is undone", confedit.RemoveUser(u.name))
 		return errors.Join(badInput("user %s was not added; check its password, its database, and that its host matches the proxies: %v", u.name, result.err), err)
 	}
+	if origin == userKnown && u.database != "" && result.refused() {
+		result.err = fmt.Errorf("%w; user add changes no existing account, so run CREATE DATABASE and GRANT for %s on the primary", result.err, u.database)
+	}
 	if password != "" {
 		if err := u.forgetUnfinished(ctx); err != nil {
 			return err

@@ -32,7 +32,8 @@ func (o *options) guardCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return errors.Join(guard.Watch(cmd.Context(), db, log), db.Close())
+			defer db.Close() // it fails only if the server has ended, as at each shutdown of the host
+			return guard.Watch(cmd.Context(), db, log)
 		},
 	}
 }

@@ -149,6 +149,9 @@ func (h *host) surveyJoin(ctx context.Context, address string, token *trust.Join
 	if err := h.surveyServer(ctx); err != nil {
 		return err
 	}
+	if g.Name == "" && len(offer.Groups) > 0 {
+		h.result.note("Host group %s is new, so this server gets none of the fleet's data. For a replica, give an existing group, as in --group %s.", h.Group, offer.Groups[0].Name)
+	}
 	if g.Name == "" || h.Restored {
 		return h.asPrimary()
 	}

@@ -88,6 +88,7 @@ func (y *year) install() {
 		y.Errorf("the installation took %v, want at most %v", took, installWithin)
 	}
 	y.on("db3", `zeroctl trust status -o json | grep '"mode": "closed"'`)
+	y.on("db1", "{ zeroctl leave --local --dry-run 2>&1 || true; } | grep 'is the writable primary'")
 	y.on("db3", "systemctl is-active zeroctl-renew.timer; systemctl start zeroctl-renew.service")
 }
 
