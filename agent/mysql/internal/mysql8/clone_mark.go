@@ -120,7 +120,7 @@ func (s *Server) ContinueAt(ctx context.Context, position, _ string) error {
 		return err
 	}
 	defer c.Close()
-	if err := c.Exec(ctx, "make the copy read-only", "SET GLOBAL super_read_only=1"); err != nil {
+	if err := c.Exec(ctx, "make the copy read-only", fenceStatement); err != nil {
 		return err
 	}
 	for _, statement := range []string{"STOP REPLICA", "RESET REPLICA ALL"} {

@@ -15,6 +15,10 @@ import (
 // cancelEvery separates two tries to cancel a statement, of which the first may have come too early.
 const cancelEvery = 20 * time.Millisecond
 
+// fenceStatement sets super_read_only, because CONNECTION_ADMIN writes under read_only alone (L6). That normally sets read_only too.
+// But a persisted read_only=0 starts a server writable with super_read_only on, and setting that again changes nothing.
+const fenceStatement = "SET GLOBAL super_read_only=1, GLOBAL read_only=1"
+
 // fenced needs both variables. While a fence still waits for a writer, super_read_only reads 1 and read_only 0 (L7).
 func fenced(v core.Record) bool { return v.On("read_only") && v.On("super_read_only") }
 

@@ -54,3 +54,18 @@ func TestMySQLSiteSettings(t *testing.T) {
 			}
 		})
 }
+
+func TestMySQLFenceDespitePersistedReadOnly(t *testing.T) {
+	_, b, _ := servers(t)
+	b.exec("SET PERSIST_ONLY read_only=0")
+	b.proc.Kill()
+	succeed(t, b.proc.Start(t.Context()))
+	b.exec("RESET PERSIST")
+	if b.state().ReadOnly {
+		t.Fatal("the server has started read-only, so the test proves nothing")
+	}
+	b.do(b.SetReadOnly(t.Context()))
+	if !b.state().ReadOnly {
+		t.Error("the server is not fenced")
+	}
+}

@@ -20,7 +20,7 @@ const (
 )
 
 var statements = core.Statements{
-	Fence:         "SET GLOBAL super_read_only=1", // CONNECTION_ADMIN writes under read_only alone (L6)
+	Fence:         fenceStatement,
 	StartReceiver: startReceiver,
 	StartApplier:  startApplier,
 	ResetSource:   "RESET REPLICA ALL",
