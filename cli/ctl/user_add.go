@@ -80,7 +80,7 @@ func (u *userEditor) add(ctx context.Context, c *conf.Config) (err error) {
 	}
 	if origin != userCreated && password != "" && !user.Mapped && result.err == nil {
 		if _, err := u.change(ctx, api.AccountRequest{Action: api.AccountGrant}); err != nil {
-			u.a.warn("the account may lack EXECUTE on zero_checks, with which proxies check its sessions: run this command again when the primary's agent can grant it (%v)", err)
+			u.a.warn("the account may lack EXECUTE on zero_checks, with which proxies check its sessions: `zeroctl setup --arm` grants it, or this command when the primary has its agent (%v)", err)
 		}
 	}
 	if given == "" {

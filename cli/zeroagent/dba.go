@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"io/fs"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/daemon"
@@ -25,7 +26,11 @@ func (o *options) validateDBA() error {
 	if o.dba.user == "" && o.dba.password.Given() {
 		return errors.New("--dba-password-ref needs --dba-user")
 	}
-	return o.readable("--dba-password-ref", &o.dba.password)
+	err := o.readable("--dba-password-ref", &o.dba.password)
+	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable { // only zeroctl user needs the file, and reports it; writes need the agent
+		return nil
+	}
+	return err
 }
 
 func (o *options) dbaAccount() mysql.DBA {

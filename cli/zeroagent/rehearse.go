@@ -16,7 +16,7 @@ func (h *host) rehearse(o *options, recipient *clone.Recipient) {
 	more := agent.Rehearsed{Secrets: map[string]func() (string, error){"--replication-password-ref": o.secret(o.replPass)}}
 	for flag, secret := range map[string]*daemon.Secret{
 		"--peer-token-ref": &o.peerToken, "--lend-token-ref": &o.lendToken, "--clone-token-ref": &o.clone.token,
-		"--clone-external-secret-ref": &o.clone.secret, "--clone-init-password-ref": &o.clone.initPassword,
+		"--clone-external-secret-ref": &o.clone.secret, "--clone-init-password-ref": &o.clone.initPassword, "--grpc-token-ref": &o.grpc.token,
 	} {
 		if secret.Given() {
 			more.Secrets[flag] = o.token(secret)

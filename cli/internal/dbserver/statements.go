@@ -75,6 +75,12 @@ func (a Admin) PreparePrimary(ctx context.Context) error {
 	return a.Exec(ctx, statements...)
 }
 
+// ForgetReadOnly removes MySQL's persisted read_only values, which would override zero's option file and start the server writable.
+// Other failover tools leave them behind.
+func (a Admin) ForgetReadOnly(ctx context.Context) error {
+	return a.Exec(ctx, "RESET PERSIST IF EXISTS read_only", "RESET PERSIST IF EXISTS super_read_only")
+}
+
 // Release is what Admin.Release does beside dropping zero's accounts.
 type Release struct {
 	Managed  bool // semi-sync has zero's endless timeout, and is turned off

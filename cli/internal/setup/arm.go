@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 )
 
 const stepManage = "read-only start"
@@ -84,7 +85,7 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 			if err := h.preparePrimary(ctx); err != nil { // it may have restarted since setup
 				return err
 			}
-			return h.Server.WriteManaged()
+			return h.writeManaged(ctx)
 		}},
 		h.agentStep(),
 	}
@@ -98,12 +99,35 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 		}
 		steps = append(steps, step{"replica " + m.Address, text, func(ctx context.Context) error { return h.replicate(ctx, m.Address, empty) }})
 	}
+	steps = append(steps, step{"grants", "Grant the group's users EXECUTE on zero_checks, with which the proxies check their sessions.", h.grantChecks})
 	return append(steps, step{stepFailover, "Turn auto_failover and auto_clone on.", func(ctx context.Context) error {
 		if err := h.noErrantReplica(ctx); err != nil {
 			return err
 		}
 		return h.fleet.edit(ctx, h.Cluster, "", "the applications of "+h.Group+" use the proxies", automation(h.Group, true)...)
 	}}), nil
+}
+
+// grantChecks completes the users that were added while the primary had no agent. A refused grant does not delay the failover's arming.
+func (h *host) grantChecks(ctx context.Context) error {
+	var live api.ConfigShowAnswer
+	if err := h.fleet.read(ctx, api.ConfigShow, api.ConfigShowRequest{Cluster: h.Cluster}, &live); err != nil {
+		return err
+	}
+	c, err := conf.Parse([]byte(live.Content), conf.Options{})
+	if err != nil {
+		return err
+	}
+	for _, user := range c.Users {
+		if user.HostGroup != h.Group || user.Mapped {
+			continue
+		}
+		request := api.AccountRequest{Action: api.AccountGrant, HostGroup: h.Group, User: user.Name}
+		if err := h.fleet.write(ctx, api.AccountChange, request, new(api.AccountAnswer)); err != nil {
+			h.result.next("User %s did not get the grant (%v): repeat `zeroctl user add %[1]s --existing`.", user.Name, err)
+		}
+	}
+	return nil
 }
 
 // noErrantReplica keeps auto_clone from overwriting what was written to a replica before zero guarded it.

@@ -97,7 +97,19 @@ func (h *host) writeOptions(ctx context.Context) error {
 	if err := s.WriteReplication(ca); err != nil || h.Origin == adoptedPrimary {
 		return err
 	}
-	return s.WriteManaged()
+	return h.writeManaged(ctx)
+}
+
+// writeManaged makes the server start read-only from now on.
+func (h *host) writeManaged(ctx context.Context) error {
+	if err := h.Server.WriteManaged(); err != nil || h.Server.Found.Flavor() != api.FlavorMySQL {
+		return err
+	}
+	admin, _, err := h.running(ctx)
+	if err != nil {
+		return err
+	}
+	return admin.ForgetReadOnly(ctx)
 }
 
 // running waits until the server answers, because an interrupted run may have left it starting.

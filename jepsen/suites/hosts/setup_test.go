@@ -26,6 +26,7 @@ func adoption(t *testing.T, mysql bool) {
 	i := newInstaller(t, mysql, threeServers...)
 	if mysql {
 		i.follow("start/install-mysql.md", "New database servers")
+		i.sql("db1", "SET PERSIST read_only = 0")
 	} else {
 		i.follow("start/install-by-hand.md", "New database servers")
 		for _, host := range []string{"db2", "db3"} {
@@ -57,7 +58,11 @@ func adoption(t *testing.T, mysql bool) {
 	i.changesNothing("db1", "zeroctl setup --arm --yes", 0, "Nothing to do")
 	i.changesNothing("db1", "zeroctl leave --yes", 3, "zeroctl switchover orders")
 	i.changesNothing("db1", "zeroctl invite --replace db3 --yes", 3, "still runs")
+	if grants := i.sql("db1", "SHOW GRANTS FOR app@'10.0.0.%'"); !strings.Contains(grants, `_checks`) {
+		t.Errorf("the adopted user has %s", grants)
+	}
 	if mysql {
+		i.answers("db1", "SELECT COUNT(*) FROM performance_schema.persisted_variables", "0")
 		i.replicatesOverTLS(false, threeServers...)
 	}
 	i.whole(threeServers...)
