@@ -15,7 +15,7 @@ import (
 type comparison struct {
 	Server string                  `json:"server"`
 	Peer   string                  `json:"peer"`
-	Rates  [][2]rate               `json:"rates"`
+	Rates  [][3]rate               `json:"rates"` // the third is of zero's servers behind HAProxy
 	Events map[string][][2]outcome `json:"events"`
 }
 
@@ -59,16 +59,22 @@ func with(ctx context.Context, options fleet.Options, start func(context.Context
 }
 
 func (p plan) measure(ctx context.Context, systems [2]*system, c *comparison) (err error) {
-	c.Peer, c.Rates, c.Events = systems[1].name, make([][2]rate, p.rounds), map[string][][2]outcome{}
+	c.Peer, c.Rates, c.Events = systems[1].name, make([][3]rate, p.rounds), map[string][][2]outcome{}
 	if c.Server, err = systems[0].servers[0].Version(ctx); err != nil {
 		return err
 	}
+	plain, err := systems[0].behindHAProxy(ctx)
+	if err != nil {
+		return err
+	}
+	routes := append(systems[:], plain)
 	for round := range p.rounds {
-		for _, i := range []int{round % 2, 1 - round%2} { // neither is always first
-			if c.Rates[round][i], err = systems[i].rate(ctx, p.duration); err != nil {
-				return fmt.Errorf("%s: %w", systems[i].name, err)
+		for turn := range routes {
+			i := (round + turn) % len(routes) // none is always first
+			if c.Rates[round][i], err = routes[i].rate(ctx, p.duration); err != nil {
+				return fmt.Errorf("%s: %w", routes[i].name, err)
 			}
-			fmt.Printf("round %d, %s: %.0f transactions a second\n", round+1, systems[i].name, c.Rates[round][i].Committed)
+			fmt.Printf("round %d, %s: %.0f transactions a second\n", round+1, routes[i].name, c.Rates[round][i].Committed)
 		}
 	}
 	for range p.events {
@@ -90,12 +96,13 @@ func (p plan) measure(ctx context.Context, systems [2]*system, c *comparison) (e
 func (c comparison) print(w io.Writer) {
 	fmt.Fprintf(w, "\n%-46s %18s %18s\n", c.Server, "zero", c.Peer)
 	rates := func(name string, figure func(rate) float64) {
-		of := func(i int) float64 { return gauge.Median(c.Rates, func(r [2]rate) float64 { return figure(r[i]) }) }
-		fmt.Fprintf(w, "%-46s %18.0f %18.0f   ratio %.2f\n", name, of(0), of(1), gauge.Median(c.Rates, func(r [2]rate) float64 { return figure(r[0]) / figure(r[1]) }))
+		of := func(i int) float64 { return gauge.Median(c.Rates, func(r [3]rate) float64 { return figure(r[i]) }) }
+		fmt.Fprintf(w, "%-46s %18.0f %18.0f   ratio %.2f\n", name, of(0), of(1), gauge.Median(c.Rates, func(r [3]rate) float64 { return figure(r[0]) / figure(r[1]) }))
 	}
 	if len(c.Rates) > 0 {
 		rates("oltp_write_only, 16 threads, a second", func(r rate) float64 { return r.Committed })
 		rates("  counted until all servers have applied", func(r rate) float64 { return r.Applied })
+		fmt.Fprintf(w, "  with HAProxy in place of zeroproxy: ratio %.2f\n", gauge.Median(c.Rates, func(r [3]rate) float64 { return r[2].Committed / r[1].Committed }))
 	}
 	for _, e := range events {
 		played := c.Events[e.name]

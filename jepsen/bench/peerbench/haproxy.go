@@ -105,3 +105,16 @@ func (h *haproxy) set(server int, to string) error {
 	}
 	return err
 }
+
+// behindHAProxy returns the system with a plain TCP relay to its first server. That shows what the replication alone allows.
+func (s system) behindHAProxy(ctx context.Context) (*system, error) {
+	ports, err := s.fleet.FreePorts(1)
+	if err != nil {
+		return nil, err
+	}
+	s.name, s.proxy = s.name+"'s servers behind HAProxy", fleet.Host{}.Addr(ports[0])
+	conf := fmt.Sprintf("global\n maxconn 200\nlisten db\n bind %s\n mode tcp\n timeout connect 1s\n timeout client 1h\n timeout server 1h\n server db %s\n",
+		s.proxy, s.servers[0].Addr())
+	_, err = gauge.StartPeer(ctx, s.fleet, "haproxy", s.proxy, conf, "haproxy", "-db", "-f")
+	return &s, err
+}

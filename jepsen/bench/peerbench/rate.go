@@ -21,7 +21,7 @@ type rate struct {
 
 // prepare makes the tables and warms the servers.
 func (s *system) prepare(ctx context.Context) error {
-	if err := errors.Join(s.ready(ctx), s.servers[0].Exec(ctx, "CREATE TABLE "+marksTable+" (id INT PRIMARY KEY)"), s.caughtUp(ctx)); err != nil {
+	if err := errors.Join(s.ready(ctx), s.servers[0].Exec(ctx, "CREATE TABLE "+marksTable+" (id BIGINT PRIMARY KEY)"), s.caughtUp(ctx)); err != nil {
 		return err
 	}
 	db, err := s.open()

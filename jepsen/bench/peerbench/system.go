@@ -26,7 +26,6 @@ type system struct {
 	rejoin     func(ctx context.Context, server int) error // starts a server that was lost
 	background func(ctx context.Context) error             // runs until ctx ends
 
-	marks     int   // rows that caughtUp has written
 	lastWrite int64 // of the previous event's load
 }
 
@@ -90,11 +89,11 @@ func (s *system) caughtUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.marks++
-	if err := s.servers[primary].Exec(ctx, fmt.Sprintf("INSERT INTO %s VALUES (%d)", marksTable, s.marks)); err != nil {
+	mark := time.Now().UnixNano()
+	if err := s.servers[primary].Exec(ctx, fmt.Sprintf("INSERT INTO %s VALUES (%d)", marksTable, mark)); err != nil {
 		return err
 	}
-	return s.awaitAll(ctx, fmt.Sprintf("SELECT COUNT(*) FROM %s WHERE id = %d", marksTable, s.marks))
+	return s.awaitAll(ctx, fmt.Sprintf("SELECT COUNT(*) FROM %s WHERE id = %d", marksTable, mark))
 }
 
 // awaitAll waits until a query returns 1 on every server.

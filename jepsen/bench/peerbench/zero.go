@@ -12,7 +12,7 @@ import (
 
 func startZero(ctx context.Context, f *fleet.Fleet) (*system, error) {
 	st, err := stage.Set(ctx, f, stage.Config{
-		Proxies: 1, Clones: true, Failsafe: true, Lease: 2 * time.Second, ServerArgs: serverArgs(f.Flavor()), ProxyArgs: []string{"--pprof"},
+		Proxies: 1, Clones: true, Failsafe: true, Lease: 2 * time.Second, ServerArgs: serverArgs(f.Flavor()),
 		Switch: []string{"auto_failover: true", "auto_clone: true", "auto_ack_after: 0s", "hung_after: 5s"},
 	})
 	if err != nil {
