@@ -213,7 +213,7 @@ func (f *fleet) edit(ctx context.Context, cluster, first, comment string, edits 
 			refusal := find(pushed.Proxies, func(p api.ProxyAck) bool { return p.Error != "" })
 			err = fmt.Errorf("proxy %s refused the configuration, which was rolled back: %s", refusal.ID, refusal.Error)
 		}
-		return finalUnless(err, api.Conflict)
+		return finalUnless(err, api.StaleGeneration)
 	})
 }
 
