@@ -12,9 +12,8 @@ const (
 
 // InviteRequest is the body of HostInvite.
 type InviteRequest struct {
-	Hosts   int    `json:"hosts,omitempty"`   // how many may join; 0: one
-	ValidMs int64  `json:"validMs,omitempty"` // 0: 24 hours
-	Replace string `json:"replace,omitempty"` // the only name that the token serves; its use revokes that operator's other keys
+	Hosts   int   `json:"hosts,omitempty"`   // how many may join; 0: one
+	ValidMs int64 `json:"validMs,omitempty"` // 0: 24 hours
 }
 
 // HostJoinRequest is the body of HostJoin.

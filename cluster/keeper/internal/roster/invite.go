@@ -29,11 +29,6 @@ func (r *Registrar) invite(ctx context.Context, c *rpc.Request[api.InviteRequest
 		return api.TokenAnswer{}, api.Errorf(api.BadRequest, "a token admits 1 to %d hosts", maxInvited)
 	case req.ValidMs < 0 || req.ValidMs > longestTokenLife.Milliseconds():
 		return api.TokenAnswer{}, api.Errorf(api.BadRequest, "a join token is valid for at most 30 days")
-	case req.Replace != "":
-		if err := checkName(req.Replace); err != nil {
-			return api.TokenAnswer{}, err
-		}
-		req.Hosts = 1
 	}
 	_, ca, err := r.signer(ctx)
 	if err != nil {
@@ -42,7 +37,7 @@ func (r *Registrar) invite(ctx context.Context, c *rpc.Request[api.InviteRequest
 	join := trust.NewToken(ca.Hash(), api.RoleOperator)
 	expires := r.env.Now().Add(cmp.Or(time.Duration(req.ValidMs)*time.Millisecond, defaultTokenLife))
 	err = r.propose(ctx, &fsm.InviteHosts{Token: fsm.JoinToken{
-		Digest: join.Digest(), Role: api.RoleOperator, Name: req.Replace, Replace: req.Replace != "",
+		Digest: join.Digest(), Role: api.RoleOperator,
 		Hosts: uint32(max(req.Hosts, 1)), Expires: expires.UnixNano(), By: c.Caller.Identity.Name,
 	}})
 	if err != nil {
