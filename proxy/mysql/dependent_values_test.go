@@ -18,7 +18,7 @@ func TestDependentValues(t *testing.T) {
 		t.Cleanup(func() { s.exec(t, "DROP DATABASE latin") })
 	}
 	const look = `SELECT CONCAT_WS('|',@@optimizer_switch,@@optimizer_trace,@@collation_connection,@@collation_database,@@sql_mode,
-		ISNULL(@a),HEX(@a),COLLATION(@a),COLLATION(@b))`
+		ISNULL(@a),HEX(@a),COLLATION(@a),COLLATION(@b),COLLATION(CONCAT(@a,'z')))`
 	cases := []string{
 		"SET optimizer_switch='index_merge=off' / SET optimizer_switch='semijoin=off' / SET optimizer_switch='derived_merge=off'",
 		"SET optimizer_switch='index_merge=off'; SET optimizer_switch='semijoin=off'",
@@ -30,7 +30,13 @@ func TestDependentValues(t *testing.T) {
 		"SET collation_database=latin1_bin / USE latin",
 	}
 	if onMySQL(t) {
-		cases = append(cases, "SET optimizer_trace='one_line=on' / SET optimizer_trace='enabled=off'")
+		cases = append(cases, "SET optimizer_trace='one_line=on' / SET optimizer_trace='enabled=off'",
+			"SET NAMES latin1 / SET @a=1 / SET NAMES utf8mb4",
+			"SET NAMES latin1 / SET @a=1.5+1; SET NAMES utf8mb4",
+			"SET NAMES latin1 / SET @a=1 / SET NAMES utf8mb4 / SET @a=NULL",
+			"SET NAMES latin1, @a=-1e3",
+			"SET NAMES binary / SET @a=1+1 / SET NAMES utf8mb4",
+			"USE latin / SET CHARACTER SET utf8mb4 / SET @a=1 / USE shop")
 	} else {
 		cases = append(cases, "SET sql_mode='EMPTY_STRING_IS_NULL' / SET @a='' / SET sql_mode=DEFAULT",
 			"SET sql_mode='EMPTY_STRING_IS_NULL', @a=''", "SET old_mode='' / SET NAMES utf8 / SET old_mode=DEFAULT")

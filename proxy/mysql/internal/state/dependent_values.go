@@ -22,6 +22,41 @@ func needsItsScope(key, text string) bool {
 		(strings.Contains(text, "`='") || strings.ContainsFunc(key, func(r rune) bool { return r >= utf8.RuneSelf }))
 }
 
+// assignsNumber reports whether a statement may give a user variable a number. On MySQL the variable remembers the
+// collation_connection of that moment, and has that collation whenever it becomes a string.
+func assignsNumber(key, text string) bool {
+	if !strings.HasPrefix(key, "@") {
+		return false
+	}
+	_, value, _ := strings.Cut(text, "`=")
+	return strings.IndexAny(value, "+-.0123456789") == 0 || strings.HasPrefix(value, "CAST(") ||
+		strings.EqualFold(value, "TRUE") || strings.EqualFold(value, "FALSE")
+}
+
+// doubtCollation has Verify ask for a recorded number whose scope may give it the wrong collation. An unread variable would
+// close the session at a failover, which a collation is not worth.
+func (s *State) doubtCollation(key string) {
+	if r, ok := s.records[key]; ok {
+		r.doubted, s.unverified = true, true
+		s.records[key] = r
+	}
+}
+
+// statements returns what a replay runs for the record. For a number with a collation, the variable itself holds the
+// connection's collation meanwhile: SET computes all its values before it assigns one.
+func (r record) statements(key string) []string {
+	if r.collation == "" {
+		return []string{r.text}
+	}
+	name := userVariable(key)
+	there := "SET " + name + "=@@collation_connection,collation_connection=" + sqltext.QuoteName(r.collation)
+	back := ",collation_connection=" + name
+	if strings.Contains(r.text, "=CAST(NULL ") { // a NULL keeps the collation of the value before it
+		return []string{there, "SET " + name + "=0" + back, r.text}
+	}
+	return []string{there, r.text + back}
+}
+
 // assignsNull reports whether a statement sets a user variable to a bare NULL. The variable keeps its earlier type and collation.
 func assignsNull(key, text string) bool {
 	return strings.HasPrefix(key, "@") && strings.EqualFold(text, "SET "+userVariable(key)+"=NULL")

@@ -17,6 +17,9 @@ type record struct {
 	text  string
 	seq   uint64
 	scope prepared.Scope // of a PREPARE, or of an assignment that needs it
+
+	collation string // of a number that was read from MySQL; see assignsNumber
+	doubted   bool   // see doubtCollation
 }
 
 // size is what a record counts against the limit.
@@ -42,7 +45,7 @@ func (s *State) keep(key, text string) {
 	r := record{text: text, seq: s.seq + 1}
 	if strings.HasPrefix(key, "prepare ") {
 		r.scope = s.Scope()
-	} else if key == useKey || needsItsScope(key, text) {
+	} else if key == useKey || needsItsScope(key, text) || assignsNumber(key, text) {
 		r.scope.Settings = s.Scope().Settings
 	}
 	if s.bytes+r.size(key) > s.cfg.MaxBytes {
@@ -107,6 +110,9 @@ func (rec Recorder) applyEffects(x *Statement, effects []sqltext.Effect) {
 			continue
 		}
 		s.apply(e)
+		if rec.conn.MySQL8 && e.Kind == sqltext.EffSet && assignsNumber(e.Key, e.Text) && rec.parsedInOtherScope(x, effects[:i]) {
+			s.doubtCollation(e.Key)
+		}
 	}
 }
 

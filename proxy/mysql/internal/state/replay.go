@@ -86,7 +86,7 @@ func (s *State) replay() []string {
 		if r.scope.Database != "" && r.seq < s.records[useKey].seq { // no database is selected yet, and that USE leads back
 			there, back = []string{"USE " + sqltext.QuoteName(r.scope.Database)}, nil
 		}
-		texts = append(texts, slices.Concat(there, []string{r.text}, back)...)
+		texts = append(texts, slices.Concat(there, r.statements(key), back)...)
 	}
 	if s.lastInsertID != 0 {
 		texts = append(texts, "SET last_insert_id="+strconv.FormatUint(s.lastInsertID, 10))

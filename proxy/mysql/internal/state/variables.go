@@ -91,17 +91,22 @@ func (in Inspector) captureOne(key string) error {
 		}
 		return err
 	}
-	set, err := in.readVariable(key)
+	set, collation, err := in.readVariable(key)
 	if err == nil && key == "timestamp" { // 0 lets the clock run, and the variable then shows the microsecond of each query
 		var again string
-		if again, err = in.readVariable(key); again != set {
+		if again, _, err = in.readVariable(key); again != set {
 			set = "SET SESSION `timestamp`=DEFAULT"
 		}
 	}
-	if err == nil {
-		in.state.keep(key, set)
+	if err != nil {
+		return err
 	}
-	return err
+	in.state.keep(key, set)
+	if r, kept := in.state.records[key]; kept && in.conn.MySQL8 && assignsNumber(key, set) && NameLike(collation) {
+		r.collation = collation
+		in.state.records[key] = r
+	}
+	return nil
 }
 
 // isTrue asks the server whether a condition is true.
@@ -116,36 +121,41 @@ func (in Inspector) isTrue(condition string) (bool, error) {
 	return err == nil && values[0] == 1, err
 }
 
-// readVariable asks the server for a variable's value and returns the statement that sets it.
-func (in Inspector) readVariable(key string) (string, error) {
+// readVariable asks the server for a variable's value and returns the statement that sets it, and its collation.
+func (in Inspector) readVariable(key string) (set, collation string, _ error) {
 	b := in.conn
 	name := "@@session." + sqltext.QuoteName(key)
 	if key[0] == '@' {
 		name = userVariable(key)
 	}
-	query := "SELECT " + name + ",HEX(" + name + "),CHARSET(" + name + "),COLLATION(" + name + ") LIMIT 1" // overrides sql_select_limit
+	asString := name
+	if key[0] == '@' && b.MySQL8 {
+		asString = "CONCAT(" + name + ")" // the collation of a number itself is binary
+	}
+	query := "SELECT " + name + ",HEX(" + name + "),CHARSET(" + name + "),COLLATION(" + asString + ") LIMIT 1" // overrides sql_select_limit
 	if err := b.ReadWithin(in.questionTimeout()); err != nil {
-		return "", err
+		return "", "", err
 	}
 	if err := b.Write(packet.AppendQuery(nil, b.Caps, query)); err != nil {
-		return "", err
+		return "", "", err
 	}
 	kind, row, err := b.ReadSingleRow()
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	value, err := Literal(kind.Code, row)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
+	collation = string(row[3])
 	if key[0] == '@' {
 		value = typed(kind, value)
-		if charset, collation := string(row[2]), string(row[3]); value == "NULL" && charset != "binary" && NameLike(charset) && NameLike(collation) {
+		if charset := string(row[2]); value == "NULL" && charset != "binary" && NameLike(charset) && NameLike(collation) {
 			value = "CONVERT(NULL USING " + charset + ") COLLATE " + collation
 		}
-		return "SET " + name + "=" + value, nil
+		return "SET " + name + "=" + value, collation, nil
 	}
-	return "SET SESSION " + sqltext.QuoteName(key) + "=" + value, nil
+	return "SET SESSION " + sqltext.QuoteName(key) + "=" + value, collation, nil
 }
 
 // userVariable returns the SQL name of the user variable with the given key.

@@ -59,7 +59,7 @@ func (in Inspector) Verify(timeout time.Duration) error {
 		s.setInsertID(answers[0] | answers[1]<<16 | answers[2]<<32 | answers[3]<<48)
 	}
 	for i, key := range keys {
-		if answers[4+i] == 0 {
+		if answers[4+i] == 0 || s.records[key].doubted && len(s.unread) < maxCaptured {
 			s.unread = append(s.unread, key)
 		}
 	}
