@@ -41,13 +41,13 @@ func (s *session) dispatch(ctx context.Context, c *frontend.Command) error {
 		return s.ping(c)
 	case packet.ComInitDB:
 		use := &sqltext.Analysis{Class: sqltext.ClassSession, Count: 1, CountedOn: true, Effects: [][]sqltext.Effect{{{Kind: sqltext.EffUse, Key: string(c.Body())}}}}
-		return s.exchange(ctx, newExchange(c, use, answerOne))
+		return s.exchange(ctx, newExchange(c, use, answerOne).keepingWarnings())
 	case packet.ComFieldList:
 		return s.exchange(ctx, newExchange(c, sqltext.InfoRead, answerRows)) // the columns end as rows do
 	case packet.ComProcessInfo:
 		return s.exchange(ctx, newExchange(c, sqltext.InfoRead, answerResults))
 	case packet.ComStatistics:
-		return s.exchange(ctx, newExchange(c, sqltext.InfoSession, answerOne))
+		return s.exchange(ctx, newExchange(c, sqltext.InfoSession, answerOne).keepingWarnings())
 	case packet.ComDebug:
 		return s.exchange(ctx, newExchange(c, sqltext.InfoRead, answerOne))
 	case packet.ComCreateDB, packet.ComDropDB, packet.ComRefresh:
@@ -121,7 +121,7 @@ func (s *session) ping(cmd *frontend.Command) error {
 
 // setOption serves COM_SET_OPTION, which turns multiple statements on (0) and off (1).
 func (s *session) setOption(ctx context.Context, cmd *frontend.Command) error {
-	x := newExchange(cmd, sqltext.InfoSession, answerOne)
+	x := newExchange(cmd, sqltext.InfoSession, answerOne).keepingWarnings()
 	option := cmd.Body()
 	if len(option) >= 2 {
 		option = option[:2:2]

@@ -45,6 +45,12 @@ func newExchange(cmd *frontend.Command, info *sqltext.Analysis, answer answerKin
 	return &exchange{Statement: state.Statement{Cmd: cmd, Info: info}, answer: answer}
 }
 
+// keepingWarnings marks a command that is no statement, and returns x.
+func (x *exchange) keepingWarnings() *exchange {
+	x.KeepsWarnings = true
+	return x
+}
+
 // divert sends the answer to sink and not to the client. A nil sink drops it.
 func (x *exchange) divert(sink *link.Link) { x.diverted, x.sink = true, sink }
 

@@ -170,6 +170,9 @@ func (s *session) relayEnd(b *backend.Conn, x *exchange, h link.Head, parse func
 			return err
 		}
 	}
+	if x.KeepsWarnings && isOK { // ok keeps the server's count, which says whether this connection has the warnings
+		s.state.Recorder(b).RepeatWarnings(h.Data)
+	}
 	if err := x.passPacket(b, h); err != nil {
 		return err
 	}

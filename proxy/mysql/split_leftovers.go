@@ -42,7 +42,7 @@ func (s *session) servedByReplica(x, y *exchange, read sqltext.Read, rows uint64
 	}
 	y.Stmt, y.body, y.diverted, y.sink = x.Stmt, nil, false, nil
 	*x, s.splitting.lastRead = *y, last
-	s.state.RecordReplicaRead()
+	s.state.RecordReplicaRead(&x.Statement)
 	s.borrower.counting = false
 	s.client.FinishCommand(x.Cmd)
 	if s.srv.stats.queries.Add(1); x.Err != nil {

@@ -48,6 +48,9 @@ func (s *session) relayPrepared(b *backend.Conn, x *exchange, st *prepared.Stmt)
 	}
 	st.ID, st.Params, st.Scope = s.state.Prepared.NewID(), on.Params, s.state.Scope()
 	b.Keep(st.ID, on)
+	if len(h.Data) >= 12 {
+		x.OtherWarnings = binary.LittleEndian.Uint16(h.Data[10:])
+	}
 	binary.LittleEndian.PutUint32(h.Data[1:5], st.ID)
 	if err := x.passPacket(b, h); err != nil {
 		return err

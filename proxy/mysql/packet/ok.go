@@ -22,6 +22,18 @@ func ParseOK(p []byte) (OK, error) {
 	return ok, c.err
 }
 
+// SetWarnings overwrites the count of warnings in an OK packet. It leaves a truncated packet alone.
+func SetWarnings(p []byte, n uint16) {
+	c := cursor{p: p}
+	c.u8("header")
+	c.lenenc("affected rows")
+	c.lenenc("insert id")
+	c.u16("status")
+	if count := c.take(2, "warnings"); c.err == nil {
+		count[0], count[1] = byte(n), byte(n>>8)
+	}
+}
+
 // ParseEOF reads an EOF packet.
 func ParseEOF(p []byte) (OK, error) {
 	if len(p) != 5 || p[0] != HeadEOF {

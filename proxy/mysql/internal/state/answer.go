@@ -81,6 +81,7 @@ func (rec Recorder) RecordAnswer(x *Statement) {
 	if x.Info.Class == sqltext.ClassBegin && x.Err == nil {
 		s.tableLocks = false // BEGIN unlocks tables
 	}
+	s.warnings.note(x)
 	s.warned = rec.conn.MySQL8 && (x.Err != nil || x.Last.Warnings > 0)
 }
 

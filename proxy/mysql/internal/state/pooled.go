@@ -108,6 +108,8 @@ func (s *State) SupplyCount(x *Statement) (replacement []byte, simple bool) {
 	value, alias := s.savedCounts[0], string(m[3])
 	if len(m[2]) == len("ROW_COUNT") {
 		value = s.savedCounts[1]
+	} else {
+		x.OtherWarnings = 1 // FOUND_ROWS() is deprecated
 	}
 	if alias == "" {
 		alias = " AS " + sqltext.QuoteName(string(m[1]))

@@ -120,7 +120,8 @@ func (s *State) UndoRead(c Checkpoint) {
 }
 
 // RecordReplicaRead records that a replica has served a read, so the counts and warnings of earlier statements no longer matter.
-func (s *State) RecordReplicaRead() {
+func (s *State) RecordReplicaRead(x *Statement) {
+	s.warnings.note(x)
 	s.found, s.savedCounts, s.warned = foundRows{}, nil, false
 	s.left.recorded(sqltext.LeftCounts | sqltext.LeftWarnings)
 }

@@ -65,6 +65,7 @@ type resettable struct {
 	// What no statement can set on another connection.
 	left        leftovers
 	found       foundRows
+	warnings    warningCount
 	savedCounts []string // FOUND_ROWS() and ROW_COUNT() of the latest statement, if that ran on another connection
 	lastGTID    string   // @@last_gtid of the connections that went back to the pool
 	profiled    bool     // the connection may have profiles or optimizer traces

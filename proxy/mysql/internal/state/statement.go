@@ -23,6 +23,9 @@ type Statement struct {
 	Last    packet.OK     // the end of the latest result
 	Err     *packet.Error // the ERR packet that ended the answer
 
+	KeepsWarnings bool   // the command is no statement, so MySQL goes on with the previous count of warnings
+	OtherWarnings uint16 // those that MySQL counts for the command, and that Last lacks
+
 	watched  bool     // the tracker watches whether the command uses up a SET TRANSACTION
 	captures []string // variables whose values are to be read from the server
 }

@@ -22,6 +22,7 @@ func (s *State) RecordMissingObject(e *packet.Error) bool {
 	missing := slices.Contains(missingObject, e.Code)
 	if missing {
 		s.left.made(sqltext.LeftWarnings)
+		s.warnings = warningCount{n: 1, atLeast: true}
 	}
 	return missing
 }
