@@ -40,6 +40,8 @@ type TaskReport struct {
 	Error    string `json:"failure,omitempty"`  // "error" is taken in zeroctl's JSON
 	// InPlace says why a MySQL clone deletes the old data first, although its agent has --clone-beside.
 	InPlace string `json:"inPlace,omitempty"`
+	// Lacks names the tables whose rows a finished copy lacks. The keepers know it for as long as the agent repeats the report.
+	Lacks string `json:"lacks,omitempty"`
 }
 
 // Task is a clone or a backup as the keepers know it.
