@@ -12,8 +12,16 @@ import (
 )
 
 // Unfiltered returns nil if the server's data and binary log may stand for its host group's. The primary always may.
-// The error wraps mysql.ErrFiltered for a replica that filters or skips transactions, a delayed observer, or a server out of zero's hands.
-func (a *Agent) Unfiltered(ctx context.Context) error {
+// The error wraps mysql.ErrFiltered for a replica with past or present filters, errant transactions or drift, for a delayed
+// observer, and for a server out of zero's hands.
+func (a *Agent) Unfiltered(ctx context.Context) error { return standsForGroup(ctx, a, fit.Verdict.Any) }
+
+// MayArchive returns the check of Agent.Unfiltered for the binary log alone.
+func MayArchive(a *Agent) func(context.Context) error {
+	return func(ctx context.Context) error { return standsForGroup(ctx, a, fit.Verdict.Log) }
+}
+
+func standsForGroup(ctx context.Context, a *Agent, objection func(fit.Verdict) string) error {
 	switch apart, r := a.locator.Place().Grant.Apart, a.server.State().Replication; {
 	case apart == api.ApartHandsOff:
 		return fmt.Errorf("%w: %s is out of zero's hands", mysql.ErrFiltered, a.db.Address())
@@ -27,7 +35,11 @@ func (a *Agent) Unfiltered(ctx context.Context) error {
 		return fmt.Errorf("%w: %s needs a rebuild: %v", mysql.ErrFiltered, a.db.Address(), err)
 	}
 	filters, err := a.db.Filters(ctx)
-	if why := fit.Filtered(filters); why != "" {
+	if err != nil {
+		return err
+	}
+	verdict, err := a.clients.VerdictWith(filters)
+	if why := objection(verdict); why != "" {
 		return fmt.Errorf("%w: %s %s", mysql.ErrFiltered, a.db.Address(), why)
 	}
 	return err

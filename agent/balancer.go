@@ -22,18 +22,25 @@ func (a *Agent) ServesWrites() error {
 // the reason. A negative maxLag allows any known lag. ServesReads does no I/O.
 func (a *Agent) ServesReads(maxLag time.Duration) error {
 	now, p := a.server.Status(), a.locator.Place()
+	verdict, filtersRead := a.clients.Verdict()
 	switch r := now.State.Replication; {
 	case p.Grant.Apart == api.ApartHandsOff:
 		return errors.New("the server is out of zero's hands")
 	case p.Grant.Apart != api.ApartObserver:
 	case r != nil && r.SQLDelay > 0:
 		return errors.New("the server is a delayed observer")
-	case a.clients != nil:
-		if view := a.clients.View(); view != nil && len(view.Filters) > 0 {
-			return errors.New("the server is a filtered observer")
-		}
+	case len(verdict.Filters) > 0:
+		return errors.New("the server is a filtered observer")
 	}
-	return servesReads(now, p.Primary, maxLag, a.probeAge())
+	switch err := servesReads(now, p.Primary, maxLag, a.probeAge()); {
+	case err != nil:
+		return err
+	case verdict.Rows() != "":
+		return errors.New("the server " + verdict.Rows())
+	case !filtersRead:
+		return errors.New("the agent has not read the server's replication filters yet")
+	}
+	return nil
 }
 
 // probeAge is how old the last probe may be. Probes are at most two heartbeats apart.

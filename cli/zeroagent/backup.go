@@ -148,7 +148,7 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 	binlogs, err = backup.New(backup.Config{
 		Server: h.db, Switching: h.agent.Switching, Needs: h.agent.BinlogNeeds, Report: h.reportBinlogs,
 		Storage: storage, Keys: o.backup.keys, Continuous: o.backup.continuous, Retention: o.backup.binlogRetention, Dir: o.data, Logger: h.Log.Named("binlog"), Registry: h.Registry,
-		Group: h.groupName, Unfiltered: h.agent.Unfiltered, Guard: func(s store.Store) store.Store { return guard.Wrap(s) }, Gap: gap,
+		Group: h.groupName, Unfiltered: agent.MayArchive(h.agent), Guard: func(s store.Store) store.Store { return guard.Wrap(s) }, Gap: gap,
 	})
 	if err != nil {
 		return nil, err

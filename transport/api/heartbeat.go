@@ -137,6 +137,10 @@ type Grant struct {
 
 	// Apart tells a replica's agent why its server stays outside the record, if it does.
 	Apart string `json:"apart,omitempty"`
+	// Errant and Drift tell a replica's agent what the keepers hold against its server's data: the GTIDs of its own writes, and
+	// the result of a comparison of rows.
+	Errant string `json:"errant,omitempty"`
+	Drift  string `json:"drift,omitempty"`
 
 	History *History `json:"history,omitempty"` // nil: the group was never rewound
 	// HoldReads tells a proxy that reads wait too, because the primary may run on data of a rewind that can still be undone.

@@ -51,31 +51,38 @@ type Config struct {
 // Watcher reads the client view for heartbeats, and enables the old primary's events on a new primary.
 type Watcher struct {
 	cfg  Config
-	wake chan struct{} // the events have changed
+	wake chan struct{} // the events or the verdict have changed
 
 	mu     sync.Mutex      // a leaf
 	view   *api.ClientView // nil: never seen
 	events []string        // to enable here
 	leads  bool            // the server is the primary
+	told   told
 
 	filing sync.Mutex // a leaf; guards the file of past filters
 
-	owed []string // of Run: events that could not be enabled
+	owed   []string // of Run: events that could not be enabled
+	stored told     // of Run: what verdictFile holds
 }
 
-// New returns a Watcher that has read nothing yet.
-func New(cfg Config) *Watcher { return &Watcher{cfg: cfg, wake: make(chan struct{}, 1)} }
+// New returns a Watcher that has not read its server yet.
+func New(cfg Config) *Watcher {
+	t := readTold(cfg.Dir)
+	return &Watcher{cfg: cfg, wake: make(chan struct{}, 1), told: t, stored: t}
+}
 
-// Granted takes the events to enable from a keeper's answer.
+// Granted takes the events to enable and the verdict from a keeper's answer.
 func (w *Watcher) Granted(grants []api.Grant) {
 	address := w.cfg.Database.Address()
 	events := eventsToWake(grants, address)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	before := w.told
 	if len(grants) > 0 {
+		w.told = told{Errant: grants[0].Errant, Drift: grants[0].Drift}
 		w.leads = grants[0].Primary.Address == address
 	}
-	if slices.Equal(events, w.events) {
+	if slices.Equal(events, w.events) && w.told == before {
 		return
 	}
 	w.events = events
@@ -95,15 +102,19 @@ func (w *Watcher) View() *api.ClientView {
 // Run refreshes the client view and enables the old primary's events until ctx ends. It has its own goroutine,
 // because ALTER EVENT waits for an acknowledgement like any commit.
 func (w *Watcher) Run(ctx context.Context) {
-	for told := false; ctx.Err() == nil; {
+	for warned := false; ctx.Err() == nil; {
+		w.storeTold()
 		pause := min(w.wakeEvents(ctx), cmp.Or(w.cfg.Every, viewEvery))
 		_, err := w.ReadView(ctx)
 		away := errors.Is(err, mysql.ErrUnreachable) || mysql.ShuttingDown(err)
 		failed := err != nil && ctx.Err() == nil && !away && !errors.Is(w.cfg.Trouble(), mysql.ErrUnsupported)
-		if failed && !told {
+		if failed && !warned {
 			w.cfg.Log.Warn("cannot see what clients depend on: no switch compares it", "datasource", w.cfg.Database.Address(), "error", err)
 		}
-		told = failed || told && err != nil
+		warned = failed || warned && err != nil
+		if away && w.View() == nil { // /replica waits for the first reading
+			pause = min(pause, eventsAgain)
+		}
 		select {
 		case <-ctx.Done():
 		case <-w.wake:

@@ -10,7 +10,6 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/fit"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -112,8 +111,8 @@ func (v view) unsound(address string) string {
 		return "has the history that a rewind gave up"
 	case s.apart == fsm.ApartObserver && s.DelayS > 0:
 		return "is a delayed observer"
-	case s.Clients != nil && len(s.Clients.Filters) > 0:
-		return fit.Filtered(s.Clients.Filters)
+	case v.verdict(address).Any() != "":
+		return v.verdict(address).Any()
 	case s.Unfit != "" || s.Tasks.Rebuild != "":
 		return fmt.Sprintf("is unfit (%s)", cmp.Or(s.Tasks.Rebuild, s.Unfit))
 	case v.group.Replica(address) != fsm.ReplicaMember && s.apart == "" || !s.Receiving || s.Source != v.primary() || s.LagMS < 0:

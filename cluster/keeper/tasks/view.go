@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/fit"
 )
 
 // server is the last heartbeat of a datasource's agent.
@@ -14,6 +16,7 @@ type server struct {
 	api.AgentHeartbeatRequest
 	fresh bool
 	apart string // why the server stays outside the record
+	drift string
 
 	apartAfterRebuild string // the same, without regard to a rewind
 }
@@ -74,6 +77,14 @@ func views(env *feature.Env, state *fsm.State) (list []view) {
 }
 
 func (v view) primary() string { return v.group.Datasources[v.group.Writable] }
+
+// verdict returns the verdict on a replica's data.
+func (v view) verdict(address string) fit.Verdict {
+	primary, s := v.servers[v.primary()], v.servers[address]
+	data := verdict.FromHeartbeats(&primary.AgentHeartbeatRequest, &s.AgentHeartbeatRequest)
+	data.Drift = s.drift
+	return data
+}
 
 // history returns a datasource's tasks of one kind, newest first.
 func (v view) history(address, kind string) []*fsm.Task {

@@ -86,6 +86,9 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 			one.Lost = s.fleet.Presence.lostReplicas(state, g)
 			one.Events = s.eventsToWake(state, g)
 			_, one.ClosedForClone = s.closedForClone(state, g)
+		} else {
+			v := Verdict(state, address, s.fleet.Presence.Agent(one.Primary.Address), s.fleet.Presence.Agent(address))
+			one.Errant, one.Drift = v.Errant, v.Drift
 		}
 		one.Failsafe, one.Peers = failsafe(state, g)
 		one.Cluster, one.Donors = g.Cluster, s.donors(g, address)

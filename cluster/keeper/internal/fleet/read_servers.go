@@ -7,10 +7,16 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/fit"
 )
+
+// Verdict returns the verdict on the data of the replica at address.
+func Verdict(state *fsm.State, address string, primary, replica AgentBeat) fit.Verdict {
+	return verdict.On(state, address, &primary.AgentHeartbeatRequest, &replica.AgentHeartbeatRequest)
+}
 
 // readServers judges each server of a group as a source of reads. The proxy measures the lag itself. It needs the
 // keepers for what a position does not show.
@@ -22,14 +28,14 @@ func (s *Server) readServers(state *fsm.State, g *fsm.HostGroup) []api.ReadServe
 		if i != g.Writable {
 			beat := s.fleet.Presence.Agent(address)
 			list[i].Recorded = g.Replica(address) == fsm.ReplicaMember
-			list[i].Unfit = cmp.Or(unfitForReads(g, state.Apart(g, address), beat), unlikePrimary(primary, beat))
+			list[i].Unfit = cmp.Or(unfitForReads(g, state.Apart(g, address), beat, Verdict(state, address, primary, beat)), unlikePrimary(primary, beat))
 		}
 	}
 	return list
 }
 
 // unfitForReads says why a replica's rows may not be the primary's, or returns "". Unknown counts as unfit.
-func unfitForReads(g *fsm.HostGroup, apart string, beat AgentBeat) string {
+func unfitForReads(g *fsm.HostGroup, apart string, beat AgentBeat, data fit.Verdict) string {
 	switch {
 	case apart == fsm.ApartHandsOff:
 		return "it is out of zero's hands"
@@ -47,8 +53,10 @@ func unfitForReads(g *fsm.HostGroup, apart string, beat AgentBeat) string {
 		return "it does not answer its agent"
 	case beat.Clients == nil:
 		return "its agent has not reported its filters"
-	case len(beat.Clients.Filters) > 0:
-		return "it has or had the filters " + strings.Join(slices.Sorted(maps.Keys(beat.Clients.Filters)), ", ")
+	case len(data.Filters) > 0:
+		return "it has or had the filters " + strings.Join(slices.Sorted(maps.Keys(data.Filters)), ", ")
+	case data.Any() != "":
+		return "it " + data.Any()
 	case beat.DelayS > 0:
 		return "it is delayed"
 	case beat.IgnoresSource:
@@ -72,7 +80,7 @@ func unlikePrimary(primary, replica AgentBeat) string {
 		}
 	}
 	own := position.Read(replica.Position).From(cmp.Or(replica.ServerUUID, replica.ServerID))
-	if !position.OfPrimary(primary.Position, primary.Applied).Covers(own) {
+	if !position.OfPrimary(primary.Position, primary.Applied).Covers(own) { // the verdict has only the certain cases
 		return "it has written transactions that the primary lacks"
 	}
 	for _, d := range fit.Compare(primary.Clients, replica.Clients) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -73,7 +74,7 @@ func TestWhoMayServeReads(t *testing.T) {
 		r.readers(sound)
 		g, beat := r.store.State().Group("orders"), r.Presence.Agent(db1)
 		for apart, fit := range map[string]bool{fsm.ApartObserver: true, fsm.ApartZone: true, fsm.ApartHandsOff: false, fsm.ApartAbandoned: false} {
-			if why := unfitForReads(g, apart, beat); (why == "") != fit {
+			if why := unfitForReads(g, apart, beat, verdict.FromHeartbeats(&api.AgentHeartbeatRequest{}, &beat.AgentHeartbeatRequest)); (why == "") != fit {
 				t.Errorf("%s: unfit for %q", apart, why)
 			}
 		}

@@ -30,9 +30,12 @@ func (c contender) strands(list []contender) string {
 	return strings.Join(stranded, ", ")
 }
 
-// passOver drops replicas that others could not follow, then those that are unfit for clients, then lagging replicas. It skips
-// a filter that would leave none.
+// passOver drops replicas with wrong rows, then those that others could not follow, then those that are unfit for clients, then
+// lagging replicas. It skips a filter that would leave none.
 func passOver(list []contender, full []int) []int {
+	if sound := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].changed != "" }); len(sound) > 0 {
+		full = sound
+	}
 	if followed := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].strands(list) != "" }); len(followed) > 0 {
 		full = followed
 	}
@@ -85,6 +88,9 @@ func (c contender) String() string {
 	if c.zone != "" {
 		facts = append(facts, "zone "+c.zone)
 	}
+	if c.changed != "" {
+		facts = append(facts, c.changed)
+	}
 	if c.misfit != "" {
 		facts = append(facts, "not fit for clients: "+c.misfit)
 	}
@@ -111,7 +117,9 @@ func reason(list []contender, eligible, full []int, best int) string {
 	c := list[best]
 	passed := ""
 	for _, i := range eligible {
-		if who := list[i].strands(list); who != "" && i == best {
+		if list[i].changed != "" && c.changed == "" {
+			passed += "; " + list[i].address + " was passed over, it " + list[i].changed
+		} else if who := list[i].strands(list); who != "" && i == best {
 			passed += "; " + who + " may not be able to follow it, because of its purged binary logs or its version"
 		} else if who != "" {
 			passed += "; " + list[i].address + " was passed over, " + who + " could not follow it"

@@ -102,7 +102,7 @@ func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from
 	} else {
 		c.version = beat.ServerVersion
 	}
-	c.filtered = v.filtered(state, from, c.address)
+	c.filtered, c.changed = v.filtered(state, from, c.address), v.verdict(from, c.address).Changed()
 	c.lagging = (c.delay > 0 || settings.SafeLag > 0 && c.behind > time.Duration(settings.SafeLag)) && !c.caughtUp()
 }
 

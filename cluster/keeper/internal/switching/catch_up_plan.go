@@ -81,18 +81,19 @@ func planCatchUp(list []contender, marks []fsm.Received, policy string, tried ma
 	return catchUp{}, false
 }
 
-// standing orders replicas by what makes a catch-up worth its time: fitness for clients, preference and zone. Lag is no
+// standing orders replicas by what makes a catch-up worth its time: the right rows, fitness for clients, preference and zone. Lag is no
 // reason, because a lagging source must apply its relay log too.
 func standing(a, b contender) int {
-	return cmp.Or(flag(a.misfit != "")-flag(b.misfit != ""), a.prefer-b.prefer, far(a)-far(b))
+	return cmp.Or(flag(a.changed != "")-flag(b.changed != ""), flag(a.misfit != "")-flag(b.misfit != ""), a.prefer-b.prefer, far(a)-far(b))
 }
 
-// suppliesSooner orders sources: the one that has received most, then one without MASTER_DELAY, then the one that has
-// applied most.
+// suppliesSooner orders sources: the one that has received most, then one with the right rows, then one without
+// MASTER_DELAY, then the one that has applied most.
 func suppliesSooner(list []contender, a, b int) int {
 	count := func(text string) uint64 { return position.Read(text).Count() }
 	x, y := list[a], list[b]
-	return cmp.Or(cmp.Compare(count(y.received), count(x.received)), flag(x.delay > 0)-flag(y.delay > 0), cmp.Compare(count(y.applied), count(x.applied)), a-b)
+	return cmp.Or(cmp.Compare(count(y.received), count(x.received)), flag(x.changed != "")-flag(y.changed != ""),
+		flag(x.delay > 0)-flag(y.delay > 0), cmp.Compare(count(y.applied), count(x.applied)), a-b)
 }
 
 func flag(set bool) int {

@@ -69,6 +69,7 @@ func (d *driver) checkFit(s *fsm.Switch, primary, candidate *api.ClientView) []f
 		return nil
 	}
 	list := fit.Compare(d.survey.clientsOf(state, g, s.FromAddress, primary), d.survey.clientsOf(state, g, s.ToAddress, candidate))
+	list = append(list, d.survey.driftAsDifference(s.FromAddress, s.ToAddress)...)
 	_, accepted := d.memory.accepted.Load(s.ID)
 	checks := make([]fsm.Check, 0, len(list)+1)
 	for _, one := range list {

@@ -83,7 +83,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	}
 	out := next(fsm.StatePromoting, note)
 	if failover(s) {
-		out.MayBeLost = d.lostByFilters(s.ToAddress)
+		out.MayBeLost = sentences(d.lostByFilters(s.ToAddress), d.survey.lostByDrift(s.FromAddress, s.ToAddress))
 	}
 	out.Received = replicas.Storable(d.Env, fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
 	return out
@@ -145,7 +145,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 	if text := replicas.Degradation(d.Env.Store.State().Group(s.Group)); text != "" { // the preflight checked that the policy allows this
 		found.lost = sentences(found.lost, "the group was "+text)
 	}
-	found.lost = sentences(found.lost, unsynced, d.lostByJoining(s, found.address), d.lostByFilters(found.address))
+	found.lost = sentences(found.lost, unsynced, d.lostByJoining(s, found.address), d.lostByFilters(found.address), d.survey.lostByDrift(s.FromAddress, found.address))
 	note := fmt.Sprintf("%s has applied all that it received, %s", found.address, position.Brief(chosen.received))
 	if found.lost == "" {
 		note += ", and no replica ever had more"

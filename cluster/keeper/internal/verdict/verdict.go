@@ -1,0 +1,48 @@
+package verdict
+
+import (
+	"cmp"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/fit"
+)
+
+// On returns the verdict on the replica at address, given the last heartbeats of its primary and itself.
+func On(state *fsm.State, address string, primary, replica *api.AgentHeartbeatRequest) fit.Verdict {
+	v := FromHeartbeats(primary, replica)
+	return v
+}
+
+// FromHeartbeats is On without the comparison of rows.
+func FromHeartbeats(primary, replica *api.AgentHeartbeatRequest) fit.Verdict {
+	v := fit.Verdict{Errant: errant(primary, replica)}
+	if replica.Clients != nil {
+		v.Filters = replica.Clients.Filters
+	}
+	return v
+}
+
+// errant returns the last GTIDs that a replica has certainly made outside the group's history.
+func errant(primary, replica *api.AgentHeartbeatRequest) string {
+	if replica.Role != "replica" || origin(primary) == origin(replica) { // another check reports equal ids
+		return ""
+	}
+	group := position.OfPrimary(primary.Position, primary.Applied)
+	// A heartbeat from before a switch, or of a primary with older data, would make a former primary's writes look errant.
+	if primary.Role != "primary" || primary.Committed != replica.Committed || primary.Restart != nil {
+		// MariaDB's gtid_slave_pos omits local writes, and a demoted primary has it set to its last write.
+		if group = position.Read(replica.Applied); !group.IsMariaDB() {
+			return ""
+		}
+	}
+	own := position.Read(replica.Position).From(origin(replica))
+	if group.Covers(own) || own.Minus(group).Err() != nil {
+		return ""
+	}
+	return position.Text(own.Minus(group))
+}
+
+// origin is the name by which GTIDs know a server.
+func origin(beat *api.AgentHeartbeatRequest) string { return cmp.Or(beat.ServerUUID, beat.ServerID) }
