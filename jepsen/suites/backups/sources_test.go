@@ -57,4 +57,17 @@ func TestReplicaAsSource(t *testing.T) {
 		})
 		s.must(expect(len(s.segmentsOf(1)) == len(before), "the replica has archived its log"))
 	})
+
+	s.step("a replica whose filter is gone", func(s *scene) {
+		const why = "removed, but the server was not rebuilt"
+		before := s.segmentsOf(1)
+		s.await(func() error {
+			return s.dbs[1].Exec(s.Context(), "STOP SLAVE SQL_THREAD", "SET GLOBAL replicate_wild_ignore_table=''", "START SLAVE SQL_THREAD")
+		})
+		s.await(func() error {
+			log := s.agents[1].LogTail(50)
+			return expect(regexp.MustCompile("continuous binlog backup failed.*"+why).MatchString(log), "%s", log)
+		})
+		s.must(expect(len(s.segmentsOf(1)) == len(before), "the replica has archived its log"))
+	})
 }

@@ -23,6 +23,7 @@ func TestPlanCatchUp(t *testing.T) {
 		filtered  = func(c *contender) { c.noSource = "filters" }
 		errant    = func(c *contender) { c.outside, c.excluded = true, "errant" }
 		misfit    = func(c *contender) { c.misfit = "sql_mode" }
+		drifted   = func(c *contender) { c.changed = "has drifted" }
 		lags      = func(c *contender) { c.lagging, c.applied = true, "0-1-1" }
 		delayed   = func(c *contender) { c.delay = time.Hour }
 		away      = func(c *contender) { c.stopped, c.excluded = false, "silent" }
@@ -43,6 +44,9 @@ func TestPlanCatchUp(t *testing.T) {
 		{name: "prefer", list: []contender{replica("a", less), replica("b", more), replica("c", less, preferred)}, want: pair{"c", "b"}},
 		{name: "the zone", list: []contender{replica("a", less, near), replica("b", more)}, want: pair{"a", "b"}},
 		{name: "fitness", list: []contender{replica("a", less), replica("b", more, misfit, preferred)}, want: pair{"a", "b"}},
+		{name: "drift weighs most", list: []contender{replica("a", less, misfit, lags), replica("b", more, drifted, preferred, near)}, want: pair{"a", "b"}},
+		{name: "not for a drifted one", list: []contender{replica("a", less, drifted, preferred), replica("b", more)}},
+		{name: "a drifted one is the last resort", list: []contender{replica("a", less, drifted), replica("b", more, never)}, want: pair{"a", "b"}, needed: true},
 		{name: "not for one that lags", list: []contender{replica("a", less, preferred, lags), replica("b", more)}},
 		{name: "never", list: []contender{replica("a", less), replica("b", more, never)}, want: pair{"a", "b"}, needed: true},
 		{name: "the next candidate", list: []contender{replica("a", less), replica("b", less), replica("c", more, never)}, tried: pair{"a", "c"}, want: pair{"b", "c"}, needed: true},
