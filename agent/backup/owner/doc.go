@@ -9,4 +9,7 @@
 //
 // A server continues the archive if it has all transactions of the last primary, or was restored to the end and has no source. A
 // last primary outside the group must also have been silent for 30 s.
+//
+// An exclusive archive accepts only one proof: the server still has a binary log file that it has archived there. Recovered
+// keepers pass that test. A restored copy does not, because no backup has binary logs.
 package owner

@@ -35,7 +35,7 @@ const (
 	searchShare = 20
 )
 
-// Config connects a Guard to its agent. Every field is required.
+// Config connects a Guard to its agent. Every field but Exclusive is required.
 type Config struct {
 	Server *mysql.Server
 	Dir    string // the agent's data directory
@@ -43,6 +43,9 @@ type Config struct {
 	Group   func() (string, error)
 	Cluster func(context.Context) (string, error)   // asks the keepers for their cluster id
 	Peers   func(context.Context) ([]string, error) // asks the keepers for the group's other datasources
+
+	// Exclusive reports whether to mark the archive, so that no restored copy adopts it without an operator.
+	Exclusive func() bool
 
 	Logger hclog.Logger
 }
@@ -210,11 +213,15 @@ func (s *Storage) own(ctx context.Context, a backup.Archive) error {
 		return err
 	}
 	r, err := read(ctx, a)
+	unmarked := !r.Exclusive && s.guard.cfg.Exclusive != nil && s.guard.cfg.Exclusive()
+	r.Exclusive = r.Exclusive || unmarked
 	switch {
 	case errors.Is(err, store.ErrCorrupt):
 		return refuse(a, "has a damaged record of its owner")
 	case err != nil:
 		return err
+	case r.Cluster == cluster && r.suits(s.flavor) && unmarked:
+		return r.put(ctx, a)
 	case r.Cluster == cluster && r.suits(s.flavor):
 		return nil
 	case s.refusal != nil && time.Now().Before(s.nextLook):

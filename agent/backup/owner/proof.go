@@ -73,6 +73,8 @@ func (g *Guard) lacksProof(ctx context.Context, a backup.Archive, r record, clus
 		return last.address + " is writing to it", nil
 	case wrote && (inGroup || s.executed.Covers(last.state)):
 		return "", nil
+	case r.Exclusive: // a restored copy can pass the remaining tests
+		return "it has none of this server's binary logs, so this server may be a restored copy", nil
 	case inGroup && s.lived(last.state, last.time) && !s.contradicts(t.own):
 		return "", nil
 	}

@@ -22,6 +22,8 @@ type record struct {
 	// Former owners do not get the archive back because the owner is silent.
 	Former []string `json:"former,omitempty"`
 	MySQL  bool     `json:"mysql,omitempty"` // the archive takes only MySQL's transactions; otherwise only MariaDB's
+	// Exclusive stays with the archive, so it also binds a cluster whose agents lack the setting.
+	Exclusive bool `json:"exclusive,omitempty"`
 }
 
 func key(a backup.Archive, name string) string { return store.Name(a.Group) + "/" + name }
@@ -42,7 +44,7 @@ func read(ctx context.Context, a backup.Archive) (record, error) {
 // pass makes cluster the archive's owner, and lists r's cluster among the former owners.
 func (r record) pass(ctx context.Context, a backup.Archive, cluster, by string) error {
 	former := slices.DeleteFunc(append(slices.Clone(r.Former), r.Cluster), func(id string) bool { return id == "" || id == cluster })
-	next := record{Cluster: cluster, Since: time.Now().UTC(), By: by, MySQL: r.MySQL, Former: former[max(0, len(former)-maxFormer):]}
+	next := record{Cluster: cluster, Since: time.Now().UTC(), By: by, MySQL: r.MySQL, Exclusive: r.Exclusive, Former: former[max(0, len(former)-maxFormer):]}
 	return next.put(ctx, a)
 }
 
@@ -54,6 +56,12 @@ func (r record) put(ctx context.Context, a backup.Archive) error {
 func Of(ctx context.Context, a backup.Archive) (string, error) {
 	r, err := read(ctx, a)
 	return r.Cluster, err
+}
+
+// Exclusive reports whether an agent with [Config].Exclusive has owned the archive. Its errors are those of [Of].
+func Exclusive(ctx context.Context, a backup.Archive) (bool, error) {
+	r, err := read(ctx, a)
+	return r.Exclusive, err
 }
 
 // Assign gives an archive to a cluster without any proof. It replaces a damaged record.
