@@ -59,6 +59,8 @@ type Segment struct {
 	Stored   int64     `json:"stored"` // bytes after compression
 	SHA256   string    `json:"sha256"` // before compression; with Recipients, of the stored object, so that it confirms no guess at the content
 	Archived time.Time `json:"archived"`
+	// Clock says when the agent saw the transactions commit whose timestamps contradict it. Only a MariaDB primary's segment has one.
+	Clock string `json:"clock,omitempty"`
 
 	Recipients crypt.Recipients `json:"recipients,omitempty"` // empty: plain text
 	// Outline stands in for an encrypted segment in which a domain's writer changes. See Landmarks.

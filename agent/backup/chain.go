@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Continuous mode writes a segment each second. Merges keep the number of objects small.
@@ -81,6 +82,7 @@ func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 		c.segments, c.unmerged = c.segments[:last], max(0, c.unmerged-1)
 	}
 	from, before := c.end(f)
+	seen := time.Now()
 	uploads := newTransferGroup(ctx, width)
 	for uploads.ctx.Err() == nil {
 		s, err := f.scan(from, max(from, f.end), before, c.outline(maxRuns))
@@ -93,6 +95,7 @@ func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 		if s.Incident || strings.Contains(s.Outline, "@"+incidentWord) {
 			c.gap(s.File + " reports lost events: take a full backup")
 		}
+		s.Clock = c.lastLook.clockOf(s, seen)
 		from, before = s.To, s.After
 		uploads.start(func(ctx context.Context, earlier <-chan struct{}) error {
 			s, err := c.putData(ctx, f, s)
@@ -146,6 +149,7 @@ func (c *chain) mergeFrom(ctx context.Context, f *logFile, first int) error {
 	if err != nil || s.To != last.To || s.After != last.After { // a file that became damaged replaces nothing, and neither does a full outline
 		return err
 	}
+	s.Clock = joinClocks(c.segments[first:])
 	if s, err = c.put(ctx, f, s); err != nil {
 		return err
 	}

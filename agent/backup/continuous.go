@@ -126,6 +126,7 @@ func (c *continuous) round(ctx context.Context) error {
 		err = fmt.Errorf("the server has committed %q, which %s lacks", f.facts.executed.Minus(stateOf(p.state)), f.info.Name())
 	}
 	if err == nil && whole && !p.claimed && !c.behind.Load() {
+		c.up.lastLook = look{p.state, start}
 		c.mu.Lock()
 		c.asOf, c.archived = start, p.state
 		c.mu.Unlock()

@@ -24,6 +24,7 @@ type uploader struct {
 	gap    func(why string)
 	// unfiltered is asked after a segment was scanned, so no filter comes too late. It may be nil.
 	unfiltered func(context.Context) error
+	lastLook   look // the last complete round of continuous mode, which alone sets it
 }
 
 // put stores a scanned segment, and then its manifest. It returns the completed manifest.
@@ -120,6 +121,7 @@ func (u *uploader) rescan(f *logFile, s Segment) (Segment, error) {
 		}
 		return s, fmt.Errorf("%s differs from %s: check both with %s", f.Name(), u.key(s.span(), manifestSuffix), tool)
 	}
+	fresh.Clock = s.Clock
 	return fresh, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/backup/internal/clock"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -17,7 +18,7 @@ const (
 	// spike is how far a timestamp must stand above its neighbours on both sides to be wild. Statements that waited for
 	// a lock commit after the lock's holder, and have earlier timestamps.
 	spike = 5 * time.Minute
-	// overlap is a step back in time that is not worth a word.
+	// overlap is how close to its upload a timestamp must be for the upload to confirm it.
 	overlap = 10 * time.Second
 )
 
@@ -28,9 +29,23 @@ type entry struct {
 	incident bool
 	end      int64 // offset in the file
 	in       *backup.Segment
+	window   *clock.Window // of the commit on the segment's server; nil if the manifest has none
 }
 
 func (e entry) firsthand() bool { return e.gtid.Server == e.in.ServerID }
+
+// disputed reports whether the writer's agent saw the commit at another time than the timestamp says.
+func (e entry) disputed() bool {
+	return e.window != nil && e.firsthand() && (e.window.Ahead(e.time) || e.window.Behind(e.time))
+}
+
+// committedBy returns the latest time at which the transaction can have committed.
+func (e entry) committedBy() time.Time {
+	if e.window != nil {
+		return e.window.By
+	}
+	return e.in.Archived
+}
 
 // tally counts transactions, and remembers the first.
 type tally struct {
@@ -52,8 +67,8 @@ func (t tally) String() string {
 	return text
 }
 
-// cutter finds the last transaction before a time. A transaction with a wild timestamp precedes that time if its upload
-// does, or if a later transaction does.
+// cutter finds the last transaction before a time. The archiver's clock overrules a timestamp. A transaction with a wild
+// timestamp precedes that time if the archiver had seen it by then, or if a later transaction precedes it.
 type cutter struct {
 	Walk
 	size int64 // of the file up to Position
@@ -64,6 +79,7 @@ type cutter struct {
 	latest  time.Time // credible timestamp
 	undated tally     // the wild transactions between Position and Seen
 	kept    tally     // the wild transactions up to Position
+	unsure  tally     // the kept transactions with early timestamps that committed at about the target
 	err     error
 }
 
@@ -87,7 +103,11 @@ func (c *cutter) finish() (Walk, error) {
 		return c.Walk, c.err
 	}
 	if c.kept.count > 0 {
-		c.doubt("%v: the order of the log or the time of the upload puts that before the target", c.kept)
+		c.doubt("%v: the order of the log or the archiver's clock puts that before the target", c.kept)
+	}
+	if e := c.unsure.first; c.unsure.count > 0 {
+		c.doubt("%s is included for its timestamp %s, but the archiver saw it commit between %s and %s: --before-gtid %[1]s leaves it out",
+			e.gtid, e.time.Format(time.RFC3339), e.window.After.Format(time.RFC3339Nano), e.window.By.Format(time.RFC3339Nano))
 	}
 	if c.undated.count > 0 {
 		c.doubt("%v: nothing tells whether that precedes the target, so it is left out; --to-gtid %s includes it", c.undated, c.Seen)
@@ -109,15 +129,19 @@ func (c *cutter) judge(few int) {
 		switch {
 		case e.incident:
 			c.done, c.err = true, Incident{After: c.Seen}.Err()
-		case wild:
+		case !c.until.IsZero() && e.disputed() && !e.window.After.Before(c.until):
+			c.stopByClock(e)
+		case wild, e.disputed() && e.window.Ahead(e.time):
 			c.Seen[e.gtid.Domain] = e.gtid
-			if c.undated.add(e); c.until.IsZero() || !e.in.Archived.After(c.until) {
+			if c.undated.add(e); c.until.IsZero() || !e.committedBy().After(c.until) {
 				c.keep(e, 0)
 			}
 		case c.until.IsZero() || e.time.Before(c.until):
 			c.Seen[e.gtid.Domain] = e.gtid
 			c.Time, c.latest = later(c.Time, e.time), later(c.latest, e.time)
-			c.keep(e, 1)
+			if c.keep(e, 1); e.disputed() && e.committedBy().After(c.until) {
+				c.unsure.add(e)
+			}
 		default:
 			c.stop(e, next)
 		}
@@ -136,9 +160,18 @@ func (c *cutter) keep(e entry, dated int64) {
 	maps.Copy(c.Position, c.Seen)
 }
 
+// stopByClock ends the result before a transaction that the archiver saw commit after the target.
+func (c *cutter) stopByClock(e entry) {
+	c.done, c.Next = true, binlog.Transaction{GTID: e.gtid, Time: e.window.After}
+	if e.time.Before(c.until) {
+		c.doubt("%s has the timestamp %s, but the archiver saw it commit after %s, so it is left out: its statement ran long, or its session used SET timestamp",
+			e.gtid, e.time.Format(time.RFC3339), e.window.After.Format(time.RFC3339Nano))
+	}
+}
+
 func (c *cutter) stop(e entry, next []entry) {
 	c.done, c.Next = true, binlog.Transaction{GTID: e.gtid, Time: e.time}
-	if len(next) > 0 && next[0].time.Before(c.until) && e.time.Sub(next[0].time) > overlap && !behind(next[0].time, c.latest) {
+	if len(next) > 0 && next[0].time.Before(c.until) && e.time.Sub(next[0].time) > time.Second && !behind(next[0].time, c.latest) {
 		c.doubt("the restore stops before %s of %s, but the later %s is of %s: either that statement ran long, or the first timestamp is wrong and --to-gtid must name the target",
 			e.gtid, e.time.Format(time.RFC3339), next[0].gtid, next[0].time.Format(time.RFC3339))
 	}

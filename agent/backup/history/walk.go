@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/backup/internal/clock"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -186,6 +187,7 @@ type copier struct {
 	out      *bufio.Writer
 	size     int64 // of the file
 	entries  []entry
+	windows  clock.Windows
 }
 
 // appendPiece appends the piece's wanted transactions. After a failed read it truncates the file to its former size, so that a
@@ -195,7 +197,7 @@ func (c *copier) appendPiece(ctx context.Context, source *readAhead, to *os.File
 	if err != nil {
 		return err
 	}
-	c.size, c.out = size, bufio.NewWriterSize(to, 256<<10)
+	c.size, c.out, c.windows = size, bufio.NewWriterSize(to, 256<<10), clock.Parse(c.piece.Clock)
 	if err := source.read(ctx, c.piece, c.position, c.step); err != nil {
 		return cmp.Or(to.Truncate(size), err)
 	}
@@ -219,7 +221,8 @@ func (c *copier) step(r *binlog.Reader) error {
 	if wanted {
 		c.position[tx.GTID.Domain] = tx.GTID
 		c.size += tx.To - tx.From
-		c.entries = append(c.entries, entry{gtid: tx.GTID, time: tx.Time, incident: tx.Incident, end: c.size, in: c.piece.Segment})
+		window := c.windows.Of(tx.To + c.piece.To - c.piece.Size) // a segment repeats its file's header
+		c.entries = append(c.entries, entry{gtid: tx.GTID, time: tx.Time, incident: tx.Incident, end: c.size, in: c.piece.Segment, window: window})
 	}
 	c.previous[tx.GTID.Domain] = tx.GTID
 	return nil
