@@ -10,11 +10,14 @@ import (
 // BaseLevel is the feature level of the first release. Every keeper knows its commands and fields.
 const BaseLevel = 2
 
+// ChecksLevel is the feature level of the commands and fields that check and protect a group's data.
+const ChecksLevel = 16
+
 // featureLevel is the highest level in the table of commands, and in the tags of fields.
 var featureLevel uint32 = BaseLevel
 
 func init() {
-	featureLevel = max(featureLevel, codec.TopLevel(Header{}))
+	featureLevel = max(ChecksLevel, featureLevel, codec.TopLevel(Header{}))
 	for _, table := range tables {
 		featureLevel = max(featureLevel, codec.TopLevel(table.row()))
 	}
