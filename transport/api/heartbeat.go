@@ -51,6 +51,8 @@ type ProxyHeartbeatRequest struct {
 	AsksOthers bool `json:"asksOthers,omitempty"`
 
 	Reads map[string]ReadReport `json:"reads,omitempty"` // by host group that splits reads; its grant then has Readers
+
+	Confirmed ConfirmedByGroup `json:"confirmed,omitempty"` // nil from an older proxy
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
@@ -143,7 +145,8 @@ type Grant struct {
 	Drift  string `json:"drift,omitempty"`
 
 	History *History `json:"history,omitempty"` // nil: the group was never rewound
-	// HoldReads tells a proxy that reads wait too, because the primary may run on data of a rewind that can still be undone.
+	// HoldReads tells a proxy that reads wait too, because the primary lacks writes, or may show rows that a failover or
+	// the undoing of a rewind takes back.
 	HoldReads bool `json:"holdReads,omitempty"`
 
 	Admission *Admission `json:"admission,omitempty"` // to an agent (R29)
@@ -154,6 +157,8 @@ type Grant struct {
 	Flavor string `json:"flavor,omitempty"` // of the group: FlavorMySQL, or empty for MariaDB
 
 	Readers []ReadServer `json:"readers,omitempty"` // to a proxy that splits reads: which servers may serve them
+
+	Confirmed Confirmed `json:"confirmed,omitzero"` // to a proxy
 
 	Stop *StopVerdict `json:"stop,omitempty"` // to an agent that reports Stopping; nil from an older keeper
 

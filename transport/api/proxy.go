@@ -71,6 +71,8 @@ type ProxyUnregisterRequest struct {
 	// Released means that the proxy gave up its lease and sends no write until it is activated (R5). Otherwise
 	// the answer waits for the lease to expire.
 	Released bool `json:"released,omitempty"`
+	// Confirmed covers the commits since the last heartbeat. The pointer keeps the request comparable.
+	Confirmed *ConfirmedByGroup `json:"confirmed,omitempty"`
 }
 
 // UnregisterProxyRequest tells a proxy that it is off the list.

@@ -120,4 +120,6 @@ type RecoverWritingProxyDatasourceRequest struct {
 	HostGroup string     `json:"hostGroup"`
 	Index     int        `json:"index"`
 	Primary   Datasource `json:"primary,omitzero"`
+	// Era is as in [Confirmed]. The released writes commit before the next grant names it.
+	Era string `json:"era,omitempty"`
 }
