@@ -98,7 +98,7 @@ var orders = []row{
 		topic: "Orders to agents", roles: keeper,
 		reads: names{
 			api.LoadFetch, api.BinlogFetch, api.StateFetch, api.PreflightDatasource, api.WaitPosition, api.RewindInspect,
-			api.DonorInspect, api.RecipientInspect,
+			api.DonorInspect, api.RecipientInspect, api.CompareDatasource,
 		},
 		changes: names{
 			api.PrepareDatasource, api.FenceDatasource, api.PromoteDatasource, api.FollowDatasource, api.RestoreDatasource,
