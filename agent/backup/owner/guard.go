@@ -139,6 +139,21 @@ func (s *Storage) Delete(ctx context.Context, key string) error {
 	return s.storage.Delete(ctx, key)
 }
 
+// DeleteBatch serves store.DeleteAll.
+func (s *Storage) DeleteBatch(ctx context.Context, keys []string) error {
+	for _, key := range keys {
+		if err := s.permit(ctx, key); err != nil {
+			return err
+		}
+	}
+	return store.DeleteAll(ctx, s.storage, keys)
+}
+
+// ListDir serves store.ListDir.
+func (s *Storage) ListDir(ctx context.Context, dir string) ([]store.Object, []string, error) {
+	return store.ListDir(ctx, s.storage, dir)
+}
+
 // Get implements store.Store.
 func (s *Storage) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	return s.storage.Get(ctx, key)

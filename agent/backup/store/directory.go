@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/progress"
 )
 
 const (
@@ -136,25 +137,55 @@ func (d directory) List(ctx context.Context, dir string) ([]Object, error) {
 		if err == nil && e.Type().IsRegular() {
 			var info fs.FileInfo
 			if info, err = e.Info(); err == nil {
-				objects = append(objects, Object{key, info.Size(), info.ModTime()})
+				objects = append(objects, Object{Key: key, Size: info.Size(), Modified: info.ModTime()})
 			}
 		}
 		if err = d.explain("list", key, err); err != nil && !errors.Is(err, ErrNotFound) {
 			return err
 		}
+		progress.Note(ctx)
 		return ctx.Err()
 	})
 	slices.SortFunc(objects, func(a, b Object) int { return strings.Compare(a.Key, b.Key) })
 	return objects, err
 }
 
-func (d directory) Delete(_ context.Context, key string) error {
+// ListDir serves the function ListDir.
+func (d directory) ListDir(ctx context.Context, dir string) (objects []Object, dirs []string, _ error) {
+	prefix, err := dirPrefix(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	entries, err := os.ReadDir(d.path(dir))
+	if err = d.explain("list", dir, err); err != nil && !errors.Is(err, ErrNotFound) {
+		return nil, nil, err
+	}
+	for _, e := range entries {
+		switch key := prefix + e.Name(); {
+		case key == partialDir || key == "lost+found":
+		case e.IsDir():
+			dirs = append(dirs, key)
+		case e.Type().IsRegular():
+			info, err := e.Info()
+			if err = d.explain("list", key, err); err == nil {
+				objects = append(objects, Object{Key: key, Size: info.Size(), Modified: info.ModTime()})
+			} else if !errors.Is(err, ErrNotFound) {
+				return nil, nil, err
+			}
+		}
+		progress.Note(ctx)
+	}
+	return objects, dirs, ctx.Err()
+}
+
+func (d directory) Delete(ctx context.Context, key string) error {
 	if err := checkKey(key); err != nil {
 		return err
 	}
 	if err := d.explain("delete", key, os.Remove(d.path(key))); err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
+	progress.Note(ctx)
 	if dir := path.Dir(key); dir != "." {
 		_ = syscall.Rmdir(d.path(dir)) // succeeds only after the last object
 	}
@@ -190,5 +221,6 @@ func (c cancellable) Read(p []byte) (int, error) {
 	if err := c.ctx.Err(); err != nil {
 		return 0, err
 	}
+	progress.Note(c.ctx)
 	return c.ReadCloser.Read(p)
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/zerokeeper/zero/transport/progress"
 )
 
 // past is a versioned bucket as it was at one time. It only reads.
@@ -21,7 +23,7 @@ type past struct {
 
 // version is an entry in the history of a key.
 type version struct {
-	id               string
+	id, coldClass    string
 	size             int64
 	modified         time.Time
 	latest, deletion bool
@@ -68,22 +70,23 @@ func (p *past) list(ctx context.Context, prefix string) ([]Object, error) {
 		if o.Err != nil {
 			return nil, s.explain("list the versions of", prefix, o.Err)
 		}
+		progress.Note(ctx)
 		o.LastModified = created(o)
 		// Times may have whole seconds. Within one, a deletion follows its object, and a listing has the newer version first.
 		known, ok := newest[o.Key]
 		newer := !ok || o.LastModified.After(known.modified) || o.LastModified.Equal(known.modified) && !known.latest && (o.IsLatest || o.IsDeleteMarker)
 		if newer && !o.LastModified.After(p.at) {
-			newest[o.Key] = version{o.VersionID, o.Size, o.LastModified, o.IsLatest, o.IsDeleteMarker}
+			newest[o.Key] = version{o.VersionID, coldClass(o), o.Size, o.LastModified, o.IsLatest, o.IsDeleteMarker}
 		}
 	}
-	if err := ctx.Err(); err != nil { // a cancelled listing ends without an error
+	if err := context.Cause(ctx); err != nil { // a cancelled listing ends without an error
 		return nil, err
 	}
 	var objects []Object
 	for key, o := range newest {
 		if key = strings.TrimPrefix(key, s.prefix); !o.deletion {
 			p.versions.Store(key, o.id)
-			objects = append(objects, Object{key, o.size, o.modified})
+			objects = append(objects, Object{Key: key, Size: o.size, Modified: o.modified, ColdClass: o.coldClass})
 		}
 	}
 	slices.SortFunc(objects, byKey)

@@ -18,6 +18,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/zerokeeper/zero/transport/progress"
 )
 
 const (
@@ -71,7 +73,7 @@ func openS3(cfg Config) (_ *s3, err error) {
 	}
 	s.core, err = minio.NewCore(u.Host, &minio.Options{
 		Creds: credentials.New(s.keys), Secure: u.Scheme == "https",
-		Region: cmp.Or(cfg.Region, "us-east-1"), BucketLookup: lookup, Transport: s.transport, MaxRetries: attempts,
+		Region: cmp.Or(cfg.Region, regionOf(u)), BucketLookup: lookup, Transport: repeater{s.transport}, MaxRetries: attempts,
 	})
 	if err != nil {
 		return nil, err
@@ -135,6 +137,7 @@ func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 func (s *s3) putWhole(ctx context.Context, key string, body io.Reader, size int64, md5 string) error {
 	stored, err := s.core.PutObject(ctx, s.bucket, s.prefix+key, body, size, md5, "", minio.PutObjectOptions{DisableContentSha256: true})
 	if err == nil {
+		progress.Note(ctx)
 		s.noteWrite(stored.VersionID)
 	}
 	return s.explain("write", key, err)
@@ -151,6 +154,7 @@ func (s *s3) putParts(ctx context.Context, key, id string, part *part, rest io.R
 		if err != nil {
 			return s.explain("write", key, err)
 		}
+		progress.Note(ctx)
 		parts = append(parts, minio.CompletePart{PartNumber: n, ETag: stored.ETag})
 		if part.size < partSize {
 			break
@@ -195,6 +199,7 @@ func (d *download) Read(p []byte) (int, error) {
 	n, err := d.body.Read(p)
 	d.offset += int64(n)
 	if err == nil || err == io.EOF {
+		progress.Note(d.ctx)
 		return n, err
 	}
 	rest := minio.GetObjectOptions{VersionID: d.version}
@@ -219,16 +224,39 @@ func dirPrefix(dir string) (string, error) {
 func byKey(a, b Object) int { return strings.Compare(a.Key, b.Key) }
 
 func (s *s3) List(ctx context.Context, dir string) ([]Object, error) {
+	return s.list(ctx, dir, true)
+}
+
+// ListDir serves the function ListDir.
+func (s *s3) ListDir(ctx context.Context, dir string) ([]Object, []string, error) {
+	entries, err := s.list(ctx, dir, false)
+	if err != nil {
+		return nil, nil, err
+	}
+	return oneLevel(dir, entries)
+}
+
+// coldClass returns the storage class of an object that may be offline. Intelligent tiering has optional offline tiers.
+func coldClass(o minio.ObjectInfo) string {
+	switch o.StorageClass {
+	case "GLACIER", "DEEP_ARCHIVE", "INTELLIGENT_TIERING":
+		return o.StorageClass
+	}
+	return ""
+}
+
+func (s *s3) list(ctx context.Context, dir string, recursive bool) ([]Object, error) {
 	dir, err := dirPrefix(dir)
 	if err != nil {
 		return nil, err
 	}
 	var objects []Object
-	for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + dir, Recursive: true}) {
+	for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + dir, Recursive: recursive}) {
 		if o.Err != nil {
 			return nil, s.explain("list", dir, o.Err)
 		}
-		objects = append(objects, Object{strings.TrimPrefix(o.Key, s.prefix), o.Size, o.LastModified})
+		progress.Note(ctx)
+		objects = append(objects, Object{Key: strings.TrimPrefix(o.Key, s.prefix), Size: o.Size, Modified: o.LastModified, ColdClass: coldClass(o)})
 	}
 	slices.SortFunc(objects, byKey)
 	return objects, ctx.Err() // a cancelled listing ends without an error
@@ -239,10 +267,35 @@ func (s *s3) Delete(ctx context.Context, key string) error {
 		return err
 	}
 	err := s.explain("delete", key, s.core.RemoveObject(ctx, s.bucket, s.prefix+key, minio.RemoveObjectOptions{}))
-	if errors.Is(err, ErrNotFound) {
+	if err == nil || errors.Is(err, ErrNotFound) {
+		progress.Note(ctx)
 		return nil
 	}
 	return err
+}
+
+// DeleteBatch serves DeleteAll. It deletes singly each key whose removal the answer does not confirm.
+// That serves a storage without batches, and gives a refusal its key and cause.
+func (s *s3) DeleteBatch(ctx context.Context, keys []string) error {
+	objects := make([]minio.ObjectInfo, len(keys))
+	for i, key := range keys {
+		if err := checkKey(key); err != nil {
+			return err
+		}
+		objects[i].Key = s.prefix + key
+	}
+	results, err := s.core.RemoveObjectsWithIter(ctx, s.bucket, slices.Values(objects), minio.RemoveObjectsOptions{})
+	if err != nil {
+		return s.explain("delete", "objects", err)
+	}
+	gone := make(map[string]bool, len(keys))
+	for r := range results {
+		if r.Err == nil {
+			gone[r.ObjectName] = true
+			progress.Note(ctx)
+		}
+	}
+	return deleteEach(ctx, s, slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return gone[s.prefix+key] }))
 }
 
 // lockPattern matches a refusal because of a lock. Servers share no code for it.
@@ -258,6 +311,8 @@ func (s *s3) explain(op, key string, err error) error {
 	case errors.Is(err, context.Canceled), errors.Is(err, ErrDenied):
 	case said.Code == "NoSuchKey", said.Code == "NoSuchVersion":
 		err = ErrNotFound
+	case said.Code == "InvalidObjectState":
+		err = fmt.Errorf("%w: %w, such as GLACIER: bring it back with the storage's RestoreObject, and exempt the archive from lifecycle transitions", ErrDenied, ErrCold)
 	case said.Code == "NoSuchBucket":
 		err = fmt.Errorf("%w: create the bucket", ErrNoBucket)
 	case said.StatusCode == http.StatusInsufficientStorage, strings.Contains(said.Code, "Quota"):

@@ -22,6 +22,8 @@ var (
 	ErrUnavailable = errors.New("the storage is unavailable")
 	ErrFull        = errors.New("the storage is full")
 	ErrCorrupt     = errors.New("the object is damaged")
+	// ErrCold comes together with ErrDenied.
+	ErrCold = errors.New("the object is in a cold storage class")
 )
 
 // maxJSON bounds a manifest, in bytes.
@@ -31,7 +33,7 @@ const maxJSON = 32 << 20
 type Config struct {
 	Location    string // an existing directory's absolute path, or s3://bucket[/prefix]
 	Endpoint    string // http[s]://host[:port]
-	Region      string // empty: us-east-1
+	Region      string // empty: the region in the endpoint's name, or else us-east-1
 	VirtualHost bool   // the bucket goes into the host name instead of the path
 	CAFile      string // empty: the system's authorities
 
@@ -52,6 +54,8 @@ type Object struct {
 	Key      string
 	Size     int64 // bytes
 	Modified time.Time
+	// ColdClass is the storage class if that may keep the object offline. Only Get tells whether it does, with ErrCold.
+	ColdClass string
 }
 
 // Store is safe for concurrent use.

@@ -83,6 +83,16 @@ func (s *Store) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	return d, nil
 }
 
+// DeleteBatch serves store.DeleteAll.
+func (s *Store) DeleteBatch(ctx context.Context, keys []string) error {
+	return store.DeleteAll(ctx, s.Store, keys)
+}
+
+// ListDir serves store.ListDir.
+func (s *Store) ListDir(ctx context.Context, dir string) ([]store.Object, []string, error) {
+	return store.ListDir(ctx, s.Store, dir)
+}
+
 func (s *Store) start(key string, size int64) *download {
 	ctx, cancel := context.WithCancel(s.ctx)
 	d := &download{cancel: cancel, done: make(chan struct{})}

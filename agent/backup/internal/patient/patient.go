@@ -104,7 +104,7 @@ func (s *Store) Put(ctx context.Context, key string, r io.Reader) error {
 // List implements store.Store.
 func (s *Store) List(ctx context.Context, dir string) (objects []store.Object, err error) {
 	err = s.persist(ctx, func() (err error) {
-		objects, err = s.Store.List(ctx, dir)
+		objects, err = s.Store.List(store.CallerRepeats(ctx, s.limit), dir)
 		return err
 	})
 	return objects, err
@@ -117,6 +117,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 
 // Get returns a reader that continues after an outage in the middle of the object.
 func (s *Store) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	ctx = store.CallerRepeats(ctx, s.limit)
 	d := &download{ctx: ctx, from: s, key: key}
 	if err := s.persist(ctx, func() (err error) {
 		d.body, err = s.Store.Get(ctx, key)

@@ -1,0 +1,22 @@
+package patient
+
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/agent/backup/store"
+)
+
+// DeleteBatch serves store.DeleteAll.
+func (s *Store) DeleteBatch(ctx context.Context, keys []string) error {
+	return s.persist(ctx, func() error { return store.DeleteAll(ctx, s.Store, keys) })
+}
+
+// ListDir serves store.ListDir.
+func (s *Store) ListDir(ctx context.Context, dir string) (objects []store.Object, dirs []string, err error) {
+	ctx = store.CallerRepeats(ctx, s.limit)
+	err = s.persist(ctx, func() (err error) {
+		objects, dirs, err = store.ListDir(ctx, s.Store, dir)
+		return err
+	})
+	return objects, dirs, err
+}
