@@ -18,6 +18,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -51,6 +52,9 @@ func (h *host) hold(ctx context.Context, paths []string, next mysql.GTIDState) e
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
+			if end == 0 {
+				continue
+			}
 			err = os.Link(path, fmt.Sprintf("%s/zero-held-%d-%d-%s", filepath.Dir(path), info.Sys().(*syscall.Stat_t).Ino, end, info.Name()))
 		}
 		if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) { // no retry helps, and the source has the transactions
@@ -70,12 +74,16 @@ func (h *host) hold(ctx context.Context, paths []string, next mysql.GTIDState) e
 // beforeErrant returns the offset of a file's first transaction that kept lacks, or size. That transaction is not
 // held, because its GTID may also name a real write. clean means that kept has all earlier files' transactions.
 func (h *host) beforeErrant(ctx context.Context, path string, size int64, kept mysql.GTIDState) (end int64, clean bool) {
-	file, err := os.Open(path)
+	file, err := atrest.Open(path, mysql.KeyFinder(ctx, h.Server))
+	if errors.Is(err, atrest.ErrKey) { // a later upload with the key would archive the errant transaction
+		h.reportGap(err.Error())
+		return 0, false
+	}
 	if err != nil {
 		return size, false // the upload reports an unreadable file
 	}
 	defer file.Close()
-	r, err := binlog.NewReader(file)
+	r, err := binlog.NewReader(file.All())
 	if err != nil {
 		return size, false
 	}
@@ -180,7 +188,7 @@ func (h *host) archiveHeld(ctx context.Context, up *uploader, dir string) (left 
 		}
 		end, _ := strconv.ParseInt(prefix[1], 10, 64) // 18 digits fit
 		h.behind.Store(true)
-		failure := up.archiveUpTo(ctx, path, end)
+		failure := up.archiveUpTo(ctx, h.factsOf(mysql.CommittedEnd{}), path, end)
 		switch {
 		case errors.Is(failure, store.ErrUnavailable):
 			return true, failure
@@ -202,8 +210,8 @@ func sameFile(a, b string) bool {
 }
 
 // archiveUpTo uploads and verifies the readable part of a file that no server writes.
-func (u *uploader) archiveUpTo(ctx context.Context, path string, end int64) error {
-	f, err := openLog(path, end)
+func (u *uploader) archiveUpTo(ctx context.Context, facts logFacts, path string, end int64) error {
+	f, err := facts.open(path, end, nil)
 	if err != nil {
 		return err
 	}

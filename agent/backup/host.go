@@ -34,7 +34,7 @@ func (h *host) openCurrent(ctx context.Context) (*logFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	facts := factsOf(end)
+	facts := h.factsOf(end)
 	h.facts.Store(facts)
 	return facts.open(end.Path, end.Offset, nil)
 }

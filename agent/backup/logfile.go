@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +11,9 @@ import (
 	"path/filepath"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/internal/logname"
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -21,8 +24,17 @@ const segmentSize = 64 << 20
 // errAnonymous refuses a transaction that no restore could tell from another.
 var errAnonymous = errors.New("a transaction has no GTID, so the file is from before gtid_mode=ON: remove it with PURGE BINARY LOGS")
 
-// logFacts is what only a MySQL server can tell about its files. The zero value suits MariaDB.
+// errWouldDecrypt keeps what a server encrypts out of an archive in plain text.
+var errWouldDecrypt = fmt.Errorf("%w: the server encrypts its binary log: encrypt the archive with --backup-recipients, "+
+	"or accept plain text with --backup-recipients %s", crypt.ErrPlainText, crypt.None)
+
+// logFacts is what a server's files do not tell. The zero value suits MariaDB without encrypt_binlog.
 type logFacts struct {
+	keys atrest.Finder
+	// mayDecrypt means that the archive is encrypted, or that the operator has asked for plain text.
+	mayDecrypt bool
+
+	// The others are MySQL's.
 	uuid string
 	// purged precedes every file. A file's own start lacks what a clone or a restore has brought.
 	purged gtid.Set
@@ -30,13 +42,17 @@ type logFacts struct {
 	executed gtid.Set
 }
 
-func factsOf(end mysql.CommittedEnd) logFacts {
-	return logFacts{uuid: end.ServerUUID, purged: stateOf(end.Purged), executed: stateOf(end.Executed)}
+// factsOf takes the zero end for files of MariaDB. The result outlasts the caller's context.
+func (h *host) factsOf(end mysql.CommittedEnd) logFacts {
+	return logFacts{
+		keys: mysql.KeyFinder(context.Background(), h.Server), mayDecrypt: h.Keys.Chosen(),
+		uuid: end.ServerUUID, purged: stateOf(end.Purged), executed: stateOf(end.Executed),
+	}
 }
 
 // logFile is an open binary log file of the server.
 type logFile struct {
-	*os.File
+	*atrest.Log
 	info        os.FileInfo
 	id          string // empty while the file has no committed transaction and no incident
 	segmentSize int64
@@ -68,17 +84,12 @@ func (facts logFacts) openClosed(path, next string) (*logFile, error) {
 	return f, nil
 }
 
-// openLog opens a file of MariaDB.
-func openLog(path string, committed int64) (*logFile, error) {
-	return logFacts{}.open(path, committed, nil)
-}
-
 func (facts logFacts) open(path string, committed int64, final *gtid.Set) (*logFile, error) {
-	file, err := os.Open(path)
+	file, err := atrest.Open(path, facts.keys)
 	if err != nil {
 		return nil, err
 	}
-	f := &logFile{File: file, segmentSize: segmentSize, facts: facts, final: final}
+	f := &logFile{Log: file, segmentSize: segmentSize, facts: facts, final: final}
 	if err := f.identify(committed); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), file.Close())
 	}
@@ -89,7 +100,7 @@ func (f *logFile) identify(committed int64) (err error) {
 	if f.info, err = f.Stat(); err != nil {
 		return err
 	}
-	r, err := binlog.NewReader(f)
+	r, err := binlog.NewReader(f.All())
 	if err != nil {
 		return err
 	}
@@ -103,7 +114,7 @@ func (f *logFile) identify(committed int64) (err error) {
 		return f.initial.Err()
 	}
 	_, f.serverID = r.Created()
-	f.header, f.end = r.Header(), min(committed, f.info.Size())
+	f.header, f.end = r.Header(), min(committed, f.End(f.info))
 	begun := err == nil && first.From < f.end && f.committed(first)
 	if begun || err != nil && first.Incident {
 		f.id = logname.Of(r, first, f.base())
@@ -124,13 +135,16 @@ func torn(err error) bool {
 // content returns the bytes of a segment.
 func (f *logFile) content(from, to int64) io.Reader {
 	from = max(from, int64(len(f.header)))
-	return io.MultiReader(bytes.NewReader(f.header), io.NewSectionReader(f, from, to-from))
+	return io.MultiReader(bytes.NewReader(f.header), f.Events(from, to))
 }
 
 // scan describes the segment that begins at from with the state before, and ends by limit or when writers is full.
 // It returns io.EOF if no transaction and no incident is left.
 func (f *logFile) scan(from, limit int64, before string, writers *outline) (Segment, error) {
 	s := Segment{Format: format, Log: f.id, ServerID: f.serverID, File: f.base(), From: from, Before: before}
+	if f.Encrypted() && !f.facts.mayDecrypt {
+		return s, errWouldDecrypt
+	}
 	var sum tally
 	if f.mySQL {
 		s.Format, s.ServerUUID, sum = MySQLFormat, f.facts.uuid, &runList{before: stateOf(before)}

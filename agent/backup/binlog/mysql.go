@@ -30,7 +30,7 @@ const (
 type encryptedMySQL struct{}
 
 func (encryptedMySQL) Error() string {
-	return "encrypted binary logs (binlog_encryption) are not supported"
+	return "the binary log is still encrypted (binlog_encryption)"
 }
 func (encryptedMySQL) Is(target error) bool { return target == ErrEncrypted }
 

@@ -20,7 +20,7 @@ import (
 var (
 	ErrTruncated = errors.New("the binary log ends inside a transaction")
 	ErrCorrupt   = errors.New("the binary log is damaged")
-	ErrEncrypted = errors.New("encrypted binary logs (encrypt_binlog) are not supported")
+	ErrEncrypted = errors.New("the binary log is still encrypted (encrypt_binlog)")
 )
 
 // Event types.

@@ -108,6 +108,9 @@ func (k *Keys) Recipients() Recipients {
 	return k.names
 }
 
+// Chosen reports whether the operator has given recipients, or None.
+func (k *Keys) Chosen() bool { return k != nil && (k.plain || k.names != "") }
+
 // Identities returns the private keys as one line, for another program's With. The text is a secret.
 func (k *Keys) Identities() string {
 	if k == nil {

@@ -2,10 +2,10 @@ package history
 
 import (
 	"context"
-	"os"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -24,20 +24,20 @@ func Describe(ctx context.Context, server *mysql.Server, files *mysql.BinlogFile
 	end, err := files.Committed(ctx)
 	m := Mark{Server: server.Address(), ServerID: end.ServerID, ServerUUID: end.ServerUUID, State: end.Executed, Purged: end.Purged}
 	if len(paths) > 0 {
-		m.Began = began(paths[0])
+		m.Began = began(paths[0], mysql.KeyFinder(ctx, server))
 	}
 	return m, err
 }
 
 // began returns when a file was created at the latest, or zero. The archive reports an unreadable file.
-func began(path string) time.Time {
-	file, err := os.Open(path)
+func began(path string, keys atrest.Finder) time.Time {
+	file, err := atrest.Open(path, keys)
 	if err != nil {
 		return time.Time{}
 	}
 	defer file.Close()
 	info, err := file.Stat()
-	r, unreadable := binlog.NewReader(file)
+	r, unreadable := binlog.NewReader(file.All())
 	if err != nil || unreadable != nil {
 		return time.Time{}
 	}

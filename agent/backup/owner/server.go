@@ -5,13 +5,13 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/internal/logname"
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -23,7 +23,7 @@ type server struct {
 	applied   gtid.Set // gtid_slave_pos; on MySQL gtid_purged
 	hasSource bool
 	logs      []logFile // the readable files with transactions, oldest first
-	unread    bool      // some files are encrypted, damaged or closed to the agent
+	unread    bool      // some files lack their key, are damaged, or are closed to the agent
 }
 
 // logFile describes a binary log file by its start.
@@ -53,12 +53,12 @@ func inspect(ctx context.Context, db *mysql.Server, files *mysql.BinlogFiles) (s
 		return s, err
 	}
 	for _, path := range paths {
-		switch f, err := readStart(path); {
+		switch f, err := readStart(path, mysql.KeyFinder(ctx, db)); {
 		case err == nil:
 			f.initial = f.initial.Union(unlogged)
 			s.logs = append(s.logs, f)
 		case errors.Is(err, io.EOF): // no transaction
-		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission),
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, atrest.ErrKey),
 			errors.Is(err, binlog.ErrEncrypted), errors.Is(err, binlog.ErrTruncated), errors.Is(err, binlog.ErrCorrupt):
 			s.unread = true
 		default:
@@ -68,13 +68,13 @@ func inspect(ctx context.Context, db *mysql.Server, files *mysql.BinlogFiles) (s
 	return s, nil
 }
 
-func readStart(path string) (logFile, error) {
-	file, err := os.Open(path)
+func readStart(path string, keys atrest.Finder) (logFile, error) {
+	file, err := atrest.Open(path, keys)
 	if err != nil {
 		return logFile{}, err
 	}
 	defer file.Close()
-	r, err := binlog.NewReader(file)
+	r, err := binlog.NewReader(file.All())
 	if err != nil {
 		return logFile{}, err
 	}

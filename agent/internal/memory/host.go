@@ -67,7 +67,7 @@ func (s *Store) loadHost(boot string) {
 		rebooted = predatesBoot(s.markFile.path)
 	}
 	if h.Booted = h.Booted || rebooted; rebooted && s.memory.Role != RolePrimary {
-		if unclean := closedByShutdown(h.LastRelay); unclean != nil {
+		if unclean := closedByShutdown(h.LastRelay, s.memory.Keyring); unclean != nil {
 			h.Crashed, h.Dropped = true, h.Dropped || !h.Syncs
 			s.log.Warn("this host has restarted, and nothing shows a clean shutdown of its replica",
 				"datasource", s.memory.Address, "why", unclean, "may_lack_acknowledged_writes", h.Dropped)

@@ -70,10 +70,11 @@ type Memory struct {
 	Rewound   uint64 `json:"rewound,omitempty"`
 	Abandoned string `json:"abandoned,omitempty"`
 
-	// Flavor is the group's, as in a grant. The other two are about a MySQL server. Blank is its UUID while it takes part in a
+	// Flavor is the group's, as in a grant. The others are about a MySQL server. Blank is its UUID while it takes part in a
 	// group that has no transaction yet.
 	Flavor      string `json:"flavor,omitempty"`
 	BinlogIndex string `json:"binlogIndex,omitempty"`
+	Keyring     string `json:"keyring,omitempty"` // the path of the file that opens its encrypted logs
 	Blank       string `json:"blank,omitempty"`
 
 	Host Host `json:"-"` // in a file of its own, which an older agent leaves alone

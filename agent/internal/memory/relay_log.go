@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 )
 
 // A Stop event has only a header, and a checksum if the server writes those.
@@ -61,25 +63,22 @@ func syncFile(path string) error {
 
 // closedByShutdown returns nil if a relay log's file ends with the Stop event that the server writes in its shutdown. That
 // process received nothing afterwards, and a later one receives nothing until an agent starts its replication.
-func closedByShutdown(path string) error {
+func closedByShutdown(path, keyring string) error {
 	if path == "" {
 		return errors.New("its agent noted no stop")
 	}
-	f, err := os.Open(path)
+	f, err := atrest.OpenBytes(path, atrest.Source{File: keyring}.Find)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	info, err := f.Stat()
+	tail, err := f.Tail(longestStopLen)
 	if err != nil {
 		return err
 	}
-	tail := make([]byte, longestStopLen)
-	if _, err := f.ReadAt(tail, max(info.Size()-longestStopLen, 0)); err != nil {
-		return fmt.Errorf("read the end of %s: %w", path, err)
-	}
 	for _, event := range [][]byte{tail, tail[eventChecksum:]} {
-		if event[eventTypeAt] == stopEvent && int(binary.LittleEndian.Uint32(event[eventLengthAt:])) == len(event) {
+		// MariaDB encrypts the type, but no other event is so short.
+		if (event[eventTypeAt] == stopEvent || f.EventsEncrypted()) && int(binary.LittleEndian.Uint32(event[eventLengthAt:])) == len(event) {
 			return nil
 		}
 	}

@@ -12,6 +12,9 @@ func noteServer(m memory.Memory, grant api.Grant, s mysql.State) memory.Memory {
 		return m
 	}
 	m.BinlogIndex = s.BinlogIndex
+	if s.Keyring != "" {
+		m.Keyring = s.Keyring
+	}
 	leads := grant.Primary.Address == m.Address && grant.Open
 	switch follows := s.Replication != nil && s.Replication.Source() == grant.Primary.Address; {
 	case s.GTIDBinlogState != "":

@@ -75,11 +75,11 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	if err != nil {
 		return nil, err
 	}
-	unsafe := wrongSettings(finding.SettingUnsafe, ready)
+	unsafe, risky := wrongSettings(finding.SettingUnsafe, ready), wrongSettings(finding.SettingRisky, ready)
 	if !observer {
-		unsafe = withHazards(unsafe, ready.Hazards)
+		unsafe, risky = withHazards(unsafe, ready.Hazards), withKeyFault(risky, ready.KeyFault)
 	}
-	findings := slices.Concat(unsafe, wrongSettings(finding.SettingRisky, ready), fewConnections(ready, len(now.Grant.Members)))
+	findings := slices.Concat(unsafe, risky, fewConnections(ready, len(now.Grant.Members)))
 	if ready.Skipped > 0 && now.flavor() == mysql.MySQL {
 		f := finding.TransactionsSkipped.New("its gtid_executed lacks transactions that its applier has passed, as after RESET BINARY LOGS AND GTIDS, " +
 			"so a failover to it would wait in vain")

@@ -24,7 +24,6 @@ var mysqlSettings = append([]setting{
 	{"rpl_semi_sync_source_wait_for_replica_count", []string{"1"}, false, finding.SettingRisky, severalAcks},
 	{"rpl_semi_sync_master_wait_for_slave_count", []string{"1"}, false, finding.SettingRisky, severalAcks},
 	{"binlog_order_commits", []string{"ON"}, false, finding.SettingRisky, "a clone or a backup can hold a transaction without an earlier one"},
-	{"binlog_encryption", []string{"OFF"}, false, finding.SettingRisky, "the agent cannot read the binary log for the archive, after a shutdown, or to save errant transactions"},
 }, renamed(map[string]string{
 	"log_bin": "log_bin", "log_slave_updates": "log_replica_updates", "innodb_read_only": "innodb_read_only", "innodb_force_recovery": "innodb_force_recovery",
 	"tx_read_only": "transaction_read_only", "slave_skip_errors": "replica_skip_errors", "slave_exec_mode": "replica_exec_mode",
@@ -58,4 +57,17 @@ func withHazards(unsafe []api.Finding, hazards []mysql.Hazard) []api.Finding {
 		}
 	}
 	return []api.Finding{finding.SettingUnsafe.New("%s", strings.Join(texts, "; ")).Advise("%s", strings.Join(remedies, " ")).With(commands...)}
+}
+
+// withKeyFault merges an unreadable keyring into the finding about risky settings, if there is one.
+func withKeyFault(risky []api.Finding, fault string) []api.Finding {
+	if fault == "" {
+		return risky
+	}
+	f := finding.SettingRisky.New("binlog_encryption is ON, and the agent cannot read the binary log for the archive, after a shutdown, or to save errant transactions: %s", fault).
+		Advise("Let the agent read the file of component_keyring_file, or set binlog_encryption=OFF.")
+	for _, other := range risky {
+		f = finding.SettingRisky.New("%s; %s", other.Text, f.Text).Advise("%s %s", other.Remedy, f.Remedy).With(other.Commands...)
+	}
+	return []api.Finding{f}
 }

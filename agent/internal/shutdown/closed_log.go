@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -129,7 +129,7 @@ func (c *ClosedLog) read(ctx context.Context, now health.Status) string {
 	c.mu.Lock()
 	stopping := c.stopping || now.ShutDown
 	c.mu.Unlock()
-	set, err := confirmed(ctx, now.Memory.BinlogIndex, now.Memory.DataDir, stopping)
+	set, err := confirmed(ctx, now.Memory.BinlogIndex, now.Memory.DataDir, now.Memory.Keyring, stopping)
 	switch {
 	case err != nil && !stopping && c.leftSocket(ctx):
 		c.log.Info("the server has crashed, so its unreadable binary log does not matter", "error", err)
@@ -151,28 +151,25 @@ func (c *ClosedLog) leftSocket(ctx context.Context) bool {
 
 // confirmed returns the set at the end of the last binary log. The set is empty after a crash, which confirms nothing.
 // stopping means that a shutdown had begun, so the log counts even if it is still open.
-func confirmed(ctx context.Context, index, dataDir string, stopping bool) (gtid.Set, error) {
+func confirmed(ctx context.Context, index, dataDir, keyring string, stopping bool) (gtid.Set, error) {
 	path, err := lastLog(index, dataDir)
 	if err != nil {
 		return gtid.Set{}, err
 	}
-	file, err := os.Open(path)
+	file, err := atrest.Open(path, atrest.Source{File: keyring}.Find)
 	if err != nil {
 		return gtid.Set{}, err
 	}
 	defer file.Close()
-	head, err := binlog.NewReader(file)
+	head, err := binlog.NewReader(file.All())
 	if err != nil {
 		return gtid.Set{}, fmt.Errorf("%s: %w", path, err)
 	}
 	if head.InUse() && !stopping {
 		return gtid.Set{}, nil
 	}
-	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return gtid.Set{}, err
-	}
 	defer context.AfterFunc(ctx, func() { _ = file.Close() })() // fails the next read
-	sets, err := binlog.ReadSets(file)
+	sets, err := binlog.ReadSets(file.All())
 	if err != nil {
 		return gtid.Set{}, fmt.Errorf("%s: %w", path, errors.Join(err, ctx.Err()))
 	}

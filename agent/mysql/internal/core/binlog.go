@@ -2,8 +2,8 @@ package core
 
 import (
 	"encoding/binary"
-	"io"
-	"os"
+
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 )
 
 // Role selects the side of replication that Binlog or Preflight examines.
@@ -27,28 +27,25 @@ type Binlog struct {
 	GTIDIOPos       string `json:"gtidIoPos,omitempty"`
 }
 
-// EndsWithStop looks for a shutdown's event, which is only a header and perhaps a checksum. Its length is never encrypted.
-func EndsWithStop(path string) (bool, error) {
+// EndsWithStop looks for a shutdown's event, which is only a header and perhaps a checksum. MariaDB never encrypts its length.
+func EndsWithStop(path string, keys atrest.Finder) (bool, error) {
 	const header, lengthAt, checksum = 19, 9, 4
-	f, err := os.Open(path)
+	f, err := atrest.OpenBytes(path, keys)
 	if err != nil {
 		return false, err
 	}
 	defer f.Close()
-	var tail [header + checksum]byte
-	if _, err := f.Seek(-int64(len(tail)), io.SeekEnd); err != nil {
-		return false, err
-	}
-	if _, err := io.ReadFull(f, tail[:]); err != nil {
+	tail, err := f.Tail(header + checksum)
+	if err != nil {
 		return false, err
 	}
 	return binary.LittleEndian.Uint32(tail[lengthAt:]) == header+checksum || binary.LittleEndian.Uint32(tail[checksum+lengthAt:]) == header, nil
 }
 
 // RotatedInto reports whether a binary log began with a rotation. An unreadable file counts as a server's start.
-func RotatedInto(path string) bool {
+func RotatedInto(path string, keys atrest.Finder) bool {
 	const createdAt = 4 + 19 + 2 + 50 // in the format description; only a start sets this time
-	f, err := os.Open(path)
+	f, err := atrest.OpenBytes(path, keys)
 	if err != nil {
 		return false
 	}

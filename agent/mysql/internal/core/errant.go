@@ -8,8 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -37,6 +39,9 @@ func SaveLogs(ctx context.Context, path, note string, list func() ([]string, err
 	if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(files, encrypted) {
+		note += "an encrypted file needs the server's present keys: zeroagent decrypt-binlog --file FILE --key-file KEYS\n"
+	}
 	err = copyAll(ctx, files, tmp)
 	if err == nil {
 		err = durable.Write(filepath.Join(tmp, "errant.txt"), []byte(note), 0o600) // also syncs the copies' names
@@ -48,6 +53,14 @@ func SaveLogs(ctx context.Context, path, note string, list func() ([]string, err
 		return errors.Join(err, os.RemoveAll(tmp))
 	}
 	return durable.SyncDir(filepath.Dir(path)) // a clone may delete the originals next
+}
+
+func encrypted(path string) bool {
+	log, err := atrest.Open(path, nil)
+	if err == nil {
+		_ = log.Close() // only read
+	}
+	return errors.Is(err, atrest.ErrKey)
 }
 
 // copyAll copies files and syncs them.

@@ -96,8 +96,8 @@ func (o *Roles) Crashed(ctx context.Context) (bool, error) {
 	}
 	path := func(i int) string { return filepath.Join(filepath.Dir(base), filepath.Base(logs[i]["Log_name"])) }
 	for i := len(logs) - 1; i > 0; i-- {
-		if !RotatedInto(path(i)) {
-			stopped, err := EndsWithStop(path(i - 1))
+		if !RotatedInto(path(i), c.KeyFinder(ctx)) {
+			stopped, err := EndsWithStop(path(i-1), c.KeyFinder(ctx))
 			return err == nil && !stopped, err
 		}
 	}

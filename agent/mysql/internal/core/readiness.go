@@ -14,6 +14,7 @@ type Readiness struct {
 	Skipped     uint64            // errors that replication has ignored since the start; on MySQL, applied transactions that gtid_executed lacks
 	Directories []string          // that the server writes to: data, binary log, relay log, redo log and temporary files
 	Hazards     []Hazard          // only on MySQL
+	KeyFault    string            // why the agent cannot read MySQL's encrypted binary logs
 }
 
 // Hazard is a danger to a failover that no running variable shows.

@@ -58,7 +58,7 @@ func (c *session) stateAtStart(ctx context.Context, dir string) (core.GTIDState,
 	}
 	var name string
 	for _, log := range slices.Backward(logs) {
-		if name = log["Log_name"]; !core.RotatedInto(filepath.Join(dir, filepath.Base(name))) {
+		if name = log["Log_name"]; !core.RotatedInto(filepath.Join(dir, filepath.Base(name)), nil) {
 			break
 		}
 	}

@@ -91,6 +91,9 @@ var shapingVariables = strings.Fields(`
 	ngram_token_size innodb_page_size innodb_data_file_path innodb_checksum_algorithm innodb_default_row_format innodb_file_per_table
 	innodb_autoinc_lock_mode innodb_compression_level`)
 
+// encryptingVariables are recorded only when they are on, so that a restore never turns a host's encryption off.
+var encryptingVariables = []string{"default_table_encryption", "innodb_redo_log_encrypt", "innodb_undo_log_encrypt"}
+
 // DataSettings reads the present values. An option counts as changed if anything has set it.
 func (s *Server) DataSettings(ctx context.Context) (d core.DataSettings, err error) {
 	filters, err := s.Filters(ctx)
@@ -138,6 +141,7 @@ func dataSettingsOf(variables []core.Record) core.DataSettings {
 		name, value := v["name"], v["value"]
 		all[name] = value
 		switch {
+		case slices.Contains(encryptingVariables, name) && value == "ON":
 		case !slices.Contains(shapingVariables, name) || value == "":
 			continue
 		case name == "time_zone":

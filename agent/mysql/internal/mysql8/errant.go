@@ -3,10 +3,10 @@ package mysql8
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"path/filepath"
 
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -79,8 +79,12 @@ func saveErrant(ctx context.Context, c *core.Session, sourceState, dir string) (
 		files, err := logsWith(ctx, c, errant)
 		var total uint64
 		for _, f := range files {
-			if f.encrypted {
-				return nil, errors.New("mysqlbinlog cannot read a copy of an encrypted binary log: save them with mysqlbinlog --read-from-remote-server")
+			if f.encrypted { // the copy stays encrypted, so it is of use only with a key file
+				log, err := atrest.Open(f.path, c.KeyFinder(ctx))
+				if err != nil {
+					return nil, fmt.Errorf("%w: save them with mysqlbinlog --read-from-remote-server", err)
+				}
+				_ = log.Close() // only read
 			}
 			if total += f.size; total > core.MaxSaved {
 				return nil, core.ErrTooMuchToSave

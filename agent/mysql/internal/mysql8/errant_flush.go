@@ -10,11 +10,11 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -95,7 +95,7 @@ func (f errantLog) flushes(ctx context.Context, c *core.Session) (statements []s
 	var open gtid.Set // an errant transaction whose first event comes next
 	for left, at := f.errant, uint64(firstEventAt); !left.Empty(); {
 		if open.Empty() {
-			at = skipOthers(ctx, f.path, at, left)
+			at = skipOthers(ctx, f.path, c.KeyFinder(ctx), at, left)
 		}
 		page, err := f.events(ctx, c, at, eventsPerPage)
 		if err != nil {
@@ -129,9 +129,9 @@ func (f errantLog) flushes(ctx context.Context, c *core.Session) (statements []s
 
 // skipOthers returns an event's offset, from at on, before which no transaction of wanted begins. It reads only the
 // events' headers, which is much faster than the server's listing of a large file. It stops early at whatever it cannot
-// read, such as an encrypted file, because the server then lists the rest.
-func skipOthers(ctx context.Context, path string, at uint64, wanted gtid.Set) uint64 {
-	file, err := os.Open(path)
+// read, such as a file without its key, because the server then lists the rest.
+func skipOthers(ctx context.Context, path string, keys atrest.Finder, at uint64, wanted gtid.Set) uint64 {
+	file, err := atrest.OpenBytes(path, keys)
 	if err != nil {
 		return at
 	}

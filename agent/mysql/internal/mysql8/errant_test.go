@@ -106,7 +106,7 @@ func TestMySQLP1RecoveredCommitIsSaved(t *testing.T) {
 	session := must[*core.Session](t)(a.WorkSession(ctx))
 	defer session.Close()
 	log := must[[]errantLog](t)(logsWith(ctx, session, errant))[0]
-	first := must[[]core.Record](t)(log.events(ctx, session, skipOthers(ctx, log.path, firstEventAt, errant), 1))[0]
+	first := must[[]core.Record](t)(log.events(ctx, session, skipOthers(ctx, log.path, nil, firstEventAt, errant), 1))[0]
 	if !strings.Contains(first["Info"], errant.String()) {
 		t.Fatalf("the search for %s stops at %v", errant, first)
 	}

@@ -153,7 +153,7 @@ func setAtStart(ctx context.Context, c *core.Session) (gtid.Set, error) {
 		return h.executed, err
 	}
 	first := len(logs) - 1
-	for first > 0 && core.RotatedInto(filepath.Join(filepath.Dir(base), filepath.Base(logs[first]["Log_name"]))) {
+	for first > 0 && core.RotatedInto(filepath.Join(filepath.Dir(base), filepath.Base(logs[first]["Log_name"])), c.KeyFinder(ctx)) {
 		first--
 	}
 	before, err := errantLog{path: logs[first]["Log_name"]}.previous(ctx, c)

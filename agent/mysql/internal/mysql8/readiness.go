@@ -13,7 +13,7 @@ const commitOrder = "replica_preserve_commit_order"
 // Readiness reads the named variables, and what else core.Readiness has. MySQL has no domains.
 func (s *Server) Readiness(ctx context.Context, variables []string) (core.Readiness, error) {
 	return core.Ask(ctx, s.Server, s.Readying, func(ctx context.Context, c *core.Session) (r core.Readiness, _ error) {
-		v, err := globalVariables(ctx, c, slices.Concat(variables, core.DirectoryVariables, []string{"version", commitOrder}))
+		v, err := globalVariables(ctx, c, slices.Concat(variables, core.DirectoryVariables, []string{"version", "binlog_encryption", commitOrder}))
 		if err != nil {
 			return r, err
 		}
@@ -27,6 +27,15 @@ func (s *Server) Readiness(ctx context.Context, variables []string) (core.Readin
 		r.Variables, r.Directories, r.Connections = v, core.DirectoriesOf(v), status.Uint("Threads_connected")
 		if r.Skipped, err = s.passed.count(ctx, c, v.On(commitOrder)); err != nil {
 			return r, err
+		}
+		if v.On("binlog_encryption") {
+			keys, err := c.Keys(ctx)
+			if err != nil {
+				return r, err
+			}
+			if _, err := keys.Keyring(); err != nil {
+				r.KeyFault = err.Error()
+			}
 		}
 		r.Hazards, err = hazards(ctx, c, s.Cfg.SemiSync)
 		return r, err

@@ -17,7 +17,7 @@ const variablesQuery = `SELECT @@global.datadir AS datadir, @@global.read_only A
 @@global.super_read_only AS super_read_only, @@global.log_bin AS log_bin, @@global.log_bin_index AS log_bin_index,
 @@global.log_replica_updates AS log_replica_updates, @@global.sync_binlog AS sync_binlog, @@global.gtid_mode AS gtid_mode,
 @@global.innodb_flush_log_at_trx_commit AS redo_policy, @@global.event_scheduler AS event_scheduler,
-@@global.relay_log_basename AS relay_log_basename, @@global.sync_relay_log AS sync_relay_log,
+@@global.relay_log_basename AS relay_log_basename, @@global.sync_relay_log AS sync_relay_log, @@global.binlog_encryption AS encrypted,
 IS_USED_LOCK(` + scriptLock + `) AS script,
 (SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_NAME = 'group_replication_group_name') AS replication_group`
 
@@ -72,7 +72,12 @@ func readVariables(ctx context.Context, c *core.Session, st *core.State) error {
 	st.SyncBinlog, st.RedoPolicy = v.Uint("sync_binlog"), v["redo_policy"]
 	st.GTIDStrict, st.EventScheduler = v["gtid_mode"] == "ON", v["event_scheduler"]
 	st.GroupReplication = v["replication_group"] != ""
-	return nil
+	if !v.On("encrypted") {
+		return nil
+	}
+	keys, err := c.Keys(ctx)
+	st.Keyring = keys.File
+	return err
 }
 
 // readPositions reads the replication last, so that the received set covers the executed one.

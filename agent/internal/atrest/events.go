@@ -1,0 +1,173 @@
+package atrest
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/subtle"
+	"fmt"
+	"hash/crc32"
+	"io"
+)
+
+// The places in an event's header.
+const (
+	typeAt      = 4
+	sizeAt      = 9
+	endAt       = 13
+	flagsAt     = 17
+	eventHeader = 19
+)
+
+const (
+	ignorableEvent  = 28
+	gtidListEvent   = 163
+	encryptionEvent = 164
+	ignorableFlag   = 0x80
+
+	chunk = 64 << 10 // a multiple of the block size
+)
+
+// eventCipher decrypts the events of a MariaDB log.
+type eventCipher struct {
+	// head is the file up to its first encrypted event. An ignorable event of equal size stands in for Start_encryption,
+	// so that offsets stay valid and no reader decrypts a second time.
+	head  []byte
+	nonce [12]byte
+	key   cipher.Block
+	ctr   bool
+}
+
+// eventCipherOf returns nil unless a file begins as an encrypted log of MariaDB does. It changes start.
+func eventCipherOf(start []byte) *eventCipher {
+	const nonceAt, bareSize = eventHeader + 5, eventHeader + 17
+	if len(start) < len(plainMagic)+eventHeader {
+		return nil
+	}
+	at := int64(len(plainMagic)) + int64(le.Uint32(start[len(plainMagic)+sizeAt:]))
+	if at+bareSize > int64(len(start)) || start[at+typeAt] != encryptionEvent {
+		return nil
+	}
+	event := start[at:]
+	size := int64(le.Uint32(event[sizeAt:]))
+	if size != bareSize && size != bareSize+crc32.Size || size > int64(len(event)) {
+		return nil
+	}
+	c := &eventCipher{head: start[:at+size], nonce: [12]byte(event[nonceAt:])}
+	event[typeAt] = ignorableEvent
+	event[flagsAt] |= ignorableFlag
+	if clear(event[eventHeader:size]); size > bareSize {
+		le.PutUint32(event[bareSize:], crc32.ChecksumIEEE(event[:bareSize]))
+	}
+	return c
+}
+
+// unlock reads the key, and tries it on the GTID list, which comes first. The file does not say whether it is in CBC or CTR.
+func (c *eventCipher) unlock(file io.ReaderAt, find Finder) error {
+	source, err := find.source()
+	if err != nil {
+		return err
+	}
+	if c.key, err = source.systemKey(); err != nil {
+		return err
+	}
+	at, first := int64(len(c.head)), make([]byte, typeAt+aes.BlockSize)
+	for _, c.ctr = range []bool{false, true} {
+		switch _, err := io.ReadFull(c.section(file, at, at+int64(len(first))), first); {
+		case err == io.EOF || err == io.ErrUnexpectedEOF: // a crash has left no event
+			return nil
+		case err != nil:
+			return err
+		case first[typeAt] == gtidListEvent && le.Uint32(first[endAt:]) == uint32(at)+le.Uint32(first[sizeAt:]):
+			return nil
+		}
+	}
+	return fmt.Errorf("%w: key 1 of %s does not fit", ErrKey, source.File)
+}
+
+func (c *eventCipher) section(file io.ReaderAt, from, to int64) io.Reader {
+	at := max(from, int64(len(c.head)))
+	size := max(0, to-at)
+	events := &eventReader{eventCipher: c, in: bufio.NewReaderSize(io.NewSectionReader(file, at, size), int(min(size, chunk))), at: at}
+	return io.MultiReader(io.NewSectionReader(bytes.NewReader(c.head), from, max(0, to-from)), events)
+}
+
+// eventReader decrypts events of any size in constant memory. It gives as many bytes as it gets, also of a torn event.
+type eventReader struct {
+	*eventCipher
+	in    *bufio.Reader
+	at    int64 // of the next byte of in
+	left  int64 // of the current event
+	iv    [aes.BlockSize]byte
+	apply func(dst, src []byte)
+
+	buffer, ready []byte
+	err           error
+}
+
+func (r *eventReader) Read(p []byte) (n int, _ error) {
+	for n < len(p) && (len(r.ready) > 0 || r.err == nil) {
+		if len(r.ready) == 0 {
+			r.err = r.fill()
+		}
+		copied := copy(p[n:], r.ready)
+		n, r.ready = n+copied, r.ready[copied:]
+	}
+	if n > 0 {
+		return n, nil
+	}
+	return 0, r.err
+}
+
+// fill decrypts the next event, or the next chunk of a large one.
+func (r *eventReader) fill() error {
+	if r.left > 0 {
+		b, err := r.take(chunk)
+		r.decrypt(b)
+		return err
+	}
+	header, err := r.in.Peek(eventHeader)
+	if err != nil {
+		r.ready = header
+		return err
+	}
+	size := le.Uint32(header[sizeAt:])
+	r.left = max(int64(size), eventHeader) // the reader of the events refuses a smaller size
+	copy(r.iv[:], r.nonce[:])
+	if le.PutUint32(r.iv[len(r.nonce):], uint32(r.at)); r.ctr {
+		r.apply = cipher.NewCTR(r.key, r.iv[:]).XORKeyStream
+	} else {
+		r.apply = cipher.NewCBCDecrypter(r.key, r.iv[:]).CryptBlocks
+	}
+	b, err := r.take(typeAt + chunk)
+	copy(b[sizeAt:], b[:typeAt])
+	r.decrypt(b[typeAt:])
+	copy(b[:typeAt], b[sizeAt:])
+	le.PutUint32(b[sizeAt:], size)
+	return err
+}
+
+// take makes at most so many bytes of the current event ready.
+func (r *eventReader) take(most int64) ([]byte, error) {
+	if most = min(most, r.left); most > int64(len(r.buffer)) {
+		r.buffer = make([]byte, most)
+	}
+	n, err := io.ReadFull(r.in, r.buffer[:most])
+	if err == io.ErrUnexpectedEOF {
+		err = io.EOF
+	}
+	r.ready, r.at, r.left = r.buffer[:n], r.at+int64(n), r.left-int64(n)
+	return r.ready, err
+}
+
+func (r *eventReader) decrypt(b []byte) {
+	if partial := len(b) % aes.BlockSize; !r.ctr && partial > 0 {
+		var mask [aes.BlockSize]byte
+		r.key.Encrypt(mask[:], r.iv[:])
+		tail := b[len(b)-partial:]
+		subtle.XORBytes(tail, tail, mask[:])
+		b = b[:len(b)-partial]
+	}
+	r.apply(b, b)
+}
