@@ -32,6 +32,8 @@ type PublishConfig struct {
 	Extended bool `level:"8"`
 	// Routing does the same for the keys of level 13, such as pool.
 	Routing bool `level:"13"`
+	// Backup does the same for the section backup.
+	Backup bool `level:"16"`
 }
 
 // GroupSpec is a host group as a configuration names it.

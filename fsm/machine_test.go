@@ -101,6 +101,7 @@ var chapters = []struct {
 	{"testdata/level15-secrets.golden", secretsAndHosts},
 	{"testdata/level15-choices.golden", operatorChoices},
 	{"testdata/level15-keys.golden", forgottenKeys},
+	{"testdata/level16-backups.golden", backupPolicies},
 }
 
 // story is a run through every command.

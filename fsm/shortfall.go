@@ -37,6 +37,9 @@ func (c *SetShortfall) apply(t *txn) ([]byte, *Refusal) {
 	g := *old
 	if waives {
 		g.begin(t.index, c.Received)
+		if t.meta().Feature >= ChecksLevel {
+			g.Reopened = t.header.Time
+		}
 	}
 	g.Shortfall = c.Shortfall
 	t.put(tableGroups, &g)

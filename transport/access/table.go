@@ -19,6 +19,8 @@ var requests = []row{
 		api.CloneStart, api.CloneCancel, api.BackupCreate, api.RestartStart, api.ServerRepair, api.RewindStart, api.RewindAbort,
 	}},
 
+	{topic: "Fleet", roles: operator, changes: names{api.BackupCheck}},
+
 	{topic: "Queries", roles: readers, reads: names{api.ProxyDigests, api.ProxySessions}},
 	{topic: "Queries", roles: operator, changes: names{api.ProxySessionKill}},
 
@@ -107,6 +109,7 @@ var orders = []row{
 			api.RewindRestore, api.RewindArchive, api.RewindSwap, api.RewindCommit, api.RewindCancel,
 		},
 	},
+	{topic: "Orders to agents", roles: keeper, changes: names{api.FollowBackupPolicy, api.ProbeBackupStorage}},
 	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange}},
 	{
 		topic: "Orders to proxies", roles: keeper, reads: names{api.LockHoldersFetch, api.ProxyVoteFetch},

@@ -19,4 +19,16 @@ type Archive struct {
 	Incomplete string `json:"incomplete,omitempty"`
 
 	Drills Drills `json:"drills,omitzero"`
+
+	// Policy is the id of the backup policy that the agent follows, or NoBackupPolicy. It is empty from an older agent.
+	Policy     string `json:"policy,omitempty"`
+	PurgeError string `json:"purgeError,omitempty"` // of the last scheduled purge
+	// Settings is a digest of the server's settings that restores depend on. The agent saw them change at SettingsChangedMS.
+	// Both need a policy.
+	Settings          string `json:"settings,omitempty"`
+	SettingsChangedMS int64  `json:"settingsChangedMs,omitempty"`
+	// The newest usable full backup, from the audit.
+	BaseStartedMS int64  `json:"baseStartedMs,omitempty"`
+	BaseServer    string `json:"baseServer,omitempty"`
+	BaseSettings  string `json:"baseSettings,omitempty"`
 }

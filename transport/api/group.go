@@ -43,6 +43,8 @@ type Group struct {
 	ArchiveAgeMS *int64 `json:"archiveAgeMs,omitempty"` // every older transaction is archived; nil: no continuous archive
 
 	Flavor string `json:"flavor,omitempty"` // FlavorMySQL, or empty for MariaDB
+
+	Protections []Protection `json:"protections,omitempty"` // only in the leader's ClusterView
 }
 
 // GroupMember is one datasource of a group.
@@ -65,6 +67,8 @@ type GroupMember struct {
 	HandsOff *Hold  `json:"handsOff,omitempty"` // with ApartHandsOff
 
 	Differences []Difference `json:"differences,omitempty"` // from the primary, as clients would notice them
+
+	BackupPolicy string `json:"backupPolicy,omitempty"` // as Archive.Policy
 }
 
 // GroupListRequest lists host groups; Name picks one.

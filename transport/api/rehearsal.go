@@ -21,7 +21,8 @@ type Rehearsal struct {
 	Series string `json:"series,omitempty"` // of the server's release; empty: unknown, as are Domain and LogsAfter
 	Domain uint32 `json:"domain,omitempty"` // gtid_domain_id
 	// LogsExpireS is binlog_expire_logs_seconds; 0: never, or unknown.
-	LogsExpireS int64 `json:"logsExpireS,omitempty"`
+	LogsExpireS int64  `json:"logsExpireS,omitempty"`
+	LogFormat   string `json:"logFormat,omitempty"` // binlog_format; empty: unknown
 	// FirstID is the server_id that the agent first saw in the server's process. It tells which of two twins was changed.
 	FirstID string `json:"firstId,omitempty"`
 	// LogsAfter is the GTID position at which a replica's oldest binary log begins.

@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 	"slices"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // Options change how a document is checked.
@@ -84,6 +86,8 @@ type HostGroup struct {
 	ClientAddress bool
 	// Pool shares connections to the primary between clients. MaxConn and InitConn apply only with Pool.
 	Pool bool
+	// Backup is zero without that section.
+	Backup api.BackupPolicy
 
 	activeGiven, poolGiven bool
 }

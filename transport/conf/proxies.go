@@ -13,14 +13,16 @@ import (
 )
 
 // keepersKeys are read only by keepers. Older proxies refuse them as unknown.
-var keepersKeys = []string{"auto_clone", "clone_alone", "cross_zone_ack", "observers"}
+var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ack", "observers"}
 
 // ForProxies returns a valid document in a form that older proxies accept: in the basic syntax, and without the keys
 // that only keepers read. The document stays unchanged if the new text would mean anything else to a proxy.
 func ForProxies(content []byte) []byte {
 	p := &reader{opts: Options{Dev: true}, findings: &findings{}}
 	_, root := p.read(content)
-	named := func(key string) bool { return bytes.Contains(content, []byte(key)) }
+	named := func(key string) bool {
+		return bytes.Contains(content, []byte(key)) && (key != "backup" || hasBackup(content))
+	}
 	if len(p.errors) > 0 || !p.extended() && !slices.ContainsFunc(keepersKeys, named) {
 		return content
 	}
@@ -28,6 +30,12 @@ func ForProxies(content []byte) []byte {
 		return basic
 	}
 	return content
+}
+
+// hasBackup tells the section from the same word in a name or a comment.
+func hasBackup(content []byte) bool {
+	c, err := Parse(content, Options{Dev: true})
+	return err == nil && c.HasBackup()
 }
 
 // render writes a node for proxies, in block style and without comments. A node with nothing left gives "".
@@ -70,6 +78,7 @@ func proxiesView(content []byte) *Config {
 	for i := range c.HostGroups {
 		forget(&c.HostGroups[i].Switch)
 		c.HostGroups[i].Observers = nil
+		c.HostGroups[i].Backup = api.BackupPolicy{}
 		c.HostGroups[i].Flavor = cmp.Or(c.HostGroups[i].Flavor, api.FlavorMariaDB)
 	}
 	return c

@@ -119,6 +119,10 @@ func schemaDoc(values map[string]string, groupSwitch string) string {
 	}
 	b.WriteString("host_groups:\n  - name: h\n    write: 10.1.0.1:3306,10.1.0.2:3306\n  -\n")
 	write("host_groups[]", "    ")
+	if base[backupPath+".storage"] != "" {
+		b.WriteString("    backup:\n")
+		write(backupPath, "      ")
+	}
 	b.WriteString(groupSwitch)
 	b.WriteString("users:\n  -\n")
 	write("users[]", "    ")

@@ -86,6 +86,25 @@ host_groups:
     client_address: false            # MariaDB sees the clients' own addresses (default false)
     user: catalog_probe              # an account of its own
     password: ${env:ZERO_CATALOG_PASSWORD}
+    # backup:                     # zeroctl backup enable checks and writes this section
+    #   enabled: true
+    #   storage: s3://backups/zero
+    #   s3_endpoint: https://s3.example.com
+    #   s3_region: us-east-1
+    #   s3_virtual_host: false
+    #   s3_ca: /etc/zero/s3-ca.pem
+    #   s3_access_key_id: zero-backup
+    #   s3_secret_key: ${file:/etc/zero/s3-secret}
+    #   s3_credentials: file      # in place of the two keys above
+    #   s3_credentials_from: /etc/zero/s3-credentials
+    #   recipients: age1...
+    #   identity: ${file:/etc/zero/backup.key}
+    #   every: 24h
+    #   offset: 3h
+    #   retention: 336h
+    #   drill_every: 24h
+    #   drill_offset: 5h
+    #   purge_after: 168h
 
 users:
   - name: shop_app

@@ -117,6 +117,7 @@ func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 		Cluster: e.parsed.Name, Content: e.content, Digest: conf.Digest(e.content), Author: e.author, Comment: e.comment, Of: e.of,
 		Groups:   groupSpecs(e.parsed),
 		Extended: conf.Extended(e.content),
+		Backup:   e.parsed.HasBackup(),
 		Routing:  e.parsed.NeedsRouting(),
 	}
 	version := conf.Version{}

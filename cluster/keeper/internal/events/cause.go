@@ -51,6 +51,7 @@ var subjects = map[string]string{
 	api.CloneCancel:              "address force",
 	api.ServerRepair:             "address kind",
 	api.AdoptGTIDs:               "gtids",
+	api.BackupCheck:              "hostGroup",
 	api.BackupCreate:             "hostGroup address",
 	api.RestartStart:             "address id allowLast",
 	api.RewindStart:              "hostGroup address",
