@@ -101,6 +101,11 @@ const (
 	typeDeleteSecret Type = 211
 	typeInviteHosts  Type = 212
 	typeJoinHost     Type = 213
+
+	typeStartVerify  Type = 220
+	typeCancelVerify Type = 221
+	typeRecordVerify Type = 222
+	typeForgetDrift  Type = 223
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -158,6 +163,7 @@ func init() {
 	enter(12, (*SetShutdown)(nil))
 	enter(14, (*CheckAuthCode)(nil))
 	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))
+	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil))
 }
 
 // enter puts commands of one level into the table.

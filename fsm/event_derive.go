@@ -104,6 +104,8 @@ func (t *txn) describe(c Command, id string) Event {
 	case *StartRewind:
 		to := strings.TrimSpace(strings.Join([]string{c.Target.ToTime, c.Target.ToGTID, c.Target.BeforeGTID, c.Target.Backup}, " "))
 		return own("RewindStart", EventStarted, "target "+to, "hostGroup=%s id=%s address=%s", c.Group, id, c.Address)
+	case *StartVerify:
+		return verifyEvent(c.Run, own("VerifyStart", EventStarted, "", "hostGroup=%s id=%s", c.Group, id))
 	case *StartMonitorTask:
 		return own("MonitorTaskRun", EventStarted, "", "%s", monitorTaskSubject(&c.Task, id))
 	case *FreezeGroup:
@@ -173,6 +175,8 @@ func (t *txn) noteEnd(row any) {
 			}
 			t.record(e)
 		}
+	case *Verification:
+		noteVerifyEnd(t, r)
 	case *HostGroup:
 		if r.Rewind.ID == "" || first[HostGroup](t.Txn, tableGroups, key(r.Name)) != r { // only the entry's last write counts
 			return

@@ -17,7 +17,7 @@ const ChecksLevel = 16
 var featureLevel uint32 = BaseLevel
 
 func init() {
-	featureLevel = max(ChecksLevel, featureLevel, codec.TopLevel(Header{}))
+	featureLevel = max(featureLevel, codec.TopLevel(Header{}))
 	for _, table := range tables {
 		featureLevel = max(featureLevel, codec.TopLevel(table.row()))
 	}

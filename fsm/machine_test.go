@@ -102,6 +102,7 @@ var chapters = []struct {
 	{"testdata/level15-choices.golden", operatorChoices},
 	{"testdata/level15-keys.golden", forgottenKeys},
 	{"testdata/level16-backups.golden", backupPolicies},
+	{"testdata/level16-comparisons.golden", comparisons},
 }
 
 // story is a run through every command.

@@ -138,6 +138,7 @@ type Settings struct {
 	Observers       []string `level:"9"`  // addresses that never acknowledge and are never promoted
 	CrossZoneAck    bool     `level:"9"`  // only replicas outside the primary's zone acknowledge
 	CloneAlone      bool     `level:"15"` // a lossless primary without a replica can donate one
+	VerifyEvery     int64    `level:"16"` // between two comparisons of the data; 0: no schedule
 }
 
 // Switch is the record of one switch.

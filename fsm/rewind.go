@@ -216,6 +216,7 @@ func (c *AdvanceRewind) apply(t *txn) ([]byte, *Refusal) {
 		r.Generation = g.Generation
 	case RewindCommitting:
 		t.commitRewind(&g)
+		forgetComparisons(t, &g)
 	case RewindFinishing:
 		r.Closed = false
 	}

@@ -31,6 +31,8 @@ const (
 	tableNotices = "notices"
 	tableEvents  = "events"
 
+	tableVerifications = "verifications"
+
 	tableTrust       = "trust"
 	tableCredentials = "credentials"
 	tableJoinTokens  = "join tokens"
@@ -92,6 +94,7 @@ var tables = []table{
 	{29, tableCredentials, func() any { return new(Credential) }, func(r any) []byte { return key(r.(*Credential).Key) }},
 	{30, tableJoinTokens, func() any { return new(JoinToken) }, func(r any) []byte { return key(r.(*JoinToken).Digest) }},
 	{31, tableSecrets, func() any { return new(Secret) }, func(r any) []byte { return key(r.(*Secret).Name) }},
+	{32, tableVerifications, func() any { return new(Verification) }, func(r any) []byte { return key(r.(*Verification).Group) }},
 }
 
 // Names of the secondary indexes.

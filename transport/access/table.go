@@ -10,13 +10,14 @@ var requests = []row{
 	{topic: "Fleet", roles: readers | agent, plain: readers, reads: names{api.GroupList, api.ConfigShow}}, // an agent stores them with the snapshots
 	{topic: "Fleet", roles: readers, reads: names{
 		api.MemberList, api.ProxyList, api.AgentList, api.AgentLoad, api.AgentBinlog, api.AgentStateFetch, api.ConfigList,
-		api.SwitchList, api.SwitchShow, api.SwitchDryRun, api.TaskList, api.RestartPlan, api.RewindShow,
+		api.SwitchList, api.SwitchShow, api.SwitchDryRun, api.TaskList, api.RestartPlan, api.RewindShow, api.VerifyShow,
 	}},
 	{topic: "Fleet", roles: operator, reads: names{api.RewindPlan}, changes: names{
 		api.MemberRemove, api.LeaderTransfer, api.ProxyActivate, api.ProxyDrop, api.ConfigPush, api.ConfigRollback,
 		api.SwitchStart, api.SwitchAbort, api.SwitchAck, api.BrakeSet,
 		api.GroupMaintenance, api.GroupThaw, api.GroupHandsOff, api.GroupRelaxZones, api.GroupReopen, api.ReplicaDrop,
 		api.CloneStart, api.CloneCancel, api.BackupCreate, api.RestartStart, api.ServerRepair, api.RewindStart, api.RewindAbort,
+		api.VerifyStart, api.VerifyCancel,
 	}},
 
 	{topic: "Fleet", roles: operator, changes: names{api.BackupCheck}},

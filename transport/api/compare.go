@@ -24,6 +24,8 @@ type CompareRequest struct {
 	SliceMS int64    `json:"sliceMs,omitempty"` // no chunk begins after this time; 0: 5 s
 	// Percent is the share of the time in which the servers work for the comparison; 100: no pauses; 0: the default.
 	Percent int `json:"percent,omitempty"`
+	// Nontransactional chooses only the tables whose engine has no transactions. Without Replicas, the agent just lists them.
+	Nontransactional bool `json:"nontransactional,omitempty"`
 }
 
 // CompareAnswer is the result of one slice.
@@ -43,6 +45,9 @@ type CompareAnswer struct {
 	Uncompared  []Uncompared     `json:"uncompared,omitempty"`
 	// Obstacles have ended the slice early. All servers were compared up to Cursor.
 	Obstacles []CompareObstacle `json:"obstacles,omitempty"`
+
+	// Nontransactional answers an empty cursor. It names up to MaxCompareResults chosen tables whose engine has no transactions.
+	Nontransactional []string `json:"nontransactional,omitempty"`
 }
 
 // DifferentRows is the Kind of a DataDifference in a table's rows. The other kinds name the type of the object whose definition

@@ -45,6 +45,8 @@ type Group struct {
 	Flavor string `json:"flavor,omitempty"` // FlavorMySQL, or empty for MariaDB
 
 	Protections []Protection `json:"protections,omitempty"` // only in the leader's ClusterView
+
+	Verify *VerifySummary `json:"verify,omitempty"` // nil: its data was never compared, and it has no schedule for that
 }
 
 // GroupMember is one datasource of a group.
@@ -179,6 +181,8 @@ type GroupDetail struct {
 	Vetoes    []string `json:"vetoes,omitempty"`
 
 	Reads []ReadReport `json:"reads,omitempty"` // of the proxies that split the group's reads
+
+	Verification *Verification `json:"verification,omitempty"` // without the values of keys
 }
 
 // Refused is the last refused switch or rolled-back automatic failover. The leader keeps it in memory only.

@@ -29,6 +29,8 @@ type AgentTasks struct {
 	CanRepair bool `json:"canRepair,omitempty"`
 	// CanRewind means that the agent is set up to obey RewindRestore and the orders after it.
 	CanRewind bool `json:"canRewind,omitempty"`
+	// CanCompare means that the agent obeys CompareDatasource.
+	CanCompare bool `json:"canCompare,omitempty"`
 	// InspectsClones means that the agent answers DonorInspect and RecipientInspect.
 	InspectsClones bool `json:"inspectsClones,omitempty"`
 	// Rebuild says why the server cannot rejoin without a clone: it is errant, or the binary logs that it needs

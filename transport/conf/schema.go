@@ -99,6 +99,7 @@ var schema = []Key{
 	boolean("switch.auto_clone", "false", "Rebuild a replica automatically when it cannot rejoin, because it has errant transactions or needs purged binary logs. The agents must be set up for clones."),
 	boolean("switch.clone_alone", "false", "A lossless primary without a replica can donate one. Writes go on until a single server has its first replica, and wait in the proxies during a later rebuild."),
 	boolean("switch.cross_zone_ack", "false", "Only replicas outside the primary's zone acknowledge writes, so the loss of a zone loses none. Every agent needs --zone."),
+	duration("switch.verify_every", 0, 0, 365*24*time.Hour, "Compare the definitions and rows of all servers this long after the last comparison, and the tables without transactions after each clone or restart. 0 disables both."),
 
 	{Path: "host_groups", Kind: KindList, Default: "required", Range: fmt.Sprintf("1 to %d host groups", MaxHostGroups), Doc: "The host groups, each a primary and its replicas."},
 	text("host_groups[].name", "required", nameRange+", unique", "Name of the host group."),

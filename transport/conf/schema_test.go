@@ -43,7 +43,7 @@ var sample = map[string]string{
 	"switch.safe_lag":                       "0",
 	"switch.auto_ack_after":                 "0",
 	"switch.failsafe":                       "true",
-	"switch.auto_clone":                     "true", "switch.clone_alone": "true",
+	"switch.auto_clone":                     "true", "switch.clone_alone": "true", "switch.verify_every": "7d",
 	"switch.cross_zone_ack":        "true",
 	"host_groups[].observers":      "10.0.0.6:3306",
 	"switch.hung_after":            "1m",

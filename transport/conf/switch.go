@@ -51,6 +51,8 @@ type Switch struct {
 	CloneAlone bool
 	// CrossZoneAck lets only replicas outside the primary's zone acknowledge writes.
 	CrossZoneAck bool
+	// VerifyEvery is the pause between two comparisons of the servers' data; 0: no schedule.
+	VerifyEvery time.Duration
 }
 
 // Policies of a failover: what it may lose.
@@ -82,6 +84,7 @@ type switchValues struct {
 	autoClone     optional[bool]
 	crossZoneAck  optional[bool]
 	cloneAlone    optional[bool]
+	verifyEvery   optional[time.Duration]
 }
 
 const maxLoad = 10000
@@ -120,6 +123,7 @@ func readSwitch(m *mapping) switchValues {
 		autoClone:        m.boolean("auto_clone"),
 		cloneAlone:       m.boolean("clone_alone"),
 		crossZoneAck:     m.boolean("cross_zone_ack"),
+		verifyEvery:      m.duration("verify_every"),
 	}
 }
 
@@ -179,6 +183,7 @@ func (v switchValues) over(base switchValues) switchValues {
 		autoClone:        v.autoClone.over(base.autoClone),
 		cloneAlone:       v.cloneAlone.over(base.cloneAlone),
 		crossZoneAck:     v.crossZoneAck.over(base.crossZoneAck),
+		verifyEvery:      v.verifyEvery.over(base.verifyEvery),
 	}
 }
 
@@ -211,6 +216,7 @@ func (v switchValues) resolve() Switch {
 		AutoClone:        v.autoClone.or(false),
 		CloneAlone:       v.cloneAlone.or(false),
 		CrossZoneAck:     v.crossZoneAck.or(false),
+		VerifyEvery:      v.verifyEvery.or(0),
 	}
 	s.HoldTimeout = v.holdTimeout.or(s.mustOutlast() + holdMargin)
 	return s

@@ -160,7 +160,7 @@ func settings(parsed *conf.Config, g *conf.HostGroup) fsm.Settings {
 		Failsafe:  s.Failsafe,
 		HungAfter: int64(s.HungAfter),
 		AutoClone: s.AutoClone, CloneAlone: s.CloneAlone,
-		Observers: g.Observers, CrossZoneAck: s.CrossZoneAck,
+		Observers: g.Observers, CrossZoneAck: s.CrossZoneAck, VerifyEvery: int64(s.VerifyEvery),
 	}
 }
 

@@ -56,6 +56,8 @@ var subjects = map[string]string{
 	api.RestartStart:             "address id allowLast",
 	api.RewindStart:              "hostGroup address",
 	api.RewindAbort:              "hostGroup reason",
+	api.VerifyStart:              "hostGroup only unthrottled",
+	api.VerifyCancel:             "hostGroup",
 
 	api.ServicePut:         "name open draining hosts",
 	api.ServiceDelete:      "name",

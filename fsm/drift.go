@@ -1,0 +1,157 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Difference is a confirmed difference between the servers of a host group.
+type Difference struct {
+	Kind   string // rows, or the type of the object whose definition differs
+	Table  string // empty: objects for which the record has no room
+	Key    string // the key's columns
+	From   string // the first and the last key that differ
+	To     string
+	Detail string
+
+	Sides   []Side   // at least two
+	Drifted []string // outvoted by a majority that included the primary
+	Odd     string   // the primary of that time, if a majority outvoted it
+	Run     string   // that last found the difference
+	Found   int64
+}
+
+// Side is a set of servers that agree with each other.
+type Side struct{ Servers []string }
+
+// SideOf returns the index of a server's side, or -1.
+func (d Difference) SideOf(address string) int {
+	return slices.IndexFunc(d.Sides, func(s Side) bool { return slices.Contains(s.Servers, address) })
+}
+
+// Without returns the difference among the other servers. It has ended if fewer than two sides remain.
+func (d Difference) Without(gone func(address string) bool) Difference {
+	var sides []Side
+	for _, s := range d.Sides {
+		if rest := slices.DeleteFunc(slices.Clone(s.Servers), gone); len(rest) > 0 {
+			sides = append(sides, Side{rest})
+		}
+	}
+	if d.Sides, d.Drifted = sides, slices.DeleteFunc(slices.Clone(d.Drifted), gone); len(d.Drifted) == 0 {
+		d.Drifted = nil
+	}
+	if d.SideOf(d.Odd) < 0 {
+		d.Odd = ""
+	}
+	return d
+}
+
+// Copy says that a server got its data from another.
+type Copy struct {
+	Address string
+	Donor   string
+	At      int64
+}
+
+// Drift returns a short text for a server whose data a majority has outvoted, or "". The server may have been promoted since.
+func Drift(s *State, address string) (text string) {
+	each(s.txn(), tableVerifications, nil, func(v *Verification) bool {
+		for _, d := range v.Differences {
+			if !slices.Contains(d.Drifted, address) {
+				continue
+			}
+			if g := s.Group(v.Group); g != nil && !g.Removed && slices.Contains(g.Datasources, address) {
+				text = cmp.Or(d.Table, "its data") + " differs from the other servers"
+			}
+			break
+		}
+		return text == ""
+	})
+	return text
+}
+
+// Disputed reports whether a server has data that its primary is not known to share. A rebuild could destroy the only good copy.
+func (v Verification) Disputed(primary, address string) bool {
+	return slices.ContainsFunc(v.Differences, func(d Difference) bool {
+		side := d.SideOf(address)
+		return side >= 0 && side != d.SideOf(primary)
+	})
+}
+
+// noteCopy records where a server's data comes from. The copies of its old data stay related to each other.
+func (v *Verification) noteCopy(g *HostGroup, made Copy) {
+	var origin Copy // of the old data
+	if i := slices.IndexFunc(v.Copies, func(c Copy) bool { return c.Address == made.Address }); i >= 0 {
+		origin = v.Copies[i]
+	}
+	var copies []Copy
+	for _, c := range v.Copies {
+		switch {
+		case c.Address == made.Address || !slices.Contains(g.Datasources, c.Address):
+		case c.Donor != made.Address:
+			copies = append(copies, c)
+		case origin.Donor == "":
+			origin = Copy{Donor: c.Address, At: c.At}
+		default:
+			copies = append(copies, Copy{c.Address, origin.Donor, origin.At})
+		}
+	}
+	if v.Copies = copies; made.Donor != "" && made.Donor != made.Address {
+		v.Copies = append(copies, made)
+	}
+}
+
+// replaceData notes that a server has new data. It takes its donor's place in each difference. donor may be empty.
+func replaceData(t *txn, g *HostGroup, address, donor string) {
+	v := verificationOf(t, g)
+	if v.Version == 0 {
+		return
+	}
+	var standing []Difference
+	for _, d := range v.Differences {
+		if d = d.Without(func(a string) bool { return a == address }); len(d.Sides) < 2 {
+			continue
+		}
+		if side := d.SideOf(donor); side >= 0 {
+			d.Sides[side].Servers = append(d.Sides[side].Servers, address)
+		}
+		if slices.Contains(d.Drifted, donor) {
+			d.Drifted = append(d.Drifted, address)
+		}
+		standing = append(standing, d)
+	}
+	if v.Run.Running() && !v.Run.Skips(address) {
+		v.Run.Skipped = append(slices.Clone(v.Run.Skipped), Omission{Name: address, Reason: "it was rebuilt during the comparison"})
+	}
+	v.noteCopy(g, Copy{address, donor, t.header.Time})
+	v.Differences, v.Version = standing, v.Version+1
+	t.put(tableVerifications, &v)
+}
+
+// forgetComparisons drops what was known of the data that a rewind has replaced.
+func forgetComparisons(t *txn, g *HostGroup) {
+	if old := verificationOf(t, g); old.Version > 0 {
+		v := &Verification{Group: g.Name, Version: old.Version + 1}
+		if old.Run.Running() {
+			v.Run = old.Run
+			endVerifyRun(t, v, "the host group was rewound")
+		}
+		t.put(tableVerifications, v)
+	}
+}
+
+// ForgetDrift takes an operator's word that a server's data was replaced.
+type ForgetDrift struct {
+	Group   string
+	Address string
+}
+
+func (*ForgetDrift) commandType() Type { return typeForgetDrift }
+
+func (c *ForgetDrift) apply(t *txn) ([]byte, *Refusal) {
+	g, refusal := t.taskGroup(c.Group, TaskKey{c.Address, TaskClone, "by hand"})
+	if refusal == nil {
+		replaceData(t, g, c.Address, "")
+	}
+	return nil, refusal
+}
