@@ -29,6 +29,8 @@ type RewindStartRequest struct {
 	Address string `json:"address,omitempty"`
 	// KeyRef refers to the key of an encrypted storage, as ${file:PATH} or ${env:NAME}. The agent resolves it on its own host.
 	KeyRef string `json:"keyRef,omitempty"`
+	// PlanID lets RewindPlan take longer than one call. While the answer has Pending, the caller repeats the request with the same id.
+	PlanID string `json:"planId,omitempty"`
 }
 
 // RewindPlanAnswer says what a rewind would do.
@@ -39,6 +41,9 @@ type RewindPlanAnswer struct {
 	Now       string         `json:"now,omitempty"`      // the primary's GTID position
 	Waits     bool           `json:"waits,omitempty"`    // writes stay closed until a rebuilt replica acknowledges
 	Replicas  []RewindServer `json:"replicas,omitempty"` // the other servers
+	// ClosedMS estimates how long writes are closed, and ClosedBasis says from what. An older keeper gives neither.
+	ClosedMS    int64  `json:"closedMs,omitempty"`
+	ClosedBasis string `json:"closedBasis,omitempty"`
 }
 
 // RewindServer is a server of the abandoned history.

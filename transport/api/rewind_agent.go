@@ -30,6 +30,7 @@ type RewindRestoreRequest struct {
 	HostGroup string       `json:"hostGroup"`
 	Target    RewindTarget `json:"target"`
 	KeyRef    string       `json:"keyRef,omitempty"` // see RewindStartRequest; empty: the agent's own key
+	PlanID    string       `json:"planId,omitempty"` // see RewindStartRequest
 }
 
 // RewindPreview is what the archive says about a target.
@@ -41,6 +42,8 @@ type RewindPreview struct {
 	// LastMS is the time of the last replayed transaction, in unix milliseconds. 0: none is replayed.
 	LastMS   int64    `json:"lastMs,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+	// Pending says what the agent is still doing for a request with a PlanID. The other fields are empty then.
+	Pending string `json:"pending,omitempty"`
 }
 
 // RewindOrder is the body of RewindArchive, RewindSwap, RewindCommit and RewindCancel.

@@ -48,6 +48,7 @@ type CloneDatasourceRequest struct {
 	HostGroup string `json:"hostGroup"`
 	Donor     Peer   `json:"donor"`
 	Force     bool   `json:"force,omitempty"`
+	Urgent    bool   `json:"urgent,omitempty"` // a rewind keeps writes closed until this clone ends, so it is not throttled
 }
 
 // CancelCloneRequest orders an agent to give up a clone and keep the old data.

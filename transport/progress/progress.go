@@ -15,38 +15,39 @@ func (s stalled) Unwrap() error { return context.DeadlineExceeded }
 
 type key struct{}
 
-type watch struct {
-	outer *watch
-	limit time.Duration
-
-	mu    sync.Mutex
-	timer *time.Timer // nil after the end
-}
-
 // Watch returns a context that ends once limit has passed without a call of Note. Its context.Cause then wraps
 // context.DeadlineExceeded. The caller must call the returned function.
 func Watch(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	w := &watch{limit: limit, timer: time.AfterFunc(limit, func() { cancel(stalled(limit)) })}
-	w.outer, _ = ctx.Value(key{}).(*watch)
-	return context.WithValue(ctx, key{}, w), func() {
-		cancel(nil)
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if w.timer != nil {
-			w.timer.Stop()
-			w.timer = nil
+	timer := time.AfterFunc(limit, func() { cancel(stalled(limit)) })
+	return Observe(ctx, 0, func() {
+		if ctx.Err() == nil {
+			timer.Reset(limit)
 		}
-	}
+	}), func() { cancel(nil); timer.Stop() }
 }
 
-// Note tells every Watch around ctx that the work has advanced. Without a Watch it does nothing.
-func Note(ctx context.Context) {
-	for w, _ := ctx.Value(key{}).(*watch); w != nil; w = w.outer {
-		w.mu.Lock()
-		if w.timer != nil {
-			w.timer.Reset(w.limit)
+// Observe returns a context in which Note also calls seen, never concurrently, and no sooner than pause after the start or the last call.
+func Observe(ctx context.Context, pause time.Duration, seen func()) context.Context {
+	var mu sync.Mutex
+	last := time.Now()
+	return context.WithValue(ctx, key{}, func() {
+		Note(ctx)
+		mu.Lock()
+		defer mu.Unlock()
+		if now := time.Now(); now.Sub(last) >= pause {
+			last = now
+			seen()
 		}
-		w.mu.Unlock()
+	})
+}
+
+// Ignore returns a context for side work, such as the renewal of a lock, which must not count as progress.
+func Ignore(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, func() {}) }
+
+// Note tells every Watch and Observe around ctx that the work has advanced.
+func Note(ctx context.Context) {
+	if note, ok := ctx.Value(key{}).(func()); ok {
+		note()
 	}
 }

@@ -19,6 +19,8 @@ func TestOnlyAStallEndsTheWork(t *testing.T) {
 			Note(inner)
 		}
 		last := time.Now()
+		time.Sleep(time.Second)
+		Note(Ignore(inner))
 		<-inner.Done()
 		if err := context.Cause(inner); time.Since(last) != time.Minute || !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("ended %s after the last progress: %v", time.Since(last), err)
