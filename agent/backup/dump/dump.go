@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -19,6 +20,9 @@ var (
 
 // noTriggers ends a load whose tables have their rows and names.
 const noTriggers = "the rows are restored, but triggers are missing: create those that the warnings name"
+
+// heldBack ends a load whose tables have their rows, and not their names.
+const heldBack = "a trigger was refused, so the tables keep their names zero_partial_*: see the warnings"
 
 const readOnly = "the server is read-only: use a proxy or the primary"
 
@@ -35,10 +39,21 @@ type Result struct {
 	Warnings []string `json:"-"` // what the dump lacks
 }
 
+// Options change how a selection is dumped. The methods of Selection use the zero value.
+type Options struct {
+	NeedTriggers bool // no table gets its name unless the server has accepted every trigger
+}
+
 // Print writes SQL for the client mariadb, or for mysql if the source is MySQL.
 func (s Selection) Print(ctx context.Context, from *sql.Conn, to io.Writer) (Result, error) {
+	return Options{}.Print(ctx, s, from, to)
+}
+
+// Print is [Selection.Print] with options.
+func (o Options) Print(ctx context.Context, s Selection, from *sql.Conn, to io.Writer) (Result, error) {
 	out := printed{bufio.NewWriterSize(to, 64<<10)}
 	d := newDumper(s, from, out)
+	d.Options = o
 	if err := d.run(ctx); err != nil {
 		return Result{}, err
 	}
@@ -55,11 +70,14 @@ func (s Selection) Find(ctx context.Context, from *sql.Conn) (err error) {
 	return err
 }
 
-// Check returns ErrRefused if a load would fail at once, because the server is read-only or the name is taken.
+// Check returns ErrRefused if a load would fail, because the server is read-only, the name is taken or the account lacks a privilege.
 func (s Selection) Check(ctx context.Context, to *sql.Conn) error {
 	out := &script{sink: loaded{to}}
 	out.mysql, out.err = isMySQL(ctx, to)
-	if s.begin(ctx, out); out.err != nil {
+	if s.begin(ctx, out); out.err == nil {
+		out.err = s.checkRights(ctx, to)
+	}
+	if out.err != nil {
 		return fmt.Errorf("%w %s: %w", ErrRefused, s.As, out.err)
 	}
 	return nil
@@ -67,24 +85,29 @@ func (s Selection) Check(ctx context.Context, to *sql.Conn) error {
 
 // Load runs the SQL on a server. It removes nothing after a failure, which may have closed the connection: see [Clean].
 func (s Selection) Load(ctx context.Context, from, to *sql.Conn) (Result, error) {
+	return Options{}.Load(ctx, s, from, to)
+}
+
+// Load is [Selection.Load] with options.
+func (o Options) Load(ctx context.Context, s Selection, from, to *sql.Conn) (Result, error) {
 	if err := s.Check(ctx, to); err != nil {
 		return Result{}, err
 	}
-	source, err1 := isMySQL(ctx, from)
-	destination, err2 := isMySQL(ctx, to)
-	if err := errors.Join(err1, err2); err != nil {
+	source, err := isMySQL(ctx, from)
+	if err == nil {
+		err = s.CheckFlavor(ctx, to, source)
+	}
+	if err != nil {
 		return Result{}, err
 	}
-	if source != destination {
-		return Result{}, fmt.Errorf("%w %s: one of the backup and the server is MariaDB, and the other MySQL: choose a server of the backup's flavor", ErrRefused, s.As)
-	}
 	d := newDumper(s, from, loaded{to})
+	d.Options = o
 	switch err := d.run(ctx); {
 	case err == nil:
 		return d.Result, nil
 	case !d.begun:
 		return Result{}, err
-	case strings.Contains(err.Error(), noTriggers):
+	case strings.Contains(err.Error(), noTriggers), strings.Contains(err.Error(), heldBack):
 		return Result{}, fmt.Errorf("load %s: %w: %s", s.As, err, strings.Join(d.Warnings, "; "))
 	default:
 		return Result{}, fmt.Errorf("load %s: %w; before the next attempt, `zeroctl backup clean-load` with the same --as and --into clears the incomplete restore", s.As, err)
@@ -98,7 +121,7 @@ func (s Selection) begin(ctx context.Context, out *script) {
 	out.send(ctx, "SET "+sessionMode+out.pick(
 		", foreign_key_checks=0, check_constraint_checks=0, autocommit=1, max_statement_time=0, @zero_whole=0, @zero_refused=0"+
 			" /*M!100609 , explicit_defaults_for_timestamp=1 */",
-		", foreign_key_checks=0, autocommit=1, max_execution_time=0, @zero_whole=0, @zero_refused=0, explicit_defaults_for_timestamp=1"))
+		", foreign_key_checks=0, autocommit=1, max_execution_time=0, @zero_whole=0, @zero_refused=0, explicit_defaults_for_timestamp=1, "+longLists))
 	taken := "information_schema.schemata WHERE schema_name = " + literal(s.As.Database)
 	if s.As.Table != "" {
 		taken = "information_schema.tables WHERE " + s.As.matches("table_schema", "table_name")
@@ -110,6 +133,7 @@ func (s Selection) begin(ctx context.Context, out *script) {
 // dumper is one dump.
 type dumper struct {
 	Selection
+	Options
 	Result
 	from  source
 	out   *script
@@ -119,10 +143,15 @@ type dumper struct {
 	tables  []table // that the dump has, with sequences
 	staged  int     // tables that got a partial name
 	renames []string
+
+	included    map[Name]bool // the names of tables
+	hasTriggers bool          // some table so far has one
 }
 
 func newDumper(s Selection, from *sql.Conn, to sink) *dumper {
-	return &dumper{Selection: s, Result: Result{Name: s.As.String()}, from: source{from}, out: &script{sink: to}, token: strings.ToLower(rand.Text()[:8])}
+	return &dumper{
+		Selection: s, included: map[Name]bool{}, Result: Result{Name: s.As.String()}, from: source{from}, out: &script{sink: to}, token: strings.ToLower(rand.Text()[:8]),
+	}
 }
 
 func (d *dumper) warn(format string, args ...any) {
@@ -147,14 +176,13 @@ func (d *dumper) incomplete() string { return incompleteMark + d.token }
 
 // newName returns the name that one of the dump's tables gets.
 func (d *dumper) newName(old Name) (name Name, included bool) {
-	for _, t := range d.tables {
-		if t.Name == old && d.As.Table != "" {
-			return d.As, true
-		} else if t.Name == old {
-			return Name{d.As.Database, old.Table}, true
-		}
+	switch {
+	case !d.included[old]:
+		return old, false
+	case d.As.Table != "":
+		return d.As, true
 	}
-	return old, false
+	return Name{d.As.Database, old.Table}, true
 }
 
 func (d *dumper) run(ctx context.Context) (err error) {
@@ -183,7 +211,7 @@ func (d *dumper) run(ctx context.Context) (err error) {
 	if err := d.programs(ctx, views); err != nil {
 		return err
 	}
-	if !d.copies() {
+	if !d.copies() && !d.NeedTriggers {
 		d.out.sendIf(ctx, fmt.Sprintf("@zero_refused = 0 OR @zero_whole <> %d", d.staged), "DO 0", noTriggers)
 	}
 	if d.As.Table == "" && !d.out.mysql { // MySQL's databases have no comment
@@ -194,11 +222,27 @@ func (d *dumper) run(ctx context.Context) (err error) {
 	return d.out.err
 }
 
-// publish gives the partial tables their names, if all of them have matched their checksums.
+// renameBatch bounds the tables of one RENAME TABLE, whose work grows with the square of their number.
+const renameBatch = 100
+
+// publish gives the partial tables their names, if all of them have matched their checksums and have their triggers.
 func (d *dumper) publish(ctx context.Context) {
-	if len(d.renames) > 0 {
-		d.out.sendIf(ctx, fmt.Sprint("@zero_whole = ", d.staged), "RENAME TABLE "+strings.Join(d.renames, ", "),
-			"the loaded rows differ from the restored rows, so the tables keep their names zero_partial_*")
+	var statements []string
+	for batch := range slices.Chunk(d.renames, renameBatch) {
+		statements = append(statements, "RENAME TABLE "+strings.Join(batch, ", "))
+	}
+	ready := fmt.Sprint("@zero_whole = ", d.staged)
+	complaint := "the loaded rows differ from the restored rows, so the tables keep their names zero_partial_*"
+	if d.NeedTriggers && d.hasTriggers {
+		held := ready + " AND @zero_refused > 0"
+		for _, statement := range statements {
+			d.warnIf(ctx, held, literal("once the triggers exist, run: "+statement))
+		}
+		d.out.sendIf(ctx, "NOT ("+held+")", "DO 0", heldBack)
+		ready, complaint = ready+" AND @zero_refused = 0", "rows or triggers are missing, so the tables keep their names zero_partial_*"
+	}
+	for _, statement := range statements {
+		d.out.sendIf(ctx, ready, statement, complaint)
 	}
 	d.renames = nil
 }

@@ -211,6 +211,18 @@ func TestDump(t *testing.T) {
 		}
 		b.equal(b.query("SELECT * FROM few.inv"), "1\n")
 	})
+	run("privileges are tried first, and names come last", func(b bench) { b.needsRights(b.client) })
+	run("more tables than one RENAME takes", func(b bench) {
+		text := "CREATE DATABASE many; USE many; CREATE TABLE z (id INT PRIMARY KEY); CREATE TABLE a (id INT, FOREIGN KEY (id) REFERENCES z (id));"
+		for i := range renameBatch {
+			text += fmt.Sprintf("CREATE TABLE t%d (id INT) ENGINE=MyISAM;", i)
+		}
+		b.query(text)
+		_, err := b.load(Selection{Name{Database: "many"}, Name{Database: "many2"}})
+		b.must(err)
+		const probe = "SHOW TABLES; SHOW CREATE TABLE a; INSERT INTO z VALUES (1); INSERT INTO a VALUES (1)"
+		b.equal(b.query("USE many2; "+probe), b.query("USE many; "+probe))
+	})
 	run("refusals", func(b bench) {
 		for s, want := range map[Selection]error{
 			{table, Name{"shop", "a"}}: ErrRefused, {whole, Name{Database: "mysql"}}: ErrRefused,

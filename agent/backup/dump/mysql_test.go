@@ -75,6 +75,7 @@ func TestMySQLDump(t *testing.T) {
 	b.equal(rowsOf("copy"), rows)
 	b.equal(fmt.Sprint(r.Tables, r.Rows, len(r.Warnings)), "5 10 5")
 	b.undoDelete(client)
+	b.needsRights(client)
 	_, err = asFew(Selection{table, Name{"shop", "back"}})
 	b.must(err)
 	query("INSERT INTO shop.back (customer, parent) VALUES (99, 7); DROP TABLE shop.back")
@@ -88,11 +89,25 @@ func TestMySQLDump(t *testing.T) {
 			(JSON_ARRAY(REPEAT('x', 600000), 1.10)), (NULL), ('null');
 		INSERT INTO t (j) WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 999)
 			SELECT JSON_ARRAY(RAND(i), RAND(i) * POW(10, i % 50 - 25), CAST(RAND(i) * POW(10, i % 30 - 10) AS DECIMAL(50, 20)), ROUND(RAND(i) * 1000, i % 16)) FROM n;
-		INSERT INTO t (j) VALUES (JSON_OBJECT('at', JSON_ARRAY(NOW()))), (CAST(CURDATE() AS JSON)), (JSON_ARRAY(x'ff'))`)
+		INSERT INTO t (j) VALUES (JSON_OBJECT('at', JSON_ARRAY(NOW()))), (CAST(CURDATE() AS JSON)), (JSON_ARRAY(x'ff'));
+		CREATE TABLE k (ts TIMESTAMP(3), b BIT(9), w BIT(64), vb VARBINARY(9), bi BINARY(2), tb TINYBLOB, bl BLOB, mb MEDIUMBLOB, lb LONGBLOB, u INT UNSIGNED, t TIME, d DATE);
+		SET sql_mode = 'ALLOW_INVALID_DATES';
+		INSERT INTO k VALUES (NOW(3), 261, ~0, x'ff', x'fe', x'00', REPEAT(x'ff', 70), x'80', REPEAT(x'ff', 500000), 1, '-10:00:01', '2020-02-30'),
+			(NOW(), 0, 0, '', '', '', '', '', '', 4294967295, '31:59:59', '0000-00-00');
+		INSERT INTO t (j) SELECT JSON_ARRAY(ts, JSON_OBJECT('bb', JSON_ARRAY(b, JSON_OBJECT('w', w)), 'c', vb), bi, tb, bl, mb, lb, u, t, d, CONCAT(d), NULL, TRUE,
+			1.5, CAST(1 AS DECIMAL), 4294967295, 4294967296, CAST(4294967296 AS UNSIGNED), 'base64:type15:YQ==', JSON_ARRAY()) FROM k;
+		INSERT INTO t (j) WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 100) SELECT JSON_ARRAYAGG(ts) FROM n, k;
+		INSERT INTO t (j) VALUES (CONCAT(REPEAT('[', 99), 1, REPEAT(']', 99)))`)
 	r, err = asFew(Selection{Name{"docs", "t"}, Name{"docs", "back"}})
 	b.must(err)
-	b.equal(query("SELECT SUM(a.j <> b.j), SUM(CAST(a.j AS CHAR) <> CAST(b.j AS CHAR)) FROM docs.t a JOIN docs.back b USING (id)"), "3\t0\n")
-	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], "in 3 rows") {
+	b.equal(query("SELECT SUM(a.j <> b.j), SUM(CAST(a.j AS CHAR) <> CAST(b.j AS CHAR)) FROM docs.t a JOIN docs.back b USING (id)"), "0\t0\n")
+	const types = "SELECT JSON_TYPE(j), JSON_TYPE(v) FROM docs.%s, JSON_TABLE(j, '$[*]' COLUMNS (n FOR ORDINALITY, v JSON PATH '$')) x WHERE id > 1000 ORDER BY id, n"
+	b.equal(query(fmt.Sprintf(types, "back")), query(fmt.Sprintf(types, "t")))
+	b.equal(fmt.Sprint(r.Warnings), "[]")
+	query("USE docs; CREATE TABLE edge (j JSON); UPDATE k SET ts = FROM_UNIXTIME(1), t = '838:59:59'; INSERT INTO edge SELECT JSON_ARRAY(ts, t) FROM k")
+	r, err = asFew(Selection{Name{"docs", "edge"}, Name{"docs", "edge2"}})
+	b.must(err)
+	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], "another JSON_TYPE") {
 		t.Errorf("the warnings about JSON: %q", r.Warnings)
 	}
 

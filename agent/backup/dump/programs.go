@@ -18,7 +18,7 @@ func modeOf(row record) sqlscan.Mode {
 }
 
 // triggers follow the rows, so that none fires during the load. They move with the partial table when it gets its name.
-// A refused trigger does not hold back the rows: it fails the load at the end.
+// A refused trigger fails the load after the last table's rows.
 func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
 	list, err := d.from.all(ctx, "SELECT trigger_name AS name, definer AS definer, event_manipulation AS event FROM information_schema.triggers WHERE "+
 		t.matches("event_object_schema", "event_object_table")+" ORDER BY action_order")
@@ -43,12 +43,18 @@ func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
 		_, from, to := e.name(t.Database)
 		before, after := strings.TrimSuffix(e.String(), e.text[from:]), e.text[to:]
 		d.out.tryProgram(ctx, before+sqlscan.Quote(partial.Table)+after, row)
+		d.hasTriggers = true
+		on, outcome := t.Table, "the table arrives without it"
+		if d.NeedTriggers {
+			on, outcome = partial.Table, "the table does not get its name"
+		}
 		d.warnIf(ctx, "@zero_why IS NOT NULL", fmt.Sprintf("CONCAT(%s, CONVERT(@zero_why USING utf8mb4), %s, CONVERT(CONVERT(_binary%s USING %s) USING utf8mb4))",
 			literal("the trigger "+name.String()+" is missing: "), literal(". Create it with sql_mode="+literal(row["sql_mode"])+": "),
-			literal(before+sqlscan.Quote(t.Table)+after), row["character_set_client"]))
-		outcome := "the table arrives without it"
+			literal(before+sqlscan.Quote(on)+after), row["character_set_client"]))
 		if _, prints := d.out.sink.(printed); prints && d.out.mysql {
-			outcome = "the client stops there unless it has --force"
+			outcome = "the client stops there, and with --force " + outcome
+			d.out.send(ctx, "SET @zero_refused = @zero_refused + (SELECT COUNT(*) = 0 FROM information_schema.triggers WHERE "+
+				partial.matches("event_object_schema", "event_object_table")+" AND trigger_name = "+literal(name.Table)+")")
 		}
 		d.warn("the trigger %s keeps its definer %s: if the loading account may not create it, %s", name, trigger["definer"], outcome)
 	}

@@ -20,6 +20,9 @@ import (
 // A statement stays far below max_allowed_packet, so every value that the server can hold arrives.
 const batchSize = 512 << 10
 
+// batchCasts ends an INSERT early, because the server builds a temporary table for each subquery of throughColumn.
+const batchCasts = 32
+
 type column struct {
 	name     string // in backticks
 	dataType string
@@ -52,9 +55,7 @@ func (c column) literal(value []byte) string {
 		return "NULL"
 	case slices.Contains(numberTypes, c.dataType):
 		return string(value)
-	case c.dataType == "json":
-		return exactJSON(literal(string(value)), value)
-	case slices.Contains(plainTypes, c.dataType), strings.HasPrefix(c.charset, "utf8") && utf8.Valid(value), c.charset == "latin1" && ascii():
+	case c.dataType == "json", slices.Contains(plainTypes, c.dataType), strings.HasPrefix(c.charset, "utf8") && utf8.Valid(value), c.charset == "latin1" && ascii():
 		return literal(string(value))
 	}
 	return hexLiteral(value)
@@ -143,9 +144,14 @@ func (d *dumper) rows(ctx context.Context, t table, partial Name) error {
 	for _, c := range l.columns {
 		names, reads = append(names, c.name), append(reads, c.read())
 	}
+	for _, c := range l.columns {
+		if c.dataType == "json" {
+			reads = append(reads, jsonTypes(c))
+		}
+	}
 	head := "INSERT INTO " + partial.sql() + " (" + strings.Join(names, ", ") + ") VALUES\n"
 	batches := map[int]*batch{} // by offset, of which a zone has few
-	err = d.from.each(ctx, "SELECT "+strings.Join(reads, ", ")+" FROM "+t.sql()+l.period(), func(_ []string, values []sql.RawBytes) error {
+	err = d.from.each(ctx, "SELECT "+strings.Join(reads, ", ")+" FROM "+t.sql()+l.period()+" AS source", func(_ []string, values []sql.RawBytes) error {
 		minutes, err := strconv.Atoi(string(values[0]))
 		if err != nil {
 			return fmt.Errorf("read a row's offset from UTC: %w", err)
@@ -154,7 +160,7 @@ func (d *dumper) rows(ctx context.Context, t table, partial Name) error {
 			batches[minutes] = newBatch(d.out, head, l.columns, minutes)
 		}
 		d.Rows++
-		batches[minutes].add(ctx, values[1:])
+		batches[minutes].add(ctx, values[1:1+len(names)], values[1+len(names):])
 		return d.out.err
 	})
 	if err != nil {
@@ -164,7 +170,7 @@ func (d *dumper) rows(ctx context.Context, t table, partial Name) error {
 		batches[minutes].flush(ctx)
 	}
 	d.out.sendIf(ctx, same, "SET @zero_whole = @zero_whole + 1", fmt.Sprintf("the loaded rows differ from the restored rows of %.64s", t.Name))
-	return cmp.Or(d.compareGenerated(ctx, t, partial, l), d.warnOfTypedJSON(ctx, t, l.columns), d.out.err)
+	return cmp.Or(d.compareGenerated(ctx, t, partial, l), d.compareJSON(ctx, t, partial, l.columns), d.out.err)
 }
 
 // batch joins rows into statements.
@@ -174,6 +180,7 @@ type batch struct {
 	columns []column
 	zone    *time.Location // of the statements, or nil for the session's UTC
 	text    strings.Builder
+	casts   int // subqueries of throughColumn in text
 }
 
 // newBatch returns a batch whose statements run at an offset from UTC.
@@ -187,7 +194,8 @@ func newBatch(out *script, head string, columns []column, minutes int) *batch {
 	return b
 }
 
-func (b *batch) add(ctx context.Context, values []sql.RawBytes) {
+// add takes a row. types has the result of jsonTypes for each JSON column.
+func (b *batch) add(ctx context.Context, values, types []sql.RawBytes) {
 	if b.text.Len() == 0 {
 		b.text.WriteString(b.head + "(")
 	} else {
@@ -201,9 +209,16 @@ func (b *batch) add(ctx context.Context, values []sql.RawBytes) {
 		if b.zone != nil && b.columns[i].dataType == "timestamp" {
 			value = inZone(value, b.zone)
 		}
+		write := func(sql string) {
+			if b.columns[i].dataType == "json" {
+				sql, types = exactJSON(sql, value, types[0]), types[1:]
+				b.casts += strings.Count(sql, columnCast)
+			}
+			b.text.WriteString(sql)
+		}
 		const short = 128 // every number and time fits
 		if size += len(value); size <= batchSize || len(value) <= short {
-			b.text.WriteString(b.columns[i].literal(value))
+			write(b.columns[i].literal(value))
 			continue
 		}
 		var pieces []string
@@ -215,11 +230,11 @@ func (b *batch) add(ctx context.Context, values []sql.RawBytes) {
 		}
 		whole := "CONCAT(" + strings.Join(pieces, ",") + ")"
 		if b.columns[i].dataType == "json" { // MySQL's type refuses bytes
-			whole = exactJSON("CONVERT("+whole+" USING utf8mb4)", value)
+			whole = "CONVERT(" + whole + " USING utf8mb4)"
 		}
-		b.text.WriteString(whole)
+		write(whole)
 	}
-	if b.text.WriteByte(')'); variables > 0 || b.text.Len() >= batchSize {
+	if b.text.WriteByte(')'); variables > 0 || b.text.Len() >= batchSize || b.casts >= batchCasts {
 		b.flush(ctx)
 	}
 }
@@ -228,5 +243,6 @@ func (b *batch) flush(ctx context.Context) {
 	if b.text.Len() > 0 {
 		b.out.send(ctx, b.text.String())
 		b.text.Reset()
+		b.casts = 0
 	}
 }

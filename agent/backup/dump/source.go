@@ -72,7 +72,7 @@ func (t table) ownRows() bool {
 func (d *dumper) survey(ctx context.Context) (db database, views []Name, err error) {
 	// A reader of the SQL may pause for long. A DATA DIRECTORY belongs to another host.
 	setup := "SET NAMES utf8mb4, character_set_results=binary, time_zone='+00:00', sql_mode='NO_DIR_IN_CREATE', sql_quote_show_create=1, " +
-		"net_write_timeout=31536000, wait_timeout=31536000, " + d.out.pick("max_statement_time=0", "max_execution_time=0")
+		"net_write_timeout=31536000, wait_timeout=31536000, " + d.out.pick("max_statement_time=0", "max_execution_time=0, "+longLists)
 	if _, err := d.from.conn.ExecContext(ctx, setup); err != nil {
 		return db, nil, fmt.Errorf("read the restored server: %w", err)
 	}
@@ -104,7 +104,7 @@ func (d *dumper) survey(ctx context.Context) (db database, views []Name, err err
 		case !t.ownRows() && d.copies():
 			d.warn("%s is left out, because the engine %s keeps no rows of its own", t.Name, t.engine)
 		default:
-			d.tables = append(d.tables, t)
+			d.tables, d.included[t.Name] = append(d.tables, t), true
 		}
 	}
 	switch {
