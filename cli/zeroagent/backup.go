@@ -29,7 +29,7 @@ type backupOptions struct {
 
 	scratch string
 
-	continuous               bool
+	continuous, exclusive    bool
 	binlogRetention          time.Duration
 	every, offset, retention time.Duration
 
@@ -44,6 +44,7 @@ func (b *backupOptions) flags() []settings.Flag {
 		{Name: "backup-password-ref", Value: &b.password, Arg: "reference", Usage: "password of --backup-user: ${file:/path} or ${env:NAME} (default: a backup logs in as --user)"},
 	}, b.storage.Flags(), b.snapshots.flags(), []settings.Flag{
 		{Name: "backup-continuous", Value: &b.continuous, Usage: "archive the binary log while the server writes it"},
+		{Name: "backup-exclusive", Value: &b.exclusive, Usage: "mark the archive, so that a restored copy gets a new server_id, and takes the archive only through zeroctl backup adopt"},
 		{Name: "backup-every", Value: &b.every, Usage: "time between the group's full backups, the same on all its agents; 0: no schedule"},
 		{Name: "backup-offset", Value: &b.offset, Usage: "shift of the schedule: 3h with --backup-every 24h means 03:00 UTC"},
 		{Name: "backup-retention", Value: &b.retention, Usage: "how far back restores stay possible; older backups are deleted; 0: delete nothing"},
@@ -117,6 +118,7 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 	var gap func()
 	guard := owner.New(owner.Config{
 		Server: h.db, Dir: o.data, Group: h.writableGroup, Cluster: h.agent.ClusterID, Peers: h.peers, Logger: h.Log.Named("backup"),
+		Exclusive: func() bool { return o.backup.exclusive },
 	})
 	if err := o.backup.keyless; err != nil {
 		h.Log.Named("backup").Warn("this agent cannot drill encrypted backups until it restarts with its private key", "error", err)

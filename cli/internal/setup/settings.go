@@ -61,7 +61,7 @@ func (r *record) writeAgent() error {
 		{"password-ref", "${file:" + agentPasswordFile + "}"}, {"replication-password-ref", "${file:" + replicationPasswordFile + "}"},
 		{"dba-user", r.AdminUser}, {"dba-password-ref", r.AdminPassword},
 		{"clone-start-command", "systemctl start " + r.Unit}, {"clone-stop-command", "systemctl stop " + r.Unit},
-		{"manage-events", true}, {"strict-accounts", true}, {"clone-beside", true}, {"check-option-files", true},
+		{"manage-events", true}, {"strict-accounts", true}, {"clone-beside", true}, {"check-option-files", true}, {"backup-exclusive", true},
 	}, append(r.adminSettings(), r.tlsSettings()...)...)...)
 }
 

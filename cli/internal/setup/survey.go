@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -182,7 +183,7 @@ func (h *host) surveyServer(ctx context.Context) (err error) {
 		return refuse("%w", err)
 	}
 	h.Server = &dbserver.Server{Found: f, Process: process, IP: h.IP, ServerID: f.Variables["server_id"], Domain: f.Variables["gtid_domain_id"]}
-	if f.Empty() || h.Restored { // an id that the group's history cannot contain, even at a former host's address
+	if f.Empty() || h.Restored && !drawnByRestore(f) { // an id that the group's history cannot contain, even at a former host's address
 		h.Server.ServerID = strconv.Itoa(1<<24 + rand.IntN(math.MaxInt32-1<<24))
 	}
 	if h.Unit = unitOf(fmt.Sprint("/proc/", process.PID)); h.Unit == "" || h.Unit == unitOf("/proc/self") {
@@ -197,6 +198,12 @@ func (h *host) surveyServer(ctx context.Context) (err error) {
 		return refuse("clones need mariadb-backup, which is missing: run `apt-get install mariadb-backup`")
 	}
 	return nil
+}
+
+// drawnByRestore reports whether the server runs with the new server_id of its restore, whose option file may be read last.
+func drawnByRestore(f dbserver.Facts) bool {
+	options, err := os.ReadFile(filepath.Join(f.Variables["datadir"], "zero-restore.cnf"))
+	return err == nil && strings.Contains(string(options), "\nserver_id="+f.Variables["server_id"]+"\n")
 }
 
 // asPrimary decides how the server becomes the first one of its group.
