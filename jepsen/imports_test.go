@@ -70,7 +70,7 @@ var layers = []layer{
 	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},
 	{dir: "agent/internal/rehearsal", own: append([]string{"agent/internal/activation", "agent/internal/convert"}, agentGround...)},
 	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup", "agent/internal/child", "agent/internal/mysqld", "agent/internal/omitted"}, agentGround...)},
-	{dir: "agent/internal/mysqld", own: []string{"agent/internal/mysqld", "agent/internal/child", "transport"}},
+	{dir: "agent/internal/mysqld", own: []string{"agent/internal/mysqld", "agent/internal/atrest", "agent/internal/child", "transport"}},
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
 	{dir: "agent/internal/shutdown", own: append([]string{"agent/backup/binlog", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
 	{dir: "agent/internal/replication", own: append([]string{"agent/internal/convert", "agent/internal/health"}, agentGround...)},
@@ -109,7 +109,7 @@ func component(name string, others ...string) layer {
 }
 
 // agentGround is what every component of the agent may import.
-var agentGround = []string{"agent/internal/memory", "agent/internal/rolelock", "agent/mysql", "transport"}
+var agentGround = []string{"agent/internal/atrest", "agent/internal/memory", "agent/internal/rolelock", "agent/mysql", "transport"}
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
 )
@@ -24,6 +25,8 @@ type record struct {
 	Swapping bool    `json:"swapping,omitempty"` // the server may be stopped, and its files may be moved
 	WasUp    bool    `json:"wasUp,omitempty"`    // the server ran before the swap
 	Plugin   *plugin `json:"plugin,omitempty"`   // MySQL may have been told to clone
+
+	Memory []omitted.MemoryTable `json:"memory,omitempty"` // of the running clone's MySQL donor
 }
 
 // kept is a work directory that outlives its clone.
@@ -40,7 +43,7 @@ func (r *record) end(err error) {
 	s := &r.Status
 	s.State, s.Ended, s.Left, s.Error = Done, time.Now(), 0, ""
 	if err != nil {
-		s.State, s.Error = Failed, err.Error()
+		s.State, s.Error, s.Lacks = Failed, err.Error(), ""
 	}
 	if errors.Is(err, errCancelled) {
 		s.State = Cancelled
@@ -50,7 +53,7 @@ func (r *record) end(err error) {
 			r.Kept = append(slices.Clip(r.Kept), kept{p.Work, s.Ended})
 		}
 	}
-	r.Places, r.Swapping, r.WasUp, r.Plugin = nil, false, false, nil
+	r.Places, r.Swapping, r.WasUp, r.Plugin, r.Memory = nil, false, false, nil, nil
 }
 
 // journal holds the record in memory and in a file. Readers never wait for the disk.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -57,6 +58,9 @@ func (r *Recipient) runPlugin(ctx context.Context, p plan) error {
 		if err != nil {
 			return err
 		}
+		r.journal.note(func(rec *record) {
+			rec.Memory, rec.Status.Lacks = o.Plugin.Memory, omitted.Tables{Memory: omitted.Names(o.Plugin.Memory)}.Lacking()
+		})
 		withdrawn := make(chan error, 1)
 		helpers.Go(func() { withdrawn <- awaitWithdrawal(l) })
 		c.withdrawn, donor.Rate, size = withdrawn, o.Plugin.Rate, o.Size
@@ -242,8 +246,12 @@ func (c *pluginClone) settle(ctx context.Context) (complete bool, err error) {
 			return false, err
 		}
 	}
+	rec := c.journal.read()
+	if err := omitted.Mark(rec.Layout.DataDir, rec.Memory); err != nil {
+		c.cfg.Logger.Warn("a clone of this server will not name its MEMORY tables", "error", err)
+	}
 	// The donor may have got such a table during the copy, and no agent checks an external donor.
-	err = also(c.cfg.Server.ContinueAt(c.life, s.GTID, ""), onlyInnoDB(c.journal.read().Layout.DataDir))
+	err = also(c.cfg.Server.ContinueAt(c.life, s.GTID, ""), onlyInnoDB(rec.Layout.DataDir))
 	return err == nil, err
 }
 

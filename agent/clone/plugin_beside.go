@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -20,6 +21,9 @@ const besideSpare = 256 << 20
 // beside has MySQL write the copy into a work directory, and swaps that in as on MariaDB. An obstacle means that this is
 // not possible here, and that nothing has changed. size is the donor's; 0: unknown.
 func (c *pluginClone) beside(ctx context.Context, p plan, donor mysql.CloneDonor, size int64) (obstacle, err error) {
+	if _, err := findKeyring(ctx, c.cfg.Server, &p.layout); err != nil {
+		return nil, err
+	}
 	if p.places, obstacle = c.placesBeside(p, size); obstacle != nil {
 		return obstacle, nil
 	}
@@ -108,7 +112,7 @@ func (s *staged) unpack(copied string) error {
 	for _, e := range entries {
 		err = cmp.Or(err, os.Rename(filepath.Join(copied, e.Name()), filepath.Join(s.dir, e.Name())))
 	}
-	if err := cmp.Or(err, os.Remove(copied), onlyInnoDB(s.dir), s.places.clash()); err != nil {
+	if err := cmp.Or(err, os.Remove(copied), onlyInnoDB(s.dir), omitted.Mark(s.dir, s.journal.read().Memory), s.places.clash()); err != nil {
 		return err
 	}
 	return s.places.spread()

@@ -21,9 +21,16 @@ import (
 // firstFreePatch is the first release of MySQL 8.0 that clones from another patch release.
 const firstFreePatch = 37
 
+// namesMemory is the body of kindGo from a recipient that reports the MEMORY tables whose rows it lacks.
+const namesMemory = "memory"
+
+// maxMemoryTables keeps an offer within a frame.
+const maxMemoryTables = 500
+
 // pluginOffer is an offer's part for MySQL.
 type pluginOffer struct {
-	Rate int64 `json:"rate"` // bytes a second
+	Rate   int64                 `json:"rate"` // bytes a second
+	Memory []omitted.MemoryTable `json:"memory,omitempty"`
 	login
 }
 
@@ -79,7 +86,8 @@ func (d *Donor) compareLogin(l *link) {
 
 // offerPlugin refuses a MySQL server whose copy would be incomplete, could not replicate, or would never end.
 func (d *Donor) offerPlugin(ctx context.Context, has mysql.Contents) (o offer, err error) {
-	if err := onlyInnoDB(has.DataDir); err != nil {
+	memory, err := memoryTables(has.DataDir)
+	if err != nil {
 		return o, err
 	}
 	if err := d.Server.PrepareDonor(ctx); err != nil {
@@ -92,18 +100,25 @@ func (d *Donor) offerPlugin(ctx context.Context, has mysql.Contents) (o offer, e
 	if err != nil {
 		return o, err
 	}
-	p := &pluginOffer{Rate: cmp.Or(d.Rate, DefaultRate)}
+	p := &pluginOffer{Rate: cmp.Or(d.Rate, DefaultRate), Memory: memory[:min(len(memory), maxMemoryTables)]}
 	p.login, err = loginOf(d.Server)
 	return offer{Version: has.Version, Format: has.Format, Size: files.size, Plugin: p}, err
 }
 
 // onlyInnoDB refuses a data directory with tables of other engines, which the plugin copies without their rows (L12).
+// It lets MEMORY tables pass, because every restart empties them too.
 func onlyInnoDB(dataDir string) error {
-	others, err := omitted.OtherEngines(dataDir)
+	_, err := memoryTables(dataDir)
+	return err
+}
+
+// memoryTables is onlyInnoDB, and returns the MEMORY tables.
+func memoryTables(dataDir string) ([]omitted.MemoryTable, error) {
+	others, memory, err := omitted.OtherEngines(dataDir)
 	if err == nil && len(others) > 0 {
 		err = fmt.Errorf("a clone of MySQL has no rows of %s: convert these tables to InnoDB", omitted.List(others))
 	}
-	return err
+	return memory, err
 }
 
 // lendServer returns when the recipient hangs up, or with the reason why the copy must end.
@@ -160,7 +175,7 @@ func (r *Recipient) borrowDonor(ctx, life context.Context, p plan) (_ *link, o o
 	if err := o.Plugin.matches(r.cfg.Server); err != nil {
 		return nil, o, err
 	}
-	if err := l.send(kindGo, nil); err != nil {
+	if err := l.send(kindGo, []byte(namesMemory)); err != nil {
 		return nil, o, err
 	}
 	_, _, err = l.receive(kindWait) // the donor has its agent's permit

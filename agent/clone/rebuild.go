@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -171,6 +172,11 @@ func (s *staged) prepare(ctx context.Context) error {
 	if err := mariabackup.Bootstrap(ctx, s.dir, disableEvents+"FLUSH PRIVILEGES;\n"+sql); err != nil {
 		return fmt.Errorf("rebuild the tables with a DATA DIRECTORY, and restore zero's accounts: %w", err)
 	}
+	tables, err := omitted.Find(s.dir)
+	if err != nil {
+		return err
+	}
+	s.journal.note(func(rec *record) { rec.Status.Lacks = tables.Lacking() })
 	return s.places.spread()
 }
 

@@ -64,7 +64,11 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	found := all.findings()
+	return append(all.findings(), r.volatile()...), nil
+}
+
+// volatile notes the tables whose rows a clone of this server would lack.
+func (r *Readiness) volatile() (found []api.Finding) {
 	var lacks []string
 	if len(r.tables.Memory) > 0 {
 		lacks = append(lacks, "has no rows of MEMORY tables ("+omitted.List(r.tables.Memory)+"), and stops replicating when one of those rows changes, as does a replica after a restart")
@@ -75,7 +79,7 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 	if len(lacks) > 0 {
 		found = append(found, finding.CloneVolatile.New("a clone of this server %s", strings.Join(lacks, "; it ")))
 	}
-	return found, nil
+	return found
 }
 
 // checkPlugin is Check for MySQL.
@@ -87,7 +91,8 @@ func (r *Readiness) checkPlugin(ctx context.Context, dataDir string) ([]api.Find
 	}
 	all.note(unfit, "Correct the server's settings.")
 	if began := time.Now(); began.After(r.resurvey) {
-		r.engines = onlyInnoDB(dataDir)
+		memory, err := memoryTables(dataDir)
+		r.tables.Memory, r.engines = omitted.Names(memory), err
 		r.resurvey = began.Add(surveyShare * time.Since(began))
 	}
 	all.note(r.engines, "Run ALTER TABLE ... ENGINE=InnoDB on the primary.")
@@ -97,7 +102,7 @@ func (r *Readiness) checkPlugin(ctx context.Context, dataDir string) ([]api.Find
 			all.note(fmt.Errorf("the agent cannot write to %s: %w", dataDir, err), "Run the agent as the server's user.")
 		}
 	}
-	return all.findings(), ctx.Err()
+	return append(all.findings(), r.volatile()...), ctx.Err()
 }
 
 const correctCommand = "Correct the command, or install its program."

@@ -80,6 +80,7 @@ type rewind struct {
 	Writer   uint32            `json:"writer"`             // of the new history's first transactions
 	Origin   string            `json:"origin,omitempty"`   // the UUID in the new history's first GTID; only on MySQL
 	Events   map[string]string `json:"events,omitempty"`   // of the old data
+	Keyring  keyring           `json:"keyring,omitempty"`
 }
 
 func (j rewind) runs() bool { return j.State == api.TaskRunning }

@@ -85,6 +85,9 @@ func (f mysqlRewind) prepare(ctx context.Context, s setting) (notes []string, er
 	}
 	data := s.places[0].work(dirNew)
 	private := mysqld.Private{Program: program, Data: data, Defaults: filepath.Join(data, restore.OptionFile)}
+	if private.Keys, err = s.keyring.waiting(); err != nil {
+		return nil, err
+	}
 	err = private.Visit(ctx, func(ctx context.Context, conn *sql.Conn) error {
 		for statement := range strings.Lines(s.accounts) {
 			if _, err := conn.ExecContext(ctx, statement); err != nil { // the statement has a password's hash
@@ -96,6 +99,9 @@ func (f mysqlRewind) prepare(ctx context.Context, s setting) (notes []string, er
 		}
 		return mysqld.AddPurged(ctx, conn, f.opening())
 	})
+	if err == nil && private.Keys != nil { // the server may have made a key
+		err = private.Keys.AddTo(s.keyring.waitingFile(), -1, -1)
+	}
 	return notes, err
 }
 

@@ -37,6 +37,7 @@ type setting struct {
 	accounts string // SQL for the restored data
 	premises string // changes with the paths and the accounts
 	warnings []string
+	keyring  keyring
 	version  string // of a MySQL server; empty on MariaDB
 }
 
@@ -51,6 +52,9 @@ func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
 		return s, err
 	}
 	if err := cfg.Server.CanStopEvents(ctx); err != nil { // the fence would refuse only after the restore
+		return s, err
+	}
+	if s.keyring, err = findKeyring(ctx, cfg.Server, &has.Layout); err != nil {
 		return s, err
 	}
 	if s.places, err = placesOf(has.Layout, cfg.StateDir); err != nil {
@@ -79,16 +83,17 @@ func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
 		local, err = cfg.Accounts(false)
 		s.accounts += local
 	}
-	s.premises = fmt.Sprintf("%x", sha256.Sum256([]byte(paths(has.Layout)+s.accounts)))
+	s.premises = fmt.Sprintf("%x", sha256.Sum256([]byte(paths(has.Layout)+s.accounts+string(s.keyring))))
 	return s, err
 }
 
-// request translates an order for a restore onto the volume of dir.
-func (w *Rewinder) request(order api.RewindRestoreRequest, dir string) (r restore.Request, err error) {
+// request translates an order for a restore on this host.
+func (w *Rewinder) request(order api.RewindRestoreRequest, s setting) (r restore.Request, err error) {
+	r.Keyring = s.keyring.waitingFile()
 	if r.Target, err = targetOf(order.Target); err != nil {
 		return r, api.Errorf(api.BadRequest, "the target of the rewind: %v", err)
 	}
-	disk, err := durable.VolumeOf(dir)
+	disk, err := durable.VolumeOf(s.places[0].Dir)
 	if err != nil {
 		return r, err
 	}
@@ -130,7 +135,7 @@ func (w *Rewinder) Inspect(ctx context.Context, order api.RewindRestoreRequest) 
 	if err != nil {
 		return api.RewindPreview{}, err
 	}
-	r, err := w.request(order, s.places[0].Dir)
+	r, err := w.request(order, s)
 	if err != nil {
 		return api.RewindPreview{}, err
 	}
@@ -160,14 +165,16 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	if err != nil {
 		return err
 	}
-	r, err := w.request(order, s.places[0].Dir)
+	r, err := w.request(order, s)
 	if err != nil {
 		return err
 	}
 	if s.version != "" {
 		j.Origin = newUUID()
 	}
-	if err := w.write(func(next *rewind) { next.Places, next.Premises, next.Origin = s.places, s.premises, j.Origin }); err != nil {
+	if err := w.write(func(next *rewind) {
+		next.Places, next.Premises, next.Origin, next.Keyring = s.places, s.premises, j.Origin, s.keyring
+	}); err != nil {
 		return err
 	}
 	if err := s.places.create(); err != nil {

@@ -49,6 +49,7 @@ func (w *Rewinder) swapIn(ctx context.Context, j rewind, order api.RewindOrder) 
 		do    func() error
 	}{
 		{"rewind/stop", server.stop},
+		{"rewind/keys", j.Keyring.install},
 		{"rewind/swap", j.Places.swap},
 		{"rewind/start", func() error { return server.start(ctx) }},
 		{"rewind/check", func() error { return checkRestored(ctx, server.Server, w.flavor(j), j.Position) }},
@@ -136,7 +137,7 @@ func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 	if err := w.cfg.Admit(ctx); err != nil {
 		return err
 	}
-	if err := j.Places.discard(); err != nil {
+	if err := also(j.Places.discard(), j.Keyring.discard()); err != nil {
 		w.cfg.Logger.Warn("the rewind's work directory cannot be tidied", "error", err)
 	}
 	j.State, j.Position, j.Notes = api.TaskDone, position, append(notes, j.Notes...)
@@ -195,7 +196,7 @@ func (w *Rewinder) undo(_ context.Context, j rewind) error {
 	if j.Cancelled {
 		j.State = api.TaskCancelled
 	}
-	if err := j.Places.discard(); err != nil {
+	if err := also(j.Places.discard(), j.Keyring.discard()); err != nil {
 		j.Undo += fmt.Sprintf("; the restored data stays in %s: %v", j.Places[0].work(dirNew), err)
 	}
 	if err := w.end(j); err != nil {

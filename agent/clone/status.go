@@ -68,6 +68,7 @@ type Status struct {
 	GTID    string        `json:"gtid,omitempty"`    // the copy's position
 	OldDir  string        `json:"oldDir,omitempty"`  // holds the replaced data
 	InPlace string        `json:"inPlace,omitempty"` // why MySQL deletes the old data first despite Config.Beside
+	Lacks   string        `json:"lacks,omitempty"`   // names the tables whose rows the copy lacks
 }
 
 // advance notes the progress of the copy.

@@ -94,7 +94,11 @@ func taskText(t api.Task) string {
 	case t.State == api.TaskRunning:
 		return progressText(t)
 	case t.State == api.TaskDone:
-		return fmt.Sprintf("%s in %s", view.Size(uint64(t.Bytes)), view.Millis(float64(t.EndedMS-t.StartedMS)))
+		text := fmt.Sprintf("%s in %s", view.Size(uint64(t.Bytes)), view.Millis(float64(t.EndedMS-t.StartedMS)))
+		if t.Lacks != "" {
+			text += "; warning: the copy lacks " + t.Lacks
+		}
+		return text
 	case t.Phase == "":
 		return t.Error
 	}

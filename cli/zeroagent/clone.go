@@ -172,7 +172,7 @@ func (h *host) reportClones(ctx context.Context, r *clone.Recipient, changed <-c
 		if s := r.Status(); s.ID != "" {
 			h.agent.Report(api.TaskReport{
 				ID: s.ID, Kind: api.TaskClone, State: string(s.State), Phase: string(s.Phase), Donor: s.Donor, Bytes: s.Bytes, Total: s.Total,
-				Rate: s.Rate, LeftMS: s.Left.Milliseconds(), Position: s.GTID, Location: s.OldDir, Error: s.Error, InPlace: s.InPlace,
+				Rate: s.Rate, LeftMS: s.Left.Milliseconds(), Position: s.GTID, Location: s.OldDir, Error: s.Error, InPlace: s.InPlace, Lacks: s.Lacks,
 			})
 		}
 		select {

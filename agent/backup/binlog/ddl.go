@@ -2,6 +2,7 @@ package binlog
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 )
@@ -13,6 +14,7 @@ const changesSchema = 32
 // where the transactions before that one end, or else the log's size. It checks no checksum.
 func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 	in := bufio.NewReaderSize(io.NewSectionReader(log, offset, size-offset), window)
+	opened := int64(-1) // if the last event began a later transaction of MySQL, the end of the one before
 	for first, end := true, offset; offset < size; {
 		b, _ := in.Peek(headerSize + 13) // the last event may be shorter
 		if len(b) < headerSize || le.Uint32(b[9:]) < headerSize {
@@ -24,8 +26,20 @@ func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 			}
 			first = false
 		}
-		between := b[4] == formatEvent
-		n, err := in.Discard(int(le.Uint32(b[9:])))
+		kind, length := b[4], int(le.Uint32(b[9:]))
+		if opened >= 0 && kind == queryEvent {
+			if query, _ := in.Peek(min(length, window)); !opensTransaction(query[headerSize:]) { // Discard reports a short event
+				return opened, nil
+			}
+		}
+		if opened = -1; kind == untaggedEvent || kind == taggedEvent {
+			if !first {
+				opened = end
+			}
+			first = false
+		}
+		between := kind == formatEvent
+		n, err := in.Discard(length)
 		if err != nil {
 			return 0, err
 		}
@@ -34,4 +48,13 @@ func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 		}
 	}
 	return size, nil
+}
+
+// opensTransaction reports whether a query's body is BEGIN or an XA statement. MySQL's GTIDs have no flag for the others.
+func opensTransaction(body []byte) bool {
+	if len(body) < 13 {
+		return false
+	}
+	statement := body[min(13+int(le.Uint16(body[11:]))+int(body[8])+1, len(body)):]
+	return bytes.HasPrefix(statement, []byte("BEGIN")) || bytes.HasPrefix(statement, []byte("XA "))
 }

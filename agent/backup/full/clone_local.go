@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -40,7 +41,10 @@ func (b cloneLocal) copy(ctx context.Context, a backup.Archive, m *Manifest, tas
 	if err != nil {
 		return err
 	}
-	local := &fullcopy.Local{Login: b.cfg.Login}
+	local := &fullcopy.Local{Login: b.cfg.Login, Seals: a.Keys.Recipients() != ""}
+	if local.Keys, err = mysql.KeyFinder(ctx, b.cfg.Server)(); err != nil {
+		return err
+	}
 	if local.Dir, err = b.scratch(has.DataDir); err != nil {
 		return err
 	}
@@ -68,6 +72,12 @@ func (b cloneLocal) copy(ctx context.Context, a backup.Archive, m *Manifest, tas
 	}
 	if err := b.confirm(ctx, set); err != nil {
 		return err
+	}
+	m.Source = &Source{HadKeyring: local.Keys.File != "", memory: local.Memory}
+	if local.MasterKeys != nil {
+		if m.Source.MasterKeys, err = a.Keys.Seal(local.MasterKeys.Text()); err != nil {
+			return err
+		}
 	}
 	m.Format, m.GTID = backup.MySQLFormat, set.String()
 	return b.upload(ctx, a, m, task, func(ctx context.Context, w io.Writer) error { return local.Pack(ctx, w) })

@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
+	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -62,11 +63,16 @@ func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, tas
 	if err := b.cfg.Unfiltered(ctx); err != nil { // a filter may have been set during the copy
 		return err
 	}
-	source, err := b.describe(ctx, a)
+	source := cmp.Or(m.Source, &Source{})
+	tables, err := b.describe(ctx, a, source)
 	if err != nil {
 		return err
 	}
 	m.Source = source
+	if len(tables.Memory) > 0 {
+		task.Lacks = "the rows of MEMORY tables (" + omitted.List(tables.Memory) + ")"
+		b.cfg.Logger.Warn("the full backup has no rows of MEMORY tables", "tables", omitted.List(tables.Memory))
+	}
 	task.Phase, task.Bytes, task.Position = phaseVerify, m.Size, m.GTID
 	b.record(*task)
 	if err := m.Verify(ctx, a); err != nil {

@@ -20,33 +20,39 @@ type Source struct {
 	Memory  string `json:"memoryTables,omitempty"`
 	Foreign string `json:"foreignTables,omitempty"`
 	Archive string `json:"archiveTables,omitempty"` // may lack their newest rows
+
+	// MasterKeys open MySQL's encrypted tablespaces and redo log. They are always encrypted to the backup's recipients.
+	MasterKeys []byte `json:"sealedMasterKeys,omitempty"`
+	HadKeyring bool   `json:"hadKeyring,omitempty"` // so a logged statement may encrypt a table
+
+	memory []string // the MEMORY tables that a copy of MySQL has shown
 }
 
-// describe reads the server's settings, and looks for tables that no copy has.
-func (b *Backups) describe(ctx context.Context, a backup.Archive) (*Source, error) {
+// describe adds the server's settings to source, and the tables that no copy has.
+func (b *Backups) describe(ctx context.Context, a backup.Archive, source *Source) (tables omitted.Tables, _ error) {
 	settings, err := b.cfg.Server.DataSettings(ctx)
 	if err != nil {
-		return nil, err
+		return tables, err
 	}
 	has, err := b.cfg.Server.Contents(ctx)
 	if err != nil {
-		return nil, err
+		return tables, err
 	}
-	tables, err := omitted.Find(has.DataDir)
-	if err != nil {
-		return nil, err
+	if tables, err = omitted.Find(has.DataDir); err != nil {
+		return tables, err
 	}
+	tables.Memory = append(tables.Memory, source.memory...)
 	if a.Keys.Recipients() == "" {
-		return &Source{
-			Settings: &settings, Memory: omitted.List(tables.Memory), Foreign: omitted.List(tables.Foreign), Archive: omitted.List(tables.Archive),
-		}, nil
+		source.Settings = &settings
+		source.Memory, source.Foreign, source.Archive = omitted.List(tables.Memory), omitted.List(tables.Foreign), omitted.List(tables.Archive)
+		return tables, nil
 	}
-	source := &Source{Memory: count(tables.Memory), Foreign: count(tables.Foreign), Archive: count(tables.Archive)}
+	source.Memory, source.Foreign, source.Archive = count(tables.Memory), count(tables.Foreign), count(tables.Archive)
 	plain, err := json.Marshal(settings)
 	if err == nil {
 		source.Sealed, err = a.Keys.Seal(plain)
 	}
-	return source, err
+	return tables, err
 }
 
 func count(tables []string) string {

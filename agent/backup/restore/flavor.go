@@ -36,7 +36,7 @@ type replayRange struct {
 func flavorOf(ctx context.Context, base full.Manifest) (flavor, error) {
 	if base.MySQL() {
 		program, err := mysqld.Find(ctx, base.Version, "")
-		return mySQL{program}, err
+		return mySQL{program: program}, err
 	}
 	return mariaDB{}, mariabackup.Fits(ctx, base.Version)
 }

@@ -52,9 +52,7 @@ func (mariaDB) prepare(ctx context.Context, s *stage, t *settings) error {
 	if err != nil {
 		return err
 	}
-	if len(tables.Memory) > 0 {
-		t.warn("the backup has no rows of its MEMORY tables (%s), and a table that took rows from one of them can lack those rows", omitted.List(tables.Memory))
-	}
+	t.warnOfMemory(tables.Memory)
 	if len(tables.Archive) > 0 {
 		t.warn("the backup's ARCHIVE tables (%s) can lack rows if they were written while the backup ran", omitted.List(tables.Archive))
 	}

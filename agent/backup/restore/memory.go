@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/agent/internal/omitted"
 )
 
 // skippedMemoryTables are the MEMORY tables whose changes the applier leaves out. A backup has none of their rows, so the change of
@@ -39,4 +41,10 @@ func (h *skippedMemoryTables) set(ctx context.Context, tables []string) error {
 	filter := strings.Trim(strings.Join(tables, ",")+","+h.own, ",")
 	_, err := h.db.conn.ExecContext(ctx, "SET GLOBAL replicate_ignore_table = ?", filter)
 	return err
+}
+
+func (t *settings) warnOfMemory(tables []string) {
+	if len(tables) > 0 {
+		t.warn("the backup has no rows of its MEMORY tables (%s), and a table that took rows from one of them can lack those rows", omitted.List(tables))
+	}
 }

@@ -13,14 +13,19 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
+	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // mySQL restores a backup that CLONE LOCAL has taken.
-type mySQL struct{ program mysqld.Program }
+type mySQL struct {
+	program mysqld.Program
+	keys    *atrest.Keyring // of the private server; may be nil
+}
 
 func (mySQL) extract(ctx context.Context, stream io.Reader, dir string) error {
 	return mysqld.Unpack(ctx, stream, dir)
@@ -28,6 +33,11 @@ func (mySQL) extract(ctx context.Context, stream io.Reader, dir string) error {
 
 // prepare has no log to apply, because the backup's copy has been started once.
 func (mySQL) prepare(_ context.Context, s *stage, t *settings) error {
+	_, memory, err := omitted.OtherEngines(s.path(dataDir))
+	if err != nil {
+		return err
+	}
+	t.warnOfMemory(omitted.Names(memory))
 	options := t.options(slices.Collect(maps.Keys(t.Options)))
 	return errors.Join(t.writeZone(s), t.writeOptionFile(s.path(dataDir), options, innoDBDirectories))
 }
@@ -42,7 +52,7 @@ func (f mySQL) serve(ctx context.Context, s *stage, zone string, options []strin
 	} else if err := os.Remove(s.path(relayLog)); err != nil {
 		return err
 	}
-	private := mysqld.Private{Program: f.program, Data: s.path(dataDir), Defaults: filepath.Join(s.path(dataDir), OptionFile), Zone: zone, Options: options}
+	private := mysqld.Private{Program: f.program, Data: s.path(dataDir), Defaults: filepath.Join(s.path(dataDir), OptionFile), Zone: zone, Keys: f.keys, Options: options}
 	return private.Visit(ctx, func(ctx context.Context, conn *sql.Conn) error { return work(ctx, session{conn: conn}) })
 }
 
@@ -96,6 +106,7 @@ func (mySQL) apply(ctx context.Context, db session, c replayRange) error {
 	if err := db.exec(ctx, "START REPLICA SQL_THREAD"); err != nil {
 		return err
 	}
+	hollow := memoryFilter{db: db}
 	had, moved := "", time.Now()
 	pauses := wait.Backoff{Min: time.Millisecond, Max: pollInterval}
 	for {
@@ -112,7 +123,9 @@ func (mySQL) apply(ctx context.Context, db session, c replayRange) error {
 		}
 		switch {
 		case status["Replica_SQL_Running"] != "Yes":
-			return applierFailure(ctx, db, status["Last_SQL_Error"])
+			if resumed, err := hollow.resume(ctx, status, c.file, info.Size()); !resumed || err != nil {
+				return errors.Join(applierFailure(ctx, db, status["Last_SQL_Error"]), err)
+			}
 		case executed.Covers(c.to.Minus(c.unlogged)), time.Since(moved) > workersLag:
 			return db.exec(ctx, "STOP REPLICA")
 		}

@@ -22,6 +22,7 @@ func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64,
 	defer func() { err = errors.Join(err, s.close()) }()
 	ctx = r.supervise(ctx, s)
 	defer func() { err = r.supervisor.finish(err) }()
+	r.result = dir
 	p, err := r.plan(ctx)
 	if err != nil {
 		return Report{}, 0, err

@@ -28,6 +28,10 @@ type Request struct {
 	Patience time.Duration // how long to wait for a storage that fails or throttles; 0: DefaultPatience
 	Reserve  int64         // bytes that must stay free on the directory's disk
 
+	// Keyring is a file of MySQL's component_keyring_file. Restore creates it if need be, and adds the master keys of encrypted data.
+	Keyring string
+
+	result     string // the directory, if the data stays there
 	supervisor *supervisor
 	flavor     flavor                                 // of the backup; set by plan
 	visit      func(context.Context, *sql.Conn) error // see Inspect
@@ -54,7 +58,11 @@ type Report struct {
 
 // Restore fills an empty or missing directory, and gives the files to uid and gid. An unproved result never reaches the directory.
 func (r Request) Restore(ctx context.Context, dir string, uid, gid int) (Report, error) {
+	r.result = dir
 	return r.run(ctx, dir, false, func(s *stage) error {
+		if err := r.saveKeyring(uid, gid); err != nil {
+			return err
+		}
 		r.Phase("writing the directory to disk")
 		return s.publish(uid, gid)
 	})
@@ -181,8 +189,10 @@ func (r *Request) plan(ctx context.Context) (plan, error) {
 	if err := p.keys(); err != nil {
 		return p, err
 	}
-	r.flavor, err = flavorOf(ctx, p.base)
-	return p, err
+	if r.flavor, err = flavorOf(ctx, p.base); err != nil {
+		return p, err
+	}
+	return p, r.unsealKeyring(p.base)
 }
 
 func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error {

@@ -58,24 +58,22 @@ func (d donor) ask(ctx context.Context, limit time.Duration, f func(context.Cont
 
 // examine refuses a server that cannot be copied. It returns the server's basedir, and the size of a copy in bytes.
 func (d donor) examine(ctx context.Context, dataDir string) (basedir string, size int64, err error) {
-	tables, err := omitted.OtherEngines(dataDir)
+	tables, _, err := omitted.OtherEngines(dataDir)
 	if err = errors.Join(err, refuseEngines(tables)); err != nil {
 		return "", 0, err
 	}
 	err = d.ask(ctx, askTimeout, func(ctx context.Context, conn *sql.Conn) error {
-		var plugin, redoEncrypted bool
-		err := conn.QueryRowContext(ctx, `SELECT @@basedir, @@innodb_redo_log_encrypt,
+		var plugin bool
+		err := conn.QueryRowContext(ctx, `SELECT @@basedir,
 EXISTS (SELECT 1 FROM information_schema.plugins WHERE plugin_name = 'clone' AND plugin_status = 'ACTIVE'),
 (SELECT IFNULL(SUM(file_size), 0) FROM information_schema.innodb_tablespaces WHERE space_type <> 'System') +
 (SELECT IFNULL(SUM(total_extents * extent_size), 0) FROM information_schema.files WHERE tablespace_name = 'innodb_system')`).
-			Scan(&basedir, &redoEncrypted, &plugin, &size)
+			Scan(&basedir, &plugin, &size)
 		switch {
 		case err != nil:
 			return fmt.Errorf("measure the tablespaces: %w", err)
 		case !plugin:
 			return errors.New("the clone plugin is not active: add plugin_load_add=mysql_clone.so to the server's settings, and restart it")
-		case redoEncrypted:
-			return fmt.Errorf("%w: no backup has the keyring that innodb_redo_log_encrypt needs", ErrUncopyable)
 		}
 		return refuseTablespaces(ctx, conn)
 	})
@@ -90,15 +88,13 @@ func refuseEngines(tables []string) error {
 	return fmt.Errorf("%w: CLONE copies only InnoDB's rows, and not those of %s: run ALTER TABLE ... ENGINE=InnoDB", ErrUncopyable, omitted.List(tables))
 }
 
+// encrypted names the tablespaces and logs that need a master key.
+func encrypted(ctx context.Context, conn *sql.Conn) ([]string, error) {
+	return names(ctx, conn, "SELECT name AS name FROM information_schema.innodb_tablespaces WHERE encryption = 'Y' "+
+		"UNION SELECT 'the redo log' FROM DUAL WHERE @@innodb_redo_log_encrypt ORDER BY 1")
+}
+
 func refuseTablespaces(ctx context.Context, conn *sql.Conn) error {
-	encrypted, err := names(ctx, conn, "SELECT name AS name FROM information_schema.innodb_tablespaces WHERE encryption = 'Y' ORDER BY 1")
-	if err != nil {
-		return err
-	}
-	if len(encrypted) > 0 {
-		return fmt.Errorf("%w: no backup has the keyring of the encrypted tablespaces %s: decrypt them, and encrypt the disk and the backups instead",
-			ErrUncopyable, omitted.List(encrypted))
-	}
 	outside, err := names(ctx, conn, "SELECT file_name AS name FROM information_schema.files WHERE file_type = 'TABLESPACE' AND engine = 'InnoDB' "+
 		"AND tablespace_name <> 'innodb_system' AND file_name LIKE '/%' ORDER BY 1")
 	if err == nil && len(outside) > 0 {

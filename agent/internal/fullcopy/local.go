@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
@@ -41,7 +42,14 @@ var errStandstill = errors.New("CLONE LOCAL wrote nothing for a minute, as behin
 type Local struct {
 	Dir   string // absolute, and outside the data directory
 	Login mariabackup.Login
+	Keys  atrest.Source // the server's
+	Seals bool          // the caller encrypts MasterKeys before it stores them
 
+	// Recover sets these two.
+	MasterKeys *atrest.Keyring // nil unless the copy needs some
+	Memory     []string        // the MEMORY tables, which are empty
+
+	dataDir string // the server's
 	donor   donor
 	program mysqld.Program
 }
@@ -58,6 +66,10 @@ func (l *Local) Prepare(ctx context.Context, server mysql.Layout, version string
 		return err
 	}
 	if l.program, err = mysqld.Find(ctx, version, basedir); err != nil {
+		return err
+	}
+	l.dataDir = server.DataDir
+	if err := l.donor.ask(ctx, askTimeout, l.examineEncryption); err != nil {
 		return err
 	}
 	if err := checkFreeSpace(filepath.Dir(l.Dir), size); err != nil {
@@ -78,6 +90,23 @@ func (l *Local) Prepare(ctx context.Context, server mysql.Layout, version string
 		return fmt.Errorf("make a directory for the copy: %w: set --backup-scratch-dir", err)
 	}
 	return nil
+}
+
+// examineEncryption reads the master keys of a server with encrypted data.
+func (l *Local) examineEncryption(ctx context.Context, conn *sql.Conn) error {
+	spaces, err := encrypted(ctx, conn)
+	if err != nil || len(spaces) == 0 && l.MasterKeys == nil {
+		return err
+	}
+	if !l.Seals {
+		return fmt.Errorf("%w: the server encrypts %s, and only an encrypted backup may hold the master keys: set --backup-recipients", ErrUncopyable, omitted.List(spaces))
+	}
+	ring, err := l.Keys.Keyring()
+	if err != nil {
+		return fmt.Errorf("%w: the server encrypts %s, and %w", ErrUncopyable, omitted.List(spaces), err)
+	}
+	l.MasterKeys = new(ring.InnoDB())
+	return l.program.TakesKeys(nil)
 }
 
 // checkFreeSpace fails if so many more bytes would cut into the reserve.
@@ -103,6 +132,10 @@ func (l *Local) Clone(ctx context.Context, progress func(bytes int64)) error {
 	err := l.donor.clone(ctx, to)
 	abort(nil)
 	if watcher.Wait(); err != nil {
+		return err
+	}
+	// Since Prepare, the server may have rotated its master key, or encrypted its first table.
+	if err := l.donor.ask(ctx, askTimeout, l.examineEncryption); err != nil {
 		return err
 	}
 	return os.Rename(to, l.data())
@@ -149,12 +182,13 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 		return set, err
 	}
 	var fixed []string
-	for _, name := range []string{"innodb_page_size", "innodb_data_file_path", "lower_case_table_names", "partial_revokes"} {
+	for _, name := range []string{"innodb_page_size", "innodb_data_file_path", "lower_case_table_names", "partial_revokes", "innodb_redo_log_encrypt", "innodb_undo_log_encrypt"} {
 		if value, ok := options[name]; ok {
 			fixed = append(fixed, name+"="+value)
 		}
 	}
 	private := mysqld.Private{Program: l.program, Data: l.data(), Defaults: filepath.Join(l.Dir, "own", "my.cnf"), Options: []string{"--innodb-redo-log-capacity=16M"}}
+	private.Keys = l.MasterKeys
 	if err := os.WriteFile(private.Defaults, []byte(mariabackup.OptionGroup(fixed)), 0o600); err != nil {
 		return set, err
 	}
@@ -163,11 +197,20 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 		tables, err := names(ctx, conn, "SELECT CONCAT(table_schema, '.', table_name, ' (', engine, ')') AS name FROM information_schema.tables "+
 			"WHERE table_type = 'BASE TABLE' AND engine NOT IN ('InnoDB', 'PERFORMANCE_SCHEMA') ORDER BY 1")
 		tables = slices.DeleteFunc(tables, func(t string) bool {
+			if name, ok := strings.CutSuffix(t, " (MEMORY)"); ok {
+				l.Memory = append(l.Memory, name)
+				return true
+			}
 			name, _, _ := strings.Cut(t, " (")
 			return slices.Contains(omitted.LogTables, name)
 		})
 		if err = errors.Join(err, refuseEngines(tables), refuseTablespaces(ctx, conn)); err != nil {
 			return err
+		}
+		if spaces, err := encrypted(ctx, conn); err != nil {
+			return err
+		} else if len(spaces) > 0 && l.MasterKeys == nil {
+			return fmt.Errorf("%w: the encryption of %s changed during the backup: repeat it", ErrUncopyable, omitted.List(spaces))
 		}
 		set, err = mysqld.Executed(ctx, conn)
 		return err
@@ -175,7 +218,11 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 	if err != nil {
 		return set, fmt.Errorf("start the copy: %w", err)
 	}
-	return set, nil
+	_, memory, err := omitted.OtherEngines(l.dataDir)
+	if err != nil {
+		return set, err
+	}
+	return set, omitted.Mark(l.data(), memory)
 }
 
 // Pack writes the recovered copy to w.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -22,6 +23,8 @@ type Private struct {
 	Defaults string   // the only option file that the server reads
 	Zone     string   // a TZif file; empty: this host's zone
 	Options  []string // cannot open a port, run events or start replication
+	// Keys, if not nil, is the server's keyring. Afterwards it also has the master keys that the server has made.
+	Keys *atrest.Keyring
 }
 
 // Visit runs the server for the time of work. The server logs nothing, so work takes no GTID. Afterwards the directory has no
@@ -30,9 +33,13 @@ func (p Private) Visit(ctx context.Context, work func(context.Context, *sql.Conn
 	server := child.Server{Dir: filepath.Dir(p.Data), Grant: grant, Run: func(ctx context.Context) error {
 		// A server loads the keyring that the file beside it names. Under another name it cannot write to the live server's keyring.
 		alias := string(p.Program) + "-private"
-		return child.Command{Name: "mysqld", Path: string(p.Program), Alias: alias, Args: p.args(), Env: child.InZone(p.Zone), Log: &child.Log{}}.Run(ctx)
+		cmd := child.Command{Name: "mysqld", Path: string(p.Program), Alias: alias, Args: p.args(), Env: child.InZone(p.Zone), Log: &child.Log{}}
+		return p.withKeys(cmd, func(cmd child.Command) error { return cmd.Run(ctx) })
 	}}
 	err := server.Visit(ctx, func(ctx context.Context, conn *sql.Conn, account string) error {
+		if err := p.checkKeys(ctx, conn); err != nil {
+			return err
+		}
 		if err := work(ctx, conn); err != nil {
 			return err
 		}

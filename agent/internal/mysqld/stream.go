@@ -70,8 +70,7 @@ func Unpack(ctx context.Context, r io.Reader, dir string) error {
 		case h.Typeflag == tar.TypeReg:
 			var f *os.File
 			if f, err = root.OpenFile(h.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640); err == nil {
-				_, err = io.CopyBuffer(struct{ io.Writer }{f}, in, buffer)
-				err = errors.Join(err, f.Close())
+				err = errors.Join(writeSparse(f, in, h.Size, buffer), f.Close())
 			}
 		default:
 			err = fmt.Errorf("%.200q in the backup is neither a file nor a directory", h.Name)

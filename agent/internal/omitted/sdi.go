@@ -10,35 +10,41 @@ import (
 	"strings"
 )
 
+// definition is what zero reads of an .sdi file.
+type definition struct {
+	Table struct {
+		Database string `json:"schema_ref"`
+		Name     string `json:"name"`
+		Engine   string `json:"engine"`
+	} `json:"dd_object"`
+}
+
 // OtherEngines lists the tables of a MySQL server that are not InnoDB's, each as "database.table (engine)". CLONE copies those empty.
 // Only such a table has a file with its definition, which is JSON. The server's own tables of logs do not count.
-func OtherEngines(dataDir string) (tables []string, err error) {
+// MEMORY tables come apart, because every restart empties them too.
+func OtherEngines(dataDir string) (tables []string, memory []MemoryTable, err error) {
 	if _, err := os.ReadDir(dataDir); err != nil { // Glob takes an unreadable directory for an empty one
-		return nil, fmt.Errorf("read the tables' engines: %w", err)
+		return nil, nil, fmt.Errorf("read the tables' engines: %w", err)
 	}
 	dir := os.DirFS(dataDir)
 	files, err := fs.Glob(dir, "*/*.sdi")
 	for _, file := range files {
-		var sdi struct {
-			Table struct {
-				Database string `json:"schema_ref"`
-				Name     string `json:"name"`
-				Engine   string `json:"engine"`
-			} `json:"dd_object"`
-		}
+		var sdi definition
 		text, err := fs.ReadFile(dir, file)
 		if errors.Is(err, fs.ErrNotExist) { // a table may be dropped meanwhile
 			continue
 		} else if err != nil {
-			return nil, fmt.Errorf("read the tables' engines: %w", err)
+			return nil, nil, fmt.Errorf("read the tables' engines: %w", err)
 		}
 		if json.Unmarshal(text, &sdi) != nil { // the server is still writing it
 			tables = append(tables, file)
-		} else if t := sdi.Table; t.Database != "performance_schema" && !slices.Contains(LogTables, t.Database+"."+t.Name) {
+		} else if t := sdi.Table; t.Engine == "MEMORY" {
+			memory = append(memory, MemoryTable{file, t.Database, t.Name})
+		} else if t.Database != "performance_schema" && !slices.Contains(LogTables, t.Database+"."+t.Name) {
 			tables = append(tables, fmt.Sprintf("%s.%s (%s)", t.Database, t.Name, t.Engine))
 		}
 	}
-	return append(tables, undefined(dir, files)...), err
+	return append(tables, undefined(dir, files)...), memory, err
 }
 
 // undefined lists the tables that have a file of rows, and none of the definitions. CLONE leaves such tables.

@@ -19,7 +19,7 @@ type Reports struct {
 
 // Add replaces the earlier report on the same task.
 func (rs *Reports) Add(r api.TaskReport) {
-	r.Error = clip.Valid(r.Error, maxReportText)
+	r.Error, r.Lacks = clip.Valid(r.Error, maxReportText), clip.Valid(r.Lacks, maxReportText)
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	var kept []api.TaskReport // a new slice, because a heartbeat in flight reads the old slice

@@ -40,6 +40,9 @@ func (v view) findings() (list []api.Finding) {
 			add(finding.RebuildRunning.About(address, "server %s of host group %s is being rebuilt%s: `zeroctl clone status %s` shows the progress",
 				address, name, writes, address))
 		}
+		if lacks := v.cloneLacks(address); lacks != "" {
+			add(finding.CloneLacksRows.About(address, "the last clone left server %s of host group %s without %s", address, name, lacks))
+		}
 		if clones := v.history(address, fsm.TaskClone); len(clones) > 0 && clones[0].Auto && clones[0].Outcome.State == fsm.TaskDone {
 			if ended := time.Unix(0, clones[0].Ended); v.now.Sub(ended) < rebuiltLately {
 				add(finding.RebuildDone.About(address, "auto_clone has replaced the data of server %s of host group %s at %s, so writes that only this server had are in no database now",
@@ -67,6 +70,16 @@ func (v view) findings() (list []api.Finding) {
 
 // rebuiltLately is how long an automatic rebuild is noted. It outlasts a weekend.
 const rebuiltLately = 4 * 24 * time.Hour
+
+// cloneLacks names the tables whose rows a server's recent clone lacks.
+func (v view) cloneLacks(address string) string {
+	for _, t := range v.history(address, fsm.TaskClone) {
+		if t.Outcome.State == fsm.TaskDone && v.now.Sub(time.Unix(0, t.Ended)) < rebuiltLately {
+			return v.show(t).Lacks
+		}
+	}
+	return ""
+}
 
 // missed is how long a group that has ended its backups on all agents is reminded of them.
 const missed = 7 * 24 * time.Hour

@@ -113,6 +113,8 @@ func (v view) show(t *fsm.Task) api.Task {
 	report := api.TaskReport{ID: t.Key.ID, Kind: t.Key.Kind, Phase: o.Phase, Bytes: o.Bytes, Position: o.Position, Location: o.Location, Error: o.Error}
 	if live, ok := v.servers[t.Key.Address].report(t.Key); ok && t.Running() {
 		report = live
+	} else if ok {
+		report.Lacks = live.Lacks
 	}
 	report.State, report.Donor = o.State, t.Donor
 	return api.Task{

@@ -93,7 +93,7 @@ func TestMySQLFullBackupRefusals(t *testing.T) {
 	t.Log("L12: CLONE would copy other engines' tables empty")
 	primary.sql("CREATE TABLE app.`old ü` (n INT) ENGINE=MyISAM", "CREATE TABLE app.volatile (n INT) ENGINE=MEMORY")
 	must(t, primary.backups.Start("engines"))
-	primary.backupFails("engines", "app.old ü (MyISAM)", "app.volatile (MEMORY)")
+	primary.backupFails("engines", "those of app.old ü (MyISAM): run")
 	primary.sql("DROP TABLE app.`old ü`, app.volatile")
 
 	primary.sql("SET sql_log_bin=0", "CREATE TABLE app.far (n INT) DATA DIRECTORY '"+primary.dir+"/far'")

@@ -1,0 +1,77 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+)
+
+// memoryFilter is skippedMemoryTables for MySQL. A filtered transaction still takes its GTID.
+type memoryFilter struct {
+	db          session
+	own, tables []string // quoted; own is the operator's filter
+}
+
+// resume starts an applier again that has failed on a MEMORY table, or has come to the filter's end. It reports whether it did.
+// The filter ends before the next change of the schema, which it would skip.
+func (m *memoryFilter) resume(ctx context.Context, status map[string]string, file string, size int64) (bool, error) {
+	if status["Last_SQL_Error"] == "" {
+		if len(m.tables) == 0 {
+			return false, nil
+		}
+		m.tables = nil
+		return true, m.start(ctx, "")
+	}
+	table, err := m.failedTable(ctx, status["Last_SQL_Error"])
+	if err != nil || table == "" || slices.Contains(m.tables, table) {
+		return false, err
+	}
+	if len(m.tables) == 0 {
+		m.own = nil
+		for name := range strings.SplitSeq(status["Replicate_Ignore_Table"], ",") {
+			if database, table, ok := strings.Cut(name, "."); ok {
+				m.own = append(m.own, sqlscan.Quote(database)+"."+sqlscan.Quote(table))
+			}
+		}
+	}
+	log, err := os.Open(file)
+	if err != nil {
+		return false, err
+	}
+	defer log.Close()
+	until, err := nextDDL(log, status, size)
+	if err != nil {
+		return false, err
+	}
+	if m.tables = append(m.tables, table); until == size {
+		return true, m.start(ctx, "")
+	}
+	return true, m.start(ctx, fmt.Sprintf(" UNTIL RELAY_LOG_FILE='%s', RELAY_LOG_POS=%d", relayLog, until))
+}
+
+func (m *memoryFilter) start(ctx context.Context, until string) error {
+	return m.db.exec(ctx, "STOP REPLICA", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE=("+strings.Join(slices.Concat(m.own, m.tables), ",")+")",
+		"START REPLICA SQL_THREAD"+until)
+}
+
+// failedTable returns the quoted name of a MEMORY table that the applier's error, or a worker's, is about.
+func (m *memoryFilter) failedTable(ctx context.Context, why string) (string, error) {
+	workers, err := m.db.query(ctx, "SELECT last_error_message AS why FROM performance_schema.replication_applier_status_by_worker WHERE last_error_number <> 0")
+	if err != nil {
+		return "", err
+	}
+	for _, w := range workers {
+		why += w["why"]
+	}
+	tables, err := m.db.query(ctx, "SELECT table_schema AS s, table_name AS n FROM information_schema.tables WHERE engine = 'MEMORY'")
+	for _, t := range tables {
+		if strings.Contains(why, " event on table "+t["s"]+"."+t["n"]+"; ") {
+			return sqlscan.Quote(t["s"]) + "." + sqlscan.Quote(t["n"]), err
+		}
+	}
+	return "", err
+}
