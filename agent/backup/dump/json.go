@@ -123,7 +123,7 @@ func exactNumber(text, kind string) string {
 		return "CAST(" + text + " AS SIGNED)"
 	case whole, double && len(text) <= safeLength:
 		return ""
-	case double:
+	case double, kind == "DOUBLE" && !strings.Contains(text, "e"):
 		return text + "e0"
 	}
 	return text // a double with an exponent
