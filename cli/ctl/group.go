@@ -13,7 +13,7 @@ import (
 // groupCommand is "zeroctl group".
 func (a *app) groupCommand() *cobra.Command {
 	return group("group", "Host groups: a primary and its replicas", a.groupListCommand(), a.groupShowCommand(), a.groupMaintenanceCommand(), a.groupImportCommand(), a.groupThawCommand(), a.dropReplicaCommand(), a.groupReopenCommand(),
-		a.groupRestartCommand(), a.handsOffCommand(), a.relaxZonesCommand(), a.groupReadsCommand())
+		a.groupRestartCommand(), a.handsOffCommand(), a.relaxZonesCommand(), a.groupReadsCommand(), groupVerifyCommand(a))
 }
 
 func (a *app) groupListCommand() *cobra.Command {

@@ -18,6 +18,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rotation"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/secrets"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verify"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -34,6 +35,7 @@ type components struct {
 	configs   *configs.Publisher
 	switches  *switching.Switches
 	rewinds   *rewind.Driver
+	verify    *verify.Driver
 	rehearsal *rehearsal.Runner
 	rotation  *rotation.Rotator
 	roster    *roster.Registrar
@@ -61,6 +63,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
 	r.rotation = rotation.New(env)
+	r.verify = verify.New(env)
 	r.secrets = secrets.New(env)
 	r.roster.ReadSecret = r.secrets.Read
 	ofKeys := func(state *fsm.State) []api.Finding {
@@ -72,14 +75,14 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
-		Rewinds: r.rewinds, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings,
+		Rewinds: r.rewinds, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings, Verification: r.verify.View,
 	})
 	return r
 }
 
 // list returns the components, which answer requests and lead as features do.
 func (r components) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.rotation, r.roster, r.secrets, r.listeners, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.listeners, r.health}
 }
 
 // beginTerm makes the components forget what earlier terms heard and granted.

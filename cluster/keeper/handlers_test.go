@@ -81,6 +81,10 @@ var requestSpecs = map[string]requestSpec{
 	api.RewindShow:  {roles: operator, body: `{"hostGroup":"g"}`},
 	api.RewindAbort: {roles: operator, body: `{"hostGroup":"g","reason":"r"}`},
 
+	api.VerifyStart:  {roles: operator, body: `{"hostGroup":"g"}`},
+	api.VerifyCancel: {roles: operator, body: `{"hostGroup":"g"}`},
+	api.VerifyShow:   {roles: operator, body: `{"hostGroup":"g"}`},
+
 	api.GroupList:       {roles: operator, body: `{"name":"g","limit":1}`, optional: []string{"name", "limit"}},
 	api.ProxyList:       {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},
 	api.ProxyActivate:   {roles: operator, body: `{"id":"p","reason":"r"}`, optional: []string{"reason"}},

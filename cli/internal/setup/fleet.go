@@ -182,6 +182,7 @@ switch:
   failsafe: true
   auto_clone: true
   clone_alone: true
+  verify_every: 7d
 host_groups:
   - name: %q
     flavor: %s

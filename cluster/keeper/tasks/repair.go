@@ -27,6 +27,10 @@ func (f *Feature) repair(ctx context.Context, c *rpc.Request[api.RepairRequest])
 		return api.RepairAnswer{Done: "restarted under a new server_uuid", Restart: key.ID}, f.orderRestart(ctx, key)
 	}
 	err = f.env.Agents.Order(ctx, c.Body.Address, api.RepairDatasource, c.Body, &answer)
+	if err == nil && c.Body.Kind == api.RepairRebuilt && v.compared.Version > 0 {
+		_, err = f.env.Propose(ctx, c.Raw, &fsm.ForgetDrift{Group: v.group.Name, Address: c.Body.Address})
+		answer.Done += ", nor do differences in its rows"
+	}
 	return answer, err
 }
 

@@ -56,10 +56,12 @@ type view struct {
 	brake   fsm.Hold
 	now     time.Time
 	closing bool // the clone that is being planned closes the primary
+
+	compared fsm.Verification
 }
 
 func viewOf(env *feature.Env, state *fsm.State, g *fsm.HostGroup) view {
-	v := view{group: g, servers: map[string]server{}, tasks: state.Tasks(g), brake: state.Brake(), now: env.Now()}
+	v := view{group: g, servers: map[string]server{}, tasks: state.Tasks(g), brake: state.Brake(), now: env.Now(), compared: fsm.VerificationOf(state, g)}
 	for _, address := range g.Datasources {
 		beat, fresh := env.Agents.Beat(address)
 		v.servers[address] = server{

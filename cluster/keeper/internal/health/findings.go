@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verify"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -59,6 +60,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkEncryption(g, out)
 			r.checkEvents(g, out)
 			r.checkRehearsals(state, g, out)
+			out.add(verify.Findings(r.Env.Agents, state, g, r.Env.Now())...)
 		}
 	}
 	out.group = ""

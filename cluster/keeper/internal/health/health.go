@@ -35,6 +35,8 @@ type Needs struct {
 	Rotations   func(*fsm.State) []api.Finding // about keys and CAs
 	Zabbix      func() []api.Finding           // about Zabbix proxies and servers
 	Listeners   func(*fsm.State) []api.Finding // about the ports of transfers
+
+	Verification func(*fsm.State, *fsm.HostGroup) *api.Verification
 }
 
 // Presence has the last heartbeats: see [fleet.Presence].

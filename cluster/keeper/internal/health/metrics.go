@@ -50,7 +50,7 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		metricPrimary, metricGeneration, metricFrozen, metricDegraded, metricMaintenance, metricReplicas, metricWritesBlocked, metricFailoverRefused,
 		metricAgentUp, metricRebuildNeeded, metricBackupFailed, metricProxies, metricProxiesOutdated, metricLag, metricArchiveAge, metricFinding,
-		metricProven, metricDrillFailed, metricDrillOverdue, metricArchiveGap,
+		metricProven, metricDrillFailed, metricDrillOverdue, metricArchiveGap, metricVerified, metricDiffers, metricDrifted,
 		metricSwitches, metricSwitchOpen, metricSwitchEnded, metricLastSwitch, metricLastDuration, metricLastBlackout, metricHookRuns, metricHookFailed,
 	} {
 		out <- d
@@ -66,6 +66,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	for _, g := range state.Groups() {
 		c.group(out, state, g)
 		c.restores(out, g)
+		c.comparisons(out, state, g)
 		c.writesBlocked(out, state, g)
 		c.failoverRefused(out, state, g)
 		c.switches(out, state, g)

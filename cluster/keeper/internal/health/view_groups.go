@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verify"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -16,7 +17,7 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 	view := api.Group{
 		Name: g.Name, Cluster: g.Cluster, Writable: g.Writable, Primary: g.Datasources[g.Writable], Datasources: []api.GroupMember{},
 		Stamp: fleet.StampOf(state, g), Committed: g.Committed, OpenSwitch: g.OpenSwitch, LastSwitch: g.LastSwitch,
-		Failsafe: g.Settings.Failsafe, Flavor: g.Flavor,
+		Failsafe: g.Settings.Failsafe, Flavor: g.Flavor, Verify: verify.Summary(state, g),
 		Policy: cmp.Or(g.Settings.Policy, fsm.PolicyLossless),
 	}
 	if d := g.Degraded; d.On() {
@@ -123,6 +124,7 @@ func viewPending(g *fsm.HostGroup, now time.Time) *api.PendingAck {
 func (r *Reporter) viewDetail(state *fsm.State, g *fsm.HostGroup) *api.GroupDetail {
 	view := &api.GroupDetail{Settings: viewSettings(g.Settings), Refused: r.Switches.LastRefusal(g.Name), Proxies: []api.Proxy{}, Agents: []api.Agent{}, Obstacles: r.Survey.Obstacles(state, g), Vetoes: r.Vetoes}
 	view.Reads = r.viewReads(state, g)
+	view.Verification = r.Verification(state, g)
 	for id, into := range map[string]**api.Switch{g.OpenSwitch: &view.Open, g.LastSwitch: &view.Last} {
 		if s := state.Switch(id); s != nil {
 			one := r.viewSwitch(state, s)

@@ -1,0 +1,8 @@
+// Package verify drives the comparisons of a host group's definitions and rows, and judges their results.
+//
+// The leader orders one slice after another from the primary's agent, which keeps no state. The cursor enters the log once a
+// minute and with each new verdict, so a new leader repeats about a minute of work at most.
+//
+// A replica has drifted only if a majority that includes the primary outvotes it. In every other case nothing is barred,
+// because the minority may have the only good copy.
+package verify

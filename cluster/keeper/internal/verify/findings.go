@@ -1,0 +1,76 @@
+package verify
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// Findings reports what a group's comparisons have found, and what they have missed. No text has a key's value, because hooks
+// send findings elsewhere. No finding offers a clone as a command, because only an operator can decide to give rows up.
+func Findings(agents feature.Agents, state *fsm.State, hostGroup *fsm.HostGroup, now time.Time) []api.Finding {
+	g, v := group{hostGroup, state, agents}, recordOf(state, hostGroup)
+	list := differenceFindings(g, v)
+	again := finding.Zeroctl("group", "verify", g.Name)
+	switch since := max(v.Scheduled, v.Complete); {
+	case v.Scheduled == 0:
+	case !slices.ContainsFunc(g.replicas(), func(address string) bool { return !g.absence(address).Chosen }):
+		list = append(list, finding.VerifyIncomplete.About(g.Name, "host group %s: %s", g.Name, g.impossible()))
+	case v.Failure != "":
+		list = append(list, finding.VerifyFailed.About(g.Name, "the last automatic comparison of the rows of host group %s failed: %s", g.Name, v.Failure).With(again))
+	case overdue(g.HostGroup, v.Run, since, now.UnixNano()):
+		list = append(list, finding.VerifyOverdue.About(g.Name, "no comparison has covered all servers of host group %s since %s, which is over twice verify_every",
+			g.Name, timeOf(since).Format(time.RFC3339)).With(again))
+	}
+	if missed := append(leftOut(v.Full, g.HostGroup), v.Full.Uncompared...); v.Full.ID != "" && len(missed) > 0 {
+		list = append(list, finding.VerifyIncomplete.About(g.Name, "the last comparison of host group %s left out %s", g.Name, omissions(missed)))
+	}
+	if g.Settings.VerifyEvery > 0 && len(v.Nontransactional) > 0 {
+		list = append(list, finding.NontransactionalTables.About(g.Name,
+			"host group %s has tables without transactions, which can lose rows in a crash or a clone, and are compared after each: %s", g.Name, some(v.Nontransactional)))
+	}
+	return list
+}
+
+// overdue does not count the time of an open run, because a large group may need longer than its interval.
+func overdue(g *fsm.HostGroup, r fsm.VerifyRun, since, now int64) bool {
+	if r.Running() && r.Whole() {
+		now = r.Started
+	}
+	return now-since > 2*g.Settings.VerifyEvery+int64(longestDelay)
+}
+
+func differenceFindings(g group, v fsm.Verification) (list []api.Finding) {
+	// add reports the differences that match, in one finding. format takes the subject, the group and the objects.
+	add := func(kind finding.Kind, subject, format string, match func(fsm.Difference) bool) {
+		var objects []string
+		for _, d := range v.Differences {
+			if name := cmp.Or(d.Table, "further objects"); match(d) && !slices.Contains(objects, name) {
+				objects = append(objects, name)
+			}
+		}
+		if len(objects) > 0 {
+			f := kind.About(subject, format, subject, g.Name, some(objects))
+			list = append(list, f.Advise("`%s` shows where they differ. %s", finding.Zeroctl("group", "verify", g.Name, "--last").Shell, f.Remedy))
+		}
+	}
+	for _, address := range g.Datasources {
+		drifted := func(d fsm.Difference) bool { return slices.Contains(d.Drifted, address) }
+		if address == g.primary() {
+			add(finding.PrimaryDrifted, address, "server %s became the primary of host group %s after it had drifted, so clients may miss rows of %s", drifted)
+		} else {
+			add(finding.ReplicaDrifted, address, "server %s of host group %s differs from the majority in %s: it still acknowledges, "+
+				"but gives no reads, clones or backups, and is promoted last", drifted)
+		}
+		add(finding.PrimaryOutvoted, address, "server %s, as the primary of host group %s, differed from a majority of replicas in %s: no server is barred or rebuilt",
+			func(d fsm.Difference) bool { return d.Odd == address && !drifted(d) })
+	}
+	add(finding.DataDisputed, g.Name, "the servers of host group %[2]s differ in %[3]s, and no majority agrees: no server is barred or rebuilt",
+		func(d fsm.Difference) bool { return d.Odd == "" && len(d.Drifted) == 0 })
+	return list
+}

@@ -1,0 +1,211 @@
+package verify
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
+)
+
+const (
+	maxText = 512 // bytes of an agent's text in the record
+	// namedDifferences leaves room in the record for the differences in further objects, which are kept without names.
+	namedDifferences = fsm.MaxVerifyItems - 16
+)
+
+func short(text string) string { return clip.Marked(text, maxText) }
+
+// judge gives a reported difference its verdict.
+func judge(reported api.DataDifference, primary string, copies []fsm.Copy) fsm.Difference {
+	d := fsm.Difference{
+		Kind: short(reported.Kind), Table: short(reported.Table), Key: short(reported.Key), Detail: short(reported.Detail),
+		From: short(reported.From), To: short(reported.To),
+	}
+	for _, servers := range reported.Sides {
+		d.Sides = append(d.Sides, fsm.Side{Servers: slices.Sorted(slices.Values(servers))})
+	}
+	slices.SortFunc(d.Sides, func(a, b fsm.Side) int { return slices.Compare(a.Servers, b.Servers) })
+	switch winner := majority(d, copies); {
+	case winner == d.SideOf(primary):
+		d.Drifted = slices.DeleteFunc(servers(d), func(address string) bool { return d.SideOf(address) == winner })
+	case winner >= 0:
+		d.Odd = primary
+	}
+	return d
+}
+
+func servers(d fsm.Difference) (all []string) {
+	for _, side := range d.Sides {
+		all = append(all, side.Servers...)
+	}
+	return all
+}
+
+// majority returns the side with more than half of the independent votes, or -1.
+func majority(d fsm.Difference, copies []fsm.Copy) int {
+	votes, total := make([]int, len(d.Sides)), 0
+	for i, side := range d.Sides {
+		origins := map[string]bool{}
+		for _, address := range side.Servers {
+			origins[origin(d, address, copies)] = true
+		}
+		votes[i], total = len(origins), total+len(origins)
+	}
+	return slices.IndexFunc(votes, func(n int) bool { return 2*n > total })
+}
+
+// origin returns the server from which address may have inherited its side of a difference.
+func origin(d fsm.Difference, address string, copies []fsm.Copy) string {
+	side := d.SideOf(address)
+	disagrees := func(other string) bool { return d.SideOf(other) >= 0 && d.SideOf(other) != side }
+	for range copies {
+		i := slices.IndexFunc(copies, func(c fsm.Copy) bool { return c.Address == address })
+		if i < 0 || disagrees(copies[i].Donor) {
+			break
+		}
+		// A later clone of either server would have inherited the same rows. If it disagrees, the difference is newer.
+		if slices.ContainsFunc(copies, func(later fsm.Copy) bool {
+			return later.At > copies[i].At && disagrees(later.Address) && (later.Donor == address || later.Donor == copies[i].Donor)
+		}) {
+			break
+		}
+		address = copies[i].Donor
+	}
+	return address
+}
+
+func sameObject(a, b fsm.Difference) bool { return a.Kind == b.Kind && a.Table == b.Table }
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// stillDrifted returns the servers that an earlier majority outvoted, and that agree with none of that majority in d. A promotion
+// or a missing voter therefore ends no drift.
+func stillDrifted(earlier, d fsm.Difference) []string {
+	return slices.DeleteFunc(slices.Clone(earlier.Drifted), func(address string) bool {
+		side := d.SideOf(address)
+		return side < 0 || slices.ContainsFunc(d.Sides[side].Servers, func(other string) bool {
+			return earlier.SideOf(other) >= 0 && !slices.Contains(earlier.Drifted, other)
+		})
+	})
+}
+
+// addDifference enters a difference of the open run. It reports whether that is more than a wider range of a known one.
+func addDifference(v *fsm.Verification, d fsm.Difference) (news bool) {
+	d.Run = v.Run.ID
+	for _, earlier := range v.Differences {
+		if sameObject(earlier, d) {
+			d.Drifted = union(d.Drifted, stillDrifted(earlier, d))
+		}
+	}
+	alike := func(o fsm.Difference) bool {
+		return sameObject(o, d) && slices.EqualFunc(o.Sides, d.Sides, func(a, b fsm.Side) bool { return slices.Equal(a.Servers, b.Servers) })
+	}
+	list := slices.Clone(v.Differences)
+	if len(list) >= namedDifferences && !slices.ContainsFunc(list, alike) {
+		d.Kind, d.Table, d.Key, d.From, d.To, d.Detail = "", "", "", "", "", ""
+	}
+	switch i := slices.IndexFunc(list, alike); {
+	case i >= 0:
+		known := list[i]
+		if d.Drifted = union(d.Drifted, known.Drifted); known.Run == d.Run {
+			d.From = cmp.Or(known.From, d.From)
+		}
+		d.Found, news = known.Found, len(d.Drifted) > len(known.Drifted)
+		list[i] = d
+	case len(list) < fsm.MaxVerifyItems:
+		list, news = append(list, d), true
+	default: // the record is full, but no drift may be lost
+		last := &list[len(list)-1]
+		drifted := union(last.Drifted, d.Drifted)
+		news = len(drifted) > len(last.Drifted)
+		*last = fsm.Difference{Sides: eachAlone(union(servers(*last), servers(d))), Drifted: drifted, Run: d.Run, Found: last.Found}
+	}
+	v.Differences = list
+	return news
+}
+
+// eachAlone returns sides that claim no agreement.
+func eachAlone(addresses []string) (sides []fsm.Side) {
+	for _, address := range addresses {
+		sides = append(sides, fsm.Side{Servers: []string{address}})
+	}
+	return sides
+}
+
+// covers reports whether the finished run has compared all of an earlier difference's object.
+func covers(v *fsm.Verification, d fsm.Difference) bool {
+	names := func(name string) bool { return d.Table == name || strings.HasPrefix(d.Table, name+".") }
+	switch r := v.Run; {
+	case d.Table == "":
+		return r.Whole() && len(r.Uncompared) == 0
+	case r.Truncated || slices.ContainsFunc(r.Uncompared, func(o fsm.Omission) bool { return names(o.Name) }):
+		return false
+	case r.Nontransactional:
+		return d.Kind == api.DifferentRows && slices.Contains(v.Nontransactional, d.Table)
+	default:
+		return r.Whole() || slices.ContainsFunc(r.Only, names)
+	}
+}
+
+// settle ends the earlier differences that the finished run has disproved or replaced. Those of a skipped server stay.
+func settle(v *fsm.Verification, g *fsm.HostGroup) {
+	compared := func(address string) bool { return !v.Run.Skips(address) }
+	unheard := func(side fsm.Side) bool { return !slices.ContainsFunc(side.Servers, compared) }
+	var standing []fsm.Difference
+	for _, d := range v.Differences {
+		d = amongMembers(d, g)
+		foundAgain := slices.ContainsFunc(v.Differences, func(o fsm.Difference) bool {
+			return o.Run == v.Run.ID && (sameObject(o, d) || o.Table == "" || d.Table == "")
+		})
+		drifted := d.Drifted
+		switch {
+		case d.Run == v.Run.ID || !covers(v, d):
+		case !slices.ContainsFunc(servers(d), v.Run.Skips):
+			continue
+		case foundAgain:
+		case !slices.ContainsFunc(d.Sides, unheard) && !slices.ContainsFunc(drifted, v.Run.Skips):
+			continue
+		case slices.ContainsFunc(servers(d), func(a string) bool { return compared(a) && !slices.Contains(drifted, a) }):
+			d = d.Without(func(a string) bool { return compared(a) && slices.Contains(drifted, a) })
+		}
+		if len(d.Sides) > 1 {
+			standing = append(standing, d)
+		}
+	}
+	v.Differences = standing
+}
+
+func amongMembers(d fsm.Difference, g *fsm.HostGroup) fsm.Difference {
+	return d.Without(func(address string) bool { return !slices.Contains(g.Datasources, address) })
+}
+
+// finish ends a run that has reached its last table.
+func finish(v *fsm.Verification, g *fsm.HostGroup, now int64) {
+	r := &v.Run
+	r.State, r.Ended, r.Cursor, r.Table = fsm.TaskDone, now, "", ""
+	if settle(v, g); len(r.Only) > 0 {
+		return
+	}
+	v.Failure = ""
+	noteStarts(v, g, slices.DeleteFunc(slices.Clone(r.Servers), func(s fsm.ServerStart) bool { return r.Skips(s.Address) }))
+	if !r.Whole() {
+		return
+	}
+	if v.Full, v.Attempted = *r, now; missedServers(*r) {
+		return
+	}
+	v.Complete = now
+	if !slices.ContainsFunc(v.Differences, func(d fsm.Difference) bool { return len(d.Drifted) == 0 }) {
+		v.Copies = nil // what differs from now on was not inherited
+	}
+}
+
+// missedServers reports whether a run has left out a server that should have the group's data.
+func missedServers(r fsm.VerifyRun) bool {
+	return slices.ContainsFunc(r.Skipped, func(o fsm.Omission) bool { return !o.Chosen })
+}

@@ -1,0 +1,205 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const (
+	saveEvery  = time.Minute
+	retryEvery = time.Second
+
+	absentPatience = 30 * time.Second // for a replica that is away, as after a switch or an election
+	behindPatience = 5 * time.Minute  // for one that lags
+	runPatience    = 15 * time.Minute // without progress; then the run fails
+)
+
+// advance does the next step of the open run, and returns the pause before the one after it.
+func (w *worker) advance(ctx context.Context, g group) (time.Duration, error) {
+	r := &w.record.Run
+	if why := g.busy(); why != "" {
+		clear(w.hinders)
+		return w.stall(ctx, why)
+	}
+	replicas, awaited := w.participants(g)
+	switch {
+	case awaited != "":
+		return w.stall(ctx, awaited)
+	case len(replicas) == 0:
+		return 0, w.fail(ctx, noReplica(r.Skipped))
+	}
+	request := api.CompareRequest{Replicas: replicas, Cursor: r.Cursor, Only: r.Only, Nontransactional: r.Nontransactional}
+	if r.Unthrottled {
+		request.Percent = 100
+	}
+	answer, err := w.order(ctx, g, request)
+	if code, _ := api.CodeOf(err); code == api.BadRequest || code == api.UnknownRequest {
+		return 0, w.fail(ctx, err.Error())
+	} else if err != nil {
+		return w.stall(ctx, fmt.Sprintf("the primary %s: %v", g.primary(), err))
+	}
+	moved := answer.Cursor != r.Cursor
+	if moved {
+		w.advanced, w.waits = time.Now(), ""
+		clear(w.hinders)
+	}
+	news := w.take(g, answer)
+	if answer.Done {
+		finish(&w.record, g.HostGroup, w.env.Now().UnixNano())
+		return 0, w.save(ctx)
+	}
+	if news || moved && time.Since(w.saved) >= saveEvery {
+		if err := w.save(ctx); err != nil {
+			return 0, err
+		}
+	}
+	if moved && len(answer.Obstacles) == 0 {
+		return 0, nil
+	}
+	return w.meet(ctx, g, answer.Obstacles)
+}
+
+// participants returns the replicas for the next slice, or says which is awaited. It leaves the others out of the run.
+func (w *worker) participants(g group) (replicas []string, awaited string) {
+	r := &w.record.Run
+	for _, address := range g.replicas() {
+		switch a := g.absence(address); {
+		case r.Skips(address):
+		case !has(r.Servers, address):
+			w.skip(fsm.Omission{Name: address, Reason: "it joined during the comparison"})
+		case a.Reason == "":
+			replicas = append(replicas, address)
+		case a.lasting || w.hindered(address) >= absentPatience:
+			w.skip(a.Omission)
+		default:
+			awaited = address + ": " + a.Reason
+		}
+	}
+	return replicas, awaited
+}
+
+// hindered returns how long a replica has held the run up.
+func (w *worker) hindered(address string) time.Duration {
+	if _, known := w.hinders[address]; !known {
+		w.hinders[address] = time.Now()
+	}
+	return time.Since(w.hinders[address])
+}
+
+func (w *worker) skip(o fsm.Omission) {
+	w.record.Run.Skipped = append(slices.Clip(w.record.Run.Skipped), o)
+}
+
+// meet waits for the servers that ended a slice early, and in the end goes on without them.
+func (w *worker) meet(ctx context.Context, g group, obstacles []api.CompareObstacle) (time.Duration, error) {
+	maps.DeleteFunc(w.hinders, func(address string, _ time.Time) bool {
+		return !slices.ContainsFunc(obstacles, func(o api.CompareObstacle) bool { return o.Server == address })
+	})
+	why := "the last slice has compared nothing"
+	for _, o := range obstacles {
+		why = o.Server + ": " + o.Reason
+		patience := absentPatience
+		if o.Kind == api.ObstacleBehind {
+			patience = behindPatience
+		}
+		switch {
+		case o.Kind == api.ObstacleAccount:
+			return 0, w.fail(ctx, why)
+		case slices.Contains(g.replicas(), o.Server) && !w.record.Run.Skips(o.Server) && w.hindered(o.Server) >= patience:
+			w.skip(fsm.Omission{Name: o.Server, Reason: short(o.Reason)})
+		}
+	}
+	return w.stall(ctx, why)
+}
+
+func (w *worker) stall(ctx context.Context, why string) (time.Duration, error) {
+	if w.waits = short(why); time.Since(w.advanced) >= runPatience {
+		return 0, w.fail(ctx, fmt.Sprintf("no progress for %.0f minutes: %s", runPatience.Minutes(), why))
+	}
+	return retryEvery, nil
+}
+
+func (w *worker) fail(ctx context.Context, why string) error {
+	r := &w.record.Run
+	if r.State, r.Ended, r.Error, r.Cursor = fsm.TaskFailed, w.env.Now().UnixNano(), short(why), ""; r.Auto {
+		w.record.Failure = r.Error
+	}
+	w.env.Log.Warn("a comparison of rows has failed", "group", w.record.Group, "id", r.ID, "error", r.Error)
+	return w.save(ctx)
+}
+
+// take enters a slice's results, and reports whether they hold a new verdict.
+func (w *worker) take(g group, a api.CompareAnswer) (news bool) {
+	v, r := &w.record, &w.record.Run
+	if r.Cursor == "" && len(r.Only) == 0 && (a.Done || a.Cursor != "") {
+		v.Nontransactional = a.Nontransactional
+	}
+	if a.Done || a.Cursor != r.Cursor {
+		r.Cursor, r.Table, r.Tables, r.TablesTotal, r.Rows, r.RowsTotal = a.Cursor, short(a.Table), a.Tables, a.TablesTotal, a.Rows, a.RowsTotal
+	}
+	for _, u := range a.Uncompared {
+		switch name := short(u.Table); {
+		case slices.ContainsFunc(r.Uncompared, func(o fsm.Omission) bool { return o.Name == name }):
+		case len(r.Uncompared) == fsm.MaxVerifyItems:
+			r.Truncated = true
+		default:
+			r.Uncompared = append(slices.Clip(r.Uncompared), fsm.Omission{Name: name, Reason: short(u.Reason)})
+		}
+	}
+	for _, reported := range a.Differences {
+		d := judge(reported, g.primary(), v.Copies)
+		if d.Found = w.env.Now().UnixNano(); addDifference(v, d) {
+			w.env.Log.Warn("the servers' data differs", "group", g.Name, "kind", d.Kind, "object", d.Table, "drifted", d.Drifted)
+			news = true
+		}
+	}
+	return news
+}
+
+// checkAnswer refuses an answer that the record cannot hold, or that would bar a server which was not compared.
+func checkAnswer(request api.CompareRequest, a api.CompareAnswer) error {
+	if len(a.Cursor) > api.MaxCompareCursor || len(a.Nontransactional) > fsm.MaxVerifyItems ||
+		slices.ContainsFunc(a.Nontransactional, func(name string) bool { return len(name) > maxText }) {
+		return errors.New("its agent's answer is too large")
+	}
+	compared := union(request.Replicas, []string{request.Primary})
+	for _, d := range a.Differences {
+		if len(d.Sides) < 2 || slices.ContainsFunc(d.Sides, func(side []string) bool { return len(side) == 0 }) ||
+			!slices.Equal(slices.Sorted(slices.Values(slices.Concat(d.Sides...))), compared) {
+			return fmt.Errorf("its agent reports a difference in %s that does not divide the compared servers", short(d.Table))
+		}
+	}
+	return nil
+}
+
+func noReplica(skipped []fsm.Omission) string {
+	if len(skipped) == 0 {
+		return "there is no replica to compare with"
+	}
+	return "no replica can be compared: " + omissions(skipped)
+}
+
+func omissions(list []fsm.Omission) string {
+	var texts []string
+	for _, o := range list {
+		texts = append(texts, o.Name+" ("+o.Reason+")")
+	}
+	return some(texts)
+}
+
+// some joins the first texts of a list, and counts the others.
+func some(texts []string) string {
+	const shown = 5
+	if len(texts) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(texts[:shown], ", "), len(texts)-shown)
+	}
+	return strings.Join(texts, ", ")
+}
