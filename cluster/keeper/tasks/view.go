@@ -66,6 +66,7 @@ func viewOf(env *feature.Env, state *fsm.State, g *fsm.HostGroup) view {
 		beat, fresh := env.Agents.Beat(address)
 		v.servers[address] = server{
 			AgentHeartbeatRequest: beat, fresh: fresh, apart: state.Apart(g, address), apartAfterRebuild: state.ApartAfterRebuild(g, v.primary(), address),
+			drift: fsm.Drift(state, address),
 		}
 	}
 	return v
