@@ -38,6 +38,8 @@ type Manifest struct {
 	SHA256           string    `json:"sha256"` // of all parts in order
 
 	Source *Source `json:"source,omitempty"` // nil: an older release took the backup
+	// Names lists the databases and tables, compressed and in base64. With Recipients it is encrypted too. Empty: unknown.
+	Names string `json:"names,omitempty"`
 
 	Recipients crypt.Recipients `json:"recipients,omitempty"` // empty: plain text
 	own        *crypt.Keys      // reads the encrypted backup that this process has written
