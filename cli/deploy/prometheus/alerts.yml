@@ -295,6 +295,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No restore test proves the backups of host group {{ $labels.host_group }}."
+      - alert: ZeroDataDiffers
+        expr: max by (job, host_group) (zero_keeper_group_data_differs) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The servers of host group {{ $labels.host_group }} differ in rows or definitions."
 
   - name: zero-zabbix-and-history
     rules:

@@ -12,7 +12,8 @@ import (
 const (
 	// longestDelay comes before a schedule's first run, so that an installation can end. It also follows a run that went wrong.
 	longestDelay = time.Hour
-	listAgain    = time.Minute // after the tables could not be listed
+	listAgain    = time.Minute     // after the tables could not be listed
+	resultStays  = 3 * time.Second // so that zeroctl sees the end of its run before the next begins
 	bySchedule   = "verify_every"
 )
 
@@ -23,7 +24,7 @@ func notBefore(g *fsm.HostGroup, v fsm.Verification) int64 {
 	if r := v.Run; r.Auto && r.State != fsm.TaskDone {
 		return r.Ended + delay(g)
 	}
-	return 0
+	return v.Run.Ended + min(delay(g), int64(resultStays))
 }
 
 // due returns the start of the next scheduled run.

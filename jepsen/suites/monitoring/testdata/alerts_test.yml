@@ -334,6 +334,7 @@ tests:
       - {series: 'zero_keeper_group_archive_gap{job="zerokeeper", instance="k1", host_group="g"}', values: 0x19 1x19 0x20}
       - {series: 'zero_keeper_group_drill_failed{job="zerokeeper", instance="k1", host_group="g"}', values: 0x19 1x19 0x20}
       - {series: 'zero_keeper_group_drill_overdue{job="zerokeeper", instance="k1", host_group="g"}', values: 0x19 1x19 0x20}
+      - {series: 'zero_keeper_group_data_differs{job="zerokeeper", instance="k1", host_group="g"}', values: 0x19 1x19 0x20}
       - {series: 'zero_backup_full_newest_timestamp_seconds{job="zeroagent", instance="a1"}', values: 0x39 2400x20}
       - {series: 'zero_backup_full_interval_seconds{job="zeroagent", instance="a1"}', values: 600x60}
       - {series: 'zero_backup_binlog_lag_seconds{job="zeroagent", instance="a1"}', values: 1x19 90x19 1x20}
@@ -349,6 +350,7 @@ tests:
           - {labels: '{alertname="ZeroArchiveGap"}', value: 1}
           - {labels: '{alertname="ZeroDrillFailed"}', value: 1}
           - {labels: '{alertname="ZeroDrillOverdue"}', value: 1}
+          - {labels: '{alertname="ZeroDataDiffers"}', value: 1}
       - {expr: *firing, eval_time: 45m, exp_samples: []}
 
   - name: monitoring values get stuck, and an unused history raises no alert
