@@ -51,8 +51,11 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	if a.logins != nil {
 		beat.NoFollow = a.logins.Unreached()
 	}
-	if report := a.archive.Load(); report != nil && !m.IsAbandoned() {
-		beat.Archive = (*report)()
+	if report := a.archive.Load(); report != nil {
+		if beat.Archive = (*report)(); m.IsAbandoned() {
+			beat.Archive = api.Archive{Policy: beat.Archive.Policy}
+		}
+		beat.Tasks.CanBackup = beat.Tasks.CanBackup || beat.Archive.Policy != "" && beat.Archive.Policy != api.NoBackupPolicy
 	}
 	if a.clients != nil {
 		beat.Clients = a.clients.View()

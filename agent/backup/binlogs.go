@@ -1,10 +1,12 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -21,7 +23,7 @@ var (
 	ErrBusy      = errors.New("another binlog backup or flush is running")
 	ErrBadID     = errors.New("a backup id has 1 to 128 bytes; a byte other than a letter, digit, dot, hyphen or underscore counts as three")
 	ErrIDTaken   = errors.New("the backup id is used for something else")
-	ErrNoStorage = errors.New("no backup storage is configured: set --backup-storage")
+	ErrNoStorage = errors.New("no backup storage is configured: set --backup-storage, or run `zeroctl backup enable`")
 	ErrNotNow    = errors.New("the binary logs are not available now")
 )
 
@@ -49,6 +51,7 @@ type Config struct {
 	Keys       *crypt.Keys // also for the storage that a request names
 	Continuous bool
 	Retention  time.Duration // a file stays at least this long after its last write
+	PurgeAfter time.Duration // age at which a schedule purges the files that Storage has; 0: no schedule
 	Dir        string        // the agent's data directory
 
 	Logger   hclog.Logger
@@ -90,6 +93,8 @@ type Binlogs struct {
 	continuous *continuous // nil if off
 	queue      chan *job
 	stopped    chan struct{}
+	successor  atomic.Pointer[Binlogs]
+	purgeError atomic.Value // a string
 
 	mu   sync.Mutex
 	last *job
@@ -125,6 +130,11 @@ func New(cfg Config) (*Binlogs, error) {
 	return b, nil
 }
 
+// Redirect passes later calls of Backup, Flush, Status, Secure and Archive on to next, which has newer settings.
+func (b *Binlogs) Redirect(next *Binlogs) { b.successor.Store(next) }
+
+func (b *Binlogs) current() *Binlogs { return cmp.Or(b.successor.Load(), b) }
+
 // Run does all work until ctx ends. Call it once.
 func (b *Binlogs) Run(ctx context.Context) {
 	defer close(b.stopped)
@@ -147,6 +157,9 @@ func (b *Binlogs) Run(ctx context.Context) {
 	} else {
 		background.Go(func() { b.host.expireHeld(ctx) })
 	}
+	if b.host.Storage != nil && b.host.PurgeAfter > 0 {
+		background.Go(func() { b.purgeOnSchedule(ctx) })
+	}
 	for {
 		select {
 		case j := <-b.queue:
@@ -164,6 +177,7 @@ func (b *Binlogs) Backup(ctx context.Context, id string, to *store.Config) (Job,
 	if id == "" || len(store.Name(id)) > maxID {
 		return Job{}, ErrBadID
 	}
+	b = b.current()
 	storage := b.host.Storage
 	if to != nil {
 		var err error
@@ -187,7 +201,7 @@ func (b *Binlogs) Backup(ctx context.Context, id string, to *store.Config) (Job,
 
 // Flush closes the current file. With purge it removes the files that the guards allow. A kept file is no error.
 func (b *Binlogs) Flush(ctx context.Context, purge bool) (Job, error) {
-	return b.await(ctx, Job{}, func(ctx context.Context, j *job) error {
+	return b.current().await(ctx, Job{}, func(ctx context.Context, j *job) error {
 		if err := j.flush(ctx); err != nil || !purge {
 			return err
 		}
@@ -233,6 +247,7 @@ func (b *Binlogs) start(want Job, work func(context.Context, *job) error) (*job,
 
 // Status does no I/O.
 func (b *Binlogs) Status() (s Status) {
+	b = b.current()
 	if b.continuous != nil {
 		s = b.continuous.status()
 	}

@@ -27,7 +27,7 @@ func (b *Binlogs) Secure(ctx context.Context, after mysql.GTIDPos) (Stretch, err
 
 // SecureSet is Secure for either flavour. Its sets are MariaDB's positions or MySQL's sets.
 func (b *Binlogs) SecureSet(ctx context.Context, after gtid.Set) (from, to gtid.Set, err error) {
-	if b.host.Storage == nil {
+	if b = b.current(); b.host.Storage == nil {
 		return from, to, ErrNoStorage
 	}
 	secured := new([2]gtid.Set) // the job may outlive this call
@@ -110,7 +110,7 @@ func (j *job) secureFile(ctx context.Context, up *uploader, f *logFile, after gt
 
 // Archive returns a host group's archive in the configured storage, or ErrNoStorage.
 func (b *Binlogs) Archive(group string) (Archive, error) {
-	if b.host.Storage == nil {
+	if b = b.current(); b.host.Storage == nil {
 		return Archive{}, ErrNoStorage
 	}
 	return Archive{Store: b.host.Storage, Group: group, Keys: b.host.Keys}, nil

@@ -25,6 +25,7 @@ import (
 // storageCommands are the commands of "zeroctl backup" that open the storage or its keys. backup_other.go repeats their names.
 func (a *app) storageCommands() []*cobra.Command {
 	return []*cobra.Command{
+		backupEnableCommand(a), backupDisableCommand(a),
 		a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupDrillCommand(),
 		a.backupFindCommand(), a.backupRewindCommand(), a.backupFetchCommand(), a.backupAdoptCommand(), a.backupKeygenCommand(),
 		allowPlainCommand(a), cleanLoadCommand(a),
@@ -41,10 +42,15 @@ func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Arc
 	})
 }
 
-// withStorage gives cmd the storage flags. The agent's variables stand in for missing flags. The argument, if any, names the host group.
+// withStorage gives cmd the storage flags. The agent's variables stand in for missing flags, and
+// the group's backup policy for a missing storage. The argument, if any, names the host group.
 func (a *app) withStorage(cmd *cobra.Command, run func(context.Context, backup.Archive) error) *cobra.Command {
-	var where storage.Settings
-	flags := where.CommandFlags()
+	return withSettings(a, new(storage.Settings), cmd, run)
+}
+
+// withSettings is withStorage for a caller that reads the flags too.
+func withSettings(a *app, own *storage.Settings, cmd *cobra.Command, run func(context.Context, backup.Archive) error) *cobra.Command {
+	flags := own.CommandFlags()
 	cmd.Flags().AddFlagSet(flags)
 	if cmd.Args == nil {
 		cmd.Args = oneName
@@ -52,6 +58,13 @@ func (a *app) withStorage(cmd *cobra.Command, run func(context.Context, backup.A
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := storage.FillFromEnvironment(flags, a.streams.LookupEnv); err != nil {
 			return usage("%w", err)
+		}
+		where := *own
+		if where.Location == "" {
+			var err error
+			if where, err = underPolicy(cmd.Context(), a.read, where, strings.Join(args, ""), a.streams.LookupEnv); err != nil {
+				return usage("--storage is missing, and the keepers name no repository: %v", err)
+			}
 		}
 		opened, err := where.Open(a.streams.LookupEnv, false)
 		if errors.Is(err, backupstore.ErrConfig) {

@@ -13,16 +13,33 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	backupstore "github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/cli/internal/console"
+	"github.com/zerokeeper/zero/cli/internal/storage"
 )
 
-// withOptionalStorage gives cmd the storage flags. run gets nil unless they, or the agent's variables, name a storage.
+// withOptionalStorage gives cmd the storage flags. Unless they, or the agent's variables, name a storage, each group's policy does.
 func (a *app) withOptionalStorage(cmd *cobra.Command, run func(context.Context, console.Storage) error) *cobra.Command {
-	given := a.withStorage(cmd, func(ctx context.Context, archive backup.Archive) error { return run(ctx, readerOf(archive)) }).RunE
+	var own storage.Settings
+	given := withSettings(a, &own, cmd, func(ctx context.Context, archive backup.Archive) error { return run(ctx, readerOf(archive)) }).RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if location, _ := a.streams.LookupEnv("ZERO_BACKUP_STORAGE"); location != "" || cmd.Flags().Changed("storage") {
 			return given(cmd, args)
 		}
-		return run(cmd.Context(), nil)
+		return run(cmd.Context(), func(ctx context.Context, group string) (console.Archive, error) {
+			where, err := underPolicy(ctx, a.client.Read, own, group, a.streams.LookupEnv) // the console has connected
+			if err != nil {
+				return console.Archive{}, err
+			}
+			opened, err := where.Open(a.streams.LookupEnv, false)
+			if err != nil {
+				return console.Archive{}, err
+			}
+			defer opened.Close()
+			keys, err := where.Keys(a.streams.LookupEnv)
+			if err != nil {
+				return console.Archive{}, err
+			}
+			return readerOf(backup.Archive{Store: opened, Keys: keys})(ctx, group)
+		})
 	}
 	return cmd
 }

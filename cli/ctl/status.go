@@ -90,6 +90,9 @@ func (a *app) readStatus(ctx context.Context, group string) (*statusAnswer, erro
 		}
 	}
 	s := &statusAnswer{Keepers: members, ClusterViewAnswer: &cluster, Findings: fleetFindings(&cluster, members)}
+	for i, g := range cluster.Groups {
+		cluster.Groups[i].Protections = view.Protections(g, cluster.Members, s.Findings)
+	}
 	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(keeperFindings(members))...)
 	if s.Healthy = view.Verdict(s.Findings) == view.Healthy; !s.Healthy {
 		critical, warnings := view.Tally(s.Findings)

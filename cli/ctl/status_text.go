@@ -39,6 +39,7 @@ func statusTables(t *text, s *statusAnswer, all bool) {
 	if len(s.Groups) > 0 {
 		t.Title("HOST GROUPS")
 		groupSummary(t, s.Groups, s.Agents)
+		protectionLines(t, s.Groups)
 	}
 	if !all && len(s.Groups) > manyGroups {
 		t.Line(`"zeroctl status GROUP" and --all show the servers.`)
@@ -71,6 +72,20 @@ func statusTables(t *text, s *statusAnswer, all bool) {
 		"leader", fmt.Sprintf("%s (%s)", cmp.Or(s.Leader.Name, "-"), s.Leader.Address),
 		"keepers", fmt.Sprintf("%d of %d reachable, %s", reachable, len(s.Members), view.Count(voters, "voter", "voters")),
 		"level", levelText(s.ClusterViewAnswer))
+}
+
+// protectionLines shows what the groups have and lack. Groups that are alike share a line.
+func protectionLines(t *text, groups []api.Group) {
+	names := map[string][]string{}
+	for _, g := range groups {
+		line := view.ProtectionLine(g.Protections)
+		names[line] = append(names[line], g.Name)
+	}
+	for _, g := range groups {
+		if line := view.ProtectionLine(g.Protections); line != "" && names[line][0] == g.Name {
+			t.Line("%s: %s", strings.Join(names[line], ", "), line)
+		}
+	}
 }
 
 // groupSummary shows groups, a line each, with the name of the primary.

@@ -63,12 +63,18 @@ type Env struct {
 	health *health
 	ready  func(bool)
 	access *guard
+	values *settings.Set
 
 	stops    chan string
 	handOver func(pid int)
 
 	recent    *recentLog
 	debugging sync.Mutex // held during debugFetch
+}
+
+// Given reports whether a flag, a variable or the settings file gives a setting its value.
+func (e *Env) Given(name string) bool {
+	return e.values != nil && slices.ContainsFunc(e.values.Settings(), func(s settings.Setting) bool { return s.Name == name && s.Source != settings.FromDefault })
 }
 
 // Ready sets the state of /readyz, at any time. The first true also notifies the service manager.

@@ -40,7 +40,7 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 		return ExitFailed, err
 	}
 	defer server.close()
-	env := &Env{Log: log, HTTP: mux, Registry: registry, health: state, recent: recent, access: access}
+	env := &Env{Log: log, HTTP: mux, Registry: registry, health: state, recent: recent, access: access, values: f.settings}
 	if server != nil {
 		env.HTTPAddr = server.addr
 	}

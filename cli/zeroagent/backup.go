@@ -9,11 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/crypt"
-	"github.com/zerokeeper/zero/agent/backup/full"
-	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
@@ -28,6 +25,7 @@ type backupOptions struct {
 	keyless        error       // why keys lacks the private key
 
 	scratch string
+	policy  api.BackupPolicy // zero unless the options are under one
 
 	continuous, exclusive    bool
 	binlogRetention          time.Duration
@@ -112,63 +110,6 @@ func (o *options) backupLogin() mariabackup.Login {
 	return login
 }
 
-// openBackups sets up the archive of binary logs, and with a storage also full backups.
-func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
-	var storage store.Store
-	var gap func()
-	guard := owner.New(owner.Config{
-		Server: h.db, Dir: o.data, Group: h.writableGroup, Cluster: h.agent.ClusterID, Peers: h.peers, Logger: h.Log.Named("backup"),
-		Exclusive: func() bool { return o.backup.exclusive },
-	})
-	if err := o.backup.keyless; err != nil {
-		h.Log.Named("backup").Warn("this agent cannot drill encrypted backups until it restarts with its private key", "error", err)
-	}
-	if o.canBackup() {
-		if storage, err = o.openStorage(); err != nil {
-			return nil, err
-		}
-		h.closers = append(h.closers, storage)
-		unguarded, guarded := storage, guard.Wrap(storage)
-		h.loops = append(h.loops, abandonable(func(ctx context.Context) { store.WatchVersions(ctx, unguarded, h.agent.WarnOfVersions) }))
-		h.loops = append(h.loops, abandonable(func(ctx context.Context) { guarded.Watch(ctx, h.agent.WarnOfStorage) }))
-		storage = guarded
-		if err := h.openSnapshots(o, storage); err != nil {
-			return nil, err
-		}
-		backups, err := h.openFullBackups(o, storage, func() *backup.Binlogs { return binlogs }) // set below
-		if err != nil {
-			return nil, err
-		}
-		gap = backups.Recheck
-		drills := h.openDrills(o, storage)
-		h.agent.ReportArchive(func() api.Archive {
-			report := archiveReport(backups, binlogs, o.backup.keys)
-			report.Drills = drills()
-			return report
-		})
-	}
-	binlogs, err = backup.New(backup.Config{
-		Server: h.db, Switching: h.agent.Switching, Needs: h.agent.BinlogNeeds, Report: h.reportBinlogs,
-		Storage: storage, Keys: o.backup.keys, Continuous: o.backup.continuous, Retention: o.backup.binlogRetention, Dir: o.data, Logger: h.Log.Named("binlog"), Registry: h.Registry,
-		Group: h.groupName, Unfiltered: agent.MayArchive(h.agent), Guard: func(s store.Store) store.Store { return guard.Wrap(s) }, Gap: gap,
-	})
-	if err != nil {
-		return nil, err
-	}
-	h.loops = append(h.loops, abandonable(binlogs.Run))
-	return binlogs, nil
-}
-
-// archiveReport joins the audit of the storage with the state of continuous mode.
-func archiveReport(backups *full.Backups, binlogs *backup.Binlogs, keys *crypt.Keys) api.Archive {
-	report := backups.Audit()
-	report.Recipients = string(keys.Recipients())
-	if asOf, failure := binlogs.Archived(); !asOf.IsZero() {
-		report.AgeMS, report.Error = new(time.Since(asOf).Milliseconds()), failure
-	}
-	return report
-}
-
 func (h *host) groupName() (string, error) {
 	name, _, err := h.agent.Group()
 	return name, err
@@ -194,41 +135,6 @@ func (h *host) peers(ctx context.Context) (addresses []string, _ error) {
 		addresses = append(addresses, need.Address)
 	}
 	return addresses, err
-}
-
-func (h *host) openFullBackups(o *options, storage store.Store, binlogs func() *backup.Binlogs) (*full.Backups, error) {
-	backups, err := full.New(full.Config{
-		Server: h.db, Login: o.backupLogin(), Storage: storage, Keys: o.backup.keys, Dir: o.data, Group: h.agent.Group, Lend: h.agent.Lend, Report: h.agent.Report,
-		Every: o.backup.every, Offset: o.backup.offset, Retention: o.backup.retention, Logger: h.Log.Named("backup"), Registry: h.Registry,
-		Scratch: o.backup.scratch, Unfiltered: h.agent.Unfiltered,
-		Archived: func() time.Time { asOf, _ := binlogs().Archived(); return asOf },
-		Stored:   func() string { return binlogs().Status().Archived },
-	})
-	if err != nil {
-		return nil, err
-	}
-	h.loops = append(h.loops, abandonable(backups.Run))
-	agent.Serve(h.agent, api.BackupDatasource, func(_ context.Context, order api.BackupDatasourceRequest) error {
-		return refusal(backups.Start(order.ID))
-	}, "id")
-	return backups, nil
-}
-
-// storageGrace is how long a stopping agent waits for its storage.
-const storageGrace = 200 * time.Millisecond
-
-// abandonable lets the process exit although a loop hangs on its storage. The next agent must resume the lease before the
-// lease ends, and a backup survives a kill at any point.
-func abandonable(loop func(context.Context)) func(context.Context) {
-	return func(ctx context.Context) {
-		done := make(chan struct{})
-		go func() { defer close(done); loop(ctx) }()
-		<-ctx.Done()
-		select {
-		case <-done:
-		case <-time.After(storageGrace):
-		}
-	}
 }
 
 // reportBinlogs tells the keepers about a backup of binary logs. A mere flush has no id, and is not recorded.

@@ -50,12 +50,9 @@ func (d *drillOptions) validate(hasStorage bool) error {
 	return nil
 }
 
-// openDrills starts the schedule of drills, if there is one, and returns the source of its reports.
+// openDrills starts the schedule of drills, and returns the source of its reports. Without a schedule the agent only reads the results.
 func (h *host) openDrills(o *options, storage store.Store) func() api.Drills {
 	d := o.backup.drills
-	if d.every == 0 {
-		return func() api.Drills { return api.Drills{} }
-	}
 	schedule := drills.New(drills.Config{
 		Storage: storage, Keys: o.backup.keys, Server: h.db.Address(), Group: h.agent.Group, Logger: h.Log.Named("drill"),
 		Every: d.every, Offset: d.offset, Dir: cmp.Or(d.dir, o.data), Reserve: int64(d.reserve), Args: append([]string{drillName}, os.Args[1:]...),
@@ -64,7 +61,7 @@ func (h *host) openDrills(o *options, storage store.Store) func() api.Drills {
 			return err == nil && !state.ReadOnly, err
 		},
 	})
-	h.loops = append(h.loops, abandonable(schedule.Run))
+	h.loops = append(h.loops, schedule.Run)
 	return schedule.Report
 }
 
@@ -73,6 +70,11 @@ func (o *options) drillCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: drillName, Short: "Run a restore test for the agent that started this process", Hidden: true, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if order, err := o.savedPolicy(); err != nil && !o.canBackup() {
+				return err
+			} else if order.Policy.Enabled && !o.backup.storage.Elsewhere(order.Policy) {
+				o.backup.storage = o.backup.storage.Under(order)
+			}
 			keys, err := o.backup.storage.Keys(os.LookupEnv)
 			if err != nil {
 				return err

@@ -39,7 +39,7 @@ func (s *snapshotOptions) validate() error {
 }
 
 // openSnapshots stores the keepers' state beside the backups. A connection of its own keeps a large state away from the heartbeats.
-func (h *host) openSnapshots(o *options, storage store.Store) error {
+func (h *backupRun) openSnapshots(o *options, storage store.Store) error {
 	if o.backup.snapshots.every == 0 {
 		return nil
 	}
@@ -56,6 +56,6 @@ func (h *host) openSnapshots(o *options, storage store.Store) error {
 		Keepers: client, Storage: storage, Keys: o.backup.keys, Dir: o.data, Group: h.agent.Group, Alarm: h.agent.WarnOfSnapshots,
 		Every: o.backup.snapshots.every, Keep: o.backup.snapshots.keep, Logger: log, Registry: h.Registry,
 	})
-	h.loops = append(h.loops, abandonable(schedule.Run))
+	h.loops = append(h.loops, schedule.Run)
 	return nil
 }

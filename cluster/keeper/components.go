@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/backups"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/configs"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/freeze"
@@ -40,6 +41,7 @@ type components struct {
 	rotation  *rotation.Rotator
 	roster    *roster.Registrar
 	secrets   *secrets.Store
+	backups   *backups.Policies
 	listeners *listeners.Registry
 	health    *health.Reporter
 }
@@ -66,6 +68,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.verify = verify.New(env)
 	r.secrets = secrets.New(env)
 	r.roster.ReadSecret = r.secrets.Read
+	r.backups = backups.New(env, r.secrets.Read)
 	ofKeys := func(state *fsm.State) []api.Finding {
 		return append(r.rotation.Findings(state), r.secrets.Findings()...)
 	}
@@ -75,14 +78,14 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
-		Rewinds: r.rewinds, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings, Verification: r.verify.View,
+		Rewinds: r.rewinds, Policies: r.backups, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings, Verification: r.verify.View,
 	})
 	return r
 }
 
 // list returns the components, which answer requests and lead as features do.
 func (r components) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.listeners, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.backups, r.listeners, r.health}
 }
 
 // beginTerm makes the components forget what earlier terms heard and granted.

@@ -49,6 +49,7 @@ var requestSpecs = map[string]requestSpec{
 	api.DebugRelay:       {roles: operator, body: `{"role":"agent","name":"a:1"}`},
 	api.CloneCancel:      {roles: operator, body: `{"address":"a:1"}`},
 	api.ServerRepair:     {roles: operator, body: `{"id":"i","address":"a:1","kind":"rebuilt"}`},
+	api.BackupCheck:      {roles: operator, body: `{"hostGroup":"g","storage":"/b"}`},
 	api.BackupCreate:     {roles: operator, body: `{"hostGroup":"g","address":"a:1"}`, optional: []string{"address"}},
 	api.TaskList:         {roles: operator, body: `{"kind":"clone"}`, optional: []string{"kind"}},
 	api.AdoptGTIDs:       {roles: []string{api.RoleAgent}, body: `{"gtids":"aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1"}`},

@@ -111,6 +111,9 @@ func (k *Keys) Recipients() Recipients {
 // Chosen reports whether the operator has given recipients, or None.
 func (k *Keys) Chosen() bool { return k != nil && (k.plain || k.names != "") }
 
+// Public returns the public keys that belong to the identities, sorted.
+func (k *Keys) Public() []string { return slices.Sorted(maps.Keys(k.identities)) }
+
 // Identities returns the private keys as one line, for another program's With. The text is a secret.
 func (k *Keys) Identities() string {
 	if k == nil {

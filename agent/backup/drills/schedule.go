@@ -34,7 +34,7 @@ const (
 
 var errGaveWay = errors.New("the drill gave way")
 
-// Config connects a Schedule to its agent. Only Keys, Offset and Reserve may be zero.
+// Config connects a Schedule to its agent. Only Keys, Every, Offset and Reserve may be zero.
 type Config struct {
 	Storage store.Store
 	Keys    *crypt.Keys
@@ -45,7 +45,7 @@ type Config struct {
 	// Writable tells a primary also while no keeper answers.
 	Writable func(context.Context) (bool, error)
 
-	Every, Offset time.Duration // a drill is due at each multiple of Every, plus Offset
+	Every, Offset time.Duration // a drill is due at each multiple of Every, plus Offset; 0: the agent only reports results
 	Dir           string        // scratch space; the drills use and empty one directory below it
 	Reserve       int64         // bytes that stay free there; 0: a tenth of the disk, and at least 1 GiB
 	Args          []string      // make this program call Serve
@@ -76,14 +76,14 @@ func (s *Schedule) Report() api.Drills {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last, passed := s.known.Last, s.known.Passed
-	report := api.Drills{Scheduled: true, Unable: s.unable, Server: last.Server, Error: last.Error, Position: passed.Position}
+	report := api.Drills{Scheduled: s.cfg.Every > 0, Unable: s.unable, Server: last.Server, Error: last.Error, Position: passed.Position}
 	if !last.Ended.IsZero() {
 		report.EndedMS = last.Ended.UnixMilli()
 	}
 	if !passed.Ended.IsZero() {
 		report.ProvenMS = passed.Point.UnixMilli()
 	}
-	if since := cmp.Or(last.Ended, s.known.Since, s.since); !since.IsZero() && time.Since(since) > max(2*s.cfg.Every, overdueAfter) {
+	if since := cmp.Or(last.Ended, s.known.Since, s.since); report.Scheduled && !since.IsZero() && time.Since(since) > max(2*s.cfg.Every, overdueAfter) {
 		report.OverdueMS = time.Since(since).Milliseconds()
 	}
 	return report
@@ -92,6 +92,10 @@ func (s *Schedule) Report() api.Drills {
 // Run does all work until ctx ends.
 func (s *Schedule) Run(ctx context.Context) {
 	s.cfg.clear() // a killed agent leaves its drill's files behind
+	if s.cfg.Every == 0 {
+		s.watch(ctx)
+		return
+	}
 	var last string
 	// Two claims that meet both withdraw. The random wait parts them.
 	for poll := min(pollInterval, s.cfg.Every/8); wait.Sleep(ctx, poll/2+rand.N(poll)); {

@@ -15,6 +15,7 @@ import (
 type Source struct {
 	Settings *mysql.DataSettings `json:"settings,omitempty"`
 	Sealed   []byte              `json:"sealedSettings,omitempty"` // Settings of an encrypted backup, because they can name tables
+	Digest   string              `json:"settingsDigest,omitempty"` // SettingsDigest, for agents without the private key
 
 	// The tables whose rows the backup lacks, for people. An encrypted backup has only their number.
 	Memory  string `json:"memoryTables,omitempty"`
@@ -42,6 +43,7 @@ func (b *Backups) describe(ctx context.Context, a backup.Archive, source *Source
 		return tables, err
 	}
 	tables.Memory = append(tables.Memory, source.memory...)
+	source.Digest = SettingsDigest(settings)
 	if a.Keys.Recipients() == "" {
 		source.Settings = &settings
 		source.Memory, source.Foreign, source.Archive = omitted.List(tables.Memory), omitted.List(tables.Foreign), omitted.List(tables.Archive)

@@ -77,6 +77,7 @@ type Rehearsal struct {
 	series    string
 	domain    uint32
 	logsAfter string
+	logFormat string
 	expireS   int64 // of the binary logs
 	firstID   string
 	started   int64     // of the process that had firstID
@@ -150,7 +151,7 @@ func (r *Rehearsal) Report() *api.Rehearsal {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	report.Series, report.Domain, report.LogsAfter = r.series, r.domain, r.logsAfter
-	report.FirstID, report.LogsExpireS = r.firstID, r.expireS
+	report.FirstID, report.LogsExpireS, report.LogFormat = r.firstID, r.expireS, r.logFormat
 	report.UnevenUsers, report.StrictAccounts = r.uneven, r.strict()
 	return report
 }

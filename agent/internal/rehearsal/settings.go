@@ -111,6 +111,7 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.series, r.domain, r.logsAfter = ready.Version.Series(), ready.Domain, after
+	r.logFormat = ready.Variables["binlog_format"]
 	r.expireS, _ = strconv.ParseInt(ready.Variables[logsExpire], 10, 64) // an observer is not asked
 	if ready.Variables[logsPurge] == "OFF" {
 		r.expireS = 0

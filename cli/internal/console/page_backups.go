@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -13,9 +14,12 @@ const (
 	maxRead  = 500
 )
 
+// ErrNoStorage is the answer of a Storage for a host group whose repository it does not know.
+var ErrNoStorage = errors.New("there is no backup policy: `zeroctl backup enable` makes one")
+
 // Backups is the page of backups and clones.
 type Backups struct {
-	Storage bool           `json:"storage" doc:"the console was given the backup repository"`
+	Storage bool           `json:"storage" doc:"the console knows a backup repository, or still looks for one"`
 	Groups  []GroupBackups `json:"groups"`
 	Running List[api.Task] `json:"running"`
 	Ended   List[api.Task] `json:"ended" doc:"newest first"`
@@ -27,6 +31,7 @@ type GroupBackups struct {
 	ArchiveAgeMS *int64    `json:"archiveAgeMs,omitempty" doc:"by its agents, every older transaction is archived"`
 	Read         time.Time `json:"read,omitzero" doc:"when the console read the storage; absent until it has"`
 	Error        string    `json:"error,omitempty" doc:"why that reading failed"`
+	NoPolicy     bool      `json:"noPolicy,omitempty" doc:"neither a backup policy nor a flag names its repository"`
 	Archive      *Archive  `json:"archive,omitempty"`
 	Ranges       []Range   `json:"ranges" doc:"what a restore to a time can reach by the manifests, oldest first"`
 }
@@ -51,13 +56,16 @@ func loadBackups(r *request) (*Backups, error) {
 		if r.Live {
 			row.ArchiveAgeMS = g.ArchiveAgeMS
 		}
-		if s, ok := r.archives.of(g.Name); ok {
+		if s, ok := r.archives.of(g.Name); errors.Is(s.err, ErrNoStorage) {
+			row.NoPolicy = true
+		} else if ok {
 			if row.Read, row.Error = s.at, explain(s.err); s.err == nil {
 				row.Archive, row.Ranges = &s.archive, rangesOf(s.archive.Backups)
 			}
 		}
 		p.Groups = append(p.Groups, row)
 	}
+	p.Storage = p.Storage && (len(p.Groups) == 0 || slices.ContainsFunc(p.Groups, func(g GroupBackups) bool { return !g.NoPolicy }))
 	list, err := read[api.TaskListAnswer](r, api.TaskList, api.TaskListRequest{HostGroup: name, Page: api.Page{Limit: maxRead}})
 	p.Running = listOf(keep(list.Tasks, func(t api.Task) bool { return t.State == api.TaskRunning }), maxRead, false, err)
 	p.Ended = listOf(keep(list.Tasks, func(t api.Task) bool { return t.State != api.TaskRunning }), maxTasks, list.Next != "", err)

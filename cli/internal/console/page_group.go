@@ -22,7 +22,11 @@ type Group struct {
 	Settings    *api.GroupSettings `json:"settings,omitempty"`
 	Switches    List[api.Switch]   `json:"switches" doc:"the newest"`
 	Uncounted   []Silent           `json:"uncounted,omitempty" doc:"the proxies whose queries the figures lack"`
+	Protections []api.Protection   `json:"protections,omitempty" doc:"what the group has and lacks; absent without a leader"`
 }
+
+// Protected says in one line what the group has and lacks.
+func (g *Group) Protected() string { return view.ProtectionLine(g.Protections) }
 
 // Readiness says whether an automatic failover would work now.
 type Readiness struct {
@@ -45,6 +49,9 @@ func loadGroup(r *request) (*Group, error) {
 		Maintenance: g.Maintenance, AckPending: g.AckPending, Uncounted: rows.count.total.Silent,
 		Findings: keep(r.findings, func(f api.Finding) bool { return f.Group == "" || f.Group == g.Name }),
 		Proxies:  keep(r.view.Proxies, func(p api.Proxy) bool { return p.Cluster == g.Cluster }),
+	}
+	if r.Live {
+		p.Protections = view.Protections(*g, r.view.Members, r.findings)
 	}
 	detailed, err := read[api.GroupListAnswer](r, api.GroupList, api.GroupListRequest{Name: g.Name}, g.Stamp, g.OpenSwitch)
 	if err == nil && (len(detailed.Groups) != 1 || detailed.Groups[0].Detail == nil) {

@@ -15,7 +15,10 @@ func (s *Settings) Keys(lookupEnv func(string) (string, bool)) (*crypt.Keys, err
 	if err != nil || s.identity == "" {
 		return keys, err
 	}
-	identities, err := ReadIdentities(string(s.identity), lookupEnv)
+	identities, found := s.fromKeepers(s.identity)
+	if !found {
+		identities, err = ReadIdentities(string(s.identity), lookupEnv)
+	}
 	if err == nil {
 		keys, err = keys.With(identities)
 	}

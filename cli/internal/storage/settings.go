@@ -22,7 +22,8 @@ type Settings struct {
 	secretKey    reference
 	sessionToken reference
 	identity     reference
-	recipients   []string // only for a daemon
+	recipients   []string          // only for a daemon
+	carried      map[string]string // a policy's secrets, by name
 
 	prefix string // of the flags' names
 }
@@ -104,7 +105,9 @@ func (s *Settings) Open(lookupEnv func(string) (string, bool), dev bool) (store.
 // resolve returns Config with its secrets.
 func (s *Settings) resolve(lookupEnv func(string) (string, bool), dev bool) (cfg store.Config, err error) {
 	cfg = s.Config
-	if cfg.SecretAccessKey, err = s.secretKey.read(lookupEnv, dev); err != nil {
+	if value, found := s.fromKeepers(s.secretKey); found {
+		cfg.SecretAccessKey = value
+	} else if cfg.SecretAccessKey, err = s.secretKey.read(lookupEnv, dev); err != nil {
 		return cfg, fmt.Errorf("--%ss3-secret-key-ref: %w", s.prefix, err)
 	}
 	if cfg.SessionToken, err = s.sessionToken.read(lookupEnv, dev); err != nil {

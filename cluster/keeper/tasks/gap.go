@@ -15,34 +15,40 @@ const (
 
 // gapSource returns the server of the full backup that a gap in the archive needs now, or "".
 func (v view) gapSource() string {
-	primary, now := v.servers[v.primary()], v.now.UnixNano()
-	if !primary.fresh || primary.Archive.Gap == "" || v.group.Maintenance.Active(now) || v.brake.Active(now) || v.group.Rewind.IsOpen() {
+	primary := v.servers[v.primary()]
+	if !primary.fresh || primary.Archive.Gap == "" || !v.mayBackUp(byGap, v.now.Add(-time.Duration(primary.Archive.GapAgeMS)*time.Millisecond)) {
 		return ""
+	}
+	address, _ := v.backupSource("") // the finding stays while no server is fit
+	return address
+}
+
+// mayBackUp reports whether the leader may start a full backup as the author by, for a need that an audit saw at seen.
+func (v view) mayBackUp(by string, seen time.Time) bool {
+	now := v.now.UnixNano()
+	if v.group.Maintenance.Active(now) || v.brake.Active(now) || v.group.Rewind.IsOpen() {
+		return false
 	}
 	for _, address := range v.group.Datasources {
 		if v.running(address, api.TaskBackup) != "" {
-			return ""
+			return false
 		}
 	}
-	seen, pause := v.now.Add(-time.Duration(primary.Archive.GapAgeMS)*time.Millisecond), time.Duration(0)
+	pause := time.Duration(0)
 	var last time.Time
 	for _, t := range v.tasks {
 		ended := time.Unix(0, t.Ended)
 		switch {
 		case t.Key.Kind != fsm.TaskBackup:
 		case t.Running(), t.Outcome.State == fsm.TaskDone && ended.Add(heardWithin).After(seen): // the audit does not know that backup yet
-			return ""
-		case t.By == byGap && v.now.Sub(ended) < remembered:
+			return false
+		case t.By == by && v.now.Sub(ended) < remembered:
 			if pause = min(max(4*pause, gapPause), longestPause); ended.After(last) {
 				last = ended
 			}
 		}
 	}
-	if v.now.Before(last.Add(pause)) {
-		return ""
-	}
-	address, _ := v.backupSource("") // the finding stays while no server is fit
-	return address
+	return !v.now.Before(last.Add(pause))
 }
 
 // heardWithin allows for the age of a heartbeat.

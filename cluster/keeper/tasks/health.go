@@ -61,6 +61,9 @@ func (v view) findings() (list []api.Finding) {
 		add(finding.BackupStopped.About(name, "host group %s had a full backup at %s, and the agent of its primary %s has no backup repository now",
 			name, time.Unix(0, t.Ended).UTC().Format(time.RFC3339), v.primary()))
 	}
+	if why, _ := v.outdated(); why != "" {
+		add(finding.BackupOutdated.About(name, "host group %s needs a newer full backup, because %s", name, why))
+	}
 	if filters := v.logFilters(); filters != "" {
 		add(finding.BackupFiltered.About(name, "the primary of host group %s has %s: a restore lacks the writes that this keeps out of the binary log, "+
 			"and may stop at a later write that needs them", name, filters))

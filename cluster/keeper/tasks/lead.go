@@ -29,7 +29,7 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 	loops.Go(func() {
 		f.every(ctx, autoEvery, func(views []view) (err error) {
 			for _, v := range views {
-				err = errors.Join(err, f.autoClone(ctx, term, v), f.closeGap(ctx, term, v), f.followRewind(ctx, term, v))
+				err = errors.Join(err, f.autoClone(ctx, term, v), f.closeGap(ctx, term, v), f.renewBackup(ctx, term, v), f.followRewind(ctx, term, v))
 			}
 			return err
 		})

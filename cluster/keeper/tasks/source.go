@@ -54,7 +54,7 @@ func (v view) backupSource(named string) (string, error) {
 	}
 	return v.source("be backed up", named, "", func(_ string, s server) string {
 		if !s.Tasks.CanBackup {
-			return "has an agent without a backup storage"
+			return "has an agent without a backup storage (see `zeroctl backup enable`)"
 		}
 		return ""
 	})

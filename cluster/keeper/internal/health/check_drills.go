@@ -19,10 +19,14 @@ var (
 // drills joins the agents' reports. The newest result counts, and Unable is set only if no agent can drill.
 func (r *Reporter) drills(g *fsm.HostGroup) (newest api.Drills) {
 	var obstacles []string
+	var unscheduled api.Drills
 	able := false
 	for _, address := range g.Datasources {
 		beat := r.Presence.Agent(address)
 		d := beat.Archive.Drills
+		if beat.Fresh() && !d.Scheduled && d.EndedMS > unscheduled.EndedMS {
+			unscheduled = d
+		}
 		if !beat.Fresh() || !d.Scheduled {
 			continue
 		}
@@ -30,6 +34,9 @@ func (r *Reporter) drills(g *fsm.HostGroup) (newest api.Drills) {
 			newest = d
 		}
 		able, obstacles = able || d.Unable == "", append(obstacles, address+": "+d.Unable)
+	}
+	if !newest.Scheduled && unscheduled.Error != "" { // a failure outlasts its schedule
+		return unscheduled
 	}
 	if newest.Unable = ""; !able {
 		newest.Unable = strings.Join(obstacles, "; ")
@@ -42,7 +49,14 @@ func (r *Reporter) checkDrills(g *fsm.HostGroup, out *report) {
 	d := r.drills(g)
 	stamp := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 	if d.Error != "" {
-		out.add(finding.DrillFailed.About(g.Name, "the backups of host group %s failed the restore test on %s at %s: %s", g.Name, d.Server, stamp(d.EndedMS), d.Error))
+		f := finding.DrillFailed.About(g.Name, "the backups of host group %s failed the restore test on %s at %s: %s", g.Name, d.Server, stamp(d.EndedMS), d.Error)
+		if !d.Scheduled {
+			f = f.Advise("Fix the cause, turn the restore tests on again, and take a full backup.")
+			if policy := r.Presence.Agent(g.Datasources[g.Writable]).Archive.Policy; policy == "" || policy == api.NoBackupPolicy {
+				f.Severity = api.SeverityNote // status keeps its exit code for agents with flags alone
+			}
+		}
+		out.add(f)
 	}
 	switch {
 	case d.Unable != "":
@@ -64,7 +78,7 @@ func (c *collector) restores(out samples, g *fsm.HostGroup) {
 	if primary := c.r.Presence.Agent(g.Datasources[g.Writable]); primary.Fresh() && primary.Tasks.CanBackup {
 		out.flag(metricArchiveGap, primary.Archive.Gap != "", g.Name)
 	}
-	if d := c.r.drills(g); d.Scheduled {
+	if d := c.r.drills(g); d.Scheduled || d.Error != "" {
 		out.gauge(metricProven, fromMS(d.ProvenMS).Seconds(), g.Name)
 		out.flag(metricDrillFailed, d.Error != "", g.Name)
 		out.flag(metricDrillOverdue, d.OverdueMS > 0 || d.Unable != "", g.Name)

@@ -57,6 +57,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkLag(g, out)
 			r.checkDelays(state, g, out)
 			r.checkArchive(g, out)
+			r.checkBackupPolicy(state, g, out)
 			r.checkEncryption(g, out)
 			r.checkEvents(g, out)
 			r.checkRehearsals(state, g, out)
@@ -67,7 +68,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	checkHooks(state, out)
 	out.add(directory.Findings(state)...)
 	out.add(r.Listeners(state)...)
-	out.add(tasks.Findings(r.Env, state)...)
+	out.add(r.withoutChosenStops(state, tasks.Findings(r.Env, state))...)
 	out.add(r.Trust.Findings(state)...)
 	out.add(r.Zabbix()...)
 	for i, f := range out.list {

@@ -31,6 +31,7 @@ type Needs struct {
 	Notifier    Notifier
 	Rehearsal   Rehearsal
 	Rewinds     Rewinds
+	Policies    Policies
 	Trust       Trust
 	Rotations   func(*fsm.State) []api.Finding // about keys and CAs
 	Zabbix      func() []api.Finding           // about Zabbix proxies and servers

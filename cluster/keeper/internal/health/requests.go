@@ -34,6 +34,11 @@ func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (a
 	}
 	view.Nodes, view.Brake = directory.Nodes(state), viewHold(state.Brake(), r.Env.Now())
 	view.Trust, view.Findings = r.Trust.Summary(state), r.findings(state)
+	for i, g := range view.Groups {
+		if r.leading() {
+			view.Groups[i].Protections = r.protections(state, state.Group(g.Name), g, view.Findings)
+		}
+	}
 	view.Problems = finding.Lines(view.Findings)
 	return view, nil
 }

@@ -45,6 +45,7 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 			}
 			if beat.Fresh() {
 				member.LagMS, member.DelayS = lagOf(beat), beat.DelayS
+				member.BackupPolicy = beat.Archive.Policy
 			}
 		}
 		if i == g.Writable && member.Agent == "none" {

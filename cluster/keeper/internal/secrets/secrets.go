@@ -124,6 +124,11 @@ func (s *Store) delete(ctx context.Context, c *rpc.Request[api.SecretRequest]) (
 	case filesIn(state.LiveConfig(row.Cluster))[row.Name]:
 		return rpc.None{}, api.Errorf(api.Conflict, "the configuration of cluster %s refers to the secret %s: change that first", row.Cluster, row.Name)
 	}
+	for _, g := range state.Groups() {
+		if live := state.LiveConfig(g.Cluster); live != nil && strings.Contains(string(live.Content), "${secret:"+c.Body.Name+"}") {
+			return rpc.None{}, api.Errorf(api.Conflict, "a backup policy of cluster %s refers to the secret %s: change that first", g.Cluster, c.Body.Name)
+		}
+	}
 	return rpc.None{}, propose.Report(ctx, s.env, &fsm.DeleteSecret{Name: c.Body.Name})
 }
 

@@ -1,0 +1,177 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/zerokeeper/zero/agent"
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
+)
+
+const (
+	// policyFile has the last policy with its secrets, so that backups go on without keepers.
+	policyFile = "backup-policy.json"
+	// policyLook is the time between two looks at a waiting policy, and at the files of its secrets.
+	policyLook = time.Second
+)
+
+// policyFollower runs the agent's backups, and starts them anew when the group's policy changes.
+type policyFollower struct {
+	host    *host
+	flags   *options
+	binlogs *backup.Binlogs // of the first run; passes its calls on to the current one
+	current atomic.Pointer[backupRun]
+	wake    chan struct{}
+	probes  chan struct{} // a token for each running probe
+
+	mu     sync.Mutex
+	wanted api.BackupOrder
+}
+
+// openBackups sets up the archive of binary logs, and with a storage also full backups.
+func (h *host) openBackups(o *options) (*backup.Binlogs, error) {
+	f := &policyFollower{host: h, flags: o, wake: make(chan struct{}, 1), probes: make(chan struct{}, maxProbes)}
+	var err error
+	if f.wanted, err = o.savedPolicy(); err != nil {
+		h.Log.Named("backup").Warn("the backup policy is unknown until a keeper sends it", "error", err)
+	}
+	first, err := f.open(f.wanted)
+	if err != nil {
+		return nil, err
+	}
+	f.binlogs = first.binlogs
+	f.current.Store(first)
+	h.loops = append(h.loops, f.run)
+	h.agent.ReportArchive(func() api.Archive { return f.current.Load().report() })
+	agent.Serve(h.agent, api.FollowBackupPolicy, f.follow, "id")
+	agent.Answer(h.agent, api.ProbeBackupStorage, f.probe, "token", "step")
+	agent.Serve(h.agent, api.BackupDatasource, func(_ context.Context, order api.BackupDatasourceRequest) error {
+		if backups := f.current.Load().backups; backups != nil {
+			return refusal(backups.Start(order.ID))
+		}
+		return refusal(backup.ErrNoStorage)
+	}, "id")
+	return f.binlogs, nil
+}
+
+func (o *options) savedPolicy() (order api.BackupOrder, _ error) {
+	if found, err := durable.ReadJSON(filepath.Join(o.data, policyFile), &order); err != nil || !found {
+		return api.BackupOrder{ID: api.NoBackupPolicy}, err
+	}
+	return order, nil
+}
+
+// under returns the options with a policy's values in place of the flags that were not given.
+func (o *options) under(order api.BackupOrder, given func(flag string) bool) (*options, error) {
+	p := order.Policy
+	if !p.Enabled {
+		return o, nil
+	}
+	if o.backup.storage.Elsewhere(p) {
+		return nil, fmt.Errorf("the agent has its own --backup-storage %s: name that repository, or remove the agent's backup settings and restart it", o.backup.storage.Location)
+	}
+	under := *o
+	b := &under.backup
+	b.policy, b.keyless, b.storage = p, nil, b.storage.Under(order)
+	b.continuous = b.continuous || !given("backup-continuous")
+	fill := func(flag string, value *time.Duration, with time.Duration) {
+		if !given(flag) {
+			*value = with
+		}
+	}
+	fill("backup-every", &b.every, p.Every)
+	fill("backup-offset", &b.offset, p.Offset)
+	fill("backup-retention", &b.retention, p.Retention)
+	fill("backup-drill-every", &b.drills.every, p.DrillEvery)
+	fill("backup-drill-offset", &b.drills.offset, p.DrillOffset)
+	fill("binlog-retention", &b.binlogRetention, cmp.Or(p.PurgeAfter, b.binlogRetention))
+	b.offset, b.drills.offset = b.offset%max(b.every, 1), b.drills.offset%max(b.drills.every, 1)
+	return &under, under.validateBackup()
+}
+
+// open falls back on the flags if the policy is unusable, because the group's writes need the agent.
+func (f *policyFollower) open(order api.BackupOrder) (*backupRun, error) {
+	o, err := f.flags.under(order, f.host.Given)
+	if err != nil {
+		f.host.Log.Named("backup").Error("cannot follow the group's backup policy", "error", err)
+		o, order.ID = f.flags, api.NoBackupPolicy
+	}
+	return openRun(f.host, o, order.ID)
+}
+
+// follow stores a policy. The heartbeats name it once it is in force.
+func (f *policyFollower) follow(_ context.Context, order api.BackupOrder) error {
+	if _, err := f.flags.under(order, f.host.Given); err != nil {
+		return refusal(err)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if order.ID == f.wanted.ID {
+		return nil
+	}
+	if err := durable.WriteJSON(filepath.Join(f.flags.data, policyFile), order); err != nil {
+		return refusal(fmt.Errorf("store the backup policy: %w", err))
+	}
+	f.wanted = order
+	select {
+	case f.wake <- struct{}{}:
+	default:
+	}
+	return nil
+}
+
+func (f *policyFollower) run(ctx context.Context) {
+	log := f.host.Log.Named("backup")
+	stop := f.current.Load().start(ctx)
+	defer func() { stop() }()
+	for tick := time.Tick(policyLook); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		case <-f.wake:
+		}
+		f.mu.Lock()
+		order := f.wanted
+		f.mu.Unlock()
+		if !f.due(order) {
+			continue
+		}
+		stop()
+		next, err := f.open(order)
+		if err != nil {
+			log.Error("cannot start the backups with the new policy", "error", err)
+			continue
+		}
+		f.binlogs.Redirect(next.binlogs)
+		f.current.Store(next)
+		stop = next.start(ctx)
+		log.Info("the backup policy has changed", "policy", next.id, "storage", next.options.backup.storage.Location)
+	}
+}
+
+// due reports whether to start a new run now. A full backup may finish first, unless the storage changes.
+func (f *policyFollower) due(order api.BackupOrder) bool {
+	now := f.current.Load()
+	if now.id == order.ID && !now.stopped {
+		if !order.Policy.Enabled {
+			return false
+		}
+		if secrets, err := now.options.backup.storage.Fingerprint(os.LookupEnv, now.options.dev); err != nil || secrets == now.secrets {
+			return false // the keys in memory serve while their file is away
+		}
+	}
+	next, err := f.flags.under(order, f.host.Given)
+	if err != nil {
+		return false // the leader repeats its order, and gets the error
+	}
+	return now.stopped || !now.copying.Load() || next.backup.storage.Location != now.options.backup.storage.Location
+}

@@ -1,0 +1,81 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// unscheduledLife is how long a comparison of rows counts if no schedule repeats it.
+const unscheduledLife = 14 * 24 * time.Hour
+
+func when(condition bool, why string) string {
+	if condition {
+		return why
+	}
+	return ""
+}
+
+// protections says which safeguards a group has now. Each needs evidence from the heartbeats, and no finding against it.
+func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Group, findings []api.Finding) []api.Protection {
+	found := func(kinds ...finding.Kind) string {
+		for _, f := range findings {
+			if (f.Group == "" || f.Group == g.Name) && slices.Contains(kinds, finding.Kind(f.Kind)) {
+				return f.Kind
+			}
+		}
+		return ""
+	}
+	unless := func(name string, reasons ...string) api.Protection {
+		why := cmp.Or(reasons...)
+		return api.Protection{Name: name, Has: why == "", Why: why}
+	}
+	proxies, voters := 0, 0
+	for _, p := range state.Proxies(g.Cluster) {
+		if beat := r.Presence.Proxy(p); !p.IsInstance() && p.Status == api.StatusUp && r.Connections.HasProxy(p) && !beat.Silent &&
+			!slices.Contains(beat.Leaseless, g.Name) && beat.Probes[g.Name].Failures == 0 {
+			proxies++
+		}
+	}
+	for _, m := range r.Env.Members() {
+		if m.Voter {
+			voters++
+		}
+	}
+	primary, drills := r.Presence.Agent(view.Primary), r.drills(g)
+	unheard, alone := when(!primary.Fresh(), "unknown"), when(len(g.Datasources) == 1, "no replica")
+	return []api.Protection{
+		unless("automatic failover", when(!g.Settings.AutoFailover || !g.Settings.EnableSwitch, "off"), alone, when(g.OpenSwitch != "", "a switch runs"),
+			found(finding.GroupFrozen, finding.Brake, finding.Maintenance, finding.FailoverRefused), when(view.AckPending != nil, string(finding.FailoverUnreviewed)),
+			when(g.Rewind.Holds(), "a rewind runs"), when(len(r.Survey.Obstacles(state, g)) > 0, string(finding.FailoverObstacle))),
+		unless("lossless", when(view.Policy != api.PolicyLossless, "off"), alone, unheard,
+			found(finding.GroupDegraded, finding.SemiSyncOff, finding.Stranger, finding.StrangerWrites, finding.StrangersUnchecked),
+			when(view.Degraded != nil || !primary.SemiSync.Source, "commits wait for no replica")),
+		unless("second proxy", when(proxies == 0, "none serves"), when(proxies == 1, "one serves")),
+		unless("spare keeper", when(voters < 3, "under 3 keepers")),
+		unless("archive", when(view.ArchiveAgeMS == nil, cmp.Or(unheard, "off")), found(finding.ArchiveForeign, finding.ArchiveGap, finding.ArchiveUnreadable, finding.BackupFiltered),
+			when(view.ArchiveAgeMS != nil && fromMS(*view.ArchiveAgeMS) > archiveLimit, string(finding.ArchiveBehind))),
+		unless("full backup", unheard, when(!primary.Tasks.CanBackup, "off"),
+			found(finding.BackupMissing, finding.BackupOverdue, finding.BackupIncomplete, finding.ArchiveGap, finding.ArchiveUnreadable, finding.ArchiveForeign),
+			when(primary.Archive.BaseStartedMS == 0, "not confirmed")),
+		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, "off"), when(drills.ProvenMS == 0, "none yet")),
+		unless("verified rows", alone, unverified(view.Verify, r.Env.Now())),
+	}
+}
+
+// unverified says why the servers' rows are not known to be equal, or returns "".
+func unverified(v *api.VerifySummary, now time.Time) string {
+	switch {
+	case v == nil:
+		return "off"
+	case v.Result != "" && v.Result != api.VerifyEqual:
+		return v.Result
+	case v.Compared.IsZero() || v.Result == "":
+		return "none yet"
+	}
+	return when(now.Sub(v.Compared) > cmp.Or(2*fromMS(v.EveryMS), unscheduledLife), "too long ago")
+}

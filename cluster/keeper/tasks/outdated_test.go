@@ -1,0 +1,39 @@
+package tasks
+
+import (
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+func TestAChangeStartsABackup(t *testing.T) {
+	now := night(all()).now
+	base := on("abc", func(s *server) {
+		s.Archive = api.Archive{Policy: "p", Settings: "old", BaseSettings: "old", BaseServer: "b", BaseStartedMS: now.Add(-time.Hour).UnixMilli()}
+	})
+	set := func(servers, digest string, ago time.Duration) change {
+		return on(servers, func(s *server) { s.Archive.Settings, s.Archive.SettingsChangedMS = digest, now.Add(-ago).UnixMilli() })
+	}
+	reopened := func(ago time.Duration) change { return func(v *view) { v.group.Reopened = now.Add(-ago).UnixNano() } }
+	for _, d := range []decision{
+		{"no change", all(), ""},
+		{"all servers", set("abc", "new", time.Minute), "b"},
+		{"only the primary", set("a", "new", time.Minute), "a"},
+		{"only a replica", set("b", "new", time.Minute), ""},
+		{"just now", set("a", "new", time.Second), ""},
+		{"changed back", set("a", "old", time.Minute), ""},
+		{"a replica that always differs", set("a", "new", 2*time.Hour), ""},
+		{"that replica follows", all(set("a", "new", 2*time.Hour), set("b", "new", time.Minute)), "b"},
+		{"a reopen", reopened(time.Minute), "b"},
+		{"a reopen before the backup", reopened(2 * time.Hour), ""},
+		{"no policy", all(reopened(time.Minute), on("a", func(s *server) { s.Archive.Policy = api.NoBackupPolicy })), ""},
+		{"maintenance", all(reopened(time.Minute), maintenance), ""},
+		{"a backup that the audit has not seen", all(reopened(time.Minute), had("c", fsm.TaskBackup, fsm.TaskDone, time.Second)), ""},
+	} {
+		if got := night(all(base, d.change)).renewalSource(); got != d.want {
+			t.Errorf("%s: %q, want %q", d.name, got, d.want)
+		}
+	}
+}

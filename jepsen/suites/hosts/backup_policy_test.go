@@ -1,0 +1,61 @@
+package hosts
+
+import (
+	"context"
+	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+)
+
+func (i *installer) comesToPass(host, script string) {
+	i.Helper()
+	i.eventually(2*greenWithin, script, func(ctx context.Context) error {
+		_, err := i.lab.Run(ctx, host, script)
+		return err
+	})
+}
+
+// TestBackupPolicy turns on the backups of hosts that setup has made, and lets a host join whose volume is not mounted.
+func TestBackupPolicy(t *testing.T) {
+	fleet.Variant(t, "backups.TestPolicy")
+	i := newInstaller(t, false, threeServers...)
+	i.run("db1", "zeroctl setup --group orders --yes")
+	i.run("db2", joinFirst)
+	i.on("db2", addApp)
+	i.changesNothing("db2", "zeroctl backup enable orders --storage /missing", 4, "does not exist")
+	i.changesNothing("db2", "zeroctl backup enable orders --storage /srv", 4, "/srv is not shared")
+	i.on("db2", "mv /usr/bin/mbstream /root")
+	i.changesNothing("db2", "zeroctl backup enable orders --storage "+storageMount, 4, "10.0.0.22:3306: mbstream")
+	i.on("db2", "mv /root/mbstream /usr/bin")
+	i.follow("start/install.md", "Backups")
+
+	i.on("db3", "mount -t tmpfs none "+storageMount)
+	i.run("db3", joinFirst)
+	i.comesToPass("db1", "(zeroctl status -o json || true) | grep '10.0.0.23:3306.*is not shared'")
+	i.on("db3", "test ! -e "+storageMount+"/orders/owner.json; umount "+storageMount)
+	i.green()
+	i.comesToPass("db3", "zeroctl status | grep 'orders: has automatic failover, lossless, second proxy, spare keeper, archive, full backup, restore test'")
+	i.on("db3", "test -s /var/lib/zero/agent/backup-policy.json; zeroctl backup verify orders; zeroctl backup list")
+	i.on("db3", "systemctl stop zerokeeper")
+	i.comesToPass("db1", "(zeroctl status || true) | grep -F 'spare keeper (1 is down)'")
+}
+
+// TestLostSiteWithPolicy keeps only the encrypted repository, its key and the join file.
+func TestLostSiteWithPolicy(t *testing.T) {
+	onlyLong(t)
+	i := newInstaller(t, false, "db1")
+	i.run("db1", "zeroctl setup --group orders --yes")
+	i.on("db1", addApp)
+	i.sql("db1", "CREATE TABLE shop.kept (id INT PRIMARY KEY); INSERT INTO shop.kept VALUES (7)")
+	i.on("db1", "zeroctl backup enable orders --key-file /mnt/shared/backup.key --storage "+storageMount+"; cp /etc/zero/zerokeeper.join /mnt/shared")
+	i.comesToPass("db1", "zeroctl backup fetch orders --force --snapshot keepers.snap")
+
+	i.must(i.lab.Wipe(i.ctx, "db1"))
+	i.installPackages("db1")
+	blocks, err := page(t, "operate/hosts.md").Section("A lost site")
+	i.must(err)
+	i.run("db1", "cp /mnt/shared/zerokeeper.join .; export ZERO_BACKUP_IDENTITY_REF='${file:/mnt/shared/backup.key}'\n"+blocks[0].Script)
+	i.answers("db1", "SELECT id FROM shop.kept", "7")
+	i.changesNothing("db1", "zeroctl backup enable orders", 4, "zeroctl backup adopt")
+	i.on("db1", "zeroctl backup adopt orders --yes; zeroctl backup create orders; zeroctl backup verify orders")
+}
