@@ -39,7 +39,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		ReplicationTLS: a.db.OwnTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
 		Flavor: string(now.Seen.Flavor), ServerVersion: now.Seen.Version, ServerUUID: now.Seen.UUID, GTIDPurged: s.GTIDPurged,
 		Rehearsal: rehearsed,
-		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: reports},
+		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, CanCompare: a.handlers[api.CompareDatasource] != nil, Reports: reports},
 	}
 	beat.Tasks.CanRepair = a.handlers[api.RepairDatasource] != nil
 	a.released.Report(&beat)

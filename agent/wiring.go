@@ -60,6 +60,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.reconciler.Run)
 	a.wireRehearsal()
 	a.handlers = a.handlerTable()
+	serveComparisons(a)
 	if db, own := cfg.Database.(*mysql.Server); own {
 		a.wireAdoption(db)
 		a.loops = append(a.loops, firstWriter(a, db).Run)

@@ -29,6 +29,7 @@ const probeUser = "zero_probe"
 
 type initFlags struct {
 	sql, settings bool
+	onlyVerify    bool
 	flavor        string
 	serverID      uint32
 	hosts         []string
@@ -57,7 +58,9 @@ With --replication-tls the replication account requires TLS, and with
 
 Use --strict-accounts for a new installation, and give it to the agents too. The accounts
 then need different passwords, MySQL's replication account may not clone, and the SQL
-installs the procedure with which proxies look for temporary tables.
+installs the procedure with which proxies look for temporary tables. It also creates
+zero_verify, with which agents read all tables for "zeroctl group verify" and for drills.
+--only-verify-account adds that account to an existing installation.
 
 The settings appear as comments in the SQL. If the SQL goes to a pipe or a file, init
 also prints the settings on stderr. You can restart a server with these settings at any
@@ -83,6 +86,7 @@ plugins for semi-sync and clones, and lifts super_read_only while it runs.`,
 	}
 	cmd.Flags().BoolVar(&f.sql, "print-sql", false, "print the SQL")
 	cmd.Flags().BoolVar(&f.settings, "print-settings", false, "print only the settings, as a my.cnf file")
+	cmd.Flags().BoolVar(&f.onlyVerify, "only-verify-account", false, "with --print-sql: print only the account "+mysql.VerifyUser+", which may read all tables from --agent-host and --replication-host")
 	cmd.Flags().StringVar(&f.flavor, "flavor", string(mysql.MariaDB), "the server's flavor: mariadb or mysql")
 	cmd.Flags().Uint32Var(&f.serverID, "server-id", 0, "server_id to show among the settings")
 	cmd.Flags().StringVar(&f.logBin, "log-bin", "", "binary log name for a new server; a server that has a binary log keeps its name")
@@ -122,6 +126,13 @@ func (o *options) printInit(f initFlags, out, notes io.Writer) error {
 		return err
 	}
 	if err := o.passwords(&p); err != nil {
+		return err
+	}
+	if f.onlyVerify {
+		sql, err := mysql.VerifySQL(p)
+		if err == nil {
+			_, err = io.WriteString(out, sql)
+		}
 		return err
 	}
 	if f.probePass != "" {

@@ -107,7 +107,7 @@ func (a Admin) Release(ctx context.Context, r Release) error {
 		statements = append(statements, "SET GLOBAL read_only = 1")
 	}
 	statements = append(statements, mysql.Unlogged(f.Flavor(), "DROP DATABASE IF EXISTS "+mysql.ChecksDatabase))
-	users := []string{agentUser, ProbeUser, mysql.CloneUser}
+	users := []string{agentUser, ProbeUser, mysql.CloneUser, mysql.VerifyUser}
 	if f.Replicas == 0 {
 		users = append(users, replicationUser)
 	}

@@ -13,8 +13,12 @@ const CloneUser = "zero_clone"
 // ClonePassword derives the password of CloneUser. The agents of a MySQL group share their password, so they need no
 // further secret. The result does not reveal the agent's password to a donor. Servers store it, so the formula is fixed.
 func ClonePassword(agentPassword string) (string, error) {
+	return derivePassword(agentPassword, CloneUser)
+}
+
+func derivePassword(agentPassword, user string) (string, error) {
 	const rounds, size = 5000, 16
-	key, err := pbkdf2.Key(sha256.New, agentPassword, []byte("the password of "+CloneUser), rounds, size)
+	key, err := pbkdf2.Key(sha256.New, agentPassword, []byte("the password of "+user), rounds, size)
 	return hex.EncodeToString(key), err
 }
 

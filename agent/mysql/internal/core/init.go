@@ -45,7 +45,7 @@ type InitParams struct {
 	LogBin       string // name of a new server's binary log; empty: keep the existing name
 
 	// Strict prepares the server for Config.StrictAccounts. The probe account never gets the agent's password, only
-	// CloneUser may clone a MySQL server, and the script creates ChecksDatabase.
+	// CloneUser may clone a MySQL server, and the script creates ChecksDatabase and VerifyUser.
 	Strict bool
 }
 
@@ -136,6 +136,8 @@ func validateStrict(p InitParams) error {
 	case !p.Strict || p.LocalOnly: // a rebuild must not fail for accounts that it leaves alone
 	case slices.Contains([]string{p.AgentUser, p.ReplicationUser, p.ProbeUser, p.ImportUser, p.BackupUser}, CloneUser):
 		return fmt.Errorf("user %s: that name is reserved for the account of clones", CloneUser)
+	case slices.Contains([]string{p.AgentUser, p.ReplicationUser, p.ProbeUser, p.ImportUser, p.BackupUser}, VerifyUser):
+		return fmt.Errorf("user %s: that name is reserved for the account of comparisons", VerifyUser)
 	case p.ReplicationPassword == p.AgentPassword:
 		return errors.New("the replication account has the agent's password: choose another, because replicas store it in clear text")
 	case p.ProbePassword != "" && slices.Contains([]string{p.AgentPassword, p.ReplicationPassword, p.BackupPassword}, p.ProbePassword):

@@ -58,6 +58,9 @@ func InitSQL(p core.InitParams) (string, error) {
 	}
 	if p.Strict && !p.LocalOnly {
 		writeChecks(&b, p)
+		if err := writeVerify(&b, p); err != nil {
+			return "", err
+		}
 	}
 	if p.BackupUser != "" {
 		writeBackup(&b, p)
@@ -93,6 +96,21 @@ func writeChecks(b *strings.Builder, p core.InitParams) {
 	b.WriteString("-- Proxies call this procedure in a client's session, to see that it has no temporary table. PUBLIC exists from 10.11 on.\n")
 	fmt.Fprintf(b, "%s;\nEXECUTE IMMEDIATE '%s';\n", strings.Join(prepare, ";\n"), strings.ReplaceAll(create, "'", "''"))
 	fmt.Fprintf(b, "EXECUTE IMMEDIATE IF(VERSION() REGEXP '^10[.]([0-9]|10)[.]', 'DO 0', '%s');\n", core.GrantChecks(publicRole))
+}
+
+// VerifySQL returns the script of mysql.VerifySQL.
+func VerifySQL(p core.InitParams) (string, error) {
+	var b strings.Builder
+	err := writeVerify(&b, p)
+	return "SET SESSION sql_log_bin=0;\n" + b.String() + "SET SESSION sql_log_bin=1;\n", err
+}
+
+func writeVerify(b *strings.Builder, p core.InitParams) error {
+	b.WriteString("-- Agents compare the servers' definitions and rows with this one. Its password is derived from the agent's.\n")
+	return core.VerifyAccounts(p, func(name, password, require string) {
+		writeAccount(b, name, password, require+" PASSWORD EXPIRE NEVER ACCOUNT UNLOCK")
+		fmt.Fprintf(b, "GRANT %s ON *.* TO %s;\n", strings.Join(core.VerifyGrants(core.MariaDB), ", "), name)
+	})
 }
 
 func writeAccount(b *strings.Builder, account, password, require string) {

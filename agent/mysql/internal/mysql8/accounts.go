@@ -74,7 +74,7 @@ func InitSQL(p core.InitParams) (string, error) {
 		s.remote(p)
 	}
 	if p.Strict && !p.LocalOnly {
-		if err := s.clones(p); err != nil {
+		if err := errors.Join(s.clones(p), s.verify(p)); err != nil {
 			return "", err
 		}
 		s.checks(p)
@@ -180,6 +180,22 @@ func (s *script) clones(p core.InitParams) error {
 	s.account(core.Account(core.CloneUser, p.ReplicationHost), password, core.RequireClause(p), cloneGrants)
 	s.run("REVOKE " + strings.Join(cloneGrants, ", ") + " ON *.* FROM " + core.Account(p.ReplicationUser, p.ReplicationHost))
 	return nil
+}
+
+// VerifySQL returns the script of mysql.VerifySQL.
+func VerifySQL(p core.InitParams) (string, error) {
+	var s script
+	s.run(beginUnlogged...)
+	err := s.verify(p)
+	s.run(endUnlogged...)
+	return s.String(), err
+}
+
+func (s *script) verify(p core.InitParams) error {
+	s.comment("Agents compare the servers' definitions and rows with this one. Its password is derived from the agent's.")
+	return core.VerifyAccounts(p, func(name, password, require string) {
+		s.account(name, password, require+" ACCOUNT UNLOCK", core.VerifyGrants(core.MySQL))
+	})
 }
 
 // checks writes the procedure for the proxies. MySQL cannot prepare CREATE PROCEDURE, so the client needs a DELIMITER.

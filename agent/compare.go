@@ -1,0 +1,25 @@
+package agent
+
+import (
+	comparing "github.com/zerokeeper/zero/agent/internal/compare"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// serveComparisons lets the keepers order comparisons, if the agent has a real server.
+func serveComparisons(a *Agent) {
+	db, own := a.cfg.Database.(*mysql.Server)
+	if !own {
+		return
+	}
+	engine := &comparing.Engine{Logins: mysql.AccountsOf(db), Permit: func(r api.CompareRequest) error {
+		switch p := a.locator.Place(); {
+		case p.Switching():
+			return api.Errorf(api.NotReady, "the comparison gives way to a switch of %s", p.Group)
+		case p.Group != r.HostGroup || p.Primary != r.Primary || r.Primary != db.Address():
+			return api.Errorf(api.NotReady, "%s is not the primary of %s, as far as its agent knows", db.Address(), r.HostGroup)
+		}
+		return nil
+	}}
+	Answer(a, api.CompareDatasource, engine.Compare, "hostGroup", "primary", "replicas")
+}

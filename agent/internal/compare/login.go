@@ -1,0 +1,85 @@
+package compare
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Logins opens sessions. mysql.Accounts implements it.
+type Logins interface {
+	// DialVerify logs in to a server of the group as mysql.VerifyUser.
+	DialVerify(ctx context.Context, address string) (conn *sql.Conn, end func(), err error)
+	// DialAgent logs in to the agent's server with the agent's account.
+	DialAgent(ctx context.Context) (conn *sql.Conn, end func(), err error)
+	Flavor() mysql.Flavor
+}
+
+// open logs in, and makes sure that the account sees everything. Every error is an obstacle.
+func (s *server) open(ctx context.Context, logins Logins) (err error) {
+	if s.conn, s.end, err = logins.DialVerify(ctx, s.address); err == nil {
+		err = s.prepare(ctx)
+	}
+	var grants [][]string
+	if err == nil {
+		grants, err = s.rows(ctx, "SHOW GRANTS")
+	}
+	var fault string
+	switch lacks := lacking(grants, mysql.VerifyGrants(logins.Flavor())); {
+	case isOneOf(err, refused):
+		fault = "is missing or locked, or the group's agents have different passwords (" + reason(err) + ")"
+	case err != nil:
+		return &obstacle{Server: s.address, Kind: api.ObstacleUnreachable, Reason: reason(err)}
+	case len(lacks) > 0:
+		fault = "lacks " + strings.Join(lacks, ", ") + " on some databases"
+	default:
+		return nil
+	}
+	command := "zeroagent init --print-sql --only-verify-account"
+	if logins.Flavor() == mysql.MySQL {
+		command += " --flavor mysql | mysql"
+	} else {
+		command += " | mariadb"
+	}
+	return &obstacle{Server: s.address, Kind: api.ObstacleAccount,
+		Reason: fmt.Sprintf("the account %s %s. Run as root on the host of %s: %s", mysql.VerifyUser, fault, s.address, command)}
+}
+
+// lacking returns the privileges that SHOW GRANTS does not give for all databases. MySQL shows a partial revoke as REVOKE.
+func lacking(grants [][]string, needed []string) []string {
+	has := map[string]bool{}
+	for _, row := range grants {
+		verb, rest, _ := strings.Cut(row[0], " ")
+		list, on, _ := strings.Cut(rest, " ON ")
+		for _, privilege := range needed {
+			named := list == "ALL PRIVILEGES" || slices.Contains(strings.Split(list, ", "), privilege)
+			if named && (verb == "REVOKE" || strings.HasPrefix(on, "*.* ")) {
+				has[privilege] = verb == "GRANT"
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(needed), func(privilege string) bool { return has[privilege] })
+}
+
+// close ends the session. A server does not notice that during a statement, which would keep its metadata lock. So close kills it.
+func (s *server) close(ctx context.Context, logins Logins) {
+	if s.end == nil {
+		return
+	}
+	s.end()
+	if s.end = nil; !s.abandoned || s.thread == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	defer cancel()
+	if conn, end, err := logins.DialVerify(ctx, s.address); err == nil {
+		_, _ = conn.ExecContext(ctx, "KILL "+s.thread) // it may be gone, and statementLimit ends it anyway
+		end()
+	}
+}

@@ -1,0 +1,27 @@
+package compare
+
+import (
+	"context"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	defaultPercent = 10
+	longestPause   = 10 * time.Second
+)
+
+// pace pauses in proportion to the work, so a loaded server, whose chunks take longer, also gets longer pauses.
+type pace struct {
+	percent int
+	since   time.Time // the end of the last pause
+}
+
+func (p *pace) pause(ctx context.Context) error {
+	if worked := time.Since(p.since); worked >= chunkTime/2 && p.percent < 100 {
+		wait.Sleep(ctx, min(worked*time.Duration(100-p.percent)/time.Duration(p.percent), longestPause))
+		p.since = time.Now()
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,224 @@
+package compare
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
+)
+
+const (
+	statementLimit = 10 * time.Second // the server ends a longer SELECT
+	answerGrace    = 5 * time.Second  // after that limit, until a silent server counts as unreachable
+	maxReason      = 600              // bytes
+
+	// null stands for NULL in a result.
+	null = "\x00"
+)
+
+// Error numbers of the servers.
+var (
+	timedOut = []uint16{1969, 3024, 1028}
+	// A lock was not granted, or DDL came between two statements.
+	disturbed = []uint16{1205, 1213, 1412, 1684, 1146, 1049, 1054, 1176, 4124}
+	// The server shuts down, or a fence has killed the statement.
+	interrupted = []uint16{1053, 1317, 1927, 4031}
+	refused     = []uint16{1045, 1130, 1698, 1820, 1862, 3118, 4151}
+)
+
+func isOneOf(err error, numbers []uint16) bool {
+	e, ok := errors.AsType[*driver.MySQLError](err)
+	return ok && slices.Contains(numbers, e.Number)
+}
+
+// obstacle is an error that concerns a whole server. It says nothing about the table in work.
+type obstacle api.CompareObstacle
+
+func (o *obstacle) Error() string { return o.Server + ": " + o.Reason }
+
+// obstacles returns those in a tree of errors.
+func obstacles(err error) (list []api.CompareObstacle) {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, err := range joined.Unwrap() {
+			list = append(list, obstacles(err)...)
+		}
+	} else if o, ok := errors.AsType[*obstacle](err); ok {
+		list = append(list, api.CompareObstacle(*o))
+	}
+	return list
+}
+
+func reason(err error) string {
+	return clip.Marked(strings.ReplaceAll(err.Error(), "\n", "; "), maxReason)
+}
+
+// server is one session on a server.
+type server struct {
+	address string
+	conn    *sql.Conn
+	end     func()
+
+	mysql                     bool
+	version, serverID, thread string
+	abandoned                 bool // a statement may still run
+}
+
+// prepare gives the session the settings under which all servers print a value alike.
+func (s *server) prepare(ctx context.Context) error {
+	row, err := s.row(ctx, "SELECT VERSION(), @@server_id, CONNECTION_ID()")
+	if err != nil {
+		return err
+	}
+	s.mysql, s.serverID, s.thread = !strings.Contains(row[0], "MariaDB"), row[1], row[2]
+	s.version, _, _ = strings.Cut(row[0], "-")
+	return s.exec(ctx, "SET NAMES utf8mb4, sql_mode='NO_BACKSLASH_ESCAPES', time_zone='+00:00', sql_quote_show_create=1, completion_type=0, "+
+		"lock_wait_timeout=1, innodb_lock_wait_timeout=1, net_write_timeout=3, "+idleLong+", "+s.pick(
+		fmt.Sprint("query_cache_type=0, system_versioning_asof=DEFAULT, max_statement_time=", statementLimit.Seconds()),
+		fmt.Sprint("max_execution_time=", statementLimit.Milliseconds(), " /*!80030 , show_gipk_in_create_table_and_information_schema=1 */")),
+		"SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+}
+
+func (s *server) pick(mariadb, mysql string) string {
+	if s.mysql {
+		return mysql
+	}
+	return mariadb
+}
+
+// within makes the server end a statement after limit. MySQL can do that only for a SELECT.
+func (s *server) within(limit time.Duration, statement string) string {
+	if !s.mysql {
+		return fmt.Sprintf("SET STATEMENT max_statement_time=%.3f FOR %s", limit.Seconds(), statement)
+	}
+	if rest, ok := strings.CutPrefix(statement, "SELECT "); ok {
+		return fmt.Sprintf("SELECT /*+ MAX_EXECUTION_TIME(%d) */ %s", limit.Milliseconds(), rest)
+	}
+	return statement
+}
+
+// each gives visit every row of a result. It reuses the slices.
+func (s *server) each(ctx context.Context, query string, visit func(columns, row []string)) error {
+	ctx, cancel := context.WithTimeout(ctx, statementLimit+answerGrace)
+	defer cancel()
+	rows, err := s.conn.QueryContext(ctx, query)
+	if err != nil {
+		return s.failed(err)
+	}
+	defer rows.Close()
+	columns, err := rows.Columns()
+	values, targets, row := make([]sql.NullString, len(columns)), make([]any, len(columns)), make([]string, len(columns))
+	for i := range values {
+		targets[i] = &values[i]
+	}
+	for err == nil && rows.Next() {
+		if err = rows.Scan(targets...); err != nil {
+			break
+		}
+		for i, v := range values {
+			if row[i] = v.String; !v.Valid {
+				row[i] = null
+			}
+		}
+		visit(columns, row)
+	}
+	return s.failed(cmp.Or(err, rows.Err()))
+}
+
+func (s *server) failed(err error) error {
+	if err == nil {
+		return nil
+	}
+	if _, answered := errors.AsType[*driver.MySQLError](err); answered && !isOneOf(err, interrupted) {
+		return fmt.Errorf("%s: %w", s.address, err)
+	}
+	s.abandoned = s.abandoned || errors.Is(err, context.Canceled)
+	return &obstacle{Server: s.address, Kind: api.ObstacleUnreachable, Reason: reason(err)}
+}
+
+func (s *server) rows(ctx context.Context, query string) (rows [][]string, err error) {
+	err = s.each(ctx, query, func(_, row []string) { rows = append(rows, slices.Clone(row)) })
+	return rows, err
+}
+
+func (s *server) row(ctx context.Context, query string) ([]string, error) {
+	rows, err := s.rows(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	if len(rows) == 0 {
+		return nil, fmt.Errorf("%s: %.30s has returned no row", s.address, query)
+	}
+	return rows[0], nil
+}
+
+func (s *server) exec(ctx context.Context, statements ...string) error {
+	for _, statement := range statements {
+		if err := s.each(ctx, statement, func(_, _ []string) {}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dictionary reads information_schema, which leaves out a table that it cannot lock, and only warns of that.
+func (s *server) dictionary(ctx context.Context, query string) ([][]string, error) {
+	rows, err := s.rows(ctx, query)
+	if err != nil || s.mysql {
+		return rows, err
+	}
+	warnings, err := s.rows(ctx, "SHOW WARNINGS")
+	for _, w := range warnings {
+		if slices.Contains([]string{"1205", "1213", "1684", "1969"}, w[1]) {
+			return nil, fmt.Errorf("%s: %w: %s", s.address, errChanging, w[2])
+		}
+	}
+	return rows, err
+}
+
+// onAll calls f for all servers at once.
+func onAll[T any](servers []*server, f func(*server) (T, error)) ([]T, error) {
+	results, errs := make([]T, len(servers)), make([]error, len(servers))
+	var all sync.WaitGroup
+	for i, s := range servers {
+		all.Go(func() { results[i], errs[i] = f(s) })
+	}
+	all.Wait()
+	return results, errors.Join(errs...)
+}
+
+func doAll(servers []*server, f func(*server) error) error {
+	_, err := onAll(servers, func(s *server) (struct{}, error) { return struct{}{}, f(s) })
+	return err
+}
+
+func allEqual[T comparable](values []T) bool {
+	return !slices.ContainsFunc(values, func(v T) bool { return v != values[0] })
+}
+
+// sidesOf groups the servers that have equal values.
+func sidesOf[T comparable](servers []*server, values []T) (sides [][]string) {
+	var seen []T
+	for i, v := range values {
+		side := slices.Index(seen, v)
+		if side < 0 {
+			side, seen, sides = len(seen), append(seen, v), append(sides, nil)
+		}
+		sides[side] = append(sides[side], servers[i].address)
+	}
+	return sides
+}
+
+func identifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+
+// quote needs NO_BACKSLASH_ESCAPES.
+func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

@@ -1,0 +1,212 @@
+package compare
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// class says how a column's values are read and written in SQL.
+type class int
+
+const (
+	printed  class = iota // dates, times, UUIDs and all others
+	number                // integers and DECIMAL
+	numbered              // ENUM, SET, BIT and YEAR, which sort by their numbers
+	float
+	text
+	binary
+)
+
+type column struct {
+	name, kind, charset, collation string
+	class                          class
+	members                        int // of an ENUM; may be too high
+	nullable                       bool
+	descending                     bool // in a key
+}
+
+func classOf(dataType, charset string) class {
+	switch dataType {
+	case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal":
+		return number
+	case "enum", "set", "bit", "year":
+		return numbered
+	case "float", "double":
+		return float
+	case "binary", "varbinary":
+		return binary
+	}
+	if charset != null {
+		return text
+	}
+	return printed
+}
+
+// value is an expression that prints the column exactly. A FLOAT alone prints six digits.
+func (c column) value() string {
+	switch c.class {
+	case numbered:
+		return "CAST(" + identifier(c.name) + " AS UNSIGNED)"
+	case float:
+		return identifier(c.name) + "*1e0"
+	default:
+		return identifier(c.name)
+	}
+}
+
+// table is what one server says of a table.
+type table struct {
+	name      string // for SQL
+	engine    string // in lower case; "sequence" for a sequence
+	versioned bool
+	columns   []column // those that are compared
+	key       key
+	definition
+}
+
+func (t *table) transactional() bool { return t.engine == "innodb" }
+
+// rowless reports whether the engine stores no rows. Those of a MERGE table are compared in its parts.
+func (t *table) rowless() bool { return t.engine == "blackhole" || t.engine == "mrg_myisam" }
+
+// readable refuses the engines whose rows may lie on another host.
+func (t *table) readable() error {
+	if slices.Contains([]string{"innodb", "myisam", "aria", "archive", "csv", "memory", "rocksdb", "sequence"}, t.engine) {
+		return nil
+	}
+	return fmt.Errorf("the rows of the engine %s are not compared, because they may lie outside the server", strings.ToUpper(t.engine))
+}
+
+// shape is equal for tables whose rows the same statements can compare.
+func (t *table) shape() string { return digest(t.engine, t.versioned, t.columns, t.key) }
+
+func digest(values ...any) string {
+	return fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendln(nil, values...)))
+}
+
+// describe reads a table's definition, which is empty if the server has no such table.
+func (s *server) describe(ctx context.Context, o object) (*table, error) {
+	t := &table{name: identifier(o.Schema) + "." + identifier(o.Name)}
+	where := " WHERE table_schema=" + quote(o.Schema) + " AND table_name=" + quote(o.Name)
+	found, err := s.dictionary(ctx, "SELECT table_type, LOWER(engine), table_collation FROM information_schema.tables"+where)
+	if err != nil || len(found) == 0 || found[0][0] == "VIEW" {
+		return t, err
+	}
+	if t.engine, t.versioned = found[0][1], found[0][0] == "SYSTEM VERSIONED"; found[0][0] == "SEQUENCE" {
+		t.engine = "sequence"
+	}
+	created, err := s.row(ctx, "SHOW CREATE TABLE "+t.name)
+	if err != nil {
+		return nil, err
+	}
+	t.facts, t.printed = []part{{"the engine", found[0][0] + found[0][1]}}, append(clauses(created[1]), part{"the default collation", plain(found[0][2])})
+	if err := t.readColumns(ctx, s, where); err != nil {
+		return nil, err
+	}
+	return t, t.readIndexes(ctx, s)
+}
+
+func (t *table) readColumns(ctx context.Context, s *server, where string) error {
+	rows, err := s.dictionary(ctx, "SELECT column_name, data_type, column_type, character_set_name, collation_name, is_nullable, extra, generation_expression "+
+		"FROM information_schema.columns"+where+" ORDER BY ordinal_position")
+	if err != nil || len(rows) == 0 {
+		return cmp.Or(err, errChanging)
+	}
+	hiddenPeriod := t.versioned
+	for i, r := range rows {
+		c := column{name: r[0], kind: plain(r[2]), class: classOf(r[1], r[3]), charset: plain(r[3]), collation: plain(r[4]), nullable: r[5] == "YES"}
+		if r[1] == "enum" {
+			c.members = strings.Count(r[2], "','") + 1
+		}
+		t.facts = append(t.facts, part{"column " + c.name, fmt.Sprintln(i, c.kind, c.charset, c.nullable)})
+		t.printed = append(t.printed, part{"the collation of column " + c.name, c.collation})
+		period := r[7] == "ROW START" || r[7] == "ROW END"
+		hiddenPeriod = hiddenPeriod && !period
+		switch {
+		case period && c.class == number: // each server has its own transaction ids, and so its own history
+			t.versioned = false
+		case strings.Contains(r[6], "VIRTUAL"): // not stored, and it may depend on the time
+		case t.engine == "sequence" && (c.name == "next_not_cached_value" || c.name == "cycle_count"): // not logged in the order of their changes
+		default:
+			t.columns = append(t.columns, c)
+		}
+	}
+	if hiddenPeriod {
+		t.columns = append(t.columns, column{name: "row_start"}, column{name: "row_end"})
+	}
+	return nil
+}
+
+// readIndexes chooses the first unique index without NULL, which is InnoDB's clustered one. Otherwise it takes the index with the
+// most usable columns. Statistics play no part, so that all servers choose alike.
+func (t *table) readIndexes(ctx context.Context, s *server) error {
+	var keys []key
+	var cut bool // a column of the current index was unusable
+	err := s.each(ctx, "SHOW INDEX FROM "+t.name, func(names, row []string) {
+		r := map[string]string{}
+		for i, name := range names {
+			r[name] = row[i]
+		}
+		if len(keys) == 0 || keys[len(keys)-1].index != r["Key_name"] {
+			keys, cut = append(keys, key{index: r["Key_name"], unique: r["Non_unique"] == "0"}), false
+		}
+		k := &keys[len(keys)-1]
+		if t.versioned && r["Column_name"] == "row_end" && len(k.columns) > 0 { // only some versions show it
+			return
+		}
+		t.facts = append(t.facts, part{"index " + k.index, fmt.Sprintln(r["Seq_in_index"], r["Column_name"], r["Non_unique"])})
+		i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == r["Column_name"] })
+		ordered := r["Index_type"] == "BTREE" || r["Index_type"] == "LSMTREE"
+		if cut = cut || i < 0 || !ordered || r["Sub_part"] != null || r["Visible"] == "NO" || r["Ignored"] == "YES" || r["Comment"] == "disabled"; cut {
+			k.unique = false
+			return
+		}
+		c := t.columns[i]
+		c.descending = r["Collation"] == "D"
+		k.columns, k.unique = append(k.columns, c), k.unique && !c.nullable
+	})
+	keys = slices.DeleteFunc(keys, func(k key) bool { return len(k.columns) == 0 })
+	if i := slices.IndexFunc(keys, func(k key) bool { return k.unique }); i >= 0 {
+		t.key = keys[i]
+	} else if len(keys) > 0 {
+		t.key = slices.MinFunc(keys, func(a, b key) int { return cmp.Or(len(b.columns)-len(a.columns), cmp.Compare(a.index, b.index)) })
+	}
+	return err
+}
+
+var (
+	displayWidth = regexp.MustCompile(`\b((?:tiny|small|medium|big)?int|year)\(\d+\)| /\* [^*]* \*/`)
+	oldUTF8      = regexp.MustCompile(`utf8(\b|_)`)
+	versionMark  = regexp.MustCompile(`/\*M?!\d+`)
+	// What servers with the same data may print differently. information_schema gives the collations.
+	incidental = regexp.MustCompile(" (CHARACTER SET|COLLATE) \\w+|CONSTRAINT `([^`]|``)*` | (DATA|INDEX) DIRECTORY ?= ?'[^']*'| TABLESPACE = `[^`]*`|" +
+		` ON (DELETE|UPDATE) (RESTRICT|NO ACTION)|\b_(utf8mb[34]|latin1|ascii)\b|,$`)
+	firstName = regexp.MustCompile("^[A-Z (]*`([^`]|``)*`")
+	union     = regexp.MustCompile(`UNION=\(.*\)`)
+)
+
+// plain removes what only the server's version decides in the name of a type or collation.
+func plain(name string) string {
+	return versionMark.ReplaceAllString(oldUTF8.ReplaceAllString(displayWidth.ReplaceAllString(name, "$1"), "utf8mb3$1"), "/*")
+}
+
+// clauses divides SHOW CREATE TABLE. It leaves out the table's options, such as AUTO_INCREMENT, ROW_FORMAT and encryption.
+func clauses(created string) (parts []part) {
+	for _, line := range strings.Split(created, "\n")[1:] {
+		line = strings.TrimSpace(incidental.ReplaceAllString(plain(line), ""))
+		switch {
+		case strings.HasPrefix(line, ")"):
+			parts = append(parts, part{"UNION", union.FindString(line)})
+		case strings.HasPrefix(line, "PARTITION BY SYSTEM_TIME"): // each server adds such partitions by itself
+			return append(parts, part{"the partitions", "SYSTEM_TIME"})
+		default:
+			parts = append(parts, part{cmp.Or(firstName.FindString(line), "a constraint or partition"), line})
+		}
+	}
+	return parts
+}
