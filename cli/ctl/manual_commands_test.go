@@ -80,6 +80,7 @@ var topics = map[string]string{
 	"zeroctl backup allow-plain": "../backup/storage.md#changing-the-keys",
 	"zeroctl backup clean-load":  "../backup/pitr.md#when-a-load-fails",
 	"zeroctl backup adopt":       "../backup/storage.md#one-cluster-for-each-archive",
+	"zeroctl backup enable":      "../backup/setup.md#setup",
 	"zeroctl backup find":        "../backup/pitr.md#find-the-moment",
 	"zeroctl backup keygen":      "../backup/storage.md#encryption",
 	"zeroctl backup restore":     "../backup/pitr.md#restore-a-data-directory",

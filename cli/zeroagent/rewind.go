@@ -45,7 +45,7 @@ func (h *host) openRewinds(o *options, clones *clone.Recipient, binlogs *backup.
 		return found, rewindRefusal(err)
 	})
 	agent.Answer(h.agent, api.RecipientInspect, clones.Inspect, "donor")
-	if !o.canBackup() || !o.canClone() {
+	if !o.canClone() { // a policy can bring the storage later
 		return nil
 	}
 	agent.Serve(h.agent, api.RewindRestore, refusing(w.Restore), "id", "hostGroup")
