@@ -83,3 +83,16 @@ func TestCopiesStayRelatedWhenTheirDonorIsRebuilt(t *testing.T) {
 		t.Errorf("got %v, want %v", v.Copies, want)
 	}
 }
+
+func TestARewindEndsDriftAndTheRun(t *testing.T) {
+	r := rewindRig(t, RewindSwapping)
+	r.do(0, &RegisterMember{ID: "m1", Name: "k1", Address: "127.0.0.1:7001", FeatureLevel: ChecksLevel})
+	r.do(0, &RaiseFeatureLevel{Level: ChecksLevel})
+	replica := r.rewound().Datasources[1]
+	r.do(0, &RecordVerify{Verification{Group: "g9", Run: VerifyRun{State: TaskRunning}, Differences: []Difference{{Drifted: []string{replica}}}}})
+	before := Drift(r.m.State(), replica)
+	r.stepRewind(0, RewindCommitting)
+	if v := VerificationOf(r.m.State(), r.rewound()); before == "" || Drift(r.m.State(), replica) != "" || v.Run.State != TaskCancelled {
+		t.Errorf("before the commit %q, and then %+v", before, v)
+	}
+}

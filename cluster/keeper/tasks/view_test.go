@@ -154,6 +154,9 @@ func TestPlanAuto(t *testing.T) {
 		{"unsaved", on("x", func(s *server) { s.Tasks.Unsaved = true }), "not saved"},
 		{"stopped", on("x", dead), "does not answer"},
 		{"delayed", on("x", func(s *server) { s.DelayS = 1 }), "delayed"},
+		{"other rows", func(v *view) {
+			v.compared.Differences = []fsm.Difference{{Sides: []fsm.Side{{Servers: []string{"a"}}, {Servers: []string{"x"}}}}}
+		}, "the only good copy"},
 		{"another clone", had("c", fsm.TaskClone, fsm.TaskRunning, 0), "one at a time"},
 		{"another clone is lost", all(had("c", fsm.TaskClone, fsm.TaskLost, time.Hour), on("c", silent)), "unknown"},
 		{"just failed", clones(1, fsm.TaskFailed, 59*time.Second), "the next starts"},

@@ -139,7 +139,7 @@ func (w *worker) fail(ctx context.Context, why string) error {
 // take enters a slice's results, and reports whether they hold a new verdict.
 func (w *worker) take(g group, a api.CompareAnswer) (news bool) {
 	v, r := &w.record, &w.record.Run
-	if r.Cursor == "" && len(r.Only) == 0 && (a.Done || a.Cursor != "") {
+	if len(r.Only) == 0 && (len(a.Nontransactional) > 0 || r.Cursor == "" && len(a.Obstacles) == 0) {
 		v.Nontransactional = a.Nontransactional
 	}
 	if a.Done || a.Cursor != r.Cursor {
@@ -172,8 +172,9 @@ func checkAnswer(request api.CompareRequest, a api.CompareAnswer) error {
 	}
 	compared := union(request.Replicas, []string{request.Primary})
 	for _, d := range a.Differences {
+		named := slices.Concat(d.Sides...) // without a server that lacks the table
 		if len(d.Sides) < 2 || slices.ContainsFunc(d.Sides, func(side []string) bool { return len(side) == 0 }) ||
-			!slices.Equal(slices.Sorted(slices.Values(slices.Concat(d.Sides...))), compared) {
+			!slices.Contains(named, request.Primary) || len(union(named, nil)) < len(named) || len(union(named, compared)) > len(compared) {
 			return fmt.Errorf("its agent reports a difference in %s that does not divide the compared servers", short(d.Table))
 		}
 	}

@@ -1,0 +1,253 @@
+package verify
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+var db1, db2, db3 = envtest.Servers[0], envtest.Servers[1], envtest.Servers[2]
+
+// site is a leader with agents that compare one table in each slice. A cursor's length counts the tables.
+type site struct {
+	feature.Agents
+	t      *testing.T
+	env    *feature.Env
+	store  *envtest.Store
+	driver *Driver
+	resign func()
+
+	mu     sync.Mutex
+	tables int
+	orders int
+	third  func(*api.AgentHeartbeatRequest)             // changes the heartbeat of db3; without an address it is silent
+	result func(api.CompareRequest, *api.CompareAnswer) // changes a slice's answer
+}
+
+func newSite(t *testing.T, every time.Duration) *site {
+	s := &site{t: t, tables: 2, resign: func() {}}
+	s.env, s.store = envtest.New(t)
+	s.env.Agents = s
+	s.store.Must(&fsm.RaiseFeatureLevel{Level: fsm.ChecksLevel})
+	s.store.Must(&fsm.PublishConfig{Cluster: "shop", ConfigID: "1.0.1", Previous: "1.0.0", Content: []byte("new"), Groups: []fsm.GroupSpec{
+		{Name: "orders", Datasources: envtest.Servers, Settings: fsm.Settings{VerifyEvery: int64(every)}},
+	}})
+	s.elect()
+	t.Cleanup(func() { s.resign() })
+	return s
+}
+
+func (s *site) elect() {
+	s.resign()
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var leader sync.WaitGroup
+	driver := New(s.env)
+	leader.Go(func() { driver.Lead(ctx, envtest.Term) })
+	s.driver, s.resign = driver, func() { cancel(); leader.Wait() }
+}
+
+func (s *site) locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+func (s *site) Beat(address string) (api.AgentHeartbeatRequest, bool) {
+	beat := api.AgentHeartbeatRequest{Address: address, MySQL: api.MySQLStatus{Status: 1}, Receiving: true, Started: 1, Tasks: api.AgentTasks{CanCompare: true}}
+	s.locked(func() {
+		if address == db3 && s.third != nil {
+			s.third(&beat)
+		}
+	})
+	return beat, beat.Address != ""
+}
+
+func (s *site) Order(ctx context.Context, _, _ string, body, answer any) error {
+	if !wait.Sleep(ctx, slice) {
+		return ctx.Err()
+	}
+	r, a := body.(api.CompareRequest), answer.(*api.CompareAnswer)
+	s.locked(func() {
+		s.orders++
+		*a = api.CompareAnswer{Cursor: r.Cursor + "x", Tables: len(r.Cursor) + 1, Done: len(r.Cursor)+1 == s.tables || r.Nontransactional}
+		if s.result != nil {
+			s.result(r, a)
+		}
+	})
+	return nil
+}
+
+func (s *site) group() group {
+	state := s.store.State()
+	return group{state.Group("orders"), state, s}
+}
+
+func (s *site) start() {
+	s.store.Must(&fsm.StartVerify{Group: "orders", Run: fsm.VerifyRun{Servers: s.group().starts()}})
+}
+
+// after lets time pass, and checks the kinds of the findings.
+func (s *site) after(d time.Duration, kinds ...string) *api.Verification {
+	s.t.Helper()
+	time.Sleep(d)
+	g := s.group()
+	found := Findings(s, g.state, g.HostGroup, time.Now())
+	if !slices.EqualFunc(found, kinds, func(f api.Finding, kind string) bool { return f.Kind == kind && !strings.Contains(f.Text, "%!") }) {
+		s.t.Fatalf("got the findings %+v, want %v", found, kinds)
+	}
+	if public := fmt.Sprint(found, s.driver.View(g.state, g.HostGroup)); strings.Contains(public, "key-") {
+		s.t.Fatalf("a viewer sees a key: %s", public)
+	}
+	return s.driver.view(g.state, g.HostGroup, true)
+}
+
+func (s *site) differ(sides ...[]string) {
+	s.locked(func() {
+		s.result = func(r api.CompareRequest, a *api.CompareAnswer) {
+			if key := fmt.Sprint("key-", a.Tables); len(r.Replicas) == 2 {
+				a.Differences = []api.DataDifference{{Kind: api.DifferentRows, Table: "shop.orders", From: key, To: key, Sides: sides}}
+			}
+		}
+	})
+}
+
+func TestANewLeaderResumes(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 0)
+		s.locked(func() { s.tables = 100 })
+		s.differ([]string{db1, db2}, []string{db3})
+		s.start()
+		first := s.store.State().Index()
+		if v := s.after(252*time.Second, "replica-drifted"); v.Run.Tables != 50 {
+			t.Errorf("the progress is %+v", v.Run)
+		}
+		s.elect()
+		v := s.after(10*time.Minute, "replica-drifted")
+		s.resign()
+		if entries := s.store.State().Index() - first; v.Run.State != api.TaskDone || s.orders > 112 || entries > 12 {
+			t.Errorf("%+v took %d orders and %d log entries", v.Run, s.orders, entries)
+		}
+		if d := v.Differences; len(d) != 1 || d[0].From != "key-1" || d[0].To != "key-100" {
+			t.Errorf("got %+v", d)
+		}
+	})
+}
+
+func TestOnlyAMajorityWithThePrimaryBars(t *testing.T) {
+	for kind, sides := range map[string][][]string{"primary-outvoted": {{db1}, {db2, db3}}, "data-disputed": {{db1}, {db2}, {db3}}} {
+		simnet.Bubble(t, func(t *testing.T) {
+			s := newSite(t, 0)
+			s.differ(sides...)
+			s.start()
+			if v := s.after(time.Minute, kind); v.Summary.Result != api.VerifyDiffers || len(v.Differences[0].Drifted) > 0 {
+				t.Errorf("got %+v", v)
+			}
+		})
+	}
+}
+
+func TestASliceFromBeforeARebuildBarsNothing(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 0)
+		s.differ([]string{db1, db2}, []string{db3})
+		s.start()
+		s.after(slice + lookEvery/2)
+		s.store.Must(&fsm.ForgetDrift{Group: "orders", Address: db3})
+		s.after(time.Minute, "verify-incomplete")
+	})
+}
+
+func TestServersThatAreLeftOutAreNamed(t *testing.T) {
+	type beat = api.AgentHeartbeatRequest
+	for reason, change := range map[string]func(*beat){
+		"delayed":            func(b *beat) { b.DelayS = 60 },
+		"filtered":           func(b *beat) { b.Clients = &api.ClientView{Filters: map[string]string{"replicate_do_db": "x"}} },
+		"silent":             func(b *beat) { *b = beat{} },
+		"too old":            func(b *beat) { b.Tasks.CanCompare = false },
+		"does not replicate": func(b *beat) { b.Receiving = false },
+		"maintenance":        nil,
+		"lags":               nil,
+	} {
+		simnet.Bubble(t, func(t *testing.T) {
+			s := newSite(t, 0)
+			s.store.Must(&fsm.SetHandsOff{Group: "orders", Address: db3, On: reason == "maintenance", By: "me", Reason: "disks"})
+			s.locked(func() {
+				s.third, s.result = change, func(r api.CompareRequest, a *api.CompareAnswer) {
+					if slices.Contains(r.Replicas, db3) {
+						*a = api.CompareAnswer{Cursor: r.Cursor, Obstacles: []api.CompareObstacle{{Server: db3, Kind: api.ObstacleBehind, Reason: "it lags"}}}
+					}
+				}
+			})
+			s.start()
+			v := s.after(behindPatience+time.Minute, "verify-incomplete")
+			if v.Summary.Result != api.VerifyIncomplete || len(v.Run.Servers) != 2 || !strings.Contains(v.Run.Skipped[0].Reason, reason) {
+				t.Errorf("%s: %+v", reason, v.Run)
+			}
+		})
+	}
+}
+
+func TestSchedule(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 70*time.Minute)
+		if v := s.after(59 * time.Minute); v.Run != nil {
+			t.Fatalf("a new group is compared at once: %+v", v.Run)
+		}
+		first := s.after(2 * time.Minute)
+		if first.Summary.Result != api.VerifyEqual || first.Next.Sub(first.Run.Ended) != 70*time.Minute {
+			t.Fatalf("got %+v", first)
+		}
+	})
+}
+
+func TestScheduledRunsThatGoWrong(t *testing.T) {
+	for kind, patience := range map[string]time.Duration{api.ObstacleAccount: 0, api.ObstacleUnreachable: runPatience} {
+		simnet.Bubble(t, func(t *testing.T) {
+			s := newSite(t, time.Minute)
+			s.locked(func() {
+				s.result = func(_ api.CompareRequest, a *api.CompareAnswer) {
+					*a = api.CompareAnswer{Obstacles: []api.CompareObstacle{{Server: db1, Kind: kind}}}
+				}
+			})
+			s.after(patience + 50*time.Second)
+			s.after(time.Minute, "verify-failed")
+			s.locked(func() { s.result = nil })
+			s.after(2 * time.Minute)
+		})
+	}
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 5*time.Minute)
+		s.locked(func() { s.third = func(b *api.AgentHeartbeatRequest) { b.Receiving = false } })
+		s.after(time.Hour, "verify-incomplete")
+		s.after(15*time.Minute, "verify-overdue", "verify-incomplete")
+	})
+}
+
+func TestTablesWithoutTransactionsAreComparedAfterARestart(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 24*time.Hour)
+		s.locked(func() {
+			s.result = func(_ api.CompareRequest, a *api.CompareAnswer) { a.Nontransactional = []string{"shop.log"} }
+		})
+		last := func() *api.VerifyRun { return s.after(time.Minute, "nontransactional-tables").Run }
+		first := last()
+		if s.elect(); last().ID != first.ID {
+			t.Error("they were compared again without a restart")
+		}
+		s.locked(func() { s.third = func(b *api.AgentHeartbeatRequest) { b.Started++ } })
+		if r := last(); r.ID == first.ID || !r.Nontransactional || r.State != api.TaskDone {
+			t.Errorf("after a restart: %+v", r)
+		}
+	})
+}
