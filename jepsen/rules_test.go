@@ -56,6 +56,7 @@ var shown = map[string][]string{
 	"R36": {"agent/internal/memory.TestHostRestarts", "cluster/keeper.TestRebootedHosts", "jepsen/suites/rebuilds.TestPowerCut", "jepsen/suites/rebuilds.TestMySQLPowerCut"},
 	"R37": {"agent/internal/replication.TestSemiSyncOff", "agent/internal/replication.TestSettingsRelease", "cluster/keeper.TestSemiSyncOffRefusesFailover", "jepsen/suites/e2e.TestLastMoments", "jepsen/suites/e2e.TestMySQLLastMoments"},
 	"R38": {"agent/internal/clients.TestReadFilters", "cluster/keeper.TestFiltersAreReadAfresh", "jepsen/suites/e2e.TestLastMoments", "jepsen/suites/e2e.TestMySQLLastMoments"},
+	"R39": {"proxy/mysql.TestConfirmedPosition", "cluster/keeper.TestConfirmedRefusesFailover", "cluster/keeper.TestConfirmedEnds", "jepsen/suites/e2e.TestConfirmedCommits"},
 }
 
 // pending are the rules that nothing enforces yet, and why. One that has a place

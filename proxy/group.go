@@ -80,6 +80,8 @@ type group struct {
 	members  atomic.Pointer[[]api.Datasource]     // from the latest grant; nil: none yet
 	reads    atomic.Pointer[mysql.ReadServers]    // nil: no user has read_split; replaced under mu
 
+	confirmed mysql.Confirmed // follows the keepers under mu
+
 	probed     chan struct{} // closed after the first probe of the primary
 	probedOnce sync.Once
 
@@ -218,6 +220,7 @@ func (g *group) recoverWriting(stamp api.Stamp, req api.RecoverWritingProxyDatas
 	if err := g.keep(next); err != nil {
 		return err
 	}
+	g.confirmed.Open(g.state.Current.primary(), req.Era)
 	// An order carries no lease, so the group opens on the rest of the last lease. If too little
 	// remains, the next heartbeat opens the group instead. Held writes must not start only to be
 	// aborted.
@@ -274,6 +277,9 @@ func (g *group) grant(grant api.Grant, until lease.Instant) error {
 	g.gate.HoldReads(grant.HoldReads) // after leaveHistory, so that a held read ends with its session
 	if err := g.move(next); err != nil {
 		return err
+	}
+	if !foreign {
+		g.confirmed.Follow(next.Current.primary(), grant.Confirmed)
 	}
 	g.keepPeers(grant)
 	g.members.Store(&grant.Members)

@@ -61,7 +61,7 @@ func (p *Proxy) orderFor(req *wire.Request, name string) (*group, api.Stamp, err
 	return g, stamp, err
 }
 
-// StopWritingProxyDatasourceProcessor holds new writes and answers when nothing is in flight.
+// StopWritingProxyDatasourceProcessor holds new writes and answers with the confirmed position when nothing is in flight.
 func (p *Proxy) StopWritingProxyDatasourceProcessor(ctx context.Context, req *wire.Request, body api.StopWritingProxyDatasourceRequest) (any, error) {
 	g, stamp, err := p.orderFor(req, body.HostGroup)
 	if err != nil {
@@ -72,7 +72,13 @@ func (p *Proxy) StopWritingProxyDatasourceProcessor(ctx context.Context, req *wi
 			p.clients.AskAhead(ctx, g.name)
 		}
 	}
-	return nil, g.stopWriting(ctx, stamp, body, body.Sever || p.failing(g), ask)
+	if err := g.stopWriting(ctx, stamp, body, body.Sever || p.failing(g), ask); err != nil {
+		return nil, err
+	}
+	if report := g.confirmed.Report(); report.Era != "" { // R39: no OK follows
+		return report, nil
+	}
+	return nil, nil
 }
 
 // SwitchProxyDatasourceProcessor points the held group at the new primary.

@@ -203,7 +203,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 	beat := api.ProxyHeartbeatRequest{
 		ClusterName: p.cfg.Cluster, Address: p.cfg.Address, Status: status, SystemInfo: host.SystemInfo(), ConfVersion: now.ConfigID,
 		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{}, Rehearsal: p.rehearsed(), KnowsRewind: p.knowsRewind(),
-		KnowsFlavor: true, Reads: p.readReports(now), KnowsTries: true,
+		KnowsFlavor: true, Reads: p.readReports(now), KnowsTries: true, Confirmed: confirmedIn(now.groups),
 	}
 	beat.Beside, beat.Version, beat.AsksOthers = p.line.beside.Load(), p.cfg.Version, p.stopRule().Active
 	for name, g := range now.groups {
@@ -229,6 +229,15 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 	beat.Probes = p.findings()
 	beat.ConfError = p.confError
 	return beat
+}
+
+// confirmedIn returns the positions up to which the groups' clients got an OK.
+func confirmedIn(groups map[string]*group) api.ConfirmedByGroup {
+	all := make(api.ConfirmedByGroup, len(groups))
+	for name, g := range groups {
+		all[name] = g.confirmed.Report()
+	}
+	return all
 }
 
 // call asks the keepers' leader.

@@ -188,5 +188,6 @@ func (p *Proxy) Leave(ctx context.Context, link Link, reason string) error {
 		p.line.gone = true
 		p.line.beating.Unlock()
 	}
-	return p.call(ctx, link, api.ProxyUnregister, api.ProxyUnregisterRequest{Reason: reason, Released: true}, nil)
+	last := confirmedIn(p.live.Load().groups)
+	return p.call(ctx, link, api.ProxyUnregister, api.ProxyUnregisterRequest{Reason: reason, Released: true, Confirmed: &last}, nil)
 }

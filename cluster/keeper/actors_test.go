@@ -108,6 +108,8 @@ type actor struct {
 	tooOld  bool // for a rewind, and for MySQL
 	tries   bool // a proxy obeys LetWritesThrough
 
+	confirmed api.ConfirmedByGroup // of a proxy
+
 	purged, closedLog, version string // of a MySQL server
 
 	status, confVersion, confError string // of a proxy

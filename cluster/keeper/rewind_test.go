@@ -250,6 +250,14 @@ func TestSilentAgentUndoesARewind(t *testing.T) {
 		if g := w.record(); !g.Open() || !strings.Contains(g.Rewind.Error, "silent") {
 			t.Errorf("the group is %+v", g)
 		}
+		for range 2 {
+			if !only(t, w.proxies[0].beat()).HoldReads {
+				t.Error("clients may read the restored data")
+			}
+			w.changeLeader()
+		}
+		w.absent = nil
+		w.until("the old data is read again", func(*fsm.HostGroup) bool { return !only(t, w.proxies[0].beat()).HoldReads })
 	})
 }
 

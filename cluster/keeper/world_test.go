@@ -141,7 +141,7 @@ func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
 			ClusterName: "shop", Address: a.hello.Address, Status: a.status, ConfVersion: a.confVersion, ConfError: a.confError, Seq: a.seq, Incarnation: a.hello.Incarnation,
 			Probes: map[string]api.Probe{"orders": {Address: db0, Failures: map[bool]int{true: 9}[a.failing], LastSuccessMS: a.unreachedMS, Error: "2003 refused", NoLogin: a.noLogin, Users: a.users}},
 			Stamps: a.stamps, Leaseless: a.leaseless, InFlight: map[string][]api.InFlight{"orders": a.inFlight}, KnowsRewind: !a.tooOld,
-			KnowsFlavor: !a.tooOld, KnowsTries: a.tries,
+			KnowsFlavor: !a.tooOld, KnowsTries: a.tries, Confirmed: a.confirmed,
 		}
 	} else {
 		beat := api.AgentHeartbeatRequest{Address: a.hello.Address, Seq: a.seq, Incarnation: a.hello.Incarnation, ServerID: a.serverID, ReadOnly: a.readOnly, Role: "some", Dead: a.dead, Zone: a.zone, LastLagMS: a.lag, Listen: a.listen}

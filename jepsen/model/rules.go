@@ -7,7 +7,7 @@ import (
 
 // Rule is a safety rule of the switch. A comment like "// R12c: …" marks the code that enforces it.
 type Rule struct {
-	ID       string // R1 to R38
+	ID       string // R1 to R39
 	Title    string
 	Clauses  string   // the letters of its clauses, such as "abcd"
 	Text     string   // the rule in one sentence
@@ -17,7 +17,7 @@ type Rule struct {
 	Mutants  []string // the mutants that remove the rule or a clause
 }
 
-// Rules returns R1 to R38 in order. The caller owns the slices.
+// Rules returns R1 to R39 in order. The caller owns the slices.
 // After a change, regenerate docs/internals/rules.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
@@ -298,6 +298,18 @@ func Rules() []Rule {
 				"A replica whose filters cannot be read is passed over like a filtered one.",
 			},
 			Without: "A replica whose new filter has dropped rows becomes the primary, because its GTIDs are complete.",
+		},
+		{
+			ID: "R39", Title: "Never less than clients saw confirmed", Modelled: true, Mutants: confirmedGuards,
+			Text: "Under the policy lossless, a candidate or a restarted primary opens for writes only if it has every commit that a proxy has reported as confirmed.",
+			Details: []string{
+				"A proxy notes a commit's GTID before it relays the OK. It reports its position in heartbeats, in its answer to the stop order, and when it leaves.",
+				"A silent or older proxy delays no switch, and the switch records it as unchecked.",
+				"Lease renewals return the united position to every proxy, and a switch stores it once the proxies have stopped.",
+				"A position counts only in its era, which ends with a switch, a rewind, a thaw, a reopen or an accepted loss.",
+				"A restarted primary is exempt if it is the group's only server, or if the group is degraded.",
+			},
+			Without: "A client gets an OK for a write that no semi-sync replica has, the primary dies before its agent notices, and the failover says that no write is missing.",
 		},
 	}
 	for i := range rules {

@@ -26,6 +26,9 @@ func SmallModels() []Small {
 		{"R18g", openedGuards, func(without string) (int, string, []string) { return explore(firstOpenedState, openedSteps(without)) }},
 		{"R37", releasedGuards, func(without string) (int, string, []string) { return explore(releasedState{}, releasedSteps(without)) }},
 		{"R38", filterGuards, func(without string) (int, string, []string) { return explore(filterState{}, filterSteps(without)) }},
+		{"R39", confirmedGuards, func(without string) (int, string, []string) {
+			return explore(confirmedState{}, confirmedSteps(without))
+		}},
 	}
 }
 

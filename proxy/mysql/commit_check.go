@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // A MySQL server that shuts down stops waiting for a replica that it lacks, and answers OK. It turns its semi-sync status off first, and
@@ -20,9 +21,13 @@ import (
 // has found the status on. The question would overwrite a session's ROW_COUNT() and warnings, so a connection of its own asks it.
 
 const (
-	semiSyncQuery = "SELECT VARIABLE_NAME,VARIABLE_VALUE FROM performance_schema.session_status " +
+	// ownExecuted is the part of gtid_executed that has the server's UUID, or that UUID alone. A commit enters the set only when
+	// its wait for a replica is over. The other parts can be long, and gtid_purged can add to them what no replica gets.
+	ownExecuted = "CONCAT(@@server_uuid,SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT(',',@@global.gtid_executed),@@server_uuid,-1),',',1))"
+
+	semiSyncQuery = "SELECT VARIABLE_NAME,VARIABLE_VALUE," + ownExecuted + " FROM performance_schema.session_status " +
 		"WHERE VARIABLE_NAME IN ('Rpl_semi_sync_master_status','Rpl_semi_sync_source_status') LIMIT 1"
-	uptimeQuery = "SELECT VARIABLE_VALUE FROM performance_schema.session_status WHERE VARIABLE_NAME='Uptime' LIMIT 1"
+	uptimeQuery = "SELECT VARIABLE_VALUE," + ownExecuted + " FROM performance_schema.session_status WHERE VARIABLE_NAME='Uptime' LIMIT 1"
 
 	// checkerLinger is how long a commitChecker keeps its connection without any session on its server.
 	checkerLinger = 10 * time.Second
@@ -30,6 +35,7 @@ const (
 
 var (
 	errUnconfirmed = errors.New("the server may be shutting down, and a replica may lack the commit")
+	errNoRow       = errors.New("the server has no semi-sync plugin")
 	errRestarted   = errors.New("the server may have restarted since the statement was sent")
 )
 
@@ -43,8 +49,9 @@ type commitChecker struct {
 	asking bool      // a goroutine runs answer, and owns the fields below
 	used   time.Time
 
-	conn  *backend.Conn // nil: none open
-	since time.Time     // the mysqld process behind conn has run at least since then
+	conn     *backend.Conn // nil: none open
+	since    time.Time     // the mysqld process behind conn has run at least since then
+	executed gtid.Set      // from the latest answer
 }
 
 // question is one run of semiSyncQuery. Its answer serves all sessions whose commit had finished before it was sent.
@@ -52,8 +59,9 @@ type question struct {
 	user User // whose account opens a connection, if there is none
 	done chan struct{}
 
-	err   error
-	since time.Time // the process that answered has run at least since then
+	err      error
+	since    time.Time // the process that answered has run at least since then
+	executed gtid.Set  // see ownExecuted
 }
 
 // commitCheckerOf returns the commitChecker of a server.
@@ -92,8 +100,9 @@ func (w *commitChecker) answer() {
 		if q == nil {
 			return
 		}
+		w.executed = gtid.Unknown(errNoRow)
 		q.err = w.ask(q.user)
-		q.since = w.since
+		q.since, q.executed = w.since, w.executed
 		close(q.done)
 	}
 }
@@ -112,7 +121,10 @@ func (w *commitChecker) ask(user User) error {
 
 // gaveUp reports whether semi-sync is enabled and yet off. A shutdown causes that, and so does a timeout.
 func (w *commitChecker) gaveUp() (bool, error) {
-	status, err := w.query(w.conn, semiSyncQuery, 2)
+	status, err := w.query(w.conn, semiSyncQuery, 3)
+	if status != nil {
+		w.executed = readExecuted(string(status[2]))
+	}
 	if err != nil || status == nil || string(status[1]) == "ON" {
 		return false, err // a server without the plugin has no row
 	}
@@ -124,6 +136,18 @@ func (w *commitChecker) gaveUp() (bool, error) {
 	return enabled == nil || string(enabled[0]) != "0", err
 }
 
+// readExecuted reads the value of ownExecuted.
+func readExecuted(text string) gtid.Set {
+	if !strings.Contains(text, ":") {
+		return gtid.Set{}
+	}
+	set, err := gtid.Parse(text)
+	if err != nil {
+		return gtid.Unknown(err)
+	}
+	return set
+}
+
 // connect replaces the connection by a new one.
 func (w *commitChecker) connect(user User) error {
 	nc, res, err := w.srv.logInAs(w.srv.ctx, w.address, user, w.srv.loginParams)
@@ -131,7 +155,7 @@ func (w *commitChecker) connect(user User) error {
 		return err
 	}
 	b := &backend.Conn{Link: link.Link{Net: nc, WriteTimeout: w.srv.cfg.WriteTimeout}, Caps: res.Caps}
-	row, err := w.query(b, uptimeQuery, 1)
+	row, err := w.query(b, uptimeQuery, 2)
 	if err != nil {
 		b.Close()
 		return err
@@ -139,6 +163,7 @@ func (w *commitChecker) connect(user User) error {
 	w.hangUp()
 	w.conn, w.since = b, time.Now()
 	if row != nil {
+		w.executed = readExecuted(string(row[1]))
 		if seconds, err := strconv.ParseUint(string(row[0]), 10, 32); err == nil && seconds > 0 {
 			w.since = w.since.Add(-time.Duration(seconds-1) * time.Second) // the server counts whole seconds
 		}
@@ -213,6 +238,7 @@ func (s *session) confirm(b *backend.Conn, x *exchange, ok packet.OK, rows bool)
 				err = errRestarted
 			}
 			if err == nil {
+				x.executed = &q.executed
 				return nil
 			}
 			s.srv.warn("withholding the OK of a commit: its client gets \"outcome unknown\"", "address", b.Primary.Address, "error", err)

@@ -67,6 +67,8 @@ type Group struct {
 	ClientAddress bool
 	// Reads names the replicas for users with ReadSplit. Nil: the group has no such user.
 	Reads *ReadServers
+	// Confirmed records the commits whose OK a client gets. Nil: nothing is recorded.
+	Confirmed *Confirmed
 }
 
 // Directory looks up users and host groups. Every login and statement consults the Directory, so

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/confirmed"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // exchange is one command and the progress of its answer. It adds to state.Statement what the relay and the retries need.
@@ -29,6 +31,9 @@ type exchange struct {
 	mentions     mentions       // set only for a pooled session
 	wantsCursor  bool           // the client has asked for one
 	suppliesGTID bool           // body has replaced @@last_gtid, so the names of the columns must be changed back
+
+	commit   confirmed.Commit
+	executed *gtid.Set // MySQL's own transactions after the current result; nil: not asked
 
 	tries      int
 	mayHaveRun bool          // an earlier try was sent, and not answered
@@ -93,7 +98,7 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 		if reason != "" {
 			return s.refuse(x, state.ErrUnmovable(s.group.Name, reason))
 		}
-		x.InTx = s.state.InTransaction()
+		x.InTx, x.commit = s.state.InTransaction(), s.group.Confirmed.Begin(b.Primary)
 		if b.ChecksCommits {
 			s.wrote, x.sentAt = s.wrote && x.InTx || x.Info.Class >= sqltext.ClassDML, time.Now()
 		}

@@ -170,6 +170,7 @@ func (s *session) relayEnd(b *backend.Conn, x *exchange, h link.Head, parse func
 			return err
 		}
 	}
+	x.noteCommit(b, ok, !isOK)
 	if x.KeepsWarnings && isOK { // ok keeps the server's count, which says whether this connection has the warnings
 		s.state.Recorder(b).RepeatWarnings(h.Data)
 	}

@@ -11,6 +11,7 @@ const (
 	TrackState           Trackers = 1 << 2 // session_track_state_change
 	TrackCharacteristics Trackers = 1 << 4 // session_track_transaction_info=CHARACTERISTICS
 	TrackTransaction     Trackers = 1 << 5 // session_track_transaction_info=STATE or CHARACTERISTICS
+	TrackLastGTID        Trackers = 1 << 6 // no type on the wire: MariaDB's last_gtid in session_track_system_variables
 	TrackAll             Trackers = 0xff
 )
 
@@ -19,6 +20,7 @@ type Changes struct {
 	From            Trackers
 	Variables       []string // names of system variables
 	Characteristics string   // statements that set up the current or the next transaction
+	LastGTID        string   // MariaDB's @@last_gtid, which is not in Variables
 }
 
 // CutChanges reads a whole OK packet that has StatusStateChanged. It also returns the payload that
@@ -46,7 +48,11 @@ func CutChanges(p []byte, hidden Trackers) (Changes, []byte, error) {
 		data := cursor{p: c.bytes("session change")}
 		switch changes.From |= from; from {
 		case TrackVariables:
-			changes.Variables = append(changes.Variables, string(data.bytes("variable")))
+			if name := data.bytes("variable"); string(name) == "last_gtid" {
+				changes.LastGTID, from = string(data.bytes("value")), from|TrackLastGTID
+			} else {
+				changes.Variables = append(changes.Variables, string(name))
+			}
 		case TrackCharacteristics:
 			changes.Characteristics = string(data.bytes("characteristics"))
 		default: // only noted in From

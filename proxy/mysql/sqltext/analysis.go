@@ -101,9 +101,11 @@ type Analysis struct {
 	Variables, Sequences []string
 	// Dynamic: the text runs hidden statements outside a routine, so their sql_mode stays.
 	Dynamic bool
-	// Announces: the text has a SET or a SHOW, for which a server may report a session change.
+	// Announces: the text has a SET or a SHOW, for which a server may report a session change. MariaDB also reports
+	// one for ANALYZE, OPTIMIZE and REPAIR TABLE, which get their GTID before their rows end.
 	Announces bool
-	// SeesTrackers: the text may read or set session_track_state_change or session_track_transaction_info.
+	// SeesTrackers: the text may read or set session_track_state_change, session_track_transaction_info or
+	// session_track_system_variables.
 	SeesTrackers bool
 	// CountedOn: the text opens a transaction or changes the session, so later statements may
 	// depend on it.
@@ -119,6 +121,8 @@ type Analysis struct {
 	// SeesFence: the text may read whether its server is read-only or replicates.
 	SeesFence     bool
 	CalcFoundRows bool
+	// Returning: the text has the word RETURNING, so a write may end with rows.
+	Returning bool
 	// NeverCommits: inside a transaction, no statement of the text makes a change permanent.
 	NeverCommits bool
 	// Executes is the key of the PREPAREd statement that the text begins by executing, or "".

@@ -285,6 +285,7 @@ func (c *classifier) statementByWord(first string) bool {
 	case "IF", "CASE", "LOOP", "WHILE", "REPEAT", "FOR", "DECLARE":
 		c.compound()
 	default:
+		c.out.Announces = c.out.Announces || first == "OPTIMIZE" || first == "REPAIR"
 		return false
 	}
 	return true
@@ -335,6 +336,7 @@ func (c *classifier) readLike(first string) {
 		case "SELECT", "WITH", "INSERT", "UPDATE", "DELETE", "REPLACE", "VALUES":
 			c.statement()
 		default: // ANALYZE TABLE
+			c.out.Announces = true
 			c.raise(ClassWrite)
 		}
 	}

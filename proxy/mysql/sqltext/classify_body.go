@@ -95,6 +95,7 @@ func (c *classifier) bodyWord() {
 		c.call()
 		return
 	}
+	c.out.Returning = c.out.Returning || word == "RETURNING"
 	switch word {
 	case "FOR":
 		c.advance()

@@ -32,7 +32,7 @@ func (c *classifier) readsWarnings() {
 }
 
 func isTracker(name string) bool {
-	return name == "session_track_state_change" || name == "session_track_transaction_info"
+	return name == "session_track_state_change" || name == "session_track_transaction_info" || name == "session_track_system_variables"
 }
 
 // variableName returns the name of the current system variable, without its scope.

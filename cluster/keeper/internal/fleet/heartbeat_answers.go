@@ -42,7 +42,10 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			if _, splits := beat.Reads[g.Name]; splits {
 				one.Readers = s.readServers(state, g)
 			}
-			one.HoldReads = g.Rewind.Undecided() && g.Rewind.State != fsm.RewindRestoring || s.mayShowPhantoms(g)
+			one.HoldReads = s.holdsReads(state, g)
+			if beat.Confirmed != nil {
+				one.Confirmed = s.Replicas.Confirmed(g)
+			}
 			one.Drain = listed && draining(state, g)
 			answer.Grants = append(answer.Grants, one)
 			if one.Open || one.Drain { // R2, R4: a drain lease counts too

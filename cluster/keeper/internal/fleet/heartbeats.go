@@ -21,6 +21,7 @@ func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHea
 	if known := []string{api.StatusReady, api.StatusUp, api.StatusLost, api.StatusUnreg}; !slices.Contains(known, c.Body.Status) {
 		return api.HeartbeatAnswer{}, api.Errorf(api.BadRequest, "%s: no status %q: one of %v", c.Raw.Name, c.Body.Status, known)
 	}
+	s.noteConfirmed(c.Caller, c.Body.Confirmed) // before the proxy counts as heard
 	take := s.beatNamed
 	if s.staysBeside(ctx, c.Caller, c.Body) {
 		take = s.beatBeside
@@ -39,6 +40,13 @@ func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHea
 		answer.Others = s.others(c.Caller)
 	}
 	return s.withVoters(answer, err)
+}
+
+// noteConfirmed passes on a proxy's confirmed positions.
+func (s *Server) noteConfirmed(who wire.Principal, all api.ConfirmedByGroup) {
+	for group, report := range all {
+		s.Replicas.NoteConfirmed(who.Hello.Cluster, group, report)
+	}
 }
 
 // beatNamed takes the heartbeat of the process that has a proxy's name.

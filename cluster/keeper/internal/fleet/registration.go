@@ -53,6 +53,9 @@ func (s *Server) ProxyUnregister(ctx context.Context, c *rpc.Request[api.ProxyUn
 	if err := s.env.Leads(); err != nil {
 		return rpc.None{}, err
 	}
+	if c.Body.Confirmed != nil {
+		s.noteConfirmed(c.Caller, *c.Body.Confirmed)
+	}
 	if named, instance := callersRows(s.env.Store.State(), c.Caller); instance != nil && c.Body.Released {
 		if err := s.unlistInstance(ctx, instance); err != nil || named == nil {
 			return rpc.None{}, err

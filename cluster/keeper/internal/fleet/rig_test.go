@@ -90,6 +90,8 @@ type indifferent struct{}
 func (indifferent) Heard(context.Context, string, api.Stamp, string) error   { return nil }
 func (indifferent) Observe(context.Context, api.AgentHeartbeatRequest) error { return nil }
 func (indifferent) Admission(*fsm.HostGroup) (api.Admission, bool)           { return api.Admission{}, false }
+func (indifferent) NoteConfirmed(string, string, api.Confirmed)              {}
+func (indifferent) Confirmed(*fsm.HostGroup) api.Confirmed                   { return api.Confirmed{} }
 func (indifferent) Reminder(*fsm.HostGroup, string) string                   { return "" }
 func (indifferent) Offer(*fsm.Proxy, api.ProxyHeartbeatRequest)              {}
 func (indifferent) Activate(string, string)                                  {}

@@ -36,7 +36,7 @@ type Stamps interface {
 }
 
 // Replicas knows which servers may have acknowledged writes.
-// Admission and Reminder run under the leases' lock: they must not block, or call [Leases] or [Voters].
+// Admission, Reminder and Confirmed run under the leases' lock: they must not block, or call [Leases] or [Voters].
 type Replicas interface {
 	// Observe takes an agent's heartbeat before it is answered. An error refuses the heartbeat.
 	Observe(ctx context.Context, beat api.AgentHeartbeatRequest) error
@@ -44,6 +44,9 @@ type Replicas interface {
 	Admission(g *fsm.HostGroup) (a api.Admission, held bool)
 	// Reminder returns a position for an agent that lost its high-water mark (R27), otherwise "".
 	Reminder(g *fsm.HostGroup, address string) string
+	// NoteConfirmed takes the position up to which a proxy has confirmed commits, and Confirmed unites those positions (R39).
+	NoteConfirmed(cluster, group string, report api.Confirmed)
+	Confirmed(g *fsm.HostGroup) api.Confirmed
 }
 
 // Configs brings proxies to the live configuration. Both methods return at once.

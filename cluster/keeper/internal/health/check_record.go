@@ -69,6 +69,9 @@ func (r *Reporter) checkRestart(g *fsm.HostGroup, out *report) {
 	case hold.Rewound:
 		f.Text += " without the data of its last transactions, and stays read-only"
 		f = f.Advise("Fail over.").With(failOver(g, "the primary lost data"))
+	case hold.Alone:
+		f.Text += " without " + hold.Lacks + ", which clients saw confirmed, and stays read-only"
+		f = f.Advise("No replica that answers has them all. Put the primary's newest data back, or bring back the replica that has them and fail over. `%s` gives them up.", reopen)
 	case hold.Lacks != "":
 		f.Text += " without " + hold.Lacks + ", which replicas have received, and stays read-only"
 		f = f.Advise("Fail over to keep those transactions. `%s` gives them up.", reopen).With(failOver(g, "the primary lost transactions"))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
@@ -52,5 +53,17 @@ func (r *Record) marksWithout(group, address string) (others []fsm.Received, for
 		}
 	}
 	others = slices.DeleteFunc(slices.Clone(all), func(m fsm.Received) bool { return m.Address == address })
-	return others, Missing(all, rest)
+	forgone = Missing(all, rest)
+	confirmed := r.Confirmed(g)
+	if confirmed.Position == "" {
+		return others, forgone
+	}
+	if len(others) == 0 { // R39: only an entry with a mark begins the first reign, which ends the confirmed position
+		others = []fsm.Received{{Address: clientsOf + confirmed.Era}}
+	}
+	primary := r.Presence.Agent(g.Datasources[g.Writable])
+	if lacks := LacksConfirmed(confirmed.Position, rest); lacks != "" && (primary.Dead || primary.Silent) {
+		forgone = strings.TrimPrefix(forgone+"; no other replica has "+lacks+", which clients saw confirmed", "; ")
+	}
+	return others, forgone
 }

@@ -101,7 +101,7 @@ func (r *Record) Marks(g *fsm.HostGroup) []fsm.Received {
 	if control.NoMarks {
 		return nil
 	}
-	list := slices.Clone(g.Received)
+	list := slices.DeleteFunc(slices.Clone(g.Received), isClients)
 	r.highestPositions.mu.Lock()
 	defer r.highestPositions.mu.Unlock()
 	for _, address := range slices.Sorted(maps.Keys(r.highestPositions.of)) {

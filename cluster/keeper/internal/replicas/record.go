@@ -35,9 +35,10 @@ type Needs struct {
 	Connections Connections
 }
 
-// Presence is the part of [fleet.Presence] that has the agents' last heartbeats.
+// Presence is the part of [fleet.Presence] that has the last heartbeats.
 type Presence interface {
 	Agent(address string) fleet.AgentBeat
+	Proxy(p *fsm.Proxy) fleet.ProxyBeat
 }
 
 // Connections is the part of [fleet.Connections] that reaches agents.
@@ -53,6 +54,7 @@ type Record struct {
 
 	highestPositions highestPositions
 	restarts         restarts
+	confirmations    confirmations
 	due              chan struct{} // wakes Lead
 }
 
@@ -67,6 +69,7 @@ func New(needs Needs) *Record {
 func (r *Record) BeginTerm() {
 	r.highestPositions.reset()
 	r.restarts.reset()
+	r.confirmations.reset()
 }
 
 // Handlers implements feature.Feature.
@@ -83,7 +86,7 @@ func (r *Record) Handlers() wire.Handlers {
 func (r *Record) Lead(ctx context.Context, term uint64) {
 	tick := time.NewTicker(r.Times.HeartbeatInterval / 2)
 	defer tick.Stop()
-	handovers := map[string]handover{}
+	handovers, aged := map[string]handover{}, map[string]agedConfirmation{}
 	for {
 		select {
 		case <-ctx.Done():
@@ -94,6 +97,7 @@ func (r *Record) Lead(ctx context.Context, term uint64) {
 		for _, g := range r.Env.Store.State().Groups() {
 			r.readHandovers(ctx, g.Name, handovers)
 			r.keepGroup(ctx, term, g.Name, handovers)
+			r.endLostConfirmed(ctx, term, g.Name, aged)
 		}
 		wait.Sleep(ctx, recordGap)
 	}
@@ -196,7 +200,7 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, handovers map[st
 		}
 		c := &fsm.SetReplica{Group: g.Name, Address: address, From: from, To: to, Version: g.RecordVersion, Why: why}
 		if to == "" { // R27: store the marks for the next leader
-			c.Received = Storable(r.Env, r.Marks(g)...)
+			c.Received = Storable(r.Env, r.WithConfirmed(g, r.Marks(g))...)
 		}
 		return c
 	}

@@ -15,6 +15,8 @@ var db0, db1, db2 = envtest.Servers[0], envtest.Servers[1], envtest.Servers[2]
 // beats is a Presence in which every heartbeat is fresh.
 type beats map[string]api.AgentHeartbeatRequest
 
+func (beats) Proxy(*fsm.Proxy) fleet.ProxyBeat { return fleet.ProxyBeat{} }
+
 func (b beats) Agent(address string) fleet.AgentBeat {
 	beat, heard := b[address]
 	return fleet.AgentBeat{AgentHeartbeatRequest: beat, Contact: fleet.Contact{Heard: heard}}

@@ -21,6 +21,10 @@ type restartFacts struct {
 	unbroken     bool     // the leader has watched this process all along, and only its agent is new
 	patient      bool     // the silent servers have had no time to answer yet
 	uncopied     bool     // MySQL's recovery may have committed transactions that no recorded replica has received yet (R34)
+
+	confirmed gtid.Set // what clients saw confirmed; owed and received include it if the primary must have it (R39)
+	due       []string // proxies whose next heartbeat may report more
+	unchecked []string // proxies that may have confirmed more, and will not say
 }
 
 // restartVerdict says whether a restarted primary may open.
@@ -29,7 +33,9 @@ type restartVerdict struct {
 	skip     bool     // the primary must skip GTIDs first
 	lacks    string   // what the primary certainly lacks
 	doubt    string   // why nobody can tell
+	risk     string   // what an admitted primary lacks, or may lack
 	position gtid.Set // everything that replicas are known to have received
+	alone    bool     // see Hold
 	compared bool     // the positions were known
 }
 
@@ -57,6 +63,8 @@ func (f restartFacts) judge() restartVerdict {
 		v.admitted = true
 	case f.uncopied:
 		v.doubt = "its recovery may have committed unacknowledged transactions, and no recorded replica has all that it started with"
+	case len(f.due) > 0 && f.patient:
+		v.doubt = "the keepers await the next heartbeat of " + strings.Join(f.due, ", ")
 	case silent == "":
 		v.admitted, v.skip = true, f.unsure
 	case f.patient:
@@ -67,6 +75,12 @@ func (f restartFacts) judge() restartVerdict {
 		v.doubt = fmt.Sprintf("the primary had %s before its restart, and %s may have received that", position.Text(f.lastSeen), silent)
 	default:
 		v.admitted, v.skip = true, true
+		if len(f.unchecked) > 0 {
+			v.risk = fmt.Sprintf("%s may have received more, and these proxies are unchecked: %s", silent, strings.Join(f.unchecked, ", "))
+		}
+	}
+	if lacks := LacksConfirmed(f.confirmed.String(), f.now); v.admitted && !f.unbroken && lacks != "" {
+		v.risk = "it lacks " + lacks + ", which clients saw confirmed"
 	}
 	return v
 }

@@ -29,8 +29,10 @@ type restarts struct {
 // primaryProcess is the state of one group's primary in one reign.
 type primaryProcess struct {
 	reign
-	admitted int64    // start time of the last process that was reported as admitted
-	owed     gtid.Set // what replicas had received while that process ran or lay dead
+	admitted  int64     // start time of the last process that was reported as admitted
+	owed      gtid.Set  // what replicas had received while that process ran or lay dead
+	confirmed gtid.Set  // what clients had seen confirmed by then
+	ended     time.Time // when that process was first reported dead or replaced; zero: it runs
 
 	checking bool  // the last heartbeat showed a process without an admission
 	started  int64 // that process; 0: its agent is too old to say
@@ -64,6 +66,11 @@ func (r *restarts) put(p primaryProcess) {
 func (r *Record) checkRestart(ctx context.Context, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 	p := r.restarts.get(g)
 	was, runs := p.verdict, beat.MySQL.Status == 1
+	if runs && beat.Restart == nil {
+		p.ended = time.Time{}
+	} else if p.ended.IsZero() && (beat.Dead || beat.Restart != nil) {
+		p.ended = time.Now()
+	}
 	switch {
 	case beat.Restart != nil:
 		if !p.checking || p.started != beat.Started {
@@ -77,11 +84,14 @@ func (r *Record) checkRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 		p.checking, p.started = p.verdict.lacks != "", 0
 	case runs || beat.Dead && !p.checking:
 		p.checking, p.verdict, p.owed = false, restartVerdict{}, r.receivedFromPrimary(g, beat, r.Marks(g))
-		p.admitted = cmp.Or(beat.Started, p.admitted)
+		p.admitted, p.confirmed = cmp.Or(beat.Started, p.admitted), r.confirmed(g).position
 	}
 	if p.verdict.lacks != "" && was.lacks == "" {
-		r.Env.Log.Error("the restarted primary lacks what replicas have received: it stays read-only",
+		r.Env.Log.Error("the restarted primary lacks acknowledged writes: it stays read-only",
 			"group", g.Name, "datasource", beat.Address, "lacks", p.verdict.lacks)
+	}
+	if p.verdict.risk != "" && was.risk == "" {
+		r.Env.Log.Warn("the restarted primary opens, and may lack acknowledged writes", "group", g.Name, "datasource", beat.Address, "why", p.verdict.risk)
 	}
 	r.restarts.put(p)
 }
@@ -113,6 +123,15 @@ func (r *Record) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 	// R34: under policy available the wait ends, because only an open primary lets the group degrade.
 	f.uncopied = g.IsMySQL() && len(g.Recorded) > 0 && !g.Degraded.On() && (f.patient || g.Settings.Policy != fsm.PolicyAvailable)
 	r.askReplicas(ctx, g, beat, &f)
+	due, unchecked := r.proxiesSince(g, max(time.Since(p.ended), time.Duration(beat.UptimeS-1)*time.Second))
+	f.unchecked, f.confirmed = unchecked, r.confirmed(g).position
+	alone := owesClients(g) && !f.received.Union(f.atStart).Covers(f.confirmed)
+	if owesClients(g) { // R39
+		f.due, f.received = due, f.received.Union(f.confirmed)
+		if p.admitted != beat.Started {
+			f.owed = f.owed.Union(p.confirmed)
+		}
+	}
 	if !f.now.Covers(f.received) { // a privileged writer makes the replicas seem ahead of the heartbeat
 		var log api.Binlog
 		ctx, cancel := context.WithTimeout(ctx, min(r.Times.HeartbeatInterval, restartAsking))
@@ -131,6 +150,7 @@ func (r *Record) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 	}
 	f.lastSeen = f.lastSeen.Union(position.Read(beat.Restart.Before))
 	v := f.judge()
+	v.alone = alone
 	if waived := position.Read(g.Shortfall.Position); v.admitted && g.Shortfall.Waived != 0 && !f.now.Covers(waived) { // it restarted again before it skipped
 		v.skip, v.position = true, v.position.Union(waived)
 	}
@@ -276,6 +296,7 @@ func (r *Record) Admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 type Hold struct {
 	Rewound bool   // its data files are older than its binary log
 	Lacks   string // what it certainly lacks
+	Alone   bool   // clients saw more confirmed than any replica is known to have received, so a failover loses writes too
 	Doubt   string // otherwise, why nobody can tell
 	Lasting bool   // the silent servers have had time to answer, so the doubt needs an operator
 }
@@ -285,7 +306,7 @@ func (r *Record) Hold(g *fsm.HostGroup) (_ Hold, held bool) {
 	p, restart := r.restarts.get(g), r.Presence.Agent(g.Datasources[g.Writable]).Restart
 	switch short := r.Shortfall(g); {
 	case short != "":
-		return Hold{Rewound: restart != nil && restart.Rewound, Lacks: cmp.Or(p.verdict.lacks, "the transactions up to "+position.Brief(short))}, true
+		return Hold{Alone: p.verdict.alone, Rewound: restart != nil && restart.Rewound, Lacks: cmp.Or(p.verdict.lacks, "the transactions up to "+position.Brief(short))}, true
 	case !p.checking || p.verdict.admitted:
 		return Hold{}, false
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -72,6 +73,9 @@ type Proofs interface {
 // Replicas says what a failover must not lose: see [replicas.Record].
 type Replicas interface {
 	Marks(g *fsm.HostGroup) []fsm.Received
+	NoteConfirmed(cluster, group string, report api.Confirmed)
+	Confirmed(g *fsm.HostGroup) api.Confirmed
+	WithConfirmed(g *fsm.HostGroup, marks []fsm.Received) []fsm.Received
 	Shortfall(g *fsm.HostGroup) string
 	Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
 	StrangerRisk(group, received string) string

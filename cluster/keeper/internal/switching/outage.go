@@ -59,6 +59,8 @@ func (v Survey) OperatorObstacles(state *fsm.State, g *fsm.HostGroup, policy str
 	if len(list) == 0 {
 		if _, err := foresee(v.contenders(g, false), v.Replicas.Marks(g), fsm.PolicyLossless); err != nil {
 			list = append(list, err.Error())
+		} else if loss := v.foreseeConfirmed(g, nil); loss != "" && v.replicasSettled(g) {
+			list = append(list, loss)
 		}
 	}
 	return list

@@ -19,6 +19,7 @@ import (
 // first (R7), so a refusal of the first stops both.
 func (d *driver) propose(ctx context.Context, s *fsm.Switch, out *outcome) error {
 	d.survey.enlist(s, out)
+	d.survey.storeConfirmed(s, out)
 	row := []fsm.Command{out.command(s, s.State)}
 	if out.then != nil {
 		row = append(row, out.then.command(s, out.to))

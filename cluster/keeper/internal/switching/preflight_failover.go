@@ -48,6 +48,7 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 		if checks = append(checks, d.survey.checkFlavors(g, s)...); g.IsMySQL() {
 			checks = append(checks, d.examineMySQLFailover(g, s)...)
 		}
+		checks = append(checks, d.survey.checkConfirmed(ctx, g, s)...)
 	}
 	return append(checks, d.checkSupported(s)...)
 }

@@ -45,6 +45,7 @@ func (d *driver) primaryHasAll(s *fsm.Switch) bool {
 	g := d.Env.Store.State().Group(s.Group)
 	has := position.Required(s.Position.GTIDPos)
 	return !failover(s) || g == nil || d.Replicas.Shortfall(g) == "" && replicas.Missing(d.Replicas.Marks(g), has) == "" &&
+		d.survey.confirmedLoss(s.Group, s.FromAddress, has) == "" &&
 		(position.Check(g.Shutdown.Position) != nil || d.Replicas.ShutdownRisk(g, has) == "") // a running primary has its own log, readable or not
 }
 
@@ -77,6 +78,10 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	if why := d.barredByFilters(s, s.ToAddress); why != "" { // R38
 		return undo(fsm.StateRollingBack, api.Errorf(api.MayLoseWrites, "%s cannot become the primary: %s", s.ToAddress, why))
 	}
+	loss := d.survey.confirmedLoss(s.Group, s.FromAddress, position.Read(s.Position.GTIDPos))
+	if loss != "" && cmp.Or(s.Policy, s.Settings.Policy) != fsm.PolicyAvailable { // R39
+		return undo(fsm.StateRollingBack, errConfirmed(loss))
+	}
 	note := s.ToAddress + " has applied all of it"
 	if reached.Binlog != nil && reached.Binlog.File != "" {
 		note += fmt.Sprintf(", executed to %s:%d", reached.Binlog.File, reached.Binlog.Position)
@@ -85,6 +90,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	if failover(s) {
 		out.MayBeLost = sentences(d.lostByFilters(s.ToAddress), d.survey.lostByDrift(s.FromAddress, s.ToAddress))
 	}
+	out.MayBeLost = sentences(out.MayBeLost, loss)
 	out.Received = replicas.Storable(d.Env, fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
 	return out
 }
@@ -141,6 +147,12 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 			return back(api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s; %s", risk, shutdownRemedy))
 		}
 		found.lost = sentences(found.lost, risk)
+	}
+	if loss := d.survey.confirmedLoss(s.Group, found.address, position.Read(chosen.received)); loss != "" { // R39
+		if policy != fsm.PolicyAvailable {
+			return back(errConfirmed(loss))
+		}
+		found.lost = sentences(found.lost, loss)
 	}
 	if text := replicas.Degradation(d.Env.Store.State().Group(s.Group)); text != "" { // the preflight checked that the policy allows this
 		found.lost = sentences(found.lost, "the group was "+text)

@@ -30,6 +30,7 @@ var refusalCodes = map[string]api.Code{
 	ruleGone:      api.PrimaryAlive,
 	ruleReplicas:  api.MayLoseWrites,
 	ruleReceived:  api.MayLoseWrites,
+	ruleConfirmed: api.MayLoseWrites,
 	ruleDegraded:  api.MayLoseWrites,
 	ruleStranger:  api.MayLoseWrites,
 	ruleShutdown:  api.MayLoseWrites,

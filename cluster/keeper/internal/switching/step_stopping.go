@@ -45,6 +45,7 @@ func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 	}
 	out := next(fsm.StateFencing, stoppedNote(stopped)+d.triesNote()+", candidate prepared")
 	out.Incarnation, out.Prepared, out.Stopped = prepared[0].Incarnation, prepared, stopped
+	out.Checks = []fsm.Check{d.survey.checkReported(s, stopped)}
 	return out
 }
 
@@ -181,12 +182,14 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 		body.Try, body.PatienceMS = d.try(), patience.Milliseconds()
 	}
 	answered := make(chan error, 1)
+	var unchecked string // valid after a receive from answered
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	defer cancel()
 	asking.Go(func() {
-		answered <- d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) error {
-			return d.orderProxy(ctx, p, api.StopWritingProxyDatasource, meta, body)
+		answered <- d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) (err error) {
+			unchecked, err = d.survey.orderStop(ctx, p, meta, body)
+			return err
 		})
 	})
 	tick := time.NewTicker(recheck)
@@ -196,6 +199,8 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 		select {
 		case err := <-answered:
 			switch {
+			case err == nil && unchecked != "":
+				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: uncheckedPrefix + unchecked}, nil
 			case err == nil:
 				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped}, nil
 			case errors.Is(err, api.ErrNoSuchGroup): // the proxy cannot write to an unknown group

@@ -19,7 +19,7 @@ const (
 	orMySQLRole  = orRole + ">4" // longer than NONE, because a role is quoted
 	noRowsQuery  = "SELECT 1 FROM DUAL WHERE 0"
 
-	initConnectQuery = "SELECT CAST(@@global.init_connect AS BINARY) LIMIT 1"
+	initConnectQuery = "SELECT CAST(@@global.init_connect AS BINARY),CAST(" + tracksGTID + " AS BINARY) LIMIT 1"
 	questionsQuery   = "SHOW SESSION STATUS LIKE 'Questions'"
 )
 
@@ -33,19 +33,21 @@ type reuse struct {
 	auth        Authentication
 	repeats     bool   // the server has answered COM_CHANGE_USER with the challenge of the login before, and no other
 	unusual     bool   // it has init_connect, a role or trackers
+	tracksGTID  bool   // MariaDB reports last_gtid by default
 	initConnect string // the server's
 	initialized bool   // the server ran initConnect, from which a privilege exempts
 }
 
 // Survey prepares a connection for Renew. It must come before any other statement.
 func (b *Conn) Survey(timeout time.Duration) error {
-	row, err := b.QueryRow(initConnectQuery, 1, timeout)
+	row, err := b.QueryRow(initConnectQuery, 2, timeout)
 	if err != nil {
 		return fmt.Errorf("read init_connect: %w", err)
 	}
 	if !b.Tracks() {
 		b.Private = true // the proxy does not know what such a server keeps
 	}
+	b.reuse.tracksGTID = b.MariaDB && string(row[1]) == "1"
 	if r := &b.reuse; len(row[0]) > 0 {
 		r.unusual, r.initConnect = true, string(row[0])
 		if row, err = b.QueryRow(questionsQuery, 2, timeout); err != nil {
@@ -66,7 +68,7 @@ func (b *Conn) Reset(timeout time.Duration) error {
 }
 
 // Renew logs in again, with the password of the first login, and leaves the connection like a new one. b.Status is
-// then current. With track, Renew may turn the tracker of state on. After an error the connection is unusable.
+// then current. With track, Renew may turn the usual trackers on. After an error the connection is unusable.
 func (b *Conn) Renew(p Login, track bool, timeout time.Duration) error {
 	if err := b.ReadWithin(timeout); err != nil {
 		return err
@@ -84,7 +86,7 @@ func (b *Conn) Renew(p Login, track bool, timeout time.Duration) error {
 	if err := b.changeUser(p, nil); err != nil {
 		return err
 	}
-	row, err := b.QueryRow(initConnectQuery, 1, timeout)
+	row, err := b.QueryRow(initConnectQuery, 2, timeout)
 	if err != nil {
 		return fmt.Errorf("read init_connect: %w", err)
 	}
@@ -108,16 +110,20 @@ func (b *Conn) Renew(p Login, track bool, timeout time.Duration) error {
 // renewUsual is Renew in few round trips. It reports false if the connection turns out to need more.
 func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
 	query, settings := unusualQuery, b.capabilitySettings()
-	if b.MariaDB {
-		query += orRole
+	trackers, own := "SET session_track_state_change=ON", packet.Trackers(0)
+	switch {
+	case b.reuse.tracksGTID:
+		query, own = query+orRole+" OR NOT "+tracksGTID, packet.TrackLastGTID
+	case b.MariaDB:
+		query, trackers = query+orRole+" OR "+tracksGTID, trackers+addGTID
 	}
 	if b.MySQL8 {
 		query += orMySQLRole
 		settings = append(settings, mendAutocommit)
 	}
 	if track {
-		settings = append(settings, "SET session_track_state_change=ON")
-		b.Tracking.Proxy = packet.TrackState
+		settings = append(settings, trackers)
+		b.Tracking = Tracking{Proxy: b.UsualTrackers(), Client: own}
 	}
 	out := packet.AppendQuery(nil, b.Caps, query+" LIMIT 1")
 	for _, text := range settings {

@@ -18,7 +18,14 @@ const (
 	TrackTransactions = packet.TrackTransaction | packet.TrackCharacteristics
 
 	// trackersQuery reads the client's own trackers. Binary results ignore character_set_results.
-	trackersQuery = "SELECT BINARY @@session_track_state_change,BINARY @@session_track_transaction_info,0,0 LIMIT 1"
+	trackersQuery = "SELECT BINARY @@session_track_state_change,BINARY @@session_track_transaction_info,BINARY " + tracksGTID + ",0 LIMIT 1"
+
+	// With last_gtid among its tracked variables, MariaDB reports the GTID of each commit. It refuses an empty name in that
+	// list, and any name beside "*". The literals depend neither on the session's character set nor on its sql_mode.
+	tracked    = "@@session_track_system_variables"
+	tracksGTID = "(LENGTH(" + tracked + ")=1 OR LOCATE(_ascii'last_gtid'," + tracked + ")>0)"
+	addGTID    = "," + tracked + "=IF(LENGTH(" + tracked + ")>1,CONCAT(" + tracked + ",_ascii',last_gtid'),IF(LENGTH(" + tracked + "),_ascii'*',_ascii'last_gtid'))"
+	removeGTID = "," + tracked + "=COALESCE(REPLACE(REPLACE(REPLACE(" + tracked + ",_ascii'last_gtid,',X''),_ascii',last_gtid',X''),_ascii'last_gtid',X''),X'')"
 )
 
 // SendTrackers changes the proxy's trackers to want. The command follows at once, and ReadTrackers
@@ -49,7 +56,22 @@ func (b *Conn) SendTrackers(want packet.Trackers) error {
 	default:
 		set += ",session_track_transaction_info=OFF"
 	}
+	switch {
+	case (want^t.Proxy)&packet.TrackLastGTID == 0:
+	case want&packet.TrackLastGTID != 0:
+		set += addGTID
+	case t.Client&packet.TrackLastGTID == 0:
+		set += removeGTID
+	}
 	return b.Write(packet.AppendQuery(out, b.Caps, set))
+}
+
+// UsualTrackers returns the trackers that the proxy needs for an ordinary statement.
+func (b *Conn) UsualTrackers() packet.Trackers {
+	if b.MariaDB {
+		return packet.TrackState | packet.TrackLastGTID
+	}
+	return packet.TrackState
 }
 
 // ReadTrackers consumes the answers to SendTrackers. After a refused SET, the next command tries again.
@@ -67,6 +89,9 @@ func (b *Conn) ReadTrackers(want packet.Trackers) error {
 			t.Client = map[string]packet.Trackers{"STATE": packet.TrackTransaction, "CHARACTERISTICS": TrackTransactions}[string(row[1])]
 			if on := string(row[0]); on == "1" || on == "ON" {
 				t.Client |= packet.TrackState
+			}
+			if b.MariaDB && string(row[2]) == "1" {
+				t.Client |= packet.TrackLastGTID
 			}
 		}
 	}
@@ -91,7 +116,7 @@ func (b *Conn) WatchTransaction(pending []string, timeout time.Duration) error {
 	if err := b.ReadWithin(timeout); err != nil {
 		return err
 	}
-	if err := b.SetTrackers(packet.TrackState | TrackTransactions); err != nil {
+	if err := b.SetTrackers(b.UsualTrackers() | TrackTransactions); err != nil {
 		return err
 	}
 	_, err := b.RunAll(pending)

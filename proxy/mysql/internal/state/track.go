@@ -26,18 +26,37 @@ func (rec Recorder) TrackersFor(x *Statement) (packet.Trackers, error) {
 // neededTrackers returns the trackers that the proxy needs during a command.
 func (rec Recorder) neededTrackers(x *Statement) packet.Trackers {
 	b := rec.conn
+	unnoticed := b.MariaDB && x.Info.Reads&sqltext.LeftCounts == 0 && x.Info.Unseen == "" && len(rec.state.unread) == 0 // a SET before the command
 	switch info := x.Info; {
 	case !b.Tracks(), info.SeesTrackers:
 		return 0
 	case b.MySQL8 && info.Reads&sqltext.LeftWarnings != 0: // there, a SET clears the warnings
 		return b.Tracking.Proxy
+	case unnoticed && x.InTx && x.EndsTransaction():
+		return b.Tracking.Proxy | b.UsualTrackers() // the OK of a COMMIT must carry its GTID
+	case unnoticed && info.Returning && b.Caps&packet.CapDeprecateEOF == 0 && !x.InTx && rec.state.Autocommit():
+		// An EOF packet has no room for the GTID, and its flag would look like a trigger's change of the session.
+		return b.Tracking.Proxy&^packet.TrackLastGTID | packet.TrackState
+	case unnoticed && info.Class < sqltext.ClassDML && x.getsSeveralVariables():
+		if info.Class == sqltext.ClassSession {
+			return b.Tracking.Proxy &^ packet.TrackLastGTID
+		}
+		return b.Tracking.Proxy&^packet.TrackLastGTID | packet.TrackState
 	case info.Class < sqltext.ClassRead, len(rec.state.unread) > 0,
 		info.Reads&sqltext.LeftCounts != 0, info.Unseen != "" && rec.state.changedRows: // a SET would change ROW_COUNT()
 		return b.Tracking.Proxy
 	case info.Opaque && info.Unseen != "":
-		return packet.TrackState | backend.TrackTransactions
+		return b.UsualTrackers() | backend.TrackTransactions
 	}
-	return b.Tracking.Proxy | packet.TrackState
+	return b.Tracking.Proxy | b.UsualTrackers()
+}
+
+// getsSeveralVariables reports whether the client may get a report of several variables, as after SET NAMES. MariaDB lists them in
+// the order of a hash table, which one more tracked variable changes.
+func (x *Statement) getsSeveralVariables() bool {
+	return x.Cmd.Caps&packet.CapSessionTrack != 0 && slices.ContainsFunc(x.Info.Effects, func(effects []sqltext.Effect) bool {
+		return len(effects) > 1 || len(effects) == 1 && isScopeKey(effects[0].Key) && effects[0].Key != "sql_mode"
+	})
 }
 
 // TakeChanges records the session changes that the OK or EOF packet h reports. It removes from the
@@ -46,7 +65,9 @@ func (rec Recorder) TakeChanges(x *Statement, h link.Head) (link.Head, error) {
 	t := rec.conn.Tracking
 	hidden := t.Proxy &^ t.Client
 	if h.Size == 5 { // an EOF packet has the flag alone
-		if t.Client&backend.TrackTransactions == 0 && (!x.watched || x.Info.Unseen != "") && (x.Stmt == nil || x.Stmt.Scope.Database == rec.state.db) {
+		loggedSequence := t.Proxy&packet.TrackLastGTID != 0 && x.Info.Leaves&sqltext.LeftSequence != 0 && !x.Info.Returning && x.Info.Unseen == ""
+		if !loggedSequence && t.Client&backend.TrackTransactions == 0 && (!x.watched || x.Info.Unseen != "") &&
+			(x.Stmt == nil || x.Stmt.Scope.Database == rec.state.db) {
 			rec.noteChanges(x, packet.Changes{From: t.Proxy & packet.TrackState})
 		}
 		if hidden != 0 && t.Client == 0 {
@@ -68,6 +89,7 @@ func (rec Recorder) TakeChanges(x *Statement, h link.Head) (link.Head, error) {
 	if err != nil {
 		return h, err
 	}
+	x.LastGTID = changes.LastGTID
 	rec.noteChanges(x, changes)
 	if hidden == 0 {
 		return h, nil
@@ -93,7 +115,7 @@ func (rec Recorder) noteChanges(x *Statement, c packet.Changes) {
 		s.scopeUnknown = true
 	}
 	// The server reports a change whenever it visits another database, as for a trigger there.
-	visit := c.From&packet.TrackSchema != 0 && !slices.ContainsFunc(c.Variables, func(name string) bool { return name != "last_gtid" })
+	visit := c.From&packet.TrackSchema != 0 && len(c.Variables) == 0
 	if !visit || info.Unseen != "" || s.reportDue {
 		s.changeUnseen()
 	}

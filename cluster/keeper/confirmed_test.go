@@ -1,0 +1,201 @@
+package keeper
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// era makes a proxy one that reports positions, and returns the era of its next grant.
+func (a *actor) era() string {
+	a.set(func(a *actor) { a.confirmed = api.ConfirmedByGroup{"orders": {}} })
+	return only(a.f.t, a.beat()).Confirmed.Era
+}
+
+// confirms makes a proxy report a position of the present era from now on.
+func (a *actor) confirms(position string) {
+	report := api.Confirmed{Era: a.era(), Position: position}
+	a.set(func(a *actor) { a.confirmed = api.ConfirmedByGroup{"orders": report} })
+	a.on(api.StopWritingProxyDatasource, says(report))
+	a.beat()
+}
+
+// restartsPrimary reports a new process at 0-1-99, which is all that the replicas have, and returns whether it may open.
+func (f *rig) restartsPrimary() bool {
+	f.agents[0].set(func(a *actor) {
+		a.readOnly, a.says = true, func(b *api.AgentHeartbeatRequest) {
+			b.Source, b.Started, b.UptimeS, b.Restart = "", 7, 1, &api.Restart{AtStart: "0-1-99", SyncBinlog: true}
+		}
+	})
+	f.beatAll(f.agents[0], f.proxies[0], f.proxies[1])
+	return only(f.t, f.agents[0].beat()).Open
+}
+
+func withConfirmations(t *testing.T, name, content string, test func(*testing.T, *rig)) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		simnet.Bubble(t, func(t *testing.T) {
+			f := world(t, 1, content, steady)
+			f.recordsReceived()
+			test(t, f)
+		})
+	})
+}
+
+// R39: each way in which a position reaches the leader refuses a failover, also under the next leader, until the loss is accepted.
+func TestConfirmedRefusesFailover(t *testing.T) {
+	const position, named = "0-1-99,7-1-2", "the transactions 1 to 2 of GTID domain 7 (up to 7-1-2), which clients saw confirmed"
+	for name, report := range map[string]func(*actor){
+		"a heartbeat": func(p *actor) { p.confirms(position) },
+		"the answer to the stop order": func(p *actor) {
+			p.on(api.StopWritingProxyDatasource, says(api.Confirmed{Era: p.era(), Position: position}))
+		},
+		"a process that leaves": func(p *actor) {
+			last := api.ProxyUnregisterRequest{Reason: "reload", Released: true, Confirmed: &api.ConfirmedByGroup{"orders": {Era: p.era(), Position: position}}}
+			if err := sendBy(p.f.t, p.client.NewSession().Do, api.ProxyUnregister, nil, last, nil); err != nil {
+				p.f.t.Fatal(err)
+			}
+		},
+	} {
+		withConfirmations(t, name, plainDocument, func(t *testing.T, f *rig) {
+			report(f.proxies[0])
+			f.agents[0].set(func(a *actor) { a.dead = true })
+			f.agents[0].beat()
+			for range 2 {
+				if s := f.ended(f.failOver(api.AnyIndex, "")); s.Code != api.MayLoseWrites || !strings.Contains(s.Error, named) {
+					t.Fatalf("the failover ends with %d %s", s.Code, s.Error)
+				}
+				f.proxies[0].on(api.StopWritingProxyDatasource, nil)
+				f.leader().keeper.Load().replicas.BeginTerm()
+				f.cooldown()
+			}
+			if f.proxies[1].era(); only(t, f.proxies[1].beat()).Confirmed.Position != position {
+				t.Error("the other proxy does not learn the position")
+			}
+			s := f.ended(f.failOver(api.AnyIndex, api.PolicyAvailable))
+			if wantStates(t, s, wayDone...); !strings.Contains(s.MayBeLost, named) {
+				t.Errorf("may be lost: %q", s.MayBeLost)
+			}
+			if f.proxies[0].beat(); only(t, f.proxies[1].beat()).Confirmed.Position != "" {
+				t.Error("the position outlasts the accepted loss")
+			}
+		})
+	}
+	withConfirmations(t, "a switchover", plainDocument, func(t *testing.T, f *rig) {
+		f.proxies[0].confirms(position)
+		if s := f.ended(f.startSwitch(1)); s.Code != api.MayLoseWrites || !strings.Contains(s.Error, named) {
+			t.Errorf("the switchover ends with %d %s", s.Code, s.Error)
+		}
+	})
+}
+
+func TestUncheckedProxyRefusesNothing(t *testing.T) {
+	answers := func(report api.Confirmed) func(*actor) {
+		return func(p *actor) {
+			report.Era += p.era()
+			p.on(api.StopWritingProxyDatasource, says(report))
+		}
+	}
+	for why, spoil := range map[string]func(*actor){
+		"it reports no position":                func(*actor) {},
+		"silent":                                func(p *actor) { p.stop() },
+		"its position is of an earlier history": answers(api.Confirmed{Era: "old", Position: "0-1-500"}),
+		"its position cannot be compared":       answers(api.Confirmed{Position: uuid0 + ":1-500"}),
+		"the server did not tell":               answers(api.Confirmed{Position: "0-1-5", Partial: true}),
+	} {
+		t.Run(why, func(t *testing.T) {
+			t.Parallel()
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, plainDocument, tuning{config: func(c *Config) { c.Lease = 2 * time.Second }})
+				f.proxies[0].confirms("0-1-99")
+				spoil(f.proxies[1])
+				f.agents[0].set(func(a *actor) { a.dead = true })
+				s := f.ended(f.failOver(api.AnyIndex, ""))
+				if wantStates(t, s, wayDone...); s.MayBeLost != "" || !strings.Contains(fmt.Sprint(s.Checks), "confirmed up to 0-1-99 unchecked: p2 ("+why) {
+					t.Errorf("may be lost: %q; checks: %v", s.MayBeLost, s.Checks)
+				}
+			})
+		})
+	}
+}
+
+// R39: a proxy that goes on reporting its old position, as one does that was away, brings nothing back.
+func TestConfirmedEnds(t *testing.T) {
+	for name, end := range map[string]func(*rig){
+		"a reopen": func(f *rig) {
+			if f.restartsPrimary() || !only(f.t, f.proxies[0].beat()).HoldReads {
+				f.t.Error("the older image serves clients")
+			}
+			f.problem("without the transactions 100 to 120 of GTID domain 0, which clients saw confirmed")
+			f.must(api.GroupReopen, api.GroupReopenRequest{HostGroup: "orders", Reason: "r"}, nil)
+			if !f.restartsPrimary() || only(f.t, f.proxies[0].beat()).HoldReads {
+				f.t.Error("the reopened primary stays closed")
+			}
+		},
+		"a dropped replica": func(f *rig) {
+			for _, a := range f.agents[:2] {
+				a.set(func(a *actor) { a.dead = true })
+				a.beat()
+			}
+			f.leader().keeper.Load().replicas.BeginTerm() // no replica has a mark
+			f.proxies[0].beat()
+			var answer api.ReplicaDropAnswer
+			if f.must(api.ReplicaDrop, api.ReplicaDropRequest{HostGroup: "orders", Address: db1, Reason: "r"}, &answer); !strings.Contains(answer.GivenUp, "0-1-120") {
+				f.t.Errorf("given up: %q", answer.GivenUp)
+			}
+		},
+		"a group that is removed and returns": func(f *rig) {
+			f.push(api.ConfigPushRequest{Content: strings.Replace(document("10.0.9.1:3306", "", ""), "orders", "other", 1)})
+			f.push(api.ConfigPushRequest{Content: plainDocument})
+		},
+	} {
+		withConfirmations(t, name, plainDocument, func(t *testing.T, f *rig) {
+			f.proxies[0].confirms("0-1-120")
+			end(f)
+			if left := only(t, f.proxies[0].beat()).Confirmed; left.Position != "" {
+				t.Errorf("%+v is left", left)
+			}
+		})
+	}
+	t.Run("a rewind", func(t *testing.T) {
+		simnet.Bubble(t, func(t *testing.T) {
+			w := newRewindable(t)
+			w.proxies[0].confirms("0-1-99")
+			w.must(api.RewindStart, rewindRequest, nil)
+			if w.reaches(fsm.RewindDone); only(t, w.proxies[0].beat()).Confirmed.Position != "" {
+				t.Error("the position outlasts the rewind")
+			}
+		})
+	})
+}
+
+func TestConfirmedAtARestart(t *testing.T) {
+	withConfirmations(t, "nothing is missing", plainDocument, func(t *testing.T, f *rig) {
+		if f.proxies[0].confirms("0-1-99"); !f.restartsPrimary() || only(t, f.proxies[0].beat()).HoldReads {
+			t.Error("the primary stays closed")
+		}
+	})
+	for name, content := range map[string]string{
+		"policy available": document(db0+", "+db1+", "+db2, "", "  policy: available"), "a single server": document(db0, "", ""),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, content, tuning{config: func(c *Config) { c.Lease = 2 * time.Second }})
+				if f.proxies[0].confirms("0-1-120"); !f.restartsPrimary() {
+					t.Fatal("the primary stays closed")
+				}
+				f.agents[0].set(func(a *actor) { a.readOnly, a.says = false, func(b *api.AgentHeartbeatRequest) { b.Started = 7 } })
+				eventually(t, "the position that nobody can reach ends", func() bool {
+					f.beatAll(f.agents...)
+					return only(t, f.proxies[0].beat()).Confirmed.Position == ""
+				})
+			})
+		})
+	}
+}
