@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
@@ -188,6 +189,9 @@ func (p *Proxy) Leave(ctx context.Context, link Link, reason string) error {
 		p.line.gone = true
 		p.line.beating.Unlock()
 	}
-	last := confirmedIn(p.live.Load().groups)
-	return p.call(ctx, link, api.ProxyUnregister, api.ProxyUnregisterRequest{Reason: reason, Released: true, Confirmed: &last}, nil)
+	request, last := api.ProxyUnregisterRequest{Reason: reason, Released: true}, confirmedIn(p.live.Load().groups)
+	if maps.DeleteFunc(last, func(_ string, c api.Confirmed) bool { return c.Position == "" }); len(last) > 0 {
+		request.Confirmed = &last
+	}
+	return p.call(ctx, link, api.ProxyUnregister, request, nil)
 }

@@ -226,7 +226,7 @@ func wantRecord(t *testing.T, s api.Switch, by string) {
 			t.Errorf("check %+v", c)
 		}
 	}
-	if got := strings.Join(rules, ", "); got != "every proxy is up, no transaction is open for long, every datasource is a server of its own, primary identity, candidate identity, the candidate is a recorded replica, proxies reach the candidate, the others can follow the candidate, candidate log_bin, primary log_bin, fit for clients, candidate load, candidate binlog delay" {
+	if got := strings.Join(rules, ", "); got != "every proxy is up, no transaction is open for long, every datasource is a server of its own, primary identity, candidate identity, the candidate is a recorded replica, proxies reach the candidate, the others can follow the candidate, candidate log_bin, primary log_bin, fit for clients, candidate load, candidate binlog delay, proxies report their confirmed commits" {
 		t.Errorf("rules %s", got)
 	}
 }

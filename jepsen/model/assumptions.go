@@ -35,7 +35,7 @@ func Assumptions() []Assumption {
 			Note: "Nothing can check this, because a guest whose clocks stop cannot notice that. Wall clocks do not matter.",
 		},
 		{
-			Rules: list("R4", "R11", "R12"), Text: "Clients write only through proxies.",
+			Rules: list("R4", "R11", "R12", "R39"), Text: "Clients write only through proxies.",
 			Note: "Nothing can tell a client from an operator. `read_only` still stops a direct client on every server but the primary.",
 		},
 		{
@@ -91,7 +91,7 @@ func Assumptions() []Assumption {
 			Rules: list("R19", "R20", "R37"), Text: "The primary confirms a commit only after a replica has received it.",
 			Kinds:   list("semi-sync-off", "group-degraded"),
 			Entries: list("semi-sync-times-out", "semi-sync-after-commit", "semi-sync-needs-no-replica", "semi-sync-turned-off"),
-			Note:    "The agent sets the variables of semi-sync back at its next look, and reports that semi-sync was off. Nothing can report that if the primary dies first.",
+			Note:    "The agent sets the variables of semi-sync back at its next look, and reports that semi-sync was off. If the primary dies first, only the proxies' positions show it (R39).",
 		},
 		{
 			Rules: list("R19", "R27", "R36"), Text: "A replica keeps what it has acknowledged while its host runs.",
@@ -124,7 +124,7 @@ func Assumptions() []Assumption {
 		{
 			Rules: list("R20", "R28"), Text: "The primary's agent sees every server that acknowledges.",
 			Kinds: list("stranger", "strangers-unchecked", "agent-privileges"), Entries: list("stranger-acknowledges", "foreign-replica", "revoked-process-on-primary"),
-			Note: "Nothing can see an unmanaged replica in its first heartbeat.",
+			Note: "In an unmanaged replica's first heartbeat, only the proxies' positions show its acknowledgements (R39).",
 		},
 		{
 			Rules: list("R21"), Text: "Every `my.cnf` starts its server read-only.",

@@ -1,0 +1,43 @@
+package proxy
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// R39: the commits of a new primary count before its first grant, and reach the keepers in three ways.
+func TestConfirmedIsReported(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		ok(t, r.stopWriting(2, 0, addrA))
+		ok(t, r.switchTo(2, 1, addrB))
+		ok(t, r.give(stamp(2, api.StepIdle), api.RecoverWritingProxyDatasource, api.RecoverWritingProxyDatasourceRequest{HostGroup: "orders", Index: 1, Era: "e"}))
+		g, _ := r.LookupGroup("orders")
+		primary, _, _ := g.Gate.Current()
+		g.Confirmed.Begin(primary).Logged("0-2-7")
+		first := grant(stamp(2, api.StepIdle), 2, 1, addrB, true)
+		first.Confirmed = api.Confirmed{Era: "e", Position: "0-2-6,5-2-1"}
+		ok(t, r.hear(first))
+
+		want := api.Confirmed{Era: "e", Position: "0-2-7,5-2-1"}
+		if got := r.heartbeat(1, api.StatusUp).Confirmed["orders"]; got != want {
+			t.Errorf("the heartbeat has %+v", got)
+		}
+		order := &wire.Request{Meta: wire.Meta{{Key: api.MetaStamp, Value: stamp(3, api.StepStopping).String()}}}
+		if got, err := r.StopWritingProxyDatasourceProcessor(t.Context(), order, api.StopWritingProxyDatasourceRequest{HostGroup: "orders", Index: 1}); got != want {
+			t.Errorf("the stop order is answered with %+v, %v", got, err)
+		}
+		var last string
+		ok(t, r.Leave(t.Context(), script(func(_ string, body []byte) (*wire.Response, error) {
+			last = string(body)
+			return &wire.Response{}, nil
+		}), "reloaded"))
+		if !strings.Contains(last, want.Position) {
+			t.Errorf("the proxy leaves with %s", last)
+		}
+	})
+}
