@@ -54,6 +54,8 @@ type Segment struct {
 	LastTime     time.Time `json:"lastTime,omitzero"`  // the latest
 	// Incident marks a segment without transactions at a file's end. The server failed to log some changes at FirstTime.
 	Incident bool `json:"incident,omitempty"`
+	// LostEvents marks a segment with such a report among its transactions. Earlier releases do not set it.
+	LostEvents bool `json:"lostEvents,omitempty"`
 
 	Size     int64     `json:"size"`   // bytes before compression
 	Stored   int64     `json:"stored"` // bytes after compression
@@ -71,6 +73,9 @@ type Segment struct {
 	hashed bool        // this process has computed SHA256 from the bytes that it uploaded
 	own    *crypt.Keys // reads the encrypted object that this process has uploaded
 	fold   *stretch    // see Folded
+	summed int         // see Summary
+	in     *storedLog  // nil unless the segment is from an overview
+	bare   bool        // that overview has found the manifest without its data
 }
 
 // span is a segment's file and byte range, which a listing of the storage gives without reading the manifest.
@@ -112,6 +117,10 @@ type listing struct {
 
 func (a Archive) list(ctx context.Context, log string) (listing, error) {
 	objects, err := a.Store.List(ctx, a.dir(log))
+	return a.listingOf(objects), err
+}
+
+func (a Archive) listingOf(objects []store.Object) listing {
 	l := listing{data: map[object]int64{}}
 	for _, o := range objects {
 		s := span{log: path.Base(path.Dir(o.Key))}
@@ -127,7 +136,26 @@ func (a Archive) list(ctx context.Context, log string) (listing, error) {
 			l.data[object{s, true}] = o.Size
 		}
 	}
-	return l, err
+	return l
+}
+
+// bare reports whether the listing lacks a segment's data.
+func (l listing) bare(s span) bool {
+	_, plain := l.data[object{s, false}]
+	_, encrypted := l.data[object{s, true}]
+	return !plain && !encrypted
+}
+
+// whole reports whether one file's manifests leave no hole, and have their data.
+func (l listing) whole() bool {
+	var end int64
+	for _, s := range l.manifests {
+		if s.from > end || l.bare(s) {
+			return false
+		}
+		end = max(end, s.to)
+	}
+	return true
 }
 
 func (a Archive) manifest(ctx context.Context, s span) (Segment, error) {

@@ -11,9 +11,14 @@ import (
 
 // Continuous mode writes a segment each second. Merges keep the number of objects small.
 const (
-	mergeCount = 60      // new segments that start a merge
-	mergeSize  = 8 << 20 // new bytes that start a merge
-	mergeLeast = 8       // fewer segments are not worth a second upload
+	mergeCount = 60 // new segments that start a merge
+	// mergeSize is the new bytes that start a merge. Two smaller segments always fit into one, and a larger one stays as it is.
+	mergeSize = segmentSize / 2
+	// regrowSize bounds the result of merging a merged segment again.
+	regrowSize = 16 << 20
+	// A closed file's last segments are merged if they are this many, or this large.
+	closeCount = mergeCount / 2
+	closeSize  = 4 << 20
 )
 
 // chain is the archived part of one file. Load the chain again after an error, because a write may have succeeded.
@@ -133,30 +138,62 @@ func (c *chain) mergeDue() (first int, due bool) {
 		return 0, false
 	}
 	c.unmerged = 0
-	for first > 0 && !c.segments[first-1].changesWriter() && size(first-1) <= 2*min(size(first), mergeSize) {
+	for first > 0 && !c.segments[first-1].changesWriter() && size(first-1) <= min(2*size(first), regrowSize) {
 		first--
 	}
-	return first, count >= mergeLeast && size(first) <= 2*mergeSize
+	return first, count > 1
+}
+
+// closeDue is mergeDue for a file that will not grow. A small max_binlog_size would otherwise prevent every merge.
+func (c *chain) closeDue() (first int, due bool) {
+	first = len(c.segments) - c.unmerged
+	due = c.unmerged >= closeCount || c.unmerged > 1 && c.segments[len(c.segments)-1].To-c.segments[first].From >= closeSize
+	c.unmerged = 0
+	return first, due
+}
+
+// mergeEnd returns the end of the segments from first on that one merge takes.
+func (c *chain) mergeEnd(first int) int {
+	end := first + 1
+	for ; end < len(c.segments); end++ {
+		if next := c.segments[end]; next.Incident || next.From-c.segments[first].From >= mergeSize || next.To-next.From >= mergeSize {
+			break
+		}
+	}
+	return end
 }
 
 // changesWriter reports whether the outline has several runs.
 func (s Segment) changesWriter() bool { return strings.Contains(s.Outline, " ") }
 
-// mergeFrom replaces the segments from first on with one segment.
-func (c *chain) mergeFrom(ctx context.Context, f *logFile, first int) error {
-	last := c.segments[len(c.segments)-1]
+// mergeSmall replaces the small segments from first on with larger ones.
+func (c *chain) mergeSmall(ctx context.Context, f *logFile, first int) error {
+	for ; first < len(c.segments); first++ {
+		end, count := c.mergeEnd(first), len(c.segments)
+		if end > first+1 {
+			if err := c.merge(ctx, f, first, end); err != nil || len(c.segments) == count {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// merge replaces c.segments[first:end] with one segment.
+func (c *chain) merge(ctx context.Context, f *logFile, first, end int) error {
+	last := c.segments[end-1]
 	s, err := f.scan(c.segments[first].From, last.To, c.segments[first].Before, c.outline(maxRuns))
 	if err != nil || s.To != last.To || s.After != last.After { // a file that became damaged replaces nothing, and neither does a full outline
 		return err
 	}
-	s.Clock = joinClocks(c.segments[first:])
+	s.Clock = joinClocks(c.segments[first:end])
 	if s, err = c.put(ctx, f, s); err != nil {
 		return err
 	}
-	for _, old := range c.segments[first:] {
+	for _, old := range c.segments[first:end] {
 		c.spare = append(c.spare, old.object())
 	}
-	c.segments = append(c.segments[:first], s)
+	c.segments = slices.Replace(c.segments, first, end, s)
 	return nil
 }
 

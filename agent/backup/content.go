@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -44,20 +45,20 @@ func (a Archive) Open(ctx context.Context, s Segment) (io.ReadCloser, error) {
 // find calls read with s. If that object is missing, find calls read again with the segment into which s was merged.
 func (a Archive) find(ctx context.Context, s Segment, read func(in Segment) error) error {
 	err := read(s)
-	if !errors.Is(err, store.ErrNotFound) {
-		return err
-	}
-	l, listErr := a.list(ctx, s.Log)
-	if listErr != nil {
-		return listErr
-	}
-	for _, larger := range l.manifests {
-		if larger != s.span() && larger.contains(s.span()) {
-			merged, err := a.manifest(ctx, larger)
-			if err != nil {
-				return err
-			}
-			return read(merged)
+	// A second merge may replace the larger segment too.
+	for tried := []span{s.span()}; errors.Is(err, store.ErrNotFound) && len(tried) <= listAttempts; {
+		l, listErr := a.list(ctx, s.Log)
+		if listErr != nil {
+			return listErr
+		}
+		i := slices.IndexFunc(l.manifests, func(larger span) bool { return larger.contains(s.span()) && !slices.Contains(tried, larger) })
+		if i < 0 {
+			break
+		}
+		tried = append(tried, l.manifests[i])
+		var merged Segment
+		if merged, err = a.manifest(ctx, l.manifests[i]); err == nil {
+			err = read(merged)
 		}
 	}
 	return err

@@ -31,7 +31,8 @@ type continuous struct {
 
 	chainMu sync.Mutex        // held during work on a chain
 	chains  map[string]*chain // the key is a binary log's identity, logFile.id
-	claimed string            // the file on which a job works
+	tail    tail
+	claimed string // the file on which a job works
 
 	mu       sync.Mutex
 	asOf     time.Time // everything committed before this time is archived
@@ -39,6 +40,12 @@ type continuous struct {
 	failure  string
 	cause    string // the last failure that was logged
 	logged   time.Time
+}
+
+// tail counts the unmerged segments of the current file. It outlasts that file's chain, which an error or a rotation drops.
+type tail struct {
+	log      string
+	unmerged int
 }
 
 func (c *continuous) run(ctx context.Context) {
@@ -209,7 +216,9 @@ func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err e
 	ch := c.chains[f.id]
 	delete(c.chains, f.id) // only a chain without errors returns to the table
 	if ch == nil {
-		ch, err = c.up.load(ctx, f)
+		if ch, err = c.up.load(ctx, f); err == nil && c.tail.log == f.id {
+			ch.unmerged = min(c.tail.unmerged, len(ch.segments))
+		}
 	}
 	if err == nil {
 		err = ch.extend(ctx, f, 1)
@@ -217,8 +226,15 @@ func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err e
 	if err != nil {
 		return p, err
 	}
-	if first, due := ch.mergeDue(); due {
-		if err := ch.mergeFrom(ctx, f, first); err != nil {
+	first, due := ch.mergeDue()
+	if !due && f.final != nil {
+		first, due = ch.closeDue()
+	}
+	if f.final == nil || c.tail.log == f.id {
+		c.tail = tail{f.id, ch.unmerged}
+	}
+	if due {
+		if err := ch.mergeSmall(ctx, f, first); err != nil {
 			return p, err
 		}
 	}
@@ -254,6 +270,8 @@ func (c *continuous) reach(state gtid.Set) {
 func (c *continuous) claim(id string) {
 	c.chainMu.Lock()
 	defer c.chainMu.Unlock()
-	c.claimed = id
+	if c.claimed = id; c.tail.log == id { // the job verifies these very segments
+		c.tail = tail{}
+	}
 	delete(c.chains, id)
 }

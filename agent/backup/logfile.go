@@ -211,6 +211,7 @@ func (s *Segment) count(t binlog.Transaction) {
 	if s.Transactions++; s.Transactions == 1 {
 		s.FirstGTID, s.FirstTime = t.ID(), t.Time
 	}
+	s.LostEvents = s.LostEvents || t.Incident
 	if t.Time.Before(s.FirstTime) {
 		s.FirstTime = t.Time
 	}

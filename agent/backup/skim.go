@@ -27,16 +27,17 @@ type stretch struct {
 }
 
 // Folded reports whether s stands in for segments whose manifests are unread. Such a Segment has no data: see Unfold.
-func (s Segment) Folded() bool { return s.fold != nil }
+func (s Segment) Folded() bool { return s.fold != nil || s.Summary() }
 
-// Skim is Segments, but reads only the manifests at the ends of each file and around each change of the writing server.
-// A folded Segment stands in for the segments between them. It has their GTIDs, and the times of the segment that follows.
+// Skim is Overview, but of a file that the index lacks it reads only the manifests at the ends and around each change of the
+// writing server. A folded Segment stands in for the segments between them. It has their GTIDs, and the times of the segment
+// that follows.
 func (a Archive) Skim(ctx context.Context) ([]Segment, error) {
-	l, err := a.list(ctx, "")
-	if err != nil {
-		return nil, err
-	}
-	var open []stretch
+	return a.Overview(ctx, Reading{Sparse: true})
+}
+
+// stretches divides the manifests where they are not adjacent.
+func (l listing) stretches() (open []stretch) {
 	for i, s := range l.manifests {
 		if i == 0 || s.log != l.manifests[i-1].log || s.from != l.manifests[i-1].to {
 			open = append(open, stretch{})
@@ -44,7 +45,7 @@ func (a Archive) Skim(ctx context.Context) ([]Segment, error) {
 		last := &open[len(open)-1]
 		last.spans = append(last.spans, s)
 	}
-	return a.explore(ctx, open, 1)
+	return open
 }
 
 // Unfold reads some of the manifests that s stands in for, and folds the rest again. Its errors are those of Segments.
@@ -52,19 +53,21 @@ func (a Archive) Unfold(ctx context.Context, s Segment) ([]Segment, error) {
 	if !s.Folded() {
 		return []Segment{s}, nil
 	}
+	if s.Summary() {
+		return a.expand(ctx, s)
+	}
 	cuts := len(s.fold.spans)
 	if cuts > shortFold {
 		cuts = min(cuts/shortFold, manifestReaders)
 	}
-	return a.explore(ctx, []stretch{*s.fold}, cuts)
+	found, damage, err := a.explore(ctx, []stretch{*s.fold}, cuts)
+	return found, cmp.Or(err, errors.Join(damage...))
 }
 
 // explore finds the segments of the stretches with few reads. It first reads as many manifests in each as cuts says. A
 // uniform part between two of them becomes one folded Segment, and every other part is halved until it is uniform or fully
 // read.
-func (a Archive) explore(ctx context.Context, open []stretch, cuts int) ([]Segment, error) {
-	var found []Segment
-	var damage []error
+func (a Archive) explore(ctx context.Context, open []stretch, cuts int) (found []Segment, damage []error, _ error) {
 	var vanished []span
 	for ; len(open) > 0; cuts = 1 {
 		var spans []span
@@ -75,7 +78,7 @@ func (a Archive) explore(ctx context.Context, open []stretch, cuts int) ([]Segme
 		}
 		segments, errs, err := a.manifests(ctx, spans, nil)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		read := map[span]*Segment{}
 		for i, s := range spans {
@@ -102,13 +105,13 @@ func (a Archive) explore(ctx context.Context, open []stretch, cuts int) ([]Segme
 	}
 	merged, err := a.mergedFrom(ctx, vanished)
 	if err != nil && !damaged(err) {
-		return nil, err
+		return nil, nil, err
 	}
 	found = append(found, merged...)
 	slices.SortFunc(found, func(a, b Segment) int {
 		return cmp.Or(cmp.Compare(a.Log+"/", b.Log+"/"), cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
 	})
-	return found, errors.Join(append(damage, err)...)
+	return found, append(damage, err), nil
 }
 
 // probes returns the rising indexes of the manifests to read next. The ends come first, unless a neighbour tells about them.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -55,16 +56,26 @@ type storedKeepers struct {
 // archiveParts are the names directly below a host group that make it an archive.
 var archiveParts = []string{"owner.json", "primary.json", "full", "binlog", "keepers"}
 
-// groupsIn returns the host groups that have an archive among the objects.
-func groupsIn(objects []backupstore.Object) (groups []string) {
-	for _, o := range objects {
-		parts := strings.SplitN(o.Key, "/", 3)
-		name, err := url.PathUnescape(strings.ReplaceAll(parts[0], "=", "%"))
-		if err == nil && len(parts) > 1 && slices.Contains(archiveParts, parts[1]) && !slices.Contains(groups, name) {
+// groupsIn returns the host groups that have an archive in a storage.
+func groupsIn(ctx context.Context, storage backupstore.Store) (groups []string, _ error) {
+	_, dirs, err := backupstore.ListDir(ctx, storage, "")
+	for _, dir := range dirs {
+		name, err := url.PathUnescape(strings.ReplaceAll(dir, "=", "%"))
+		if err != nil || backupstore.Name(name) != dir {
+			continue
+		}
+		objects, keys, err := backupstore.ListDir(ctx, storage, dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range objects {
+			keys = append(keys, o.Key)
+		}
+		if slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(archiveParts, path.Base(key)) }) {
 			groups = append(groups, name)
 		}
 	}
-	return groups
+	return groups, err
 }
 
 // lookLimit bounds the check of a host group's name.
@@ -89,12 +100,12 @@ func requireArchive(ctx context.Context, archive backup.Archive) error {
 func (a *app) listStorage(ctx context.Context, archive backup.Archive) error {
 	done := a.progress("reading the manifests")
 	defer done()
-	objects, err := archive.Store.List(ctx, "")
+	groups, err := groupsIn(ctx, archive.Store)
 	if err != nil {
 		return err
 	}
 	all := inventory{Groups: []storedGroup{}}
-	for _, archive.Group = range groupsIn(objects) {
+	for _, archive.Group = range groups {
 		g, err := sumUp(ctx, archive)
 		if errors.Is(err, backupstore.ErrUnavailable) || ctx.Err() != nil {
 			return errors.Join(err, ctx.Err())

@@ -122,20 +122,27 @@ const markSilence = time.Minute
 
 func (a *app) backupVerifyCommand() *cobra.Command {
 	var maxAge time.Duration
+	var readScope func() (restore.Scope, error)
 	cmd := a.onStorage(&cobra.Command{
 		Use: "verify GROUP", Short: "Read every backup and binary log, and check for damage and gaps",
 		Long: `Reads the host group's full backups, binary logs and snapshots, and compares the checksums.
 Without the key of an encrypted object it compares the stored bytes, and says so.
+--since, --until and --only narrow what it downloads, and leave out the snapshots. It still
+finds gaps and missing objects in the whole archive.
 Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 		Example: "  zeroctl backup verify orders --storage /mnt/backups",
 	}, func(ctx context.Context, archive backup.Archive) error {
 		if maxAge < 0 {
 			return usage("--max-age %v: want at least 0", maxAge)
 		}
+		scope, err := readScope()
+		if err != nil {
+			return err
+		}
 		began := a.deps.Now() // the manifests are read first
 		done := a.progress("reading every object")
-		s, err := restore.Verify(ctx, archive)
-		if err == nil {
+		s, err := scope.Verify(ctx, archive)
+		if err == nil && s.Verified == nil {
 			var problems []string
 			problems, err = verifySnapshots(ctx, archive)
 			s.Problems = append(s.Problems, problems...)
@@ -146,19 +153,30 @@ Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 		if oldest := began.Add(-maxAge); maxAge > 0 && recoveryPoint(s).Before(oldest) {
 			s.Problems = append(s.Problems, fmt.Sprintf("no backup reaches %s, which --max-age asks for", targetTime(oldest)))
 		}
+		if s.Verified != nil && *s.Verified == (restore.Objects{}) {
+			s.Problems = append(s.Problems, "no object matches --since, --until and --only, so no checksum was compared")
+		}
 		if len(s.Problems) > 0 {
 			err = unhealthy("the backups of %s failed the verification", archive.Group)
 		}
 		return a.answer(output{JSON: s, Err: err, Text: func(t *text) {
-			if surveyText(t, s); err == nil {
+			if surveyText(t, s); err == nil && s.Verified != nil {
+				t.Line("The checksums of %d full backups and %d segments match, and the binary logs have no gap. Nothing else was read.",
+					s.Verified.Backups, s.Verified.Segments)
+			} else if err == nil {
 				t.Line("Every checksum matches, and the binary logs have no gap.")
 			}
 			if m := s.Primary; !m.Time.IsZero() && maxAge == 0 && began.Sub(m.Time) > markSilence {
 				t.Line("No primary's agent has written to this archive since %s. With --max-age that is a problem.", targetTime(m.Time))
 			}
-			uncheckedText(t, s.Encryption)
+			if e := s.Encryption; s.Verified == nil {
+				uncheckedText(t, e)
+			} else if e != nil && e.Locked != (restore.Objects{}) {
+				t.Line("Of the objects whose key is missing, only the stored bytes were compared. Give their key with --identity-ref.")
+			}
 		}})
 	})
+	readScope = scopeFlags(a, cmd)
 	cmd.Flags().DurationVar(&maxAge, "max-age", 0, "also fail unless a restore reaches a moment of this `age` or less, such as 5m")
 	return cmd
 }

@@ -47,6 +47,7 @@ func TestFindingsOfHeartbeats(t *testing.T) {
 			{"a running archive", 2, func(b *beat) { b.Archive.AgeMS = new(int64(1500)) }, nil},
 			{"a dead archive", 2, func(b *beat) { b.Archive.AgeMS = new(int64(75_000)) }, []string{"archive-behind " + db2}},
 			{"a gap", 0, func(b *beat) { b.Archive.Gap = "after 0-1-5" }, []string{"archive-gap orders: zeroctl backup create orders"}},
+			{"a failed expiry", 2, func(b *beat) { b.Archive.Expiry = "denied" }, []string{"expiry-failed " + db2}},
 			{"no storage", 0, func(b *beat) { b.Archive.Unread = "not mounted" }, []string{"archive-unreadable orders"}},
 			{"no recent backup", 0, func(b *beat) { b.Archive.OverdueMS = 1 }, []string{"backup-overdue orders: zeroctl backup create orders"}},
 			{"a drill that passed", 1, func(b *beat) { b.Archive.Drills = api.Drills{Scheduled: true, EndedMS: 2, ProvenMS: 1} }, nil},

@@ -7,6 +7,8 @@ type Archive struct {
 	Error string `json:"error,omitempty"` // of continuous mode
 	// Recipients are the public keys to which the agent encrypts, sorted and separated by spaces. Empty means plain text.
 	Recipients string `json:"recipients,omitempty"`
+	// Expiry says why this agent has failed twice in a row to remove what the retention no longer covers.
+	Expiry string `json:"expiry,omitempty"`
 
 	// Only the primary's agent audits the storage.
 	Unread    string `json:"unread,omitempty"`    // why the audit has failed for a minute

@@ -8,6 +8,7 @@ var (
 	CloneVolatile  = note("clone-volatile", "Convert those tables to InnoDB on the primary, before the next clone.")
 	CloneLacksRows = note("clone-lacks-rows", "On the primary, empty and refill those tables, or convert them to InnoDB and clone this server again.")
 	BackupFailed   = warning("backup-failed", "Fix the quoted error, and take a backup.")
+	ExpiryFailed   = warning("expiry-failed", "Fix the quoted error before the backup repository fills up. The agent repeats the expiry by itself.")
 	ArchiveForeign = warning("archive-foreign", "Give this cluster another --backup-storage, or adopt the archive if it is this cluster's.")
 )
 

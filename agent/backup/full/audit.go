@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"sync"
 	"time"
@@ -12,21 +13,26 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
-	listInterval  = 10 * time.Second // between two lists of the full backups, and before the first reading of all manifests
+	listInterval  = 10 * time.Second // between two lists of the full backups, and before the first reading of the archive
 	auditInterval = time.Hour        // the longest pause between two such readings
-	auditTimeout  = 15 * time.Minute
+	stallLimit    = 15 * time.Minute // without an answer from the storage; it ends an audit or an expiry
+	auditTurns    = 12               // audits that together compare every file with the index
 	unreadAfter   = time.Minute
 	overdueAfter  = 10 * time.Minute // at the earliest, however short the schedule
 )
 
+const indexFailure = "cannot write the index of the binary logs, so reading the archive takes longer"
+
 // auditor checks that the newest full backup is recent and has its parts, and that the binary logs after it have no gap.
-// Reading all manifests is costly, so the pause doubles while nothing changes.
+// It also keeps the index of the binary logs. A reading costs requests, so the pause doubles while nothing changes.
 type auditor struct {
-	every time.Duration // between scheduled backups
+	every   time.Duration // between scheduled backups
+	indexed func(error)   // see backup.Reading
 
 	mu    sync.Mutex
 	audit audit
@@ -45,12 +51,17 @@ type audit struct {
 	suspect bool     // the last reading found a gap
 	gap     string
 	began   time.Time // the last reading
+	turn    uint32    // counts the readings
 	failing time.Time
 	failure error
 }
 
 // Audit returns what this agent knows of the storage, without the state of continuous mode. It waits for no I/O.
-func (b *Backups) Audit() api.Archive { return b.auditor.report(time.Now()) }
+func (b *Backups) Audit() api.Archive {
+	report := b.auditor.report(time.Now())
+	report.Expiry = b.expiry.failure()
+	return report
+}
 
 // Recheck has the storage audited soon, because a gap may have appeared.
 func (b *Backups) Recheck() {
@@ -78,6 +89,7 @@ func (au *auditor) report(now time.Time) api.Archive {
 
 // watch audits the storage while this server is the primary. A moment without a keeper changes nothing.
 func (b *Backups) watch(ctx context.Context) {
+	b.auditor.indexed = b.warnOnce(ctx, indexFailure)
 	for confirmed := time.Now(); wait.Sleep(ctx, listInterval); {
 		if a, primary, err := b.archive(); err == nil && primary {
 			b.auditor.round(ctx, a, time.Now())
@@ -99,14 +111,14 @@ func (au *auditor) round(ctx context.Context, a backup.Archive, now time.Time) {
 	known, again := au.audit, au.again
 	au.again = false
 	au.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
+	ctx, cancel := progress.Watch(ctx, stallLimit)
 	defer cancel()
 	listed, err := a.Store.List(ctx, key(a, "full"))
 	if changed := err == nil && !slices.EqualFunc(listed, known.listed, func(a, b store.Object) bool { return a.Key == b.Key }); changed || again {
 		known.listed, known.next, known.pause = listed, now, 0
 	}
 	if err == nil && !now.Before(known.next) {
-		err = known.read(ctx, a, now)
+		err = known.read(ctx, a, now, au.indexed)
 	}
 	if known.failure == nil {
 		known.failing = now
@@ -115,9 +127,27 @@ func (au *auditor) round(ctx context.Context, a backup.Archive, now time.Time) {
 	au.keep(known)
 }
 
-// read judges all manifests. A gap must show twice in a row, because another server may be about to fill it.
-func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) error {
-	c, err := Load(ctx, a, time.Time{})
+// catalog compares with the storage the files that a restore to the present needs, and those whose turn it is.
+func (known *audit) catalog(ctx context.Context, a backup.Archive, indexed func(error)) (Catalog, error) {
+	known.turn++
+	how := backup.Reading{Indexed: indexed, Compare: func(log string) bool {
+		hour := log[:min(len(log), len("20060102T15"))] // the files of one hour share a listing
+		return crc32.ChecksumIEEE([]byte(hour))%auditTurns == known.turn%auditTurns
+	}}
+	c, err := Overview(ctx, a, how, time.Time{})
+	if err != nil {
+		return c, err
+	}
+	line, _, _ := c.Survivor() // with several branches, the line is still certain up to the mark
+	if base, usable := c.BaseOf(line, time.Time{}); usable {
+		return c.Confirm(ctx, base.Set(), line.Tip(), how, time.Time{})
+	}
+	return c, nil
+}
+
+// read judges the archive. A gap must show twice in a row, because another server may be about to fill it.
+func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time, indexed func(error)) error {
+	c, err := known.catalog(ctx, a, indexed)
 	if err != nil {
 		return err
 	}

@@ -69,6 +69,7 @@ type Backups struct {
 	orders  chan string
 	cleanup chan backup.Archive
 	auditor auditor
+	expiry  expiry
 
 	newest, inProgress prometheus.Gauge
 	failures           prometheus.Counter

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/internal/parallel"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -21,6 +22,8 @@ const (
 	format = 1 // of manifests
 	// encryptedFormat makes a release without encryption stop at the manifest. It would take the parts for damaged ones.
 	encryptedFormat = 2
+
+	manifestReaders = 8
 )
 
 // Manifest describes a complete backup.
@@ -93,17 +96,22 @@ func list(ctx context.Context, a backup.Archive) (backups []Manifest, damage []e
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, o := range objects {
-		if !strings.HasSuffix(o.Key, ".json") {
-			continue
+	objects = slices.DeleteFunc(objects, func(o store.Object) bool { return !strings.HasSuffix(o.Key, ".json") })
+	read, errs := make([]Manifest, len(objects)), make([]error, len(objects))
+	if err := parallel.Each(ctx, len(objects), manifestReaders, func(ctx context.Context, i int) error {
+		if read[i], errs[i] = readManifest(ctx, a, objects[i].Key); history.Damaged(errs[i]) {
+			return nil
 		}
-		switch m, err := readManifest(ctx, a, o.Key); {
+		return errs[i]
+	}); err != nil {
+		return nil, nil, err
+	}
+	for i, m := range read {
+		switch err := errs[i]; { // a missing backup has expired meanwhile
 		case err == nil:
 			backups = append(backups, m)
 		case errors.Is(err, store.ErrCorrupt):
 			damage = append(damage, err)
-		case !errors.Is(err, store.ErrNotFound): // a backup may expire meanwhile
-			return nil, nil, err
 		}
 	}
 	slices.SortStableFunc(backups, func(a, b Manifest) int { return a.Ended.Compare(b.Ended) })
@@ -117,7 +125,7 @@ type Catalog struct {
 	Backups []Manifest // oldest first
 }
 
-// Load reads a catalog. Damaged manifests are left out, and listed in Damage.
+// Load reads a catalog from all manifests, and keeps them in memory: see Overview. Damaged manifests are left out, and listed in Damage.
 // Load ignores what was written after asOf. The zero time is no limit.
 func Load(ctx context.Context, a backup.Archive, asOf time.Time) (Catalog, error) {
 	return load(ctx, a, asOf, history.Load)

@@ -19,28 +19,10 @@ import (
 // abandoned is the age at which parts without a manifest are removed.
 const abandoned = 48 * time.Hour
 
-// clean frees the storage after each successful backup.
-func (b *Backups) clean(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case a := <-b.cleanup:
-			err := sweep(ctx, a, time.Now().Add(-abandoned))
-			if b.cfg.Retention > 0 {
-				err = errors.Join(err, expire(ctx, a, time.Now().Add(-b.cfg.Retention)))
-			}
-			if err != nil && ctx.Err() == nil {
-				b.failures.Inc()
-				b.cfg.Logger.Error("cannot remove old backups", "error", err)
-			}
-		}
-	}
-}
-
 // expire removes what neither a running restore nor a restore to the cutoff or later needs.
-func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
-	c, err := Load(ctx, a, time.Time{})
+// It compares every file with the index, because an older agent changes files and leaves the index as it is.
+func (e *expiry) expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
+	c, err := Overview(ctx, a, backup.Reading{Compare: func(string) bool { return true }, Indexed: e.indexed}, time.Time{})
 	if err != nil {
 		return err
 	}
@@ -52,16 +34,25 @@ func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 	if !ok {
 		return nil
 	}
+	if err := e.finish(ctx, c); err != nil {
+		return err
+	}
 	older := c.olderThanNeeded(base, cutoff)
 	if len(older)+len(c.expirable(line.Tip(), c.Backups[len(older):], cutoff)) == 0 {
 		return nil
 	}
-	if err := base.Verify(ctx, a); err != nil && !errors.Is(err, crypt.ErrNoKey) {
+	verify := base.Verify
+	if e.verified == base.ID {
+		verify = base.Present
+	}
+	if err := verify(ctx, a); err != nil && !errors.Is(err, crypt.ErrNoKey) {
 		return fmt.Errorf("the older backups stay: %w", err)
 	}
+	e.verified = base.ID
 	kept := c.Backups
 	for ; len(kept) > len(c.Backups)-len(older); kept = kept[1:] {
-		if gone, err := retire(ctx, a, kept[0].ID, kept[1:]); err != nil {
+		if gone, err := retire(ctx, a, kept[0], kept[1:]); err != nil {
+			e.retiring = kept[0]
 			return err
 		} else if !gone {
 			break
@@ -70,29 +61,48 @@ func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 	if held, err := heldBeyond(ctx, a, kept); held || err != nil {
 		return err
 	}
-	for _, s := range slices.Backward(c.expirable(line.Tip(), kept, cutoff)) { // an interruption leaves no hole in a file
-		if err := a.Remove(ctx, s); err != nil {
-			return err
-		}
+	if err := a.RemoveFiles(ctx, c.expirable(line.Tip(), kept, cutoff)); err != nil {
+		return err
 	}
 	return c.ForgetRewinds(ctx, kept[0].Ended)
 }
 
+// finish removes the objects whose manifests a failed expiry has deleted. c has a backup.
+func (e *expiry) finish(ctx context.Context, c Catalog) error {
+	if e.retiring.ID != "" && e.retiring.Expired(ctx, c.Archive) {
+		if _, err := retire(ctx, c.Archive, e.retiring, c.Backups); err != nil {
+			return err
+		}
+	}
+	e.retiring = Manifest{}
+	return c.Archive.RemoveOrphans(ctx, c.Segments, c.Backups[0].Ended.Add(-abandoned))
+}
+
 // retire removes a backup, unless a restore needs more than the later backups. Package hold explains the order of the steps.
-func retire(ctx context.Context, a backup.Archive, id string, later []Manifest) (gone bool, _ error) {
+func retire(ctx context.Context, a backup.Archive, m Manifest, later []Manifest) (gone bool, _ error) {
 	if held, err := heldBeyond(ctx, a, later); held || err != nil {
 		return false, err
 	}
-	if err := noteUnfinished(ctx, a, id); err != nil {
+	if err := noteUnfinished(ctx, a, m.ID); err != nil {
 		return false, err
 	}
-	if err := a.Store.Delete(ctx, manifestKey(a, id)); err != nil {
+	if err := a.Store.Delete(ctx, manifestKey(a, m.ID)); err != nil {
 		return false, err
 	}
 	if held, err := heldBeyond(ctx, a, later); held || err != nil {
 		return false, err // sweep removes the parts
 	}
-	return true, remove(ctx, a, id)
+	// Whole pages go by their numbers, because a listing of all parts would fill the memory.
+	for page := range min(m.Parts, int(m.Stored/partSize)) / pageParts {
+		keys := make([]string, pageParts)
+		for i := range keys {
+			keys[i] = partKey(a, m.ID, page*pageParts+i)
+		}
+		if err := store.DeleteAll(ctx, a.Store, keys); err != nil {
+			return false, err
+		}
+	}
+	return true, remove(ctx, a, m.ID)
 }
 
 // heldBeyond reports whether a restore may read a backup other than these.
@@ -127,12 +137,14 @@ func remove(ctx context.Context, a backup.Archive, id string) error {
 		return err
 	}
 	parts, err := a.Store.List(ctx, key(a, "parts", id))
-	for _, o := range parts {
-		if err := a.Store.Delete(ctx, o.Key); err != nil {
-			return err
-		}
-	}
 	if err != nil {
+		return err
+	}
+	keys := make([]string, len(parts))
+	for i, o := range parts {
+		keys[i] = o.Key
+	}
+	if err := store.DeleteAll(ctx, a.Store, keys); err != nil {
 		return err
 	}
 	return a.Store.Delete(ctx, key(a, "unfinished", id))

@@ -8,7 +8,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/store"
 )
 
-// DropAbsent makes the lines of a tree from Load avoid the segments whose data is gone, and notes those in Damage.
+// DropAbsent makes the lines of a tree from Load or Overview avoid the segments whose data is gone, and notes those in Damage.
 // It suits a check that reads no segment. A walk that reads them finds out by itself.
 func (t *Tree) DropAbsent(ctx context.Context) error {
 	absent, err := t.archive.Absent(ctx, t.Segments)

@@ -20,6 +20,7 @@ const (
 type readAhead struct {
 	route *route    // nil on MySQL, whose reader calls fetch
 	until time.Time // zero: no limit
+	off   bool      // the reader skips most segments
 
 	from    Tree // has only the archive that reads ahead
 	guessed map[*backup.Segment]bool
@@ -34,7 +35,9 @@ func (r *readAhead) read(ctx context.Context, p piece, pos mysql.GTIDPos, step f
 
 // fetch reads a segment. If the last guess lacks it, guess returns at most limit segments, and that one first.
 func (r *readAhead) fetch(ctx context.Context, a backup.Archive, s *backup.Segment, guess func(limit int) []*backup.Segment, step func(*binlog.Reader) error) error {
-	if !r.guessed[s] {
+	if r.off {
+		r.from.archive = a
+	} else if !r.guessed[s] {
 		r.close()
 		var segments []backup.Segment
 		r.guessed = map[*backup.Segment]bool{}

@@ -173,8 +173,14 @@ func (a *appender) step(r *binlog.Reader) error {
 	return err
 }
 
-func (p *setPath) Copy(ctx context.Context, to *os.File, from gtid.Set, until time.Time) (w Progress, err error) {
+func (p *setPath) Copy(ctx context.Context, to *os.File, from gtid.Set, until time.Time) (Progress, error) {
+	return p.walk(ctx, to, from, until, false)
+}
+
+// walk is Copy, or Forecast.
+func (p *setPath) walk(ctx context.Context, to *os.File, from gtid.Set, until time.Time, forecast bool) (w Progress, err error) {
 	r := p.reading(until)
+	r.source.off = forecast
 	defer r.source.close()
 	from = p.withRewindGTIDs(from)
 	w.Position, w.Seen = from, from
@@ -186,6 +192,12 @@ func (p *setPath) Copy(ctx context.Context, to *os.File, from gtid.Set, until ti
 		return cmp.Or(err, to.Truncate(size))
 	}
 	for at, rank, ok := r.next(w.Position); ok; at, rank, ok = r.next(w.Position) {
+		if forecast && r.passes(at) {
+			taken := at.share.Minus(w.Position)
+			w.Position = p.withRewindGTIDs(w.Position.Union(taken))
+			w.Seen, w.Time, w.Transactions = w.Position, later(w.Time, at.Last), w.Transactions+int64(taken.Count())
+			continue
+		}
 		if at.in.Folded() {
 			if err := r.unfold(ctx, rank); err != nil {
 				return w, err

@@ -28,6 +28,7 @@ type Path interface {
 	// Before takes the set of one transaction.
 	Before(ctx context.Context, transaction gtid.Set) (Point, error)
 
+	walk(ctx context.Context, to *os.File, from gtid.Set, until time.Time, forecast bool) (Progress, error)
 	scan(ctx context.Context, since, until time.Time, decode decoder) (Covered, error)
 }
 
@@ -127,11 +128,15 @@ func (p linePath) Reads(from gtid.Set, until time.Time) error {
 }
 
 func (p linePath) Copy(ctx context.Context, to *os.File, from gtid.Set, until time.Time) (Progress, error) {
+	return p.walk(ctx, to, from, until, false)
+}
+
+func (p linePath) walk(ctx context.Context, to *os.File, from gtid.Set, until time.Time, forecast bool) (Progress, error) {
 	start, err := mysql.PosOf(from)
 	if err != nil {
 		return Progress{}, err
 	}
-	w, err := p.line.Copy(ctx, to, start, until)
+	w, err := p.line.walk(ctx, to, start, until, forecast)
 	return w.progress(), err
 }
 

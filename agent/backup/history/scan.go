@@ -67,7 +67,7 @@ func (s *scanner[T]) run(ctx context.Context) (err error) {
 			}
 		case !s.until.IsZero() && p.floor.After(s.until.Add(longest)):
 			return nil
-		case s.early(p), !p.Folded() && !p.wild() && (p.LastTime.Before(s.since) || !s.until.IsZero() && !p.FirstTime.Before(s.until)):
+		case s.early(p), (!p.Folded() || p.Summary()) && !p.wild() && (p.LastTime.Before(s.since) || !s.until.IsZero() && !p.FirstTime.Before(s.until)):
 			s.Position, _ = s.route.follow(p, s.Position)
 		case p.Folded():
 			err = s.route.unfold(ctx, p)

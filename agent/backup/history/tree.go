@@ -26,7 +26,7 @@ type Tree struct {
 	pieces  []piece
 	reigns  []reign
 	rewinds []rewind
-	repeats bool // a server wrote a sequence number in two files, whatever the timestamps say
+	reused  []time.Time // when a server began to write its sequence numbers again
 
 	logs *logs // takes the place of the fields above on MySQL; nil on MariaDB
 
@@ -125,7 +125,7 @@ func load(ctx context.Context, a backup.Archive, list func(context.Context) ([]b
 func (t *Tree) findPieces(ctx context.Context, asOf time.Time) error {
 	all := piecesOf(t.Segments)
 	closer := worthReading(all)
-	t.Segments = nil
+	t.pieces = all[:0]
 	for _, p := range all {
 		late := func() bool { return !asOf.IsZero() && p.began().After(asOf) }
 		if !p.wild() && late() {
@@ -135,7 +135,13 @@ func (t *Tree) findPieces(ctx context.Context, asOf time.Time) error {
 			return err
 		}
 		if !late() {
-			t.pieces, t.Segments = append(t.pieces, p), append(t.Segments, *p.Segment)
+			t.pieces = append(t.pieces, p)
+		}
+	}
+	if len(t.pieces) < len(all) {
+		t.Segments = nil
+		for _, p := range t.pieces {
+			t.Segments = append(t.Segments, *p.Segment)
 		}
 	}
 	return nil
@@ -277,7 +283,10 @@ func (t *Tree) findRewinds() {
 			}
 			old := newest[origin(r.last)]
 			again := old.log != p.Log && r.first <= old.last.Seq
-			if t.repeats = t.repeats || again; again && r.began.After(old.written) {
+			if again {
+				t.reused = append(t.reused, r.began)
+			}
+			if again && r.began.After(old.written) {
 				t.rewinds = append(t.rewinds, rewind{mysql.GTID{Domain: r.last.Domain, Server: r.last.Server, Seq: r.first - 1}, r.began})
 			}
 			newest[origin(r.last)] = written{r, p.Log}

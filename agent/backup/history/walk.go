@@ -147,19 +147,33 @@ func (r *route) reach(from mysql.GTIDPos) Walk {
 // first transaction that is not before until. The zero time is no limit. A wild timestamp stops nothing.
 // Another server's copy replaces a damaged segment.
 func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until time.Time) (Walk, error) {
+	return l.walk(ctx, to, from, until, false)
+}
+
+// walk is Copy, or Forecast.
+func (l Line) walk(ctx context.Context, to *os.File, from mysql.GTIDPos, until time.Time, forecast bool) (Walk, error) {
 	cut, route, copied := newCutter(from, until), l.openRoute(), from
-	source := readAhead{route: route, until: until}
+	source := readAhead{route: route, until: until, off: forecast}
 	defer source.close()
 	for !cut.done {
-		p, ok, err := route.fetch(ctx, copied)
-		if err != nil {
-			return cut.Walk, err
-		}
+		p, ok := route.next(copied)
 		if !ok {
 			break
 		}
+		if forecast {
+			if end, ok := cut.pass(l, p, copied); ok {
+				copied = end
+				continue
+			}
+		}
+		if p.Folded() {
+			if err := route.unfold(ctx, p); err != nil {
+				return cut.Walk, err
+			}
+			continue
+		}
 		var c copier
-		err = Retry(ctx, func() error {
+		err := Retry(ctx, func() error {
 			c = copier{line: l, piece: p, position: copied.Merge(nil), previous: maps.Clone(p.before)}
 			return c.appendPiece(ctx, &source, to)
 		})

@@ -149,6 +149,11 @@ func (s *Storage) DeleteBatch(ctx context.Context, keys []string) error {
 	return store.DeleteAll(ctx, s.storage, keys)
 }
 
+// ListPrefixes serves store.ListPrefixes.
+func (s *Storage) ListPrefixes(ctx context.Context, dir string, prefixes []string, visit store.Visitor) error {
+	return store.ListPrefixes(ctx, s.storage, dir, prefixes, visit)
+}
+
 // ListDir serves store.ListDir.
 func (s *Storage) ListDir(ctx context.Context, dir string) ([]store.Object, []string, error) {
 	return store.ListDir(ctx, s.storage, dir)

@@ -6,10 +6,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/internal/parallel"
 	"github.com/zerokeeper/zero/agent/backup/snapshots"
 )
 
@@ -45,18 +47,24 @@ func encryptionOf(ctx context.Context, c full.Catalog) (*Encryption, error) {
 		return nil, err
 	}
 	sets := map[crypt.Recipients]Objects{}
-	for _, e := range entries {
-		if m, err := e.Manifest(ctx, c.Archive); err == nil {
+	var mu sync.Mutex
+	if err := parallel.Each(ctx, len(entries), surveyors, func(ctx context.Context, i int) error {
+		if m, err := entries[i].Manifest(ctx, c.Archive); err == nil {
+			mu.Lock()
+			defer mu.Unlock()
 			sets[m.Recipients] = sets[m.Recipients].plus(Objects{Snapshots: 1})
 		} else if !history.Damaged(err) { // the snapshots' own verification reports damage
-			return nil, err
+			return err
 		}
+		return nil
+	}); err != nil {
+		return nil, err
 	}
 	for _, m := range c.Backups {
 		sets[m.Recipients] = sets[m.Recipients].plus(Objects{Backups: 1})
 	}
 	for _, s := range c.Segments {
-		sets[s.Recipients] = sets[s.Recipients].plus(Objects{Segments: 1})
+		sets[s.Recipients] = sets[s.Recipients].plus(Objects{Segments: s.Count()})
 	}
 	e, keys := &Encryption{Plain: sets[""]}, map[string]Objects{}
 	for to, objects := range sets {

@@ -28,6 +28,7 @@ type plan struct {
 	surviving history.Path
 	others    []string
 	base      full.Manifest
+	forecast  bool // collect skips what the manifests describe, so its file is of no use
 }
 
 func newPlan(c full.Catalog, target Target) (p plan, err error) {
@@ -97,7 +98,11 @@ func (p plan) collect(ctx context.Context, path string) (w history.Progress, pro
 	if err != nil {
 		return w, "", err
 	}
-	w, err = p.line.Copy(ctx, f, p.base.Set(), p.target.Time)
+	if p.forecast {
+		w, err = history.Forecast(ctx, p.line, f, p.base.Set(), p.target.Time)
+	} else {
+		w, err = p.line.Copy(ctx, f, p.base.Set(), p.target.Time)
+	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return w, "", err
 	}

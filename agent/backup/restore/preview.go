@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
@@ -13,7 +14,7 @@ import (
 )
 
 // Preview proves that the archive reaches the target, and that the full backup fits into dir. It returns what Restore would
-// report, and the backup's size in bytes. Preview fetches only the transactions, and leaves dir empty.
+// report, and the backup's size in bytes. Preview fetches only the segments at the target, and leaves dir empty.
 func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64, err error) {
 	s, err := newStage(dir)
 	if err != nil {
@@ -24,6 +25,9 @@ func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64,
 	defer func() { err = r.supervisor.finish(err) }()
 	r.result = dir
 	p, err := r.plan(ctx)
+	if err == nil {
+		p, err = p.asForecast(ctx)
+	}
 	if err != nil {
 		return Report{}, 0, err
 	}
@@ -42,6 +46,32 @@ func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64,
 		return Report{}, 0, err
 	}
 	return p.report(w, proof, settings), p.base.Size, r.supervisor.needs(p.base.Size)
+}
+
+// asForecast returns the plan for a walk that skips segments. Such a walk cannot find an object missing, so a listing must.
+func (p plan) asForecast(ctx context.Context) (plan, error) {
+	end := p.line.Tip()
+	if at := p.target.Time; !at.IsZero() {
+		// A backup that began after the target has about all that the target needs. The next one leaves room for a lagging replica.
+		later := slices.DeleteFunc(slices.Clone(p.catalog.Backups), func(m full.Manifest) bool {
+			return !m.Started.After(at) || !p.line.Passes(m.Set(), m.Ended)
+		})
+		if len(later) > 1 {
+			end = later[0].Set().Union(later[1].Set())
+		}
+	}
+	c, err := p.catalog.Confirm(ctx, p.base.Set(), end, backup.Reading{}, p.target.AsOf)
+	if err != nil {
+		return p, err
+	}
+	if err := c.DropAbsent(ctx); err != nil {
+		return p, err
+	}
+	if c.Tree != p.catalog.Tree {
+		p, err = newPlan(c, p.target)
+	}
+	p.forecast = true
+	return p, err
 }
 
 // Reaches returns nil if the manifests lead from a full backup to a position. nil is the end of the surviving branch.
@@ -70,7 +100,14 @@ func ReachesSet(ctx context.Context, a backup.Archive, pos *gtid.Set) error {
 		}
 		pos = &end
 	}
-	_, err = reaches(c, *pos)
+	base, err := reaches(c, *pos)
+	if err != nil {
+		return err
+	}
+	confirmed, err := c.Confirm(ctx, base.Set(), *pos, backup.Reading{}, time.Time{})
+	if err == nil && confirmed.Tree != c.Tree {
+		_, err = reaches(confirmed, *pos)
+	}
 	return err
 }
 

@@ -33,11 +33,19 @@ func (w *world) chained(server uint32, l log, from, size int) (keys []string) {
 
 // link archives l[from:] as a part of a file. Each transaction counts as 1000 bytes.
 func (w *world) link(name string, server uint32, l log, from int) string {
+	return w.linkAt(name, server, l, from, -1)
+}
+
+// linkAt is link with the true offsets of a file that begins with l[top], unless top is negative.
+func (w *world) linkAt(name string, server uint32, l log, from, top int) string {
 	data, last := l[from:].file(), l[len(l)-1]
 	s := backup.Segment{Log: name, Server: fmt.Sprint("db", server), ServerID: server, From: int64(1000 * from), To: int64(1000 * len(l)),
 		Before: l[:from].state(), After: l.state(), FirstGTID: l[from].GTID.String(), LastGTID: last.GTID.String(),
 		FirstTime: slices.MinFunc(l[from:], byTime).Time, LastTime: slices.MaxFunc(l[from:], byTime).Time,
 		Size: int64(len(data)), SHA256: fmt.Sprintf("%x", sha256.Sum256(data)), Archived: cmp.Or(w.committed[last], last.Time)}
+	if top >= 0 {
+		s.From, s.To, s.Transactions = int64(min(from-top, 1)*len(l[top:from].file())), int64(len(l[top:].file())), len(l)-from
+	}
 	key := fmt.Sprintf("binlog/%s/%012d-%012d", s.Log, s.From, s.To)
 	w.put(key+".zst", encoder.EncodeAll(data, nil))
 	w.put(key+".json", s)

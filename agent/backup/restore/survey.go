@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,12 +10,16 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/internal/parallel"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // standstill is how long continuous mode may archive nothing before a survey complains.
 const standstill = time.Minute
+
+// surveyors is how many backups or snapshots a survey looks at together.
+const surveyors = 8
 
 // Survey says what a storage can restore.
 type Survey struct {
@@ -28,6 +31,8 @@ type Survey struct {
 	Problems []string     `json:"problems"`
 
 	Abandoned []Abandoned `json:"abandoned,omitempty"` // by rewinds, oldest first
+
+	Verified *Objects `json:"verified,omitempty"` // what a narrowed verification has downloaded
 
 	Encryption *Encryption `json:"encryption,omitempty"` // nil: everything is plain text
 }
@@ -51,9 +56,9 @@ func (s Survey) Reached() (latest time.Time) {
 	return latest
 }
 
-// List surveys a storage by its manifests, and by the names of the other objects.
+// List surveys a storage by its index and manifests, and by the names of the other objects.
 func List(ctx context.Context, a backup.Archive) (Survey, error) {
-	c, err := full.Load(ctx, a, time.Time{})
+	c, err := full.Overview(ctx, a, backup.Reading{}, time.Time{})
 	if err != nil {
 		return Survey{}, err
 	}
@@ -61,50 +66,33 @@ func List(ctx context.Context, a backup.Archive) (Survey, error) {
 		return Survey{}, err
 	}
 	s := survey(c)
-	for i, w := range s.Backups {
-		if err := w.Present(ctx, a); errors.Is(err, store.ErrCorrupt) {
+	lacking := make([]error, len(s.Backups))
+	if err := parallel.Each(ctx, len(s.Backups), surveyors, func(ctx context.Context, i int) error {
+		check := s.Backups[i].Glance
+		if i == len(s.Backups)-1 {
+			check = s.Backups[i].Present
+		}
+		if lacking[i] = check(ctx, a); errors.Is(lacking[i], store.ErrCorrupt) {
+			return nil
+		}
+		return lacking[i]
+	}); err != nil {
+		return Survey{}, err
+	}
+	for i, err := range lacking {
+		if err != nil {
 			s.Backups[i].ToTime, s.Problems = time.Time{}, append(s.Problems, err.Error())
-		} else if err != nil {
-			return Survey{}, err
 		}
 	}
 	s.Encryption, err = encryptionOf(ctx, c)
 	return s, err
 }
 
-// Verify is List, and also compares every backup and segment with its checksum.
-// It decrypts the objects whose key the archive has. Encryption counts the others.
-func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
-	c, err := full.Load(ctx, a, time.Time{})
-	if err != nil {
-		return Survey{}, err
-	}
-	encryption, err := encryptionOf(ctx, c)
-	if err = cmp.Or(err, wrongKey(c, encryption)); err != nil {
-		return Survey{}, err
-	}
-	for _, m := range c.Backups {
-		if err := keyless(m.Verify(ctx, a)); !c.Survives(err) {
-			return Survey{}, err
-		}
-	}
-	a, stop := a.ReadAhead(ctx, c.Segments)
-	defer stop()
-	for _, s := range c.Segments {
-		if err := history.Retry(ctx, func() error { return keyless(a.Verify(ctx, s)) }); !c.Survives(err) {
-			return Survey{}, err
-		}
-	}
-	s := survey(c)
-	s.Encryption = encryption
-	return s, nil
-}
-
 func survey(c full.Catalog) Survey {
 	line, others, err := c.Survivor()
-	s := Survey{Backups: []Window{}, Segments: len(c.Segments), Primary: c.Mark, Branches: append([]string{}, others...), Problems: []string{}}
+	s := Survey{Backups: []Window{}, Primary: c.Mark, Branches: append([]string{}, others...), Problems: []string{}}
 	for _, segment := range c.Segments {
-		s.Stored += segment.Stored
+		s.Segments, s.Stored = s.Segments+segment.Count(), s.Stored+segment.Stored
 	}
 	for _, err := range append(slices.Clip(c.Damage), err) {
 		if err != nil {

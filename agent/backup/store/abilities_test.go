@@ -124,7 +124,9 @@ func TestReadsOutlastThrottling(t *testing.T) {
 }
 
 func TestColdObject(t *testing.T) {
-	s := mockBucket(t, func(w http.ResponseWriter, _ *http.Request) { refuse(w, http.StatusForbidden, "InvalidObjectState", "") })
+	s := mockBucket(t, func(w http.ResponseWriter, _ *http.Request) {
+		refuse(w, http.StatusForbidden, "InvalidObjectState", "")
+	})
 	_, err := s.Get(t.Context(), "key")
 	says(t, err, ErrCold, "RestoreObject")
 	is(t, err, ErrDenied)

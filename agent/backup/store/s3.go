@@ -250,10 +250,14 @@ func (s *s3) list(ctx context.Context, dir string, recursive bool) ([]Object, er
 	if err != nil {
 		return nil, err
 	}
+	return s.listKeys(ctx, dir, recursive)
+}
+
+func (s *s3) listKeys(ctx context.Context, prefix string, recursive bool) ([]Object, error) {
 	var objects []Object
-	for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + dir, Recursive: recursive}) {
+	for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: recursive}) {
 		if o.Err != nil {
-			return nil, s.explain("list", dir, o.Err)
+			return nil, s.explain("list", prefix, o.Err)
 		}
 		progress.Note(ctx)
 		objects = append(objects, Object{Key: strings.TrimPrefix(o.Key, s.prefix), Size: o.Size, Modified: o.LastModified, ColdClass: coldClass(o)})

@@ -19,6 +19,10 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 			out.add(finding.ArchiveBehind.About(address, "%s: the archive of its binary logs is %s behind: %s",
 				datasource(g, address), fromMS(*a.AgeMS).Round(time.Second), cmp.Or(a.Error, "the repository is slow, or hangs")))
 		}
+		if beat.Fresh() && beat.Archive.Expiry != "" {
+			out.add(finding.ExpiryFailed.About(address, "%s: its agent cannot remove expired backups, so the repository grows: %s",
+				datasource(g, address), beat.Archive.Expiry))
+		}
 	}
 	r.checkDrills(g, out)
 	beat := r.Presence.Agent(g.Datasources[g.Writable])
