@@ -60,7 +60,7 @@ func withSettings(a *app, own *storage.Settings, cmd *cobra.Command, run func(co
 			return usage("%w", err)
 		}
 		where := *own
-		if where.Location == "" {
+		if where.Location == "" && !flags.Changed("storage") { // an empty variable in a script must not select the live repository
 			var err error
 			if where, err = underPolicy(cmd.Context(), a.read, where, strings.Join(args, ""), a.streams.LookupEnv); err != nil {
 				return usage("--storage is missing, and the keepers name no repository: %v", err)

@@ -35,6 +35,16 @@ func TestEachBackupKeyCountsAndReachesNoProxy(t *testing.T) {
 	}
 }
 
+func TestAVersionWithoutThePolicyIsARemoval(t *testing.T) {
+	live := mustParse(t, withBackup("enabled", "true"))
+	if lines := Removals(live, mustParse(t, schemaDoc(nil, ""))); len(lines) != 1 || !strings.Contains(lines[0], "backup policy of host group g") {
+		t.Errorf("without the section: %q", lines)
+	}
+	if lines := Removals(live, mustParse(t, withBackup("enabled", "false"))); len(lines) != 0 {
+		t.Errorf("disabled: %q", lines)
+	}
+}
+
 func TestABackupSectionHoldsNoSecret(t *testing.T) {
 	for name, value := range map[string]string{
 		"s3_secret_key": "hunter2", "identity": "${secret:hunter2}", "recipients": "AGE-SECRET-KEY-hunter2",

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Removals says which host groups, servers and users next lacks that live has, in one sentence for each group or user.
+// Removals says which host groups, servers, backup policies and users next lacks that live has, in one sentence for each group or user.
 func Removals(live, next *Config) []string {
 	var lines []string
 	for i := range live.HostGroups {
@@ -14,6 +14,9 @@ func Removals(live, next *Config) []string {
 		if h, kept := next.HostGroup(g.Name); kept {
 			if gone := slices.DeleteFunc(g.Addresses(), func(address string) bool { return h.IndexOf(address) >= 0 }); len(gone) > 0 {
 				lines = append(lines, fmt.Sprintf("takes %s out of host group %s: only the remaining servers can become its primary", strings.Join(gone, ", "), g.Name))
+			}
+			if g.Backup.Enabled && h.Backup.Storage == "" {
+				lines = append(lines, fmt.Sprintf("removes the backup policy of host group %s: its agents stop backing up to %s", g.Name, g.Backup.Storage))
 			}
 			continue
 		}
