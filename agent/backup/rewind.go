@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/gtid"
+	advance "github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -32,7 +33,7 @@ func (b *Binlogs) SecureSet(ctx context.Context, after gtid.Set) (from, to gtid.
 	}
 	secured := new([2]gtid.Set) // the job may outlive this call
 	work := func(running context.Context, j *job) (err error) {
-		running, cancel := context.WithCancel(running)
+		running, cancel := context.WithCancel(advance.Observe(running, 0, func() { advance.Note(ctx) }))
 		defer cancel()
 		defer context.AfterFunc(ctx, cancel)()
 		secured[0], secured[1], err = j.secureAfter(running, after)

@@ -20,7 +20,7 @@
 //	T  recipient  a rehearsal, with the proof if there is one; the connection ends after the donor's P, unless L follows
 //	L  recipient  in a rehearsal on MySQL: a salt and the digest of its agent's login, JSON; the donor answers with P or F
 //	O  donor      the offer, JSON: version, format, size and options
-//	G  recipient  go on; the body "links" accepts tables with a DATA DIRECTORY
+//	G  recipient  go on; the body "links" accepts tables with a DATA DIRECTORY, and "links urgent" also lifts the throttle
 //	D  donor      at most 256 KiB of the backup, as one S2 block, which may be a single literal
 //	W  donor      wait: the donor lives, but has no data yet
 //	E  donor      the end, JSON: length and CRC-32C of the backup, and the donor's GTID state

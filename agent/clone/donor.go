@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,9 +29,10 @@ import (
 const DefaultRate = 100 << 20
 
 const (
-	maxCallers = 16               // connections
-	stuckLimit = 10 * time.Second // for commits without a replica
-	warnEvery  = time.Minute      // of refused callers
+	maxCallers     = 16               // connections
+	stuckLimit     = 10 * time.Second // for commits without a replica
+	maxCopyThreads = 8
+	warnEvery      = time.Minute // of refused callers
 )
 
 var (
@@ -193,10 +195,11 @@ func (d *Donor) donate(ctx context.Context, l *link, to caller) error {
 		}
 		return d.lendServer(ctx, l, to)
 	}
-	if o.linked != "" && string(able) != adoptsLinks {
+	urgent := string(able) == goUrgent
+	if o.linked != "" && !urgent && string(able) != adoptsLinks {
 		return fmt.Errorf("the table of %s has a DATA DIRECTORY: upgrade the recipient's agent", o.linked)
 	}
-	sum, err := d.stream(ctx, l, to)
+	sum, err := d.stream(ctx, l, to, urgent)
 	if err != nil {
 		return err
 	}
@@ -236,7 +239,7 @@ func (d *Donor) offer(ctx context.Context) (offer, error) {
 	if err != nil {
 		return offer{}, err
 	}
-	o := offer{Version: has.Version, Format: has.Format, Size: files.size, linked: files.linked}
+	o := offer{Version: has.Version, Format: has.Format, Size: files.size, Hurries: true, linked: files.linked}
 	settings, err := d.Server.DataSettings(ctx)
 	for name, value := range settings.Options {
 		if strings.HasPrefix(name, "innodb_") || strings.HasPrefix(name, "aria_") {
@@ -246,7 +249,7 @@ func (d *Donor) offer(ctx context.Context) (offer, error) {
 	return o, err
 }
 
-func (d *Donor) stream(ctx context.Context, l *link, to caller) (summary, error) {
+func (d *Donor) stream(ctx context.Context, l *link, to caller, urgent bool) (summary, error) {
 	ctx, release, err := d.Lend(ctx)
 	if err != nil {
 		return summary{}, err
@@ -256,7 +259,7 @@ func (d *Donor) stream(ctx context.Context, l *link, to caller) (summary, error)
 	defer helpers.Wait()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	out := &sender{ctx: ctx, fail: fail, link: l, rate: cmp.Or(d.Rate, DefaultRate), total: &d.sent}
+	out := &sender{ctx: ctx, fail: fail, link: l, rate: cmp.Or(d.Rate, DefaultRate), total: &d.sent, urgent: urgent}
 	helpers.Go(func() { fail(out.watch()) })
 	helpers.Go(func() { fail(out.keepAlive()) })
 	helpers.Go(func() { fail(d.watchCommits(ctx)) })
@@ -266,9 +269,14 @@ func (d *Donor) stream(ctx context.Context, l *link, to caller) (summary, error)
 	helpers.Go(func() { d.pace(ctx, out) })
 	var at mariabackup.Position
 	log := cmp.Or(d.Logger, hclog.NewNullLogger())
+	login := d.Login
+	if urgent { // the server takes no writes
+		login.CopyThreads = min(runtime.GOMAXPROCS(0), maxCopyThreads)
+		log.Info("writes wait for this clone, so it is not throttled", "threads", login.CopyThreads)
+	}
 	err = out.send(func(w io.Writer) error {
 		return fullcopy.Repeat(ctx, log, func() (traceless bool, err error) {
-			at, err = fullcopy.Stream(ctx, d.Server, d.Login, w, log)
+			at, err = fullcopy.Stream(ctx, d.Server, login, w, log)
 			return out.sum.Bytes == 0, err // a recipient cannot take bytes back
 		})
 	})

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -64,6 +65,9 @@ func (r *Recipient) runPlugin(ctx context.Context, p plan) error {
 		withdrawn := make(chan error, 1)
 		helpers.Go(func() { withdrawn <- awaitWithdrawal(l) })
 		c.withdrawn, donor.Rate, size = withdrawn, o.Plugin.Rate, o.Size
+		if p.Urgent {
+			donor.Rate = 0
+		}
 	}
 	if r.cfg.Beside && p.Force { // without Force the server has no data to keep
 		obstacle, err := c.beside(ctx, p, donor, size)
@@ -260,7 +264,11 @@ func (r *Recipient) awaitRestart(ctx context.Context, admin *mysql.Server) (mysq
 	var started <-chan error // while the command runs
 	var quiet time.Time      // until then the last command may still bring a process
 	layout, starts := r.journal.read().Layout, 0
-	for began, hopeful := time.Now(), time.Now(); ; {
+	var work child.Activity
+	for began, advanced, hopeful := time.Now(), time.Now(), time.Now(); ; {
+		if work.Advanced(func() int { return mysql.ProcessIn(layout.DataDir) }) {
+			advanced = time.Now()
+		}
 		s, err := admin.PluginStatus(r.life)
 		if mysql.Answered(err) { // a failed clone leaves the old accounts
 			if own, ownErr := r.cfg.Server.PluginStatus(r.life); ownErr == nil {
@@ -270,7 +278,7 @@ func (r *Recipient) awaitRestart(ctx context.Context, admin *mysql.Server) (mysq
 		switch {
 		case err == nil && s.State != "In Progress":
 			return s, nil
-		case time.Since(began) > startLimit || time.Since(hopeful) > settleLimit:
+		case time.Since(advanced) > startLimit || time.Since(hopeful) > settleLimit:
 			return s, also(errors.New("the server does not tell the clone's outcome"), err)
 		case started == nil && starts < maxStarts && time.Now().After(quiet) && r.cfg.StartCommand != "" && !alive(layout):
 			starts++

@@ -13,11 +13,12 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
-	prepareLimit = 12 * time.Hour
+	prepareLimit = 12 * time.Hour  // without progress
 	rejoinLimit  = 5 * time.Minute // outlasts a switch, or an election of the keepers
 	retryPause   = 500 * time.Millisecond
 	undoPause    = 5 * time.Second
@@ -127,7 +128,11 @@ func (s *staged) fetch(ctx context.Context) error {
 	if err := s.enter(ctx, PhaseCopy); err != nil {
 		return err
 	}
-	if err := l.send(kindGo, []byte(adoptsLinks)); err != nil {
+	how := adoptsLinks
+	if s.Urgent && o.Hurries {
+		how = goUrgent
+	}
+	if err := l.send(kindGo, []byte(how)); err != nil {
 		return err
 	}
 	in := &receiver{link: l, progress: func(n int64) { s.progress(n, o.Size) }}
@@ -147,7 +152,7 @@ const disableEvents = "UPDATE mysql.event SET status='SLAVESIDE_DISABLED', creat
 
 // prepare makes the copy ready to start. Its SQL also proves that this host's server opens the files.
 func (s *staged) prepare(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
+	ctx, cancel := progress.Watch(ctx, prepareLimit)
 	defer cancel()
 	at, err := mariabackup.ReadPosition(s.dir)
 	if err != nil {

@@ -37,6 +37,7 @@ type Rewinder struct {
 	cfg    RewindConfig
 	clones *Recipient
 	path   string
+	plans  planner
 	wake   chan struct{}
 	resume func() // of Run; not nil while the agent is suspended
 
@@ -252,6 +253,7 @@ func (w *Rewinder) write(change func(*rewind)) error {
 
 // Run does the ordered work until ctx ends. An interrupted swap is undone. A complete swap waits for the keepers' decision.
 func (w *Rewinder) Run(ctx context.Context) {
+	defer w.plans.stop()
 	if j := w.journal(); j.runs() && j.Stage == stageSwapped && j.Undo == "" {
 		if err := w.server(j).ensure(ctx); err != nil {
 			w.cfg.Logger.Error("the server does not start on the restored data", "rewind", j.ID, "error", err)

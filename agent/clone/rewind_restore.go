@@ -20,12 +20,14 @@ import (
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
-	// inspectPatience is how long a plan waits for the storage, because an operator waits for the plan.
+	// inspectPatience is how long a plan waits for the storage if its caller cannot show that wait.
 	inspectPatience = 10 * time.Second
+	archiveReport   = 10 * time.Second
 	outagePause     = 2 * time.Second
 	// maxReserve is the most that a restore leaves free for the serving server, in bytes. Small volumes keep a twentieth.
 	maxReserve = 1 << 30
@@ -131,6 +133,14 @@ func targetOf(t api.RewindTarget) (target restore.Target, err error) {
 
 // Inspect proves that the archive reaches a target, and that this host can be rewound. It changes nothing.
 func (w *Rewinder) Inspect(ctx context.Context, order api.RewindRestoreRequest) (api.RewindPreview, error) {
+	if order.PlanID == "" {
+		return w.preview(ctx, order, nil)
+	}
+	return w.plans.poll(ctx, order, w.preview)
+}
+
+// preview is the work of Inspect. tell is nil for a caller that waits in one request.
+func (w *Rewinder) preview(ctx context.Context, order api.RewindRestoreRequest, tell func(restore.Progress)) (api.RewindPreview, error) {
 	s, err := w.survey(ctx)
 	if err != nil {
 		return api.RewindPreview{}, err
@@ -145,7 +155,11 @@ func (w *Rewinder) Inspect(ctx context.Context, order api.RewindRestoreRequest) 
 		return api.RewindPreview{}, err
 	}
 	defer removeEmpty(dir, root)
-	r.Patience = inspectPatience
+	if r.Progress = tell; tell == nil {
+		r.Patience = inspectPatience
+	} else if err := reachable(ctx, r.Archive); err != nil {
+		return api.RewindPreview{}, err
+	}
 	report, size, err := r.Preview(ctx, dir)
 	if err == nil && !w.cfg.Abandoned() {
 		err = unrestorable(restore.ReachesSet(ctx, r.Archive, nil))
@@ -156,6 +170,14 @@ func (w *Rewinder) Inspect(ctx context.Context, order api.RewindRestoreRequest) 
 		preview.LastMS = report.LastTime.UnixMilli()
 	}
 	return preview, err
+}
+
+// reachable fails within seconds for a storage that is down, so that a plan waits out only throttling and later outages.
+func reachable(ctx context.Context, a backup.Archive) error {
+	return history.Retry(ctx, func() error {
+		_, _, err := store.ListDir(ctx, a.Store, store.Name(a.Group))
+		return err
+	})
 }
 
 // restoreBeside builds the new data while the server serves. It also archives the old history so far, so that little is
@@ -231,7 +253,7 @@ func (w *Rewinder) progress(j rewind, p restore.Progress) {
 
 // prepare makes restored data ready to start, and returns notes for the operator.
 func (s setting) prepare(ctx context.Context, f rewindFlavor) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
+	ctx, cancel := progress.Watch(ctx, prepareLimit)
 	defer cancel()
 	if err := s.places.clash(); err != nil {
 		return nil, err
@@ -252,11 +274,12 @@ func (w *Rewinder) secureSoFar(ctx context.Context, a backup.Archive, target str
 	if err != nil {
 		return "", err
 	}
-	for end := time.Now().Add(restore.DefaultPatience); ; { // an outage must not waste the restore
+	for end := (time.Time{}); ; { // an outage must not waste the restore
 		_, secured, err := w.cfg.Binlogs.SecureSet(ctx, after)
 		if err == nil {
 			err = restore.ReachesSet(ctx, a, &secured)
 		}
+		end = cmp.Or(end, time.Now().Add(restore.DefaultPatience))
 		if !errors.Is(err, store.ErrUnavailable) || time.Now().After(end) || !wait.Sleep(ctx, outagePause) {
 			return secured.String(), err
 		}
@@ -277,6 +300,13 @@ func (w *Rewinder) archiveOld(ctx context.Context, j rewind, order api.RewindOrd
 	if err != nil {
 		return err
 	}
+	ctx = progress.Observe(ctx, archiveReport, func() { // the keepers wait for as long as the phase changes
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.now.report() == j.report() {
+			w.progress(j, restore.Progress{Phase: fmt.Sprint("archiving for ", time.Since(now).Round(time.Second))})
+		}
+	})
 	mark.Time = now
 	end := mark.Set().Union(past)
 	err = history.Retry(ctx, func() error {

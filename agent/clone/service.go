@@ -12,13 +12,14 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 const (
 	stopLimit   = 20 * time.Minute // for the stop command; longer than MariaDB's unit waits
 	termLimit   = 5 * time.Minute  // from SIGTERM to SIGKILL
-	startLimit  = time.Hour        // a server with very many tables starts slowly
+	startLimit  = time.Hour        // without progress; a server with very many tables starts slowly
 	settleLimit = 30 * time.Second // for a process to appear or go, and for a running server to accept the agent
 	poll        = 50 * time.Millisecond
 )
@@ -77,7 +78,11 @@ func (s service) stop() error {
 // start runs the start command, and waits until the agent can log in.
 func (s service) start(ctx context.Context) error {
 	ended := s.launch(context.Background(), "start", s.StartCommand)
-	for began, hopeful := time.Now(), time.Now(); ; time.Sleep(poll) {
+	var work child.Activity
+	for began, advanced, hopeful := time.Now(), time.Now(), time.Now(); ; time.Sleep(poll) {
+		if work.Advanced(func() int { return mysql.ProcessIn(s.dataDir) }) {
+			advanced = time.Now()
+		}
 		select {
 		case err := <-ended:
 			if err != nil {
@@ -92,7 +97,7 @@ func (s service) start(ctx context.Context) error {
 			return nil
 		case ctx.Err() != nil && (up || time.Since(began) > settleLimit): // an undo must find the process
 			return context.Cause(ctx)
-		case time.Since(began) > startLimit || time.Since(hopeful) > settleLimit:
+		case time.Since(advanced) > startLimit || time.Since(hopeful) > settleLimit:
 			return also(fmt.Errorf("no server in %s serves after the start command: see its error log", s.dataDir), err)
 		case (up || ended != nil) && !mysql.Answered(err):
 			hopeful = time.Now()

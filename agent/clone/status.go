@@ -24,6 +24,7 @@ type Request struct {
 	Donor    string // host:port of a server; empty: the keepers choose
 	External bool   // use Config.External instead of Donor
 	Force    bool   // replace a server that has data, or that does not answer
+	Urgent   bool   // the group's writes wait for this clone, so the donor's rate does not apply
 }
 
 // State says whether a clone runs, or how it ended. The state is empty before the first clone.

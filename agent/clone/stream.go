@@ -28,6 +28,8 @@ type offer struct {
 	Options []string `json:"options,omitempty"`
 	// Plugin is set on MySQL, whose offer has no Size.
 	Plugin *pluginOffer `json:"plugin,omitempty"`
+	// Hurries means that the donor understands goUrgent.
+	Hurries bool `json:"hurries,omitempty"`
 
 	linked string // the link of a table with DATA DIRECTORY
 }
@@ -35,6 +37,9 @@ type offer struct {
 // adoptsLinks is the body of kindGo from a recipient that takes tables with a DATA DIRECTORY into its data directory.
 // An older recipient would follow the donor's links to its own live files.
 const adoptsLinks = "links"
+
+// goUrgent is adoptsLinks for Request.Urgent.
+const goUrgent = "links urgent"
 
 func (o offer) fits(l mysql.Layout) error {
 	if o.Version.Series() != l.Version.Series() {
@@ -78,23 +83,28 @@ const (
 
 // sender compresses and throttles a backup.
 type sender struct {
-	ctx     context.Context
-	fail    context.CancelCauseFunc // ends ctx
-	link    *link
-	rate    int64
-	yielded atomic.Int64 // the part of rate that a busy server gets back
-	total   *atomic.Int64
-	sum     summary
-	packer  packer
-	due     time.Time // of the next block
-	hurried atomic.Bool
-	steps   atomic.Int64 // odd while a block is being sent
+	ctx      context.Context
+	fail     context.CancelCauseFunc // ends ctx
+	link     *link
+	rate     int64
+	yielded  atomic.Int64 // the part of rate that a busy server gets back
+	total    *atomic.Int64
+	sum      summary
+	packer   packer
+	due      time.Time // of the next block
+	urgent   bool      // the rate applies only while the server is busy
+	spooling atomic.Bool
+	hurried  atomic.Bool
+	steps    atomic.Int64 // odd while a block is being sent
 
 	free, queue chan []byte // each has room for all buffers
 }
 
 // Hurry lifts the throttle, which would prolong the backup's locks.
 func (s *sender) Hurry() { s.hurried.Store(true) }
+
+// Spooling implements fullcopy.Spooled.
+func (s *sender) Spooling(on bool) { s.spooling.Store(on) }
 
 // send passes the sender to produce, and returns when the link has taken all that produce wrote.
 func (s *sender) send(produce func(io.Writer) error) error {
@@ -154,6 +164,9 @@ func (s *sender) Write(p []byte) (int, error) {
 
 // throttle waits until a block of that size is due.
 func (s *sender) throttle(size int) error {
+	if s.urgent && s.yielded.Load() == 0 {
+		return nil
+	}
 	began := time.Now()
 	if earliest := began.Add(-burst); s.due.Before(earliest) {
 		s.due = earliest
@@ -181,7 +194,7 @@ func (s *sender) watch() error {
 		switch now := s.steps.Load(); {
 		case now != seen:
 			seen, since = now, time.Now()
-		case now%2 == 1 && s.hurried.Load() && time.Since(since) > lockedLimit:
+		case now%2 == 1 && s.hurried.Load() && !s.spooling.Load() && time.Since(since) > lockedLimit:
 			return errors.New("the recipient stalled while the backup held locks")
 		case time.Since(since) > idleLimit:
 			return fmt.Errorf("mariadb-backup produced nothing for %v", idleLimit)

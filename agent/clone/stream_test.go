@@ -148,6 +148,29 @@ func TestStalledRecipientDoesNotHoldLocks(t *testing.T) {
 	})
 }
 
+func TestSpooledBackupOutlastsAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSender(t.Context(), slowTape{tape{data: new(bytes.Buffer)}, 1})
+		s.Hurry()
+		s.Spooling(true)
+		go func() { s.fail(s.sendBytes([]byte("rows"))) }()
+		must(t, s.watch())
+	})
+}
+
+func TestUrgentCloneYieldsOnlyToABusyServer(t *testing.T) {
+	for _, yielded := range []int64{0, 1} {
+		synctest.Test(t, func(t *testing.T) {
+			s, began := newSender(t.Context(), tape{data: new(bytes.Buffer)}), time.Now()
+			s.urgent = true
+			s.yielded.Store(yielded)
+			if must(t, s.sendBytes(make([]byte, 2<<20))); time.Since(began) > 0 != (yielded > 0) {
+				t.Errorf("yielding %d, it took %s", yielded, time.Since(began))
+			}
+		})
+	}
+}
+
 func TestDonorMustKnowTheToken(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)

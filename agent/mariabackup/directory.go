@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/zerokeeper/zero/agent/internal/capacity"
 )
 
 // Extract unpacks a stream into an empty directory. mbstream accepts some truncated streams, so r must detect
@@ -32,7 +34,7 @@ func Prepare(ctx context.Context, dir string) error {
 	if err := errors.Join(unlink(dir), confine(dir)); err != nil {
 		return err
 	}
-	p := program{name: "mariadb-backup", args: []string{ownOptions(dir), "--prepare", "--target-dir=" + dir}}
+	p := program{name: "mariadb-backup", args: []string{ownOptions(dir), "--prepare", "--target-dir=" + dir, fmt.Sprint("--use-memory=", capacity.BufferPool(dir))}}
 	if err := p.complete(ctx); err != nil {
 		return err
 	}
@@ -56,6 +58,7 @@ func Bootstrap(ctx context.Context, dir, sql string) error {
 		ownOptions(dir), "--bootstrap", rollBackPrepared, "--datadir=" + dir,
 		"--tmpdir=" + dir, // a starting server deletes the temporary tables in its tmpdir
 		"--innodb-undo-directory=" + dir, "--innodb-log-file-size=16M", "--innodb-strict-mode=0",
+		fmt.Sprint("--innodb-buffer-pool-size=", capacity.BufferPool(dir)),
 		"--default-time-zone=SYSTEM", // this mode reads no table of zones
 	}, apart...)}
 	return p.run(ctx)

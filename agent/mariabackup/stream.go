@@ -29,6 +29,10 @@ type Login struct {
 	Address  string
 	User     string
 	Password func() (string, error)
+
+	// CopyThreads is how many tables a backup reads at once; 0: one. All threads take turns on the stream with the redo log,
+	// so more of them make it likelier that a server that takes writes overwrites redo before it is copied.
+	CopyThreads int
 }
 
 var optionEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`)
@@ -134,7 +138,7 @@ func StreamPosition(ctx context.Context, login Login, w io.Writer) (Position, er
 	}
 	defer os.RemoveAll(scratch)
 	p := program{name: "mariadb-backup", files: []*os.File{options}, stdout: w, args: []string{
-		"--defaults-file=/proc/self/fd/3", "--backup", "--stream=mbstream", "--target-dir=" + scratch,
+		"--defaults-file=/proc/self/fd/3", "--backup", "--stream=mbstream", "--target-dir=" + scratch, fmt.Sprint("--parallel=", max(1, login.CopyThreads)),
 	}}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)

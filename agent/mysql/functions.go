@@ -56,3 +56,6 @@ func Plain(err error) string { return core.Plain(err) }
 // Forgotten lists the transactions missing from a candidate's state although later transactions of the domain are
 // present. Such a candidate is a clone without history, and its replicas would seem errant.
 func Forgotten(candidate, source GTIDState) []GTID { return core.Forgotten(candidate, source) }
+
+// ProcessIn returns the id of the server's process that works in dataDir, or 0.
+func ProcessIn(dataDir string) int { return core.FindProcess(dataDir) }

@@ -157,7 +157,7 @@ func (h *host) openClones(o *options) (*clone.Recipient, error) {
 	h.Registry.MustRegister(r)
 	h.loops = append(h.loops, r.Run, func(ctx context.Context) { h.reportClones(ctx, r, changed) })
 	agent.Serve(h.agent, api.CloneDatasource, func(ctx context.Context, order api.CloneDatasourceRequest) error {
-		_, err := r.Start(ctx, clone.Request{ID: order.ID, Donor: order.Donor.Address, Force: order.Force})
+		_, err := r.Start(ctx, clone.Request{ID: order.ID, Donor: order.Donor.Address, Force: order.Force, Urgent: order.Urgent})
 		return refusal(err)
 	}, "id")
 	agent.Serve(h.agent, api.CancelClone, func(_ context.Context, order api.CancelCloneRequest) error {

@@ -25,6 +25,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/progress"
 )
 
 const (
@@ -80,7 +81,7 @@ func (c Config) spawn(ctx context.Context, group string) (out outcome) {
 	if err != nil {
 		return unable(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, longestDrill)
+	ctx, cancel := progress.Watch(ctx, longestDrill)
 	defer cancel()
 	var complaints strings.Builder
 	cmd := exec.CommandContext(ctx, "/proc/self/exe", c.Args...)
@@ -90,14 +91,28 @@ func (c Config) spawn(ctx context.Context, group string) (out outcome) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM, Setpgid: true}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	answer, err := cmd.Output()
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return outcome{Error: fmt.Sprint("the drill did not end within ", longestDrill)}
+	answer := &drillOutput{ctx: ctx}
+	cmd.Stdout = answer
+	err = cmd.Run()
+	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+		return outcome{Error: fmt.Sprint("the drill made no progress for ", longestDrill)}
 	}
-	if err = cmp.Or(err, json.Unmarshal(answer, &out)); err != nil {
+	if err = cmp.Or(err, json.Unmarshal(answer.text, &out)); err != nil {
 		return unable(fmt.Errorf("the drill's process ended without a result: %w: %.1000s", err, complaints.String()))
 	}
 	return out
+}
+
+// drillOutput collects what the drill's process writes: an empty line now and then while it advances, and then its outcome.
+type drillOutput struct {
+	ctx  context.Context
+	text []byte
+}
+
+func (o *drillOutput) Write(p []byte) (int, error) {
+	progress.Note(o.ctx)
+	o.text = append(o.text, p...)
+	return len(p), nil
 }
 
 // Serve is the drill's process. It reads the agent's order from in, drills the archive, and writes the outcome to out.
@@ -112,6 +127,7 @@ func Serve(ctx context.Context, a backup.Archive, in io.Reader, out io.Writer) e
 	}
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
 	defer stop()
+	ctx = progress.Observe(ctx, time.Minute, func() { fmt.Fprintln(out) })
 	var phase string
 	a.Group = o.Group
 	report, err := restore.Request{Archive: a, Reserve: o.Reserve, Phase: func(p string) { phase = p }}.Drill(ctx, o.Dir)

@@ -156,13 +156,16 @@ func (b streamed) locate(ctx context.Context, m *Manifest, at mariabackup.Positi
 
 // meter observes the stream on its way to the storage.
 type meter struct {
-	to              io.Writer
-	bytes           atomic.Int64
-	writing, locked atomic.Bool
+	to                        io.Writer
+	bytes                     atomic.Int64
+	writing, locked, spooling atomic.Bool
 }
 
 // Hurry implements mariabackup.Hurried.
 func (m *meter) Hurry() { m.locked.Store(true) }
+
+// Spooling implements fullcopy.Spooled.
+func (m *meter) Spooling(on bool) { m.spooling.Store(on) }
 
 func (m *meter) Write(p []byte) (int, error) {
 	m.writing.Store(true)
@@ -178,7 +181,7 @@ func (m *meter) watch(ctx context.Context, report func(bytes int64)) error {
 		switch now := m.bytes.Load(); {
 		case now != bytes:
 			bytes, moved = now, time.Now()
-		case m.locked.Load() && m.writing.Load() && time.Since(moved) > lockedStall:
+		case m.locked.Load() && !m.spooling.Load() && m.writing.Load() && time.Since(moved) > lockedStall:
 			return errStalled
 		case time.Since(moved) > silence:
 			return errSilent

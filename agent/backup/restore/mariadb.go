@@ -80,7 +80,7 @@ func (mariaDB) serve(ctx context.Context, s *stage, zone string, options []strin
 // serverOptions puts the operator's options between the defaults and the options that a restore depends on.
 func serverOptions(s *stage, own []string) []string {
 	return slices.Concat([]string{
-		"--innodb-flush-log-at-trx-commit=0", // a crash discards the directory anyway
+		"--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=0", // a crash discards the directory anyway
 		"--innodb-strict-mode=0", "--strict-password-validation=0", "--max-allowed-packet=1G",
 	}, own, []string{ // paths start at the data directory
 		"--pid-file=" + s.path("pid"), // a relative path would start at the caller's directory

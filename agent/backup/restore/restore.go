@@ -126,7 +126,7 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	r.Phase(fmt.Sprintf("replaying %d transactions up to %q", w.Transactions, w.Position))
 	var tables []Table
 	var prepared []map[string]string
-	err = r.flavor.serve(ctx, s, settings.zone(s), r.Options, func(ctx context.Context, db session) (err error) {
+	err = r.flavor.serve(ctx, s, settings.zone(s), r.sizedOptions(s), func(ctx context.Context, db session) (err error) {
 		db.meter = &r.supervisor.meter
 		if err := settings.findPlugins(ctx, db); err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
@@ -64,12 +65,15 @@ func (k keepers) save(ctx context.Context, open func() (io.Writer, error)) (uint
 	if err != nil {
 		return 0, err
 	}
+	// A call without a deadline would get a short one. The caller ends a stream that stalls.
+	ctx, cancel := context.WithTimeout(ctx, 24*time.Hour)
+	defer cancel()
 	var saved api.SnapshotSaved
 	var to io.Writer // nil until the stream's header has come
 	err = k.client.QueryStream(ctx, api.SnapshotSave, nil, request, func() func([]byte) error {
 		to = nil
 		return func(part []byte) (err error) {
-			if to != nil {
+			if progress.Note(ctx); to != nil {
 				_, err = to.Write(part)
 			} else if err = json.Unmarshal(part, &saved); err == nil {
 				to, err = open()

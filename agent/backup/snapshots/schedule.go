@@ -18,6 +18,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -27,7 +28,7 @@ const (
 	standBy    = 30 * time.Second // a replica leaves a due snapshot to the primary for this long
 	patience   = time.Minute      // until a due snapshot is a finding
 	retryMost  = 30 * time.Second
-	roundLimit = 10 * time.Minute
+	roundLimit = 10 * time.Minute // without progress
 	// maxSkew is how far another agent's clock may be ahead. A snapshot from further in the future satisfies no schedule.
 	maxSkew = time.Minute
 )
@@ -142,7 +143,7 @@ func (s *Schedule) recent(m Manifest) bool { return s.now().Sub(m.Time) < s.cfg.
 
 // store uploads a snapshot unless another agent has done so, and deletes the cluster's old snapshots. It returns the newest.
 func (s *Schedule) store(ctx context.Context, l live) (newest Manifest, err error) {
-	ctx, cancel := context.WithTimeout(ctx, roundLimit)
+	ctx, cancel := progress.Watch(ctx, roundLimit)
 	defer cancel()
 	a := backup.Archive{Store: s.cfg.Storage, Group: s.group, Keys: s.cfg.Keys}
 	objects, err := a.Store.List(ctx, path.Join(root(a), store.Name(l.clusterID)))

@@ -143,3 +143,16 @@ func TestRegionOf(t *testing.T) {
 		}
 	}
 }
+
+func TestOneWriteASecond(t *testing.T) {
+	var last atomic.Int64
+	s := mockBucket(t, func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); len(body) == 0 || time.Since(time.Unix(0, last.Load())) < time.Second {
+			refuse(w, http.StatusTooManyRequests, "ServiceUnavailable", "")
+			return
+		}
+		last.Store(time.Now().UnixNano())
+	})
+	is(t, write(t, s), nil)
+	is(t, write(t, s), nil)
+}

@@ -20,6 +20,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/zerokeeper/zero/transport/progress"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -107,7 +108,7 @@ func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 	if whole, ok := r.(*bytes.Reader); ok && whole.Len() < partSize {
 		body := lend(whole)
 		defer body.Close()
-		return s.putWhole(ctx, key, body.reader(), body.size, body.md5)
+		return s.putWhole(ctx, key, body.reader, body.size, body.md5)
 	}
 	part, err := newPart()
 	if err != nil {
@@ -118,7 +119,7 @@ func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 		return err
 	}
 	if part.size < partSize {
-		return s.putWhole(ctx, key, part.body(), part.size, part.md5())
+		return s.putWhole(ctx, key, part.body, part.size, part.md5())
 	}
 	id, err := s.core.NewMultipartUpload(ctx, s.bucket, s.prefix+key, minio.PutObjectOptions{})
 	if err != nil {
@@ -134,8 +135,15 @@ func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 	return err
 }
 
-func (s *s3) putWhole(ctx context.Context, key string, body io.Reader, size int64, md5 string) error {
-	stored, err := s.core.PutObject(ctx, s.bucket, s.prefix+key, body, size, md5, "", minio.PutObjectOptions{DisableContentSha256: true})
+func (s *s3) putWhole(ctx context.Context, key string, body func() io.Reader, size int64, md5 string) error {
+	put := func() (minio.UploadInfo, error) {
+		return s.core.PutObject(ctx, s.bucket, s.prefix+key, body(), size, md5, "", minio.PutObjectOptions{DisableContentSha256: true})
+	}
+	stored, err := put()
+	// Some services take one write a second to a key, and the client's own attempts end sooner.
+	if minio.ToErrorResponse(err).StatusCode == http.StatusTooManyRequests && wait.Sleep(ctx, time.Second) {
+		stored, err = put()
+	}
 	if err == nil {
 		progress.Note(ctx)
 		s.noteWrite(stored.VersionID)

@@ -35,7 +35,7 @@ func newTransport(origin url.URL, caFile string, stall time.Duration) (*http.Tra
 	dialer := resolve.Dialer{Net: net.Dialer{Timeout: dialTimeout}, Proves: origin.Scheme == "https"}
 	t := &http.Transport{
 		Proxy: proxy, OnProxyConnectResponse: explainProxy,
-		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, DisableCompression: true, MaxIdleConnsPerHost: 32, IdleConnTimeout: stall / 2,
+		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, DisableCompression: true, MaxIdleConnsPerHost: 96, IdleConnTimeout: stall / 2,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			c, err := dialer.DialContext(ctx, network, address)
 			if err != nil {

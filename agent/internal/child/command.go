@@ -7,7 +7,11 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"sync"
 	"syscall"
+
+	"github.com/zerokeeper/zero/transport/progress"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Command is one run of a program.
@@ -44,7 +48,10 @@ func (c Command) Run(ctx context.Context) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	err := cmd.Run()
+	err := cmd.Start()
+	if err == nil {
+		err = await(ctx, cmd)
+	}
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -52,6 +59,25 @@ func (c Command) Run(ctx context.Context) error {
 		return fmt.Errorf("%s: %w: %s", c.Name, err, c.Log.Summary())
 	}
 	return nil
+}
+
+// await waits for a started program, and notes its work as progress of ctx.
+func await(ctx context.Context, cmd *exec.Cmd) error {
+	pid := cmd.Process.Pid
+	// If memory runs out, the kernel should kill this program and not the live server. The program may have ended already.
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("1000"), 0)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	watcher.Go(func() {
+		for work := new(Activity); wait.Sleep(ctx, activityLook); {
+			if work.Advanced(func() int { return pid }) {
+				progress.Note(ctx)
+			}
+		}
+	})
+	return cmd.Wait()
 }
 
 // InZone returns the environment that makes a TZif file the system's time zone. Without a file, a program has this host's zone.

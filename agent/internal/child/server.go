@@ -14,12 +14,13 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
 	pollInterval = 50 * time.Millisecond
-	startTimeout = time.Hour
+	startTimeout = time.Hour // without progress
 )
 
 var errStopped = errors.New("the private server has stopped")
@@ -49,13 +50,15 @@ func (s Server) Visit(ctx context.Context, work func(ctx context.Context, conn *
 	}
 	defer os.Remove(init)
 	running, stop := context.WithCancelCause(ctx)
+	starting, started := progress.Watch(running, startTimeout)
+	defer started()
 	exit := make(chan error, 1)
 	go func() {
-		err := s.Run(running)
+		err := s.Run(progress.Observe(running, 0, func() { progress.Note(starting) }))
 		stop(errors.Join(errStopped, err))
 		exit <- err
 	}()
-	err = connect(running, login, func(conn *sql.Conn) error {
+	err = connect(starting, login, func(conn *sql.Conn) error {
 		if err := work(running, conn, account); err != nil {
 			return err
 		}
@@ -80,8 +83,6 @@ func connect(ctx context.Context, login *mysql.Config, work func(*sql.Conn) erro
 	}
 	db := sql.OpenDB(connector)
 	defer db.Close()
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
 	for {
 		conn, err := db.Conn(ctx)
 		if err == nil {

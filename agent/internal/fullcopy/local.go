@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/atrest"
+	"github.com/zerokeeper/zero/agent/internal/capacity"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
@@ -187,7 +188,9 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 			fixed = append(fixed, name+"="+value)
 		}
 	}
-	private := mysqld.Private{Program: l.program, Data: l.data(), Defaults: filepath.Join(l.Dir, "own", "my.cnf"), Options: []string{"--innodb-redo-log-capacity=16M"}}
+	private := mysqld.Private{Program: l.program, Data: l.data(), Defaults: filepath.Join(l.Dir, "own", "my.cnf"), Options: []string{
+		"--innodb-redo-log-capacity=16M", fmt.Sprint("--innodb-buffer-pool-size=", capacity.BufferPool(l.data())),
+	}}
 	private.Keys = l.MasterKeys
 	if err := os.WriteFile(private.Defaults, []byte(mariabackup.OptionGroup(fixed)), 0o600); err != nil {
 		return set, err

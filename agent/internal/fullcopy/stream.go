@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/capacity"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -34,7 +35,9 @@ type Server interface {
 // Stream waits until the server has no temporary table that replicates, and then is [mariabackup.StreamPosition]. It fails
 // with ErrTemporaryTables if the wait is in vain, or if such a table was open at the copy's position.
 func Stream(ctx context.Context, server Server, login mariabackup.Login, w io.Writer, log hclog.Logger) (mariabackup.Position, error) {
-	return stream(ctx, server, w, log, func(w io.Writer) (mariabackup.Position, error) { return mariabackup.StreamPosition(ctx, login, w) })
+	out := &spool{to: w, size: int(max(leastSpool, min(capacity.Memory()/2, largestSpool)))}
+	at, err := stream(ctx, server, out, log, func(w io.Writer) (mariabackup.Position, error) { return mariabackup.StreamPosition(ctx, login, w) })
+	return at, out.finish(err)
 }
 
 // Around is Stream for a copy that take makes in another way. A table counts if it was open at any time meanwhile.

@@ -57,7 +57,8 @@ func (p Private) args() []string {
 		"--defaults-file=" + p.Defaults,
 		"--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF", // a crash discards the directory anyway
 		"--innodb-strict-mode=0", "--max-allowed-packet=1G", "--loose-mysql-native-password=ON", "--performance-schema=OFF",
-		"--replica-parallel-workers=0", // MySQL 9 takes this for 1
+		"--innodb-buffer-pool-instances=1", // with more, the server rounds the pool up by as many chunks
+		"--replica-parallel-workers=0",     // MySQL 9 takes this for 1
 	}, p.Options, []string{ // paths start at the data directory
 		"--datadir=" + p.Data, "--innodb-data-home-dir=./", "--innodb-log-group-home-dir=./", "--innodb-undo-directory=./",
 		"--pid-file=" + filepath.Join(filepath.Dir(p.Data), "pid"), "--init-file=" + filepath.Join(filepath.Dir(p.Data), "init.sql"),

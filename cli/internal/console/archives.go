@@ -4,12 +4,15 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/progress"
 )
 
 const (
-	// surveyEvery is how often a group's archive is read while somebody looks. surveyTimeout bounds one reading.
-	surveyEvery   = 30 * time.Second
-	surveyTimeout = 2 * time.Minute
+	// surveyEvery is how often a group's archive is read while somebody looks.
+	// surveyStall ends a reading that makes no progress. It outlasts the wait for a storage that throttles.
+	surveyEvery = 30 * time.Second
+	surveyStall = 20 * time.Minute
 )
 
 // archiveReading is one reading of a group's archive.
@@ -47,9 +50,12 @@ func (a *archives) round(ctx context.Context) {
 	for _, g := range a.observer.snapshot().view.Groups {
 		s, ok := a.of(g.Name)
 		if now := a.cfg.Now(); ctx.Err() == nil && (!ok || since(now, s.at) >= surveyEvery) {
-			ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+			ctx, cancel := progress.Watch(ctx, surveyStall)
 			s.at = now
 			s.archive, s.err = a.cfg.Storage(ctx, g.Name)
+			if s.err != nil && ctx.Err() != nil {
+				s.err = context.Cause(ctx)
+			}
 			cancel()
 			a.mu.Lock()
 			a.surveys[g.Name] = s

@@ -51,6 +51,8 @@ type scene struct {
 	dbs    []*fleet.Maria
 	agents []*fleet.Agent
 
+	serverArgs []string
+
 	s3        *fleet.Proc
 	relay     *relay
 	bucketDir string         // holds the objects as files
@@ -120,7 +122,7 @@ func (s *scene) startGroup(servers int, agentArgs []string) *scene {
 
 func (s *scene) startServers(n int) {
 	for i := range n {
-		db, err := s.fleet.NewMaria(s.Context(), fleet.MariaConfig{Name: fmt.Sprint("db", i+1), Host: s.fleet.Host(firstDBHost + i)})
+		db, err := s.fleet.NewMaria(s.Context(), fleet.MariaConfig{Name: fmt.Sprint("db", i+1), Host: s.fleet.Host(firstDBHost + i), Args: s.serverArgs})
 		s.must(err)
 		s.dbs = append(s.dbs, db)
 	}

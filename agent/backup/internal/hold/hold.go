@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -57,7 +58,7 @@ func (h *Hold) Narrow(ctx context.Context, id string) { h.write(ctx, h.token+"."
 func (h *Hold) write(ctx context.Context, key string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(progress.Ignore(ctx), writeTimeout)
 	defer cancel()
 	old, began := h.key, time.Now()
 	if key != "" {

@@ -96,5 +96,10 @@ func (c *Session) Contents(ctx context.Context) (Contents, error) {
 	}
 	has := Contents{Layout: LayoutOf(v), LogBin: v.On("log_bin"), ReadOnly: v["read_only"] != "OFF", Executed: v["gtid_executed"]}
 	has.Version, err = ParseVersion(v["version"])
+	if has.Version.Flavor == MySQL { // the clone plugin refuses a donor with other values
+		for _, name := range []string{"character_set_server", "collation_server", "character_set_filesystem", "version_compile_os", "version_compile_machine"} {
+			has.Format[name] = v[name]
+		}
+	}
 	return has, err
 }
