@@ -5,6 +5,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"strings"
 	"time"
@@ -20,7 +21,7 @@ import (
 )
 
 const (
-	// planPatience is how long an agent may read the archive for a rewind's plan, beyond --timeout.
+	// planPatience is how long one request for a rewind's plan may take, beyond --timeout.
 	planPatience = 10 * time.Minute
 	// mostCounted bounds a count of transactions from GTIDs. A larger difference includes GTIDs that a primary has skipped.
 	mostCounted = 1e11
@@ -101,18 +102,45 @@ func rewindTarget(t restore.Target) api.RewindTarget {
 	return target
 }
 
-// planRewind asks for the plan and prints it. JSON has room for one answer, which with yes is the rewind.
-func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, yes bool) error {
+// awaitPlan repeats the request for as long as the agent works on the plan.
+func (a *app) awaitPlan(ctx context.Context, request api.RewindStartRequest) (api.RewindPlanAnswer, error) {
 	client, err := a.connect()
 	if err != nil {
-		return err
+		return api.RewindPlanAnswer{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.timeout+planPatience)
-	defer cancel()
-	var plan api.RewindPlanAnswer
-	done := a.progress("the agent reads the archive")
-	err = client.Read(ctx, api.RewindPlan, request, &plan)
-	if done(); err != nil || yes && a.output == formatJSON {
+	request.PlanID = rand.Text()
+	for {
+		var plan api.RewindPlanAnswer
+		asking, cancel := context.WithTimeout(ctx, a.timeout+planPatience)
+		done := a.progress("the agent reads the archive")
+		err := client.Read(asking, api.RewindPlan, request, &plan)
+		done()
+		if cancel(); err != nil || plan.Pending == "" {
+			return plan, err
+		}
+		if a.output != formatJSON {
+			fmt.Fprintln(a.streams.Err, "planning:", printable(plan.Pending, false))
+		}
+	}
+}
+
+// closedText words the estimate of how long writes are closed. An older keeper gives none.
+func closedText(plan api.RewindPlanAnswer) string {
+	if plan.ClosedMS == 0 {
+		return ""
+	}
+	closed := time.Duration(plan.ClosedMS) * time.Millisecond
+	about := closed.Round(10 * time.Second).String()
+	if closed > 5*time.Minute {
+		about = strings.TrimSuffix(closed.Round(time.Minute).String(), "0s")
+	}
+	return "about " + about + ": " + plan.ClosedBasis
+}
+
+// planRewind asks for the plan and prints it. JSON has room for one answer, which with yes is the rewind.
+func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, yes bool) error {
+	plan, err := a.awaitPlan(ctx, request)
+	if err != nil || yes && a.output == formatJSON {
 		return err
 	}
 	return a.answer(output{JSON: plan, Text: func(t *text) {
@@ -125,6 +153,7 @@ func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, ye
 		}
 		t.Fields("host group", plan.HostGroup, "restored on", plan.Address, "backup", fmt.Sprintf("%s (%s)", plan.Backup, view.Size(uint64(plan.Bytes))),
 			"replayed", replayed, "position", plan.Position, "given up", givenUp(plan), "writes", "stop after the restore, and reopen "+reopen,
+			"closed for", closedText(plan),
 			"accounts", "get their passwords and grants of the target, except zero's own: repeat later changes afterwards")
 		for _, s := range plan.Replicas {
 			if s.Waits == "" {

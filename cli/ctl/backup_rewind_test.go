@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ func TestRewindCommands(t *testing.T) {
 	plan := api.RewindPlanAnswer{
 		RewindPreview: api.RewindPreview{Backup: "20260301T030000Z", Bytes: 4 << 30, Position: "0-1-4711", Transactions: 900, LastMS: moment.UnixMilli()},
 		HostGroup:     "orders", Address: "db1:3306", Now: "0-1-4800", Waits: true,
+		ClosedMS: 439_000, ClosedBasis: "an assumed 30s for the restart, and one rebuild at 10.0 MiB/s",
 		Replicas: []api.RewindServer{{Address: "db2:3306"}, {Address: "db3:3306", Waits: "the agent of db3:3306 is silent"}},
 	}
 	open := api.Rewind{
@@ -45,5 +47,5 @@ func TestRewindCommands(t *testing.T) {
 		}
 		fmt.Fprintln(&transcript, got.out+got.err)
 	}
-	golden(t, "table/rewind.txt", transcript.String())
+	golden(t, "table/rewind.txt", regexp.MustCompile(`"planId":"\w+"`).ReplaceAllString(transcript.String(), `"planId":"ID"`))
 }

@@ -121,7 +121,8 @@ func (f *Feature) order(ctx context.Context, t *fsm.Task, force bool) error {
 	}
 	name, body := api.BackupDatasource, any(api.BackupDatasourceRequest{ID: t.Key.ID, HostGroup: t.Group})
 	if t.Key.Kind == fsm.TaskClone {
-		name, body = api.CloneDatasource, api.CloneDatasourceRequest{ID: t.Key.ID, HostGroup: t.Group, Donor: f.peer(t.Donor), Force: force}
+		urgent := firstRebuild(f.env.Store.State().Group(t.Group))
+		name, body = api.CloneDatasource, api.CloneDatasourceRequest{ID: t.Key.ID, HostGroup: t.Group, Donor: f.peer(t.Donor), Force: force, Urgent: urgent}
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -65,6 +65,7 @@ func (d *Driver) drive(ctx context.Context, term uint64, group string) {
 	defer d.waits.Delete(group)
 	var last fsm.Rewind
 	var seen refusal
+	var phase string
 	for entered := time.Now(); ctx.Err() == nil; {
 		state := d.Env.Store.State()
 		g := state.Group(group)
@@ -79,6 +80,9 @@ func (d *Driver) drive(ctx context.Context, term uint64, group string) {
 			last, entered, seen = g.Rewind, time.Now(), refusal{}
 			d.waits.Delete(group)
 			faultpoint.Reach("keeper/rewind/" + last.State)
+		}
+		if now := d.report(g.Rewind).Phase; last.State == fsm.RewindArchiving && now != "" && now != phase {
+			phase, entered = now, time.Now() // the agent's upload advances
 		}
 		out := round{Driver: d, state: state, group: g, rewind: g.Rewind, age: time.Since(entered), refusal: &seen}.run(ctx)
 		if out.To != "" {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// inspectLimit bounds an agent's look at the archive, which may read many segments to find a time.
+	// inspectLimit bounds one request for a plan. Only an older agent or zeroctl needs the whole plan to fit into it.
 	inspectLimit = 10 * time.Minute
 	// maxText bounds each text of a request that is recorded, in bytes.
 	maxText = 1024
@@ -32,7 +32,7 @@ func check(request api.RewindStartRequest) error {
 	switch given := slices.DeleteFunc([]string{t.ToTime, t.ToGTID, t.BeforeGTID}, func(s string) bool { return s == "" }); {
 	case len(given) != 1:
 		return api.Errorf(api.BadRequest, "a rewind needs one target: a time, a position, or the transaction to stop before")
-	case max(len(given[0]), len(t.Backup), len(t.AsOf), len(request.KeyRef)) > maxText:
+	case max(len(given[0]), len(t.Backup), len(t.AsOf), len(request.KeyRef), len(request.PlanID)) > maxText:
 		return api.Errorf(api.BadRequest, "a text of the request has more than %d bytes", maxText)
 	case request.KeyRef != "" && !reference.MatchString(request.KeyRef):
 		return api.Errorf(api.BadRequest, "the key must be a reference, ${file:/path} or ${env:NAME}, on the restored server's host")
@@ -148,11 +148,16 @@ func (d *Driver) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
 	defer cancel()
-	order := api.RewindRestoreRequest{HostGroup: g.Name, Target: c.Body.Target, KeyRef: c.Body.KeyRef}
+	order := api.RewindRestoreRequest{HostGroup: g.Name, Target: c.Body.Target, KeyRef: c.Body.KeyRef, PlanID: c.Body.PlanID}
 	if err := d.Connections.OrderAgent(ctx, address, api.RewindInspect, nil, order, &answer.RewindPreview); err != nil {
 		_, why := api.CodeOf(err) // a client would take codes such as NotLeader for this keeper's own
 		return answer, refused("the agent of %s cannot restore that target: %s", address, why)
 	}
+	if answer.Pending != "" {
+		return answer, nil
+	}
+	closed, basis := closedFor(state.Tasks(g), answer.Bytes, needsReplica(g))
+	answer.ClosedMS, answer.ClosedBasis = closed.Milliseconds(), basis
 	answer.HostGroup, answer.Address, answer.Now = g.Name, address, d.position(ctx, g.Datasources[g.Writable])
 	found := d.inspectRebuilds(ctx, state, g, address, answer.Bytes, true)
 	answer.Waits, answer.Replicas = needsReplica(g), found.servers

@@ -43,7 +43,7 @@ type round struct {
 	state  *fsm.State
 	group  *fsm.HostGroup
 	rewind fsm.Rewind
-	age    time.Duration // of the state, under this leader
+	age    time.Duration // of the state or of its last progress, under this leader
 
 	refusal *refusal // outlives the round
 }
