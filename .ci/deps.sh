@@ -33,7 +33,7 @@ readonly MORE=(
 	# jepsen/suites/backups reads an archive without zero
 	age:age
 	zstd:zstd
-	percona-toolkit:pt-query-digest # reads the proxy's slow log
+	percona-toolkit:pt-query-digest # reads the proxy's slow log; pt-table-checksum runs beside the comparison of rows
 	chromium:chromium               # jepsen/suites/console drives it
 	# the tools of jepsen/suites/relays
 	curl:curl

@@ -18,7 +18,7 @@ m) limit=$((BASH_REMATCH[1] * 60)) ;;
 *) limit=${BASH_REMATCH[1]} ;;
 esac
 shift
-[ $# -gt 0 ] || set -- model unit stall sim demo demo-control go-install lintian cross fuzz $(ls jepsen/suites) mirror-settings applications mysql-test sequences jepsen major-upgrades \
+[ $# -gt 0 ] || set -- model unit stall sim demo demo-control go-install lintian cross fuzz $(ls jepsen/suites) mirror-settings applications mysql-test sequences comparisons jepsen major-upgrades \
 	{mysql-8.4,mysql-8.0,mysql-9,mariadb-11.8}:{tests,healthy,chaos}
 
 export CI=true ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1 ZERO_SEED=${ZERO_SEED:-random}
@@ -47,7 +47,9 @@ on() (
 major_upgrades() {
 	local server all=$PWD/bin/servers
 	for server in mariadb-11.8 mysql-8.0 mysql-8.4; do .ci/servers.sh $server || return; done
-	go test -count=1 -v -run ^TestMajorUpgrade ./jepsen/suites/e2e -upgrade-to "$all/mariadb-11.8" &&
+	go test -count=1 -run ^TestMixedVersions ./agent/internal/compare -newer "$all/mariadb-11.8" &&
+		ZERO_MYSQL_DIR=$all/mysql-8.0 go test -count=1 -run ^TestMySQLMixedVersions ./agent/internal/compare -newer "$all/mysql-8.4" &&
+		go test -count=1 -v -run ^TestMajorUpgrade ./jepsen/suites/e2e -upgrade-to "$all/mariadb-11.8" &&
 		ZERO_MYSQL_DIR=$all/mysql-8.0 go test -count=1 -v -run ^TestMySQLMajorUpgrade ./jepsen/suites/e2e -upgrade-to "$all/mysql-8.4"
 }
 
@@ -63,6 +65,7 @@ part() {
 	major-upgrades) major_upgrades ;;
 	fuzz) make fuzz FUZZTIME=5s ;;
 	sequences) make mysql-server && go test -count=1 -timeout 1h -run SessionSequences ./proxy/mysql -seed 0 -sequences 200 ;;
+	comparisons) make mysql-server && go test -count=1 -timeout 1h ./agent/internal/compare -long ;;
 	sim) ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim ;;
 	jepsen) make jepsen && bin/zerojepsen -bin bin -soak 10m ;;
 	*) make -k "$1" ONCE=1 ;;

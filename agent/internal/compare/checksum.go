@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,7 +22,10 @@ const (
 	blockingLimit = 2 * time.Second
 )
 
-var errCrowded = errors.New("a range of keys has too many rows")
+var (
+	errCrowded  = errors.New("a range of keys has too many rows")
+	errLongJSON = errors.New("MySQL cannot read a JSON value whose text exceeds max_allowed_packet: raise that variable")
+)
 
 // sum is the checksum of some rows.
 type sum struct{ Rows, Hash uint64 }
@@ -95,10 +99,29 @@ func (t *table) border(ctx context.Context, s *server, after point, n int) (poin
 // sum adds the rows' checksums. XOR would miss a pair of equal rows.
 func (t *table) sum(ctx context.Context, s *server, where string) (sum, error) {
 	row, err := s.row(ctx, s.within(t.readLimit(), "SELECT COUNT(*), IFNULL(SUM("+t.hash()+"),0)"+t.from(where)))
+	if err == nil {
+		err = t.readWhole(ctx, s)
+	}
 	if err != nil {
 		return sum{}, err
 	}
 	return parseSum(row[0], row[1])
+}
+
+// readWhole fails if the last statement has read a JSON value as empty, of which MySQL only warns.
+func (t *table) readWhole(ctx context.Context, s *server) error {
+	if !slices.ContainsFunc(t.columns, func(c column) bool { return c.kind == "json" }) {
+		return nil
+	}
+	count, err := s.row(ctx, "SHOW COUNT(*) WARNINGS")
+	if err != nil || count[0] == "0" {
+		return err
+	}
+	warnings, err := s.rows(ctx, "SHOW WARNINGS") // max_error_count may hide some
+	if err == nil && (strconv.Itoa(len(warnings)) != count[0] || slices.ContainsFunc(warnings, func(w []string) bool { return w[1] == "1301" })) {
+		return fmt.Errorf("%s: %w", s.address, errLongJSON)
+	}
+	return err
 }
 
 func parseSum(rows, hash string) (s sum, err error) {
@@ -135,6 +158,9 @@ func (t *table) list(ctx context.Context, s *server, where string) (listing, err
 		}
 		l.sums[p], fault = sum{was.Rows + 1, was.Hash + one.Hash}, cmp.Or(fault, err)
 	})
+	if err == nil {
+		err = t.readWhole(ctx, s)
+	}
 	return l, cmp.Or(err, fault)
 }
 

@@ -38,7 +38,8 @@ func (g *group) driftCases() []drift {
 		value("space", "VARCHAR(9)", "'a'", "'a '"), value("nul", "VARBINARY(9)", "X'00'", "X'0000'"), value("float", "FLOAT", "1", "1.0000001"),
 		value("double", "DOUBLE", "1.2345678901234567e-300", "1.234567890123457e-300"), value("decimal", "DECIMAL(65,30)", "1", "1.000000000000000000000000000001"),
 		value("blob", "LONGBLOB", "REPEAT('x',1100000)", "CONCAT(REPEAT('x',1099999),'y')"), value("invisible", "INT INVISIBLE", "1", "2"),
-		value("json", "JSON", `JSON_ARRAY(REPEAT('x',1100000),1)`, `JSON_ARRAY(REPEAT('x',1100000),'1')`), value("geometry", "GEOMETRY", "POINT(1,1)", "POINT(1,1.0000000000000002)"),
+		value("longjson", "JSON", `JSON_ARRAY(REPEAT('x',1100000),1)`, `JSON_ARRAY(REPEAT('x',1100000),'1')`),
+		value("json", "JSON", "JSON_ARRAY(1)", "JSON_ARRAY('1')"), value("geometry", "GEOMETRY", "POINT(1,1)", "POINT(1,1.0000000000000002)"),
 		value("time", "TIMESTAMP(6) NULL", "NOW(6)", "v + INTERVAL 1 MICROSECOND"), value("bit", "BIT(64)", "18446744073709551615", "18446744073709551614"),
 		value("Zoë `s` 'q\\", "ENUM('a','b')", "'a'", "'b'"),
 		{"border", api.DifferentRows, pair, "UPDATE ~ SET a='a', b=',b' WHERE id=1", "1-1"},
@@ -107,6 +108,9 @@ func drifts(g *group) {
 	if after := positions(16 << 20); !slices.Equal(before, after) {
 		g.Errorf("the comparison has written: %v, then %v", before, after)
 	}
+	if g.params.Flavor == mysql.MySQL { // with the larger packets
+		a.Differences = append(a.Differences, g.finish(g.request("drifts.longjson")).Differences...)
+	}
 	for i, c := range cases {
 		n := len(a.Differences)
 		a.Differences = slices.DeleteFunc(a.Differences, func(d api.DataDifference) bool {
@@ -121,7 +125,7 @@ func drifts(g *group) {
 	for _, u := range a.Uncompared {
 		partly = append(partly, u.Table)
 	}
-	if fmt.Sprint(partly) != "[drifts.collation drifts.column drifts.engine]" {
+	if fmt.Sprint(partly) != "[drifts.collation drifts.column drifts.engine"+g.pick("]", " drifts.longjson]") {
 		g.Errorf("not compared: %+v", a.Uncompared)
 	}
 }
@@ -167,7 +171,7 @@ func keys(g *group) {
 	columns := [][2]string{
 		{"BIGINT UNSIGNED", "0;18446744073709551614;18446744073709551615"}, {"INT(5) ZEROFILL", "1;8;10"}, {"DECIMAL(40,20)", "-1.5;1.00000000000000000001;1"},
 		{"ENUM('z','1','a')", "'a';'z';'1'"}, {"SET('z','a')", "'a';'z';'z,a'"}, {"BIT(64)", "0;39;18446744073709551615"}, {"YEAR", "0;1999;2000"},
-		{"FLOAT", "0.1;1e30;-1.0000001"}, {"FLOAT(7,2)", "0.1;0.2;3.33"}, {"DOUBLE", "0.1;1.2345678901234567e-300;3"},
+		{"FLOAT", "0.1;1e30;-1.1e-20"}, {"FLOAT(7,2)", "0.1;0.2;3.33"}, {"DOUBLE", "0.1;-1.2345678901234567e-300;3"},
 		{"VARCHAR(9) COLLATE latin1_german2_ci", "'ä';'B';''"}, {"VARCHAR(9) COLLATE utf8mb4_unicode_ci", `'😀';'a''\\';'Z'`}, {"CHAR(3) CHARSET utf16", "'a';'B';'é'"},
 		{"BINARY(3)", "X'00';X'FF27';'a'"}, {"TIMESTAMP(3)", "'2020-01-01';'2020-01-01 00:00:00.001';0"}, {"TIME", "'-100:00';'9:00';'100:00'"}, {"DATE", "0;'2020-00-00';'2020-02-02'"},
 	}

@@ -49,6 +49,8 @@ func (w *walk) run(ctx context.Context) error {
 			continue
 		case errors.Is(err, errBusy):
 			w.uncompared(fmt.Errorf("some rows were unequal, and could not be read at one point of history: %w", err))
+		case errors.Is(err, errLongJSON):
+			w.uncompared(err)
 		case err != nil:
 			return err
 		}

@@ -1,12 +1,14 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // A session that holds a lock or a snapshot has idleShort, so that the server releases both if the agent hangs.
@@ -68,21 +70,31 @@ func (w *walk) listLocked(ctx context.Context, where string, hold time.Duration)
 
 // locked calls f under a read lock. Its last query also proves that the session, and so the lock, has lasted.
 func (s *server) locked(ctx context.Context, t *table, where string, patience time.Duration, f func() error) error {
-	lock := []string{"SET " + idleShort, s.within(patience, "LOCK TABLES "+t.name+" READ")}
-	if t.locksRows() {
-		lock = []string{lock[0], "BEGIN", s.within(patience, "SELECT SUM("+t.hash()+")"+t.from(where)+" LOCK IN SHARE MODE")}
-	}
-	err := asBusy(s.exec(ctx, lock...))
+	err := asBusy(s.lock(ctx, t, where, patience))
 	if err == nil {
 		err = f()
 	}
-	if err == nil {
-		err = s.stillPrimary(ctx)
-	}
+	err = cmp.Or(s.stillPrimary(ctx), err)
 	if ctx.Err() != nil && s.end != nil { // no statement can release the lock now, and a switch may be waiting
 		s.end()
 	}
 	return errors.Join(err, s.exec(ctx, "UNLOCK TABLES"), s.release(ctx))
+}
+
+func (s *server) lock(ctx context.Context, t *table, where string, patience time.Duration) error {
+	switch {
+	case t.locksRows():
+		return s.exec(ctx, "SET "+idleShort, "BEGIN", s.within(patience, "SELECT SUM("+t.hash()+")"+t.from(where)+" LOCK IN SHARE MODE"))
+	case t.engine != "archive" || s.mysql:
+		return s.exec(ctx, "SET "+idleShort, s.within(patience, "LOCK TABLES "+t.name+" READ"))
+	}
+	// MariaDB's read lock does not keep an ARCHIVE table still. A write lock must not wait, because that could deadlock a transaction.
+	for began := time.Now(); ; {
+		err := s.exec(ctx, "SET "+idleShort, "LOCK TABLES "+t.name+" WRITE NOWAIT")
+		if !errors.Is(asBusy(err), errBusy) || time.Since(began) > patience || !wait.Sleep(ctx, time.Millisecond) {
+			return err
+		}
+	}
 }
 
 // snapshot begins a consistent read. Its SELECT takes the metadata lock, because a snapshot does not cover DDL.

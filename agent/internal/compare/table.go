@@ -27,6 +27,7 @@ type column struct {
 	class                          class
 	members                        int // of an ENUM; may be too high
 	nullable                       bool
+	mysql                          bool
 	descending                     bool // in a key
 }
 
@@ -47,12 +48,16 @@ func classOf(dataType, charset string) class {
 	return printed
 }
 
-// value is an expression that prints the column exactly. A FLOAT alone prints six digits.
+// value is an expression that prints the column exactly. A FLOAT alone prints six digits, and MySQL rounds a computed
+// DOUBLE to 22 characters unless it is JSON.
 func (c column) value() string {
 	switch c.class {
 	case numbered:
 		return "CAST(" + identifier(c.name) + " AS UNSIGNED)"
 	case float:
+		if c.mysql {
+			return "CAST(" + identifier(c.name) + "*1e0 AS JSON)"
+		}
 		return identifier(c.name) + "*1e0"
 	default:
 		return identifier(c.name)
@@ -74,12 +79,12 @@ func (t *table) transactional() bool { return t.engine == "innodb" }
 // rowless reports whether the engine stores no rows. Those of a MERGE table are compared in its parts.
 func (t *table) rowless() bool { return t.engine == "blackhole" || t.engine == "mrg_myisam" }
 
-// readable refuses the engines whose rows may lie on another host.
+// readable refuses the engines whose rows may lie on another host, or whose locks are not known to keep rows still.
 func (t *table) readable() error {
-	if slices.Contains([]string{"innodb", "myisam", "aria", "archive", "csv", "memory", "rocksdb", "sequence"}, t.engine) {
+	if slices.Contains([]string{"innodb", "myisam", "aria", "archive", "csv", "memory", "sequence"}, t.engine) {
 		return nil
 	}
-	return fmt.Errorf("the rows of the engine %s are not compared, because they may lie outside the server", strings.ToUpper(t.engine))
+	return fmt.Errorf("the rows of the engine %s are not compared, because they may lie outside the server or change under a read lock", strings.ToUpper(t.engine))
 }
 
 // shape is equal for tables whose rows the same statements can compare.
@@ -119,7 +124,7 @@ func (t *table) readColumns(ctx context.Context, s *server, where string) error 
 	}
 	hiddenPeriod := t.versioned
 	for i, r := range rows {
-		c := column{name: r[0], kind: plain(r[2]), class: classOf(r[1], r[3]), charset: plain(r[3]), collation: plain(r[4]), nullable: r[5] == "YES"}
+		c := column{name: r[0], kind: plain(r[2]), class: classOf(r[1], r[3]), charset: plain(r[3]), collation: plain(r[4]), nullable: r[5] == "YES", mysql: s.mysql}
 		if r[1] == "enum" {
 			c.members = strings.Count(r[2], "','") + 1
 		}
@@ -161,8 +166,7 @@ func (t *table) readIndexes(ctx context.Context, s *server) error {
 		}
 		t.facts = append(t.facts, part{"index " + k.index, fmt.Sprintln(r["Seq_in_index"], r["Column_name"], r["Non_unique"])})
 		i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == r["Column_name"] })
-		ordered := r["Index_type"] == "BTREE" || r["Index_type"] == "LSMTREE"
-		if cut = cut || i < 0 || !ordered || r["Sub_part"] != null || r["Visible"] == "NO" || r["Ignored"] == "YES" || r["Comment"] == "disabled"; cut {
+		if cut = cut || i < 0 || r["Index_type"] != "BTREE" || r["Sub_part"] != null || r["Visible"] == "NO" || r["Ignored"] == "YES" || r["Comment"] == "disabled"; cut {
 			k.unique = false
 			return
 		}

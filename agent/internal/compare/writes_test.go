@@ -94,13 +94,14 @@ func (g *group) percona(database string) string {
 // hotRows reads rows that never rest. Without the lock they are unequal, and with it they never are.
 func hotRows(g *group) {
 	g.sql("CREATE DATABASE hot")
-	rounds, kinds := 5, []string{" PRIMARY KEY)", ")", " PRIMARY KEY) ENGINE=MyISAM"}
+	rounds, kinds := 5, []string{" PRIMARY KEY)", ")", " PRIMARY KEY) ENGINE=MyISAM", ") ENGINE=ARCHIVE"}
 	if *long {
-		rounds, kinds = 200, append(kinds, ") ENGINE=ARCHIVE", g.pick(") ENGINE=Aria", " NOT NULL UNIQUE)"), g.pick(" PRIMARY KEY) WITH SYSTEM VERSIONING", ", KEY (id))"))
+		rounds, kinds = 200, append(kinds, " NOT NULL) ENGINE=CSV", ") PARTITION BY HASH (id) PARTITIONS 2",
+			g.pick(") ENGINE=Aria", " NOT NULL UNIQUE)"), g.pick(" PRIMARY KEY) WITH SYSTEM VERSIONING", ", KEY (id))"))
 	}
 	for i, rest := range kinds {
 		o := object{"hot", fmt.Sprint("t", i), kindTable}
-		g.sql("CREATE TABLE "+o.String()+" (n INT, id INT"+rest, "INSERT INTO "+o.String()+" VALUES (0,1)")
+		g.sql("CREATE TABLE "+o.String()+" (n INT NOT NULL, id INT"+rest, "INSERT INTO "+o.String()+" VALUES (0,1)")
 		w := g.open(o)
 		done, stop := g.write(func(r *rand.Rand) string {
 			if strings.Contains(rest, "ARCHIVE") {
