@@ -149,6 +149,13 @@ func TestConfirmedEnds(t *testing.T) {
 				f.t.Errorf("given up: %q", answer.GivenUp)
 			}
 		},
+		"restored keepers": func(f *rig) {
+			f.raise(1)
+			eventually(f.t, "the group thaws", func() bool {
+				f.beatAll(f.agents...)
+				return !f.state().Group("orders").IsFrozen()
+			})
+		},
 		"a group that is removed and returns": func(f *rig) {
 			f.push(api.ConfigPushRequest{Content: strings.Replace(document("10.0.9.1:3306", "", ""), "orders", "other", 1)})
 			f.push(api.ConfigPushRequest{Content: plainDocument})
@@ -178,6 +185,18 @@ func TestConfirmedAtARestart(t *testing.T) {
 	withConfirmations(t, "nothing is missing", plainDocument, func(t *testing.T, f *rig) {
 		if f.proxies[0].confirms("0-1-99"); !f.restartsPrimary() || only(t, f.proxies[0].beat()).HoldReads {
 			t.Error("the primary stays closed")
+		}
+	})
+	withConfirmations(t, "the last report is on its way", plainDocument, func(t *testing.T, f *rig) {
+		f.proxies[0].confirms("0-1-99")
+		<-time.After(time.Millisecond) // so that the heartbeat precedes the restart
+		f.proxies[0] = f.proxies[1]    // p1 falls silent
+		if f.restartsPrimary() {
+			t.Fatal("the primary opens before the proxy's next heartbeat is due")
+		}
+		f.problem("await the next heartbeat of p1")
+		if <-time.After(2 * time.Duration(f.proxies[1].beat().IntervalMS) * time.Millisecond); !f.restartsPrimary() {
+			t.Error("a silent proxy keeps the primary closed")
 		}
 	})
 	for name, content := range map[string]string{

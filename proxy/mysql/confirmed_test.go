@@ -124,3 +124,25 @@ func TestGTIDTrackingIsInvisible(t *testing.T) {
 		}
 	}
 }
+
+// TestConfirmedUnderServerDefaults: a new and a renewed connection report GTIDs, whatever the server tracks by default.
+func TestConfirmedUnderServerDefaults(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, "CREATE TABLE shop.t (i INT)")
+	defer a.exec(t, "SET GLOBAL session_track_system_variables=DEFAULT")
+	for _, list := range []string{"", "*", "last_gtid,time_zone"} {
+		a.exec(t, "SET GLOBAL session_track_system_variables='"+list+"'")
+		p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 1})
+		mark := p.confirming()
+		for range 3 {
+			c := raw(t, p.addr, rawCaps|packet.CapSessionTrack)
+			told := c.must("INSERT t VALUES (1)").ok.Status&packet.StatusStateChanged != 0
+			if got := c.value("SELECT @@session_track_system_variables"); got != list || told != (list != "") ||
+				mark.Report().Position != a.scalar(t, "SELECT @@gtid_binlog_pos") {
+				t.Errorf("with %q the client reads %q and gets a report: %v; the proxy has %+v", list, got, told, mark.Report())
+			}
+			p.leave(c)
+		}
+	}
+}
