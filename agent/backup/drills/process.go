@@ -81,7 +81,7 @@ func (c Config) spawn(ctx context.Context, group string) (out outcome) {
 	if err != nil {
 		return unable(err)
 	}
-	ctx, cancel := progress.Watch(ctx, longestDrill)
+	ctx, cancel := progress.Watch(ctx, longestStall)
 	defer cancel()
 	var complaints strings.Builder
 	cmd := exec.CommandContext(ctx, "/proc/self/exe", c.Args...)
@@ -95,7 +95,7 @@ func (c Config) spawn(ctx context.Context, group string) (out outcome) {
 	cmd.Stdout = answer
 	err = cmd.Run()
 	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-		return outcome{Error: fmt.Sprint("the drill made no progress for ", longestDrill)}
+		return outcome{Error: fmt.Sprint("the drill made no progress for ", longestStall)}
 	}
 	if err = cmp.Or(err, json.Unmarshal(answer.text, &out)); err != nil {
 		return unable(fmt.Errorf("the drill's process ended without a result: %w: %.1000s", err, complaints.String()))
@@ -145,7 +145,7 @@ func blamesHost(err error) bool {
 		return true // the host was out of memory
 	}
 	causes := []error{restore.ErrDirectory, crypt.ErrNoKey, mariabackup.ErrMissing, mysqld.ErrMissing, store.ErrUnavailable, store.ErrDenied, store.ErrNoBucket}
-	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+	return !errors.Is(err, store.ErrCold) && slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // giveWay puts this process and its future children behind the serving server, for the processor, the disks and the memory.

@@ -28,7 +28,7 @@ const (
 	primaryDelay = 5 * time.Minute // lets a replica go first
 	retryDelay   = time.Hour       // after this host could not finish a drill
 	overdueAfter = 10 * time.Minute
-	longestDrill = 72 * time.Hour
+	longestStall = 72 * time.Hour // of a drill
 	roleInterval = 500 * time.Millisecond
 )
 

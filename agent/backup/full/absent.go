@@ -20,7 +20,8 @@ const (
 )
 
 // Present compares a listing of the backup's parts with the manifest. It reads no part.
-// The error wraps store.ErrCorrupt if parts are missing or cut. A backup that has just expired is no error.
+// The error wraps store.ErrCorrupt if parts are missing or cut, and store.ErrCold if they are offline.
+// A backup that has just expired is no error.
 func (m Manifest) Present(ctx context.Context, a backup.Archive) error {
 	found, err := m.count(ctx, a, m.pages())
 	if err != nil || found == (stock{m.Parts, m.Stored}) {
@@ -62,12 +63,15 @@ type stock struct {
 var errEmptyPage = errors.New("a page of parts is empty")
 
 func (m Manifest) count(ctx context.Context, a backup.Archive, pages []string) (sum stock, _ error) {
-	found := make([]stock, len(pages))
+	found, cold := make([]stock, len(pages)), make([][]store.Object, len(pages))
 	err := store.ListPrefixes(ctx, a.Store, key(a, "parts", m.ID), pages, func(_ context.Context, i int, objects []store.Object) error {
 		var page stock
 		for _, o := range objects {
 			if n, err := strconv.Atoi(path.Base(o.Key)); err == nil && n < m.Parts && o.Key == partKey(a, m.ID, n) {
 				page = stock{page.parts + 1, page.stored + o.Size}
+				if o.ColdClass != "" {
+					cold[i] = ends(append(cold[i], o))
+				}
 			}
 		}
 		if found[i] = page; page.parts == 0 {
@@ -81,7 +85,10 @@ func (m Manifest) count(ctx context.Context, a backup.Archive, pages []string) (
 	if errors.Is(err, errEmptyPage) {
 		return sum, nil
 	}
-	return sum, err
+	if err != nil {
+		return sum, err
+	}
+	return sum, m.online(ctx, a, slices.Concat(cold...))
 }
 
 func (m Manifest) incomplete(ctx context.Context, a backup.Archive) error {

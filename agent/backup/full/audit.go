@@ -2,7 +2,6 @@ package full
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -177,7 +176,7 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time, i
 
 // obstacle says why a restore from base would not reach the end of the line, or returns "". It reads no data.
 func (c Catalog) obstacle(ctx context.Context, line history.Path, base Manifest) (string, error) {
-	if err := base.Present(ctx, c.Archive); errors.Is(err, store.ErrCorrupt) {
+	if err := base.Present(ctx, c.Archive); Unusable(err) {
 		return err.Error(), nil
 	} else if err != nil {
 		return "", err

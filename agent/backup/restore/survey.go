@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/internal/parallel"
-	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -72,7 +70,7 @@ func List(ctx context.Context, a backup.Archive) (Survey, error) {
 		if i == len(s.Backups)-1 {
 			check = s.Backups[i].Present
 		}
-		if lacking[i] = check(ctx, a); errors.Is(lacking[i], store.ErrCorrupt) {
+		if lacking[i] = check(ctx, a); full.Unusable(lacking[i]) {
 			return nil
 		}
 		return lacking[i]

@@ -85,7 +85,9 @@ func (v *verification) backups(ctx context.Context) (err error) {
 		} else {
 			v.read.Backups++
 		}
-		if !v.catalog.Survives(err) {
+		if errors.Is(err, store.ErrCold) { // the other backups still get their check
+			v.catalog.Damage = append(v.catalog.Damage, err)
+		} else if !v.catalog.Survives(err) {
 			return err
 		}
 	}
