@@ -28,8 +28,9 @@ func (a *app) backupAdoptCommand() *cobra.Command {
 	cmd := a.withStorage(&cobra.Command{
 		Use: "adopt GROUP [--yes]", Short: "Give a host group's archive to this cluster",
 		Long: `An archive belongs to one cluster, and the agents of other clusters refuse to change it.
-Agents adopt an archive themselves if their server provably continues it. adopt is for
-the other cases. It shows the owner, and with --yes gives the archive to the keepers' cluster.
+Agents adopt an archive themselves if their server provably continues it. Under
+--backup-exclusive, a restored server never does. adopt is for the other cases.
+It shows the owner, and with --yes gives the archive to the keepers' cluster.
 
 The former owner's backups then stop, and this cluster's retention deletes the old backups.
 For a directory, run the command as the user of the agents.`,

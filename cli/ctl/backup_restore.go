@@ -8,9 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"os/user"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +22,7 @@ import (
 )
 
 func (a *app) backupRestoreCommand() *cobra.Command {
-	var dir, owner string
+	var dir, owner, keyring string
 	var table *tableRestore
 	cmd := a.restoring(&cobra.Command{
 		Use: "restore GROUP", Short: "Build a data directory, or bring back one table, at a point in time",
@@ -44,6 +46,7 @@ Neither overwrites anything.`,
 		if err != nil {
 			return restore.Report{}, badInput("--owner: %w", err)
 		}
+		r.NewTimeline, r.Keyring = true, keyring
 		report, err := r.Restore(ctx, dir, uid, gid)
 		if err == nil {
 			report.Warnings = append(report.Warnings, report.Misplaced(ctx)...)
@@ -57,6 +60,7 @@ Neither overwrites anything.`,
 	})
 	table = a.tableRestore(cmd)
 	cmd.Flags().StringVar(&dir, "dir", "", "empty or new `directory` for the data")
+	cmd.Flags().StringVar(&keyring, "keyring", "", "`file` of component_keyring_file that gets the master keys of encrypted MySQL data; stop its server first")
 	cmd.Flags().StringVar(&owner, "owner", "", "`user` that gets the files when root restores; by default mysql")
 	return cmd
 }
@@ -103,6 +107,11 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 		r.Archive, r.Options = archive, each(r.Options, func(o string) string { return "--" + strings.TrimPrefix(o, "--") })
 		if r.Patience <= 0 {
 			return usage("--storage-wait %v: want more than 0", r.Patience)
+		}
+		if !signal.Ignored(syscall.SIGHUP) { // as under nohup
+			var stop context.CancelFunc
+			ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP) // a closed terminal must not leave the data behind
+			defer stop()
 		}
 		done := a.displayRestore(&r)
 		report, err := run(ctx, r)

@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"slices"
@@ -32,6 +33,8 @@ type tableRestore struct {
 	as                               []string
 	scratch, into, user, passwordRef string
 	tls                              api.ReplicationTLS
+	keep                             string
+	missingTriggers                  bool
 
 	result dump.Result // the sum of the complete dumps
 }
@@ -46,6 +49,8 @@ func (a *app) tableRestore(cmd *cobra.Command) *tableRestore {
 	t.own.StringArrayVar(&t.as, "as", nil, "new `name` of the table, as DB.TABLE, or of the database; one for each, in their order")
 	t.own.StringVar(&t.into, "into", "", "load through the proxy or primary at this `host:port`, instead of printing SQL")
 	t.own.StringVar(&t.scratch, "scratch", "/var/tmp", "`directory` with room for all data and the binary logs, for --table and --database")
+	t.own.StringVar(&t.keep, "keep", "", "restore into this `directory` and leave it, so that the next --table or --database with the same target only reads it")
+	t.own.BoolVar(&t.missingTriggers, "allow-missing-triggers", false, "give the tables their names even if the server refuses a trigger")
 	t.own.AddFlagSet(t.login)
 	cmd.Flags().AddFlagSet(t.own)
 	return t
@@ -74,7 +79,9 @@ func (t *tableRestore) selections() ([]dump.Selection, error) {
 	case len(sources) == 0:
 		return nil, usage("--%s needs --table or --database", firstGiven(t.own))
 	case flags.Changed("dir") || flags.Changed("owner"):
-		return nil, usage("--dir and --owner are for a whole server: a table or a database is restored below --scratch")
+		return nil, usage("--dir and --owner are for a whole server: a table or a database is restored below --scratch, or in --keep")
+	case flags.Changed("keep") && (t.keep == "" || flags.Changed("scratch")):
+		return nil, usage("--keep: want a directory, and no --scratch")
 	case t.loads() && (!flags.Changed("as") || t.user == ""):
 		return nil, usage("--into needs --user, and the new name in --as")
 	case !t.loads() && firstGiven(t.login) != "":
@@ -163,33 +170,48 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 	if err != nil {
 		return report, err
 	}
+	r.Wanted = each(list, func(s dump.Selection) dump.Name { return s.Source })
+	options := dump.Options{NeedTriggers: !t.missingTriggers}
 	write := func(ctx context.Context, from *sql.Conn) error {
 		// A reader that ends early must cause an error. The signal would kill the process, and leave the scratch directory full.
 		brokenPipe := make(chan os.Signal, 1)
 		signal.Notify(brokenPipe, syscall.SIGPIPE)
 		defer signal.Stop(brokenPipe)
-		return t.dumpAll(ctx, from, list, func(s dump.Selection) (dump.Result, error) { return s.Print(ctx, from, t.streams.Out) })
+		return t.dumpAll(ctx, from, list, func(s dump.Selection) (dump.Result, error) {
+			return options.Print(ctx, s, from, interruptible{ctx, t.streams.Out})
+		})
 	}
 	if t.loads() {
 		visit, err := t.destination()
 		if err != nil {
 			return report, err
 		}
-		// A wrong password or a taken name must not wait for hours of restoring.
-		checking, cancel := context.WithTimeout(ctx, t.timeout)
-		defer cancel()
+		// A wrong password, a taken name or a missing privilege must not wait for hours of restoring.
+		briefly := func(ctx context.Context, check func(context.Context, *sql.Conn) error) error {
+			ctx, cancel := context.WithTimeout(ctx, t.timeout)
+			defer cancel()
+			return visit(ctx, func(to *sql.Conn) error { return check(ctx, to) })
+		}
 		for _, s := range list {
-			if err := visit(checking, func(to *sql.Conn) error { return s.Check(checking, to) }); err != nil {
+			if err := briefly(ctx, func(ctx context.Context, to *sql.Conn) error { return t.check(ctx, to, s) }); err != nil {
 				return report, badInput("--into: %w", err)
 			}
 		}
+		r.CheckFlavor = func(ctx context.Context, mySQL bool) error {
+			return briefly(ctx, func(ctx context.Context, to *sql.Conn) error { return list[0].CheckFlavor(ctx, to, mySQL) })
+		}
 		write = func(ctx context.Context, from *sql.Conn) error {
 			return visit(ctx, func(to *sql.Conn) error {
-				return t.dumpAll(ctx, from, list, func(s dump.Selection) (dump.Result, error) { return s.Load(ctx, from, to) })
+				return t.dumpAll(ctx, from, list, func(s dump.Selection) (dump.Result, error) { return options.Load(ctx, s, from, to) })
 			})
 		}
 	}
-	switch report, err = r.Inspect(ctx, t.scratch, write); {
+	if t.keep != "" {
+		report, err = r.Keep(ctx, t.keep, write)
+	} else {
+		report, err = r.Inspect(ctx, t.scratch, write)
+	}
+	switch {
 	case errors.Is(err, dump.ErrMissing), errors.Is(err, dump.ErrRefused):
 		return report, badInput("%w", err)
 	case err != nil && t.result.Name != "":
@@ -197,6 +219,42 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 	}
 	report.Warnings = append(report.Warnings, t.result.Warnings...)
 	return report, err
+}
+
+// check refuses a load that would fail. A missing right to create triggers only warns, because the tables may have none.
+func (t *tableRestore) check(ctx context.Context, to *sql.Conn, s dump.Selection) error {
+	if err := s.Check(ctx, to); err != nil {
+		return err
+	}
+	why, err := s.TriggerDenial(ctx, to)
+	if why != "" {
+		t.warn("if %s has triggers, the load will fail, because %s may not create any: %s", s.As, t.user, why)
+	}
+	return err
+}
+
+// interruptible ends a write with its context. A pager that reads no more would otherwise keep the scratch directory after
+// a signal. The abandoned write ends with the process.
+type interruptible struct {
+	ctx context.Context
+	to  io.Writer
+}
+
+func (w interruptible) Write(p []byte) (int, error) {
+	done, own := make(chan error, 1), slices.Clone(p)
+	go func() {
+		_, err := w.to.Write(own)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if err != nil {
+			return 0, err
+		}
+		return len(p), nil
+	case <-w.ctx.Done():
+		return 0, context.Cause(w.ctx)
+	}
 }
 
 // show keeps the standard output for the SQL, unless that went to a server.

@@ -32,6 +32,7 @@ contents:
   - {src: cli/deploy/systemd/50-zero-hand-over.conf, dst: /usr/lib/systemd/system/mysql.service.d/50-zero-hand-over.conf, file_info: *text}
   - {src: cli/deploy/systemd/50-zero-hand-over.conf, dst: /usr/lib/systemd/system/mysqld.service.d/50-zero-hand-over.conf, file_info: *text}
   - {src: cli/deploy/systemd/50-zero-hand-over.conf, dst: /usr/share/zero/50-zero-hand-over.conf, file_info: *text}
+  - {src: cli/deploy/systemd/tmpfiles.conf, dst: /usr/lib/tmpfiles.d/zero.conf, file_info: *text}
   - {src: bin/package/bash/*, dst: /usr/share/bash-completion/completions/, file_info: *text}
   - {src: bin/package/zsh/*, dst: /usr/share/zsh/vendor-completions/, file_info: *text}
   - {src: bin/package/fish/*, dst: /usr/share/fish/vendor_completions.d/, file_info: *text}

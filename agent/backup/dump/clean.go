@@ -19,7 +19,7 @@ var partialName = regexp.MustCompile(`^zero_partial_[a-z2-7]{8}_\d+$`)
 func Clean(ctx context.Context, to *sql.Conn, as Name, dryRun bool) (statements []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
-	out := &script{sink: loaded{to}}
+	out := &script{sink: loadInto(to)}
 	out.mysql, out.err = isMySQL(ctx, to)
 	out.send(ctx, "SET NAMES utf8mb4, foreign_key_checks=0, lock_wait_timeout=60, "+sessionMode)
 	out.sendIf(ctx, "NOT @@global.read_only", "DO 0", readOnly)

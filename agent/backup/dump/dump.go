@@ -72,7 +72,7 @@ func (s Selection) Find(ctx context.Context, from *sql.Conn) (err error) {
 
 // Check returns ErrRefused if a load would fail, because the server is read-only, the name is taken or the account lacks a privilege.
 func (s Selection) Check(ctx context.Context, to *sql.Conn) error {
-	out := &script{sink: loaded{to}}
+	out := &script{sink: loadInto(to)}
 	out.mysql, out.err = isMySQL(ctx, to)
 	if s.begin(ctx, out); out.err == nil {
 		out.err = s.checkRights(ctx, to)
@@ -100,7 +100,7 @@ func (o Options) Load(ctx context.Context, s Selection, from, to *sql.Conn) (Res
 	if err != nil {
 		return Result{}, err
 	}
-	d := newDumper(s, from, loaded{to})
+	d := newDumper(s, from, loadInto(to))
 	d.Options = o
 	switch err := d.run(ctx); {
 	case err == nil:
@@ -237,6 +237,9 @@ func (d *dumper) publish(ctx context.Context) {
 		held := ready + " AND @zero_refused > 0"
 		for _, statement := range statements {
 			d.warnIf(ctx, held, literal("once the triggers exist, run: "+statement))
+		}
+		if d.As.Table == "" {
+			d.warnIf(ctx, held, literal("the load stops before the database's routines, events and views: to get those too, run zeroctl backup clean-load, and load as another account"))
 		}
 		d.out.sendIf(ctx, "NOT ("+held+")", "DO 0", heldBack)
 		ready, complaint = ready+" AND @zero_refused = 0", "rows or triggers are missing, so the tables keep their names zero_partial_*"

@@ -21,7 +21,7 @@ func (s Selection) absent() string {
 // denial runs a statement that must fail, and returns the server's message if it fails for lack of a privilege.
 func denial(ctx context.Context, to *sql.Conn, statement string) (string, error) {
 	const onDatabase, onTable, global, withBinlog = 1044, 1142, 1227, 1419
-	err := loaded{to}.statement(ctx, statement, false)
+	err := loadInto(to).statement(ctx, statement, false)
 	failure, answered := errors.AsType[*mysql.MySQLError](err)
 	if !answered {
 		return "", err

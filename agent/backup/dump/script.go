@@ -13,7 +13,7 @@ import (
 // sessionMode is not strict, because a table may hold values that a strict session refuses. The checksum notices a changed value.
 const sessionMode = "time_zone='+00:00', sql_mode='NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION'"
 
-// statementTimeout must suffice for the checksum of a large table.
+// statementTimeout is the least time that a statement gets.
 const statementTimeout = 6 * time.Hour
 
 // sink takes statements. A compound statement may contain semicolons.
@@ -42,17 +42,25 @@ func (p printed) ask(ctx context.Context, query string) (string, error) {
 	return "", p.statement(ctx, query, false)
 }
 
-type loaded struct{ conn *sql.Conn }
+type loaded struct {
+	conn  *sql.Conn
+	began time.Time
+}
+
+func loadInto(conn *sql.Conn) loaded { return loaded{conn, time.Now()} }
+
+// patience grows with the load, because a table's checksum reads all that the load has written.
+func (l loaded) patience() time.Duration { return statementTimeout + 4*time.Since(l.began) }
 
 func (l loaded) statement(ctx context.Context, text string, _ bool) error {
-	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	ctx, cancel := context.WithTimeout(ctx, l.patience())
 	defer cancel()
 	_, err := l.conn.ExecContext(ctx, text)
 	return err
 }
 
 func (l loaded) ask(ctx context.Context, query string) (text string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	ctx, cancel := context.WithTimeout(ctx, l.patience())
 	defer cancel()
 	if err = l.conn.QueryRowContext(ctx, query).Scan(&text); errors.Is(err, sql.ErrNoRows) {
 		return "", nil

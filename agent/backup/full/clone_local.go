@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/internal/tablelist"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -78,6 +79,13 @@ func (b cloneLocal) copy(ctx context.Context, a backup.Archive, m *Manifest, tas
 		if m.Source.MasterKeys, err = a.Keys.Seal(local.MasterKeys.Text()); err != nil {
 			return err
 		}
+	}
+	names := tablelist.List{}
+	for _, name := range local.Names {
+		names.Add(name[0], name[1])
+	}
+	if err := m.setNames(a, names); err != nil {
+		return err
 	}
 	m.Format, m.GTID = backup.MySQLFormat, set.String()
 	return b.upload(ctx, a, m, task, func(ctx context.Context, w io.Writer) error { return local.Pack(ctx, w) })

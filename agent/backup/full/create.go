@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/internal/tablelist"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
@@ -121,12 +122,19 @@ func (b streamed) copy(ctx context.Context, a backup.Archive, m *Manifest, task 
 		return err
 	}
 	defer release()
+	names := tablelist.List{}
+	if err := b.listFiles(ctx, names); err != nil { // a DROP may wait for the end of the copy
+		return err
+	}
 	return b.upload(ctx, a, m, task, func(ctx context.Context, w io.Writer) error {
 		at, err := fullcopy.Stream(ctx, b.cfg.Server, b.cfg.Login, w, b.cfg.Logger)
 		if err != nil {
 			return err
 		}
-		return b.locate(ctx, m, at)
+		if err := b.listFiles(ctx, names); err != nil {
+			return err
+		}
+		return cmp.Or(b.locate(ctx, m, at), m.setNames(a, names))
 	})
 }
 

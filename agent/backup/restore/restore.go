@@ -7,12 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/dump"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/internal/scratch"
 	"github.com/zerokeeper/zero/agent/backup/store"
 )
 
@@ -31,7 +32,16 @@ type Request struct {
 	// Keyring is a file of MySQL's component_keyring_file. Restore creates it if need be, and adds the master keys of encrypted data.
 	Keyring string
 
-	result     string // the directory, if the data stays there
+	// Wanted are tables and databases. If the result provably lacks one, dump.ErrMissing comes before the backup is fetched.
+	Wanted []dump.Name
+	// CheckFlavor may refuse the backup's flavour before anything is fetched. It may be nil.
+	CheckFlavor func(ctx context.Context, mySQL bool) error
+	// NewTimeline makes Restore put a new server_id into a MariaDB result's OptionFile, if the archive is exclusive.
+	NewTimeline bool
+
+	base       full.Manifest // set by run
+	serverID   string        // as an option; see drawServerID
+	result     string        // the directory, if the data stays there
 	supervisor *supervisor
 	flavor     flavor                                 // of the backup; set by plan
 	visit      func(context.Context, *sql.Conn) error // see Inspect
@@ -63,6 +73,9 @@ func (r Request) Restore(ctx context.Context, dir string, uid, gid int) (Report,
 		if err := r.saveKeyring(uid, gid); err != nil {
 			return err
 		}
+		if err := r.writeServerID(s); err != nil {
+			return err
+		}
 		r.Phase("writing the directory to disk")
 		return s.publish(uid, gid)
 	})
@@ -70,22 +83,29 @@ func (r Request) Restore(ctx context.Context, dir string, uid, gid int) (Report,
 
 // Drill restores into a new directory below parent, checks every table, and removes that directory.
 func (r Request) Drill(ctx context.Context, parent string) (Report, error) {
-	return r.inScratch(ctx, parent, "zero-drill-", true)
+	return r.inScratch(ctx, parent, "drill", true)
 }
 
 // Inspect restores into a new directory below parent, gives visit a connection to the proved result, and removes that directory.
 func (r Request) Inspect(ctx context.Context, parent string, visit func(context.Context, *sql.Conn) error) (Report, error) {
 	r.visit = visit
-	return r.inScratch(ctx, parent, "zero-table-", false)
+	return r.inScratch(ctx, parent, "table", false)
 }
 
-func (r Request) inScratch(ctx context.Context, parent, prefix string, check bool) (Report, error) {
-	dir, err := os.MkdirTemp(parent, prefix)
+func (r Request) inScratch(ctx context.Context, parent, kind string, check bool) (Report, error) {
+	dir, err := scratch.New(parent, kind, r.say)
 	if err != nil {
 		return Report{}, fmt.Errorf("%w: %w", ErrDirectory, err)
 	}
-	report, err := r.run(ctx, dir, check, func(*stage) error { return nil })
-	return report, errors.Join(err, os.Remove(dir))
+	report, err := r.run(ctx, dir.Path(), check, func(*stage) error { return nil })
+	return report, errors.Join(err, dir.Close())
+}
+
+// say is Phase before the supervisor runs.
+func (r Request) say(phase string) {
+	if r.Phase != nil {
+		r.Phase(phase)
+	}
 }
 
 func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*stage) error) (report Report, err error) {
@@ -106,6 +126,14 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	if err != nil {
 		return report, err
 	}
+	if r.base = p.base; r.CheckFlavor != nil {
+		if err := r.CheckFlavor(ctx, p.base.MySQL()); err != nil {
+			return report, err
+		}
+	}
+	if err := r.drawServerID(ctx, settings); err != nil {
+		return report, err
+	}
 	unheld := r.supervisor.unheld()
 	if unheld != "" {
 		r.Phase("warning: " + unheld)
@@ -114,6 +142,9 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	r.supervisor.follow(s.path(relayLog), p.line.Size(p.base.Set(), p.target.Time))
 	w, proof, err := p.collect(ctx, s.path(relayLog))
 	if err != nil {
+		return report, err
+	}
+	if err := r.findWanted(ctx, p.base, w.Position, s.path(relayLog)); err != nil {
 		return report, err
 	}
 	if err := r.unpack(ctx, p.base, s); err != nil {
@@ -154,6 +185,9 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	report.Tables, report.Seconds, report.flavor = tables, time.Since(began).Seconds(), r.flavor
 	if unheld != "" {
 		report.Warnings = append(report.Warnings, unheld)
+	}
+	if r.serverID != "" {
+		report.Settings = append(report.Settings, r.serverID)
 	}
 	if len(prepared) > 0 {
 		report.Warnings = append(report.Warnings,

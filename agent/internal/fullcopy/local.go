@@ -17,6 +17,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/internal/capacity"
+	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
@@ -46,9 +47,10 @@ type Local struct {
 	Keys  atrest.Source // the server's
 	Seals bool          // the caller encrypts MasterKeys before it stores them
 
-	// Recover sets these two.
+	// Recover sets these.
 	MasterKeys *atrest.Keyring // nil unless the copy needs some
 	Memory     []string        // the MEMORY tables, which are empty
+	Names      [][2]string     // database and table, or database and ""
 
 	dataDir string // the server's
 	donor   donor
@@ -214,6 +216,14 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 			return err
 		} else if len(spaces) > 0 && l.MasterKeys == nil {
 			return fmt.Errorf("%w: the encryption of %s changed during the backup: repeat it", ErrUncopyable, omitted.List(spaces))
+		}
+		rows, err := child.Query(ctx, conn, "SELECT table_schema AS db, table_name AS name FROM information_schema.tables "+
+			"UNION ALL SELECT schema_name, '' FROM information_schema.schemata")
+		if err != nil {
+			return err
+		}
+		for _, row := range rows {
+			l.Names = append(l.Names, [2]string{row["db"], row["name"]})
 		}
 		set, err = mysqld.Executed(ctx, conn)
 		return err

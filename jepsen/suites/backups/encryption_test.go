@@ -132,6 +132,7 @@ func TestEncryption(t *testing.T) {
 	s.fromStorage(&survey, "verify", firstKey)
 	s.must(expect(survey.Encryption.Locked == restore.Objects{}, "%+v", survey.Encryption))
 	s.restores(last, secondKey)
+	s.refusesEarly("lacks it", "--table", "app.covert_tabel", secondKey)
 	s.says(3, first, "find")
 	s.says(0, "covert_table", "find", "--table", "app.covert_table", firstKey)
 	s.says(3, first, "fetch", "--configuration", s.path("fetched.yaml"))

@@ -35,6 +35,8 @@ func (s *scene) findsAccidents(last, lost moment) {
 	s.must(expect(both.Code == 0 && strings.Contains(both.Stdout, "TO `app`.`grüße`") && strings.Contains(both.Stdout, "TO `app`.`plain`"), "two tables: %+v", both))
 	none := s.zeroctl(restore...)
 	s.must(expect(none.Code == 3 && none.Stdout == "", "two tables, of which the second is dropped: %+v", none))
+	s.refusesEarly("give --before-gtid "+last.gtid, "--table", "app.plain")
+	s.refusesEarly("lacks it", "--table", "app.tally", "--table", "app.taly")
 	_, gtids = s.found("--branch", lost.gtid, "--limit", "1")
 	s.must(expect(fmt.Sprint(gtids) == "["+lost.gtid+"]", "the lost branch ends at %s, want %s", gtids, lost.gtid))
 	s.Log(s.zeroctl(s.backupArgs("find", "-o", "table", "--limit", "30")...).Stdout)

@@ -47,9 +47,11 @@ func mysqlRestores(s *scene) {
 	got := s.mysqlContent(db)
 	sources, err := db.Rows(s.Context(), "SHOW REPLICA STATUS")
 	s.must(expect(got == want && len(sources) == 0 && err == nil, "got %s, want %s; sources %v, %v", got, want, sources, err))
+	s.refusesEarly("lacks it", "--table", "app.nodes")
 	if !*long {
 		return
 	}
+	s.keeps("app.notes", "--before-gtid", accident)
 	s.sql(primary, "CREATE USER loader IDENTIFIED BY '"+password+"'", "GRANT ALL ON app.* TO loader")
 	s.fromStorage(new(restore.Report), "restore", "--before-gtid", accident, "--scratch", s.TempDir(), "--table", "app.notes", "--as", "app.back",
 		"--into", s.dbs[primary].Addr(), "--user", "loader", "--password-ref", s.passwordRef)
