@@ -156,7 +156,7 @@ func (r Request) revisit(ctx context.Context, s *stage, k kept, visit func(conte
 		return err
 	}
 	var failure error
-	err = f.serve(ctx, s, settings.zone(s), r.sizedOptions(s), func(ctx context.Context, db session) error {
+	err = f.serve(ctx, s, settings.zone(s), r.Options, func(ctx context.Context, db session) error {
 		failure = visit(ctx, db.conn)
 		return nil
 	})
