@@ -16,7 +16,7 @@
 // A [Walk] reads a line from the segments of all servers. It accepts a transaction only directly after that transaction's predecessor.
 //
 // A session can give its transactions any timestamp. Such a wild timestamp dates nothing: the transaction's neighbours and
-// the time of its upload do.
+// the time of its upload do. A segment's Clock, which survives a merge, narrows that time to about a second.
 //
 // # MySQL
 //
