@@ -55,7 +55,7 @@ func backupEnableCommand(a *app) *cobra.Command {
 		Long: `Checks that all agents can write to one and the same repository, stores the policy in the
 configuration, and takes the first full backup. No agent restarts. Run it again to change
 a setting or a key: what you leave out stays as it is.`,
-		Example: "  zeroctl backup enable orders --storage /mnt/backups\n  zeroctl backup enable orders --retention 30d --key-file /root/backup.key",
+		Example: "  zeroctl backup enable orders --storage /mnt/backups\n  zeroctl backup enable orders --retention 30d --key-file /etc/zero/backup.key",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := e.load(cmd.Context(), args[0]); err != nil {
 				return err

@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
@@ -24,9 +25,9 @@ func TestBackupPolicy(t *testing.T) {
 	i.on("db2", addApp)
 	i.changesNothing("db2", "zeroctl backup enable orders --storage /missing", 4, "does not exist")
 	i.changesNothing("db2", "zeroctl backup enable orders --storage /srv", 4, "/srv is not shared")
-	i.on("db2", "mv /usr/bin/mbstream /root")
+	i.on("db2", "mv /usr/bin/mbstream /opt")
 	i.changesNothing("db2", "zeroctl backup enable orders --storage "+storageMount, 4, "10.0.0.22:3306: mbstream")
-	i.on("db2", "mv /root/mbstream /usr/bin")
+	i.on("db2", "mv /opt/mbstream /usr/bin")
 	i.follow("start/install.md", "Backups")
 
 	i.on("db3", "mount -t tmpfs none "+storageMount)
@@ -58,4 +59,24 @@ func TestLostSiteWithPolicy(t *testing.T) {
 	i.answers("db1", "SELECT id FROM shop.kept", "7")
 	i.changesNothing("db1", "zeroctl backup enable orders", 4, "zeroctl backup adopt")
 	i.on("db1", "zeroctl backup adopt orders --yes; zeroctl backup create orders; zeroctl backup verify orders")
+}
+
+// TestPolicyServesConsoleAndRewind uses an encrypted repository that no flag names, and that the agents did not know at their start.
+func TestPolicyServesConsoleAndRewind(t *testing.T) {
+	onlyLong(t)
+	i := newInstaller(t, false, "db1", "db2")
+	i.run("db1", "zeroctl setup --group orders --yes")
+	i.run("db2", joinFirst)
+	i.on("db2", addApp+"\nsystemd-run zeroctl console")
+	shows := func(path, text string) {
+		i.comesToPass("db2", `exec 3<>/dev/tcp/127.0.0.1/7400; printf 'GET `+path+` HTTP/1.0\r\nHost: 127.0.0.1:7400\r\n\r\n' >&3; grep '`+text+`' <&3`)
+	}
+	shows("/backups", "zeroctl backup enable")
+	i.on("db2", "zeroctl backup enable orders --key-file backup.key --storage "+storageMount)
+	i.sql("db1", "CREATE TABLE shop.kept (id INT PRIMARY KEY); INSERT INTO shop.kept VALUES (7); DROP TABLE shop.kept")
+	drop := strings.TrimSpace(i.sql("db1", "SELECT @@gtid_binlog_pos"))
+	shows("/backups", "1 full backup")
+	shows("/group?name=orders", "It has .*archive, full backup")
+	i.on("db2", "zeroctl backup rewind orders --yes --before-gtid "+drop)
+	i.answers("db2", "SELECT id FROM shop.kept", "7")
 }
