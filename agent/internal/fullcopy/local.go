@@ -129,10 +129,10 @@ func checkFreeSpace(dir string, bytes int64) error {
 // Clone has the server write the copy. It tells progress the bytes so far.
 func (l *Local) Clone(ctx context.Context, progress func(bytes int64)) error {
 	to := filepath.Join(l.Dir, "in", "data")
-	ctx, abort := context.WithCancelCause(ctx)
+	copying, abort := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
-	watcher.Go(func() { abort(l.watch(ctx, to, progress)) })
-	err := l.donor.clone(ctx, to)
+	watcher.Go(func() { abort(l.watch(copying, to, progress)) })
+	err := l.donor.clone(copying, to)
 	abort(nil)
 	if watcher.Wait(); err != nil {
 		return err
