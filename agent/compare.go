@@ -1,10 +1,20 @@
 package agent
 
 import (
+	"context"
+	"time"
+
 	comparing "github.com/zerokeeper/zero/agent/internal/compare"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
+
+// PrimaryChecksums returns the function with which a drill reads the checksums of the group's primary. db is a's Config.Database.
+func PrimaryChecksums(a *Agent, db *mysql.Server) func(context.Context, time.Duration) (*comparing.Sample, error) {
+	return func(ctx context.Context, limit time.Duration) (*comparing.Sample, error) {
+		return comparing.TakeSample(ctx, mysql.AccountsOf(db), a.locator.Place().Primary, limit)
+	}
+}
 
 // serveComparisons lets the keepers order comparisons, if the agent has a real server.
 func serveComparisons(a *Agent) {

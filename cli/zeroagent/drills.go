@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/drills"
 	"github.com/zerokeeper/zero/agent/backup/store"
@@ -53,14 +54,18 @@ func (d *drillOptions) validate(hasStorage bool) error {
 // openDrills starts the schedule of drills, and returns the source of its reports. Without a schedule the agent only reads the results.
 func (h *host) openDrills(o *options, storage store.Store) func() api.Drills {
 	d := o.backup.drills
-	schedule := drills.New(drills.Config{
+	cfg := drills.Config{
 		Storage: storage, Keys: o.backup.keys, Server: h.db.Address(), Group: h.agent.Group, Logger: h.Log.Named("drill"),
 		Every: d.every, Offset: d.offset, Dir: cmp.Or(d.dir, o.data), Reserve: int64(d.reserve), Args: append([]string{drillName}, os.Args[1:]...),
 		Writable: func(ctx context.Context) (bool, error) {
 			state, err := h.db.State(ctx)
 			return err == nil && !state.ReadOnly, err
 		},
-	})
+	}
+	if o.backup.continuous {
+		cfg.Checksums = agent.PrimaryChecksums(h.agent, h.db)
+	}
+	schedule := drills.New(cfg)
 	h.loops = append(h.loops, schedule.Run)
 	return schedule.Report
 }

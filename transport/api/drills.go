@@ -14,4 +14,5 @@ type Drills struct {
 	// The point that the last successful drill restored.
 	ProvenMS int64  `json:"provenMs,omitempty"`
 	Position string `json:"position,omitempty"`
+	Rows     string `json:"rows,omitempty"` // what it has compared with the primary; empty from an older agent
 }

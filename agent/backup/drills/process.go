@@ -42,6 +42,7 @@ const (
 type order struct {
 	Group, Dir string
 	Reserve    int64
+	Live       *restore.Checksums
 }
 
 // outcome is the answer of the drill's process.
@@ -50,6 +51,8 @@ type outcome struct {
 	Point            time.Time
 	Tables           int
 	Warnings         []string
+	Compared         *restore.Comparison
+	NotCompared      string // why Compared is nil
 
 	Phase, Error string
 	Unable       bool // the error is this host's, and says nothing about the archive
@@ -77,7 +80,8 @@ func (c Config) spawn(ctx context.Context, group string) (out outcome) {
 		return unable(fmt.Errorf("%w: %w", restore.ErrDirectory, err))
 	}
 	reserve := cmp.Or(c.Reserve, max(leastReserve, disk.Total/reserveShare))
-	request, err := json.Marshal(order{group, c.scratch(), reserve})
+	live, whyNot := c.checksums(ctx)
+	request, err := json.Marshal(order{group, c.scratch(), reserve, live})
 	if err != nil {
 		return unable(err)
 	}
@@ -100,7 +104,28 @@ func (c Config) spawn(ctx context.Context, group string) (out outcome) {
 	if err = cmp.Or(err, json.Unmarshal(answer.text, &out)); err != nil {
 		return unable(fmt.Errorf("the drill's process ended without a result: %w: %.1000s", err, complaints.String()))
 	}
+	out.NotCompared = whyNot
 	return out
+}
+
+// checksums reads the primary's checksums, or says why not. A drill without them still proves that the archive restores.
+func (c Config) checksums(ctx context.Context) (_ *restore.Checksums, whyNot string) {
+	if c.Checksums == nil {
+		return nil, "that needs a continuous archive"
+	}
+	live, err := c.Checksums(ctx, max(c.Every/4, time.Minute))
+	if err != nil {
+		return nil, err.Error()
+	}
+	return live, ""
+}
+
+// rows says what a passed drill has compared.
+func (o outcome) rows(names bool) string {
+	if o.Compared == nil {
+		return "no row was compared with the primary's: " + o.NotCompared
+	}
+	return o.Compared.Summary(names)
 }
 
 // drillOutput collects what the drill's process writes: an empty line now and then while it advances, and then its outcome.
@@ -130,12 +155,12 @@ func Serve(ctx context.Context, a backup.Archive, in io.Reader, out io.Writer) e
 	ctx = progress.Observe(ctx, time.Minute, func() { fmt.Fprintln(out) })
 	var phase string
 	a.Group = o.Group
-	report, err := restore.Request{Archive: a, Reserve: o.Reserve, Phase: func(p string) { phase = p }}.Drill(ctx, o.Dir)
+	report, err := restore.Request{Archive: a, Reserve: o.Reserve, Live: o.Live, Phase: func(p string) { phase = p }}.Drill(ctx, o.Dir)
 	if err != nil {
 		return json.NewEncoder(out).Encode(outcome{Phase: phase, Error: err.Error(), Unable: ctx.Err() != nil || blamesHost(err)})
 	}
 	return json.NewEncoder(out).Encode(outcome{
-		Backup: report.Backup, Position: report.Position, Point: report.Point, Tables: len(report.Tables), Warnings: report.Warnings,
+		Backup: report.Backup, Position: report.Position, Point: report.Point, Tables: len(report.Tables), Warnings: report.Warnings, Compared: report.Compared,
 	})
 }
 

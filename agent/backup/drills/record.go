@@ -27,6 +27,7 @@ type result struct {
 	Backup   string    `json:"backup,omitempty"` // from which the drill restored
 	Position string    `json:"position,omitempty"`
 	Point    time.Time `json:"point,omitzero"`
+	Rows     string    `json:"rows,omitempty"` // what it has compared with the primary
 }
 
 func dir(a backup.Archive) string       { return store.Name(a.Group) + "/drills" }

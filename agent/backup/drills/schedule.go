@@ -34,7 +34,7 @@ const (
 
 var errGaveWay = errors.New("the drill gave way")
 
-// Config connects a Schedule to its agent. Only Keys, Every, Offset and Reserve may be zero.
+// Config connects a Schedule to its agent. Only Keys, Checksums, Every, Offset and Reserve may be zero.
 type Config struct {
 	Storage store.Store
 	Keys    *crypt.Keys
@@ -44,6 +44,8 @@ type Config struct {
 	Group func() (name string, primary bool, err error)
 	// Writable tells a primary also while no keeper answers.
 	Writable func(context.Context) (bool, error)
+	// Checksums reads those of the live primary, for at most limit. It is nil without a continuous archive.
+	Checksums func(ctx context.Context, limit time.Duration) (*restore.Checksums, error)
 
 	Every, Offset time.Duration // a drill is due at each multiple of Every, plus Offset; 0: the agent only reports results
 	Dir           string        // scratch space; the drills use and empty one directory below it
@@ -76,7 +78,7 @@ func (s *Schedule) Report() api.Drills {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last, passed := s.known.Last, s.known.Passed
-	report := api.Drills{Scheduled: s.cfg.Every > 0, Unable: s.unable, Server: last.Server, Error: last.Error, Position: passed.Position}
+	report := api.Drills{Scheduled: s.cfg.Every > 0, Unable: s.unable, Server: last.Server, Error: last.Error, Position: passed.Position, Rows: passed.Rows}
 	if !last.Ended.IsZero() {
 		report.EndedMS = last.Ended.UnixMilli()
 	}
@@ -180,6 +182,7 @@ func (s *Schedule) perform(ctx context.Context, a backup.Archive, newest string,
 	}
 	s.cfg.Logger.Info("a drill begins", "group", a.Group)
 	out, interrupted := s.attend(ctx, a.Group, primary)
+	encrypted := a.Keys.Recipients() != "" || a.Keys.Identities() != ""
 	switch {
 	case interrupted != nil:
 		s.cfg.Logger.Info("the drill was stopped, and stays due", "reason", interrupted)
@@ -190,11 +193,12 @@ func (s *Schedule) perform(ctx context.Context, a backup.Archive, newest string,
 		return nil
 	case out.Error != "":
 		s.cfg.Logger.Error("the drill failed", "phase", out.Phase, "error", out.Error)
-		if last.Error = brief(out.Error); a.Keys.Recipients() != "" || a.Keys.Identities() != "" { // the error may quote names and rows
+		if last.Error = brief(out.Error); encrypted { // the error may quote names and rows
 			last.Error = "the archive is encrypted, so only that agent's log has the error"
 		}
 	default:
-		s.cfg.Logger.Info("the drill passed", "backup", out.Backup, "position", out.Position, "tables", out.Tables, "warnings", out.Warnings)
+		s.cfg.Logger.Info("the drill passed", "backup", out.Backup, "position", out.Position, "tables", out.Tables, "rows", out.rows(true), "warnings", out.Warnings)
+		last.Rows = brief(out.rows(!encrypted))
 		last.Backup, last.Position, last.Point = out.Backup, out.Position, out.Point
 	}
 	last.Ended, s.due, s.trouble = time.Now().UTC(), time.Time{}, ""

@@ -29,7 +29,8 @@ type replayRange struct {
 	from, to     gtid.Set
 	unlogged     gtid.Set // the openings of rewinds on the way
 	transactions int64
-	file         string // has exactly these transactions
+	file         string     // has exactly these transactions
+	pauses       *liveCheck // may be nil
 }
 
 // flavorOf fails unless this host has the programs for a backup.

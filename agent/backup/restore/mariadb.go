@@ -97,7 +97,7 @@ func (mariaDB) replay(ctx context.Context, db session, c replayRange) error {
 	if err := errors.Join(badFrom, badTo); err != nil {
 		return err
 	}
-	return db.replay(ctx, from, to, c.transactions, c.file)
+	return db.replay(ctx, from, to, c)
 }
 
 func (mariaDB) hostOptions(ctx context.Context) (map[string]string, error) {

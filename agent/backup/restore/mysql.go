@@ -92,7 +92,7 @@ const workersLag = 3 * time.Second
 
 // apply runs the applier until it has the target, or has passed the end of the file.
 // The applier needs a source's name. The thread that would connect to a source never starts.
-func (mySQL) apply(ctx context.Context, db session, c replayRange) error {
+func (f mySQL) apply(ctx context.Context, db session, c replayRange) error {
 	if err := db.exec(ctx, "CHANGE REPLICATION SOURCE TO SOURCE_HOST='none.invalid', RELAY_LOG_FILE='../"+relayLog+"', RELAY_LOG_POS=4"); err != nil {
 		return err
 	}
@@ -103,35 +103,64 @@ func (mySQL) apply(ctx context.Context, db session, c replayRange) error {
 	if err != nil {
 		return err
 	}
-	if err := db.exec(ctx, "START REPLICA SQL_THREAD"); err != nil {
-		return err
+	size := info.Size()
+	for hollow := (memoryFilter{db: db, until: size}); ; {
+		stop := c.pauses.next(hollow.until)
+		status, err := f.applyUntil(ctx, db, c, stop, size)
+		switch {
+		case err != nil:
+			return err
+		case status == nil:
+			return c.pauses.at(ctx, db, size)
+		case status["Last_SQL_Error"] != "" || stop == size:
+			if added, err := hollow.add(ctx, status, c.file, size); !added || err != nil {
+				return errors.Join(applierFailure(ctx, db, status["Last_SQL_Error"]), err)
+			}
+			continue
+		case stop == hollow.until:
+			if err := hollow.set(ctx, nil, size); err != nil {
+				return err
+			}
+		}
+		done, _ := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64) // workers may have run past the stop
+		if err := c.pauses.at(ctx, db, max(stop, done)); err != nil {
+			return err
+		}
 	}
-	hollow := memoryFilter{db: db}
+}
+
+// applyUntil returns the status of an applier that has failed or has stopped at an offset, and nil at the end of the file.
+func (mySQL) applyUntil(ctx context.Context, db session, c replayRange, until, size int64) (map[string]string, error) {
+	start := "START REPLICA SQL_THREAD"
+	if until < size {
+		start += fmt.Sprintf(" UNTIL RELAY_LOG_FILE='%s', RELAY_LOG_POS=%d", relayLog, until)
+	}
+	if err := db.exec(ctx, start); err != nil {
+		return nil, err
+	}
 	had, moved := "", time.Now()
 	pauses := wait.Backoff{Min: time.Millisecond, Max: pollInterval}
 	for {
 		rows, err := db.query(ctx, "SHOW REPLICA STATUS")
 		if err != nil || len(rows) != 1 {
-			return errors.Join(fmt.Errorf("%w: the applier has no status", ErrReplay), err)
+			return nil, errors.Join(fmt.Errorf("%w: the applier has no status", ErrReplay), err)
 		}
 		status := rows[0]
 		done, _ := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64) // the other conditions stand in for a missing offset
 		executed, _ := gtid.Parse(status["Executed_Gtid_Set"])       // an unknown set covers nothing
-		passed := done >= info.Size() || status["Relay_Log_File"] != relayLog
+		passed := done >= size || status["Relay_Log_File"] != relayLog
 		if !passed || had != status["Executed_Gtid_Set"] {
 			had, moved = status["Executed_Gtid_Set"], time.Now()
 		}
 		switch {
 		case status["Replica_SQL_Running"] != "Yes":
-			if resumed, err := hollow.resume(ctx, status, c.file, info.Size()); !resumed || err != nil {
-				return errors.Join(applierFailure(ctx, db, status["Last_SQL_Error"]), err)
-			}
+			return status, nil
 		case executed.Covers(c.to.Minus(c.unlogged)), time.Since(moved) > workersLag:
-			return db.exec(ctx, "STOP REPLICA")
+			return nil, db.exec(ctx, "STOP REPLICA")
 		}
-		db.meter.set(done, info.Size())
+		db.meter.set(done, size)
 		if !wait.Sleep(ctx, pauses.Next()) {
-			return context.Cause(ctx)
+			return nil, context.Cause(ctx)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -14,18 +13,12 @@ import (
 type memoryFilter struct {
 	db          session
 	own, tables []string // quoted; own is the operator's filter
+	until       int64    // the offset in the relay log at which the filter ends
 }
 
-// resume starts an applier again that has failed on a MEMORY table, or has come to the filter's end. It reports whether it did.
-// The filter ends before the next change of the schema, which it would skip.
-func (m *memoryFilter) resume(ctx context.Context, status map[string]string, file string, size int64) (bool, error) {
-	if status["Last_SQL_Error"] == "" {
-		if len(m.tables) == 0 {
-			return false, nil
-		}
-		m.tables = nil
-		return true, m.start(ctx, "")
-	}
+// add leaves out the MEMORY table on which the applier has failed, and reports whether there is one. The filter ends before the
+// next change of the schema, which it would skip.
+func (m *memoryFilter) add(ctx context.Context, status map[string]string, file string, size int64) (bool, error) {
 	table, err := m.failedTable(ctx, status["Last_SQL_Error"])
 	if err != nil || table == "" || slices.Contains(m.tables, table) {
 		return false, err
@@ -47,15 +40,12 @@ func (m *memoryFilter) resume(ctx context.Context, status map[string]string, fil
 	if err != nil {
 		return false, err
 	}
-	if m.tables = append(m.tables, table); until == size {
-		return true, m.start(ctx, "")
-	}
-	return true, m.start(ctx, fmt.Sprintf(" UNTIL RELAY_LOG_FILE='%s', RELAY_LOG_POS=%d", relayLog, until))
+	return true, m.set(ctx, append(m.tables, table), until)
 }
 
-func (m *memoryFilter) start(ctx context.Context, until string) error {
-	return m.db.exec(ctx, "STOP REPLICA", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE=("+strings.Join(slices.Concat(m.own, m.tables), ",")+")",
-		"START REPLICA SQL_THREAD"+until)
+func (m *memoryFilter) set(ctx context.Context, tables []string, until int64) error {
+	m.tables, m.until = tables, until
+	return m.db.exec(ctx, "STOP REPLICA", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE=("+strings.Join(slices.Concat(m.own, m.tables), ",")+")")
 }
 
 // failedTable returns the quoted name of a MEMORY table that the applier's error, or a worker's, is about.

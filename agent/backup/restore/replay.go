@@ -24,7 +24,7 @@ var ErrReplay = errors.New("the replay failed")
 var errPreparedLock = errors.New("a prepared XA transaction locks such a table: choose a target after that transaction's end")
 
 // replay applies a file on MariaDB, and compares the server's own record with the position and the count that the file should give.
-func (s session) replay(ctx context.Context, from, to mysql.GTIDPos, transactions int64, file string) error {
+func (s session) replay(ctx context.Context, from, to mysql.GTIDPos, c replayRange) error {
 	if err := s.exec(ctx, "SET GLOBAL gtid_slave_pos='"+from.String()+"'"); err != nil {
 		return err
 	}
@@ -33,9 +33,9 @@ func (s session) replay(ctx context.Context, from, to mysql.GTIDPos, transaction
 		return locked
 	}
 	var applied int64
-	if transactions > 0 {
+	if c.transactions > 0 {
 		var err error
-		if applied, err = s.apply(ctx, file); err != nil {
+		if applied, err = s.apply(ctx, c.file, c.pauses); err != nil {
 			return err
 		}
 	}
@@ -48,8 +48,8 @@ func (s session) replay(ctx context.Context, from, to mysql.GTIDPos, transaction
 	if err := s.conn.QueryRowContext(ctx, "SELECT @@gtid_slave_pos").Scan(&text); err != nil {
 		return err
 	}
-	if pos, err := mysql.ParseGTIDPos(text); err != nil || !maps.Equal(pos, to) || applied != transactions {
-		return fmt.Errorf("%w: the server is at %q after %d transactions, and not at %q after %d", ErrReplay, text, applied, to, transactions)
+	if pos, err := mysql.ParseGTIDPos(text); err != nil || !maps.Equal(pos, to) || applied != c.transactions {
+		return fmt.Errorf("%w: the server is at %q after %d transactions, and not at %q after %d", ErrReplay, text, applied, to, c.transactions)
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func (s session) adoptRemoteTables(ctx context.Context) error {
 
 // apply runs the applier to the end of the relay log, and returns the applier's count of transactions.
 // The applier needs a source's name. The thread that would connect to a source never starts.
-func (s session) apply(ctx context.Context, file string) (applied int64, err error) {
+func (s session) apply(ctx context.Context, file string, pauses *liveCheck) (applied int64, err error) {
 	log, err := os.Open(file)
 	if err != nil {
 		return 0, err
@@ -86,7 +86,11 @@ func (s session) apply(ctx context.Context, file string) (applied int64, err err
 		return 0, err
 	}
 	for size, until := info.Size(), info.Size(); ; {
-		status, err := s.applyUntil(ctx, until, size)
+		stop := pauses.next(until)
+		status, err := s.applyUntil(ctx, stop, size)
+		if err == nil && status["Last_SQL_Error"] == "" {
+			err = pauses.at(ctx, s, stop)
+		}
 		if err != nil {
 			return 0, err
 		}
@@ -98,6 +102,7 @@ func (s session) apply(ctx context.Context, file string) (applied int64, err err
 			applied-- // the applier counts the failed transaction again
 			// The filter ends before the next change of the schema. It would skip that change, and the name may then be another table's.
 			until, err = nextDDL(log, status, size)
+		case stop < until:
 		case until < size:
 			until, err = size, hollow.set(ctx, nil)
 		default:

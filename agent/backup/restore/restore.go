@@ -29,6 +29,9 @@ type Request struct {
 	Patience time.Duration // how long to wait for a storage that fails or throttles; 0: DefaultPatience
 	Reserve  int64         // bytes that must stay free on the directory's disk
 
+	// Live makes Drill compare the restored rows with these checksums. It needs the end of the archive as the target.
+	Live *Checksums
+
 	// Keyring is a file of MySQL's component_keyring_file. Restore creates it if need be, and adds the master keys of encrypted data.
 	Keyring string
 
@@ -49,16 +52,17 @@ type Request struct {
 
 // Report describes a proved result.
 type Report struct {
-	Backup       string    `json:"backup"`
-	From         string    `json:"from"`     // the backup's position
-	Position     string    `json:"position"` // as the private server confirmed it
-	Transactions int64     `json:"transactions"`
-	LastTime     time.Time `json:"lastTime,omitzero"` // of the replayed transactions
-	Point        time.Time `json:"point,omitzero"`    // the data is the group's at this time; only for the end of the archive
-	Proof        string    `json:"proof"`
-	Warnings     []string  `json:"warnings"`
-	Tables       []Table   `json:"tables,omitempty"` // only after a drill
-	Seconds      float64   `json:"seconds"`
+	Backup       string      `json:"backup"`
+	From         string      `json:"from"`     // the backup's position
+	Position     string      `json:"position"` // as the private server confirmed it
+	Transactions int64       `json:"transactions"`
+	LastTime     time.Time   `json:"lastTime,omitzero"` // of the replayed transactions
+	Point        time.Time   `json:"point,omitzero"`    // the data is the group's at this time; only for the end of the archive
+	Proof        string      `json:"proof"`
+	Warnings     []string    `json:"warnings"`
+	Tables       []Table     `json:"tables,omitempty"` // only after a drill
+	Seconds      float64     `json:"seconds"`
+	Compared     *Comparison `json:"compared,omitempty"` // only after a drill with Request.Live
 	// Settings are those that the result's server needs and that are not the defaults, each as name=value. OptionFile has all.
 	Settings []string `json:"settings,omitempty"`
 
@@ -155,6 +159,11 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 		return report, err
 	}
 	r.Phase(fmt.Sprintf("replaying %d transactions up to %q", w.Transactions, w.Position))
+	course := p.replayRange(w, s.path(relayLog))
+	if course.pauses, err = newLiveCheck(ctx, r.Live, course); err != nil {
+		return report, err
+	}
+	var compared *Comparison
 	var tables []Table
 	var prepared []map[string]string
 	err = r.flavor.serve(ctx, s, settings.zone(s), r.sizedOptions(s), func(ctx context.Context, db session) (err error) {
@@ -162,12 +171,18 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 		if err := settings.findPlugins(ctx, db); err != nil {
 			return err
 		}
-		if err := r.flavor.replay(ctx, db, p.replayRange(w, s.path(relayLog))); err != nil {
+		if err := course.pauses.at(ctx, db, 0); err != nil {
+			return err
+		}
+		if err := r.flavor.replay(ctx, db, course); err != nil {
 			return err
 		}
 		if prepared, err = db.query(ctx, "XA RECOVER"); err == nil && check {
 			r.Phase("checking every table")
 			tables, err = db.checkTables(ctx)
+		}
+		if err == nil && course.pauses != nil {
+			compared, err = course.pauses.result(tables)
 		}
 		if err == nil && r.visit != nil {
 			r.Phase("reading the restored data")
@@ -182,6 +197,7 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 		return report, err
 	}
 	report = p.report(w, proof, settings)
+	report.Compared = compared
 	report.Tables, report.Seconds, report.flavor = tables, time.Since(began).Seconds(), r.flavor
 	if unheld != "" {
 		report.Warnings = append(report.Warnings, unheld)
@@ -208,7 +224,7 @@ func (r *Request) plan(ctx context.Context) (plan, error) {
 	if err := r.supervisor.holdAll(ctx); err != nil {
 		return plan{}, err
 	}
-	c, err := full.Skim(ctx, r.Archive, r.Target.AsOf)
+	c, err := r.catalog(ctx)
 	if err != nil {
 		return plan{}, err
 	}

@@ -96,9 +96,13 @@ func (t *table) border(ctx context.Context, s *server, after point, n int) (poin
 	return point(rows[0][0]), nil
 }
 
-// sum adds the rows' checksums. XOR would miss a pair of equal rows.
+// sumQuery adds the rows' checksums. XOR would miss a pair of equal rows.
+func (t *table) sumQuery(where string) string {
+	return "SELECT COUNT(*), IFNULL(SUM(" + t.hash() + "),0)" + t.from(where)
+}
+
 func (t *table) sum(ctx context.Context, s *server, where string) (sum, error) {
-	row, err := s.row(ctx, s.within(t.readLimit(), "SELECT COUNT(*), IFNULL(SUM("+t.hash()+"),0)"+t.from(where)))
+	row, err := s.row(ctx, s.within(t.readLimit(), t.sumQuery(where)))
 	if err == nil {
 		err = t.readWhole(ctx, s)
 	}

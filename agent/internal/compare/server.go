@@ -22,6 +22,9 @@ const (
 	answerGrace    = 5 * time.Second  // after that limit, until a silent server counts as unreachable
 	maxReason      = 600              // bytes
 
+	// printAlike are the settings on which the query for a checksum depends.
+	printAlike = "NAMES utf8mb4, sql_mode='NO_BACKSLASH_ESCAPES', time_zone='+00:00'"
+
 	// null stands for NULL in a result.
 	null = "\x00"
 )
@@ -81,7 +84,7 @@ func (s *server) prepare(ctx context.Context) error {
 	}
 	s.mysql, s.serverID, s.thread = !strings.Contains(row[0], "MariaDB"), row[1], row[2]
 	s.version, _, _ = strings.Cut(row[0], "-")
-	return s.exec(ctx, "SET NAMES utf8mb4, sql_mode='NO_BACKSLASH_ESCAPES', time_zone='+00:00', sql_quote_show_create=1, completion_type=0, "+
+	return s.exec(ctx, "SET "+printAlike+", sql_quote_show_create=1, completion_type=0, "+
 		"lock_wait_timeout=1, innodb_lock_wait_timeout=1, net_write_timeout=3, "+idleLong+", "+s.pick(
 		fmt.Sprint("query_cache_type=0, system_versioning_asof=DEFAULT, max_statement_time=", statementLimit.Seconds()),
 		fmt.Sprint("max_execution_time=", statementLimit.Milliseconds(), " /*!80030 , show_gipk_in_create_table_and_information_schema=1 */")),

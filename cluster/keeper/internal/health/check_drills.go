@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -67,7 +68,8 @@ func (r *Reporter) checkDrills(g *fsm.HostGroup, out *report) {
 	}
 	switch {
 	case d.ProvenMS != 0:
-		out.add(finding.RestorePoint.About(g.Name, "a restore test has restored host group %s up to %s, at position %q", g.Name, stamp(d.ProvenMS), d.Position))
+		out.add(finding.RestorePoint.About(g.Name, "a restore test has restored host group %s up to %s, at position %q; %s", g.Name, stamp(d.ProvenMS), d.Position,
+			cmp.Or(d.Rows, "no row was compared with the primary's")))
 	case d.Scheduled && d.Error == "":
 		out.add(finding.RestorePoint.About(g.Name, "no restore test has restored host group %s yet", g.Name))
 	}
