@@ -54,7 +54,7 @@ A restore that still loads into that database fails.`,
 			if err != nil {
 				return usage("--as %q: %w", as, err)
 			}
-			visit, err := load.destination()
+			visit, err := load.account.at(a, "into", load.into)
 			if err != nil {
 				return err
 			}

@@ -82,18 +82,6 @@ func ownerOf(name string) (uid, gid int, err error) {
 	return uid, gid, errors.Join(badUser, badGroup)
 }
 
-func (a *app) backupDrillCommand() *cobra.Command {
-	var scratch string
-	cmd := a.restoring(&cobra.Command{
-		Use: "drill GROUP", Short: "Test a restore in a scratch directory, and check every table",
-		Long: `Restores into a temporary directory, checks and counts every table, and removes the
-directory. It changes no backup and no running server, and needs no keeper.`,
-		Example: "  zeroctl backup drill orders --storage /mnt/backups",
-	}, func(ctx context.Context, r restore.Request) (restore.Report, error) { return r.Drill(ctx, scratch) }, a.showRestore)
-	cmd.Flags().StringVar(&scratch, "scratch", "/var/tmp", "`directory` with room for the data and the binary logs")
-	return cmd
-}
-
 // restoring gives cmd the flags and the progress that a restore and a drill share.
 func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Request) (restore.Report, error), show func(restore.Report) error) *cobra.Command {
 	var r restore.Request
@@ -135,6 +123,7 @@ func restoreText(t *text, r restore.Report) {
 			rows += table.Rows
 		}
 		fields = append(fields, "checked", fmt.Sprintf("%d tables, %d rows", len(r.Tables), rows))
+		fields = append(fields, comparisonFields(r.Compared)...)
 	}
 	for _, setting := range r.Settings {
 		fields = append(fields, "needs", setting)

@@ -18,10 +18,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/dump"
 	"github.com/zerokeeper/zero/agent/backup/restore"
-	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/internal/slips"
-	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/conf"
 )
 
 // tableRestore is the part of "zeroctl backup restore" that brings back tables or databases.
@@ -30,20 +27,18 @@ type tableRestore struct {
 	cmd        *cobra.Command
 	own, login *pflag.FlagSet
 
-	as                               []string
-	scratch, into, user, passwordRef string
-	tls                              api.ReplicationTLS
-	keep                             string
-	missingTriggers                  bool
+	as              []string
+	scratch, into   string
+	account         serverAccount
+	keep            string
+	missingTriggers bool
 
 	result dump.Result // the sum of the complete dumps
 }
 
 func (a *app) tableRestore(cmd *cobra.Command) *tableRestore {
 	t := &tableRestore{app: a, cmd: cmd, own: pflag.NewFlagSet("table", pflag.ContinueOnError), login: pflag.NewFlagSet("login", pflag.ContinueOnError)}
-	t.login.StringVar(&t.user, "user", "", "`account` to log in with at --into")
-	t.login.StringVar(&t.passwordRef, "password-ref", "", "`reference` to the password of --user: ${file:/path} or ${env:NAME}")
-	importTLSFlags(t.login, &t.tls)
+	t.account.flags(t.login, "into")
 	t.own.StringArray("table", nil, "restore only this table, as `DB.TABLE`; repeatable")
 	t.own.StringArray("database", nil, "restore only this `database`; repeatable")
 	t.own.StringArrayVar(&t.as, "as", nil, "new `name` of the table, as DB.TABLE, or of the database; one for each, in their order")
@@ -82,7 +77,7 @@ func (t *tableRestore) selections() ([]dump.Selection, error) {
 		return nil, usage("--dir and --owner are for a whole server: a table or a database is restored below --scratch, or in --keep")
 	case flags.Changed("keep") && (t.keep == "" || flags.Changed("scratch")):
 		return nil, usage("--keep: want a directory, and no --scratch")
-	case t.loads() && (!flags.Changed("as") || t.user == ""):
+	case t.loads() && (!flags.Changed("as") || t.account.user == ""):
 		return nil, usage("--into needs --user, and the new name in --as")
 	case !t.loads() && firstGiven(t.login) != "":
 		return nil, usage("--%s needs --into", firstGiven(t.login))
@@ -145,26 +140,6 @@ func (t *tableRestore) dumpAll(ctx context.Context, from *sql.Conn, list []dump.
 	return nil
 }
 
-// destination returns a function that logs in at --into for the time of one call.
-func (t *tableRestore) destination() (func(context.Context, func(*sql.Conn) error) error, error) {
-	server, err := conf.ParseDatasource(t.into)
-	if err != nil {
-		return nil, badInput("--into: %w", err)
-	}
-	if (t.tls.Cert == "") != (t.tls.Key == "") {
-		return nil, usage("--tls-cert and --tls-key: give both or neither")
-	}
-	var password string
-	if t.passwordRef != "" {
-		if password, err = t.secret("password-ref", t.passwordRef); err != nil {
-			return nil, err
-		}
-	}
-	t.tls.Enabled = t.tls != api.ReplicationTLS{}
-	login := mysql.Login{User: t.user, Password: func() (string, error) { return password, nil }, Secure: mysql.ReplicationTLS(t.tls)}
-	return func(ctx context.Context, f func(*sql.Conn) error) error { return login.Visit(ctx, server.Address, f) }, nil
-}
-
 func (t *tableRestore) run(ctx context.Context, r restore.Request) (report restore.Report, err error) {
 	list, err := t.selections()
 	if err != nil {
@@ -182,7 +157,7 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 		})
 	}
 	if t.loads() {
-		visit, err := t.destination()
+		visit, err := t.account.at(t.app, "into", t.into)
 		if err != nil {
 			return report, err
 		}
@@ -228,7 +203,7 @@ func (t *tableRestore) check(ctx context.Context, to *sql.Conn, s dump.Selection
 	}
 	why, err := s.TriggerDenial(ctx, to)
 	if why != "" {
-		t.warn("if %s has triggers, the load will fail, because %s may not create any: %s", s.As, t.user, why)
+		t.warn("if %s has triggers, the load will fail, because %s may not create any: %s", s.As, t.account.user, why)
 	}
 	return err
 }

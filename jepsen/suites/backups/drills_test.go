@@ -15,6 +15,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
@@ -63,15 +64,25 @@ func TestScheduledDrills(t *testing.T) {
 			return expect(len(left) == 0, "left: %v", left)
 		})
 	}()
+	account, err := mysql.VerifySQL(mysql.InitParams{AgentPassword: password, ReplicationPassword: password})
+	s.must(err)
+	s.sql(0, account)
 	s.shows("no restore test has restored host group orders yet")
 	stop := s.tally(0)
 	s.fullBackup()
 	stop()
 	s.shows("a restore test has restored host group orders up to", `zero_keeper_group_restore_proven_timestamp_seconds{host_group="orders"} 1.`)
 	s.must(expect(strings.Contains(s.agents[1].LogTail(100), "the drill passed"), "the replica's agent has not drilled"))
+	s.shows("rows equal the primary's")
 	if !*long {
 		return
 	}
+	s.step("an operator's drill compares rows", func(s *scene) {
+		s.sql(0, "CREATE USER reader IDENTIFIED BY '"+password+"'", "GRANT SELECT ON *.* TO reader")
+		var report restore.Report
+		s.fromStorage(&report, "drill", "--scratch", s.TempDir(), "--compare", s.dbs[0].Addr(), "--user", "reader", "--password-ref", s.passwordRef)
+		s.must(expect(report.Compared.Tables == len(report.Tables) && report.Compared.Rows > 0, "%+v", report.Compared))
+	})
 	s.step("the result survives restarts", func(s *scene) {
 		s.relay.set("GET", "/parts/", throttle(time.Hour, false)) // no other drill ends
 		defer s.relay.heal()
