@@ -49,7 +49,7 @@ func TestRestoreSlips(t *testing.T) {
 	s.fullBackup()
 	stop()
 	s.sql(0, "CREATE TABLE app.big SELECT seq, REPEAT('x', 1000) AS v FROM app.seq_1_to_500",
-		"CREATE USER loader@'127.0.0.1' IDENTIFIED BY '"+password+"'", "GRANT ALL ON app.* TO loader@'127.0.0.1'",
+		"CREATE USER loader IDENTIFIED BY '"+password+"'", "GRANT ALL ON app.* TO loader",
 		"CREATE TABLE app.stamped SELECT 1 AS v", "CREATE TRIGGER app.twice BEFORE INSERT ON app.stamped FOR EACH ROW SET NEW.v = 2 * NEW.v")
 	s.archived(0)
 	s.sql(0, "SET timestamp = UNIX_TIMESTAMP() + 30", "INSERT INTO app.tally VALUES (UUID())", "SET timestamp = DEFAULT")
