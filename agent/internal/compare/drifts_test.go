@@ -67,7 +67,7 @@ func (g *group) driftCases() []drift {
 	}
 	return append(cases, twins("Aria"), value("inet", "INET6", "'::1'", "'::2'"), value("compressed", "TEXT COMPRESSED", "REPEAT('a',999)", "REPEAT('a',998)"),
 		drift{"history", api.DifferentRows, "CREATE TABLE ~ (id INT PRIMARY KEY, n INT" + history, "DELETE HISTORY FROM ~", "1-1"},
-		drift{"period", api.DifferentRows, period("TIMESTAMP(6)"), "DELETE HISTORY FROM ~", ""},
+		drift{"period", api.DifferentRows, period("TIMESTAMP(6)"), "DELETE HISTORY FROM ~", "1-1"},
 		drift{"transactions", api.DifferentRows, period("BIGINT UNSIGNED"), "UPDATE ~ SET n=3", "1-1"},
 		drift{"sequence", api.DifferentRows, "CREATE SEQUENCE ~; DO NEXTVAL(~)", "ALTER SEQUENCE ~ INCREMENT 2", "-"})
 }

@@ -67,6 +67,7 @@ func thrice(p testkit.Programs) [3]testkit.Programs { return [3]testkit.Programs
 func (g *group) lead() {
 	primary := g.servers[0]
 	for _, s := range g.servers[1:] {
+		g.must(s.Exec(g.Context(), s.SQL("STOP SLAVE"), s.Pick("CHANGE MASTER TO MASTER_SSL=0", "DO 0"))) // on by default since 11.4
 		g.must(s.Follow(g.Context(), primary.Instance, replication))
 	}
 	g.sql("SET GLOBAL read_only=0", primary.SQL("SET GLOBAL rpl_semi_sync_master_enabled=1"))

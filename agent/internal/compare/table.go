@@ -20,6 +20,7 @@ const (
 	float
 	text
 	binary
+	periodEnd // of a system-versioned row
 )
 
 type column struct {
@@ -59,6 +60,8 @@ func (c column) value() string {
 			return "CAST(" + identifier(c.name) + "*1e0 AS JSON)"
 		}
 		return identifier(c.name) + "*1e0"
+	case periodEnd: // a current row has the greatest TIMESTAMP, which MariaDB 11.5 has raised
+		return strings.ReplaceAll("IF(UNIX_TIMESTAMP(~) IN (2147483647.999999, 4294967295.999999), 0, UNIX_TIMESTAMP(~))", "~", identifier(c.name))
 	default:
 		return identifier(c.name)
 	}
@@ -135,6 +138,8 @@ func (t *table) readColumns(ctx context.Context, s *server, where string) error 
 		switch {
 		case period && c.class == number: // each server has its own transaction ids, and so its own history
 			t.versioned = false
+		case r[7] == "ROW END":
+			t.columns = append(t.columns, column{name: c.name, class: periodEnd})
 		case strings.Contains(r[6], "VIRTUAL"): // not stored, and it may depend on the time
 		case t.engine == "sequence" && (c.name == "next_not_cached_value" || c.name == "cycle_count"): // not logged in the order of their changes
 		default:
@@ -142,7 +147,7 @@ func (t *table) readColumns(ctx context.Context, s *server, where string) error 
 		}
 	}
 	if hiddenPeriod {
-		t.columns = append(t.columns, column{name: "row_start"}, column{name: "row_end"})
+		t.columns = append(t.columns, column{name: "row_start"}, column{name: "row_end", class: periodEnd})
 	}
 	return nil
 }
@@ -161,11 +166,12 @@ func (t *table) readIndexes(ctx context.Context, s *server) error {
 			keys, cut = append(keys, key{index: r["Key_name"], unique: r["Non_unique"] == "0"}), false
 		}
 		k := &keys[len(keys)-1]
-		if t.versioned && r["Column_name"] == "row_end" && len(k.columns) > 0 { // only some versions show it
+		i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == r["Column_name"] })
+		if i >= 0 && t.columns[i].class == periodEnd { // a point covers all versions of a row
+			cut = true
 			return
 		}
 		t.facts = append(t.facts, part{"index " + k.index, fmt.Sprintln(r["Seq_in_index"], r["Column_name"], r["Non_unique"])})
-		i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == r["Column_name"] })
 		if cut = cut || i < 0 || r["Index_type"] != "BTREE" || r["Sub_part"] != null || r["Visible"] == "NO" || r["Ignored"] == "YES" || r["Comment"] == "disabled"; cut {
 			k.unique = false
 			return
@@ -203,6 +209,9 @@ func plain(name string) string {
 func clauses(created string) (parts []part) {
 	for _, line := range strings.Split(created, "\n")[1:] {
 		line = strings.TrimSpace(incidental.ReplaceAllString(plain(line), ""))
+		if before, after, ok := strings.Cut(line, " INVISIBLE"); ok { // its place depends on the version
+			line = before + after + " INVISIBLE"
+		}
 		switch {
 		case strings.HasPrefix(line, ")"):
 			parts = append(parts, part{"UNION", union.FindString(line)})

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -115,18 +116,18 @@ func hotRows(g *group) {
 		})
 		for range rounds {
 			written := done.Load()
-			testkit.Eventually(g, "a locked read after a write", func() bool {
+			testkit.Await(g, "a locked read of "+rest, func(context.Context) error {
 				if done.Load() == written {
-					return false
+					return errors.New("no further write")
 				}
 				lists, err := w.listStill(g.Context(), "id=1")
 				if errors.Is(err, errBusy) || len(obstacles(err)) > 0 { // a slow machine
-					return false
+					return err
 				}
 				if g.must(err); w.unequal(lists, nil) != nil {
 					g.Fatalf("%s: %v", rest, lists)
 				}
-				return true
+				return nil
 			})
 		}
 		stop()
