@@ -18,9 +18,10 @@ const (
 	maxListed  = 2 * maxChunk // bounds the agent's memory
 
 	chunkTime = 100 * time.Millisecond // what one chunk should take
-	// blockingLimit bounds a read of a table without row versions, because writers and replication wait for it.
-	blockingLimit = 2 * time.Second
 )
+
+// blockingLimit bounds a read of a table without row versions, because writers and replication wait for it.
+var blockingLimit = 2 * time.Second
 
 var (
 	errCrowded  = errors.New("a range of keys has too many rows")

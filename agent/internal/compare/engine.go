@@ -18,8 +18,10 @@ const (
 	maxReplicas    = 64
 	maxOnly        = 1000
 	permitInterval = 10 * time.Millisecond
-	overtime       = api.CompareGraceMS*time.Millisecond - answerGrace
 )
+
+// overtime is how long a chunk may go on after the end of its slice.
+var overtime = api.CompareGraceMS*time.Millisecond - answerGrace
 
 var errOvertime = errors.New("one of its chunks took too long, because the servers are slow or too many of its rows change constantly")
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -189,11 +190,22 @@ func behind(g *group) {
 	g.passes(g.finish(g.request("behind")))
 }
 
-// crowded gives a replica more rows in one of the primary's chunks than a listing holds.
+// crowded gives a replica more rows in one of the primary's chunks than a listing holds. It then lets reads exceed their limits.
 func crowded(g *group) {
 	g.simple("crowded", 10)
 	g.alone(2, "INSERT INTO crowded.t SELECT 10+i, 0 FROM "+numbers(maxListed+10))
 	g.finds(g.finish(g.request("crowded")), 2, "crowded.t", "11", fmt.Sprint(maxListed+20))
+
+	g.sql("CREATE TABLE crowded.heap (n INT) ENGINE=MyISAM", "INSERT INTO crowded.heap SELECT i FROM "+numbers(maxListed))
+	defer func(read, chunk time.Duration) { blockingLimit, overtime = read, chunk }(blockingLimit, overtime)
+	blockingLimit = time.Millisecond
+	g.names(g.finish(g.request("crowded.heap")), "crowded.heap", "add a primary key")
+
+	r := g.request("crowded.t")
+	r.SliceMS, r.Cursor, overtime = 1, `{"Object":{"Schema":"crowded","Name":"t","Kind":"table"}}`, 0
+	a, err := g.engine.Compare(g.Context(), r)
+	g.must(err)
+	g.names(a, "crowded.t", "took too long")
 }
 
 // resumes moves the primary in the middle of a table, and at last loses a server.

@@ -105,7 +105,7 @@ func hotRows(g *group) {
 		g.sql("CREATE TABLE "+o.String()+" (n INT NOT NULL, id INT"+rest, "INSERT INTO "+o.String()+" VALUES (0,1)")
 		w := g.open(o)
 		done, stop := g.write(func(r *rand.Rand) string {
-			if strings.Contains(rest, "ARCHIVE") {
+			if strings.Contains(rest, "ARCHIVE") || strings.Contains(rest, "CSV") { // MariaDB fails to replicate the other statements on CSV
 				return "INSERT INTO " + o.String() + " VALUES (0,1)"
 			}
 			return strings.ReplaceAll([]string{"UPDATE ~ SET n=n+1", "DELETE FROM ~ WHERE id=1; INSERT INTO ~ VALUES (0,1)"}[r.IntN(2)], "~", o.String())
