@@ -148,6 +148,11 @@ func (f *fake) answer(name string, q question) (any, error) {
 			return nil, api.Errorf(api.KeyMissing, "no host group %q", q.Name)
 		}
 		groups[0].Detail = &api.GroupDetail{Settings: api.GroupSettings{EnableSwitch: true, AutoFailover: true}, Obstacles: f.refusals}
+		groups[0].Detail.Verification = &api.Verification{
+			Summary:     api.VerifySummary{Result: api.VerifyDiffers, Compared: f.now},
+			Run:         &api.VerifyRun{State: api.TaskRunning, Tables: 3, TablesTotal: 9, Uncompared: []api.Uncompared{{Table: "shop.cache", Reason: "it is locked"}}},
+			Differences: []api.StandingDifference{{Kind: api.DifferentRows, Table: "shop.items", Verdict: "no majority"}},
+		}
 		return api.GroupListAnswer{Groups: groups}, nil
 	case api.SwitchList:
 		return api.SwitchListAnswer{Switches: keep(f.switches, func(s api.Switch) bool { return q.HostGroup == "" || s.HostGroup == q.HostGroup })}, nil

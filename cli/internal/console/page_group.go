@@ -23,6 +23,8 @@ type Group struct {
 	Switches    List[api.Switch]   `json:"switches" doc:"the newest"`
 	Uncounted   []Silent           `json:"uncounted,omitempty" doc:"the proxies whose queries the figures lack"`
 	Protections []api.Protection   `json:"protections,omitempty" doc:"what the group has and lacks; absent without a leader"`
+
+	Verification *api.Verification `json:"verification,omitempty" doc:"what the comparisons of rows have found"`
 }
 
 // Protected says in one line what the group has and lacks.
@@ -63,6 +65,7 @@ func loadGroup(r *request) (*Group, error) {
 		return p, nil
 	}
 	p.Settings = &detailed.Groups[0].Detail.Settings
+	p.Verification = detailed.Groups[0].Detail.Verification
 	p.Switches = r.switches(g.Name, recentSwitches, g.Stamp, g.OpenSwitch)
 	p.Failover = r.readiness(&detailed.Groups[0], p.Findings)
 	return p, nil

@@ -85,6 +85,7 @@ func TestFleetAndGroup(t *testing.T) {
 	b.get(home).says("Fleet healthy", "6 of 6 OK", "18 of 18 up", "orders OK db1 10.1.0.1:3306", "9,612", "Read-only")
 	b.get("./?q=10.1.1.").says("billing", "!orders")
 	b.get("group?name=orders").says("An automatic failover would work now.", "acknowledges", "fra-b")
+	b.get("group?name=orders").says("the servers differ", "running, 3 of 9 tables", "shop.items", "no majority", "not compared: it is locked")
 	b.get("group?name=nothing").is(http.StatusNotFound)
 
 	b.with(b.spoil)
