@@ -174,7 +174,7 @@ func TestIncidentEndsFile(t *testing.T) {
 	if s := archive(slices.Concat(r.data[:cut], incident), 2); !s.Incident || s.FirstTime.Unix() != 9 || s.Before != s.After {
 		t.Errorf("at the end: %+v", s)
 	}
-	if s := archive(slices.Concat(r.data[:cut], incident, r.data[cut:]), 2); s.Incident || s.From != cut {
+	if s := archive(slices.Concat(r.data[:cut], incident, r.data[cut:]), 2); s.Incident || !s.LostEvents || s.From != cut {
 		t.Errorf("before a transaction: %+v", s)
 	}
 }

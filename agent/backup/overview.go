@@ -70,15 +70,17 @@ type Reading struct {
 // The storage's directories say which files exist. The index spares the manifests of a file whose objects are unchanged. Only
 // for an old and complete file does it also spare the listing: see Outdated.
 func (a Archive) Overview(ctx context.Context, how Reading) ([]Segment, error) {
-	_, dirs, err := store.ListDir(ctx, a.Store, a.dir(""))
-	if err != nil {
-		return nil, err
-	}
+	var dirs []string
 	x := index{a, map[string]*storedLog{}, map[string]int{}}
-	if !how.NoIndex {
-		if err := x.read(ctx); err != nil {
-			return nil, err
+	if err := parallel.Each(ctx, 2, 2, func(ctx context.Context, i int) (err error) {
+		if i == 0 {
+			_, dirs, err = store.ListDir(ctx, a.Store, a.dir(""))
+		} else if !how.NoIndex {
+			err = x.read(ctx)
 		}
+		return err
+	}); err != nil {
+		return nil, err
 	}
 	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return path.Base(dir)[0] == '.' }) // no key, such as a file server's .snapshot
 	slices.SortFunc(dirs, func(a, b string) int { return cmp.Compare(a+"/", b+"/") })
@@ -146,7 +148,14 @@ func (a Archive) listEach(ctx context.Context, logs []*storedLog, visit func(con
 	}
 	if err := store.ListPrefixes(ctx, a.Store, a.dir(""), hours, func(ctx context.Context, i int, objects []store.Object) error {
 		for _, l := range together[i] {
-			if err := visit(ctx, l, below(objects, a.dir(l.name))); err != nil {
+			var err error
+			own := below(objects, a.dir(l.name))
+			if len(own) == 0 { // only its own listing proves that a whole file is gone
+				if own, err = a.Store.List(ctx, a.dir(l.name)); err != nil {
+					return err
+				}
+			}
+			if err := visit(ctx, l, own); err != nil {
 				return err
 			}
 		}

@@ -47,6 +47,9 @@ func (m Manifest) Glance(ctx context.Context, a backup.Archive) error {
 
 // pages returns the beginnings of the parts' names.
 func (m Manifest) pages() (prefixes []string) {
+	if m.Parts <= pageParts {
+		return []string{""}
+	}
 	for page := range min((m.Parts-1)/pageParts+1, maxPages) { // a damaged manifest may have any number
 		prefixes = append(prefixes, fmt.Sprintf("%05d", page))
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
@@ -13,25 +12,34 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
+const overviewAttempts = 3
+
 // Overview is Load with the tree of [history.Overview]. An expiry that runs meanwhile shows neither as a gap nor as damage.
 func Overview(ctx context.Context, a backup.Archive, how backup.Reading, asOf time.Time) (Catalog, error) {
 	loadTree := func(ctx context.Context, a backup.Archive, sightings []history.Sighting, asOf time.Time) (*history.Tree, error) {
 		return history.Overview(ctx, a, how, sightings, asOf)
 	}
-	c, err := load(ctx, a, asOf, loadTree)
-	if err == nil && errors.Is(errors.Join(c.Damage...), store.ErrNotFound) { // the segment may have expired since its manifest was read
-		c, err = load(ctx, a, asOf, loadTree)
+	for attempt := 1; ; attempt++ {
+		c, err := load(ctx, a, asOf, loadTree)
+		if err != nil {
+			return c, err
+		}
+		// An expiry removes a backup's manifest before its binary logs, so it has taken nothing from a backup that is still there.
+		left, err := a.Store.List(ctx, key(a, "full"))
+		if err != nil {
+			return c, err
+		}
+		had, present := len(c.Backups), map[string]bool{}
+		for _, o := range left {
+			present[o.Key] = true
+		}
+		c.Backups = slices.DeleteFunc(c.Backups, func(m Manifest) bool { return !present[manifestKey(a, m.ID)] })
+		// The backup that allowed the expiry may be new too, and a segment may have expired after its manifest was read.
+		settled := len(c.Backups) == had && (had > 0 || len(left) == 0) && !errors.Is(errors.Join(c.Damage...), store.ErrNotFound)
+		if settled || attempt == overviewAttempts {
+			return c, nil
+		}
 	}
-	if err != nil {
-		return c, err
-	}
-	// An expiry removes a backup's manifest before its binary logs, so it has taken nothing from a backup that is still there.
-	left, err := a.Store.List(ctx, key(a, "full"))
-	c.Backups = slices.DeleteFunc(c.Backups, func(m Manifest) bool {
-		_, found := slices.BinarySearchFunc(left, manifestKey(a, m.ID), func(o store.Object, key string) int { return strings.Compare(o.Key, key) })
-		return !found
-	})
-	return c, err
 }
 
 // Confirm returns a catalog in which the files with transactions between two positions are compared with the storage, and

@@ -176,6 +176,12 @@ func TestLostIndexIsRebuilt(t *testing.T) {
 			t.Errorf("an index that is %s is used", name)
 		}
 	}
+	w.index()
+	w.must(os.RemoveAll(filepath.Join(w.dir, "g/binlog")))
+	w.index()
+	if left, err := c.List(t.Context(), "g/index"); err != nil || len(left) > 0 {
+		t.Errorf("the index outlives its files: %v, %v", left, err)
+	}
 }
 
 // interrupted changes the archive just before one request.
@@ -222,24 +228,40 @@ func TestReadersOutlastExpiryAndMerge(t *testing.T) {
 		for requests, changed := 0, true; changed; requests++ {
 			w, l := begin(t)
 			keys := w.files(1, l[:4], 0, 4)
-			w.backup("b", l[:4])
 			w.readable("a")
-			w.readable("b")
 			keys = append(keys, w.files(1, l[:8], 4, 4)...)
 			w.mark(1, l[:8])
 			changed = false
-			w.archive.Store = &interrupted{Store: w.archive.Store, left: requests, change: func() {
+			raced := w.archive
+			raced.Store = &interrupted{Store: w.archive.Store, left: requests, change: func() {
 				changed = true
+				w.backup("b", l[:4])
+				w.readable("b")
 				w.lose("", "full/a.json", "parts/a/00000000")
 				w.linkAt(strings.Split(keys[4], "/")[1], 1, l[:8], 4, 4)
 				for _, key := range keys {
 					w.remove(key)
 				}
 			}}
-			if s, err := read(t.Context(), w.archive); err != nil || len(s.Problems) > 0 || s.Backups[len(s.Backups)-1].ToGTID != "0-1-8" {
+			if s, err := read(t.Context(), raced); err != nil || len(s.Problems) > 0 || s.Backups[len(s.Backups)-1].ToGTID != "0-1-8" {
 				t.Errorf("a change after %d requests: %q, %v", requests, s.Problems, err)
 			}
 		}
+	}
+}
+
+func TestForecastReadsASegmentWithLostEvents(t *testing.T) {
+	w, l := begin(t)
+	l[5].Incident = true
+	key := w.files(1, l, 0, 3)[5] + ".json"
+	var s backup.Segment
+	w.must(store.GetJSON(t.Context(), w.archive.Store, "g/"+key, &s))
+	s.LostEvents = true
+	w.put(key, s)
+	w.mark(1, l)
+	w.index()
+	if got := w.decision(full.Skim, Target{}, true); !strings.Contains(got, "lost events after 0-1-5") {
+		t.Error(got)
 	}
 }
 

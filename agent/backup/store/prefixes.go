@@ -13,7 +13,7 @@ import (
 )
 
 // listers is how many prefixes are listed at once.
-const listers = 12
+const listers = 16
 
 // Visitor receives the sorted objects of the prefix with the index i. It is called concurrently, and again after a retry.
 type Visitor func(ctx context.Context, i int, objects []Object) error

@@ -117,7 +117,8 @@ func TestArchiveInALockedBucket(t *testing.T) {
 	s.step("a merge", func(s *scene) {
 		s.await(func() error { return expect(len(s.keys(storage, group+"/binlog")) > 20, "too few segments") })
 		before := s.keys(storage, group+"/binlog")
-		s.sql(0, "CREATE TABLE app.large (data LONGBLOB)", "SET STATEMENT binlog_format=ROW FOR INSERT INTO app.large VALUES (REPEAT('x', 9 << 20))")
+		const large = "SET STATEMENT binlog_format=ROW FOR INSERT INTO app.large VALUES (REPEAT('x', 11 << 20))"
+		s.sql(0, "CREATE TABLE app.large (data LONGBLOB)", large, large, large)
 		small := before[len(before)-2]
 		s.await(func() error {
 			return expect(!slices.Contains(s.keys(storage, group+"/binlog"), small), "%s stays", small)
