@@ -32,7 +32,9 @@ func (f *rig) restartsPrimary() bool {
 			b.Source, b.Started, b.UptimeS, b.Restart = "", 7, 1, &api.Restart{AtStart: "0-1-99", SyncBinlog: true}
 		}
 	})
-	f.beatAll(f.agents[0], f.proxies[0], f.proxies[1])
+	for _, a := range []*actor{f.agents[0], f.proxies[0], f.proxies[1]} {
+		a.beat()
+	}
 	return only(f.t, f.agents[0].beat()).Open
 }
 
@@ -149,13 +151,6 @@ func TestConfirmedEnds(t *testing.T) {
 				f.t.Errorf("given up: %q", answer.GivenUp)
 			}
 		},
-		"restored keepers": func(f *rig) {
-			f.raise(1)
-			eventually(f.t, "the group thaws", func() bool {
-				f.beatAll(f.agents...)
-				return !f.state().Group("orders").IsFrozen()
-			})
-		},
 		"a group that is removed and returns": func(f *rig) {
 			f.push(api.ConfigPushRequest{Content: strings.Replace(document("10.0.9.1:3306", "", ""), "orders", "other", 1)})
 			f.push(api.ConfigPushRequest{Content: plainDocument})
@@ -169,6 +164,20 @@ func TestConfirmedEnds(t *testing.T) {
 			}
 		})
 	}
+	t.Run("restored keepers", func(t *testing.T) {
+		simnet.Bubble(t, func(t *testing.T) {
+			f := world(t, 1, plainDocument, shortLived)
+			f.proxies[0].confirms("0-1-120")
+			f.raise(1)
+			for _, a := range f.agents {
+				a.remembers(0, 0, db0)
+			}
+			f.beatAll(f.agents...)
+			if f.thawed(); only(t, f.proxies[0].beat()).Confirmed.Position != "" {
+				t.Error("the position outlasts the thaw")
+			}
+		})
+	})
 	t.Run("a rewind", func(t *testing.T) {
 		simnet.Bubble(t, func(t *testing.T) {
 			w := newRewindable(t)
@@ -211,7 +220,7 @@ func TestConfirmedAtARestart(t *testing.T) {
 				}
 				f.agents[0].set(func(a *actor) { a.readOnly, a.says = false, func(b *api.AgentHeartbeatRequest) { b.Started = 7 } })
 				eventually(t, "the position that nobody can reach ends", func() bool {
-					f.beatAll(f.agents...)
+					f.agents[0].beat()
 					return only(t, f.proxies[0].beat()).Confirmed.Position == ""
 				})
 			})
