@@ -24,6 +24,9 @@ func (v view) outdated() (why string, since time.Time) {
 	if !primary.fresh || a.Policy == "" || a.Policy == api.NoBackupPolicy || a.BaseStartedMS == 0 {
 		return "", since
 	}
+	if drift := v.servers[a.BaseServer].drift; drift != "" && a.BaseServer != v.primary() {
+		return "the newest is from " + a.BaseServer + ", where " + drift, time.UnixMilli(a.BaseStartedMS)
+	}
 	if reopened := time.Unix(0, v.group.Reopened); reopened.UnixMilli() > a.BaseStartedMS {
 		return "the group was reopened without some writes", reopened
 	}

@@ -26,6 +26,8 @@ func TestAChangeStartsABackup(t *testing.T) {
 		{"changed back", set("a", "old", time.Minute), ""},
 		{"a replica that always differs", set("a", "new", 2*time.Hour), ""},
 		{"that replica follows", all(set("a", "new", 2*time.Hour), set("b", "new", time.Minute)), "b"},
+		{"the backup's server has drifted", on("b", func(s *server) { s.drift = "app.t differs" }), "c"},
+		{"another has drifted", on("c", func(s *server) { s.drift = "app.t differs" }), ""},
 		{"a reopen", reopened(time.Minute), "b"},
 		{"a reopen before the backup", reopened(2 * time.Hour), ""},
 		{"no policy", all(reopened(time.Minute), on("a", func(s *server) { s.Archive.Policy = api.NoBackupPolicy })), ""},

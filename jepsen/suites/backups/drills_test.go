@@ -64,9 +64,11 @@ func TestScheduledDrills(t *testing.T) {
 			return expect(len(left) == 0, "left: %v", left)
 		})
 	}()
-	account, err := mysql.VerifySQL(mysql.InitParams{AgentPassword: password, ReplicationPassword: password})
+	account, err := mysql.VerifySQL(mysql.InitParams{
+		AgentUser: agentAccount.User, AgentPassword: agentAccount.Password, ReplicationUser: replicationAccount.User, ReplicationPassword: replicationAccount.Password,
+	})
 	s.must(err)
-	s.sql(0, account)
+	s.sql(0, strings.Split(strings.TrimSpace(account), ";\n")...)
 	s.shows("no restore test has restored host group orders yet")
 	stop := s.tally(0)
 	s.fullBackup()
