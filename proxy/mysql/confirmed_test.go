@@ -125,7 +125,8 @@ func TestGTIDTrackingIsInvisible(t *testing.T) {
 	}
 }
 
-// TestConfirmedUnderServerDefaults: a new and a renewed connection report GTIDs, whatever the server tracks by default.
+// TestConfirmedUnderServerDefaults: a new and a renewed connection report GTIDs, whatever the server tracks by default. With an
+// empty default MariaDB 10.11 reports no variable at all, and the position must then be partial.
 func TestConfirmedUnderServerDefaults(t *testing.T) {
 	t.Parallel()
 	a, _ := servers(t)
@@ -134,12 +135,16 @@ func TestConfirmedUnderServerDefaults(t *testing.T) {
 	for _, list := range []string{"", "*", "last_gtid,time_zone"} {
 		a.exec(t, "SET GLOBAL session_track_system_variables='"+list+"'")
 		p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 1})
-		mark := p.confirming()
 		for range 3 {
+			mark := p.confirming()
 			c := raw(t, p.addr, rawCaps|packet.CapSessionTrack)
-			told := c.must("INSERT t VALUES (1)").ok.Status&packet.StatusStateChanged != 0
+			if c.play(strings.Split("BEGIN|INSERT t VALUES (1)|ROLLBACK|BEGIN|INSERT t VALUES (1)", "|"), nil); mark.Report() != (api.Confirmed{Era: "1"}) {
+				t.Errorf("with %q, before any commit: %+v", list, mark.Report())
+			}
+			told := c.must("COMMIT").ok.Status&packet.StatusStateChanged != 0
+			exact := mark.Report().Position == a.scalar(t, "SELECT @@gtid_binlog_pos")
 			if got := c.value("SELECT @@session_track_system_variables"); got != list || told != (list != "") ||
-				mark.Report().Position != a.scalar(t, "SELECT @@gtid_binlog_pos") {
+				exact == mark.Report().Partial || !exact && list != "" {
 				t.Errorf("with %q the client reads %q and gets a report: %v; the proxy has %+v", list, got, told, mark.Report())
 			}
 			p.leave(c)

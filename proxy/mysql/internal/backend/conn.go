@@ -37,6 +37,8 @@ type Conn struct {
 	Values     []string         // sequences and variables that are known to have a value on this connection
 	Stmts      map[uint32]*Stmt // the prepared statements that the server knows, by the proxy's id
 
+	ChangedRows bool // the open transaction has changed rows, so its commit should bring a GTID
+
 	Unprepared []string // the session's statements of PREPARE that this connection has refused in a replay
 	Warned     bool     // the statements of the latest RunAll have left warnings
 
