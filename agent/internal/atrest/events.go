@@ -89,7 +89,7 @@ func (c *eventCipher) unlock(file io.ReaderAt, find Finder) error {
 func (c *eventCipher) section(file io.ReaderAt, from, to int64) io.Reader {
 	at := max(from, int64(len(c.head)))
 	size := max(0, to-at)
-	events := &eventReader{eventCipher: c, in: bufio.NewReaderSize(io.NewSectionReader(file, at, size), int(min(size, chunk))), at: at}
+	events := &eventReader{eventCipher: c, in: bufio.NewReaderSize(io.NewSectionReader(file, at, size), int(min(size, chunk))+eventHeader), at: at}
 	return io.MultiReader(io.NewSectionReader(bytes.NewReader(c.head), from, max(0, to-from)), events)
 }
 

@@ -24,6 +24,10 @@ import (
 
 // newLoneMySQL starts a writable MySQL server, whose undo logs, redo log and binary log have directories of their own.
 func newLoneMySQL(t *testing.T, id uint32, primary bool) *lone {
+	return newLoneMySQLOf(t, testkit.MySQL(), id, primary)
+}
+
+func newLoneMySQLOf(t *testing.T, programs testkit.Programs, id uint32, primary bool) *lone {
 	fleet.Reserve(t, fleet.Standard)
 	testkit.NeedMySQL(t)
 	l := &lone{T: t, flavor: mysql.MySQL, dir: t.TempDir()}
@@ -31,7 +35,7 @@ func newLoneMySQL(t *testing.T, id uint32, primary bool) *lone {
 		must(t, os.Mkdir(filepath.Join(l.dir, name), 0o700))
 	}
 	var err error
-	l.server, err = testkit.NewServer(t.Context(), testkit.ServerConfig{ID: id, Programs: testkit.MySQL(), Args: []string{
+	l.server, err = testkit.NewServer(t.Context(), testkit.ServerConfig{ID: id, Programs: programs, Args: []string{
 		"--innodb-log-group-home-dir=" + l.dir + "/redo", "--innodb-undo-directory=" + l.dir + "/undo", "--innodb-directories=" + l.dir + "/far",
 		"--log-bin=" + l.dir + "/logs/bin", "--gtid-mode=ON", "--enforce-gtid-consistency", "--super-read-only", "--binlog-ignore-db=side",
 		"--loose-rpl-semi-sync-source-timeout=3600000", "--div-precision-increment=7",
