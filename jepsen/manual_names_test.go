@@ -21,7 +21,7 @@ var foreignNames = []string{
 	"--recursion-method",
 	// Variables and plugins of the database server.
 	"caching_sha2_password", "gtid_next", "gtid_owned", "gtid_seq_no", "gtid_slave_pos", "insert_id", "log_bin", "log_slave_updates", "max_connect_errors", "max_user_connections",
-	"mysql_native_password", "pseudo_slave_mode", "pseudo_thread_id", "rand_seed1", "rand_seed2", "read_only", "server_id",
+	"max_binlog_size", "mysql_native_password", "pseudo_slave_mode", "pseudo_thread_id", "rand_seed1", "rand_seed2", "read_only", "server_id",
 	"gtid_domain_id", "gtid_strict_mode", "tx_read_only", "innodb_read_only", "innodb_force_recovery", "slave_skip_errors", "sql_slave_skip_counter",
 	"character_set_server", "collation_server", "binlog_format", "relay_log_recovery", "event_scheduler", "slave_net_timeout", "slave_parallel_threads",
 	"rpl_semi_sync_slave_enabled", "skip_replication", "sync_binlog", "innodb_flush_log_at_trx_commit", "sql_auto_is_null", "sql_mode", "wait_timeout",
