@@ -58,7 +58,9 @@ func TestLostSiteWithPolicy(t *testing.T) {
 	i.run("db1", "cp /mnt/shared/zerokeeper.join .; export ZERO_BACKUP_IDENTITY_REF='${file:/mnt/shared/backup.key}'\n"+blocks[0].Script)
 	i.answers("db1", "SELECT id FROM shop.kept", "7")
 	i.changesNothing("db1", "zeroctl backup enable orders", 4, "zeroctl backup adopt")
-	i.on("db1", "zeroctl backup adopt orders --yes; zeroctl backup create orders; zeroctl backup verify orders")
+	i.on("db1", "zeroctl backup adopt orders --yes")
+	i.comesToPass("db1", `tasks=$(zeroctl backup status orders); [[ $tasks != *running* ]]`) // the snapshot may date from the first backup
+	i.on("db1", "zeroctl backup create orders; zeroctl backup verify orders")
 }
 
 // TestPolicyServesConsoleAndRewind uses an encrypted repository that no flag names, and that the agents did not know at their start.
