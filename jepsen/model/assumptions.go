@@ -114,7 +114,8 @@ func Assumptions() []Assumption {
 		},
 		{
 			Rules: list("R19", "R27"), Text: "Equal GTIDs mean equal rows.",
-			Note: "Nothing can see a write with `sql_log_bin=0` until replication trips over it. Compare checksums of the tables from time to time.",
+			Kinds: list("replica-drifted", "primary-drifted"),
+			Note:  "Only a [comparison](../ha/verify.md) shows a skipped transaction or a write with `sql_log_bin=0`.",
 		},
 		{
 			Rules: list("R19", "R23"), Text: "Every replica can replicate from every other server.",
