@@ -26,6 +26,9 @@ func drawn(g *group) {
 	for _, t := range tables {
 		g.sql("CREATE TABLE drawn."+t[0]+" (id INT NOT NULL, name VARCHAR(20) NOT NULL, n INT, v VARCHAR(9)"+t[1], "INSERT INTO drawn."+t[0]+" SELECT i, i%7, 0, 'v' FROM "+numbers(rows))
 	}
+	for _, s := range g.servers[1:] { // setting it again for each drift takes the global read lock, which can deadlock parallel workers
+		g.must(s.Exec(g.Context(), s.Pick("DO 0", "SET GLOBAL super_read_only=0")))
+	}
 	writer := func(own [][2]string) func(*rand.Rand) string { // with tables of its own, so that only the comparison could cause a deadlock
 		return func(r *rand.Rand) string {
 			return strings.NewReplacer("~", "drawn."+own[r.IntN(len(own))][0], "#", fmt.Sprint(1+r.IntN(20))).Replace([]string{
