@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -14,6 +15,8 @@ const (
 	maxText = 512 // bytes of an agent's text in the record
 	// namedDifferences leaves room in the record for the differences in further objects, which are kept without names.
 	namedDifferences = fsm.MaxVerifyItems - 16
+	// clonedTogether is the time within which two clones count as copies of the same rows, as those of an installation are.
+	clonedTogether = time.Hour
 )
 
 func short(text string) string { return clip.Marked(text, maxText) }
@@ -68,7 +71,7 @@ func origin(d fsm.Difference, address string, copies []fsm.Copy) string {
 		}
 		// A later clone of either server would have inherited the same rows. If it disagrees, the difference is newer.
 		if slices.ContainsFunc(copies, func(later fsm.Copy) bool {
-			return later.At > copies[i].At && disagrees(later.Address) && (later.Donor == address || later.Donor == copies[i].Donor)
+			return later.At > copies[i].At-int64(clonedTogether) && disagrees(later.Address) && (later.Donor == address || later.Donor == copies[i].Donor)
 		}) {
 			break
 		}

@@ -18,7 +18,7 @@ func judged(table, sides, clones string) fsm.Difference {
 	}
 	var copies []fsm.Copy
 	for i, c := range strings.Fields(clones) {
-		copies = append(copies, fsm.Copy{Address: c[:1], Donor: c[1:], At: int64(i)})
+		copies = append(copies, fsm.Copy{Address: c[:1], Donor: c[1:], At: int64(i) * int64(2*clonedTogether)})
 	}
 	return judge(d, sides[:1], copies)
 }
@@ -112,6 +112,15 @@ func TestAnAnswerMustDivideTheComparedServers(t *testing.T) {
 		err := checkAnswer(api.CompareRequest{Primary: "a", Replicas: []string{"b", "c"}}, api.CompareAnswer{Differences: []api.DataDifference{{Sides: sides}}})
 		if (err == nil) != slices.EqualFunc(sides, good, slices.Equal) {
 			t.Errorf("%v: %v", sides, err)
+		}
+	}
+}
+
+func TestANewInstallationHasAMajority(t *testing.T) {
+	copies := []fsm.Copy{{Address: "b", Donor: "a", At: 1e9}, {Address: "c", Donor: "a", At: 9e9}}
+	for odd, other := range map[string]string{"b": "c", "c": "b"} {
+		if d := judge(api.DataDifference{Sides: [][]string{{"a", other}, {odd}}}, "a", copies); strings.Join(d.Drifted, "") != odd {
+			t.Errorf("%s differs, and %q have drifted", odd, d.Drifted)
 		}
 	}
 }
