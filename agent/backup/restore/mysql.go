@@ -107,9 +107,12 @@ func (f mySQL) apply(ctx context.Context, db session, c replayRange) error {
 	for hollow := (memoryFilter{db: db, until: size}); ; {
 		stop := c.pauses.next(hollow.until)
 		status, err := f.applyUntil(ctx, db, c, stop, size)
+		done, _ := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64) // workers may have run past the stop
 		switch {
 		case err != nil:
 			return err
+		case hollow.until < size && (status == nil || done > hollow.until):
+			return fmt.Errorf("%w: the applier has run past the end of the filter for MEMORY tables: use --server-option replica-parallel-workers=0", ErrReplay)
 		case status == nil:
 			return c.pauses.at(ctx, db, size)
 		case status["Last_SQL_Error"] != "" || stop == size:
@@ -122,7 +125,6 @@ func (f mySQL) apply(ctx context.Context, db session, c replayRange) error {
 				return err
 			}
 		}
-		done, _ := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64) // workers may have run past the stop
 		if err := c.pauses.at(ctx, db, max(stop, done)); err != nil {
 			return err
 		}

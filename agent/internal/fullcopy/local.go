@@ -212,10 +212,8 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 		if err = errors.Join(err, refuseEngines(tables), refuseTablespaces(ctx, conn)); err != nil {
 			return err
 		}
-		if spaces, err := encrypted(ctx, conn); err != nil {
+		if err := l.proveKeys(ctx, conn); err != nil {
 			return err
-		} else if len(spaces) > 0 && l.MasterKeys == nil {
-			return fmt.Errorf("%w: the encryption of %s changed during the backup: repeat it", ErrUncopyable, omitted.List(spaces))
 		}
 		rows, err := child.Query(ctx, conn, "SELECT table_schema AS db, table_name AS name FROM information_schema.tables "+
 			"UNION ALL SELECT schema_name, '' FROM information_schema.schemata")
@@ -228,6 +226,9 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 		set, err = mysqld.Executed(ctx, conn)
 		return err
 	})
+	if err != nil && l.MasterKeys != nil {
+		return set, fmt.Errorf("start the copy with the master keys of %s: %w", l.Keys.File, err)
+	}
 	if err != nil {
 		return set, fmt.Errorf("start the copy: %w", err)
 	}
@@ -236,6 +237,26 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 		return set, err
 	}
 	return set, omitted.Mark(l.data(), memory)
+}
+
+// proveKeys opens each encrypted table of the copy. A server keeps its keys in memory, so it runs on with a keyring's file that
+// has lost them, and a server without them still starts.
+func (l *Local) proveKeys(ctx context.Context, conn *sql.Conn) error {
+	spaces, err := encrypted(ctx, conn)
+	if err != nil || len(spaces) == 0 {
+		return err
+	}
+	if l.MasterKeys == nil {
+		return fmt.Errorf("%w: the encryption of %s changed during the backup: repeat it", ErrUncopyable, omitted.List(spaces))
+	}
+	tables, err := names(ctx, conn, "SELECT CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`') AS name "+
+		"FROM information_schema.tables WHERE UPPER(create_options) LIKE '%ENCRYPTION=_Y%'")
+	for _, table := range tables {
+		if _, err := conn.ExecContext(ctx, "SELECT 1 FROM "+table+" LIMIT 1"); err != nil {
+			return fmt.Errorf("%w: open %s: %w", ErrUncopyable, table, err)
+		}
+	}
+	return err
 }
 
 // Pack writes the recovered copy to w.

@@ -178,10 +178,9 @@ func TestMySQLEncryptionAtRest(t *testing.T) {
 	nowhere(t, dir, append(keys, secretRow)...)
 	nowhere(t, l.dir, append(keys, secretRow)...)
 
-	var was, is syscall.Stat_t
-	must(t, errors.Join(syscall.Stat(l.server.DataDir()+"/app/z.ibd", &was), syscall.Stat(dir+"/app/z.ibd", &is)))
-	t.Logf("a table of %d blocks took %d, and takes %d", was.Size/512, was.Blocks, is.Blocks)
-	must(t, expect(is.Blocks <= (was.Blocks+was.Size/512)/2, "the restore has filled the holes"))
+	var z syscall.Stat_t
+	must(t, syscall.Stat(dir+"/app/z.ibd", &z))
+	must(t, expect(512*z.Blocks < z.Size*3/4, "a compressed table of %d bytes takes %d blocks", z.Size, z.Blocks))
 
 	must(t, other.Start(t.Context()))
 	got, err := other.Value(t.Context(), encryptedRows)
@@ -212,4 +211,22 @@ func TestMySQLEncryptedRewind(t *testing.T) {
 	}
 	l.verified()
 	l.restores(encryptedRows, "1,2,4 7 100")
+}
+
+func TestMySQLBackupProvesItsKeys(t *testing.T) {
+	fleet.Variant(t, "TestMySQLEncryptionAtRest")
+	t.Parallel()
+	programs, keyring := testkit.MySQLWithKeyring(t, t.TempDir())
+	l := newLoneMySQLOf(t, programs, 1, true)
+	l.sql("SET GLOBAL read_only=0", "CREATE DATABASE app", "CREATE TABLE app.t (n INT) ENCRYPTION='Y'")
+	old, err := os.ReadFile(keyring)
+	must(t, err)
+	l.sql("ALTER INSTANCE ROTATE INNODB MASTER KEY", "FLUSH TABLES app.t FOR EXPORT", "UNLOCK TABLES")
+	must(t, os.WriteFile(keyring, old, 0o600))
+	l.keys = archiveKeys(t)
+	l.connect(true)
+	l.background(l.backups.Run)
+	must(t, l.backups.Start("stale"))
+	l.backupFails("stale", "with the master keys of "+keyring)
+	t.Log(l.until("stale", api.TaskFailed).Error)
 }
