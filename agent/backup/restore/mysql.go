@@ -103,6 +103,9 @@ func (f mySQL) apply(ctx context.Context, db session, c replayRange) error {
 	if err != nil {
 		return err
 	}
+	if err := db.serialForMemory(ctx); err != nil {
+		return err
+	}
 	size := info.Size()
 	for hollow := (memoryFilter{db: db, until: size}); ; {
 		stop := c.pauses.next(hollow.until)
@@ -112,7 +115,7 @@ func (f mySQL) apply(ctx context.Context, db session, c replayRange) error {
 		case err != nil:
 			return err
 		case hollow.until < size && (status == nil || done > hollow.until):
-			return fmt.Errorf("%w: the applier has run past the end of the filter for MEMORY tables: use --server-option replica-parallel-workers=0", ErrReplay)
+			return fmt.Errorf("%w: the applier has run past the end of the filter for MEMORY tables", ErrReplay)
 		case status == nil:
 			return c.pauses.at(ctx, db, size)
 		case status["Last_SQL_Error"] != "" || stop == size:

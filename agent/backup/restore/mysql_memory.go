@@ -16,6 +16,15 @@ type memoryFilter struct {
 	until       int64    // the offset in the relay log at which the filter ends
 }
 
+// serialForMemory turns the workers off if the data has a MEMORY table. After a worker's error, START REPLICA fails with error 1201.
+func (s session) serialForMemory(ctx context.Context) error {
+	tables, err := s.query(ctx, "SELECT 1 FROM information_schema.tables WHERE engine = 'MEMORY' LIMIT 1")
+	if err != nil || len(tables) == 0 {
+		return err
+	}
+	return s.exec(ctx, "SET GLOBAL replica_parallel_workers = 0")
+}
+
 // add leaves out the MEMORY table on which the applier has failed, and reports whether there is one. The filter ends before the
 // next change of the schema, which it would skip.
 func (m *memoryFilter) add(ctx context.Context, status map[string]string, file string, size int64) (bool, error) {

@@ -57,7 +57,7 @@ func (t MemoryTable) mark(root *os.Root, owner *syscall.Stat_t) error {
 	if err != nil {
 		return err
 	}
-	var sdi definition
+	var sdi sdiFile
 	sdi.Table.Database, sdi.Table.Name, sdi.Table.Engine = t.Database, t.Name, "MEMORY"
 	if os.Geteuid() == 0 {
 		err = errors.Join(f.Chown(int(owner.Uid), int(owner.Gid)), root.Lchown(path.Dir(t.File), int(owner.Uid), int(owner.Gid)))

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// definition is what zero reads of an .sdi file.
-type definition struct {
+// sdiFile is what zero reads of an .sdi file.
+type sdiFile struct {
 	Table struct {
 		Database string `json:"schema_ref"`
 		Name     string `json:"name"`
@@ -29,7 +29,7 @@ func OtherEngines(dataDir string) (tables []string, memory []MemoryTable, err er
 	dir := os.DirFS(dataDir)
 	files, err := fs.Glob(dir, "*/*.sdi")
 	for _, file := range files {
-		var sdi definition
+		var sdi sdiFile
 		text, err := fs.ReadFile(dir, file)
 		if errors.Is(err, fs.ErrNotExist) { // a table may be dropped meanwhile
 			continue

@@ -191,9 +191,7 @@ func TestMySQLEncryptedRewind(t *testing.T) {
 	fleet.Variant(t, "TestMySQLEncryptionAtRest")
 	t.Parallel()
 	l, keyring := newEncryptedMySQL(t)
-	for _, workers := range []string{"0", "4"} {
-		l.restores(encryptedRows, "1,2 7 100", "--replica-parallel-workers="+workers)
-	}
+	l.restores(encryptedRows, "1,2 7 100", "--replica-parallel-workers=4")
 	l.open()
 	target := l.position()
 	order := l.swapTo("one", target, "INSERT INTO app.t VALUES (3, '')", "ALTER INSTANCE ROTATE INNODB MASTER KEY")
@@ -228,5 +226,4 @@ func TestMySQLBackupProvesItsKeys(t *testing.T) {
 	l.background(l.backups.Run)
 	must(t, l.backups.Start("stale"))
 	l.backupFails("stale", "with the master keys of "+keyring)
-	t.Log(l.until("stale", api.TaskFailed).Error)
 }
