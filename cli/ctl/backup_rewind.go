@@ -103,7 +103,7 @@ func rewindTarget(t restore.Target) api.RewindTarget {
 }
 
 // awaitPlan repeats the request for as long as the agent works on the plan.
-func (a *app) awaitPlan(ctx context.Context, request api.RewindStartRequest) (api.RewindPlanAnswer, error) {
+func awaitPlan(ctx context.Context, a *app, request api.RewindStartRequest) (api.RewindPlanAnswer, error) {
 	client, err := a.connect()
 	if err != nil {
 		return api.RewindPlanAnswer{}, err
@@ -139,7 +139,7 @@ func closedText(plan api.RewindPlanAnswer) string {
 
 // planRewind asks for the plan and prints it. JSON has room for one answer, which with yes is the rewind.
 func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, yes bool) error {
-	plan, err := a.awaitPlan(ctx, request)
+	plan, err := awaitPlan(ctx, a, request)
 	if err != nil || yes && a.output == formatJSON {
 		return err
 	}
