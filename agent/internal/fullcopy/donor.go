@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"strings"
 	"time"
 
@@ -20,7 +22,8 @@ import (
 var ErrUncopyable = errors.New("a full backup of MySQL cannot hold all data")
 
 const (
-	askTimeout  = 30 * time.Second // for a question, which may read every tablespace's header
+	askTimeout  = 30 * time.Second      // for a question
+	perTable    = 20 * time.Millisecond // more for a question that reads every tablespace's header
 	killTimeout = 10 * time.Second
 	cloneLocal  = "CLONE LOCAL DATA DIRECTORY"
 )
@@ -62,7 +65,8 @@ func (d donor) examine(ctx context.Context, dataDir string) (basedir string, siz
 	if err = errors.Join(err, refuseEngines(tables)); err != nil {
 		return "", 0, err
 	}
-	err = d.ask(ctx, askTimeout, func(ctx context.Context, conn *sql.Conn) error {
+	files, _ := fs.Glob(os.DirFS(dataDir), "*/*.ibd") // the pattern is valid
+	err = d.ask(ctx, askTimeout+time.Duration(len(files))*perTable, func(ctx context.Context, conn *sql.Conn) error {
 		var plugin bool
 		err := conn.QueryRowContext(ctx, `SELECT @@basedir,
 EXISTS (SELECT 1 FROM information_schema.plugins WHERE plugin_name = 'clone' AND plugin_status = 'ACTIVE'),

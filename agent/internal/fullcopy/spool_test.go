@@ -2,15 +2,22 @@ package fullcopy
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const stall = 20 * time.Second
@@ -57,5 +64,43 @@ func TestAStallUnderLocks(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// stuck takes nothing from the start of the locks until resume returns.
+type stuck struct {
+	got      []byte
+	spooling atomic.Bool
+	resume   func()
+}
+
+func (s *stuck) Spooling(bool) { s.spooling.Store(true) }
+
+func (s *stuck) Write(p []byte) (int, error) {
+	if s.spooling.Load() {
+		s.resume()
+	}
+	s.got = append(s.got, p...)
+	return len(p), nil
+}
+
+func TestLocksEndWhileTheWriterStalls(t *testing.T) {
+	simnet.RealTime(t, "a MariaDB server")
+	testkit.Need(t, "mariadb-backup", "mbstream")
+	db, dir := testkit.StartServer(t, testkit.ServerConfig{}), t.TempDir()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	var locked error
+	to := &stuck{resume: sync.OnceFunc(func() {
+		const begun = "SELECT variable_value >= 3 FROM information_schema.global_status WHERE variable_name = 'Com_backup'"
+		for answer := ""; locked == nil && answer != "1"; wait.Sleep(ctx, look) {
+			answer, locked = db.Value(ctx, begun)
+		}
+		locked = errors.Join(locked, db.Exec(ctx, "BACKUP STAGE START", "BACKUP STAGE END")) // waits for another backup's end
+	})}
+	login := mariabackup.Login{Socket: db.Socket(), User: "root", Password: func() (string, error) { return "", nil }}
+	_, err := Stream(ctx, timeline{time.Now(), []mysql.TemporaryTables{{}}}, login, to, hclog.NewNullLogger())
+	if err = errors.Join(err, locked, mariabackup.Extract(ctx, bytes.NewReader(to.got), dir), mariabackup.Prepare(ctx, dir)); err != nil || !to.spooling.Load() {
+		t.Fatalf("spooled %t: %v", to.spooling.Load(), err)
 	}
 }
