@@ -65,7 +65,7 @@ var layers = []layer{
 	{dir: "agent", own: []string{"agent", "transport"}},
 	// The agent's components import only those below them, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
-	{dir: "agent/internal/atrest", own: []string{"transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
+	{dir: "agent/internal/atrest", own: []string{"agent/internal/atrest", "transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
 	{dir: "agent/internal/rolelock", own: []string{"transport/api", "transport/wait"}},
 	{dir: "agent/internal/lease", own: append([]string{"agent/guard"}, agentGround...)},
 	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
