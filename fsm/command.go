@@ -43,6 +43,7 @@ const (
 	typeSetHandsOff       Type = 92
 	typeRelaxZones        Type = 93
 	typeSetShutdown       Type = 94
+	typeSetLoss           Type = 95
 
 	typePutService         Type = 100
 	typeDeleteService      Type = 101
@@ -163,7 +164,7 @@ func init() {
 	enter(12, (*SetShutdown)(nil))
 	enter(14, (*CheckAuthCode)(nil))
 	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))
-	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil))
+	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil), (*SetLoss)(nil))
 }
 
 // enter puts commands of one level into the table.

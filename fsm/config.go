@@ -154,7 +154,7 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 			g.Generation++
 			g.Committed, g.Step, g.Removed = g.Generation, StepIdle, false
 			g.Recorded, g.RecordVersion, g.Degraded = nil, t.index, Degraded{}
-			g.HandsOff, g.ZonesRelaxed, g.Rewind = nil, Hold{}, Rewind{}
+			g.HandsOff, g.ZonesRelaxed, g.Rewind, g.Loss = nil, Hold{}, Rewind{}, Loss{}
 			g.restart(t.index)
 		}
 		g.Cluster, g.Datasources, g.Writable, g.Settings = cluster, spec.Datasources, spec.ActiveWrite, spec.Settings

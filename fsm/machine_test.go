@@ -103,6 +103,7 @@ var chapters = []struct {
 	{"testdata/level15-keys.golden", forgottenKeys},
 	{"testdata/level16-backups.golden", backupPolicies},
 	{"testdata/level16-comparisons.golden", comparisons},
+	{"testdata/level16-losses.golden", losses},
 }
 
 // story is a run through every command.

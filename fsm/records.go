@@ -109,6 +109,7 @@ type HostGroup struct {
 	Flavor        string     `level:"12"` // FlavorMySQL, or empty for MariaDB
 	Shutdown      Shutdown   `level:"12"`
 	Reopened      int64      `level:"16"` // when an operator last gave up the writes of a Shortfall
+	Loss          Loss       `level:"16"`
 }
 
 // Settings are a group's rules of switching, parsed by the leader.

@@ -190,6 +190,22 @@ func TestConfirmedEnds(t *testing.T) {
 	})
 }
 
+// A proxy that was silent during a restart reports what the open primary lacks.
+func TestLateReportIsAFinding(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, short)
+		f.agents[0].set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.Started = 7 } })
+		f.proxies[0].confirms("0-1-120")
+		f.beatAll(f.agents...)
+		eventually(t, "the position ends", func() bool { return only(t, f.proxies[0].beat()).Confirmed.Position == "" })
+		f.leader().keeper.Load().replicas.BeginTerm()
+		f.problem("takes writes without the transactions 100 to 120 of GTID domain 0 (up to 0-1-120)")
+		f.must(api.GroupReopen, api.GroupReopenRequest{HostGroup: "orders", Reason: "r"}, nil)
+		f.lacksProblem("takes writes without")
+	})
+}
+
 func TestConfirmedAtARestart(t *testing.T) {
 	withConfirmations(t, "nothing is missing", plainDocument, func(t *testing.T, f *rig) {
 		if f.proxies[0].confirms("0-1-99"); !f.restartsPrimary() || only(t, f.proxies[0].beat()).HoldReads {
@@ -215,8 +231,12 @@ func TestConfirmedAtARestart(t *testing.T) {
 			t.Parallel()
 			simnet.Bubble(t, func(t *testing.T) {
 				f := world(t, 1, content, tuning{config: func(c *Config) { c.Lease = 2 * time.Second }})
+				f.recordsReceived()
 				if f.proxies[0].confirms("0-1-120"); !f.restartsPrimary() {
 					t.Fatal("the primary stays closed")
+				}
+				if text := f.findingText("commits-unprotected"); !strings.Contains(text, "0-1-120") {
+					t.Errorf("the note is %q", text)
 				}
 				f.agents[0].set(func(a *actor) { a.readOnly, a.says = false, func(b *api.AgentHeartbeatRequest) { b.Started = 7 } })
 				eventually(t, "the position that nobody can reach ends", func() bool {

@@ -7,6 +7,8 @@ var (
 	WritesWait         = critical("writes-wait", "Bring back a replica and its agent. `policy: available` writes without one, at the risk of a loss.")
 	PrimaryCutOff      = critical("primary-cut-off", "Fix the network between the proxies and the primary, or fail over.")
 	PrimaryRestarted   = critical("primary-restarted", "Wait until the keepers have asked the replicas.")
+	CommitsLost        = warning("commits-lost", "Recover those writes from the primary's earlier files or from the application. `zeroctl group reopen` then accepts the loss.")
+	CommitsUnprotected = note("commits-unprotected", "Check the application's last writes before that time. `zeroctl group reopen` ends this note.")
 	PrimaryAwaited     = critical("primary-awaited", "Start the primary's host and its server. The primary then becomes writable by itself.")
 	FailoverObstacle   = critical("failover-obstacle", "Remove the named cause. A dry run of the failover shows every check.")
 	FailoverRefused    = critical("failover-refused", "Remove the named cause. The keepers try again at least every 30 s.")

@@ -20,6 +20,7 @@ func (r *Reporter) checkRecord(state *fsm.State, g *fsm.HostGroup, out *report) 
 	}
 	r.checkStranger(state, g, out)
 	r.checkRestart(g, out)
+	r.checkLoss(g, out)
 	if stuck := r.Replicas.Stuck(state, g); stuck != "" {
 		out.add(finding.WritesWait.About(g.Name, "host group %s: %s (policy %s)", g.Name, stuck, cmp.Or(g.Settings.Policy, fsm.PolicyLossless)))
 	}
@@ -54,6 +55,18 @@ func (r *Reporter) checkStranger(state *fsm.State, g *fsm.HostGroup, out *report
 			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339)).
 			With(stopAcknowledging(r.Presence.Agent(g.Datasources[g.Writable]).Acknowledgers, mark.Hosts)...))
 	}
+}
+
+// checkLoss reports a primary that has opened without confirmed commits, or may have.
+func (r *Reporter) checkLoss(g *fsm.HostGroup, out *report) {
+	if !replicas.ShowsLoss(g, r.Env.Now()) {
+		return
+	}
+	kind := finding.CommitsUnprotected
+	if g.Loss.Breach {
+		kind = finding.CommitsLost
+	}
+	out.add(kind.About(g.Name, "host group %s, at %s: %s", g.Name, display.Time(g.Loss.Since).Format(time.RFC3339), g.Loss.What))
 }
 
 // checkRestart reports a restarted primary that is kept read-only. It offers no command that loses writes, because an operator must

@@ -170,7 +170,11 @@ func (r *Record) endLostConfirmed(ctx context.Context, term uint64, group string
 	r.Env.Log.Error("confirmed commits are missing on the primary", "group", group, "what", change.Why)
 	attempt, cancel := context.WithTimeout(ctx, r.Times.CallTimeout)
 	defer cancel()
-	if err := propose.InTerm(attempt, r.Env, term, change); err != nil && ctx.Err() == nil {
+	err := r.recordLoss(attempt, g, change.Why, owesClients(g)) // first, because the new reign ends the evidence
+	if err == nil {
+		err = propose.InTerm(attempt, r.Env, term, change)
+	}
+	if err != nil && ctx.Err() == nil {
 		r.Env.Log.Warn("the loss of confirmed commits cannot be recorded", "group", group, "error", err)
 	}
 }

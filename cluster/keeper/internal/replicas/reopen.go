@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
-// groupReopen lets a held primary open, and gives up what only replicas have.
+// groupReopen lets a held primary open, and gives up what only replicas have. For an open primary it accepts a recorded loss.
 func (r *Record) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopenRequest]) (api.GroupReopenAnswer, error) {
 	var answer api.GroupReopenAnswer
 	if err := r.Env.Leads(); err != nil {
@@ -31,6 +31,9 @@ func (r *Record) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 	switch {
 	case c.Body.Reason == "":
 		return answer, api.Errorf(api.BadRequest, "%s: a reason is needed: it is what the others will read", c.Raw.Name)
+	case !p.checking && r.Shortfall(g) == "" && ShowsLoss(g, r.Env.Now()): // the primary is open already
+		_, err := r.Env.Propose(ctx, c.Raw, &fsm.SetLoss{Group: g.Name})
+		return api.GroupReopenAnswer{GivenUp: g.Loss.What}, err
 	case p.checking && p.started == 0:
 		return answer, api.Errorf(api.InvalidSwitch, "the agent of %s is too old to keep the replicas' GTIDs from being reused: upgrade it first", primary)
 	case p.checking && !p.verdict.compared && p.verdict.doubt != "":

@@ -79,6 +79,11 @@ func (r *Record) checkRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 		p.checking, p.started = true, beat.Started
 		p.verdict = r.judgeRestart(ctx, g, beat, p)
 		r.recordShortfall(ctx, g, &p)
+		if risk := p.verdict.risk; risk != "" {
+			if err := r.recordLoss(ctx, g, beat.Address+" has opened after a restart, although "+risk, false); err != nil && ctx.Err() == nil {
+				r.Env.Log.Warn("what the restarted primary may lack cannot be recorded", "group", g.Name, "error", err)
+			}
+		}
 	case runs && beat.Started == 0:
 		p.verdict = r.judgeOldAgent(g, beat)
 		p.checking, p.started = p.verdict.lacks != "", 0
@@ -132,7 +137,7 @@ func (r *Record) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 			f.owed = f.owed.Union(p.confirmed)
 		}
 	}
-	if !f.now.Covers(f.received) { // a privileged writer makes the replicas seem ahead of the heartbeat
+	if !f.now.Covers(f.received.Union(f.confirmed)) { // a privileged writer makes the replicas seem ahead of the heartbeat
 		var log api.Binlog
 		ctx, cancel := context.WithTimeout(ctx, min(r.Times.HeartbeatInterval, restartAsking))
 		defer cancel()
