@@ -72,6 +72,12 @@ func (t *Tables) add(dir, database string) error {
 	return nil
 }
 
+// IsMemory reports whether a readable .frm file defines a MEMORY table.
+func IsMemory(frm string) bool {
+	definition, err := os.ReadFile(frm)
+	return err == nil && engineOf(definition) == "MEMORY"
+}
+
 // engineOf returns nothing for a view, and for a file that is still being written.
 func engineOf(frm []byte) string {
 	const partitioned, headerSize = 20, 64

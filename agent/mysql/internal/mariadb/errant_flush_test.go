@@ -106,6 +106,7 @@ func TestTakeBackRefusesData(t *testing.T) {
 	t.Parallel()
 	for statement, want := range map[string]string{
 		"FLUSH HOSTS; INSERT INTO app.t(v) VALUES (9)":                        "changes rows",
+		"TRUNCATE TABLE `app`.`t`":                                            "TRUNCATE TABLE",
 		"CREATE USER hidden@localhost IDENTIFIED BY 'topsecret'; FLUSH HOSTS": "CREATE USER",
 	} {
 		a, b, _ := servers(t)
@@ -120,4 +121,18 @@ func TestTakeBackRefusesData(t *testing.T) {
 		}
 		b.exec(t, "SET SESSION sql_log_bin=0; DROP USER IF EXISTS hidden@localhost")
 	}
+}
+
+// A restarted or cloned replica logs this statement at the first read of the table.
+func TestTakeBackEmptiedMemoryTable(t *testing.T) {
+	t.Parallel()
+	a, b, _ := servers(t)
+	a.exec(t, "CREATE TABLE app.`m-ü` (n INT) ENGINE=MEMORY")
+	caughtUp(t, a, b)
+	b.exec(t, "TRUNCATE TABLE `app`.`m-ü`")
+	if err := b.server(t).TakeBack(t.Context(), a.state(t)); err != nil {
+		t.Fatal(err)
+	}
+	a.exec(t, "DROP TABLE app.`m-ü`")
+	caughtUp(t, a, b)
 }
