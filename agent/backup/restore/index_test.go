@@ -145,10 +145,19 @@ func TestIndexOfSetsDecidesLikeManifests(t *testing.T) {
 	}
 }
 
+func (w *world) indexBytes() (sum int64) {
+	objects, err := w.archive.Store.List(w.Context(), "g/index")
+	w.must(err)
+	for _, o := range objects {
+		sum += o.Size
+	}
+	return sum
+}
+
 func TestLostIndexIsRebuilt(t *testing.T) {
 	w, l := begin(t)
 	l = w.write(l, 1, 100)
-	w.files(1, l, 0, 10)
+	keys := w.files(1, l, 0, 10)
 	w.mark(1, l)
 	c := w.counted()
 	reads := func() int64 {
@@ -177,6 +186,11 @@ func TestLostIndexIsRebuilt(t *testing.T) {
 		}
 	}
 	w.index()
+	before := w.indexBytes()
+	w.must(os.RemoveAll(filepath.Join(w.dir, "g", filepath.Dir(keys[0]))))
+	if w.index(); w.indexBytes() >= before {
+		t.Error("the index keeps the line of an expired file")
+	}
 	w.must(os.RemoveAll(filepath.Join(w.dir, "g/binlog")))
 	w.index()
 	if left, err := c.List(t.Context(), "g/index"); err != nil || len(left) > 0 {
