@@ -45,7 +45,7 @@ func TestSchemaChangeRepeatsOnlyAnUnsentCopy(t *testing.T) {
 		t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
 		var stream bytes.Buffer
 		l := newSender(t.Context(), tape{data: &stream}).link
-		sum, err := d.stream(t.Context(), l, caller{})
+		sum, err := d.stream(t.Context(), l, caller{}, false)
 		if err != nil {
 			return nil, err
 		}

@@ -14,7 +14,7 @@ func TestEndsWithStop(t *testing.T) {
 		if err := os.WriteFile(path, append(make([]byte, 256), event...), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := EndsWithStop(path); err != nil || got != want {
+		if got, err := EndsWithStop(path, nil); err != nil || got != want {
 			t.Errorf("a last event of %d bytes: %v, %v", length, got, err)
 		}
 	}
