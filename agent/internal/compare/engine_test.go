@@ -36,6 +36,7 @@ func scenarios(t *testing.T, programs testkit.Programs) {
 		run  func(*group)
 	}{
 		{"drifts", false, drifts}, {"keys", false, keys}, {"drawn", false, drawn}, {"hot", false, hotRows}, {"ddl", false, ddlPeriods}, {"accounts", false, accounts},
+		{"details", false, details}, {"damage", false, damage},
 		{"named", false, named}, {"refusals", false, refusals}, {"locked", true, lockedRows}, {"behind", true, behind}, {"crowded", true, crowded}, {"switch", false, resumes},
 	} {
 		if *long || !s.slow {
@@ -122,8 +123,25 @@ func named(g *group) {
 	if a := g.finish(r); fmt.Sprint(a.Nontransactional) != "[named.isam]" {
 		g.Errorf("%+v", a)
 	}
-	g.alone(2, "ALTER TABLE named.t DISCARD TABLESPACE")
-	g.names(g.finish(g.request("named.t")), "named.t", g.servers[2].Addr())
+}
+
+// details checks which part of a definition a difference names.
+func details(g *group) {
+	g.sql("CREATE DATABASE details")
+	for i, c := range [][3]string{
+		{"(q CHAR(1) DEFAULT '?' INVISIBLE, c VARCHAR(9000) CHARSET utf8mb4 DEFAULT '😀')", "ALTER c SET DEFAULT '😁'", "`c` differs"},
+		{"(c CHAR(9) CHARSET utf8mb4 NOT NULL DEFAULT 'a''😀')", "ALTER c SET DEFAULT 'a''😁'", "`c` differs"},
+		{"(id INT PRIMARY KEY, n INT, KEY (n))", "ADD FOREIGN KEY (n) REFERENCES details.t2 (id)", "FOREIGN KEY (`n`) differs"},
+		{"(n INT) PARTITION BY LIST (n) (PARTITION a VALUES IN (1), PARTITION b VALUES IN (2))", "DROP PARTITION b", "PARTITION `b` differs"},
+	} {
+		name := fmt.Sprint("details.t", i)
+		g.sql("SET NAMES utf8mb4", "CREATE TABLE "+name+c[0])
+		g.passes(g.finish(g.request(name)))
+		g.alone(1, "SET NAMES utf8mb4", "ALTER TABLE "+name+" "+c[1])
+		if a := g.finish(g.request(name)); len(a.Differences) != 1 || a.Differences[0].Detail != c[2] {
+			g.Errorf("%s: %+v", c[1], a)
+		}
+	}
 }
 
 func refusals(g *group) {

@@ -205,7 +205,11 @@ func (c *slice) compareSchema(ctx context.Context, schema string) error {
 
 func (c *slice) compareObject(ctx context.Context, o object, catalogs []map[object]definition) error {
 	if o.Kind == kindTable {
-		return c.compareTable(ctx, o)
+		err := c.compareTable(ctx, o)
+		if damaged(err) && !endsSlice(err) {
+			return c.compareDamaged(ctx, o)
+		}
+		return err
 	}
 	var seen []definition
 	for _, catalog := range catalogs {

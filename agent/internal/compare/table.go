@@ -120,7 +120,7 @@ func (s *server) describe(ctx context.Context, o object) (*table, error) {
 }
 
 func (t *table) readColumns(ctx context.Context, s *server, where string) error {
-	rows, err := s.dictionary(ctx, "SELECT column_name, data_type, column_type, character_set_name, collation_name, is_nullable, extra, generation_expression "+
+	rows, err := s.dictionary(ctx, "SELECT column_name, data_type, column_type, character_set_name, collation_name, is_nullable, extra, generation_expression, column_default "+
 		"FROM information_schema.columns"+where+" ORDER BY ordinal_position")
 	if err != nil || len(rows) == 0 {
 		return cmp.Or(err, errChanging)
@@ -133,6 +133,14 @@ func (t *table) readColumns(ctx context.Context, s *server, where string) error 
 		}
 		t.facts = append(t.facts, part{"column " + c.name, fmt.Sprintln(i, c.kind, c.charset, c.nullable)})
 		t.printed = append(t.printed, part{"the collation of column " + c.name, c.collation})
+		if !s.mysql && strings.HasSuffix(r[1], "char") && lossyLiteral.MatchString(r[8]) {
+			// DEFAULT() needs a row, which COUNT(*) gives even an empty table.
+			exact, err := s.row(ctx, "SELECT HEX(DEFAULT("+identifier(c.name)+")) FROM (SELECT "+identifier(c.name)+", COUNT(*) FROM "+t.name+" WHERE FALSE) one")
+			if err != nil {
+				return err
+			}
+			t.printed = append(t.printed, part{identifier(c.name), exact[0]})
+		}
 		period := r[7] == "ROW START" || r[7] == "ROW END"
 		hiddenPeriod = hiddenPeriod && !period
 		switch {
@@ -196,8 +204,11 @@ var (
 	// What servers with the same data may print differently. information_schema gives the collations.
 	incidental = regexp.MustCompile(" (CHARACTER SET|COLLATE) \\w+|CONSTRAINT `([^`]|``)*` | (DATA|INDEX) DIRECTORY ?= ?'[^']*'| TABLESPACE = `[^`]*`|" +
 		` ON (DELETE|UPDATE) (RESTRICT|NO ACTION)|\b_(utf8mb[34]|latin1|ascii)\b|,$`)
-	firstName = regexp.MustCompile("^[A-Z (]*`([^`]|``)*`")
+	firstName = regexp.MustCompile("^[A-Z ]*(`([^`]|``)*`|\\((`([^`]|``)*`,? ?)+\\))|^[A-Z]+ KEY")
+	partition = regexp.MustCompile(`^\(?((?:SUB)?PARTITION) (\S+) .*ENGINE = \w+`)
 	union     = regexp.MustCompile(`UNION=\(.*\)`)
+	// MariaDB prints a default in utf8mb3, with ? for all that this character set lacks.
+	lossyLiteral = regexp.MustCompile(`^'([^']|'')*\?([^']|'')*'$`)
 )
 
 // plain removes what only the server's version decides in the name of a type or collation.
@@ -217,6 +228,9 @@ func clauses(created string) (parts []part) {
 			parts = append(parts, part{"UNION", union.FindString(line)})
 		case strings.HasPrefix(line, "PARTITION BY SYSTEM_TIME"): // each server adds such partitions by itself
 			return append(parts, part{"the partitions", "SYSTEM_TIME"})
+		case partition.MatchString(line): // without the list's parentheses, which move when a neighbour is dropped
+			m := partition.FindStringSubmatch(line)
+			parts = append(parts, part{m[1] + " `" + strings.Trim(m[2], "`") + "`", strings.Trim(line, "() */")})
 		default:
 			parts = append(parts, part{cmp.Or(firstName.FindString(line), "a constraint or partition"), line})
 		}
