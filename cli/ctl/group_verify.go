@@ -155,7 +155,7 @@ func verificationText(t *text, v api.Verification, whole bool) {
 	} else if verifyOutcome(v, whole) == nil {
 		t.Marked(good, "No difference is known.")
 	}
-	if whole && !v.Next.IsZero() {
+	if (whole || len(v.Differences) > 0) && !v.Next.IsZero() {
 		t.Line("The next scheduled comparison is due at %s.", clock(v.Next))
 	}
 }

@@ -58,7 +58,7 @@ func hasWork(state *fsm.State, g *fsm.HostGroup) bool {
 		return false
 	}
 	v := fsm.VerificationOf(state, g)
-	return g.Settings.VerifyEvery > 0 || v.Scheduled != 0 || v.Run.Running()
+	return g.Settings.VerifyEvery > 0 || v.Scheduled != 0 || v.Run.Running() || awaitsFullRun(v)
 }
 
 // worker does the work of one host group in one term.

@@ -93,8 +93,8 @@ func (s *site) group() group {
 	return group{state.Group("orders"), state, s}
 }
 
-func (s *site) start() {
-	s.store.Must(&fsm.StartVerify{Group: "orders", Run: fsm.VerifyRun{Servers: s.group().starts()}})
+func (s *site) start(only ...string) {
+	s.store.Must(&fsm.StartVerify{Group: "orders", Run: fsm.VerifyRun{Only: only, Servers: s.group().starts()}})
 }
 
 // after lets time pass, and checks the kinds of the findings.
@@ -249,5 +249,93 @@ func TestTablesWithoutTransactionsAreComparedAfterARestart(t *testing.T) {
 		if r := last(); r.ID == first.ID || !r.Nontransactional || r.State != api.TaskDone {
 			t.Errorf("after a restart: %+v", r)
 		}
+	})
+}
+
+func driftedSite(t *testing.T) *site {
+	s := newSite(t, 0)
+	s.differ([]string{db1, db2}, []string{db3})
+	s.start()
+	s.after(time.Minute, "replica-drifted")
+	return s
+}
+
+func TestEveryServerThatDiffersIsNamed(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := driftedSite(t)
+		s.differ([]string{db1}, []string{db2}, []string{db3})
+		s.start("shop.orders")
+		d, g := s.after(time.Minute, "replica-drifted", "data-disputed").Differences, s.group()
+		if f := Findings(s, g.state, g.HostGroup, time.Now())[1]; len(d) != 1 || !strings.Contains(d[0].Verdict, db2) || !strings.Contains(f.Text, db2) {
+			t.Errorf("got %+v and %+v", d, f)
+		}
+		s.store.Must(&fsm.SetHandsOff{Group: "orders", Address: db2, On: true, By: "me", Reason: "disks"})
+		s.locked(func() {
+			s.result = func(_ api.CompareRequest, a *api.CompareAnswer) {
+				a.Differences = []api.DataDifference{{Kind: d[0].Kind, Table: d[0].Table, From: d[0].From, To: d[0].To, Sides: [][]string{{db1}, {db3}}}}
+			}
+		})
+		s.start("shop.orders")
+		if again := s.after(time.Minute, "replica-drifted", "data-disputed").Differences; len(again) != 1 {
+			t.Errorf("shown twice: %+v", again)
+		}
+	})
+}
+
+func TestADriftedPrimary(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := driftedSite(t)
+		promoted := *s.group().HostGroup
+		promoted.Writable = 2
+		if f := Findings(s, s.store.State(), &promoted, time.Now()); len(f) != 1 || f[0].Kind != "primary-drifted" || f[0].Subject != db3 {
+			t.Errorf("got %+v", f)
+		}
+	})
+}
+
+func TestOnlyAFullRunEndsDrift(t *testing.T) {
+	for outcome, standing := range map[string]string{"mended": "", "renamed": "shop.old", "cancelled": "shop.orders"} {
+		simnet.Bubble(t, func(t *testing.T) {
+			s := driftedSite(t)
+			s.locked(func() {
+				s.result = func(r api.CompareRequest, a *api.CompareAnswer) {
+					if outcome == "renamed" && len(r.Only) == 0 {
+						a.Differences = []api.DataDifference{{Kind: api.DifferentRows, Table: "shop.old", Sides: [][]string{{db1, db2}, {db3}}}}
+					}
+				}
+			})
+			s.start("shop.orders")
+			if v := s.after(3*slice, "replica-drifted"); !v.Summary.Running || len(v.Run.Only) > 0 || !strings.Contains(v.Differences[0].Verdict, "renamed") {
+				t.Fatalf("got %+v", v)
+			}
+			if outcome == "cancelled" {
+				s.store.Must(&fsm.CancelVerify{Group: "orders", By: "me"})
+			}
+			if standing == "" {
+				s.after(time.Minute)
+			} else if d := s.after(time.Minute, "replica-drifted").Differences; len(d) != 1 || d[0].Table != standing {
+				t.Errorf("%s: %+v", outcome, d)
+			}
+		})
+	}
+}
+
+func TestWhatANarrowedRunLeavesOutStaysKnown(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 0)
+		s.start()
+		s.after(time.Minute)
+		s.locked(func() {
+			s.result = func(_ api.CompareRequest, a *api.CompareAnswer) { a.Uncompared = []api.Uncompared{{Table: "shop.log"}} }
+		})
+		for _, only := range []string{"shop", "shop.orders"} {
+			s.start(only)
+			if v := s.after(time.Minute, "verify-incomplete"); v.Summary.Result != api.VerifyIncomplete {
+				t.Errorf("after %s: %+v", only, v.Summary)
+			}
+			s.locked(func() { s.result = nil })
+		}
+		s.start("shop.log")
+		s.after(time.Minute)
 	})
 }

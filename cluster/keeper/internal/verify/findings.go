@@ -50,7 +50,11 @@ func differenceFindings(g group, v fsm.Verification) (list []api.Finding) {
 	add := func(kind finding.Kind, subject, format string, match func(fsm.Difference) bool) {
 		var objects []string
 		for _, d := range v.Differences {
-			if name := cmp.Or(d.Table, "further objects"); match(d) && !slices.Contains(objects, name) {
+			name := cmp.Or(d.Table, "further objects")
+			if kind == finding.DataDisputed || kind == finding.PrimaryOutvoted {
+				name += " (" + sidesText(d) + ")"
+			}
+			if match(d) && !slices.Contains(objects, name) {
 				objects = append(objects, name)
 			}
 		}
@@ -67,10 +71,10 @@ func differenceFindings(g group, v fsm.Verification) (list []api.Finding) {
 			add(finding.ReplicaDrifted, address, "server %s of host group %s differs from the majority in %s: it still acknowledges, "+
 				"but gives no reads, clones or backups, and is promoted last", drifted)
 		}
-		add(finding.PrimaryOutvoted, address, "server %s, as the primary of host group %s, differed from a majority of replicas in %s: no server is barred or rebuilt",
+		add(finding.PrimaryOutvoted, address, "server %s, as the primary of host group %s, differed from a majority of replicas in %s: no server is barred or rebuilt for that",
 			func(d fsm.Difference) bool { return d.Odd == address && !drifted(d) })
 	}
-	add(finding.DataDisputed, g.Name, "the servers of host group %[2]s differ in %[3]s, and no majority agrees: no server is barred or rebuilt",
-		func(d fsm.Difference) bool { return d.Odd == "" && len(d.Drifted) == 0 })
+	add(finding.DataDisputed, g.Name, "the servers of host group %[2]s differ in %[3]s, and no majority agrees: no server is barred or rebuilt for that",
+		func(d fsm.Difference) bool { return undecided(d) && (d.Odd == "" || slices.Contains(d.Drifted, d.Odd)) })
 	return list
 }

@@ -47,6 +47,11 @@ func servers(d fsm.Difference) (all []string) {
 	return all
 }
 
+// undecided reports whether servers that have not drifted disagree with each other.
+func undecided(d fsm.Difference) bool {
+	return len(d.Without(func(address string) bool { return slices.Contains(d.Drifted, address) }).Sides) > 1
+}
+
 // majority returns the side with more than half of the independent votes, or -1.
 func majority(d fsm.Difference, copies []fsm.Copy) int {
 	votes, total := make([]int, len(d.Sides)), 0
@@ -165,19 +170,25 @@ func settle(v *fsm.Verification, g *fsm.HostGroup) {
 		foundAgain := slices.ContainsFunc(v.Differences, func(o fsm.Difference) bool {
 			return o.Run == v.Run.ID && (sameObject(o, d) || o.Table == "" || d.Table == "")
 		})
-		drifted := d.Drifted
+		drifted, ended, rest := d.Drifted, false, d
 		switch {
 		case d.Run == v.Run.ID || !covers(v, d):
 		case !slices.ContainsFunc(servers(d), v.Run.Skips):
-			continue
+			ended = true
 		case foundAgain:
 		case !slices.ContainsFunc(d.Sides, unheard) && !slices.ContainsFunc(drifted, v.Run.Skips):
-			continue
+			ended = true
 		case slices.ContainsFunc(servers(d), func(a string) bool { return compared(a) && !slices.Contains(drifted, a) }):
-			d = d.Without(func(a string) bool { return compared(a) && slices.Contains(drifted, a) })
+			rest = d.Without(func(a string) bool { return compared(a) && slices.Contains(drifted, a) })
 		}
-		if len(d.Sides) > 1 {
-			standing = append(standing, d)
+		if (ended || len(rest.Drifted) < len(drifted)) && mayHaveMoved(v, d) {
+			ended, rest = false, d
+			rest.Run = notFoundAgain
+		} else if v.Run.Whole() && rest.Run == notFoundAgain {
+			rest.Run = ""
+		}
+		if !ended && len(rest.Sides) > 1 {
+			standing = append(standing, rest)
 		}
 	}
 	v.Differences = standing
@@ -191,7 +202,10 @@ func amongMembers(d fsm.Difference, g *fsm.HostGroup) fsm.Difference {
 func finish(v *fsm.Verification, g *fsm.HostGroup, now int64) {
 	r := &v.Run
 	r.State, r.Ended, r.Cursor, r.Table = fsm.TaskDone, now, "", ""
-	if settle(v, g); len(r.Only) > 0 {
+	if settle(v, g); !r.Whole() {
+		amendFull(v)
+	}
+	if len(r.Only) > 0 {
 		return
 	}
 	v.Failure = ""
@@ -203,7 +217,7 @@ func finish(v *fsm.Verification, g *fsm.HostGroup, now int64) {
 		return
 	}
 	v.Complete = now
-	if !slices.ContainsFunc(v.Differences, func(d fsm.Difference) bool { return len(d.Drifted) == 0 }) {
+	if !slices.ContainsFunc(v.Differences, undecided) {
 		v.Copies = nil // what differs from now on was not inherited
 	}
 }

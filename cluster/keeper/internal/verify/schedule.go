@@ -48,6 +48,10 @@ func (w *worker) schedule(ctx context.Context, g group) error {
 		return w.save(ctx)
 	case g.busy() != "" || g.Maintenance.Active(now) || now < notBefore(g.HostGroup, *v):
 		return nil
+	case awaitsFullRun(*v) && slices.ContainsFunc(g.replicas(), g.present):
+		return w.propose(ctx, &fsm.StartVerify{Group: g.Name, Run: fsm.VerifyRun{By: v.Run.By, Auto: true, Servers: g.starts()}})
+	case g.Settings.VerifyEvery == 0:
+		return nil
 	case scheduled && now >= due(g.HostGroup, *v) && slices.ContainsFunc(g.replicas(), g.present):
 		return w.propose(ctx, &fsm.StartVerify{Group: g.Name, Run: fsm.VerifyRun{By: bySchedule, Auto: true, Servers: g.starts()}})
 	}

@@ -84,10 +84,17 @@ func (d *Driver) view(state *fsm.State, g *fsm.HostGroup, withKeys bool) *api.Ve
 	if v.Full.ID != v.Run.ID {
 		view.Full = viewRun(v.Full, g)
 	}
-	if v.Scheduled != 0 && !v.Run.Running() {
+	switch {
+	case v.Run.Running():
+	case awaitsFullRun(v):
+		view.Next = timeOf(notBefore(g, v))
+	case v.Scheduled != 0:
 		view.Next = timeOf(due(g, v))
 	}
 	for _, d := range v.Differences {
+		if slices.ContainsFunc(v.Differences, func(other fsm.Difference) bool { return repeats(d, other) }) {
+			continue
+		}
 		shown := api.StandingDifference{Kind: d.Kind, Table: d.Table, Key: d.Key, Detail: d.Detail, Drifted: d.Drifted, Verdict: verdict(d), Found: timeOf(d.Found)}
 		for _, side := range d.Sides {
 			shown.Sides = append(shown.Sides, side.Servers)
@@ -124,19 +131,35 @@ func viewRun(r fsm.VerifyRun, g *fsm.HostGroup) *api.VerifyRun {
 }
 
 func verdict(d fsm.Difference) string {
-	switch {
-	case len(d.Drifted) > 0:
-		return "drifted: " + strings.Join(d.Drifted, ", ")
-	case d.Odd != "":
-		return "the replicas outvoted their primary " + d.Odd
+	var parts []string
+	if len(d.Drifted) > 0 {
+		parts = append(parts, "drifted: "+strings.Join(d.Drifted, ", "))
 	}
+	switch {
+	case !undecided(d):
+	case d.Odd != "":
+		parts = append(parts, "the replicas outvoted their primary "+d.Odd+": "+sidesText(d))
+	case majority(d, nil) >= 0:
+		parts = append(parts, "no majority: "+sidesText(d), "a clone and its donor count as one vote")
+	default:
+		parts = append(parts, "no majority: "+sidesText(d))
+	}
+	if d.Run == notFoundAgain {
+		parts = append(parts, "not found again, but it may have been renamed, so only a comparison of all tables ends this")
+	}
+	return strings.Join(parts, "; ")
+}
+
+func sidesText(d fsm.Difference) string {
 	var sides []string
 	for _, side := range d.Sides {
 		sides = append(sides, strings.Join(side.Servers, " and "))
 	}
-	text := "no majority: " + strings.Join(sides, " against ")
-	if majority(d, nil) >= 0 {
-		text += "; a clone and its donor count as one vote"
-	}
-	return text
+	return strings.Join(sides, " against ")
+}
+
+// repeats reports whether d only says for fewer servers what another difference says.
+func repeats(d, other fsm.Difference) bool {
+	return sameObject(d, other) && d.From == other.From && d.To == other.To && slices.Equal(d.Drifted, other.Drifted) &&
+		len(servers(d)) < len(servers(other)) && divides(other, d)
 }
