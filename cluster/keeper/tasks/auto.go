@@ -66,6 +66,9 @@ func (v view) planAuto(address string) (string, error) {
 	}
 	v = v.closingFor(address, false)
 	donor, err := v.plan(address, "")
+	if err == nil && v.dissent(donor) != "" {
+		return "", refused("the only possible donor, %s, differs from the primary in %s", donor, v.dissent(donor))
+	}
 	if err == nil && !v.closing && donor == v.primary() && v.commitsWouldWait(address) {
 		return "", refused("no other replica acknowledges, so the commits of %s would block the copy (set `clone_alone: true`)", donor)
 	}

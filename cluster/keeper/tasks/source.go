@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -123,11 +124,13 @@ func (v view) unsound(address string) string {
 
 // rank orders sound servers, best first. A healthy replica spares the primary the load.
 func (v view) rank(address, recipient string) int {
-	const near, far, tried, primary, doubtful = 0, 1, 2, 3, 4
+	const near, far, tried, primary, doubtful, dissenting = 0, 1, 2, 3, 4, 5
 	zone, recent := v.servers[recipient].Zone, v.recent(recipient)
 	switch s := v.servers[address]; {
 	case address == v.primary():
 		return primary
+	case v.dissent(address) != "":
+		return dissenting
 	case s.Alarm != "" || s.DelayS > 0 || s.LagMS > maxLag.Milliseconds() || s.wroteLocally() || v.lacksWritesOf(s):
 		return doubtful
 	case len(recent) > 0 && recent[0].Donor == address: // the donor may be why another clone is needed
@@ -136,6 +139,10 @@ func (v view) rank(address, recipient string) int {
 		return far
 	}
 	return near
+}
+
+func (v view) dissent(address string) string {
+	return verdict.Dissent(v.compared, v.primary(), address)
 }
 
 // wroteLocally reports whether a domain of a replica's binary log ends with a write that was not replicated. An unreadable

@@ -99,6 +99,24 @@ var dataGuards = []decision{
 	{"read-only primary", on("a", func(s *server) { s.ReadOnly = true }), "last copy"},
 }
 
+// differ records a difference with sides such as "ab c", where each letter is a server.
+func differ(sides string, drifted ...string) change {
+	d := fsm.Difference{Table: "app.t", Drifted: drifted}
+	for side := range strings.FieldsSeq(sides) {
+		d.Sides = append(d.Sides, fsm.Side{Servers: strings.Split(side, "")})
+	}
+	return func(v *view) { v.compared.Differences = []fsm.Difference{d} }
+}
+
+func TestASourceAgreesWithThePrimary(t *testing.T) {
+	common := []decision{{"one agrees", differ("ac b"), "c"}, {"the primary has drifted", differ("a bc", "a"), "b"}}
+	busy := all(differ("ax bc"), had("a", fsm.TaskBackup, fsm.TaskRunning, 0))
+	decide(t, func(v view) (string, error) { return v.backupSource("") }, append(common, decision{"none agrees", differ("a bcx"), "a"}))
+	decide(t, func(v view) (string, error) { return v.plan("x", "") }, append(common, decision{"none agrees", differ("a bc x", "x"), "a"}))
+	decide(t, func(v view) (string, error) { return v.plan("x", "c") }, []decision{{"named", differ("a bc"), "c"}})
+	decide(t, func(v view) (string, error) { return v.planAuto("x") }, append(common, decision{"auto_clone waits", busy, "differs from the primary in app.t"}))
+}
+
 func TestPlan(t *testing.T) {
 	alone := all(on("bc", dead), on("x", func(s *server) { s.Receiving, s.SemiSync.Replica = true, true }))
 	decide(t, func(v view) (string, error) { return v.plan("x", "") }, slices.Concat(dataGuards, []decision{

@@ -1,6 +1,8 @@
 package health
 
 import (
+	"slices"
+
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
@@ -65,7 +67,7 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 	if view.Open {
 		view.Progress = r.Switches.Progress(s.ID)
 	}
-	view.Warnings = s.Warnings
+	view.Warnings = slices.Concat(s.Warnings, switching.Remarks(s.Checks))
 	if s.Acked.By != "" {
 		view.Ack = &api.Ack{By: s.Acked.By, Reason: s.Acked.Reason, Time: display.Time(s.Acked.Time)}
 	}

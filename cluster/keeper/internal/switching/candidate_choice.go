@@ -35,6 +35,7 @@ type contender struct {
 	misfit    string        // differences that would make clients fail or alter data
 	filtered  bool          // its replication filters have left rows out
 	changed   string        // why its rows are not the group's: drift, or errant transactions
+	dissent   string        // an object in which it differs from the primary, whoever is right
 	noSource  string        // why no replica may catch up from this one; empty when one may
 	stays     bool          // it cannot catch up from another replica
 	purged    string        // MySQL's gtid_purged, which it cannot supply

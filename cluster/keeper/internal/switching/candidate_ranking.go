@@ -30,11 +30,14 @@ func (c contender) strands(list []contender) string {
 	return strings.Join(stranded, ", ")
 }
 
-// passOver drops replicas with wrong rows, then those that others could not follow, then those that are unfit for clients, then
-// lagging replicas. It skips a filter that would leave none.
+// passOver drops replicas with wrong rows, then those whose rows differ from the primary's, then those that others could not
+// follow, then those that are unfit for clients, then lagging replicas. It skips a filter that would leave none.
 func passOver(list []contender, full []int) []int {
 	if sound := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].changed != "" }); len(sound) > 0 {
 		full = sound
+	}
+	if alike := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].dissent != "" }); len(alike) > 0 {
+		full = alike
 	}
 	if followed := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].strands(list) != "" }); len(followed) > 0 {
 		full = followed
@@ -90,6 +93,8 @@ func (c contender) String() string {
 	}
 	if c.changed != "" {
 		facts = append(facts, c.changed)
+	} else if c.dissent != "" {
+		facts = append(facts, "differs from the primary in "+c.dissent)
 	}
 	if c.misfit != "" {
 		facts = append(facts, "not fit for clients: "+c.misfit)
@@ -116,9 +121,14 @@ func choiceCheck(list []contender, found choice) fsm.Check {
 func reason(list []contender, eligible, full []int, best int) string {
 	c := list[best]
 	passed := ""
+	if c.dissent != "" && c.changed == "" {
+		passed = "; clients get other rows of " + c.dissent
+	}
 	for _, i := range eligible {
 		if list[i].changed != "" && c.changed == "" {
 			passed += "; " + list[i].address + " was passed over, it " + list[i].changed
+		} else if list[i].dissent != "" && c.dissent == "" {
+			passed += "; " + list[i].address + " was passed over, it differs from the primary in " + list[i].dissent
 		} else if who := list[i].strands(list); who != "" && i == best {
 			passed += "; " + who + " may not be able to follow it, because of its purged binary logs or its version"
 		} else if who != "" {

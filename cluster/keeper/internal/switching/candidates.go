@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -103,6 +104,7 @@ func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from
 		c.version = beat.ServerVersion
 	}
 	c.filtered, c.changed = v.filtered(state, from, c.address), v.verdict(from, c.address).Changed()
+	c.dissent = verdict.Dissent(comparisons(state, from), from, c.address)
 	c.lagging = (c.delay > 0 || settings.SafeLag > 0 && c.behind > time.Duration(settings.SafeLag)) && !c.caughtUp()
 }
 

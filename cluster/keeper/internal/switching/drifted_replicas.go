@@ -1,7 +1,12 @@
 package switching
 
 import (
+	"cmp"
+	"slices"
+	"strings"
+
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/fit"
 )
@@ -22,11 +27,55 @@ func (v Survey) lostByDrift(primary, address string) string {
 	return ""
 }
 
-// driftAsDifference makes a planned switch refuse a drifted candidate, unless the operator accepts differences.
+// driftAsDifference makes a planned switch refuse a drifted candidate, unless the operator accepts differences. Any other
+// known difference in the rows is only a remark.
 func (v Survey) driftAsDifference(primary, address string) []api.Difference {
 	drift := v.verdict(primary, address).Drift
-	if drift == "" {
-		return nil
+	if drift != "" {
+		return []api.Difference{{Name: rowsName, Primary: "the rows of the majority", Candidate: drift, Effect: "clients would get other rows", Refuses: true}}
 	}
-	return []api.Difference{{Name: "rows", Primary: "the rows of the majority", Candidate: drift, Effect: "clients would get other rows", Refuses: true}}
+	if remark := otherRows(v.Env.Store.State(), primary, address); remark != "" {
+		return []api.Difference{{Name: rowsName, Primary: "the rows that clients know", Candidate: "other rows", Effect: remark}}
+	}
+	return nil
+}
+
+const rowsName = "rows"
+
+// comparisons returns the record of a server's host group.
+func comparisons(state *fsm.State, address string) fsm.Verification {
+	for _, g := range state.Groups() {
+		if !g.Removed && slices.Contains(g.Datasources, address) {
+			return fsm.VerificationOf(state, g)
+		}
+	}
+	return fsm.Verification{}
+}
+
+// otherRows says where clients would get other rows from a new primary, or returns "".
+func otherRows(state *fsm.State, primary, address string) string {
+	const shown = 3
+	var objects []string
+	for _, d := range comparisons(state, primary).Differences {
+		name, own, other := cmp.Or(d.Table, "further objects"), d.SideOf(address), d.SideOf(primary)
+		if min(own, other) >= 0 && own != other && !slices.Contains(objects, name) {
+			objects = append(objects, name)
+		}
+	}
+	if len(objects) == 0 {
+		return ""
+	} else if len(objects) > shown {
+		objects = append(objects[:shown], "and more")
+	}
+	return "clients would get other rows, because " + address + " differs from " + primary + " in " + strings.Join(objects, ", ")
+}
+
+// Remarks returns what an operator must see of the checks that have passed.
+func Remarks(checks []fsm.Check) (list []string) {
+	for _, c := range checks {
+		if c.OK && c.Rule == ruleFit+": "+rowsName {
+			list = append(list, c.Detail)
+		}
+	}
+	return list
 }

@@ -63,6 +63,10 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	if failover(s) && out.to == fsm.StateVoting {
 		out = d.verdict(slices.Concat(out.Checks, sw.Survey.checkCatchUp(g, s), sw.Survey.foreseeShutdown(g, s.Policy)))
 	}
+	answer.Warnings = append(answer.Warnings, Remarks(out.Checks)...)
+	if remark := otherRows(state, answer.From, answer.To); failover(s) && remark != "" {
+		answer.Warnings = append(answer.Warnings, remark)
+	}
 	for _, check := range out.Checks {
 		answer.Checks = append(answer.Checks, api.Check(check))
 	}

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
@@ -23,6 +24,17 @@ func FromHeartbeats(primary, replica *api.AgentHeartbeatRequest) fit.Verdict {
 		v.Filters = replica.Clients.Filters
 	}
 	return v
+}
+
+// Dissent names an object in which a server is known to differ from its primary, or returns "". That bars nothing, but zero
+// prefers other servers, because clients know the primary's rows. It does not count where the primary itself has drifted.
+func Dissent(v fsm.Verification, primary, address string) string {
+	for _, d := range v.Differences {
+		if own, other := d.SideOf(address), d.SideOf(primary); min(own, other) >= 0 && own != other && !slices.Contains(d.Drifted, primary) {
+			return cmp.Or(d.Table, "some objects")
+		}
+	}
+	return ""
 }
 
 // errant returns the last GTIDs that a replica has certainly made outside the group's history.
