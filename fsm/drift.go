@@ -125,13 +125,16 @@ func replaceData(t *txn, g *HostGroup, address, donor string) {
 	}
 	v.noteCopy(g, Copy{address, donor, t.header.Time})
 	v.Differences, v.Version = standing, v.Version+1
+	v.noteAgreement(g, address, t.header.Time)
+	v.noteDoubts(g, t.header.Time)
 	t.put(tableVerifications, &v)
 }
 
-// forgetComparisons drops what was known of the data that a rewind has replaced.
+// forgetComparisons drops what was known of the data that a rewind has replaced, except what concerns its backups.
 func forgetComparisons(t *txn, g *HostGroup) {
 	if old := verificationOf(t, g); old.Version > 0 {
-		v := &Verification{Group: g.Name, Version: old.Version + 1}
+		v := &Verification{Group: g.Name, Version: old.Version + 1, Agreed: old.Agreed, Doubts: old.Doubts}
+		v.noteDoubts(g, t.header.Time)
 		if old.Run.Running() {
 			v.Run = old.Run
 			endVerifyRun(t, v, "the host group was rewound")

@@ -27,6 +27,10 @@ type Verification struct {
 	Failure          string        // of the last automatic run, until a run succeeds
 	Nontransactional []string      // tables whose engine has no transactions
 	Starts           []ServerStart // the server processes on which those tables were compared
+
+	// The state machine derives these two. RecordVerify cannot set them.
+	Agreed []Agreement
+	Doubts []Doubt
 }
 
 // VerifyRun is one comparison. Its states are those of a task. The zero value means none.
@@ -99,6 +103,7 @@ func changeVerification(t *txn, group string, change func(*Verification) *Refusa
 		return refuse(CodeKeyMissing, "no host group %q", clip(group))
 	}
 	v := verificationOf(t, g)
+	full := v.Full.ID
 	if refusal := change(&v); refusal != nil {
 		return refusal
 	}
@@ -106,8 +111,12 @@ func changeVerification(t *txn, group string, change func(*Verification) *Refusa
 		for _, task := range slices.Backward(t.tasks(g)) {
 			if task.Key.Kind == TaskClone && task.Outcome.State == TaskDone {
 				v.noteCopy(g, Copy{task.Key.Address, task.Donor, task.Ended})
+				v.noteAgreement(g, task.Key.Address, task.Ended)
 			}
 		}
+	}
+	if v.noteDoubts(g, t.header.Time); v.Full.ID != full {
+		v.noteFullRun(g)
 	}
 	v.Version++
 	t.put(tableVerifications, &v)
@@ -190,7 +199,9 @@ func (c *RecordVerify) apply(t *txn) ([]byte, *Refusal) {
 			max(len(r.Copies), len(r.Starts)) > maxGroupSlots:
 			return refuse(CodeTooLarge, "a list in the comparisons of host group %s is too long", r.Group)
 		}
-		*v = c.Record
+		next := c.Record
+		next.Agreed, next.Doubts = v.Agreed, v.Doubts
+		*v = next
 		return nil
 	})
 }

@@ -223,6 +223,11 @@ func surveyText(t *text, s restore.Survey) {
 			a.After, targetTime(a.Time), a.End))
 	}
 	fields = append(fields, encryptionFields(s.Encryption)...)
+	for _, w := range s.Backups {
+		if w.Doubt != "" {
+			fields = append(fields, "doubted", w.Doubted())
+		}
+	}
 	for _, problem := range s.Problems {
 		fields = append(fields, "problem", problem)
 	}

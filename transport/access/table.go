@@ -110,7 +110,7 @@ var orders = []row{
 			api.RewindRestore, api.RewindArchive, api.RewindSwap, api.RewindCommit, api.RewindCancel,
 		},
 	},
-	{topic: "Orders to agents", roles: keeper, changes: names{api.FollowBackupPolicy, api.ProbeBackupStorage}},
+	{topic: "Orders to agents", roles: keeper, changes: names{api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups}},
 	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange}},
 	{
 		topic: "Orders to proxies", roles: keeper, reads: names{api.LockHoldersFetch, api.ProxyVoteFetch},

@@ -33,4 +33,5 @@ type Archive struct {
 	BaseStartedMS int64  `json:"baseStartedMs,omitempty"`
 	BaseServer    string `json:"baseServer,omitempty"`
 	BaseSettings  string `json:"baseSettings,omitempty"`
+	BaseDoubt     string `json:"baseDoubt,omitempty"` // DoubtDrift or DoubtDrill
 }

@@ -55,6 +55,7 @@ type outcome struct {
 	NotCompared      string // why Compared is nil
 
 	Phase, Error string
+	OtherRows    bool // the restore of Backup differs from the primary
 	Unable       bool // the error is this host's, and says nothing about the archive
 }
 
@@ -157,7 +158,9 @@ func Serve(ctx context.Context, a backup.Archive, in io.Reader, out io.Writer) e
 	a.Group = o.Group
 	report, err := restore.Request{Archive: a, Reserve: o.Reserve, Live: o.Live, Phase: func(p string) { phase = p }}.Drill(ctx, o.Dir)
 	if err != nil {
-		return json.NewEncoder(out).Encode(outcome{Phase: phase, Error: err.Error(), Unable: ctx.Err() != nil || blamesHost(err)})
+		return json.NewEncoder(out).Encode(outcome{
+			Phase: phase, Error: err.Error(), Unable: ctx.Err() != nil || blamesHost(err), Backup: report.Backup, OtherRows: errors.Is(err, restore.ErrRows) && report.Backup != "",
+		})
 	}
 	return json.NewEncoder(out).Encode(outcome{
 		Backup: report.Backup, Position: report.Position, Point: report.Point, Tables: len(report.Tables), Warnings: report.Warnings, Compared: report.Compared,

@@ -206,6 +206,11 @@ func (s *Schedule) perform(ctx context.Context, a backup.Archive, newest string,
 	s.mu.Lock()
 	s.known, s.unable = known, ""
 	s.mu.Unlock()
+	if a.Store = storage; out.OtherRows { // first, so that the drill stays due if this fails
+		if err := full.RecordDoubt(ctx, a, out.Backup, api.DoubtDrill); err != nil {
+			return err
+		}
+	}
 	return store.PutJSON(ctx, storage, recordKey(a), known)
 }
 

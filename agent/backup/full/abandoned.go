@@ -12,7 +12,7 @@ import (
 func (c Catalog) olderThanNeeded(base Manifest, cutoff time.Time) []Manifest {
 	needed := []string{base.ID}
 	for _, r := range c.Rewinds() {
-		if own, ok := c.BaseOf(c.PathTo(r.Abandoned.Set()), cutoff); ok && r.Abandoned.Time.After(cutoff) {
+		if own, ok := c.keptBase(c.PathTo(r.Abandoned.Set()), cutoff); ok && r.Abandoned.Time.After(cutoff) {
 			needed = append(needed, own.ID)
 		}
 	}

@@ -43,6 +43,8 @@ type Manifest struct {
 	Source *Source `json:"source,omitempty"` // nil: an older release took the backup
 	// Names lists the databases and tables, compressed and in base64. With Recipients it is encrypted too. Empty: unknown.
 	Names string `json:"names,omitempty"`
+	// Doubt is api.DoubtDrift or api.DoubtDrill if the rows may be wrong. It is stored beside the manifest: see RecordDoubt.
+	Doubt string `json:"doubt,omitempty"`
 
 	Recipients crypt.Recipients `json:"recipients,omitempty"` // empty: plain text
 	own        *crypt.Keys      // reads the encrypted backup that this process has written
@@ -96,6 +98,10 @@ func list(ctx context.Context, a backup.Archive) (backups []Manifest, damage []e
 	if err != nil {
 		return nil, nil, err
 	}
+	listed := map[string]bool{}
+	for _, o := range objects {
+		listed[o.Key] = true
+	}
 	objects = slices.DeleteFunc(objects, func(o store.Object) bool { return !strings.HasSuffix(o.Key, ".json") })
 	read, errs := make([]Manifest, len(objects)), make([]error, len(objects))
 	if err := parallel.Each(ctx, len(objects), manifestReaders, func(ctx context.Context, i int) error {
@@ -109,6 +115,11 @@ func list(ctx context.Context, a backup.Archive) (backups []Manifest, damage []e
 	for i, m := range read {
 		switch err := errs[i]; { // a missing backup has expired meanwhile
 		case err == nil:
+			for _, kind := range doubtKinds {
+				if listed[doubtKey(a, m.ID, kind)] {
+					m.Doubt = kind
+				}
+			}
 			backups = append(backups, m)
 		case errors.Is(err, store.ErrCorrupt):
 			damage = append(damage, err)

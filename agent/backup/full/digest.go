@@ -35,6 +35,7 @@ func (b *Backups) WithBase(report api.Archive) api.Archive {
 	b.auditor.mu.Lock()
 	defer b.auditor.mu.Unlock()
 	if base := b.auditor.audit.base; base.ID != "" && !b.auditor.audit.none {
+		report.BaseDoubt = base.Doubt
 		if report.BaseStartedMS, report.BaseServer = base.Started.UnixMilli(), base.Server; base.Source != nil {
 			report.BaseSettings = base.Source.Digest
 		}

@@ -30,7 +30,7 @@ func (e *expiry) expire(ctx context.Context, a backup.Archive, cutoff time.Time)
 	if err != nil {
 		return err
 	}
-	base, ok := c.BaseOf(line, cutoff)
+	base, ok := c.keptBase(line, cutoff)
 	if !ok {
 		return nil
 	}
@@ -87,6 +87,9 @@ func retire(ctx context.Context, a backup.Archive, m Manifest, later []Manifest)
 		return false, err
 	}
 	if err := a.Store.Delete(ctx, manifestKey(a, m.ID)); err != nil {
+		return false, err
+	}
+	if err := m.removeDoubts(ctx, a); err != nil {
 		return false, err
 	}
 	if held, err := heldBeyond(ctx, a, later); held || err != nil {

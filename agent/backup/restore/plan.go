@@ -28,7 +28,8 @@ type plan struct {
 	surviving history.Path
 	others    []string
 	base      full.Manifest
-	forecast  bool // collect skips what the manifests describe, so its file is of no use
+	avoided   string // why a newer backup is not the base
+	forecast  bool   // collect skips what the manifests describe, so its file is of no use
 }
 
 func newPlan(c full.Catalog, target Target) (p plan, err error) {
@@ -180,6 +181,9 @@ func latest(c full.Catalog, w history.Progress) time.Time {
 func (p plan) warnings(w history.Progress) []string {
 	list := []string{}
 	note := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
+	if doubt := p.doubt(); doubt != "" {
+		list = append(list, doubt)
+	}
 	for _, err := range p.catalog.Damage {
 		note("%v", err)
 	}

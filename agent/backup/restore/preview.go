@@ -68,7 +68,9 @@ func (p plan) asForecast(ctx context.Context) (plan, error) {
 		return p, err
 	}
 	if c.Tree != p.catalog.Tree {
+		avoided := p.avoided
 		p, err = newPlan(c, p.target)
+		p.avoided = avoided
 	}
 	p.forecast = true
 	return p, err

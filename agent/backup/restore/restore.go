@@ -86,6 +86,7 @@ func (r Request) Restore(ctx context.Context, dir string, uid, gid int) (Report,
 }
 
 // Drill restores into a new directory below parent, checks every table, and removes that directory.
+// With ErrRows, the report names the backup.
 func (r Request) Drill(ctx context.Context, parent string) (Report, error) {
 	return r.inScratch(ctx, parent, "drill", true)
 }
@@ -137,6 +138,9 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	}
 	if err := r.drawServerID(ctx, settings); err != nil {
 		return report, err
+	}
+	if doubt := p.doubt(); doubt != "" {
+		r.Phase("warning: " + doubt)
 	}
 	unheld := r.supervisor.unheld()
 	if unheld != "" {
@@ -192,6 +196,8 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	})
 	if err == nil {
 		err = finish(s)
+	} else if errors.Is(err, ErrRows) {
+		report.Backup = p.base.ID
 	}
 	if err != nil {
 		return report, err
@@ -235,6 +241,9 @@ func (r *Request) plan(ctx context.Context) (plan, error) {
 	p, err := newPlan(c, target)
 	if err != nil {
 		return p, errors.Join(err, errors.Join(c.Damage...))
+	}
+	if p, err = p.preferSound(ctx); err != nil {
+		return p, err
 	}
 	if err := p.keys(); err != nil {
 		return p, err

@@ -102,6 +102,11 @@ func survey(c full.Catalog) Survey {
 	} else if !ok {
 		s.Problems = append(s.Problems, fmt.Sprintf("%s has no usable full backup of host group %s", c.Archive.Store, c.Archive.Group))
 	}
+	if base, _ := c.BaseOf(line, time.Time{}); base.Doubt != "" {
+		if sound, ok := c.Sound().BaseOf(line, time.Time{}); !ok || !line.Reach(sound.Set()).Position.Covers(base.Set()) {
+			s.Problems = append(s.Problems, "only a backup that may have wrong rows reaches the present: take a new full backup")
+		}
+	}
 	end := line.End()
 	if m := c.Mark; !m.Archived.IsZero() && m.Time.Sub(m.Archived) > standstill && !end.Covers(m.Set()) {
 		s.Problems = append(s.Problems, fmt.Sprintf("the continuous archive has stood still since %s: it ends at %q, and the primary is at %q",

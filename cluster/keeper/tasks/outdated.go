@@ -16,12 +16,25 @@ const (
 	auditedWithin = time.Minute
 )
 
-// outdated says why a group with a backup policy needs a newer full backup, and since when. A replica whose settings have
-// always differed from the primary's is no reason, because the primary would then repeat each of its backups.
+// BaseDoubt returns the reason to doubt the newest full backup of an audit, or "". It does not wait for the repository's record.
+func BaseDoubt(a api.Archive, compared fsm.Verification) string {
+	if a.BaseDoubt == "" && compared.Doubted(a.BaseServer, time.UnixMilli(a.BaseStartedMS).UnixNano()) {
+		return api.DoubtDrift
+	}
+	return a.BaseDoubt
+}
+
+func hasPolicy(a api.Archive) bool { return a.Policy != "" && a.Policy != api.NoBackupPolicy }
+
+// outdated says why a group needs a newer full backup, and since when. Without a backup policy only a doubt counts.
+// A replica whose settings have always differed from the primary's is no reason, because the primary would then repeat each of its backups.
 func (v view) outdated() (why string, since time.Time) {
 	primary := v.servers[v.primary()]
 	a := primary.Archive
-	if !primary.fresh || a.Policy == "" || a.Policy == api.NoBackupPolicy || a.BaseStartedMS == 0 {
+	if doubt := BaseDoubt(a, v.compared); primary.fresh && doubt != "" {
+		return "the newest may lack rows or have wrong ones: " + api.DoubtText(doubt, a.BaseServer), since
+	}
+	if !primary.fresh || !hasPolicy(a) || a.BaseStartedMS == 0 {
 		return "", since
 	}
 	if drift := v.servers[a.BaseServer].drift; drift != "" && a.BaseServer != v.primary() {
@@ -39,11 +52,19 @@ func (v view) outdated() (why string, since time.Time) {
 
 // renewalSource returns the server of the full backup that replaces an outdated one now, or "".
 func (v view) renewalSource() string {
+	audit := v.servers[v.primary()].Archive
+	if !hasPolicy(audit) {
+		return ""
+	}
 	if why, since := v.outdated(); why == "" || v.now.Sub(since) < changeSettles || !v.mayBackUp(byChange, v.now.Add(-auditedWithin)) || v.settled() != nil {
 		return ""
 	}
-	address, _ := v.source("be backed up", "", "", func(_ string, s server) string { // the finding stays while no server is fit
-		if !s.Tasks.CanBackup || s.Archive.Settings != v.servers[v.primary()].Archive.Settings {
+	address, _ := v.source("be backed up", "", "", func(address string, s server) string { // the finding stays while no server is fit
+		// After a restore test with other rows, no replica is known to have the primary's.
+		if v.compared.Doubted(address, v.now.UnixNano()) || audit.BaseDoubt == api.DoubtDrill && address != v.primary() {
+			return "may have other rows than the group"
+		}
+		if !s.Tasks.CanBackup || s.Archive.Settings != audit.Settings {
 			return "lacks the primary's settings"
 		}
 		return ""

@@ -74,7 +74,9 @@ func drillComparesRows(l *lone) {
 	}
 
 	l.sql("SET sql_log_bin=0", "INSERT INTO app.hot VALUES (9,0)", "UPDATE app.cold SET v='e' WHERE id=500", "CREATE TABLE app.unlogged (n INT)", "SET sql_log_bin=1")
-	_, err = drill()
+	if report, err = drill(); report.Backup == "" {
+		l.Error("the report does not name the backup")
+	}
 	for _, want := range []string{"app.hot has 8 rows, and the primary had 9", "app.cold has other values up to id = 999", "app.unlogged"} {
 		if !errors.Is(err, restore.ErrRows) || !strings.Contains(err.Error(), want) {
 			l.Errorf("want %q: %v", want, err)

@@ -49,9 +49,11 @@ func (p *Policies) Lead(ctx context.Context, _ uint64) {
 	var rounds sync.WaitGroup
 	defer rounds.Wait()
 	var busy sync.Map
+	doubts := doubter{env: p.env}
 	for wait.Sleep(ctx, lookEvery) {
 		state := p.env.Store.State()
 		for _, g := range state.Groups() {
+			doubts.look(ctx, &rounds, state, g)
 			if len(p.behind(state, g)) == 0 {
 				continue
 			}

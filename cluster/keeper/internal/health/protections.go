@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -61,7 +62,8 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 			when(view.ArchiveAgeMS != nil && fromMS(*view.ArchiveAgeMS) > archiveLimit, string(finding.ArchiveBehind))),
 		unless("full backup", unheard, when(!primary.Tasks.CanBackup, "off"),
 			found(finding.BackupMissing, finding.BackupOverdue, finding.BackupIncomplete, finding.ArchiveGap, finding.ArchiveUnreadable, finding.ArchiveForeign),
-			when(primary.Archive.BaseStartedMS == 0, "not confirmed")),
+			when(primary.Archive.BaseStartedMS == 0, "not confirmed"),
+			when(tasks.BaseDoubt(primary.Archive, fsm.VerificationOf(state, g)) != "", "doubted")),
 		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, "off"), when(drills.ProvenMS == 0, "none yet")),
 		unless("verified rows", alone, unverified(view.Verify, r.Env.Now())),
 	}

@@ -1,0 +1,27 @@
+package fsm
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestADoubtOutlastsTheDrift(t *testing.T) {
+	r := newRig(t)
+	drifted(r)
+	found := comparisonsOf(r).Differences
+	reportClone(r, "v-c:1", "v-b:1", TaskRunning, TaskDone)
+	v := comparisonsOf(r)
+	rebuilt := v.Copies[0].At
+	if !v.Doubted("v-c:1", 1) || v.Doubted("v-c:1", rebuilt+1) || v.Doubted("v-b:1", 1) {
+		t.Fatalf("after the clone: %+v", v.Doubts)
+	}
+	v.Full = VerifyRun{ID: "clean", Started: rebuilt + 1, Servers: []ServerStart{{Address: "v-b:1"}, {Address: "v-c:1"}}, Skipped: []Omission{{Name: "v-c:1"}}}
+	r.do(0, &RecordVerify{v})
+	v = comparisonsOf(r)
+	disputed := Difference{Sides: []Side{{[]string{"v-a:1"}}, {[]string{"v-b:1"}}}}
+	v.Differences, v.Doubts = append(slices.Clone(found), disputed), nil
+	r.do(0, &RecordVerify{v})
+	if got, want := comparisonsOf(r).Doubts, []Doubt{{"v-c:1", 0, rebuilt}, {"v-b:1", rebuilt + 1, 0}, {"v-c:1", rebuilt, 0}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
