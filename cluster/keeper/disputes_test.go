@@ -41,6 +41,14 @@ func TestSwitchToDisputedRows(t *testing.T) {
 				t.Errorf("to %d: %+v", to, dry)
 			}
 		}
+		record.Differences = append(record.Differences, fsm.Difference{Sides: []fsm.Side{{Servers: []string{db0, db1}}, {Servers: []string{db2}}}, Drifted: []string{db2}})
+		record.Version, failover.ToIndex = 1, 2
+		if _, err := feature.Refused(f.leader().node.Propose(within(t), fsm.Header{}, &fsm.RecordVerify{Record: record})); err != nil {
+			t.Fatal(err)
+		}
+		if dry := f.dryRun(failover); !strings.Contains(strings.Join(dry.Warnings, ""), db2+" has drifted") {
+			t.Errorf("got %+v", dry)
+		}
 		if s := f.ended(f.startSwitch(1)); s.State != fsm.StateDone || !warns(s.Warnings) {
 			t.Errorf("got %+v", s)
 		}

@@ -64,7 +64,9 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 		out = d.verdict(slices.Concat(out.Checks, sw.Survey.checkCatchUp(g, s), sw.Survey.foreseeShutdown(g, s.Policy)))
 	}
 	answer.Warnings = append(answer.Warnings, Remarks(out.Checks)...)
-	if remark := otherRows(state, answer.From, answer.To); failover(s) && remark != "" {
+	if drift := fsm.Drift(state, answer.To); failover(s) && drift != "" {
+		answer.Warnings = append(answer.Warnings, answer.To+" has drifted ("+drift+"), so clients may miss confirmed writes")
+	} else if remark := otherRows(state, answer.From, answer.To); failover(s) && remark != "" {
 		answer.Warnings = append(answer.Warnings, remark)
 	}
 	for _, check := range out.Checks {
