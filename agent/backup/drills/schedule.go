@@ -198,7 +198,7 @@ func (s *Schedule) perform(ctx context.Context, a backup.Archive, newest string,
 		}
 	default:
 		s.cfg.Logger.Info("the drill passed", "backup", out.Backup, "position", out.Position, "tables", out.Tables, "rows", out.rows(true), "warnings", out.Warnings)
-		last.Rows = brief(out.rows(!encrypted))
+		last.Rows = brief("from backup " + out.Backup + ", " + out.rows(!encrypted))
 		last.Backup, last.Position, last.Point = out.Backup, out.Position, out.Point
 	}
 	last.Ended, s.due, s.trouble = time.Now().UTC(), time.Time{}, ""

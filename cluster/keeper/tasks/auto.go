@@ -53,6 +53,8 @@ func (v view) planAuto(address string) (string, error) {
 		own = v.oneAtATime(address)
 	case s.Tasks.Unsaved:
 		own = refused("the errant transactions of %s are not saved", address)
+	case v.compared.Disputed(v.primary(), address): // a rewind does rebuild such a server, because it replaces the rows of all
+		own = refused("the rows of %s differ from the primary's, and may be the only good copy", address)
 	default:
 		own = v.operatorsOwn(address)
 	}
@@ -91,8 +93,6 @@ func (v view) operatorsOwn(address string) error {
 	switch s := v.servers[address]; {
 	case !s.alive():
 		return refused("%s does not answer, and an operator may be working on it", address)
-	case v.compared.Disputed(v.primary(), address):
-		return refused("the rows of %s differ from the primary's, and may be the only good copy", address)
 	case s.DelayS > 0:
 		return refused("%s is a delayed replica, whose older data may be wanted", address)
 	case (s.apart == fsm.ApartObserver || s.apartAfterRebuild == fsm.ApartObserver) && s.Clients != nil && len(s.Clients.Filters) > 0:

@@ -326,3 +326,11 @@ func TestAutomaticRebuildLeavesANote(t *testing.T) {
 		}
 	}
 }
+
+func TestARewindPlansToRebuildADriftedReplica(t *testing.T) {
+	v := night(all())
+	v.compared.Differences = []fsm.Difference{{Sides: []fsm.Side{{Servers: []string{"a", "c"}}, {Servers: []string{"b"}}}}}
+	if err := v.rebuildable("b"); err != nil {
+		t.Errorf("the plan would say that it stays out: %v", err)
+	}
+}

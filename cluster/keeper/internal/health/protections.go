@@ -52,7 +52,8 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 	return []api.Protection{
 		unless("automatic failover", when(!g.Settings.AutoFailover || !g.Settings.EnableSwitch, "off"), alone, when(g.OpenSwitch != "", "a switch runs"),
 			found(finding.GroupFrozen, finding.Brake, finding.Maintenance, finding.FailoverRefused), when(view.AckPending != nil, string(finding.FailoverUnreviewed)),
-			when(g.Rewind.Holds(), "a rewind runs"), when(len(r.Survey.Obstacles(state, g)) > 0, string(finding.FailoverObstacle))),
+			when(g.Rewind.Holds(), "a rewind runs"), when(len(r.Survey.Obstacles(state, g)) > 0, string(finding.FailoverObstacle)),
+			when(allBroken(g.ReplicaSet(), view.Primary, findings), string(finding.ReplicationBroken))),
 		unless("lossless", when(view.Policy != api.PolicyLossless, "off"), alone, unheard,
 			found(finding.GroupDegraded, finding.SemiSyncOff, finding.Stranger, finding.StrangerWrites, finding.StrangersUnchecked),
 			when(view.Degraded != nil || !primary.SemiSync.Source, "commits wait for no replica")),
@@ -64,9 +65,19 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 			found(finding.BackupMissing, finding.BackupOverdue, finding.BackupIncomplete, finding.ArchiveGap, finding.ArchiveUnreadable, finding.ArchiveForeign),
 			when(primary.Archive.BaseStartedMS == 0, "not confirmed"),
 			when(tasks.BaseDoubt(primary.Archive, fsm.VerificationOf(state, g)) != "", "doubted")),
-		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, "off"), when(drills.ProvenMS == 0, "none yet")),
+		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, "off"), when(drills.ProvenMS == 0, "none yet"),
+			when(g.Rewind.Committed() && drills.EndedMS < time.Unix(0, g.Rewind.Started).UnixMilli(), "none since the rewind")),
 		unless("verified rows", alone, unverified(view.Verify, r.Env.Now())),
 	}
+}
+
+// allBroken reports whether no recorded replica applies. Such a replica still acknowledges, but cannot be promoted.
+func allBroken(recorded []string, primary string, findings []api.Finding) bool {
+	return !slices.ContainsFunc(recorded, func(address string) bool {
+		return address != primary && !slices.ContainsFunc(findings, func(f api.Finding) bool {
+			return f.Subject == address && f.Kind == string(finding.ReplicationBroken)
+		})
+	})
 }
 
 // unverified says why the servers' rows are not known to be equal, or returns "".
