@@ -12,6 +12,9 @@ import (
 )
 
 func TestRewindWaitsForAnArchiveThatAdvances(t *testing.T) {
+	if testing.Short() {
+		t.Skip("two simulated minutes of heartbeats: runs without -short")
+	}
 	t.Parallel()
 	simnet.Bubble(t, func(t *testing.T) {
 		w := newRewindable(t)

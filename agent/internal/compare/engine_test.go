@@ -23,6 +23,9 @@ func TestCompare(t *testing.T) {
 }
 
 func TestMySQLCompare(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a variant of TestCompare: runs without -short")
+	}
 	simnet.RealTime(t, "MySQL servers")
 	testkit.NeedMySQL(t)
 	scenarios(t, testkit.MySQL())

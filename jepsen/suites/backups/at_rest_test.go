@@ -147,6 +147,7 @@ const encryptedRows = "SELECT CONCAT_WS(' ', GROUP_CONCAT(n ORDER BY n), (SELECT
 
 // The result starts on another host, whose keyring has only what the restore has put there.
 func TestMySQLEncryptionAtRest(t *testing.T) {
+	fleet.Variant(t, "TestMySQLBackups")
 	t.Parallel()
 	l, _ := newEncryptedMySQL(t)
 	programs, keyring := testkit.MySQLWithKeyring(t, t.TempDir())
