@@ -17,8 +17,8 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// loginRefusals are the errors of a wrong password, host or database, and of a locked account.
-var loginRefusals = []uint16{1044, 1045, 1049, 1130, 1698, 3118, 4151}
+// loginRefusals are the errors of a wrong password, host or database, and of a locked or missing account.
+var loginRefusals = []uint16{1044, 1045, 1049, 1130, 1524, 1698, 3118, 4151}
 
 // userResult says how to connect as a user, and whether that works.
 type userResult struct {

@@ -36,7 +36,8 @@ var (
 	disturbed = []uint16{1205, 1213, 1412, 1684, 1146, 1049, 1054, 1176, 4124}
 	// The server shuts down, or a fence has killed the statement.
 	interrupted = []uint16{1053, 1317, 1927, 4031}
-	refused     = []uint16{1045, 1130, 1698, 1820, 1862, 3118, 4151}
+	// MySQL 8.4 draws a plugin for an unknown account, and answers 1524 if that is the disabled mysql_native_password.
+	refused = []uint16{1045, 1130, 1524, 1698, 1820, 1862, 3118, 4151}
 )
 
 func isOneOf(err error, numbers []uint16) bool {

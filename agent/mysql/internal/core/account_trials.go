@@ -30,7 +30,7 @@ const (
 )
 
 var refusals = map[uint16]Refusal{
-	NumAccessDenied: RefusedPassword, NumHostForbidden: RefusedPassword, NumTooManyConns: RefusedFull,
+	NumAccessDenied: RefusedPassword, NumHostForbidden: RefusedPassword, numPluginNotLoaded: RefusedPassword, NumTooManyConns: RefusedFull,
 	1698: RefusedPassword, // ER_ACCESS_DENIED_NO_PASSWORD_ERROR
 	4151: RefusedLocked,   // ER_ACCOUNT_HAS_BEEN_LOCKED
 	1820: RefusedExpired,  // ER_MUST_CHANGE_PASSWORD

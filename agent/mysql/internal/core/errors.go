@@ -82,6 +82,9 @@ const (
 	NumConnKilled      = 1927 // ER_CONNECTION_KILLED
 	NumStatementTime   = 1969 // ER_STATEMENT_TIMEOUT
 
+	// numPluginNotLoaded is ER_PLUGIN_IS_NOT_LOADED. MySQL 8.4 draws a plugin for an unknown account, and may draw a disabled one.
+	numPluginNotLoaded = 1524
+
 	NumAccessDenied  = 1045 // ER_ACCESS_DENIED_ERROR
 	NumFatalRead     = 1236 // ER_MASTER_FATAL_ERROR_READING_BINLOG
 	NumFatalSlave    = 1593 // ER_SLAVE_FATAL_ERROR
@@ -229,7 +232,7 @@ func (e *ReplicationError) kind() error {
 		if strings.Contains(e.Text, "equal MariaDB server ids") || strings.Contains(e.Text, "equal MySQL server ") {
 			return ErrSameServerID
 		}
-	case NumAccessDenied, NumDBAccess, NumHostForbidden, numAuthPlugin:
+	case NumAccessDenied, NumDBAccess, NumHostForbidden, numAuthPlugin, numPluginNotLoaded:
 		return ErrReplicationLogin
 	case NumTLS, NumInsecure:
 		return ErrTLS

@@ -60,7 +60,7 @@ func refusedLogin(err error) error {
 		return err
 	}
 	switch ErrNumber(err) {
-	case NumAccessDenied, NumHostForbidden, NumHostBlocked:
+	case NumAccessDenied, NumHostForbidden, NumHostBlocked, numPluginNotLoaded:
 		return fmt.Errorf("%w: %w", ErrLogin, err)
 	}
 	return err
