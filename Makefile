@@ -253,6 +253,9 @@ mysql-endings: mysql-server jepsen-build ## a MySQL primary is killed and shut d
 mysql-server: ## bin/mysql: a MySQL server, unless ZERO_MYSQL_DIR names one; prints its version
 	.ci/servers.sh
 
+helm: ## bin/helm: Helm, for the tests of the chart
+	@.ci/helm.sh
+
 released: ## bin/released: the programs of each release, built from git history
 	go build -o bin/zerojepsen ./jepsen/zerojepsen
 	bin/zerojepsen -build-released -bin bin
