@@ -97,6 +97,8 @@ const (
 	typeAddAuthority      Type = 198
 	typeRetireAuthorities Type = 199
 	typeForgetKeys        Type = 239
+	typeSetStandingSecret Type = 240
+	typeLapseKeys         Type = 241
 
 	typePutSecret    Type = 210
 	typeDeleteSecret Type = 211
@@ -165,6 +167,7 @@ func init() {
 	enter(14, (*CheckAuthCode)(nil))
 	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))
 	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil), (*SetLoss)(nil))
+	enter(StandingLevel, (*SetStandingSecret)(nil), (*LapseKeys)(nil))
 }
 
 // enter puts commands of one level into the table.

@@ -115,6 +115,8 @@ type BeginTrust struct {
 	Authorities [][]byte
 	Secrets     []RoleSecret
 	Operators   []Credential // that were made with the join files
+
+	Standing []SetStandingSecret `level:"18"`
 }
 
 // RoleSecret is the digest of the secret in one of the first join files.
@@ -135,6 +137,11 @@ func (c *BeginTrust) apply(t *txn) ([]byte, *Refusal) {
 	}
 	for _, s := range c.Secrets {
 		if refusal := t.addJoinToken(&JoinToken{Digest: s.Digest, Role: s.Role, Node: s.Node, Expires: row.Began + int64(JoinFileLife)}); refusal != nil {
+			return nil, refusal
+		}
+	}
+	for _, s := range c.Standing {
+		if refusal := s.add(t); refusal != nil {
 			return nil, refusal
 		}
 	}
@@ -221,6 +228,7 @@ func (c *MergeTrust) apply(t *txn) ([]byte, *Refusal) {
 		}
 		changed = t.revoke(Credential{Key: k, Adopted: true}) || changed
 	}
+	t.dropWithdrawn()
 	if !changed {
 		return nil, nil
 	}

@@ -16,6 +16,7 @@ const (
 const (
 	roleProxy = "proxy"
 	roleNode  = "node"
+	roleAgent = "agent"
 )
 
 // Credential is a key that the roster knows, with the identity that its certificate gives it.
@@ -44,6 +45,8 @@ type Credential struct {
 	Obsolete   bool   // it was revoked before the newest CA came, and ends with the old ones
 
 	By string // the operator who issued the certificate or its token; empty: not known
+
+	Lapses bool `level:"18"` // a standing secret enrolled this proxy, and the row goes when the proxy is gone
 }
 
 // Valid reports whether the key is neither revoked nor expired at that time.
@@ -128,6 +131,9 @@ func (t *txn) checkRevoked() *Refusal {
 
 // addCredential stores a key, and revokes those that it replaces.
 func (t *txn) addCredential(row *Trust, c Credential, replaced []*Credential) *Refusal {
+	if c.Lapses && c.Adopted {
+		return refuse(CodeConflict, "the key of proxy %s has lapsed: the proxy enrols again by itself", c.Name)
+	}
 	if t.credential(c.Key) == nil && t.count(tableCredentials, maxCredentials) >= maxCredentials {
 		return refuse(CodeRateLimited, "the roster has %d keys, which is the limit", maxCredentials)
 	}
@@ -241,12 +247,12 @@ func (c *RevokeCredentials) apply(t *txn) ([]byte, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
+	changed := false
 	for _, digest := range c.Tokens {
 		if token := t.token(digest); token != nil {
-			t.drop(tableJoinTokens, token)
+			changed = t.withdraw(token) || changed
 		}
 	}
-	changed := false
 	for _, credential := range c.Credentials {
 		if t.credential(credential.Key) == nil {
 			if refusal := credential.check(); refusal != nil {

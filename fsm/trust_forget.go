@@ -38,9 +38,10 @@ func (c *ForgetKeys) apply(t *txn) ([]byte, *Refusal) {
 }
 
 // withdrawJoinTokens drops the unused tokens of a saved state, because each may have been used or withdrawn since.
+// Standing secrets stay: proxies that are newer than the state need them, and the daemons bring a withdrawal back.
 func withdrawJoinTokens(t *txn) {
 	for _, j := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
-		if j.UsedBy == "" {
+		if j.UsedBy == "" && !j.Standing {
 			t.drop(tableJoinTokens, j)
 		}
 	}

@@ -17,7 +17,7 @@ const (
 
 // Daemon reports whether the key belongs to a program that replaces it by itself.
 func (c *Credential) Daemon() bool {
-	return slices.Contains([]string{"keeper", roleProxy, roleNode, "agent"}, c.Role)
+	return slices.Contains([]string{"keeper", roleProxy, roleNode, roleAgent}, c.Role)
 }
 
 // Aged reports whether a daemon has used its key for KeyLife. A date far ahead comes from a wrong clock, and counts too.

@@ -23,7 +23,8 @@ type JoinToken struct {
 	Obsolete   bool   // it was made before the newest CA came, and ends with the old ones
 	By         string // the operator who made it; empty for a first join file
 
-	Hosts uint32 `level:"15"` // how many more hosts an invitation admits
+	Hosts    uint32 `level:"15"` // how many more hosts an invitation admits
+	Standing bool   `level:"18"` // it has no name, and does not expire
 }
 
 // Usable reports whether the token can enrol a key at that time.
@@ -63,7 +64,7 @@ func (t *txn) addJoinToken(j *JoinToken) *Refusal {
 // endRoleSecrets lets the secrets of the first join files expire at that time at the latest.
 func (t *txn) endRoleSecrets(at int64) {
 	for _, j := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
-		if j.Name == "" && j.Hosts == 0 && j.Expires > at {
+		if j.Name == "" && j.Hosts == 0 && !j.Standing && j.Expires > at {
 			ended := *j
 			ended.Expires = at
 			t.put(tableJoinTokens, &ended)
@@ -164,6 +165,11 @@ func (c *Enrol) apply(t *txn) ([]byte, *Refusal) {
 		claim.Node, claim.By = j.Node && claim.Role == roleProxy, j.By
 	}
 	rivals := t.rivalsOf(&claim)
+	if j.Standing {
+		if refusal := t.standingRefusal(j, &claim, rivals); refusal != nil {
+			return nil, refusal
+		}
+	}
 	for _, rival := range rivals {
 		if !j.Replace || !j.covers(rival) {
 			return nil, inTheWay(rival, &claim)
@@ -182,6 +188,9 @@ func (c *Enrol) apply(t *txn) ([]byte, *Refusal) {
 // needsOwnToken refuses the claims that a first join file is too weak for, because every host of the role has that file.
 // A node that was registered before trust began stays a node.
 func (t *txn) needsOwnToken(first *JoinToken, claim *Credential) *Refusal {
+	if first.Standing && claim.Role == roleAgent {
+		return nil
+	}
 	for _, old := range all[Credential](t.Txn, tableCredentials, nil) {
 		if old.Revoked != 0 && claim.rivals(old) {
 			return badToken(claim, old.Role+" "+old.Name+" was revoked, so the first join file does not serve its host")

@@ -28,6 +28,7 @@ type Identity struct {
 	Node       bool     `json:"node,omitempty"`       // a proxy may also act as a node
 	Prefixes   []string `json:"prefixes,omitempty"`   // of a client: its sections' ids begin with one of these
 	Key        string   `json:"key,omitempty"`        // SHA-256 of the first public key, in hex; rotation keeps it
+	Lapses     bool     `json:"lapses,omitempty"`     // of a proxy with a standing secret: keepers accept the key only while they list it
 }
 
 // Roster is what each program must know to judge a peer without the keepers. It holds no secret.

@@ -62,6 +62,9 @@ type PendingToken struct {
 	Name    string    `json:"name,omitempty"` // empty: the secret of a first join file, which serves any name
 	Expires time.Time `json:"expires"`
 	By      string    `json:"by,omitempty"` // the operator who made it
+	// Standing says that the secret does not expire. Expires is then in the year 2262.
+	Standing bool   `json:"standing,omitempty"`
+	Cluster  string `json:"cluster,omitempty"` // the only one that a proxy may claim
 }
 
 // KeeperTrust is what one keeper says of itself.
@@ -118,6 +121,8 @@ type TokenRequest struct {
 	// Replace is for a host that lost its disk. The token's use revokes the key that has the name or the datasource.
 	Replace bool  `json:"replace,omitempty"`
 	ValidMs int64 `json:"validMs,omitempty"` // 0: 24 hours
+	// Standing asks for a secret for all agents, or all proxies of Cluster, that does not expire. It has no Name, and withdraws the former one.
+	Standing bool `json:"standing,omitempty"`
 }
 
 // TokenAnswer answers TrustToken.
@@ -134,6 +139,8 @@ type IssueRequest struct {
 	Request  []byte   `json:"request"`            // a certificate request in DER
 	// Replace revokes the name's other keys. Without it a name that is taken is refused, unless the caller renews its own.
 	Replace bool `json:"replace,omitempty"`
+	// Standing gives an operator or a viewer a certificate that does not expire.
+	Standing bool `json:"standing,omitempty"`
 }
 
 // IssueAnswer answers TrustIssue.

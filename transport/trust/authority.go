@@ -104,7 +104,7 @@ func (a *Authority) Sign(id api.Identity, key crypto.PublicKey) ([]byte, error) 
 	return a.SignUntil(id, key, time.Now().Add(Lifetime))
 }
 
-// SignUntil is Sign with the date at which an operator's or a viewer's certificate expires.
+// SignUntil is Sign with the date at which an operator's or a viewer's certificate expires. With a zero date it never does.
 func (a *Authority) SignUntil(id api.Identity, key crypto.PublicKey, until time.Time) ([]byte, error) {
 	return a.sign(id, 0, key, until)
 }
@@ -114,7 +114,7 @@ func (a *Authority) sign(id api.Identity, generation uint64, key crypto.PublicKe
 	if err := checkIdentity(id); err != nil {
 		return nil, api.Errorf(api.BadRequest, "no certificate was made: %v", err)
 	}
-	if !expires(id.Role) {
+	if !expires(id.Role) || until.IsZero() {
 		until = never
 	}
 	return x509.CreateCertificate(rand.Reader, &x509.Certificate{

@@ -97,6 +97,7 @@ func readCertificate(c *x509.Certificate) (certificate, error) {
 	out.identity = api.Identity{
 		Fleet: uri.Host, Role: role, Name: name, Key: out.digest,
 		Cluster: query.Get("cluster"), Datasource: query.Get("datasource"), Node: query.Get("node") == "true", Prefixes: query["prefix"],
+		Lapses: query.Get("lapses") == "true",
 	}
 	if query.Has("generation") {
 		out.identity.Key = query.Get("first")
@@ -121,6 +122,9 @@ func uriOf(id api.Identity, generation uint64) *url.URL {
 	}
 	if id.Node {
 		query.Set("node", "true")
+	}
+	if id.Lapses {
+		query.Set("lapses", "true")
 	}
 	if generation > 0 {
 		query.Set("generation", strconv.FormatUint(generation, 10))

@@ -32,12 +32,14 @@ type founding struct {
 	Digests   map[string]string `json:"digests"`
 	Operator  api.Identity      `json:"operator,omitzero"`
 	Nodes     bool              `json:"nodes,omitempty"`
+	Standing  string            `json:"standing,omitempty"` // the proxies' cluster, if the secrets are standing
 }
 
 // Files are the contents of the files that found a fleet.
 type Files struct {
 	Operator             []byte // an identity file
 	Keeper, Proxy, Agent []byte // join files
+	Viewer               []byte // an identity file; only InitStanding makes it
 }
 
 // Init makes a CA, the first operator's identity and the three join files. An empty fleet gets a random name.
@@ -59,7 +61,7 @@ func found(fleet, operatorName string, nodes bool) (Files, error) {
 	}
 	id, _ := operator.Identity()
 	keeper, proxy, agent := NewToken(a.Hash(), api.RoleKeeper), NewToken(a.Hash(), api.RoleProxy), NewToken(a.Hash(), api.RoleAgent)
-	keeper.founding = &founding{string(a.PEM()), map[string]string{api.RoleProxy: proxy.Digest(), api.RoleAgent: agent.Digest()}, id, nodes}
+	keeper.founding = &founding{string(a.PEM()), map[string]string{api.RoleProxy: proxy.Digest(), api.RoleAgent: agent.Digest()}, id, nodes, ""}
 	return Files{Operator: operator.File(), Keeper: keeper.File(), Proxy: proxy.File(), Agent: agent.File()}, nil
 }
 

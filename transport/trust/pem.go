@@ -98,14 +98,14 @@ func (b bundle) encode() []byte {
 	return out
 }
 
-// readSecret reads a file that only its owner and its group may use.
+// readSecret reads a file that only its owner and its group may use, or that Kubernetes has mounted for this container.
 func readSecret(path string) ([]byte, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
 	}
 	hasModes := runtime.GOOS != "windows" // it reports 0666 for every writable file
-	if mode := info.Mode().Perm(); hasModes && info.Mode().IsRegular() && mode&0o006 != 0 {
+	if mode := info.Mode().Perm(); hasModes && info.Mode().IsRegular() && mode&0o006 != 0 && !mountedSecret(path) {
 		return nil, fmt.Errorf("%s holds a secret and has the mode %04o, which lets every user in: run chmod o-rw %s", path, mode, path)
 	}
 	return durable.Read(path)

@@ -68,7 +68,7 @@ func (h *Holder) Verify(caller api.Identity, r api.RenewRequest) (Proof, error) 
 }
 
 // Answer signs what a verified request lacks: its next key, or its key under each trusted CA whose key this keeper has.
-// An operator's or a viewer's new certificate expires at until.
+// An operator's or a viewer's new certificate expires at until, unless the present one never expires.
 func (h *Holder) Answer(p Proof, until time.Time) (api.RenewAnswer, error) {
 	s := h.now()
 	key, generation := p.chain[0].PublicKey, p.Generation
@@ -86,6 +86,9 @@ func (h *Holder) Answer(p Proof, until time.Time) (api.RenewAnswer, error) {
 			return api.RenewAnswer{}, err
 		}
 		generation++
+	}
+	if p.Expires.IsZero() {
+		until = never
 	}
 	var answer api.RenewAnswer
 	for _, ca := range s.trusted {

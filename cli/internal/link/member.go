@@ -137,6 +137,9 @@ func (n *Network) OpenTrust(dataDir string, claim api.Identity, log hclog.Logger
 		}
 		return nil
 	}
+	if err := CheckFleet(dataDir, m.joinFile); err != nil {
+		return err
+	}
 	if dataDir == "" && m.joinFile == n.sources.defaultJoinFile {
 		m.joinFile = "" // a keeper in memory must not act for the fleet of its host
 	}

@@ -187,7 +187,14 @@ func (r *Registrar) begin(ctx context.Context, keepers []report) (hindrance stri
 	if join := r.env.Trust.Founding(); join != nil && join.Authority().Fleet() == held.Fleet {
 		digests := join.RoleDigests()
 		for _, role := range slices.Sorted(maps.Keys(digests)) {
-			command.Secrets = append(command.Secrets, fsm.RoleSecret{Role: role, Digest: digests[role], Node: role == api.RoleProxy && join.MakesNodes()})
+			switch cluster := join.StandingCluster(); {
+			case cluster == "":
+				command.Secrets = append(command.Secrets, fsm.RoleSecret{Role: role, Digest: digests[role], Node: role == api.RoleProxy && join.MakesNodes()})
+			case role == api.RoleProxy:
+				command.Standing = append(command.Standing, fsm.SetStandingSecret{Role: role, Digest: digests[role], Cluster: cluster})
+			default:
+				command.Standing = append(command.Standing, fsm.SetStandingSecret{Role: role, Digest: digests[role]})
+			}
 		}
 		if operator, ok := join.Operator(); ok {
 			first := propose.Credential(operator)
@@ -198,7 +205,7 @@ func (r *Registrar) begin(ctx context.Context, keepers []report) (hindrance stri
 	if err := r.propose(ctx, command); err != nil {
 		return err.Error()
 	}
-	if len(command.Secrets) == 0 && !r.env.Trust.External() {
+	if len(command.Secrets)+len(command.Standing) == 0 && !r.env.Trust.External() {
 		r.env.Log.Warn("trust began without the leader's join file, so the proxies' and agents' join files are unknown: use `zeroctl trust token`")
 	}
 	return ""

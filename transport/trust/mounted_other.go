@@ -1,0 +1,5 @@
+//go:build !linux
+
+package trust
+
+func mountedSecret(string) bool { return false }
