@@ -37,6 +37,7 @@ type fencer interface {
 	SetReadOnly(ctx context.Context) error
 	Promote(ctx context.Context, may Permit) (Promoted, error)
 	WriteFirst(ctx context.Context, may Permit) error
+	WriteFirstFenced(ctx context.Context) error
 	Unfence(ctx context.Context, may Permit) error
 	StandBy(ctx context.Context) error
 	Rotate(ctx context.Context, limit uint64) error

@@ -19,6 +19,9 @@ func (s *Server) State(ctx context.Context) (State, error) {
 		return State{Address: s.Address()}, fmt.Errorf("state of %s: %w", s.Address(), err)
 	}
 	st, err := f.State(ctx)
+	if err == nil {
+		st.Empty, err = s.empty.marked(st)
+	}
 	return st, s.shared.Screen(st, err)
 }
 

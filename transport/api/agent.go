@@ -101,7 +101,9 @@ type Binlog struct {
 }
 
 // StateFetchRequest asks an agent for the whole state of its server.
-type StateFetchRequest struct{}
+type StateFetchRequest struct {
+	Reach Datasource `json:"reach,omitzero"` // the agent also logs in to this server as replication would
+}
 
 // AgentState answers StateFetch and every order of a switch. It describes the server after the order.
 type AgentState struct {
@@ -140,6 +142,9 @@ type AgentState struct {
 	Forgot    bool   `json:"forgot,omitempty"`
 
 	HostCrashed bool `json:"hostCrashed,omitempty"` // as in the heartbeat (R36)
+	Empty       bool `json:"empty,omitempty"`       // as in the heartbeat (R42)
+
+	Unreached string `json:"unreached,omitempty"` // why the login of StateFetchRequest.Reach failed
 
 	// As in the heartbeat.
 	Flavor     string `json:"flavor,omitempty"`

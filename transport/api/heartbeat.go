@@ -176,6 +176,14 @@ type Grant struct {
 	// ClosedForClone tells the primary's agent to keep its server read-only, because no replica acknowledges and waiting
 	// commits would block the copy that makes one.
 	ClosedForClone bool `json:"closedForClone,omitempty"`
+
+	Membership *Membership `json:"membership,omitempty"` // to a replica's agent; nil from an older keeper
+}
+
+// Membership says whether a host group could rely on a replica if another server stopped now.
+type Membership struct {
+	Started int64  `json:"started"`         // the server process that the keepers have judged
+	Lacks   string `json:"lacks,omitempty"` // why not; empty: it could
 }
 
 // MySQLStatus describes the database server in an agent's heartbeat.
@@ -208,6 +216,9 @@ type AgentHeartbeatRequest struct {
 	// Stopping identifies a clean stop of the server, from its announcement until the server runs again. It asks the
 	// keepers to move the server's role elsewhere.
 	Stopping string `json:"stopping,omitempty"`
+
+	// Empty means that the server's data directory was newly initialised, and has none of its group's data (R42).
+	Empty bool `json:"empty,omitempty"`
 
 	// Twin means that the keepers refused this process, because another agent runs for the datasource.
 	Twin bool `json:"twin,omitempty"`

@@ -2,6 +2,8 @@ package finding
 
 // Kinds about clones and backups. The subject is a server's address, or a host group's name.
 var (
+	ServerEmpty    = warning("server-empty", "Clone the server, or wait for auto_clone.")
+	PrimaryEmpty   = critical("primary-empty", "Fail over to a replica that has the data. The empty server can be cloned afterwards.")
 	RebuildNeeded  = warning("rebuild-needed", "Rebuild the server from another one. That replaces its data.")
 	RebuildRunning = warning("rebuild-running", "Wait for the clone.")
 	RebuildDone    = note("rebuild-done", "If you miss a write, read the binary logs in errant/ below that agent's data directory.")

@@ -23,6 +23,7 @@ type State struct {
 	// the address (R24).
 	Identity string `json:"identity,omitempty"`
 	DataDir  string `json:"dataDir,omitempty"`
+	Empty    bool   `json:"empty,omitempty"` // DataDir has the file zero-empty (R42)
 
 	ReadOnly        bool   `json:"readOnly"`
 	HalfOpen        bool   `json:"halfOpen,omitempty"` // MySQL has read_only without super_read_only: it is neither fenced nor open
