@@ -72,6 +72,16 @@ func Take(dir string) (*Post, error) {
 	return p, nil
 }
 
+// Runs reports whether a guard of the agent with that data directory is known to run.
+func Runs(dir string) bool {
+	name, err := pageName(dir)
+	if err != nil {
+		return false
+	}
+	file := find(name)
+	return file != nil && file.Close() == nil
+}
+
 func create(name string) (*os.File, error) {
 	fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC|unix.MFD_ALLOW_SEALING)
 	if err != nil {

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent/guard"
@@ -21,10 +20,7 @@ func (o *options) guardCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			out := guard.NewLog(journal.Adapt("zeroagent", cmd.ErrOrStderr()))
 			defer func() { err = errors.Join(err, out.Close()) }()
-			log := hclog.New(&hclog.LoggerOptions{
-				Name: "zeroagent.guard", Output: out,
-				Level: hclog.LevelFromString(flagOf(cmd, "log-level")), JSONFormat: flagOf(cmd, "log-json") == "true",
-			})
+			log := commandLog(cmd, guardName, out)
 			guard.Survive(log)
 			cfg := o.database()
 			cfg.Logger = log

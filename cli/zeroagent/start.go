@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent"
@@ -94,6 +95,14 @@ func flagOf(cmd *cobra.Command, name string) string {
 	return ""
 }
 
+// commandLog is the log of a subcommand, with the agent's level and format.
+func commandLog(cmd *cobra.Command, name string, out io.Writer) hclog.Logger {
+	return hclog.New(&hclog.LoggerOptions{
+		Name: "zeroagent." + name, Output: out,
+		Level: hclog.LevelFromString(flagOf(cmd, "log-level")), JSONFormat: flagOf(cmd, "log-json") == "true",
+	})
+}
+
 // agentAt turns the agent's listen address into an address to dial from the same host.
 func agentAt(listen string) (string, error) {
 	if listen == "" {
@@ -113,7 +122,7 @@ func agentAt(listen string) (string, error) {
 func awaitStart(ctx context.Context, url string) error {
 	var refusal error
 	for {
-		err := mayStart(ctx, url)
+		err := probe(ctx, url)
 		if err == nil {
 			return nil
 		}
@@ -126,7 +135,11 @@ func awaitStart(ctx context.Context, url string) error {
 	}
 }
 
-func mayStart(ctx context.Context, url string) error {
+// errUnavailable is a working agent's refusal.
+var errUnavailable = errors.New("503 Service Unavailable")
+
+// probe asks one of the agent's health pages.
+func probe(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, startReply)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -142,6 +155,8 @@ func mayStart(ctx context.Context, url string) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("ask the agent: %w", err)
+	case resp.StatusCode == http.StatusServiceUnavailable:
+		return fmt.Errorf("%w: %s", errUnavailable, strings.TrimSpace(string(text)))
 	case resp.StatusCode != http.StatusOK:
 		return fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(text)))
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent"
@@ -33,10 +32,7 @@ same flags here.`,
 			if o.data == "" || o.mysql == "" || o.socket == "" || o.password == "" {
 				return errors.New("--data, --mysql, --socket and --password-ref are needed, as the agent has them")
 			}
-			log := hclog.New(&hclog.LoggerOptions{
-				Name: "zeroagent.stop", Output: cmd.ErrOrStderr(),
-				Level: hclog.LevelFromString(flagOf(cmd, "log-level")), JSONFormat: flagOf(cmd, "log-json") == "true",
-			})
+			log := commandLog(cmd, "stop", cmd.ErrOrStderr())
 			db, err := mysql.New(mysql.Config{Address: o.mysql, Socket: o.socket, User: o.user, Password: o.secret(o.password), Logger: log})
 			if err != nil {
 				return err

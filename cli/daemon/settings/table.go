@@ -175,7 +175,18 @@ func (s *Set) Load(getenv func(string) (string, bool)) error {
 	if err := s.loadFile(); err != nil {
 		wrong = append(wrong, err)
 	}
+	for name := range s.sources {
+		wrong = append(wrong, s.fs.SetAnnotation(name, givenMark, nil))
+	}
 	return errors.Join(wrong...)
+}
+
+const givenMark = "zero/given"
+
+// Given reports whether the command line, a variable or the file has set a row's flag, after Load. It is for subcommands, which have no Set.
+func Given(flag *pflag.Flag) bool {
+	_, given := flag.Annotations[givenMark]
+	return given
 }
 
 // loadFile reads the --config file, or the default file if it exists.

@@ -4,6 +4,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/base64"
@@ -76,14 +77,23 @@ func (a Authority) sign(template *x509.Certificate) (certificate, key []byte, er
 	return certificate, key, err
 }
 
-// issue returns the PEM files of the server at an IP address, by name.
-func (a Authority) issue(ip string) (map[string][]byte, error) {
-	certificate, key, err := a.sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: ip}, IPAddresses: []net.IP{net.ParseIP(ip)},
+// Fingerprint tells this CA from others, and is no secret.
+func (a Authority) Fingerprint() string { return fmt.Sprintf("%x", sha256.Sum256(a.certificate.Raw)) }
+
+// issue returns the PEM files of the server at an IP address or a host name, by name.
+func (a Authority) issue(host string) (map[string][]byte, error) {
+	template := &x509.Certificate{
+		Subject:  pkix.Name{CommonName: fmt.Sprintf("%.64s", host)}, // X.509's limit
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-	})
+	}
+	if ip := net.ParseIP(host); ip != nil {
+		template.IPAddresses = []net.IP{ip}
+	} else {
+		template.DNSNames = []string{host}
+	}
+	certificate, key, err := a.sign(template)
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate of %s: %w", ip, err)
+		return nil, fmt.Errorf("make the certificate of %s: %w", host, err)
 	}
 	encode := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
 	return map[string][]byte{

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
+	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -25,11 +27,17 @@ const (
 type Server struct {
 	Found      Facts      `json:"found"`
 	Process    Process    `json:"process"`
-	IP         string     `json:"ip"`
+	IP         string     `json:"ip"` // in a container, its host name
 	ServerID   string     `json:"serverId"`
 	Domain     string     `json:"domain,omitempty"` // the group's gtid_domain_id, on MariaDB
 	Protection Protection `json:"protection"`
 }
+
+// NewServerID draws an id that a group's history cannot contain, even at a former host's address.
+func NewServerID() string { return strconv.Itoa(1<<24 + rand.IntN(math.MaxInt32-1<<24)) }
+
+// AgentSwitches are the agent's settings that are off for the sake of earlier installations, and on for a server that zero prepares.
+var AgentSwitches = []string{"manage-events", "strict-accounts", "clone-beside", "check-option-files", "backup-exclusive"}
 
 // Address is the server's host:port in its group.
 func (s *Server) Address() string { return net.JoinHostPort(s.IP, s.Found.Port()) }

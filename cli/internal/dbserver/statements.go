@@ -12,8 +12,8 @@ import (
 // zero's accounts have the daemons' default names.
 const (
 	ProbeUser       = "zero_probe"
-	agentUser       = "zero_agent"
-	replicationUser = "zero_repl"
+	AgentUser       = "zero_agent"
+	ReplicationUser = "zero_repl"
 )
 
 // The two sides of semi-sync, under both of their names.
@@ -27,7 +27,7 @@ type Passwords struct{ Agent, Replication, Probe string }
 
 func (s *Server) params() mysql.InitParams {
 	return mysql.InitParams{
-		Flavor: s.Found.Flavor(), AgentUser: agentUser, ReplicationUser: replicationUser, ProbeUser: ProbeUser,
+		Flavor: s.Found.Flavor(), AgentUser: AgentUser, ReplicationUser: ReplicationUser, ProbeUser: ProbeUser,
 		ManageEvents: true, SemiSync: true, Strict: true,
 	}
 }
@@ -42,6 +42,19 @@ func (s *Server) CreateAccounts(ctx context.Context, a Admin, passwords Password
 		return err
 	}
 	return a.Exec(ctx, statements...)
+}
+
+// SecureRoot gives a new server's root@localhost a password, and drops the other accounts that the installation left without one.
+func (a Admin) SecureRoot(ctx context.Context, password string) error {
+	open, err := a.query(ctx, "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS account FROM mysql.user WHERE User = '' OR User = 'root' AND Host <> 'localhost'")
+	if err != nil {
+		return err
+	}
+	statements := []string{"SET SESSION sql_log_bin = 0, SESSION sql_mode = 'NO_BACKSLASH_ESCAPES'"}
+	for _, found := range open[0] {
+		statements = append(statements, "DROP USER "+found["account"])
+	}
+	return a.Exec(ctx, append(statements, "ALTER USER root@localhost IDENTIFIED BY '"+strings.ReplaceAll(password, "'", "''")+"'")...)
 }
 
 // turnOff returns the statements for those of the variables that are on.
@@ -107,9 +120,9 @@ func (a Admin) Release(ctx context.Context, r Release) error {
 		statements = append(statements, "SET GLOBAL read_only = 1")
 	}
 	statements = append(statements, mysql.Unlogged(f.Flavor(), "DROP DATABASE IF EXISTS "+mysql.ChecksDatabase))
-	users := []string{agentUser, ProbeUser, mysql.CloneUser, mysql.VerifyUser}
+	users := []string{AgentUser, ProbeUser, mysql.CloneUser, mysql.VerifyUser}
 	if f.Replicas == 0 {
-		users = append(users, replicationUser)
+		users = append(users, ReplicationUser)
 	}
 	accounts, err := a.query(ctx, "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS account FROM mysql.user WHERE User IN ('"+strings.Join(users, "', '")+"')")
 	if err != nil {

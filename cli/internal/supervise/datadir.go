@@ -1,0 +1,157 @@
+package supervise
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/cli/internal/dbserver"
+	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const initialiseLimit = 15 * time.Minute
+
+var (
+	series    = regexp.MustCompile(`^\d+\.\d+\.`)
+	errorLine = regexp.MustCompile(`(?m)^.*\bERROR\b.*$`)
+)
+
+// restoreFile is what `zeroctl backup restore` leaves in a data directory.
+func (v Volume) restoreFile() string { return filepath.Join(v.dataDir(), "zero-restore.cnf") }
+
+// prepareData initialises an empty data directory, and takes over a restored one. Both get a server_id that the group's history lacks.
+func (s *supervisor) prepareData(ctx context.Context) error {
+	v := s.Volume
+	empty, err := isEmpty(v.dataDir())
+	if err != nil || !empty && !exists(v.restoreFile()) {
+		return err
+	}
+	s.record.ServerID = dbserver.NewServerID()
+	if err := errors.Join(durable.WriteJSON(v.recordFile(), s.record), os.RemoveAll(v.restoredOptions()), s.writeOptions()); err != nil {
+		return err
+	}
+	if !empty {
+		s.Log.Info("the data directory is a restored backup", "server_id", s.record.ServerID)
+		return move(v.restoreFile(), v.restoredOptions())
+	}
+	s.Log.Info("initialising the empty data directory", "path", v.dataDir())
+	output, err := os.Create(v.path("run/initialise.log"))
+	if err != nil {
+		return err
+	}
+	defer output.Close()
+	if err := s.initialise(ctx, output); err != nil {
+		text, unread := os.ReadFile(output.Name())
+		said := strings.Join(errorLine.FindAllString(string(text), 3), "; ")
+		return errors.Join(fmt.Errorf("initialise %s: %w: %s (the whole output is in %s)", v.dataDir(), err, said, output.Name()), unread)
+	}
+	return nil
+}
+
+// initialise works beside the data directory, so that an interrupted run leaves that empty.
+func (s *supervisor) initialise(ctx context.Context, output *os.File) error {
+	ctx, cancel := context.WithTimeout(ctx, initialiseLimit)
+	defer cancel()
+	v, p := s.Volume, s.Server
+	staging, root := v.path("mysql.new"), dbserver.Admin{Socket: v.path("run/initialise.sock"), User: "root"}
+	if err := errors.Join(v.markIfEmpty(), os.RemoveAll(staging), os.Mkdir(staging, 0o700), removeSocket(root.Socket)); err != nil {
+		return err
+	}
+	private := []string{"--datadir=" + staging, "--socket=" + root.Socket, "--skip-networking", "--skip-log-bin", "--innodb-flush-log-at-trx-commit=0"}
+	install := p.command(p.tool("mariadb-install-db"), v.baseOptions(), "--skip-test-db", "--skip-name-resolve", "--auth-root-authentication-method=normal")
+	if p.flavor() == mysql.MySQL {
+		private = append(private, "--auto-generate-certs=0", "--super-read-only=0")
+		install = p.command(p.path, v.baseOptions(), "--initialize-insecure")
+	}
+	if err := s.children.run(ctx, output, append(install, private...)...); err != nil {
+		return err
+	}
+	server, err := s.children.startWith(output, p.command(p.path, v.baseOptions(), private...))
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, server.kill)()
+	err = s.createAccounts(ctx, server, root)
+	if server.terminate(initialiseLimit); err != nil {
+		return err
+	} else if server.status != 0 {
+		return fmt.Errorf("the server ended with %s", server.outcome())
+	}
+	if err := errors.Join(markEmpty(staging), syncTree(staging), os.Remove(filepath.Join(v.dataDir(), mysql.EmptyMark))); err != nil {
+		return err
+	}
+	return move(staging, v.dataDir())
+}
+
+func (s *supervisor) createAccounts(ctx context.Context, server *child, root dbserver.Admin) error {
+	if err := awaitLogin(ctx, server, root); err != nil {
+		return err
+	}
+	if err := s.managed(s.record.ServerID).CreateAccounts(ctx, root, s.Secrets.passwords); err != nil {
+		return err
+	}
+	return root.SecureRoot(ctx, s.Secrets.root)
+}
+
+// awaitLogin waits for as long as the server starts, because a crash recovery can take hours.
+func awaitLogin(ctx context.Context, server *child, root dbserver.Admin) error {
+	for {
+		err := root.Exec(ctx)
+		if !server.runs() {
+			return fmt.Errorf("the server ended with %s", server.outcome())
+		}
+		if err == nil || mysql.Answered(err) || !wait.Sleep(ctx, startLook) {
+			return err
+		}
+	}
+}
+
+// syncTree flushes the files that the server itself does not, such as db.opt.
+func syncTree(dir string) error {
+	return filepath.WalkDir(dir, func(path string, _ os.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		return errors.Join(file.Sync(), file.Close())
+	})
+}
+
+// move renames durably. Unlike os.Rename it replaces a directory, if that is empty.
+func move(from, to string) error {
+	if err := syscall.Rename(from, to); err != nil {
+		return fmt.Errorf("rename %s to %s, which must be no mount point: %w", from, to, err)
+	}
+	return errors.Join(durable.SyncDir(filepath.Dir(to)), durable.SyncDir(filepath.Dir(from)))
+}
+
+// upgradeTables runs mariadb-upgrade after the image has changed to another series. MySQL upgrades its tables itself.
+func (s *supervisor) upgradeTables(ctx context.Context, server *child) {
+	if s.Server.flavor() != mysql.MariaDB {
+		return
+	}
+	for _, name := range []string{"mariadb_upgrade_info", "mysql_upgrade_info"} {
+		if last, err := os.ReadFile(filepath.Join(s.Volume.dataDir(), name)); err == nil && string(series.Find(last)) == series.FindString(s.Server.version) {
+			return
+		}
+	}
+	err := awaitLogin(ctx, server, dbserver.Admin{Socket: s.Volume.socket(), User: "root", Password: s.Secrets.root})
+	if err == nil {
+		s.Log.Info("running mariadb-upgrade", "version", s.Server.version)
+		err = s.children.run(ctx, os.Stderr, s.Server.tool("mariadb-upgrade"), "--defaults-file="+s.Volume.clientOptions(), "--skip-write-binlog", "--silent")
+	}
+	if err != nil {
+		s.Log.Error("mariadb-upgrade did not finish, and runs again at the server's next start", "error", err)
+	}
+}

@@ -1,0 +1,124 @@
+package supervise
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/agent"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// The limits are those of the commands that systemd runs on a host, and of MariaDB's unit.
+const (
+	startLook       = 100 * time.Millisecond
+	awaitStartLimit = 30 * time.Second
+	handOverLimit   = 30 * time.Second
+	prepareLimit    = 5 * time.Second
+	serverStopLimit = 15 * time.Minute
+)
+
+// keepServer restarts the server and carries out orders until ctx ends, and then stops the server.
+// A server that keeps failing does not end the container, because its agent must report it and can rebuild it.
+func (s *supervisor) keepServer(ctx context.Context, orders <-chan order) error {
+	var upgrades sync.WaitGroup
+	defer upgrades.Wait()
+	defer s.stopServer(ctx)
+	var (
+		ended  <-chan struct{} // nil while no server runs
+		due    = time.After(0) // nil while it runs, and after an order to stop
+		down   = time.Now()
+		pauses = wait.Backoff{Min: startLook, Max: 30 * time.Second}
+	)
+	start := func() error {
+		server, err := s.startServer(ctx)
+		if err == nil {
+			ended, due = server.ended, nil
+			upgrades.Go(func() { s.upgradeTables(ctx, server) })
+		}
+		return err
+	}
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-due:
+			if !s.mayStart(ctx, time.Since(down)) {
+				due = time.After(startLook)
+			} else if err := start(); err != nil && ctx.Err() == nil {
+				return err
+			}
+		case <-ended:
+			server := s.server.Load()
+			if time.Since(server.began) > steadyAfter {
+				pauses.Reset()
+			}
+			pause := pauses.Next()
+			ended, due, down = nil, time.After(pause), time.Now()
+			s.Log.Warn("the server has ended, and is started again; its last messages say why", "outcome", server.outcome(), "after", pause)
+		case o := <-orders:
+			var err error
+			if o.action == Stop {
+				s.stopServer(ctx)
+				ended, due = nil, nil
+			} else if !s.server.Load().runs() {
+				err = start()
+			}
+			o.outcome <- err
+		}
+	}
+	return nil
+}
+
+// mayStart follows the agent, which waits for the keepers' decision on a crashed primary. An earlier start risks only a rebuild.
+func (s *supervisor) mayStart(ctx context.Context, waited time.Duration) bool {
+	err := s.MayStart(ctx)
+	if errors.Is(err, ErrNotYet) && waited > awaitStartLimit {
+		s.Log.Warn("the server's start waits no longer", "error", err)
+		return true
+	}
+	return err == nil
+}
+
+func (s *supervisor) startServer(ctx context.Context) (*child, error) {
+	if err := s.prepareData(ctx); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(s.writeOptions(), removeSocket(s.Volume.socket())); err != nil {
+		return nil, err
+	}
+	server, err := s.children.start(s.Server.command(s.Server.path, s.Volume.serverOptions())...)
+	if err != nil {
+		return nil, fmt.Errorf("start the server: %w", err)
+	}
+	s.server.Store(server)
+	s.Log.Info("the server is starting", "pid", server.pid, "version", s.Server.version)
+	return server, nil
+}
+
+// removeSocket removes what a killed server leaves. MySQL's lock file names a PID, which exists again in a new container.
+func removeSocket(path string) error {
+	return errors.Join(os.RemoveAll(path), os.RemoveAll(path+".lock"))
+}
+
+// stopServer stops a running server in every case, so that a whole fleet can shut down.
+func (s *supervisor) stopServer(ctx context.Context) {
+	server := s.server.Load()
+	if !server.runs() {
+		return
+	}
+	ctx = context.WithoutCancel(ctx)
+	if outcome, err := agent.HandOver(ctx, s.Volume.agentDir(), handOverLimit); err != nil {
+		s.Log.Warn("the server stops without a hand-over", "error", err)
+	} else {
+		s.Log.Info("the server may stop", "outcome", outcome)
+	}
+	if err := agent.PrepareStop(ctx, s.Database, s.Volume.agentDir(), prepareLimit, s.Log); err != nil {
+		server.kill()
+		s.Log.Error("killed the server, because its shutdown could confirm commits that no replica has", "error", err)
+	}
+	server.terminate(serverStopLimit)
+	s.Log.Info("the server has stopped", "outcome", server.outcome())
+}
