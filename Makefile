@@ -190,6 +190,16 @@ host-image: ## bin/_image: the Debian system of those hosts; needs root
 lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs commands on them, reboots them and cuts their power
 	cd jepsen/suites/hosts && ZERO_BIN=$(CURDIR)/bin go test -v -timeout 0 -run '^TestKeep$$' -keep $(CURDIR)/bin/lab
 
+kubernetes-lab: image kubernetes-programs ## keeps such a cluster up until Ctrl-C; bin/kube runs kubectl, helm or any command beside it
+	.ci/kubernetes.sh --keep
+
+kubernetes-load: image ## gives the nodes of that cluster a new build of the image
+	bin/kube lab load bin/zero-image.tar
+
+kubernetes-programs: helm ## bin/_kubernetes: Kubernetes, containerd, CoreDNS and stand-ins for the database images
+	@.ci/deps.sh procps:pgrep libseccomp2:dpkg
+	.ci/kubernetes-programs.sh
+
 console: ## the console in Chromium, against a real fleet; LONG=1 checks the stated times, PICTURES=1 takes the manual's screenshots
 console: SUITE_FLAGS = $(if $(call on,$(PICTURES)),-pictures $(CURDIR)/docs/images)
 
