@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/transport/fit"
 )
 
-// Unfiltered returns nil if the server's data and binary log may stand for its host group's. The primary always may.
+// Unfiltered returns nil if the server's data and binary log may stand for its host group's. The primary may, unless it is empty.
 // The error wraps mysql.ErrFiltered for a replica with past or present filters, errant transactions or drift, for a delayed
 // observer, and for a server out of zero's hands.
 func (a *Agent) Unfiltered(ctx context.Context) error { return standsForGroup(ctx, a, fit.Verdict.Any) }
@@ -23,6 +23,8 @@ func MayArchive(a *Agent) func(context.Context) error {
 
 func standsForGroup(ctx context.Context, a *Agent, objection func(fit.Verdict) string) error {
 	switch apart, r := a.locator.Place().Grant.Apart, a.server.State().Replication; {
+	case a.server.Status().Empty: // R42
+		return fmt.Errorf("%w: %s is empty", mysql.ErrFiltered, a.db.Address())
 	case apart == api.ApartHandsOff:
 		return fmt.Errorf("%w: %s is out of zero's hands", mysql.ErrFiltered, a.db.Address())
 	case apart == api.ApartObserver && r != nil && r.SQLDelay > 0:

@@ -9,7 +9,7 @@ import (
 func (a *Agent) Switching() bool { return a.locator.Place().Switching() }
 
 // Group names the server's host group, also while no keeper is reachable. primary is true only after a recent grant.
-// Group fails for a server outside every group, during a clone, and for a server of an abandoned history.
+// Group fails for a server outside every group, during a clone, for an empty server, and for a server of an abandoned history.
 // It also fails while the datasource has another agent.
 func (a *Agent) Group() (name string, primary bool, err error) {
 	p := a.locator.Place()
@@ -20,6 +20,8 @@ func (a *Agent) Group() (name string, primary bool, err error) {
 		return "", false, api.Errorf(api.TaskRefused, "no keeper names a host group for %s", a.db.Address())
 	case a.server.Status().Clone.Runs():
 		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), a.server.Status().Clone.Why())
+	case a.server.Status().Empty: // R42
+		return "", false, errEmpty(api.TaskRefused, a.db.Address())
 	case a.Abandoned(): // R31
 		return "", false, convert.Abandoned(api.TaskRefused, a.db.Address())
 	}

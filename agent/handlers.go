@@ -65,17 +65,26 @@ func (a *Agent) BinlogFetchProcessor(ctx context.Context, _ *wire.Request, body 
 	if body.Role != api.BinlogMaster && body.Role != api.BinlogSlave {
 		return mysql.Binlog{}, api.Errorf(api.BadRequest, "role %q: want %s or %s", body.Role, api.BinlogMaster, api.BinlogSlave)
 	}
+	if a.server.Status().Empty { // R42
+		return mysql.Binlog{}, errEmpty(api.ServerDead, a.db.Address())
+	}
 	b, err := a.db.Binlog(ctx, mysql.Role(body.Role))
 	return b, convert.Error(err)
 }
 
 // StateFetchProcessor returns the server's state.
-func (a *Agent) StateFetchProcessor(ctx context.Context, _ *wire.Request, _ api.StateFetchRequest) (api.AgentState, error) {
+func (a *Agent) StateFetchProcessor(ctx context.Context, _ *wire.Request, body api.StateFetchRequest) (api.AgentState, error) {
 	s, err := a.server.Probe(ctx)
 	if err != nil {
 		return api.AgentState{}, err
 	}
-	return a.answer(s, nil), nil
+	answer := a.answer(s, nil)
+	if body.Reach.Address != "" && a.logins != nil {
+		if err := a.logins.Reach(ctx, body.Reach); err != nil {
+			answer.Unreached = mysql.Plain(err)
+		}
+	}
+	return answer, nil
 }
 
 // awaitSecure holds a request until the server is not writable without a lease (R14), and fails when ctx ends.

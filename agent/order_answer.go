@@ -16,7 +16,7 @@ func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 		LagSeconds: -1, Prepared: now.Memory.Prepared, Stamp: now.Memory.Stamp, Alarm: now.Alarm, Unfit: now.Unfit,
 		SemiSync: semiSyncInWords(s.SemiSync), Binlog: binlog, Alive: s.Reachable && !now.Dead,
 		Applied: s.GTIDSlavePos, HighWater: now.HighWater.String(), Forgot: now.Memory.MayLackReceived(), HostCrashed: now.Memory.Host.Crashed,
-		Flavor: string(now.Seen.Flavor), ServerUUID: now.Seen.UUID, GTIDPurged: s.GTIDPurged,
+		Flavor: string(now.Seen.Flavor), ServerUUID: now.Seen.UUID, GTIDPurged: s.GTIDPurged, Empty: now.Empty,
 	}
 	answer.Dead, answer.ClosedLog = a.death(now)
 	if r := s.Replication; r != nil {

@@ -94,6 +94,9 @@ func (a *Agent) outside(o *order) (api.AgentState, error) {
 	if err != nil {
 		return api.AgentState{}, err
 	}
+	if s.Empty { // R42: it may have started since the last check
+		return api.AgentState{}, errEmpty(api.ServerDead, a.db.Address())
+	}
 	if s.Replication != nil {
 		return api.AgentState{}, api.Errorf(api.NotReady, "%s began to replicate from %s meanwhile", a.db.Address(), s.Replication.Source())
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
@@ -54,6 +55,10 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 	default:
 		err = a.server.CheckIdentity(taken, d)
 	}
+	// R42: not even a fence is confirmed, because the server that had the data may still run elsewhere until its lease ends.
+	if a.server.Status().Empty {
+		err = errEmpty(api.ServerDead, a.db.Address())
+	}
 	if err != nil {
 		a.ordered = ""
 		release()
@@ -63,6 +68,11 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 	a.failsafe.Learn(hostGroup, stamp) // R18f
 	a.backups.Cancel(ErrSwitch)
 	return &order{Memory: m, ctx: taken, release: func() { a.ordered = ""; release() }}, nil
+}
+
+// errEmpty refuses a request that needs the group's data.
+func errEmpty(code api.Code, address string) error {
+	return api.Errorf(code, "%s: %s", address, health.IsEmpty)
 }
 
 // failed adds the wire code to the error of an order's action.

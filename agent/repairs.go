@@ -3,9 +3,11 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/agent/internal/handover"
 	"github.com/zerokeeper/zero/agent/internal/optionfiles"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -20,6 +22,12 @@ func ServeRepairs(a *Agent, db *mysql.Server, deleteOld func(context.Context) ([
 		switch order.Kind {
 		case api.RepairRebuilt:
 			answer.Done, err = "its past filters and failed clones no longer count", a.handover.AcceptRebuilt(ctx, db)
+		case api.RepairCreate:
+			answer.Position, err = a.handover.Create(ctx, db, order.Position)
+			if errors.Is(err, handover.ErrNotFirst) {
+				return answer, api.Errorf(api.TaskRefused, "%s stays empty: %v", db.Address(), err)
+			}
+			return answer, err
 		case api.RepairTLS:
 			answer.Done, err = "its agent has forgotten the TLS settings of replication", mysql.ForgetTLS(db)
 		case api.RepairOldData:

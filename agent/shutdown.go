@@ -27,30 +27,37 @@ func PrepareStop(ctx context.Context, db *mysql.Server, dir string, bound time.D
 // HandOver asks the running agent with the data directory dir to have its server's role moved before a clean stop. It
 // returns what the keepers did, or why they did nothing. It fails if no agent answers, and after bound.
 func HandOver(ctx context.Context, dir string, bound time.Duration) (outcome string, err error) {
-	if bound <= 0 {
-		return "", fmt.Errorf("a wait of %v for the hand-over: want more than 0", bound)
-	}
 	return shutdown.HandOver(ctx, dir, bound)
 }
 
-// writePermit is the permit to make the server writable: the lease, unless the server is about to stop.
+// HandOverPatiently is HandOver for a site whose keepers restart at the same time, under new addresses. It waits 35 s for
+// keepers that do not answer, instead of 5 s, because DNS may give their old addresses for 30 s.
+func HandOverPatiently(ctx context.Context, dir string, bound time.Duration) (outcome string, err error) {
+	return shutdown.HandOverPatiently(ctx, dir, bound)
+}
+
+// writePermit is the permit to make the server writable: the lease, unless the server is empty or about to stop.
 type writePermit struct {
 	lease  *lease.Lease
 	server *health.Server
 	dir    string // the agent's data directory, where PrepareStop leaves its file
 }
 
-func (p writePermit) Holds() error { return cmp.Or(p.lease.Holds(), p.stopping()) }
+func (p writePermit) Holds() error { return cmp.Or(p.lease.Holds(), p.barred()) }
 
 func (p writePermit) Await(ctx context.Context) error {
-	if err := p.stopping(); err != nil {
+	if err := p.barred(); err != nil {
 		return err
 	}
 	return p.lease.Await(ctx)
 }
 
-func (p writePermit) stopping() error {
-	if now := p.server.Status(); now.OnMySQL() {
+func (p writePermit) barred() error {
+	now := p.server.Status()
+	if now.Empty { // R42
+		return fmt.Errorf("%w: %s", lease.ErrNoLease, health.IsEmpty)
+	}
+	if now.OnMySQL() {
 		if err := shutdown.Announced(p.dir, now.PID); err != nil {
 			return fmt.Errorf("%w: %w", lease.ErrNoLease, err)
 		}

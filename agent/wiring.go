@@ -138,7 +138,7 @@ func (a *Agent) wireRoleChanges() {
 
 // serverAnswered passes the state of a successful check to those who track the server's history.
 func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
-	if a.server.Status().Clone.Rewinding {
+	if s.Empty || a.server.Status().Clone.Rewinding {
 		return
 	}
 	if a.released.Look(s, a.contact.Grants()) {

@@ -256,6 +256,9 @@ func (c *pluginClone) settle(ctx context.Context) (complete bool, err error) {
 	}
 	// The donor may have got such a table during the copy, and no agent checks an external donor.
 	err = also(c.cfg.Server.ContinueAt(c.life, s.GTID, ""), onlyInnoDB(rec.Layout.DataDir))
+	if err == nil { // R42: the plugin leaves unknown files in place
+		err = mysql.RemoveEmptyMark(rec.Layout.DataDir)
+	}
 	return err == nil, err
 }
 

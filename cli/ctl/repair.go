@@ -36,6 +36,8 @@ func repairCommand(a *app) *cobra.Command {
 	return group("repair", "Correct what an agent keeps about its server",
 		kind(api.RepairRebuilt, "Accept a replica that you have rebuilt by hand",
 			"Tells the agent that SERVER has complete data again. A removed replication filter, a failed\nMySQL clone and drift then no longer count against it. \"zeroctl group verify\" checks its rows."),
+		kind(api.RepairCreate, "Let the empty primary of a new host group open",
+			"Lets SERVER open for writes although \"zeroagent supervise\" has just initialised it. The keepers\nrefuse unless the group has never run, and all its servers answer and are empty. A primary\nthat has data stays as it is."),
 		kind(api.RepairUUID, "Restart a MySQL server under a new server_uuid",
 			"Restarts a replica, or a primary that has stayed read-only since its start, under a new\nserver_uuid. Its agent needs --clone-start-command."),
 		kind(api.RepairTLS, "Forget the TLS settings that a server last replicated with",

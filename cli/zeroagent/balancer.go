@@ -13,6 +13,7 @@ import (
 const (
 	primaryPath = "/primary"
 	replicaPath = "/replica"
+	memberPath  = "/memberz"
 )
 
 // balancerChecks says whether a load balancer may send clients to the server: see agent.Agent.
@@ -40,6 +41,11 @@ func serveBalancers(mux *http.ServeMux, server balancerChecks) {
 			answerBalancer(w, server.ServesReads(maxLag))
 		})
 	}
+}
+
+// serveMembership answers /memberz, for which a rollout waits before it stops the next server.
+func serveMembership(mux *http.ServeMux, isMember func() error) {
+	mux.HandleFunc(http.MethodGet+" "+memberPath, func(w http.ResponseWriter, _ *http.Request) { answerBalancer(w, isMember()) })
 }
 
 // lagOf reads the query of /replica. Without a limit the result is negative. A misspelt parameter must not lift the limit.

@@ -69,6 +69,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	registerMetrics(env.Registry, a)
 	serveStart(env, a)
 	serveBalancers(env.HTTP, a)
+	serveMembership(env.HTTP, func() error { return agent.IsMember(a) })
 	env.AddCheck(daemon.Check{Name: "agent", Run: func(context.Context) error { return cmp.Or(o.network.Revoked(), a.Ready()) }})
 	env.Ready(true)
 	env.Log.Info("serving", "name", o.name, "datasource", o.mysql, "http", env.HTTPAddr)

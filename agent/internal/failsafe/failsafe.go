@@ -35,6 +35,7 @@ type Lease interface {
 type Server interface {
 	State() mysql.State
 	Dead() bool
+	Empty() bool
 }
 
 // Restarts lets the replicas judge a restarted primary in the keepers' place (R29).

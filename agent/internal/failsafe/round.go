@@ -98,6 +98,8 @@ func (f *Failsafe) mayAsk(m memory.Memory) (api.Stamp, error) {
 		return m.Stamp, fmt.Errorf("%w: a switch is open (stamp %s)", errNotNow, m.Stamp)
 	case f.cfg.Server.Dead():
 		return m.Stamp, fmt.Errorf("%w: the database server is dead", errNotNow)
+	case f.cfg.Server.Empty(): // R42
+		return m.Stamp, fmt.Errorf("%w: the database server is empty", errNotNow)
 	}
 	return m.Stamp, nil
 }

@@ -173,6 +173,9 @@ func (h *Handover) AcceptRebuilt(ctx context.Context, db *mysql.Server) error {
 	case s.Flavor == mysql.MySQL:
 		err = db.EndClone(ctx, true)
 	}
+	if err == nil && s.Empty {
+		err = mysql.RemoveEmptyMark(s.DataDir)
+	}
 	if err != nil || h.Clients == nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -22,6 +23,9 @@ const (
 	// reachLimit bounds each login.
 	reachLimit = 2 * time.Second
 )
+
+// ErrOtherServer means that a member's name leads to a server with another server_id.
+var ErrOtherServer = errors.New("another server answers there")
 
 // LoginDatabase is a database that tests logins.
 type LoginDatabase interface {
@@ -98,8 +102,8 @@ func (l *Logins) Reach(ctx context.Context, member api.Datasource) error {
 	defer cancel()
 	id, err := l.Database.Reach(ctx, source)
 	if err == nil && member.ServerID != "" && id != member.ServerID {
-		err = fmt.Errorf("another server answers there at %s, with server_id %s instead of %s: see to DNS or /etc/hosts on that host",
-			member.Address, id, member.ServerID)
+		err = fmt.Errorf("%w at %s, with server_id %s instead of %s: see to DNS or /etc/hosts on that host",
+			ErrOtherServer, member.Address, id, member.ServerID)
 	}
 	return err
 }

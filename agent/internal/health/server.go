@@ -80,6 +80,7 @@ type Server struct {
 	trouble    error       // why the last probe failed
 	identity   string      // as last seen
 	seen       Description
+	empty      bool // as last seen
 	pid        int  // 0: not known
 	dead       bool // the process is gone, or shutDown
 	diedAt     time.Time
@@ -123,7 +124,7 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 		s.state = state
 		return state, convert.Error(err)
 	}
-	s.identity, s.probedAt = state.Identity, time.Now()
+	s.identity, s.empty, s.probedAt = state.Identity, state.Empty, time.Now()
 	s.heardOf.look(state.Replication)
 	s.still.look(s.cfg.Now(), state.Commits)
 	s.raiseHighWater(state.Replication)

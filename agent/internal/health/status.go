@@ -11,6 +11,9 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
+// IsEmpty is why a server with mysql.EmptyMark is unfit.
+const IsEmpty = "this server is empty: its data directory was newly initialised"
+
 // Status is the server, its alarms and the agent's memory at one instant.
 type Status struct {
 	State    mysql.State // from the last probe or action
@@ -24,6 +27,7 @@ type Status struct {
 	DiedAt   time.Time
 	ShutDown bool // Dead since a fence in its shutdown, which the process may outlast
 	Clone    Clone
+	Empty    bool // the server had mysql.EmptyMark when it last answered (R42)
 
 	Hung           time.Duration // a live process has answered nothing for so long
 	Stalled        time.Duration // commits have made no progress for so long, and a failover would help
@@ -55,11 +59,21 @@ func (s *Server) Status() Status {
 		Unkillable: a.raised[finding.ServerUnkillable].Text, Unsupported: a.raised[finding.ServerUnsupported].Text != "",
 	}
 	now.ProbedAt, now.Seen, now.ShutDown = s.probedAt, s.seen, s.dead && s.shutDown
+	if now.Empty = s.empty; now.Empty {
+		now.Unfit = IsEmpty
+	}
 	if s.clone.Runs() {
 		now.Unfit = s.clone.Why()
 	}
 	now.Memory, now.HighWater = s.cfg.Memory.WithHighWater()
 	return now
+}
+
+// Empty returns Status.Empty.
+func (s *Server) Empty() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.empty
 }
 
 // ServerID returns the server's identity, from the memory if this process has not seen the server.

@@ -1,7 +1,14 @@
 package reconcile
 
 import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -28,4 +35,44 @@ func noteServer(m memory.Memory, grant api.Grant, s mysql.State) memory.Memory {
 // hadGroupData reports whether anything shows that a server without a source has the group's data.
 func hadGroupData(m memory.Memory, s mysql.State) bool {
 	return s.GTIDBinlogState != "" || s.GTIDSlavePos != "" || m.Blank != "" && m.Blank == s.ServerUUID
+}
+
+// asEmpty keeps a server with mysql.EmptyMark from writing and from receiving, whatever the grant says (R42). The keepers
+// report the server, so it needs no alarm.
+func asEmpty(s mysql.State) verdict {
+	switch r := s.Replication; {
+	case !s.ReadOnly:
+		return verdict{do: setReadOnly, quiet: true}
+	case r != nil && r.IORunning != "No":
+		return verdict{do: stopReceiving, why: health.IsEmpty, quiet: true}
+	}
+	return verdict{alone: true}
+}
+
+// withEmptySource keeps a replica from a new server without transactions at the primary's address (R42). The keepers may
+// not know of that server, because its agent has lost its identity too. It accepts any replica and sends heartbeats, so
+// the primary would seem alive and the replica unfit, and no failover would begin.
+func (l *Loop) withEmptySource(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (verdict, error) {
+	r := s.Replication
+	if l.Logins == nil || v.quiet || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
+		return v, nil
+	}
+	connected := r != nil && r.Source() == primary.Address && r.IORunning == "Yes" && replication.OtherSource(r, primary)
+	if !connected && (v.do != follow || !errors.Is(l.Logins.Reach(ctx, primary), health.ErrOtherServer)) {
+		return v, nil
+	}
+	source, err := convert.Source(primary)
+	if err != nil {
+		return v, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, l.RoleTimeout)
+	defer cancel()
+	if has, err := l.Follower.Database.SourceState(ctx, source); err != nil || has != "" {
+		return v, err
+	}
+	why := fmt.Sprintf("an empty server answers at %s in the primary's place", primary.Address)
+	if connected {
+		return verdict{do: stopReceiving, why: why}, nil
+	}
+	return verdict{alarm: "this server does not replicate, because " + why}, nil
 }

@@ -164,7 +164,7 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		}
 	case setReadOnly, stopReceiving, rename, renew: // needs no further check
 	}
-	err = l.changeRole(ctx, taken, v.do, grant)
+	err = l.changeRole(ctx, taken, v, grant)
 	if !rolelock.GaveWay(taken) {
 		retry.Ended(err)
 	}
@@ -202,7 +202,8 @@ func (l *Loop) Adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok 
 		l.Database.SetGroupTLS(*grant.ReplicationTLS)
 	}
 	mine := grant.Primary.Address == l.Database.Address()
-	if mine {
+	empty := l.Server.Status().Empty
+	if mine && !empty { // the keepers keep the identity of the server that had the data
 		if err := l.Server.CheckIdentity(ctx, grant.Primary); errors.Is(err, &api.Error{Code: api.IdentityMismatch}) {
 			l.Alarms.SetAlarm(err.Error())
 			return m, false, nil
@@ -212,6 +213,7 @@ func (l *Loop) Adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok 
 	m = l.Failsafe.Adopt(m, grant).WithHistory(grant.History) // R31
 	m.Stamp, m.Committed, m.Primary = grant.Stamp, grant.Committed, grant.Primary.Address
 	switch {
+	case mine && empty: // R42: it takes neither the role nor the replica set
 	case mine && (grant.Open || replication.PrimaryBehind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members
 		m.Role, m.Acks = memory.RolePrimary, false
 		l.Failsafe.TakeSet(&m, grant.ReplicaSet, grant.ReplicaVersion)
@@ -228,7 +230,8 @@ func (l *Loop) Adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok 
 }
 
 // changeRole changes the server's role. Orders do not interrupt a promotion, which is short and unsafe to leave half done.
-func (l *Loop) changeRole(ctx, yielding context.Context, do action, grant api.Grant) error {
+func (l *Loop) changeRole(ctx, yielding context.Context, v verdict, grant api.Grant) error {
+	do := v.do
 	if do == promote {
 		yielding = ctx
 	}
@@ -257,7 +260,7 @@ func (l *Loop) changeRole(ctx, yielding context.Context, do action, grant api.Gr
 		err = l.CloseAlone(ctx)
 		now, wrong = func(s *mysql.State) { s.ReadOnly = true }, "this server should be read-only for a clone, and is not"
 	case stopReceiving:
-		why := cmp.Or(replication.IgnoresSource(l.Server.State()), "the primary lacks what replicas have received")
+		why := cmp.Or(v.why, replication.IgnoresSource(l.Server.State()), "the primary lacks what replicas have received")
 		l.Log.Warn("taking nothing more from the primary", "primary", primary, "why", why)
 		_, err = l.Database.StopReceiving(ctx)
 		now, wrong = func(*mysql.State) {}, "this server still receives, although "+why

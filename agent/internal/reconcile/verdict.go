@@ -29,6 +29,7 @@ const (
 type verdict struct {
 	do    action
 	alarm string // empty: no alarm
+	why   string // for stopReceiving; empty: the grant or the server's state shows it
 	unfit bool   // the alarm keeps this server from becoming the primary
 	quiet bool   // keep the current alarm
 	alone bool   // the server is out of zero's hands, and needs no care
@@ -38,6 +39,9 @@ type verdict struct {
 // During a switch only orders act. The exception is a second writable server, which is always made read-only.
 func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	r := s.Replication
+	if s.Empty {
+		return asEmpty(s)
+	}
 	if m.IsAbandoned() {
 		return asAbandoned(grant, s)
 	}
@@ -116,6 +120,9 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 
 // refine settles the verdicts that need a query or a test login: rename and renew.
 func (l *Loop) refine(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (_ verdict, err error) {
+	if v, err = l.withEmptySource(ctx, v, primary, s); err != nil {
+		return v, err
+	}
 	if v.do == rename {
 		if v, err = l.renamed(ctx, v, primary, s); err != nil {
 			return v, err

@@ -48,6 +48,10 @@ func NoteReign(m memory.Memory, grant api.Grant, now health.Status) memory.Memor
 	hears := now.State.Reachable && r != nil && r.Source() == grant.Primary.Address && r.IORunning == "Yes" &&
 		now.SourceHeardMS <= sourceSilence.Milliseconds()
 	m.Reign, m.Host = grant.Reign, noteRelayLog(m.Host, now.State)
+	if now.Empty { // R42: a memory that has outlived the data may lack the last acknowledgements
+		m.Forgot = true
+		return m
+	}
 	if grant.Primary.Address == m.Address {
 		m.Forgot = m.Forgot && !grant.Open // the primary has everything that its replicas received
 		if grant.Open && now.State.Reachable && now.State.Open() {

@@ -188,6 +188,9 @@ func (r *Restarts) ReceivedNoMore(ctx context.Context, primary *api.Restart) err
 	if err != nil {
 		return err
 	}
+	if s.Empty { // R42
+		return api.Errorf(api.NoPromise, "the primary was restarted, and %s is empty, so it cannot say what it had received", r.Address)
+	}
 	if s.Flavor == mysql.MySQL && !s.Sets().Received.Covers(has) { // its recovery commits what no replica has acknowledged
 		return api.Errorf(api.NoPromise, "the primary was restarted at %q, and %s has not received all of that yet", primary.AtStart, r.Address)
 	}

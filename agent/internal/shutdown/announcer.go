@@ -29,6 +29,7 @@ type Announcer struct {
 	asked   time.Time // when the request was last seen
 	heard   time.Time // when the keepers last answered it
 	looks   int       // for an answer since then
+	patient bool      // as the request says
 }
 
 // Run answers requests until ctx ends.
@@ -38,6 +39,7 @@ func (a *Announcer) Run(ctx context.Context) {
 		found, err := durable.ReadJSON(requestFile(a.Dir), &r) // HandOver reports a request that gets no answer
 		switch {
 		case found && err == nil && r.Boot == a.Boot && clock.Until(r.Until) > 0:
+			a.patient = r.Patient
 			a.answer(r.ID)
 		case a.Contact.Stopping() != "" && a.runsAgain():
 			a.Contact.SetStopping("")
@@ -74,6 +76,8 @@ func (a *Announcer) begin(id string) {
 		a.verdict.Text = "nothing to hand over: " + now.Clone.Why()
 	case now.Dead: // a crash must not pass for a clean stop
 		a.verdict.Text = "nothing to hand over: the server has ended"
+	case now.Empty:
+		a.verdict.Text = "nothing to hand over: the server is empty"
 	case now.Memory.HostGroup == "":
 		a.verdict.Text = "nothing to hand over: the server is in no host group"
 	default:
@@ -95,7 +99,7 @@ func (a *Announcer) listen() {
 			a.verdict, a.heard = *g.Stop, last.Answered
 		}
 	}
-	if a.looks++; !a.verdict.Ready && a.looks > answerLooks {
+	if a.looks++; !a.verdict.Ready && a.looks > answerLooks && (!a.patient || a.looks > patientLooks) {
 		a.verdict.Ready, a.verdict.Text = true, "it keeps its role: the keepers are unreachable or too old, or the host group is frozen"
 	}
 }

@@ -124,6 +124,9 @@ func (c *ClosedLog) Run(ctx context.Context) {
 }
 
 func (c *ClosedLog) read(ctx context.Context, now health.Status) string {
+	if _, err := os.Lstat(filepath.Join(now.Memory.DataDir, mysql.EmptyMark)); err == nil {
+		return "" // R42: the log is lost with the data directory, as it is with a host
+	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	c.mu.Lock()

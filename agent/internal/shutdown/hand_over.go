@@ -24,6 +24,8 @@ const (
 	answerWait = 5 * time.Second
 	// answerLooks measures answerWait. A clock would also count the time in which this host stood still, and asked nobody.
 	answerLooks = int(answerWait / handOverLook)
+	// patientLooks also covers the 30 s for which DNS may give the old address of a keeper.
+	patientLooks = answerLooks + int(30*time.Second/handOverLook)
 )
 
 // ErrNotHandedOver means that the wait for a hand-over ended without the keepers' verdict.
@@ -34,6 +36,8 @@ type request struct {
 	ID    string        `json:"id"`
 	Boot  string        `json:"boot"` // of Until's clock
 	Until clock.Instant `json:"until"`
+
+	Patient bool `json:"patient,omitempty"`
 }
 
 func requestFile(dir string) string { return filepath.Join(dir, "stop-request.json") }
@@ -42,7 +46,19 @@ func verdictFile(dir string) string { return filepath.Join(dir, "stop-verdict.js
 // HandOver tells the agent with the data directory dir that its server is about to stop. It waits until the keepers have
 // moved the server's role or will not do so, at most for bound, and returns their words.
 func HandOver(ctx context.Context, dir string, bound time.Duration) (outcome string, err error) {
-	asked := request{ID: rand.Text(), Boot: memory.BootID(), Until: clock.Now().Add(bound)}
+	return handOver(ctx, dir, bound, false)
+}
+
+// HandOverPatiently is HandOver with a longer wait for keepers that do not answer.
+func HandOverPatiently(ctx context.Context, dir string, bound time.Duration) (outcome string, err error) {
+	return handOver(ctx, dir, bound, true)
+}
+
+func handOver(ctx context.Context, dir string, bound time.Duration, patient bool) (outcome string, err error) {
+	if bound <= 0 {
+		return "", fmt.Errorf("a wait of %v for the hand-over: want more than 0", bound)
+	}
+	asked := request{ID: rand.Text(), Boot: memory.BootID(), Until: clock.Now().Add(bound), Patient: patient}
 	data, err := json.Marshal(asked)
 	if err == nil {
 		err = durable.Write(requestFile(dir), data, 0o644) // the agent may have another user

@@ -17,6 +17,16 @@ const (
 	remembered   = 24 * time.Hour // how long a clone lengthens the pause, and how long a cancellation holds
 )
 
+// An empty server loses nothing in a clone, and its group lacks a replica meanwhile. So only failures delay its next clone,
+// and at most the last emptyFailures of them count.
+const (
+	emptyPause    = 2 * time.Second
+	emptyFailures = 5
+)
+
+// byFilling starts the automatic clone of an empty server.
+const byFilling = "auto_clone (empty server)"
+
 // broken lists the servers that cannot rejoin and are not being rebuilt. A rewind rebuilds its own.
 func (v view) broken() []string {
 	return slices.DeleteFunc(slices.Clone(v.group.Datasources), func(address string) bool {
@@ -53,7 +63,7 @@ func (v view) planAuto(address string) (string, error) {
 		own = v.oneAtATime(address)
 	case s.Tasks.Unsaved:
 		own = refused("the errant transactions of %s are not saved", address)
-	case v.compared.Disputed(v.primary(), address): // a rewind does rebuild such a server, because it replaces the rows of all
+	case !s.Empty && v.compared.Disputed(v.primary(), address): // a rewind does rebuild such a server, because it replaces the rows of all
 		own = refused("the rows of %s differ from the primary's, and may be the only good copy", address)
 	default:
 		own = v.operatorsOwn(address)
@@ -109,8 +119,14 @@ func (v view) recent(address string) []*fsm.Task {
 // backOff fails during the pause after a server's last clone. A MySQL primary routinely needs a clone after a failover,
 // so there a successful clone counts only until the group's next switch.
 func (v view) backOff(address string) error {
+	if recent := v.recent(address); v.servers[address].Empty {
+		if done := slices.IndexFunc(recent, func(t *fsm.Task) bool { return t.Outcome.State == fsm.TaskDone }); done >= 0 {
+			recent = recent[:done]
+		}
+		return v.pauseAfter(recent[:min(len(recent), emptyFailures)], emptyPause)
+	}
 	return v.pauseAfter(slices.DeleteFunc(v.recent(address), func(t *fsm.Task) bool {
-		return v.group.Flavor == api.FlavorMySQL && t.Outcome.State == fsm.TaskDone && t.Ended < v.group.LastEnd
+		return t.By == byFilling && t.Outcome.State != fsm.TaskCancelled || v.group.Flavor == api.FlavorMySQL && t.Outcome.State == fsm.TaskDone && t.Ended < v.group.LastEnd
 	}), firstPause)
 }
 

@@ -43,7 +43,7 @@ func (v view) findings() (list []api.Finding) {
 		if lacks := v.cloneLacks(address); lacks != "" {
 			add(finding.CloneLacksRows.About(address, "the last clone left server %s of host group %s without %s", address, name, lacks))
 		}
-		if clones := v.history(address, fsm.TaskClone); len(clones) > 0 && clones[0].Auto && clones[0].Outcome.State == fsm.TaskDone {
+		if clones := v.history(address, fsm.TaskClone); len(clones) > 0 && clones[0].Auto && clones[0].By != byFilling && clones[0].Outcome.State == fsm.TaskDone {
 			if ended := time.Unix(0, clones[0].Ended); v.now.Sub(ended) < rebuiltLately {
 				add(finding.RebuildDone.About(address, "auto_clone has replaced the data of server %s of host group %s at %s, so writes that only this server had are in no database now",
 					address, name, ended.UTC().Format(time.RFC3339)))
@@ -51,6 +51,14 @@ func (v view) findings() (list []api.Finding) {
 		}
 	}
 	for _, address := range v.broken() {
+		if v.servers[address].Empty {
+			advice := "it can be cloned once the group has a primary with data"
+			if !v.servers[v.primary()].Empty {
+				advice = v.advice(address)
+			}
+			add(finding.ServerEmpty.About(address, "server %s of host group %s is empty, and takes no part until it is cloned: %s", address, name, advice))
+			continue
+		}
 		add(finding.RebuildNeeded.About(address, "server %s of host group %s needs a rebuild: %s", address, name, v.advice(address)).
 			With(finding.Zeroctl("clone", "start", address, "--force")))
 	}

@@ -24,6 +24,7 @@ const (
 
 // Lead implements [feature.Feature]. Orders have their own loop, so that a slow agent delays no record.
 func (f *Feature) Lead(ctx context.Context, term uint64) {
+	f.term.Store(term)
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	loops.Go(func() {
@@ -91,7 +92,9 @@ func (f *Feature) autoClone(ctx context.Context, term uint64, v view) error {
 			continue // Problems shows the reason
 		}
 		command := v.closingFor(address, false).startTask(fsm.TaskClone, address, donor, "auto_clone")
-		command.Auto = true
+		if command.Auto = true; v.servers[address].Empty {
+			command.By = byFilling
+		}
 		return f.launch(ctx, term, v, command)
 	}
 	return nil

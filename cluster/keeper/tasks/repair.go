@@ -12,6 +12,9 @@ import (
 
 // repair passes an operator's repair on to the server's agent.
 func (f *Feature) repair(ctx context.Context, c *rpc.Request[api.RepairRequest]) (answer api.RepairAnswer, _ error) {
+	if c.Body.Kind == api.RepairCreate {
+		return f.create(ctx, c.Body)
+	}
 	v, err := f.groupOf(ctx, c.Body.Address)
 	if err != nil {
 		return answer, err
@@ -36,7 +39,7 @@ func (f *Feature) repair(ctx context.Context, c *rpc.Request[api.RepairRequest])
 
 // mayRepair checks what only the keepers know. The agent judges its own server.
 func (v view) mayRepair(r api.RepairRequest) error {
-	kinds := []string{api.RepairRebuilt, api.RepairTLS, api.RepairOldData, api.RepairUUID}
+	kinds := []string{api.RepairRebuilt, api.RepairTLS, api.RepairOldData, api.RepairUUID, api.RepairCreate}
 	switch s := v.servers[r.Address]; {
 	case r.ID == "" || len(r.ID) > maxRestartID/2 || !slices.Contains(kinds, r.Kind):
 		return api.Errorf(api.BadRequest, "a repair needs an id of 1 to %d bytes, and one of the kinds %s", maxRestartID/2, strings.Join(kinds, ", "))

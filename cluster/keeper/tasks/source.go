@@ -94,6 +94,8 @@ func (v view) source(job, named, recipient string, unable func(address string, s
 // unsound says why a server's data must not be copied now, or returns "".
 func (v view) unsound(address string) string {
 	switch s := v.servers[address]; {
+	case s.Empty: // R42
+		return "is empty"
 	case !s.alive():
 		return "does not answer"
 	case v.running(address, api.TaskClone) != "":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
@@ -21,6 +22,7 @@ type Feature struct {
 	env       *feature.Env
 	permits   permits
 	donations donations
+	term      atomic.Uint64 // in which this keeper last led
 
 	restarting chan struct{} // one token, held while a restart is ordered
 }

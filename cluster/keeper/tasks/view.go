@@ -31,6 +31,8 @@ func (s server) trouble() string {
 		return "its agent is silent"
 	case s.Dead:
 		return "its process is gone"
+	case s.Empty && s.MySQL.Status != 1 && s.Role != "": // the primary (R42)
+		return "it is empty"
 	case s.MySQL.Status != 1 || s.HungMS != 0:
 		return "it does not answer its agent"
 	case s.StalledMS != 0:

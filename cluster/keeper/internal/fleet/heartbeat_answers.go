@@ -36,7 +36,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 		if g.Cluster == cluster && !g.IsFrozen() && (beat.KnowsFlavor || !g.IsMySQL()) { // R25: a frozen group gets no grant
 			one := baseGrant(state, g)
 			closed, _ := s.closedForClone(state, g)
-			one.Open = one.Open && listed && !closed
+			one.Open = one.Open && listed && !closed && !s.fleet.Presence.Agent(one.Primary.Address).Empty // R42
 			if one.Open && slices.Contains(beat.Leaseless, g.Name) && s.awaitsWritable(state, g) {
 				one.Open, answer.IntervalMS = false, max(s.times.HeartbeatInterval.Milliseconds()/8, 1) // the proxy asks again soon
 			}
@@ -103,6 +103,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		} else {
 			v := Verdict(state, address, s.fleet.Presence.Agent(one.Primary.Address), s.fleet.Presence.Agent(address))
 			one.Errant, one.Drift, one.Uncompared = v.Errant, v.Drift, v.Uncompared
+			one.Membership = s.membership(state, g, address)
 			one.InUse = InUse(s.fleet.Presence.Proxy, state, g, address)
 		}
 		one.Failsafe, one.Peers = failsafe(state, g)

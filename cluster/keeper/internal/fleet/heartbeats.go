@@ -121,7 +121,7 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 	}
 	received := lease.Now()
 	group, _ := s.env.Store.State().GroupOf(c.Body.Address)
-	c.Body = withoutPart(group, c.Body)
+	c.Body = withoutData(group, withoutPart(group, c.Body))
 	s.fleet.Presence.beatAgent(c.Body.Address, c.Body)
 	if err := s.heardAgent(ctx, c.Caller, c.Body); err != nil { // R25
 		return api.HeartbeatAnswer{}, err

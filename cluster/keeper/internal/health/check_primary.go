@@ -1,9 +1,12 @@
 package health
 
 import (
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -12,6 +15,10 @@ import (
 // checkPrimary reports a primary that is down. It runs before all other checks, because many of them report the consequences.
 func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report) {
 	if !r.leading() || g.IsFrozen() || g.Rewind.Holds() {
+		return
+	}
+	if r.Presence.Agent(g.Datasources[g.Writable]).Empty {
+		out.add(r.emptyPrimary(state, g))
 		return
 	}
 	outage, down := r.Survey.Outage(state, g)
@@ -38,6 +45,25 @@ func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report)
 		f = f.Advise("%s After failover %s, switch.frequency refuses the next one for another %s.", f.Remedy, last.ID, left.Round(time.Second))
 	}
 	out.add(f)
+}
+
+// emptyPrimary reports a primary without data (R42). The remedy depends on where the data still is.
+func (r *Reporter) emptyPrimary(state *fsm.State, g *fsm.HostGroup) api.Finding {
+	primary := g.Datasources[g.Writable]
+	f := finding.PrimaryEmpty.About(g.Name, "host group %s serves no client: its primary %s is empty, because its data directory was newly initialised", g.Name, primary)
+	f.Group = g.Name
+	other := func(is func(fleet.AgentBeat) bool) bool {
+		return slices.ContainsFunc(g.Datasources, func(address string) bool { return is(r.Presence.Agent(address)) })
+	}
+	switch {
+	case tasks.NeverRan(g) && !other(func(b fleet.AgentBeat) bool { return !b.Empty && b.MySQL.Status == 1 }):
+		return f.Advise("If the group is new, run `%s` once all its servers answer.", finding.Zeroctl("repair", api.RepairCreate, primary).Shell)
+	case !other(func(b fleet.AgentBeat) bool { return !b.Empty }):
+		return f.Advise("Every server is empty, and the group has run before. Bring a volume back, or restore a backup on the primary. " +
+			"To start again without the data, push the servers as a host group of another name.")
+	}
+	f = r.withFailover(state, g, f)
+	return f.Advise("%s", strings.Replace(f.Remedy, "Bring the primary back", "Bring the primary's data back", 1))
 }
 
 // withFailover adds the failover command that the keepers would accept. A failover that loses writes needs an operator's decision, so
@@ -70,7 +96,8 @@ func replacePrimary(g *fsm.HostGroup, flags ...string) api.RemedyCommand {
 func (out *report) withholdRebuilds() {
 	for i, f := range out.list {
 		_, down := out.index[identity{string(finding.PrimaryDown), f.Group, f.Group}]
-		if down && f.Kind == string(finding.ReplicationBroken) && strings.Contains(f.Remedy, "rebuild") { // the agent words the remedy
+		_, empty := out.index[identity{string(finding.PrimaryEmpty), f.Group, f.Group}]
+		if (down || empty) && f.Kind == string(finding.ReplicationBroken) && strings.Contains(f.Remedy, "rebuild") { // the agent words the remedy
 			f.Commands = nil
 			out.list[i] = f.Advise("Fix the quoted error, or bring the primary back. Do not rebuild this server until the group has a primary: " +
 				"its relay log may hold the only copy of acknowledged writes.")

@@ -70,7 +70,7 @@ func located(g *fsm.HostGroup, address string, findings []api.Finding) (list []a
 // checkRole compares a server with its place in the group. A switch or a rewind changes roles on purpose.
 func checkRole(g *fsm.HostGroup, address string, beat fleet.AgentBeat, out *report) {
 	switch primary := address == g.Datasources[g.Writable]; {
-	case !beat.Heard || g.OpenSwitch != "" || g.Rewind.Disturbs() || beat.MySQL.Unsupported:
+	case !beat.Heard || g.OpenSwitch != "" || g.Rewind.Disturbs() || beat.MySQL.Unsupported || primary && beat.Empty:
 	case beat.Role == "" && beat.MySQL.Status != 1:
 		down := finding.ServerDown.About(address, "%s: its agent is up, and its server does not answer it", datasource(g, address))
 		if !primary {

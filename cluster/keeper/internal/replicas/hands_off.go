@@ -118,10 +118,11 @@ func (r *Record) runOut(g *fsm.HostGroup) *fsm.SetHandsOff {
 }
 
 // lastResort reports whether replicas join although they cannot receive: the primary is gone, and an operator has relaxed the
-// zone rule. A failover under PolicyAvailable can then promote one of the primary's neighbours.
+// zone rule. A failover under PolicyAvailable can then promote one of the primary's neighbours. The same holds for the replicas of
+// an empty primary if none is a member.
 func (v recordView) lastResort() bool {
 	p := v.beats[v.primary]
-	return v.group.ZonesRelaxed.On && (p.Silent || p.Dead)
+	return v.group.ZonesRelaxed.On && (p.Silent || p.Dead) || v.orphaned()
 }
 
 // groupRelaxZones suspends a group's zone rule, or applies it again.

@@ -90,6 +90,10 @@ func (v recordView) replica(address string) (to, why string) {
 		switch {
 		case joins:
 			return fsm.ReplicaJoining, "it follows " + v.primary + " again"
+		case v.emptied(address):
+			if v.stopped(v.group.Recorded[i]) && v.primaryCovers(v.group.Recorded[i]) {
+				return "", "it acknowledges nothing, and " + v.primary + " has all that it can have acknowledged"
+			}
 		case v.stopped(v.group.Recorded[i]) && (!v.needsHandover(address) || v.handedOver(v.group.Recorded[i])): // R20, R30
 			return "", "it confirmed that it acknowledges nothing"
 		}

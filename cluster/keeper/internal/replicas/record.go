@@ -200,7 +200,11 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, handovers map[st
 		}
 		c := &fsm.SetReplica{Group: g.Name, Address: address, From: from, To: to, Version: g.RecordVersion, Why: why}
 		if to == "" { // R27: store the marks for the next leader
-			c.Received = Storable(r.Env, r.WithConfirmed(g, r.Marks(g))...)
+			marks := r.Marks(g)
+			if v.emptied(address) { // R42
+				marks = AddMark(marks, address, lasting(v.beats[v.primary].AgentHeartbeatRequest))
+			}
+			c.Received = Storable(r.Env, r.WithConfirmed(g, marks)...)
 		}
 		return c
 	}

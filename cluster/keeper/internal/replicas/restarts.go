@@ -130,7 +130,8 @@ func (r *Record) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 		f.owed = f.owed.Union(p.owed)
 	}
 	// R34: under policy available the wait ends, because only an open primary lets the group degrade.
-	f.uncopied = g.IsMySQL() && len(g.Recorded) > 0 && !g.Degraded.On() && (f.patient || g.Settings.Policy != fsm.PolicyAvailable)
+	copies := func(address string) bool { return !r.Presence.Agent(address).Empty } // only an open primary fills an empty replica
+	f.uncopied = g.IsMySQL() && slices.ContainsFunc(g.ReplicaSet(), copies) && !g.Degraded.On() && (f.patient || g.Settings.Policy != fsm.PolicyAvailable)
 	r.askReplicas(ctx, g, beat, &f)
 	due, unchecked := r.proxiesSince(g, max(time.Since(p.ended), time.Duration(beat.UptimeS-1)*time.Second))
 	f.unchecked, f.confirmed = unchecked, r.confirmed(g).position
@@ -206,6 +207,9 @@ func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 		}
 		switch err, recorded := cmp.Or(errs[i], received.Err()), g.Replica(address) != ""; {
 		case err != nil && recorded:
+			f.silent = append(f.silent, address)
+		case answer.Empty && recorded && !primaryBeat.Restart.SyncBinlog: // R42: only a synced binary log surely has what it acknowledged
+			marks = AddMark(marks, address, received)
 			f.silent = append(f.silent, address)
 		case err != nil || !recorded && answer.Unfit != "": // an errant server is no good copy
 			f.unsure = f.unsure || err != nil || !f.now.Covers(received)
@@ -286,7 +290,7 @@ func (r *Record) Shortfall(g *fsm.HostGroup) string {
 func (r *Record) Admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 	p := r.restarts.get(g)
 	switch beat := r.Presence.Agent(g.Datasources[g.Writable]); {
-	case r.Shortfall(g) != "" || p.checking && p.verdict.lacks != "":
+	case beat.Empty || r.Shortfall(g) != "" || p.checking && p.verdict.lacks != "": // R42
 		return api.Admission{Behind: true}, true
 	case p.checking && p.verdict.admitted:
 		a = api.Admission{Started: p.started, Skip: p.verdict.skip, Past: p.verdict.position.String()}

@@ -23,6 +23,8 @@ const (
 	stopSwitches = 3
 	// stopReaders is how long a replica's stop waits for read-only transactions. The agent waits 30 s in all.
 	stopReaders = 20 * time.Second
+	// staleNames is how long DNS may give the old address of a keeper that has restarted.
+	staleNames = 30 * time.Second
 	// byAgent begins the RequestedBy of a switchover before a clean stop. An agent can request no other switch.
 	byAgent = api.RoleAgent + " "
 	// isStopping is why a server that has announced its stop is no candidate.
@@ -105,16 +107,20 @@ func (c *cleanStop) step(ctx context.Context, beat fleet.AgentBeat) (ready bool,
 	case g.Replica(c.address) == "": // the proxies learn with their next heartbeat that it serves no reads
 		return time.Since(c.began) > c.Times.HeartbeatInterval, "it is a replica outside the semi-sync set, and " + g.Datasources[g.Writable] + " is the primary"
 	case !stays(c.Presence.Agent(g.Datasources[g.Writable])) && len(c.others(state, g)) == 0:
-		return c.heardAll(), "it stays in the semi-sync set, because no other server keeps running"
+		return c.heardAll(g), "it stays in the semi-sync set, because no other server keeps running"
 	case !slices.ContainsFunc(c.others(state, g), func(address string) bool { return state.Apart(g, address) == "" }):
-		return c.heardAll(), "it is the last replica, and stays in the semi-sync set: under policy lossless, writes wait for its return"
+		return c.heardAll(g), "it is the last replica, and stays in the semi-sync set: under policy lossless, writes wait for its return"
 	}
 	return false, "it leaves the semi-sync set once another replica acknowledges and has all its transactions"
 }
 
 // heardAll reports whether a server that was started just before this stop, or an agent that looks for a new leader,
 // has had the time to report.
-func (c *cleanStop) heardAll() bool { return time.Since(c.began) > c.Times.Lease }
+func (c *cleanStop) heardAll(g *fsm.HostGroup) bool {
+	unheard := func(address string) bool { return !c.Presence.Agent(address).Heard }
+	searching := c.Presence.Age() < staleNames && slices.ContainsFunc(append(g.ReplicaSet(), g.Datasources[g.Writable]), unheard)
+	return time.Since(c.began) > c.Times.Lease && !searching
+}
 
 // stays reports whether a server runs, and has announced no stop.
 func stays(beat fleet.AgentBeat) bool {
@@ -167,6 +173,10 @@ func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.Hos
 			objections = append(objections, next.address+": "+out.Error)
 			continue
 		}
+		if why := c.newDriver(0, s.ID).unreachedNow(ctx, s, c.others(state, g)); why != "" {
+			objections = append(objections, next.address+": "+why)
+			continue
+		}
 		result, err := feature.Refused(c.Env.Store.ProposeInTerm(ctx, c.term, fsm.Header{}, request))
 		if err != nil {
 			return false, kept + display.Line(err)
@@ -178,7 +188,7 @@ func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.Hos
 		return false, "switch " + id + " is running"
 	}
 	if len(objections) == 0 {
-		return len(g.Datasources) == 1 || c.heardAll(), kept + "no replica that may be promoted keeps running"
+		return len(g.Datasources) == 1 || c.heardAll(g), kept + "no replica that may be promoted keeps running"
 	}
 	return false, kept + strings.Join(objections, "; ")
 }

@@ -93,7 +93,7 @@ func (v Survey) foreseeConfirmed(g *fsm.HostGroup, askAgain func() gtid.Set) str
 	for i, address := range g.Datasources {
 		beat := v.Presence.Agent(address)
 		switch received := position.Required(beat.Received); {
-		case i == g.Writable && !beat.Dead && !beat.Silent && v.Replicas.Shortfall(g) == "":
+		case i == g.Writable && !beat.Dead && !beat.Empty && !beat.Silent && v.Replicas.Shortfall(g) == "":
 			return "" // the primary may still supply them
 		case i == g.Writable:
 		case received.Err() == nil && !g.History.Abandons(address):

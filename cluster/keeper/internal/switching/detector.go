@@ -71,6 +71,9 @@ func (sw *Switches) watchPrimary(ctx context.Context, term uint64, state *fsm.St
 	if state.Agent(g.Datasources[g.Writable]) == nil {
 		return // nothing can fence the primary; status reports it as unfenceable
 	}
+	if sw.Presence.Agent(g.Datasources[g.Writable]).Empty && len(g.Recorded) == 0 {
+		return // as in every new group; status reports the primary as empty
+	}
 	gone, why := sw.Survey.evidenceOf(state, g).gone()
 	if !gone {
 		sw.memory.refusals.alive(g.Name)

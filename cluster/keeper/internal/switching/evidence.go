@@ -29,6 +29,7 @@ type evidence struct {
 	unused  bool          // committed but never opened, so no proxy probes the primary yet
 	zabbix  string        // the Zabbix proxy that has lost the primary's host since the agent fell silent
 	behind  bool          // the restarted primary lacks what replicas have received
+	empty   bool          // a newly initialised server runs in the primary's place (R42)
 	tieWins bool          // the votes of half the proxies would permit a failover
 }
 
@@ -46,6 +47,8 @@ func (e evidence) verdict() (bool, string) {
 	switch {
 	case e.crashed():
 		return true, fmt.Sprintf("its agent says that mysqld is dead (%d heartbeats in a row)", e.dead)
+	case e.empty:
+		return true, "it is empty: its data directory was newly initialised"
 	case e.behind:
 		return true, "it was restarted, and lacks what its replicas have received"
 	case e.dead > 0:
@@ -127,7 +130,7 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 	e := evidence{lease: v.Times.Lease, probes: g.Settings.Probes, unused: g.Step == fsm.StepPromoting, patient: time.Duration(g.Settings.HungAfter)}
 	e.behind = v.Replicas.Shortfall(g) != ""
 	agent := v.Presence.Agent(primary)
-	e.dead, e.silent = agent.DeadBeats, agent.Age
+	e.dead, e.silent, e.empty = agent.DeadBeats, agent.Age, agent.Empty
 	if e.silent > e.lease {
 		e.zabbix = lostByZabbix(state.MonitorHostsAt(primary), v.Env.Now(), e.silent)
 		e.tieWins = !g.Settings.NeedVote || g.Settings.VoteRatio < 50

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 const (
@@ -103,4 +104,44 @@ func (d *driver) checkFollowed(s *fsm.Switch) fsm.Check {
 		check.OK, check.Input, check.Detail = slices.ContainsFunc(Acknowledgers(d.Env.Store.State(), g, s.ToAddress), able), "not "+who, why
 	}
 	return check
+}
+
+// unreachedNow says why the successor of a stopping primary could not serve yet, or returns "". In a rollout that server has
+// just returned, perhaps under a new address, and the periodic logins behind the other checks may predate its stop. So
+// every proxy logs in now, and so do the replicas that keep running, of which one must be able to acknowledge.
+func (d *driver) unreachedNow(ctx context.Context, s *fsm.Switch, staying []string) string {
+	ctx, cancel := context.WithTimeout(ctx, d.Times.CallTimeout)
+	defer cancel()
+	state := d.Env.Store.State()
+	g := state.Group(s.Group)
+	if g == nil {
+		return ""
+	}
+	cutOff, proxies := d.survey.UnreachedBy(state, g, s.FromAddress), d.Voters.Active(state, s.Cluster)
+	followers := slices.DeleteFunc(Acknowledgers(state, g, s.ToAddress), func(address string) bool { return !slices.Contains(staying, address) })
+	unserved, unfollowed := make([]string, len(proxies)), make([]string, len(followers))
+	var all sync.WaitGroup
+	for i, p := range proxies {
+		all.Go(func() {
+			if v := d.vote(ctx, s, p); v.NoAnswer == "" && !v.TargetReachable && cutOff[p.ID] == "" {
+				unserved[i] = fmt.Sprintf("proxy %s does not reach it (%s)", p.ID, v.Error)
+			}
+		})
+	}
+	for i, address := range followers {
+		all.Go(func() {
+			var answer api.AgentState
+			if err := d.Connections.OrderAgent(ctx, address, api.StateFetch, nil, api.StateFetchRequest{Reach: candidate(s)}, &answer); err != nil {
+				answer.Unreached = display.Line(err)
+			}
+			if answer.Unreached != "" {
+				unfollowed[i] = fmt.Sprintf("%s could not follow it (%s)", address, answer.Unreached)
+			}
+		})
+	}
+	all.Wait()
+	if slices.Contains(unfollowed, "") {
+		unfollowed = nil
+	}
+	return sentences(append(unserved, unfollowed...)...)
 }

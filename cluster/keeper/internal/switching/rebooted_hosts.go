@@ -30,7 +30,7 @@ func (v Survey) unsynced(g *fsm.HostGroup) []string {
 // opened meanwhile, because the primary's agent would hold back the start of its server for it.
 func (v Survey) AwaitsPrimary(g *fsm.HostGroup) error {
 	primary := g.Datasources[g.Writable]
-	if v.Replicas.Shortfall(g) != "" {
+	if v.Replicas.Shortfall(g) != "" || v.Presence.Agent(primary).Empty {
 		return nil // the primary is back, and cannot open
 	}
 	if unsynced := v.unsynced(g); len(unsynced) > 0 && g.Settings.Policy != fsm.PolicyAvailable {

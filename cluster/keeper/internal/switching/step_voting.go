@@ -72,7 +72,7 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 	}
 	if state := d.Env.Store.State(); rule == "" && failover(s) && state.Group(s.Group) != nil {
 		switch e := d.survey.evidenceOf(state, state.Group(s.Group)); {
-		case e.behind:
+		case e.behind || e.empty:
 			rule = "skipped: the primary lacks transactions, which the probes of proxies do not see"
 		case e.stalls():
 			rule = "skipped: the primary ends no commit, which the probes of proxies do not see"

@@ -1,0 +1,45 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// membership judges whether a group could rely on a replica, as its only acknowledging one or as its next primary.
+func (s *Server) membership(state *fsm.State, g *fsm.HostGroup, address string) *api.Membership {
+	beat, primary := s.fleet.Presence.Agent(address), s.fleet.Presence.Agent(g.Datasources[g.Writable])
+	verdict := &api.Membership{Started: beat.Started}
+	had := primary.PositionBefore // the newest position is always ahead of a busy replica's heartbeat
+	if g.IsMySQL() {
+		had = primary.AppliedBefore
+	}
+	switch has := position.Read(beat.Received).Union(position.Read(beat.Applied)); {
+	case g.Replica(address) != fsm.ReplicaMember:
+		verdict.Lacks = "the server is no member of the semi-sync set"
+	case !primary.Fresh() || primary.MySQL.Status != 1 || primary.ReadOnly:
+		verdict.Lacks = "the primary is not known to be writable"
+	case g.Degraded.On():
+		verdict.Lacks = "commits do not wait for an acknowledgement yet"
+	case beat.Forgot || !has.Covers(position.Read(cmp.Or(had, primary.Position))):
+		verdict.Lacks = "the server has not caught up with the primary"
+	default:
+		verdict.Lacks = s.unreached(state, g, address)
+	}
+	return verdict
+}
+
+// unreached names a proxy that reaches the primary but not the replica, as while DNS gives the replica's old address.
+func (s *Server) unreached(state *fsm.State, g *fsm.HostGroup, address string) string {
+	for _, p := range state.Proxies(g.Cluster) {
+		beat := s.fleet.Presence.Proxy(p)
+		probe := beat.Probes[g.Name]
+		if probe.NoLogin[address] != "" && beat.Fresh() && probe.Failures == 0 && probe.NoLogin[g.Datasources[g.Writable]] == "" {
+			return fmt.Sprintf("proxy %s does not reach the server", p.ID) // the probe needs no token, so status alone has the error
+		}
+	}
+	return ""
+}
