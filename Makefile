@@ -75,7 +75,7 @@ PICTURES ?=
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
-COMPILERS := build demo-build control-build bank-controls suites-build package tools lint lint-more cross compat released jepsen-build backup-peers
+COMPILERS := build demo-build control-build bank-controls suites-build package image-context tools lint lint-more cross compat released jepsen-build backup-peers
 $(COMPILERS): export GOGC = 400
 $(COMPILERS): export GOMEMLIMIT = 2GiB
 
@@ -99,6 +99,20 @@ package: ## bin/zero_VERSION_ARCH.deb: programs, systemd units, completion and e
 	@mkdir -p bin/package/bin
 	go build $(BUILDFLAGS) -ldflags '-s $(LDFLAGS)' -o bin/package/bin/ $(PROGRAMS:%=./cli/%)
 	.ci/package.sh $(VERSION)
+
+# $(call static,ARCH) builds programs that need no C library.
+static = CGO_ENABLED=0 GOOS=linux GOARCH=$(1) go build $(BUILDFLAGS) -trimpath -ldflags '-s $(LDFLAGS)' -o bin/static/$(1)/ $(PROGRAMS:%=./cli/%)
+ARCH       = $(shell go env GOARCH)
+BASE       = scratch
+IMAGE      = zero:$(firstword $(subst -, ,$(subst +, ,$(VERSION))))
+IMAGE_FILE = bin/zero-image.tar
+
+image-context: ## bin/static: what docker or podman needs to build cli/deploy/Containerfile; ARCH=arm64
+	$(call static,$(ARCH))
+	.ci/image-context.sh $(VERSION)
+
+image: image-context ## bin/zero-image.tar: the container image; ARCH, BASE, IMAGE, IMAGE_FILE and CA_BUNDLE change it
+	.ci/image.sh $(VERSION) '$(ARCH)' '$(BASE)' '$(IMAGE)' '$(IMAGE_FILE)'
 
 lintian: package ## Debian's checker finds no error in the package
 	@.ci/deps.sh lintian:lintian

@@ -3,6 +3,7 @@
 # without a network, when all is there. It starts no daemon. Without an option it covers `make test`, and --demo covers only `make demo`.
 # --more adds what `make test-more` needs, and --soak adds that and what only `make soak` needs.
 # Other arguments are what one target alone needs beside that, as "package:test": `make bench-mysql` calls `deps.sh haproxy:haproxy`.
+# --only covers nothing but those arguments.
 set -euo pipefail
 
 readonly GO_WANTED=1.26
@@ -173,6 +174,7 @@ case ${1:-} in
 	# Go builds without a C compiler, but uses one that it finds.
 	! command -v gcc >/dev/null || WANTED+=(libc6-dev:/usr/include/stdlib.h)
 	;;
+--only) WANTED=() && shift ;;
 --more) WANTED+=("${MORE[@]}") && shift ;;
 --soak) WANTED+=("${MORE[@]}" "${SOAK[@]}") && shift ;;
 esac

@@ -35,14 +35,7 @@ export DEB_VERSION DEB_ARCH DEB_LIBC
 gzip -9n <CHANGELOG.md >$DIR/doc/NEWS.gz
 printf 'zero (%s) unstable; urgency=medium\n\n  * NEWS.gz lists the changes.\n\n -- %s  %s\n' \
 	"$DEB_VERSION" "$(sed -n 's/^maintainer: //p' cli/deploy/nfpm.yaml)" "$(date -Rud "$made")" | gzip -9n >$DIR/doc/changelog.gz
-{
-	echo "go $(go env GOVERSION) $(go env GOROOT)"
-	go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cli/zero* | sort -u
-	echo "console $1 cli/internal/console/static/vendor"
-} | while read -r library version dir; do
-	printf '\n==== %s %s\n\n' "$library" "$version"
-	find "$dir/" -maxdepth 1 -type f -iregex '.*/[^/]*\(licen[cs]e\|notice\|copying\)[^/]*' ! -name '*.go' -print0 | sort -z | xargs -0r cat
-done | gzip -9n >$DIR/doc/libraries.gz
+.ci/libraries.sh "$1" | gzip -9n >$DIR/doc/libraries.gz
 
 rm -f bin/zero_*.deb
 go tool -modfile=jepsen/tools/go.mod nfpm package --config cli/deploy/nfpm.yaml --packager deb --target bin/
