@@ -175,7 +175,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 		return nil, err
 	}
 	a.settings = set
-	addJob(root, "Add and remove hosts", hostCommands(a)...)
+	addJob(root, "Add and remove hosts", append(hostCommands(a), containersCommand(a))...)
 	addJob(root, "See what happens", a.statusCommand(), a.consoleCommand(), a.eventsCommand(), a.watchCommand())
 	addJob(root, "Move a primary", a.switchoverCommand(), a.failoverCommand(), a.switchCommand(), a.brakeCommand())
 	addJob(root, "Run the databases", a.configCommand(), withGroupEdits(a, a.groupCommand()), serverCommand(a), userCommand(a), a.proxyCommand(), a.agentCommand())
