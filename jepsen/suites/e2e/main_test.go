@@ -86,7 +86,13 @@ func newFleet(t *testing.T) *fleet.Fleet {
 // newFleetOf is newFleet for servers of one flavour.
 func newFleetOf(t *testing.T, flavor string) *fleet.Fleet {
 	t.Helper()
-	f := fleet.ForTest(t, fleet.Options{Flavor: flavor, KeepOnFailure: true})
+	return newFleetWith(t, fleet.Options{Flavor: flavor})
+}
+
+func newFleetWith(t *testing.T, opts fleet.Options) *fleet.Fleet {
+	t.Helper()
+	opts.KeepOnFailure = true
+	f := fleet.ForTest(t, opts)
 	t.Cleanup(func() { // runs before the fleet is closed
 		for _, line := range grep(t, f, crash) {
 			t.Errorf("a process crashed: %s", line)
