@@ -16,7 +16,7 @@ import (
 const (
 	startLook       = 100 * time.Millisecond
 	awaitStartLimit = 30 * time.Second
-	handOverLimit   = 30 * time.Second
+	handOverLimit   = time.Minute // twice that of a host, because DNS may give the candidate's former address for 30 s
 	prepareLimit    = 5 * time.Second
 	serverStopLimit = 15 * time.Minute
 )
@@ -110,7 +110,7 @@ func (s *supervisor) stopServer(ctx context.Context) {
 		return
 	}
 	ctx = context.WithoutCancel(ctx)
-	if outcome, err := agent.HandOver(ctx, s.Volume.agentDir(), handOverLimit); err != nil {
+	if outcome, err := agent.HandOverPatiently(ctx, s.Volume.agentDir(), handOverLimit); err != nil {
 		s.Log.Warn("the server stops without a hand-over", "error", err)
 	} else {
 		s.Log.Info("the server may stop", "outcome", outcome)
