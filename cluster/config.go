@@ -143,6 +143,9 @@ type Config struct {
 	// logBytes is the volume of entries that triggers a snapshot before
 	// SnapshotThreshold does.
 	logBytes int64
+	// AwaitRemoval makes a fresh keeper wait, in place of stopping, while a member has its name or its address.
+	AwaitRemoval bool
+
 	// stallTimeout bounds the silence in the middle of an RPC.
 	stallTimeout time.Duration
 }

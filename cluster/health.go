@@ -3,6 +3,9 @@ package cluster
 import (
 	"context"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -22,8 +25,21 @@ func (n *Node) Checks() []Check {
 		{"member", false, func(context.Context) error { return n.joined() }},
 		{"leader", false, func(context.Context) error { return n.contact() }},
 		{"caught-up", false, func(context.Context) error { return n.caughtUp() }},
+		{"voter", false, func(context.Context) error { return voting(n.configuration(), n.record(), n.State()) }},
 		{"disk", false, func(context.Context) error { return n.stores.space.alarm() }},
 	}
+}
+
+// voting is nil when the group can spare another keeper for this one. A follower's commit index ends with its own log, so only
+// the record of this start proves that it has the entries that it missed.
+func voting(config raft.Configuration, own fsm.Member, state *fsm.State) error {
+	if known := state.Member(own.ID); known == nil || known.Incarnation != own.Incarnation {
+		return api.Errorf(api.NotReady, "this keeper has not applied the log up to its own start yet")
+	}
+	if server, member := find(config, raft.ServerID(own.ID)); !member || server.Suffrage != raft.Voter {
+		return api.Errorf(api.NotReady, "this keeper has no vote yet")
+	}
+	return nil
 }
 
 // Leading returns nil if this node leads and has applied all earlier terms. A

@@ -88,18 +88,25 @@ func (n *Node) admit(req api.KeeperJoinRequest, state *fsm.State) error {
 	}
 	for _, s := range config.Servers {
 		if string(s.Address) == req.Address && string(s.ID) != req.MemberID {
-			return api.Errorf(api.Forbidden, "%s is the address of member %s. If that keeper's data directory was lost, remove the member first; it must not come back as the old one with an empty log", req.Address, s.ID)
+			return taken("%s is the address of member %s. If that keeper's data directory was lost, remove the member first, with `zeroctl member remove %[2]s`; it must not come back as the old one with an empty log", req.Address, s.ID)
 		}
 	}
 	for _, m := range state.Members() {
 		if m.Name == req.Name && m.ID != req.MemberID {
-			return api.Errorf(api.Forbidden, "the name %s belongs to member %s at %s. If that keeper's data directory was lost, remove the member first; otherwise choose another name", req.Name, m.ID, m.Address)
+			return taken("the name %s belongs to member %s at %s. If that keeper's data directory was lost, remove the member first, with `zeroctl member remove %[2]s`; otherwise choose another name", req.Name, m.ID, m.Address)
 		}
 	}
 	if err := checkLevel(req, state); err != nil {
 		return err
 	}
 	return checkIncarnation(req, state.Member(req.MemberID))
+}
+
+// placeTaken is the data of a refusal that ends with another member's removal.
+const placeTaken = "place-taken"
+
+func taken(format string, args ...any) error {
+	return &api.Error{Code: api.Forbidden, Data: placeTaken, Msg: fmt.Sprintf(format, args...)}
 }
 
 // checkIncarnation refuses an older copy of a data directory, and the second of

@@ -21,6 +21,7 @@ import (
 const (
 	roundPause = 250 * time.Millisecond // shortest pause between tries to become a member; the longest is twice this
 	idlePause  = time.Second            // between checks of this node's record
+	takenPause = 3 * time.Second        // between tries of a keeper that awaits a removal; the leader logs each
 	silence    = 6                      // election timeouts without a leader before a member asks whether it was removed
 	askTimeout = time.Second            // for one request to one keeper
 	joinBudget = 5 * time.Second        // timeout of a Join, which is longer because the leader commits entries for it
@@ -118,6 +119,9 @@ func (n *Node) membershipLoop(ctx context.Context) {
 		switch {
 		case n.fresh():
 			err = n.enter(ctx)
+			if e, ok := errors.AsType[*api.Error](err); ok && e.Data == placeTaken && n.cfg.AwaitRemoval {
+				pause, err = takenPause, errors.New(e.Msg) // without the code, which would stop this keeper
+			}
 		case !n.recorded():
 			err = n.announce(ctx)
 		case time.Since(led) > silence*n.cfg.Timing.Election && n.cfg.Peers != nil:

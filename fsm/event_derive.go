@@ -138,6 +138,10 @@ func (t *txn) describe(c Command, id string) Event {
 		return e
 	case *RevokeCredentials:
 		return own("TrustRevoke", EventOK, "", "keys=%d tokens=%d", len(c.Credentials), len(c.Tokens))
+	case *LapseKeys:
+		e := own("TrustLapse", EventOK, "these proxies are gone", "keys=%.12s", c.Keys)
+		e.Cause.Kind = EventRoutine
+		return e
 	case *MergeTrust:
 		row, _ := t.trust()
 		return own("TrustMerge", EventOK, "the keepers took back a stored roster", "version=%d revoked=%d mode=%s ca=%.6x",

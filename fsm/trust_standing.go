@@ -77,8 +77,8 @@ func (t *txn) standingRefusal(j *JoinToken, claim *Credential, rivals []*Credent
 	case rivals[0].Lapses:
 		return refuse(CodeConflict, "proxy %s is enrolled with another key, which lapses some seconds after that proxy has ended: if it runs on, give this one another --name", claim.Name)
 	case claim.Role == roleAgent:
-		return refuse(CodeConflict, "agent %s is enrolled for %s with another key: if its volume was lost, run `zeroctl trust revoke agent %[1]s` once, and this agent enrols by itself",
-			rivals[0].Name, rivals[0].Datasource)
+		return refuse(CodeConflict, "agent %s is enrolled for %s with another key: if its volume was lost, run `zeroctl trust revoke agent %[1]s --key %.12[3]s`, and this agent enrols by itself",
+			rivals[0].Name, rivals[0].Datasource, rivals[0].Key)
 	}
 	return enrolledAlready(rivals[0])
 }

@@ -13,7 +13,7 @@ import (
 func (a *app) trustCommand() *cobra.Command {
 	return group("trust", "Identities, and whom the fleet lets in",
 		a.trustInitCommand(), a.trustStatusCommand(), a.trustListCommand(),
-		a.trustTokenCommand(), a.trustRevokeCommand(), trustUnbarCommand(a), a.trustWithdrawCommand(),
+		a.trustTokenCommand(), trustStandingCommand(a), a.trustRevokeCommand(), trustUnbarCommand(a), a.trustWithdrawCommand(),
 		a.trustRequestCommand(), a.trustIssueCommand(), a.trustAcceptCommand(),
 		a.trustRenewCommand(), a.trustRotateKeysCommand(), a.trustRotateCACommand(), a.trustRotationCommand(),
 		a.trustCloseCommand(), a.trustReopenCommand(), a.trustAllowCommand(),

@@ -113,6 +113,7 @@ accept". With --out it reads nothing, makes the key here, and writes a whole ide
 	f := cmd.Flags()
 	f.StringArrayVar(&request.Prefixes, "prefix", nil, "confine a client to the key-value entries whose id begins with `text`; repeatable")
 	f.StringVar(&out, "out", "", "write a new key and its certificate to this `file`, which must not exist")
+	f.BoolVar(&request.Standing, "standing", false, "make a certificate that does not expire, for a file that nobody renews")
 	f.BoolVar(&request.Replace, "replace", false, "revoke the keys that have this name now")
 	return roleAndName(cmd, callerRoles, `; daemons use "zeroctl trust token"`)
 }

@@ -166,13 +166,20 @@ func (a *app) rotateCA(ctx context.Context, dir string, patience time.Duration) 
 	}
 	result := rotationAnswer{RotationAnswer: now}
 	if len(now.Authorities) == 1 || !now.Signs {
-		if result, err = a.addAuthority(ctx, now.Fleet, dir); err != nil {
+		standing, err := hasStanding(ctx, a)
+		if err != nil {
+			return err
+		}
+		if result, err = a.addAuthority(ctx, now.Fleet, dir, standing); err != nil {
 			return err
 		}
 		if a.output == formatTable {
 			a.note("%s has the new CA's key. Keep it offline, in place of zerokeeper.join.", result.JoinFile)
 			a.note("Replace or delete zerokeeper.join on each keeper's host too: a keeper with an empty directory cannot join with the old one.")
 			a.note("Keep the old file offline as long as you keep earlier snapshots, because only it opens their secrets.")
+		}
+		if standing {
+			a.warn(`the standing secrets end with the old CA: replace each now, with "zeroctl trust standing"`)
 		}
 	}
 	signer := result.Authorities[len(result.Authorities)-1]
@@ -191,13 +198,17 @@ func (a *app) rotateCA(ctx context.Context, dir string, patience time.Duration) 
 }
 
 // addAuthority stores the new CA's key before it sends it, so that the key of a trusted CA is never only on a keeper.
-func (a *app) addAuthority(ctx context.Context, fleet, dir string) (rotationAnswer, error) {
+func (a *app) addAuthority(ctx context.Context, fleet, dir string, standing bool) (rotationAnswer, error) {
 	authority, err := trust.NewAuthority(fleet)
 	if err != nil {
 		return rotationAnswer{}, err
 	}
 	result := rotationAnswer{JoinFile: filepath.Join(dir, "zerokeeper-"+authority.Hash()[:8]+".join")}
-	if err := durable.Write(result.JoinFile, authority.JoinFile(), 0o600); err != nil {
+	file := authority.JoinFile
+	if standing {
+		file = authority.StandingJoinFile
+	}
+	if err := durable.Write(result.JoinFile, file(), 0o600); err != nil {
 		return rotationAnswer{}, badInput("the new CA's key cannot be stored, and nothing was changed: %w; name another place with --dir", err)
 	}
 	err = a.writeTrust(ctx, api.TrustRotateCA, api.RotateCARequest{Authority: string(authority.PEM())}, &result.RotationAnswer)

@@ -85,6 +85,9 @@ func (s *trustStatus) text(t *text) {
 	if len(s.Tokens) > 0 {
 		t.Title("JOIN SECRETS THAT STILL WORK")
 		t.Table([]string{"ROLE", "NAME", "BY", "EXPIRES"}, each(s.Tokens, func(p api.PendingToken) []any {
+			if p.Standing {
+				return []any{p.Role, "any in " + cmp.Or(p.Cluster, "the fleet"), p.By, "never"}
+			}
 			return []any{p.Role, cmp.Or(p.Name, "any"), p.By, minute(p.Expires)}
 		}))
 	}

@@ -152,12 +152,19 @@ func trustUnbarCommand(a *app) *cobra.Command {
 // issuedText lists what a revoked operator leaves behind.
 func issuedText(t *text, operator string, answer api.RevokeAnswer) {
 	rows := each(answer.Issued, func(id api.Identity) []any { return []any{id.Role, id.Name, "key " + shorten(id.Key)} })
-	rows = append(rows, each(answer.IssuedTokens, func(p api.PendingToken) []any { return []any{p.Role, p.Name, "token until " + minute(p.Expires)} })...)
+	rows = append(rows, each(answer.IssuedTokens, func(p api.PendingToken) []any { return []any{p.Role, p.Name, tokenText(p)} })...)
 	if len(rows) > 0 {
 		t.Title("STILL VALID")
 		t.Table([]string{"ROLE", "NAME", "SECRET"}, rows)
 		t.Line(`%s has issued these, directly or through other operators. Revoke each whose secret %s may have kept.`, operator, operator)
 	}
+}
+
+func tokenText(p api.PendingToken) string {
+	if p.Standing {
+		return "standing secret"
+	}
+	return "token until " + minute(p.Expires)
 }
 
 // expandKey replaces the short key of a table by the whole one. A whole key need not be in the roster.
@@ -184,7 +191,7 @@ func (a *app) expandKey(ctx context.Context, request *api.RevokeRequest) error {
 
 func (a *app) trustWithdrawCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "withdraw proxy|agent|operator", Short: "End a first join file early, or with operator the tokens for hosts; enrolled daemons stay",
+		Use: "withdraw proxy|agent|operator", Short: "End a first or a standing join file, or with operator the tokens for hosts; enrolled daemons stay",
 		ValidArgs: []string{api.RoleProxy, api.RoleAgent, api.RoleOperator}, Args: cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.writeTrust(cmd.Context(), api.TrustRevoke, api.RevokeRequest{Role: args[0]}, nil); err != nil {

@@ -177,6 +177,7 @@ func (o *options) openNode(ctx context.Context, env *daemon.Env, raftListener ne
 	cfg.Peers, cfg.Dial = cluster.PeersOver(peers), o.network.DialRaft
 	cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = o.snapshotEntries, o.trailingEntries, o.snapshotInterval
 	cfg.DiskTimeout, cfg.DiskReserve, cfg.LogStore = o.diskTimeout, int64(o.diskReserve), o.logStore
+	_, cfg.AwaitRemoval = o.network.StandingFleet() // kubelet delays each further restart, by up to five minutes
 	return cluster.Open(ctx, cfg)
 }
 

@@ -103,7 +103,11 @@ func New(cfg Config) (*Keeper, error) {
 func (k *Keeper) Handler() wire.Handler {
 	serve := k.events.Record(access.Guard(access.Judge, k.handlers, k.cfg.Logger))
 	return func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
-		return serve(ctx, owned(req, wire.PrincipalFrom(ctx)))
+		caller := wire.PrincipalFrom(ctx)
+		if err := k.roster.Listed(caller); err != nil {
+			return nil, err
+		}
+		return serve(ctx, owned(req, caller))
 	}
 }
 

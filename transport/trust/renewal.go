@@ -138,8 +138,12 @@ func (h *Holder) ForgetRetired() error {
 }
 
 // JoinFile returns a keepers' join file that holds the CA's key, and no secret for other roles.
-func (a *Authority) JoinFile() []byte {
-	j := NewToken(a.Hash(), api.RoleKeeper)
+func (a *Authority) JoinFile() []byte { return a.keepersFile(NewToken(a.Hash(), api.RoleKeeper)) }
+
+// StandingJoinFile is JoinFile for a fleet with standing secrets.
+func (a *Authority) StandingJoinFile() []byte { return a.keepersFile(a.StandingToken(api.RoleKeeper)) }
+
+func (a *Authority) keepersFile(j *Join) []byte {
 	j.founding = &founding{Authority: string(a.PEM())}
 	return j.File()
 }

@@ -35,7 +35,12 @@ const (
 
 // Keepers returns a client for requests to the keepers. It connects with the first request.
 func (n Network) Keepers(c Caller) (*transport.Client, error) {
-	return transport.NewClient(n.config(c))
+	cfg := n.config(c)
+	cfg.DialPeer = func(ctx context.Context, address string) (transport.Dialled, error) {
+		d, err := n.dialKeeper(ctx, address)
+		return n.whileNamed(address, d), err
+	}
+	return transport.NewClient(cfg)
 }
 
 // Leader returns a client that follows the leader. redialMost is the longest pause between two tries to reach it.

@@ -106,7 +106,8 @@ func (m *member) fits(j *trust.Join) error {
 // settled reports whether the daemon has an identity that fits its flags, and that the keepers know.
 func (n Network) settled() bool {
 	own, enrolled := n.Trust.Identity()
-	return enrolled && n.Trust.Roster().Version > 0 && n.member.misfit(own) == nil && n.Trust.Check(own) == nil && !n.member.rejected.Load()
+	return enrolled && n.Trust.Roster().Version > 0 && n.member.misfit(own) == nil && n.Trust.Check(own) == nil &&
+		!n.member.rejected.Load() && !n.member.lapsed.Load()
 }
 
 // misfit says how an identity falls short of the flags.
@@ -131,9 +132,10 @@ func describe(id api.Identity) string {
 }
 
 // needs reports whether the daemon should get an identity with this join file. A file counts once: a revoked daemon must not let itself in again.
+// A lapse is no revocation.
 func (n Network) needs(j *trust.Join) bool {
 	_, enrolled := n.Trust.Identity()
-	return !enrolled || !n.settled() && j.Digest() != n.member.joined
+	return !enrolled || n.member.lapsed.Load() || !n.settled() && j.Digest() != n.member.joined
 }
 
 // found lets a keeper sign its own certificate with the CA of the first keepers' join file.
@@ -200,6 +202,7 @@ func (n Network) enrol(ctx context.Context, c Caller, j *trust.Join) error {
 	defer cancel()
 	var answer api.EnrolAnswer
 	body := api.EnrolRequest{Secret: j.Secret(), Request: request, Claim: n.member.claim}
+	_, body.Claim.Lapses = j.Standing()
 	// The keepers answer a repeated request for the same key, so a lost answer is harmless.
 	if err := rpc.Call(ctx, client.Query, api.TrustEnrol, nil, body, &answer); err != nil {
 		if code, _ := api.CodeOf(err); code == api.Revoked { // the key was enrolled, the answer lost, and the key revoked
@@ -229,6 +232,7 @@ func (n Network) noteJoined(digest string) {
 	m := n.member
 	m.joined = digest
 	m.rejected.Store(false)
+	m.lapsed.Store(false)
 	m.setRevoked(nil)
 	if err := m.store(joinedFile, m.joined); err != nil {
 		m.warn("cannot record which join file was used", err)

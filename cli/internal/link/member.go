@@ -50,6 +50,7 @@ type member struct {
 
 	revoked   atomic.Pointer[api.Error] // a keeper's word that the identity is revoked
 	rejected  atomic.Bool               // the keepers have refused the identity for good
+	lapsed    atomic.Bool               // the keepers no longer list the key that a standing secret gave
 	succeeded atomic.Bool               // another process has the data directory now
 	joined    string                    // digest of the join secret that gave the identity; only OpenTrust and followJoinFile use it
 
@@ -137,7 +138,7 @@ func (n *Network) OpenTrust(dataDir string, claim api.Identity, log hclog.Logger
 		}
 		return nil
 	}
-	if err := CheckFleet(dataDir, m.joinFile); err != nil {
+	if err := n.checkFleet(dataDir); err != nil {
 		return err
 	}
 	if dataDir == "" && m.joinFile == n.sources.defaultJoinFile {

@@ -43,7 +43,7 @@ func (n Network) upkeep(ctx context.Context, c Caller, ownsKey bool) (stop func(
 		if err != nil {
 			err = dialError{err}
 		}
-		return d, err
+		return n.whileNamed(address, d), err
 	}
 	keepers, err := transport.NewClient(cfg)
 	if err != nil {
@@ -122,12 +122,15 @@ func (n Network) followRoster(ctx context.Context, keepers *transport.Client) {
 		err := n.syncRoster(ctx, keepers.Query)
 		if err == nil {
 			m.rejected.Store(false)
+			m.lapsed.Store(false)
 			m.setRevoked(nil)
 			retry.Reset()
 			continue
 		}
 		code, _ := api.CodeOf(err)
-		if now, _ := n.Trust.Identity(); now.Key == own.Key && (code == api.Revoked || code == api.ForeignIdentity) {
+		now, _ := n.Trust.Identity()
+		m.lapsed.Store(now.Key == own.Key && own.Lapses && code == api.IdentityExpired)
+		if now.Key == own.Key && (code == api.Revoked || code == api.ForeignIdentity) {
 			again := m.rejected.Swap(true) // one refusal may be for a key that was replaced during the handshake
 			if _, dialling := errors.AsType[dialError](err); code == api.Revoked && !dialling && again {
 				refusal, _ := errors.AsType[*api.Error](err)

@@ -86,8 +86,8 @@ var subjects = map[string]string{
 	api.MonitorTaskRun: "host via",
 
 	api.TrustEnrol:  "claim.role claim.name claim.cluster claim.datasource",
-	api.TrustToken:  "role name cluster datasource node replace",
-	api.TrustIssue:  "role name prefixes replace",
+	api.TrustToken:  "role name cluster datasource node replace standing",
+	api.TrustIssue:  "role name prefixes replace standing",
 	api.TrustRevoke: "role name cluster key force bar",
 	api.TrustClose:  "force allow.sections allow.zabbix",
 	api.TrustReopen: "mode",

@@ -77,6 +77,9 @@ func (v *Voters) expired(state *fsm.State) []expiry {
 		case out && row.Status == fsm.StatusUnreg && age >= v.times.RemoveAfter:
 			v.env.Log.Warn("proxy removed", "cluster", row.Cluster, "proxy", row.ID, "was", row.Status, "silent", age.Round(time.Millisecond))
 			list = append(list, expiry{&fsm.RemoveProxy{Cluster: row.Cluster, ID: row.ID, From: row.Status}, silent, v.times.RemoveAfter})
+		case out && age > v.times.Lease && (row.Status == fsm.StatusUnreg || age >= v.times.LostAfter) && replaceable(state, row):
+			v.env.Log.Info("proxy removed: it had a standing secret, and is gone", "cluster", row.Cluster, "proxy", row.ID, "silent", age.Round(time.Millisecond))
+			list = append(list, expiry{&fsm.RemoveProxy{Cluster: row.Cluster, ID: row.ID, From: row.Status}, silent, v.times.Lease})
 		case slices.Contains(crowded, row):
 			v.env.Log.Warn("missing proxy removed: there are too many", "cluster", row.Cluster, "proxy", row.ID, "silent", age.Round(time.Millisecond))
 			list = append(list, expiry{&fsm.RemoveProxy{Cluster: row.Cluster, ID: row.ID, From: row.Status}, silent, v.times.Lease})
@@ -90,6 +93,17 @@ func (v *Voters) expired(state *fsm.State) []expiry {
 		}
 	}
 	return list
+}
+
+// replaceable reports whether a proxy's newest key comes from a standing secret, so that nobody expects that name back.
+func replaceable(state *fsm.State, row *fsm.Proxy) bool {
+	var newest fsm.Credential
+	for _, c := range state.Credentials() {
+		if c.Cluster == row.Cluster && c.Name == row.ID && c.Since >= newest.Since {
+			newest = *c
+		}
+	}
+	return newest.Lapses
 }
 
 // Resume proves leadership after a pause of this keeper, and restarts all silence timers. Call Resume before acting on

@@ -77,6 +77,12 @@ func (r *Registrar) certify(ctx context.Context, req api.EnrolRequest) (api.Enro
 	id.Key = key
 	command := &fsm.Enrol{Digest: trust.Digest(req.Secret), Credential: propose.Credential(id)}
 	command.Credential.Issuer = ca.Hash()
+	if j := state.JoinToken(command.Digest); j != nil && j.Standing && j.Role == api.RoleProxy && j.Cluster == id.Cluster {
+		command.Credential.Lapses = req.Claim.Lapses // a proxy of an earlier release would not enrol again
+		if state, err = r.freeName(id); err != nil {
+			return api.EnrolAnswer{}, err
+		}
+	}
 	// The caller has proved nothing yet. The command is previewed, so that refused callers cannot fill the log.
 	granted, refusal := state.PreviewEnrol(command, r.now())
 	if refusal != nil {
@@ -121,6 +127,9 @@ func checkName(name string) error {
 }
 
 func (r *Registrar) token(ctx context.Context, c *rpc.Request[api.TokenRequest]) (api.TokenAnswer, error) {
+	if c.Body.Standing {
+		return r.standingSecret(ctx, c.Body, c.Caller.Identity.Name)
+	}
 	req, roles := c.Body, []string{api.RoleKeeper, api.RoleProxy, api.RoleAgent, api.RoleNode, roleTunnel}
 	switch {
 	case !slices.Contains(roles, req.Role):
@@ -175,7 +184,9 @@ func (r *Registrar) issue(ctx context.Context, c *rpc.Request[api.IssueRequest])
 	command := &fsm.IssueCredential{Credential: propose.Credential(id), Replace: req.Replace, Caller: c.Caller.Identity.Key}
 	command.Credential.Issuer, command.Credential.By = ca.Hash(), c.Caller.Identity.Name
 	until := r.env.Now().Add(trust.Lifetime).Truncate(time.Second)
-	if req.Role != api.RoleClient { // a client's certificate does not expire
+	if req.Standing {
+		until = time.Time{}
+	} else if req.Role != api.RoleClient { // a client's certificate does not expire
 		command.Credential.Expires = until.UnixNano()
 	}
 	certificate, err := ca.SignUntil(id, public, until)

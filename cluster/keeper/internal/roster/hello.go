@@ -15,6 +15,9 @@ const maxSeen = 1024
 // Connections that are open stay, so an enrolment lets no lease lapse.
 func (r *Registrar) Hello(caller wire.Principal) error {
 	if caller.Identity != nil {
+		if caller.Identity.Lapses && caller.ConnectionType == wire.ConnectionCommand { // it would get orders without a request
+			return r.Listed(caller)
+		}
 		r.saw(caller)
 		return nil
 	}
@@ -60,7 +63,7 @@ func news(state *fsm.State, c fsm.Credential) bool {
 // The note's Issuer is the CA that signs for this keeper now. A keeper with a wrong join file verifies foreign certificates, its own among them.
 func (r *Registrar) saw(caller wire.Principal) {
 	c, roster := r.credentialFrom(caller), r.env.Trust.Roster()
-	if len(roster.Authorities) == 0 || caller.Identity.Fleet != roster.Fleet || !news(r.env.Store.State(), c) {
+	if c.Lapses || len(roster.Authorities) == 0 || caller.Identity.Fleet != roster.Fleet || !news(r.env.Store.State(), c) {
 		return
 	}
 	c.Issuer = trust.Hash(roster.Authorities[len(roster.Authorities)-1])

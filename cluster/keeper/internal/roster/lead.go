@@ -27,7 +27,8 @@ const (
 
 // reportRequest is the body of TrustReport.
 type reportRequest struct {
-	Callers bool `json:"callers,omitempty"` // list them
+	Callers bool   `json:"callers,omitempty"` // list them
+	Member  string `json:"member,omitempty"`  // whom the leader means
 }
 
 // report is what a member has answered.
@@ -37,6 +38,10 @@ type report struct {
 }
 
 func (r *Registrar) answerReport(_ context.Context, c *rpc.Request[reportRequest]) (api.KeeperTrust, error) {
+	// The leader ties the reported key to the member, and revokes it at that member's removal.
+	if meant := c.Body.Member; meant != "" && meant != r.env.MemberID() {
+		return api.KeeperTrust{}, api.Errorf(api.IdentityMismatch, "another keeper, named %s, answers at its address: DNS is outdated, or the member's data directory was lost", r.env.Name())
+	}
 	return r.ownReport(c.Body), nil
 }
 
@@ -72,6 +77,7 @@ func (r *Registrar) askKeepers(ctx context.Context, asked reportRequest) []repor
 	for i, m := range members {
 		calls.Go(func() {
 			var theirs api.KeeperTrust
+			asked := reportRequest{Callers: asked.Callers, Member: m.ID}
 			if m.ID == r.env.MemberID() {
 				theirs = r.ownReport(asked)
 			} else if err := rpc.Call(ctx, rpc.To(r.env.CallAt, m.Address), api.TrustReport, nil, asked, &theirs); errors.Is(err, api.ErrUnknownRequest) {
@@ -150,7 +156,7 @@ func (r *Registrar) round(ctx context.Context) error {
 			return err
 		}
 	}
-	return errors.Join(r.adopt(ctx, keepers), r.forget(ctx))
+	return errors.Join(r.adopt(ctx, keepers), r.forget(ctx), r.lapseUnlisted(ctx))
 }
 
 // begin stores the first roster, or says what hinders that. It says nothing while no keeper has a certificate.

@@ -169,7 +169,7 @@ func (r *Registrar) needed(state *fsm.State, keys []fsm.Credential, keepers []re
 }
 
 func neededAgent(state *fsm.State, c fsm.Credential) string {
-	if g, i := state.GroupOf(c.Datasource); g != nil && i == g.Writable {
+	if g, i := state.GroupOf(c.Datasource); g != nil && i == g.Writable && !awaitsSuccessor(state, c) {
 		return fmt.Sprintf("guards the primary of host group %s, which stops writing without its agent's lease: switch the group first", g.Name)
 	}
 	return ""
@@ -212,10 +212,13 @@ func (r *Registrar) Removed(ctx context.Context, before []api.Member) error {
 	var command fsm.RevokeCredentials
 	state := r.env.Store.State()
 	removed := slices.DeleteFunc(slices.Clone(before), func(m api.Member) bool { return state.Member(m.ID) != nil })
+	hasKey := func(m api.Member) bool { // then another key of its name is that of a successor, which waits for this removal
+		return slices.ContainsFunc(state.Credentials(), func(c *fsm.Credential) bool { return c.Member == m.ID })
+	}
 	for _, c := range state.Credentials() {
 		// A key that no round has tied to its member yet counts by its name, unless a successor has that name.
 		byName := c.Role == api.RoleKeeper && c.Member == "" && !slices.ContainsFunc(state.Members(), func(m *fsm.Member) bool { return m.Name == c.Name })
-		if c.Revoked == 0 && slices.ContainsFunc(removed, func(m api.Member) bool { return m.ID == c.Member || byName && m.Name == c.Name }) {
+		if c.Revoked == 0 && slices.ContainsFunc(removed, func(m api.Member) bool { return m.ID == c.Member || byName && m.Name == c.Name && !hasKey(m) }) {
 			command.Credentials = append(command.Credentials, *c)
 		}
 	}

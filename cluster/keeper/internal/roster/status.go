@@ -54,7 +54,7 @@ func (r *Registrar) status(ctx context.Context, _ *rpc.Request[struct{}]) (api.T
 	replaced := r.replaced(state)
 	answer.Barred = r.barred(state)
 	for _, c := range state.Credentials() {
-		if trust.IsBar(c.Key) {
+		if trust.IsBar(c.Key) || c.Withdrawal() {
 			continue
 		}
 		entry := api.Enrolment{
@@ -78,7 +78,7 @@ func (r *Registrar) status(ctx context.Context, _ *rpc.Request[struct{}]) (api.T
 }
 
 func pending(j *fsm.JoinToken) api.PendingToken {
-	return api.PendingToken{Role: j.Role, Name: j.Name, Expires: timeOf(j.Expires), By: j.By}
+	return api.PendingToken{Role: j.Role, Name: j.Name, Expires: timeOf(j.Expires), By: j.By, Standing: j.Standing, Cluster: j.Cluster}
 }
 
 func byRoleAndName(a, b api.PendingToken) int {

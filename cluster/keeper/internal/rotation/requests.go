@@ -73,7 +73,7 @@ func (r *Rotator) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (
 			return api.RenewAnswer{}, err
 		}
 	}
-	if seen.Daemon() {
+	if seen.Daemon() && !seen.Lapses { // such names would pile up, and their certificates have no dates
 		r.dates.report(seen, c.Caller.ID, proof)
 	}
 	r.noteProblem(seen.Key, c.Body.Problem)
