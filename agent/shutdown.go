@@ -36,6 +36,10 @@ func HandOverPatiently(ctx context.Context, dir string, bound time.Duration) (ou
 	return shutdown.HandOverPatiently(ctx, dir, bound)
 }
 
+// ForgetStop ends what PrepareStop and an interrupted HandOver have announced in the agent's data directory dir. Call it
+// before agent and server start in a new container, where the server may get the PID of the one that was stopped.
+func ForgetStop(dir string) error { return shutdown.Forget(dir) }
+
 // writePermit is the permit to make the server writable: the lease, unless the server is empty or about to stop.
 type writePermit struct {
 	lease  *lease.Lease

@@ -69,7 +69,7 @@ func (a *app) explainPlanned(ctx context.Context, group string, failure error) e
 		return failure // it matters more than the failed read
 	}
 	for _, f := range cluster.Findings {
-		if f.Kind == string(finding.PrimaryDown) && f.Group == group {
+		if (f.Kind == string(finding.PrimaryDown) || f.Kind == string(finding.PrimaryEmpty)) && f.Group == group {
 			return fmt.Errorf("%w\nA switchover needs a working primary, and %s", failure, finding.Lines([]api.Finding{f})[0])
 		}
 	}

@@ -3,6 +3,7 @@ package keeper
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/fsm"
@@ -143,5 +144,35 @@ func TestProxyLeavesDuringASwitch(t *testing.T) {
 		if s := f.ended(id); s.State != fsm.StateDone || s.Proxies[0].How != api.ProxyStopped {
 			t.Errorf("%s %s, %+v", s.State, s.Error, s.Proxies)
 		}
+	})
+}
+
+// While DNS gives the successors' old addresses, no heartbeat may show that yet.
+func TestCleanStopAwaitsNewAddresses(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, _ := apartWorld(t)
+		f.proxies[1].on(api.ProxyVoteFetch, says(api.ProxyVote{HostGroup: "orders", ToIndex: 1, TargetError: "no route"}))
+		f.agents[1].on(api.StateFetch, says(api.AgentState{Unreached: "no route"}))
+		f.agents[0].announcesStop("0")
+		f.hears(f.agents[0], false, "proxy p2 does not reach it")
+		f.hears(f.agents[0], false, db1+" could not follow it")
+		f.proxies[1].on(api.ProxyVoteFetch, nil)
+		f.hears(f.agents[0], true, db1+" is the primary")
+	})
+}
+
+// Replicas that have not found a new leader yet have not stopped.
+func TestCleanStopUnderANewLeader(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, silence := apartWorld(t)
+		silence(f.agents[1])
+		silence(f.agents[2])
+		f.leader().keeper.Load().fleet.Presence.Reset()
+		f.agents[0].announcesStop("0")
+		<-time.After(20 * time.Second)
+		f.beating()
+		f.hears(f.agents[0], true, "outside the semi-sync set")
 	})
 }

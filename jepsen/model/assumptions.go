@@ -179,6 +179,11 @@ func Assumptions() []Assumption {
 			Entries: list("observer", "delayed-observer", "filtered-observer", "hands-off", "hands-off-one-of-two"),
 		},
 		{
+			Rules: list("R42"), Text: "Whoever initialises a data directory leaves `zero-empty` in it, and gives the server a new `server_id`.",
+			Note:  "Nothing can tell an unmarked directory from that of a server without writes. `zeroagent supervise` does both.",
+			Kinds: list("server-empty", "primary-empty"),
+		},
+		{
 			Rules: list("R31"), Text: "After an in-place recovery, every other server can be rebuilt.",
 			Kinds: list("history-abandoned", "rewind-open", "rewind-holds-writes"),
 		},

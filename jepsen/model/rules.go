@@ -7,7 +7,7 @@ import (
 
 // Rule is a safety rule of the switch. A comment like "// R12c: …" marks the code that enforces it.
 type Rule struct {
-	ID       string // R1 to R41
+	ID       string // R1 to R42
 	Title    string
 	Clauses  string   // the letters of its clauses, such as "abcd"
 	Text     string   // the rule in one sentence
@@ -17,7 +17,7 @@ type Rule struct {
 	Mutants  []string // the mutants that remove the rule or a clause
 }
 
-// Rules returns R1 to R41 in order. The caller owns the slices.
+// Rules returns R1 to R42 in order. The caller owns the slices.
 // After a change, regenerate docs/internals/rules.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
@@ -334,6 +334,20 @@ func Rules() []Rule {
 				"A reader whose GTIDs the primary lacks is refused, and so is an offset that may be another server's.",
 			},
 			Without: "A change feed publishes a row that a lossless failover drops, or holds the only copy of an acknowledged write.",
+		},
+		{
+			ID: "R42", Title: "An empty server stands for nothing",
+			Text: "A server with the file zero-empty does not open, follow, donate or answer an order of a switch until it is cloned, unless an operator creates its group on it.",
+			Details: []string{
+				"An empty primary is replaced like a lost host: the record keeps its predecessor's identity, and the failover waits for the lease.",
+				"A replica stops receiving from a server with another server_id and no transactions, and stays a candidate.",
+				"An empty replica leaves the semi-sync set only under an admitted primary, whose position becomes its high-water mark.",
+				"Its agent asks for no failsafe promise, and gives none to a restarted primary.",
+				"For a restarted primary it counts as silent, unless that primary has sync_binlog=1.",
+				"A creation needs a group without a reign, a commit or a replica, all of whose servers report that they are empty.",
+				"The keepers record the first transaction before the file goes, and only the server with that transaction loses the file.",
+			},
+			Without: "A primary that lost its volume opens without data, or a replica that lost its volume tells a failover that no write is missing.",
 		},
 	}
 	for i := range rules {

@@ -51,6 +51,7 @@ func newRig(t *testing.T, set ...string) *rig {
 
 func (r *rig) Get() memory.Memory                { return r.memory }
 func (r *rig) State() mysql.State                { return r.state }
+func (r *rig) Empty() bool                       { return false }
 func (r *rig) Dead() bool                        { return false }
 func (r *rig) Unadmitted() (*api.Restart, int64) { return nil, 0 }
 

@@ -54,7 +54,7 @@ func asEmpty(s mysql.State) verdict {
 // the primary would seem alive and the replica unfit, and no failover would begin.
 func (l *Loop) withEmptySource(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (verdict, error) {
 	r := s.Replication
-	if l.Logins == nil || v.quiet || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
+	if l.Logins == nil || primary.ServerID == "" || v.quiet || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
 		return v, nil
 	}
 	connected := r != nil && r.Source() == primary.Address && r.IORunning == "Yes" && replication.OtherSource(r, primary)

@@ -20,22 +20,24 @@ import (
 )
 
 func TestHandOverEnds(t *testing.T) {
-	const bound = 30 * time.Second
+	const bound = 40 * time.Second
 	for name, test := range map[string]struct {
 		server             health.Status
 		verdict            *api.StopVerdict
 		noAgent, restarted bool
+		patient            bool
 		says               string
 		after              time.Duration
 		announced          bool
 	}{
-		"a restart":        {verdict: &api.StopVerdict{Ready: true, Text: "moved"}, says: "moved<nil>", announced: true, restarted: true},
-		"no stop follows":  {verdict: &api.StopVerdict{Ready: true, Text: "moved"}, says: "moved<nil>", announced: true},
-		"a lasting lag":    {verdict: &api.StopVerdict{Text: "lag"}, says: "within 30s: lag", after: bound, announced: true},
-		"no keepers":       {says: "unreachable", after: answerWait, announced: true},
-		"no agent":         {noAgent: true, says: "no agent answers", after: answerWait},
-		"the agent's stop": {server: health.Status{Clone: health.Clone{Suspended: true}}, says: health.UnderClone},
-		"a crash":          {server: health.Status{Dead: true}, says: "has ended"},
+		"a restart":         {verdict: &api.StopVerdict{Ready: true, Text: "moved"}, says: "moved<nil>", announced: true, restarted: true},
+		"no stop follows":   {verdict: &api.StopVerdict{Ready: true, Text: "moved"}, says: "moved<nil>", announced: true},
+		"a lasting lag":     {verdict: &api.StopVerdict{Text: "lag"}, says: "within 40s: lag", after: bound, announced: true},
+		"no keepers":        {says: "unreachable", after: answerWait, announced: true},
+		"keepers that move": {patient: true, says: "unreachable", after: 35 * time.Second, announced: true},
+		"no agent":          {noAgent: true, says: "no agent answers", after: answerWait},
+		"the agent's stop":  {server: health.Status{Clone: health.Clone{Suspended: true}}, says: health.UnderClone},
+		"a crash":           {server: health.Status{Dead: true}, says: "has ended"},
 	} {
 		simnet.Bubble(t, func(t *testing.T) {
 			var pid atomic.Int64
@@ -60,7 +62,7 @@ func TestHandOverEnds(t *testing.T) {
 				}
 			})
 			began := time.Now()
-			said := fmt.Sprint(HandOver(ctx, a.Dir, bound))
+			said := fmt.Sprint(handOver(ctx, a.Dir, bound, test.patient))
 			if took := time.Since(began); !strings.Contains(said, test.says) || took.Truncate(time.Second) != test.after {
 				t.Errorf("%s: %q after %v", name, said, took)
 			}

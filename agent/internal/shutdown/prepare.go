@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -61,6 +62,11 @@ func Announced(dir string, pid int) error {
 		return ErrAnnounced
 	}
 	return nil
+}
+
+// Forget removes what an earlier stop has left in the agent's data directory.
+func Forget(dir string) error {
+	return errors.Join(os.RemoveAll(noticeFile(dir)), os.RemoveAll(requestFile(dir)))
 }
 
 // Prepare fences a MySQL server, and kills it if its commits could still be confirmed without a replica after bound.

@@ -46,7 +46,7 @@ func loadServer(r *request) (*ServerPage, error) {
 	p := &ServerPage{Group: rows.group(g), Agent: rows.agents[address]}
 	p.Server = p.Group.Servers[at]
 	p.Findings = keep(r.findings, func(f api.Finding) bool {
-		return f.Subject == address || f.Group == g.Name && f.Kind == string(finding.PrimaryDown)
+		return f.Subject == address || f.Group == g.Name && (f.Kind == string(finding.PrimaryDown) || f.Kind == string(finding.PrimaryEmpty))
 	})
 	if p.Switches = r.switches(g.Name, maxSwitches, g.Stamp, g.OpenSwitch); p.Switches.Error == "" {
 		p.Switches = listOf(keep(p.Switches.Items, func(s api.Switch) bool { return s.From == address || s.To == address && !s.Provisional }), recentSwitches, false, nil)

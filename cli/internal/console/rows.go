@@ -112,7 +112,7 @@ func (m *rowMaker) group(g *api.Group) GroupRow {
 	switch row.Tone = toneOf(m.byGroup[g.Name]); {
 	case g.Frozen != "":
 		row.Tone, row.Condition = toneCritical, "Frozen"
-	case hasKind(m.byGroup[g.Name], finding.PrimaryDown):
+	case hasKind(m.byGroup[g.Name], finding.PrimaryDown), hasKind(m.byGroup[g.Name], finding.PrimaryEmpty):
 		row.Condition = conditionPrimaryDown
 	case row.Tone == toneCritical:
 		row.Condition = "Critical"

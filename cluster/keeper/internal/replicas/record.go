@@ -205,6 +205,9 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, handovers map[st
 				marks = AddMark(marks, address, lasting(v.beats[v.primary].AgentHeartbeatRequest))
 			}
 			c.Received = Storable(r.Env, r.WithConfirmed(g, marks)...)
+			if v.beats[address].Empty && len(c.Received) < len(marks) {
+				continue // not every keeper is known to store marks yet
+			}
 		}
 		return c
 	}
