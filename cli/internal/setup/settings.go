@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/user"
+	"slices"
 	"strconv"
 
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
@@ -55,14 +56,17 @@ func (r *record) writeProxy() error {
 }
 
 func (r *record) writeAgent() error {
-	return r.writeDaemon(api.RoleAgent, append([]setting{
+	own := []setting{
 		{"keepers", r.Keepers}, {"listen", r.listen(api.RoleAgent)}, {"zone", r.Zone},
 		{"mysql", r.Server.Address()}, {"socket", r.Socket}, {"server-conf", r.Server.RecoveryFile()},
 		{"password-ref", "${file:" + agentPasswordFile + "}"}, {"replication-password-ref", "${file:" + replicationPasswordFile + "}"},
 		{"dba-user", r.AdminUser}, {"dba-password-ref", r.AdminPassword},
 		{"clone-start-command", "systemctl start " + r.Unit}, {"clone-stop-command", "systemctl stop " + r.Unit},
-		{"manage-events", true}, {"strict-accounts", true}, {"clone-beside", true}, {"check-option-files", true}, {"backup-exclusive", true},
-	}, append(r.adminSettings(), r.tlsSettings()...)...)...)
+	}
+	for _, name := range dbserver.AgentSwitches {
+		own = append(own, setting{name, true})
+	}
+	return r.writeDaemon(api.RoleAgent, slices.Concat(own, r.adminSettings(), r.tlsSettings())...)
 }
 
 // adminSettings let the administrator keep the privilege that bypasses read_only.

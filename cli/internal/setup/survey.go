@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -15,7 +14,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
@@ -184,7 +182,7 @@ func (h *host) surveyServer(ctx context.Context) (err error) {
 	}
 	h.Server = &dbserver.Server{Found: f, Process: process, IP: h.IP, ServerID: f.Variables["server_id"], Domain: f.Variables["gtid_domain_id"]}
 	if f.Empty() || h.Restored && !drawnByRestore(f) { // an id that the group's history cannot contain, even at a former host's address
-		h.Server.ServerID = strconv.Itoa(1<<24 + rand.IntN(math.MaxInt32-1<<24))
+		h.Server.ServerID = dbserver.NewServerID()
 	}
 	if h.Unit = unitOf(fmt.Sprint("/proc/", process.PID)); h.Unit == "" || h.Unit == unitOf("/proc/self") {
 		return refuse("the server's process %d has no service of its own, so the agent could not restart it: start it with systemctl", process.PID)
@@ -195,7 +193,7 @@ func (h *host) surveyServer(ctx context.Context) (err error) {
 		}
 	}
 	if _, err := exec.LookPath("mariadb-backup"); err != nil && f.Flavor() == mysql.MariaDB {
-		return refuse("clones need mariadb-backup, which is missing: run `apt-get install mariadb-backup`")
+		return refuse("clones need mariadb-backup, which is missing: install the package of that name with apt-get or dnf (MariaDB-backup among MariaDB's own RPMs)")
 	}
 	return nil
 }
