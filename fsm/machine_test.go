@@ -106,6 +106,7 @@ var chapters = []struct {
 	{"testdata/level16-losses.golden", losses},
 	{"testdata/level17-sessions.golden", sessionKeys},
 	{"testdata/level17-gaps.golden", gaps},
+	{"testdata/level18-standing.golden", standingSecrets},
 }
 
 // story is a run through every command.
