@@ -70,6 +70,7 @@ ENTRIES  ?=
 DEATH    ?= process
 TURNS    ?= 1
 PICTURES ?=
+LAB      ?=
 
 .PHONY: $(SUITES) $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 .NOTPARALLEL:
@@ -203,6 +204,10 @@ host-image: ## bin/_image: the Debian system of those hosts; needs root
 
 lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs commands on them, reboots them and cuts their power
 	cd jepsen/suites/hosts && ZERO_BIN=$(CURDIR)/bin go test -v -timeout 0 -run '^TestKeep$$' -keep $(CURDIR)/bin/lab
+
+kubernetes: $(if $(call on,$(LAB)),kubernetes-load,image kubernetes-programs) backup-peers ## the chart on a Kubernetes of three nodes, with rollouts and faults; ONLY picks, FLAVOR=mysql, LAB=1 uses the kept cluster
+	go test -c -o bin/kubernetes.test ./jepsen/kubernetes
+	$(if $(call on,$(LAB)),bin/kube,.ci/kubernetes.sh) bin/kubernetes.test -test.v -test.timeout 3h -test.run '$(ONLY)' -flavor $(or $(FLAVOR),mariadb) $(ARGS)
 
 kubernetes-lab: image kubernetes-programs ## keeps such a cluster up until Ctrl-C; bin/kube runs kubectl, helm or any command beside it
 	.ci/kubernetes.sh --keep

@@ -216,6 +216,7 @@ boot() {
 	for group in /sys/fs/cgroup/*; do
 		mkdir -p "$group/$1"
 		[ "${group##*/}" != cpuset ] || for file in cpuset.{cpus,mems}; do cat "$group/$file" >"$group/$1/$file"; done
+		[ ! -e "$group/cpu.shares" ] || echo 4096 >"$group/$1/cpu.shares" # a node outweighs a kubectl
 		echo $$ >"$group/$1/cgroup.procs"
 	done
 	exec unshare --mount --net --pid --uts --ipc --cgroup --kill-child --mount-proc lab node "$1"

@@ -18,7 +18,7 @@ m) limit=$((BASH_REMATCH[1] * 60)) ;;
 *) limit=${BASH_REMATCH[1]} ;;
 esac
 shift
-[ $# -gt 0 ] || set -- model unit stall sim demo demo-control kills go-install lintian cross fuzz $(ls jepsen/suites) mirror-settings feeds applications mysql-test mysql-test-replay sequences comparisons jepsen major-upgrades \
+[ $# -gt 0 ] || set -- model unit stall sim demo demo-control kills go-install lintian dist-check cross fuzz $(ls jepsen/suites) mirror-settings feeds applications mysql-test mysql-test-replay sequences comparisons jepsen major-upgrades kubernetes kubernetes-mysql \
 	mysql-{8.4,8.0,9}:{packages,fleets,long,clients,healthy,chaos} mariadb-11.8:{packages,fleets,healthy,chaos}
 
 export CI=true ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1 ZERO_SEED=${ZERO_SEED:-random}
@@ -73,6 +73,7 @@ part() {
 	healthy) make -k healthy-control healthy ARGS='-draw 40' ;;
 	mirror) .ci/deps.sh --soak && make mirror FULL=1 ;;
 	kills) make kills && make kills FLAVOR=mysql ;;
+	kubernetes-mysql) make kubernetes FLAVOR=mysql ;;
 	mirror-settings) make mirror-settings RUNS=5 ;;
 	major-upgrades) major_upgrades ;;
 	fuzz) make fuzz FUZZTIME=5s ;;

@@ -1,0 +1,74 @@
+package kubernetes
+
+import (
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+)
+
+// s3Address is on the cluster's network, beside the API server.
+const s3Address = "10.88.0.1:9000"
+
+// background runs a command until the test ends.
+func (s *scene) background(words ...string) {
+	cmd := exec.CommandContext(s.Context(), words[0], words[1:]...)
+	cmd.Stderr = s.Output()
+	s.must(cmd.Start())
+	s.Cleanup(func() { _ = cmd.Wait() }) // the end of the context has killed it
+}
+
+func (s *scene) awaitPage(url, want string) {
+	s.Helper()
+	s.await(url, func() error {
+		answer, err := (&http.Client{Timeout: 10 * time.Second}).Get(url)
+		if err != nil {
+			return err
+		}
+		defer answer.Body.Close()
+		body, err := io.ReadAll(answer.Body)
+		if err == nil && (answer.StatusCode != http.StatusOK || !strings.Contains(string(body), want)) {
+			return fmt.Errorf("%s without %q: %.300s", answer.Status, want, body)
+		}
+		return err
+	})
+}
+
+// TestOptions installs a release with encrypted backups, the console and Prometheus's annotations.
+func TestOptions(t *testing.T) {
+	s := newScene(t, *namespace+"-options")
+	s.emptyNamespace()
+	objects, key, password := t.TempDir(), filepath.Join(t.TempDir(), "backup.key"), rand.Text()
+	s.must(os.Mkdir(filepath.Join(objects, "backups"), 0o700))
+	s.background("bin/peers/versitygw", "--access=zero", "--secret="+password, "--quiet", "--port="+s3Address, "posix", objects)
+	s.text(run("bin/static/"+runtime.GOARCH+"/zeroctl", "backup", "keygen", key))
+	s.text(s.kubectl("create", "secret", "generic", "key", "--from-file="+key))
+	s.text(s.kubectl("create", "secret", "generic", "s3", "--from-literal=AWS_ACCESS_KEY_ID=zero", "--from-literal=AWS_SECRET_ACCESS_KEY="+password))
+	s.text(s.helm("install", "zero", chart, "--wait", "--wait-for-jobs", "--set=database.flavor="+*flavor,
+		"--set=console.enabled=true,prometheus.annotations=true,backup.keySecret=key",
+		"--set=backup.s3.url=s3://backups/zero,backup.s3.credentialsSecret=s3,backup.s3.endpoint=http://"+s3Address))
+	s.awaitHealth()
+
+	for _, p := range s.pods("keeper,db,proxy") {
+		s.awaitPage("http://"+p.Status.PodIP+":"+p.Metadata.Annotations["prometheus.io/port"]+"/metrics", "\nzero_")
+	}
+	s.background("kubectl", "-n", s.namespace, "port-forward", "deployment/zero-console", "7400")
+	s.awaitPage("http://127.0.0.1:7400/api/v1/group?name=db", "zero-db-2")
+
+	a := s.startApplication()
+	s.await("a backup beside the scheduled one", func() error {
+		_, err := s.zeroctl("backup", "create", "db")
+		return err
+	})
+	a.finishUndisturbed()
+	t.Log(s.text(s.kubectl("exec", s.replica(), "--", "/zero/bin/zeroctl", "backup", "drill", "db", "--scratch=/tmp",
+		"--storage=s3://backups/zero", "--s3-endpoint=http://"+s3Address, "--key-file=/etc/zero/backup/backup.key")))
+	s.must(removeNamespace(s.namespace))
+}
