@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -59,7 +60,7 @@ func (s *supervisor) openVolume() (io.Closer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock the volume %s, which only one container may use: %w", s.Volume, err)
 	}
-	if err := errors.Join(s.Volume.markIfEmpty(), s.writeOptions()); err != nil {
+	if err := errors.Join(agent.ForgetStop(s.Volume.agentDir()), s.Volume.markIfEmpty(), s.writeOptions()); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return lock, nil
