@@ -101,6 +101,10 @@ func (s *supervisor) createAccounts(ctx context.Context, server *child, root dbs
 	return root.SecureRoot(ctx, s.Secrets.root)
 }
 
+func (c Config) root() dbserver.Admin {
+	return dbserver.Admin{Socket: c.Volume.socket(), User: "root", Password: c.Secrets.root}
+}
+
 // awaitLogin waits for as long as the server starts, because a crash recovery can take hours.
 func awaitLogin(ctx context.Context, server *child, root dbserver.Admin) error {
 	for {
@@ -146,7 +150,7 @@ func (s *supervisor) upgradeTables(ctx context.Context, server *child) {
 			return
 		}
 	}
-	err := awaitLogin(ctx, server, dbserver.Admin{Socket: s.Volume.socket(), User: "root", Password: s.Secrets.root})
+	err := awaitLogin(ctx, server, s.root())
 	if err == nil {
 		s.Log.Info("running mariadb-upgrade", "version", s.Server.version)
 		err = s.children.run(ctx, os.Stderr, s.Server.tool("mariadb-upgrade"), "--defaults-file="+s.Volume.clientOptions(), "--skip-write-binlog", "--silent")

@@ -9,14 +9,16 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent"
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// The limits are those of the commands that systemd runs on a host, and of MariaDB's unit.
+// A limit without a reason of its own is that of the server's systemd unit on a host.
 const (
 	startLook       = 100 * time.Millisecond
 	awaitStartLimit = 30 * time.Second
-	handOverLimit   = time.Minute // twice that of a host, because DNS may give the candidate's former address for 30 s
+	handOverLimit   = time.Minute      // twice that of a host, because DNS may give the candidate's former address for 30 s
+	answerLimit     = 20 * time.Second // for a starting server that must stop
 	prepareLimit    = 5 * time.Second
 	serverStopLimit = 15 * time.Minute
 )
@@ -110,15 +112,28 @@ func (s *supervisor) stopServer(ctx context.Context) {
 		return
 	}
 	ctx = context.WithoutCancel(ctx)
+	if err := s.prepareStop(ctx, server); err != nil && server.runs() {
+		server.kill()
+		s.Log.Error("killed the server in place of a shutdown", "error", err)
+	}
+	server.terminate(serverStopLimit)
+	s.Log.Info("the server has stopped", "outcome", server.outcome())
+}
+
+// prepareStop hands the role over. It fails if SIGTERM is not safe.
+func (s *supervisor) prepareStop(ctx context.Context, server *child) error {
+	bounded, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	if err := awaitLogin(bounded, server, s.root()); err != nil && !mysql.Answered(err) { // MariaDB can hang for good after a SIGTERM during its start
+		return fmt.Errorf("it is still starting, or hangs: %w", err)
+	}
 	if outcome, err := agent.HandOverPatiently(ctx, s.Volume.agentDir(), handOverLimit); err != nil {
 		s.Log.Warn("the server stops without a hand-over", "error", err)
 	} else {
 		s.Log.Info("the server may stop", "outcome", outcome)
 	}
 	if err := agent.PrepareStop(ctx, s.Database, s.Volume.agentDir(), prepareLimit, s.Log); err != nil {
-		server.kill()
-		s.Log.Error("killed the server, because its shutdown could confirm commits that no replica has", "error", err)
+		return fmt.Errorf("its shutdown could confirm commits that no replica has: %w", err)
 	}
-	server.terminate(serverStopLimit)
-	s.Log.Info("the server has stopped", "outcome", server.outcome())
+	return nil
 }

@@ -111,7 +111,13 @@ func (s *supervised) serverRestarts(t *testing.T, ctx context.Context) {
 	server := max(running["mariadbd"], running["mysqld"])
 	signalProcess(t, server, syscall.SIGKILL)
 	reaped(t, ctx, server)
-	eventually(t, ctx, filled, "the server's return", s.root(t, p).PingContext)
+	eventually(t, ctx, filled, "the server's next start", func(context.Context) error {
+		if now := p.processes(); now["mariadbd"]+now["mysqld"] == 0 {
+			return errors.New("no server runs")
+		}
+		return nil
+	})
+	succeeds(t, p.Stop(ctx), p.Launch()) // SIGTERM during the crash recovery
 	s.ready(t, ctx)
 }
 
