@@ -1,0 +1,64 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
+)
+
+func TestLostVolumes(t *testing.T) { lostVolumes(t, testkit.FlavorMariaDB) }
+
+func TestMySQLLostVolumes(t *testing.T) {
+	testkit.NeedMySQL(t)
+	lostVolumes(t, testkit.FlavorMySQL)
+}
+
+// lostVolumes empties the primary together with its agent's directory, and then both replicas (R42).
+func lostVolumes(t *testing.T, flavor string) {
+	fleet.Variant(t, "TestSupervise")
+	t.Parallel()
+	ctx := limit(t, 15*time.Minute)
+	s := startSupervised(t, ctx, flavor)
+
+	// The agent has no identity, so only replicas and proxies meet the empty server.
+	old := s.primary(t, ctx)
+	zeroctl(t, ctx, s.Fleet, exitOK, "brake", "on", "--reason", "until the empty server runs")
+	old.kill(t)
+	succeeds(t, os.RemoveAll(old.file("")), old.Launch())
+	eventually(t, ctx, filled, "the empty server", s.root(t, old).PingContext)
+	replicas := func(primary *pod) []*pod {
+		return slices.DeleteFunc(slices.Clone(s.pods), func(p *pod) bool { return p == primary })
+	}
+	for _, p := range replicas(old) {
+		eventually(t, ctx, settled, p.Name()+" meets it", func(context.Context) error {
+			if !strings.Contains(p.LogTail(200), "an empty server answers") {
+				return errors.New("its log does not say so")
+			}
+			return nil
+		})
+	}
+	zeroctl(t, ctx, s.Fleet, exitOK, "brake", "off")
+	s.writesGoOn(t, ctx)
+	t.Log("the primary is replaced")
+
+	// The primary restarts, and its only semi-sync replica returns empty too.
+	primary := s.primary(t, ctx)
+	for _, p := range replicas(old) {
+		if p.kill(t); p != primary {
+			succeeds(t, os.RemoveAll(p.file("mysql")))
+		}
+	}
+	for _, p := range replicas(old) {
+		succeeds(t, p.Launch())
+	}
+	zeroctl(t, ctx, s.Fleet, exitOK, "trust", "revoke", "agent", old.Name())
+	s.ready(t, ctx)
+	s.nothingLost(t, ctx)
+}
