@@ -76,7 +76,7 @@ LAB      ?=
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
-COMPILERS := build demo-build control-build bank-controls suites-build package image-context tools lint lint-more cross compat released jepsen-build backup-peers
+COMPILERS := build demo-build control-build bank-controls suites-build package image-context dist tools lint lint-more cross compat released jepsen-build backup-peers
 $(COMPILERS): export GOGC = 400
 $(COMPILERS): export GOMEMLIMIT = 2GiB
 
@@ -114,6 +114,14 @@ image-context: ## bin/static: what docker or podman needs to build cli/deploy/Co
 
 image: image-context ## bin/zero-image.tar: the container image; ARCH, BASE, IMAGE, IMAGE_FILE and CA_BUNDLE change it
 	.ci/image.sh $(VERSION) '$(ARCH)' '$(BASE)' '$(IMAGE)' '$(IMAGE_FILE)'
+
+dist: helm ## bin/dist: archives, .deb and .rpm for amd64 and arm64, the chart, and SHA256SUMS
+	$(call static,amd64)
+	$(call static,arm64)
+	.ci/dist.sh $(VERSION) amd64 arm64
+
+dist-check: dist image host-image ## compares those files, installs, upgrades and removes the packages, and runs the programs and the image; needs root
+	.ci/dist-check.sh $(VERSION) '$(IMAGE_FILE)'
 
 lintian: package ## Debian's checker finds no error in the package
 	@.ci/deps.sh lintian:lintian

@@ -39,7 +39,7 @@ exhaustive() { bin/tools/exhaustive -d -typeignore '/api\.Code$|/token\.|^(sysca
 module_tidy() { (cd "$1" && go mod tidy -diff); }
 shell_syntax() {
 	local script
-	for script in .ci/run .ci/*.sh cli/deploy/debian/*; do bash -n "$script" || return 1; done
+	for script in .ci/run .ci/*.sh cli/deploy/scripts/*; do bash -n "$script" || return 1; done
 }
 
 if [ "${1:-}" = cross ]; then

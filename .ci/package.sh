@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Packs the programs in bin/package/bin into bin/zero_VERSION_ARCH.deb. `make package` builds the programs first.
+# Packs programs that make has built, as cli/deploy/nfpm.yaml describes. VERSION is what .ci/version.sh prints.
 #
-#	.ci/package.sh VERSION     as .ci/version.sh prints it
+#	.ci/package.sh VERSION            bin/package/bin into bin/zero_VERSION_ARCH.deb
+#	.ci/package.sh VERSION ARCH …     each bin/static/ARCH into a .deb and an .rpm in bin/dist
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -14,7 +15,9 @@ declare -rA SUMMARY=(
 )
 made=@${SOURCE_DATE_EPOCH:-$(date +%s)}
 mkdir -p $DIR/{bash,zsh,fish,examples,man,doc}
-for program in "$DIR"/bin/*; do
+native=$DIR/bin
+[ $# -eq 1 ] || native=bin/static/$(go env GOHOSTARCH)
+for program in "$native"/*; do
 	name=${program##*/}
 	"$program" completion bash >"$DIR/bash/$name"
 	"$program" completion zsh >"$DIR/zsh/_$name"
@@ -27,15 +30,24 @@ done
 rm -rf $DIR/_manual
 .ci/manual.sh $DIR/_manual
 
-DEB_VERSION=${1//-/\~} # dpkg sorts 0.4.0~dev before 0.4.0
-DEB_ARCH=$(go env GOARCH)
-DEB_LIBC=$(getconf GNU_LIBC_VERSION | cut -d' ' -f2)
-export DEB_VERSION DEB_ARCH DEB_LIBC
+export PACKAGE_VERSION=${1//-/\~} # dpkg and rpm sort 0.4.0~dev before 0.4.0
 
 gzip -9n <CHANGELOG.md >$DIR/doc/NEWS.gz
 printf 'zero (%s) unstable; urgency=medium\n\n  * NEWS.gz lists the changes.\n\n -- %s  %s\n' \
-	"$DEB_VERSION" "$(sed -n 's/^maintainer: //p' cli/deploy/nfpm.yaml)" "$(date -Rud "$made")" | gzip -9n >$DIR/doc/changelog.gz
+	"$PACKAGE_VERSION" "$(sed -n 's/^maintainer: //p' cli/deploy/nfpm.yaml)" "$(date -Rud "$made")" | gzip -9n >$DIR/doc/changelog.gz
 .ci/libraries.sh "$1" | gzip -9n >$DIR/doc/libraries.gz
 
-rm -f bin/zero_*.deb
-go tool -modfile=jepsen/tools/go.mod nfpm package --config cli/deploy/nfpm.yaml --packager deb --target bin/
+# pack FORMAT ARCH PROGRAMS TARGET [LIBC]
+pack() {
+	PACKAGE_ARCH=$2 PACKAGE_PROGRAMS=$3 PACKAGE_LIBC=${5:-} \
+		go tool -modfile=jepsen/tools/go.mod nfpm package --config cli/deploy/nfpm.yaml --packager "$1" --target "$4"
+}
+
+if [ $# -eq 1 ]; then
+	libc=$(getconf GNU_LIBC_VERSION | cut -d' ' -f2)
+	rm -f bin/zero_*.deb
+	pack deb "$(go env GOARCH)" "$native" bin/ "libc6 (>= $libc)"
+fi
+for arch in "${@:2}"; do
+	for format in deb rpm; do pack $format "$arch" "bin/static/$arch" bin/dist/; done
+done
