@@ -29,7 +29,7 @@ func lostVolumes(t *testing.T, flavor string) {
 
 	// The agent has no identity, so only replicas and proxies meet the empty server.
 	old := s.primary(t, ctx)
-	zeroctl(t, ctx, s.Fleet, exitOK, "brake", "on", "--reason", "until the empty server runs")
+	s.ctl(t, ctx, "brake", "on", "--reason", "until the empty server runs")
 	old.kill(t)
 	succeeds(t, os.RemoveAll(old.file("")), old.Launch())
 	eventually(t, ctx, filled, "the empty server", s.root(t, old).PingContext)
@@ -44,7 +44,7 @@ func lostVolumes(t *testing.T, flavor string) {
 			return nil
 		})
 	}
-	zeroctl(t, ctx, s.Fleet, exitOK, "brake", "off")
+	s.ctl(t, ctx, "brake", "off")
 	s.writesGoOn(t, ctx)
 	t.Log("the primary is replaced")
 
@@ -58,7 +58,7 @@ func lostVolumes(t *testing.T, flavor string) {
 	for _, p := range replicas(old) {
 		succeeds(t, p.Launch())
 	}
-	zeroctl(t, ctx, s.Fleet, exitOK, "trust", "revoke", "agent", old.Name())
+	s.ctl(t, ctx, "trust", "revoke", "agent", old.Name())
 	s.ready(t, ctx)
 	s.nothingLost(t, ctx)
 }

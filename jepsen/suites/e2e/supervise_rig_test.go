@@ -94,7 +94,14 @@ func (s *supervised) startPod(t *testing.T, name string) *pod {
 func (s *supervised) apply(t *testing.T, ctx context.Context) {
 	t.Helper()
 	servers := s.pods[0].address + "," + s.pods[1].address + "," + s.pods[2].address
-	zeroctl(t, ctx, s.Fleet, exitOK, "containers", "apply", "--dir", s.secrets, "--servers", servers, "--wait", filled.String())
+	s.ctl(t, ctx, "containers", "apply", "--dir", s.secrets, "--servers", servers, "--wait", filled.String())
+}
+
+// ctl runs zeroctl as the operator of the secrets.
+func (s *supervised) ctl(t *testing.T, ctx context.Context, args ...string) {
+	t.Helper()
+	_, err := s.Ctl(ctx, args...)
+	succeeds(t, err)
 }
 
 func (s *supervised) login(t *testing.T, user, passwordFile, where string) *sql.DB {
