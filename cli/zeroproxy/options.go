@@ -104,6 +104,8 @@ func (o *options) validate() (err error) {
 	}
 	if o.advertise == "" {
 		o.advertise = o.mysql
+	} else if host, port, err := net.SplitHostPort(o.advertise); err == nil {
+		o.advertise = net.JoinHostPort(host, port) // a template for both families also puts an IPv4 address in brackets
 	}
 	if _, _, err := net.SplitHostPort(o.mysql); err != nil {
 		return fmt.Errorf("--mysql: %w", err)
