@@ -13,7 +13,7 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
-	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,clients,tools,lint-more,backup-peers,unit-build+build,control-build,package,compat,released,jepsen-build,suites-build \
+	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,helm,clients,tools,lint-more,backup-peers,unit-build+build,control-build,package,compat,released,jepsen-build,suites-build \
 	unit-more unit-norace e2e-more+suites hosts mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
 
 # Each folder of jepsen/suites is a target.
@@ -169,7 +169,7 @@ unit-main: build tools ## the house rules, and the packages that decide and carr
 unit-build:
 	@$(RACE_BUILD) $(UNIT_MORE)
 
-unit-more: build tools unit-build ## the other packages
+unit-more: build tools helm unit-build ## the other packages
 	@$(RACE_TEST) $(NO_MYSQL) -p 3 $(UNIT_MORE)
 
 stall: ## the in-process tests, stopped for 2.5 s of every 4 s; PACKAGES picks, RUNS (5) repeats
