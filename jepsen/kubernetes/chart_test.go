@@ -111,7 +111,7 @@ func TestUpgrade(t *testing.T) {
 	}
 	want := setting("") + 1
 	s.keepsSecrets(func() {
-		s.keepsContainers("keeper,db,proxy", func() { s.upgrade() })
+		s.keepsContainers("keeper,db,proxy", func() { s.upgrade("minReadySeconds=0") })
 		s.keepsContainers("keeper,proxy", func() { s.upgrade(fmt.Sprint("database.config=net_retry_count=", want)) })
 	})
 	for _, p := range s.pods("db") {

@@ -27,11 +27,17 @@ func (s *scene) restartAll(rounds int) {
 	}
 }
 
-func TestRestarts(t *testing.T) { installed(t).restartAll(2) }
+// TestRestarts leaves the pace of the rollouts to readiness alone. The chart's pause between two pods is for DNS caches.
+func TestRestarts(t *testing.T) {
+	s := installed(t)
+	s.upgrade("minReadySeconds=0")
+	s.restartAll(2)
+}
 
 // TestStaleDNS lets each new pod's name give its old address, or none, for up to 30 s.
 func TestStaleDNS(t *testing.T) {
 	s := installed(t)
+	s.upgrade("minReadySeconds=" + s.text(s.helm("show", "values", chart, "--jsonpath={.minReadySeconds}")))
 	defer s.lab("dns", "fresh")
 	s.lab("dns", "stale")
 	s.restartAll(1)

@@ -44,6 +44,7 @@ func (s *scene) awaitPage(url, want string) {
 // TestOptions installs a release with encrypted backups, the console and Prometheus's annotations.
 func TestOptions(t *testing.T) {
 	s := newScene(t, *namespace+"-options")
+	s.must(removeNamespace(*namespace)) // two fleets can starve a small machine
 	s.emptyNamespace()
 	objects, key, password := t.TempDir(), filepath.Join(t.TempDir(), "backup.key"), rand.Text()
 	s.must(os.Mkdir(filepath.Join(objects, "backups"), 0o700))

@@ -66,12 +66,13 @@ func (s *scene) checksums(dir string) string {
 
 // TestForeignVolume takes the volumes from a release of the same name in another namespace, so that every name in them fits.
 func TestForeignVolume(t *testing.T) {
-	s, other := installed(t), newScene(t, *namespace+"-other")
+	other := newScene(t, *namespace+"-other")
 	other.emptyNamespace()
 	other.install()
 	other.awaitHealth()
 	other.text(other.helm("uninstall", "zero", "--wait", "--cascade=foreground"))
 
+	s := installed(t)
 	a := s.startApplication()
 	for _, name := range []string{s.replica(), "zero-keeper-1"} {
 		foreign := other.volume(name)
