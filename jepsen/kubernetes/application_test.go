@@ -32,11 +32,11 @@ func (s *scene) open(host string) *sql.DB {
 
 const (
 	connections = 8
-	every       = 100 * time.Millisecond // between two writes of a connection
+	every       = 200 * time.Millisecond // between two writes of a connection
 )
 
 // application writes through the Service, on connections that it keeps, and never retries.
-// It also reads its newest write in a new session each time.
+// It also reads its newest write in short sessions.
 type application struct {
 	*load.Load
 	s       *scene
