@@ -45,6 +45,9 @@ func (c *SetStandingSecret) apply(t *txn) ([]byte, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
+	if t.credential((&JoinToken{Digest: c.Digest}).withdrawal()) != nil {
+		return nil, refuse(CodeBadJoinToken, "that standing secret was withdrawn: make a new one with `zeroctl trust standing %s`", c.Role)
+	}
 	if refusal := c.add(t); refusal != nil {
 		return nil, refusal
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/setup"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -125,6 +126,15 @@ func (p *applier) read(ctx context.Context) error {
 	g := &p.group
 	g.Cluster, g.Name, g.Say = containers.Cluster, containers.HostGroup, p.a.note
 	g.Flavor, g.ProbePassword = fleet.Text(containers.Flavor), fleet.Text(containers.ProbePassword)
+	for role, cluster := range map[string]string{api.RoleAgent: "", api.RoleProxy: g.Cluster} {
+		join, err := trust.ParseJoin(fleet["zero"+role+".join"])
+		if err != nil {
+			return badInput("--dir: zero%s.join: %w", role, err)
+		}
+		if _, standing := join.Standing(); standing && join.Role() == role {
+			g.Standing = append(g.Standing, api.TokenRequest{Role: role, Cluster: cluster, Standing: true, Digest: join.Digest()})
+		}
+	}
 	return nil
 }
 

@@ -123,6 +123,8 @@ type TokenRequest struct {
 	ValidMs int64 `json:"validMs,omitempty"` // 0: 24 hours
 	// Standing asks for a secret for all agents, or all proxies of Cluster, that does not expire. It has no Name, and withdraws the former one.
 	Standing bool `json:"standing,omitempty"`
+	// Digest, with Standing, gives new keepers a secret that exists already. The answer then has no token.
+	Digest string `json:"digest,omitempty"`
 }
 
 // TokenAnswer answers TrustToken.

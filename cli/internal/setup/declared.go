@@ -24,6 +24,7 @@ type Declared struct {
 	confedit.Group
 	Cluster       string
 	ProbePassword string
+	Standing      []api.TokenRequest // the daemons' join secrets, which may be newer than those in the keepers' join file
 	Keepers       Keepers
 	Say           func(format string, args ...any)
 }
@@ -58,6 +59,11 @@ func (d Declared) Grow(ctx context.Context) error {
 		first string
 	)
 	if g.Name == "" {
+		for _, secret := range d.Standing {
+			if err := d.fleet().write(ctx, api.TrustToken, secret, nil); err != nil && !hasCode(err, api.BadJoinToken) { // a withdrawn one stays so
+				return err
+			}
+		}
 		primary, err := d.firstPrimary(v)
 		if err != nil {
 			return err
@@ -86,11 +92,11 @@ func (d Declared) Grow(ctx context.Context) error {
 	return err
 }
 
-// firstPrimary returns the only server with data, or else the first. Among several it must not guess, because auto_clone
-// would overwrite those that are ahead.
+// firstPrimary returns the only server with data, or else the first. Several have data after the loss of all keepers. It then
+// takes the only one that is no replica, and does not guess otherwise, because auto_clone would overwrite those that are ahead.
 func (d Declared) firstPrimary(v view) (string, error) {
 	primary := d.Servers[0]
-	var filled []string
+	var filled, sources []string
 	for _, address := range d.Servers {
 		a := v.agent(address)
 		if !a.Connected || !heard(a.AgeMS) || a.MySQL.Status != 1 {
@@ -98,11 +104,17 @@ func (d Declared) firstPrimary(v view) (string, error) {
 		}
 		if position := cmp.Or(a.Position, a.Applied); position != "" {
 			primary, filled = address, append(filled, address+" at "+position)
+			if a.Role != roleReplica {
+				sources = append(sources, address)
+			}
 		}
+	}
+	if len(sources) == 1 { // R25: the keepers still freeze the group if its agents remember a switch
+		return sources[0], nil
 	}
 	if len(filled) > 1 {
 		return "", refuse("the keepers have no host group %s, but several servers have data (%s): bring the keepers' volumes back, "+
-			"or keep the data only on the server that is furthest ahead", d.Name, strings.Join(filled, "; "))
+			"or push the former configuration with `zeroctl config push`, and follow `zeroctl status`", d.Name, strings.Join(filled, "; "))
 	}
 	return primary, nil
 }

@@ -85,10 +85,13 @@ func TestDeclared(t *testing.T) {
 		hosts, configured, answer string
 		change                    func(*podKeepers)
 	}{
-		"a new group":        {false, grow, "abc", "abc", "<nil>", nil},
-		"a silent server":    {false, grow, "abc", "", "no agent reports", func(k *podKeepers) { k.Agents[2].AgeMS = 9000 }},
-		"a restored server":  {false, grow, "abc", "bac", "<nil>", func(k *podKeepers) { k.Agents[1].Position = "0-1-5" }},
-		"lost keepers":       {false, grow, "abc", "", "several servers", func(k *podKeepers) { k.Agents[0].Applied, k.Agents[1].Position = "0-1-4", "0-1-5" }},
+		"a new group":       {false, grow, "abc", "abc", "<nil>", nil},
+		"a silent server":   {false, grow, "abc", "", "no agent reports", func(k *podKeepers) { k.Agents[2].AgeMS = 9000 }},
+		"a restored server": {false, grow, "abc", "bac", "<nil>", func(k *podKeepers) { k.Agents[1].Position = "0-1-5" }},
+		"lost keepers":      {false, grow, "abc", "", "several servers", func(k *podKeepers) { k.Agents[0].Applied, k.Agents[1].Position = "0-1-4", "0-1-5" }},
+		"their replicas": {false, grow, "abc", "bac", "<nil>", func(k *podKeepers) {
+			k.Agents[2].Applied, k.Agents[2].Role, k.Agents[1].Position = "0-1-4", roleReplica, "0-1-5"
+		}},
 		"a further server":   {true, grow, "abcd", "abcd", "<nil>", nil},
 		"other names":        {true, grow, "de", "abc", "none of its servers", nil},
 		"another flavour":    {true, grow, "abcd", "abc", "cannot change", func(k *podKeepers) { k.Groups[0].Flavor = api.FlavorMySQL }},

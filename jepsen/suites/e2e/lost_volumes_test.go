@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +21,7 @@ func TestMySQLLostVolumes(t *testing.T) {
 	lostVolumes(t, testkit.FlavorMySQL)
 }
 
-// lostVolumes empties the primary together with its agent's directory, and then both replicas (R42).
+// lostVolumes empties the primary together with its agent's directory, then both replicas (R42), and then the keepers (R25).
 func lostVolumes(t *testing.T, flavor string) {
 	fleet.Variant(t, "TestSupervise")
 	t.Parallel()
@@ -59,6 +60,11 @@ func lostVolumes(t *testing.T, flavor string) {
 		succeeds(t, p.Launch())
 	}
 	s.ctl(t, ctx, "trust", "revoke", "agent", old.Name())
+	s.ready(t, ctx)
+
+	keeper := s.Keepers()[0]
+	succeeds(t, keeper.Kill(), os.RemoveAll(filepath.Join(keeper.Dir(), "data")), keeper.Start(ctx))
+	s.apply(t, ctx)
 	s.ready(t, ctx)
 	s.nothingLost(t, ctx)
 }

@@ -20,11 +20,17 @@ const (
 )
 
 func (r *Registrar) standingSecret(ctx context.Context, req api.TokenRequest, by string) (api.TokenAnswer, error) {
-	if req != (api.TokenRequest{Role: req.Role, Cluster: req.Cluster, Standing: true}) {
+	if req != (api.TokenRequest{Role: req.Role, Cluster: req.Cluster, Standing: true, Digest: req.Digest}) {
 		return api.TokenAnswer{}, api.Errorf(api.BadRequest, "a standing secret has only a role and, for proxies, a cluster")
 	}
-	_, ca, err := r.signer(ctx)
+	state, ca, err := r.signer(ctx)
 	if err != nil {
+		return api.TokenAnswer{}, err
+	}
+	if req.Digest != "" {
+		if state.JoinToken(req.Digest) == nil {
+			err = r.propose(ctx, &fsm.SetStandingSecret{Digest: req.Digest, Role: req.Role, Cluster: req.Cluster, By: by})
+		}
 		return api.TokenAnswer{}, err
 	}
 	join := ca.StandingToken(req.Role)

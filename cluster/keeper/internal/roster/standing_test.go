@@ -112,3 +112,16 @@ func TestAKeeperReportsOnlyForItself(t *testing.T) {
 		keepertest.WantCode(t, "another member's report", r.call(peer, api.TrustReport, map[string]string{"member": "other"}, nil), api.IdentityMismatch)
 	})
 }
+
+func TestNewKeepersLearnAReplacedSecret(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := closed(t, standingFiles())
+		later := trust.NewToken(r.agent.Hash(), api.RoleAgent)
+		request := api.TokenRequest{Role: api.RoleAgent, Standing: true, Digest: later.Digest()}
+		r.ask(api.TrustToken, request, nil)
+		r.ask(api.TrustToken, request, nil)
+		r.enrol(agent("db-1", "db-1:3306"), later)
+		request.Digest = r.agent.Digest()
+		r.refused(r.call(r.op, api.TrustToken, request, nil), api.BadJoinToken, "withdrawn")
+	})
+}

@@ -43,7 +43,7 @@ backoffLimit: {{ ternary 0 6 $shrink }}
           - {name: key, mountPath: /etc/zero/backup, readOnly: true}
           {{- end }}
     volumes:
-      {{- include "zero.fleetVolume" (list $ "operator.pem" "probe.password" "flavor") | nindent 6 }}
+      {{- include "zero.fleetVolume" (list $ "operator.pem" "probe.password" "flavor" "zeroagent.join" "zeroproxy.join") | nindent 6 }}
       - {name: app, secret: {secretName: {{ $name }}-app, defaultMode: 288}}
       {{- with $backup.keySecret }}
       - {name: key, secret: {secretName: {{ quote . }}, defaultMode: 288, items: [{key: backup.key, path: backup.key}]}}
