@@ -70,15 +70,16 @@ func TestFailedDNS(t *testing.T) {
 	a.finishUndisturbed()
 }
 
+// TestAllPodsDeleted deletes them with their grace period and then without. Nobody acknowledges a failover in between.
 func TestAllPodsDeleted(t *testing.T) {
-	for _, c := range [][2]string{{"gracefully", "--grace-period=-1"}, {"now", "--now"}} {
-		t.Run(c[0], func(t *testing.T) {
-			s := installed(t)
-			a := s.startApplication()
-			s.text(s.kubectl("delete", "pods", "--all", c[1]))
-			a.finish()
-		})
+	s := installed(t)
+	a := s.startApplication()
+	for _, grace := range []string{"--grace-period=-1", "--now"} {
+		s.text(s.kubectl("delete", "pods", "--all", grace))
+		a.awaitWrites(time.Second)
+		s.text(s.kubectl("rollout", "status", "statefulset/zero-db", "--timeout="+patience.String()))
 	}
+	a.finish()
 }
 
 // TestLiveness takes the keepers and a server away for longer than the liveness probes allow a failure.

@@ -69,7 +69,13 @@ func TestOptions(t *testing.T) {
 		return err
 	})
 	a.finishUndisturbed()
-	t.Log(s.text(s.kubectl("exec", s.replica(), "--", "/zero/bin/zeroctl", "backup", "drill", "db", "--scratch=/tmp",
-		"--storage=s3://backups/zero", "--s3-endpoint=http://"+s3Address, "--key-file=/etc/zero/backup/backup.key")))
+	private, err := os.ReadFile(key)
+	s.must(err)
+	rows := s.text(s.kubectl("exec", s.replica(), "--", "env", "KEY="+string(private), "SECRET="+password,
+		"/zero/bin/zeroctl", "backup", "restore", "db", "--table=app.writes", "--scratch=/var/lib/zero", "--identity-ref=${env:KEY}",
+		"--storage=s3://backups/zero", "--s3-endpoint=http://"+s3Address, "--s3-access-key-id=zero", "--s3-secret-key-ref=${env:SECRET}"))
+	if !strings.Contains(rows, "'single'") {
+		t.Errorf("the restored table has none of the application's rows:\n%.2000s", rows)
+	}
 	s.must(removeNamespace(s.namespace))
 }
