@@ -152,8 +152,7 @@ func TestGroupCreation(t *testing.T) {
 			}
 			return api.RepairAnswer{Position: "0-1-1"}, nil
 		})
-		wantCode(t, "interrupted", f.create(db0), api.NotReady)
-		wantCode(t, "repeated", f.create(db0), api.OK)
+		wantCode(t, "interrupted, and repeated by the client", f.create(db0), api.OK)
 		first.set(func(a *actor) { a.says = nil })
 		if !only(t, first.beat()).Open || f.create(db0) != nil || len(f.tape.of(api.RepairDatasource)) != 3 {
 			t.Errorf("after the creation:\n%s", f.tape.String())
