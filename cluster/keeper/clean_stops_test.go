@@ -25,6 +25,15 @@ func (f *rig) hears(a *actor, ready bool, text string) {
 	})
 }
 
+func sqlModes(modes ...string) func(*rig) {
+	return func(f *rig) {
+		for i, value := range modes {
+			shows(f.agents[i], mode(value))
+		}
+		beatOnce(f.agents)
+	}
+}
+
 func TestCleanStopOfThePrimary(t *testing.T) {
 	t.Parallel()
 	veto := tuning{config: func(c *Config) {
@@ -37,13 +46,15 @@ func TestCleanStopOfThePrimary(t *testing.T) {
 		says              string
 		primary, switches int
 	}{
-		"plain":              {autoDocument(""), short, nil, "outside the semi-sync set", 1, 1},
-		"prefer":             {autoDocument("") + "    switch:\n      prefer: " + db2 + "\n", short, nil, db2 + " is the primary", 2, 1},
-		"never":              {autoDocument("") + "    switch:\n      never: " + db1 + "\n", short, nil, db2 + " is the primary", 2, 1},
-		"no auto_failover":   {plainDocument, short, nil, "auto_failover is false", 0, 0},
-		"veto":               {autoDocument(""), veto, nil, "gate", 0, 1},
-		"a lagging replica":  {autoDocument(""), short, func(f *rig) { f.agents[1].on(api.PreflightDatasource, finding("lag")) }, db2 + " is the primary", 2, 1},
-		"a stopping replica": {autoDocument(""), short, func(f *rig) { f.agents[1].announcesStop("1") }, "last replica", 2, 1},
+		"plain":                {autoDocument(""), short, nil, "outside the semi-sync set", 1, 1},
+		"prefer":               {autoDocument("") + "    switch:\n      prefer: " + db2 + "\n", short, nil, db2 + " is the primary", 2, 1},
+		"never":                {autoDocument("") + "    switch:\n      never: " + db1 + "\n", short, nil, db2 + " is the primary", 2, 1},
+		"no auto_failover":     {plainDocument, short, nil, "auto_failover is false", 0, 0},
+		"veto":                 {autoDocument(""), veto, nil, "gate", 0, 1},
+		"a lagging replica":    {autoDocument(""), short, func(f *rig) { f.agents[1].on(api.PreflightDatasource, finding("lag")) }, db2 + " is the primary", 2, 1},
+		"a stopping replica":   {autoDocument(""), short, func(f *rig) { f.agents[1].announcesStop("1") }, "last replica", 2, 1},
+		"one changed sql_mode": {autoDocument(""), short, sqlModes("", "ANSI", ""), db2 + " is the primary", 2, 1},
+		"a new sql_mode":       {autoDocument(""), short, sqlModes("", "ANSI", "ANSI"), db1 + " is the primary", 1, 1},
 		"the whole site": {autoDocument(""), short, func(f *rig) {
 			f.agents[1].announcesStop("1")
 			f.agents[2].announcesStop("2")

@@ -172,7 +172,16 @@ func TestMembership(t *testing.T) {
 			})
 		}
 		lacks(f.agents[1], func(a *actor) { a.received = "0-1-98" }, "caught up")
-		lacks(f.agents[1], func(a *actor) { a.received = "0-1-99" }, "")
+		lacks(f.agents[1], func(a *actor) { a.received = "0-1-99" }, "settings")
+		shows(f.agents[0], api.ClientView{Settings: map[string]string{"sql_mode": "", "lower_case_table_names": "0"}})
+		for text, view := range map[string]api.ClientView{
+			"binlog_ignore_db": {Filters: map[string]string{"binlog_ignore_db": "app"}}, "lower_case": {Settings: map[string]string{"lower_case_table_names": "1"}},
+		} {
+			shows(f.agents[1], view)
+			lacks(f.agents[1], func(*actor) {}, text)
+		}
+		shows(f.agents[1], mode("ANSI"))
+		lacks(f.agents[1], func(*actor) {}, "")
 		lacks(f.proxies[0], func(p *actor) { p.noLogin = map[string]string{db1: "no route"} }, "proxy p1")
 		lacks(f.agents[1], func(a *actor) { a.forgot = true }, "caught up")
 		lacks(f.agents[1], func(a *actor) { a.unfit = "errant" }, "no member")

@@ -248,6 +248,13 @@ func Text(d api.Difference) string {
 	return d.Name + " is " + cmp.Or(d.Candidate, "empty") + ", on the primary " + cmp.Or(d.Primary, "empty") + " (" + d.Effect + ")"
 }
 
+// Rolls reports whether a difference is in a setting that an operator changes by restarting the servers in turn, such as sql_mode.
+// It is false for those that lose rows, hide tables or lock clients out.
+func Rolls(d api.Difference) bool {
+	harmful := []string{ZoneTables, "lower_case_table_names", "require_secure_transport", "tx_read_only", "transaction_read_only", "offline_mode"}
+	return !slices.Contains(harmful, d.Name) && slices.ContainsFunc(rules, func(r rule) bool { return r.name == d.Name && r.kind != fixed })
+}
+
 // Refusing returns the differences that block a planned switch.
 func Refusing(list []api.Difference) []api.Difference {
 	return slices.DeleteFunc(slices.Clone(list), func(d api.Difference) bool { return !d.Refuses })

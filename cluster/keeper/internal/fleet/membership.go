@@ -3,10 +3,12 @@ package fleet
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/fit"
 )
 
 // membership judges whether a group could rely on a replica, as its only acknowledging one or as its next primary.
@@ -27,9 +29,23 @@ func (s *Server) membership(state *fsm.State, g *fsm.HostGroup, address string) 
 	case beat.Forgot || !has.Covers(position.Read(cmp.Or(had, primary.Position))):
 		verdict.Lacks = "the server has not caught up with the primary"
 	default:
-		verdict.Lacks = s.unreached(state, g, address)
+		verdict.Lacks = cmp.Or(unpromotable(Verdict(state, address, primary, beat), primary, beat), s.unreached(state, g, address))
 	}
 	return verdict
+}
+
+// unpromotable says why no hand-over would go to a replica, so that a harmful option stops a rollout at its first server.
+func unpromotable(data fit.Verdict, primary, replica AgentBeat) string {
+	if replica.Clients == nil {
+		return "the agent has not reported the server's settings"
+	}
+	if harmful := slices.DeleteFunc(fit.Refusing(fit.Compare(primary.Clients, replica.Clients)), fit.Rolls); len(harmful) > 0 {
+		return "the server differs from the primary in " + harmful[0].Name + ": see `zeroctl status`"
+	}
+	if data.Any() != "" {
+		return "the server may lack rows of the primary: see `zeroctl status`"
+	}
+	return ""
 }
 
 // unreached names a proxy that reaches the primary but not the replica, as while DNS gives the replica's old address.

@@ -3,6 +3,7 @@ package switching
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
@@ -79,6 +80,8 @@ func (d *driver) checkFit(s *fsm.Switch, primary, candidate *api.ClientView) []f
 			check.OK = true
 		case accepted || d.accepts || s.AcceptDifferences:
 			check.OK, check.Detail = true, one.Effect+"; accepted by "+s.RequestedBy
+		case strings.HasPrefix(s.RequestedBy, byAgent) && d.survey.rolledOut(g, one):
+			check.OK, check.Detail = true, one.Effect+"; accepted, because the primary is being stopped and every replica has this value"
 		default:
 			check.Detail += "; --accept-differences goes on all the same"
 		}
@@ -88,6 +91,15 @@ func (d *driver) checkFit(s *fsm.Switch, primary, candidate *api.ClientView) []f
 		checks = append(checks, fsm.Check{Rule: ruleFit, OK: true, Input: d.survey.compared(state, g, primary, candidate)})
 	}
 	return checks
+}
+
+// rolledOut reports whether every semi-sync replica has a changed setting. To refuse the hand-over for it would only turn the
+// primary's stop into a failover to the same servers.
+func (v Survey) rolledOut(g *fsm.HostGroup, change api.Difference) bool {
+	return fit.Rolls(change) && !slices.ContainsFunc(g.ReplicaSet(), func(address string) bool {
+		view := v.Presence.Agent(address).Clients
+		return view == nil || view.Settings[change.Name] != change.Candidate
+	})
 }
 
 // checkFitFailover records the differences and never fails. passOver prefers a fit replica.
