@@ -71,6 +71,26 @@ func TestEmptyPrimaryIsReplaced(t *testing.T) {
 	})
 }
 
+// Restarted MariaDB replicas do not connect to an empty primary, so their heartbeats have no Gtid_IO_Pos.
+func TestEmptyPrimaryBesideRestartedReplicas(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, _ := apartWorld(t)
+		for _, a := range f.agents[1:] {
+			a.set(func(a *actor) {
+				a.says = func(b *api.AgentHeartbeatRequest) {
+					b.Received, b.Applied, b.Source, b.Receiving = "", "0-1-90", db0, false
+				}
+			})
+			a.beat()
+		}
+		f.agents[0].wipe()
+		if s := f.opened(); s.State != fsm.StateDone || s.MayBeLost != "" {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
 // R42: without its primary, an empty member stays recorded and refuses a lossless failover.
 func TestEmptyReplicaDoesNotVouch(t *testing.T) {
 	onBothFlavors(t, func(t *testing.T) {

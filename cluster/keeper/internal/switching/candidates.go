@@ -23,6 +23,8 @@ func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 		c := contender{address: address, stopped: true, received: beat.Received, applied: beat.Applied}
 		if g.IsMySQL() {
 			c.highWater = beat.HighWater // for screenErrants
+		} else if c.received == "" && beat.Source != "" {
+			c.received = beat.Applied // Gtid_IO_Pos is empty after a restart; the failover reads the relay log before it chooses
 		}
 		v.rank(&c, state, g.Settings, primary)
 		switch {
