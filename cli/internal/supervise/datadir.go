@@ -79,7 +79,7 @@ func (s *supervisor) initialise(ctx context.Context, output *os.File) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, server.kill)()
-	err = s.createAccounts(ctx, server, root)
+	err = s.populate(ctx, server, root, output)
 	if server.terminate(initialiseLimit); err != nil {
 		return err
 	} else if server.status != 0 {
@@ -91,14 +91,30 @@ func (s *supervisor) initialise(ctx context.Context, output *os.File) error {
 	return move(staging, v.dataDir())
 }
 
-func (s *supervisor) createAccounts(ctx context.Context, server *child, root dbserver.Admin) error {
+// populate gives a new server its accounts and time zones.
+func (s *supervisor) populate(ctx context.Context, server *child, root dbserver.Admin, output *os.File) error {
 	if err := awaitLogin(ctx, server, root); err != nil {
 		return err
 	}
 	if err := s.managed(s.record.ServerID).CreateAccounts(ctx, root, s.Secrets.passwords); err != nil {
 		return err
 	}
+	if err := s.loadTimeZones(ctx, root.Socket, output); err != nil {
+		s.Log.Warn("the time zone tables are not loaded, so CONVERT_TZ with a zone's name may give NULL", "error", err, "output", output.Name())
+	}
 	return root.SecureRoot(ctx, s.Secrets.root)
+}
+
+// loadTimeZones does what the entrypoints of the vendors' images do. It leaves out posix and right, which repeat every zone.
+func (s *supervisor) loadTimeZones(ctx context.Context, socket string, output *os.File) error {
+	const script = `trap 'rm -rf "$1" "$1.sql"' EXIT; rm -rf "$1"; mkdir "$1"
+for zone in /usr/share/zoneinfo/[A-Z]*; do cp -RL "$zone" "$1"; done
+"$2" "$1" >"$1.sql"; "$3" --no-defaults --socket="$4" --user=root mysql <"$1.sql"`
+	convert, client := "mariadb-tzinfo-to-sql", "mariadb"
+	if s.Server.flavor() == mysql.MySQL {
+		convert, client = "mysql_tzinfo_to_sql", "mysql"
+	}
+	return s.children.run(ctx, output, "/bin/sh", "-ec", script, "sh", s.Volume.path("run/zoneinfo"), s.Server.tool(convert), s.Server.tool(client), socket)
 }
 
 func (c Config) root() dbserver.Admin {
