@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 umask 022
 
 readonly TO=$PWD/bin/_kubernetes
-readonly WORK=$TO/work BASE=(base-files bash coreutils dash findutils grep hostname libc-bin libgcc-s1 mawk sed)
+readonly WORK=$TO/work BASE=(base-files bash coreutils dash findutils grep hostname libc-bin libgcc-s1 mawk sed tzdata)
 
 programs() {
 	micromamba create --quiet --yes --prefix "$TO/conda" --override-channels --channel conda-forge \
@@ -53,7 +53,7 @@ images() {
 
 	ZERO_MYSQL_DIR= .ci/servers.sh
 	system mysql
-	(cd bin/mysql && cp -a --parents bin/mysql{,d,admin,binlog,dump} lib/*.so* lib/plugin share/mysql "$WORK/mysql/usr/local")
+	(cd bin/mysql && cp -a --parents bin/mysql{,d,admin,binlog,dump,_tzinfo_to_sql} lib/*.so* lib/plugin share/mysql "$WORK/mysql/usr/local")
 	image mysql 8.4 '"mysqld"'
 	rm -rf "$WORK"
 }

@@ -80,3 +80,21 @@ func TestReplayImpossible(t *testing.T) {
 		f.lacksProblem("replay cannot work")
 	})
 }
+
+func TestAFilteredBinaryLogIsNotLossless(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, _ := apartWorld(t)
+		f.agents[0].set(func(a *actor) {
+			a.says = func(b *api.AgentHeartbeatRequest) {
+				b.SemiSync.Source, b.Clients = true, &api.ClientView{Filters: map[string]string{"binlog_ignore_db": "app"}}
+			}
+		})
+		f.agents[0].beat()
+		var view api.ClusterViewAnswer
+		f.must(api.ClusterView, struct{}{}, &view)
+		if p := view.Groups[0].Protections[1]; p.Name != "lossless" || p.Why != "its binary log is filtered" {
+			t.Errorf("%+v", p)
+		}
+	})
+}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -105,5 +106,16 @@ func TestServerOptions(t *testing.T) {
 	p, err := parseOptions(append([]string{"--defaults-file=" + file}, own...), 1000)
 	if err != nil || !slices.Equal(p.files, []string{file}) || !slices.Equal(p.options, own) {
 		t.Errorf("got %+v (%v)", p, err)
+	}
+}
+
+func TestFiltersAreRefused(t *testing.T) {
+	testkit.NeedMaria(t)
+	server, err := testkit.LookProgram("mariadbd")
+	file := filepath.Join(t.TempDir(), "my.cnf")
+	must(t, err, os.WriteFile(file, []byte("[server]\nbinlog_ignore_db = app\n"), 0o600))
+	for _, option := range []string{"--defaults-file=" + file, "--binlog-do-db=app"} {
+		_, err = FindProgram(t.Context(), []string{server, option, "--user=root"})
+		wantRefusal(t, err, "a switch would lose them")
 	}
 }
