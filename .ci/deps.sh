@@ -30,6 +30,7 @@ WANTED=(
 # What only `make test-more` plays with.
 readonly MORE=(
 	prometheus:promtool     # jepsen/suites/monitoring loads the alert rules
+	tzdata:/usr/share/zoneinfo/Asia/Tokyo # zeroagent supervise loads the zones
 	systemd:journalctl      # reads the journals of jepsen/suites/hosts
 	# jepsen/suites/backups reads an archive without zero
 	age:age
