@@ -19,6 +19,7 @@ const (
 	awaitStartLimit = 30 * time.Second
 	handOverLimit   = time.Minute      // twice that of a host, because DNS may give the candidate's former address for 30 s
 	answerLimit     = 20 * time.Second // for a starting server that must stop
+	verdictLimit    = 5 * time.Second  // a failover begins much sooner
 	prepareLimit    = 5 * time.Second
 	serverStopLimit = 15 * time.Minute
 )
@@ -82,6 +83,18 @@ func (s *supervisor) mayStart(ctx context.Context, waited time.Duration) bool {
 		return true
 	}
 	return err == nil
+}
+
+// awaitVerdict keeps the agent of a server that has stopped as the primary, until the keepers have replaced or kept it. Only
+// this agent can tell them that the stop was announced, and without it they would also wait for its lease.
+func (s *supervisor) awaitVerdict(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, verdictLimit)
+	defer cancel()
+	for errors.Is(s.MayStart(ctx), ErrNotYet) {
+		if !wait.Sleep(ctx, startLook) {
+			return
+		}
+	}
 }
 
 func (s *supervisor) startServer(ctx context.Context) (*child, error) {

@@ -68,6 +68,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		stopServer()
 	})
 	err = s.keepServer(ctx, orders)
+	s.awaitVerdict(agentLife)
 	stopAgent()
 	agent.Wait()
 	return errors.Join(err, agentErr)

@@ -17,6 +17,7 @@ import (
 func TestSupervise(t *testing.T) { supervise(t, testkit.FlavorMariaDB) }
 
 func TestMySQLSupervise(t *testing.T) {
+	fleet.Variant(t, "TestSupervise")
 	testkit.NeedMySQL(t)
 	supervise(t, testkit.FlavorMySQL)
 }
@@ -79,9 +80,6 @@ func (s *supervised) handsOver(t *testing.T, ctx context.Context) {
 
 // returnsEmpty lets all containers die at once, so that the empty server is still the recorded primary when it returns (R42).
 func (s *supervised) returnsEmpty(t *testing.T, ctx context.Context) {
-	if s.Flavor() == testkit.FlavorMySQL {
-		fleet.Variant(t, "the same step on MariaDB")
-	}
 	old := s.primary(t, ctx)
 	succeeds(t, s.Keepers()[0].Kill())
 	for _, p := range s.pods {
