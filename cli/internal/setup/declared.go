@@ -92,31 +92,33 @@ func (d Declared) Grow(ctx context.Context) error {
 	return err
 }
 
-// firstPrimary returns the only server with data, or else the first. Several have data after the loss of all keepers. It then
-// takes the only one that is no replica, and does not guess otherwise, because auto_clone would overwrite those that are ahead.
+// firstPrimary returns the only server that has data and is no replica, as after a restore or the loss of all keepers. If there is
+// none, it returns the first empty server. Beside replicas with data that one stays closed (R42), until a failover picks the best.
+// It does not guess otherwise, because auto_clone would overwrite the servers that are ahead.
 func (d Declared) firstPrimary(v view) (string, error) {
-	primary := d.Servers[0]
-	var filled, sources []string
+	var empty, sources, filled []string
 	for _, address := range d.Servers {
 		a := v.agent(address)
 		if !a.Connected || !heard(a.AgeMS) || a.MySQL.Status != 1 {
 			return "", fmt.Errorf("no agent reports a running server at %s", address)
 		}
-		if position := cmp.Or(a.Position, a.Applied); position != "" {
-			primary, filled = address, append(filled, address+" at "+position)
-			if a.Role != roleReplica {
-				sources = append(sources, address)
-			}
+		position := cmp.Or(a.Position, a.Applied)
+		if position == "" {
+			empty = append(empty, address)
+			continue
+		}
+		if filled = append(filled, address+" at "+position); a.Role != roleReplica {
+			sources = append(sources, address)
 		}
 	}
-	if len(sources) == 1 { // R25: the keepers still freeze the group if its agents remember a switch
+	switch {
+	case len(sources) == 1: // R25: the keepers still freeze the group if its agents remember a switch
 		return sources[0], nil
+	case len(sources) == 0 && len(empty) > 0:
+		return empty[0], nil
 	}
-	if len(filled) > 1 {
-		return "", refuse("the keepers have no host group %s, but several servers have data (%s): bring the keepers' volumes back, "+
-			"or push the former configuration with `zeroctl config push`, and follow `zeroctl status`", d.Name, strings.Join(filled, "; "))
-	}
-	return primary, nil
+	return "", refuse("the keepers have no host group %s, and several servers have data and could be its primary (%s): bring the keepers' volumes back, "+
+		"or save the data of all but the right one and empty their volumes", d.Name, strings.Join(filled, "; "))
 }
 
 // Open lets the primary of a new group open, and returns nil once a write would have a second copy.

@@ -92,6 +92,7 @@ func TestDeclared(t *testing.T) {
 		"their replicas": {false, grow, "abc", "bac", "<nil>", func(k *podKeepers) {
 			k.Agents[2].Applied, k.Agents[2].Role, k.Agents[1].Position = "0-1-4", roleReplica, "0-1-5"
 		}},
+		"and their primary":  {false, grow, "abc", "bac", "<nil>", func(k *podKeepers) { k.Agents[0].Applied, k.Agents[0].Role = "0-1-4", roleReplica }},
 		"a further server":   {true, grow, "abcd", "abcd", "<nil>", nil},
 		"other names":        {true, grow, "de", "abc", "none of its servers", nil},
 		"another flavour":    {true, grow, "abcd", "abc", "cannot change", func(k *podKeepers) { k.Groups[0].Flavor = api.FlavorMySQL }},

@@ -68,3 +68,28 @@ func lostVolumes(t *testing.T, flavor string) {
 	s.ready(t, ctx)
 	s.nothingLost(t, ctx)
 }
+
+// Nothing then proves that the replicas have every write, so the failover is the operator's decision.
+func TestLostKeepersAndPrimary(t *testing.T) {
+	fleet.Variant(t, "TestSupervise")
+	t.Parallel()
+	ctx := limit(t, 15*time.Minute)
+	s := startSupervised(t, ctx, testkit.FlavorMariaDB)
+	s.handsOver(t, ctx)
+	keeper, old := s.Keepers()[0], s.primary(t, ctx)
+	succeeds(t, keeper.Kill())
+	old.kill(t)
+	succeeds(t, os.RemoveAll(filepath.Join(keeper.Dir(), "data")), os.RemoveAll(old.file("")), keeper.Start(ctx), old.Launch())
+	eventually(t, ctx, filled, "the empty server", s.root(t, old).PingContext)
+	if _, err := s.Ctl(ctx, "containers", "apply", "--dir", s.secrets, "--servers", s.servers(), "--wait", "15s"); err == nil {
+		t.Fatal("the group has opened by itself")
+	}
+	s.ctl(t, ctx, "group", "thaw", "db", "--primary", old.address, "--reason", "its volume is lost", "--yes")
+	eventually(t, ctx, settled, "the failover", func(context.Context) error {
+		_, err := s.Ctl(ctx, "failover", "db", "--policy", "available", "--reason", "its volume is lost")
+		return err
+	})
+	s.apply(t, ctx)
+	s.ready(t, ctx)
+	s.nothingLost(t, ctx)
+}

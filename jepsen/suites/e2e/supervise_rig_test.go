@@ -91,10 +91,13 @@ func (s *supervised) startPod(t *testing.T, name string) *pod {
 	return p
 }
 
+func (s *supervised) servers() string {
+	return s.pods[0].address + "," + s.pods[1].address + "," + s.pods[2].address
+}
+
 func (s *supervised) apply(t *testing.T, ctx context.Context) {
 	t.Helper()
-	servers := s.pods[0].address + "," + s.pods[1].address + "," + s.pods[2].address
-	s.ctl(t, ctx, "containers", "apply", "--dir", s.secrets, "--servers", servers, "--wait", filled.String())
+	s.ctl(t, ctx, "containers", "apply", "--dir", s.secrets, "--servers", s.servers(), "--wait", filled.String())
 }
 
 // ctl runs zeroctl as the operator of the secrets.
