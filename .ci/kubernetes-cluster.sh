@@ -230,7 +230,8 @@ on() {
 	start "$1" lab boot "$1"
 	await first_process "$1"
 	ip link add "$1" up master nodes type veth peer name eth0 address "02:00:00:00:00:1${1#node}" netns "$(first_process "$1")"
-	await test -S "/proc/$(first_process "$1")/root/run/containerd/containerd.sock"
+	local files=/proc/$(first_process "$1")/root
+	await test -S "$files/run/containerd/containerd.sock"
 }
 
 # off takes the link first, so that no peer learns of a closed connection.

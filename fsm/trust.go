@@ -228,7 +228,7 @@ func (c *MergeTrust) apply(t *txn) ([]byte, *Refusal) {
 		}
 		changed = t.revoke(Credential{Key: k, Adopted: true}) || changed
 	}
-	t.dropWithdrawn()
+	dropWithdrawn(t)
 	if !changed {
 		return nil, nil
 	}

@@ -250,7 +250,7 @@ func (c *RevokeCredentials) apply(t *txn) ([]byte, *Refusal) {
 	changed := false
 	for _, digest := range c.Tokens {
 		if token := t.token(digest); token != nil {
-			changed = t.withdraw(token) || changed
+			changed = token.withdraw(t) || changed
 		}
 	}
 	for _, credential := range c.Credentials {

@@ -18,13 +18,13 @@ func (j *JoinToken) withdrawal() string { return withdrawnPrefix + j.Digest[:len
 func (c *Credential) Withdrawal() bool { return strings.HasPrefix(c.Key, withdrawnPrefix) }
 
 // withdraw drops a token. It reports a change as revoke does.
-func (t *txn) withdraw(j *JoinToken) bool {
+func (j *JoinToken) withdraw(t *txn) bool {
 	t.drop(tableJoinTokens, j)
 	return j.Standing && t.revoke(Credential{Key: j.withdrawal()})
 }
 
 // dropWithdrawn ends the standing secrets whose withdrawal a merge has brought back.
-func (t *txn) dropWithdrawn() {
+func dropWithdrawn(t *txn) {
 	for _, j := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
 		if j.Standing && t.credential(j.withdrawal()) != nil {
 			t.drop(tableJoinTokens, j)
@@ -52,7 +52,7 @@ func (c *SetStandingSecret) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refusal
 	}
 	for _, old := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
-		if old.Standing && old.Role == c.Role && old.Cluster == c.Cluster && old.Digest != c.Digest && t.withdraw(old) {
+		if old.Standing && old.Role == c.Role && old.Cluster == c.Cluster && old.Digest != c.Digest && old.withdraw(t) {
 			t.putTrust(new(*row))
 		}
 	}
@@ -68,7 +68,7 @@ func (c *SetStandingSecret) add(t *txn) *Refusal {
 
 // standingRefusal refuses the claims that a standing secret does not serve. The revocation of an agent frees its name and its
 // datasource, which a server cannot change. A revoked proxy's name stays out.
-func (t *txn) standingRefusal(j *JoinToken, claim *Credential, rivals []*Credential) *Refusal {
+func (j *JoinToken) standingRefusal(claim *Credential, rivals []*Credential) *Refusal {
 	switch {
 	case claim.isNode():
 		return badToken(claim, "a standing secret makes no node")

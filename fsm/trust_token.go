@@ -166,7 +166,7 @@ func (c *Enrol) apply(t *txn) ([]byte, *Refusal) {
 	}
 	rivals := t.rivalsOf(&claim)
 	if j.Standing {
-		if refusal := t.standingRefusal(j, &claim, rivals); refusal != nil {
+		if refusal := j.standingRefusal(&claim, rivals); refusal != nil {
 			return nil, refusal
 		}
 	}

@@ -16,11 +16,9 @@ import (
 // group's data (R42). It must exist before the server starts. Its content does not matter.
 const EmptyMark = "zero-empty"
 
-// emptyCheck looks for the mark. It remembers a process that has none, so that a hung disk does not hang State.
-type emptyCheck struct{ unmarked atomic.Int64 }
-
-func (c *emptyCheck) marked(s State) (bool, error) {
-	if s.DataDir == "" || s.Started != 0 && c.unmarked.Load() == s.Started {
+// hasEmptyMark looks for the mark. It remembers a process that has none, so that a hung disk does not hang State.
+func hasEmptyMark(s State, unmarked *atomic.Int64) (bool, error) {
+	if s.DataDir == "" || s.Started != 0 && unmarked.Load() == s.Started {
 		return false, nil
 	}
 	switch _, err := os.Lstat(filepath.Join(s.DataDir, EmptyMark)); {
@@ -31,7 +29,7 @@ func (c *emptyCheck) marked(s State) (bool, error) {
 		return false, fmt.Errorf("whether %s is empty is not known: %w", s.Address, err)
 	}
 	if s.Uptime > 0 { // until then the next process could have the same start time
-		c.unmarked.Store(s.Started)
+		unmarked.Store(s.Started)
 	}
 	return false, nil
 }

@@ -20,7 +20,7 @@ func (s *Server) State(ctx context.Context) (State, error) {
 	}
 	st, err := f.State(ctx)
 	if err == nil {
-		st.Empty, err = s.empty.marked(st)
+		st.Empty, err = hasEmptyMark(st, &s.shared.Unmarked)
 	}
 	return st, s.shared.Screen(st, err)
 }

@@ -17,7 +17,6 @@ type Server struct {
 	shared  *core.Server
 	mariadb *mariadb.Server
 	mysql8  *mysql8.Server
-	empty   emptyCheck
 }
 
 // New checks cfg. It does no I/O.

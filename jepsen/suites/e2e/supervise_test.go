@@ -45,7 +45,7 @@ func (s *supervised) prepared(t *testing.T, ctx context.Context) {
 	for _, p := range s.pods {
 		var got string
 		succeeds(t, s.root(t, p).QueryRowContext(ctx,
-			"SELECT CONCAT_WS(' ', @@max_connections, @@character_set_server, HOUR(CONVERT_TZ('2020-01-01', 'UTC', 'Asia/Tokyo')), GROUP_CONCAT(Host)) FROM mysql.user WHERE User IN ('root', '')").Scan(&got))
+			"SELECT CONCAT_WS(' ', @@max_connections, @@character_set_server, HOUR(CONVERT_TZ('2020-01-01', 'UTC', 'Asia/Tokyo')), BINARY GROUP_CONCAT(Host)) FROM mysql.user WHERE User IN ('root', '')").Scan(&got))
 		if want := "77 utf8mb4 9 localhost"; got != want {
 			t.Errorf("%s: max_connections, character set, Tokyo's offset and root's hosts are %q, want %q", p.Name(), got, want)
 		}

@@ -35,6 +35,8 @@ type Server struct {
 	Urgent *sql.DB
 	Last   *sql.DB // the fence lane
 
+	Unmarked atomic.Int64 // the start time of a process that is known not to be empty (R42)
+
 	connector driver.Connector // of all three lanes
 	dialects  Dialects
 

@@ -173,7 +173,7 @@ func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.Hos
 			objections = append(objections, next.address+": "+out.Error)
 			continue
 		}
-		if why := c.newDriver(0, s.ID).unreachedNow(ctx, s, c.others(state, g)); why != "" {
+		if why := c.unreachedNow(ctx, s, c.others(state, g)); why != "" {
 			objections = append(objections, next.address+": "+why)
 			continue
 		}

@@ -109,7 +109,8 @@ func (d *driver) checkFollowed(s *fsm.Switch) fsm.Check {
 // unreachedNow says why the successor of a stopping primary could not serve yet, or returns "". In a rollout that server has
 // just returned, perhaps under a new address, and the periodic logins behind the other checks may predate its stop. So
 // every proxy logs in now, and so do the replicas that keep running, of which one must be able to acknowledge.
-func (d *driver) unreachedNow(ctx context.Context, s *fsm.Switch, staying []string) string {
+func (c *cleanStop) unreachedNow(ctx context.Context, s *fsm.Switch, staying []string) string {
+	d := c.newDriver(0, s.ID)
 	ctx, cancel := context.WithTimeout(ctx, d.Times.CallTimeout)
 	defer cancel()
 	state := d.Env.Store.State()

@@ -1,5 +1,0 @@
-//go:build !linux
-
-package trust
-
-func mountedSecret(string) bool { return false }
