@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cli/internal/supervise"
 )
 
@@ -101,6 +103,11 @@ func (o *options) describeAgent(cmd *cobra.Command, cfg *supervise.Config) error
 	address, err := agentAt(flagOf(cmd, "http"))
 	if err != nil {
 		return fmt.Errorf("supervise cannot watch the agent: %w", err)
+	}
+	cfg.Enrolled = func() bool {
+		_, noJoinFile := os.Stat(flagOf(cmd, "join-file"))
+		_, noIdentity := os.Stat(filepath.Join(link.TrustDir(o.data), "identity.pem"))
+		return noIdentity == nil || noJoinFile != nil || flagOf(cmd, "trust-cert") != ""
 	}
 	cfg.Alive = func(ctx context.Context) error { return probe(ctx, "http://"+address+"/livez") }
 	cfg.MayStart = func(ctx context.Context) error {

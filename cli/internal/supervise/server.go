@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -24,6 +25,10 @@ const (
 	serverStopLimit = 15 * time.Minute
 )
 
+// errNotEnrolled keeps an empty server down while no agent can report it. In a lost primary's place it would answer the proxies'
+// probes, and so prevent the failover.
+var errNotEnrolled = errors.New("the empty server starts once its agent has enrolled")
+
 // keepServer restarts the server and carries out orders until ctx ends, and then stops the server.
 // A server that keeps failing does not end the container, because its agent must report it and can rebuild it.
 func (s *supervisor) keepServer(ctx context.Context, orders <-chan order) error {
@@ -33,6 +38,7 @@ func (s *supervisor) keepServer(ctx context.Context, orders <-chan order) error 
 	var (
 		ended  <-chan struct{} // nil while no server runs
 		due    = time.After(0) // nil while it runs, and after an order to stop
+		tell   sync.Once
 		down   = time.Now()
 		pauses = wait.Backoff{Min: startLook, Max: 30 * time.Second}
 	)
@@ -50,7 +56,10 @@ func (s *supervisor) keepServer(ctx context.Context, orders <-chan order) error 
 		case <-due:
 			if !s.mayStart(ctx, time.Since(down)) {
 				due = time.After(startLook)
-			} else if err := start(); err != nil && ctx.Err() == nil {
+			} else if err := start(); errors.Is(err, errNotEnrolled) {
+				tell.Do(func() { s.Log.Info(err.Error()) })
+				due = time.After(startLook)
+			} else if err != nil && ctx.Err() == nil {
 				return err
 			}
 		case <-ended:
@@ -100,6 +109,9 @@ func (s *supervisor) awaitVerdict(ctx context.Context) {
 func (s *supervisor) startServer(ctx context.Context) (*child, error) {
 	if err := s.prepareData(ctx); err != nil {
 		return nil, err
+	}
+	if exists(filepath.Join(s.Volume.dataDir(), mysql.EmptyMark)) && !s.Enrolled() {
+		return nil, errNotEnrolled
 	}
 	if err := errors.Join(s.writeOptions(), removeSocket(s.Volume.socket())); err != nil {
 		return nil, err

@@ -26,6 +26,7 @@ type Config struct {
 	Agent    []string                    // the agent's command line
 	Alive    func(context.Context) error // asks the agent's /livez
 	MayStart func(context.Context) error // asks its /startz; any error but ErrNotYet means that no agent works
+	Enrolled func() bool                 // the agent has its identity, or needs none
 	Database *mysql.Server               // with the agent's account
 	Log      hclog.Logger
 }

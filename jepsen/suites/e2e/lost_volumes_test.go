@@ -28,23 +28,20 @@ func lostVolumes(t *testing.T, flavor string) {
 	ctx := limit(t, 15*time.Minute)
 	s := startSupervised(t, ctx, flavor)
 
-	// The agent has no identity, so only replicas and proxies meet the empty server.
+	// The agent has no identity, so its server must stay down, or it would prevent the failover.
 	old := s.primary(t, ctx)
-	s.ctl(t, ctx, "brake", "on", "--reason", "until the empty server runs")
+	s.ctl(t, ctx, "brake", "on", "--reason", "until the volume is initialised")
 	old.kill(t)
 	succeeds(t, os.RemoveAll(old.file("")), old.Launch())
-	eventually(t, ctx, filled, "the empty server", s.root(t, old).PingContext)
 	replicas := func(primary *pod) []*pod {
 		return slices.DeleteFunc(slices.Clone(s.pods), func(p *pod) bool { return p == primary })
 	}
-	for _, p := range replicas(old) {
-		eventually(t, ctx, settled, p.Name()+" meets it", func(context.Context) error {
-			if !strings.Contains(p.LogTail(200), "an empty server answers") {
-				return errors.New("its log does not say so")
-			}
-			return nil
-		})
-	}
+	eventually(t, ctx, filled, "the initialisation", func(context.Context) error {
+		if !strings.Contains(old.LogTail(20), "once its agent has enrolled") {
+			return errors.New("its log does not say so")
+		}
+		return nil
+	})
 	s.ctl(t, ctx, "brake", "off")
 	s.writesGoOn(t, ctx)
 	t.Log("the primary is replaced")
