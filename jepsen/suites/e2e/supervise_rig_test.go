@@ -75,7 +75,8 @@ func (s *supervised) startPod(t *testing.T, name string) *pod {
 	options := write(t, s.Fleet, name+".cnf", "[mysqld]\nmax_connections = 77\nsecure_file_priv = ''\n")
 	p := &pod{address: at(0), http: at(1)}
 	p.Proc, err = s.NewProc(fleet.ProcConfig{
-		Name: name, Path: filepath.Join(s.Dir(), "bin/zeroagent"), Env: []string{"ZERO_KEEPERS=" + s.KeeperAddrs()}, StopTimeout: filled, KillOnClose: true,
+		Name: name, Path: filepath.Join(s.Dir(), "bin/zeroagent"), StopTimeout: filled, KillOnClose: true,
+		Env: []string{"ZERO_KEEPERS=" + s.KeeperAddrs(), "TMPDIR=" + t.TempDir()}, // a starting server removes all temporary tables there
 		Args: append([]string{
 			"supervise", "--volume", filepath.Join(s.Dir(), name, "volume"), "--secrets=" + s.secret("fleet"), "--name", name,
 			"--mysql", p.address, "--http", p.http, "--listen", at(2), "--", path, "--defaults-file=" + options,
