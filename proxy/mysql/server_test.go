@@ -337,9 +337,11 @@ func TestSever(t *testing.T) {
 	inTx.must("BEGIN")
 	running := raw(t, p.addr, rawCaps)
 	running.send(packet.ComQuery, []byte("INSERT INTO severed SELECT SLEEP(30)")...)
-	eventually(t, "both in flight", func() bool { // a write has its ticket before it is sent
-		return p.Stats().InFlight == 2 && a.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'INSERT INTO severed%'") == "1"
+	eventually(t, "the write runs", func() bool {
+		return a.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'INSERT INTO severed%'") == "1"
 	})
+	// A session gives its ticket back after its client has the answer. Until the write runs, the second ticket may be the reader's.
+	eventually(t, "only the write and the transaction are in flight", func() bool { return p.Stats().InFlight == 2 })
 	p.gate.Hold()
 	if n := p.Sever("other"); n != 0 {
 		t.Errorf("severed %d of a group that has none", n)
