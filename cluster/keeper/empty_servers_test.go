@@ -202,6 +202,15 @@ func TestMembership(t *testing.T) {
 		}
 		shows(f.agents[1], mode("ANSI"))
 		lacks(f.agents[1], func(*actor) {}, "")
+		refusedBy := func(servers ...string) func(*actor) {
+			logins := &api.UserLogins{Users: 1, Refused: map[string]map[string]string{}}
+			for _, address := range servers {
+				logins.Refused[address] = map[string]string{"app": "ERROR 1045"}
+			}
+			return func(p *actor) { p.users = logins }
+		}
+		lacks(f.proxies[0], refusedBy(db1), "refuses a user of proxy p1")
+		lacks(f.proxies[0], refusedBy(db0, db1), "")
 		lacks(f.proxies[0], func(p *actor) { p.noLogin = map[string]string{db1: "no route"} }, "proxy p1")
 		lacks(f.agents[1], func(a *actor) { a.forgot = true }, "caught up")
 		lacks(f.agents[1], func(a *actor) { a.unfit = "errant" }, "no member")

@@ -26,6 +26,10 @@ func TestInstall(t *testing.T) {
 		return err
 	})
 	written := time.Since(begin)
+	// This is what helm's --wait and --wait-for-jobs wait for. The manual's next command is zeroctl status.
+	s.text(s.kubectl("wait", "job", "--all", "--for=condition=Complete", "--timeout="+patience.String()))
+	s.text(s.kubectl("wait", "pod", "-l", component+" in (keeper,db,proxy)", "--for=condition=Ready", "--timeout="+patience.String()))
+	s.text(s.zeroctl("status"))
 	s.awaitHealth()
 	healthy := time.Since(begin)
 

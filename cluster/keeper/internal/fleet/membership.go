@@ -48,14 +48,29 @@ func unpromotable(data fit.Verdict, primary, replica AgentBeat) string {
 	return ""
 }
 
-// unreached names a proxy that reaches the primary but not the replica, as while DNS gives the replica's old address.
+// unreached names a proxy that logs in to the primary but not to the replica. DNS may still give the replica's old address,
+// or a user's last test may be from before the replica's clone. The verdict leaves out the server's error, because /memberz
+// needs no token.
 func (s *Server) unreached(state *fsm.State, g *fsm.HostGroup, address string) string {
+	primary := g.Datasources[g.Writable]
 	for _, p := range state.Proxies(g.Cluster) {
 		beat := s.fleet.Presence.Proxy(p)
 		probe := beat.Probes[g.Name]
-		if probe.NoLogin[address] != "" && beat.Fresh() && probe.Failures == 0 && probe.NoLogin[g.Datasources[g.Writable]] == "" {
-			return fmt.Sprintf("proxy %s does not reach the server", p.ID) // the probe needs no token, so status alone has the error
+		switch {
+		case !beat.Fresh() || probe.Failures > 0 || probe.NoLogin[primary] != "":
+		case probe.NoLogin[address] != "":
+			return fmt.Sprintf("proxy %s does not reach the server", p.ID)
+		case refusesMoreUsers(probe.Users, address, primary):
+			return fmt.Sprintf("the server refuses a user of proxy %s whom the primary accepts: see `zeroctl status`", p.ID)
 		}
 	}
 	return ""
+}
+
+func refusesMoreUsers(logins *api.UserLogins, replica, primary string) bool {
+	if logins == nil {
+		return false
+	}
+	differences := fit.Compare(&api.ClientView{Refused: logins.Refused[primary]}, &api.ClientView{Refused: logins.Refused[replica]})
+	return len(fit.Refusing(differences)) > 0
 }
