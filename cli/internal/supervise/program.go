@@ -19,7 +19,6 @@ const versionTimeout = time.Minute
 
 var (
 	printedVersion = regexp.MustCompile(`\sVer (\d\S+)`)
-	logFilter      = regexp.MustCompile(`--(loose.)?binlog.(do|ignore).db`)
 	// ownOption matches the options that would override zero's option files.
 	ownOption = regexp.MustCompile(`^(?:--(?:loose-)?(?:skip-|disable-|enable-)?(datadir|socket|port|pid-file|server-id|log-bin|(?:super-)?read-only|networking|grant-tables|no-defaults|daemonize)(?:=|$)|-[hPD])`)
 )
@@ -27,8 +26,9 @@ var (
 // Program is the database server's command line.
 type Program struct {
 	path, version string
-	files         []string // the operator's option files
-	options       []string // the other arguments
+	files         []string      // the operator's option files
+	options       []string      // the other arguments
+	wanted        serverOptions // what those files and arguments set
 }
 
 // FindProgram checks a command line such as mariadbd --max-connections=500.
@@ -50,26 +50,10 @@ func FindProgram(ctx context.Context, command []string) (p Program, err error) {
 	if err := p.facts().Supported(); err != nil {
 		return p, refuse("%w", err)
 	}
-	return p, p.checkFilters(ctx)
-}
-
-// checkFilters refuses a filter of the binary log. All containers of a group share their options, so it would reach the primary.
-func (p Program) checkFilters(ctx context.Context) error {
-	options := strings.Join(p.options, " ")
-	for _, file := range p.files {
-		var complaint strings.Builder
-		cmd := exec.CommandContext(ctx, p.path, "--defaults-file="+file, "--print-defaults")
-		cmd.Stderr = &complaint
-		out, err := cmd.Output()
-		if err != nil {
-			return refuse("the server cannot read %s: %w: %s", file, err, complaint.String())
-		}
-		options += " " + string(out)
+	if p.wanted, err = p.readOptions(ctx, p.files...); err != nil {
+		return p, err
 	}
-	if filter := logFilter.FindString(options); filter != "" {
-		return refuse("the server's option %s keeps writes from the replicas and the backups, so a switch would lose them: remove it", filter)
-	}
-	return nil
+	return p, p.wanted.checkFilters()
 }
 
 func parseOptions(args []string, uid int) (p Program, _ error) {

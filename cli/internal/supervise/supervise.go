@@ -47,6 +47,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
+	s.warnOfOverrides(ctx)
 	children, stopReaper, err := startReaper()
 	if err != nil {
 		return err

@@ -119,3 +119,28 @@ func TestFiltersAreRefused(t *testing.T) {
 		wantRefusal(t, err, "a switch would lose them")
 	}
 }
+
+func TestOverridesAreLogged(t *testing.T) {
+	testkit.NeedMaria(t)
+	server, err := testkit.LookProgram("mariadbd")
+	file := filepath.Join(t.TempDir(), "my.cnf")
+	must(t, err, os.WriteFile(file, []byte(`[mysqld]
+sync-binlog = 0
+binlog_format = MIXED
+log_slave_updates = ON
+innodb_flush_log_at_trx_commit = 2
+plugin_load_add = server_audit
+init_connect = "SET NAMES utf8mb4"
+character_set_server = latin1
+`), 0o600))
+	var log strings.Builder
+	s := &supervisor{Config: Config{Volume: Volume(t.TempDir()), Secrets: Secrets{ca: newCA(t)}, Address: "db-0.db:3306", Log: hclog.New(&hclog.LoggerOptions{Output: &log})}}
+	s.Server, err = FindProgram(t.Context(), []string{server, "--defaults-file=" + file, "--innodb-flush-log-at-trx-commit=0", "--user=root"})
+	must(t, err)
+	lock, err := s.openVolume()
+	must(t, err)
+	s.warnOfOverrides(t.Context())
+	if must(t, lock.Close()); !strings.Contains(log.String(), `options="binlog_format=ROW sync_binlog=1"`) {
+		t.Errorf("the log has %q", log.String())
+	}
+}

@@ -1,0 +1,79 @@
+package supervise
+
+import (
+	"context"
+	"maps"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// serverOptions has the last value of each option of the server, by a name such as sync_binlog.
+type serverOptions map[string]string
+
+// readOptions returns what option files and then the command's arguments set. The server's program reads the files, because
+// it knows their includes and which of their sections count.
+func (p Program) readOptions(ctx context.Context, files ...string) (serverOptions, error) {
+	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
+	defer cancel()
+	var given []string
+	for _, file := range files {
+		var complaint strings.Builder
+		cmd := exec.CommandContext(ctx, p.path, "--defaults-file="+file, "--print-defaults")
+		cmd.Stderr = &complaint
+		out, err := cmd.Output()
+		if err != nil {
+			return nil, refuse("the server cannot read %s: %w: %s", file, err, complaint.String())
+		}
+		_, printed, _ := strings.Cut(string(out), "\n") // after a heading
+		given = append(given, printed)
+	}
+	options := serverOptions{}
+	for _, option := range strings.Split(" "+strings.Join(append(given, p.options...), " "), " --")[1:] {
+		name, value, _ := strings.Cut(option, "=")
+		name, _, _ = strings.Cut(strings.TrimSpace(name), " ") // the value may also be the next argument
+		options[strings.TrimPrefix(strings.ReplaceAll(name, "-", "_"), "loose_")] = strings.TrimSpace(value)
+	}
+	return options, nil
+}
+
+// checkFilters refuses a filter of the binary log. All containers of a group share their options, so it would reach the primary.
+func (o serverOptions) checkFilters() error {
+	for _, name := range []string{"binlog_do_db", "binlog_ignore_db"} {
+		if _, set := o[name]; set {
+			return refuse("the server's option %s keeps writes from the replicas and the backups, so a switch would lose them: remove it", name)
+		}
+	}
+	return nil
+}
+
+// overridden lists the options that have another value in effect, as name=value.
+func (o serverOptions) overridden(inEffect serverOptions) (list []string) {
+	for _, name := range slices.Sorted(maps.Keys(o)) {
+		if name != "plugin_load_add" && spelling(o[name]) != spelling(inEffect[name]) { // plugin_load_add adds to its earlier values
+			list = append(list, name+"="+inEffect[name])
+		}
+	}
+	return list
+}
+
+// spelling gives the equal values 1, ON and true one form. An option without a value is on.
+func spelling(value string) string {
+	switch value = strings.ToLower(value); value {
+	case "", "on", "true":
+		return "1"
+	case "off", "false":
+		return "0"
+	}
+	return value
+}
+
+// warnOfOverrides names the operator's options that zero's option files replace. It must run before the reaper starts.
+func (s *supervisor) warnOfOverrides(ctx context.Context) {
+	inEffect, err := s.Server.readOptions(ctx, s.Volume.serverOptions())
+	if err != nil {
+		s.Log.Warn("the server's options were not compared with your option files", "error", err)
+	} else if list := s.Server.wanted.overridden(inEffect); len(list) > 0 {
+		s.Log.Warn("zero needs other values than your option files have, so the server runs with these: remove them from your files", "options", strings.Join(list, " "))
+	}
+}
