@@ -52,8 +52,8 @@ images() {
 	image mariadb 10.11 '"mariadbd"'
 
 	ZERO_MYSQL_DIR= .ci/servers.sh
-	system mysql
-	(cd bin/mysql && cp -a --parents bin/mysql{,d,admin,binlog,dump,_tzinfo_to_sql} lib/*.so* lib/plugin share/mysql "$WORK/mysql/usr/local")
+	system mysql # the vendor's image has no mysqlbinlog, so this one has none either
+	(cd bin/mysql && cp -a --parents bin/mysql{,d,admin,dump,_tzinfo_to_sql} lib/*.so* lib/plugin share/mysql "$WORK/mysql/usr/local")
 	image mysql 8.4 '"mysqld"'
 	rm -rf "$WORK"
 }
