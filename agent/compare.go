@@ -33,3 +33,15 @@ func serveComparisons(a *Agent) {
 	}}
 	Answer(a, api.CompareDatasource, engine.Compare, "hostGroup", "primary", "replicas")
 }
+
+// watchTables has the tables opened after each start of the server, if that is a real one.
+func watchTables(a *Agent) {
+	db, own := a.cfg.Database.(*mysql.Server)
+	if !own {
+		return
+	}
+	tables := &comparing.Opener{Logins: mysql.AccountsOf(db), Address: db.Address()}
+	a.loops = append(a.loops, func(ctx context.Context) {
+		a.clients.WatchTables(ctx, tables, func() mysql.State { return a.server.Status().State })
+	})
+}

@@ -95,6 +95,7 @@ func (a *Agent) wireHealth(pid int, now func() time.Time) {
 			Timeout: a.cfg.StateTimeout, Every: a.cfg.RehearseEvery,
 		})
 		a.loops = append(a.loops, a.clients.Run)
+		watchTables(a)
 	}
 }
 

@@ -17,6 +17,8 @@ type ClientView struct {
 	// Refused lists the configured users that cannot log in, with the error. Proxies test the logins, because
 	// they have the passwords.
 	Refused map[string]string `json:"refused,omitempty"`
+	// Damaged lists the InnoDB tables that do not open, as schema.name with the error; at most MaxDamaged.
+	Damaged map[string]string `json:"damaged,omitempty"`
 	// XA is nil on MySQL, from an older agent, and if the server has too many to list.
 	XA *PreparedXA `json:"xa,omitempty"`
 }
@@ -27,6 +29,9 @@ type PreparedXA struct {
 	All []uint32 `json:"all,omitempty"`
 	Old []uint32 `json:"old,omitempty"` // those that the other servers' last views must list too
 }
+
+// MaxDamaged is how many damaged tables a ClientView names.
+const MaxDamaged = 10
 
 // MaxEvents is how many events a ClientView names of each kind.
 const MaxEvents = 200

@@ -11,6 +11,7 @@ var (
 	StrangersUnchecked = critical("strangers-unchecked", "Run the SQL of `zeroagent init --print-sql` again.")
 	ReceivedUnreadable = critical("received-unreadable", "Look at SHOW SLAVE STATUS there. The server must be a supported MariaDB.")
 	GTIDsUnreadable    = critical("gtids-unreadable", "Look at the GTID variables of that server and the primary. Both must be a supported MariaDB.")
+	TablesDamaged      = warning("tables-damaged", "Check the server's disk and error log. Switch a primary over, and rebuild the server with a clone. If all servers have the damage, restore or drop the tables.")
 	EventsDisabled     = warning("events-disabled", "Set up --manage-events, or enable or disable each event with ALTER EVENT.")
 )
 

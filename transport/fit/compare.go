@@ -158,9 +158,22 @@ func Compare(primary, candidate *api.ClientView) []api.Difference {
 		list = append(list, api.Difference{Name: "events", Primary: strings.Join(primary.Events, ", "), Candidate: "disabled", Refuses: true,
 			Effect: "these events run no more: " + candidate.NoEvents})
 	}
+	list = append(list, compareDamage(primary.Damaged, candidate.Damaged)...)
 	list = append(list, compareXA(primary.XA, candidate.XA)...)
 	slices.SortStableFunc(list, func(a, b api.Difference) int { return cmp.Compare(order(a), order(b)) })
 	return list
+}
+
+// DamagedTables names the difference of a server that cannot open tables which the primary can.
+const DamagedTables = "damaged tables"
+
+func compareDamage(primary, candidate map[string]string) []api.Difference {
+	only := slices.DeleteFunc(slices.Sorted(maps.Keys(candidate)), func(table string) bool { return primary[table] != "" })
+	if len(only) == 0 {
+		return nil
+	}
+	return []api.Difference{{Name: DamagedTables, Primary: "none of these", Candidate: strings.Join(only, ", "), Refuses: true,
+		Effect: "statements that use them fail"}}
 }
 
 // PreparedXA names the difference of a server that has prepared XA transactions of its own.

@@ -47,6 +47,8 @@ func TestCompare(t *testing.T) {
 		{"no limit any more", settings("max_user_connections", "10"), settings("max_user_connections", "0"), "", ""},
 		{"a fraction", settings("max_statement_time", "1.500000"), settings("max_statement_time", "1.000000"), "", "max_statement_time"},
 		{"what refuses comes first", settings("max_connections", "2", "tx_isolation", "REPEATABLE-READ"), settings("max_connections", "1", "tx_isolation", "READ-COMMITTED"), "tx_isolation", "max_connections"},
+		{"a table does not open", &api.ClientView{}, &api.ClientView{Damaged: map[string]string{"a.t": "1877"}}, DamagedTables, ""},
+		{"it does not open on the primary either", &api.ClientView{Damaged: map[string]string{"a.t": "1812"}}, &api.ClientView{Damaged: map[string]string{"a.t": "1877"}}, "", ""},
 		{"a user is refused", &api.ClientView{}, &api.ClientView{Refused: map[string]string{"web": "1045"}}, "login of web", ""},
 		{"a user is refused by both", &api.ClientView{Refused: map[string]string{"web": "1045"}}, &api.ClientView{Refused: map[string]string{"web": "1045"}}, "", "login of web"},
 		{"a user is refused, of the primary nothing is known", nil, &api.ClientView{Refused: map[string]string{"web": "1045"}}, "login of web", ""},

@@ -53,12 +53,13 @@ type Watcher struct {
 	cfg  Config
 	wake chan struct{} // the events or the verdict have changed
 
-	mu     sync.Mutex      // a leaf
-	view   *api.ClientView // nil: never seen
-	events []string        // to enable here
-	leads  bool            // the server is the primary
-	told   told
-	xa     xaAges
+	mu      sync.Mutex      // a leaf
+	view    *api.ClientView // nil: never seen
+	events  []string        // to enable here
+	leads   bool            // the server is the primary
+	told    told
+	xa      xaAges
+	damaged map[string]string // the last result of Tables
 
 	filing sync.Mutex // a leaf; guards the file of past filters
 
@@ -143,6 +144,7 @@ func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	view.Damaged = w.damaged
 	w.view = &view
 	return &view, nil
 }

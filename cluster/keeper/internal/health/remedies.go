@@ -60,6 +60,9 @@ func align(f api.Finding, address string, differences []api.Difference) api.Find
 		return f.Advise("It has prepared XA transactions that the primary lacks. If they stay when it has caught up, rebuild it, because they may hold committed rows.").
 			With(finding.Zeroctl("clone", "start", address, "--force"))
 	}
+	if slices.ContainsFunc(differences, func(d api.Difference) bool { return d.Name == fit.DamagedTables }) {
+		return f.Advise("Check its disk, and rebuild it.").With(finding.Zeroctl("clone", "start", address, "--force"))
+	}
 	filtered := func(d api.Difference) bool { return d.Refuses && strings.Contains(d.Name, "replicate_") }
 	if !slices.ContainsFunc(differences, filtered) {
 		return f.With(alignSettings(address, differences)...)

@@ -1,0 +1,113 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	maxOpenError = 150 // bytes
+	// discarded is the error of a table whose tablespace an operator is replacing.
+	discarded = 1814
+)
+
+// Opener finds the InnoDB tables of one server that do not open, as when a file is missing or its first pages are corrupt.
+// Such a replica replicates well until a transaction touches the table. Opener reads no rows, so only a comparison finds the
+// damage of a later page. It leaves other engines out, because opening their tables can repair them, or connect elsewhere.
+type Opener struct {
+	Logins  Logins
+	Address string
+
+	damaged map[object]string
+	// MySQL aborts when it reads a corrupt page. The next start must not end the same way, so the table at which a session
+	// has ended is left out until one pass is complete.
+	cutOff map[object]bool
+}
+
+// OpenAll tries every table. It returns the errors of at most api.MaxDamaged tables, by schema.name.
+func (o *Opener) OpenAll(ctx context.Context) (map[string]string, error) {
+	return o.open(ctx, func(s *server) (tables []object, _ error) {
+		schemas, err := s.schemas(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, schema := range schemas { // one statement for all could exceed statementLimit
+			rows, err := s.rows(ctx, "SELECT table_name"+usersTables+" AND engine='InnoDB' AND table_schema="+quote(schema))
+			if err != nil {
+				return nil, err
+			}
+			for _, r := range rows {
+				tables = append(tables, object{schema, r[0], kindTable})
+			}
+		}
+		return tables, nil
+	})
+}
+
+// OpenDamaged tries the tables of the last result again.
+func (o *Opener) OpenDamaged(ctx context.Context) (map[string]string, error) {
+	return o.open(ctx, func(*server) ([]object, error) { return slices.Collect(maps.Keys(o.damaged)), nil })
+}
+
+func (o *Opener) open(ctx context.Context, list func(*server) ([]object, error)) (map[string]string, error) {
+	s := &server{address: o.Address}
+	defer s.close(ctx, o.Logins)
+	if err := s.open(ctx, o.Logins); err != nil {
+		return nil, err
+	}
+	tables, err := list(s)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(tables, object.compare) // servers with the same damage then name the same tables
+	found, byName := map[object]string{}, map[string]string{}
+	for _, table := range tables {
+		fault, err := o.fault(ctx, s, table)
+		if err != nil {
+			return nil, err
+		}
+		if fault != "" {
+			found[table], byName[table.String()] = fault, fault
+		}
+		if len(found) == api.MaxDamaged {
+			break
+		}
+	}
+	o.damaged, o.cutOff = found, nil
+	return byName, nil
+}
+
+// fault returns why a table does not open, or "". It then pauses for as long as the server has worked.
+func (o *Opener) fault(ctx context.Context, s *server, table object) (string, error) {
+	if o.cutOff[table] {
+		return "", nil
+	}
+	begin := time.Now()
+	err := s.exec(ctx, "SELECT 1 FROM "+identifier(table.Schema)+"."+identifier(table.Name)+" LIMIT 0")
+	if !wait.Sleep(ctx, time.Since(begin)) {
+		return "", ctx.Err()
+	}
+	answer, answered := errors.AsType[*driver.MySQLError](err)
+	switch {
+	case err != nil && !answered:
+		if o.cutOff == nil {
+			o.cutOff = map[object]bool{}
+		}
+		o.cutOff[table] = true
+		return "", err
+	case err != nil && damaged(err) && answer.Number != discarded:
+		return clip.Marked(answer.Error(), maxOpenError), nil
+	case isOneOf(err, []uint16{1205, 1213}): // a lock neither shows damage nor ends it
+		return o.damaged[table], nil
+	}
+	return "", nil
+}
