@@ -39,9 +39,8 @@ func scenarios(t *testing.T, programs testkit.Programs) {
 		run  func(*group)
 	}{
 		{"drifts", false, drifts}, {"keys", false, keys}, {"drawn", false, drawn}, {"hot", false, hotRows}, {"ddl", false, ddlPeriods}, {"accounts", false, accounts},
-		{"details", false, details}, {"damage", false, damage},
+		{"details", false, details}, {"damage", false, damage}, {"unopenable", false, unopenable},
 		{"named", false, named}, {"refusals", false, refusals}, {"locked", true, lockedRows}, {"behind", true, behind}, {"crowded", true, crowded}, {"switch", false, resumes},
-		{"unopenable", false, unopenable}, // last, because it leaves a replica stopped
 	} {
 		if *long || !s.slow {
 			t.Run(s.name, func(t *testing.T) {

@@ -41,6 +41,7 @@ func unopenable(g *group) {
 		want = append(want, "lost.torn")
 	}
 	g.must(replica.Start(g.Context()))
+	g.must(replica.Exec(g.Context(), replica.SQL("START SLAVE")))
 	if got := finds(opener.OpenAll(g.Context())); !slices.Equal(got, want) {
 		g.Errorf("after the restart: %v, want %v", got, want)
 	}
