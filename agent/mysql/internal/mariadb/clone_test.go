@@ -77,6 +77,11 @@ func TestRestoredPrimaryLogsEveryDomain(t *testing.T) {
 	src.GTIDState = "0-9-500,7-9-3"
 	must[core.Following](t)(c.server(t).Follow(t.Context(), src))
 	must[core.Promoted](t)(b.server(t).Promote(t.Context(), free{}))
+	// A STOP SLAVE during the reconnect would end the new dump at once, which can hang its thread (DESIGN.md, "Stale dump threads").
+	eventually(t, "the replica has reconnected or stopped", func() bool {
+		return b.value(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND='Binlog Dump' AND STATE LIKE '%has sent all binlog%'") == "1" ||
+			must[core.State](t)(c.server(t).State(t.Context())).Replication.IORunning == "No"
+	})
 	// Its agent would restart the replica, if the deleted file has stopped it. No agent repeats a lost acknowledgement
 	// here, so the old dump thread must be gone, and the new one attached, before the commit.
 	c.exec(t, "STOP SLAVE")
