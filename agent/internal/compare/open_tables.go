@@ -83,7 +83,49 @@ func (o *Opener) open(ctx context.Context, list func(*server) ([]object, error))
 		}
 	}
 	o.damaged, o.cutOff = found, nil
-	return byName, nil
+	if !s.mysql {
+		return byName, nil
+	}
+	files, err := o.missingFiles(ctx)
+	for _, name := range files {
+		if len(byName) < api.MaxDamaged && byName[name] == "" {
+			byName[name] = "a tablespace without a file"
+		}
+	}
+	return byName, err
+}
+
+// missingFiles lists MySQL's tablespaces that have no file, as schema.name. The dictionary alone shows them for a FULLTEXT index,
+// whose table opens and whose first search aborts the server, and for a partition, whose table seems not to exist.
+func (o *Opener) missingFiles(ctx context.Context) (names []string, _ error) {
+	conn, end, err := o.Logins.DialAgent(ctx) // the dictionary needs PROCESS
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	s := &server{address: o.Address, conn: conn, mysql: true}
+	query := s.within(statementLimit, "SELECT REPLACE(name, '/', '.') FROM information_schema.innodb_tablespaces "+
+		"WHERE space_type='Single' AND state='normal' AND file_size=0 AND name NOT LIKE '%/#sql%' ORDER BY 1")
+	first, err := s.rows(ctx, query)
+	if isOneOf(err, timedOut) { // with very many tables, the result of opening them must stand alone
+		return nil, nil
+	}
+	if err != nil || len(first) == 0 {
+		return nil, err
+	}
+	if !wait.Sleep(ctx, time.Second) { // DDL lists a tablespace for a moment without its file
+		return nil, ctx.Err()
+	}
+	lacked := map[string]bool{}
+	for _, row := range first {
+		lacked[row[0]] = true
+	}
+	err = s.each(ctx, query, func(_, row []string) {
+		if lacked[row[0]] {
+			names = append(names, row[0])
+		}
+	})
+	return names, err
 }
 
 // fault returns why a table does not open, or "". It then pauses for as long as the server has worked.

@@ -131,7 +131,7 @@ func (v view) rank(address, recipient string) int {
 	switch s := v.servers[address]; {
 	case address == v.primary():
 		return primary
-	case v.dissent(address) != "":
+	case v.dissent(address) != "", s.Clients != nil && len(s.Clients.Damaged) > 0:
 		return dissenting
 	case s.Alarm != "" || s.DelayS > 0 || s.LagMS > maxLag.Milliseconds() || s.wroteLocally() || v.lacksWritesOf(s):
 		return doubtful

@@ -135,6 +135,7 @@ func TestPlan(t *testing.T) {
 		{"far behind", on("bc", func(s *server) { s.LagMS = 61_000 }), "a"},
 		{"stopped applier", on("bc", func(s *server) { s.LagMS = -1 }), "a"},
 		{"delayed", on("bc", func(s *server) { s.DelayS = 1 }), "a"},
+		{"damaged", on("bc", func(s *server) { s.Clients = &api.ClientView{Damaged: map[string]string{"shop.t": "1877"}} }), "a"},
 		{"local write", on("b", func(s *server) { s.Position = "0-1-9,7-2-1" }), "c"},
 		{"former primary", on("b", func(s *server) { s.Position, s.Applied = "0-2-9", "0-2-9" }), "b"},
 		{"no donor", on("abc", func(s *server) { s.Listen = "" }), "found no server"},
