@@ -2,6 +2,7 @@ package replication
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -19,5 +20,14 @@ func TestBrokenAdvisesARebuildOnlyForDrift(t *testing.T) {
 		if len(got.Commands) != c.commands {
 			t.Errorf("%+v: got the commands %v", c, got.Commands)
 		}
+	}
+}
+
+func TestBrokenLeavesTheOnlyCopyToAnOperator(t *testing.T) {
+	f := new(Follower)
+	f.Address, f.CanClone = "db2:3306", true
+	got := f.Broken("text", fmt.Errorf("%w: 0-1-9", errSourceBehind))
+	if len(got.Commands) > 0 || !strings.Contains(got.Remedy, "only copy") || !strings.Contains(got.Remedy, "zeroctl clone start db2:3306 --force") {
+		t.Errorf("got %+v", got)
 	}
 }
