@@ -89,9 +89,7 @@ func (a *Agent) here() api.Datasource { return api.Datasource{Address: a.db.Addr
 // remember stores a memory that may have another role or reign. The caller holds the role lock.
 func (a *Agent) remember(m memory.Memory) error {
 	was := a.memory.Get()
-	if !m.SameReign(was) {
-		m.Before = replication.PositionBefore(was, m, a.server.State().Replication)
-	}
+	m = replication.NoteBefore(was, m, a.server.State())
 	if err := a.memory.Write(m); err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func (s *Store) RaiseHighWater(r *mysql.Replication) error {
 	defer s.mu.Unlock()
 	raised := &s.highWater
 	switch {
-	case r == nil || s.memory.IsAbandoned():
+	case r == nil || s.memory.IsAbandoned() || s.memory.MissedRewind:
 		return nil
 	case r.Source() == s.memory.Primary || r.Source() == s.memory.Detour:
 	case s.memory.IsParked(r):

@@ -58,6 +58,8 @@ type Memory struct {
 	Before    string `json:"before,omitempty"`
 	Reign     uint64 `json:"reign,omitempty"`
 	Forgot    bool   `json:"forgot,omitempty"`
+	// MissedRewind means that the group was rewound while the server was outside it, and that Before is not yet known.
+	MissedRewind bool `json:"missedRewind,omitempty"`
 
 	// Admitted is the start time of the last server process that was allowed to be the primary (R29). Forked means that the
 	// server logged transactions after the position Fork while it lacked what its replicas had received.

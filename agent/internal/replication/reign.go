@@ -16,13 +16,27 @@ import (
 // sourceSilence is how long a replica may hear nothing before its high-water mark is stored.
 const sourceSilence = time.Second
 
-// PositionBefore returns the replica's position when m begins a reign under the same primary. The replica keeps reporting
-// that position, even while connected, although the primary has lost that history.
-func PositionBefore(was, m memory.Memory, r *mysql.Replication) string {
-	if r != nil && m.Committed == was.Committed && !m.Forgot {
-		return cmp.Or(r.Retrieved, r.GtidIOPos)
+// NoteBefore stores the replica's position when m begins a reign whose primary has lost or given up that history. The replica
+// keeps reporting the position, even while connected, and it must not count as received in the new reign.
+//
+// That happens when a reign begins under the same primary, and when the server returns to a group that was rewound without
+// it. Such a server may not run yet. It acknowledges nothing until its agent has seen it, so its position can be read then.
+func NoteBefore(was, m memory.Memory, s mysql.State) memory.Memory {
+	position := ""
+	if r := s.Replication; r != nil {
+		position = cmp.Or(r.Retrieved, r.GtidIOPos)
 	}
-	return ""
+	if !m.SameReign(was) {
+		if m.Before = ""; m.Committed == was.Committed && !m.Forgot {
+			m.Before = position
+		}
+		missed := was.Committed < m.Rewound && m.Rewound <= m.Committed && !was.Forgot && !m.Forgot && !m.IsAbandoned()
+		m.MissedRewind = m.MissedRewind || missed
+	}
+	if m.MissedRewind && s.Reachable {
+		m.Before, m.MissedRewind = position, false
+	}
+	return m
 }
 
 // noteRelayLog notes where a replica keeps its relay log, and whether it syncs each event before it acknowledges (R36).

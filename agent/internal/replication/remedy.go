@@ -25,12 +25,8 @@ var drifted = []uint{1032, 1062, 1054, 1060, 1146, 1050}
 // because skipping the transaction would only hide that.
 func (f *Follower) Broken(text string, err error) api.Finding {
 	broken := finding.ReplicationBroken.New("%s", text)
-	if errors.Is(err, errSourceBehind) { // no command is attached, because only an operator may give those transactions up
-		advice := "It may have the only copy of those transactions. If they were given up, as by a rewind while the server was outside its group, rebuild it"
-		if f.CanClone {
-			advice += " with `" + finding.Zeroctl("clone", "start", f.Address, "--force").Shell + "`"
-		}
-		return broken.Advise("%s. Otherwise see the findings about the primary.", advice)
+	if errors.Is(err, errSourceBehind) {
+		return broken.Advise("Keep this server's data, which may be the only copy of those transactions, and follow the findings about the primary.")
 	}
 	if e, ok := errors.AsType[*mysql.ReplicationError](err); !ok || e.Thread != "sql" || !slices.Contains(drifted, e.Errno) {
 		return broken

@@ -27,7 +27,7 @@ func TestBrokenLeavesTheOnlyCopyToAnOperator(t *testing.T) {
 	f := new(Follower)
 	f.Address, f.CanClone = "db2:3306", true
 	got := f.Broken("text", fmt.Errorf("%w: 0-1-9", errSourceBehind))
-	if len(got.Commands) > 0 || !strings.Contains(got.Remedy, "only copy") || !strings.Contains(got.Remedy, "zeroctl clone start db2:3306 --force") {
+	if len(got.Commands) > 0 || !strings.Contains(got.Remedy, "only copy") {
 		t.Errorf("got %+v", got)
 	}
 }
