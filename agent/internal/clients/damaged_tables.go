@@ -52,8 +52,10 @@ func (w *Watcher) WatchTables(ctx context.Context, tables Tables, state func() m
 		}
 		found, err := open(ctx)
 		if err != nil {
-			w.cfg.Log.Debug("the server's tables were not opened", "error", err) // other checks report a dead server or a missing account
-			due = time.Now().Add(retries.Next())
+			pause := retries.Next()
+			if due = time.Now().Add(pause); ctx.Err() == nil {
+				w.cfg.Log.Info("whether all tables open is not known", "error", err, "again_in", pause)
+			}
 			continue
 		}
 		// A full list may have hidden further tables, so a repair of one begins the search again.

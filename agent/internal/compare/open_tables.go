@@ -1,8 +1,10 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -17,7 +19,8 @@ import (
 const (
 	maxOpenError = 150 // bytes
 	// discarded is the error of a table whose tablespace an operator is replacing.
-	discarded = 1814
+	discarded                   = 1814
+	noSuchTable, noSuchDatabase = 1146, 1049
 )
 
 // Opener finds the InnoDB tables of one server that do not open, as when a file is missing or its first pages are corrupt.
@@ -33,7 +36,8 @@ type Opener struct {
 	cutOff map[object]bool
 }
 
-// OpenAll tries every table. It returns the errors of at most api.MaxDamaged tables, by schema.name.
+// OpenAll tries every table. It returns the errors of at most api.MaxDamaged tables, by schema.name. If it finds no
+// damage but could not try a table, as behind a lock, it fails.
 func (o *Opener) OpenAll(ctx context.Context) (map[string]string, error) {
 	return o.open(ctx, func(s *server) (tables []object, _ error) {
 		schemas, err := s.schemas(ctx)
@@ -70,9 +74,12 @@ func (o *Opener) open(ctx context.Context, list func(*server) ([]object, error))
 	}
 	slices.SortFunc(tables, object.compare) // servers with the same damage then name the same tables
 	found, byName := map[object]string{}, map[string]string{}
+	var unknown error // the first answer that shows neither damage nor a sound table
 	for _, table := range tables {
 		fault, err := o.fault(ctx, s, table)
-		if err != nil {
+		if _, answered := errors.AsType[*driver.MySQLError](err); answered {
+			fault, unknown = o.damaged[table], cmp.Or(unknown, fmt.Errorf("open %s: %w", table, err))
+		} else if err != nil {
 			return nil, err
 		}
 		if fault != "" {
@@ -83,16 +90,19 @@ func (o *Opener) open(ctx context.Context, list func(*server) ([]object, error))
 		}
 	}
 	o.damaged, o.cutOff = found, nil
-	if !s.mysql {
-		return byName, nil
-	}
-	files, err := o.missingFiles(ctx)
-	for _, name := range files {
-		if len(byName) < api.MaxDamaged && byName[name] == "" {
-			byName[name] = "a tablespace without a file"
+	if s.mysql {
+		files, err := o.missingFiles(ctx)
+		unknown = cmp.Or(unknown, err)
+		for _, name := range files {
+			if len(byName) < api.MaxDamaged && byName[name] == "" {
+				byName[name] = "a tablespace without a file"
+			}
 		}
 	}
-	return byName, err
+	if len(byName) > 0 { // known damage must not wait for the rest
+		return byName, nil
+	}
+	return nil, unknown
 }
 
 // missingFiles lists MySQL's tablespaces that have no file, as schema.name. The dictionary alone shows them for a FULLTEXT index,
@@ -107,9 +117,6 @@ func (o *Opener) missingFiles(ctx context.Context) (names []string, _ error) {
 	query := s.within(statementLimit, "SELECT REPLACE(name, '/', '.') FROM information_schema.innodb_tablespaces "+
 		"WHERE space_type='Single' AND state='normal' AND file_size=0 AND name NOT LIKE '%/#sql%' ORDER BY 1")
 	first, err := s.rows(ctx, query)
-	if isOneOf(err, timedOut) { // with very many tables, the result of opening them must stand alone
-		return nil, nil
-	}
 	if err != nil || len(first) == 0 {
 		return nil, err
 	}
@@ -131,7 +138,7 @@ func (o *Opener) missingFiles(ctx context.Context) (names []string, _ error) {
 // fault returns why a table does not open, or "". It then pauses for as long as the server has worked.
 func (o *Opener) fault(ctx context.Context, s *server, table object) (string, error) {
 	if o.cutOff[table] {
-		return "", nil
+		return o.damaged[table], nil
 	}
 	begin := time.Now()
 	err := s.exec(ctx, "SELECT 1 FROM "+identifier(table.Schema)+"."+identifier(table.Name)+" LIMIT 0")
@@ -148,8 +155,8 @@ func (o *Opener) fault(ctx context.Context, s *server, table object) (string, er
 		return "", err
 	case err != nil && damaged(err) && answer.Number != discarded:
 		return clip.Marked(answer.Error(), maxOpenError), nil
-	case isOneOf(err, []uint16{1205, 1213}): // a lock neither shows damage nor ends it
-		return o.damaged[table], nil
+	case isOneOf(err, []uint16{discarded, noSuchTable, noSuchDatabase}):
+		return "", nil
 	}
-	return "", nil
+	return "", err
 }

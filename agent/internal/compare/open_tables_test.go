@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"database/sql"
 	"maps"
 	"os"
 	"path/filepath"
@@ -34,6 +35,18 @@ func unopenable(g *group) {
 	}
 	if got := finds(opener.OpenAll(g.Context())); len(got) > 0 {
 		g.Errorf("before the damage: %v", got)
+	}
+
+	root, err := sql.Open("mysql", "root@unix("+replica.Socket()+")/")
+	g.must(err)
+	defer root.Close() // the restart ends its session
+	if g.pick("", "mysql") != "" {
+		g.must(replica.Exec(g.Context(), "SET GLOBAL super_read_only=0"))
+	}
+	_, err = root.ExecContext(g.Context(), "LOCK TABLES lost.sound WRITE")
+	g.must(err)
+	if found, err := opener.OpenAll(g.Context()); err == nil {
+		g.Errorf("a locked table passes for a sound one: %v", found)
 	}
 
 	g.must(replica.Exec(g.Context(), "SHUTDOWN"))
