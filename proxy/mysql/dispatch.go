@@ -125,6 +125,11 @@ func (s *session) ping(cmd *frontend.Command) error {
 			return s.fatal(cmd, state.ErrUnmovable(s.group.Name, reason))
 		}
 	}
+	if s.ctl.backend == nil && s.state.Connected() { // the connection may have gone while the session was idle
+		if reason := s.state.Unmovable(); reason != "" {
+			return s.fatal(cmd, state.ErrUnmovable(s.group.Name, reason))
+		}
+	}
 	if e := s.pingThroughOutage(); e != nil {
 		return s.fatal(cmd, e)
 	}

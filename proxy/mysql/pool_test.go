@@ -52,7 +52,7 @@ func TestMySQLPool(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"nothing inherited": TestPoolHandsNothingOn, "state follows": TestPooledSessionKeepsItsState, "pins": TestPoolPinsAndRefuses,
 		"busy server": TestGivingBackLosesNoValue, "cancel": TestCancelInAFullPool, "account's limit": TestIdleConnectionsYieldToTheirAccount,
-		"view": TestAViewsSettingFollowsItsSession,
+		"view": TestAViewsSettingFollowsItsSession, "view's lock": TestPingReportsALostLock,
 	} {
 		t.Run(name, test)
 	}
@@ -167,6 +167,24 @@ func TestAViewsSettingFollowsItsSession(t *testing.T) {
 	if got := c.value("SELECT @@time_zone"); got != "+08:00" {
 		t.Errorf("the time zone is %s", got)
 	}
+}
+
+// TestPingReportsALostLock: giving a connection back releases a lock that a view has taken. A client that only pings while
+// it relies on the lock must learn of the loss too.
+func TestPingReportsALostLock(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, `CREATE FUNCTION shop.elects() RETURNS INT DETERMINISTIC RETURN GET_LOCK('leader',0);
+		CREATE VIEW shop.elected AS SELECT shop.elects() n`)
+	p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 2})
+	c := raw(t, p.addr, poolCaps)
+	c.must("SELECT * FROM elected")
+	eventually(t, "the lock is released", func() bool { return a.scalar(t, "SELECT IS_FREE_LOCK('leader')") == "1" })
+	c.send(packet.ComPing)
+	if e := c.result().err; e == nil || e.Code != packet.CodeConnectionKilled || !strings.Contains(e.Message, "GET_LOCK") {
+		t.Fatalf("the ping's error is %v, want 1927 about the lock", e)
+	}
+	c.dropped()
 }
 
 // TestPoolPinsAndRefuses: state that cannot follow keeps the connection, and a full pool ends in error 1040.

@@ -16,7 +16,8 @@ import (
 // values that a switch would lose, such as ROW_COUNT().
 
 const (
-	// leftoversQuery also finds a lock that a trigger or a view has taken. Such a session ends, because it has lost the lock.
+	// leftoversQuery also finds a lock that a trigger or a view has taken, and releases it by doing so. The session's next
+	// statement or ping then fails.
 	leftoversQuery     = "SELECT CAST(FOUND_ROWS() AS BINARY),CAST(ROW_COUNT() AS BINARY),CAST(RELEASE_ALL_LOCKS() AS BINARY),CAST(%s AS BINARY) LIMIT 1"
 	userVariablesQuery = "SELECT CAST(VARIABLE_NAME AS BINARY) FROM information_schema.USER_VARIABLES LIMIT 1000"
 )
