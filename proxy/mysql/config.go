@@ -151,7 +151,7 @@ type Config struct {
 	Patience       time.Duration // minimum time for a login before it may be replaced. Default newcomers.Patience
 	MaxDials       int           // concurrent connection attempts to one server. Default 64
 	Handshake      time.Duration // from the accept to the end of the login. Default 10 s
-	IdleTimeout    time.Duration // a client that sends no command is disconnected. Default 8 h, as MySQL's wait_timeout
+	IdleTimeout    time.Duration // a client that sends no command is disconnected after one to two times this. Default 8 h
 	ReadTimeout    time.Duration // for the rest of a packet that has begun. Default 60 s
 	WriteTimeout   time.Duration // for a write to a peer. Default 60 s
 	AnswerTimeout  time.Duration // for a server to answer a statement. Default 24 h

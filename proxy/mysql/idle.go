@@ -90,7 +90,8 @@ func (s *session) becomeIdle(wokenForSwitch *bool) (idle bool, _ error) {
 	}
 	ctl.idle.unpinAt = unpinner{s}.idleDeadline()
 	switching := st.NeedsInspection() && !inTx && isHeld(s.group.Gate) && s.group.Gate.FenceExpected()
-	if switching && !*wokenForSwitch || canVerify && !st.WarningsAtRisk() && isHeld(s.group.Gate) {
+	verifyNow := canVerify && !st.WarningsAtRisk() && isHeld(s.group.Gate) // cannot repeat, because Verify clears Unverified
+	if switching && !*wokenForSwitch || verifyNow {
 		ctl.wake()
 	}
 	*wokenForSwitch = switching

@@ -22,8 +22,8 @@ const (
 	idleVerifyNext
 	// wokenRecorded: the read of an idleRecorded session was interrupted, and its goroutine has not run yet.
 	wokenRecorded
-	// wokenUnread is the same for the other idle phases. A switch waits for such a session.
-	wokenUnread
+	// wokenNeedsInspection is the same for the other idle phases. A switch waits for such a session.
+	wokenNeedsInspection
 )
 
 // idleState is a session's idlePhase, with its transitions. The zero value is busy. control.mu guards it.
@@ -37,8 +37,8 @@ type idleState struct {
 // waiting reports whether the session's goroutine waits for a command. It then changes nothing in its state.State.
 func (i *idleState) waiting() bool { return i.phase != busy }
 
-// unread reports whether the session waits for a command while only its server knows a part of its state.
-func (i *idleState) unread() bool {
+// needsInspection reports whether the session waits for a command while only its server knows a part of its state.
+func (i *idleState) needsInspection() bool {
 	return i.waiting() && i.phase != idleRecorded && i.phase != wokenRecorded
 }
 
@@ -63,12 +63,12 @@ func (i *idleState) sweep() (due bool) {
 // wake moves an idle session to a woken phase. It reports false if the session is busy, or was woken already.
 func (i *idleState) wake() bool {
 	switch i.phase {
-	case busy, wokenRecorded, wokenUnread:
+	case busy, wokenRecorded, wokenNeedsInspection:
 		return false
 	case idleRecorded:
 		i.phase = wokenRecorded
 	case idleNeedsInspection, idleVerifyLater, idleVerifyNext:
-		i.phase = wokenUnread
+		i.phase = wokenNeedsInspection
 	}
 	i.done = make(chan struct{})
 	return true

@@ -92,7 +92,7 @@ func (srv *Server) AskAhead(ctx context.Context, hostGroup string) {
 	var asked []chan struct{}
 	for _, s := range srv.all() {
 		s.ctl.mu.Lock()
-		if s.ctl.idle.unread() && s.user.HostGroup == hostGroup {
+		if s.ctl.idle.needsInspection() && s.user.HostGroup == hostGroup {
 			asked = append(asked, s.ctl.wake())
 		}
 		s.ctl.mu.Unlock()

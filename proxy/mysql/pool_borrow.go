@@ -25,10 +25,10 @@ type borrower struct {
 	group  *groupPools // nil until the session first borrows
 	recall func()      // wakes the idle session; kept here so that a query does not allocate it
 
-	optionSetOn *backend.Conn // the connection on which the client has run COM_SET_OPTION
-	idReadOn    *backend.Conn // the connection whose CONNECTION_ID() the client has read
-	keptBecause string        // why giveBack has failed; valid until the next answer
-	wrote       bool          // the session has written since it borrowed the connection
+	optionSetOn     *backend.Conn // the connection on which the client has run COM_SET_OPTION
+	idReadOn        *backend.Conn // the connection whose CONNECTION_ID() the client has read
+	giveBackFailure string        // why giveBack has failed; valid until the next answer
+	wrote           bool          // the session has written since it borrowed the connection
 
 	readsCounts bool // some session of the user has read a value that cannot follow a session, as in SELECT ROW_COUNT()+1
 	counting    bool // the latest query had SQL_CALC_FOUND_ROWS, so FOUND_ROWS() probably follows

@@ -17,14 +17,16 @@ import (
 //  2. It has claimed that grace while other clients wait, and its next statement asks for no such value (yieldsBefore).
 //  3. A switch is about to hold its write, and more than half of the pool is taken (yieldsWhileHeld).
 //
-// It keeps the connection at all three while pinReason gives a reason, such as an open transaction or a temporary table.
+// It keeps the connection at all three while whyKeepConnection gives a reason, such as an open transaction or a
+// temporary table.
+//
 // A session that ends, changes its user or moves to another primary leaves its connection in any case (poolOrClose).
 
-// pinReason says why the session must keep its connection, or "". It runs after every command, so it leaves the look at
-// each prepared statement to giveBack.
-func (br *borrower) pinReason() string {
+// whyKeepConnection says why the session must keep its connection. It returns "" if giveBack may be tried, which can still
+// find a reason: this runs after every command, so it examines neither prepared statements nor the effects of routines.
+func (br *borrower) whyKeepConnection() string {
 	switch {
-	case br.state.InTransaction() && !br.state.LocksTables():
+	case br.state.InTransaction() && !br.state.LocksTables(): // InTransaction is also true under LOCK TABLES, which PinReason names
 		return "it has an open transaction"
 	case br.idReadOn == br.ctl.backend:
 		return "it has read CONNECTION_ID()"
@@ -32,12 +34,12 @@ func (br *borrower) pinReason() string {
 		return "it has advanced a sequence"
 	case br.state.Profiled():
 		return "it has turned on profiling or the optimizer trace"
-	case br.keptBecause != "":
-		return br.keptBecause
+	case br.giveBackFailure != "":
+		return br.giveBackFailure
 	}
 	if br.state.Unpins && br.ctl.ticket == nil {
-		if in := br.state.Inspector(br.ctl.backend, nil); in.MayUnpin() || in.KeptBecause() != "" {
-			return in.KeptBecause() // giveBack examines the session, unless it has done so
+		if in := br.state.Inspector(br.ctl.backend, nil); in.MayUnpin() || in.WhyStillPinned() != "" {
+			return in.WhyStillPinned() // giveBack examines the session, unless it has done so
 		}
 	}
 	if reason := br.state.PinReason(); reason != "" || br.ctl.ticket == nil {
@@ -52,7 +54,7 @@ func (br *borrower) offer(limits PoolLimits) *backend.Slot {
 	var slot *backend.Slot
 	reason := ""
 	if br.ctl.backend != nil && br.ctl.backend.Slot != nil && limits.Max > 0 {
-		slot, reason = br.ctl.backend.Slot, br.pinReason()
+		slot, reason = br.ctl.backend.Slot, br.whyKeepConnection()
 	}
 	if reason != br.ctl.pinned {
 		br.ctl.mu.Lock()
@@ -92,7 +94,7 @@ func (s *session) endOffer(slot *backend.Slot, silent bool) error {
 // transactions, and their applications may first read on a second connection. Held sessions must leave room for those reads.
 func (br *borrower) yieldsWhileHeld() bool {
 	b := br.ctl.backend
-	return b != nil && b.Slot != nil && br.pinReason() == "" && b.Slot.Crowded()
+	return b != nil && b.Slot != nil && br.whyKeepConnection() == "" && b.Slot.Crowded()
 }
 
 // giveBack reads what only the server knows about the session, and returns the connection to its pool. The next command
@@ -104,7 +106,7 @@ func (s *session) giveBack() error {
 		}
 	}
 	b, br := s.ctl.backend, &s.borrower
-	if br.keptBecause = s.state.Unmovable(); br.keptBecause != "" {
+	if br.giveBackFailure = s.state.Unmovable(); br.giveBackFailure != "" {
 		return nil
 	}
 	if !link.Quiet(b.Net) || b.Severed(s.group.Gate) {
@@ -114,7 +116,7 @@ func (s *session) giveBack() error {
 	if saved, err := s.inspector().SaveLeftovers(br.wrote); err != nil {
 		return s.afterLoss(false, err)
 	} else if !saved {
-		br.keptBecause = "the server does not describe its state"
+		br.giveBackFailure = "the server does not describe its state"
 		return nil
 	}
 	// inspect verifies too, but its short timeout would take a busy server for a dead one.
@@ -124,7 +126,7 @@ func (s *session) giveBack() error {
 	if err := s.inspect(); err != nil {
 		return err
 	}
-	if br.keptBecause = s.state.Unmovable(); br.keptBecause == "" && s.ctl.backend != nil {
+	if br.giveBackFailure = s.state.Unmovable(); br.giveBackFailure == "" && s.ctl.backend != nil {
 		s.leaveBackend()
 		br.counting, br.wrote, br.grace = false, false, grace{}
 	}

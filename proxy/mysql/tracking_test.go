@@ -37,7 +37,7 @@ func (p *testProxy) resting() (idle, asks bool) {
 	idle = true
 	for _, s := range p.all() {
 		s.ctl.mu.Lock()
-		idle, asks = idle && s.ctl.idle.waiting() && s.ctl.idle.done == nil, asks || s.ctl.idle.unread()
+		idle, asks = idle && s.ctl.idle.waiting() && s.ctl.idle.done == nil, asks || s.ctl.idle.needsInspection()
 		s.ctl.mu.Unlock()
 	}
 	return idle, asks

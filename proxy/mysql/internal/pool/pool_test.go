@@ -70,13 +70,13 @@ func TestRecall(t *testing.T) {
 		s := get(t, p, 0)
 		s.Rest(Plain, func() { s.Put(0, &conn{}) })
 	}
-	if st := p.Stats(); st.Open != few {
+	if st := p.Stats(); st.Open != recallFromOpen {
 		t.Errorf("500 idle owners: %+v", st)
 	}
 	reluctant := get(t, p, 1)
 	reluctant.Rest(WithGrace, func() {})
-	now = now.Add(atLast[Plain])
-	if p.Sweep(2); p.Stats().Idle != few || reluctant.Recalled() {
+	now = now.Add(maxIdleBeforeRecall[Plain])
+	if p.Sweep(2); p.Stats().Idle != recallFromOpen || reluctant.Recalled() {
 		t.Errorf("after a rest: %+v", p.Stats())
 	}
 	now = now.Add(idleLife)

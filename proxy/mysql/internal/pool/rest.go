@@ -2,23 +2,24 @@ package pool
 
 import "time"
 
-// Rest says what an owner loses with its connection.
+// Rest says whether the idle owner of a connection may still ask for warnings or ROW_COUNT(). The pool then waits longer
+// before it recalls the connection, because another connection could not answer.
 type Rest uint8
 
 const (
-	// Plain loses nothing.
+	// Plain: the owner loses nothing with its connection.
 	Plain Rest = iota
-	// WithGrace loses values that the owner's next statement may read.
+	// WithGrace: the owner's next statement may read values that only this connection has.
 	WithGrace
 	rests
 )
 
 const (
-	// few is the size up to which a pool opens a connection rather than recall one.
-	few = 32
-	// pause is the rest after which a larger pool recalls a connection rather than open one.
-	pause = 10 * time.Millisecond
-	// Grace is the rest after which a full pool recalls a WithGrace slot.
+	// recallFromOpen is the number of open connections from which a pool recalls an idle one rather than open another.
+	recallFromOpen = 32
+	// minIdleBeforeRecall is how long the owner must have been idle for such a recall.
+	minIdleBeforeRecall = 10 * time.Millisecond
+	// Grace is how long a full pool waits before it recalls a WithGrace slot.
 	Grace = time.Second
 	// leastGrace is what a long queue leaves of Grace. A connector asks for its warnings within one round trip.
 	leastGrace = 20 * time.Millisecond
@@ -26,8 +27,8 @@ const (
 	idleLife = 30 * time.Second
 )
 
-// atLast is the rest before Sweep recalls a slot.
-var atLast = [rests]time.Duration{Plain: time.Second, WithGrace: 5 * time.Second}
+// maxIdleBeforeRecall is how long an idle owner keeps a connection that nobody else needs.
+var maxIdleBeforeRecall = [rests]time.Duration{Plain: time.Second, WithGrace: 5 * time.Second}
 
 // Rest lets the pool recall the slot. recall must not block. It may run in any goroutine, during this call, and even
 // after Resume.
@@ -81,11 +82,11 @@ func (p *Pool[C]) call(s *Slot[C], w *waiter[C]) {
 // recallLike recalls a slot of the waiter's key, if that is better than another connection.
 func (p *Pool[C]) recallLike(w *waiter[C]) bool {
 	k := p.kinds[w.key]
-	if p.open < few || k == nil || k.resting.Len() == 0 {
+	if p.open < recallFromOpen || k == nil || k.resting.Len() == 0 {
 		return false
 	}
 	s := k.resting.Front().Value.(*Slot[C])
-	if p.now().Sub(s.since) < pause {
+	if p.now().Sub(s.since) < minIdleBeforeRecall {
 		return false
 	}
 	p.call(s, w)
@@ -138,7 +139,7 @@ func (p *Pool[C]) Sweep(keep int) {
 	defer p.unlock()
 	p.dispatch()
 	for how := range rests {
-		for s := p.rested(how, atLast[how]); s != nil; s = p.rested(how, atLast[how]) {
+		for s := p.rested(how, maxIdleBeforeRecall[how]); s != nil; s = p.rested(how, maxIdleBeforeRecall[how]) {
 			p.call(s, nil)
 		}
 	}

@@ -74,12 +74,12 @@ func (rec Recorder) noteCaller(x *Statement) {
 // up a one-time setting, so none may be pending.
 func (in Inspector) MayUnpin() bool {
 	s := in.state
-	return s.Unpins && s.unseen != "" && in.KeptBecause() == "" && in.conn != nil && in.conn.Tracks() && !s.Bound() &&
+	return s.Unpins && s.unseen != "" && in.WhyStillPinned() == "" && in.conn != nil && in.conn.Tracks() && !s.Bound() &&
 		!s.nextTransaction && !s.profiled && len(s.once)+len(s.pins)+len(s.computed)+len(s.tempTables) == 0
 }
 
-// KeptBecause says why routines keep the session pinned although it may be unpinned, or "".
-func (in Inspector) KeptBecause() string {
+// WhyStillPinned says why routines keep the session pinned although it may be unpinned, or "".
+func (in Inspector) WhyStillPinned() string {
 	if s := in.state; s.unseen != "" && s.after.kept != "" {
 		return s.after.kept
 	}
