@@ -6,7 +6,8 @@
 //	GROUP/primary.json   the server that the keepers last confirmed as primary, and its GTID state at that time
 //
 // A GTID state alone cannot exclude a lost branch. Server 1 may lose 0-1-101, be rebuilt, and later write 0-1-300.
-// But a state's two highest entries prove a reign: one server wrote everything between them. A line is a chain of reigns.
+// But if gtid_binlog_state has 0-1-5 and 0-2-8 as its highest entries, server 2 wrote 6 to 8, because no other server has a
+// number above 5. Such a range of one writer is a reign, and a line is a chain of reigns.
 //
 // A [Rewind] begins its history with one transaction of a made-up server, whose sequence number lies far ahead. The abandoned
 // history is thus an ordinary branch. A record only says that the branch was given up on purpose, and when:
@@ -25,7 +26,7 @@
 //
 // # Examples
 //
-// The comments of route (walk.go) and setPath (mysql_path.go) follow a restore across a failover, GTID by GTID.
+// The comments of route (walk.go) and mysqlPath (mysql_path.go) follow a restore across a failover, GTID by GTID.
 //
 // # Reused GTIDs
 //

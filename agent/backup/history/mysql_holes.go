@@ -135,7 +135,7 @@ func widen(set gtid.Set, change func(*gtid.Range)) gtid.Set {
 
 // usableParts returns the parts of a series that may supply the path, and notes the holes.
 // A replica's log with a hole does not tell where its transactions belong, so they only show how far the archive goes.
-func (p *setPath) usableParts(series []stretch) (parts []part) {
+func (p *mysqlPath) usableParts(series []stretch) (parts []part) {
 	var numbers gtid.Set // without the writer's log, a lower number counts as an earlier transaction
 	final := series[len(series)-1].after()
 	for i, s := range series {
@@ -165,7 +165,7 @@ func (p *setPath) usableParts(series []stretch) (parts []part) {
 
 // hasHole reports whether pos comes from a server that applied transactions without their predecessors. Its data is then
 // not what pos says.
-func (p *setPath) hasHole(pos gtid.Set) bool {
+func (p *mysqlPath) hasHole(pos gtid.Set) bool {
 	return slices.ContainsFunc(p.holes, func(h hole) bool { return !pos.Intersect(h.applied).Empty() && !pos.Covers(h.skipped) })
 }
 
@@ -219,7 +219,7 @@ func (l *logs) settled(m Mark) (set gtid.Set) {
 }
 
 // inPrimaryLog returns the transactions of a part that the primary's log has too.
-func (p *setPath) inPrimaryLog(lessTrusted part) (set gtid.Set) {
+func (p *mysqlPath) inPrimaryLog(lessTrusted part) (set gtid.Set) {
 	for _, src := range p.sources {
 		for i := 0; src.primary && i < len(src.parts); i++ {
 			if at := &src.parts[i]; at.overlaps(&lessTrusted.stretch) {

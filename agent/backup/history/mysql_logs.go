@@ -183,7 +183,7 @@ func (l *logs) tip(m Mark) gtid.Set {
 }
 
 // surviving returns the path to the confirmed primary's last transaction.
-func (l *logs) surviving() *setPath {
+func (l *logs) surviving() *mysqlPath {
 	m := l.tree.Mark
 	if m.Time.IsZero() {
 		m = l.inferMark()
@@ -192,7 +192,7 @@ func (l *logs) surviving() *setPath {
 }
 
 // pathTo returns the surviving path up to tip. If that path lacks a part of tip, tip alone names the transactions.
-func (l *logs) pathTo(tip gtid.Set) *setPath {
+func (l *logs) pathTo(tip gtid.Set) *mysqlPath {
 	p := l.surviving()
 	if !p.whole.Covers(tip) {
 		return l.path(tip, Mark{State: tip.String()})

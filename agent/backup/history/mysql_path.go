@@ -10,9 +10,9 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// setPath is the Path through MySQL's GTID sets. It decides which archived transactions a restore takes, from which server's binary log, and in
-// which order. Every server archives its own log, so the archive has most transactions several times, and also those that
-// a failover lost.
+// mysqlPath is the Path through MySQL's GTID sets. It decides which archived transactions a restore takes, from which
+// server's binary log, and in which order. Every server archives its own log, so the archive has most transactions several
+// times, and also those that a failover lost.
 //
 // # Example
 //
@@ -23,8 +23,11 @@ import (
 //	B's log   A:1-5         B:1-2      the mark: B is the primary, with A:1-5,B:1-2
 //
 // The surviving history (whole) is the mark's set, plus what the marked server has written since. A restore thus applies
-// A:3-5 and B:1-2 to the backup. A:6-7 is not in whole, and stays out. While the mark still names A, nothing tells which
-// branch survived, and the restore fails with ErrBranches.
+// A:3-5 and B:1-2 to the backup. A:6-7 is not in whole, and stays out.
+//
+// B's agent renews the mark soon after the promotion. Until then the restore follows A, and takes A:6-7. If the archive
+// already has B:1, nothing tells which branch survived, and the restore fails with ErrBranches, unless its target is a GTID
+// or a time up to the mark.
 //
 // A set is not always enough, because one GTID can name two transactions. Now A is rebuilt from B, keeps its UUID, and
 // becomes the primary again. MySQL takes the lowest free number, so A's next three writes are A:6-8. A star marks them.
@@ -43,13 +46,13 @@ import (
 // is gone, B's copy replaces it. If both are gone, the restore cannot pass B:2: it never takes the old A:6-7. A backup
 // that has the old A:6-7 is no base for this path either (see Passes).
 //
-// TestSetPathExample in package restore plays this story.
+// TestPathExampleOnMySQL in package restore plays this story.
 //
 // # Other reasons to distrust a log
 //
 // An empty transaction can stand under the GTID of a real one: see versions. A replica may have applied transactions
 // without their predecessors: see usableParts. No other log can make a transaction of the confirmed primary's log stale.
-type setPath struct {
+type mysqlPath struct {
 	logs     *logs
 	tip      gtid.Set // where the path ends: all of whole, or the earlier target of a restore
 	whole    gtid.Set // the GTIDs of the surviving history
@@ -88,14 +91,15 @@ type staleGTIDs struct {
 
 // path builds the path through whole. It reduces each log to its share of whole, ranks the logs, and then drops from each
 // log what a better one contradicts. It reads only manifests.
-func (l *logs) path(whole gtid.Set, m Mark) *setPath {
-	p := &setPath{logs: l, tip: whole, whole: whole, marked: m.Set(), mark: m}
+func (l *logs) path(whole gtid.Set, m Mark) *mysqlPath {
+	p := &mysqlPath{logs: l, tip: whole, whole: whole, marked: m.Set(), mark: m}
 	purged, settled := setOf(m.Purged), l.settled(m)
 	for _, series := range l.series {
 		var src source
 		for _, at := range p.usableParts(series) {
 			if at.Last.Before(m.Began) {
-				// All that the primary kept from before its oldest file is in its gtid_purged. Its other writes of that time were lost.
+				// Every surviving transaction that is older than the primary's oldest binary log is in its gtid_purged. So an
+				// older transaction with the primary's UUID that is missing there was lost, and its GTID was used again.
 				at.share = p.dropStale(at.share, staleGTIDs{at.share.From(m.ServerUUID).Minus(purged), gtid.Set{}, m.Began})
 			} else if at.First.After(m.Began) {
 				// A server that was reset gives its own writes GTIDs that the group had used long before.
@@ -141,7 +145,7 @@ func (src source) firstAfter(at time.Time) (_ part, found bool) {
 }
 
 // dropStale returns share without the stale transactions, and records them for Passes.
-func (p *setPath) dropStale(share gtid.Set, v staleGTIDs) gtid.Set {
+func (p *mysqlPath) dropStale(share gtid.Set, v staleGTIDs) gtid.Set {
 	if v.set.Empty() {
 		return share
 	}
@@ -154,7 +158,7 @@ func (p *setPath) dropStale(share gtid.Set, v staleGTIDs) gtid.Set {
 //   - a transaction that the better log's server lacked when it logged a later one, because the group went on without it;
 //   - a write that nobody replicated, under a GTID that the better log had before;
 //   - a transaction whose GTID the better log has from another writer.
-func (p *setPath) dropSuperseded(rank int) {
+func (p *mysqlPath) dropSuperseded(rank int) {
 	parts := p.sources[rank].parts
 	for i := range parts {
 		lessTrusted := &parts[i]
@@ -181,7 +185,7 @@ func (p *setPath) dropSuperseded(rank int) {
 // needs returns what a restore must have applied before a part: the surviving transactions that precede it. The mark
 // cannot tell what survived after it was written. So a later part also needs the rest of what its server had, except
 // transactions known to be lost and that server's own writes, which may be errant.
-func (p *setPath) needs(at part) gtid.Set {
+func (p *mysqlPath) needs(at part) gtid.Set {
 	needs := at.parent.Intersect(p.whole).Union(at.lacks)
 	if !p.marked.Covers(at.share) {
 		needs = needs.Union(at.parent.Minus(p.lost).Without(at.in.ServerUUID))
@@ -191,7 +195,7 @@ func (p *setPath) needs(at part) gtid.Set {
 
 // withRewindGTIDs adds to pos the GTID with which a rewind begins its new history, once pos has reached that rewind's target. No
 // binary log has that transaction, so a restore would otherwise see a gap.
-func (p *setPath) withRewindGTIDs(pos gtid.Set) gtid.Set {
+func (p *mysqlPath) withRewindGTIDs(pos gtid.Set) gtid.Set {
 	for _, r := range p.logs.tree.recorded {
 		if opening := r.Opening(); p.tip.Covers(opening) && pos.Covers(setOf(r.To)) {
 			pos = pos.Union(opening)
@@ -200,11 +204,11 @@ func (p *setPath) withRewindGTIDs(pos gtid.Set) gtid.Set {
 	return pos
 }
 
-func (p *setPath) Tip() gtid.Set { return p.tip }
+func (p *mysqlPath) Tip() gtid.Set { return p.tip }
 
 // Passes reports whether a server that had pos at a time, such as the donor of a backup, had only transactions of this
 // path. The time tells the lost A:6-7 of the example from the surviving ones.
-func (p *setPath) Passes(pos gtid.Set, at time.Time) bool {
+func (p *mysqlPath) Passes(pos gtid.Set, at time.Time) bool {
 	return p.tip.Covers(pos) && !p.hasHole(pos) && !p.committedAfter(pos, at.Add(hostSkew)) && !slices.ContainsFunc(p.stale, func(v staleGTIDs) bool {
 		return !pos.Intersect(v.set).Empty() && (at.Before(v.at) || !v.successor.Empty() && pos.Intersect(v.successor).Empty())
 	})
@@ -213,7 +217,7 @@ func (p *setPath) Passes(pos gtid.Set, at time.Time) bool {
 // committedAfter reports whether a GTID of pos names a transaction on the path that was committed after a time. Data from
 // before that time must have another transaction under this GTID. p.stale shows the same, but only until the log with the
 // lost transaction expires.
-func (p *setPath) committedAfter(pos gtid.Set, at time.Time) bool {
+func (p *mysqlPath) committedAfter(pos gtid.Set, at time.Time) bool {
 	if m := p.mark; m.Began.After(at) && !pos.From(m.ServerUUID).Minus(setOf(m.Purged)).Empty() {
 		return true
 	}
@@ -225,7 +229,7 @@ func (p *setPath) committedAfter(pos gtid.Set, at time.Time) bool {
 
 // Archived returns how far the segments reach. Like a MariaDB position, the set includes all that precedes the last
 // archived transactions, even if the archive has a gap there.
-func (p *setPath) Archived() (end gtid.Set) {
+func (p *mysqlPath) Archived() (end gtid.Set) {
 	end = p.stranded.Intersect(p.tip)
 	for _, src := range p.sources {
 		for _, at := range slices.Backward(src.parts) {
@@ -239,7 +243,7 @@ func (p *setPath) Archived() (end gtid.Set) {
 }
 
 // staleIn returns the GTIDs that name lost transactions in the log of a part.
-func (p *setPath) staleIn(at part) (set gtid.Set) {
+func (p *mysqlPath) staleIn(at part) (set gtid.Set) {
 	for _, v := range p.stale {
 		if at.Last.Before(v.at) {
 			set = set.Union(v.set)
@@ -248,7 +252,7 @@ func (p *setPath) staleIn(at part) (set gtid.Set) {
 	return set
 }
 
-func (p *setPath) End() gtid.Set {
+func (p *mysqlPath) End() gtid.Set {
 	end, mark := p.Archived(), p.logs.tree.Mark
 	if stored := setOf(mark.Stored); p.Passes(stored, mark.Time) {
 		return end.Union(stored)
@@ -256,7 +260,7 @@ func (p *setPath) End() gtid.Set {
 	return end
 }
 
-func (p *setPath) Incidents() (list []Incident) {
+func (p *mysqlPath) Incidents() (list []Incident) {
 	var seen gtid.Set
 	for _, src := range p.sources {
 		for _, at := range src.parts {
@@ -277,14 +281,14 @@ func (p *setPath) Incidents() (list []Incident) {
 
 // cursor yields the parts in the order in which a restore applies them.
 type cursor struct {
-	*setPath
+	*mysqlPath
 	left [][]part // the parts not yet passed, by the source's rank
 	skip func(*backup.Segment) bool
 	dead map[*backup.Segment]bool // found unreadable
 }
 
-func (p *setPath) cursor(skip func(*backup.Segment) bool) *cursor {
-	c := &cursor{setPath: p, skip: skip, dead: map[*backup.Segment]bool{}}
+func (p *mysqlPath) cursor(skip func(*backup.Segment) bool) *cursor {
+	c := &cursor{mysqlPath: p, skip: skip, dead: map[*backup.Segment]bool{}}
 	for _, src := range p.sources {
 		c.left = append(c.left, src.parts)
 	}
@@ -294,7 +298,7 @@ func (p *setPath) cursor(skip func(*backup.Segment) bool) *cursor {
 func never(*backup.Segment) bool { return false }
 
 // locked reports whether a segment is encrypted for keys that this reader lacks.
-func (p *setPath) locked(s *backup.Segment) bool {
+func (p *mysqlPath) locked(s *backup.Segment) bool {
 	return p.logs.tree.archive.Keys.Reads(s.Recipients) != nil
 }
 
@@ -335,9 +339,9 @@ func (c *cursor) follow(from gtid.Set, visit func(part) bool) Progress {
 
 func always(part) bool { return true }
 
-func (p *setPath) Reach(from gtid.Set) Progress { return p.cursor(never).follow(from, always) }
+func (p *mysqlPath) Reach(from gtid.Set) Progress { return p.cursor(never).follow(from, always) }
 
-func (p *setPath) Size(from gtid.Set, until time.Time) (bytes int64) {
+func (p *mysqlPath) Size(from gtid.Set, until time.Time) (bytes int64) {
 	var last *backup.Segment
 	p.cursor(never).follow(from, func(at part) bool {
 		wanted := until.IsZero() || at.First.Before(until)
@@ -349,7 +353,7 @@ func (p *setPath) Size(from gtid.Set, until time.Time) (bytes int64) {
 	return bytes
 }
 
-func (p *setPath) Reads(from gtid.Set, until time.Time) error {
+func (p *mysqlPath) Reads(from gtid.Set, until time.Time) error {
 	w := p.cursor(p.locked).follow(from, always)
 	if !until.IsZero() && !w.Time.Before(until) {
 		return nil
@@ -358,7 +362,7 @@ func (p *setPath) Reads(from gtid.Set, until time.Time) error {
 }
 
 // lockedAfter returns the error of a locked part that continues pos, or nil.
-func (p *setPath) lockedAfter(pos gtid.Set) error {
+func (p *mysqlPath) lockedAfter(pos gtid.Set) error {
 	if at, _, ok := p.cursor(func(s *backup.Segment) bool { return !p.locked(s) }).next(pos); ok {
 		return p.logs.tree.archive.Reads(*at.in)
 	}

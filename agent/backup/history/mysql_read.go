@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// reading reads the transactions of a setPath in their order.
+// reading reads the transactions of a mysqlPath in their order.
 type reading struct {
 	*cursor
 	source readAhead
@@ -23,7 +23,7 @@ type reading struct {
 	held   []gtid.Set // what each source can supply
 }
 
-func (p *setPath) reading(until time.Time) *reading {
+func (p *mysqlPath) reading(until time.Time) *reading {
 	r := &reading{cursor: p.cursor(p.locked), until: until, held: make([]gtid.Set, len(p.sources))}
 	r.recount()
 	return r
@@ -53,7 +53,7 @@ func (r *reading) unfold(ctx context.Context, rank int) error {
 	return err
 }
 
-func (p *setPath) partsOf(ctx context.Context, folded part) (parts []part, err error) {
+func (p *mysqlPath) partsOf(ctx context.Context, folded part) (parts []part, err error) {
 	segments, err := p.logs.tree.segmentsOf(ctx, *folded.in)
 	for i := range segments {
 		for _, s := range stretchesOf(&segments[i]) {
@@ -173,20 +173,20 @@ func (a *appender) step(r *binlog.Reader) error {
 	return err
 }
 
-func (p *setPath) Copy(ctx context.Context, to *os.File, from gtid.Set, until time.Time) (Progress, error) {
+func (p *mysqlPath) Copy(ctx context.Context, to *os.File, from gtid.Set, until time.Time) (Progress, error) {
 	return p.walk(ctx, to, from, until, false)
 }
 
 // walk is Copy, or Forecast.
-func (p *setPath) walk(ctx context.Context, to *os.File, from gtid.Set, until time.Time, forecast bool) (w Progress, err error) {
+func (p *mysqlPath) walk(ctx context.Context, to *os.File, from gtid.Set, until time.Time, forecast bool) (w Progress, err error) {
 	r := p.reading(until)
 	r.source.off = forecast
 	defer r.source.close()
 	from = p.withRewindGTIDs(from)
 	w.Position, w.Seen = from, from
 	var size int64
-	var secondhand gtid.Set // not from the primary's log
-	defer func() { w.Doubts = p.doubts(secondhand) }()
+	var fromOtherLogs gtid.Set // not from the primary's log
+	defer func() { w.Doubts = p.doubts(fromOtherLogs) }()
 	rewind := func() error {
 		_, err := to.Seek(size, io.SeekStart)
 		return cmp.Or(err, to.Truncate(size))
@@ -205,18 +205,18 @@ func (p *setPath) walk(ctx context.Context, to *os.File, from gtid.Set, until ti
 			continue
 		}
 		var a appender
-		pos, usableParts, err := r.cross(ctx, rank, w.Position, func(k *picker) (func(*binlog.Reader) error, error) {
+		pos, intact, err := r.cross(ctx, rank, w.Position, func(k *picker) (func(*binlog.Reader) error, error) {
 			a = appender{picker: k, out: bufio.NewWriterSize(to, 256<<10), size: size, top: at.in.From == 0, until: until}
 			return a.step, rewind()
 		})
 		if err != nil {
 			return w, err
 		}
-		if !usableParts {
+		if !intact {
 			continue
 		}
 		if !p.sources[rank].primary {
-			secondhand = secondhand.Union(pos.Minus(w.Position))
+			fromOtherLogs = fromOtherLogs.Union(pos.Minus(w.Position))
 		}
 		w.Position, w.Seen, w.Time, w.Transactions, w.Next = pos, pos, later(w.Time, a.latest), w.Transactions+a.count, a.next
 		if a.incident {
@@ -232,7 +232,7 @@ func (p *setPath) walk(ctx context.Context, to *os.File, from gtid.Set, until ti
 	return w, cmp.Or(p.lockedAfter(w.Position), rewind())
 }
 
-func (p *setPath) Before(ctx context.Context, transaction gtid.Set) (Point, error) {
+func (p *mysqlPath) Before(ctx context.Context, transaction gtid.Set) (Point, error) {
 	var holders []part
 	for _, src := range p.sources {
 		holders = append(holders, src.parts...)
@@ -288,7 +288,7 @@ func (t *Tree) pointBefore(ctx context.Context, s *backup.Segment, transaction g
 	return point, err
 }
 
-func (p *setPath) scan(ctx context.Context, since, until time.Time, decode decoder) (c Covered, err error) {
+func (p *mysqlPath) scan(ctx context.Context, since, until time.Time, decode decoder) (c Covered, err error) {
 	r := p.reading(until)
 	defer r.source.close()
 	if first, ok := p.cursor(never).nearest(c.Position); ok {
@@ -344,7 +344,7 @@ func (r *reading) jump(c *Covered, since time.Time) error {
 // search passes on the transactions of a source's first segment, once its checksum has matched.
 func (r *reading) search(ctx context.Context, c *Covered, rank int, since time.Time, decode decoder) error {
 	var found []func()
-	pos, usableParts, err := r.cross(ctx, rank, c.Position, func(k *picker) (func(*binlog.Reader) error, error) {
+	pos, intact, err := r.cross(ctx, rank, c.Position, func(k *picker) (func(*binlog.Reader) error, error) {
 		found = nil
 		return func(in *binlog.Reader) error {
 			tx, pass, err := decode(in)
@@ -357,7 +357,7 @@ func (r *reading) search(ctx context.Context, c *Covered, rank int, since time.T
 			return nil
 		}, nil
 	})
-	if usableParts {
+	if intact {
 		c.Position, c.Transactions = pos, c.Transactions+int64(len(found))
 		for _, pass := range found {
 			pass()

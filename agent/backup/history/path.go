@@ -15,6 +15,7 @@ import (
 var ErrFlavor = errors.New("one archive holds one flavour")
 
 // Path is a [Line] on either flavour. Its sets are MariaDB's positions or MySQL's sets. Line documents the methods.
+// What it says about wild timestamps holds only for MariaDB: on MySQL, Copy goes by the commit time in the GTID event.
 type Path interface {
 	Tip() gtid.Set
 	Passes(pos gtid.Set, at time.Time) bool

@@ -45,10 +45,10 @@ type Walk struct {
 //  2. At 0-1-5, only server 2's piece can go on, because 0-2-6 directly follows 0-1-5 there. The copier takes 0-2-6..8.
 //
 // If server 1's piece is gone, server 2's supplies 0-1-3..5 too. If no piece has them, the walk ends at 0-1-2: it never
-// jumps a gap. While the mark still names server 1, nothing tells which branch survived, and the restore fails with
-// ErrBranches.
+// jumps a gap. If the archive has 0-2-6 while the mark still names server 1, nothing tells which branch survived, and the
+// restore fails with ErrBranches, unless its target is a GTID or a time up to the mark.
 //
-// TestWalkExample in package restore plays this story. setPath has the same example for MySQL.
+// TestWalkExample in package restore plays this story. mysqlPath has the same example for MySQL.
 type route struct {
 	Line
 	ahead      []piece         // begin beyond the position; sorted by depth
@@ -144,7 +144,7 @@ func (r *route) reach(from mysql.GTIDPos) Walk {
 }
 
 // Copy writes the transactions after from into an empty file, as one binary log. It stops at the tip, at a gap, or at the
-// first transaction that is not before until. The zero time is no limit. A wild timestamp stops nothing.
+// first transaction that is not before until. The zero time is no limit. A wild timestamp stops nothing (see cutter).
 // Another server's copy replaces a damaged segment.
 func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until time.Time) (Walk, error) {
 	return l.walk(ctx, to, from, until, false)

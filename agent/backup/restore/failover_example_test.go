@@ -10,8 +10,8 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 )
 
-// TestSetPathExample is the example in the comment of history.setPath.
-func TestSetPathExample(t *testing.T) {
+// TestPathExampleOnMySQL is the example in the comment of history.mysqlPath.
+func TestPathExampleOnMySQL(t *testing.T) {
 	w, a, b := pair(t)
 	takes := func(gtids string, want log) {
 		t.Helper()
