@@ -49,7 +49,10 @@ func (r replayer) before(ctx context.Context, b *backend.Conn, x *exchange) erro
 	x.tap, s.underway = &s.journal.Tap, s.ctl.ticket != nil
 	x.tap.Begin(x.Cmd.Code(), x.Info.Returning, cmp.Or(x.sink, &s.client.Link))
 	replayed := s.replayed
-	if s.replayed = false; replayed {
+	if s.replayed = false; replayed { // the replayed writes have put in doubt again what exchange had checked and read back
+		if err := s.inspector().CheckBefore(&x.Statement); err != nil {
+			return err
+		}
 		if err := s.inspector().ReadBackBefore(&x.Statement); err != nil {
 			return err
 		}

@@ -71,7 +71,7 @@ func drawTransaction(seed uint64) []replayStep {
 func replayAtEveryStep(t *testing.T, r *replayRig) {
 	seeds := uint64(12)
 	if testing.Short() {
-		seeds = 2
+		seeds = 3 // one for each opening
 	}
 	for seed := range seeds {
 		steps, caps := drawTransaction(seed), replayCaps
