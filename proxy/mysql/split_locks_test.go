@@ -99,7 +99,11 @@ func (s splitScene) uncommitted(t *testing.T) {
 	mustExec(t, writer, "BEGIN")
 	mustExec(t, writer, "INSERT more VALUES (77)")
 	defer mustExec(t, writer, "ROLLBACK")
-	variable := s.a.proc.Pick("tx_isolation", "transaction_isolation")
+	// MariaDB has both names since 11.1, and warns of the old one. A session with warnings reads on the primary anyway.
+	variable := "tx_isolation"
+	if _, err := s.a.root.Exec("DO @@transaction_isolation"); err == nil {
+		variable = "transaction_isolation"
+	}
 	seesRow := func(set string) {
 		p.routes(t, "isolation", func() { wantIn(t, p.playOn(t, p.addr, set, "SELECT MAX(id) FROM more"), "77") })
 	}
