@@ -68,7 +68,6 @@ func (t *Step) mustReturn(ctx context.Context, why route.Reason) {
 	if t.TryReturn(ctx) || t.Session.Stopped() {
 		return
 	}
-	const rollback = "ROLLBACK AND NO CHAIN NO RELEASE"
 	y := t.ownQuery(rollback, sqltext.Mode{}.Classify([]byte(rollback), false, nil))
 	if !t.Session.OnPrimary(ctx, y, io.Discard) {
 		return
@@ -77,4 +76,22 @@ func (t *Step) mustReturn(ctx context.Context, why route.Reason) {
 		"but %s; try restarting transaction", why, t.Tx.Stranded)
 	t.Router.OnPrimary(route.Conflict)
 	t.Session.Fail(e, y.Err != nil)
+}
+
+const rollback = "ROLLBACK AND NO CHAIN NO RELEASE"
+
+// undoAnchor ends the transaction that the anchor has opened with autocommit off, before the primary repeats a first read
+// that has failed. A server takes no snapshot for some errors, such as an unknown column. The client's next read
+// must then not find the anchor's older snapshot. The ROLLBACK uses up a SET TRANSACTION, so that is sent again.
+func (t *Step) undoAnchor(ctx context.Context) {
+	for _, text := range append([]string{rollback}, state.PendingTransaction(t.State)...) {
+		y := t.ownQuery(text, t.State.Mode().Classify([]byte(text), false, nil))
+		if !t.Session.OnPrimary(ctx, y, io.Discard) {
+			return
+		}
+		if y.Err != nil {
+			t.Session.Fail(y.Err, true)
+			return
+		}
+	}
 }

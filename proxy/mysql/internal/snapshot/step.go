@@ -79,6 +79,9 @@ func (t *Step) Route(ctx context.Context) route.Reason {
 		}
 		t.mustReturn(ctx, why)
 	}
+	if why == route.Failed && !t.wasIn && st.InTransaction() && !t.Session.Stopped() {
+		t.undoAnchor(ctx)
+	}
 	return why
 }
 

@@ -22,6 +22,9 @@ func ExpectsReadOnly(s *State) bool {
 // NextIsolation returns the statement that has set the isolation level of the current or next transaction alone, or "".
 func NextIsolation(s *State) string { return s.once[nextIsolation] }
 
+// PendingTransaction returns the SET TRANSACTION statements that hold until the current or next transaction ends.
+func PendingTransaction(s *State) []string { return s.pendingTransaction() }
+
 // setsIsolation reports whether the session has replaced the server's default isolation level.
 func setsIsolation(s *State) bool {
 	text := latestOf(s, nextIsolation, "transaction isolation access", "tx_isolation", "transaction_isolation")
