@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
+	"github.com/zerokeeper/zero/agent/internal/fileowner"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -135,8 +135,8 @@ func (r Keyring) merge(path string, uid, gid int, install func(merged, path stri
 	var all Keyring
 	mode := fs.FileMode(0o600)
 	if info, err := os.Stat(path); err == nil {
-		owner := info.Sys().(*syscall.Stat_t)
-		uid, gid, mode = int(owner.Uid), int(owner.Gid), info.Mode().Perm()
+		uid, gid = fileowner.Of(info)
+		mode = info.Mode().Perm()
 		if path, err = filepath.EvalSymlinks(path); err != nil {
 			return err
 		}

@@ -8,7 +8,8 @@ import (
 	"os"
 	"path"
 	"strings"
-	"syscall"
+
+	"github.com/zerokeeper/zero/agent/internal/fileowner"
 )
 
 // MemoryTable is a MEMORY table of MySQL. Its only file is its definition, which CLONE leaves out.
@@ -38,15 +39,16 @@ func Mark(dataDir string, tables []MemoryTable) error {
 	if err != nil {
 		return err
 	}
+	uid, gid := fileowner.Of(info)
 	for _, t := range tables {
-		if err := t.mark(root, info.Sys().(*syscall.Stat_t)); err != nil && !errors.Is(err, fs.ErrExist) {
+		if err := t.mark(root, uid, gid); err != nil && !errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("note the MEMORY table %s.%s in the copy: %w", t.Database, t.Name, err)
 		}
 	}
 	return nil
 }
 
-func (t MemoryTable) mark(root *os.Root, owner *syscall.Stat_t) error {
+func (t MemoryTable) mark(root *os.Root, uid, gid int) error {
 	if fits, _ := path.Match("[^.]*/*.sdi", t.File); !fits {
 		return fmt.Errorf("%.200q is no table's definition", t.File)
 	}
@@ -60,7 +62,7 @@ func (t MemoryTable) mark(root *os.Root, owner *syscall.Stat_t) error {
 	var sdi sdiFile
 	sdi.Table.Database, sdi.Table.Name, sdi.Table.Engine = t.Database, t.Name, "MEMORY"
 	if os.Geteuid() == 0 {
-		err = errors.Join(f.Chown(int(owner.Uid), int(owner.Gid)), root.Lchown(path.Dir(t.File), int(owner.Uid), int(owner.Gid)))
+		err = errors.Join(f.Chown(uid, gid), root.Lchown(path.Dir(t.File), uid, gid))
 	}
 	return errors.Join(err, json.NewEncoder(f).Encode(sdi), f.Sync(), f.Close())
 }
