@@ -193,12 +193,32 @@ func (q *sequencer) play(t *testing.T, rounds []round, caps uint32, want []strin
 
 var severalAffected = regexp.MustCompile(`\b([2-9]|\d\d+) affected`)
 
-// limitOfPool reports whether the last answer lacks only a value that was gone before its routine ran. TESTING.md lists both cases.
+// lacksFalseWarning reports whether the last answer is that of a ROLLBACK, and lacks only MariaDB's warning 1196. With
+// autocommit off, a DROP TEMPORARY TABLE outside a transaction makes the server claim that the next one has changed a
+// non-transactional table.
+func lacksFalseWarning(answers []string, want string) bool {
+	got := answers[len(answers)-1]
+	if !strings.HasPrefix(got, "client: ROLLBACK") || got != strings.Replace(want, " 1 warnings", " 0 warnings", 1) {
+		return false
+	}
+	for _, answer := range slices.Backward(answers[:len(answers)-1]) {
+		if strings.HasPrefix(answer, "client: COMMIT") || strings.HasPrefix(answer, "client: ROLLBACK =>") || strings.HasPrefix(answer, "client: reset") {
+			break
+		}
+		if strings.HasPrefix(answer, "client: DROP TEMPORARY TABLE") && strings.Contains(answer, "status 0x0;") {
+			return true
+		}
+	}
+	return false
+}
+
+// limitOfPool reports whether the last answer lacks only a value that was gone before its routine ran, or a false warning.
+// TESTING.md lists these cases.
 func (q *sequencer) limitOfPool(t *testing.T, answers []string, want string) bool {
 	const call = "client: CALL "
 	got, earlier := answers[len(answers)-1], answers[:len(answers)-1]
 	if !onMySQL(t) {
-		return strings.HasPrefix(got, "client: SHOW WARNINGS => [],") &&
+		return lacksFalseWarning(answers, want) || strings.HasPrefix(got, "client: SHOW WARNINGS => [],") &&
 			strings.HasPrefix(earlier[len(earlier)-1], call) && strings.Contains(earlier[len(earlier)-1], " 0 warnings")
 	}
 	called := false
