@@ -52,11 +52,11 @@ func wantArgs(t *testing.T, who string, got, want map[string]string) {
 
 func TestDaemons(t *testing.T) {
 	t.Setenv("GORACE", "atexit_sleep_ms=0") // a program built with -race sleeps a second at its end
-	ctx := limited(t)
 	f := ForTest(t, Options{TempDir: t.TempDir(), BinDir: actors(t), Trust: api.TrustOpen, Flags: Flags{
 		Keeper: []string{"--all", "keepers", "--extra", "overridden"}, Proxy: []string{"--all", "proxies"}, Agent: []string{"--all", "agents"},
 		Ctl: []string{"--all"},
 	}})
+	ctx := limited(t) // only now, because ForTest may wait long for a place
 	if _, err := f.Leader(ctx); err == nil {
 		t.Error("a fleet without keepers has a leader")
 	}

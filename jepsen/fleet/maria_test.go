@@ -16,9 +16,9 @@ import (
 // TestMaria takes three real servers through what the chaos tests and the demo ask of them.
 func TestMaria(t *testing.T) {
 	testkit.NeedMaria(t)
+	f := ForTest(t, Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	f := ForTest(t, Options{})
 	started := time.Now()
 	servers, err := f.StartMarias(ctx, "db", 3)
 	if err != nil {
