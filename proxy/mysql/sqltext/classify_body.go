@@ -89,6 +89,16 @@ func (c *classifier) runs(what string) {
 	}
 }
 
+// noArguments reports whether "()" comes next, and consumes nothing. In CREATE TABLE found_rows (id INT) the name is no call.
+func (c *classifier) noArguments() bool {
+	if !c.isOther('(') {
+		return false
+	}
+	ahead := c.lexer
+	next := ahead.next()
+	return next.kind == tokOther && c.text[next.start] == ')'
+}
+
 // bodyWord classifies and consumes a word inside a statement.
 func (c *classifier) bodyWord() {
 	word := c.upper()
@@ -105,11 +115,11 @@ func (c *classifier) bodyWord() {
 			c.raise(ClassWrite)
 		}
 	case "FOUND_ROWS":
-		if c.advance(); c.isOther('(') {
+		if c.advance(); c.noArguments() {
 			c.readsFoundRows()
 		}
 	case "ROW_COUNT":
-		if c.advance(); c.isOther('(') {
+		if c.advance(); c.noArguments() {
 			c.readsRowCount()
 		}
 	case "LASTVAL", "PREVIOUS":
@@ -138,13 +148,10 @@ func (c *classifier) bodyWord() {
 		c.out.Leaves |= LeftInsertID
 		c.advance()
 	case "LAST_INSERT_ID":
-		if c.advance(); c.isOther('(') {
-			ahead := c.lexer
-			if arg := ahead.next(); arg.kind == tokOther && c.text[arg.start] == ')' {
-				c.readsInsertID()
-			} else {
-				c.out.Leaves |= LeftInsertID
-			}
+		if c.advance(); c.noArguments() {
+			c.readsInsertID()
+		} else if c.isOther('(') {
+			c.out.Leaves |= LeftInsertID
 		}
 	case "INTO":
 		c.advance()

@@ -347,3 +347,14 @@ func BenchmarkClassify(b *testing.B) {
 		Classify(text, false, false, nil)
 	}
 }
+
+func TestATableMayHaveTheNameOfACount(t *testing.T) {
+	for text, reads := range map[string]bool{
+		"SELECT FOUND_ROWS()": true, "SELECT row_count( /* none */ )": true,
+		"CREATE TABLE found_rows(a INT)": false, "CREATE TABLE t (a INT, FOREIGN KEY (a) REFERENCES row_count (a))": false,
+	} {
+		if got := (Mode{}).Classify([]byte(text), false, nil).Reads&LeftCounts != 0; got != reads {
+			t.Errorf("%s: reads a count: %v", text, got)
+		}
+	}
+}
