@@ -21,11 +21,11 @@ var statusCounter = regexp.MustCompile(`(?im)^((?:Handler|Column|Sort|Created_tm
 var inherent = []struct{ cause, sign, files string }{
 	{"status counters", `(?i)_STATUS|SHOW .*STATUS|should be true|_PASSES|_statistics|key reads|Handler_reads`, "greedy_optimizer information_schema_parameters information_schema_routines " +
 		"information_schema_stats partition_key_cache aborted_clients memory_used myisam_mrr status status2 win_big win_big-mdev-11697"},
-	{"a read on a replica", `Timeout in wait_condition|\.par file`, "partition_myisam query_cache_28249"},
+	{"a read on a replica", `Timeout in wait_condition|\.par file|t1\.MYI`, "myisam-system partition_myisam query_cache_28249"},
 	{"a closed server connection", `the server closed the connection`, "transaction_timeout"},
 	{"SET GLOBAL", `(?i)in boolean mode|globally disabled|SHOW PROFILES|repeat\(`, "packet cache_innodb fulltext_var nested_profiling query_cache_innodb"},
 	{"a later login", `(?i)Access denied|mysql_old_password`, "change_user change_user_notembedded grant5 invisible_field_grant_system"},
-	{"the server's threads", `(?i)kill .*user`, "kill"},
+	{"the server's threads", `(?i)kill .*user|processlist ORDER BY user|Too many connections`, "kill grant_kill mdev375"},
 	{"a read-only primary", `--read-only option`, "read_only"},
 	{"a value of the former connection", `FOUND_ROWS\(\) is lost`, "olap"},
 	{"a replica's column", `AS SELECT @a:=1e0`, "metadata"},
