@@ -30,6 +30,13 @@ func (d DBA) Apply(ctx context.Context, s *Server, may Permit, r api.AccountRequ
 	if err := d.check(s, r); err != nil {
 		return nil, err
 	}
+	// Two requests at once could both find that an account is missing. The second CREATE USER would then log its password.
+	select {
+	case s.accountChange <- struct{}{}:
+		defer func() { <-s.accountChange }()
+	case <-ctx.Done():
+		return nil, fmt.Errorf("wait for another change of an account on %s: %w", s.Cfg.Address, context.Cause(ctx))
+	}
 	connector, err := newConnector(dialConfig{
 		address: s.Cfg.Address, socket: s.Cfg.Socket, tls: s.Cfg.TLS, user: d.User, password: d.Password, timeout: s.Cfg.StatementTimeout, log: s.Log,
 	})

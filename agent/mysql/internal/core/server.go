@@ -60,6 +60,8 @@ type Server struct {
 
 	disks []string // the kernel's statistics files; guarded by StateOf
 
+	accountChange chan struct{} // holds one token during a DBA.Apply
+
 	changing chan struct{}             // the change lock: holds one token while an operation changes the server
 	Behind   sync.WaitGroup            // Promote's background work
 	Fences   atomic.Uint64             // counts SetReadOnly calls
@@ -80,7 +82,7 @@ func New(cfg Config, dialects Dialects) (*Server, error) {
 		return nil, err
 	}
 	cfg = cfg.withDefaults()
-	s := &Server{Cfg: cfg, dialects: dialects, Log: cfg.Logger.With("server", cfg.Address), changing: make(chan struct{}, 1),
+	s := &Server{Cfg: cfg, dialects: dialects, Log: cfg.Logger.With("server", cfg.Address), changing: make(chan struct{}, 1), accountChange: make(chan struct{}, 1),
 		StateOf: NewQuestion(), BinlogEnd: NewQuestion(), Bypassing: NewQuestion(), Viewing: NewQuestion(), Waking: NewQuestion(),
 		Filtering: NewQuestion(), Readying: NewQuestion(), OldestLog: NewQuestion()}
 	s.tls.path, s.tls.log = cfg.TLSMemory, s.Log
