@@ -46,6 +46,13 @@ func (p Program) TakesKeys(options []string) error {
 	return err
 }
 
+// smallPerformanceSchema is for checkKeys, because MySQL 8.0 leaves keyring_component_status empty while the performance schema
+// is off. With the default sizes it would take 230 MiB.
+var smallPerformanceSchema = []string{"--performance-schema=ON", "--performance-schema-instrument=%=OFF",
+	"--performance-schema-digests-size=0", "--performance-schema-error-size=0", "--performance-schema-max-thread-instances=0",
+	"--performance-schema-accounts-size=0", "--performance-schema-hosts-size=0", "--performance-schema-users-size=0",
+	"--performance-schema-events-statements-history-long-size=0"}
+
 // withKeys gives a command a keyring of its own for the time of run, and then reads the keys back.
 //
 // MySQL takes the keyring's name only from a file beside its program, and the keyring's path from a file beside the library.
@@ -75,7 +82,7 @@ func (p Private) withKeys(cmd child.Command, run func(child.Command) error) (err
 		return fmt.Errorf("make the private server's keyring: %w", err)
 	}
 	cmd.Alias, cmd.Files = filepath.Join(dir, "mysqld-private"), append(cmd.Files, keys)
-	cmd.Args = slices.Concat(cmd.Args, []string{"--basedir=" + base, "--plugin-dir=" + dir})
+	cmd.Args = slices.Concat(cmd.Args, []string{"--basedir=" + base, "--plugin-dir=" + dir}, smallPerformanceSchema)
 	if err := run(cmd); err != nil {
 		return err
 	}
