@@ -19,8 +19,9 @@ var holds = []time.Duration{100 * time.Millisecond, 250 * time.Millisecond, 250 
 
 var errBusy = errors.New("the primary granted no read lock, because of open transactions or constant writes")
 
-// locksRows reports whether a lock on one key keeps its rows still. Other tables are locked as a whole.
-func (t *table) locksRows() bool { return t.transactional() && t.key.unique }
+// locksRows reports whether a lock on one key keeps its rows still. Other tables are locked as a whole. So is a
+// system-versioned one, because a key names all versions of a row, and locking those in turn can deadlock a writer.
+func (t *table) locksRows() bool { return t.transactional() && t.key.unique && !t.versioned }
 
 // listStill lists rows at the same point of their history on all servers. While the primary holds a read lock on them, its position
 // includes their last change, and no later transaction changes them. So a replica at or past that position must have the same rows.
