@@ -33,7 +33,7 @@ debian() {
 		cp -L "$lib"/ld-linux-*.so.? "$to/loaders/$name"
 		{
 			echo '#!/usr/bin/env bash'
-			echo 'first=(); [[ ${1:-} != --*defaults* ]] || { first=("$1"); shift; } # such an option must come first'
+			echo 'first=(); while [[ ${1:-} == --*defaults* ]]; do first+=("$1"); shift; done # such options must come first'
 			printf 'exec %q ' "$to/loaders/$name"
 			[ "$name" != mariadb-upgrade ] || printf -- '--argv0 %q ' "$to/bin/$name" # it runs the clients that lie beside it
 			printf -- '--library-path %q %q "${first[@]}" ' "$lib" "$program"
