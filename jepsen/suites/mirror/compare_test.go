@@ -35,12 +35,12 @@ func compare(client string, direct, proxied map[string]any, known []difference) 
 		if ok {
 			differs = differ("", normal(want), normal(got))
 		}
-		why := reason(known, client, check)
+		d := listed(known, client, check)
 		switch {
-		case differs != "" && why == "":
+		case differs != "" && d.why == "":
 			bad = append(bad, check+": "+differs)
-		case differs == "" && why != "":
-			bad = append(bad, fmt.Sprintf("%s: is equal now: take it out of the known differences (%s)", check, why))
+		case differs == "" && d.why != "" && !d.drawn:
+			bad = append(bad, fmt.Sprintf("%s: is equal now: take it out of the known differences (%s)", check, d.why))
 		}
 	}
 	for _, d := range known {

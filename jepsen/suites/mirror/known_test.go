@@ -12,6 +12,7 @@ type difference struct {
 	clients []string // nil: all that answer the check
 	why     string
 	flavor  string // empty: both
+	drawn   bool   // the direct answer varies by chance, so it may be equal
 }
 
 const (
@@ -36,7 +37,8 @@ var knownDifferences = []difference{
 		"mariadb-10.11", "mariadb-11.8", "connector-python", "mysql"}}, // Connector/J ends it automatically
 	{check: "refused.kill", why: anotherConnection, flavor: testkit.FlavorMySQL, clients: []string{"connector-j", "mysql-connector-j"}},
 	{check: "refused.login-password", why: ownRefusal, flavor: testkit.FlavorMySQL, clients: []string{"connector-j", "mariadb-node", "mysql2"}},
-	{check: "refused.login-user", why: ownRefusal, flavor: testkit.FlavorMySQL, clients: []string{"mariadb-node", "mysql2"}},
+	// MySQL draws an authentication plugin for an unknown user, so as not to reveal that the account is missing.
+	{check: "refused.login-user", why: ownRefusal, flavor: testkit.FlavorMySQL, clients: []string{"mariadb-node", "mysql2"}, drawn: true},
 	{check: "refused.change-user", why: laterChange, flavor: testkit.FlavorMySQL, clients: []string{"mysqli", "mysql2"}},
 }
 
@@ -45,12 +47,12 @@ func knownOn(flavor string) []difference {
 	return slices.DeleteFunc(slices.Clone(knownDifferences), func(d difference) bool { return d.flavor != "" && d.flavor != flavor })
 }
 
-// reason is why the check may differ for the client, or nothing.
-func reason(known []difference, client, check string) string {
+// listed returns the client's known difference in the check, or the zero value.
+func listed(known []difference, client, check string) difference {
 	for _, d := range known {
 		if d.check == check && (d.clients == nil || slices.Contains(d.clients, client)) {
-			return d.why
+			return d
 		}
 	}
-	return ""
+	return difference{}
 }
