@@ -41,7 +41,13 @@ func TestResetKeepsUnarchivedLogs(t *testing.T) {
 
 	s.must(s.agents[1].Restart(s.Context(), noStorage...))
 	reset()
-	s.binlogBackup(1, "requested")
+	s.await(func() error { // the agent refuses until the keepers' next answer says that the errant transaction is gone
+		_, err := s.tryBinlogBackup(1, s.request("requested"))
+		if err != nil && !strings.Contains(err.Error(), "has errant transactions") {
+			s.Fatal(err)
+		}
+		return err
+	})
 	s.must(expect(held() == 0, "a requested backup leaves held files"))
 	s.archiveIsExact(1)
 }

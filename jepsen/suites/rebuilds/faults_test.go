@@ -180,7 +180,7 @@ func TestDonorWaitsForTheRecipient(t *testing.T) {
 		_, err := primary.db.DB().ExecContext(t.Context(), "DELETE FROM app.t LIMIT 1")
 		written <- err
 	}()
-	h.ends("failed copy: .*policy to available")
+	h.ends("failed copy: .*commits wait for an acknowledgement.*--hold-writes")
 	s.configure("policy: available")
 	s.await(func() error { return expect(len(written) > 0, "the commit still waits") })
 	s.must(<-written)
