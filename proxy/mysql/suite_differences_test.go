@@ -25,7 +25,7 @@ var inherent = []struct{ cause, sign, files string }{
 	{"a closed server connection", `the server closed the connection`, "transaction_timeout"},
 	{"SET GLOBAL", `(?i)in boolean mode|globally disabled|SHOW PROFILES|repeat\(`, "packet cache_innodb fulltext_var nested_profiling query_cache_innodb"},
 	{"a later login", `(?i)Access denied|mysql_old_password`, "change_user change_user_notembedded grant5 invisible_field_grant_system"},
-	{"the server's threads", `(?i)kill .*user|processlist ORDER BY user|Too many connections`, "kill grant_kill mdev375"},
+	{"the server's threads", `(?i)kill .*user|information_schema\.processlist|Too many connections`, "kill grant_kill mdev375 public_privileges"},
 	{"a read-only primary", `--read-only option`, "read_only"},
 	{"a value of the former connection", `FOUND_ROWS\(\) is lost`, "olap"},
 	{"a replica's column", `AS SELECT @a:=1e0`, "metadata"},
