@@ -167,6 +167,9 @@ func (s *State) apply(e sqltext.Effect) {
 	case sqltext.EffGlobalLock:
 		s.globalLock = true
 	case sqltext.EffTableUnlock:
+		if s.tableLocks { // UNLOCK TABLES then commits
+			s.noteEnd()
+		}
 		s.tableLocks, s.globalLock = false, false
 	case sqltext.EffPrepare:
 		delete(s.computed, e.Key)
