@@ -70,12 +70,13 @@ type Segment struct {
 	Outline    string `json:"outline,omitempty"`
 	ServerUUID string `json:"serverUuid,omitempty"` // only on MySQL
 
-	hashed bool        // this process has computed SHA256 from the bytes that it uploaded
-	own    *crypt.Keys // reads the encrypted object that this process has uploaded
-	fold   *stretch    // see Folded
-	summed int         // see Summary
-	in     *storedLog  // nil unless the segment is from an overview
-	bare   bool        // that overview has found the manifest without its data
+	hashed   bool        // this process has computed SHA256 from the bytes that it uploaded
+	verified bool        // this process has read it back, so the smaller segments inside it may be removed
+	own      *crypt.Keys // reads the encrypted object that this process has uploaded
+	fold     *stretch    // see Folded
+	summed   int         // see Summary
+	in       *storedLog  // nil unless the segment is from an overview
+	bare     bool        // that overview has found the manifest without its data
 }
 
 // span is a segment's file and byte range, which a listing of the storage gives without reading the manifest.

@@ -27,7 +27,6 @@ type chain struct {
 	segments []Segment
 	unmerged int      // segments at the end
 	spare    []object // stored, but not among segments
-	verified span     // the last segment that tidy verified
 }
 
 // load finds a file's chain in the storage. The chain ends before a damaged or missing segment.
@@ -190,10 +189,7 @@ func (c *chain) merge(ctx context.Context, f *logFile, first, end int) error {
 	if s, err = c.put(ctx, f, s); err != nil {
 		return err
 	}
-	for _, old := range c.segments[first:end] {
-		c.spare = append(c.spare, old.object())
-	}
-	c.segments = slices.Replace(c.segments, first, end, s)
+	c.replaceWith(s)
 	return nil
 }
 
@@ -207,11 +203,11 @@ func (c *chain) tidy(ctx context.Context, f *logFile, limit int) error {
 			continue
 		}
 		larger := &c.segments[i]
-		if c.verified != larger.span() {
+		if !larger.verified {
 			if err := c.verify(ctx, f, larger); err != nil {
 				return err
 			}
-			c.verified = larger.span()
+			larger.verified = true
 		}
 		var err error
 		switch {

@@ -32,7 +32,8 @@ type continuous struct {
 	chainMu sync.Mutex        // held during work on a chain
 	chains  map[string]*chain // the key is a binary log's identity, logFile.id
 	tail    tail
-	claimed string // the file on which a job works
+	claimed string           // the file on which a job works
+	merge   *backgroundMerge // nil once a round has taken its result
 
 	mu       sync.Mutex
 	asOf     time.Time // everything committed before this time is archived
@@ -51,6 +52,7 @@ type tail struct {
 func (c *continuous) run(ctx context.Context) {
 	tick := time.NewTicker(roundInterval)
 	defer tick.Stop()
+	defer c.awaitMerge()
 	for {
 		if err := c.round(ctx); ctx.Err() == nil {
 			c.note(err)
@@ -200,7 +202,7 @@ func (c *continuous) archiveClosed(ctx context.Context) (whole bool, err error) 
 type progress struct {
 	state   string // the archived GTID state
 	claimed bool   // a job works on the file, so nothing was done
-	untidy  bool   // spare segments are left
+	untidy  bool   // a merge runs, or spare segments are left
 }
 
 func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err error) {
@@ -226,21 +228,15 @@ func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err e
 	if err != nil {
 		return p, err
 	}
-	first, due := ch.mergeDue()
-	if !due && f.final != nil {
-		first, due = ch.closeDue()
-	}
+	err = c.compact(ctx, ch, f)
 	if f.final == nil || c.tail.log == f.id {
 		c.tail = tail{f.id, ch.unmerged}
 	}
-	if due {
-		if err := ch.mergeSmall(ctx, f, first); err != nil {
-			return p, err
-		}
+	if err != nil {
+		return p, err
 	}
-	c.tidy(ctx, ch, f, tidyPerRound)
 	_, p.state = ch.end(f)
-	if p.untidy = len(ch.spare) > 0; p.untidy || f.final == nil {
+	if p.untidy = len(ch.spare) > 0 || c.merges(f.id); p.untidy || f.final == nil {
 		c.chains[f.id] = ch
 	}
 	state, err := gtid.ParseState(p.state)
@@ -248,6 +244,57 @@ func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err e
 		c.reach(state)
 	}
 	return p, err
+}
+
+// compact takes the result of the last merge, starts the next one if it is due, and removes some spare segments.
+// The caller holds chainMu.
+func (c *continuous) compact(ctx context.Context, ch *chain, f *logFile) error {
+	// A closed file cannot put its last merge off, because the next rotation would forget its unmerged segments.
+	if m := c.merge; m != nil && (m.ended() || f.final != nil && ch.unmerged > 1) {
+		<-m.done
+		c.merge = nil
+		if m.err != nil {
+			delete(c.chains, m.log)
+			return fmt.Errorf("merge segments: %w", m.err)
+		}
+		target := c.chains[m.log] // without one, the next load finds the merged segments
+		if m.log == f.id {
+			target = ch
+		}
+		if target != nil && target.uploader == m.from.uploader {
+			for _, s := range m.merged {
+				target.replaceWith(s)
+			}
+		}
+	}
+	if c.merge == nil {
+		first, due := ch.mergeDue()
+		if !due && f.final != nil {
+			first, due = ch.closeDue()
+		}
+		if due {
+			var err error
+			if c.merge, err = ch.startMerge(ctx, f, first); err != nil {
+				return err
+			}
+		}
+	}
+	// A chain that was loaded during the merge may list the merged segment, which the merge may still have to upload again.
+	if !c.merges(f.id) || c.merge.from == ch {
+		c.tidy(ctx, ch, f, tidyPerRound)
+	}
+	return nil
+}
+
+// merges reports whether a merge of this binary log runs, or has a result that no round has taken. The caller holds chainMu.
+func (c *continuous) merges(id string) bool { return c.merge != nil && c.merge.log == id }
+
+func (c *continuous) awaitMerge() {
+	c.chainMu.Lock()
+	defer c.chainMu.Unlock()
+	if c.merge != nil {
+		<-c.merge.done
+	}
 }
 
 // checkGap notices transactions before f that left the server without a copy.
@@ -272,6 +319,10 @@ func (c *continuous) claim(id string) {
 	defer c.chainMu.Unlock()
 	if c.claimed = id; c.tail.log == id { // the job verifies these very segments
 		c.tail = tail{}
+	}
+	if c.merges(id) {
+		<-c.merge.done
+		c.merge.merged = nil // the job loads them, and may upload them again
 	}
 	delete(c.chains, id)
 }

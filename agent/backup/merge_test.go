@@ -2,8 +2,13 @@ package backup
 
 import (
 	"context"
+	"io"
 	"slices"
 	"testing"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/backup/store"
 )
 
 // mergeFrom stores the segments from first on as one, even if there is only one.
@@ -18,6 +23,75 @@ func TestMergeInTheMiddle(t *testing.T) {
 	r.stock(count - 3)
 	r.is(r.mergeSmall(t.Context(), r.file, 1), nil)
 	r.stock(2)
+}
+
+// heldStore holds the upload of one object until outcome gives its result.
+type heldStore struct {
+	store.Store
+	key     string
+	outcome chan error
+}
+
+func (s heldStore) Put(ctx context.Context, key string, r io.Reader) error {
+	if key == s.key {
+		select {
+		case err := <-s.outcome:
+			if err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return s.Store.Put(ctx, key, r)
+}
+
+func TestRoundsGoOnDuringAMerge(t *testing.T) {
+	const merged = 6
+	for _, tc := range []struct {
+		name    string
+		reload  bool // as after a rotation or an error
+		failure error
+	}{{name: "same chain"}, {name: "reloaded chain", reload: true}, {name: "failed upload", failure: io.ErrClosedPipe}} {
+		t.Run(tc.name, func(t *testing.T) {
+			r := newRig(t)
+			small := slices.Clone(r.segments)
+			for _, s := range small[merged:] {
+				r.is(r.remove(t.Context(), s.object()), nil)
+			}
+			r.restart(r.data)
+			whole := small[0]
+			whole.To = small[merged-1].To
+			held := heldStore{r.Store, r.dataKey(whole.object()), make(chan error)}
+			r.Store = held
+			c := &continuous{host: &host{Config: Config{Logger: hclog.NewNullLogger()}}, up: r.uploader, chains: map[string]*chain{r.file.id: r.chain}}
+			var err error
+			c.merge, err = r.startMerge(t.Context(), r.file, 0)
+			r.is(err, nil)
+			t.Cleanup(c.awaitMerge)
+
+			for _, s := range small[merged:] {
+				if r.file.end = s.To; tc.reload {
+					clear(c.chains)
+				}
+				if p, err := c.archive(t.Context(), r.file); err != nil || p.state != s.After || !p.untidy {
+					t.Fatalf("a round during the merge: %+v, %v; want %s", p, err, s.After)
+				}
+			}
+			held.outcome <- tc.failure
+			c.awaitMerge()
+			_, err = c.archive(t.Context(), r.file)
+			r.is(err, tc.failure)
+			if p, err := c.archive(t.Context(), r.file); err != nil || p.untidy {
+				t.Fatalf("two rounds after the merge: %+v, %v", p, err)
+			}
+			want := len(small)
+			if tc.failure == nil {
+				want -= merged - 1
+			}
+			r.stock(want)
+		})
+	}
 }
 
 // mergedSizes returns the segments that continuous mode leaves of a file that grows by these bytes in each round.
