@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -13,10 +14,19 @@ import (
 	"github.com/zerokeeper/zero/transport/markers"
 )
 
-type dbaPermit struct{ err error }
+type dbaPermit struct {
+	err       error
+	meanwhile func() // runs before each statement that writes; may be nil
+}
 
 func (p dbaPermit) Await(context.Context) error { return p.err }
-func (p dbaPermit) Holds() error                { return p.err }
+
+func (p dbaPermit) Holds() error {
+	if p.meanwhile != nil {
+		p.meanwhile()
+	}
+	return p.err
+}
 
 func TestDBA(t *testing.T) { managesAccounts(t, testkit.MariaDB()) }
 
@@ -92,6 +102,12 @@ func managesAccounts(t *testing.T, programs testkit.Programs) {
 	fails(server.Exec(ctx, mark), "doesn't exist")
 	ok(apply(api.AccountDrop, "app", "", ""))
 	fails(apply(api.AccountGrant, "app", "", ""), "no account")
+
+	// Someone creates the account by SQL after the agent has found it missing.
+	permit.meanwhile = sync.OnceFunc(func() { ok(server.Exec(ctx, "CREATE USER raced IDENTIFIED BY 'theirs'")) })
+	ok(apply(api.AccountCreate, "raced", "", first))
+	ok(as("raced", "theirs", "DO 1"))
+
 	if server.Flavor() == testkit.FlavorMariaDB { // which then takes no hash
 		ok(server.Exec(ctx, "INSTALL SONAME 'simple_password_check'"))
 		ok(apply(api.AccountCreate, "checked", "", first))

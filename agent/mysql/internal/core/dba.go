@@ -15,8 +15,12 @@ import (
 	"github.com/zerokeeper/zero/transport/markers"
 )
 
-// numOptionPrevents is MariaDB's refusal of a hash under strict_password_validation.
-const numOptionPrevents = 1290
+// Refusals of CREATE USER.
+const (
+	numOptionPrevents = 1290 // MariaDB takes no hash under strict_password_validation
+	numCannotUser     = 1396 // the account exists, among other causes
+	numWeakPassword   = 1819 // validate_password, which is asked even if the account exists
+)
 
 // DBA is the account that manages the applications' accounts, which the agent's own account cannot.
 type DBA struct {
@@ -30,7 +34,7 @@ func (d DBA) Apply(ctx context.Context, s *Server, may Permit, r api.AccountRequ
 	if err := d.check(s, r); err != nil {
 		return nil, err
 	}
-	// Two requests at once could both find that an account is missing. The second CREATE USER would then log its password.
+	// One request at a time, because each acts on the list of accounts that it has read.
 	select {
 	case s.accountChange <- struct{}{}:
 		defer func() { <-s.accountChange }()
@@ -101,7 +105,7 @@ func (c accountChange) onMariaDB() bool { return c.variables["aria_block_size"] 
 
 func (c accountChange) run(ctx context.Context, hosts []string) (err error) {
 	if c.Action == api.AccountCreate {
-		return c.create(ctx, slices.ContainsFunc(hosts, func(host string) bool { return strings.EqualFold(host, c.Host) }))
+		return c.create(ctx)
 	}
 	if len(hosts) == 0 && c.Action != api.AccountDrop {
 		return api.Errorf(api.KeyMissing, "the primary has no account %s", c.User)
@@ -151,8 +155,7 @@ func (c accountChange) write(ctx context.Context, what, statement string) error 
 func (c accountChange) literal() string { return "'" + strings.ReplaceAll(c.Password, "'", "''") + "'" }
 
 // create keeps the password out of the binary log. MySQL logs a hash by itself, but MariaDB logs CREATE USER as it was sent.
-// MySQL 8.0.33 also logs the password itself if the account exists, so MySQL gets no CREATE USER then.
-func (c accountChange) create(ctx context.Context, exists bool) (err error) {
+func (c accountChange) create(ctx context.Context) (err error) {
 	if c.Database != "" {
 		if err := c.write(ctx, "create the database "+c.Database, "CREATE DATABASE IF NOT EXISTS "+Identifier(c.Database)); err != nil {
 			return err
@@ -163,9 +166,7 @@ func (c accountChange) create(ctx context.Context, exists bool) (err error) {
 		return c.write(ctx, "create "+account, "CREATE USER IF NOT EXISTS "+account+" IDENTIFIED BY "+by)
 	}
 	if once := sha1.Sum([]byte(c.Password)); !c.onMariaDB() {
-		if !exists {
-			err = create(c.literal())
-		}
+		err = c.createOnMySQL(ctx, account)
 	} else if err = create(fmt.Sprintf("PASSWORD '*%X'", sha1.Sum(once[:]))); ErrNumber(err) == numOptionPrevents {
 		if err = create("'Zr0_" + rand.Text() + "'"); err == nil {
 			err = c.setPassword(ctx, account)
@@ -181,6 +182,20 @@ func (c accountChange) create(ctx context.Context, exists bool) (err error) {
 		return err
 	}
 	return c.grantChecks(ctx, account, c.Host)
+}
+
+// createOnMySQL leaves an existing account as it is. It avoids IF NOT EXISTS, with which MySQL 8.0.33 logs the password in clear
+// if the account exists. A statement that fails is not logged.
+func (c accountChange) createOnMySQL(ctx context.Context, account string) error {
+	refused := c.write(ctx, "create "+account, "CREATE USER "+account+" IDENTIFIED BY "+c.literal())
+	if n := ErrNumber(refused); n != numCannotUser && n != numWeakPassword {
+		return refused
+	}
+	found, err := c.Query(ctx, "look for "+account, "SELECT 1 FROM mysql.user WHERE User = ? AND Host = ?", c.User, c.Host)
+	if err != nil || len(found) == 0 {
+		return errors.Join(refused, err)
+	}
+	return nil
 }
 
 // setPassword keeps the account's plugin. Both flavours log only the hash.
