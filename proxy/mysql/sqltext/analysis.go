@@ -44,8 +44,8 @@ const (
 	EffUserLock                        // GET_LOCK(Key)
 	EffUserUnlock                      // RELEASE_LOCK(Key)
 	EffUserUnlockAll                   // RELEASE_ALL_LOCKS()
-	EffTableLocks                      // LOCK TABLES
-	EffGlobalLock                      // FLUSH TABLES WITH READ LOCK or FOR EXPORT
+	EffTableLocks                      // LOCK TABLES, or FLUSH TABLES t WITH READ LOCK or FOR EXPORT
+	EffGlobalLock                      // FLUSH TABLES WITH READ LOCK, without a list of tables
 	EffTableUnlock                     // UNLOCK TABLES
 	EffPrepare                         // PREPARE Key; Text replays it
 	EffDeallocate                      // DEALLOCATE PREPARE Key

@@ -42,12 +42,7 @@ func (c *classifier) sessionBound(first string) {
 		}
 	case "FLUSH":
 		c.raise(ClassWrite)
-		for ; !c.atEnd(); c.advance() {
-			if c.is("WITH") || c.is("EXPORT") {
-				c.effect(EffGlobalLock, "", "")
-				break
-			}
-		}
+		c.flushLocks()
 	case "HANDLER":
 		c.raise(ClassWrite)
 		c.effect(EffPin, "", "it has used HANDLER")
@@ -232,5 +227,26 @@ func (c *classifier) killStatement() {
 	k.ID, k.start, k.end = id, c.tok.start, c.tok.end
 	if c.advance(); c.atEnd() { // otherwise the number starts an expression
 		c.out.Kill = &k
+	}
+}
+
+// flushLocks finds the locks of a FLUSH. With a list of tables, they are those of LOCK TABLES: BEGIN releases them, and UNLOCK
+// TABLES commits. Neither holds for the global read lock.
+func (c *classifier) flushLocks() {
+	for !c.atEnd() && !c.is("TABLE") && !c.is("TABLES") {
+		c.advance()
+	}
+	if c.atEnd() {
+		return
+	}
+	if c.advance(); c.is("WITH") {
+		c.effect(EffGlobalLock, "", "")
+		return
+	}
+	for ; !c.atEnd(); c.advance() {
+		if c.is("WITH") || c.is("FOR") {
+			c.effect(EffTableLocks, "", "")
+			return
+		}
 	}
 }
