@@ -51,6 +51,14 @@ func main() {
 
 // run is the demonstration; its result is the exit code.
 func (d *demo) run(ctx context.Context, opts fleet.Options, reportFile string, once bool) int {
+	if once { // it measures pauses, and its load would starve the fleets of tests
+		place, err := fleet.TakePlace(ctx, fleet.Machine)
+		if err != nil {
+			return fail(err)
+		}
+		defer place.Release()
+		d.began = time.Now()
+	}
 	f, err := fleet.New(opts)
 	if err != nil {
 		return fail(err)
