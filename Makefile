@@ -301,7 +301,7 @@ jepsen-build: build released
 	bin/zerojepsen -build -bin bin $(if $(call on,$(SHORT)),-short)
 
 jepsen: deps jepsen-build ## partitions, kills and power cuts under load; ONLY=G2 picks, SEED=7 repeats; more in jepsen/README.md
-	bin/zerojepsen -bin bin -only '$(ONLY)' -seed $(SEED) -count $(RUNS) $(if $(call on,$(SHORT)),-short) $(if $(call on,$(FULL)),-full) $(if $(call on,$(ALONE)),-alone) -log-store '$(LOGSTORE)' -report jepsen-report.json
+	bin/zerojepsen -bin bin -only '$(ONLY)' -seed $(SEED) -count $(RUNS) $(if $(call on,$(SHORT)),-short) $(if $(call on,$(FULL)),-full) $(if $(call on,$(ALONE)),-alone) -log-store '$(LOGSTORE)' -report jepsen-report.json $(ARGS)
 
 compat: ## another module compiles a use of every exported name of each release
 	.ci/compat.sh

@@ -19,7 +19,7 @@ m) limit=$((BASH_REMATCH[1] * 60)) ;;
 esac
 shift
 [ $# -gt 0 ] || set -- model unit stall sim demo demo-control kills go-install lintian dist-check cross fuzz $(ls jepsen/suites) mirror-settings feeds applications mysql-test mysql-test-replay sequences comparisons jepsen major-upgrades kubernetes kubernetes-mysql \
-	mysql-{8.4,8.0,9}:{packages,fleets,long,clients,healthy,chaos} mariadb-11.8:{packages,fleets,healthy,chaos}
+	mysql-{8.4,8.0,9}:{packages,fleets,long,clients,healthy,partitions,endings,matrix-{1..6}} mariadb-11.8:{packages,fleets,healthy,partitions,matrix-{1..6}}
 
 export CI=true ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1 ZERO_SEED=${ZERO_SEED:-random}
 churn=$((limit / 16 < 1800 ? limit / 16 + 20 : 1800)) # the search for leaks in relays gets 30 minutes of an 8-hour soak
@@ -35,12 +35,10 @@ on() (
 # share runs one share on the server that the environment names: share FLAVOR SHARE.
 share() {
 	case $1:$2 in
-	*:tests)
-		local each status=0 all=(packages fleets)
-		[ "$1" = mariadb ] || all+=(long clients)
-		for each in "${all[@]}"; do share "$1" "$each" || status=1; done
-		return $status
-		;;
+	mariadb:tests) shares mariadb packages fleets ;;
+	mysql:tests) shares mysql packages fleets long clients ;;
+	mariadb:chaos) shares mariadb partitions matrix-{1..6} ;;
+	mysql:chaos) shares mysql partitions endings matrix-{1..6} ;;
 	mariadb:packages) go test -count=1 -p 1 -timeout 1h -skip ^TestMySQL ./agent/... ./proxy/... ;;
 	mariadb:fleets) make -k e2e bank rebuilds backups ;;
 	mysql:packages) make mysql-unit ;;
@@ -48,10 +46,18 @@ share() {
 	mysql:long) make tools host-image && go test -count=1 -p 1 -timeout 1h -run ^TestMySQL ./proxy/mysql ./agent/mysql/internal/mysql8 ./jepsen/suites/{e2e,hosts,rebuilds,backups} -long ;;
 	mysql:clients) .ci/deps.sh --soak && ZERO_FLAVOR=mysql ZERO_MIRROR=all go test -count=1 -timeout 30m ./proxy/mysql ./jepsen/suites/mirror ;;
 	*:healthy) ZERO_FLAVOR=$1 make -k demo healthy ONCE=1 ONLY=. LONG=1 ;;
-	mariadb:chaos) make jepsen ONLY=G9,G8 FULL=1 ;;
-	mysql:chaos) ZERO_FLAVOR=mysql make jepsen ONLY=G19,G9,G8 FULL=1 ;;
-	*) echo "soak: $1 has no share $2: name packages, fleets, tests, healthy or chaos, or on MySQL also long or clients" >&2 && false ;;
+	*:partitions) ZERO_FLAVOR=$1 make jepsen ONLY=G9 ;;
+	mysql:endings) make jepsen ONLY=G19 FULL=1 ;;
+	*:matrix-[1-6]) ZERO_FLAVOR=$1 make jepsen ONLY=G8 FULL=1 ARGS="-part ${2#*-}/6" ;;
+	*) echo "soak: $1 has no share $2: name tests, packages, fleets, healthy, chaos, partitions or matrix-1 to matrix-6, or on MySQL also long, clients or endings" >&2 && false ;;
 	esac
+}
+
+# shares runs several, and goes on after a failed one: shares FLAVOR SHARE ….
+shares() {
+	local each status=0
+	for each in "${@:2}"; do share "$1" "$each" || status=1; done
+	return $status
 }
 
 # major_upgrades takes a group of each flavour to the next major version, under load.
