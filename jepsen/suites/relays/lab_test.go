@@ -64,10 +64,12 @@ func newLab(t *testing.T) lab { return newLabWith(t, fleet.Options{}) }
 func newShapedLab(t *testing.T) lab { return newLabWith(t, fleet.Options{Shaped: true}) }
 
 func newLabWith(t *testing.T, opts fleet.Options) lab {
-	if !*long {
+	opts.Hosts, opts.Cost = hostCount, fleet.Light
+	if *long { // the long form asserts latencies
+		opts.Cost = fleet.Machine
+	} else {
 		t.Parallel()
 	}
-	opts.Hosts, opts.Cost = hostCount, fleet.Light
 	l := lab{t, &site{fleet: fleet.ForTest(t, opts)}}
 	t.Cleanup(l.checkFiles)
 	var err error
