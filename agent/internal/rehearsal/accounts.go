@@ -132,7 +132,7 @@ func (r *Rehearsal) judge(u use, address string, access mysql.Access, err error)
 	}
 	remedy, clause := remedyOf(refusal, u.flag)
 	if u == sourceUse && refusal == mysql.RefusedPassword { // the server gives both causes one error, and no command may lower a REQUIRE
-		remedy += " If the account has REQUIRE SSL there, set up TLS for replication, or take that clause away."
+		remedy += " If the account has REQUIRE SSL or REQUIRE X509 there, set up TLS or a client certificate for replication, or take that clause away."
 	}
 	if clause != "" {
 		run("ALTER USER", " "+clause)

@@ -26,9 +26,15 @@ var accountEntries = []*entry{
 	altered("replication-password-changed", kinds("source-refused"), "ALTER USER zero_repl IDENTIFIED BY 'other'",
 		"ALTER USER zero_repl IDENTIFIED BY '"+password+"'"),
 	// The server's error is that of a wrong password, and no printed command may lower a REQUIRE.
-	{name: "replication-needs-tls", kinds: kinds("source-refused"), do: func(_ *site, r *server) effect {
-		r.local("ALTER USER zero_repl REQUIRE SSL")
-		return effect{advice: "REQUIRE SSL", undo: func() { r.local("ALTER USER zero_repl REQUIRE NONE") }}
+	{name: "replication-needs-tls", kinds: kinds("source-refused"), do: func(s *site, r *server) effect {
+		replication, err := r.ReplicaStatus(s.Context())
+		s.must(err)
+		clause := "REQUIRE SSL"
+		if replication["Master_SSL_Allowed"] == "Yes" { // the default from MariaDB 11.4 on
+			clause = "REQUIRE X509"
+		}
+		r.local("ALTER USER zero_repl " + clause)
+		return effect{advice: clause, undo: func() { r.local("ALTER USER zero_repl REQUIRE NONE") }}
 	}},
 	{name: "probe-account-locked", kinds: kinds("probe-refused"), do: func(s *site, r *server) effect {
 		r.local("ALTER USER zero_probe ACCOUNT LOCK")
