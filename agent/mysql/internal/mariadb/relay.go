@@ -3,6 +3,7 @@ package mariadb
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -165,9 +166,10 @@ func (c *session) applyRelayLog(ctx context.Context, r *core.Replication, scan r
 // relayScan adds the location of the first unapplied transaction, if the relay log was read.
 type relayScan struct {
 	core.Received
-	file string // empty: none
-	pos  uint64 // bytes
-	torn bool   // a file ends within an event
+	file  string // empty: none
+	pos   uint64 // bytes
+	torn  bool   // a file ends within an event
+	jumps bool   // see groupReader
 }
 
 // received returns the replica's positions. It trusts Gtid_IO_Pos only while a thread runs, and otherwise reads the
@@ -188,14 +190,26 @@ func (c *session) received(ctx context.Context) (relayScan, error) {
 }
 
 // scanRelayLog reads the relay log from where it is executed to its end.
+//
+// Crash recovery can roll back the last applied transactions, so Relay_Log_Pos may lie beyond them. If the sequence numbers
+// jump there, the file is read again from its start.
 func (c *session) scanRelayLog(ctx context.Context, r *core.Replication, applied string) (relayScan, error) {
+	scan, err := c.scanRelayLogFrom(ctx, r.RelayFile, r.RelayPos, applied)
+	if err == nil && scan.jumps && r.RelayPos > 4 {
+		return c.scanRelayLogFrom(ctx, r.RelayFile, 0, applied)
+	}
+	return scan, err
+}
+
+// scanRelayLogFrom takes a relay log for empty if it begins after transactions that the server lacks. Applying it would skip
+// them without an error, even with gtid_strict_mode.
+func (c *session) scanRelayLogFrom(ctx context.Context, file string, from uint64, applied string) (relayScan, error) {
 	scan := relayScan{Received: core.Received{GTID: applied, Applied: applied, FromRelayLog: true}}
 	have, err := core.ParseGTIDPos(applied)
-	if err != nil || r.RelayFile == "" {
+	if err != nil || file == "" {
 		return scan, err
 	}
 	g := groupReader{applied: have, got: have}
-	file, from := r.RelayFile, r.RelayPos
 	for range maxRelayFiles {
 		name, err := core.QuoteMax("relay log", file, core.MaxPathLiteral)
 		if err != nil {
@@ -219,7 +233,9 @@ func (c *session) scanRelayLog(ctx context.Context, r *core.Replication, applied
 		}
 		from = 0
 	}
-	scan.GTID, scan.file, scan.pos = g.got.String(), g.file, g.pos
+	if scan.jumps = g.jumps; !g.skips {
+		scan.GTID, scan.file, scan.pos = g.got.String(), g.file, g.pos
+	}
 	return scan, nil
 }
 
@@ -233,10 +249,30 @@ type groupReader struct {
 	single       bool // open is one statement without BEGIN
 	file         string
 	pos          uint64 // of the first whole transaction that is not applied
+
+	sourceHad []core.GTID // by the last Gtid_list event before that transaction
+	jumps     bool        // its sequence number is not the next one, which gtid_seq_no can cause too
+	skips     bool        // the source had a transaction in between
+}
+
+// readGTIDList takes the Info of a Gtid_list event, such as "[0-1-7,0-2-9]".
+func (g *groupReader) readGTIDList(info string) error {
+	g.sourceHad = nil
+	for text := range strings.FieldsFuncSeq(info, func(r rune) bool { return strings.ContainsRune("[], \n", r) }) {
+		gtid, err := core.ParseGTID(text)
+		if err != nil {
+			return err
+		}
+		g.sourceHad = append(g.sourceHad, gtid)
+	}
+	return nil
 }
 
 func (g *groupReader) event(file string, row core.Record) error {
 	kind, info := row["Event_type"], row["Info"]
+	if kind == "Gtid_list" && g.file == "" {
+		return g.readGTIDList(info)
+	}
 	if kind == "Gtid" {
 		at := strings.LastIndex(info, "GTID ")
 		if at < 0 {
@@ -263,6 +299,11 @@ func (g *groupReader) event(file string, row core.Record) error {
 	whole := core.GTIDPos{g.open.Domain: *g.open}
 	if g.file == "" && !g.applied.Covers(whole) {
 		g.file, g.pos = g.openFile, g.openPos
+		last := g.applied[g.open.Domain].Seq
+		g.jumps = g.open.Seq > last+1
+		g.skips = slices.ContainsFunc(g.sourceHad, func(had core.GTID) bool {
+			return had.Domain == g.open.Domain && last < had.Seq && had.Seq < g.open.Seq
+		})
 	}
 	g.got = g.got.Merge(whole)
 	g.open = nil

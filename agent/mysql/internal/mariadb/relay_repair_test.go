@@ -39,3 +39,35 @@ func TestStartSlaveAfterRepair(t *testing.T) {
 		t.Errorf("the replica has the rows %s", have)
 	}
 }
+
+// TestRelayLogAfterRolledBackCommits: crash recovery has taken back a transaction that the replica had applied.
+func TestRelayLogAfterRolledBackCommits(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ name, stop, next, received string }{
+		{"the relay log still has it", "STOP SLAVE SQL_THREAD", "DO 1", "0-1-3"},
+		{"the relay log begins after it", "STOP SLAVE; START SLAVE IO_THREAD", "DO 1", "0-1-1"},
+		{"the source leaves out numbers", "STOP SLAVE SQL_THREAD", "SET gtid_seq_no = 9", "0-1-9"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			a, b, _ := servers(t)
+			s := b.server(t)
+			a.exec(t, "INSERT INTO app.t(v) VALUES (1); INSERT INTO app.t(v) VALUES (2)")
+			caughtUp(t, a, b)
+			b.exec(t, tc.stop)
+			a.exec(t, tc.next+"; INSERT INTO app.t(v) VALUES (3)")
+			hasReceived(t, a, b)
+			b.exec(t, "STOP SLAVE")
+			if tc.next == "DO 1" { // a real crash does this only by chance
+				b.exec(t, "SET STATEMENT sql_log_bin = 0 FOR DELETE FROM app.t WHERE v = 2; RESET MASTER; SET GLOBAL gtid_slave_pos = '0-1-1'")
+			}
+			if rec := must[core.Received](t)(s.StopReceiving(t.Context())); rec.GTID != tc.received {
+				t.Errorf("%+v, want %s", rec, tc.received)
+			}
+			must[core.Following](t)(s.Follow(t.Context(), a.source()))
+			caughtUp(t, a, b)
+			if have := b.value(t, "SELECT GROUP_CONCAT(v ORDER BY v) FROM app.t"); have != "1,2,3" {
+				t.Errorf("the replica has the rows %s", have)
+			}
+		})
+	}
+}
