@@ -3,7 +3,6 @@ package mariadb
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -89,6 +88,9 @@ func (c *session) drain(ctx context.Context, timeout time.Duration) (core.Receiv
 	if err != nil {
 		return rec, err
 	}
+	if scan.skips {
+		c.local.Log.Warn("the relay log is not applied, because it begins after transactions that this server lacks", "applied", rec.Applied)
+	}
 	if done, err := rec.Drained(); done || err != nil {
 		return rec, err
 	}
@@ -166,10 +168,11 @@ func (c *session) applyRelayLog(ctx context.Context, r *core.Replication, scan r
 // relayScan adds the location of the first unapplied transaction, if the relay log was read.
 type relayScan struct {
 	core.Received
-	file  string // empty: none
-	pos   uint64 // bytes
-	torn  bool   // a file ends within an event
-	jumps bool   // see groupReader
+	file string // empty: none
+	pos  uint64 // bytes
+	torn bool   // a file ends within an event
+
+	jumps, skips bool // see groupReader
 }
 
 // received returns the replica's positions. It trusts Gtid_IO_Pos only while a thread runs, and otherwise reads the
@@ -191,8 +194,8 @@ func (c *session) received(ctx context.Context) (relayScan, error) {
 
 // scanRelayLog reads the relay log from where it is executed to its end.
 //
-// Crash recovery can roll back the last applied transactions, so Relay_Log_Pos may lie beyond them. If the sequence numbers
-// jump there, the file is read again from its start.
+// With init_rpl_role=SLAVE or an unsynced binary log, crash recovery can roll back the last applied transactions, so
+// Relay_Log_Pos may lie beyond them. If the sequence numbers jump there, the file is read again from its start.
 func (c *session) scanRelayLog(ctx context.Context, r *core.Replication, applied string) (relayScan, error) {
 	scan, err := c.scanRelayLogFrom(ctx, r.RelayFile, r.RelayPos, applied)
 	if err == nil && scan.jumps && r.RelayPos > 4 {
@@ -233,7 +236,7 @@ func (c *session) scanRelayLogFrom(ctx context.Context, file string, from uint64
 		}
 		from = 0
 	}
-	if scan.jumps = g.jumps; !g.skips {
+	if scan.jumps, scan.skips = g.jumps, g.skips; !g.skips {
 		scan.GTID, scan.file, scan.pos = g.got.String(), g.file, g.pos
 	}
 	return scan, nil
@@ -250,27 +253,28 @@ type groupReader struct {
 	file         string
 	pos          uint64 // of the first whole transaction that is not applied
 
-	sourceHad []core.GTID // by the last Gtid_list event before that transaction
-	jumps     bool        // its sequence number is not the next one, which gtid_seq_no can cause too
-	skips     bool        // the source had a transaction in between
+	source core.GTIDPos // what the source had before open, by Gtid_list events and the last applied transactions
+	listed bool         // a Gtid_list event was read, so source has every domain
+	jumps  bool         // a domain's first unapplied transaction does not have the next number
+	skips  bool         // nothing shows that the source left out the numbers in between
 }
 
 // readGTIDList takes the Info of a Gtid_list event, such as "[0-1-7,0-2-9]".
 func (g *groupReader) readGTIDList(info string) error {
-	g.sourceHad = nil
+	g.listed = true
 	for text := range strings.FieldsFuncSeq(info, func(r rune) bool { return strings.ContainsRune("[], \n", r) }) {
 		gtid, err := core.ParseGTID(text)
 		if err != nil {
 			return err
 		}
-		g.sourceHad = append(g.sourceHad, gtid)
+		g.source = g.source.Merge(core.GTIDPos{gtid.Domain: gtid})
 	}
 	return nil
 }
 
 func (g *groupReader) event(file string, row core.Record) error {
 	kind, info := row["Event_type"], row["Info"]
-	if kind == "Gtid_list" && g.file == "" {
+	if kind == "Gtid_list" {
 		return g.readGTIDList(info)
 	}
 	if kind == "Gtid" {
@@ -299,15 +303,29 @@ func (g *groupReader) event(file string, row core.Record) error {
 	whole := core.GTIDPos{g.open.Domain: *g.open}
 	if g.file == "" && !g.applied.Covers(whole) {
 		g.file, g.pos = g.openFile, g.openPos
-		last := g.applied[g.open.Domain].Seq
-		g.jumps = g.open.Seq > last+1
-		g.skips = slices.ContainsFunc(g.sourceHad, func(had core.GTID) bool {
-			return had.Domain == g.open.Domain && last < had.Seq && had.Seq < g.open.Seq
-		})
+	}
+	g.checkSequence(*g.open)
+	if g.open.Seq == g.applied[g.open.Domain].Seq {
+		g.source = g.source.Merge(whole)
 	}
 	g.got = g.got.Merge(whole)
 	g.open = nil
 	return nil
+}
+
+// checkSequence looks for a gap between what is applied and a domain's first unapplied transaction. A source may leave out
+// numbers, by gtid_seq_no or SkipSequence. A file that began at max_relay_log_size has no Gtid_list event to show that.
+func (g *groupReader) checkSequence(next core.GTID) {
+	last := g.applied[next.Domain].Seq
+	if g.got[next.Domain].Seq > last || next.Seq <= last+1 {
+		return
+	}
+	g.jumps = true
+	if before, known := g.source[next.Domain]; known || g.listed {
+		g.skips = g.skips || last < before.Seq && before.Seq < next.Seq
+	} else {
+		g.skips = g.skips || next.Seq-last < sequenceGap
+	}
 }
 
 // nextLogFile increments a name such as relay-bin.000009.

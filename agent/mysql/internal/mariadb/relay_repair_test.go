@@ -2,6 +2,7 @@ package mariadb
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,5 +70,38 @@ func TestRelayLogAfterRolledBackCommits(t *testing.T) {
 				t.Errorf("the replica has the rows %s", have)
 			}
 		})
+	}
+}
+
+func TestGapBeforeRelayLog(t *testing.T) {
+	for _, tc := range []struct {
+		name, log string // Gtid_list events in brackets, and transactions
+		skips     bool
+	}{
+		{"no gap", "0-1-6 2-1-4", false},
+		{"the list names a missing transaction", "[0-1-2] [0-1-6] 0-1-7", true},
+		{"in the second domain", "[0-1-5,2-1-4] 0-1-6 2-1-5", true},
+		{"the earlier file is purged", "0-1-7", true},
+		{"numbers left out after a list", "[0-2-1,0-1-5] 0-1-9 7-1-9", false},
+		{"numbers left out after an applied transaction", "0-1-5 0-1-9", false},
+		{"numbers left out later", "0-1-6 [0-1-6] 0-1-9", false},
+		{"numbers left out by SkipSequence", "0-1-1000000006", false},
+	} {
+		applied := must[core.GTIDPos](t)(core.ParseGTIDPos("0-1-5,2-1-3"))
+		g := groupReader{applied: applied, got: applied}
+		for text := range strings.FieldsSeq(tc.log) {
+			events := []core.Record{{"Event_type": "Gtid", "Info": "BEGIN GTID " + text}, {"Event_type": "Xid"}}
+			if text[0] == '[' {
+				events = []core.Record{{"Event_type": "Gtid_list", "Info": text}}
+			}
+			for _, event := range events {
+				if err := g.event("relay.000001", event); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		if g.skips != tc.skips {
+			t.Errorf("%s: skips is %v", tc.name, g.skips)
+		}
 	}
 }
