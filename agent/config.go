@@ -63,7 +63,7 @@ type Config struct {
 	Version  string
 	Database Database
 	// ServerConf is an optional file that my.cnf includes and only this agent writes. It sets init_rpl_role=SLAVE once the
-	// server has permanently lost the primary role. See MayStart.
+	// server has permanently lost the primary role, until it replicates. See MayStart.
 	ServerConf string
 	// Listen is the host:port that other agents and proxies call when no keeper is reachable. Optional.
 	Listen string

@@ -93,7 +93,7 @@ func (a *Agent) remember(m memory.Memory) error {
 	if err := a.memory.Write(m); err != nil {
 		return err
 	}
-	if m.Lost() && !was.Lost() && a.cfg.ServerConf != "" && !a.server.Status().OnMySQL() { // MySQL's recovery truncates nothing
+	if m.TruncatesAfter(was) && a.cfg.ServerConf != "" && !a.server.Status().OnMySQL() { // MySQL's recovery truncates nothing
 		a.server.KillInRecovery()
 	}
 	if a.ordered != "" {

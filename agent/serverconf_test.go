@@ -81,7 +81,7 @@ func TestServerConf(t *testing.T) {
 }
 
 // TestServerConfOfCandidate: a candidate keeps what it has when it is restarted in the
-// middle of its promotion, and is a replica again when another was taken.
+// middle of its promotion, and also when another was taken.
 func TestServerConfOfCandidate(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "zero.cnf")
@@ -100,18 +100,41 @@ func TestServerConfOfCandidate(t *testing.T) {
 			ok(t, err)
 		}
 		hears(stamp(1, api.StepIdle), 1, primary)
-		is("a replica", true)
+		is("a server whose past is unknown", true)
 		_, err := r.prepare(2)
 		ok(t, err)
 		is("prepared", false)
 		hears(stamp(2, api.StepCatchingUp), 1, primary)
 		is("the old primary is still named", false)
 		hears(stamp(2, api.StepPromoting), 2, other)
-		is("another was taken", true)
+		is("another was taken", false)
 		_, err = r.prepare(3)
 		ok(t, err)
 		_, err = r.promote(3)
 		ok(t, err)
 		is("promoted", false)
 	})
+}
+
+// TestRealReplicaCrash: a replica is killed just after its relay log was deleted, and must start with all that it had applied.
+func TestRealReplicaCrash(t *testing.T) {
+	a, b := pair(t)
+	b.replicate(t, a)
+	for _, n := range []*node{a, b} {
+		n.named(stamp(0, api.StepIdle), 0, a, true)
+		n.run(n.keeper)
+	}
+	eventually(t, "the primary is writable", func() bool { return a.keeper.last().Role == "primary" })
+	a.awaitAcknowledgers(t, 1)
+	a.open(t)
+	eventually(t, "the replica's next start truncates nothing", func() bool { return b.serverConf() == nil })
+	b.exec(t, "SET GLOBAL innodb_flush_log_at_timeout = 2700") // InnoDB would otherwise write the commit within a second
+	a.exec(t, "INSERT INTO app.t VALUES (1)")
+	b.exec(t, "DO MASTER_GTID_WAIT('"+a.value(t, "SELECT @@gtid_binlog_pos")+"'); STOP SLAVE; CHANGE MASTER TO MASTER_USE_GTID=slave_pos")
+	b.mariadb.Kill()
+	a.mariadb.Kill()
+	b.start(t, b.serverConf()...)
+	if rows := b.value(t, "SELECT COUNT(*) FROM app.t"); rows != "1" {
+		t.Errorf("the replica has %s rows, and had acknowledged 1", rows)
+	}
 }

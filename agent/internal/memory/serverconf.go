@@ -3,15 +3,15 @@ package memory
 import (
 	"fmt"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // Contents of the file ServerConf. Started as a replica, an old primary truncates its unacknowledged transactions and can
 // follow the new primary. A server that stays primary must keep them, because its replicas may have them.
 const (
-	confHead    = "# Written by zeroagent. Do not edit.\n[mariadb]\n"
-	confReplica = confHead + "init_rpl_role = SLAVE\n"
-	confPrimary = confHead
+	confHead     = "# Written by zeroagent. Do not edit.\n[mariadb]\n"
+	confTruncate = confHead + "init_rpl_role = SLAVE\n"
 )
 
 // Lost reports whether the primary role is permanently lost, which allows truncation. Any uncommitted switch may roll
@@ -25,33 +25,43 @@ func (m Memory) Lost() bool {
 	return m.Role == RoleNotPrimary && m.Lent == 0 && !candidate
 }
 
+// TruncatesAfter reports whether the change from was to m replaces a MariaDB server that may have been the primary. Only
+// such a server has transactions that its crash recovery should drop. MySQL has no init_rpl_role.
+func (m Memory) TruncatesAfter(was Memory) bool {
+	return m.Lost() && (was.Role != RoleNotPrimary || was.Lent != 0) && m.Flavor != api.FlavorMySQL
+}
+
+// EndTruncation is for a server that replicates from the primary. Its crash recovery must keep the last applied
+// transactions, because it may be the only replica that acknowledged them, and their relay log may be deleted already.
+// The caller holds the role lock.
+func (s *Store) EndTruncation() error { return s.conf.write(false) }
+
 // serverConf is the file that the server reads at its start, with its last written content.
 type serverConf struct {
-	path        string // empty: no file
-	wrote, lost bool
+	path             string // empty: no file
+	wrote, truncates bool
 }
 
 // write updates the file only if its content changes, because clients wait during a fence.
-func (c *serverConf) write(lost bool) error {
-	if c.wrote && c.lost == lost {
+func (c *serverConf) write(truncates bool) error {
+	if c.wrote && c.truncates == truncates {
 		return nil
 	}
 	c.wrote = false
-	if err := writeServerConf(c.path, lost); err != nil {
+	if err := writeServerConf(c.path, truncates); err != nil {
 		return err
 	}
-	c.wrote, c.lost = true, lost
+	c.wrote, c.truncates = true, truncates
 	return nil
 }
 
-// writeServerConf writes the file for the role. An unknown role counts as primary.
-func writeServerConf(path string, lost bool) error {
+func writeServerConf(path string, truncates bool) error {
 	if path == "" {
 		return nil
 	}
-	text := confPrimary
-	if lost {
-		text = confReplica
+	text := confHead
+	if truncates {
+		text = confTruncate
 	}
 	if err := durable.Write(path, []byte(text), 0o644); err != nil { // the server's user reads it
 		return fmt.Errorf("what the server reads when it is started: %w", err)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -139,8 +138,8 @@ func (s *Store) writeFiles(was, m Memory) error {
 		conf                  sync.WaitGroup
 		confErr, hostErr, err error
 	)
-	if m.Role != was.Role || m.Lost() != was.Lost() {
-		conf.Go(func() { confErr = s.conf.write(m.Lost() && m.Flavor != api.FlavorMySQL) }) // MySQL has no init_rpl_role
+	if m.Role != was.Role || m.Lost() != was.Lost() || m.ParkedIn > was.ParkedIn { // only a running replica is parked
+		conf.Go(func() { confErr = s.conf.write(m.TruncatesAfter(was)) })
 	}
 	if m.Host != s.hostOnDisk {
 		conf.Go(func() { hostErr = s.writeHost(m.Host) })

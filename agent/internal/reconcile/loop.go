@@ -126,6 +126,11 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		v = compareWith(m, grant, seen)
 	}
 	l.Follower.ReportOptions(grant, seen)
+	if r := seen.Replication; m.Lost() && r != nil && r.Running() && r.Source() == m.Primary {
+		if err := l.Memory.EndTruncation(); err != nil { // server-conf-unwritable tells the operator, and the next answer tries again
+			l.Log.Debug("init_rpl_role stays in the file of --server-conf", "error", err)
+		}
+	}
 	if v.alone {
 		retry.Ended(nil)
 		l.Alarms.SetAlarm("")
