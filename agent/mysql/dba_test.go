@@ -108,6 +108,14 @@ func managesAccounts(t *testing.T, programs testkit.Programs) {
 	ok(apply(api.AccountCreate, "raced", "", first))
 	ok(as("raced", "theirs", "DO 1"))
 
+	if programs.Flavor == testkit.FlavorMySQL { // the server checks the password before it looks for the account
+		ok(server.Exec(ctx, "INSTALL COMPONENT 'file://component_validate_password'"))
+		fails(apply(api.AccountCreate, "weak", "", "short"), "policy")
+		permit.meanwhile = sync.OnceFunc(func() { ok(server.Exec(ctx, "CREATE USER weak IDENTIFIED BY 'Theirs-123'")) })
+		ok(apply(api.AccountCreate, "weak", "", "short"))
+		ok(as("weak", "Theirs-123", "DO 1"))
+	}
+
 	if server.Flavor() == testkit.FlavorMariaDB { // which then takes no hash
 		ok(server.Exec(ctx, "INSTALL SONAME 'simple_password_check'"))
 		ok(apply(api.AccountCreate, "checked", "", first))
