@@ -52,7 +52,9 @@ func main() {
 // run is the demonstration; its result is the exit code.
 func (d *demo) run(ctx context.Context, opts fleet.Options, reportFile string, once bool) int {
 	if once { // it measures pauses, and its load would starve the fleets of tests
+		notice := time.AfterFunc(2*time.Second, func() { fmt.Fprintln(os.Stderr, "waiting until the fleets of other tests have ended") })
 		place, err := fleet.TakePlace(ctx, fleet.Machine)
+		notice.Stop()
 		if err != nil {
 			return fail(err)
 		}
