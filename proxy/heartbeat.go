@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -152,23 +153,37 @@ func (p *Proxy) obey(ctx context.Context, link Link, life uint64, sent lease.Ins
 	return err
 }
 
-// take applies an answer's grants.
+// grantWorkers bounds the grants that are applied at once.
+const grantWorkers = 16
+
+// take applies an answer's grants concurrently. Each may sync its group's file, and hundreds of syncs in a row would
+// delay the next heartbeat beyond the lease.
 func (p *Proxy) take(sent lease.Instant, answer api.HeartbeatAnswer) error {
-	var errs []error
-	for _, grant := range answer.Grants {
-		g, err := p.group(grant.HostGroup)
-		if err != nil {
-			continue // the group's configuration has not arrived yet
-		}
-		if err := g.grant(grant, leaseUntil(sent, answer)); err != nil {
-			errs = append(errs, err)
-		} else if g.snapshot().Stamp == grant.Stamp { // a stale grant was ignored
-			g.confirmed.Answered(sent)
-		}
-		g.keepReaders(grant, leaseUntil(sent, answer))
-		g.tellFeed(grant, sent)
+	errs := make([]error, len(answer.Grants))
+	var workers sync.WaitGroup
+	for first := range min(len(answer.Grants), grantWorkers) {
+		workers.Go(func() {
+			for i := first; i < len(answer.Grants); i += grantWorkers {
+				errs[i] = p.takeGrant(answer.Grants[i], sent, leaseUntil(sent, answer))
+			}
+		})
 	}
+	workers.Wait()
 	return errors.Join(errs...)
+}
+
+func (p *Proxy) takeGrant(grant api.Grant, sent, until lease.Instant) error {
+	g, err := p.group(grant.HostGroup)
+	if err != nil {
+		return nil // the group's configuration has not arrived yet
+	}
+	err = g.grant(grant, until)
+	if err == nil && g.snapshot().Stamp == grant.Stamp { // a stale grant was ignored
+		g.confirmed.Answered(sent)
+	}
+	g.keepReaders(grant, until)
+	g.tellFeed(grant, sent)
+	return err
 }
 
 // wants reports whether a version is neither applied nor recently refused.
