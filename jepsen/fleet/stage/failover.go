@@ -92,6 +92,17 @@ func (s *Stage) Rejoin(ctx context.Context) (int, error) {
 	return group.Writable, s.CaughtUp(ctx, group.Writable)
 }
 
+// RestartServer starts a dead server once its agent agrees, as `zeroagent await-start` does. An agent that hears of a failover
+// only during the server's crash recovery would kill it.
+func (s *Stage) RestartServer(ctx context.Context, i int) error {
+	waiting, cancel := context.WithTimeout(ctx, settle)
+	defer cancel()
+	if err := testkit.Poll(waiting, askEvery, func(ctx context.Context) error { return s.Agents[i].Probe(ctx, "/startz") }); err != nil {
+		return fmt.Errorf("wait until %s may start: %w", s.Servers[i].Name(), err)
+	}
+	return s.StartServer(ctx, i)
+}
+
 // startKilled leaves a server alone that was shut down, because its agent is cloning it.
 func (s *Stage) startKilled(ctx context.Context) error {
 	for i, server := range s.Servers {
@@ -100,7 +111,7 @@ func (s *Stage) startKilled(ctx context.Context) error {
 		}
 		end, err := server.Wait(ctx)
 		if err == nil && end.Signal == syscall.SIGKILL {
-			err = s.StartServer(ctx, i)
+			err = s.RestartServer(ctx, i)
 		}
 		if err != nil {
 			return err

@@ -39,7 +39,7 @@ func TestCrashLeavesPreparedXA(t *testing.T) {
 		t.Fatal("the commit has not waited")
 	}
 	s.ctl(t, ctx, exitOK, "failover", stage.Group, "--from", first.Addr())
-	succeeds(t, s.StartServer(ctx, 0))
+	succeeds(t, s.RestartServer(ctx, 0))
 	s.saysSoon("XA RECOVER", "status")
 	s.saysSoon("XA RECOVER", "switchover", stage.Group, "--to", "0", "--dry-run")
 
