@@ -2,8 +2,6 @@ package optionfiles
 
 import (
 	"context"
-	"errors"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -56,7 +54,7 @@ func (c *Check) look(ctx context.Context) (text string) {
 	bounded, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	program, options, err := nextStart(bounded, now.PID)
-	if exit, ended := errors.AsType[*exec.ExitError](err); ended && exit.ExitCode() == 1 {
+	if refusesFiles(bounded, program, err) {
 		text = "my.cnf: the server would not start: " + err.Error()
 		c.Alarms.SetWarning(finding.OptionFilesUnsafe, text)
 		return text

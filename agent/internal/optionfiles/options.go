@@ -3,9 +3,11 @@ package optionfiles
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -45,6 +47,16 @@ func printDefaults(ctx context.Context, path string, args []string) ([]string, e
 	}
 	out, err := run(ctx, path, append(files, "--print-defaults")...)
 	return append(strings.Fields(out), args...), err
+}
+
+// refusesFiles reports whether printDefaults has failed because of the option files. A program that fails without them too,
+// such as the dynamic loader through which a server was started, says nothing about them.
+func refusesFiles(ctx context.Context, path string, failure error) bool {
+	if exit, ended := errors.AsType[*exec.ExitError](failure); !ended || exit.ExitCode() != 1 {
+		return false
+	}
+	_, err := run(ctx, path, "--no-defaults", "--version")
+	return err == nil
 }
 
 // run returns what the server's program prints.

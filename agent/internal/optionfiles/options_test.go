@@ -1,6 +1,8 @@
 package optionfiles
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -40,5 +42,17 @@ func TestUnreachable(t *testing.T) {
 	}
 	if got := unreachable([]string{"--bind-address=127.0.0.1"}, "127.0.0.1:3306"); got != nil {
 		t.Errorf("a group on loopback: %q", got)
+	}
+}
+
+func TestRefusesFiles(t *testing.T) {
+	for script, want := range map[string]bool{`test "$1" = --no-defaults`: true, "exit 1": false, "exit 0": false} {
+		program := filepath.Join(t.TempDir(), "mariadbd")
+		if err := os.WriteFile(program, []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := printDefaults(t.Context(), program, nil); refusesFiles(t.Context(), program, err) != want {
+			t.Errorf("a program that runs %q: %v, want %v", script, err, want)
+		}
 	}
 }
