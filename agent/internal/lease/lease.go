@@ -40,6 +40,7 @@ type Config struct {
 // clock; timers only trigger checks.
 type Lease struct {
 	cfg        Config
+	file       fileWriter    // Renew's caller owns it
 	wake       chan struct{} // wakes the Fencer
 	secured    chan struct{}
 	secureOnce sync.Once

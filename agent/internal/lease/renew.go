@@ -37,9 +37,7 @@ func (l *Lease) Renew(sent clock.Instant, answer api.HeartbeatAnswer, h Holder) 
 		}
 		l.cfg.Alarms.SetWarning(finding.LeaseUnusable, "")
 		l.Grant(sent, times, g.Stamp) // R10
-		if err := l.save(h); err != nil {
-			l.cfg.Log.Warn("a restart of this agent will make the server read-only for a moment", "error", err)
-		}
+		l.save(h)
 	}
 	if !open {
 		l.Revoke() // R4

@@ -22,13 +22,20 @@ type leaseFile struct {
 
 func (l *Lease) path() string { return filepath.Join(l.cfg.Dir, "lease.json") }
 
-// save writes the lease for the next process.
-func (l *Lease) save(h Holder) error {
+// save writes the lease for the next process. An older file is safe, because its lease ends sooner.
+func (l *Lease) save(h Holder) {
 	l.mu.Lock()
 	f := leaseFile{Boot: l.cfg.Boot, End: l.end, Lease: l.times.Lease, Stamp: l.stamp, Identity: h.Identity, PID: h.PID}
 	l.mu.Unlock()
-	return memory.WriteUnsynced(l.path(), f)
+	l.file.run(func() {
+		if err := memory.WriteUnsynced(l.path(), f); err != nil {
+			l.cfg.Log.Warn("a restart of this agent will make the server read-only for a moment", "error", err)
+		}
+	})
 }
+
+// AwaitSaved waits for the last write of lease.json. Renew's caller calls it before it ends.
+func (l *Lease) AwaitSaved() { l.file.wait() }
 
 // resume adopts the previous process's lease (R14) and returns the server's PID of that time. The lease must be live
 // and match this boot and the memory's generation and role. An agent stores a lost role before answering, so a revoked

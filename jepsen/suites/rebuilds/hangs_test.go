@@ -1,8 +1,10 @@
 package rebuilds
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
+	"os"
 	"testing"
 	"time"
 
@@ -44,6 +46,12 @@ func diskStalls(t *testing.T, flavor string) {
 	const stall = 3 * time.Second
 	s, writers := loadedSite(t, flavor)
 	server, agent := s.volumes[1], s.volumes[2]
+	fences := func() int {
+		log, err := os.ReadFile(s.Agents[0].LogPath())
+		s.must(err)
+		return bytes.Count(log, []byte("no lease allows this server to be writable"))
+	}
+	atStart := fences()
 	for range 8 {
 		s.awaitWrites(writers)
 		s.must(agent.Break(fault.DiskHung))
@@ -59,7 +67,26 @@ func diskStalls(t *testing.T, flavor string) {
 	if failures := writers.Failures(writers.Span()); len(failures) > 0 {
 		t.Errorf("%d writes failed, the first with %v", len(failures), failures[0].Err)
 	}
+	if n := fences() - atStart; n > 0 {
+		t.Errorf("the primary lost its lease %d times", n)
+	}
 	s.whole()
+}
+
+// TestHungHostDiskFailsOver: the agent's files hang with the server's, so the agent may be unable to report the stall.
+func TestHungHostDiskFailsOver(t *testing.T) {
+	s, writers := loadedSite(t, testkit.FlavorMariaDB)
+	s.awaitWrites(writers)
+	s.Servers[0].ExpectEnd() // its agent kills it
+	for _, volume := range s.volumes[1:3] {
+		s.must(volume.Break(fault.DiskHung))
+		defer func() { s.must(volume.Heal()) }()
+	}
+	hung := time.Now()
+	_, err := s.AwaitSuccessor(t.Context(), 0)
+	s.must(err)
+	t.Logf("another server took over after %v", time.Since(hung))
+	s.awaitWrites(writers)
 }
 
 // TCP repeats an unanswered packet after about 13 and 26 s. A MariaDB whose replicas return just after the first of these would

@@ -1,0 +1,46 @@
+package lease
+
+import "time"
+
+const (
+	// writePatience is how long a heartbeat waits for its own write of lease.json.
+	writePatience = 100 * time.Millisecond
+	// stallGrace is how long heartbeats go on beside a write that hangs. With the default lease, the primary then stays
+	// writable through a disk stall of 5 s, which is the shortest hung_after.
+	stallGrace = 3 * time.Second
+)
+
+// fileWriter keeps a short stall of the agent's disk from ending the lease. A longer stall must end it, because the checks
+// of the server write files too, and could no longer report stalled commits. One goroutine uses a fileWriter.
+type fileWriter struct {
+	done  chan struct{} // closed when the last write has ended; nil before the first
+	began time.Time
+}
+
+// run starts write, or skips it if the previous write hangs. After stallGrace it waits for that write instead.
+func (w *fileWriter) run(write func()) {
+	select {
+	case <-w.done:
+	default:
+		if time.Since(w.began) < stallGrace {
+			return
+		}
+		w.wait()
+	}
+	done := make(chan struct{})
+	w.done, w.began = done, time.Now()
+	go func() {
+		defer close(done)
+		write()
+	}()
+	select {
+	case <-done:
+	case <-time.After(writePatience):
+	}
+}
+
+func (w *fileWriter) wait() {
+	if w.done != nil {
+		<-w.done
+	}
+}
