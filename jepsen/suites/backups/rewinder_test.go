@@ -102,7 +102,7 @@ func newLone(t *testing.T) *lone {
 	}
 	var err error
 	l.server, err = testkit.NewServer(t.Context(), testkit.ServerConfig{Args: []string{
-		"--innodb-log-group-home-dir=" + l.dir + "/redo", "--innodb-undo-directory=" + l.dir + "/undo", "--innodb-undo-tablespaces=2",
+		"--innodb-log-group-home-dir=" + l.dir + "/redo", "--innodb-undo-directory=" + l.dir + "/undo", "--innodb-undo-tablespaces=3",
 		"--log-bin=" + l.dir + "/logs/bin", "--binlog-format=ROW", "--gtid-strict-mode", "--read-only", "--event-scheduler=ON",
 		"--binlog-ignore-db=side",
 	}})
@@ -113,6 +113,11 @@ func newLone(t *testing.T) *lone {
 		must(t, l.server.Close())
 	})
 	must(t, os.Rename(l.server.DataDir()+"/ib_logfile0", l.dir+"/redo/ib_logfile0"))
+	undo, err := filepath.Glob(l.server.DataDir() + "/undo00?") // MariaDB 11 installs three of them
+	must(t, err)
+	for _, file := range undo {
+		must(t, os.Rename(file, l.dir+"/undo/"+filepath.Base(file)))
+	}
 	must(t, l.server.Start(t.Context()))
 	l.setPassword("first")
 	l.connect(true)
