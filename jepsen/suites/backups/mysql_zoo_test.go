@@ -133,7 +133,7 @@ func (l *lone) readWithoutZero(id string) {
 	must(l.T, errors.Join(err, expect(block != nil && len(segments) > 0, "the block is %q, the segments are %q", block, segments)))
 	restored := l.TempDir()
 	script := strings.NewReplacer("/mnt/backups/orders", l.dir+"/storage/g", "/etc/zero/backup.key", l.dir+"/key", "binlog/LOG/FROM-TO.zst.age", segments[0],
-		"/ID/", "/"+id+"/", "/srv/restored", restored, "mysqlbinlog", testkit.MySQLProgram("mysqlbinlog")+" --no-defaults").Replace(string(block[1]))
+		"parts/ID", "parts/"+id, "/srv/restored", restored, "mysqlbinlog", testkit.MySQLProgram("mysqlbinlog")+" --no-defaults").Replace(string(block[1]))
 	out, err := exec.CommandContext(l.Context(), "bash", "-euo", "pipefail", "-c", script).CombinedOutput()
 	table, unread := os.ReadFile(restored + "/zoo/docs.ibd")
 	if err != nil || unread != nil || !strings.Contains(string(out), "GTID_NEXT") || !strings.Contains(string(table), "covert") {
