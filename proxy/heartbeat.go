@@ -164,7 +164,11 @@ func (p *Proxy) take(sent lease.Instant, answer api.HeartbeatAnswer) error {
 	for first := range min(len(answer.Grants), grantWorkers) {
 		workers.Go(func() {
 			for i := first; i < len(answer.Grants); i += grantWorkers {
-				errs[i] = p.takeGrant(answer.Grants[i], sent, leaseUntil(sent, answer))
+				g, err := p.group(answer.Grants[i].HostGroup)
+				if err != nil {
+					continue // the group's configuration has not arrived yet
+				}
+				errs[i] = g.take(answer.Grants[i], sent, leaseUntil(sent, answer))
 			}
 		})
 	}
@@ -172,12 +176,9 @@ func (p *Proxy) take(sent lease.Instant, answer api.HeartbeatAnswer) error {
 	return errors.Join(errs...)
 }
 
-func (p *Proxy) takeGrant(grant api.Grant, sent, until lease.Instant) error {
-	g, err := p.group(grant.HostGroup)
-	if err != nil {
-		return nil // the group's configuration has not arrived yet
-	}
-	err = g.grant(grant, until)
+// take passes a grant to the group's gate, read servers and feed.
+func (g *group) take(grant api.Grant, sent, until lease.Instant) error {
+	err := g.grant(grant, until)
 	if err == nil && g.snapshot().Stamp == grant.Stamp { // a stale grant was ignored
 		g.confirmed.Answered(sent)
 	}
