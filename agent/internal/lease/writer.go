@@ -10,8 +10,8 @@ const (
 	stallGrace = 3 * time.Second
 )
 
-// fileWriter keeps a short stall of the agent's disk from ending the lease. A longer stall must end it, because the checks
-// of the server write files too, and could no longer report stalled commits. One goroutine uses a fileWriter.
+// fileWriter keeps a short stall of the agent's disk from ending the lease. A longer stall must end it, because the health
+// check then hangs while writing redo.json, and cannot report stalled commits. A fileWriter is not safe for concurrent use.
 type fileWriter struct {
 	done  chan struct{} // closed when the last write has ended; nil before the first
 	began time.Time
