@@ -271,6 +271,10 @@ type AgentHeartbeatRequest struct {
 	HostCrashed bool  `json:"hostCrashed,omitempty"`
 	BootedMS    int64 `json:"bootedMs,omitempty"`
 
+	// ServerCrashed means that the process named by Started began with a crash recovery, or that the agent could not tell.
+	// An agent that starts beside an admitted primary does not check.
+	ServerCrashed bool `json:"serverCrashed,omitempty"`
+
 	// NoFollow are the group's other servers that this one could not replicate from, with the reason.
 	NoFollow map[string]string `json:"noFollow,omitempty"`
 	// ReplicationTLS is how the server replicates, or last did; nil: unknown.

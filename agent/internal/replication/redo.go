@@ -2,7 +2,6 @@ package replication
 
 import (
 	"cmp"
-	"context"
 	"path/filepath"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
@@ -75,7 +74,7 @@ func (r *Restarts) Forget() error {
 func (r *Restarts) redoFile() string { return filepath.Join(r.Dir, "redo.json") }
 
 // dataBehindLog reports whether a restarted primary may lack rows that its GTIDs claim, and sets the alarm.
-func (r *Restarts) dataBehindLog(ctx context.Context, s mysql.State) bool {
+func (r *Restarts) dataBehindLog(s mysql.State, crashed bool) bool {
 	rewound, err := r.redo.Rewound(s)
 	if err != nil {
 		r.Log.Warn(uncheckedStart, "error", err)
@@ -85,12 +84,10 @@ func (r *Restarts) dataBehindLog(ctx context.Context, s mysql.State) bool {
 			"put the current files back, or rebuild it after a failover")
 		return true
 	}
-	if r.redo.CrashLoses(s, r.Boot) {
-		if crashed, err := r.Database.Crashed(ctx); crashed || err != nil { // unknown is not clean
-			r.Alarms.SetWarning(finding.DataRewound, "its data files may be older than its binary log, "+
-				"because it crashed with innodb_flush_log_at_trx_commit="+r.redo.Policy+": set that to 1, and rebuild it after a failover")
-			return true
-		}
+	if crashed && r.redo.CrashLoses(s, r.Boot) {
+		r.Alarms.SetWarning(finding.DataRewound, "its data files may be older than its binary log, "+
+			"because it crashed with innodb_flush_log_at_trx_commit="+r.redo.Policy+": set that to 1, and rebuild it after a failover")
+		return true
 	}
 	r.Alarms.SetWarning(finding.DataRewound, "")
 	return false

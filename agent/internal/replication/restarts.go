@@ -44,9 +44,10 @@ type Restarts struct {
 
 // Start is what the agent knows about the start of its server's process.
 type Start struct {
-	started  int64 // the process that the next four fields describe
+	started  int64 // the process that the next five fields describe
 	early    bool  // they were read in its first second, so they may describe an earlier process with the same start time
 	position gtid.Set
+	crashed  bool // the process before it ended without a shutdown, or its end is unknown
 	rewound  bool // its data files are older than its binary log
 	ahead    bool // its data files may have more than its binary log
 
@@ -56,6 +57,9 @@ type Start struct {
 
 // describes reports whether the start was certainly read from the process that s shows.
 func (st Start) describes(s mysql.State) bool { return st.started == s.Started && !st.early }
+
+// AfterCrash reports whether the process that s shows may have begun with a crash recovery.
+func (st Start) AfterCrash(s mysql.State) bool { return st.describes(s) && st.crashed }
 
 // Hold returns the state, which cannot change before release.
 func (r *Restarts) Hold() (_ Start, release func()) {
@@ -94,10 +98,15 @@ func (r *Restarts) Look(ctx context.Context, s mysql.State) {
 			return // heartbeats report the position as unread, and the keepers admit no such process
 		}
 	}
-	rewound := r.dataBehindLog(ctx, s)
+	crashed, err := r.Database.Crashed(ctx)
+	if err != nil {
+		r.Log.Warn("the binary log does not show how the server last stopped, so that counts as a crash", "datasource", r.Address, "error", err)
+		crashed = true
+	}
+	rewound := r.dataBehindLog(s, crashed)
 	r.mu.Lock()
 	r.start.started, r.start.position, r.start.rewound, r.start.ahead = s.Started, atStart, rewound, r.redo.MayBeAhead(s)
-	r.start.early = s.Uptime == 0
+	r.start.early, r.start.crashed = s.Uptime == 0, crashed
 	r.mu.Unlock()
 	r.Keepers.Hurry()
 }

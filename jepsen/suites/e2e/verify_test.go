@@ -100,6 +100,9 @@ func verifyRows(t *testing.T, flavor string) {
 	s.failOverPastTheDrifted()
 	s.cloneClears()
 	if !testing.Short() {
+		if flavor == testkit.FlavorMariaDB {
+			s.onlyACrashComparesAReplica()
+		}
 		s.endEarly(db)
 	}
 }
@@ -239,6 +242,25 @@ func (s driftScene) cloneClears() {
 	s.says(exitOK, "No difference", "group", "verify", stage.Group, "--unthrottled")
 	s.says(exitRefused, "no comparison", "group", "verify", stage.Group, "--cancel")
 	s.says(exitOK, "VerifyEnd", "events")
+}
+
+// onlyACrashComparesAReplica gives a replica another InnoDB row, and restarts it twice.
+func (s driftScene) onlyACrashComparesAReplica() {
+	t, ctx, replica := s.t, s.ctx, s.Servers[1]
+	succeeds(t, replica.Force(ctx, "SET sql_log_bin = 0", "INSERT INTO zero_demo.b1 VALUES (7)", "SET sql_log_bin = 1"))
+	succeeds(t, replica.Stop(ctx))
+	succeeds(t, s.StartServer(ctx, 1))
+	s.until("a comparison of only the MyISAM table", func(_ api.Group, v *api.Verification) bool {
+		return v.Run.Nontransactional && v.Run.State == api.TaskDone && len(v.Differences) == 0
+	})
+	succeeds(t, replica.Kill())
+	succeeds(t, s.StartServer(ctx, 1))
+	s.until("a comparison of the crashed replica", func(_ api.Group, v *api.Verification) bool {
+		return v.Run.State == api.TaskDone && len(v.Differences) == 1 && v.Differences[0].Table == "zero_demo.b1"
+	})
+	s.replicaAnswers(1, http.StatusServiceUnavailable, "drifted")
+	succeeds(t, replica.Force(ctx, "SET sql_log_bin = 0", "DELETE FROM zero_demo.b1", "SET sql_log_bin = 1"))
+	s.says(exitOK, "No difference", "group", "verify", stage.Group, "--unthrottled")
 }
 
 // endEarly cancels a run under a new leader, and starts one that cannot log in.

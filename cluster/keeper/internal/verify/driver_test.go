@@ -270,6 +270,53 @@ func TestARestartedPrimaryIsComparedOnce(t *testing.T) {
 	})
 }
 
+func TestACrashedReplicaIsComparedOnce(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 24*time.Hour)
+		last := s.after(61 * time.Minute).Run.ID
+		for _, step := range []struct {
+			what     string
+			started  int64
+			crashed  bool
+			lag      time.Duration
+			compared bool
+		}{
+			{what: "the agent has not read the binary log yet", started: 2},
+			{what: "far behind", started: 2, crashed: true, lag: time.Hour},
+			{what: "caught up", started: 2, crashed: true, compared: true},
+			{what: "the same process", started: 2, crashed: true},
+			{what: "another crash", started: 3, crashed: true, compared: true},
+			{what: "a clean restart", started: 4},
+		} {
+			s.locked(func() {
+				s.third = func(b *api.AgentHeartbeatRequest) {
+					b.Started, b.ServerCrashed, b.LagMS = step.started, step.crashed, step.lag.Milliseconds()
+				}
+			})
+			s.elect()
+			r := s.after(time.Minute).Run
+			if (r.ID != last) != step.compared || r.Nontransactional || r.State != api.TaskDone {
+				t.Errorf("%s: the run was %s, and is %+v", step.what, last, r)
+			}
+			last = r.ID
+		}
+	})
+}
+
+func TestACrashedReplicaThatWasLeftOutIsComparedAnHourLater(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 24*time.Hour)
+		s.locked(func() { s.third = func(b *api.AgentHeartbeatRequest) { b.ServerCrashed, b.Receiving = true, false } })
+		s.start()
+		s.after(time.Minute, "verify-incomplete")
+		s.locked(func() { s.third = func(b *api.AgentHeartbeatRequest) { b.ServerCrashed = true } })
+		s.after(58*time.Minute, "verify-incomplete")
+		if v := s.after(3 * time.Minute); v.Summary.Result != api.VerifyEqual {
+			t.Errorf("got %+v", v)
+		}
+	})
+}
+
 func driftedSite(t *testing.T) *site {
 	s := newSite(t, 0)
 	s.differ([]string{db1, db2}, []string{db3})

@@ -52,10 +52,27 @@ func (w *worker) schedule(ctx context.Context, g group) error {
 		return w.propose(ctx, &fsm.StartVerify{Group: g.Name, Run: fsm.VerifyRun{By: v.Run.By, Auto: true, Servers: g.starts()}})
 	case g.Settings.VerifyEvery == 0:
 		return nil
-	case scheduled && (now >= due(g.HostGroup, *v) || g.failedPrimaryIsBack(*v, now) || g.primaryRestarted(*v)) && slices.ContainsFunc(g.replicas(), g.present):
+	case scheduled && (now >= due(g.HostGroup, *v) || g.recoveredFromCrash(*v, now)) && slices.ContainsFunc(g.replicas(), g.present):
 		return w.propose(ctx, &fsm.StartVerify{Group: g.Name, Run: fsm.VerifyRun{By: bySchedule, Auto: true, Servers: g.starts()}})
 	}
 	return w.afterRestarts(ctx, g)
+}
+
+// recoveredFromCrash reports whether MariaDB's crash recovery may have changed a server's rows since they were compared.
+func (g group) recoveredFromCrash(v fsm.Verification, now int64) bool {
+	return !g.IsMySQL() && (g.failedPrimaryIsBack(v, now) || g.primaryRestarted(v) || g.crashedServerIsBack(v, now))
+}
+
+// crashedServerIsBack reports whether a server runs again after a crash, and no run over all tables has included its new
+// process. Recovery can apply old redo records a second time, on a replica too. A replica that lags far behind has to catch
+// up first, because the run would leave it out.
+func (g group) crashedServerIsBack(v fsm.Verification, now int64) bool {
+	return slices.ContainsFunc(g.Datasources, func(address string) bool {
+		beat, _ := g.agents.Beat(address)
+		process := fsm.ServerStart{Address: address, Started: beat.Started}
+		uncompared := !slices.Contains(v.Full.Servers, process) || v.Full.Missed(process) && now >= v.Full.Ended+delay(g.HostGroup)
+		return beat.ServerCrashed && uncompared && g.present(address) && beat.LagMS < behindPatience.Milliseconds()
+	})
 }
 
 // failedPrimaryIsBack reports whether a server that a failover replaced runs again, and awaits its comparison.
@@ -66,11 +83,11 @@ func (g group) failedPrimaryIsBack(v fsm.Verification, now int64) bool {
 	})
 }
 
-// primaryRestarted reports whether a MariaDB primary has a new process, as after a power cut. Crash recovery may have changed
+// primaryRestarted reports whether the primary has a new process, as after a power cut. Crash recovery may have changed
 // its rows, as fsm.Uncompared explains.
 func (g group) primaryRestarted(v fsm.Verification) bool {
 	now := g.starts()[g.Writable]
-	return !g.IsMySQL() && now.Started != 0 && slices.ContainsFunc(v.Starts, func(s fsm.ServerStart) bool {
+	return now.Started != 0 && slices.ContainsFunc(v.Starts, func(s fsm.ServerStart) bool {
 		return s.Address == now.Address && s.Started != now.Started
 	})
 }
