@@ -31,7 +31,8 @@ type Readiness struct {
 	tables   omitted.Tables
 	engines  error // of onlyInnoDB
 	resurvey time.Time
-	parsed   bool // the shell accepts both commands
+	walked   time.Duration // how long the last walk took
+	parsed   bool          // the shell accepts both commands
 }
 
 // Check returns what would fail a clone to or from this host.
@@ -50,7 +51,7 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 		if r.tables, err = omitted.Find(has.DataDir); err != nil {
 			return nil, err
 		}
-		r.resurvey = began.Add(surveyShare * time.Since(began))
+		r.surveyed(began, time.Since(began))
 	}
 	var all obstacles
 	all.note(mariabackup.Installed(), "Install mariadb-backup.")
@@ -65,6 +66,12 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 		return nil, ctx.Err()
 	}
 	return append(all.findings(), r.volatile()...), nil
+}
+
+// surveyed sets the time of the next walk. The shorter of the last two walks counts, because one stall of 3 s would otherwise
+// hide a new table for five minutes.
+func (r *Readiness) surveyed(began time.Time, took time.Duration) {
+	r.resurvey, r.walked = began.Add(surveyShare*min(took, r.walked)), took
 }
 
 // volatile notes the tables whose rows a clone of this server would lack.
@@ -93,7 +100,7 @@ func (r *Readiness) checkPlugin(ctx context.Context, dataDir string) ([]api.Find
 	if began := time.Now(); began.After(r.resurvey) {
 		memory, err := memoryTables(dataDir)
 		r.tables.Memory, r.engines = omitted.Names(memory), err
-		r.resurvey = began.Add(surveyShare * time.Since(began))
+		r.surveyed(began, time.Since(began))
 	}
 	all.note(r.engines, "Run ALTER TABLE ... ENGINE=InnoDB on the primary.")
 	if r.StartCommand != "" {

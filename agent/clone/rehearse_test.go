@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestTrial: the donor has no server, so it would panic if a trial began a copy.
@@ -37,6 +38,17 @@ func TestCommandsRun(t *testing.T) {
 	} {
 		if got := fmt.Sprint((&Readiness{StartCommand: command}).commandsRun(t.Context())); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", command, got, want)
+		}
+	}
+}
+
+func TestOneSlowWalkDoesNotDelayTheNext(t *testing.T) {
+	const quick, slow = 10 * time.Millisecond, 3 * time.Second
+	var r Readiness
+	for i, walk := range []struct{ took, pause time.Duration }{{slow, 0}, {quick, time.Second}, {slow, time.Second}, {slow, 5 * time.Minute}} {
+		began := r.resurvey
+		if r.surveyed(began, walk.took); r.resurvey.Sub(began) != walk.pause {
+			t.Errorf("walk %d took %v, and the next is due after %v, want %v", i, walk.took, r.resurvey.Sub(began), walk.pause)
 		}
 	}
 }

@@ -29,6 +29,9 @@ func OtherEngines(dataDir string) (tables []string, memory []MemoryTable, err er
 	dir := os.DirFS(dataDir)
 	files, err := fs.Glob(dir, "*/*.sdi")
 	for _, file := range files {
+		if strings.HasPrefix(file, "performance_schema/") { // over a hundred definitions, of tables that store no rows
+			continue
+		}
 		var sdi sdiFile
 		text, err := fs.ReadFile(dir, file)
 		if errors.Is(err, fs.ErrNotExist) { // a table may be dropped meanwhile
@@ -40,7 +43,7 @@ func OtherEngines(dataDir string) (tables []string, memory []MemoryTable, err er
 			tables = append(tables, file)
 		} else if t := sdi.Table; t.Engine == "MEMORY" {
 			memory = append(memory, MemoryTable{file, t.Database, t.Name})
-		} else if t.Database != "performance_schema" && !slices.Contains(LogTables, t.Database+"."+t.Name) {
+		} else if !slices.Contains(LogTables, t.Database+"."+t.Name) {
 			tables = append(tables, fmt.Sprintf("%s.%s (%s)", t.Database, t.Name, t.Engine))
 		}
 	}
