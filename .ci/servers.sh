@@ -21,22 +21,26 @@ conda() {
 }
 
 # debian unpacks a server of another suite: debian DIRECTORY SUITE PACKAGE …. Its programs need the suite's loader and libraries.
-# Each program gets a copy of the loader under its own name, because an agent kills only a process called mysqld or mariadbd.
+# patchelf writes their paths into the server's program, because an agent finds that program through /proc/PID/exe, and runs it.
 debian() {
-	local to=$1 root=$1/unpacked program name lib
-	.ci/debian-unpack.sh "$root" "${@:2}"
+	local to=$1 root=$1/unpacked program name lib loader
+	.ci/debian-unpack.sh "$root" "${@:2}" patchelf
 	lib=$root/usr/lib/$(uname -m)-linux-gnu
-	mkdir -p "$to/bin" "$to/loaders"
+	loader=("$lib"/ld-linux-*.so.? --library-path "$lib")
+	mkdir -p "$to/bin"
 	for program in "$root"/usr/{sbin,bin}/{mysql*,maria*,mbstream,my_print_defaults,resolveip}; do
 		[ -f "$program" ] && [ "$(head -c 4 "$program" | tail -c 3)" = ELF ] || continue
 		name=${program##*/}
-		cp -L "$lib"/ld-linux-*.so.? "$to/loaders/$name"
 		{
 			echo '#!/usr/bin/env bash'
 			echo 'first=(); while [[ ${1:-} == --*defaults* ]]; do first+=("$1"); shift; done # such options must come first'
-			printf 'exec %q ' "$to/loaders/$name"
-			[ "$name" != mariadb-upgrade ] || printf -- '--argv0 %q ' "$to/bin/$name" # it runs the clients that lie beside it
-			printf -- '--library-path %q %q "${first[@]}" ' "$lib" "$program"
+			printf 'exec '
+			case $name in
+			mysqld | mariadbd) "${loader[@]}" "$root/usr/bin/patchelf" --set-interpreter "${loader[0]}" --force-rpath --set-rpath "$lib" "$program" >&2 ;;
+			mariadb-upgrade) printf '%q ' "${loader[@]}" --argv0 "$to/bin/$name" ;; # it runs the clients that lie beside it
+			*) printf '%q ' "${loader[@]}" ;;
+			esac
+			printf '%q "${first[@]}" ' "$program"
 			case $name in
 			mysqld) printf '%q ' "--basedir=$root/usr" "--plugin-dir=$root/usr/lib/mysql/plugin" --secure-file-priv=NULL ;;
 			mariadbd) printf '%q ' "--basedir=$root/usr" "--plugin-dir=$root/usr/lib/mysql/plugin" "--lc-messages-dir=$root/usr/share/mariadb" ;;
@@ -78,8 +82,8 @@ server=mysqld
 if [ $# -eq 0 ] && [ -n "${ZERO_MYSQL_DIR:-}" ]; then
 	dir=$ZERO_MYSQL_DIR
 	[ -x "$dir/bin/mysqld" ] || die "ZERO_MYSQL_DIR is $dir, which has no bin/mysqld"
-elif [ ! -e "$dir/complete" ]; then
-	rm -rf "$dir" # what a run that failed has left
+elif [ ! -e "$dir/complete" ] || [ -e "$dir/loaders" ]; then
+	rm -rf "$dir" # what a run that failed has left, or a server that is not patched
 	get "$dir" "$name"
 	touch "$dir/complete"
 fi

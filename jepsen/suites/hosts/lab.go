@@ -88,7 +88,8 @@ func (l *Lab) path(parts ...string) string {
 // share writes the files that all hosts use.
 func (l *Lab) share(deb string) error {
 	if _, err := os.Stat(testkit.MySQLDir()); err == nil {
-		l.binds = append(l.binds, "--bind-ro="+testkit.MySQLDir()+":"+mysqlMount)
+		// The programs of an unpacked Debian package name their libraries by the directory's own path.
+		l.binds = append(l.binds, "--bind-ro="+testkit.MySQLDir()+":"+mysqlMount, "--bind-ro="+testkit.MySQLDir())
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
