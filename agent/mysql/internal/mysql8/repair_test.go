@@ -2,6 +2,7 @@ package mysql8
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
@@ -45,4 +46,25 @@ func TestMySQLRepair(t *testing.T) {
 		b.drain()
 		b.has("1,2,3")
 	}, a, b, c)
+	run(t, "the applier's error is that of the worker that failed first", func(t *testing.T) {
+		if v, _ := a.Greeted(); !v.AtLeast(8, 4) {
+			a.exec("SET GLOBAL binlog_transaction_dependency_tracking=WRITESET")
+		}
+		b.exec("STOP REPLICA", "SET GLOBAL replica_parallel_workers=4")
+		b.follow(a.source())
+		a.exec("CREATE TABLE app.first (id INT PRIMARY KEY)")
+		a.reaches(b)
+		b.do(b.proc.Force(t.Context(), "SET sql_log_bin=0; INSERT INTO app.first VALUES (1); SET sql_log_bin=1"))
+		first, later := b.login("app", "LOCK TABLES app.first READ"), b.login("app", "LOCK TABLES app.t READ")
+		a.exec("INSERT INTO app.first VALUES (1)")
+		a.insert(4)
+		b.awaitSessions(2, "Waiting for table metadata lock")
+		b.do(first.try("UNLOCK TABLES"))
+		testkit.Eventually(t, "the first worker fails", func() bool { return b.state().Replication.SQLErrno != 0 })
+		b.do(later.try("UNLOCK TABLES"))
+		testkit.Eventually(t, "the applier stops", func() bool { return b.state().Replication.SQLRunning == "No" })
+		if r := b.state().Replication; r.SQLErrno != 1062 || !strings.Contains(r.SQLError, "app.first") {
+			t.Errorf("got error %d: %s", r.SQLErrno, r.SQLError)
+		}
+	}, a, b)
 }

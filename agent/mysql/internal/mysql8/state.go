@@ -129,16 +129,29 @@ func (Dialect) Replication(ctx context.Context, c *core.Session) (r *core.Replic
 		}
 	}
 	if r != nil && r.SQLErrno != 0 {
-		r.SQLError = cmp.Or(workerError(ctx, c, r.SQLErrno), r.SQLError)
+		explainStop(ctx, c, r)
 	}
 	return r, named, err
 }
 
-// workerError returns the cause of an applier's stop, or "". The coordinator's own message only points to its workers.
-func workerError(ctx context.Context, c *core.Session, errno uint) string {
-	text, _ := c.Value(ctx, "read the workers' errors", `SELECT MIN(LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_worker
-WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER = ?`, errno) // without it the coordinator's message stands
-	return redact.ApplierError(text)
+// numEarlierWorkerFailed is the error of a worker that only stopped to preserve the commit order.
+const numEarlierWorkerFailed = 3030
+
+// explainStop puts the cause of an applier's stop into r. The coordinator's own message only points to its workers, and its
+// number is that of the last worker to fail. If the workers' errors cannot be read, the coordinator's stands.
+func explainStop(ctx context.Context, c *core.Session, r *core.Replication) {
+	workers, err := c.Query(ctx, "read the workers' errors", `SELECT LAST_ERROR_NUMBER AS errno, LAST_ERROR_MESSAGE AS message
+FROM performance_schema.replication_applier_status_by_worker
+WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER NOT IN (0, ?) ORDER BY LAST_ERROR_TIMESTAMP`, numEarlierWorkerFailed)
+	if err != nil {
+		return
+	}
+	for _, w := range workers {
+		if errno := uint(w.Uint("errno")); errno == r.SQLErrno || r.SQLErrno == numEarlierWorkerFailed {
+			r.SQLErrno, r.SQLError = errno, redact.ApplierError(w["message"])
+			return
+		}
+	}
 }
 
 // preparing holds the first words of the states in which a receiver has not asked for the binary log yet.
