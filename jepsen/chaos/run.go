@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/release"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -162,9 +164,17 @@ func (r *Run) take(invariant string, v check.Verdict) {
 	}
 }
 
+// cost is the share of the machine that a run needs. MySQL servers that are killed and cloned under load keep a core busy.
+func (s *Scenario) cost(opts Options) fleet.Cost {
+	if s.Data != nil && cmp.Or(s.Data.Flavor, opts.Flavor, testkit.DefaultFlavor()) == testkit.FlavorMySQL {
+		return fleet.Core
+	}
+	return fleet.Standard
+}
+
 // Execute waits for a place on the machine, runs a scenario once and gives its verdict.
 func Execute(ctx context.Context, s *Scenario, opts Options) Result {
-	place, err := fleet.TakePlace(ctx, fleet.Standard)
+	place, err := fleet.TakePlace(ctx, s.cost(opts))
 	if err != nil {
 		return Result{Scenario: s.Name, Title: s.Title, Seed: opts.Seed, Status: Failed, Problems: []string{err.Error()}}
 	}
