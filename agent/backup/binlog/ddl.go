@@ -38,7 +38,7 @@ func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 			}
 			first = false
 		}
-		between := kind == formatEvent
+		between := kind == formatEvent || kind == rotateEvent
 		n, err := in.Discard(length)
 		if err != nil {
 			return 0, err

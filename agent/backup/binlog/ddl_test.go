@@ -16,9 +16,10 @@ func TestNextDDL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A format description between two transactions belongs to neither.
+	// A format description or a Rotate event between two transactions belongs to neither.
 	joined := slices.Concat(data[:1198], r.Header()[len(magic):], data[1198:])
-	for _, log := range [][]byte{data, joined} {
+	rotated := slices.Concat(data[:1198], r.Header()[len(magic):], r.rotation(), data[1198:])
+	for _, log := range [][]byte{data, joined, rotated} {
 		for from, want := range map[int64]int64{379: 548, 548: 1198, 713: 1198} {
 			if got, err := next(log, from); got != want || err != nil {
 				t.Errorf("from %d: %d, %v, want %d", from, got, err, want)

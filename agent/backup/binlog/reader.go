@@ -26,6 +26,7 @@ var (
 // Event types.
 const (
 	queryEvent           = 2
+	rotateEvent          = 4
 	formatEvent          = 15
 	xidEvent             = 16
 	incidentEvent        = 26

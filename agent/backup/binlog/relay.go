@@ -16,25 +16,39 @@ func (r *Reader) RelayHeader(begins, top bool) []byte {
 		le.PutUint32(format[startTime:], 0)
 		le.PutUint32(format[end:], crc32.ChecksumIEEE(format[:end])) // this event has a checksum in every file
 	}
-	if !begins {
+	if begins {
+		format = append([]byte(magic), format...)
+	}
+	switch {
+	case !r.mySQL:
 		return format
+	case begins:
+		return append(format, r.noPrevious()...)
 	}
-	header := append([]byte(magic), format...)
-	if r.mySQL {
-		header = append(header, r.noPrevious()...)
-	}
-	return header
+	return append(format, r.rotation()...)
+}
+
+// rotation returns a Rotate event. Each binary log counts sequence_number from 1, and MySQL 8.0's parallel applier accepts
+// a lower number only after such an event. Nothing reads the file's name.
+func (r *Reader) rotation() []byte {
+	const artificial = 0x20
+	return r.newEvent(rotateEvent, artificial, append(le.AppendUint64(nil, uint64(len(magic))), "archive.000001"...))
 }
 
 // noPrevious returns an empty Previous-GTIDs event. MySQL refuses a relay log whose first GTID precedes such an event.
 func (r *Reader) noPrevious() []byte {
 	const ignorable, emptySet = 0x80, 8
+	return r.newEvent(previousEvent, ignorable, make([]byte, emptySet))
+}
+
+// newEvent builds an event that has no position in a binary log.
+func (r *Reader) newEvent(kind byte, flags uint16, body []byte) []byte {
 	event := bytes.Clone(r.header[len(magic):][:headerSize]) // keeps the time and the server's id
-	event[4] = previousEvent
-	le.PutUint32(event[9:], uint32(headerSize+emptySet+r.trailer))
+	event[4] = kind
+	le.PutUint32(event[9:], uint32(headerSize+len(body)+r.trailer))
 	le.PutUint32(event[13:], 0)
-	le.PutUint16(event[17:], ignorable)
-	if event = append(event, make([]byte, emptySet)...); r.trailer > 0 {
+	le.PutUint16(event[17:], flags)
+	if event = append(event, body...); r.trailer > 0 {
 		event = le.AppendUint32(event, crc32.ChecksumIEEE(event))
 	}
 	return event

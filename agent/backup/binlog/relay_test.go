@@ -24,3 +24,15 @@ func TestOnlyAFilesTopKeepsTheStartTime(t *testing.T) {
 		}
 	}
 }
+
+func TestMySQLsLaterPartsBeginWithARotation(t *testing.T) {
+	r, err := NewReader(bytes.NewReader(sample(t, "mysql.bin")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	event := r.RelayHeader(false, true)[len(r.header)-len(magic):]
+	end := len(event) - crc32.Size
+	if end < headerSize || event[4] != rotateEvent || int(le.Uint32(event[9:])) != len(event) || le.Uint32(event[end:]) != crc32.ChecksumIEEE(event[:end]) {
+		t.Errorf("after the format description: %x", event)
+	}
+}

@@ -171,8 +171,10 @@ func (mySQL) applyUntil(ctx context.Context, db session, c replayRange, until, s
 }
 
 // applierFailure asks the workers for the cause, because their coordinator only points to them.
+// Error 3030 comes last, because it only says that another worker has failed.
 func applierFailure(ctx context.Context, db session, why string) error {
-	workers, err := db.query(ctx, "SELECT last_error_message AS why FROM performance_schema.replication_applier_status_by_worker WHERE last_error_number <> 0")
+	workers, err := db.query(ctx, "SELECT last_error_message AS why FROM performance_schema.replication_applier_status_by_worker WHERE last_error_number <> 0 "+
+		"ORDER BY last_error_number = 3030")
 	if len(workers) > 0 {
 		why = workers[0]["why"]
 	}
