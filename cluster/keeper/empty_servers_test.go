@@ -157,7 +157,9 @@ func TestGroupCreation(t *testing.T) {
 		f.advises("zeroctl repair create")
 		wantCode(t, "beside unknown servers", f.create(db0), api.NotReady)
 		for _, address := range []string{db1, db2} {
-			a := f.agent("a"+address[7:8], address, address)
+			// It does not replicate, because a recorded replica proves that the group has run.
+			a := f.agent("a"+address[7:8], address, address, func(a *actor) { a.source, a.receiving = "", false })
+			<-time.After(time.Second) // the reconcile loop sees the server with its data
 			wantCode(t, "beside a server with data", f.create(db0), api.TaskRefused)
 			a.wipe()
 		}

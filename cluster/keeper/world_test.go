@@ -74,11 +74,14 @@ func (f *rig) recorded() {
 	})
 }
 
-// agent starts the agent of a read-only server and lets it beat once.
-func (f *rig) agent(id, address, serverID string) *actor {
+// agent starts the agent of a replica of db0, applies the changes, and lets it beat once.
+func (f *rig) agent(id, address, serverID string, changes ...func(*actor)) *actor {
 	f.t.Helper()
 	a := &actor{id: id, hello: api.HelloRequest{Role: api.RoleAgent, ID: id, Address: address, Incarnation: id + "-1"}, readOnly: true, serverID: serverID, receiving: true, received: "0-1-99", applied: "0-1-98", source: db0, synced: true}
 	a.usual = a.obeyAgent
+	for _, change := range changes {
+		change(a)
+	}
 	f.start(a)
 	a.beat()
 	return a
