@@ -57,9 +57,11 @@ func (d *demo) killPrimary(ctx context.Context, r *report) error {
 // because on a small machine a MySQL server needs a minute to start and catch up beside it.
 func (d *demo) manyKills(ctx context.Context, r *report) error {
 	for n := range d.kills {
+		resumed := time.Now()
 		if err := d.awaitWrites(ctx); err != nil {
 			return err
 		}
+		r.beforeKills = append(r.beforeKills, ms(d.load.Latency(load.Span{From: resumed, To: time.Now()}, 50)))
 		victim, begin := d.primary, time.Now()
 		if err := d.stage.Servers[victim].Kill(); err != nil {
 			return err
