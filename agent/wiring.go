@@ -104,7 +104,7 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 	a.restarts = &replication.Restarts{
 		Env: env, Database: unless[replication.RestartDatabase](a.lacks.restarts, a.db), Memory: a.memory, Dir: a.cfg.DataDir, Boot: boot,
 	}
-	a.restarts.LoadRedo()
+	a.restarts.Load()
 	a.ignoring.Load(a.cfg.DataDir, a.log)
 	a.released.Load(env, a.cfg.DataDir, a.db.ManagesSemiSync)
 	a.follower = &replication.Follower{

@@ -54,8 +54,7 @@ func (r Redo) CrashLoses(s mysql.State, boot string) bool {
 
 const uncheckedStart = "older data files beside current binary logs would go unnoticed at this start"
 
-// LoadRedo reads what the agent's previous process stored. Call it before Look.
-func (r *Restarts) LoadRedo() {
+func (r *Restarts) loadRedo() {
 	if err := memory.ReadUnsynced(r.redoFile(), &r.redo); err != nil {
 		r.Log.Warn(uncheckedStart, "error", err)
 	}
@@ -64,7 +63,7 @@ func (r *Restarts) LoadRedo() {
 // Forget drops what is known about the server's earlier processes, whose data a rewind has replaced. Look must be paused.
 func (r *Restarts) Forget() error {
 	r.mu.Lock()
-	r.start, r.redo = Start{}, Redo{}
+	r.start, r.redo = Start{lastCrash: r.start.lastCrash}, Redo{}
 	r.mu.Unlock()
 	r.Alarms.SetWarning(finding.DataRewound, "")
 	return durable.WriteJSON(r.redoFile(), Redo{})

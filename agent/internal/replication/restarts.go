@@ -51,8 +51,9 @@ type Start struct {
 	rewound  bool // its data files are older than its binary log
 	ahead    bool // its data files may have more than its binary log
 
-	before   string // the last position of an admitted process
-	promised int64  // the process that all replicas accepted in a failsafe round
+	before    string // the last position of an admitted process
+	promised  int64  // the process that all replicas accepted in a failsafe round
+	lastCrash int64  // the last process that began with a crash recovery
 }
 
 // describes reports whether the start was certainly read from the process that s shows.
@@ -60,6 +61,12 @@ func (st Start) describes(s mysql.State) bool { return st.started == s.Started &
 
 // AfterCrash reports whether the process that s shows may have begun with a crash recovery.
 func (st Start) AfterCrash(s mysql.State) bool { return st.describes(s) && st.crashed }
+
+// Load reads what the agent's previous process stored. Call it before Look.
+func (r *Restarts) Load() {
+	r.loadRedo()
+	r.loadCrash()
+}
 
 // Hold returns the state, which cannot change before release.
 func (r *Restarts) Hold() (_ Start, release func()) {
@@ -102,6 +109,9 @@ func (r *Restarts) Look(ctx context.Context, s mysql.State) {
 	if err != nil {
 		r.Log.Warn("the binary log does not show how the server last stopped, so that counts as a crash", "datasource", r.Address, "error", err)
 		crashed = true
+	}
+	if crashed {
+		r.keepCrash(s.Started)
 	}
 	rewound := r.dataBehindLog(s, crashed)
 	r.mu.Lock()

@@ -273,28 +273,35 @@ func TestARestartedPrimaryIsComparedOnce(t *testing.T) {
 func TestACrashedReplicaIsComparedOnce(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		s := newSite(t, 24*time.Hour)
-		last := s.after(61 * time.Minute).Run.ID
+		last, waits := s.after(61*time.Minute).Run.ID, []string{"crash-uncompared"}
 		for _, step := range []struct {
 			what     string
 			started  int64
 			crashed  bool
+			last     int64
+			findings []string
 			lag      time.Duration
 			compared bool
 		}{
 			{what: "the agent has not read the binary log yet", started: 2},
-			{what: "far behind", started: 2, crashed: true, lag: time.Hour},
+			{what: "far behind", started: 2, crashed: true, lag: time.Hour, findings: waits},
 			{what: "caught up", started: 2, crashed: true, compared: true},
 			{what: "the same process", started: 2, crashed: true},
 			{what: "another crash", started: 3, crashed: true, compared: true},
-			{what: "a clean restart", started: 4},
+			{what: "a clean restart", started: 4, last: 3},
+			{what: "a crash and a clean restart, far behind", started: 6, last: 5, lag: time.Hour, findings: waits},
+			{what: "caught up again", started: 6, last: 5, compared: true},
+			{what: "a clean restart after that", started: 7, last: 5},
+			{what: "a crash after the clock was set back", started: 2, last: 2, compared: true},
+			{what: "a clean restart after it was set back again", started: 1, last: 2},
 		} {
 			s.locked(func() {
 				s.third = func(b *api.AgentHeartbeatRequest) {
-					b.Started, b.ServerCrashed, b.LagMS = step.started, step.crashed, step.lag.Milliseconds()
+					b.Started, b.ServerCrashed, b.LastCrash, b.LagMS = step.started, step.crashed, step.last, step.lag.Milliseconds()
 				}
 			})
 			s.elect()
-			r := s.after(time.Minute).Run
+			r := s.after(time.Minute, step.findings...).Run
 			if (r.ID != last) != step.compared || r.Nontransactional || r.State != api.TaskDone {
 				t.Errorf("%s: the run was %s, and is %+v", step.what, last, r)
 			}
@@ -313,6 +320,24 @@ func TestACrashedReplicaThatWasLeftOutIsComparedAnHourLater(t *testing.T) {
 		s.after(58*time.Minute, "verify-incomplete")
 		if v := s.after(3 * time.Minute); v.Summary.Result != api.VerifyEqual {
 			t.Errorf("got %+v", v)
+		}
+	})
+}
+
+func TestAComparedCrashStartsNoFurtherRun(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 24*time.Hour)
+		receiving := true
+		s.locked(func() {
+			s.third = func(b *api.AgentHeartbeatRequest) { b.LastCrash, b.Receiving = b.Started, receiving }
+		})
+		s.after(time.Minute)
+		s.locked(func() { receiving = false })
+		s.start()
+		leftOut := s.after(time.Minute, "verify-incomplete").Run.ID
+		s.locked(func() { receiving = true })
+		if r := s.after(2*time.Hour, "verify-incomplete").Run; r.ID != leftOut {
+			t.Errorf("another run followed the one that left the replica out: %+v", r)
 		}
 	})
 }

@@ -21,6 +21,9 @@ func Findings(agents feature.Agents, state *fsm.State, hostGroup *fsm.HostGroup,
 		if beat, _ := agents.Beat(address); beat.MySQL.Status == 1 && fsm.Uncompared(state, address) {
 			list = append(list, finding.RowsUncompared.About(address, "server %s has failed as the primary of host group %s, and its rows were not compared since: "+
 				"as a replica it acknowledges, but gives no reads, clones or backups, and is promoted last", address, g.Name))
+		} else if v.Scheduled != 0 && beat.MySQL.Status == 1 && !v.Full.Skips(address) && g.crashUncompared(v, address) {
+			list = append(list, finding.CrashUncompared.About(address, "server %s of host group %s has crashed, and its rows were not compared since: "+
+				"it is in use meanwhile", address, g.Name))
 		}
 	}
 	switch since := max(v.Scheduled, v.Complete); {

@@ -58,40 +58,6 @@ func (w *worker) schedule(ctx context.Context, g group) error {
 	return w.afterRestarts(ctx, g)
 }
 
-// recoveredFromCrash reports whether MariaDB's crash recovery may have changed a server's rows since they were compared.
-func (g group) recoveredFromCrash(v fsm.Verification, now int64) bool {
-	return !g.IsMySQL() && (g.failedPrimaryIsBack(v, now) || g.primaryRestarted(v) || g.crashedServerIsBack(v, now))
-}
-
-// crashedServerIsBack reports whether a server runs again after a crash, and no run over all tables has included its new
-// process. Recovery can apply old redo records a second time, on a replica too. A replica that lags far behind has to catch
-// up first, because the run would leave it out.
-func (g group) crashedServerIsBack(v fsm.Verification, now int64) bool {
-	return slices.ContainsFunc(g.Datasources, func(address string) bool {
-		beat, _ := g.agents.Beat(address)
-		process := fsm.ServerStart{Address: address, Started: beat.Started}
-		uncompared := !slices.Contains(v.Full.Servers, process) || v.Full.Missed(process) && now >= v.Full.Ended+delay(g.HostGroup)
-		return beat.ServerCrashed && uncompared && g.present(address) && beat.LagMS < behindPatience.Milliseconds()
-	})
-}
-
-// failedPrimaryIsBack reports whether a server that a failover replaced runs again, and awaits its comparison.
-func (g group) failedPrimaryIsBack(v fsm.Verification, now int64) bool {
-	return slices.ContainsFunc(g.starts(), func(s fsm.ServerStart) bool {
-		justMissed := v.Full.Missed(s) && now < v.Full.Ended+delay(g.HostGroup)
-		return fsm.Uncompared(g.state, s.Address) && g.present(s.Address) && !justMissed
-	})
-}
-
-// primaryRestarted reports whether the primary has a new process, as after a power cut. Crash recovery may have changed
-// its rows, as fsm.Uncompared explains.
-func (g group) primaryRestarted(v fsm.Verification) bool {
-	now := g.starts()[g.Writable]
-	return now.Started != 0 && slices.ContainsFunc(v.Starts, func(s fsm.ServerStart) bool {
-		return s.Address == now.Address && s.Started != now.Started
-	})
-}
-
 // afterRestarts compares the tables without transactions when a server has a new process. That covers each clone and crash,
 // also one that no agent saw. A group without such tables gets no run.
 func (w *worker) afterRestarts(ctx context.Context, g group) error {
