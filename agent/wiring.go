@@ -104,6 +104,9 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 	a.restarts = &replication.Restarts{
 		Env: env, Database: unless[replication.RestartDatabase](a.lacks.restarts, a.db), Memory: a.memory, Dir: a.cfg.DataDir, Boot: boot,
 	}
+	if db, own := a.cfg.Database.(*mysql.Server); own {
+		a.restarts.LastRecovery = func(ctx context.Context) (int64, error) { return mysql.LastRecovery(ctx, db) }
+	}
 	a.restarts.Load()
 	a.ignoring.Load(a.cfg.DataDir, a.log)
 	a.released.Load(env, a.cfg.DataDir, a.db.ManagesSemiSync)

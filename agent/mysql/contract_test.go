@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -291,6 +292,17 @@ func (g *trio) killAndRestart() {
 	crashed, err := g.a.Crashed(g.ctx)
 	g.holds(err == nil && crashed, "Crashed: %t, %v", crashed, err)
 	g.has(g.a, "1,2")
+
+	recovery, err := mysql.LastRecovery(g.ctx, g.a.Server)
+	g.holds(err == nil && recovery >= after.Started, "LastRecovery: %d, %v, and the server started at %d", recovery, err, after.Started)
+	g.ok(g.a.root.Force(g.ctx, "FLUSH LOCAL BINARY LOGS"))
+	g.ok(syscall.Kill(g.a.root.PID(), syscall.SIGTERM))
+	<-g.a.root.Exited()
+	g.ok(g.a.root.Start(g.ctx))
+	again, err := mysql.LastRecovery(g.ctx, g.a.Server)
+	g.holds(err == nil && again == recovery, "LastRecovery after a clean restart: %d, %v, want %d", again, err, recovery)
+	none, err := mysql.LastRecovery(g.ctx, g.b.Server)
+	g.holds(err == nil && none == 0, "LastRecovery without a crash: %d, %v", none, err)
 }
 
 func (g *trio) firstWrite() {

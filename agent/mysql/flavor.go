@@ -74,6 +74,7 @@ type repairer interface {
 	SaveErrant(ctx context.Context, sourceState, dir string) (path string, err error)
 	TakeBack(ctx context.Context, sourceState string) error
 	Crashed(ctx context.Context) (bool, error)
+	LastRecovery(ctx context.Context) (int64, error)
 	PositionAtStart(ctx context.Context) (GTIDPos, error)
 	SkipSequence(ctx context.Context, past GTIDPos) error
 }

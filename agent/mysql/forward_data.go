@@ -50,6 +50,16 @@ func (s *Server) Crashed(ctx context.Context) (bool, error) {
 	return f.Crashed(ctx)
 }
 
+// LastRecovery returns when the server last began a binary log after a crash, in unix seconds, or 0 if its newest logs show
+// no crash. Unlike Crashed, it looks past clean restarts.
+func LastRecovery(ctx context.Context, s *Server) (int64, error) {
+	f, err := s.flavor(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return f.LastRecovery(ctx)
+}
+
 // PositionAtStart returns the position with which the running process started. Later writes of privileged accounts do
 // not raise it. The result is later if the binary log of the start was purged.
 func (s *Server) PositionAtStart(ctx context.Context) (GTIDPos, error) {

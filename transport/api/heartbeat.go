@@ -274,7 +274,8 @@ type AgentHeartbeatRequest struct {
 	// ServerCrashed means that the process named by Started began with a crash recovery, or that the agent could not tell.
 	// An agent that starts beside an admitted primary does not check.
 	ServerCrashed bool `json:"serverCrashed,omitempty"`
-	// LastCrash is Started of the last such process, or 0. It outlasts restarts of the server and the agent.
+	// LastCrash is Started of the first process that the agent saw after a MariaDB server's last crash, or 0. It outlasts
+	// restarts of the server and the agent.
 	LastCrash int64 `json:"lastCrash,omitempty"`
 
 	// NoFollow are the group's other servers that this one could not replicate from, with the reason.

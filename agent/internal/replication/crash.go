@@ -1,43 +1,58 @@
 package replication
 
 import (
+	"cmp"
+	"context"
 	"path/filepath"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
-// storedCrash is the content of crash.json. The binary log shows a crash only until it is purged or the server restarts
-// cleanly, and the keepers may compare the rows later than that.
+// storedCrash is the content of crash.json. The binary logs show a crash only until they are purged, and the keepers may
+// compare the rows later than that.
 type storedCrash struct {
-	Started int64 `json:"started"` // of the last server process that began with a crash recovery
+	Started  int64 `json:"started"`            // of the first server process that the agent saw after the crash
+	Recovery int64 `json:"recovery,omitempty"` // from LastRecovery, so that one crash counts once
 }
 
 func (r *Restarts) crashFile() string { return filepath.Join(r.Dir, "crash.json") }
 
-// LastCrash returns the start time of the last process that may have begun with a crash recovery, or 0.
+// LastCrash returns the start time of the first process that the agent saw after the server's last crash, or 0.
 func (st Start) LastCrash() int64 { return st.lastCrash }
 
 // loadCrash reads crash.json. Only a crash creates that file, so an unreadable one counts as a crash just now.
 func (r *Restarts) loadCrash() {
-	var stored storedCrash
-	if _, err := durable.ReadJSON(r.crashFile(), &stored); err != nil {
+	if _, err := durable.ReadJSON(r.crashFile(), &r.crash); err != nil {
 		r.Log.Warn("the time of the server's last crash is unreadable, so it counts as recent", "datasource", r.Address, "error", err)
-		r.keepCrash(r.Now().Unix())
-		return
+		r.keepCrash(storedCrash{Started: r.Now().Unix()})
 	}
-	r.start.lastCrash = stored.Started
+	r.start.lastCrash = r.crash.Started
 }
 
-// keepCrash records that the process with this start time began with a crash recovery.
-func (r *Restarts) keepCrash(started int64) {
-	r.mu.Lock()
-	known := r.start.lastCrash == started
-	r.start.lastCrash = started
-	r.mu.Unlock()
-	if known {
+// noteCrash records a crash before the new process that s shows. The recovery may have run in a process that the agent never
+// saw, such as one with --skip-networking. The keepers compare only MariaDB servers after a crash.
+func (r *Restarts) noteCrash(ctx context.Context, s mysql.State, justCrashed bool) {
+	if s.Flavor == mysql.MySQL || r.LastRecovery == nil {
 		return
 	}
-	if err := durable.WriteJSON(r.crashFile(), storedCrash{started}); err != nil {
+	recovery, err := r.LastRecovery(ctx)
+	if err != nil {
+		r.Log.Warn("the binary logs cannot be searched for a crash, so that counts as one", "datasource", r.Address, "error", err)
+	}
+	if recovery = cmp.Or(recovery, r.crash.Recovery); justCrashed || err != nil || recovery != r.crash.Recovery {
+		r.keepCrash(storedCrash{Started: s.Started, Recovery: recovery})
+	}
+}
+
+func (r *Restarts) keepCrash(crash storedCrash) {
+	if crash == r.crash {
+		return
+	}
+	r.mu.Lock()
+	r.crash, r.start.lastCrash = crash, crash.Started
+	r.mu.Unlock()
+	if err := durable.WriteJSON(r.crashFile(), crash); err != nil {
 		r.Log.Warn("the server's crash is not stored, so the next agent process may not report it", "datasource", r.Address, "error", err)
 	}
 }

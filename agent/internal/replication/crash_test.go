@@ -13,11 +13,13 @@ import (
 // stoppedDatabase is a server whose binary log says this about its previous process.
 type stoppedDatabase struct {
 	database
-	crashed bool
-	err     error
+	crashed  bool
+	recovery int64
+	err      error
 }
 
-func (d stoppedDatabase) Crashed(context.Context) (bool, error) { return d.crashed, d.err }
+func (d stoppedDatabase) Crashed(context.Context) (bool, error)       { return d.crashed, d.err }
+func (d stoppedDatabase) LastRecovery(context.Context) (int64, error) { return d.recovery, d.err }
 
 // Each step has a new agent process.
 func TestACrashIsRemembered(t *testing.T) {
@@ -31,15 +33,16 @@ func TestACrashIsRemembered(t *testing.T) {
 		want    int64
 	}{
 		{what: "a clean start", started: 1000},
-		{what: "a crash", started: 2000, db: stoppedDatabase{crashed: true}, want: 2000},
-		{what: "the binary log is purged", started: 2000, want: 2000},
-		{what: "a clean restart", started: 3000, want: 2000},
+		{what: "a crash", started: 2000, db: stoppedDatabase{crashed: true, recovery: 2003}, want: 2000},
+		{what: "a clean restart", started: 2500, db: stoppedDatabase{recovery: 2003}, want: 2000},
+		{what: "the binary log is purged", started: 2500, want: 2000},
+		{what: "a recovery that no agent saw", started: 3000, db: stoppedDatabase{recovery: 2900}, want: 3000},
 		{what: "an unreadable binary log", started: 4000, db: stoppedDatabase{err: fs.ErrPermission}, want: 4000},
 		{what: "a damaged crash.json", started: 5000, damaged: true, want: now},
 	} {
 		state := mysql.State{Reachable: true, ReadOnly: true, Started: step.started, Uptime: 1}
 		scene := newScene(state)
-		r := &Restarts{Env: scene.env(), Database: step.db, Memory: scene, Dir: dir}
+		r := &Restarts{Env: scene.env(), Database: step.db, Memory: scene, Dir: dir, LastRecovery: step.db.LastRecovery}
 		r.Now = func() time.Time { return time.Unix(now, 0) }
 		if step.damaged {
 			if err := os.WriteFile(r.crashFile(), []byte(`{"star`), 0o600); err != nil {

@@ -34,7 +34,10 @@ type Restarts struct {
 	Dir      string // the agent's data directory
 	Boot     string // the host's boot id
 
+	LastRecovery func(context.Context) (int64, error) // [mysql.LastRecovery]; optional
+
 	// Look's caller owns these.
+	crash       storedCrash
 	redo        Redo
 	redoUnsaved bool // the file has an older one
 
@@ -53,7 +56,7 @@ type Start struct {
 
 	before    string // the last position of an admitted process
 	promised  int64  // the process that all replicas accepted in a failsafe round
-	lastCrash int64  // the last process that began with a crash recovery
+	lastCrash int64  // see LastCrash
 }
 
 // describes reports whether the start was certainly read from the process that s shows.
@@ -110,9 +113,7 @@ func (r *Restarts) Look(ctx context.Context, s mysql.State) {
 		r.Log.Warn("the binary log does not show how the server last stopped, so that counts as a crash", "datasource", r.Address, "error", err)
 		crashed = true
 	}
-	if crashed {
-		r.keepCrash(s.Started)
-	}
+	r.noteCrash(ctx, s, crashed)
 	rewound := r.dataBehindLog(s, crashed)
 	r.mu.Lock()
 	r.start.started, r.start.position, r.start.rewound, r.start.ahead = s.Started, atStart, rewound, r.redo.MayBeAhead(s)

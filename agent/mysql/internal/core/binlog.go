@@ -44,15 +44,21 @@ func EndsWithStop(path string, keys atrest.Finder) (bool, error) {
 
 // RotatedInto reports whether a binary log began with a rotation. An unreadable file counts as a server's start.
 func RotatedInto(path string, keys atrest.Finder) bool {
+	started, err := serverStartIn(path, keys)
+	return err == nil && started == 0
+}
+
+// serverStartIn returns when a starting server created a binary log, in unix seconds, or 0 if a rotation created it.
+func serverStartIn(path string, keys atrest.Finder) (int64, error) {
 	const createdAt = 4 + 19 + 2 + 50 // in the format description; only a start sets this time
 	f, err := atrest.OpenBytes(path, keys)
 	if err != nil {
-		return false
+		return 0, err
 	}
 	defer f.Close()
 	var created [4]byte
 	_, err = f.ReadAt(created[:], createdAt)
-	return err == nil && binary.LittleEndian.Uint32(created[:]) == 0
+	return int64(binary.LittleEndian.Uint32(created[:])), err
 }
 
 // Binary log file sizes, in bytes, above which the log is rotated.

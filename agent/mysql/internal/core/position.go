@@ -3,7 +3,6 @@ package core
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"strings"
 )
 
@@ -76,30 +75,4 @@ func (o *Roles) rotate(ctx context.Context, c *Session, limit uint64) error {
 		return err
 	}
 	return c.Exec(ctx, "flush binary logs", "FLUSH LOCAL BINARY LOGS")
-}
-
-// Crashed reports whether the process before the running one ended without a shutdown. It reads the end of that process's
-// last binary log, and says false if that file is gone.
-func (o *Roles) Crashed(ctx context.Context) (bool, error) {
-	c, err := o.s.Session(ctx, o.s.Work)
-	if err != nil {
-		return false, err
-	}
-	defer c.Close()
-	base, err := c.Value(ctx, "read log_bin_basename", "SELECT @@global.log_bin_basename")
-	if err != nil {
-		return false, err
-	}
-	logs, err := c.Query(ctx, "show binary logs", "SHOW BINARY LOGS")
-	if err != nil {
-		return false, err
-	}
-	path := func(i int) string { return filepath.Join(filepath.Dir(base), filepath.Base(logs[i]["Log_name"])) }
-	for i := len(logs) - 1; i > 0; i-- {
-		if !RotatedInto(path(i), c.KeyFinder(ctx)) {
-			stopped, err := EndsWithStop(path(i-1), c.KeyFinder(ctx))
-			return err == nil && !stopped, err
-		}
-	}
-	return false, nil
 }
