@@ -70,3 +70,5 @@ func (a *Agent) ReportArchive(report func() api.Archive) { a.archive.Store(&repo
 
 // WarnOfSnapshots shows in the keepers' status why their snapshots do not reach the backup storage. An empty text clears that.
 func (a *Agent) WarnOfSnapshots(text string) { a.alarms.SetWarning(finding.SnapshotOverdue, text) }
+
+func underPolicy(a api.Archive) bool { return a.Policy != "" && a.Policy != api.NoBackupPolicy }

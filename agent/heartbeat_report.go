@@ -58,7 +58,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		if beat.Archive = (*report)(); m.IsAbandoned() {
 			beat.Archive = api.Archive{Policy: beat.Archive.Policy}
 		}
-		beat.Tasks.CanBackup = beat.Tasks.CanBackup || beat.Archive.Policy != "" && beat.Archive.Policy != api.NoBackupPolicy
+		beat.Tasks.CanBackup = beat.Tasks.CanBackup || underPolicy(beat.Archive)
 	}
 	if a.clients != nil {
 		beat.Clients = a.clients.View()

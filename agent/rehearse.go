@@ -49,8 +49,10 @@ func (a *Agent) wireRehearsal() {
 
 func (a *Agent) scene() rehearsal.Scene {
 	now := a.server.Status()
+	archive := a.archive.Load()
 	return rehearsal.Scene{
-		State: now.State, PID: now.PID, Grant: a.locator.Place().Grant, Routes: drill.Routes(a.contact.Link(), a.contact.Last().Voters),
+		BacksUp: a.cfg.CanBackup || archive != nil && underPolicy((*archive)()),
+		State:   now.State, PID: now.PID, Grant: a.locator.Place().Grant, Routes: drill.Routes(a.contact.Link(), a.contact.Last().Voters),
 		Retired: now.Dead || now.Unsupported || now.Clone.Runs() || mysql.ShuttingDown(now.Trouble),
 	}
 }

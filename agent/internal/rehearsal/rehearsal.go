@@ -34,6 +34,7 @@ type Scene struct {
 	PID     int           // of the server; 0: unknown
 	Grant   api.Grant     // zero outside a host group
 	Retired bool          // the server is dead, unsupported or being replaced by a clone
+	BacksUp bool          // flags or a policy give the agent a backup repository
 	Routes  []drill.Check // to the keepers
 }
 
@@ -117,6 +118,8 @@ func (r *Rehearsal) checks() []drill.Check {
 	}
 	if r.Host.Clone != nil {
 		add("what a clone needs", r.Host.Clone)
+	} else if now.BacksUp && now.flavor() == mysql.MySQL { // a clone's check names the same tables
+		add("the tables' engines", func(context.Context) ([]api.Finding, error) { return uncopyableTables(now.State.DataDir) })
 	}
 	return append(list, r.trials(now.Grant)...)
 }
