@@ -27,7 +27,8 @@ switchover is done, 1 if it was rolled back, and 4 if it was refused.
 
 Without --to, zeroctl takes the first replica that passes a dry run. It tries those in
 prefer first, then those in the primary's zone, then those with the least lag. It skips
-observers, replicas in never, and replicas that are in server maintenance.
+observers, replicas in never, and replicas that are in server maintenance. A replica
+that differs from the primary, or was not compared since its crash, comes last.
 
 Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
 		Example: `  zeroctl switchover orders --dry-run
@@ -79,8 +80,8 @@ func (a *app) aimFailover(ctx context.Context, request *api.SwitchStartRequest) 
 		dbServer{name: agent.ID, address: g.Primary}, g.Name, view.Millis(float64(agent.AgeMS)), cmp.Or(agent.ID, g.Primary))
 }
 
-// chooseSuccessor aims a planned switch at the best replica whose dry run passes, and returns that dry run. If none
-// passes, it returns the best replica's.
+// chooseSuccessor aims a planned switch at the best replica whose dry run passes, and returns that dry run. A replica whose
+// rows are in doubt comes last. If none passes, it returns the best replica's.
 func (a *app) chooseSuccessor(ctx context.Context, request *api.SwitchStartRequest) (*api.SwitchDryRunAnswer, error) {
 	groups, err := a.groups(ctx, request.HostGroup)
 	if err != nil {
@@ -100,18 +101,27 @@ func (a *app) chooseSuccessor(ctx context.Context, request *api.SwitchStartReque
 	if len(candidates) == 0 {
 		return nil, api.Errorf(api.NoCandidate, "host group %s has no replica that zeroctl may choose; --to can name one that is in never", g.Name)
 	}
-	var refused []*api.SwitchDryRunAnswer
+	var refused, doubted []*api.SwitchDryRunAnswer
 	for _, m := range candidates {
 		request.ToIndex = m.Index
 		found, err := a.dryRun(ctx, *request)
 		if err != nil {
 			return nil, err
 		}
-		if found.Would {
-			a.passedOver(refused, "")
+		switch {
+		case !found.Would:
+			refused = append(refused, found)
+		case found.RowsDoubt != "":
+			doubted = append(doubted, found)
+		default:
+			a.passedOver(append(refused, doubted...), "")
 			return found, nil
 		}
-		refused = append(refused, found)
+	}
+	if len(doubted) > 0 {
+		a.passedOver(refused, "")
+		request.ToIndex = doubted[0].ToIndex
+		return doubted[0], nil
 	}
 	a.passedOver(refused[1:], refused[0].Error)
 	return refused[0], nil
@@ -120,8 +130,8 @@ func (a *app) chooseSuccessor(ctx context.Context, request *api.SwitchStartReque
 // passedOver says on stderr why replicas were not chosen. It leaves out a reason that the caller reports itself.
 func (a *app) passedOver(refused []*api.SwitchDryRunAnswer, reported string) {
 	for _, r := range refused {
-		if r.Error != reported {
-			fmt.Fprintln(a.streams.Err, printable("passed over "+r.To+": "+plainWords(r.Error), false))
+		if why := cmp.Or(r.Error, r.RowsDoubt); why != reported {
+			fmt.Fprintln(a.streams.Err, printable("passed over "+r.To+": "+plainWords(why), false))
 		}
 	}
 }

@@ -62,6 +62,25 @@ func TestSwitchoverChooses(t *testing.T) {
 	}
 }
 
+func TestSwitchoverTakesDoubtedRowsLast(t *testing.T) {
+	for want, doubted := range map[int][]int{3: {2}, 2: {2, 3}} {
+		f := twoGroups(nil)
+		f.handlers[api.SwitchDryRun] = func(body []byte) (any, error) {
+			answer, err := refusingDryRuns(1)(body)
+			found := answer.(api.SwitchDryRunAnswer)
+			if slices.Contains(doubted, found.ToIndex) {
+				found.RowsDoubt = "it has crashed"
+			}
+			return found, err
+		}
+		got := run{fake: f}.do("switchover", "shop")
+		body, said := f.sent(api.SwitchStart), strings.Contains(got.err, "passed over server 2: it has crashed")
+		if got.code != ExitOK || !strings.Contains(body, fmt.Sprintf(`"toIndex":%d,`, want)) || said != (want == 3) {
+			t.Errorf("doubts of %v: %+v, sent %s", doubted, got, body)
+		}
+	}
+}
+
 func TestPassingDryRunIsThreeLines(t *testing.T) {
 	for _, args := range []string{"switchover shop", "failover shop", "switch start --group shop --to 1"} {
 		f := twoGroups(nil)

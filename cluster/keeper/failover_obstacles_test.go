@@ -56,6 +56,26 @@ func TestObstacles(t *testing.T) {
 	})
 }
 
+func TestADryRunSeesThatNoReplicaApplies(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, autoDocument(""), short)
+		for i, want := range []string{"", "the SQL thread of every semi-sync replica has failed"} {
+			f.agents[i+1].set(func(a *actor) {
+				a.says = func(b *api.AgentHeartbeatRequest) {
+					b.Receiving, b.Findings = true, []api.Finding{{Kind: "replication-broken", Text: "error 1062"}}
+				}
+			})
+			f.agents[i+1].beat()
+			var dry api.SwitchDryRunAnswer
+			f.must(api.SwitchDryRun, api.SwitchStartRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, &dry)
+			if dry.Automatic != want {
+				t.Errorf("with %d broken replicas: got %q, want %q", i+1, dry.Automatic, want)
+			}
+		}
+	})
+}
+
 // TestRefusedFailoversAreSaid, with the reason and how many there were, until there is a primary again.
 func TestRefusedFailoversAreSaid(t *testing.T) {
 	t.Parallel()

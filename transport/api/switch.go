@@ -183,6 +183,9 @@ type SwitchDryRunAnswer struct {
 	VoteAuto   string            `json:"voteAuto"`             // votes that an automatic switch needs
 	Automatic  string            `json:"automatic"`            // why an automatic switch would be refused now, or empty
 	Candidates []SwitchCandidate `json:"candidates,omitempty"` // of a failover
+
+	// RowsDoubt is the warning that the new primary of a planned switch may have other rows than the old one.
+	RowsDoubt string `json:"rowsDoubt,omitempty"`
 }
 
 // SwitchHook is the result of one hook at one event of a switch.

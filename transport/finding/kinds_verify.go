@@ -4,10 +4,9 @@ package finding
 var (
 	RowsUncompared = warning("rows-uncompared", "Wait for the comparison, which starts by itself when the server replicates and the group is not in maintenance. "+
 		"`zeroctl group verify` also starts it.")
-	CrashUncompared = note("crash-uncompared", "Wait for the comparison, which starts by itself when the server has caught up and the group is not in maintenance. "+
-		"`zeroctl group verify` also starts it.")
-	ReplicaDrifted = warning("replica-drifted", "Look at the rows that differ, and save those that you need. Then rebuild the replica with a clone.")
-	PrimaryDrifted = critical("primary-drifted", "The replicas may have rows that the primary lacks, so rebuild none of them yet. "+
+	CrashUncompared = note("crash-uncompared", "Wait for the comparison, which starts by itself when the server has caught up and the group is not in maintenance.")
+	ReplicaDrifted  = warning("replica-drifted", "Look at the rows that differ, and save those that you need. Then rebuild the replica with a clone.")
+	PrimaryDrifted  = critical("primary-drifted", "The replicas may have rows that the primary lacks, so rebuild none of them yet. "+
 		"Correct the rows or switch over, and compare again.")
 	PrimaryOutvoted = warning("primary-outvoted", "Look at the rows on both sides. If the primary is right, rebuild the replicas from it. "+
 		"Otherwise switch over, and rebuild it.")

@@ -68,7 +68,7 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 			when(tasks.BaseDoubt(primary.Archive, fsm.VerificationOf(state, g)) != "", "doubted")),
 		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, "off"), when(drills.ProvenMS == 0, "none yet"),
 			when(g.Rewind.Committed() && drills.EndedMS < time.Unix(0, g.Rewind.Started).UnixMilli(), "none since the rewind")),
-		unless("verified rows", alone, unverified(view.Verify, r.Env.Now())),
+		unless("verified rows", alone, unverified(view.Verify, r.Env.Now()), found(finding.RowsUncompared, finding.CrashUncompared)),
 	}
 }
 

@@ -36,6 +36,7 @@ type contender struct {
 	filtered  bool          // its replication filters have left rows out
 	changed   string        // why its rows are not the group's: drift, or errant transactions
 	dissent   string        // an object in which it differs from the primary, whoever is right
+	recovered bool          // its server has crashed, and its rows were not compared since
 	noSource  string        // why no replica may catch up from this one; empty when one may
 	stays     bool          // it cannot catch up from another replica
 	purged    string        // MySQL's gtid_purged, which it cannot supply

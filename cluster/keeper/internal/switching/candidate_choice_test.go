@@ -45,6 +45,7 @@ func TestChoose(t *testing.T) {
 		{name: "one that lags is passed over", list: []contender{with(replica("a", "0-1-9"), lags), replica("b", "0-1-9")}, want: "b", why: "a was passed over, it was 1m0s behind"},
 		{name: "also when it is preferred", list: []contender{with(replica("a", "0-1-9"), lags, preferred), replica("b", "0-1-9")}, want: "b"},
 		{name: "not when it alone has all", list: []contender{with(replica("a", "0-1-10"), lags), replica("b", "0-1-9")}, want: "a", why: "it alone has received most"},
+		{name: "an uncompared crash", list: []contender{with(replica("a", "0-1-9"), preferred, func(c *contender) { c.recovered = true }), replica("b", "0-1-9")}, want: "b", why: "a was passed over, it has crashed"},
 		{name: "not when all lag", list: []contender{with(replica("a", "0-1-9"), lags), with(replica("b", "0-1-9"), lags)}, want: "a"},
 		{name: "the zone of the old primary", list: []contender{replica("a", "0-1-9"), with(replica("b", "0-1-9"), near)}, want: "b", why: "zone of the old primary"},
 		{name: "before who has applied more", list: []contender{replica("a", "0-1-9"), with(replica("b", "0-1-9"), near, func(c *contender) { c.applied = "0-1-1" })}, want: "b"},

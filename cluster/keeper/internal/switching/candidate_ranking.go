@@ -30,26 +30,21 @@ func (c contender) strands(list []contender) string {
 	return strings.Join(stranded, ", ")
 }
 
-// passOver drops replicas with wrong rows, then those whose rows differ from the primary's, then those that others could not
-// follow, then those that are unfit for clients, then lagging replicas. It skips a filter that would leave none.
+// passOver drops the replicas that have a drawback, the worst drawback first. It skips one that all the remaining replicas have.
 func passOver(list []contender, full []int) []int {
-	if sound := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].changed != "" }); len(sound) > 0 {
-		full = sound
+	for _, drawback := range []func(contender) bool{
+		func(c contender) bool { return c.changed != "" },
+		func(c contender) bool { return c.dissent != "" },
+		func(c contender) bool { return c.strands(list) != "" },
+		func(c contender) bool { return c.misfit != "" },
+		func(c contender) bool { return c.lagging },
+		func(c contender) bool { return c.recovered },
+	} {
+		if without := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return drawback(list[i]) }); len(without) > 0 {
+			full = without
+		}
 	}
-	if alike := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].dissent != "" }); len(alike) > 0 {
-		full = alike
-	}
-	if followed := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].strands(list) != "" }); len(followed) > 0 {
-		full = followed
-	}
-	if fit := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].misfit != "" }); len(fit) > 0 {
-		full = fit
-	}
-	brisk := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].lagging })
-	if len(brisk) == 0 {
-		return full
-	}
-	return brisk
+	return full
 }
 
 // precedes orders replicas with equal received positions: by preference, the old primary's zone, applied position, then list order.
@@ -95,6 +90,8 @@ func (c contender) String() string {
 		facts = append(facts, c.changed)
 	} else if c.dissent != "" {
 		facts = append(facts, "differs from the primary in "+c.dissent)
+	} else if c.recovered {
+		facts = append(facts, uncomparedCrash)
 	}
 	if c.misfit != "" {
 		facts = append(facts, "not fit for clients: "+c.misfit)
@@ -137,6 +134,8 @@ func reason(list []contender, eligible, full []int, best int) string {
 			passed += "; " + list[i].address + " was passed over, it is not fit for clients: " + list[i].misfit
 		} else if list[i].lagging && i != best {
 			passed += "; " + list[i].address + " was passed over, it " + list[i].slowness()
+		} else if list[i].recovered && !c.recovered {
+			passed += "; " + list[i].address + " was passed over, it " + uncomparedCrash
 		}
 	}
 	var why string

@@ -107,6 +107,7 @@ func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from
 	}
 	c.filtered, c.changed = v.filtered(state, from, c.address), v.verdict(from, c.address).Changed()
 	c.dissent = verdict.Dissent(comparisons(state, from), from, c.address)
+	c.recovered = v.crashUncompared(state, c.address)
 	c.lagging = (c.delay > 0 || settings.SafeLag > 0 && c.behind > time.Duration(settings.SafeLag)) && !c.caughtUp()
 }
 

@@ -85,7 +85,7 @@ func planCatchUp(list []contender, marks []fsm.Received, policy string, tried ma
 // reason, because a lagging source must apply its relay log too.
 func standing(a, b contender) int {
 	return cmp.Or(flag(a.changed != "")-flag(b.changed != ""), flag(a.dissent != "")-flag(b.dissent != ""),
-		flag(a.misfit != "")-flag(b.misfit != ""), a.prefer-b.prefer, far(a)-far(b))
+		flag(a.misfit != "")-flag(b.misfit != ""), flag(a.recovered)-flag(b.recovered), a.prefer-b.prefer, far(a)-far(b))
 }
 
 // suppliesSooner orders sources: the one that has received most, then one with the right rows, then one without

@@ -25,6 +25,7 @@ func TestPlanCatchUp(t *testing.T) {
 		misfit    = func(c *contender) { c.misfit = "sql_mode" }
 		drifted   = func(c *contender) { c.changed = "has drifted" }
 		dissents  = func(c *contender) { c.dissent = "app.t" }
+		recovered = func(c *contender) { c.recovered = true }
 		lags      = func(c *contender) { c.lagging, c.applied = true, "0-1-1" }
 		delayed   = func(c *contender) { c.delay = time.Hour }
 		away      = func(c *contender) { c.stopped, c.excluded = false, "silent" }
@@ -48,6 +49,8 @@ func TestPlanCatchUp(t *testing.T) {
 		{name: "drift weighs most", list: []contender{replica("a", less, misfit, lags), replica("b", more, drifted, preferred, near)}, want: pair{"a", "b"}},
 		{name: "the primary's rows", list: []contender{replica("a", less), replica("b", more, dissents, preferred)}, want: pair{"a", "b"}},
 		{name: "dissent weighs less than drift", list: []contender{replica("a", less, dissents), replica("b", more, drifted, preferred)}, want: pair{"a", "b"}},
+		{name: "an uncompared crash", list: []contender{replica("a", less), replica("b", more, recovered, preferred)}, want: pair{"a", "b"}},
+		{name: "a crash weighs less than lag", list: []contender{replica("a", less, lags), replica("b", more, recovered)}},
 		{name: "not for a drifted one", list: []contender{replica("a", less, drifted, preferred), replica("b", more)}},
 		{name: "a drifted one is the last resort", list: []contender{replica("a", less, drifted), replica("b", more, never)}, want: pair{"a", "b"}, needed: true},
 		{name: "not for one that lags", list: []contender{replica("a", less, preferred, lags), replica("b", more)}},

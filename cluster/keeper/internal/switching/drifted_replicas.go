@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/fit"
@@ -43,10 +44,21 @@ func (v Survey) driftAsDifference(primary, address string) []api.Difference {
 	if remark := otherRows(v.Env.Store.State(), primary, address); remark != "" {
 		return []api.Difference{{Name: rowsName, Primary: "the rows that clients know", Candidate: "other rows", Effect: remark}}
 	}
+	if v.crashUncompared(v.Env.Store.State(), address) {
+		return []api.Difference{{Name: rowsName, Primary: "the rows that clients know", Candidate: "not compared since its crash", Effect: address + " " + uncomparedCrash}}
+	}
 	return nil
 }
 
-const rowsName = "rows"
+const (
+	rowsName        = "rows"
+	uncomparedCrash = "has crashed, and its rows were not compared since"
+)
+
+func (v Survey) crashUncompared(state *fsm.State, address string) bool {
+	beat := v.Presence.Agent(address)
+	return (beat.LastCrash != 0 || beat.ServerCrashed) && verdict.CrashUncompared(comparisons(state, address), address, &beat.AgentHeartbeatRequest)
+}
 
 // comparisons returns the record of a server's host group.
 func comparisons(state *fsm.State, address string) fsm.Verification {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
@@ -63,11 +64,14 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	if failover(s) && out.to == fsm.StateVoting {
 		out = d.verdict(slices.Concat(out.Checks, sw.Survey.checkCatchUp(g, s), sw.Survey.foreseeShutdown(g, s.Policy)))
 	}
-	answer.Warnings = append(answer.Warnings, Remarks(out.Checks)...)
+	remarks := Remarks(out.Checks)
+	answer.Warnings, answer.RowsDoubt = append(answer.Warnings, remarks...), strings.Join(remarks, "; ")
 	if drift := fsm.Drift(state, answer.To); failover(s) && drift != "" {
 		answer.Warnings = append(answer.Warnings, answer.To+" has drifted ("+drift+"), so clients may miss confirmed writes")
 	} else if remark := otherRows(state, answer.From, answer.To); failover(s) && remark != "" {
 		answer.Warnings = append(answer.Warnings, remark)
+	} else if failover(s) && sw.Survey.crashUncompared(state, answer.To) {
+		answer.Warnings = append(answer.Warnings, answer.To+" "+uncomparedCrash)
 	}
 	for _, check := range out.Checks {
 		answer.Checks = append(answer.Checks, api.Check(check))
@@ -122,7 +126,21 @@ func (v Survey) wouldRefuse(state *fsm.State, g *fsm.HostGroup, now int64) strin
 	if _, refusal := state.Preview(&fsm.RequestSwitch{Group: g.Name, From: g.Writable, To: to, Any: true, Kind: fsm.KindFailover, RequestedBy: "detector"}, now); refusal != nil {
 		why = append(why, refusal.Msg)
 	}
+	if v.noneApplies(g) {
+		why = append(why, "the SQL thread of every semi-sync replica has failed")
+	}
 	return strings.Join(append(why, v.Obstacles(state, g)...), "; ")
+}
+
+// noneApplies reports whether replication is broken on each recorded replica, although it receives. A failover would begin,
+// and roll back. It is not among the Obstacles, because status already has a finding for each replica.
+func (v Survey) noneApplies(g *fsm.HostGroup) bool {
+	broken := func(f api.Finding) bool { return f.Kind == string(finding.ReplicationBroken) }
+	list := v.contenders(g, false)
+	return len(list) > 0 && !slices.ContainsFunc(list, func(c contender) bool {
+		beat := v.Presence.Agent(c.address)
+		return !beat.Receiving || !slices.ContainsFunc(beat.Findings, broken)
+	})
 }
 
 // votesNeeded describes the votes that an automatic switch needs.

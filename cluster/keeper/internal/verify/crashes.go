@@ -2,39 +2,10 @@ package verify
 
 import (
 	"slices"
-	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
 	"github.com/zerokeeper/zero/fsm"
 )
-
-// crashUncompared reports whether a MariaDB server has crashed, and no run over all tables has compared it since. Crash
-// recovery can apply old redo records a second time, on a replica too.
-func (g group) crashUncompared(v fsm.Verification, address string) bool {
-	beat, _ := g.agents.Beat(address)
-	recovered := beat.LastCrash
-	if beat.ServerCrashed { // older agents send only this
-		recovered = beat.Started
-	}
-	if recovered == 0 || g.IsMySQL() {
-		return false
-	}
-	if compared, ok := comparedProcess(v.Full, address); ok {
-		// The tests for the current process hold even if the host's clock was set back.
-		return compared != beat.Started && (recovered == beat.Started || compared < recovered)
-	}
-	// The last run left the server out, but an earlier run or a rebuild may have followed the crash.
-	at := time.Unix(recovered, 0).UnixNano()
-	return v.Complete < at && !slices.ContainsFunc(v.Agreed, func(a fsm.Agreement) bool { return a.Address == address && a.At > at })
-}
-
-// comparedProcess returns the start time of the server's process that a run has compared, if any.
-func comparedProcess(r fsm.VerifyRun, address string) (started int64, ok bool) {
-	i := slices.IndexFunc(r.Servers, func(s fsm.ServerStart) bool { return s.Address == address })
-	if i < 0 || r.Skips(address) {
-		return 0, false
-	}
-	return r.Servers[i].Started, true
-}
 
 // recoveredFromCrash reports whether MariaDB's crash recovery may have changed a server's rows since they were compared.
 func (g group) recoveredFromCrash(v fsm.Verification, now int64) bool {
@@ -48,7 +19,7 @@ func (g group) crashedServerIsBack(v fsm.Verification, now int64) bool {
 		beat, _ := g.agents.Beat(address)
 		process := fsm.ServerStart{Address: address, Started: beat.Started}
 		justMissed := v.Full.Missed(process) && now < v.Full.Ended+delay(g.HostGroup)
-		return g.crashUncompared(v, address) && !justMissed && g.present(address) && beat.LagMS < behindPatience.Milliseconds()
+		return verdict.CrashUncompared(v, address, &beat) && !justMissed && g.present(address) && beat.LagMS < behindPatience.Milliseconds()
 	})
 }
 

@@ -46,7 +46,7 @@ func (d *Driver) Lead(ctx context.Context, term uint64) {
 		for _, g := range state.Groups() {
 			if _, taken := d.working[g.Name]; !taken && hasWork(state, g) {
 				d.working[g.Name] = progress{}
-				workers.Go(func() { (&worker{Driver: d, term: term}).work(ctx, g.Name) })
+				workers.Go(func() { (&worker{Driver: d, term: term, listed: time.Now()}).work(ctx, g.Name) })
 			}
 		}
 		d.mu.Unlock()
@@ -71,7 +71,8 @@ type worker struct {
 	advanced time.Time            // when the run last made progress
 	hinders  map[string]time.Time // since when each replica has held the run up
 	waits    string
-	listAt   time.Time // the earliest next try to list the tables without transactions
+	listed   time.Time // the last try to list the tables without transactions, or the worker's start
+	listAt   time.Time // the earliest next try
 }
 
 func (w *worker) work(ctx context.Context, name string) {

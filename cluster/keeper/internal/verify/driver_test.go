@@ -254,6 +254,37 @@ func TestTablesWithoutTransactionsAreComparedAfterARestart(t *testing.T) {
 	})
 }
 
+func TestTablesWithoutTransactionsAreListedEveryHour(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 24*time.Hour)
+		run := s.after(90 * time.Minute).Run.ID
+		s.locked(func() {
+			s.result = func(_ api.CompareRequest, a *api.CompareAnswer) { a.Nontransactional = []string{"shop.log"} }
+		})
+		s.after(listEvery, "nontransactional-tables")
+		s.locked(func() { s.result = nil })
+		if r := s.after(listEvery).Run; r.ID != run {
+			t.Errorf("the list has started a run: %+v", r)
+		}
+	})
+}
+
+func TestACrashAfterACancelSaysWhenItIsCompared(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 24*time.Hour)
+		s.locked(func() { s.tables, s.third = 100, func(b *api.AgentHeartbeatRequest) { b.ServerCrashed = true } })
+		s.after(10*time.Second, "crash-uncompared")
+		s.store.Must(&fsm.CancelVerify{Group: "orders", By: "a test"})
+		next := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+		s.after(59*time.Minute, "crash-uncompared")
+		g := s.group()
+		if remedy := Findings(s, g.state, g.HostGroup, time.Now())[0].Remedy; !strings.Contains(remedy, next) {
+			t.Errorf("the remedy %q lacks %s", remedy, next)
+		}
+		s.after(time.Hour)
+	})
+}
+
 func TestARestartedPrimaryIsComparedOnce(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		s := newSite(t, 24*time.Hour)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -21,9 +22,8 @@ func Findings(agents feature.Agents, state *fsm.State, hostGroup *fsm.HostGroup,
 		if beat, _ := agents.Beat(address); beat.MySQL.Status == 1 && fsm.Uncompared(state, address) {
 			list = append(list, finding.RowsUncompared.About(address, "server %s has failed as the primary of host group %s, and its rows were not compared since: "+
 				"as a replica it acknowledges, but gives no reads, clones or backups, and is promoted last", address, g.Name))
-		} else if v.Scheduled != 0 && beat.MySQL.Status == 1 && !v.Full.Skips(address) && g.crashUncompared(v, address) {
-			list = append(list, finding.CrashUncompared.About(address, "server %s of host group %s has crashed, and its rows were not compared since: "+
-				"it is in use meanwhile", address, g.Name))
+		} else if beat.MySQL.Status == 1 && !v.Full.Skips(address) && verdict.CrashUncompared(v, address, &beat) {
+			list = append(list, crashFinding(hostGroup, v, address, now).With(again))
 		}
 	}
 	switch since := max(v.Scheduled, v.Complete); {
@@ -44,6 +44,14 @@ func Findings(agents feature.Agents, state *fsm.State, hostGroup *fsm.HostGroup,
 			"host group %s has tables without transactions, which can lose rows in a crash or a clone, and are compared after each: %s", g.Name, some(v.Nontransactional)))
 	}
 	return list
+}
+
+func crashFinding(g *fsm.HostGroup, v fsm.Verification, address string, now time.Time) api.Finding {
+	f := finding.CrashUncompared.About(address, "server %s of host group %s has crashed, and its rows were not compared since: it is in use meanwhile", address, g.Name)
+	if next := timeOf(notBefore(g, v)); next.Sub(now) > resultStays {
+		return f.Advise("The last automatic comparison was cancelled or has failed, so none starts by itself before %s.", next.Format(time.RFC3339))
+	}
+	return f
 }
 
 // overdue does not count the time of an open run, because a large group may need longer than its interval.

@@ -44,7 +44,7 @@ func TestMajority(t *testing.T) {
 		{"ab cd", "dc", "cd", ""},
 	} {
 		if d := judged("t", c.sides, c.clones); strings.Join(d.Drifted, "") != c.drifted || d.Odd != c.odd {
-			t.Errorf("%+v: %s", c, verdict(d))
+			t.Errorf("%+v: %s", c, verdictText(d))
 		}
 	}
 }

@@ -13,6 +13,7 @@ const (
 	// longestDelay comes before a schedule's first run, so that an installation can end. It also follows a run that went wrong.
 	longestDelay = time.Hour
 	listAgain    = time.Minute     // after the tables could not be listed
+	listEvery    = time.Hour       // the list reads every table's definition
 	resultStays  = 3 * time.Second // so that zeroctl sees the end of its run before the next begins
 	bySchedule   = "verify_every"
 )
@@ -59,7 +60,7 @@ func (w *worker) schedule(ctx context.Context, g group) error {
 }
 
 // afterRestarts compares the tables without transactions when a server has a new process. That covers each clone and crash,
-// also one that no agent saw. A group without such tables gets no run.
+// also one that no agent saw. A group without such tables gets no run. Between restarts it only keeps their list current.
 func (w *worker) afterRestarts(ctx context.Context, g group) error {
 	v := &w.record
 	restarted := slices.DeleteFunc(g.starts(), func(s fsm.ServerStart) bool {
@@ -67,14 +68,18 @@ func (w *worker) afterRestarts(ctx context.Context, g group) error {
 		return s.Started == 0 || slices.Contains(v.Starts, s) || justMissed || !g.present(s.Address)
 	})
 	alone := len(g.Datasources) == 1
-	if len(restarted) == 0 || time.Now().Before(w.listAt) || !alone && !slices.ContainsFunc(g.replicas(), g.present) {
+	if len(restarted) == 0 && time.Since(w.listed) < listEvery || time.Now().Before(w.listAt) || !alone && !slices.ContainsFunc(g.replicas(), g.present) {
 		return nil
 	}
-	if len(v.Nontransactional) == 0 || alone {
+	if len(v.Nontransactional) == 0 || alone || len(restarted) == 0 {
+		w.listed = time.Now()
 		listed, err := w.order(ctx, g, api.CompareRequest{Nontransactional: true})
 		if err != nil || !listed.Done { // a lasting cause fails the scheduled run, which has a finding
 			w.env.Log.Debug("the tables without transactions were not listed", "group", g.Name, "error", err, "obstacles", listed.Obstacles)
 			w.listAt = time.Now().Add(listAgain)
+			return nil
+		}
+		if len(restarted) == 0 && slices.Equal(v.Nontransactional, listed.Nontransactional) {
 			return nil
 		}
 		if v.Nontransactional = listed.Nontransactional; len(v.Nontransactional) == 0 || alone {

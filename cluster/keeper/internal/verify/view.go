@@ -95,7 +95,7 @@ func (d *Driver) view(state *fsm.State, g *fsm.HostGroup, withKeys bool) *api.Ve
 		if slices.ContainsFunc(v.Differences, func(other fsm.Difference) bool { return repeats(d, other) }) {
 			continue
 		}
-		shown := api.StandingDifference{Kind: d.Kind, Table: d.Table, Key: d.Key, Detail: d.Detail, Drifted: d.Drifted, Verdict: verdict(d), Found: timeOf(d.Found)}
+		shown := api.StandingDifference{Kind: d.Kind, Table: d.Table, Key: d.Key, Detail: d.Detail, Drifted: d.Drifted, Verdict: verdictText(d), Found: timeOf(d.Found)}
 		for _, side := range d.Sides {
 			shown.Sides = append(shown.Sides, side.Servers)
 		}
@@ -130,7 +130,7 @@ func viewRun(r fsm.VerifyRun, g *fsm.HostGroup) *api.VerifyRun {
 	return view
 }
 
-func verdict(d fsm.Difference) string {
+func verdictText(d fsm.Difference) string {
 	var parts []string
 	if len(d.Drifted) > 0 {
 		parts = append(parts, "drifted: "+strings.Join(d.Drifted, ", "))
