@@ -18,7 +18,7 @@ var (
 // Kinds that an agent finds about its server's process and its host.
 var (
 	ServerHangs        = critical("server-hangs", "Restart the server, or fail over if it is the primary. auto_failover does that after hung_after.")
-	ServerUnsupported  = critical("server-unsupported", "Upgrade the server to MariaDB 10.6 or newer, or take it out of the group.")
+	ServerUnsupported  = critical("server-unsupported", "For a MySQL server, correct the host group's flavor. Otherwise upgrade to MariaDB 10.6 or newer, or take the server out of the group.")
 	ServerUnkillable   = critical("server-unkillable", "Give the agent --socket and the right to signal the server.")
 	ReplicationOptions = warning("replication-options", "End the replica's lag or delay, or make it an observer. Otherwise fix the error in its agent's log.")
 	SocketActivation   = critical("socket-activation", "Run systemctl disable --now for the named socket units. The server keeps running.")
