@@ -189,7 +189,10 @@ func (a *app) switchStart(ctx context.Context, f startFlags, fromGiven, toGiven 
 	if err != nil {
 		return err
 	}
-	return a.switchEnd(record)
+	if err = a.switchEnd(record); err == nil && f.choose && !f.failover {
+		a.reader().awaitHeartbeats(ctx, request.HostGroup)
+	}
+	return err
 }
 
 // switchEnd shows how a switch ended.

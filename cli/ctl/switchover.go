@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // noReason is recorded for a switchover or failover without --reason.
@@ -23,7 +25,8 @@ func (a *app) switchoverCommand() *cobra.Command {
 		Use: "switchover GROUP [--to SERVER] [--reason TEXT]", Short: "Move a running primary to the best replica, or to a named one",
 		Long: `Starts a switchover and shows each step. Proxies hold writes meanwhile: clients see a
 pause. A session whose state cannot move gets error 1927. The exit code is 0 if the
-switchover is done, 1 if it was rolled back, and 4 if it was refused.
+switchover is done, 1 if it was rolled back, and 4 if it was refused. After a switchover
+the command waits up to 2 s until status shows the group as healthy.
 
 Without --to, zeroctl takes the first replica that passes a dry run. It tries those in
 prefer first, then those in the primary's zone, then those with the least lag. It skips
@@ -125,6 +128,24 @@ func (a *app) chooseSuccessor(ctx context.Context, request *api.SwitchStartReque
 	}
 	a.passedOver(refused[1:], refused[0].Error)
 	return refused[0], nil
+}
+
+// heartbeatWait is five heartbeats at the default interval.
+const heartbeatWait = 2 * time.Second
+
+// awaitHeartbeats waits until a host group is healthy, for at most heartbeatWait. Status goes by heartbeats, so just after a
+// switch it still reports a read-only primary and a writable replica, which would stop a script. The switch is done in any
+// case, so an error only ends the wait.
+func (fr fleetReader) awaitHeartbeats(ctx context.Context, group string) {
+	ctx, cancel := context.WithTimeout(ctx, heartbeatWait)
+	defer cancel()
+	amiss := func(f api.Finding) bool { return f.Group == group && f.Severity != api.SeverityNote }
+	for {
+		var cluster api.ClusterViewAnswer
+		if fr.read(ctx, api.ClusterView, struct{}{}, &cluster) != nil || !slices.ContainsFunc(cluster.Findings, amiss) || !wait.Sleep(ctx, pollEvery) {
+			return
+		}
+	}
 }
 
 // passedOver says on stderr why replicas were not chosen. It leaves out a reason that the caller reports itself.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -78,6 +80,29 @@ func TestSwitchoverTakesDoubtedRowsLast(t *testing.T) {
 		if got.code != ExitOK || !strings.Contains(body, fmt.Sprintf(`"toIndex":%d,`, want)) || said != (want == 3) {
 			t.Errorf("doubts of %v: %+v, sent %s", doubted, got, body)
 		}
+	}
+}
+
+func TestSwitchoverWaitsForStatus(t *testing.T) {
+	for _, stale := range []time.Duration{0, 3 * pollEvery, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			var first time.Time
+			f := twoGroups(nil)
+			f.handlers[api.ClusterView] = func([]byte) (any, error) {
+				if first.IsZero() {
+					first = time.Now()
+				}
+				found := []api.Finding{{Group: "logs", Severity: api.SeverityCritical}, {Group: "shop", Severity: api.SeverityNote}}
+				if time.Since(first) < stale {
+					found = append(found, api.Finding{Group: "shop", Severity: api.SeverityCritical})
+				}
+				return api.ClusterViewAnswer{Findings: found}, nil
+			}
+			got := run{fake: f}.do("switchover", "shop")
+			if waited := time.Since(first); got.code != ExitOK || waited != min(stale, heartbeatWait) {
+				t.Errorf("with a finding for %v it waited %v: %+v", stale, waited, got)
+			}
+		})
 	}
 }
 
