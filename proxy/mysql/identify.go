@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 // Identity describes a server. An account needs no privilege to read these values.
@@ -26,7 +27,7 @@ func identify(l *link.Link) (Identity, error) {
 	}
 	id, rest, _ := strings.Cut(row, " ")
 	readOnly, instance, _ := strings.Cut(rest, " ")
-	return Identity{ServerID: id, ReadOnly: readOnly != "0" && readOnly != "OFF", Instance: instance}, nil
+	return Identity{ServerID: id, ReadOnly: !series.Writable(readOnly), Instance: instance}, nil
 }
 
 // askRow runs a query for one value on a probe's connection. An ERR packet gives "" and no error.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 const incompleteMark = "incomplete restore "
@@ -22,7 +24,7 @@ func Clean(ctx context.Context, to *sql.Conn, as Name, dryRun bool) (statements 
 	out := &script{sink: loadInto(to)}
 	out.mysql, out.err = isMySQL(ctx, to)
 	out.send(ctx, "SET NAMES utf8mb4, foreign_key_checks=0, lock_wait_timeout=60, "+sessionMode)
-	out.sendIf(ctx, "NOT @@global.read_only", "DO 0", readOnly)
+	out.sendIf(ctx, series.WritableSQL, "DO 0", readOnly)
 	if out.err != nil {
 		return nil, fmt.Errorf("clean up %s: %w", as, out.err)
 	}

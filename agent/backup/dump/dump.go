@@ -10,6 +10,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 // The reasons why a dump does not begin. Nothing has changed at the destination.
@@ -126,7 +128,7 @@ func (s Selection) begin(ctx context.Context, out *script) {
 	if s.As.Table != "" {
 		taken = "information_schema.tables WHERE " + s.As.matches("table_schema", "table_name")
 	}
-	out.sendIf(ctx, "NOT @@global.read_only", "DO 0", readOnly)
+	out.sendIf(ctx, series.WritableSQL, "DO 0", readOnly)
 	out.sendIf(ctx, "NOT EXISTS (SELECT 1 FROM "+taken+")", "DO 0", "the name is taken, and a restore overwrites nothing: choose another with --as")
 }
 

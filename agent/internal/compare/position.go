@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 // lagLimit is how long a replica may take to reach the primary's position.
@@ -64,7 +65,7 @@ func catchUp(ctx context.Context, servers []*server, lag time.Duration) error {
 
 // stillPrimary fails unless the server is writable. Only then can no other server have sent the replicas a change.
 func (s *server) stillPrimary(ctx context.Context) error {
-	row, err := s.row(ctx, "SELECT CONCAT(@@global.read_only) IN ('0', 'OFF')")
+	row, err := s.row(ctx, "SELECT "+series.WritableSQL)
 	if err == nil && row[0] != "1" {
 		return api.Errorf(api.NotReady, "%s is read-only, and a comparison needs a writable primary", s.address)
 	}

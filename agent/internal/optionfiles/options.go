@@ -9,13 +9,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 // nextStart returns a server's program, and the options that it would get now: those of its files, then those of its command line.
@@ -126,7 +126,7 @@ func isOn(options []string, names ...string) (on bool) {
 		for _, name := range names {
 			switch given {
 			case "__" + name, "__enable_" + name:
-				on = !valued || slices.Contains([]string{"1", "on", "true", "no_lock", "no_lock_no_admin"}, value)
+				on = !valued || series.ReadOnly(value) // its words include those of a boolean
 			case "__skip_" + name, "__disable_" + name:
 				on = value == "0"
 			}

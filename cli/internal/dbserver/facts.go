@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/markers"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 // showVariables asks for the variables that this package reads. Each flavour lacks some of them.
@@ -44,6 +45,9 @@ func (v Variables) Flavor() mysql.Flavor {
 func (v Variables) On(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return v[name] == "ON" })
 }
+
+// ReadOnly reports whether read_only stops clients' writes.
+func (v Variables) ReadOnly() bool { return series.ReadOnly(v["read_only"]) }
 
 // pick returns the text for the server's flavour.
 func (v Variables) pick(forMariaDB, forMySQL string) string {

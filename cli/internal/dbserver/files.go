@@ -174,7 +174,7 @@ func (s *Server) InEffect(now Facts, managed bool) error {
 	if !now.OffersTLS() || s.Protection == Verified && now.Variables["ssl_cert"] != s.file(certificateFile) {
 		lacks = append(lacks, "its certificate")
 	}
-	if managed && !now.On("read_only") {
+	if managed && !now.ReadOnly() {
 		lacks = append(lacks, "read_only")
 	}
 	if len(lacks) > 0 {

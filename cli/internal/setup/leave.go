@@ -77,7 +77,7 @@ func (h *host) surveyLeave(ctx context.Context, l Leaving) (*departure, error) {
 		if h.Server.Found.WaitsForReplicas() {
 			h.result.note("Semi-sync was on before zero came, and is left off: turn it on again, on the replicas first.")
 		}
-		if l.Local && h.reached(api.RoleAgent) && !now.On("read_only") && now.Replicas > 0 {
+		if l.Local && h.reached(api.RoleAgent) && !now.ReadOnly() && now.Replicas > 0 {
 			return nil, refuse("this server is the writable primary of %s, and --local would stop the group's writes: run `zeroctl switchover %[1]s` first, or let its replicas leave", h.Group)
 		}
 		// Without the keepers, nobody knows whether another server is the primary.

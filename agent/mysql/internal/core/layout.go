@@ -94,7 +94,7 @@ func (c *Session) Contents(ctx context.Context) (Contents, error) {
 	if err != nil {
 		return Contents{}, err
 	}
-	has := Contents{Layout: LayoutOf(v), LogBin: v.On("log_bin"), ReadOnly: v["read_only"] != "OFF", Executed: v["gtid_executed"]}
+	has := Contents{Layout: LayoutOf(v), LogBin: v.On("log_bin"), ReadOnly: v.ReadOnly(), Executed: v["gtid_executed"]}
 	has.Version, err = ParseVersion(v["version"])
 	if has.Version.Flavor == MySQL { // the clone plugin refuses a donor with other values
 		for _, name := range []string{"character_set_server", "collation_server", "character_set_filesystem", "version_compile_os", "version_compile_machine"} {

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/resolve"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 // maxRows bounds every answer: more connections, accounts or events than any
@@ -155,6 +156,9 @@ func (r Record) Uint(column string) uint64 {
 // On reads a switch.
 func (r Record) On(column string) bool { return r[column] == "ON" || r[column] == "1" }
 
+// ReadOnly reads the column read_only, which has more values than On knows.
+func (r Record) ReadOnly() bool { return series.ReadOnly(r["read_only"]) }
+
 // Query reads the whole answer, within the statement timeout.
 func (c *Session) Query(ctx context.Context, what, query string, args ...any) ([]Record, error) {
 	var list []Record
@@ -245,5 +249,5 @@ func (c *Session) Settings(ctx context.Context, what, query string) (Record, err
 
 func (c *Session) ReadOnly(ctx context.Context) (bool, error) {
 	v, err := c.Value(ctx, "read read_only", "SELECT @@global.read_only")
-	return v == "1", err
+	return series.ReadOnly(v), err
 }

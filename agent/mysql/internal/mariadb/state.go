@@ -60,7 +60,7 @@ func fillState(st *core.State, v core.Record) {
 	st.ServerID, st.GTIDDomain = uint32(v.Uint("server_id")), uint32(v.Uint("gtid_domain_id"))
 	st.Identity = strconv.FormatUint(uint64(st.ServerID), 10)
 	st.ServerUID, st.DataDir = v["server_uid"], v["datadir"]
-	st.ReadOnly, st.LogBin, st.LogSlaveUpdates = v.On("read_only"), v.On("log_bin"), v.On("log_slave_updates")
+	st.ReadOnly, st.LogBin, st.LogSlaveUpdates = v.ReadOnly(), v.On("log_bin"), v.On("log_slave_updates")
 	st.RelayLogBase, st.SyncRelayLog = v["relay_log_basename"], v.Uint("sync_relay_log")
 	st.SyncBinlog, st.RedoPolicy = v.Uint("sync_binlog"), v["innodb_flush_log_at_trx_commit"]
 	st.GTIDStrict, st.EventScheduler = v.On("gtid_strict_mode"), v["event_scheduler"]

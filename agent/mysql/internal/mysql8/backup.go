@@ -51,8 +51,8 @@ func (s *Server) WriterExecuted(ctx context.Context) (gtid.Set, error) {
 var errNoWriter = errors.New("is read-only")
 
 func writableExecuted(ctx context.Context, c *core.Session) (gtid.Set, error) {
-	r, err := c.One(ctx, "read gtid_executed", "SELECT @@global.gtid_executed AS executed, @@global.read_only AS ro")
-	if err == nil && r.On("ro") {
+	r, err := c.One(ctx, "read gtid_executed", "SELECT @@global.gtid_executed AS executed, @@global.read_only AS read_only")
+	if err == nil && r.ReadOnly() {
 		err = errNoWriter
 	}
 	if err != nil {
@@ -73,8 +73,8 @@ func (s *Server) TemporaryTables(ctx context.Context) (t core.TemporaryTables, e
 		return t, err
 	}
 	t.Open = max(v.Uint("Replica_open_temp_tables"), v.Uint("Slave_open_temp_tables"))
-	r, err := c.One(ctx, "read binlog_format", "SELECT @@global.binlog_format AS format, @@global.read_only AS ro")
-	if r["format"] == "STATEMENT" && !r.On("ro") {
+	r, err := c.One(ctx, "read binlog_format", "SELECT @@global.binlog_format AS format, @@global.read_only AS read_only")
+	if r["format"] == "STATEMENT" && !r.ReadOnly() {
 		t.Format = r["format"]
 	}
 	return t, err

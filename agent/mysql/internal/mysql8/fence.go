@@ -20,7 +20,7 @@ const cancelEvery = 20 * time.Millisecond
 const fenceStatement = "SET GLOBAL super_read_only=1, GLOBAL read_only=1"
 
 // fenced needs both variables. While a fence still waits for a writer, super_read_only reads 1 and read_only 0 (L7).
-func fenced(v core.Record) bool { return v.On("read_only") && v.On("super_read_only") }
+func fenced(v core.Record) bool { return v.ReadOnly() && v.On("super_read_only") }
 
 func (steps) Fenced(ctx context.Context, c *core.Session) (bool, error) {
 	v, err := c.One(ctx, "read read_only", "SELECT @@global.read_only AS read_only, @@global.super_read_only AS super_read_only")

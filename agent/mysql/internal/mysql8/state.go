@@ -64,7 +64,7 @@ func readVariables(ctx context.Context, c *core.Session, st *core.State) error {
 		return err
 	}
 	st.ReadOnly = fenced(v)
-	st.HalfOpen = v.On("read_only") && !st.ReadOnly
+	st.HalfOpen = v.ReadOnly() && !st.ReadOnly
 	st.Scripted = st.HalfOpen && v["script"] != ""
 	st.DataDir, st.BinlogIndex = v["datadir"], v["log_bin_index"]
 	st.LogBin, st.LogSlaveUpdates = v.On("log_bin"), v.On("log_replica_updates")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 // Former is what a server knows of a lost connection to the same address.
@@ -33,7 +34,7 @@ func AskFormer(b *backend.Conn, thread uint32, alive lease.Instant, timeout time
 	if b.ThreadID <= thread || uptime+time.Second < least {
 		return Former{}, nil
 	}
-	row, err = b.QueryRow(fmt.Sprintf("SELECT COUNT(*), CONCAT(@@read_only) IN ('0','OFF') FROM information_schema.PROCESSLIST"+
+	row, err = b.QueryRow(fmt.Sprintf("SELECT COUNT(*), "+series.WritableSQL+" FROM information_schema.PROCESSLIST"+
 		" WHERE ID=%d AND COMMAND<>'Killed' LIMIT 1", thread), 2, timeout)
 	if err != nil {
 		return Former{}, err

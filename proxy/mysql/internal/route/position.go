@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 // A server answers a question with one value of seven fields, between bars:
@@ -97,7 +98,7 @@ func parsePosition(text string, mariaDB, primary bool) (*position, error) {
 	if len(f) != 7 {
 		return nil, fmt.Errorf("%w: it has %d fields", errAnswer, len(f))
 	}
-	p := &position{text: text, serverID: f[0], origin: f[1], readOnly: f[2] != "0" && f[2] != "OFF", filtered: f[3] != "0", defaults: f[6]}
+	p := &position{text: text, serverID: f[0], origin: f[1], readOnly: !series.Writable(f[2]), filtered: f[3] != "0", defaults: f[6]}
 	logged, errLogged := gtid.Parse(withoutOwners(f[4]))
 	applied, errApplied := gtid.Parse(f[5])
 	switch {
