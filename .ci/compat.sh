@@ -25,7 +25,7 @@ for commit in $(<jepsen/release/commits.txt); do
 	cp go.mod go.sum "$user"
 	go mod edit -C "$user" -module example.org/user -require "$MODULE@v0.0.0" -replace "$MODULE=../../.."
 	if go build -C "$user" -gcflags=-e .; then
-		echo "compat: ok: $(grep -c '^func ' "$user/uses.go") exported names of $release compile, with their fields and methods"
+		echo "compat: ok: $(grep -c '^func _' "$user/uses.go") exported names of $release compile, with their fields and methods"
 	else
 		echo "compat: FAILED: bin/_compat/$release/uses.go does not compile. Keep each released name in its package's compat.go." >&2
 		failed=1

@@ -4,11 +4,11 @@
 //
 // `make compat` runs the command in the sources of each release. A separate module then compiles the file against the current sources.
 // The file covers constants, variables, functions, types, fields, methods, comparisons and implementations of interfaces.
+// A type that another module cannot name is covered by what that module can do with its values.
 // The values of constants and struct literals without field names are not covered.
 package main
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -49,7 +49,7 @@ func load(patterns []string) ([]*types.Package, error) {
 	var packages []*types.Package
 	for line := range strings.Lines(string(out)) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if slices.Contains(strings.Split(path, "/"), "internal") {
+		if internal(path) {
 			continue
 		}
 		open := func(string) (io.ReadCloser, error) { return os.Open(file) }
@@ -65,9 +65,11 @@ func load(patterns []string) ([]*types.Package, error) {
 	return packages, nil
 }
 
+func internal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }
+
 var (
-	notInName  = regexp.MustCompile(`\W`)
-	unexported = regexp.MustCompile(`\w\.[a-z]`) // in a printed type
+	notInName = regexp.MustCompile(`\W`)
+	qualified = regexp.MustCompile(`\w+\.\w+`) // in a printed type
 )
 
 // notComparable lists the known breaks by release: structs that have gained a slice, map or function field since. Callers cannot use ==
@@ -81,65 +83,90 @@ var notComparable = map[string][]string{"a4829d8": {
 type source struct {
 	body    strings.Builder
 	imports map[string]string // paths by local name
-	fronts  map[string]string // the public package that has aliases of an internal one's types, by path
+	aliases map[string]string // the public names of internal types
 	exempt  []string          // structs that need not stay comparable
+
+	splitters []string        // generic functions; see split
+	variables int             // declared so far
+	opened    map[string]bool // "NAME TYPE": the hidden types whose members are used through a public name
+	leaks     map[string]bool // likewise, the internal types that public names show or alias
 }
 
-// uses returns the file for the packages. The exempt structs need not stay comparable.
-func uses(packages []*types.Package, exempt []string) string {
-	s := &source{imports: map[string]string{}, fronts: frontsOf(packages), exempt: exempt}
+// newSource uses every exported name of the packages. The exempt structs need not stay comparable.
+func newSource(packages []*types.Package, exempt []string) *source {
+	s := &source{imports: map[string]string{}, aliases: map[string]string{}, exempt: exempt, opened: map[string]bool{}, leaks: map[string]bool{}}
+	var exported []types.Object
 	for _, p := range packages {
 		for _, name := range p.Scope().Names() {
 			if token.IsExported(name) {
-				s.object(p.Scope().Lookup(name))
+				exported = append(exported, p.Scope().Lookup(name))
 			}
 		}
 	}
+	for _, o := range exported {
+		_, isType := o.(*types.TypeName)
+		if t, ok := types.Unalias(o.Type()).(*types.Named); ok && isType && isInternal(t) && t.TypeArgs().Len() == 0 {
+			s.aliases[s.nameOf(t.Obj())] = s.nameOf(o)
+			s.leaks[s.nameOf(o)+" "+s.nameOf(t.Obj())] = true
+		}
+	}
+	for _, o := range exported {
+		s.object(o)
+	}
+	return s
+}
+
+// uses returns the file for the packages.
+func uses(packages []*types.Package, exempt []string) string {
+	s := newSource(packages, exempt)
 	head, body := "package uses\n", s.body.String()
 	for _, name := range slices.Sorted(maps.Keys(s.imports)) {
 		if regexp.MustCompile(`\b` + name + `\.`).MatchString(body) {
 			head += fmt.Sprintf("import %s %q\n", name, s.imports[name])
 		}
 	}
-	return head + body
-}
-
-// frontsOf finds the internal packages whose types a public package exports under their own names.
-func frontsOf(packages []*types.Package) map[string]string {
-	fronts := map[string]string{}
-	for _, p := range packages {
-		for _, name := range p.Scope().Names() {
-			if o, ok := p.Scope().Lookup(name).(*types.TypeName); ok && o.Exported() {
-				if t, ok := types.Unalias(o.Type()).(*types.Named); ok && t.Obj().Name() == name && strings.Contains(t.Obj().Pkg().Path(), "/internal/") {
-					fronts[t.Obj().Pkg().Path()] = p.Path()
-				}
-			}
-		}
-	}
-	return fronts
+	return head + strings.Join(s.splitters, "") + body
 }
 
 func (s *source) line(format string, args ...any) { fmt.Fprintf(&s.body, format+"\n", args...) }
 
 func (s *source) qualify(p *types.Package) string {
-	path := cmp.Or(s.fronts[p.Path()], p.Path())
-	name := notInName.ReplaceAllString(strings.TrimPrefix(path, "github.com/zerokeeper/"), "_")
-	s.imports[name] = path
+	name := notInName.ReplaceAllString(strings.TrimPrefix(p.Path(), "github.com/zerokeeper/"), "_")
+	s.imports[name] = p.Path()
 	return name
 }
 
-// assign requires a value to have a type. If no other package can name the type, the value only has to exist.
-func (s *source) assign(keyword string, t types.Type, value string) {
-	text := strings.ReplaceAll(types.TypeString(t, s.qualify), "#rv", "rv") // the compiler names some results #rv1, #rv2
-	if unexported.MatchString(text) || strings.HasPrefix(text, "untyped ") {
-		text = ""
+func (s *source) nameOf(o types.Object) string { return s.qualify(o.Pkg()) + "." + o.Name() }
+
+// spell writes a type as another module would. ok is false if that module cannot name a part of it.
+func (s *source) spell(t types.Type) (text string, ok bool) {
+	ok = true
+	text = strings.ReplaceAll(types.TypeString(t, s.qualify), "#rv", "rv") // the compiler names some results #rv1, #rv2
+	text = qualified.ReplaceAllStringFunc(text, func(full string) string {
+		if alias := s.aliases[full]; alias != "" {
+			return alias
+		}
+		pkg, name, _ := strings.Cut(full, ".")
+		if internal(s.imports[pkg]) || !token.IsExported(name) {
+			ok = false
+		}
+		return full
+	})
+	return text, ok
+}
+
+// assign requires a value to have a type. owner is the public name that gives the value.
+func (s *source) assign(owner string, t types.Type, value string) {
+	if text, ok := s.spell(t); ok {
+		s.line("\tvar _ %s = %s", text, value)
+		return
 	}
-	s.line("\t%s _ %s = %s", keyword, text, value)
+	s.hidden(owner, t, s.declare(value))
 }
 
 // object writes one function that uses a package-level name.
 func (s *source) object(o types.Object) {
-	name, params := s.qualify(o.Pkg())+"."+o.Name(), ""
+	name, params := s.nameOf(o), ""
 	if generic, ok := o.Type().(interface{ TypeParams() *types.TypeParamList }); ok && generic.TypeParams().Len() > 0 {
 		args := ""
 		for p := range generic.TypeParams().TypeParams() {
@@ -151,12 +178,15 @@ func (s *source) object(o types.Object) {
 	s.line("func _%s() {", params)
 	switch o := o.(type) {
 	case *types.Const:
-		s.assign("const", o.Type(), name)
+		s.line("\tconst _ = %s", name)
+		if basic, ok := o.Type().(*types.Basic); !ok || basic.Info()&types.IsUntyped == 0 {
+			s.assign(name, o.Type(), name)
+		}
 	case *types.Var:
-		s.assign("var", types.NewPointer(o.Type()), "&"+name)
+		s.assign(name, types.NewPointer(o.Type()), "&"+name)
 	case *types.Func:
 		f := o.Signature()
-		s.assign("var", types.NewSignatureType(nil, nil, nil, f.Params(), f.Results(), f.Variadic()), name)
+		s.assign(name, types.NewSignatureType(nil, nil, nil, f.Params(), f.Results(), f.Variadic()), name)
 	case *types.TypeName:
 		s.members(o.Type(), name)
 	}
@@ -168,31 +198,44 @@ func (s *source) members(t types.Type, name string) {
 	pointer := "new(" + name + ")"
 	s.line("\t_ = %s", pointer)
 	if target := types.Unalias(t); target != t {
-		s.assign("var", types.NewPointer(target), pointer)
+		s.assign(name, types.NewPointer(target), pointer)
 	}
 	switch u := t.Underlying().(type) {
 	case *types.Struct:
 		for f := range u.Fields() {
 			if f.Exported() {
-				s.assign("var", types.NewPointer(f.Type()), "&"+pointer+"."+f.Name())
+				s.assign(name+"."+f.Name(), types.NewPointer(f.Type()), "&"+pointer+"."+f.Name())
 				s.line("\t_ = %s{%s: %s.%[2]s}", name, f.Name(), pointer)
 			}
 		}
-	case *types.Interface: // a new method breaks other modules' implementations
-		methods := slices.Collect(u.Methods())
-		if !slices.ContainsFunc(methods, func(m *types.Func) bool { return !m.Exported() }) {
-			s.line("\tvar _ %s = %s(nil)", name, types.TypeString(types.NewInterfaceType(methods, nil), s.qualify))
-		}
+	case *types.Interface:
+		s.implement(u, "*"+pointer)
 	default:
-		if text := types.TypeString(u, s.qualify); !unexported.MatchString(text) {
-			s.line("\t_ = (*%s)(%s)", text, pointer)
-		}
+		s.underlying(name, u, s.declare("*"+pointer))
 	}
 	if types.Comparable(t) && !opaque(t) && !slices.Contains(s.exempt, name) {
 		s.line("\tvar _ map[%s]bool", name)
 	}
 	s.methods(t, name)
 	s.methods(types.NewPointer(t), "*"+name)
+}
+
+// implement assigns another module's implementation to a variable of an interface type. A new method breaks that.
+func (s *source) implement(t *types.Interface, variable string) {
+	methods := slices.Collect(t.Methods())
+	text, ok := s.spell(types.NewInterfaceType(methods, nil))
+	if ok && !slices.ContainsFunc(methods, func(m *types.Func) bool { return !m.Exported() }) {
+		s.line("\t%s = %s(nil)", variable, text)
+	}
+}
+
+// underlying requires the type of a variable to be defined as u.
+func (s *source) underlying(owner string, u types.Type, variable string) {
+	if text, ok := s.spell(u); ok {
+		s.line("\t_ = (*%s)(&%s)", text, variable)
+		return
+	}
+	s.hidden(owner, u, variable)
 }
 
 // opaque reports whether a type is a struct with unexported fields and pointer methods. Callers compare only pointers to such a type.
@@ -205,7 +248,7 @@ func opaque(t types.Type) bool {
 func (s *source) methods(t types.Type, name string) {
 	for m := range types.NewMethodSet(t).Methods() {
 		if m.Obj().Exported() { // a conversion is not addressable, so a value method must stay a value method
-			s.assign("var", m.Type(), fmt.Sprintf("(%s)(*new(%[1]s)).%s", name, m.Obj().Name()))
+			s.assign(strings.TrimPrefix(name, "*")+"."+m.Obj().Name(), m.Type(), fmt.Sprintf("(%s)(*new(%[1]s)).%s", name, m.Obj().Name()))
 		}
 	}
 }

@@ -31,13 +31,14 @@ type only struct{ p *types.Package }
 
 func (o only) Import(string) (*types.Package, error) { return o.p, nil }
 
+// compile checks one file. The package lib_internal gets the path lib/internal.
 func compile(text string, imported *types.Package) (*types.Package, error) {
 	fset := token.NewFileSet()
 	file, err := parser.ParseFile(fset, "a.go", text, 0)
 	if err != nil {
 		return nil, err
 	}
-	return (&types.Config{Importer: only{imported}}).Check(file.Name.Name, fset, []*ast.File{file}, nil)
+	return (&types.Config{Importer: only{imported}}).Check(strings.ReplaceAll(file.Name.Name, "_", "/"), fset, []*ast.File{file}, nil)
 }
 
 func TestOnlyBreakingChangesFail(t *testing.T) {

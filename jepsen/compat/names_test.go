@@ -16,8 +16,8 @@ var update = flag.Bool("update", false, "rewrite the list of exported names")
 
 const namesFile = "testdata/names.txt"
 
-// TestExportedNames makes a new public name a decision. Once released, a name stays for good.
-func TestExportedNames(t *testing.T) {
+// publicPackages loads what another module can import from this tree.
+func publicPackages(t *testing.T) []*types.Package {
 	var patterns []string
 	for _, layer := range []string{"agent", "cli", "cluster", "fsm", "proxy", "transport"} {
 		patterns = append(patterns, "../../"+layer+"/...")
@@ -30,7 +30,12 @@ func TestExportedNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	exported := exportedNames(packages)
+	return packages
+}
+
+// TestExportedNames makes a new public name a decision. Once released, a name stays for good.
+func TestExportedNames(t *testing.T) {
+	exported := exportedNames(publicPackages(t))
 	if *update {
 		if err := os.WriteFile(namesFile, []byte(strings.Join(exported, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
