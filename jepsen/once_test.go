@@ -20,6 +20,7 @@ var noBackoffs = []doubled{
 	{"cluster", "step"},                  // of a search
 	{"cluster", "c.vain"},                // a number of commits
 	{"fsm", "firstLock"},                 // fsm imports no other layer
+	{"jepsen/fleet/load", "l.stride"},    // a share of the writes
 	{"jepsen/testkit/simnet", "size"},    // of a buffer
 	{"transport", "a.patience"},          // a number of requests
 	{"transport/stream", "c.patience()"}, // a timeout, which each connection measures anew

@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	failoverSpan = 10 * time.Second // observation time after the primary's kill
-	lookEvery    = 50 * time.Millisecond
+	failoverLimit = 10 * time.Second
+	lookEvery     = 50 * time.Millisecond
 )
 
-// killPrimary kills the primary's server and waits for the automatic failover.
+// killPrimary kills the primary's server, waits for the automatic failover, and ends the load.
 func (d *demo) killPrimary(ctx context.Context, r *report) error {
 	before, err := d.stage.HostGroup(ctx)
 	if err != nil {
@@ -29,8 +29,8 @@ func (d *demo) killPrimary(ctx context.Context, r *report) error {
 	}
 	group := before
 	for group.Writable == before.Writable || group.OpenSwitch != "" {
-		if time.Since(begin) > failoverSpan {
-			return fmt.Errorf("%s is dead for %s and no other server is the primary: %+v", d.deadName(), failoverSpan, group)
+		if time.Since(begin) > failoverLimit {
+			return fmt.Errorf("%s is dead for %s and no other server is the primary: %+v", d.deadName(), failoverLimit, group)
 		}
 		if err := wait(ctx, lookEvery); err != nil {
 			return err
@@ -40,11 +40,15 @@ func (d *demo) killPrimary(ctx context.Context, r *report) error {
 		}
 	}
 	took := time.Since(begin)
-	if err := wait(ctx, failoverSpan-time.Since(begin)); err != nil {
+	if err := d.awaitWrites(ctx); err != nil {
 		return err
 	}
+	if err := wait(ctx, after); err != nil {
+		return err
+	}
+	d.load.Stop() // waits for the writes in flight, so that each of their errors counts
 	d.primary = group.Writable
-	span := load.Span{From: begin, To: begin.Add(failoverSpan)}
+	span := load.Span{From: begin, To: time.Now()}
 	s := switchReport{Kind: kindFailover, ID: group.LastSwitch, Took: ms(took), Blackout: ms(d.load.Gap(span)), Steady: ms(d.load.Gap(load.Span{From: begin.Add(-steady), To: begin}))}
 	s.count(d.load.Failures(span))
 	r.Switches = append(r.Switches, s)
@@ -61,7 +65,7 @@ func (d *demo) manyKills(ctx context.Context, r *report) error {
 		if err := d.awaitWrites(ctx); err != nil {
 			return err
 		}
-		r.beforeKills = append(r.beforeKills, ms(d.load.Latency(load.Span{From: resumed, To: time.Now()}, 50)))
+		r.undisturbed = append(r.undisturbed, ms(d.load.Latency(load.Span{From: resumed, To: time.Now()}, 50)))
 		victim, begin := d.primary, time.Now()
 		if err := d.stage.Servers[victim].Kill(); err != nil {
 			return err

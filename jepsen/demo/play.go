@@ -18,15 +18,14 @@ import (
 
 // The shape of the load and of the play.
 const (
-	connections = 8                     // to each proxy
-	clients     = 2 * connections       // to both
-	every       = 40 * time.Millisecond // between two writes of a connection
-	steady      = 10 * time.Second      // baseline time before each event
-	between     = 3 * time.Second       // before each of many switches
-	after       = time.Second           // observation time after a switch ends
-	killSpan    = 8 * time.Second       // observation time after the leader's kill
-	putEvery    = 20 * time.Millisecond // between two tries to write through the keepers
-	verifyLimit = 60 * time.Second      // for the replicas to catch up, and the count
+	connections   = 8                     // to each proxy
+	clients       = 2 * connections       // to both
+	every         = 40 * time.Millisecond // between two writes of a connection, if the machine keeps up
+	after         = time.Second           // observation time after a switch ends
+	killSpan      = stage.Lease + after   // observation time after the leader's kill; a lease that nobody renews ends within it
+	electionLimit = 8 * time.Second
+	putEvery      = 20 * time.Millisecond // between two tries to write through the keepers
+	verifyLimit   = 60 * time.Second      // for the replicas to catch up, and the count
 )
 
 // demo is one run.
@@ -90,21 +89,20 @@ func (d *demo) play(ctx context.Context) (*report, error) {
 		d.load.Stop()
 		return r, errors.Join(err, d.examine(ctx, r))
 	}
-	d.say("writing: %d connections to each of %d proxies, half of them transactions; %s of it to see what is normal", connections, len(d.stage.Proxies), steady)
+	d.say("writing: %d connections to each of %d proxies, half of them transactions", connections, len(d.stage.Proxies))
 	for _, scene := range []func(context.Context, *report) error{
-		func(ctx context.Context, r *report) error { return d.plannedSwitch(ctx, r, 1, steady) },
+		func(ctx context.Context, r *report) error { return d.plannedSwitch(ctx, r, 1) },
 		d.killLeader,
-		func(ctx context.Context, r *report) error { return d.plannedSwitch(ctx, r, 0, steady) },
+		func(ctx context.Context, r *report) error { return d.plannedSwitch(ctx, r, 0) },
 		d.killPrimary,
 	} {
-		if err := wait(ctx, steady); err != nil {
+		if err := d.baseline(ctx, r); err != nil {
 			return nil, err
 		}
 		if err := scene(ctx, r); err != nil {
 			return nil, err
 		}
 	}
-	d.load.Stop()
 	if err := d.examine(ctx, r); err != nil {
 		return r, err
 	}
@@ -117,10 +115,10 @@ func (d *demo) play(ctx context.Context) (*report, error) {
 // manySwitches measures d.switches planned switches back and forth.
 func (d *demo) manySwitches(ctx context.Context, r *report) error {
 	for i := range d.switches {
-		if err := wait(ctx, between); err != nil {
+		if err := d.baseline(ctx, r); err != nil {
 			return err
 		}
-		if err := d.plannedSwitch(ctx, r, (i+1)%2, between); err != nil {
+		if err := d.plannedSwitch(ctx, r, (i+1)%2); err != nil {
 			return err
 		}
 	}
@@ -153,8 +151,8 @@ func (d *demo) startLoad(ctx context.Context) error {
 	return nil
 }
 
-// plannedSwitch moves the primary with zeroctl. quiet is the length of the preceding baseline.
-func (d *demo) plannedSwitch(ctx context.Context, r *report, to int, quiet time.Duration) error {
+// plannedSwitch moves the primary with zeroctl.
+func (d *demo) plannedSwitch(ctx context.Context, r *report, to int) error {
 	if err := d.fleet.AwaitSettled(ctx, stage.Group, to); err != nil {
 		return err
 	}
@@ -170,7 +168,7 @@ func (d *demo) plannedSwitch(ctx context.Context, r *report, to int, quiet time.
 		return err
 	}
 	span := load.Span{From: begin, To: end.Add(after)}
-	s := switchReport{Kind: "planned", Blackout: ms(d.load.Gap(span)), Steady: ms(d.load.Gap(load.Span{From: begin.Add(-quiet), To: begin}))}
+	s := switchReport{Kind: "planned", Blackout: ms(d.load.Gap(span)), Steady: ms(d.load.Gap(load.Span{From: begin.Add(-steady), To: begin}))}
 	s.count(d.load.Failures(span))
 	s.ID, s.Took = switchID(out), ms(end.Sub(begin))
 	r.Switches = append(r.Switches, s)
@@ -209,18 +207,18 @@ func (d *demo) killLeader(ctx context.Context, r *report) error {
 		if err == nil {
 			break
 		}
-		if time.Since(begin) > killSpan {
-			return fmt.Errorf("no keeper took a write %s after the leader was killed: %w", killSpan, err)
+		if time.Since(begin) > electionLimit {
+			return fmt.Errorf("no keeper took a write %s after the leader was killed: %w", electionLimit, err)
 		}
 		if err := wait(ctx, putEvery); err != nil {
 			return err
 		}
 	}
 	back := time.Since(begin)
-	if err := wait(ctx, killSpan-time.Since(begin)); err != nil {
+	if err := wait(ctx, max(after, killSpan-back)); err != nil {
 		return err
 	}
-	span := load.Span{From: begin, To: begin.Add(killSpan)}
+	span := load.Span{From: begin, To: time.Now()}
 	k := &keeperReport{Gap: ms(d.load.Gap(span)), Steady: ms(d.load.Gap(load.Span{From: begin.Add(-steady), To: begin})), PutAfter: ms(back)}
 	k.count(d.load.Failures(span))
 	r.KeeperKill = k
@@ -259,6 +257,7 @@ func (d *demo) examine(ctx context.Context, r *report) error {
 		r.FalseRollbacks = max(r.FalseRollbacks, len(untrue.RolledBack))
 	}
 	_, r.RowsAcknowledged = d.load.Acknowledged()
+	r.every = d.load.Every()
 	whole := d.load.Span()
 	writes, _ := d.load.Acknowledged()
 	r.WritesPerSecond = float64(writes) / whole.To.Sub(whole.From).Seconds()

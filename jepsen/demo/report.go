@@ -38,7 +38,8 @@ type report struct {
 	LatencyP50       float64        `json:"latency_p50_ms"` // since a write was due
 	LatencyP99       float64        `json:"latency_p99_ms"`
 
-	beforeKills []float64 // with -kills: the median latency before each
+	undisturbed []float64     // the median latency before each event
+	every       time.Duration // between two writes of a connection, at the end
 }
 
 // errorCounts are client errors by kind.
@@ -154,19 +155,19 @@ func (r *report) printEvents(w io.Writer) {
 	}
 }
 
-// normalLatency is the median latency of undisturbed writes. With -kills the load runs only around the kills, so most of
-// its writes wait for a failover, and LatencyP50 says nothing about the machine.
+// normalLatency is the median latency of undisturbed writes. LatencyP50 includes the writes that waited for a switch, so it says
+// little about the machine.
 func (r *report) normalLatency() float64 {
-	if len(r.beforeKills) == 0 {
+	if len(r.undisturbed) == 0 {
 		return r.LatencyP50
 	}
-	return slices.Sorted(slices.Values(r.beforeKills))[len(r.beforeKills)/2]
+	return slices.Sorted(slices.Values(r.undisturbed))[len(r.undisturbed)/2]
 }
 
 func (r *report) printTotals(w io.Writer) {
 	fmt.Fprintf(w, "  %d rows acknowledged, %.0f writes a second, latency p50 %.1f ms, p99 %.1f ms\n", r.RowsAcknowledged, r.WritesPerSecond, r.LatencyP50, r.LatencyP99)
-	if r.normalLatency() > ms(every) {
-		fmt.Fprintf(w, "  THE MACHINE DID NOT KEEP UP: most writes came later than the next was due, so the pauses above measure its load, not zero\n")
+	if r.normalLatency() > ms(r.every) {
+		fmt.Fprintf(w, "  The machine was too busy even for this load, so the pauses above say little about zero.\n")
 	}
 	fmt.Fprintf(w, "  %d acknowledged rows lost, %d written twice, %d transactions in part; %d client errors in all\n", r.RowsLost, r.RowsDoubled, r.RowsPartial, r.ClientErrors)
 	fmt.Fprintf(w, "  %d outcomes unknown, %d writes falsely confirmed, %d falsely rolled back\n", r.OutcomesUnknown, r.FalseOKs, r.FalseRollbacks)

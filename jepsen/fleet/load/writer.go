@@ -78,6 +78,7 @@ type Load struct {
 
 	pause   sync.RWMutex // held during Paused
 	resumed time.Time    // when the last pause ended
+	stride  int          // a connection writes in one of so many intervals
 
 	mu       sync.Mutex
 	nextOp   int64
@@ -89,7 +90,7 @@ type Load struct {
 // Start begins to write. Stop ends it.
 func Start(ctx context.Context, cfg Config) *Load {
 	ctx, cancel := context.WithCancel(ctx)
-	l := &Load{cfg: cfg, stop: cancel, first: time.Now(), nextOp: cfg.After}
+	l := &Load{cfg: cfg, stop: cancel, first: time.Now(), stride: 1, nextOp: cfg.After}
 	n := len(cfg.DBs) * cfg.Connections
 	for i, db := range cfg.DBs {
 		if cfg.Readers {
@@ -98,7 +99,7 @@ func Start(ctx context.Context, cfg Config) *Load {
 		for c := range cfg.Connections {
 			// Spread over the interval, so that not all are due at once.
 			offset := cfg.Every * time.Duration(i*cfg.Connections+c) / time.Duration(n)
-			l.wg.Go(func() { l.write(ctx, db, c%2 == 1, offset) })
+			l.wg.Go(func() { l.write(ctx, db, c%2 == 1, i*cfg.Connections+c, offset) })
 		}
 	}
 	return l
@@ -118,16 +119,26 @@ func (l *Load) Paused(f func()) {
 	l.resumed = time.Now()
 }
 
+// Halve doubles the time between two writes of a connection, and skips the writes that are overdue.
+func (l *Load) Halve() { l.Paused(func() { l.stride *= 2 }) }
+
+// Every is the present time between two writes of a connection.
+func (l *Load) Every() time.Duration {
+	l.pause.RLock()
+	defer l.pause.RUnlock()
+	return l.cfg.Every * time.Duration(l.stride)
+}
+
 // write is one connection: a write is due at every interval.
-func (l *Load) write(ctx context.Context, db *sql.DB, transaction bool, offset time.Duration) {
+func (l *Load) write(ctx context.Context, db *sql.DB, transaction bool, number int, offset time.Duration) {
 	w := &writer{db: db}
 	defer w.drop()
 	for i := 0; ; i++ {
 		due := l.first.Add(offset + time.Duration(i)*l.cfg.Every)
 		l.pause.RLock()
-		missed := due.Before(l.resumed)
+		skipped := due.Before(l.resumed) || (i+number)%l.stride != 0
 		l.pause.RUnlock()
-		if missed {
+		if skipped {
 			continue
 		}
 		select {
