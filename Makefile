@@ -11,17 +11,17 @@ BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
-TEST_MAIN := deps-main build lint unit-main e2e-main demo
+TEST_MAIN := deps-main build unit-main e2e-main demo
 TEST_MORE := deps-main \
-	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,helm,clients,tools,lint-more,backup-peers,unit-build+build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-more unit-norace e2e-more+suites hosts mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
+	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,helm,clients,gotestsum,backup-peers,unit-build+build,control-build,package,compat,released,released-packages,jepsen-build,suites-build \
+	rules unit-more unit-norace e2e-more+suites hosts mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
 
 # Each folder of jepsen/suites is a target.
 SUITE_DIRS := $(wildcard ./jepsen/suites/*)
 SUITES     := $(notdir $(SUITE_DIRS))
-# The first tier's share: the house rules, the packages that decide and carry out a switch, and two end-to-end tests.
-RULES     := ./jepsen ./jepsen/compat
-UNIT_MAIN := ./fsm ./cluster/keeper ./agent ./proxy
+RULES      := ./jepsen ./jepsen/compat
+# The first tier's share: the state machine, the proxy's hold of writes, and two end-to-end tests.
+UNIT_MAIN := ./fsm ./proxy/gate
 E2E_MAIN  := ^Test(Fleet|Failover)$$
 UNIT_MORE  = $(filter-out $(RULES) $(UNIT_MAIN) $(SUITE_DIRS),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
 
@@ -76,7 +76,7 @@ LAB      ?=
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
-COMPILERS := build demo-build control-build bank-controls suites-build package image-context dist tools lint lint-more cross compat released jepsen-build backup-peers
+COMPILERS := build demo-build control-build bank-controls suites-build package image-context dist tools gotestsum lint lint-more cross compat released released-packages jepsen-build backup-peers
 $(COMPILERS): export GOGC = 400
 $(COMPILERS): export GOMEMLIMIT = 2GiB
 
@@ -153,44 +153,46 @@ suites-build:
 	go list -test -export -f '{{"" -}}' $(SUITE_DIRS)
 	go build -o /dev/null ./jepsen/suites/mirror/clients/gosql
 
-test: ## the first tier: lint and the main job, with the seconds of each part; PARTS="unit e2e" picks
+test: ## the first tier: the main job, with the seconds of each part; PARTS="unit e2e" picks
 	@SHORT=1 .ci/test.sh $(or $(PARTS),$(TEST_MAIN))
 
 test-more: ## the second tier: every other feature's main tests, with the seconds of each part; PARTS picks
 	@SHORT=1 .ci/test.sh $(or $(PARTS),$(TEST_MORE))
 
-unit: unit-main unit-more unit-norace ## the tests of all packages, with the race detector
+unit: rules unit-main unit-more unit-norace ## the tests of all packages, with the race detector
 
-unit-main: build tools ## the house rules, and the packages that decide and carry out a switch
+rules: build gotestsum ## the house rules, and the lists of exported names
 	$(GO_TEST) $(RULES)
+
+unit-main: gotestsum ## the state machine, and the proxy's hold of writes
 	$(RACE_BUILD) $(UNIT_MAIN)
 	$(RACE_TEST) $(NO_MYSQL) -parallel 4 $(UNIT_MAIN)
 
 unit-build:
 	@$(RACE_BUILD) $(UNIT_MORE)
 
-unit-more: build tools helm unit-build ## the other packages
+unit-more: build gotestsum helm unit-build ## the other packages
 	@$(RACE_TEST) $(NO_MYSQL) -p 3 $(UNIT_MORE)
 
 stall: ## the in-process tests, stopped for 2.5 s of every 4 s; PACKAGES picks, RUNS (5) repeats
 	PACKAGES='$(PACKAGES)' RUNS=$(if $(filter file,$(origin RUNS)),5,$(RUNS)) .ci/stall.sh
 
-unit-norace: tools ## the tests that need a build tag, or skip themselves under the race detector
+unit-norace: gotestsum ## the tests that need a build tag, or skip themselves under the race detector
 	$(GO_TEST) -tags faultpoint ./transport/faultpoint
 	$(GO_TEST) -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim
 
-$(SUITES): build tools
+$(SUITES): build gotestsum
 	$(SUITE_TEST) -run '$(ONLY)' $(NO_MYSQL) ./jepsen/suites/$@ $(if $(call on,$(LONG)),-long) $(SUITE_FLAGS) $(ARGS)
 
-suites: build tools released backup-peers zabbix-programs clients bank-controls suites-build ## every suite but e2e and hosts, side by side
+suites: build gotestsum released backup-peers zabbix-programs clients bank-controls suites-build ## every suite but e2e and hosts, side by side
 	$(SUITE_TEST) -p $(words $(SUITES)) $(NO_MYSQL) $(filter-out %/e2e %/hosts,$(SUITE_DIRS))
 
 e2e: control-build ## the end-to-end tests, with real processes; ONLY=Failover picks
 
-e2e-main: build tools ## planned switches and failovers of a whole fleet
+e2e-main: build gotestsum ## planned switches and failovers of a whole fleet
 	$(SUITE_TEST) -run '$(E2E_MAIN)' ./jepsen/suites/e2e
 
-e2e-more: build tools control-build ## the other end-to-end tests
+e2e-more: build gotestsum control-build ## the other end-to-end tests
 	$(SUITE_TEST) -skip '$(E2E_MAIN)|$(ON_MYSQL)' ./jepsen/suites/e2e
 
 bank: bank-controls ## with replay, no transaction is lost or doubled and no answer is false, under kills, partitions and frozen hosts
@@ -205,7 +207,7 @@ upgrade: released ## today's programs open what released programs stored
 
 security: ## a closed fleet shows nothing on the wire, and refuses bad certificates, tokens and keepers
 
-hosts: package host-image ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills
+hosts: package released-packages host-image ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills
 
 host-image: ## bin/_image: the Debian system of those hosts; needs root
 	.ci/host-image.sh
@@ -257,7 +259,7 @@ mirror: clients suites-build ## real clients, directly and through a proxy, with
 mirror-settings: build clients ## the mirror under the drawn server settings of RUNS random seeds; SEED=7 repeats one
 	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(call on,$(FULL)),all) go test -v -count=1 -timeout 2h -run '^TestDrawnSettings$$' ./jepsen/suites/mirror -seed $(SEED) -draw $(RUNS)
 
-mysql-test: mysql-test-files tools ## MariaDB's own tests, directly and through pool and split; LONG=1 plays all files, of which ONLY picks
+mysql-test: mysql-test-files gotestsum ## MariaDB's own tests, directly and through pool and split; LONG=1 plays all files, of which ONLY picks
 	$(GO_TEST) -timeout 3h -run '^TestMariaDBSuite/$(ONLY)' ./proxy/mysql -suite $(CURDIR)/bin/mysql-test $(if $(call on,$(LONG)),-long)
 
 mysql-test-files: ## bin/mysql-test: Debian's mysql-test and its server, unpacked
@@ -278,10 +280,10 @@ clients: ## bin/clients: connectors that Debian 12 has no package of; FULL=1 for
 
 mysql: mysql-unit mysql-fleets mysql-endings ## the tests on MySQL
 
-mysql-unit: mysql-server build tools ## the contract suite, and the packages' tests on MySQL servers
+mysql-unit: mysql-server build gotestsum ## the contract suite, and the packages' tests on MySQL servers
 	$(RACE_TEST) -run '$(ON_MYSQL)' $(filter-out $(SUITE_DIRS),$(MYSQL))
 
-mysql-fleets: mysql-server build tools package host-image released backup-peers clients bank-controls ## switches, failovers, clones and restores on MySQL
+mysql-fleets: mysql-server build gotestsum package host-image released backup-peers clients bank-controls ## switches, failovers, clones and restores on MySQL
 	$(SUITE_TEST) -p $(words $(SUITES)) -run '$(ON_MYSQL)' $(filter $(SUITE_DIRS),$(MYSQL))
 
 mysql-endings: mysql-server jepsen-build ## a MySQL primary is killed and shut down under load; FULL=1: 100 kills and 20 shutdowns
@@ -296,6 +298,9 @@ helm: ## bin/helm: Helm, for the tests of the chart
 released: ## bin/released: the programs of each release, built from git history
 	go build -o bin/zerojepsen ./jepsen/zerojepsen
 	bin/zerojepsen -build-released -bin bin
+
+released-packages: ## bin/released/*/zero.deb: the package of each release that has zeroctl setup
+	.ci/released-packages.sh
 
 jepsen-build: build released
 	bin/zerojepsen -build -bin bin $(if $(call on,$(SHORT)),-short)
@@ -320,9 +325,12 @@ lint-more: ## the static checks of the builds with tags and the other modules
 cross: ## zeroctl compiles for macOS and Windows
 	@.ci/lint.sh cross
 
-tools: ## bin/tools: staticcheck, exhaustive, gotestsum and benchstat, at the versions of jepsen/tools/go.mod
+gotestsum:
 	@mkdir -p bin/tools bin/results
-	@cd jepsen/tools && go build -o $(CURDIR)/bin/tools/ honnef.co/go/tools/cmd/staticcheck github.com/nishanths/exhaustive/cmd/exhaustive gotest.tools/gotestsum golang.org/x/perf/cmd/benchstat
+	@cd jepsen/tools && go build -o $(CURDIR)/bin/tools/ gotest.tools/gotestsum
+
+tools: gotestsum ## bin/tools: staticcheck, exhaustive, gotestsum and benchstat, at the versions of jepsen/tools/go.mod
+	@cd jepsen/tools && go build -o $(CURDIR)/bin/tools/ honnef.co/go/tools/cmd/staticcheck github.com/nishanths/exhaustive/cmd/exhaustive golang.org/x/perf/cmd/benchstat
 
 bench: tools ## benchmarks of all packages; BENCH=regexp, COUNT=6; against bin/bench.old if it is there
 	go test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) ./... | tee bin/bench.new

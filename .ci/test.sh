@@ -77,7 +77,7 @@ lane() {
 
 # slowest lists the unit tests of this run that took longest. A suite's test also counts, and logs, its wait for a place.
 slowest() {
-	[ -d bin/results ] || return 0
+	grep -q unit "$dir/made" "$dir/failed" || return 0
 	printf '\nthe slowest unit tests:\n'
 	find bin/results -name '*unit*.json' -newer "$dir/began" -exec cat {} + | bin/tools/gotestsum tool slowest --num 10
 }
