@@ -29,7 +29,7 @@ func TestPackageSortsAfterOlderOnes(t *testing.T) {
 		t.Skip(err)
 	}
 	final := strings.TrimSuffix(release, "-dev") + "+99999.g0"
-	order := []string{"0.0.0+99999.g60f2ae5d", "0.3.0", strings.ReplaceAll(version, "-", "~"), final}
+	order := []string{"0.0.0+99999.g60f2ae5d", "0.3.0", "0.4.0", strings.ReplaceAll(version, "-", "~"), final}
 	for i, newer := range order[1:] {
 		if err := exec.CommandContext(t.Context(), "dpkg", "--compare-versions", order[i], "lt", newer).Run(); err != nil {
 			t.Errorf("%s does not sort before %s: %v", order[i], newer, err)

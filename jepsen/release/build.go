@@ -11,14 +11,18 @@ import (
 	"strings"
 )
 
-// The names of the first two releases.
+// The names of the first three releases.
 const (
 	First  = "a4829d8"
 	Second = "e8d12b4"
+	third  = "60f2ae5"
 )
 
 // Early reports whether name is a release without certificates, MySQL groups, encrypted backups and rewinds.
 func Early(name string) bool { return name == First || name == Second }
+
+// HasSetup reports whether name is a release with zeroctl setup, carried secrets, replay, backup policies and an archive's index.
+func HasSetup(name string) bool { return !Early(name) && name != third }
 
 // nameLength is the number of a commit's digits that name its release.
 const nameLength = len(First)

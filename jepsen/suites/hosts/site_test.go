@@ -11,13 +11,19 @@ import (
 // newSite returns the operator of hosts that have zero's package and a running, empty database server. zeroctl runs on the first host.
 func newSite(t *testing.T, mysql bool, names ...string) *operator {
 	t.Helper()
+	o := newBareSite(t, mysql, names...)
+	o.installPackages(names...)
+	return o
+}
+
+// newBareSite is newSite without the packages.
+func newBareSite(t *testing.T, mysql bool, names ...string) *operator {
+	t.Helper()
 	if mysql {
 		testkit.NeedMySQL(t)
 	}
 	ctx := limit(t, 30*time.Minute)
-	o := &operator{T: t, ctx: ctx, lab: newLab(t, ctx, names...), mysql: mysql, desk: names[0]}
-	o.installPackages(names...)
-	return o
+	return &operator{T: t, ctx: ctx, lab: newLab(t, ctx, names...), mysql: mysql, desk: names[0]}
 }
 
 // installPackages runs the first block of docs/start/install.md on these hosts.

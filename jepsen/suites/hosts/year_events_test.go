@@ -82,11 +82,16 @@ func (y *year) powerCut() {
 	})
 }
 
-// upgrade installs a package of a higher version, and restarts the daemons in the order of docs/operate/upgrades.md.
+// upgrade installs a package of a higher version.
 func (y *year) upgrade() {
 	const next = sharedMount + "/zero_next.deb"
 	y.on(y.at(), `dpkg-deb --raw-extract zero_*.deb next; sed -i '/^Version:/s/$/+next/' next/DEBIAN/control
 		dpkg-deb -Znone --build next `+next+`; rm -r next`)
+	y.upgradeTo(next)
+}
+
+// upgradeTo installs a package under load, and restarts the daemons in the order of docs/operate/upgrades.md.
+func (y *year) upgradeTo(next string) {
 	var list api.MemberListAnswer
 	y.must(json.Unmarshal([]byte(y.on(y.at(), "zeroctl member list -o json")), &list))
 	switches := y.during("an upgrade of zero", cost{}, func() {
