@@ -76,7 +76,7 @@ type sharedFlags struct {
 var topics = map[string]string{
 	"zeroctl setup":              "../start/install.md",
 	"zeroctl join":               "../start/install.md",
-	"zeroctl leave":              "../operate/hosts.md#leaving",
+	"zeroctl leave":              "../operate/maintenance.md#leaving",
 	"zeroctl backup allow-plain": "../backup/storage.md#changing-the-keys",
 	"zeroctl backup clean-load":  "../backup/pitr.md#when-a-load-fails",
 	"zeroctl backup adopt":       "../backup/storage.md#one-cluster-for-each-archive",

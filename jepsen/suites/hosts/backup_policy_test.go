@@ -53,7 +53,7 @@ func TestLostSiteWithPolicy(t *testing.T) {
 
 	i.must(i.lab.Wipe(i.ctx, "db1"))
 	i.installPackages("db1")
-	blocks, err := page(t, "operate/hosts.md").Section("A lost site")
+	blocks, err := page(t, "backup/disaster-recovery.md").Section("A lost site")
 	i.must(err)
 	i.run("db1", "cp /mnt/shared/zerokeeper.join .; export ZERO_BACKUP_IDENTITY_REF='${file:/mnt/shared/backup.key}'\n"+blocks[0].Script)
 	i.answers("db1", "SELECT id FROM shop.kept", "7")

@@ -43,12 +43,12 @@ func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...strin
 	}
 }
 
-// TestManual installs the package as docs/start/install-by-hand.md says, injects faults, and follows docs/operate/maintenance.md and docs/runbook.md.
+// TestManual installs the package as docs/start/install-by-hand.md says, injects faults, and follows docs/operate/by-hand.md and docs/runbook.md.
 // An application writes throughout and must lose nothing, except what one of the nights gives up.
 func TestManual(t *testing.T) {
 	fleet.Variant(t, "TestYear")
 	ctx := limit(t, 20*time.Minute)
-	install, operating, runbook := page(t, "start/install-by-hand.md"), page(t, "operate/maintenance.md#back-up-the-keepers#adding-and-removing-hosts"), page(t, "runbook.md")
+	install, operating := page(t, "start/install-by-hand.md"), page(t, "operate/by-hand.md")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")
 	o := &operator{T: t, ctx: ctx, lab: l}
 	typed(t, ctx, l, install, "Package")
@@ -74,7 +74,7 @@ func TestManual(t *testing.T) {
 	o.rights()
 	o.callers()
 	o.reinstall("k1")
-	o.backup(operating, runbook)
+	o.backup()
 	o.drills()
 	o.nights()
 	o.tasks(operating)

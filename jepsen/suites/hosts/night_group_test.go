@@ -15,11 +15,11 @@ func (o *operator) groupNight() {
 	drop := sql(primary, "DROP TABLE shop.customers; SELECT @@last_gtid")
 	sql(primary, "CREATE TABLE shop.customers (id INT PRIMARY KEY); INSERT INTO shop.customers VALUES (3)")
 	o.eventually(greenWithin, "the archive has the DROP", func(ctx context.Context) error {
-		_, err := o.lab.Run(ctx, "ops", fmt.Sprintf("zeroctl backup find orders --storage %s --kind drop | grep -w %s", storageMount, drop))
+		_, err := o.lab.Run(ctx, o.at(), fmt.Sprintf("zeroctl backup find orders --storage %s --kind drop | grep -w %s", storageMount, drop))
 		return err
 	})
 
-	p := page(o.T, "backup/pitr.md#in-place-recovery")
+	p := o.guide("backup/pitr.md#in-place-recovery", onOps)
 	for _, b := range p.Blocks {
 		b.Script = strings.ReplaceAll(b.Script, "0-1-4712", drop)
 	}
@@ -39,5 +39,5 @@ func (o *operator) groupNight() {
 		}
 		o.prints(host, `mariadb -N -e "SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.customers"`, "1,2,4,5,6,7")
 	}
-	o.write("p1", "p2")
+	o.write(o.proxies()...)
 }

@@ -11,7 +11,7 @@ import (
 // siteNight loses every host, and rebuilds the site from the storage as docs/backup/disaster-recovery.md says.
 func (o *operator) siteNight() {
 	const remark = "# pushed just before the fire"
-	p := page(o.T, "backup/disaster-recovery.md")
+	p := page(o.T, "backup/disaster-recovery.md#an-installation-by-hand")
 	client, executed, servers, others := "mariadb", "@@gtid_binlog_pos", "Database servers", "Database servers on MySQL"
 	if o.mysql {
 		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, page(o.T, "start/install-mysql.md")
