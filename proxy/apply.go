@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -80,9 +79,10 @@ func (p *Proxy) apply(v version) error {
 	err := p.change(v)
 	p.mu.Lock()
 	if err != nil {
-		p.confError, p.refused, p.refusedAt = clip.Head(err.Error(), maxConfError), v.ConfigID, time.Now()
+		p.confError = clip.Head(err.Error(), maxConfError)
+		p.retry.failed(&p.cfg, v, p.live.Load().conf != nil)
 	} else {
-		p.confError, p.refused = "", ""
+		p.confError, p.retry = "", configRetry{}
 	}
 	p.mu.Unlock()
 	p.poke()
@@ -110,18 +110,27 @@ func (p *Proxy) change(v version) error {
 	return nil
 }
 
-// prepare checks a configuration, resolves its secrets and makes its new host
-// groups. It changes nothing.
-func (p *Proxy) prepare(v version) (*live, error) {
+// parse checks what depends only on the configuration's text.
+func (v version) parse(cfg *Config) (*conf.Config, error) {
 	if _, err := conf.ParseVersion(v.ConfigID); err != nil {
 		return nil, api.Errorf(api.ConfigCheck, "the version %q: %v", clip.Head(v.ConfigID, 64), err)
 	}
-	parsed, err := conf.Parse(conf.FromKeepers([]byte(v.Content)), conf.Options{Dev: p.cfg.Dev})
+	parsed, err := conf.Parse(conf.FromKeepers([]byte(v.Content)), conf.Options{Dev: cfg.Dev})
 	if err != nil {
 		return nil, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}
-	if parsed.Name != p.cfg.Cluster {
-		return nil, api.Errorf(api.ConfigCheck, "the configuration is of cluster %q, this proxy of %q", parsed.Name, p.cfg.Cluster)
+	if parsed.Name != cfg.Cluster {
+		return nil, api.Errorf(api.ConfigCheck, "the configuration is of cluster %q, this proxy of %q", parsed.Name, cfg.Cluster)
+	}
+	return parsed, nil
+}
+
+// prepare checks a configuration, resolves its secrets and makes its new host
+// groups. It changes nothing.
+func (p *Proxy) prepare(v version) (*live, error) {
+	parsed, err := v.parse(&p.cfg)
+	if err != nil {
+		return nil, err
 	}
 	next := &live{version: v, conf: parsed, secrets: p.readSecrets(parsed), groups: map[string]*group{}, flavors: map[string]string{}}
 	for i := range parsed.HostGroups {

@@ -39,7 +39,7 @@ type Config struct {
 	Getenv         func(name string) (string, bool)
 
 	CallTimeout   time.Duration // of one request to the keepers; 3 s
-	RetryRefused  time.Duration // before a refused configuration is tried again; 1 min
+	RetryRefused  time.Duration // the longest pause before a refused configuration is tried again; 1 min
 	RehearseEvery time.Duration // pause between rehearsals, which try what only a failover needs; 5 s
 }
 

@@ -195,7 +195,7 @@ func (p *Proxy) wants(version string) bool {
 	if now.conf != nil && version == now.ConfigID {
 		return false
 	}
-	return version != p.refused || time.Since(p.refusedAt) >= p.cfg.RetryRefused
+	return p.retry.due(version)
 }
 
 // fetch gets the live configuration and applies it.

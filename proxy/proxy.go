@@ -57,8 +57,7 @@ type Proxy struct {
 	mu        sync.Mutex
 	standing  standing
 	confError string // why a configuration was refused
-	refused   string // the version of the refused configuration
-	refusedAt time.Time
+	retry     configRetry
 	probers   map[string]*prober
 	run       context.Context // ends the probers; nil before Run
 	link      Link            // to the keepers, nil before Run

@@ -169,7 +169,7 @@ func (p *Proxy) reenter() {
 	p.mu.Lock()
 	p.standing.status, p.standing.registered, p.standing.stopped = api.StatusReady, false, ""
 	p.standing.life++
-	p.refused, p.confError = "", "" // to be tried again
+	p.retry, p.confError = configRetry{}, "" // to be tried again
 	p.mu.Unlock()
 	p.poke()
 }
