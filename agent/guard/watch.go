@@ -104,7 +104,7 @@ func (w *watch) inCharge() bool { return w.post.guard.Load() == w.self }
 func (w *watch) orphan() bool { return int64(w.parent()) != w.post.agent.Load() }
 
 // takeAway makes the server read-only, or kills it at the deadline. It returns early if the agent changes the
-// deadlines.
+// deadlines. A guard that is replaced meanwhile goes on, because its successor may have too little time left to log in.
 func (w *watch) takeAway(ctx context.Context, fence, kill lease.Instant) {
 	w.passFlavor()
 	began := w.now()
@@ -132,6 +132,7 @@ func (w *watch) takeAway(ctx context.Context, fence, kill lease.Instant) {
 			running = false
 			if err == nil {
 				w.over = fence
+				w.post.fence.CompareAndSwap(int64(fence), 0) // a successor must not kill the server for the same lease
 				w.log.Warn("the agent did not renew its lease: the server is read-only", "agent_lives", !w.orphan())
 				return
 			}
@@ -145,7 +146,7 @@ func (w *watch) takeAway(ctx context.Context, fence, kill lease.Instant) {
 		case <-time.After(fenceTick):
 		}
 		w.post.beats.Add(1)
-		if now, _ := w.post.Armed(); now != fence || !w.inCharge() {
+		if now, _ := w.post.Armed(); now != fence {
 			return
 		}
 		if w.db.Dead(ctx, "") {

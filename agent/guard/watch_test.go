@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -28,7 +29,8 @@ type server struct {
 	began time.Time
 
 	mu       sync.Mutex
-	hangs    bool // read_only=1 waits
+	hangs    bool          // read_only=1 waits
+	takes    time.Duration // read_only=1 succeeds after this time
 	refuses  error
 	immortal bool
 	dead     bool
@@ -44,10 +46,13 @@ func (s *server) note(what string) {
 
 func (s *server) SetReadOnly(ctx context.Context) error {
 	s.mu.Lock()
-	hangs, refuses := s.hangs, s.refuses
+	hangs, refuses, takes := s.hangs, s.refuses, s.takes
 	s.mu.Unlock()
 	if hangs {
 		<-ctx.Done()
+		return ctx.Err()
+	}
+	if takes > 0 && !wait.Sleep(ctx, takes) {
 		return ctx.Err()
 	}
 	if refuses == nil {
@@ -264,4 +269,26 @@ func TestGuardEnds(t *testing.T) {
 			s.want(t, true)
 		})
 	})
+}
+
+// R15: the next agent's guard starts at any moment of a fence. A slow server lives, and a hung one is dead in time.
+func TestGuardIsReplacedDuringAFence(t *testing.T) {
+	for takes, want := range map[time.Duration]string{300 * time.Millisecond: "read-only", time.Hour: "killed"} {
+		for away := times.Lease - times.Fence; away < times.Lease; away += 30 * time.Millisecond {
+			withGuard(t, func(s *stand) {
+				s.server.mu.Lock()
+				s.server.takes = takes
+				s.server.mu.Unlock()
+				s.renew()
+				s.agentDies()
+				time.Sleep(away)
+				next := &watch{post: s.post, db: s.server, log: s.log, now: s.now, self: ownPID + 1, parent: func() int { return initPID }}
+				next.run(context.Background())
+				<-s.ended
+				if did := slices.Compact(s.server.did); !slices.Equal(did, []string{want}) || s.server.at[0] >= times.Lease {
+					t.Errorf("replaced after %v: the server was made %v after %v, want %s within the lease", away, did, s.server.at, want)
+				}
+			})
+		}
+	}
 }

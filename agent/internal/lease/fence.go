@@ -58,6 +58,7 @@ type Fencer struct {
 
 // Run fences whenever that is due, until ctx ends. It needs its own goroutine, so that no hung operation delays it.
 func (f *Fencer) Run(ctx context.Context) {
+	f.Lease.takeDeadlines()
 	for ctx.Err() == nil {
 		due, pause := f.Lease.fenceDue()
 		if due {
@@ -124,6 +125,8 @@ func (f *Fencer) fence(ctx context.Context) {
 		}
 		if failure != nil {
 			f.excuseStarting(ctx)
+		} else if clock.Since(began) >= fullGrace {
+			f.Lease.seekRenewal()
 		}
 		if clock.Now() >= killAt && !f.spare(failure) {
 			if f.Server.Kill(ctx, "it could not be made read-only before its lease ends") == nil {
@@ -183,7 +186,7 @@ func (l *Lease) BeginFence() (confirm func()) {
 func (l *Lease) fenceDue() (due bool, pause time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.loose || l.yield && l.end == 0 {
+	if !l.loose || l.yield && l.end == 0 && !l.held {
 		return false, time.Second
 	}
 	left := clock.Until(l.end.Add(-l.times.Fence))
@@ -201,7 +204,7 @@ func (l *Lease) killTime(began clock.Instant) clock.Instant {
 	switch {
 	case l.held && began < l.end:
 		return max(at, began.Add(shortGrace))
-	case l.bound && !l.held && l.end == 0:
+	case l.bound && l.end == 0:
 		return began.Add(startGrace)
 	case at < began:
 		return began.Add(fullGrace)

@@ -77,8 +77,9 @@ func (l *Lease) DismissGuard(m memory.Memory, s mysql.SemiSync) {
 	}
 }
 
-// Close closes the page shared with the guard.
+// Close notes the agent's clean stop, and closes the page shared with the guard.
 func (l *Lease) Close() error {
+	l.noteStop()
 	l.mu.Lock()
 	post := l.post
 	l.post = nil
@@ -96,7 +97,7 @@ func (l *Lease) tellGuard() {
 	case l.post == nil:
 	case !l.loose:
 		l.post.Disarm()
-	case l.bound && l.end != 0:
+	case l.bound && l.end != 0 && !l.inherited:
 		l.post.Arm(l.end.Add(-l.times.Fence), l.end.Add(-l.times.Kill))
 	}
 }

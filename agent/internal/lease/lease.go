@@ -41,6 +41,7 @@ type Config struct {
 type Lease struct {
 	cfg        Config
 	file       fileWriter    // Renew's caller owns it
+	saved      leaseFile     // likewise; zero until the first save
 	wake       chan struct{} // wakes the Fencer
 	secured    chan struct{}
 	secureOnce sync.Once
@@ -57,6 +58,9 @@ type Lease struct {
 	loose bool // the server is not confirmed read-only
 	bound bool // keepers may rely on the lease's end, so a server that misses the deadline is killed
 	held  bool // this process has held a lease
+
+	inherited bool // end is that of a cleanly stopped agent, and awaits takeDeadlines
+	renewable bool // that agent held a lease for the role, generation and server that the memory has
 
 	excused bool // bound is off until the next lease, because the server was still starting
 	yield   bool // another agent answers for the server
@@ -78,13 +82,13 @@ func Open(cfg Config, m memory.Memory) (l *Lease, serverPID int) {
 	return l, serverPID
 }
 
-// Secure records that the server is not writable without a lease.
+// Secure records that the server takes no new write without a lease.
 func (l *Lease) Secure() { l.secureOnce.Do(func() { close(l.secured) }) }
 
 // Secured is closed by Secure. Until then a starting agent sends no heartbeat and answers no request (R14).
 func (l *Lease) Secured() <-chan struct{} { return l.secured }
 
-// Term returns the newest lease's end and times. Both are zero before the first lease.
+// Term returns the newest lease's end and times. The end is zero before the first lease.
 func (l *Lease) Term() (end clock.Instant, times clock.Times) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,6 +101,7 @@ func (l *Lease) Grant(sent clock.Instant, times clock.Times, stamp api.Stamp) {
 	defer l.mu.Unlock()
 	l.end, l.times, l.stamp, l.open = sent.Add(times.Lease), times, stamp, true
 	l.bound, l.excused = l.bound || l.excused && l.loose, false
+	l.inherited = false
 	l.tellGuard()
 	close(l.changed)
 	l.changed = make(chan struct{})
@@ -147,6 +152,7 @@ func (l *Lease) Await(ctx context.Context) error {
 		err := l.holds(promised)
 		if err == nil { // the server may be writable from here on
 			l.loose, l.bound, l.held = true, true, true
+			l.inherited = false
 			l.loosened++
 			l.tellGuard()
 		}
@@ -208,7 +214,7 @@ func (l *Lease) Extend(token uint64, end clock.Instant, times clock.Times, stamp
 		return false
 	}
 	if end > l.end {
-		l.end, l.times = end, times
+		l.end, l.times, l.inherited = end, times, false
 		l.tellGuard()
 	}
 	l.stamp, l.open = stamp, true

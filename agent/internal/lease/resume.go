@@ -18,6 +18,8 @@ type leaseFile struct {
 	Stamp    api.Stamp     `json:"stamp"`
 	Identity string        `json:"identity"`
 	PID      int           `json:"pid"` // of the server
+	// Running is cleared by a clean stop. Older agents never set it, and an upgrade stops them cleanly.
+	Running bool `json:"running,omitempty"`
 }
 
 func (l *Lease) path() string { return filepath.Join(l.cfg.Dir, "lease.json") }
@@ -25,17 +27,29 @@ func (l *Lease) path() string { return filepath.Join(l.cfg.Dir, "lease.json") }
 // save writes the lease for the next process. An older file is safe, because its lease ends sooner.
 func (l *Lease) save(h Holder) {
 	l.mu.Lock()
-	f := leaseFile{Boot: l.cfg.Boot, End: l.end, Lease: l.times.Lease, Stamp: l.stamp, Identity: h.Identity, PID: h.PID}
+	f := leaseFile{Boot: l.cfg.Boot, End: l.end, Lease: l.times.Lease, Stamp: l.stamp, Identity: h.Identity, PID: h.PID, Running: true}
 	l.mu.Unlock()
-	l.file.run(func() {
-		if err := memory.WriteUnsynced(l.path(), f); err != nil {
-			l.cfg.Log.Warn("a restart of this agent will make the server read-only for a moment", "error", err)
-		}
-	})
+	l.saved = f
+	l.file.run(func() { l.write(f) })
+}
+
+func (l *Lease) write(f leaseFile) {
+	if err := memory.WriteUnsynced(l.path(), f); err != nil {
+		l.cfg.Log.Warn("a restart of this agent will make the server read-only for a moment", "error", err)
+	}
 }
 
 // AwaitSaved waits for the last write of lease.json. Renew's caller calls it before it ends.
 func (l *Lease) AwaitSaved() { l.file.wait() }
+
+// noteStop tells the next process that this one has stopped cleanly. Renew's caller has ended.
+func (l *Lease) noteStop() {
+	l.file.wait()
+	if l.saved.Running {
+		l.saved.Running = false
+		l.write(l.saved)
+	}
+}
 
 // resume adopts the previous process's lease (R14) and returns the server's PID of that time. The lease must be live
 // and match this boot and the memory's generation and role. An agent stores a lost role before answering, so a revoked
@@ -53,19 +67,59 @@ func (l *Lease) resume(m memory.Memory) (pid int, resumed bool) {
 	}
 	times := clock.For(f.Lease)
 	now := clock.Now()
-	if times.Validate() != nil || now >= f.End || f.End > now.Add(f.Lease) {
+	if times.Validate() != nil || f.End > now.Add(f.Lease) {
+		return 0, false
+	}
+	sameStamp := f.Stamp.Epoch == m.Stamp.Epoch && f.Stamp.Generation == m.Stamp.Generation
+	unchanged := m.Role == memory.RolePrimary && sameStamp && f.Identity == m.ServerID
+	l.times, l.renewable = times, unchanged && !f.Running
+	if now >= f.End {
 		return 0, false
 	}
 	if m.Role == memory.RoleNotPrimary && m.Primary != m.Address && m.Stamp.Epoch == f.Stamp.Epoch && m.Committed >= f.Stamp.Generation && m.Primary != "" {
 		return 0, false // a switch has committed since, so nobody waits for this lease's end
 	}
-	l.end, l.times, l.bound = f.End, times, true
-	sameStamp := f.Stamp.Epoch == m.Stamp.Epoch && f.Stamp.Generation == m.Stamp.Generation
-	if m.Role != memory.RolePrimary || !sameStamp || f.Identity != m.ServerID || now >= f.End.Add(-times.Fence) {
-		// Keepers may still rely on the lease's end: fence or kill the server by then.
-		l.end = min(clock.Now().Add(times.Fence), f.End) // overdue now, killed Fence − Kill later
+	l.end, l.bound, l.inherited = f.End, true, !f.Running
+	if !unchanged || now >= f.End.Add(-times.Fence) {
+		if !l.inherited {
+			l.endEarly(now)
+		}
 		return 0, false
 	}
 	l.stamp, l.open, l.held = f.Stamp, true, true
 	return f.PID, true
+}
+
+// endEarly makes the fence due for a lease that is not resumed. Keepers may still rely on that lease's end, so it moves no
+// deadline back. The caller holds mu.
+func (l *Lease) endEarly(now clock.Instant) { l.end = min(now.Add(l.times.Fence), l.end) }
+
+// takeDeadlines decides, as the Fencer starts, whether this process enforces the lease that a cleanly stopped agent has left.
+// It does if the server gets the full time between fence and kill. Otherwise the start counts as one without a lease, because
+// the rest of that time may be too short for a login. R15 then rests on what DismissGuard has left, as if no agent had started.
+func (l *Lease) takeDeadlines() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.inherited {
+		return
+	}
+	switch now := clock.Now(); {
+	case now >= l.end.Add(-l.times.Fence):
+		l.end, l.open = 0, false
+	case !l.held:
+		l.endEarly(now)
+	}
+	l.inherited = false
+	l.tellGuard()
+}
+
+// seekRenewal lets a cleanly restarted primary's agent send heartbeats while its first fence still waits, as behind a long
+// write. The pending statement blocks new writes, and a new lease ends the fence, exactly as after a pause of the agent.
+func (l *Lease) seekRenewal() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.renewable {
+		l.held = true // keepers will rely on this process, so nothing excuses the server any more
+		l.Secure()
+	}
 }
