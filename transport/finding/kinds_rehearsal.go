@@ -21,6 +21,7 @@ var (
 	ConnectionsFull      = critical("connections-full", "Close idle connections, or raise max_connections in my.cnf and with SET GLOBAL.")
 	ServerIDTwice        = critical("server-id-twice", "Give each server a server_id of its own, in my.cnf and with SET GLOBAL.")
 	DomainDiffers        = critical("domain-differs", "Set the primary's gtid_domain_id, in my.cnf and with SET GLOBAL.")
+	SeriesUntested       = note("series-untested", "Try a switchover, a clone and a restore test before you rely on them.")
 	SeriesDiffers        = warning("series-differs", "Finish the upgrade, so that all servers of the group run one major version.")
 	BinlogsPurged        = critical("binlogs-purged", "Let the other server catch up, and keep binary logs longer on this one.")
 	BinlogsExpire        = warning("binlogs-expire", "Raise binlog_expire_logs_seconds above the delay, in my.cnf and with SET GLOBAL.")

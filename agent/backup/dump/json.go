@@ -17,8 +17,8 @@ import (
 // misses the last digit of some doubles, and reads dates, times and bytes as strings. So a dump also reads the type of each
 // value in a document, and sets every value that the parser would change from an SQL expression.
 
-// longLists keeps GROUP_CONCAT from cutting the types of a large document.
-const longLists = "group_concat_max_len=4294967295"
+// longLists keeps GROUP_CONCAT from cutting the types of a large document. MariaDB 12.3 allows no more.
+const longLists = "group_concat_max_len=1073741824"
 
 // maxTyped bounds the SQL for the dates and bytes of one document, because the INSERT must fit into max_allowed_packet.
 const maxTyped = 16 << 20

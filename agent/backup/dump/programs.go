@@ -28,7 +28,11 @@ func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
 	for _, trigger := range list {
 		name := Name{t.Database, trigger["name"]}
 		if d.copies() {
-			d.warn("the trigger %s is left out, because it may write to the live tables%s", name, liveTrigger[trigger["event"]])
+			var effects string
+			for event := range strings.SplitSeq(trigger["event"], ",") { // from MariaDB 12 on, a trigger can have several
+				effects += liveTrigger[event]
+			}
+			d.warn("the trigger %s is left out, because it may write to the live tables%s", name, effects)
 			continue
 		}
 		row, err := d.from.one(ctx, "SHOW CREATE TRIGGER "+name.sql())

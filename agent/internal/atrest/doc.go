@@ -22,5 +22,5 @@
 // Its time first moves to the place of its size, bytes 9 to 12. The ciphertext of those bytes then moves to the front, so that
 // the size stays readable. With AES-CBC, a last partial block is XORed with the encrypted IV.
 //
-// The file of file_key_management has lines "id;hex", and may be encrypted by openssl enc -aes-256-cbc -md sha1.
+// The file of file_key_management has lines "id;hex", and may be encrypted by openssl enc -aes-256-cbc, with -md sha1 before MariaDB 12.
 package atrest

@@ -20,7 +20,7 @@ const showVariables = `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 
 'skip_networking', 'server_id', 'server_uuid', 'read_only', 'super_read_only', 'log_bin', 'log_slave_updates', 'log_replica_updates', 'gtid_mode', 'gtid_domain_id',
 'gtid_slave_pos', 'performance_schema', 'have_ssl', 'ssl_cert', 'event_scheduler', 'wsrep_on', 'group_replication_group_name',
 'innodb_page_size', 'lower_case_table_names', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled', 'rpl_semi_sync_slave_enabled',
-'rpl_semi_sync_replica_enabled')`
+'rpl_semi_sync_replica_enabled', 'binlog_storage_engine')`
 
 // Variables are a server's global variables.
 type Variables map[string]string
@@ -170,6 +170,8 @@ func (f Facts) Supported() error {
 		return fmt.Errorf("%w: it has version %s: upgrade it to %s or newer", ErrUnsupported, f.Variables["version"], f.oldest())
 	case f.On("wsrep_on") || f.Variables["group_replication_group_name"] != "":
 		return fmt.Errorf("%w: it is a member of Galera or Group Replication: take it out of that cluster first", ErrUnsupported)
+	case series.LogsInInnoDB(f.Variables["binlog_storage_engine"]):
+		return fmt.Errorf("%w: it keeps its binary log in InnoDB: remove binlog_storage_engine from its option files, and restart it", ErrUnsupported)
 	case slices.ContainsFunc(f.Sources, func(s Source) bool { return s.Named }):
 		return fmt.Errorf("%w: it has a named replication connection: keep only the default connection", ErrUnsupported)
 	}

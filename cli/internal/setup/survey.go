@@ -23,6 +23,7 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
@@ -179,6 +180,9 @@ func (h *host) surveyServer(ctx context.Context) (err error) {
 	process, err := dbserver.FindProcess(f)
 	if err = cmp.Or(f.Supported(), err); err != nil {
 		return refuse("%w", err)
+	}
+	if name := series.Untested(f.Variables["version"]); name != "" {
+		h.result.note("This release of zero is not tested with %s. Try a switchover, a clone and a restore test before you rely on them.", name)
 	}
 	h.Server = &dbserver.Server{Found: f, Process: process, IP: h.IP, ServerID: f.Variables["server_id"], Domain: f.Variables["gtid_domain_id"]}
 	if f.Empty() || h.Restored && !drawnByRestore(f) { // an id that the group's history cannot contain, even at a former host's address

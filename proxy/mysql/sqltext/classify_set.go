@@ -94,6 +94,11 @@ func (c *classifier) assignment(sticky *scope) bool {
 			c.keepTransaction()
 			return true
 		}
+		if c.is("AUTHORIZATION") { // from MariaDB 12 on; another connection would have the login's privileges
+			c.raise(ClassWrite)
+			c.effect(EffPin, "", "it has run SET SESSION AUTHORIZATION")
+			return true
+		}
 	case "TRANSACTION":
 		if *sticky == scopeSession {
 			c.oneShot()
@@ -206,11 +211,13 @@ func (c *classifier) variableAssignment(in scope) {
 			in = scopeGlobal
 		}
 	}
-	if key == "" || c.tok.kind != tokAssign && !c.isOther('=') {
+	switch {
+	case key != "" && (c.tok.kind == tokAssign || c.isOther('=')):
+		c.advance()
+	case key != "path" || target.kind != tokWord: // MariaDB 12.3 has SET PATH 'db'
 		c.raise(ClassWrite)
 		return
 	}
-	c.advance()
 	c.out.SeesTrackers = c.out.SeesTrackers || isTracker(key)
 	value, literal := c.expression(key[0] == '@')
 	literal = literal && !target.conditional

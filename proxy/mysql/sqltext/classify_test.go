@@ -211,6 +211,8 @@ func TestClassify(t *testing.T) {
 		{"set transaction isolation level serializable", ClassSession, "once transaction isolation = SET TRANSACTION isolation level serializable"},
 		{"set global transaction read only", ClassWrite, ""},
 		{"SET gtid_next='automatic:blue'", ClassSession, "set gtid_next = SET SESSION `gtid_next`='automatic:blue'"},
+		{"SET PATH 'sys'", ClassSession, "set path = SET SESSION `path`='sys'"},
+		{"SET SESSION AUTHORIZATION clerk@localhost", ClassWrite, "pin"},
 		{"set role r", ClassSession, "set role = SET ROLE r"},
 		{"set password = 'x'", ClassWrite, ""},
 		{"set default role r for u", ClassWrite, ""},

@@ -69,6 +69,24 @@ var statements = [][2]string{
 	{"# Dummy event", ""},
 }
 
+func TestFragmentsOfMariaDB12(t *testing.T) {
+	const table = "\x07\x00\x00\x00\x00\x00"
+	first := "\x02\x00\x00\x00\x01\x00\x00\x00\x01" + "its size" + "time\x19" + strings.Repeat("h", 14) + table
+	for size := range len(first) + 1 {
+		var d decoder
+		d.decode(tableMapEvent, []byte(table+"\x00\x00\x01d\x00\x01t\x00"), false)
+		d.decode(fragmentEvent, []byte(first[:size]), false)
+		d.decode(fragmentEvent, []byte("\x02\x00\x00\x00\x02\x00\x00\x00\x00rows"), false)
+		want := "other ?"
+		if size == len(first) {
+			want = "delete d/t"
+		}
+		if got := describe(d.changes); got != want {
+			t.Errorf("%d bytes: got %s, want %s", size, got, want)
+		}
+	}
+}
+
 func TestStatements(t *testing.T) {
 	for _, c := range statements {
 		if got := describe(statement{text: c[0], database: "d"}.changes()); got != c[1] {

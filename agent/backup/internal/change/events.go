@@ -20,6 +20,7 @@ const (
 	rowsQueryEvent       = 29 // MySQL's annotation
 	annotateEvent        = 160
 	compressedQueryEvent = 165
+	fragmentEvent        = 172 // a piece of a large row event, from MariaDB 12.3 on
 )
 
 var (
@@ -63,6 +64,8 @@ func (d *decoder) decode(kind byte, body []byte, cut bool) {
 	switch change, rows := rowEvents[kind]; {
 	case rows:
 		understood = d.rows(change, body)
+	case kind == fragmentEvent:
+		understood = d.fragment(body)
 	case kind == tableMapEvent:
 		understood = d.tableMap(body)
 	case kind == annotateEvent, kind == rowsQueryEvent:
@@ -110,6 +113,26 @@ func (d *decoder) rows(kind Kind, body []byte) bool {
 	names, mapped := d.tables[[6]byte(body)]
 	d.add(Change{Kind: kind, Object: Table, Database: names[0], Name: names[1], Unknown: !mapped, Statement: d.annotation})
 	return true
+}
+
+// fragment reads the start of the row event in its first piece. A piece begins with the count of pieces, its number and flags.
+func (d *decoder) fragment(body []byte) bool {
+	const fixed, hasSize, sizeBytes, eventHeader, typeAt = 9, 1, 8, 19, 4
+	if len(body) < fixed {
+		return false
+	}
+	if le.Uint32(body[4:]) > 1 {
+		return true
+	}
+	event := body[fixed:]
+	if body[fixed-1]&hasSize != 0 {
+		event = event[min(sizeBytes, len(event)):]
+	}
+	if len(event) < eventHeader {
+		return false
+	}
+	kind, rows := rowEvents[event[typeAt]]
+	return rows && d.rows(kind, event[eventHeader:])
 }
 
 func (d *decoder) add(c Change) {

@@ -12,7 +12,8 @@ import (
 // Keys asks where the server keeps its encryption keys. A MySQL server without a keyring logs a warning each time.
 func (c *Session) Keys(ctx context.Context) (atrest.Source, error) {
 	v, err := c.Settings(ctx, "find the key file", "SHOW GLOBAL VARIABLES WHERE Variable_name IN "+
-		"('datadir', 'file_key_management_filename', 'file_key_management_filekey', 'keyring_file_data', 'keyring_operations')")
+		"('datadir', 'file_key_management_filename', 'file_key_management_filekey', 'file_key_management_digest', 'file_key_management_use_pbkdf2', "+
+		"'keyring_file_data', 'keyring_operations')")
 	if err != nil {
 		return atrest.Source{}, err
 	}
@@ -25,6 +26,7 @@ func (c *Session) Keys(ctx context.Context) (atrest.Source, error) {
 	s := atrest.Source{
 		File:     absolute(cmp.Or(v["file_key_management_filename"], v["keyring_file_data"])),
 		Password: v["file_key_management_filekey"], Plugin: v["keyring_file_data"] != "",
+		Digest: v["file_key_management_digest"], Iterations: int(v.Uint("file_key_management_use_pbkdf2")),
 	}
 	if path, ok := strings.CutPrefix(s.Password, "FILE:"); ok {
 		s.Password = "FILE:" + absolute(path)

@@ -25,6 +25,7 @@ var shapingVariables = strings.Fields(`
 	innodb_encrypt_tables innodb_encrypt_log innodb_encrypt_temporary_tables innodb_default_encryption_key_id
 	encrypt_tmp_files encrypt_tmp_disk_tables aria_encrypt_tables
 	file_key_management_filename file_key_management_filekey file_key_management_encryption_algorithm
+	file_key_management_digest file_key_management_use_pbkdf2
 	aria_block_size aria_page_checksum myisam_block_size myisam_data_pointer_size`)
 
 // shapingPlugins are the plugins that tables and logged statements can depend on. The others audit, listen or report.

@@ -8,18 +8,23 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 // Readiness reads the named variables, and what else Readiness has. The names must be constants.
 func (s *Server) Readiness(ctx context.Context, variables []string) (core.Readiness, error) {
 	return ask(ctx, s, s.Readying, func(ctx context.Context, c *session) (r core.Readiness, _ error) {
-		names := slices.Concat(variables, core.DirectoryVariables, []string{"version", "gtid_domain_id"})
+		names := slices.Concat(variables, core.DirectoryVariables, []string{"version", "gtid_domain_id", "binlog_storage_engine"})
 		v, err := c.Settings(ctx, "read variables", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('"+strings.Join(names, "','")+"')")
 		if err != nil {
 			return r, err
 		}
 		if r.Version, err = core.ParseVersion(v["version"]); err != nil {
 			return r, err
+		}
+		if engine := v["binlog_storage_engine"]; series.LogsInInnoDB(engine) {
+			r.Hazards = append(r.Hazards, core.Hazard{Name: "binlog_storage_engine", Value: engine,
+				Effect: "the agent cannot read the binary log", Remedy: "Remove binlog_storage_engine from my.cnf, restart the server, and rebuild it."})
 		}
 		status, err := c.Settings(ctx, "read status", "SHOW GLOBAL STATUS WHERE Variable_name IN ('Threads_connected','Slave_skipped_errors')")
 		r.Variables, r.Domain, r.Directories = v, uint32(v.Uint("gtid_domain_id")), core.DirectoriesOf(v)

@@ -51,6 +51,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkXA(g, out)
 			r.checkErrants(state, g, out)
 			r.checkFlavor(state, g, out)
+			r.checkSeries(g, out)
 			r.checkSets(state, g, out)
 			r.checkEvidence(state, g, out)
 			r.checkWrites(state, g, out)
