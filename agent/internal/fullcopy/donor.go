@@ -125,7 +125,7 @@ func (d donor) clone(ctx context.Context, dir string) error {
 		if strings.Contains(refusal.Message, "BACKUP_ADMIN") {
 			return fmt.Errorf("CLONE LOCAL: %w: apply the SQL of zeroagent init again", err)
 		}
-		return fmt.Errorf("CLONE LOCAL into %s: %w; if the server may not write there, set --backup-scratch-dir", dir, err)
+		return fmt.Errorf("CLONE LOCAL into %s: %w; if the server may not write there, set --backup-scratch-dir, or under AppArmor run `zeroagent apparmor`", dir, err)
 	}
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/cli/internal/apparmor"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/api"
@@ -28,6 +29,9 @@ func (h *host) roleSteps() (steps []step) {
 			files += " and " + s.ManagedFile()
 		}
 		steps = append(steps, step{stepOptions, fmt.Sprintf("Write %s, with server_id %s and, unless the group has certificates of its own, one for TLS.", files, s.ServerID), h.writeOptions})
+		if local := apparmor.Local.Files(); len(local) > 0 {
+			steps = append(steps, step{"apparmor", "Let the server use the directories of backups, restores and clones, in " + strings.Join(local, " and ") + ".", apparmor.Local.Allow})
+		}
 		if h.restarts() {
 			steps = append(steps, step{stepRestart, "Restart " + h.Unit + ".", h.restart})
 		}
