@@ -29,7 +29,7 @@ var (
 
 const maxID = 128
 
-// Config connects Binlogs to its agent. Storage, Keys, Logger, Registry, Report, Unfiltered, Guard and Gap may be nil.
+// Config connects Binlogs to its agent. Storage, Keys, Logger, Registry, Report, Unfiltered, Guard, Gap and Expires may be nil.
 type Config struct {
 	Server *mysql.Server
 	// Group names the host group. An error, as during a clone, stops all work.
@@ -46,6 +46,8 @@ type Config struct {
 	Guard func(store.Store) store.Store
 	// Gap is called when the archive of this server may have got a gap. It must not block.
 	Gap func()
+	// Expires reports whether to apply the server's own expiry now, if the server waits for replicas to do so.
+	Expires func() bool
 
 	Storage    store.Store
 	Keys       *crypt.Keys // also for the storage that a request names
@@ -94,7 +96,8 @@ type Binlogs struct {
 	queue      chan *job
 	stopped    chan struct{}
 	successor  atomic.Pointer[Binlogs]
-	purgeError atomic.Value // a string
+
+	schedule, expiry purgeOutcome
 
 	mu   sync.Mutex
 	last *job
@@ -159,6 +162,9 @@ func (b *Binlogs) Run(ctx context.Context) {
 	}
 	if b.host.Storage != nil && b.host.PurgeAfter > 0 {
 		background.Go(func() { b.purgeOnSchedule(ctx) })
+	}
+	if b.host.Expires != nil {
+		background.Go(func() { b.expireForReplica(ctx) })
 	}
 	for {
 		select {

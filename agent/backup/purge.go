@@ -14,8 +14,14 @@ import (
 
 const needsTimeout = 10 * time.Second
 
-// purge removes all files but the last, one by one, and stops at the first file that a guard keeps. The server can
-// only remove a prefix of its files. requested is a backup's archive, or nil.
+// keeping says which files stay, besides those that another server needs.
+type keeping struct {
+	retention time.Duration // younger files stay
+	archive   *uploader     // gets each file first; may be nil
+	uncopied  bool          // without archive, a file stays unless an earlier backup has it
+}
+
+// purge is purgeFiles by the agent's own rules. requested is a backup's archive, or nil.
 func (j *job) purge(ctx context.Context, paths []string, requested *uploader) error {
 	j.enter(phasePurge)
 	group, err := j.group()
@@ -26,8 +32,14 @@ func (j *job) purge(ctx context.Context, paths []string, requested *uploader) er
 	if configured := j.uploader(j.Storage, group); j.Storage != nil && (up == nil || up.name() != configured.name()) {
 		up = configured // a copy elsewhere would leave a gap in the archive that restores use
 	}
+	return j.purgeFiles(ctx, paths, keeping{retention: j.Retention, archive: up, uncopied: j.saved.HadStorage})
+}
+
+// purgeFiles removes all files but the last, one by one, and stops at the first file that a guard keeps. The server can
+// only remove a prefix of its files.
+func (j *job) purgeFiles(ctx context.Context, paths []string, keep keeping) error {
 	for i, next := range paths[1:] {
-		kept, err := j.purgeFile(ctx, up, paths[i], next)
+		kept, err := j.purgeFile(ctx, keep, paths[i], next)
 		if err != nil {
 			return err
 		}
@@ -43,23 +55,23 @@ func (j *job) purge(ctx context.Context, paths []string, requested *uploader) er
 
 // purgeFile removes the oldest file, or says why the file stays. The agent keeps the file open meanwhile, so the server
 // does not free the disk blocks under its locks.
-func (j *job) purgeFile(ctx context.Context, up *uploader, path, next string) (kept string, err error) {
+func (j *job) purgeFile(ctx context.Context, keep keeping, path, next string) (kept string, err error) {
 	f, err := j.openClosed(path, next)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close()
-	if j.Retention > 0 && time.Since(f.info.ModTime()) < j.Retention {
-		return fmt.Sprintf("the file is younger than the retention of %v", j.Retention), nil
+	if keep.retention > 0 && time.Since(f.info.ModTime()) < keep.retention {
+		return fmt.Sprintf("the file is younger than the retention of %v", keep.retention), nil
 	}
-	switch {
+	switch up := keep.archive; {
 	case f.id == "": // no transactions
 	case up != nil && j.verified[f.id] != up.name():
 		if _, err := j.secure(ctx, up, f, false); err != nil {
 			return "", err
 		}
 		j.enter(phasePurge)
-	case up == nil && j.saved.HadStorage && j.saved.Verified[f.id] == "":
+	case up == nil && keep.uncopied && j.saved.Verified[f.id] == "":
 		return "no backup has the file", nil
 	}
 	if kept := j.neededBy(ctx, f); kept != "" {

@@ -1,10 +1,12 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -14,10 +16,28 @@ import (
 // purgeInterval is the time between two looks for old files. A short Config.PurgeAfter shortens it.
 const purgeInterval = 10 * time.Minute
 
-// PurgeError returns the error of the last scheduled purge, or "". A file that a guard keeps is no error.
+// PurgeError returns the error of the last scheduled purge or expiry, or "". A file that a guard keeps is no error.
 func (b *Binlogs) PurgeError() string {
-	text, _ := b.purgeError.Load().(string)
+	return cmp.Or(b.schedule.failure(), b.expiry.failure())
+}
+
+// purgeOutcome is how the last run of a recurring purge has ended.
+type purgeOutcome struct{ text atomic.Value }
+
+func (o *purgeOutcome) failure() string {
+	text, _ := o.text.Load().(string)
 	return text
+}
+
+func (o *purgeOutcome) note(err error) {
+	switch {
+	case err == nil:
+		o.text.Store("")
+	case errors.Is(err, ErrBusy), errors.Is(err, ErrNotNow), errors.Is(err, mysql.ErrFiltered):
+	case errors.Is(err, fs.ErrNotExist): // the server's own expiry was faster
+	default:
+		o.text.Store(err.Error())
+	}
 }
 
 func (b *Binlogs) purgeOnSchedule(ctx context.Context) {
@@ -29,14 +49,7 @@ func (b *Binlogs) purgeOnSchedule(ctx context.Context) {
 		if b.host.oldFiles(paths) > 0 && b.host.Unfiltered(ctx) == nil {
 			_, err = b.await(ctx, Job{}, purgeOld)
 		}
-		switch {
-		case err == nil:
-			b.purgeError.Store("")
-		case errors.Is(err, ErrBusy), errors.Is(err, ErrNotNow), errors.Is(err, mysql.ErrFiltered):
-		case errors.Is(err, fs.ErrNotExist): // the server's own expiry was faster
-		default:
-			b.purgeError.Store(err.Error())
-		}
+		b.schedule.note(err)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 type savedState struct {
 	path string
 
-	// HadStorage forbids the purge of files that are not archived, permanently.
+	// HadStorage forbids the purge of files that are not archived, permanently. It does not stop the server's expiry.
 	HadStorage bool `json:"hadStorage"`
 	// Verified maps a closed file's identity to the archive in which the last backup found the file whole.
 	Verified map[string]string `json:"verified,omitempty"`

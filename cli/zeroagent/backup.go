@@ -26,6 +26,8 @@ type backupOptions struct {
 
 	scratch string
 	policy  api.BackupPolicy // zero unless the options are under one
+	// policyFails means that the group has a policy that the agent cannot follow. The binary logs wait for it.
+	policyFails bool
 
 	continuous, exclusive    bool
 	binlogRetention          time.Duration
@@ -47,7 +49,7 @@ func (b *backupOptions) flags() []settings.Flag {
 		{Name: "backup-offset", Value: &b.offset, Usage: "shift of the schedule: 3h with --backup-every 24h means 03:00 UTC"},
 		{Name: "backup-retention", Value: &b.retention, Usage: "how far back restores stay possible; older backups are deleted; 0: delete nothing"},
 		{Name: "backup-scratch-dir", Value: &b.scratch, Arg: "directory", Usage: "where MySQL writes the copy for a full backup (default: beside its data directory)"},
-		{Name: "binlog-retention", Value: &b.binlogRetention, Usage: "age below which the agent purges no binary log from the server"},
+		{Name: "binlog-retention", Value: &b.binlogRetention, Usage: "age below which the agent purges no binary log that has not expired"},
 	}, b.drills.flags())
 }
 

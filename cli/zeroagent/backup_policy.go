@@ -108,7 +108,8 @@ func (f *policyFollower) open(order api.BackupOrder) (*backupRun, error) {
 	o, err := f.flags.under(order, f.host.Given)
 	if err != nil {
 		f.host.Log.Named("backup").Error("cannot follow the group's backup policy", "error", err)
-		o, order.ID = f.flags, api.NoBackupPolicy
+		o, order.ID = new(*f.flags), api.NoBackupPolicy
+		o.backup.policyFails = true
 	}
 	return openRun(f.host, o, order.ID)
 }
@@ -167,7 +168,7 @@ func (f *policyFollower) run(ctx context.Context) {
 // due reports whether to start a new run now. A full backup may finish first, unless the storage changes.
 func (f *policyFollower) due(order api.BackupOrder) bool {
 	now := f.current.Load()
-	if now.id == order.ID && !now.stopped {
+	if now.id == order.ID && !now.stopped && !now.options.backup.policyFails {
 		if !order.Policy.Enabled {
 			return false
 		}

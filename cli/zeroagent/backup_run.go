@@ -95,7 +95,7 @@ func openRun(parent *host, o *options, id string) (_ *backupRun, err error) {
 	h.binlogs, err = backup.New(backup.Config{
 		Server: h.db, Switching: h.agent.Switching, Needs: h.agent.BinlogNeeds, Report: h.reportBinlogs,
 		Storage: storage, Keys: o.backup.keys, Continuous: o.backup.continuous, Retention: o.backup.binlogRetention, PurgeAfter: o.backup.policy.PurgeAfter,
-		Dir: o.data, Logger: h.Log.Named("binlog"), Registry: h.Registry,
+		Expires: h.expires, Dir: o.data, Logger: h.Log.Named("binlog"), Registry: h.Registry,
 		Group: h.groupName, Unfiltered: h.agent.Unfiltered, Guard: func(s store.Store) store.Store { return guard.Wrap(s) }, Gap: gap,
 	})
 	if err != nil {
@@ -103,6 +103,12 @@ func openRun(parent *host, o *options, id string) (_ *backupRun, err error) {
 	}
 	h.loops = append(h.loops, h.binlogs.Run)
 	return h, nil
+}
+
+// expires is false on the primary, whose server keeps its binary logs also for a replica outside the group that is away.
+func (h *backupRun) expires() bool {
+	_, primary, err := h.agent.Group()
+	return err == nil && !primary && !h.options.backup.policyFails
 }
 
 // archiveGuard also keeps a server that has moved to another host group out of its former policy's storage.
@@ -179,11 +185,12 @@ func (h *backupRun) release() {
 
 // report joins the audit of the storage with the state of continuous mode.
 func (h *backupRun) report() api.Archive {
+	purgeError := fmt.Sprintf("%.500s", h.binlogs.PurgeError())
 	if h.backups == nil {
-		return api.Archive{Policy: h.id}
+		return api.Archive{Policy: h.id, PurgeError: purgeError}
 	}
 	report := h.backups.WithBase(h.backups.Audit())
-	report.Policy, report.PurgeError = h.id, fmt.Sprintf("%.500s", h.binlogs.PurgeError())
+	report.Policy, report.PurgeError = h.id, purgeError
 	report.Recipients, report.Drills = string(h.options.backup.keys.Recipients()), h.drills()
 	if asOf, failure := h.binlogs.Archived(); !asOf.IsZero() && !h.filtered.Load() {
 		report.AgeMS, report.Error = new(time.Since(asOf).Milliseconds()), failure

@@ -64,16 +64,22 @@ type scene struct {
 // newStorage starts only the S3 server and the relay. It leaves hosts for the database servers.
 func newStorage(t *testing.T, servers int) *scene { return newStorageOf(t, "", servers) }
 
-func newStorageOf(t *testing.T, flavor string, servers int) *scene {
+// newHosts starts nothing, so its agents need noStorage.
+func newHosts(t *testing.T, flavor string, servers int) *scene {
 	if !*long {
 		t.Parallel()
 	}
-	s := &scene{T: t, fleet: fleet.ForTest(t, fleet.Options{Cost: fleet.Light, Flavor: flavor, Hosts: firstDBHost + servers})}
+	s := &scene{T: t, relay: &relay{}, fleet: fleet.ForTest(t, fleet.Options{Cost: fleet.Light, Flavor: flavor, Hosts: firstDBHost + servers})}
 	var err error
 	s.passwordRef, err = s.fleet.Secret("password", password)
 	s.must(err)
 	s.secretKeyRef, err = s.fleet.Secret("s3", secretKey+"\n")
 	s.must(err)
+	return s
+}
+
+func newStorageOf(t *testing.T, flavor string, servers int) *scene {
+	s := newHosts(t, flavor, servers)
 	s.bucketDir = s.path("objects", bucket)
 	s.must(os.MkdirAll(s.bucketDir, 0o700))
 	s.s3 = s.startS3("s3", s3Host, s.at(s3Host, s3Port))

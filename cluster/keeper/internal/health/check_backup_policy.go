@@ -29,7 +29,7 @@ func (r *Reporter) checkBackupPolicy(state *fsm.State, g *fsm.HostGroup, out *re
 		if why := r.Policies.Problem(policy, address); why != "" {
 			out.add(finding.BackupPolicy.About(address, "%s does not follow the backup policy: %s", datasource(g, address), why))
 		}
-		if beat := r.Presence.Agent(address); beat.Fresh() && beat.Tasks.CanBackup {
+		if beat := r.Presence.Agent(address); beat.Fresh() && (beat.Tasks.CanBackup || beat.Archive.PurgeError != "") {
 			out.add(checkLogs(g, address, policy.Enabled, beat.Archive, beat.Rehearsal)...)
 		}
 	}
