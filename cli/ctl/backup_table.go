@@ -168,7 +168,7 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 			return visit(ctx, func(to *sql.Conn) error { return check(ctx, to) })
 		}
 		for _, s := range list {
-			if err := briefly(ctx, func(ctx context.Context, to *sql.Conn) error { return t.check(ctx, to, s) }); err != nil {
+			if err := briefly(ctx, func(ctx context.Context, to *sql.Conn) error { return t.check(ctx, to, options, s) }); err != nil {
 				return report, badInput("--into: %w", err)
 			}
 		}
@@ -177,6 +177,11 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 		}
 		write = func(ctx context.Context, from *sql.Conn) error {
 			return visit(ctx, func(to *sql.Conn) error {
+				for _, s := range list[1:] { // the first load checks for itself, before anything changes
+					if err := options.CheckNames(ctx, s, from, to); err != nil {
+						return err
+					}
+				}
 				return t.dumpAll(ctx, from, list, func(s dump.Selection) (dump.Result, error) { return options.Load(ctx, s, from, to) })
 			})
 		}
@@ -197,9 +202,17 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 }
 
 // check refuses a load that would fail. A missing right to create triggers only warns, because the tables may have none.
-func (t *tableRestore) check(ctx context.Context, to *sql.Conn, s dump.Selection) error {
+// So does a name that may be taken, because only the restored server knows which names the table needs.
+func (t *tableRestore) check(ctx context.Context, to *sql.Conn, options dump.Options, s dump.Selection) error {
 	if err := s.Check(ctx, to); err != nil {
 		return err
+	}
+	aside, err := options.NamesAside(ctx, s, to)
+	if err != nil {
+		return err
+	}
+	if aside != "" {
+		t.warn("if %s was renamed aside, the load will be refused, because its names are still taken by %s: in that case, run the statements in parentheses while the backup is restored", s.As, aside)
 	}
 	why, err := s.TriggerDenial(ctx, to)
 	if why != "" {

@@ -196,6 +196,9 @@ func (d *dumper) run(ctx context.Context) (err error) {
 		return err
 	}
 	d.begin(ctx, d.out)
+	if err := d.checkNames(ctx); err != nil {
+		return err
+	}
 	options := fmt.Sprintf(" CHARACTER SET %s COLLATE %s", db.charset, db.collation)
 	database := Name{Database: d.As.Database}.sql()
 	if d.begun = d.out.err == nil; d.As.Table == "" {
