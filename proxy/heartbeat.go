@@ -181,6 +181,7 @@ func (g *group) take(grant api.Grant, sent, until lease.Instant) error {
 	err := g.grant(grant, until)
 	if err == nil && g.snapshot().Stamp == grant.Stamp { // a stale grant was ignored
 		g.confirmed.Answered(sent)
+		g.gate.ExpectStops(grant.Stopping)
 	}
 	g.keepReaders(grant, until)
 	g.tellFeed(grant, sent)

@@ -14,6 +14,7 @@ var accountLimits = []uint16{1203, 1226}
 // noteProbe records since when the primary has accepted no connection, for the answers to clients' logins and pings.
 // A server that refuses the probes' account is running, so that is no outage.
 func (g *group) noteProbe(address string, err error) {
+	g.gate.Probed(address, answered(err))
 	if primary, _, _ := g.gate.Current(); primary.Address != address {
 		return
 	}

@@ -41,6 +41,7 @@ type Gate struct {
 	timer    *time.Timer   // at the end of the lease, or before
 	watched  bool          // the timer is set
 	severed  severed
+	past     past
 	passage  passage
 	openings uint64 // how often the held gate was opened
 
@@ -270,6 +271,9 @@ func (g *Gate) HoldTimeout() time.Duration {
 // setPrimary replaces the primary. It returns the tickets that became invalid, whose holders the
 // caller must notify. The caller holds g.mu.
 func (g *Gate) setPrimary(p Primary) (ended []*Ticket) {
+	if g.known && !g.primary.Same(p) {
+		g.past.moved = time.Now()
+	}
 	if !g.known || !g.primary.Same(p) {
 		r := *g.reign.Load()
 		r.epoch++

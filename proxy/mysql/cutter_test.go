@@ -59,11 +59,12 @@ func newCutter(t *testing.T, target string) *cutter {
 	return c
 }
 
-// cut closes all connections of the moment.
+// cut resets all connections of the moment. An orderly close would look like a KILL.
 func (c *cutter) cut() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, nc := range c.conns {
+		_ = nc.(*net.TCPConn).SetLinger(0) // it may be closed
 		nc.Close()
 	}
 	c.conns = nil

@@ -30,6 +30,7 @@
 //   - internal/defaults keeps the global settings of its login, and internal/routines finds what its routines have left.
 //   - internal/prepared holds the prepared statements.
 //   - internal/replay records an open transaction, and runs it again after the loss of its server. replay.go has its hooks.
+//   - internal/resend forbids another try after a KILL, or of a statement that may crash servers. resend.go connects it.
 //   - internal/outcome marks commits, and decides those whose answer was lost (R40). marking.go connects it.
 //   - control (session_control.go) is what other goroutines may touch: the server connection, the ticket and the idleState.
 //   - borrower (pool_borrow.go) is the session's side of internal/pool.
@@ -44,7 +45,7 @@
 //   - No write is executed twice. A write is retried only if no byte was sent, or if a read-only
 //     server refused the write. For a user with Replay, also if the first try is known to have left nothing behind.
 //   - A command that changes only its own connection is retried outside a transaction, if no byte
-//     of an answer arrived.
+//     of an answer arrived and internal/resend permits it.
 //   - The OK of a write is relayed only under a live lease of the same primary (R12c). Otherwise
 //     the OK waits for such a lease, or the client gets "outcome unknown".
 //   - In a MySQL group, the OK of a commit is relayed only if the server was not shutting down (commit_check.go).

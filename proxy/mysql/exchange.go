@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
@@ -12,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/replay"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/resend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
@@ -43,6 +45,7 @@ type exchange struct {
 	uncommitted bool             // the command was sent, but has not committed and never will (R40)
 
 	tries      int
+	losses     resend.Record // may forbid another try
 	mayHaveRun bool          // an earlier try was sent, and not answered
 	readOnlyOn *backend.Conn // where forbidWrites has acted
 	fenced     time.Time     // of the first refusal by a read-only server
@@ -178,8 +181,24 @@ func readyFor(s *session, b *backend.Conn, x *exchange) (missing string, _ error
 	return "", err
 }
 
-// perform sends the command and passes the answer on.
+// perform sends the command and passes the answer on. Every try on any server comes through here, and so under the rule of
+// package resend.
 func (s *session) perform(b *backend.Conn, x *exchange) error {
+	if err := x.losses.Refusal(); err != nil {
+		return err
+	}
+	sent := time.Now()
+	err := sendAndRelay(s, b, x)
+	if err == nil && x.Err != nil && s.ctl.reading != nil && slices.Contains(disconnectErrors, x.Err.Code) {
+		err = fmt.Errorf("%w: %w", errKilledUnderway, x.Err) // the end of a replica's answer is still held back
+	}
+	if err != nil && x.sent {
+		failedTry{s, b, x, sent, err}.judge()
+	}
+	return err
+}
+
+func sendAndRelay(s *session, b *backend.Conn, x *exchange) error {
 	// take forgets the KILLs of earlier commands. But a KILL between two tries on a read-only server is meant for this
 	// command, and the server has forgotten it.
 	if x.mayCommit() && s.ctl.kills.take() && !x.fenced.IsZero() {

@@ -7,11 +7,13 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/resend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
-// maxTries bounds the attempts of a command whose connection turns out to be dead.
+// maxTries bounds the attempts of a command whose connection turns out to be dead. Package resend ends them sooner after a
+// crash or a KILL.
 const maxTries = 3
 
 // repeatable reports whether the command, if unanswered, may be retried on another connection. forbidWrites covers
@@ -71,7 +73,8 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 	}
 	s.log.Debug("server connection failed", "address", b.Primary.Address, "sent", x.sent, "began", x.began,
 		"in_transaction", x.InTx, "error", err)
-	retry := !stopped.immediate() &&
+	forbidden := x.losses.Refusal()
+	retry := !stopped.immediate() && forbidden == nil &&
 		(!x.sent && !x.InTx && x.tries+1 < maxTries || (!x.began || !split && x.resumes(err)) && x.repeatable())
 	if retry {
 		x.tries++
@@ -89,9 +92,12 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 		return false, fmt.Errorf("server connection failed in the middle of a packet: %w", err)
 	}
 	why := failureReason(err, stopped, abortedBy)
+	if forbidden != nil && s.notReplayed == nil { // a replay gives its own reason
+		why = notResent(s, forbidden)
+	}
 	var e *packet.Error
 	switch {
-	case !x.sent && !x.InTx:
+	case !x.sent && !x.InTx && forbidden == nil:
 		e = errUnreachable(s.group.Name, err)
 	case !errors.Is(err, errUnconfirmed) && (!x.sent || uncommitted):
 		e = errTransactionLost(s.group.Name, why)
@@ -105,6 +111,15 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 		return false, fmt.Errorf("client: %w", werr)
 	}
 	return false, fmt.Errorf("%w: %w", errSessionOver, err)
+}
+
+// notResent logs a refusal of package resend, and words it for the client.
+func notResent(s *session, refusal error) string {
+	if !errors.Is(refusal, resend.ErrKilled) {
+		s.log.Warn("a statement is not sent again", "host_group", s.group.Name, "user", s.user.Name,
+			"connection", s.client.ID, "client", s.client.Remote, "why", refusal)
+	}
+	return "not sent again: " + refusal.Error()
 }
 
 // failureReason says in few words why a server connection ended.

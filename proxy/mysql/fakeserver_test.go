@@ -137,7 +137,7 @@ func TestKilledUnderway(t *testing.T) {
 		want        uint16 // 0: repeated
 		seen        string
 	}{
-		{"read killed", "SELECT 1", packet.CodeConnectionKilled, false, 0, "1:SELECT 1 2:SET TRANSACTION READ ONLY 2:SELECT 1 2:ROLLBACK AND NO CHAIN NO RELEASE"},
+		{"read killed by a restart", "SELECT 1", packet.CodeConnectionKilled, false, 0, "1:SELECT 1 3:SET TRANSACTION READ ONLY 3:SELECT 1 3:ROLLBACK AND NO CHAIN NO RELEASE"},
 		{"read at shutdown", "SELECT 1", packet.CodeServerShutdown, false, 0, "1:SELECT 1 2:SET TRANSACTION READ ONLY 2:SELECT 1 2:ROLLBACK AND NO CHAIN NO RELEASE"},
 		{"another error", "SELECT 1", 1064, false, 1064, "1:SELECT 1"},
 		{"write killed", "DELETE FROM t", packet.CodeConnectionKilled, false, packet.CodeConnectionKilled, "1:DELETE FROM t"},

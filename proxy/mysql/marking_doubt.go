@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/replay"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/resend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
@@ -124,6 +125,7 @@ func (k marking) answerCommitted(ctx context.Context, b *backend.Conn, x *exchan
 	s.marks.Committed(m)
 	x.unmark()
 	x.commit, s.wrote = confirmed.Commit{}, false
+	x.losses = resend.Record{} // what commitAgain sends has nothing left to commit
 	replayer{s}.committed(x)
 	s.ctl.kills.take()
 	if !m.Wrapped {

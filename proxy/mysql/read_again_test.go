@@ -11,7 +11,8 @@ import (
 func TestARepeatedReadWritesNothing(t *testing.T) {
 	t.Parallel()
 	a, _ := servers(t)
-	p := newProxy(t, a.addr)
+	relay := newCutter(t, a.addr)
+	p := newProxy(t, relay.addr)
 	a.exec(t, `CREATE TABLE shop.calls (a INT); CREATE TABLE shop.plain (a INT) ENGINE=MyISAM; INSERT INTO shop.plain VALUES (1);
 		CREATE FUNCTION shop.counted() RETURNS INT DETERMINISTIC BEGIN INSERT INTO shop.calls VALUES (1); RETURN 1; END;
 		CREATE VIEW shop.writing AS SELECT shop.counted() a FROM shop.plain`)
@@ -30,7 +31,8 @@ func TestARepeatedReadWritesNothing(t *testing.T) {
 				c.send(command, body...)
 				waiting := "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for table%' AND ID=" + thread
 				eventually(t, "the read waits", func() bool { return a.scalar(t, waiting) == "1" })
-				a.exec(t, "KILL "+thread)
+				relay.cut()
+				_, _ = a.root.Exec("KILL " + thread) // the server may have noticed
 				eventually(t, "the read is cut off", func() bool { return a.scalar(t, waiting) == "0" })
 				locker.must("UNLOCK TABLES")
 				r := c.result()

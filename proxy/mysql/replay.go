@@ -165,7 +165,8 @@ func (r replayer) recover(x *exchange, cause error) bool {
 	s.ctl.releaseTicket()
 	run := replay.Run{Host: replayHost(r), Journal: s.journal, Loss: s.loss, State: &s.state, Mark: s.group.Confirmed, Timeout: s.backendWait()}
 	if x != nil {
-		run.Pending = &replay.Pending{Statement: &x.Statement, Sent: x.sent, Began: x.began, Uncommitted: x.uncommitted, LastTry: x.tries+1 >= maxTries}
+		run.Pending = &replay.Pending{Statement: &x.Statement, Sent: x.sent, Began: x.began, Uncommitted: x.uncommitted,
+			LastTry: x.tries+1 >= maxTries, Losses: x.losses}
 	}
 	rows, affected := s.activity.rows, s.activity.affected
 	s.underway, s.replaying = false, true

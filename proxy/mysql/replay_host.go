@@ -11,7 +11,6 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/replay"
-	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -93,8 +92,9 @@ func (h replayHost) Kill(ctx context.Context, c *backend.Conn, thread uint32) er
 	return e
 }
 
-func (h replayHost) Send(b *backend.Conn, statement state.Statement, tap *replay.Tap, insertID uint64) (*packet.Error, error) {
-	s, x := h.s, &exchange{Statement: statement, tap: tap, diverted: true, wantsCursor: statement.Cmd.AsksForCursor()}
+func (h replayHost) Send(b *backend.Conn, step *replay.Step, tap *replay.Tap, insertID uint64) (*packet.Error, error) {
+	statement := step.Statement()
+	s, x := h.s, &exchange{Statement: statement, losses: step.Losses, tap: tap, diverted: true, wantsCursor: statement.Cmd.AsksForCursor()}
 	switch x.Cmd.Code() {
 	case packet.ComStmtFetch, packet.ComFieldList:
 		x.answer = answerRows
@@ -114,6 +114,7 @@ func (h replayHost) Send(b *backend.Conn, statement state.Statement, tap *replay
 	}
 	if err == nil {
 		err = s.perform(b, x)
+		step.Losses = x.losses
 	}
 	if err == nil {
 		if err = s.afterAnswer(b, x); err == nil && s.ctl.backend != b {

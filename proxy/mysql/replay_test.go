@@ -36,6 +36,7 @@ func TestReplay(t *testing.T) {
 		run  func(*testing.T, *replayRig)
 	}{
 		{"goes on", replayGoesOn}, {"refusals", replayRefusals}, {"changed", replayOfChangedData}, {"ids", replayKeepsIDs},
+		{"no twin", replayMakesNoTwin},
 		{"second failover", replayThroughSecondFailover}, {"deadlock", replayAfterDeadlock}, {"new work", replayBesideNewWork},
 		{"ended", replayOfEndedSessions}, {"long answers", replayOfLongAnswers}, {"bounds", replayBounds},
 		{"ids under load", replayBesideInserts}, {"timeout", replayRunsOutOfTime}, {"procedures", replayRepeatsNoProcedure},

@@ -104,7 +104,8 @@ func (s *session) repeatRead(ctx context.Context, y *exchange, last lastRead) er
 		if s.afterLoss(s.state.Bound(), err) != nil {
 			return s.errLost(errServerGone.Error())
 		}
-		if y.tries++; y.tries == maxTries {
+		y.tries++
+		if y.tries == maxTries || y.losses.Refusal() != nil {
 			s.state.LoseReplicaRead() // as after any other loss of the primary's connection
 			return nil
 		}

@@ -58,6 +58,7 @@ func (s *session) readOnReplica(ctx context.Context, x *exchange, read sqltext.R
 
 	y := *x
 	why := s.runOnReplica(ctx, r, &y, hold, read, by, need)
+	x.losses = y.losses
 	conn := r.conn
 	if why == route.None && hold.Release() != nil {
 		why = cmp.Or(hold.Why, route.Lost)
@@ -82,11 +83,22 @@ func (s *session) readOnReplica(ctx context.Context, x *exchange, read sqltext.R
 	switch {
 	case killed:
 		return route.None, s.refuse(x, errQueryKilled)
+	case x.losses.Refusal() != nil:
+		return route.None, endLostRead(s, x, hold)
 	case hold.Begun():
 		router.OnPrimary(why)
 		return route.None, s.resumeOnPrimary(ctx, x, hold)
 	}
 	return why, nil
+}
+
+// endLostRead ends the session of a read that has lost its replica and must not go to the primary, as one server would.
+func endLostRead(s *session, x *exchange, hold *route.Hold) error {
+	e := errReadLost(s.group.Name, notResent(s, x.losses.Refusal()))
+	if hold.Begun() { // the client may have half a packet
+		return fmt.Errorf("%w: %w", errSessionOver, e)
+	}
+	return s.fatal(x.Cmd, e)
 }
 
 // runOnReplica runs a read, and leaves the end of its answer in hold.
@@ -130,7 +142,7 @@ func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hol
 	switch {
 	case refused && !x.sent: // the replica has refused to prepare the statement
 		return route.Failed
-	case err != nil, x.Err != nil && slices.Contains(disconnectErrors, x.Err.Code):
+	case err != nil:
 		c.Busy = true
 		return cmp.Or(hold.Why, route.Lost)
 	case x.Err != nil && !slices.Contains(interruptions, x.Err.Code) && !hold.Begun():

@@ -388,8 +388,7 @@ func TestSplitReadIsInterrupted(t *testing.T) {
 	for _, size := range []int{1, 400_000} { // the proxy holds the first answer back, and has passed a part of the second on
 		query := fmt.Sprintf(slow, size)
 		v, answer := stuck(t.Context(), query)
-		b.exec(t, fmt.Sprint("KILL ", v.Thread))
-		if got := <-answer + "\n"; got != p.playOn(t, a.addr, query) {
+		if got := p.killAsAgent(t, b, v.Thread, answer) + "\n"; got != p.playOn(t, a.addr, query) {
 			t.Errorf("rows of %d bytes: got %d bytes that end with %q", size, len(got), got[max(len(got)-100, 0):])
 		}
 	}

@@ -89,6 +89,7 @@ func (t *snapshotSession) OnReplica(ctx context.Context, read sqltext.Read) rout
 		y.tap.Begin(x.Cmd.Code(), false, nil)
 	}
 	why, killed := t.perform(&y, hold, tx.KeepAlive(b, s.srv.cfg.ReadTimeout))
+	x.losses = y.losses
 	if why == route.None && hold.Release() != nil {
 		why = cmp.Or(hold.Why, route.Lost)
 	}
@@ -119,6 +120,8 @@ func (t *snapshotSession) OnReplica(ctx context.Context, read sqltext.Read) rout
 		s.state.UndoRead(before)
 		if s.activity.rows = rowsBefore; killed {
 			t.finish(cmp.Or(s.settleTicket(b), s.refuse(x, errQueryKilled)))
+		} else if x.losses.Refusal() != nil {
+			t.finish(endLostRead(s, x, hold))
 		} else if hold.Begun() {
 			router.OnPrimary(why)
 			t.resume(ctx, hold)
@@ -140,7 +143,7 @@ func (t *snapshotSession) perform(y *exchange, hold *route.Hold, stopPings func(
 	s.ctl.reading, c.Private, killed = nil, c.Private || r.discard, r.killed
 	s.ctl.mu.Unlock()
 	switch e := y.Err; {
-	case err != nil, e != nil && slices.Contains(disconnectErrors, e.Code):
+	case err != nil:
 		why = cmp.Or(hold.Why, route.Lost)
 	case e != nil && !slices.Contains(interruptions, e.Code) && !t.step.Stands(e, hold.Begun()):
 		why = route.Failed
@@ -196,10 +199,11 @@ func (t *snapshotSession) OnPrimary(ctx context.Context, own *state.Statement, a
 		return false
 	}
 	t.openJournal(b)
-	y := &exchange{Statement: *own}
+	y := &exchange{Statement: *own, losses: t.x.losses}
 	y.divert(snapshot.Sink(answer))
 	y.InTx, y.sentAt, s.wrote = s.state.InTransaction(), time.Now(), s.wrote && bound
 	err = s.perform(b, y)
+	t.x.losses = y.losses
 	if refusal, is := err.(*packet.Error); is && !y.sent { // of a preparation
 		y.Err, err, b.Busy = refusal, nil, false
 	}

@@ -360,8 +360,7 @@ func (s splitScene) interruptions(t *testing.T) {
 	}
 	for _, size := range []int{1, 400_000} { // the client has a part of the second answer
 		r := start(size)
-		s.b.exec(t, "KILL "+r.thread)
-		if got := <-r.answer + "\n"; got != r.playOn(t, s.a.addr, fmt.Sprintf(slow, size)) {
+		if got := r.killAsAgent(t, s.b, r.thread, r.answer) + "\n"; got != r.playOn(t, s.a.addr, fmt.Sprintf(slow, size)) {
 			t.Errorf("rows of %d bytes end with %q", size, got[max(len(got)-100, 0):])
 		}
 		mustExec(t, r.c, "COMMIT")

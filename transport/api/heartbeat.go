@@ -166,6 +166,9 @@ type Grant struct {
 	Readers []ReadServer `json:"readers,omitempty"` // to a proxy that splits reads: which servers may serve them
 	Feed    *FeedGrant   `json:"feed,omitempty"`    // to a proxy that names the group in Feeds
 
+	// Stopping tells a proxy which servers have announced a clean stop, so that it does not take their end for a crash.
+	Stopping []string `json:"stopping,omitempty"`
+
 	Confirmed    Confirmed `json:"confirmed,omitzero"`     // to a proxy
 	OthersReplay bool      `json:"othersReplay,omitempty"` // to a proxy: another one lists the group in Replaying
 

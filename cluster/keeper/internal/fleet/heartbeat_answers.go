@@ -42,6 +42,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			}
 			one.Failsafe, one.Peers = failsafe(state, g)
 			one.Members = Members(state, g)
+			one.Stopping = s.stopping(g)
 			if _, splits := beat.Reads[g.Name]; splits {
 				one.Readers = s.readServers(state, g)
 			}
@@ -65,6 +66,16 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 		}
 	}
 	return answer, counts
+}
+
+// stopping lists the servers that have announced a clean stop. An old heartbeat counts, because a reboot also stops the agent.
+func (s *Server) stopping(g *fsm.HostGroup) (addresses []string) {
+	for _, address := range g.Datasources {
+		if s.fleet.Presence.Agent(address).Stopping != "" {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
 }
 
 // agentAnswer builds an agent's grant, which names the primary and says whether it may be writable. It also returns the

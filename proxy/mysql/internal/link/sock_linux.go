@@ -44,6 +44,25 @@ func CloseWrite(nc net.Conn) {
 	}
 }
 
+// Unacked reports whether the peer has not acknowledged all bytes that were written. Its FIN acknowledges all that it has
+// received, so after an orderly close such bytes have come too late.
+func Unacked(nc net.Conn) (unacked bool) {
+	nc, _ = socketOf(nc)
+	sc, ok := nc.(syscall.Conn)
+	if !ok {
+		return false
+	}
+	raw, err := sc.SyscallConn()
+	if err != nil {
+		return false
+	}
+	err = raw.Control(func(fd uintptr) {
+		n, err := unix.IoctlGetUint32(int(fd), unix.SIOCOUTQ)
+		unacked = err == nil && n > 0
+	})
+	return err == nil && unacked
+}
+
 type PeekResult uint8
 
 const (

@@ -14,6 +14,8 @@ func LimitUnacked(_, _ string, _ syscall.RawConn) error { return nil }
 
 func CloseWrite(net.Conn) {}
 
+func Unacked(net.Conn) bool { return false }
+
 type PeekResult uint8
 
 const (

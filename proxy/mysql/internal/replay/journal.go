@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/confirmed"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/resend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
@@ -24,8 +25,10 @@ type Step struct {
 	Answer Answer
 	// Implied: the client has not sent this START TRANSACTION, so there is no answer to compare.
 	Implied bool
-	// ForcesID: SET insert_id can give the statement its former id. Judge sets it.
+	// ForcesID: SET insert_id can give the statement its former id, if the table's keys permit. Judge sets it.
 	ForcesID bool
+	// Losses has the replays whose connection has failed under this command.
+	Losses resend.Record
 
 	data     []byte
 	bindings prepared.Bindings

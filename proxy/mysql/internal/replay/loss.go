@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/resend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/lease"
 )
@@ -86,12 +87,12 @@ func (l *Loss) Evict(ctx context.Context, host Host, c *backend.Conn, timeout ti
 	if !l.Server.Same(c.Primary) {
 		return nil
 	}
-	former, err := AskFormer(c, l.Thread, l.Alive, timeout)
+	former, err := resend.AskFormer(c, l.Thread, l.Alive, timeout)
 	switch {
 	case err != nil:
 		return err
-	case former.Dismissed && l.closed && !l.lingered:
-		l.Final = errDismissed
+	case former.Killed(true) && l.closed && !l.lingered: // a read-only primary is fenced
+		l.Final = notResent(resend.ErrKilled)
 	}
 	if l.closed = false; former.Lingers {
 		l.lingered = true

@@ -1,5 +1,11 @@
 package replay
 
+import (
+	"errors"
+
+	"github.com/zerokeeper/zero/proxy/mysql/internal/resend"
+)
+
 // Reason is a kind of refusal, and a metric's label.
 type Reason string
 
@@ -30,6 +36,14 @@ func (r *Refusal) Error() string { return r.Why }
 // Refuse returns a refusal.
 func Refuse(reason Reason, why string) *Refusal { return &Refusal{reason, why} }
 
+// notResent converts a refusal of package resend.
+func notResent(why error) *Refusal {
+	if errors.Is(why, resend.ErrKilled) {
+		return Refuse(Ended, why.Error())
+	}
+	return Refuse(Unavailable, why.Error())
+}
+
 // The refusals that need no details.
 var (
 	ErrChanged = Refuse(Changed, "an answer has changed")
@@ -37,9 +51,8 @@ var (
 	ErrCommit  = Refuse(Commit, "the unanswered statement may have committed")
 	ErrEnded   = Refuse(Ended, "the session was killed or stopped, or its client has gone")
 
-	errDismissed     = Refuse(Ended, "the running server has ended the connection, as after KILL or a timeout")
 	errCutInPacket   = Refuse(TooLarge, "the connection failed within a command or a row of more than 1 MiB")
-	errTooManyLosses = Refuse(Unavailable, "the same statement has lost its server again and again")
+	errTooManyLosses = Refuse(Unavailable, "the same statement has lost its connection again and again")
 	errLate          = Refuse(Unavailable, "the replay did not finish within hold_timeout")
 	errTooLarge      = Refuse(TooLarge, "its statements exceed the bound of one transaction")
 	errNoMemory      = Refuse(NoMemory, "the open transactions of this proxy exceed their bound")

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/confirmed"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/resend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
@@ -57,8 +58,8 @@ type Host interface {
 	// Kill ends a thread of the server of c.
 	Kill(ctx context.Context, c *backend.Conn, thread uint32) error
 	// Send runs a command, updates the state, and returns the error that the answer ends in. The answer goes only to tap.
-	// An insertID above 0 is set first.
-	Send(b *backend.Conn, x state.Statement, tap *Tap, insertID uint64) (*packet.Error, error)
+	// An insertID above 0 is set first. A failure of the connection goes into step.Losses.
+	Send(b *backend.Conn, step *Step, tap *Tap, insertID uint64) (*packet.Error, error)
 }
 
 // Pending is the client's command at the time of a loss.
@@ -68,6 +69,7 @@ type Pending struct {
 	Began       bool // the client may have a part of its answer
 	Uncommitted bool // a marker has proven that it did not commit, and never will
 	LastTry     bool
+	Losses      resend.Record
 }
 
 // Run is the recovery of one transaction, over all its attempts.
@@ -108,7 +110,9 @@ func (r *Run) objection() *Refusal {
 	switch x := r.Pending; {
 	case r.Loss.Final != nil, x == nil:
 		return r.Loss.Final
-	case x.LastTry: // the statement may be what crashes the servers
+	case x.Losses.Refusal() != nil:
+		return notResent(x.Losses.Refusal())
+	case x.LastTry:
 		return errTooManyLosses
 	case !x.Sent:
 	case !x.Cmd.Complete:
@@ -254,7 +258,7 @@ func (r *Run) steps(ctx context.Context) (err error) {
 	nc := r.conn.Net
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
 	for i := 0; i < len(r.Journal.Steps) && err == nil; i++ {
-		err = r.step(i)
+		err = r.step(ctx, i)
 	}
 	if !stop() {
 		return context.Cause(ctx)
@@ -263,15 +267,17 @@ func (r *Run) steps(ctx context.Context) (err error) {
 }
 
 // step runs one command, and compares its answer.
-func (r *Run) step(i int) error {
+func (r *Run) step(ctx context.Context, i int) error {
 	step := &r.Journal.Steps[i]
-	var id uint64
-	if step.ForcesID && !r.supplied[i] && len(r.supplied) < maxSupplied && !r.State.SetsInsertID() {
-		id = step.Answer.ID
+	id, err := r.formerID(ctx, i)
+	if err != nil {
+		return err
 	}
 	var tap Tap
 	tap.Begin(step.data[0], step.Info.Returning, nil)
-	switch failure, err := r.Host.Send(r.conn, step.Statement(), &tap, id); {
+	switch failure, err := r.Host.Send(r.conn, step, &tap, id); {
+	case step.Losses.Refusal() != nil:
+		return notResent(step.Losses.Refusal())
 	case err != nil:
 		return err
 	case failure != nil && failure.Code == CodeDeadlock:

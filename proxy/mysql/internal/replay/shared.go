@@ -83,6 +83,7 @@ type Round struct {
 
 	reading chan struct{} // a lock for the fields below
 	catalog *Catalog
+	idKeys  map[table]idKey // read since the catalog
 	server  gate.Primary
 	asked   lease.Instant
 }
@@ -93,7 +94,7 @@ func (s *Shared) Join(g *gate.Gate) *Round {
 	defer s.mu.Unlock()
 	r := s.rounds[g]
 	if r == nil {
-		r = &Round{shared: s, gate: g, over: make(chan struct{}), reading: make(chan struct{}, 1)}
+		r = &Round{shared: s, gate: g, over: make(chan struct{}), reading: make(chan struct{}, 1), idKeys: map[table]idKey{}}
 		s.rounds[g] = r
 		s.active.Add(1)
 	}
@@ -153,6 +154,7 @@ func (r *Round) Catalog(ctx context.Context, server gate.Primary, lost lease.Ins
 			return nil, err
 		}
 		r.catalog, r.server, r.asked = c, server, asked
+		clear(r.idKeys)
 	}
 	return r.catalog, nil
 }

@@ -2,6 +2,7 @@ package route
 
 import (
 	"slices"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -59,9 +60,20 @@ func (c Choice) Lose(err error) { c.replica.fail(Lost, "it does not answer: "+er
 // Silent reports whether the replica has stopped answering, and asks it again for the next call. A read on a host that
 // hangs or has vanished would otherwise wait for hours.
 func (c Choice) Silent() bool {
-	g := c.replica.generation.router.current() // a read outlasts a switch
-	p := g.replica(&api.ReadServer{Address: c.replica.address, ServerID: c.replica.serverID})
+	p := c.current()
 	silent := p.silent.Load()
 	p.poller.join(nil, false)
 	return silent
+}
+
+// LastAnswer returns when the replica last answered a question, and whether it has left a later one unanswered.
+func (c Choice) LastAnswer() (at time.Time, silent bool) {
+	p := c.current()
+	heard := lease.Instant(max(p.heard.Load(), c.replica.heard.Load()))
+	return time.Now().Add(-lease.Since(heard)), p.silent.Load()
+}
+
+// current returns the replica in the latest generation, because a read outlasts a switch.
+func (c Choice) current() *replica {
+	return c.replica.generation.router.current().replica(&api.ReadServer{Address: c.replica.address, ServerID: c.replica.serverID})
 }

@@ -37,6 +37,7 @@ type replica struct {
 	latest   atomic.Pointer[sample]
 	trouble  atomic.Pointer[trouble] // nil: none
 	silent   atomic.Bool             // the last question got no answer at all
+	heard    atomic.Int64            // a lease.Instant: when a question last got an answer
 	failed   atomic.Int64            // a lease.Instant: when the last question failed; 0: it has not
 	filtered atomic.Int64            // a lease.Instant: when a filter was last seen; 0: never
 	probing  atomic.Bool
@@ -66,6 +67,9 @@ func (g *generation) replica(s *api.ReadServer) *replica {
 func (p *replica) answered(q *question) {
 	_, refused := errors.AsType[*packet.Error](q.err)
 	unreadable := errors.Is(q.err, errAnswer) || errors.Is(q.err, packet.ErrMalformed)
+	if q.err == nil || refused || unreadable {
+		p.heard.Store(int64(lease.Now()))
+	}
 	p.silent.Store(q.err != nil && !refused && !unreadable && p.generation.ctx.Err() == nil)
 	if q.err == nil && q.sample.defaults != p.defaults {
 		p.defaults = q.sample.defaults

@@ -54,6 +54,17 @@ func (in Inspector) UsedInsertID() (bool, error) {
 	return in.isTrue("@@insert_id=0")
 }
 
+// ChecksUniqueKeys asks whether unique_checks is on. Like UsedInsertID, that overwrites MySQL's counts and warnings.
+func (in Inspector) ChecksUniqueKeys() (bool, error) {
+	if err := in.state.fetchReport(in.conn); err != nil {
+		return false, err
+	}
+	if !VerifiesUnnoticed(in.conn) {
+		in.state.left.lose(sqltext.LeftCounts | sqltext.LeftWarnings)
+	}
+	return in.isTrue("@@unique_checks=1")
+}
+
 // ForceInsertID sets the next id that the server generates. The caller closes the connection unless UsedInsertID reports true.
 func (rs Restorer) ForceInsertID(id uint64) error {
 	if err := rs.state.fetchReport(rs.conn); err != nil {

@@ -1,4 +1,4 @@
-package replay
+package resend
 
 import (
 	"fmt"
@@ -14,12 +14,22 @@ import (
 type Former struct {
 	// Lingers: the server has not noticed the loss, so the thread still holds its locks.
 	Lingers bool
-	// Dismissed: the thread has ended, although the server is writable and shows no restart.
-	Dismissed bool
+	// Restarted: this is another process, so the other fields are unset.
+	Restarted bool
+	// Gone: the thread has ended, or is marked as killed.
+	Gone     bool
+	ReadOnly bool
 }
+
+// Killed reports whether a DBA or a timeout has ended a connection that the server has closed in order. mayBeFenced says
+// that the agent has a reason to kill sessions, which it does only on a read-only server.
+func (f Former) Killed(mayBeFenced bool) bool { return f.Gone && !(f.ReadOnly && mayBeFenced) }
 
 // AskFormer looks for a thread that was alive at a time. b is a new connection of the same account.
 func AskFormer(b *backend.Conn, thread uint32, alive lease.Instant, timeout time.Duration) (Former, error) {
+	if b.ThreadID <= thread {
+		return Former{Restarted: true}, nil
+	}
 	least := lease.Now().Sub(alive)
 	row, err := b.QueryRow("SHOW GLOBAL STATUS LIKE 'Uptime'", 2, timeout)
 	if err != nil {
@@ -31,8 +41,8 @@ func AskFormer(b *backend.Conn, thread uint32, alive lease.Instant, timeout time
 		return Former{}, fmt.Errorf("read Uptime: %w", err)
 	}
 	uptime := time.Duration(seconds) * time.Second // off by up to a second, either way
-	if b.ThreadID <= thread || uptime+time.Second < least {
-		return Former{}, nil
+	if uptime+time.Second < least {
+		return Former{Restarted: true}, nil
 	}
 	row, err = b.QueryRow(fmt.Sprintf("SELECT COUNT(*), "+series.WritableSQL+" FROM information_schema.PROCESSLIST"+
 		" WHERE ID=%d AND COMMAND<>'Killed' LIMIT 1", thread), 2, timeout)
@@ -41,5 +51,5 @@ func AskFormer(b *backend.Conn, thread uint32, alive lease.Instant, timeout time
 	}
 	listed := string(row[0]) != "0"
 	// After a restart the id would be another client's.
-	return Former{Lingers: listed && uptime-time.Second >= most, Dismissed: !listed && string(row[1]) == "1"}, nil
+	return Former{Lingers: listed && uptime-time.Second >= most, Gone: !listed, ReadOnly: string(row[1]) != "1"}, nil
 }
