@@ -62,7 +62,7 @@ func (c *Check) look(ctx context.Context) (text string) {
 	if err == nil {
 		var known []string
 		known, err = c.builtIn.of(bounded, now.PID, program) // without them, the other checks still count
-		wrong := slices.Concat(misspelt(options, known, now.State.Flavor), judge(options, now.State.Flavor), unreachable(options, now.State.Address))
+		wrong := slices.Concat(misspelt(options, known, now.State.Flavor), judge(options, now.State.Parsed), unreachable(options, now.State.Address))
 		if len(wrong) > 0 {
 			text = "my.cnf: at its next start, the server would " + strings.Join(wrong, ", and ")
 		}

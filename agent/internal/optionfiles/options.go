@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -83,12 +84,16 @@ func run(ctx context.Context, path string, args ...string) (string, error) {
 }
 
 // judge says what a server with these options would do wrong at its start.
-func judge(options []string, flavor mysql.Flavor) (wrong []string) {
+func judge(options []string, v mysql.Version) (wrong []string) {
 	readOnly, replica := "read_only", "slave"
-	if flavor == mysql.MySQL {
+	if v.Flavor == mysql.MySQL {
 		readOnly, replica = "super_read_only", "replica"
 	}
-	if !isOn(options, readOnly) {
+	fenced := isOn(options, readOnly)
+	if v.Flavor == mysql.MariaDB && v.AtLeast(12, 0) {
+		fenced = series.ReadOnly(lastValue(options, readOnly))
+	}
+	if !fenced {
 		wrong = append(wrong, "be writable (set "+readOnly+"=ON)")
 	}
 	if !isOn(options, "skip_slave_start", "skip_"+replica+"_start") {
@@ -118,19 +123,29 @@ func unreachable(options []string, address string) []string {
 	return nil
 }
 
-// isOn returns the last value of a boolean option, which is off by default.
-func isOn(options []string, names ...string) (on bool) {
+// isOn reads a boolean option. A server takes an unknown word for OFF.
+func isOn(options []string, names ...string) bool {
+	return slices.Contains([]string{"1", "on", "true"}, lastValue(options, names...))
+}
+
+// lastValue returns the last value of an option that is off by default, in lower case.
+func lastValue(options []string, names ...string) string {
+	last := "off"
 	for _, option := range options {
 		given, value, valued := strings.Cut(strings.ToLower(option), "=")
 		given = strings.Replace(strings.ReplaceAll(given, "-", "_"), "__loose_", "__", 1)
 		for _, name := range names {
-			switch given {
-			case "__" + name, "__enable_" + name:
-				on = !valued || series.ReadOnly(value) // its words include those of a boolean
-			case "__skip_" + name, "__disable_" + name:
-				on = value == "0"
+			sets := given == "__"+name || given == "__enable_"+name
+			negates := given == "__skip_"+name || given == "__disable_"+name
+			switch {
+			case sets && valued:
+				last = value
+			case sets, negates && value == "0":
+				last = "on"
+			case negates:
+				last = "off"
 			}
 		}
 	}
-	return on
+	return last
 }

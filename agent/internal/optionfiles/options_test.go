@@ -24,9 +24,17 @@ func TestJudge(t *testing.T) {
 		{mysql.MySQL, safe, "set super_read_only=ON"},
 		{mysql.MySQL, "--super_read_only=TRUE --skip-replica-start", ""},
 	} {
-		got := judge(strings.Fields(c.options), c.flavor)
+		got := judge(strings.Fields(c.options), mysql.Version{Flavor: c.flavor})
 		if len(got) != min(len(c.want), 1) || !strings.Contains(strings.Join(got, ""), c.want) {
 			t.Errorf("%s with %s: %q, want %q", c.flavor, c.options, got, c.want)
+		}
+	}
+}
+
+func TestOnlyMariaDB12KnowsNoLock(t *testing.T) {
+	for major, want := range map[int]int{11: 1, 12: 0} {
+		if got := judge([]string{"--read-only=NO_LOCK", "--skip-slave-start"}, mysql.Version{Flavor: mysql.MariaDB, Major: major}); len(got) != want {
+			t.Errorf("MariaDB %d: %q", major, got)
 		}
 	}
 }

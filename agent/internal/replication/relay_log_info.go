@@ -22,8 +22,9 @@ func RewindRelayLogInfo(m memory.Memory) error {
 		return err
 	}
 	// The lines are: their count, the relay log and its position, the source's log and its position, and MASTER_DELAY.
+	// MariaDB 12.3 may count the first line too.
 	lines := strings.Split(string(info), "\n")
-	if len(lines) < 7 || lines[0] != "5" || lines[5] == "0" {
+	if len(lines) < 7 || lines[0] != "5" && lines[0] != "6" || lines[5] == "0" {
 		return os.Remove(path) // the server writes a new one, with the first file of its index
 	}
 	index, err := os.ReadFile(m.Host.RelayLog + ".index")

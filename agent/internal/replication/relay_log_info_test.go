@@ -15,6 +15,7 @@ func TestRewindRelayLogInfo(t *testing.T) {
 		"": "",
 		"5\n./relay.000002\n900\nbinlog.000001\n700\n0\n":    "",
 		"5\n./relay.000002\n900\nbinlog.000001\n700\n3600\n": "5\n./relay.000003\n4\nbinlog.000001\n700\n3600\n",
+		"6\n./relay.000002\n900\nbinlog.000001\n700\n3600\n": "6\n./relay.000003\n4\nbinlog.000001\n700\n3600\n",
 	} {
 		dir := t.TempDir()
 		m, path := memory.Memory{DataDir: dir, Host: memory.Host{RelayLog: filepath.Join(dir, "relay")}}, filepath.Join(dir, "relay-log.info")
