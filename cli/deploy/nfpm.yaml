@@ -31,6 +31,7 @@ contents:
   - {dst: /var/lib/zero, type: dir}
   - {src: "${PACKAGE_PROGRAMS}/*", expand: true, dst: /usr/bin/, file_info: {mode: 0755}}
   - {src: cli/deploy/systemd/*.service, dst: /usr/lib/systemd/system/, file_info: &text {mode: 0644}}
+  - {src: cli/deploy/systemd/*.target, dst: /usr/lib/systemd/system/, file_info: *text}
   - {src: cli/deploy/systemd/*.timer, dst: /usr/lib/systemd/system/, file_info: *text}
   - {src: cli/deploy/systemd/no-socket-activation.conf, dst: /usr/lib/systemd/system/mariadb.socket.d/zero.conf, file_info: *text}
   - {src: cli/deploy/systemd/no-socket-activation.conf, dst: /usr/lib/systemd/system/mariadb-extra.socket.d/zero.conf, file_info: *text}

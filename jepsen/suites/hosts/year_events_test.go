@@ -54,10 +54,7 @@ func (y *year) reboots() {
 
 // patchNight reinstalls the server's package on each host. Its scripts stop and start the server, as in an unattended upgrade.
 func (y *year) patchNight() {
-	flavor := "mariadb"
-	if y.mysql {
-		flavor = "mysql"
-	}
+	flavor := y.serverName()
 	for _, host := range y.hosts {
 		y.stopsCleanly("a patch of "+host, host, cost{brief: true}, func() {
 			y.on(host, fmt.Sprintf(`run() { systemctl show --value -p InvocationID %[1]s; }
@@ -98,7 +95,8 @@ func (y *year) upgradeTo(next string) {
 		for _, leader := range []bool{false, true} {
 			for _, keeper := range list.Members {
 				if keeper.Leader == leader {
-					y.on(keeper.Name, "apt-get install --yes "+next+"; systemctl restart zerokeeper")
+					y.on(keeper.Name, "systemctl stop zero-stop-order.target") // 0.4 has none
+					y.on(keeper.Name, "apt-get install --yes "+next+"; systemctl is-active zero-stop-order.target; systemctl restart zerokeeper")
 					y.green()
 				}
 			}

@@ -58,6 +58,8 @@ func playYear(t *testing.T, mysql bool) {
 		{"journald", y.journaldStops},
 		{"upgrade", y.upgrade},
 		{"watchdog", y.frozenDaemons},
+		{"unstartable", y.daemonsCannotStart},
+		{"truncation", y.refusedTruncation},
 		{"replacement", y.replaceHost},
 		{"growth", y.addHost},
 	} {
