@@ -106,6 +106,7 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 	}
 	if db, own := a.cfg.Database.(*mysql.Server); own {
 		a.restarts.LastRecovery = func(ctx context.Context) (int64, error) { return mysql.LastRecovery(ctx, db) }
+		a.loops = append(a.loops, func(ctx context.Context) { replication.TendReceiver(ctx, env, db, &a.roleLock) })
 	}
 	a.restarts.Load()
 	a.ignoring.Load(a.cfg.DataDir, a.log)

@@ -24,6 +24,7 @@ var contract = []struct {
 	{"parking ends without the agent only after a promotion", (*trio).parkingEnds},
 	{"parking needs two servers that have caught up", (*trio).parkingKeeps},
 	{"a replica follows the last good address while DNS fails", (*trio).withoutDNS},
+	{"a replica waits for a source that searches, and leaves a lost one", (*trio).slowSearch},
 	{"only a permit opens a server", (*trio).permits},
 	{"a stopped replica resumes", (*trio).stopAndResume},
 	{"a relay log is drained before a promotion", (*trio).drain},

@@ -17,8 +17,10 @@ const (
 	owedPause = 30 * time.Second
 	// owedApart is the least time between two queries, for a source with occasional writes.
 	owedApart = time.Second
-	// owedTimeout bounds a question and its answer.
+	// owedTimeout bounds a question and its answer. MariaDB scans a binary log for the answer, so the bound doubles with each
+	// scan that it has cut short, up to owedLongest.
 	owedTimeout = 15 * time.Second
+	owedLongest = 8 * time.Minute
 )
 
 // errNotMine means that this replica must not acknowledge now.
@@ -31,8 +33,20 @@ type ackCheck struct {
 	since        time.Time     // when the position last changed
 	next         time.Duration // idle time at which to ask
 	asked        time.Time
-	running      atomic.Bool // one question at a time
+	running      atomic.Bool   // one question at a time
+	longer       time.Duration // added to owedTimeout; the running question owns it
 }
+
+// ended takes the result of a question.
+func (o *ackCheck) ended(done mysql.Acknowledged, timedOut bool) {
+	if timedOut && done.Waiting > 0 {
+		o.longer = min(2*o.timeout(), owedLongest) - owedTimeout
+	} else {
+		o.longer = 0
+	}
+}
+
+func (o *ackCheck) timeout() time.Duration { return owedTimeout + o.longer }
 
 // due reports whether to ask now, and sets running if so.
 func (o *ackCheck) due(r *mysql.Replication, now time.Time) bool {
@@ -60,11 +74,12 @@ func (ss *SemiSync) AcknowledgeAgain(ctx context.Context, grants []api.Grant, s 
 	}
 	ss.asking.Go(func() {
 		defer ss.ackCheck.running.Store(false)
-		ctx, cancel := context.WithTimeout(ctx, owedTimeout)
+		ctx, cancel := context.WithTimeout(ctx, ss.ackCheck.timeout())
 		defer cancel()
 		done, err := ss.Database.AcknowledgeReceived(ctx, ss.lockForAcknowledgement(r.Source()))
+		ss.ackCheck.ended(done, ctx.Err() != nil)
 		switch {
-		case ctx.Err() != nil || errors.Is(err, errNotMine):
+		case errors.Is(ctx.Err(), context.Canceled) || errors.Is(err, errNotMine):
 		case err != nil && done.Waiting > 0:
 			ss.Log.Warn("commits wait at the source, and cannot be acknowledged from here now", "source", r.Source(), "error", err)
 		case err != nil: // the source's own trouble is seen elsewhere

@@ -40,3 +40,17 @@ func TestAckCheck(t *testing.T) {
 	at(3_629_000, "0-1-3", false)
 	at(3_631_000, "0-1-3", true)
 }
+
+func TestASlowScanGetsMoreTime(t *testing.T) {
+	var o ackCheck
+	for _, seconds := range []time.Duration{30, 60, 120, 240, 480, 480} {
+		o.ended(mysql.Acknowledged{Waiting: 1}, true)
+		if o.timeout() != seconds*time.Second {
+			t.Errorf("the timeout is %v, want %d s", o.timeout(), seconds)
+		}
+	}
+	o.ended(mysql.Acknowledged{}, true)
+	if o.timeout() != owedTimeout {
+		t.Errorf("a source that answers nothing gets %v", o.timeout())
+	}
+}

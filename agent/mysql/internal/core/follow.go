@@ -17,7 +17,7 @@ import (
 const (
 	UsingSlavePos    = "Slave_Pos"
 	ConnectRetry     = "1"   // seconds
-	HeartbeatSeconds = "0.5" // slave_net_timeout handles a longer silence
+	HeartbeatSeconds = "0.5" // NetTimeout and TendReceiver handle a longer silence
 )
 
 // Source is the server to follow.
@@ -107,6 +107,9 @@ func (c *Session) AwaitConnected(ctx context.Context, timeout time.Duration) (*R
 		late := time.Since(start) >= timeout
 		if r.IOErrno != 0 && (late || r.IORunning == "No" || !Retried(r.IOErrno)) {
 			return r, &ReplicationError{Thread: "io", Errno: r.IOErrno, Text: r.IOError}
+		}
+		if late && r.IORunning == "Yes" {
+			return r, fmt.Errorf("%w: it has sent nothing within %s, and may still be searching its binary logs; the receiver keeps waiting", ErrSourceUnreachable, timeout)
 		}
 		if late {
 			return r, fmt.Errorf("%w: io thread is %q after %s", ErrSourceUnreachable, r.IORunning, timeout)

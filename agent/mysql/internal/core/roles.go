@@ -17,6 +17,7 @@ type Roles struct {
 	committed atomic.Pointer[string] // the position as State last saw it
 
 	ackReceiver ackReceiver
+	source      sourceWatch
 }
 
 // NewRoles does no I/O.
@@ -30,6 +31,7 @@ type Statements struct {
 	StartReceiver string
 	StartApplier  string
 	ResetSource   string
+	NetTimeout    string // names the variable
 	PrepareDump   string // makes a session's dump count as a semi-sync replica's
 
 	// Commits lists the sessions in a state of CommitWaits, with the columns QUERY_ID, TID and STATE.

@@ -14,7 +14,7 @@ import (
 // Reachable is false, and the error says why.
 func (o *Roles) State(ctx context.Context) (State, error) {
 	st, err := Ask(ctx, o.s, o.s.StateOf, func(ctx context.Context, c *Session) (State, error) {
-		forgetting := o.s.forgetting.Load()
+		forgetting, asked := o.s.forgetting.Load(), time.Now()
 		st, err := c.dialect.State(ctx, c)
 		if err != nil {
 			return st, err
@@ -22,6 +22,7 @@ func (o *Roles) State(ctx context.Context) (State, error) {
 		if forgetting || o.s.forgetting.Load() { // the promotion has answered that the server is no replica
 			st.Replication = nil
 		}
+		o.source.saw(st.Replication, asked)
 		if err := o.commits(ctx, c, &st); err != nil { // the rest is known
 			st.Commits = nil
 			o.s.Log.Debug("cannot see whether commits stand still", "error", err)

@@ -9,7 +9,8 @@ import (
 )
 
 // translateTimeout bounds the translation of a position into GTIDs, for which the source scans a binary log file.
-const translateTimeout = 10 * time.Second
+// The caller's context usually ends sooner.
+const translateTimeout = 10 * time.Minute
 
 // gtidAt asks the source to translate a replica's position into GTIDs.
 func (c *session) gtidAt(ctx context.Context, r *core.Replication) (core.GTIDPos, error) {

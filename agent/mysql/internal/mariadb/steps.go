@@ -11,6 +11,7 @@ import (
 
 var statements = core.Statements{
 	Fence:         "SET GLOBAL read_only=1",
+	NetTimeout:    "slave_net_timeout",
 	StartReceiver: "START SLAVE IO_THREAD",
 	StartApplier:  "START SLAVE SQL_THREAD",
 	ResetSource:   "RESET SLAVE ALL",

@@ -21,6 +21,7 @@ const (
 
 var statements = core.Statements{
 	Fence:         fenceStatement,
+	NetTimeout:    "replica_net_timeout",
 	StartReceiver: startReceiver,
 	StartApplier:  startApplier,
 	ResetSource:   "RESET REPLICA ALL",

@@ -1,0 +1,41 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// tendEvery is the pause between two calls of mysql.TendReceiver.
+const tendEvery = 100 * time.Millisecond
+
+// TendReceiver keeps the receiver waiting for a source that searches its binary logs, and not for a lost one, until ctx ends.
+// It also runs during a switch, whose first commit waits for that search.
+func TendReceiver(ctx context.Context, env Env, db *mysql.Server, roles *rolelock.Lock) {
+	lock := func(ctx context.Context) (context.Context, func(), error) {
+		held, release, free := roles.Try(ctx)
+		if !free {
+			return nil, nil, errNotMine
+		}
+		return held, release, nil
+	}
+	handsOff := func(g api.Grant) bool { return g.Apart == api.ApartHandsOff }
+	var warned time.Time
+	for wait.Sleep(ctx, tendEvery) {
+		if !env.Server.State().Reachable || slices.ContainsFunc(env.Keepers.Grants(), handsOff) {
+			continue
+		}
+		err := mysql.TendReceiver(ctx, db, lock)
+		if err == nil || errors.Is(err, errNotMine) || errors.Is(err, context.Canceled) || time.Since(warned) < time.Minute {
+			continue
+		}
+		warned = time.Now()
+		env.Log.Warn("cannot adjust the receiver to a silent source", "datasource", env.Address, "error", err)
+	}
+}
