@@ -35,15 +35,24 @@ func (srv *Server) accounts(user User) []User {
 // account is the likeliest of accounts.
 func (srv *Server) account(user User) User { return srv.accounts(user)[0] }
 
-// logInAs opens a server connection with the first of a user's accounts that the server accepts.
-func (srv *Server) logInAs(ctx context.Context, address string, user User, params func(User) backend.Login) (nc net.Conn, res backend.LoginResult, err error) {
+// logInAs opens a server connection with the first of a user's accounts that the server accepts. It ignores the
+// server's reserve: see openAs.
+func (srv *Server) logInAs(ctx context.Context, server gate.Primary, user User, params func(User) backend.Login) (*backend.Conn, error) {
+	var (
+		nc  net.Conn
+		res backend.LoginResult
+		err error
+	)
 	for _, user = range srv.accounts(user) {
-		if nc, res, err = srv.cfg.Dialer.dial(ctx, address, params(user)); !accessDenied(err) {
+		if nc, res, err = srv.cfg.Dialer.dial(ctx, server.Address, params(user)); !accessDenied(err) {
 			break
 		}
 	}
 	srv.visits.answered(user, err)
-	return nc, res, err
+	if err != nil {
+		return nil, err
+	}
+	return backend.NewConn(nc, res, server, srv.cfg.WriteTimeout), nil
 }
 
 func accessDenied(err error) bool {
@@ -60,13 +69,4 @@ func (srv *Server) loginParams(user User) backend.Login {
 		}
 	}
 	return p
-}
-
-// openAs is logInAs for a connection that serves a session. It replays no state.
-func (srv *Server) openAs(ctx context.Context, server gate.Primary, user User, params func(User) backend.Login) (*backend.Conn, error) {
-	nc, res, err := srv.logInAs(ctx, server.Address, user, params)
-	if err != nil {
-		return nil, err
-	}
-	return backend.NewConn(nc, res, server, srv.cfg.WriteTimeout), nil
 }

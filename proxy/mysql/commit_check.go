@@ -9,8 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
-	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -56,8 +57,9 @@ type commitChecker struct {
 
 // question is one run of semiSyncQuery. Its answer serves all sessions whose commit had finished before it was sent.
 type question struct {
-	user User // whose account opens a connection, if there is none
-	done chan struct{}
+	user      User // whose account opens a connection, if there is none
+	committed bool // a commit waits for the answer, so that connection may take from the server's reserve
+	done      chan struct{}
 
 	err      error
 	since    time.Time // the process that answered has run at least since then
@@ -77,12 +79,13 @@ func (srv *Server) commitCheckerOf(address string) *commitChecker {
 }
 
 // join returns a question that is sent after this call.
-func (w *commitChecker) join(user User) *question {
+func (w *commitChecker) join(user User, committed bool) *question {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.next == nil {
 		w.next = &question{user: user, done: make(chan struct{})}
 	}
+	w.next.committed = w.next.committed || committed
 	if !w.asking {
 		w.asking = true
 		w.srv.wg.Go(w.answer)
@@ -101,14 +104,14 @@ func (w *commitChecker) answer() {
 			return
 		}
 		w.executed = gtid.Unknown(errNoRow)
-		q.err = w.ask(q.user)
+		q.err = w.ask(q)
 		q.since, q.executed = w.since, w.executed
 		close(q.done)
 	}
 }
 
 // ask returns nil if the server had not given up a wait for a replica because of a shutdown.
-func (w *commitChecker) ask(user User) error {
+func (w *commitChecker) ask(q *question) error {
 	if w.conn != nil {
 		if gaveUp, err := w.gaveUp(); err != nil {
 			w.hangUp()
@@ -116,7 +119,7 @@ func (w *commitChecker) ask(user User) error {
 			return nil
 		}
 	}
-	return w.connect(user) // a server accepts no login from the first moment of its shutdown
+	return w.connect(q) // a server accepts no login from the first moment of its shutdown
 }
 
 // gaveUp reports whether semi-sync is enabled and yet off. A shutdown causes that, and so does a timeout.
@@ -149,12 +152,11 @@ func readExecuted(text string) gtid.Set {
 }
 
 // connect replaces the connection by a new one.
-func (w *commitChecker) connect(user User) error {
-	nc, res, err := w.srv.logInAs(w.srv.ctx, w.address, user, w.srv.loginParams)
+func (w *commitChecker) connect(q *question) error {
+	b, err := w.logIn(q)
 	if err != nil {
 		return err
 	}
-	b := &backend.Conn{Link: link.Link{Net: nc, WriteTimeout: w.srv.cfg.WriteTimeout}, Caps: res.Caps}
 	row, err := w.query(b, uptimeQuery, 2)
 	if err != nil {
 		b.Close()
@@ -169,6 +171,14 @@ func (w *commitChecker) connect(user User) error {
 		}
 	}
 	return nil
+}
+
+func (w *commitChecker) logIn(q *question) (*backend.Conn, error) {
+	srv, server := w.srv, gate.Primary{Address: w.address}
+	if q.committed {
+		return srv.logInAs(srv.ctx, server, q.user, srv.loginParams)
+	}
+	return srv.openAs(srv.ctx, server, q.user, reserve.Commit, srv.loginParams)
 }
 
 // query returns the first row of an answer, or nil. It ends with the Server.
@@ -212,7 +222,7 @@ func (srv *Server) startCommitChecks(ctx context.Context, b *backend.Conn, user 
 	if b.Expired {
 		return nil // this account can ask nothing yet
 	}
-	q := srv.commitCheckerOf(b.Primary.Address).join(user)
+	q := srv.commitCheckerOf(b.Primary.Address).join(user, false)
 	select {
 	case <-q.done:
 		return q.err
@@ -227,7 +237,7 @@ func (s *session) confirm(b *backend.Conn, x *exchange, ok packet.OK, rows bool)
 	if !b.ChecksCommits || !s.wrote || x.Info == sqltext.InfoSession || !x.mayHaveEnded(ok, rows) {
 		return nil
 	}
-	q := s.srv.commitCheckerOf(b.Primary.Address).join(s.user)
+	q := s.srv.commitCheckerOf(b.Primary.Address).join(s.user, true)
 	look := time.NewTicker(answerGrace)
 	defer look.Stop()
 	for {

@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -122,7 +123,11 @@ func (s *session) open(ctx context.Context, primary gate.Primary, ahead bool) (b
 			return nil, err
 		}
 		defer release()
-		b, err = s.srv.openAs(ctx, primary, s.user, s.loginParams)
+		need := reserve.New
+		if s.accepted {
+			need = reserve.Move
+		}
+		b, err = s.srv.openAs(ctx, primary, s.user, need, s.loginParams)
 	case !ahead:
 		b, err = s.borrower.borrow(ctx, want)
 	case limit > 1:
@@ -172,7 +177,11 @@ func (s *session) detachBackend(dispose func(*backend.Conn)) {
 		return
 	}
 	replayer{s}.noteLoss(s.ctl.backend)
+	address := s.ctl.backend.Primary.Address
 	dispose(s.ctl.takeBackend())
+	if s.group.Pool.Max == 0 {
+		s.srv.reserveOf(s.group.Name, address).Left()
+	}
 	s.srv.stats.backends.Add(-1)
 	s.state.Detach()
 	s.splitting.losePrimary()

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/feed"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -66,7 +67,7 @@ func serveReader(ctx context.Context, s *session, cmd *frontend.Command) error {
 		Group: shared, Gate: s.group.Gate, Client: &s.client.Link, User: user.Name, ID: s.client.ID, MariaDB: b.MariaDB,
 		Permitted: permitted, Warn: srv.warn, Timeout: srv.cfg.ReadTimeout, Patience: s.backendWait(),
 		Open: func(ctx context.Context, server gate.Primary) (*backend.Conn, error) {
-			return srv.openAs(ctx, server, user, func(u User) backend.Login {
+			return srv.openAs(ctx, server, user, reserve.Move, func(u User) backend.Login {
 				p := srv.loginParams(u)
 				p.Caps |= endsWithOK
 				return p

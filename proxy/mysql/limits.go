@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -27,7 +28,17 @@ func (srv *Server) LimitsReached() (list []string) {
 		users[name] = use{refused, srv.perUser[name]}
 	}
 	all := use{srv.overflow, len(srv.sessions)}
+	servers := maps.Clone(srv.reserves)
 	srv.mu.Unlock()
+	for name, server := range servers {
+		group, ok := srv.cfg.Directory.LookupGroup(name.group)
+		if !ok || time.Since(server.Refused()) >= refusalCounts {
+			continue
+		}
+		if primary, _, _ := group.Gate.Current(); primary.Address == name.address { // a full replica's reads go to the primary
+			list = append(list, "max_connections of server "+name.address)
+		}
+	}
 	for name, u := range users {
 		if user, ok := srv.cfg.Directory.LookupUser(name); ok && reached(u.refused, u.open, user.MaxConnections) {
 			list = append(list, fmt.Sprintf("max_connections of user %s (%d)", name, user.MaxConnections))

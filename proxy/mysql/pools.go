@@ -18,6 +18,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/pool"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/routines"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
@@ -251,12 +252,11 @@ func (u User) needsClient(group Group) bool {
 
 // openInto opens the connection of an empty slot. After a failure the slot is free.
 func (srv *Server) openInto(ctx context.Context, slot *backend.Slot, server gate.Primary, user User, params func(User) backend.Login) (*backend.Conn, error) {
-	nc, res, err := srv.logInAs(ctx, server.Address, user, params)
+	b, err := srv.openAs(ctx, server, user, reserve.New, params)
 	if err != nil {
 		slot.Free()
 		return nil, err
 	}
-	b := backend.NewConn(nc, res, server, srv.cfg.WriteTimeout)
 	b.Slot = slot
 	if err := during(ctx, b, func() error { return b.Survey(srv.cfg.Dialer.Timeout) }); err != nil {
 		if _, refused := errors.AsType[*packet.Error](err); !refused {

@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/replay"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/newcomers"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -57,6 +58,7 @@ type Server struct {
 	overflow       time.Time            // the last refusal at the server's limit
 	nextID         uint32
 	commitCheckers map[string]*commitChecker // by address
+	reserves       map[poolName]*reserve.Server
 
 	dialMu sync.Mutex
 	dials  map[string]*dialQueue
@@ -77,6 +79,7 @@ func New(cfg Config) (*Server, error) {
 		perUser:        make(map[string]int),
 		refusals:       make(map[string]time.Time),
 		commitCheckers: make(map[string]*commitChecker),
+		reserves:       make(map[poolName]*reserve.Server),
 		dials:          make(map[string]*dialQueue),
 		nextID:         rand.Uint32(), // makes equal ids on two proxies unlikely
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/newcomers"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -160,6 +161,9 @@ func (s *session) finishLogin(ctx context.Context, seq byte) error {
 	return s.login.SendOK(seq, s.state.Status(), w)
 }
 
+// fullWait is how long a login waits for a full server, so that a short burst of clients gets no error.
+const fullWait = time.Second
+
 // connectEarly connects a session that begins, so that the server decides its flags, and whether its
 // database may be used. It returns a server's refusal, or a lasting outage. If no server is available
 // otherwise, the session keeps the presumed flags.
@@ -179,9 +183,12 @@ func (s *session) connectEarly(ctx context.Context) *packet.Error {
 	defer cancel()
 	ctx, stop := whilePrimary(ctx, s.group.Gate, primary, true)
 	defer stop()
-	_, err := s.connection(ctx, primary)
+	err := reserve.Retry(ctx, fullWait, func() error {
+		_, err := s.connection(ctx, primary)
+		return err
+	})
 	var e *packet.Error
-	if errors.As(err, &e) && (!worthWaiting(e) || (group.Pool.Max > 0 || group.Outage != nil) && e.Code == packet.CodeConCount) {
+	if errors.As(err, &e) && (!worthWaiting(e) || e == reserve.ErrFull || (group.Pool.Max > 0 || group.Outage != nil) && e.Code == packet.CodeConCount) {
 		return e
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/route"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
@@ -204,7 +205,7 @@ func (s *session) openReplica(ctx context.Context, choice route.Choice) (*backen
 		return nil, route.Busy
 	}
 	defer release()
-	b, err := s.srv.openAs(ctx, server, s.user, s.replicaLogin)
+	b, err := s.srv.openAs(ctx, server, s.user, reserve.New, s.replicaLogin)
 	if err == nil {
 		if err = during(ctx, b, func() error { return s.state.Restorer(b).SetUpReplica(s.replicaSettings().Settings) }); err == nil {
 			return b, route.None
