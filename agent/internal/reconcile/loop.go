@@ -55,7 +55,8 @@ type Config struct {
 // Loop is the reconcile loop.
 type Loop struct {
 	Config
-	wake chan struct{}
+	wake   chan struct{}
+	source primarySource
 }
 
 // New returns a loop that waits for Run and Wake.
@@ -125,6 +126,7 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		}
 		v = compareWith(m, grant, seen)
 	}
+	l.watchSource(grant, seen)
 	l.Follower.ReportOptions(grant, seen)
 	if r := seen.Replication; m.Lost() && r != nil && r.Running() && r.Source() == m.Primary {
 		if err := l.Memory.EndTruncation(); err != nil { // server-conf-unwritable tells the operator, and the next answer tries again
@@ -163,6 +165,7 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 			retry.Ended(err)
 			return err
 		}
+		l.reportForeignSource(grant, seen)
 	case closeForClone:
 		if l.CloseAlone == nil {
 			return nil

@@ -61,7 +61,7 @@ func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 		return verdict{do: promote}
 	}
 	return verdict{alarm: fmt.Sprintf("the configuration names this server as writable, but it replicates from %s: "+
-		"correct active_write, or switch to it", r.Source())}
+		"correct active_write, switch to it, or remove a source that was set by hand", r.Source())}
 }
 
 // asAbandoned keeps a server of an abandoned history from writing and from following (R31). A replica that the primary has
