@@ -62,6 +62,7 @@ type Agent struct {
 	released  replication.Released
 	rehearsal *rehearsal.Rehearsal
 	closedLog *shutdown.ClosedLog
+	aborted   *shutdown.AbortedStart
 
 	contact    *keepers.Contact
 	locator    keepers.Locator

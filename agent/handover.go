@@ -64,7 +64,7 @@ func (a *Agent) AdmitRewound(ctx context.Context) error {
 }
 
 // ServeRestarts lets the keepers order restarts of the server. restart stops the server in dataDir if it runs, and starts
-// it. Call ServeRestarts before Run.
+// it. The agent also uses it after an aborted crash recovery. Call ServeRestarts before Run.
 //
 // A restart that the previous process left unfinished is done again, because its server may be down or still stopping.
 func (a *Agent) ServeRestarts(restart func(ctx context.Context, dataDir string) error) {
@@ -72,6 +72,7 @@ func (a *Agent) ServeRestarts(restart func(ctx context.Context, dataDir string) 
 		Address: a.db.Address(), Dir: a.cfg.DataDir, Restart: restart, Server: a.server, Handover: a.handover, Backups: a.backups,
 		Reports: &a.reports, Hurry: a.contact.Hurry, Grants: a.contact.Grants, Log: a.log,
 	})
+	a.aborted.Restart = restart
 	Serve(a, api.RestartDatasource, r.Accept, "id")
 	a.loops = append(a.loops, r.Run)
 }

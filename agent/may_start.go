@@ -38,6 +38,9 @@ func (a *Agent) MayStart(ctx context.Context) error {
 			a.log.Warn("relay-log.info cannot be repaired, so the server may not find its relay log after the power cut", "error", err)
 		}
 	}
+	if err := a.aborted.Look(ctx); err != nil {
+		return fmt.Errorf("the options for the server's crash recovery cannot be checked: %w", err)
+	}
 	return mayRestart(a.contact.Last(), a.server.Status(), time.Now())
 }
 

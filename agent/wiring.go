@@ -83,7 +83,8 @@ func (a *Agent) wireHealth(pid int, now func() time.Time) {
 		RehearseEvery: a.cfg.RehearseEvery,
 	})
 	a.closedLog = shutdown.NewClosedLog(a.server, a.contact.Hurry, a.log)
-	a.loops = append(a.loops, a.server.Watch, a.server.WatchProcess, a.closedLog.Run)
+	a.aborted = &shutdown.AbortedStart{Server: a.server, Memory: a.memory, RoleLock: &a.roleLock, Log: a.log}
+	a.loops = append(a.loops, a.server.Watch, a.server.WatchProcess, a.closedLog.Run, a.aborted.Run)
 	if !a.lacks.logins {
 		a.logins = &health.Logins{Database: a.db, Grants: a.contact.Grants, Alarms: a.alarms, Log: a.log, Every: a.cfg.RehearseEvery}
 		a.loops = append(a.loops, a.logins.Run)

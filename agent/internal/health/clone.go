@@ -3,7 +3,7 @@ package health
 // Why a server is unfit while a task has it.
 const (
 	UnderClone   = "a clone replaces this server's data"
-	UnderRestart = "an operator has ordered a restart of this server"
+	UnderRestart = "this server is being restarted by its agent"
 	UnderRewind  = "a rewind replaces this server's data"
 )
 

@@ -72,7 +72,7 @@ type Memory struct {
 	Rewound   uint64 `json:"rewound,omitempty"`
 	Abandoned string `json:"abandoned,omitempty"`
 
-	// Flavor is the group's, as in a grant. The others are about a MySQL server. Blank is its UUID while it takes part in a
+	// Flavor is the group's, as in a grant. Keyring and Blank are about a MySQL server. Blank is its UUID while it takes part in a
 	// group that has no transaction yet.
 	Flavor      string `json:"flavor,omitempty"`
 	BinlogIndex string `json:"binlogIndex,omitempty"`

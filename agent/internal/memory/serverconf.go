@@ -1,7 +1,10 @@
 package memory
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -33,8 +36,20 @@ func (m Memory) TruncatesAfter(was Memory) bool {
 
 // EndTruncation is for a server that replicates from the primary. Its crash recovery must keep the last applied
 // transactions, because it may be the only replica that acknowledged them, and their relay log may be deleted already.
-// The caller holds the role lock.
+// It is also for a server that refuses to truncate. The caller holds the role lock.
 func (s *Store) EndTruncation() error { return s.conf.write(false) }
+
+// Truncates reports whether the server's next start would truncate. It reads the file, which an earlier agent may have written.
+func (s *Store) Truncates() (bool, error) {
+	if s.conf.path == "" {
+		return false, nil
+	}
+	text, err := os.ReadFile(s.conf.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return string(text) == confTruncate, err
+}
 
 // serverConf is the file that the server reads at its start, with its last written content.
 type serverConf struct {

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,12 +14,12 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// noteServer stores what the agent must know about a MySQL server while that is dead or has no transaction.
+// noteServer stores what the agent must know about a server while that is dead or has no transaction.
 func noteServer(m memory.Memory, grant api.Grant, s mysql.State) memory.Memory {
-	if m.Flavor = grant.Flavor; !s.Reachable || s.Flavor != mysql.MySQL {
+	m.Flavor, m.BinlogIndex = grant.Flavor, cmp.Or(s.BinlogIndex, m.BinlogIndex)
+	if !s.Reachable || s.Flavor != mysql.MySQL {
 		return m
 	}
-	m.BinlogIndex = s.BinlogIndex
 	if s.Keyring != "" {
 		m.Keyring = s.Keyring
 	}

@@ -43,7 +43,7 @@ type State struct {
 
 	BinlogFile     string `json:"binlogFile,omitempty"`
 	BinlogPosition uint64 `json:"binlogPosition,omitempty"` // bytes
-	BinlogIndex    string `json:"-"`                        // MySQL's log_bin_index
+	BinlogIndex    string `json:"-"`                        // log_bin_index
 	Keyring        string `json:"-"`                        // the path of MySQL's keyring, while binlog_encryption is on
 
 	RelayLogBase string `json:"-"` // relay_log_basename

@@ -11,7 +11,7 @@ const variablesQuery = `SHOW GLOBAL VARIABLES WHERE Variable_name IN (
 'version','server_id','server_uid','datadir','read_only','log_bin','log_slave_updates','sync_binlog','innodb_flush_log_at_trx_commit',
 'gtid_strict_mode','gtid_domain_id','gtid_binlog_pos','gtid_binlog_state','gtid_slave_pos','gtid_current_pos','event_scheduler',
 'rpl_semi_sync_master_enabled','rpl_semi_sync_master_wait_point','rpl_semi_sync_master_timeout',
-'rpl_semi_sync_master_wait_no_slave','rpl_semi_sync_slave_enabled','relay_log_basename','sync_relay_log')`
+'rpl_semi_sync_master_wait_no_slave','rpl_semi_sync_slave_enabled','relay_log_basename','sync_relay_log','log_bin_index')`
 
 // statusQuery reads the clock with the uptime. Both count to the statement's start, so their difference is exact.
 const statusQuery = `SELECT LOWER(VARIABLE_NAME) AS Variable_name, VARIABLE_VALUE AS Value FROM information_schema.GLOBAL_STATUS
@@ -61,6 +61,7 @@ func fillState(st *core.State, v core.Record) {
 	st.Identity = strconv.FormatUint(uint64(st.ServerID), 10)
 	st.ServerUID, st.DataDir = v["server_uid"], v["datadir"]
 	st.ReadOnly, st.LogBin, st.LogSlaveUpdates = v.ReadOnly(), v.On("log_bin"), v.On("log_slave_updates")
+	st.BinlogIndex = v["log_bin_index"]
 	st.RelayLogBase, st.SyncRelayLog = v["relay_log_basename"], v.Uint("sync_relay_log")
 	st.SyncBinlog, st.RedoPolicy = v.Uint("sync_binlog"), v["innodb_flush_log_at_trx_commit"]
 	st.GTIDStrict, st.EventScheduler = v.On("gtid_strict_mode"), v["event_scheduler"]
