@@ -95,7 +95,8 @@ func TestExpiryGuards(t *testing.T) {
 		s.must(oldest(file))
 		s.must(os.Remove(obstacle))
 		s.rotateUntil(0, func() error { return oldest(young) })
-		s.archiveIsExact(0)
+		stored, err := s.archive.Segments(s.Context())
+		s.must(expect(err == nil && len(stored) == 1 && stored[0].LastGTID == position(), "the archive has %+v: %v", stored, err))
 	})
 	s.step("after the end of backups, a file stays until the other servers have it", func(s *scene) {
 		file := s.note(0)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 )
 
 // BinlogFiles lists, rotates and purges binary logs. These statements hang behind stalled commits, so only one is in
@@ -70,8 +71,31 @@ func (f *BinlogFiles) PurgeBefore(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	return f.exec(ctx, "purge binary logs", "PURGE BINARY LOGS TO "+name)
+	purge := "PURGE BINARY LOGS TO " + name
+	if err := f.exec(ctx, "purge binary logs", purge); err != nil {
+		return err
+	}
+	if v, _ := f.s.Greeted(); v.Flavor != MariaDB || !v.AtLeast(11, 4) {
+		return nil
+	}
+	left, err := f.List(ctx)
+	if err != nil || slices.Index(left, path) <= 0 {
+		return err
+	}
+	return f.exec(ctx, "purge expired binary logs", fmt.Sprintf(purgeAfterRefusal, purge))
 }
+
+// purgeAfterRefusal is for MariaDB from 11.4 on. Once its own expiry has kept a file for lack of replicas, it refuses PURGE
+// for that file too. Setting max_binlog_total_size makes it forget that, but runs the expiry again, so both limits are off
+// for that moment. It is one statement, so that the server restores the limits even if the agent dies.
+const purgeAfterRefusal = `BEGIN NOT ATOMIC
+DECLARE age BIGINT UNSIGNED DEFAULT @@global.binlog_expire_logs_seconds;
+DECLARE total BIGINT UNSIGNED DEFAULT @@global.max_binlog_total_size;
+DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET GLOBAL max_binlog_total_size=total; RESIGNAL; END;
+SET GLOBAL binlog_expire_logs_seconds=0, GLOBAL max_binlog_total_size=0, GLOBAL binlog_expire_logs_seconds=age;
+%s;
+SET GLOBAL max_binlog_total_size=total;
+END`
 
 func (f *BinlogFiles) exec(ctx context.Context, what, statement string) error {
 	_, err := Ask(ctx, f.s, f.inFlight, func(ctx context.Context, c *Session) (struct{}, error) {
