@@ -26,7 +26,7 @@ var largeTypes = map[string]typeSize{
 	"fsm.State":                   {methods: 87, fields: 5},
 	"fsm.txn":                     {methods: 99, fields: 12},
 	"jepsen/chaos.Run":            {methods: 99, fields: 27},
-	"proxy.Proxy":                 {methods: 103, fields: 29},
+	"proxy.Proxy":                 {methods: 103, fields: 28},
 	"proxy/mysql.marking":         {methods: 13, fields: 1},
 	"proxy/mysql.replayer":        {methods: 12, fields: 1},
 	"proxy/mysql.replayHost":      {methods: 9, fields: 1},

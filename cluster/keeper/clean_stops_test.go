@@ -73,6 +73,9 @@ func TestCleanStopOfThePrimary(t *testing.T) {
 				}
 				f.agents[0].announcesStop("0")
 				f.hears(f.agents[0], true, test.says)
+				if stopping := only(t, f.proxies[0].beat()).Stopping; len(stopping) == 0 || stopping[0] != db0 {
+					t.Errorf("the proxies expect the stops of %v", stopping)
+				}
 				if g := f.state().Group("orders"); g.Writable != test.primary || int(g.Generation) != test.switches || g.Pending.Switch != "" {
 					t.Errorf("primary %d after %d switches, with %q unacknowledged", g.Writable, g.Generation, g.Pending.Switch)
 				}
