@@ -45,7 +45,7 @@ var foreignNames = []string{
 	"binlog_do_db", "binlog_ignore_db", "replicate_events_marked_for_skip", "replicate_rewrite_db",
 	"binlog_encryption", "binlog_order_commits", "binlog_rows_query_log_events", "gtid_executed", "gtid_mode", "gtid_purged", "log_replica_updates",
 	"offline_mode", "performance_schema", "plugin_load_add", "replica_max_allowed_packet", "replica_preserve_commit_order", "replica_skip_errors",
-	"server_uuid", "super_read_only", "transaction_read_only",
+	"replica_net_timeout", "server_uuid", "super_read_only", "transaction_read_only",
 	"rpl_semi_sync_master_timeout", "rpl_semi_sync_source_enabled",
 	"init_connect", "max_execution_time", "max_statement_time", "optimizer_switch", "optimizer_trace", "sql_log_bin",
 	"default_week_format", "group_concat_max_len", "lc_time_names", "sql_select_limit",
