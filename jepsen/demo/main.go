@@ -11,7 +11,7 @@
 // the demo must then fail.
 //
 // blackout_ms is the longest gap between acknowledged writes, from a switch's request until a second after its end. steady_gap_ms is the
-// same measure over the two seconds before, and shows the machine's noise.
+// same measure over the second before, and shows the machine's noise.
 //
 // The exit code is 0 only if no row was lost or duplicated, no answer was false, and no client saw an error. The application's user has
 // replay, so the primary's death may fail only a transaction that gets another answer from the new primary.
@@ -75,6 +75,9 @@ func (d *demo) run(ctx context.Context, opts fleet.Options, reportFile string, o
 	if err == nil {
 		report.print(os.Stdout)
 		err = report.verdict()
+	}
+	if err == nil && !d.measures() {
+		err = d.afterReport(playing)
 	}
 	if err != nil {
 		f.Fail()

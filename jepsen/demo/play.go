@@ -103,13 +103,16 @@ func (d *demo) play(ctx context.Context) (*report, error) {
 			return nil, err
 		}
 	}
-	if err := d.examine(ctx, r); err != nil {
-		return r, err
-	}
+	return r, d.examine(ctx, r)
+}
+
+// afterReport brings the killed server back, and tries a service. The report does not wait for that, because it may take a clone.
+func (d *demo) afterReport(ctx context.Context) error {
+	fmt.Println()
 	if err := d.rejoin(ctx); err != nil {
-		return r, err
+		return err
 	}
-	return r, d.tryService(ctx)
+	return d.tryService(ctx)
 }
 
 // manySwitches measures d.switches planned switches back and forth.
