@@ -40,7 +40,7 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 	y := &year{operator: i.operator, hosts: threeServers}
 	i.offerRelease(name, threeServers...)
 	i.installPackages(i.lab.Hosts()...)
-	const version = "zeroctl version"
+	const version = "zeroctl version | sed -n 1p"
 	today := i.on("db4", version)
 	if i.on("db1", version) == today {
 		t.Fatalf("db1 has today's package, and not that of %s: %s", name, today)
