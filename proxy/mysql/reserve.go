@@ -37,6 +37,9 @@ func (srv *Server) reserveOf(group, address string) *reserve.Server {
 	name := poolName{group, address}
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
+	if srv.reserves == nil {
+		srv.reserves = map[poolName]*reserve.Server{}
+	}
 	if srv.reserves[name] == nil {
 		srv.reserves[name] = new(reserve.Server)
 	}

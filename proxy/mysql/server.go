@@ -79,7 +79,6 @@ func New(cfg Config) (*Server, error) {
 		perUser:        make(map[string]int),
 		refusals:       make(map[string]time.Time),
 		commitCheckers: make(map[string]*commitChecker),
-		reserves:       make(map[poolName]*reserve.Server),
 		dials:          make(map[string]*dialQueue),
 		nextID:         rand.Uint32(), // makes equal ids on two proxies unlikely
 	}
