@@ -2,6 +2,7 @@ package rehearsal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -58,6 +59,10 @@ const (
 	logsPurge      = "binlog_expire_logs_auto_purge" // MySQL's
 )
 
+func secondSource() api.Finding {
+	return finding.SecondSource.New("it has a named replication connection, so its agent can neither promote it nor repoint it")
+}
+
 // tryServer checks the server's settings, connections and directories. It also reads what the keepers compare.
 func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, error) {
 	names := []string{maxConnections, logsExpire}
@@ -72,6 +77,9 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 		names = ofAnyReplica
 	}
 	ready, err := r.cfg.Database.Readiness(ctx, names)
+	if errors.Is(err, mysql.ErrMultiSource) { // on MySQL
+		return []api.Finding{secondSource()}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +96,7 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 		findings = append(findings, finding.ErrorsSkipped.New("its replication has skipped errors, so its tables may differ from the other servers'"))
 	}
 	if now.State.NamedConnections > 0 {
-		findings = append(findings, finding.SecondSource.New("it has a named replication connection, so its agent can neither promote it nor repoint it"))
+		findings = append(findings, secondSource())
 	}
 	r.mu.Lock()
 	r.dirs = ready.Directories
