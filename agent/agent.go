@@ -61,8 +61,7 @@ type Agent struct {
 	strangers replication.Strangers
 	released  replication.Released
 	rehearsal *rehearsal.Rehearsal
-	closedLog *shutdown.ClosedLog
-	aborted   *shutdown.AbortedStart
+	afterExit
 
 	contact    *keepers.Contact
 	locator    keepers.Locator
@@ -76,6 +75,12 @@ type Agent struct {
 
 	mu  sync.Mutex // taken before every component's lock
 	lag int64      // last known replication lag, ms; -1: unknown
+}
+
+// afterExit has the components that judge the files of a server whose process has ended.
+type afterExit struct {
+	closedLog *shutdown.ClosedLog
+	aborted   *shutdown.AbortedStart
 }
 
 // Open loads an agent's memory and locks the data directory until Close. Errors include ErrForeign, durable.ErrInUse
