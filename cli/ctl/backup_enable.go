@@ -131,6 +131,7 @@ func (e *policyEditor) enable(ctx context.Context) (err error) {
 		return err
 	}
 	e.created, result.Servers = nil, checked.Servers // even a push that fails here may have been stored
+	e.yes = true                                     // the flags ask for the new keys, and the former private keys are carried along
 	if result.Changed, err = e.apply(ctx, "backup enable "+e.group, confedit.SetBackup(e.group, e.values)); err != nil {
 		return err
 	}

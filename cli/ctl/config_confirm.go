@@ -20,7 +20,7 @@ import (
 const maxReply = 256
 
 func yesFlag(cmd *cobra.Command, yes *bool) {
-	cmd.Flags().BoolVar(yes, "yes", false, "remove host groups, servers and users without asking")
+	cmd.Flags().BoolVar(yes, "yes", false, "remove host groups, servers, users and passwords without asking")
 }
 
 // confirmPush asks before a push removes anything. It binds the request to the version that it has compared.
@@ -103,16 +103,26 @@ func (a *app) confirmRemovals(ctx context.Context, change string, live *api.Conf
 	for _, line := range removals {
 		t.Marked(bad, "  %s", line)
 	}
-	t.Raw("Publish it? [y/N] ")
 	if err := t.flush(); err != nil {
+		return fmt.Errorf("write the question: %w", err)
+	}
+	if err := a.askYes(ctx, "Publish it?"); err != nil {
+		return fmt.Errorf("nothing was published: %w", err)
+	}
+	return nil
+}
+
+// askYes returns an error unless the operator answers yes.
+func (a *app) askYes(ctx context.Context, question string) error {
+	if _, err := fmt.Fprint(a.streams.Err, question, " [y/N] "); err != nil {
 		return fmt.Errorf("write the question: %w", err)
 	}
 	reply, err := a.readReply(ctx)
 	if err != nil {
-		return fmt.Errorf("nothing was published: read the answer: %w", err)
+		return fmt.Errorf("read the answer: %w", err)
 	}
 	if yes, err := literal.Bool(reply); err != nil || !yes {
-		return errors.New("nothing was published: the removals were not confirmed")
+		return errors.New("the change was not confirmed")
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -120,5 +121,16 @@ func TestRemovalOfAServerIsConfirmed(t *testing.T) {
 func TestRollbackNamesItsVersion(t *testing.T) {
 	if got, _ := typing(t.Context(), versioned(validConfig, validConfig), nil, false, "config rollback"); !strings.Contains(got.out, "the content of version 1.0.2") {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestUndoneRotationIsConfirmed(t *testing.T) {
+	head, users, _ := strings.Cut(validConfig, "users:")
+	rotated := head + "users:" + regexp.MustCompile(`\$\{[^}]*\}`).ReplaceAllLiteralString(users, "${env:ROTATED}")
+	for _, command := range []string{"config push " + writeFile(t, validConfig), "config rollback"} {
+		got, written := typing(t.Context(), versioned(validConfig, rotated), strings.NewReader("n\n"), true, command)
+		if written != "" || !strings.Contains(got.err, "replaces the password of user app") {
+			t.Errorf("%s: %+v, wrote %q", command, got, written)
+		}
 	}
 }

@@ -37,8 +37,8 @@ applied it. If a proxy refuses the version, the keepers roll back and the exit c
 a primary: use "zeroctl switchover".
 
 The file replaces the cluster's whole configuration. The command names every host group,
-server and user that the file lacks. If the standard input is a terminal, it asks before
-it removes them.`,
+server and user that the file lacks, and every password that it replaces, as a file from
+before "zeroctl user password" does. If the standard input is a terminal, it asks first.`,
 		Example: `  zeroctl config push zero.yaml --comment "two more replicas"
   zeroctl config show | sed s/1024/2048/ | zeroctl config push - --edit --expect 1.0.3`,
 		RunE: func(cmd *cobra.Command, args []string) error { return a.configPush(cmd.Context(), args[0], f) },
@@ -160,8 +160,8 @@ with the primary that it had.
 If the live version is a rollback itself, the command needs VERSION. The version before
 the live one is then the one that was taken back.
 
-The command names every host group, server and user that it removes. If the standard input
-is a terminal, it asks first.`,
+The command names every host group, server and user that it removes, and every password that
+it replaces. If the standard input is a terminal, it asks first.`,
 		Example: "  zeroctl config rollback\n  zeroctl config rollback 1.0.3 --comment \"too many connections\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkWait(wait); err != nil {

@@ -54,8 +54,8 @@ func secretCommand(a *app) *cobra.Command {
 		return a.answer(output{JSON: secret, Text: func(t *text) { t.Raw(secret.Value + "\n") }})
 	}}
 	a.completeArg(show, secretNames)
-	remove := a.nameCommand("delete NAME", "Delete a secret that the live configuration does not name", secretNames, "secret", "deleted",
-		api.SecretDelete, func(name string) any { return api.SecretRequest{Name: name} })
+	remove := secretDeleteCommand(a)
+	a.completeArg(remove, secretNames)
 	var name string
 	reseal := &cobra.Command{
 		Use: "recover FILE", Short: "Open the secrets of a former CA", Args: oneName,
@@ -64,7 +64,7 @@ opens. FILE is that CA's zerokeeper.join. The leader seals its secrets with the 
 and neither keeps nor trusts the former one.`,
 		RunE: func(cmd *cobra.Command, args []string) error { return recoverSecrets(cmd.Context(), a, name, args[0]) },
 	}
-	reseal.Flags().StringVar(&name, "name", "", "that CA is lost, and FILE is a host's copy of this `secret`")
+	reseal.Flags().StringVar(&name, "name", "", "FILE is a copy of this `secret`, whose CA is lost, or which joins need and was deleted")
 	return group("secret", "Passwords that the keepers carry", list, show, remove, reseal)
 }
 
@@ -84,7 +84,14 @@ func recoverSecrets(ctx context.Context, a *app, name, file string) error {
 		request.Authority = string(join.Authority().PEM())
 	}
 	var answer api.SecretRecoverAnswer
-	if err := a.write(ctx, pushWait, api.SecretRecover, request, &answer); err != nil {
+	err = a.write(ctx, pushWait, api.SecretRecover, request, &answer)
+	if err != nil && codeOf(err) == api.KeyMissing {
+		if err := storeDeleted(ctx, a, name, request.Value); err != nil {
+			return err
+		}
+		err = a.write(ctx, pushWait, api.SecretRecover, request, &answer)
+	}
+	if err != nil {
 		return err
 	}
 	v := output{JSON: answer, Text: func(t *text) { t.Line("%s recovered", view.Count(answer.Recovered, "secret", "secrets")) }}

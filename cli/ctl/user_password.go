@@ -52,6 +52,7 @@ func (u *userEditor) changePassword(ctx context.Context, c *conf.Config) error {
 	if next == "" {
 		return u.report(false, fmt.Sprintf("No change of the password of user %s is open.", u.name))
 	}
+	u.yes = true // replacing the password is what the operator has asked for
 	// Each step refuses to overwrite another operator's change of the same user.
 	first, second := user.Password, user.SecondPassword
 	set := func(toFirst, toSecond conf.Ref) error {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Removals says which host groups, servers, backup policies and users next lacks that live has, in one sentence for each group or user.
+// Removals says which host groups, servers, backup policies, users and passwords next lacks that live has, in one sentence for each.
 func Removals(live, next *Config) []string {
 	var lines []string
 	for i := range live.HostGroups {
@@ -18,6 +18,7 @@ func Removals(live, next *Config) []string {
 			if g.Backup.Enabled && h.Backup.Storage == "" {
 				lines = append(lines, fmt.Sprintf("removes the backup policy of host group %s: its agents stop backing up to %s", g.Name, g.Backup.Storage))
 			}
+			lines = append(lines, replacedSecrets(g, h)...)
 			continue
 		}
 		effect := "the proxies stop serving it, and its primary becomes read-only"
@@ -26,22 +27,33 @@ func Removals(live, next *Config) []string {
 		}
 		lines = append(lines, fmt.Sprintf("removes host group %s (%s): %s", g.Name, strings.Join(g.Addresses(), ", "), effect))
 	}
-	kept, removed := make(map[string]bool, len(next.Users)), 0
-	for _, u := range next.Users {
-		kept[u.Name] = true
+	return append(lines, userRemovals(live, next)...)
+}
+
+// passwordsNamed bounds the users whose replaced passwords get a sentence each.
+const passwordsNamed = 20
+
+// userRemovals bounds its lines, because they must fit into a frame.
+func userRemovals(live, next *Config) []string {
+	kept := make(map[string]*User, len(next.Users))
+	for i := range next.Users {
+		kept[next.Users[i].Name] = &next.Users[i]
 	}
+	var removed, replaced []string
 	for _, u := range live.Users {
-		if kept[u.Name] {
-			continue
-		}
-		if removed++; removed <= MaxUsers { // the lines must fit into a frame
-			lines = append(lines, fmt.Sprintf("removes user %s of host group %s: its clients can no longer log in", u.Name, u.HostGroup))
+		if kept[u.Name] == nil {
+			removed = append(removed, fmt.Sprintf("removes user %s of host group %s: its clients can no longer log in", u.Name, u.HostGroup))
+		} else if line := replacedPassword(&u, kept[u.Name]); line != "" {
+			replaced = append(replaced, line)
 		}
 	}
-	if removed > MaxUsers {
-		lines = append(lines, fmt.Sprintf("removes %d more users", removed-MaxUsers))
+	if more := len(removed) - MaxUsers; more > 0 {
+		removed = append(removed[:MaxUsers], fmt.Sprintf("removes %d more users", more))
 	}
-	return lines
+	if more := len(replaced) - passwordsNamed; more > 0 {
+		replaced = append(replaced[:passwordsNamed], fmt.Sprintf("replaces the passwords of %d more users", more))
+	}
+	return append(removed, replaced...)
 }
 
 // holdsAll reports whether h has every datasource of g.

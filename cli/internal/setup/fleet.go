@@ -231,6 +231,14 @@ type groupSecrets struct {
 	ca dbserver.Authority
 }
 
+// The names of a group's secrets are its own name and these.
+const agentSecret, replicationSecret, tlsSecret = ".agent", ".replication", ".tls"
+
+// IsGroupSecret reports whether a server needs the secret to join that host group.
+func IsGroupSecret(group, secret string) bool {
+	return slices.Contains([]string{group + agentSecret, group + replicationSecret, group + tlsSecret}, secret)
+}
+
 // secretsOf fetches a group's secrets. With create, the keepers first store those that they lack.
 func (f *fleet) secretsOf(ctx context.Context, cluster, group string, create bool) (s groupSecrets, err error) {
 	var ca string
@@ -240,8 +248,8 @@ func (f *fleet) secretsOf(ctx context.Context, cluster, group string, create boo
 		}
 	}
 	for value, secret := range map[*string]api.Secret{
-		&s.Probe: {Name: api.ProbeSecret, Cluster: cluster}, &s.Agent: {Name: group + ".agent"},
-		&s.Replication: {Name: group + ".replication"}, &ca: {Name: group + ".tls", Value: ca},
+		&s.Probe: {Name: api.ProbeSecret, Cluster: cluster}, &s.Agent: {Name: group + agentSecret},
+		&s.Replication: {Name: group + replicationSecret}, &ca: {Name: group + tlsSecret, Value: ca},
 	} {
 		var stored api.Secret
 		if create {
@@ -250,7 +258,7 @@ func (f *fleet) secretsOf(ctx context.Context, cluster, group string, create boo
 			err = f.read(ctx, api.SecretGet, api.SecretRequest{Name: secret.Name}, &stored)
 		}
 		if hasCode(err, api.KeyMissing) {
-			return s, fmt.Errorf("%w: run `zeroctl leave`, and %s", err, addByHand)
+			return s, fmt.Errorf("%w: if it was deleted, store a copy with `zeroctl secret recover --name %s FILE`; otherwise run `zeroctl leave`, and %s", err, secret.Name, addByHand)
 		} else if err != nil {
 			return s, err
 		}
