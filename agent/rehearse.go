@@ -19,6 +19,8 @@ type Rehearsed struct {
 	Peer, Donor func(ctx context.Context, listen string) error
 	// These replace Peer and Donor, and also know whose agent must answer.
 	TryPeer, TryDonor func(context.Context, api.Peer) error
+	// EndLockout is the shell command that restores zero's accounts on this host without a login.
+	EndLockout string
 }
 
 // Rehearse adds checks to the agent's rehearsal. Call it before Run.
@@ -31,7 +33,7 @@ func (a *Agent) Rehearse(more Rehearsed) {
 	}
 	a.rehearsal.Host = rehearsal.Host{
 		Secrets: more.Secrets, BackupUser: more.BackupUser, BackupPassword: more.BackupPassword, Clone: more.Clone,
-		Peer: either(more.TryPeer, more.Peer), Donor: either(more.TryDonor, more.Donor),
+		Peer: either(more.TryPeer, more.Peer), Donor: either(more.TryDonor, more.Donor), EndLockout: more.EndLockout,
 	}
 }
 

@@ -29,6 +29,17 @@ type record struct {
 	Memory []omitted.MemoryTable `json:"memory,omitempty"` // of the running clone's MySQL donor
 }
 
+// journalName is the record's file in the agent's data directory.
+const journalName = "clone.json"
+
+// RestoresAccounts reports whether the agent with that data directory is cloning a MySQL server from outside its group. It then
+// logs in with the donor's administrator to restore zero's accounts, so nobody else may change accounts.
+func RestoresAccounts(stateDir string) (bool, error) {
+	var r record
+	_, err := durable.ReadJSON(filepath.Join(stateDir, journalName), &r)
+	return r.Plugin != nil && len(r.Plugin.Accounts) > 0, err
+}
+
 // kept is a work directory that outlives its clone.
 type kept struct {
 	Dir   string    `json:"dir"`

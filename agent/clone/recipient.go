@@ -52,7 +52,7 @@ func Open(cfg Config) (*Recipient, error) {
 	if cfg.Changed == nil {
 		cfg.Changed = func() {}
 	}
-	r := &Recipient{cfg: cfg, queue: make(chan *job, 1), journal: journal{path: filepath.Join(cfg.StateDir, "clone.json")}}
+	r := &Recipient{cfg: cfg, queue: make(chan *job, 1), journal: journal{path: filepath.Join(cfg.StateDir, journalName)}}
 	r.metrics = newMetrics(&r.journal)
 	if _, err := durable.ReadJSON(r.journal.path, &r.journal.now); err != nil {
 		return nil, fmt.Errorf("read the clone's journal: %w", err)

@@ -25,3 +25,15 @@ func (a Accounts) TryDonor(ctx context.Context, src Source) (Access, error) {
 func (a Accounts) UnevenUsers(ctx context.Context) ([]string, error) {
 	return a.s.shared.UnevenUsers(ctx)
 }
+
+// Replaced reports whether the grant tables lack the account or the password with which the agent logs in. The server then
+// refuses the agent after its next FLUSH PRIVILEGES or restart.
+func (a Accounts) Replaced(ctx context.Context) (bool, error) {
+	if _, err := a.s.flavor(ctx); err != nil {
+		return false, err
+	}
+	if a.s.Flavor() == MySQL {
+		return a.s.mysql8.AccountsReplaced(ctx)
+	}
+	return a.s.mariadb.AccountsReplaced(ctx)
+}

@@ -33,7 +33,8 @@ func repairCommand(a *app) *cobra.Command {
 		a.completeArg(cmd, a.agentAddresses)
 		return cmd
 	}
-	return group("repair", "Correct what an agent keeps about its server",
+	return group("repair", "Correct a server's accounts, or what its agent keeps about it",
+		repairAccountsCommand(a), repairLockoutCommand(a),
 		kind(api.RepairRebuilt, "Accept a replica that you have rebuilt by hand",
 			"Tells the agent that SERVER has complete data again. A removed replication filter, a failed\nMySQL clone and drift then no longer count against it. \"zeroctl group verify\" checks its rows."),
 		kind(api.RepairCreate, "Let the empty primary of a new host group open",

@@ -26,7 +26,8 @@ privileges on that database. It then adds the user to the configuration, and log
 each proxy. The keepers carry the password to the proxies, also to later ones.
 
 An account that exists is adopted: the command asks for its password, and changes neither
-that nor its rights on your data. A second run prints the same again.`,
+that nor its rights on your data. A second run prints the same again. With --database,
+it also creates the account anew if the primary has lost it.`,
 		Example: "  zeroctl user add app --database shop\n  zeroctl user add legacy --existing --password-ref '${file:/etc/zero/legacy.password}'",
 	})
 	cmd.Flags().StringVar(&u.database, "database", "", "database of the application; it is created with a new account")
@@ -73,7 +74,14 @@ func (u *userEditor) add(ctx context.Context, c *conf.Config) (err error) {
 		return errors.Join(badInput("user %s was not added; check its password, its database, and that its host matches the proxies: %v", u.name, result.err), err)
 	}
 	if origin == userKnown && u.database != "" && result.refused() {
-		result.err = fmt.Errorf("%w; user add changes no existing account, so run CREATE DATABASE and GRANT for %s on the primary", result.err, u.database)
+		switch created, err := u.recreateAccount(ctx, c, *user, password); {
+		case err != nil:
+			result.err = errors.Join(result.err, err)
+		case created:
+			origin, result = userRecreated, u.logIn(ctx, c, user, password)
+		default:
+			result.err = fmt.Errorf("%w; user add changes no existing account, so run CREATE DATABASE and GRANT for %s on the primary", result.err, u.database)
+		}
 	}
 	if password != "" {
 		if err := u.forgetUnfinished(ctx); err != nil {
@@ -113,9 +121,10 @@ func (u *userEditor) add(ctx context.Context, c *conf.Config) (err error) {
 type userOrigin string
 
 const (
-	userCreated userOrigin = "was added with a new account"
-	userAdopted userOrigin = "was added with its existing account"
-	userKnown   userOrigin = "exists already"
+	userCreated   userOrigin = "was added with a new account"
+	userAdopted   userOrigin = "was added with its existing account"
+	userKnown     userOrigin = "exists already"
+	userRecreated userOrigin = "had lost its account, and has a new one with the same password"
 )
 
 // configure makes sure that the account and the user exist. The account comes first, because the proxies test a new user at once.

@@ -8,6 +8,8 @@ import (
 	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cli/internal/setup"
+	"github.com/zerokeeper/zero/cli/internal/supervise"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -34,7 +36,19 @@ func (h *host) rehearse(o *options, recipient *clone.Recipient) {
 	if o.listen != "" {
 		more.TryPeer = func(ctx context.Context, peer api.Peer) error { return h.tryPeer(ctx, o, peer) }
 	}
+	more.EndLockout = o.endLockout()
 	h.agent.Rehearse(more)
+}
+
+// endLockout returns the command that restores zero's accounts without a login. An installation by hand has none.
+func (o *options) endLockout() string {
+	switch {
+	case supervise.Runs(o.data):
+		return o.clone.stop + " && " + o.clone.start
+	case setup.Installed(o.data):
+		return "zeroctl repair lockout"
+	}
+	return ""
 }
 
 var errTokenKept = errors.New("the token was not sent")

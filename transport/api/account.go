@@ -15,6 +15,8 @@ const (
 	AccountDrop     = "drop"
 	AccountBinlog   = "binlog" // grant what a reader of the binary log needs
 	AccountReplay   = "replay" // create what the key replay needs on the servers, and grant it
+	// AccountRestore writes all accounts that the server enforces back into its grant tables. User names the proxies' probe account.
+	AccountRestore = "restore"
 )
 
 // AccountRequest names the accounts of one user.

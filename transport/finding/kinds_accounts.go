@@ -7,6 +7,8 @@ var (
 	// The subject is a host group. The first kind replaces the second under --strict-accounts.
 	HostGrantsMerged = critical("host-grants-merged", separateUsers)
 	HostGrantsDiffer = note("host-grants-differ", separateUsers)
+	// The subject is a server's address.
+	AccountsReplaced = critical("accounts-replaced", "Restart no server, and run no FLUSH PRIVILEGES. When the load has ended, write the accounts back.")
 	// The subject is a proxy's name.
 	FiltersUnreadable = note("filters-unreadable", "Run the SQL of `zeroagent init --flavor mysql --print-sql` again on those servers.")
 )

@@ -19,7 +19,7 @@ var (
 	SwitchHookFailed   = warning("switch-hook-failed", "Read the switch's record, do the hook's work by hand, and acknowledge the switch.")
 	Maintenance        = warning("maintenance", "End the maintenance when the work is done.")
 	NoReplica          = note("no-replica", "Add a replica to the group's write list.")
-	UserRefused        = critical("user-refused", "Create or unlock the account, or give it and the proxies the same password. Or remove the user.")
+	UserRefused        = critical("user-refused", "Create or unlock the account, or give it and the proxies the same password. Or remove the user. After a loaded dump, run `zeroctl repair accounts`.")
 	ProxyLeaseless     = critical("proxy-leaseless", "Fix the network between those proxies and the keepers, or take them out of the load balancer.")
 	UserLockedOut      = critical("user-locked-out", "Make the password readable on those proxies, or remove the user.")
 	SecretUnreadable   = warning("secret-unreadable", "Make the file readable before those proxies restart. Until then they use the last value.")

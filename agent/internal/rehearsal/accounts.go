@@ -39,10 +39,32 @@ var (
 
 func (r *Rehearsal) tryAgent(ctx context.Context) ([]api.Finding, error) {
 	access, err := r.cfg.Database.TryAgent(ctx)
+	var replaced []api.Finding
 	if err == nil && access.Complete() {
-		err = r.compareAccounts(ctx)
+		replaced, err = r.tryGrantTables(ctx, access.User)
 	}
-	return r.judge(agentUse, r.cfg.Address, access, err)
+	found, err := r.judge(agentUse, r.cfg.Address, access, err)
+	return append(found, replaced...), err
+}
+
+// tryGrantTables checks the stored accounts, of which a login shows nothing until the server has read them.
+func (r *Rehearsal) tryGrantTables(ctx context.Context, user string) ([]api.Finding, error) {
+	if r.cfg.Accounts == nil {
+		return nil, nil
+	}
+	replaced, err := r.cfg.Accounts.Replaced(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !replaced {
+		return nil, r.compareAccounts(ctx)
+	}
+	f := finding.AccountsReplaced.New("the grant tables no longer have the account %s with its password, as after loading a dump of the database mysql; "+
+		"the next restart or FLUSH PRIVILEGES locks out zero and every account that the dump lacks", user)
+	if group := r.cfg.Scene().Grant.HostGroup; group != "" {
+		f = f.With(finding.Zeroctl("repair", "accounts", group))
+	}
+	return []api.Finding{f}, nil
 }
 
 const (
@@ -55,7 +77,7 @@ func (r *Rehearsal) compareAccounts(ctx context.Context) error {
 	r.mu.Lock()
 	due := time.Since(r.compared) >= compareEvery*cmp.Or(r.cfg.Every, drill.DefaultEvery)
 	r.mu.Unlock()
-	if !due || r.cfg.Accounts == nil {
+	if !due {
 		return nil
 	}
 	users, err := r.cfg.Accounts.UnevenUsers(ctx)
@@ -137,7 +159,10 @@ func (r *Rehearsal) judge(u use, address string, access mysql.Access, err error)
 	if clause != "" {
 		run("ALTER USER", " "+clause)
 	}
-	if refusal == mysql.RefusedPassword || refusal == mysql.RefusedExpired {
+	if u == agentUse && refusal == mysql.RefusedPassword && r.Host.EndLockout != "" {
+		remedy += " The command needs no login, and may restart the server. After a loaded dump, `zeroctl repair accounts` comes next."
+		commands = append(commands, api.RemedyCommand{On: address, Shell: r.Host.EndLockout})
+	} else if refusal == mysql.RefusedPassword || refusal == mysql.RefusedExpired {
 		commands = append(commands, r.reinit(flavor, address)...)
 	}
 	why := mysql.Plain(err)

@@ -26,6 +26,7 @@ type Accounts interface {
 	Strict() bool
 	TryDonor(ctx context.Context, donor mysql.Source) (mysql.Access, error)
 	UnevenUsers(ctx context.Context) ([]string, error)
+	Replaced(ctx context.Context) (bool, error)
 }
 
 // Scene is what the agent knows at the moment. It decides which checks apply.
@@ -51,6 +52,8 @@ type Host struct {
 	Clone          func(context.Context) ([]api.Finding, error) // checks this host as a recipient or donor
 	// These reach another agent over a new connection, as failsafe and a clone would.
 	Peer, Donor func(context.Context, api.Peer) error
+	// EndLockout is the shell command that restores zero's accounts on this host without a login.
+	EndLockout string
 }
 
 // Config is what a Rehearsal needs.

@@ -46,7 +46,7 @@ func (s *supervisor) keepServer(ctx context.Context, orders <-chan order) error 
 		server, err := s.startServer(ctx)
 		if err == nil {
 			ended, due = server.ended, nil
-			upgrades.Go(func() { s.upgradeTables(ctx, server) })
+			upgrades.Go(func() { s.afterStart(ctx, server) })
 		}
 		return err
 	}
@@ -116,7 +116,7 @@ func (s *supervisor) startServer(ctx context.Context) (*child, error) {
 	if err := errors.Join(s.writeOptions(), removeSocket(s.Volume.socket())); err != nil {
 		return nil, err
 	}
-	server, err := s.children.start(s.Server.command(s.Server.path, s.Volume.serverOptions())...)
+	server, err := s.children.start(s.Server.command(s.Server.path, s.Volume.serverOptions(), s.resetOptions()...)...)
 	if err != nil {
 		return nil, fmt.Errorf("start the server: %w", err)
 	}

@@ -55,6 +55,12 @@ func (d DBA) Apply(ctx context.Context, s *Server, may Permit, r api.AccountRequ
 	}
 	c := accountChange{Session: &Session{Conn: conn, Timeout: s.Cfg.StatementTimeout, local: s}, AccountRequest: r, may: may}
 	defer c.Close()
+	if c.variables, err = c.Settings(ctx, "read the settings", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('aria_block_size', 'partial_revokes')"); err != nil {
+		return nil, err
+	}
+	if r.Action == api.AccountRestore {
+		return nil, c.restore(ctx, d.User)
+	}
 	rows, err := c.Query(ctx, "list the accounts",
 		"SELECT Host AS host, Super_priv AS super, Create_user_priv AS creates, Grant_priv AS grants FROM mysql.user WHERE User = ? AND Host <> ''", r.User)
 	if err != nil {
@@ -69,9 +75,6 @@ func (d DBA) Apply(ctx context.Context, s *Server, may Permit, r api.AccountRequ
 	if r.Action == "" {
 		return hosts, nil
 	}
-	if c.variables, err = c.Settings(ctx, "read the settings", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('aria_block_size', 'partial_revokes')"); err != nil {
-		return nil, err
-	}
 	return hosts, c.run(ctx, hosts)
 }
 
@@ -80,6 +83,7 @@ func (d DBA) check(s *Server, r api.AccountRequest) error {
 	databases := []string{"mysql", "sys", "information_schema", "performance_schema", ChecksDatabase, markers.Database}
 	_, unquotable := Quote(r.User + " " + r.Host + " " + r.Database + " " + r.Password)
 	switch {
+	case r.Action == api.AccountRestore: // it puts nothing of the request into SQL
 	case r.User == "" || unquotable != nil || strings.ContainsAny(r.User+r.Host+r.Database, `'\`):
 		return api.Errorf(api.BadRequest, "an account needs a name; no name may have a quote or a backslash, and no text a control character")
 	case slices.Contains(users, r.User) || strings.HasPrefix(r.User, "zero_") || strings.HasPrefix(r.User, "mysql."):

@@ -1,0 +1,16 @@
+package mariadb
+
+import (
+	"context"
+	"strings"
+)
+
+const storedLogin = `SELECT IF(JSON_VALUE(Priv, '$.plugin') = 'mysql_native_password' AND NOT JSON_EXISTS(Priv, '$.auth_or'),
+JSON_VALUE(Priv, '$.authentication_string'), NULL) AS hash FROM mysql.global_priv WHERE CONCAT(User, '@', LOWER(Host)) = CURRENT_USER()`
+
+// AccountsReplaced implements mysql.Accounts.Replaced.
+func (s *Server) AccountsReplaced(ctx context.Context) (bool, error) {
+	return s.LoginUnsaved(ctx, storedLogin, func(hash, password string) bool {
+		return strings.HasPrefix(hash, "*") && !strings.EqualFold(hash, nativeHash(password))
+	})
+}
