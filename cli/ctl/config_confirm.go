@@ -106,14 +106,14 @@ func (a *app) confirmRemovals(ctx context.Context, change string, live *api.Conf
 	if err := t.flush(); err != nil {
 		return fmt.Errorf("write the question: %w", err)
 	}
-	if err := a.askYes(ctx, "Publish it?"); err != nil {
+	if err := askYes(ctx, a, "Publish it?"); err != nil {
 		return fmt.Errorf("nothing was published: %w", err)
 	}
 	return nil
 }
 
 // askYes returns an error unless the operator answers yes.
-func (a *app) askYes(ctx context.Context, question string) error {
+func askYes(ctx context.Context, a *app, question string) error {
 	if _, err := fmt.Fprint(a.streams.Err, question, " [y/N] "); err != nil {
 		return fmt.Errorf("write the question: %w", err)
 	}

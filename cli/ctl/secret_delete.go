@@ -47,7 +47,7 @@ func confirmDeletion(ctx context.Context, a *app, name string, ask bool) error {
 	if !ask {
 		return nil
 	}
-	if err := a.askYes(ctx, "Delete it?"); err != nil {
+	if err := askYes(ctx, a, "Delete it?"); err != nil {
 		return fmt.Errorf("nothing was deleted: %w", err)
 	}
 	return nil

@@ -9,7 +9,7 @@ func TestMySQLLockout(t *testing.T) { lockout(t, true) }
 func lockout(t *testing.T, mysql bool) {
 	onlyLong(t)
 	i := newInstaller(t, mysql, threeServers...)
-	i.run("db1", "mysqldump --loose-set-gtid-purged=OFF --ignore-table=mysql.{gtid_slave_pos,slave_worker_info} --databases mysql >/root/old.sql")
+	i.run("db1", "mysqldump --loose-set-gtid-purged=OFF --ignore-table=mysql.{gtid_slave_pos,slave_worker_info} --databases mysql >old.sql")
 	i.run("db1", "zeroctl setup --group orders --yes")
 	i.run("db2", joinFirst)
 	i.run("db3", joinFirst)
@@ -17,7 +17,7 @@ func lockout(t *testing.T, mysql bool) {
 	i.write("db1:6033")
 	i.green()
 
-	i.run("db1", "mariadb </root/old.sql")
+	i.run("db1", "mariadb <old.sql")
 	i.names("zeroctl repair accounts orders")
 	i.changesNothing("db1", "zeroctl repair lockout --yes", 3, "zeroctl repair accounts orders")
 	password := "BY 'old'"

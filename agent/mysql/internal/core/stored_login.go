@@ -5,7 +5,7 @@ import "context"
 // LoginUnsaved reports whether the agent logs in only because the server has not read its grant tables since they were
 // replaced, as by a dump of the database mysql. query selects the stored hash of the current account, or NULL if that hash
 // is not the only way in. contradicts reports whether a hash surely belongs to another password.
-func (s *Server) LoginUnsaved(ctx context.Context, query string, contradicts func(hash, password string) bool) (unsaved bool, err error) {
+func LoginUnsaved(ctx context.Context, s *Server, query string, contradicts func(hash, password string) bool) (unsaved bool, err error) {
 	password, err := s.Cfg.Password()
 	if err != nil {
 		return false, err

@@ -3,6 +3,8 @@ package mariadb
 import (
 	"context"
 	"strings"
+
+	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
 
 const storedLogin = `SELECT IF(JSON_VALUE(Priv, '$.plugin') = 'mysql_native_password' AND NOT JSON_EXISTS(Priv, '$.auth_or'),
@@ -10,7 +12,7 @@ JSON_VALUE(Priv, '$.authentication_string'), NULL) AS hash FROM mysql.global_pri
 
 // AccountsReplaced implements mysql.Accounts.Replaced.
 func (s *Server) AccountsReplaced(ctx context.Context) (bool, error) {
-	return s.LoginUnsaved(ctx, storedLogin, func(hash, password string) bool {
+	return core.LoginUnsaved(ctx, s.Server, storedLogin, func(hash, password string) bool {
 		return strings.HasPrefix(hash, "*") && !strings.EqualFold(hash, nativeHash(password))
 	})
 }
