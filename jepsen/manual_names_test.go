@@ -17,8 +17,8 @@ import (
 
 // foreignNames look like zero's flags, keys or HTTP paths, but are something else.
 var foreignNames = []string{
-	// Flags of pt-online-schema-change, gh-ost and mariadb-binlog.
-	"--recursion-method", "--sleep", "--resume", "--skip-gtid-strict-mode",
+	// Flags of pt-online-schema-change, gh-ost, mariadb-dump and mariadb-binlog.
+	"--recursion-method", "--sleep", "--resume", "--skip-gtid-strict-mode", "--all-databases",
 	// Flags of Helm and of the database server.
 	"--show-only", "--defaults-file",
 	// A value of a metric's label.
@@ -34,7 +34,7 @@ var foreignNames = []string{
 	"rpl_semi_sync_slave_enabled", "skip_replication", "sync_binlog", "innodb_flush_log_at_trx_commit", "sql_auto_is_null", "sql_mode", "wait_timeout",
 	"net_write_timeout", "sql_warnings", "skip_slave_start", "skip_replica_start", "proxy_protocol_networks",
 	"file_key_management", "component_keyring_file", "keyring_file", "character_set_filesystem",
-	"binlog_storage_engine", "max_binlog_total_size", "slave_connections_needed_for_purge",
+	"binlog_storage_engine", "max_binlog_total_size", "slave_connections_needed_for_purge", "init_file",
 	"ib_logfile0", "innodb_log_file_buffering", "innodb_log_write_ahead_size",
 	"binlog_expire_logs_seconds", "clone_donor_timeout_after_network_failure", "clone_max_data_bandwidth", "encrypt_binlog", "ignore_db_dirs", "innodb_log_file_size",
 	"innodb_page_size", "lower_case_table_names", "aria_block_size", "innodb_data_home_dir", "time_zone", "system_time_zone",
