@@ -102,7 +102,12 @@ func TestSessionsOfAFullServerGoOn(t *testing.T) {
 		t.Errorf("no connection to examine a commit: %v", err)
 	}
 	raw(t, b.addr, rawCaps) // the new primary has more connections of others
+	p.gate.Hold()
+	early := crowd(t, 10, "", p)
 	p.moveTo(t, b.addr)
+	if late := crowd(t, 10, "", p); len(early)+len(late) > 0 {
+		t.Errorf("%d logins during the switch and %d after it took the connections of open sessions", len(early), len(late))
+	}
 	for _, c := range clients {
 		if port := c.value("SELECT @@port"); port != strconv.Itoa(b.proc.Port()) {
 			t.Fatalf("a session is at port %s", port)

@@ -60,6 +60,8 @@ type Server struct {
 	commitCheckers map[string]*commitChecker // by address
 	reserves       map[poolName]*reserve.Server
 
+	places reserve.Places
+
 	dialMu sync.Mutex
 	dials  map[string]*dialQueue
 }
@@ -225,6 +227,7 @@ func (srv *Server) uncountUser(s *session) {
 	if s.counted == "" {
 		return
 	}
+	srv.places.Leave(s.client.ID)
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	if srv.perUser[s.counted]--; srv.perUser[s.counted] <= 0 {

@@ -155,8 +155,13 @@ func (s *session) finishLogin(ctx context.Context, seq byte) error {
 		return errors.Join(err, s.sendError(seq, err))
 	}
 	var w backend.Welcome
+	var server string
 	if b := s.ctl.backend; b != nil {
 		w, b.Welcome = b.Welcome, backend.Welcome{}
+		server = b.Primary.Address
+	}
+	if s.group.Pool.Max == 0 && !s.srv.places.Take(s.client.ID, s.group.Name, server) { // pooled sessions own no connection
+		return errors.Join(reserve.ErrFull, s.sendError(seq, reserve.ErrFull))
 	}
 	return s.login.SendOK(seq, s.state.Status(), w)
 }
@@ -185,6 +190,9 @@ func (s *session) connectEarly(ctx context.Context) *packet.Error {
 	defer stop()
 	err := reserve.Retry(ctx, fullWait, func() error {
 		_, err := s.connection(ctx, primary)
+		if errors.Is(err, reserve.ErrFull) {
+			s.srv.places.Full(group.Name, primary.Address)
+		}
 		return err
 	})
 	var e *packet.Error
