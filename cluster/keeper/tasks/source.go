@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -28,11 +29,17 @@ func (v view) donor(recipient, named string) (string, error) {
 			return "is the recipient"
 		case !s.Tasks.CanDonate || s.Listen == "":
 			return "has an agent that is not set up for clones"
+		case s.accountsReplaced():
+			return "has grant tables that would lock the recipient's agent out (run `zeroctl repair accounts " + v.group.Name + "` first)"
 		case v.group.IsMySQL():
 			return v.unlikeRecipient(s, v.servers[recipient])
 		}
 		return ""
 	})
+}
+
+func (s server) accountsReplaced() bool {
+	return s.Rehearsal != nil && slices.ContainsFunc(s.Rehearsal.Findings, func(f api.Finding) bool { return f.Kind == string(finding.AccountsReplaced) })
 }
 
 // unlikeRecipient says why a MySQL server's copy would not serve the recipient, or returns "". The clone plugin needs one

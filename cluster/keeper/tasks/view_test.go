@@ -335,3 +335,15 @@ func TestARewindPlansToRebuildADriftedReplica(t *testing.T) {
 		t.Errorf("the plan would say that it stays out: %v", err)
 	}
 }
+
+func TestReplacedAccountsAreNotCloned(t *testing.T) {
+	replaced := func(s *server) {
+		s.Rehearsal = &api.Rehearsal{Findings: []api.Finding{finding.AccountsReplaced.New("by a dump")}}
+	}
+	if _, err := night(on("abcx", replaced)).donor("x", ""); err == nil || !strings.Contains(err.Error(), "zeroctl repair accounts g") {
+		t.Errorf("before the repair: %v", err)
+	}
+	if donor, err := night(on("bcx", replaced)).donor("x", ""); donor != "a" {
+		t.Errorf("the repair has reached only the primary: donor %q, %v", donor, err)
+	}
+}

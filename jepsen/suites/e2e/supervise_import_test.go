@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"slices"
@@ -64,6 +65,16 @@ func loadedDump(t *testing.T, flavor, client string, dumper ...string) {
 		fleet.Variant(t, "a dump that replicas can apply")
 		load(t, whole)
 		s.ctl(t, ctx, "repair", "accounts", "db")
+		donor := s.primary(t, ctx).address
+		eventually(t, ctx, settled, "the primary's agent sees the repair", func(ctx context.Context) error {
+			found, err := s.findings(ctx)
+			for _, f := range found {
+				if f.Kind == string(finding.AccountsReplaced) && f.Subject == donor {
+					return errors.New(f.Text)
+				}
+			}
+			return err
+		})
 		for _, p := range s.pods {
 			if p != s.primary(t, ctx) {
 				s.ctl(t, ctx, "clone", "start", p.address, "--force")
