@@ -95,7 +95,6 @@ func (y *year) upgradeTo(next string) {
 		for _, leader := range []bool{false, true} {
 			for _, keeper := range list.Members {
 				if keeper.Leader == leader {
-					y.on(keeper.Name, "systemctl stop zero-stop-order.target") // 0.4 has none
 					y.on(keeper.Name, "apt-get install --yes "+next+"; systemctl is-active zero-stop-order.target; systemctl restart zerokeeper")
 					y.green()
 				}
