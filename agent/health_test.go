@@ -153,7 +153,8 @@ func TestUnsupportedServerIsNotKilledLater(t *testing.T) {
 		r := newLeased(t, fenced())
 		ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
 		r.db.set(func() { r.db.fail["State"] = mysql.ErrUnsupported })
-		if r.server.Check(t.Context()); !r.server.Status().Unsupported {
+		r.server.Check(t.Context())
+		if !r.server.Status().Unsupported {
 			t.Fatal("the server counts as supported")
 		}
 		r.db.set(func() { r.db.hang["SetReadOnly"] = true })

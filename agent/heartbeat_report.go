@@ -55,7 +55,8 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		beat.NoFollow = a.logins.Unreached()
 	}
 	if report := a.archive.Load(); report != nil {
-		if beat.Archive = (*report)(); m.IsAbandoned() {
+		beat.Archive = (*report)()
+		if m.IsAbandoned() {
 			beat.Archive = api.Archive{Policy: beat.Archive.Policy}
 		}
 		beat.Tasks.CanBackup = beat.Tasks.CanBackup || underPolicy(beat.Archive)

@@ -174,11 +174,13 @@ func TestServerHangs(t *testing.T) {
 func TestProbeTimesOut(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		r := newLeased(t, writable(), func(c *Config) { c.StateTimeout = time.Millisecond })
-		if r.server.Check(t.Context()); r.heartbeat(1).MySQL.Status != 1 {
+		r.server.Check(t.Context())
+		if r.heartbeat(1).MySQL.Status != 1 {
 			t.Error("a server that answers is reported as down")
 		}
 		r.db.hang["State"] = true
-		if r.server.Check(t.Context()); r.heartbeat(2).MySQL.Status != 0 {
+		r.server.Check(t.Context())
+		if r.heartbeat(2).MySQL.Status != 0 {
 			t.Error("a server that hangs is reported as up")
 		}
 	})

@@ -223,7 +223,8 @@ func TestRealFailover(t *testing.T) {
 			t.Errorf("stopped: %+v", got)
 		}
 		number, err := strconv.ParseUint(got.Received[strings.LastIndexByte(got.Received, '-')+1:], 10, 64)
-		if ok(t, err); n == c && number > most {
+		ok(t, err)
+		if n == c && number > most {
 			b, c = c, b // one acknowledgement is enough: whoever received more has it (R19)
 		}
 		most = max(most, number)
@@ -258,7 +259,8 @@ func TestRealFailover(t *testing.T) {
 	t.Logf("the old primary's alarm: %q", a.keeper.last().Alarm)
 	if alarm := a.keeper.last().Alarm; strings.Contains(alarm, "errant") {
 		saved, err := filepath.Glob(filepath.Join(a.agents, "errant", "errant-*", "bin.*"))
-		if ok(t, err); len(saved) == 0 {
+		ok(t, err)
+		if len(saved) == 0 {
 			t.Errorf("nothing was saved: %s", alarm)
 		}
 	} else if alarm != "" {

@@ -254,7 +254,8 @@ func TestKilledForAFailover(t *testing.T) {
 				continue
 			}
 			ok(t, err)
-			if r.did("Fence", "Kill"); !answer.Dead {
+			r.did("Fence", "Kill")
+			if !answer.Dead {
 				t.Errorf("%+v", answer)
 			}
 		}
@@ -340,7 +341,8 @@ func TestFenceWarnsOfAWritableReplica(t *testing.T) {
 			synctest.Wait()
 			r.db.set(func() { r.db.state.ReadOnly = false })
 			eventually(t, "the server is read-only again", r.db.readOnly)
-			if stop(); strings.Contains(log.String(), "not the primary, but writable") != warns {
+			stop()
+			if strings.Contains(log.String(), "not the primary, but writable") != warns {
 				t.Errorf("want a warning: %v; the log has\n%s", warns, &log)
 			}
 		})

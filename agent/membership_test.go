@@ -46,7 +46,8 @@ func TestIsMember(t *testing.T) {
 			if err := look(); (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 				t.Errorf("%v, want %q", err, test.want)
 			}
-			if <-time.After(10 * time.Second); look() == nil {
+			<-time.After(10 * time.Second)
+			if look() == nil {
 				t.Error("ready by an old answer of the keepers")
 			}
 		})

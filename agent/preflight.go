@@ -85,7 +85,8 @@ func errantCheck(candidate string, primary mysql.State) mysql.Finding {
 	mine := convert.Executed(primary)
 	switch errant := theirs.Minus(mine); {
 	case errant.Err() != nil:
-		if f.Detail = errant.Err().Error(); primary.Flavor != mysql.MySQL {
+		f.Detail = errant.Err().Error()
+		if primary.Flavor != mysql.MySQL {
 			f.Detail = fmt.Sprintf("%v: %s", mysql.ErrBadGTID, f.Detail)
 		}
 		return f

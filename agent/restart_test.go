@@ -28,7 +28,8 @@ func TestRestartNeedsAdmission(t *testing.T) {
 		}
 		hear(&api.Admission{})
 		hear(&api.Admission{Started: 999})
-		if r.did(); r.heartbeat(1).Restart == nil {
+		r.did()
+		if r.heartbeat(1).Restart == nil {
 			t.Error("the heartbeat asks for no admission")
 		}
 		_, err := r.restore(2)

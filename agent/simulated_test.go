@@ -24,7 +24,8 @@ func eventually(t testkit.TB, what string, holds func() bool) {
 func TestLeaseClockIsSimulated(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		began := clock.Now()
-		if <-time.After(time.Hour); clock.Since(began) != time.Hour {
+		<-time.After(time.Hour)
+		if clock.Since(began) != time.Hour {
 			t.Errorf("an hour took %v on the lease clock", clock.Since(began))
 		}
 	})

@@ -70,7 +70,8 @@ func newFleet(t testing.TB) *fleet {
 	if _, benchmark := t.(*testing.B); !benchmark {
 		f.groupDir = testdir.InMemory(t)
 	}
-	if f.store = LogBolt; slices.Contains(strings.Split(t.Name(), "/"), LogWAL) {
+	f.store = LogBolt
+	if slices.Contains(strings.Split(t.Name(), "/"), LogWAL) {
 		f.store = LogWAL
 	}
 	t.Cleanup(func() {

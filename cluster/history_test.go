@@ -109,7 +109,8 @@ func TestHistoryWakesEveryReader(t *testing.T) {
 					}
 					want++
 				}
-				if at = upTo; len(got) == 0 {
+				at = upTo
+				if len(got) == 0 {
 					<-more
 				}
 			}

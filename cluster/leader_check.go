@@ -74,7 +74,8 @@ func (n *Node) followed(ctx context.Context, term uint64) bool {
 		}
 		select {
 		case follows := <-answers:
-			if open--; follows {
+			open--
+			if follows {
 				agree++
 			}
 		case <-timer.C:

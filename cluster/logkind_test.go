@@ -22,7 +22,8 @@ func logStoreStays(t *testing.T) {
 		f.mustPut("a", "1")
 		f.close(n)
 		c := f.again(n)
-		if c.LogStore = LogWAL; f.store == LogWAL {
+		c.LogStore = LogWAL
+		if f.store == LogWAL {
 			c.LogStore = LogBolt
 		}
 		n = f.mustOpen(c)

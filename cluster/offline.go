@@ -268,7 +268,8 @@ func (o *Offline) Inspect() Inspection {
 		sum := played.state.Hash()
 		in.StateIndex, in.StateHash, in.Epoch = played.state.Index(), hex.EncodeToString(sum[:]), played.state.Epoch()
 	}
-	if in.HaltsAt = played.haltAt; played.halt != nil {
+	in.HaltsAt = played.haltAt
+	if played.halt != nil {
 		problem(fmt.Errorf("the state machine halts at entry %d: %w", played.haltAt, played.halt))
 	}
 	return in

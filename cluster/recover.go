@@ -194,7 +194,8 @@ func (o *Offline) alone(ctx context.Context, peers Peers, saved *fsm.State, appl
 		return Recovery{}, fmt.Errorf("%w: this member (%s) is not in the group's configuration: recover another keeper of the group", ErrRecovery, o.id.MemberID)
 	}
 	r := Recovery{Term: found.LastTerm, Epoch: was.state.Epoch() + 1, ClusterID: randomID(), Former: o.id.ClusterID}
-	if r.Index = found.Last; found.Snapshot != nil && found.Snapshot.Index >= found.Last {
+	r.Index = found.Last
+	if found.Snapshot != nil && found.Snapshot.Index >= found.Last {
 		r.Index, r.Term = found.Snapshot.Index, found.Snapshot.Term
 	}
 	r.Index, r.Term = max(r.Index, was.state.Index())+1, max(r.Term, was.state.Term())

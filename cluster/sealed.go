@@ -316,7 +316,8 @@ func unseal(l *raft.Log) error {
 	if sum != entrySum(l, own) && !noSums {
 		return errSeal
 	}
-	if l.Extensions = own; at == 0 {
+	l.Extensions = own
+	if at == 0 {
 		l.Extensions = nil
 	}
 	return nil

@@ -77,7 +77,8 @@ func TestSpaceMarks(t *testing.T) {
 		}
 	}
 	v.fail.Store(true)
-	if s.look(); s.isLow() {
+	s.look()
+	if s.isLow() {
 		t.Error("a volume that cannot be looked at is low")
 	}
 	if none := (*space)(nil); none.isLow() || none.alarm() != nil || none.free() != 0 {

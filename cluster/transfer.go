@@ -222,7 +222,8 @@ func (m *moving) wait(ctx context.Context) {
 // afterTransfer delays a membership change until a leadership transfer ends.
 // One more entry would leave the successor's log too short to win.
 func (n *Node) afterTransfer(ctx context.Context) error {
-	if n.moving.wait(ctx); ctx.Err() != nil {
+	n.moving.wait(ctx)
+	if ctx.Err() != nil {
 		return api.Errorf(api.Busy, "the members cannot be changed now, leadership is being transferred: try again")
 	}
 	return nil

@@ -42,7 +42,8 @@ func (t raftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress
 		if taken > 0 && (err != nil || !answer.Success) {
 			break // report the progress; the next request meets the failure
 		}
-		if *resp = answer; err != nil || !answer.Success {
+		*resp = answer
+		if err != nil || !answer.Success {
 			return err
 		}
 		taken += len(part.Entries)

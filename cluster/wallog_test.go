@@ -336,7 +336,8 @@ func FuzzWalTail(f *testing.F) {
 		}
 		clear(data[tail.end:])
 		again := parseTail(data)
-		if tail.rest = false; !reflect.DeepEqual(again, tail) {
+		tail.rest = false
+		if !reflect.DeepEqual(again, tail) {
 			t.Errorf("%+v became %+v", tail, again)
 		}
 	})

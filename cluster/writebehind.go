@@ -103,7 +103,8 @@ func (w *writeBehind) next(stored int) []*raft.Log {
 	for _, l := range w.entries[:stored] {
 		w.bytes -= len(l.Data)
 	}
-	if w.entries = w.entries[stored:]; stored > 0 {
+	w.entries = w.entries[stored:]
+	if stored > 0 {
 		close(w.wrote)
 		w.wrote = make(chan struct{})
 	}

@@ -134,7 +134,8 @@ func (t *txn) recordApart(g *HostGroup, primary string) {
 // setApart applies a change of who is apart, from old to g. It refuses to leave commits without a replica that acknowledges.
 func (t *txn) setApart(old, g *HostGroup) *Refusal {
 	stays := func(r Recorded) bool { return r.State != ReplicaLeaving }
-	switch t.recordApart(g, g.Datasources[g.Writable]); {
+	t.recordApart(g, g.Datasources[g.Writable])
+	switch {
 	case old.OpenSwitch != "": // R17
 		return errApartInSwitch(old) // a switch relies on who is apart
 	case slices.ContainsFunc(old.Recorded, stays) && !slices.ContainsFunc(g.Recorded, stays):
@@ -239,7 +240,8 @@ func (c *RelaxZones) apply(t *txn) ([]byte, *Refusal) {
 		return nil, errApartInSwitch(old)
 	}
 	g := *old
-	if g.ZonesRelaxed = h; !c.On {
+	g.ZonesRelaxed = h
+	if !c.On {
 		g.ZonesRelaxed = Hold{}
 		if r := t.setApart(old, &g); r != nil {
 			return nil, r

@@ -111,7 +111,8 @@ func TestNeighbourIsPromoted(t *testing.T) {
 		zones := []string{"a", "a", "b", ""}
 		r := apartRig(t, zones...)
 		r.zonedGroup(0, acrossZones, zones...)
-		if r.commitApart(test.code, test.kind, test.to, test.prepared); test.code == 0 {
+		r.commitApart(test.code, test.kind, test.to, test.prepared)
+		if test.code == 0 {
 			r.wantRows("n2 member, n3 leaving")
 		}
 	}

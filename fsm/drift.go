@@ -96,7 +96,8 @@ func (v *Verification) noteCopy(g *HostGroup, made Copy) {
 			copies = append(copies, Copy{c.Address, origin.Donor, origin.At})
 		}
 	}
-	if v.Copies = copies; made.Donor != "" && made.Donor != made.Address {
+	v.Copies = copies
+	if made.Donor != "" && made.Donor != made.Address {
 		v.Copies = append(copies, made)
 	}
 }

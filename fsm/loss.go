@@ -24,7 +24,8 @@ func (c *SetLoss) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeKeyMissing, "no host group %q", c.Group)
 	}
 	g := *old
-	if g.Loss = (Loss{}); c.What != "" {
+	g.Loss = (Loss{})
+	if c.What != "" {
 		g.Loss = Loss{What: clip(c.What), Breach: c.Breach, Since: t.header.Time}
 		noteGap(t, &g)
 	}

@@ -140,7 +140,8 @@ func (in *reader) table(table table, visit func(table, any) error) error {
 	var last []byte
 	for count := in.uvarint(); count > 0 && in.err == nil; count-- {
 		row := table.row()
-		if in.row(row); in.err != nil {
+		in.row(row)
+		if in.err != nil {
 			break
 		}
 		if m, ok := row.(*meta); ok && m.known() != nil {

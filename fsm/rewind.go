@@ -280,7 +280,8 @@ func (c *AbortRewind) apply(t *txn) ([]byte, *Refusal) {
 			old.Rewind.ID, old.Rewind.WayBack())
 	}
 	g := *old
-	if g.Rewind.Abort = clip(c.Reason); g.Rewind.Committed() {
+	g.Rewind.Abort = clip(c.Reason)
+	if g.Rewind.Committed() {
 		t.endRewind(&g, "an operator ended it early: "+c.Reason)
 	}
 	t.put(tableGroups, &g)

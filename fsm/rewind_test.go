@@ -138,7 +138,8 @@ func TestThawKeepsAbandonedServersOut(t *testing.T) {
 	r.do(CodeInvalidSwitch, &thaw)
 	thaw.Primary = "n0:1"
 	r.do(0, &thaw)
-	if r.wantRows("n2 joining"); !r.rewound().Open() || r.rewound().Rewind.IsOpen() {
+	r.wantRows("n2 joining")
+	if !r.rewound().Open() || r.rewound().Rewind.IsOpen() {
 		t.Errorf("%+v", r.rewound())
 	}
 }
@@ -150,7 +151,8 @@ func TestRewindReplacesALostRewoundPrimary(t *testing.T) {
 	r.startRewind(0, "n0:1")
 	r.rewindTo(RewindRebuilding)
 	r.startRewind(0, "n1:1")
-	if r.stepRewind(0, RewindUndone); r.rewound().Open() {
+	r.stepRewind(0, RewindUndone)
+	if r.rewound().Open() {
 		t.Fatal("an undone rewind has opened a group without a replica")
 	}
 	r.startRewind(0, "n1:1")

@@ -48,7 +48,8 @@ func (b *sectionBranch) put(t *sectionTree, s *Section, mark uint8) (node, next 
 	if next == nil {
 		return b, nil, key
 	}
-	if i++; b.n < branchNodes {
+	i++
+	if b.n < branchNodes {
 		b.insert(i, next, key)
 		return b, nil, key
 	}
@@ -90,7 +91,8 @@ func (b *sectionBranch) remove(i int) {
 	copy(b.nodes[i:], b.nodes[i+1:b.n])
 	b.n--
 	b.nodes[b.n] = nil
-	if i = max(i-1, 0); len(b.keys) > 0 {
+	i = max(i-1, 0)
+	if len(b.keys) > 0 {
 		b.keys = slices.Concat(b.keys[:i], b.keys[i+1:])
 	}
 }
@@ -100,7 +102,8 @@ func (b *sectionBranch) drop(t *sectionTree, s *Section, mark uint8) sectionNode
 	i := b.find(s.ID, s.Section)
 	b.nodes[i] = b.nodes[i].drop(t, s, mark)
 	if b.nodes[i] == nil {
-		if b.remove(i); b.n == 0 {
+		b.remove(i)
+		if b.n == 0 {
 			return nil
 		}
 		return b

@@ -74,7 +74,8 @@ func wellFormed(t *testing.T, node sectionNode, depth int) (leaves, height int) 
 			continue
 		}
 		n, h := wellFormed(t, below, depth+1)
-		if leaves += n; height != 0 && h != height {
+		leaves += n
+		if height != 0 && h != height {
 			t.Fatalf("leaves at the heights %d and %d", height, h)
 		}
 		height = h

@@ -93,7 +93,9 @@ func (c *SectionChange) examine(old *Section) *Refusal {
 	}
 	is, what := old.version(), "version"
 	if c.Compare == CompareIndex {
-		if is, what = 0, "index"; old != nil {
+		is = 0
+		what = "index"
+		if old != nil {
 			is = old.Index
 		}
 	}

@@ -45,7 +45,8 @@ func TestTaskLife(t *testing.T) {
 			t.Errorf("after %+v: %+v", step, row)
 		}
 	}
-	if r.do(0, &WithdrawTask{Key: k}); r.m.State().Task(k) == nil {
+	r.do(0, &WithdrawTask{Key: k})
+	if r.m.State().Task(k) == nil {
 		t.Error("a reported task was withdrawn")
 	}
 }
@@ -64,7 +65,8 @@ func TestTasksAreBounded(t *testing.T) {
 		t.Errorf("%d tasks are left, and the last report is %v", n, state.Task(last))
 	}
 	r.publish(0, group("g1", "b:1"), group("g2", "c:1"))
-	if r.recordTask(TaskKey{"b:1", TaskBackup, "nightly"}, true, TaskDone); r.m.State().Task(last) != nil {
+	r.recordTask(TaskKey{"b:1", TaskBackup, "nightly"}, true, TaskDone)
+	if r.m.State().Task(last) != nil {
 		t.Error("a removed datasource keeps its tasks")
 	}
 }

@@ -123,7 +123,8 @@ func changeVerification(t *txn, group string, change func(*Verification) *Refusa
 			}
 		}
 	}
-	if v.noteDoubts(g, t.header.Time); v.Full.ID != full {
+	v.noteDoubts(g, t.header.Time)
+	if v.Full.ID != full {
 		v.noteFullRun(g)
 	}
 	v.Version++
@@ -183,7 +184,8 @@ func (c *CancelVerify) apply(t *txn) ([]byte, *Refusal) {
 		if !v.Run.Running() {
 			return refuse(CodeConflict, "no comparison of host group %s is running", c.Group)
 		}
-		if endVerifyRun(t, v, "cancelled by "+c.By); v.Run.Whole() {
+		endVerifyRun(t, v, "cancelled by "+c.By)
+		if v.Run.Whole() {
 			v.Attempted = t.header.Time
 		}
 		return nil

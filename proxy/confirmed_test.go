@@ -79,7 +79,8 @@ func TestHistoryFollowsTheKeepers(t *testing.T) {
 			proved := make(chan bool)
 			go func() { proved <- g.Confirmed.Prove(t.Context(), since, primary()) }()
 			time.Sleep(time.Millisecond) // simulated
-			if hear(test.generation, 1, addrB, test.lossless); <-proved != test.want {
+			hear(test.generation, 1, addrB, test.lossless)
+			if <-proved != test.want {
 				t.Errorf("%s: want %v", test.name, test.want)
 			}
 		}

@@ -137,7 +137,8 @@ func (g *group) nameInFlight() string {
 		if f.Client == "" {
 			continue
 		}
-		if text += "; " + f.Client; f.Lock {
+		text += "; " + f.Client
+		if f.Lock {
 			text, advice = text+" holds a lock of GET_LOCK", "; --close-lock-holders closes the holders of locks"
 		}
 	}

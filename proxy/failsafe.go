@@ -179,7 +179,8 @@ func (g *group) lent(grant api.Grant, until lease.Instant, in func() bool) error
 	if err := g.move(next); err != nil {
 		return err
 	}
-	if g.gate.HoldReads(false); g.borrowed.since.IsZero() {
+	g.gate.HoldReads(false)
+	if g.borrowed.since.IsZero() {
 		g.borrowed.since = time.Now()
 		g.log.Warn("failsafe: no keeper answers, writing with leases that the primary's agent lends", "group", g.name, "datasource", grant.Primary.Address, "stamp", grant.Stamp)
 	}

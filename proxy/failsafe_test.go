@@ -110,7 +110,8 @@ func TestBorrows(t *testing.T) {
 			if now.Sub(looked) > 400*time.Millisecond {
 				excused = now.Add(time.Second)
 			}
-			if looked = now; !open && now > excused {
+			looked = now
+			if !open && now > excused {
 				t.Fatal("it is held although leases are lent")
 			}
 		}

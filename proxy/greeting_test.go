@@ -67,11 +67,13 @@ func TestFirstGreetingHasThePrimarysFlags(t *testing.T) {
 		r := newRig(t)
 		defer r.probing()()
 		ok(t, r.push("1.0.0", document("", "orders "+a)))
-		if r.AwaitGreeting(t.Context()); r.Greeting() != first {
+		r.AwaitGreeting(t.Context())
+		if r.Greeting() != first {
 			t.Errorf("the first greeting is %+v", r.Greeting())
 		}
 		ok(t, r.push("1.0.1", document("", "orders "+a, "another "+b)))
-		if r.AwaitGreeting(t.Context()); r.Greeting() != second {
+		r.AwaitGreeting(t.Context())
+		if r.Greeting() != second {
 			t.Errorf("the greeting of both groups is %+v", r.Greeting())
 		}
 		if g, _ := r.LookupGroup("orders"); g.Greeting == nil || *g.Greeting != first {

@@ -53,7 +53,8 @@ func (pr *prober) lookAround(ctx context.Context) {
 // because returns a short reason for a failed login. The caller reports the address.
 func because(err error) string {
 	if said, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		if err = said; said.Code == codeHostBlocked {
+		err = said
+		if said.Code == codeHostBlocked {
 			return host.Blocked
 		}
 	}

@@ -17,7 +17,8 @@ func markerFindings(cluster, group, primary string, attempts map[userLogin]attem
 	unprepared, replaying := map[markers.Problem][]string{}, map[string]bool{}
 	for l, a := range attempts {
 		if l.address == primary && a.replay {
-			if replaying[l.user] = true; a.markers != "" {
+			replaying[l.user] = true
+			if a.markers != "" {
 				unprepared[a.markers] = append(unprepared[a.markers], l.name)
 			}
 		}

@@ -49,7 +49,8 @@ func TestMarkersOfReplicas(t *testing.T) {
 			if len(got) != min(len(now.want), 1) || len(got) == 1 && !strings.Contains(got[0].Text, now.want) {
 				t.Errorf("%s, round %d: %+v, want %q", name, i, got, now.want)
 			}
-			if r.review(primary, test.observers, attempts); now.want == "" && r.findings("orders", attempts) != nil {
+			r.review(primary, test.observers, attempts)
+			if now.want == "" && r.findings("orders", attempts) != nil {
 				t.Errorf("%s, round %d: a finding without new logins", name, i)
 			}
 		}

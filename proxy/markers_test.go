@@ -33,7 +33,8 @@ func TestMarkerFindings(t *testing.T) {
 			{address: addrB, name: "app", user: "app"}: {replay: true, markers: markers.Missing}, // a replica that lags
 			{address: addrA, name: "web", user: "web"}: test.web,
 		}) {
-			if got += f.Kind; !strings.Contains(f.Text, "user web") {
+			got += f.Kind
+			if !strings.Contains(f.Text, "user web") {
 				t.Errorf("the finding names another user: %s", f.Text)
 			}
 		}

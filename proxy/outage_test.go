@@ -17,7 +17,8 @@ func TestWhatIsAnOutage(t *testing.T) {
 			&mysql.MySQLError{Code: 1045}: false, &mysql.MySQLError{Code: 1203}: false, &mysql.MySQLError{Code: 1226}: false,
 		} {
 			g.noteProbe(addrA, io.EOF)
-			if g.noteProbe(addrA, err); (g.outage.Load() != nil) != outage {
+			g.noteProbe(addrA, err)
+			if (g.outage.Load() != nil) != outage {
 				t.Errorf("%v: an outage: %v", err, !outage)
 			}
 		}

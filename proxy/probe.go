@@ -278,7 +278,8 @@ func (p *Proxy) probe(ctx context.Context, g *group, address string, greeted fun
 		d.Greeted = func(said mysql.ServerGreeting) { greeting = &said }
 	}
 	err := d.Probe(ctx, address, a.user, a.password)
-	if g.noteProbe(address, err); err == nil {
+	g.noteProbe(address, err)
+	if err == nil {
 		err = g.identify(address, route, is)
 	}
 	doubted := isAnotherServer(err) || err != nil && route.Failure != nil

@@ -19,7 +19,8 @@ func ServesReads(p *Proxy) error {
 			refused = append(refused, name)
 		}
 	}
-	if slices.Sort(refused); refused != nil {
+	slices.Sort(refused)
+	if refused != nil {
 		return fmt.Errorf("reads of %s are refused: no lease and no answer of a keeper within reads_without_lease", strings.Join(refused, ", "))
 	}
 	return nil
@@ -50,7 +51,8 @@ func logCutOffReads(ctx context.Context, p *Proxy) {
 				p.log.Warn("reads are refused and /readyz fails until a keeper answers", "group", name, "reads_without_lease", limit)
 			case served > was.served && !was.serving && !tooLong:
 				const text = "reads may be stale: this proxy has no lease, and no keeper answers"
-				switch was.serving = true; limit {
+				was.serving = true
+				switch limit {
 				case 0:
 					p.log.Warn(text+"; set basic.reads_without_lease to a limit, or to forever", "group", name)
 				case conf.Forever:

@@ -190,7 +190,8 @@ func (p *Proxy) Leave(ctx context.Context, link Link, reason string) error {
 		p.line.beating.Unlock()
 	}
 	request, last := api.ProxyUnregisterRequest{Reason: reason, Released: true}, confirmedIn(p.live.Load().groups)
-	if maps.DeleteFunc(last, func(_ string, c api.Confirmed) bool { return c.Position == "" }); len(last) > 0 {
+	maps.DeleteFunc(last, func(_ string, c api.Confirmed) bool { return c.Position == "" })
+	if len(last) > 0 {
 		request.Confirmed = &last
 	}
 	return p.call(ctx, link, api.ProxyUnregister, request, nil)

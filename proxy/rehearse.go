@@ -65,7 +65,8 @@ func tryFilters(clients foreseer, now *live) []api.Finding {
 	for name := range now.groups {
 		unread = append(unread, clients.UnreadFilters(name)...)
 	}
-	if slices.Sort(unread); len(unread) == 0 {
+	slices.Sort(unread)
+	if len(unread) == 0 {
 		return nil
 	}
 	return []api.Finding{finding.FiltersUnreadable.New(

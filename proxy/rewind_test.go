@@ -34,7 +34,8 @@ func TestRewindClosesSessions(t *testing.T) {
 		rewound.History = &api.History{Rewound: 2}
 		ok(t, r.hear(rewound))
 		ok(t, r.hear(rewound))
-		if r.is(addrA, true); len(clients.open) != 1 || clients.open[0] {
+		r.is(addrA, true)
+		if len(clients.open) != 1 || clients.open[0] {
 			t.Errorf("at each closing the gate was open: %v", clients.open)
 		}
 	})

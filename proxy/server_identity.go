@@ -44,7 +44,8 @@ func (g *group) identify(address string, route resolve.Route, is mysql.Identity)
 	switch was := s.instance.Load(); {
 	case err != nil:
 	case route.Failure == nil:
-		if s.trusted.Store(&route.Address); is.Instance != "" {
+		s.trusted.Store(&route.Address)
+		if is.Instance != "" {
 			s.instance.Store(&is.Instance)
 		}
 	case was == nil || is.Instance == "":

@@ -142,7 +142,8 @@ func (p *Proxy) stopService(ctx context.Context, link Link, o outage) {
 	code, _ := api.CodeOf(err)
 	stays := err != nil && code != api.OutcomeUnknown && code != api.Deadline // else the next heartbeat confirms it
 	p.mu.Lock()
-	if p.standing.leaving = p.standing.left; !stays {
+	p.standing.leaving = p.standing.left
+	if !stays {
 		p.standing.status, p.standing.stopped = api.StatusUnreg, reason
 	}
 	for _, pr := range p.probers { // the next try needs new refusals, because each try holds the writes of all groups

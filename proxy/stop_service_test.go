@@ -81,7 +81,8 @@ func TestStopServiceLeavesAndReturns(t *testing.T) {
 		round(nil, api.StatusReady)
 
 		ok(t, r.give(api.Stamp{}, api.UnregisterProxy, api.UnregisterProxyRequest{Reason: "an operator"}))
-		if r.decideService(t.Context(), answering{}); r.Status() != api.StatusUnreg {
+		r.decideService(t.Context(), answering{})
+		if r.Status() != api.StatusUnreg {
 			t.Errorf("a proxy that an operator has unregistered is %s", r.Status())
 		}
 	})

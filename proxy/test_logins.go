@@ -94,7 +94,8 @@ func (t *userTests) choose(all []mysql.User) (chosen []mysql.User) {
 	for _, u := range all {
 		was := t.users[u.Name]
 		is := testedUser{u, was.chosen || was.User != u && arrived <= maxUnused || t.visit(u.Name).Seen(), was.refusals}
-		if users[u.Name] = is; is.chosen {
+		users[u.Name] = is
+		if is.chosen {
 			chosen = append(chosen, u)
 		}
 	}
@@ -132,7 +133,8 @@ func (t *userTests) round(ctx context.Context, addresses []string, all []mysql.U
 		}
 		refusals, alarm := alarmed[u.Name]
 		n := t.test(ctx, u, addresses, alarm, silent)
-		if made += n; alarm && n > 0 {
+		made += n
+		if alarm && n > 0 {
 			t.users[u.Name] = testedUser{u, true, refusals}
 		}
 	}
@@ -150,7 +152,8 @@ func (t *userTests) noteChanges(ctx context.Context, addresses []string) {
 		busy[l.address] = busy[l.address] || a.outdated
 	}
 	for _, address := range addresses {
-		if counters[address] = t.counters[address]; busy[address] {
+		counters[address] = t.counters[address]
+		if busy[address] {
 			continue
 		}
 		if now, err := t.changes(ctx, address); err == nil {
@@ -187,7 +190,9 @@ func (t *userTests) test(ctx context.Context, u mysql.User, addresses []string, 
 		}
 		now, quiet := t.login(ctx, l, u, before)
 		now.outdated, now.replay = before.outdated && quiet, u.Replay
-		if t.attempts[l], silent[l.address] = now, quiet; !now.at.Equal(before.at) {
+		t.attempts[l] = now
+		silent[l.address] = quiet
+		if !now.at.Equal(before.at) {
 			made++
 		}
 		if paid == &t.retries && (before.refused != "" && now.refused == "" || before.markers != "" && now.markers == "") {
@@ -268,7 +273,8 @@ func (pr *prober) tryUser(ctx context.Context, d mysql.Dialer, l userLogin, u my
 	now.at = time.Now()
 	switch {
 	case mysql.Refused(err):
-		if now.refused = because(err); before.refused == "" {
+		now.refused = because(err)
+		if before.refused == "" {
 			pr.group.log.Warn("a configured user cannot log in to this datasource", "datasource", l.address, "user", l.name, "error", now.refused)
 		}
 	case err != nil:

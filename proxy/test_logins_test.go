@@ -134,7 +134,8 @@ func TestRotationKeepsTheNewPassword(t *testing.T) {
 	files := map[string]string{"/first": "old", "/second": "new"}
 	p := &Proxy{cfg: Config{ReadSecretFile: func(path string) ([]byte, error) {
 		content, ok := files[path]
-		if files = map[string]string{"/first": "new"}; !ok {
+		files = map[string]string{"/first": "new"}
+		if !ok {
 			return nil, os.ErrNotExist
 		}
 		return []byte(content), nil

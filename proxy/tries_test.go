@@ -102,7 +102,8 @@ func TestLockHolderOutlastsTheDrain(t *testing.T) {
 		ticket.Tell(lockHolder{})
 		ticket.Rest(true)
 		err = r.stopTry(api.StopWritingProxyDatasourceRequest{})
-		if refused(t, err, api.DrainTimeout); !strings.Contains(err.Error(), "connection 7 of app holds a lock") || g.InFlight() != 1 {
+		refused(t, err, api.DrainTimeout)
+		if !strings.Contains(err.Error(), "connection 7 of app holds a lock") || g.InFlight() != 1 {
 			t.Errorf("%d in flight after: %v", g.InFlight(), err)
 		}
 		eventually(t, "the holder is closed", func() bool { // on a starved machine the order can end before its first look

@@ -48,7 +48,8 @@ func (p *Proxy) ProxyVoteFetchProcessor(ctx context.Context, _ *wire.Request, bo
 	ctx, cancel := context.WithTimeout(ctx, voteProbe)
 	defer cancel()
 	err = p.probe(ctx, g, candidate, nil)
-	if vote.TargetReachable = err == nil; err != nil {
+	vote.TargetReachable = err == nil
+	if err != nil {
 		vote.TargetError = because(err)
 	}
 	vote.Vote = enough && vote.TargetReachable

@@ -271,7 +271,8 @@ func (l *link) count(inv *wire.Invoker, by int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := l.calls[inv] + by
-	if l.calls[inv] = n; n == 0 {
+	l.calls[inv] = n
+	if n == 0 {
 		delete(l.calls, inv)
 	}
 	return n

@@ -31,7 +31,8 @@ func (s *slowSections) Update(ctx context.Context, id, section, data []byte) err
 	s.clash = s.clash || s.keys[string(section)]
 	s.keys[string(section)] = true
 	s.now++
-	if s.most = max(s.most, s.now); s.now == s.want {
+	s.most = max(s.most, s.now)
+	if s.now == s.want {
 		close(s.full)
 	}
 	s.mu.Unlock()

@@ -85,7 +85,8 @@ func (w *watcher) attempt(ctx context.Context, address string) error {
 	}
 	e, _, err := w.client.pool.get(ctx, address)
 	if err != nil {
-		if w.undialled++; isDistrust(err) {
+		w.undialled++
+		if isDistrust(err) {
 			w.distrust = err
 		}
 		return fmt.Errorf("watch: %w", err)

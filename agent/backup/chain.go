@@ -106,7 +106,8 @@ func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 			if err != nil {
 				return err
 			}
-			if <-earlier; ctx.Err() != nil {
+			<-earlier
+			if ctx.Err() != nil {
 				return ctx.Err()
 			}
 			c.segments = append(c.segments, s)

@@ -47,7 +47,8 @@ func compress(plain io.Reader, size int64) (io.ReadCloser, error) {
 func (c *compressor) Read(p []byte) (int, error) {
 	for c.packed.Len() == 0 && c.left > 0 {
 		n, err := io.ReadFull(c.plain, c.chunk[:min(chunkSize, c.left)])
-		if c.left -= int64(n); err == nil {
+		c.left -= int64(n)
+		if err == nil {
 			_, err = c.encoder.Write(c.chunk[:n])
 		}
 		if err == nil && c.left == 0 {

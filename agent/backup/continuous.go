@@ -317,7 +317,8 @@ func (c *continuous) reach(state gtid.Set) {
 func (c *continuous) claim(id string) {
 	c.chainMu.Lock()
 	defer c.chainMu.Unlock()
-	if c.claimed = id; c.tail.log == id { // the job verifies these very segments
+	c.claimed = id
+	if c.tail.log == id { // the job verifies these very segments
 		c.tail = tail{}
 	}
 	if c.merges(id) {

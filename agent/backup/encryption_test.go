@@ -52,7 +52,8 @@ func (r *rig) reads(a Archive, s Segment) {
 	r.is(err, nil)
 	defer body.Close()
 	same, err := equal(body, r.file.content(s.From, s.To))
-	if r.is(errors.Join(err, a.Verify(r.Context(), s)), nil); !same {
+	r.is(errors.Join(err, a.Verify(r.Context(), s)), nil)
+	if !same {
 		r.Fatalf("%+v differs from the file", s)
 	}
 }
@@ -177,12 +178,14 @@ func TestEveryChangeOfTheWriterHasALandmark(t *testing.T) {
 	for _, firstPlain := range []bool{false, true} {
 		r := newRig(t)
 		r.data = alternating(transactions)
-		if r.restart(r.data); firstPlain { // the repair encrypts the segment, and cannot cut it
+		r.restart(r.data)
+		if firstPlain { // the repair encrypts the segment, and cannot cut it
 			r.is(r.extend(t.Context(), r.file, 1), nil)
 			r.spoil(r.segments[0], dataSuffix)
 		}
 		segments := r.segments
-		if r.rekey(); firstPlain {
+		r.rekey()
+		if firstPlain {
 			r.segments = segments
 		}
 		r.is(r.extend(t.Context(), r.file, 1), nil)

@@ -73,7 +73,8 @@ func (x index) read(ctx context.Context) error {
 		return nil
 	})
 	for i, logs := range read {
-		if x.lines[days[i]] = len(logs); logs == nil {
+		x.lines[days[i]] = len(logs)
+		if logs == nil {
 			x.lines[days[i]] = -1
 		}
 		for _, l := range logs {

@@ -71,7 +71,8 @@ func TestRoundsGoOnDuringAMerge(t *testing.T) {
 			t.Cleanup(c.awaitMerge)
 
 			for _, s := range small[merged:] {
-				if r.file.end = s.To; tc.reload {
+				r.file.end = s.To
+				if tc.reload {
 					clear(c.chains)
 				}
 				if p, err := c.archive(t.Context(), r.file); err != nil || p.state != s.After || !p.untidy {

@@ -103,7 +103,8 @@ func (a Archive) Overview(ctx context.Context, how Reading) ([]Segment, error) {
 		}); err != nil {
 			return nil, err
 		}
-		if seal(logs); how.Indexed != nil && (i > 0 || len(unknown) == 0) {
+		seal(logs)
+		if how.Indexed != nil && (i > 0 || len(unknown) == 0) {
 			how.Indexed(x.update(ctx, logs))
 		}
 	}
@@ -182,7 +183,8 @@ func below(objects []store.Object, dir string) []store.Object {
 
 // refresh reads a file's manifests, unless the index describes these very objects.
 func (a Archive) refresh(ctx context.Context, l *storedLog, objects []store.Object, sparse bool) (err error) {
-	if l.compared = true; l.indexed && l.listing == fingerprintOf(objects) {
+	l.compared = true
+	if l.indexed && l.listing == fingerprintOf(objects) {
 		return nil
 	}
 	if found := a.listingOf(objects); sparse && found.whole() {

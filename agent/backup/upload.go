@@ -134,7 +134,8 @@ func (u *uploader) readBack(ctx context.Context, f *logFile, s Segment) error {
 		return fmt.Errorf("%s: %w", u.key(s.span(), manifestSuffix), store.ErrCorrupt)
 	}
 	a := u.Archive
-	if a.Keys = cmp.Or(s.own, a.Keys); a.Reads(stored) != nil {
+	a.Keys = cmp.Or(s.own, a.Keys)
+	if a.Reads(stored) != nil {
 		if _, err := u.rescan(f, stored); err != nil {
 			return err
 		}

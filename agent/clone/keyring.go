@@ -24,7 +24,8 @@ func findKeyring(ctx context.Context, server *mysql.Server, l *mysql.Layout) (ke
 	if err != nil || source.File == "" {
 		return "", err
 	}
-	if l.HostFiles = append([]string{source.File}, l.HostFiles...); source.Plugin {
+	l.HostFiles = append([]string{source.File}, l.HostFiles...)
+	if source.Plugin {
 		return "", nil
 	}
 	return keyring(source.File), nil

@@ -93,7 +93,8 @@ func (c *pluginClone) copyInto(ctx context.Context, ps places, donor mysql.Clone
 		}
 		s, err := c.cfg.Server.PluginStatus(lasting)
 		if err == nil && s.State == "In Progress" {
-			if c.progress(s.Bytes, s.Total); cause != nil {
+			c.progress(s.Bytes, s.Total)
+			if cause != nil {
 				err = c.cfg.Server.KillClone(lasting, s)
 			}
 		}

@@ -47,7 +47,8 @@ func TestOneSlowWalkDoesNotDelayTheNext(t *testing.T) {
 	var r Readiness
 	for i, walk := range []struct{ took, pause time.Duration }{{slow, 0}, {quick, time.Second}, {slow, time.Second}, {slow, 5 * time.Minute}} {
 		began := r.resurvey
-		if r.surveyed(began, walk.took); r.resurvey.Sub(began) != walk.pause {
+		r.surveyed(began, walk.took)
+		if r.resurvey.Sub(began) != walk.pause {
 			t.Errorf("walk %d took %v, and the next is due after %v, want %v", i, walk.took, r.resurvey.Sub(began), walk.pause)
 		}
 	}

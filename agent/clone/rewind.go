@@ -115,7 +115,8 @@ func (r *Recipient) OpenRewinder(cfg RewindConfig) (*Rewinder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("resume the last rewind: %w", err)
 	}
-	if r.rewinding.Store(w.now.runs()); found {
+	r.rewinding.Store(w.now.runs())
+	if found {
 		cfg.Report(w.now.report(), false)
 	}
 	return w, nil

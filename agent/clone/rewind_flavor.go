@@ -122,7 +122,8 @@ func setEvents(ctx context.Context, conn *sql.Conn, before map[string]string) (n
 		case "":
 			dropped = append(dropped, name)
 		default: // a replica's data does not tell whether the event ran
-			if asleep = append(asleep, name); e["status"] != "ENABLED" {
+			asleep = append(asleep, name)
+			if e["status"] != "ENABLED" {
 				continue
 			}
 		}

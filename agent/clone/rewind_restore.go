@@ -114,7 +114,8 @@ func targetOf(t api.RewindTarget) (target restore.Target, err error) {
 	if cmp.Or(t.ToTime, t.ToGTID, t.BeforeGTID) != t.ToTime+t.ToGTID+t.BeforeGTID {
 		return target, errors.New("give only one of a time, a position and a transaction")
 	}
-	switch target.Backup = t.Backup; {
+	target.Backup = t.Backup
+	switch {
 	case t.ToTime != "":
 		target.Time, err = time.Parse(time.RFC3339, t.ToTime)
 	case t.ToGTID != "":
@@ -155,7 +156,8 @@ func (w *Rewinder) preview(ctx context.Context, order api.RewindRestoreRequest, 
 		return api.RewindPreview{}, err
 	}
 	defer removeEmpty(dir, root)
-	if r.Progress = tell; tell == nil {
+	r.Progress = tell
+	if tell == nil {
 		r.Patience = inspectPatience
 	} else if err := reachable(ctx, r.Archive); err != nil {
 		return api.RewindPreview{}, err

@@ -134,7 +134,8 @@ func (s *sender) drain() {
 		if err := s.link.send(kindData, buffer); err != nil {
 			s.fail(fmt.Errorf("send to the recipient: %w", err))
 		}
-		if s.steps.Add(1); s.ctx.Err() != nil {
+		s.steps.Add(1)
+		if s.ctx.Err() != nil {
 			return
 		}
 		s.free <- buffer

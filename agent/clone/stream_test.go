@@ -164,7 +164,8 @@ func TestUrgentCloneYieldsOnlyToABusyServer(t *testing.T) {
 			s, began := newSender(t.Context(), tape{data: new(bytes.Buffer)}), time.Now()
 			s.urgent = true
 			s.yielded.Store(yielded)
-			if must(t, s.sendBytes(make([]byte, 2<<20))); time.Since(began) > 0 != (yielded > 0) {
+			must(t, s.sendBytes(make([]byte, 2<<20)))
+			if time.Since(began) > 0 != (yielded > 0) {
 				t.Errorf("yielding %d, it took %s", yielded, time.Since(began))
 			}
 		})

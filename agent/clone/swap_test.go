@@ -79,7 +79,8 @@ func TestSwapInterruptedAnywhere(t *testing.T) {
 			return os.Rename(from, to)
 		}
 		if err = ps.swap(); !errors.Is(err, errCrash) {
-			if done = true; err != nil || !maps.Equal(live(t, dir), after) {
+			done = true
+			if err != nil || !maps.Equal(live(t, dir), after) {
 				t.Fatalf("the swap gave %v, %v", live(t, dir), err)
 			}
 		}

@@ -23,7 +23,8 @@ func TestOrphanEndsParking(t *testing.T) {
 			s.post.SetParked(test.parked)
 			s.mu.Lock()
 			s.endParking = func(_ context.Context, now bool) (bool, bool, error) {
-				if looks++; test.nextAgent {
+				looks++
+				if test.nextAgent {
 					s.post.agent.Store(agentPID + 1)
 				}
 				started = started || now && test.writable(looks)
@@ -32,7 +33,8 @@ func TestOrphanEndsParking(t *testing.T) {
 			s.parent = initPID
 			s.mu.Unlock()
 			began := time.Now()
-			if <-s.ended; started != test.want || time.Since(began) > giveUp+2*parkedLook {
+			<-s.ended
+			if started != test.want || time.Since(began) > giveUp+2*parkedLook {
 				t.Errorf("%s: started the applier: %t, ended after %v", name, started, time.Since(began))
 			}
 		})

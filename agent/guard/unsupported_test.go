@@ -37,7 +37,8 @@ func TestGuardKnowsTheFlavor(t *testing.T) {
 			w.post.ExpectFlavor(flavor)
 			fence, kill := lease.Now(), lease.Now().Add(time.Hour)
 			w.post.Arm(fence, kill)
-			if w.takeAway(t.Context(), fence, kill); db.fencedAs != want {
+			w.takeAway(t.Context(), fence, kill)
+			if db.fencedAs != want {
 				t.Errorf("in a group of %q, the fence expected %q", flavor, db.fencedAs)
 			}
 		}

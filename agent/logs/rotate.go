@@ -62,7 +62,8 @@ func (r *Rotation) Run(ctx context.Context) {
 			told = ""
 		case ctx.Err() != nil, errors.Is(err, mysql.ErrUnreachable): // the agent reports a server that is down
 		default:
-			if r.failed.Inc(); err.Error() != told {
+			r.failed.Inc()
+			if err.Error() != told {
 				told = err.Error()
 				r.cfg.Logger.Warn("the server's logs cannot be rotated", "error", err)
 			}

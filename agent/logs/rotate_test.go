@@ -33,7 +33,8 @@ func (s *server) ReopenLogs(context.Context) (err error) {
 }
 
 func (s *server) ok(err error) {
-	if s.Helper(); err != nil {
+	s.Helper()
+	if err != nil {
 		s.Fatal(err)
 	}
 }

@@ -122,7 +122,8 @@ func TestStopWaitsForNoCaller(t *testing.T) {
 	defer silent.Close()
 	_, err = silent.Read(make([]byte, 1))
 	ok(t, err)
-	if r.stop(); time.Since(began) >= handshake {
+	r.stop()
+	if time.Since(began) >= handshake {
 		t.Error("the stop waited for a silent caller")
 	}
 }

@@ -93,7 +93,8 @@ func (f *identityFile) update(change func(*Identity)) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	next := f.id
-	if change(&next); reflect.DeepEqual(next, f.id) {
+	change(&next)
+	if reflect.DeepEqual(next, f.id) {
 		return nil
 	}
 	if err := durable.WriteJSON(filepath.Join(f.dir, fileName), next); err != nil {

@@ -71,7 +71,8 @@ func (r route) dial(ctx context.Context, address string) (*net.TCPConn, error) {
 	conn, err := dialTCP(ctx, proxy, r.proxy.User == nil) // the proxy gets its password before the node proves itself
 	if err == nil {
 		stop := context.AfterFunc(ctx, func() { conn.Close() })
-		if err = r.connect(conn, address); !stop() {
+		err = r.connect(conn, address)
+		if !stop() {
 			err = fmt.Errorf("no answer: %w", context.Cause(ctx))
 		}
 		if err != nil {

@@ -100,7 +100,8 @@ func (r *rig) newNode(id string) *scriptedNode {
 	r.Cleanup(n.targets.Close)
 	n.Address = serveTCP(n.ctx, func(tcp *net.TCPConn) {
 		conn := tls.Server(stream.Socket(tcp), &tls.Config{Certificates: []tls.Certificate{cert}, NextProtos: []string{stream.ALPN, protocol.ALPN}})
-		if conn.Handshake(); conn.ConnectionState().NegotiatedProtocol == stream.ALPN {
+		conn.Handshake()
+		if conn.ConnectionState().NegotiatedProtocol == stream.ALPN {
 			n.serveStreams(conn)
 		} else {
 			must(wire.NewInvoker(freezable{conn, &n.frozen}, wire.Principal{}, wire.Config{Handler: n.answer})).Serve(n.ctx)
@@ -126,7 +127,8 @@ func (n *scriptedNode) answer(ctx context.Context, req *wire.Request) (*wire.Res
 	defer r.mu.Unlock()
 	var answer any
 	var login protocol.LoginRequest
-	switch json.Unmarshal(req.Body, &login); {
+	json.Unmarshal(req.Body, &login)
+	switch {
 	case req.Name == protocol.Register:
 		answer = protocol.Identity{ClientID: "client", Token: r.token, TunnelID: "1", AuthCode: "code"}
 	case req.Name == protocol.TransferList:
@@ -163,7 +165,9 @@ func (n *scriptedNode) serveStreams(conn net.Conn) {
 	}
 	n.server.Serve(n.ctx, c, func(s *stream.Stream, header, first []byte) {
 		open := must(protocol.DecodeOpen(header))
-		if open.Epoch, open.Network = testEpoch, "tcp"; open.Address == "" {
+		open.Epoch = testEpoch
+		open.Network = "tcp"
+		if open.Address == "" {
 			open.Network, open.Address = open.Transfer[:3], open.Transfer[3:]
 		}
 		if out, err := n.targets.Open(n.ctx, open.Encode(), first); err != nil {

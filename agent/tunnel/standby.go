@@ -14,7 +14,8 @@ func (c *Client) keepStandby() {
 		news, in := c.news.next(), c.current.Load()
 		if in == nil || !c.lacksStandby(in) {
 			began := time.Now()
-			if c.await(news); time.Since(began) > settled {
+			c.await(news)
+			if time.Since(began) > settled {
 				attempts = 0
 			}
 			continue

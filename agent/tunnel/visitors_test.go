@@ -25,7 +25,8 @@ func TestAListenerChecksAndLogsItsVisitors(t *testing.T) {
 			if conn, err := dialer.Dial(network, address); err == nil { // the reset can overtake the end of the dial
 				defer conn.Close()
 				conn.SetDeadline(time.Now().Add(patience))
-				if io.WriteString(conn, "\x05\x01\x00"); kind != "udp" {
+				io.WriteString(conn, "\x05\x01\x00")
+				if kind != "udp" {
 					if got, _ := io.ReadAll(conn); len(got) > 0 {
 						t.Errorf("an outsider got %q", got)
 					}

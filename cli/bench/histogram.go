@@ -95,7 +95,8 @@ func (h *Histogram) Bars() []Bar {
 			continue
 		}
 		bars = append(bars, Bar{LeMS: millis(topOf(to - 1)), Count: n})
-		if empty++; n > 0 {
+		empty++
+		if n > 0 {
 			empty = 0
 		}
 	}

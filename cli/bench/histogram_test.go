@@ -41,7 +41,8 @@ func TestQuantiles(t *testing.T) {
 	var sum uint64
 	before := 0.0
 	for _, bar := range h.Bars() {
-		if sum += bar.Count; bar.LeMS <= before {
+		sum += bar.Count
+		if bar.LeMS <= before {
 			t.Errorf("bars do not rise: %v", h.Bars())
 		}
 		before = bar.LeMS

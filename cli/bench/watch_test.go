@@ -71,7 +71,8 @@ func TestWatchThatFails(t *testing.T) {
 	var once sync.Once
 	w := &Watch{Dial: n.dial, Clients: 100, Size: 20, Keys: 3, Rate: 100, Duration: time.Second,
 		Follow: func(ctx context.Context, begun func(), each func([]byte)) (err error) {
-			if once.Do(func() { err = refused }); err != nil {
+			once.Do(func() { err = refused })
+			if err != nil {
 				return err
 			}
 			return n.follow(ctx, begun, each)

@@ -290,7 +290,8 @@ func (e *policyEditor) await(ctx context.Context, id string, servers []string) e
 		case err != nil:
 			return err
 		case task.State == api.TaskRunning && slices.Equal(late, []string{task.Address}):
-			if e.a.warn("%s takes the policy when its full backup has ended", task.Address); e.noWait {
+			e.a.warn("%s takes the policy when its full backup has ended", task.Address)
+			if e.noWait {
 				return nil
 			}
 			if err := e.a.followTask(ctx, &task); err != nil {

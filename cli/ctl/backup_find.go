@@ -54,7 +54,8 @@ Exit code 5 means that a part of the archive could not be searched. It needs no 
 		q.Objects = each(names, func(n dump.Name) search.Object { return search.Object(n) })
 		done := a.progress("reading the binary logs")
 		found, err := search.Find(ctx, archive, q)
-		if done(); errors.Is(err, search.ErrQuery) {
+		done()
+		if errors.Is(err, search.ErrQuery) {
 			return usage("%w", err)
 		} else if err != nil {
 			return err

@@ -132,7 +132,8 @@ func sumUp(ctx context.Context, archive backup.Archive) (storedGroup, error) {
 	}
 	g.Backups, g.Stored, g.Problems = len(s.Backups), s.Stored, append(g.Problems, s.Problems...)
 	for _, w := range s.Backups {
-		if g.Stored += w.Stored; !slices.Contains(g.Versions, w.Version) {
+		g.Stored += w.Stored
+		if !slices.Contains(g.Versions, w.Version) {
 			g.Versions = append(g.Versions, w.Version)
 		}
 		if !w.Lost {

@@ -86,7 +86,8 @@ func underPolicy(ctx context.Context, read readKeepers, own storage.Settings, gr
 	} else if p.Identity != "" {
 		_, err = storage.ReadIdentities(p.Identity, lookupEnv)
 	}
-	if p.Recipients = ""; err != nil {
+	p.Recipients = ""
+	if err != nil {
 		p.Identity = ""
 	}
 	return own.Under(api.BackupOrder{Policy: p, Secrets: secrets}), nil

@@ -103,7 +103,8 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 		}
 		done := a.displayRestore(&r)
 		report, err := run(ctx, r)
-		if done(); err != nil {
+		done()
+		if err != nil {
 			return err
 		}
 		return show(report)

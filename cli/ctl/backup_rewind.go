@@ -115,7 +115,8 @@ func awaitPlan(ctx context.Context, a *app, request api.RewindStartRequest) (api
 		done := a.progress("the agent reads the archive")
 		err := client.Read(asking, api.RewindPlan, request, &plan)
 		done()
-		if cancel(); err != nil || plan.Pending == "" {
+		cancel()
+		if err != nil || plan.Pending == "" {
 			return plan, err
 		}
 		if a.output != formatJSON {
@@ -165,7 +166,8 @@ func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, ye
 		for _, w := range plan.Warnings {
 			t.Marked(bad, "warning: %s", w)
 		}
-		if t.Line(""); !yes {
+		t.Line("")
+		if !yes {
 			t.Line("Nothing was changed. Repeat the command with --yes to rewind.")
 		}
 	}})
@@ -193,7 +195,8 @@ func (a *app) followRewind(ctx context.Context, rewind *api.Rewind) error {
 	}
 	for shown, heard := "", time.Now(); rewind.Open; {
 		line, phase := rewindProgress(*rewind)
-		switch line = printable(line, false); {
+		line = printable(line, false)
+		switch {
 		case a.streams.ErrTTY && phase == shown:
 			fmt.Fprint(a.streams.Err, erase, clip.Head(line, 79))
 		case a.streams.ErrTTY:
@@ -201,7 +204,8 @@ func (a *app) followRewind(ctx context.Context, rewind *api.Rewind) error {
 		case phase != shown && a.output != formatJSON:
 			fmt.Fprintln(a.streams.Err, line)
 		}
-		if shown = phase; !wait.Sleep(ctx, progressEvery) {
+		shown = phase
+		if !wait.Sleep(ctx, progressEvery) {
 			return ctx.Err()
 		}
 		var now api.Rewind

@@ -110,7 +110,8 @@ up every host group in the repository, with the snapshots of the keepers. It nee
 		}
 		done := a.progress("reading the manifests")
 		s, err := restore.List(ctx, archive)
-		if done(); err != nil {
+		done()
+		if err != nil {
 			return err
 		}
 		return a.answer(output{JSON: s, Text: func(t *text) { surveyText(t, s) }})
@@ -147,7 +148,8 @@ Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 			problems, err = verifySnapshots(ctx, archive)
 			s.Problems = append(s.Problems, problems...)
 		}
-		if done(); err != nil {
+		done()
+		if err != nil {
 			return err
 		}
 		if oldest := began.Add(-maxAge); maxAge > 0 && recoveryPoint(s).Before(oldest) {
@@ -160,7 +162,8 @@ Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 			err = unhealthy("the backups of %s failed the verification", archive.Group)
 		}
 		return a.answer(output{JSON: s, Err: err, Text: func(t *text) {
-			if surveyText(t, s); err == nil && s.Verified != nil {
+			surveyText(t, s)
+			if err == nil && s.Verified != nil {
 				t.Line("The checksums of %d full backups and %d segments match, and the binary logs have no gap. Nothing else was read.",
 					s.Verified.Backups, s.Verified.Segments)
 			} else if err == nil {

@@ -186,7 +186,8 @@ func withGroupEdits(a *app, parent *cobra.Command) *cobra.Command {
 is the primary. The servers need zero's accounts and agents.`,
 		Example: "  zeroctl group add billing --servers 10.0.0.25:3306,10.0.0.26:3306,10.0.0.27:3306",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if g.Name = args[0]; len(g.Servers) == 0 {
+			g.Name = args[0]
+			if len(g.Servers) == 0 {
 				return usage("--servers is missing")
 			}
 			return e.run(cmd.Context(), "group add "+g.Name, confedit.AddGroup(g),

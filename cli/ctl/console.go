@@ -107,7 +107,8 @@ func (a *app) serveConsole(ctx context.Context, f *consoleFlags, storage console
 		said["login"] = address + "login#" + cfg.Logins[0].Token
 	}
 	if err := a.answer(output{JSON: said, Text: func(t *text) {
-		if t.Line("console: %s", address); f.login {
+		t.Line("console: %s", address)
+		if f.login {
 			t.Line("log in as %s: %s", cfg.Logins[0].Name, said["login"])
 		}
 	}}); err != nil {

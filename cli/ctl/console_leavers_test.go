@@ -36,7 +36,8 @@ func TestTheConsoleLearnsWhoHasLeft(t *testing.T) {
 	want := func(when string, now *api.TrustStatusAnswer, annaLeft, wallLeft bool) {
 		t.Helper()
 		roster = now
-		if l.check(t.Context()); l.left("anna") != annaLeft || l.left("wall") != wallLeft {
+		l.check(t.Context())
+		if l.left("anna") != annaLeft || l.left("wall") != wallLeft {
 			t.Errorf("%s: anna has left: %t, wall: %t", when, l.left("anna"), l.left("wall"))
 		}
 	}

@@ -98,7 +98,8 @@ func (p *applier) check() error {
 		if err != nil {
 			return usage("--servers: %q: %w", address, err)
 		}
-		if servers[i] = server.Address; slices.Contains(servers[:i], server.Address) {
+		servers[i] = server.Address
+		if slices.Contains(servers[:i], server.Address) {
 			return usage("--servers names %s twice", address)
 		}
 	}

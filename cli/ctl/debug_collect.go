@@ -174,7 +174,8 @@ func (c *collector) events(ctx context.Context, members []member) {
 			lines, begun := []api.WatchLine{}, false
 			watching, cancel := context.WithTimeout(ctx, bundleWatching)
 			err := c.keepers.Watch(watching, api.WatchRequest{After: max(newest, back+1) - back, Kinds: kinds}, func(line api.WatchLine) error {
-				if begun = true; len(line.Events) > 0 {
+				begun = true
+				if len(line.Events) > 0 {
 					lines = append(lines, line)
 				}
 				if line.Index >= newest {
@@ -185,7 +186,8 @@ func (c *collector) events(ctx context.Context, members []member) {
 			if begun && watching.Err() != nil {
 				err = nil
 			}
-			if cancel(); codeOf(err) != api.Compacted || back == 0 {
+			cancel()
+			if codeOf(err) != api.Compacted || back == 0 {
 				c.addJSON("events.json", lines, err)
 				return
 			}

@@ -118,7 +118,8 @@ func (r *redactor) passwords(tree any) {
 			if !strings.Contains(strings.ToLower(fmt.Sprint(item.Key)), "password") {
 				r.passwords(item.Value)
 			} else if value := fmt.Sprint(item.Value); conf.Ref(value).Literal() {
-				if node[i].Value = redacted; len(value) >= shortestLiteral && value != redacted {
+				node[i].Value = redacted
+				if len(value) >= shortestLiteral && value != redacted {
 					r.literals = append(r.literals, value)
 				}
 			}

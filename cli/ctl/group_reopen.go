@@ -21,7 +21,8 @@ every replica that has more needs a rebuild. To keep the writes, fail over inste
 MySQL cannot skip GTIDs, so its primary is restarted under a new server_uuid.`,
 		Example: "  zeroctl group reopen orders --reason \"restored to 14:30 on purpose\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if request.HostGroup = args[0]; request.Reason == "" {
+			request.HostGroup = args[0]
+			if request.Reason == "" {
 				return usage("--reason is empty: say why, it is kept")
 			}
 			answer, err := reopen(cmd.Context(), a, request)

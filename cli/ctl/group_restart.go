@@ -139,7 +139,8 @@ func (r *rollingRestart) check(ctx context.Context, plan api.RestartPlanAnswer) 
 			refusals = append(refusals, s.Last+"; --allow-last-replica accepts that")
 		}
 	}
-	if r.Left = append(r.Left, last...); len(refusals) > 0 {
+	r.Left = append(r.Left, last...)
+	if len(refusals) > 0 {
 		return api.Errorf(api.TaskRefused, "%s", strings.Join(refusals, "; "))
 	}
 	if len(last) == 0 {

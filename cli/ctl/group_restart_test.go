@@ -35,7 +35,9 @@ func (g *rollingGroup) do(args ...string) outcome {
 			var r api.RestartStartRequest
 			err := json.Unmarshal(body, &r)
 			s := &g.servers[strings.Index("abcx", r.Address)]
-			if s.Restart, s.UptimeS = (&api.TaskReport{ID: r.ID, State: api.TaskDone}), 1; r.Address == g.broken {
+			s.Restart = (&api.TaskReport{ID: r.ID, State: api.TaskDone})
+			s.UptimeS = 1
+			if r.Address == g.broken {
 				s.Restart.State, s.Restart.Error, s.UptimeS = api.TaskFailed, "unknown variable", 9999
 			}
 			g.deeds = append(g.deeds, r.Address)

@@ -146,7 +146,8 @@ func verificationText(t *text, v api.Verification, whole bool) {
 			what = "The rows of " + d.Table + " differ"
 		}
 		t.Marked(bad, "%s.", what)
-		if t.Line("  %s", d.Verdict); d.Detail != "" {
+		t.Line("  %s", d.Verdict)
+		if d.Detail != "" {
 			t.Line("  %s", d.Detail)
 		}
 	}

@@ -87,7 +87,8 @@ func replaceFlag(cmd *cobra.Command, replace *bool) {
 func (a *app) monitorRemoveCommand(kind, use, short string) *cobra.Command {
 	request, n := api.MonitorRemoveRequest{Kind: kind}, len(strings.Fields(use))
 	cmd := &cobra.Command{Use: "remove " + use, Short: short, Args: filledArgs(n, n), RunE: func(cmd *cobra.Command, args []string) error {
-		switch request.Name = args[n-1]; kind {
+		request.Name = args[n-1]
+		switch kind {
 		case api.MonitorKindItem:
 			request.Host = args[0]
 		case api.MonitorKindMacro:

@@ -134,7 +134,8 @@ var ruleForm = &monitorForm{
 // macroHostFlag refuses an empty host, such as an unset variable, which would select the global macro.
 func macroHostFlag(f *pflag.FlagSet, host *string) {
 	f.Func("host", "`name` of the macro's host; omit it for a global macro", func(name string) error {
-		if *host = name; name == "" {
+		*host = name
+		if name == "" {
 			return errors.New("the name is empty")
 		}
 		return nil

@@ -106,7 +106,8 @@ func (a *app) readHistory(ctx context.Context, host, key string, request api.His
 		if err := a.read(ctx, api.HistoryRead, request, &page); err != nil {
 			return h, err
 		}
-		if h.More = page.More; page.Partial != "" {
+		h.More = page.More
+		if page.Partial != "" {
 			h.Partial = page.Partial
 		}
 		if len(page.Values) == 0 {

@@ -45,7 +45,8 @@ func TestAskSecret(t *testing.T) {
 				fmt.Fprint(keyboard, keys)
 			}
 		}), "Code: ")
-		if cancel(); !errors.Is(err, want) || err == nil && secret != "abc" || !echoes() {
+		cancel()
+		if !errors.Is(err, want) || err == nil && secret != "abc" || !echoes() {
 			t.Errorf("%q gives %q and %v; the terminal echoes again: %t", keys, secret, err, echoes())
 		}
 	}

@@ -47,7 +47,8 @@ while it is idle. The command names each proxy that is up and does not answer.`,
 				if err == nil {
 					metrics, err = unpack(answer.Metrics)
 				}
-				if errs = append(errs, err); err != nil {
+				errs = append(errs, err)
+				if err != nil {
 					silent[p.ID] = err.Error()
 				}
 				pools = append(pools, poolsIn(p.ID, string(metrics))...)

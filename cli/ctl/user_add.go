@@ -153,7 +153,8 @@ func (u *userEditor) configure(ctx context.Context, given *string) (origin userO
 			return userKnown, err
 		}
 	}
-	if origin = userCreated; password == "" {
+	origin = userCreated
+	if password == "" {
 		origin = userAdopted
 	}
 	if password+*given+ref == "" {

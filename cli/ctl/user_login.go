@@ -57,7 +57,8 @@ func (u *userEditor) logIn(ctx context.Context, c *conf.Config, user *conf.User,
 		r.client = "mysql"
 	}
 	proxies, version, err := u.awaitProxies(ctx)
-	if r.err = err; err != nil {
+	r.err = err
+	if err != nil {
 		return r
 	}
 	defer u.a.progress("logging in through the proxies")()

@@ -29,7 +29,8 @@ func TestFloodsAreSummarized(t *testing.T) {
 		}
 	}
 	log.SetLevel(hclog.Debug)
-	if repeat(); strings.Count(out.String(), "no login: ") != 200 {
+	repeat()
+	if strings.Count(out.String(), "no login: ") != 200 {
 		t.Error("lines are left out at the level debug")
 	}
 }

@@ -103,7 +103,8 @@ func (c *httpConn) Read(b []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if c.stream = (peekedConn{c.Conn, in}); first[0] == tlsHandshake {
+		c.stream = (peekedConn{c.Conn, in})
+		if first[0] == tlsHandshake {
 			c.stream = tls.Server(c.stream, c.listener.tls)
 		}
 	}

@@ -116,7 +116,8 @@ func (g *guard) readTokens() []string {
 		return bytes.Join(bytes.Fields(content), []byte(" ")), err
 	}
 	all, err := g.tokens.ref.Resolve(oneLine, g.getenv, false)
-	if g.known, g.knownAt = strings.Fields(all.Reveal()), time.Now(); err != nil {
+	g.known, g.knownAt = strings.Fields(all.Reveal()), time.Now()
+	if err != nil {
 		g.log.Error("the HTTP port serves only its probes until --http-token-ref can be read; correct the file, without a restart", "error", err)
 	}
 	return g.known

@@ -86,7 +86,8 @@ func TestTLSAndTokensChangeWithoutARestart(t *testing.T) {
 	want(secure+"/version", "", 503, "--http-token-ref")
 	want(secure+"/livez", "", 200, "ok")
 	w.signals <- syscall.SIGTERM
-	if w.exit(t, ExitOK); strings.Contains(w.err.String(), "new-token") || !strings.Contains(w.err.String(), "refused a request") {
+	w.exit(t, ExitOK)
+	if strings.Contains(w.err.String(), "new-token") || !strings.Contains(w.err.String(), "refused a request") {
 		t.Errorf("the log:\n%s", w.err.String())
 	}
 }
@@ -127,7 +128,8 @@ func TestBadHTTPSettings(t *testing.T) {
 	for _, args := range [][]string{{"--http-token-ref", "hunter2"}, {"--http-tls-key", "key.pem"}} {
 		w := newWorld()
 		w.start(testApp(nil), args...)
-		if w.exit(t, ExitUsage); !strings.Contains(w.err.String(), args[0]) || strings.Contains(w.err.String(), "hunter2") {
+		w.exit(t, ExitUsage)
+		if !strings.Contains(w.err.String(), args[0]) || strings.Contains(w.err.String(), "hunter2") {
 			t.Errorf("%v: %s", args, w.err.String())
 		}
 	}
@@ -166,7 +168,8 @@ func TestNoSourceFillsThePort(t *testing.T) {
 		t.Errorf("a probe at a full port: %v, with %d open", ok, l.open)
 	}
 	oldest.Close() // as the server does, too
-	if reader.Close(); l.open != 3 || l.strangers.Len() != 3 {
+	reader.Close()
+	if l.open != 3 || l.strangers.Len() != 3 {
 		t.Errorf("%d open, %d strangers", l.open, l.strangers.Len())
 	}
 }

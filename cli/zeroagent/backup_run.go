@@ -213,7 +213,8 @@ func (h *backupRun) watchServer(ctx context.Context) {
 		look, cancel := context.WithTimeout(ctx, settingsLook)
 		h.filtered.Store(errors.Is(h.agent.Unfiltered(look), mysql.ErrFiltered))
 		settings, err := h.db.DataSettings(look)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			log.Debug("cannot read the server's settings", "error", err) // a full backup fails with this error
 			continue
 		}

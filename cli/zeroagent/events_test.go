@@ -24,10 +24,12 @@ func TestEventsWaitForTheKeepers(t *testing.T) {
 	for range 2 * eventsWaiting {
 		q.add(api.Event{Kind: api.EventRefusal})
 	}
-	if q.add(api.Event{Kind: api.EventRoutine}); len(q.waiting) != eventsWaiting/2+1 {
+	q.add(api.Event{Kind: api.EventRoutine})
+	if len(q.waiting) != eventsWaiting/2+1 {
 		t.Errorf("%d events wait: refusals must leave room for a change", len(q.waiting))
 	}
-	if q.run(ctx); len(tries) != 2 || len(tries[1]) != eventsAtOnce || len(q.waiting) != eventsWaiting/2+1-eventsAtOnce {
+	q.run(ctx)
+	if len(tries) != 2 || len(tries[1]) != eventsAtOnce || len(q.waiting) != eventsWaiting/2+1-eventsAtOnce {
 		t.Errorf("%d tries, and %d events wait", len(tries), len(q.waiting))
 	}
 }

@@ -37,7 +37,8 @@ func TestBadInputServerTwice(t *testing.T) {
 				id = f.failOver(1, "")
 			}
 			s := f.ended(id)
-			if wantRule(t, s, ruleDistinct); !strings.Contains(s.Error, db1+" and "+db2) {
+			wantRule(t, s, ruleDistinct)
+			if !strings.Contains(s.Error, db1+" and "+db2) {
 				t.Errorf("%s: it says %q", kind, s.Error)
 			}
 		}

@@ -131,7 +131,8 @@ func TestFailoverDuringAPatchNight(t *testing.T) {
 			f, _ := apartWorld(t)
 			for i, version := range strings.Fields(servers) {
 				f.agents[i].set(func(a *actor) { a.says = func(beat *api.AgentHeartbeatRequest) { beat.ServerVersion = version } })
-				if f.agents[i].beat(); version == "stopping" {
+				f.agents[i].beat()
+				if version == "stopping" {
 					f.agents[i].announcesStop("1")
 				}
 			}

@@ -28,11 +28,13 @@ func TestExtendedSyntaxSparesOlderPrograms(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if push(basic); g.State().FeatureLevel() >= 8 {
+		push(basic)
+		if g.State().FeatureLevel() >= 8 {
 			t.Errorf("the basic syntax raised the feature level to %d", g.State().FeatureLevel())
 		}
 		extended := strings.Replace(basic, "true", "yes", 1)
-		if push(extended); g.State().FeatureLevel() < 8 || string(g.State().LiveConfig("shop").Content) != extended {
+		push(extended)
+		if g.State().FeatureLevel() < 8 || string(g.State().LiveConfig("shop").Content) != extended {
 			t.Errorf("at feature level %d the keepers store %q", g.State().FeatureLevel(), g.State().LiveConfig("shop").Content)
 		}
 		hello := api.HelloRequest{Role: api.RoleProxy, ID: "p1", Cluster: "shop", Address: "127.0.0.1:1", Incarnation: "i"}

@@ -87,7 +87,8 @@ func TestPushIsAcknowledged(t *testing.T) {
 		if !shown.Live || shown.ConfigID != "1.0.1" || shown.Content != content || shown.Author != "dba" || shown.Comment != "slower" || shown.Digest != conf.Digest([]byte(content)) || shown.Size != len(content) {
 			t.Errorf("shown as %+v", shown.ConfigInfo)
 		}
-		if want[2].Error = ""; !slices.Equal(shown.Proxies, want) {
+		want[2].Error = ""
+		if !slices.Equal(shown.Proxies, want) {
 			t.Errorf("acknowledged by %+v", shown.Proxies)
 		}
 		var list api.ConfigListAnswer
@@ -160,7 +161,8 @@ func TestRollback(t *testing.T) {
 				wantBody(t, g, api.PushConfigRequest{ConfigID: "3.0.0", Content: plainDocument})
 			}
 		}
-		if slices.Sort(got); !slices.Equal(got, []string{"p1 RollbackConfig", "p2 PushConfig", "p2 RollbackConfig"}) {
+		slices.Sort(got)
+		if !slices.Equal(got, []string{"p1 RollbackConfig", "p2 PushConfig", "p2 RollbackConfig"}) {
 			t.Errorf("ordered %v", got)
 		}
 		var shown api.ConfigShowAnswer

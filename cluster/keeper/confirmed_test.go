@@ -76,14 +76,17 @@ func TestConfirmedRefusesFailover(t *testing.T) {
 				f.leader().keeper.Load().replicas.BeginTerm()
 				f.cooldown()
 			}
-			if f.proxies[1].era(); only(t, f.proxies[1].beat()).Confirmed.Position != position {
+			f.proxies[1].era()
+			if only(t, f.proxies[1].beat()).Confirmed.Position != position {
 				t.Error("the other proxy does not learn the position")
 			}
 			s := f.ended(f.failOver(api.AnyIndex, api.PolicyAvailable))
-			if wantStates(t, s, wayDone...); !strings.Contains(s.MayBeLost, named) {
+			wantStates(t, s, wayDone...)
+			if !strings.Contains(s.MayBeLost, named) {
 				t.Errorf("may be lost: %q", s.MayBeLost)
 			}
-			if f.proxies[0].beat(); only(t, f.proxies[1].beat()).Confirmed.Position != "" {
+			f.proxies[0].beat()
+			if only(t, f.proxies[1].beat()).Confirmed.Position != "" {
 				t.Error("the position outlasts the accepted loss")
 			}
 		})
@@ -118,7 +121,8 @@ func TestUncheckedProxyRefusesNothing(t *testing.T) {
 				spoil(f.proxies[1])
 				f.agents[0].set(func(a *actor) { a.dead = true })
 				s := f.ended(f.failOver(api.AnyIndex, ""))
-				if wantStates(t, s, wayDone...); s.MayBeLost != "" || !strings.Contains(fmt.Sprint(s.Checks), "confirmed up to 0-1-99 unchecked: p2 ("+why) {
+				wantStates(t, s, wayDone...)
+				if s.MayBeLost != "" || !strings.Contains(fmt.Sprint(s.Checks), "confirmed up to 0-1-99 unchecked: p2 ("+why) {
 					t.Errorf("may be lost: %q; checks: %v", s.MayBeLost, s.Checks)
 				}
 			})
@@ -147,7 +151,8 @@ func TestConfirmedEnds(t *testing.T) {
 			f.leader().keeper.Load().replicas.BeginTerm() // no replica has a mark
 			f.proxies[0].beat()
 			var answer api.ReplicaDropAnswer
-			if f.must(api.ReplicaDrop, api.ReplicaDropRequest{HostGroup: "orders", Address: db1, Reason: "r"}, &answer); !strings.Contains(answer.GivenUp, "0-1-120") {
+			f.must(api.ReplicaDrop, api.ReplicaDropRequest{HostGroup: "orders", Address: db1, Reason: "r"}, &answer)
+			if !strings.Contains(answer.GivenUp, "0-1-120") {
 				f.t.Errorf("given up: %q", answer.GivenUp)
 			}
 		},
@@ -173,7 +178,8 @@ func TestConfirmedEnds(t *testing.T) {
 				a.remembers(0, 0, db0)
 			}
 			f.beatAll(f.agents...)
-			if f.thawed(); only(t, f.proxies[0].beat()).Confirmed.Position != "" {
+			f.thawed()
+			if only(t, f.proxies[0].beat()).Confirmed.Position != "" {
 				t.Error("the position outlasts the thaw")
 			}
 		})
@@ -183,7 +189,8 @@ func TestConfirmedEnds(t *testing.T) {
 			w := newRewindable(t)
 			w.proxies[0].confirms("0-1-99")
 			w.must(api.RewindStart, rewindRequest, nil)
-			if w.reaches(fsm.RewindDone); only(t, w.proxies[0].beat()).Confirmed.Position != "" {
+			w.reaches(fsm.RewindDone)
+			if only(t, w.proxies[0].beat()).Confirmed.Position != "" {
 				t.Error("the position outlasts the rewind")
 			}
 		})
@@ -208,7 +215,8 @@ func TestLateReportIsAFinding(t *testing.T) {
 
 func TestConfirmedAtARestart(t *testing.T) {
 	withConfirmations(t, "nothing is missing", plainDocument, func(t *testing.T, f *rig) {
-		if f.proxies[0].confirms("0-1-99"); !f.restartsPrimary() || only(t, f.proxies[0].beat()).HoldReads {
+		f.proxies[0].confirms("0-1-99")
+		if !f.restartsPrimary() || only(t, f.proxies[0].beat()).HoldReads {
 			t.Error("the primary stays closed")
 		}
 	})
@@ -220,7 +228,8 @@ func TestConfirmedAtARestart(t *testing.T) {
 			t.Fatal("the primary opens before the proxy's next heartbeat is due")
 		}
 		f.problem("await the next heartbeat of p1")
-		if <-time.After(2 * time.Duration(f.proxies[1].beat().IntervalMS) * time.Millisecond); !f.restartsPrimary() {
+		<-time.After(2 * time.Duration(f.proxies[1].beat().IntervalMS) * time.Millisecond)
+		if !f.restartsPrimary() {
 			t.Error("a silent proxy keeps the primary closed")
 		}
 	})
@@ -232,7 +241,8 @@ func TestConfirmedAtARestart(t *testing.T) {
 			simnet.Bubble(t, func(t *testing.T) {
 				f := world(t, 1, content, tuning{config: func(c *Config) { c.Lease = 2 * time.Second }})
 				f.recordsReceived()
-				if f.proxies[0].confirms("0-1-120"); !f.restartsPrimary() {
+				f.proxies[0].confirms("0-1-120")
+				if !f.restartsPrimary() {
 					t.Fatal("the primary stays closed")
 				}
 				if text := f.findingText("commits-unprotected"); !strings.Contains(text, "0-1-120") {

@@ -33,7 +33,8 @@ func TestSwitchToDisputedRows(t *testing.T) {
 			t.Errorf("a failover chose %s, and now: %+v", before, dry)
 		}
 		warns := func(list []string) bool { return strings.Contains(strings.Join(list, ""), "other rows, because "+db1) }
-		if failover.ToIndex = 1; !warns(f.dryRun(failover).Warnings) {
+		failover.ToIndex = 1
+		if !warns(f.dryRun(failover).Warnings) {
 			t.Error("a failover's dry run does not warn")
 		}
 		for to, want := range map[int]bool{1: true, 2: false} {

@@ -65,7 +65,8 @@ func TestEmptyPrimaryIsReplaced(t *testing.T) {
 		if s := f.state().Switch(id); s.State != fsm.StateDone || s.MayBeLost != "" || s.Fenced != api.LeaseOut {
 			t.Errorf("%+v", s)
 		}
-		if f.agents[0].beat(); f.state().Agent(db0).ServerID != "new-a0" || !strings.Contains(f.problems(), "takes no part until it is cloned") {
+		f.agents[0].beat()
+		if f.state().Agent(db0).ServerID != "new-a0" || !strings.Contains(f.problems(), "takes no part until it is cloned") {
 			t.Errorf("%+v: %s", f.state().Agent(db0), f.problems())
 		}
 	})

@@ -39,7 +39,8 @@ func TestEventsOfASwitch(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		f := world(t, 1, plainDocument, tuning{})
 		var off api.EventListAnswer
-		if f.must(api.EventList, api.EventListRequest{}, &off); off.Started || f.state().FeatureLevel() >= fsm.EventLevel {
+		f.must(api.EventList, api.EventListRequest{}, &off)
+		if off.Started || f.state().FeatureLevel() >= fsm.EventLevel {
 			t.Fatal("the log has closed the way back to an older program unasked")
 		}
 		f.must(api.EventStart, nil, nil)
@@ -119,7 +120,8 @@ func TestEveryChangeLeavesAnEvent(t *testing.T) {
 				role = api.RoleClient
 			}
 			_, err := clients[role].CallAt(within(t), f.members[0].address, name, nil, []byte(d.body))
-			if t.Logf("%s: %v", name, err); !errors.Is(err, api.ErrNoLeader) { // a request that finds no leader leaves no event
+			t.Logf("%s: %v", name, err)
+			if !errors.Is(err, api.ErrNoLeader) { // a request that finds no leader leaves no event
 				sent++
 			}
 		}

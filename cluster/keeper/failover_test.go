@@ -202,7 +202,8 @@ func TestLosslessNeedsEveryReplica(t *testing.T) {
 			f.agents[2].stop()
 			f.agents[2].disconnected()
 			s := f.ended(f.failOver(1, ""))
-			if wantStates(t, s, undoneFrom(fsm.StatePreflight)...); s.Code != api.MayLoseWrites {
+			wantStates(t, s, undoneFrom(fsm.StatePreflight)...)
+			if s.Code != api.MayLoseWrites {
 				t.Errorf("refused with %d %s", s.Code, s.Error)
 			}
 		})
@@ -214,7 +215,8 @@ func TestLosslessNeedsEveryReplica(t *testing.T) {
 			f.agents[0].set(func(a *actor) { a.dead = true })
 			f.agents[2].on(api.StopReceivingDatasource, refuses(api.MySQLUnreachable, "its server hangs"))
 			s := f.ended(f.failOver(1, ""))
-			if wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...); s.Code != api.MayLoseWrites || !strings.Contains(s.Error, db2) {
+			wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...)
+			if s.Code != api.MayLoseWrites || !strings.Contains(s.Error, db2) {
 				t.Errorf("refused with %d %s", s.Code, s.Error)
 			}
 			if got := f.tape.of(api.ResumeDatasource); len(got) != 2 || got[0].stamp.Step != api.StepRollingBack {
@@ -273,7 +275,8 @@ func TestFailoverToNamedIndexRefusesOneThatIsBehind(t *testing.T) {
 		f.agents[2].set(func(a *actor) { a.received = "0-1-100" })
 		f.agents[1].on(api.CatchUpDatasource, refuses(api.SetDatabase, "access denied"))
 		s := f.ended(f.failOver(1, ""))
-		if wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...); s.Code != api.MayLoseWrites {
+		wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...)
+		if s.Code != api.MayLoseWrites {
 			t.Errorf("refused with %d %s", s.Code, s.Error)
 		}
 	})
@@ -287,7 +290,8 @@ func TestFailoverNeedsThePreparedProcess(t *testing.T) {
 		f.agents[0].set(func(a *actor) { a.dead = true })
 		f.agents[1].on(api.DrainDatasource, says(api.AgentState{Incarnation: "a1-2", Applied: "0-1-99"}))
 		s := f.ended(f.failOver(1, ""))
-		if wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...); s.Code != api.NotPrepared {
+		wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...)
+		if s.Code != api.NotPrepared {
 			t.Errorf("refused with %d %s", s.Code, s.Error)
 		}
 	})
@@ -301,7 +305,8 @@ func TestFailoverNeedsAnAgentOfThePrimary(t *testing.T) {
 		f.must(api.ConfigPush, api.ConfigPushRequest{Content: autoDocument("")}, nil)
 		f.agents = append(f.agents, f.agent("a1", db1, "server-1"), f.agent("a2", db2, "server-2"))
 		s := f.ended(f.failOver(1, ""))
-		if wantStates(t, s, undoneFrom(fsm.StatePreflight)...); s.Code != api.PreflightFailed || !strings.Contains(s.Error, "the primary has an agent") {
+		wantStates(t, s, undoneFrom(fsm.StatePreflight)...)
+		if s.Code != api.PreflightFailed || !strings.Contains(s.Error, "the primary has an agent") {
 			t.Errorf("refused with %d %s", s.Code, s.Error)
 		}
 	})

@@ -59,7 +59,8 @@ func TestPromiseThatDoesNotEnd(t *testing.T) {
 		f := world(t, 1, plainDocument, tuning{config: short.config, waits: brief})
 		f.agents[1].on(api.PrepareDatasource, promised(f.agents[1], time.Now().Add(time.Hour)))
 		s := f.ended(f.startSwitch(1))
-		if wantStates(t, s, undoneFrom(fsm.StateStopping)...); s.Code != api.PromiseAlive {
+		wantStates(t, s, undoneFrom(fsm.StateStopping)...)
+		if s.Code != api.PromiseAlive {
 			t.Errorf("undone with %d %s", s.Code, s.Error)
 		}
 	})

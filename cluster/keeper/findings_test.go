@@ -82,7 +82,8 @@ func TestFindingsOfHeartbeats(t *testing.T) {
 		})
 		f.proxies[0].beat()
 		var view api.ClusterViewAnswer
-		if f.must(api.ClusterView, struct{}{}, &view); !slices.Equal(briefly(view), []string{"user-refused orders"}) {
+		f.must(api.ClusterView, struct{}{}, &view)
+		if !slices.Equal(briefly(view), []string{"user-refused orders"}) {
 			t.Errorf("a user whom all servers refuse: %q", view.Problems)
 		}
 	})
@@ -105,7 +106,8 @@ func TestFindingsNeedEvidence(t *testing.T) {
 		}
 		f.leader().keeper.Load().fleet.Presence.Reset()
 		view = api.ClusterViewAnswer{}
-		if f.must(api.ClusterView, struct{}{}, &view); !slices.Contains(briefly(view), "agent-silent "+db0) {
+		f.must(api.ClusterView, struct{}{}, &view)
+		if !slices.Contains(briefly(view), "agent-silent "+db0) {
 			t.Errorf("a leader without heartbeats finds %q", view.Problems)
 		}
 	})

@@ -45,7 +45,8 @@ func TestFiltersAreReadAfresh(t *testing.T) {
 			simnet.Bubble(t, func(t *testing.T) {
 				f := world(t, 1, plainDocument, steady)
 				f.agents[0].set(func(a *actor) { a.dead = !test.fenced })
-				if f.agents[1].readsFilters(test.order, test.reading); test.ahead {
+				f.agents[1].readsFilters(test.order, test.reading)
+				if test.ahead {
 					f.agents[1].set(func(a *actor) { a.received = "0-1-100" })
 				}
 				for _, a := range f.agents {

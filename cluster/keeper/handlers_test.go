@@ -260,7 +260,8 @@ func badBodies(t *testing.T, d requestSpec) []string {
 	}
 	spoil := func(member, value string) {
 		spoiled := maps.Clone(members)
-		if delete(spoiled, member); value != "" {
+		delete(spoiled, member)
+		if value != "" {
 			spoiled[member] = json.RawMessage(value)
 		}
 		body, err := json.Marshal(spoiled)
@@ -270,7 +271,8 @@ func badBodies(t *testing.T, d requestSpec) []string {
 		bad = append(bad, string(body))
 	}
 	for member := range members {
-		if spoil(member, `[true]`); slices.Contains(d.optional, member) {
+		spoil(member, `[true]`)
+		if slices.Contains(d.optional, member) {
 			continue
 		}
 		spoil(member, "")

@@ -54,7 +54,8 @@ func TestLessThanWasOnceReceived(t *testing.T) {
 		}
 		f.cooldown()
 		s = f.ended(f.failOver(api.AnyIndex, api.PolicyAvailable))
-		if wantStates(t, s, wayDone...); !strings.Contains(s.MayBeLost, "0-1-120") {
+		wantStates(t, s, wayDone...)
+		if !strings.Contains(s.MayBeLost, "0-1-120") {
 			t.Errorf("may be lost: %q", s.MayBeLost)
 		}
 		if g := f.state().Group("orders"); len(g.Received) != 1 || g.Received[0].Position != "0-1-99" || g.Reign == 0 {
@@ -105,12 +106,14 @@ func TestAgentRemembersWhatWasReceived(t *testing.T) {
 					return state, err
 				})
 				s := f.ended(f.failOver(1, ""))
-				if wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...); s.Code != api.MayLoseWrites || !strings.Contains(s.Error, test.want) {
+				wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...)
+				if s.Code != api.MayLoseWrites || !strings.Contains(s.Error, test.want) {
 					t.Errorf("refused with %d %s", s.Code, s.Error)
 				}
 				f.cooldown()
 				s = f.ended(f.failOver(2, api.PolicyAvailable)) // it can be the primary all the same
-				if wantStates(t, s, wayDone...); !strings.Contains(s.MayBeLost, test.want) {
+				wantStates(t, s, wayDone...)
+				if !strings.Contains(s.MayBeLost, test.want) {
 					t.Errorf("may be lost: %q", s.MayBeLost)
 				}
 			})
@@ -158,7 +161,8 @@ func TestFailoverEndsWhenThePrimaryReturns(t *testing.T) {
 		})
 		f.agents[0].beat()
 		s := f.ended(id)
-		if wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...); s.Code != api.PrimaryAlive {
+		wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...)
+		if s.Code != api.PrimaryAlive {
 			t.Errorf("it ended with %d %s", s.Code, s.Error)
 		}
 	})

@@ -153,7 +153,8 @@ func TestHookThatHangs(t *testing.T) {
 		f := world(t, 1, plainDocument, withHooks(hook.Spec{Name: "slow", On: []string{"switch/before", "stopping/before", "fencing/before"}, URL: e.url, Timeout: 30 * time.Second}))
 		s := f.ended(f.startSwitch(1))
 		eventually(t, "the first event arrives", func() bool { return len(e.events()) > 0 })
-		if wantStates(t, s, wayDone...); s.TotalMS > 20_000 || len(e.events()) != 1 {
+		wantStates(t, s, wayDone...)
+		if s.TotalMS > 20_000 || len(e.events()) != 1 {
 			t.Errorf("it took %v ms; told %v", s.TotalMS, e.events())
 		}
 		if g := f.state().Switch(s.ID); len(g.Hooks) != 0 || !g.HooksOpen {
@@ -206,7 +207,8 @@ func TestHookThatSaysNo(t *testing.T) {
 		}
 		f.cooldown()
 		s = f.ended(f.startSwitch(1))
-		if wantStates(t, s, wayDone...); !f.results(s.ID)["gate switch/before"].OK {
+		wantStates(t, s, wayDone...)
+		if !f.results(s.ID)["gate switch/before"].OK {
 			t.Errorf("recorded: %+v", s.Hooks)
 		}
 		f.tape.clear()

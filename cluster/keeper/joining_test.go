@@ -100,12 +100,14 @@ func TestSiteLostWithAReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := f.ended(f.failOver(1, api.PolicyAvailable))
-		if wantStates(t, s, undoneFrom(fsm.StatePreflight)...); s.Code != api.NotRecorded || !strings.Contains(s.Error, "zeroctl group drop-replica orders "+db2) {
+		wantStates(t, s, undoneFrom(fsm.StatePreflight)...)
+		if s.Code != api.NotRecorded || !strings.Contains(s.Error, "zeroctl group drop-replica orders "+db2) {
 			t.Errorf("refused with %d %s", s.Code, s.Error)
 		}
 		f.must(api.ReplicaDrop, api.ReplicaDropRequest{HostGroup: "orders", Address: db2, Reason: "burnt too"}, nil)
 		s = f.ended(f.failOver(1, api.PolicyAvailable))
-		if wantStates(t, s, wayDone...); s.To != db1 {
+		wantStates(t, s, wayDone...)
+		if s.To != db1 {
 			t.Errorf("it fell on %s", s.To)
 		}
 	})

@@ -99,7 +99,8 @@ func wantWaited(t *testing.T, f *rig, s api.Switch, holder *actor) {
 		next = fsm.StateFencing
 	}
 	var asked time.Time
-	if holder.set(func(a *actor) { asked = a.leased[s.From] }); asked.IsZero() {
+	holder.set(func(a *actor) { asked = a.leased[s.From] })
+	if asked.IsZero() {
 		t.Fatalf("%s never had a lease", holder.id)
 	}
 	if waited, want := stepTime(s, next).Sub(asked), f.leader().keeper.Load().cfg.timing().Wait; waited < want {

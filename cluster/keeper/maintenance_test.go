@@ -43,7 +43,8 @@ func TestMaintenanceHoldsTheDetector(t *testing.T) {
 			t.Errorf("the group: %+v, refused %+v", g, g.Detail.Refused)
 		}
 		var view api.ClusterViewAnswer
-		if f.must(api.ClusterView, struct{}{}, &view); !slices.ContainsFunc(view.Problems, func(p string) bool { return strings.Contains(p, "in maintenance, by dba") }) {
+		f.must(api.ClusterView, struct{}{}, &view)
+		if !slices.ContainsFunc(view.Problems, func(p string) bool { return strings.Contains(p, "in maintenance, by dba") }) {
 			t.Errorf("problems: %q", view.Problems)
 		}
 		s := f.ended(f.failOver(api.AnyIndex, ""))
@@ -91,7 +92,8 @@ func TestAcknowledgement(t *testing.T) {
 		}
 		f.clock.advance(time.Minute) // the cooldown
 		err := f.proxyAsks(fsm.KindFailover, 2)
-		if wantCode(t, "the next one by itself", err, api.AckPending); !strings.Contains(err.Error(), "zeroctl switch ack orders-1") {
+		wantCode(t, "the next one by itself", err, api.AckPending)
+		if !strings.Contains(err.Error(), "zeroctl switch ack orders-1") {
 			t.Errorf("it says: %v", err)
 		}
 		f.must(api.SwitchAck, api.SwitchRef{ID: "orders-1", Reason: "power supply"}, nil)

@@ -66,7 +66,8 @@ func TestGaugesRiseAndFall(t *testing.T) {
 		toggle(func(on bool) {
 			for _, p := range f.proxies {
 				p.set(func(p *actor) {
-					if p.noLogin = nil; on {
+					p.noLogin = nil
+					if on {
 						p.noLogin = map[string]string{db1: "denied", db2: "denied"}
 					}
 				})
@@ -78,7 +79,8 @@ func TestGaugesRiseAndFall(t *testing.T) {
 		} {
 			toggle(func(on bool) {
 				f.agents[0].set(func(a *actor) {
-					if a.says = nil; on {
+					a.says = nil
+					if on {
 						a.says = says
 					}
 				})

@@ -27,7 +27,8 @@ func TestLateFailoverRecordsTheWholeOutage(t *testing.T) {
 		}
 		wait.Sleep(t.Context(), 100*time.Millisecond)
 		var view api.ClusterViewAnswer
-		if f.must(api.ClusterView, struct{}{}, &view); len(view.Findings) < 2 {
+		f.must(api.ClusterView, struct{}{}, &view)
+		if len(view.Findings) < 2 {
 			t.Errorf("the findings: %+v", view.Findings)
 		}
 		for _, found := range view.Findings { // nobody has asked before

@@ -251,7 +251,8 @@ func TestIdleSessionsAreForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 		eventually(t, "the idle one is forgotten", func() bool { put(); return len(f.state().Sessions()) == 1 })
-		if put(); f.state().Sessions()[0].ID != id {
+		put()
+		if f.state().Sessions()[0].ID != id {
 			t.Error("the one in use was forgotten")
 		}
 		eventually(t, "the other one too", func() bool { return len(f.state().Sessions()) == 0 })

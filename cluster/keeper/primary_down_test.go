@@ -35,10 +35,12 @@ func TestDeadPrimaryIsTheFirstFinding(t *testing.T) {
 				var first api.Finding
 				eventually(t, "the first finding has the command", func() bool {
 					var view api.ClusterViewAnswer
-					if f.must(api.ClusterView, struct{}{}, &view); len(view.Findings) == 0 {
+					f.must(api.ClusterView, struct{}{}, &view)
+					if len(view.Findings) == 0 {
 						return false
 					}
-					if first = view.Findings[0]; test.policy != "" {
+					first = view.Findings[0]
+					if test.policy != "" {
 						return len(first.Commands) == 0 && strings.Contains(first.Remedy, command+" --policy "+test.policy)
 					}
 					return len(first.Commands) == 1 && first.Commands[0].Shell == command

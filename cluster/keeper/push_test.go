@@ -237,7 +237,8 @@ func TestBackgroundPush(t *testing.T) {
 			t.Errorf("asked again: %v", got)
 		}
 		var view api.ClusterViewAnswer
-		if f.must(api.ClusterView, struct{}{}, &view); !slices.ContainsFunc(view.Problems, func(s string) bool { return strings.Contains(s, "proxy p2 refused a configuration") }) {
+		f.must(api.ClusterView, struct{}{}, &view)
+		if !slices.ContainsFunc(view.Problems, func(s string) bool { return strings.Contains(s, "proxy p2 refused a configuration") }) {
 			t.Errorf("problems %q", view.Problems)
 		}
 	})

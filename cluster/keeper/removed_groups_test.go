@@ -51,7 +51,8 @@ func TestRemovedGroupReturnsWithItsPrimary(t *testing.T) {
 
 		f.push(api.ConfigPushRequest{Content: strings.Replace(plainDocument, "orders", "sales", 1)})
 		var list api.GroupListAnswer
-		if f.must(api.GroupList, api.GroupListRequest{}, &list); len(list.Groups) != 1 || list.Groups[0].Primary != db1 {
+		f.must(api.GroupList, api.GroupListRequest{}, &list)
+		if len(list.Groups) != 1 || list.Groups[0].Primary != db1 {
 			t.Fatalf("under a new name: %+v", list.Groups)
 		}
 		f.push(api.ConfigPushRequest{Content: first})

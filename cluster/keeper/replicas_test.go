@@ -48,7 +48,8 @@ func TestReplicaJoins(t *testing.T) {
 			t.Errorf("problems:\n%s", text)
 		}
 		s := f.ended(f.startSwitch(1))
-		if wantStates(t, s, undoneFrom(fsm.StatePreflight)...); s.Code != api.NotRecorded {
+		wantStates(t, s, undoneFrom(fsm.StatePreflight)...)
+		if s.Code != api.NotRecorded {
 			t.Errorf("a switch to one that joins: %d %s", s.Code, s.Error)
 		}
 		f.cooldown()
@@ -117,7 +118,8 @@ func TestReplicaDrop(t *testing.T) {
 		a.disconnected()
 		f.agents[0].set(func(a *actor) { a.dead = true })
 		s := f.ended(f.failOver(1, ""))
-		if wantStates(t, s, undoneFrom(fsm.StatePreflight)...); s.Code != api.MayLoseWrites || !strings.Contains(s.Error, db2) {
+		wantStates(t, s, undoneFrom(fsm.StatePreflight)...)
+		if s.Code != api.MayLoseWrites || !strings.Contains(s.Error, db2) {
 			t.Errorf("with a recorded replica away: %d %s", s.Code, s.Error)
 		}
 		if err := drop(); err != nil {
@@ -126,7 +128,8 @@ func TestReplicaDrop(t *testing.T) {
 		f.replicaIs(db2, "")
 		wantCode(t, "again", drop(), api.KeyMissing)
 		s = f.ended(f.failOver(api.AnyIndex, ""))
-		if wantStates(t, s, wayDone...); s.To != db1 || s.MayBeLost != "" {
+		wantStates(t, s, wayDone...)
+		if s.To != db1 || s.MayBeLost != "" {
 			t.Errorf("with an unrecorded replica away: %+v", s)
 		}
 		if got := f.state().Group("orders"); len(got.Recorded) != 0 {
@@ -150,7 +153,8 @@ func TestNobodyRecorded(t *testing.T) {
 		})
 		f.agents[0].set(func(a *actor) { a.dead = true })
 		s := f.ended(f.failOver(1, ""))
-		if wantStates(t, s, undoneFrom(fsm.StatePreflight)...); s.Code != api.NotRecorded {
+		wantStates(t, s, undoneFrom(fsm.StatePreflight)...)
+		if s.Code != api.NotRecorded {
 			t.Errorf("%d %s", s.Code, s.Error)
 		}
 		wantCode(t, "any", f.ask(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: api.AnyIndex, Reason: "r", Kind: api.KindFailover}, nil), api.NoCandidate)
@@ -188,7 +192,8 @@ func TestDegrades(t *testing.T) {
 		}
 
 		s := f.ended(f.failOver(1, api.PolicyLossless))
-		if wantStates(t, s, undoneFrom(fsm.StatePreflight)...); s.Code != api.MayLoseWrites || !strings.Contains(s.Error, "degraded since") {
+		wantStates(t, s, undoneFrom(fsm.StatePreflight)...)
+		if s.Code != api.MayLoseWrites || !strings.Contains(s.Error, "degraded since") {
 			t.Errorf("a lossless failover of a degraded group: %d %s", s.Code, s.Error)
 		}
 
@@ -218,7 +223,8 @@ func TestDegrades(t *testing.T) {
 		eventually(t, "it is recorded", func() bool { a0.beat(); return f.state().Group("orders").Degraded.On() })
 		a0.set(func(a *actor) { a.dead = true })
 		s = f.ended(f.failOver(1, ""))
-		if wantStates(t, s, wayDone...); !strings.Contains(s.MayBeLost, "degraded since") {
+		wantStates(t, s, wayDone...)
+		if !strings.Contains(s.MayBeLost, "degraded since") {
 			t.Errorf("what may be lost: %q", s.MayBeLost)
 		}
 		if f.group().Degraded != nil {

@@ -25,7 +25,8 @@ func TestRewindWaitsForAnArchiveThatAdvances(t *testing.T) {
 		w.agents[0].set(func(a *actor) {
 			scripted := a.says
 			a.says = func(b *api.AgentHeartbeatRequest) {
-				if scripted(b); time.Now().Before(end) {
+				scripted(b)
+				if time.Now().Before(end) {
 					b.Tasks.Reports = []api.TaskReport{{ID: id, Kind: api.TaskRewind, State: api.TaskRunning, Phase: fmt.Sprint("archiving ", time.Now().Unix()/10)}}
 				}
 			}

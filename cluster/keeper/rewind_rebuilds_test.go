@@ -93,7 +93,8 @@ func TestRewindNeedsOnlyOneRebuild(t *testing.T) {
 		w := newRewindable(t).inspecting()
 		w.setFreeSpace(99, w.agents[1])
 		var plan api.RewindPlanAnswer
-		if w.must(api.RewindPlan, rewindRequest, &plan); !strings.Contains(plan.Replicas[0].Waits, "no room") || plan.Replicas[1].Waits != "" {
+		w.must(api.RewindPlan, rewindRequest, &plan)
+		if !strings.Contains(plan.Replicas[0].Waits, "no room") || plan.Replicas[1].Waits != "" {
 			t.Errorf("the plan is %+v", plan)
 		}
 		w.must(api.RewindStart, rewindRequest, nil)

@@ -51,7 +51,8 @@ func (w *rewindable) script(a *actor) {
 	reporting := func(order string, r api.TaskReport) {
 		a.on(order, func(_ context.Context, g given) (any, error) {
 			r := r
-			if r.ID = bodyOf[api.RewindOrder](w.t, g).ID; !w.stalls(order) {
+			r.ID = bodyOf[api.RewindOrder](w.t, g).ID
+			if !w.stalls(order) {
 				a.set(func(*actor) {
 					reports = append(slices.DeleteFunc(slices.Clone(reports), func(o api.TaskReport) bool { return o.ID == r.ID }), r)
 				})
@@ -73,7 +74,8 @@ func (w *rewindable) script(a *actor) {
 			b.KnowsRewind, b.KnowsApart = !a.tooOld, true
 			b.Tasks = api.AgentTasks{CanClone: true, CanDonate: true, CanBackup: !w.stalls(backingUp), CanRewind: true, Reports: reports}
 			for _, g := range a.told.Grants {
-				if b.Stamp, b.HostGroup = g.Stamp, g.HostGroup; g.Open && g.Primary.Address == b.Address && g.Stamp.Step >= api.StepRollingBack {
+				b.Stamp, b.HostGroup = g.Stamp, g.HostGroup
+				if g.Open && g.Primary.Address == b.Address && g.Stamp.Step >= api.StepRollingBack {
 					a.readOnly = a.readOnly && w.stalls(opening)
 				}
 				if !w.stalls(hearing) {
@@ -86,7 +88,8 @@ func (w *rewindable) script(a *actor) {
 					b.Tasks.CanClone = false
 				}
 				cloned := slices.ContainsFunc(reports, func(r api.TaskReport) bool { return r.Kind == api.TaskClone })
-				if a.source = g.Primary.Address; g.Apart == api.ApartAbandoned && !cloned {
+				a.source = g.Primary.Address
+				if g.Apart == api.ApartAbandoned && !cloned {
 					b.HighWater, b.Committed, b.Reign = "0-1-500", g.Committed, g.Reign // the old history went further
 				}
 			}
@@ -137,7 +140,8 @@ func TestRewindResumesInEachState(t *testing.T) {
 		before := w.record()
 		var plan api.RewindPlanAnswer
 		w.agents[0].on(api.BinlogFetch, says(api.Binlog{GTIDBinlogPos: "0-1-120"})) // further than its last heartbeat
-		if w.must(api.RewindPlan, rewindRequest, &plan); plan.Now != "0-1-120" || !plan.Waits || len(plan.Replicas) != 2 || w.record().Rewind.ID != "" {
+		w.must(api.RewindPlan, rewindRequest, &plan)
+		if plan.Now != "0-1-120" || !plan.Waits || len(plan.Replicas) != 2 || w.record().Rewind.ID != "" {
 			t.Fatalf("the plan is %+v", plan)
 		}
 		w.agents[0].on(api.BinlogFetch, nil)
@@ -214,7 +218,8 @@ func TestRewindIsUndone(t *testing.T) {
 				w.stalled.Store(api.RewindCancel, true)
 				w.must(api.RewindStart, rewindRequest, nil)
 				w.reaches(test.state)
-				if test.spoil(w); test.state != fsm.RewindRestoring {
+				test.spoil(w)
+				if test.state != fsm.RewindRestoring {
 					w.reaches(fsm.RewindUndoing)
 					w.wantFinding("rewind-holds-writes", "brings the old data back")
 					w.changeLeader()
@@ -281,7 +286,8 @@ func TestRewindReplacesALostPrimary(t *testing.T) {
 		w.stalled.Store(hearing, false)
 		w.reaches(fsm.RewindDone)
 		var done api.Rewind
-		if w.must(api.RewindShow, api.RewindRef{HostGroup: "orders"}, &done); done.Abandoned != "0-1-99" {
+		w.must(api.RewindShow, api.RewindRef{HostGroup: "orders"}, &done)
+		if done.Abandoned != "0-1-99" {
 			t.Errorf("the way back is %q", done.Abandoned)
 		}
 		if g := w.record(); g.Writable != 1 || !slices.Equal(g.History.Abandoned, []string{db0}) || g.Replica(db2) != fsm.ReplicaMember {
@@ -382,7 +388,8 @@ func TestAbandonedServerStaysOut(t *testing.T) {
 		wantCode(t, "as a backup", w.ask(api.BackupCreate, api.BackupCreateRequest{HostGroup: "orders", Address: db2}, nil), api.TaskRefused)
 		var dry api.SwitchDryRunAnswer
 		failover := api.SwitchStartRequest{HostGroup: "orders", ToIndex: 2, Kind: api.KindFailover, Policy: api.PolicyAvailable, Reason: "r"}
-		if w.must(api.SwitchDryRun, failover, &dry); dry.Would {
+		w.must(api.SwitchDryRun, failover, &dry)
+		if dry.Would {
 			t.Errorf("it would become the primary: %+v", dry)
 		}
 		away.set(func(a *actor) { a.tooOld = true })

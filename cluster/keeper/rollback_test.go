@@ -74,7 +74,8 @@ func TestFailureBeforeCommit(t *testing.T) {
 				}
 				test.fail(f)
 				err := f.ask(api.ClusterDatasourcesSwitch, api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil)
-				if wantCode(t, "the answer", err, test.code); err == nil || !strings.Contains(err.Error(), test.says) {
+				wantCode(t, "the answer", err, test.code)
+				if err == nil || !strings.Contains(err.Error(), test.says) {
 					t.Errorf("the answer says %v, want %q in it", err, test.says)
 				}
 				s := f.show("orders-1")
@@ -111,7 +112,8 @@ func wantUndone(t *testing.T, f *rig) {
 	i := slices.IndexFunc(orders, func(g given) bool { return g.stamp.Step == api.StepRollingBack })
 	var after []string
 	for _, g := range orders[i:] {
-		if after = append(after, g.to+" "+g.name); g.stamp.Step != stepOf[g.name] || g.stamp.Step < api.StepRollingBack || g.stamp.Generation != 1 {
+		after = append(after, g.to+" "+g.name)
+		if g.stamp.Step != stepOf[g.name] || g.stamp.Step < api.StepRollingBack || g.stamp.Generation != 1 {
 			t.Errorf("after the failure: %s", g)
 		}
 		if g.name == api.RestoreDatasource {

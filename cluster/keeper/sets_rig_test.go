@@ -45,7 +45,8 @@ func (a *actor) inDialect(message any) []byte {
 	}
 	switch m := message.(type) {
 	case api.AgentHeartbeatRequest: // MySQL has one set for what is logged and what is applied
-		if m.Applied = cmp.Or(m.Applied, m.Position); m.Source != "" {
+		m.Applied = cmp.Or(m.Applied, m.Position)
+		if m.Source != "" {
 			m.Position = m.Applied
 		}
 		message = m
@@ -83,7 +84,8 @@ func (a *actor) has(set string) {
 func (f *rig) lacksProblem(text string) {
 	f.t.Helper()
 	var view api.ClusterViewAnswer
-	if f.must(api.ClusterView, nil, &view); strings.Contains(strings.Join(view.Problems, "\n"), text) {
+	f.must(api.ClusterView, nil, &view)
+	if strings.Contains(strings.Join(view.Problems, "\n"), text) {
 		f.t.Errorf("a problem says %q: %q", text, view.Problems)
 	}
 }

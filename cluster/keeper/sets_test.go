@@ -278,7 +278,8 @@ func TestP1ARecoveredPrimaryIsCopiedFirst(t *testing.T) {
 		}
 		want("at first", true)
 		f.agents[0].set(func(a *actor) { a.dead = true })
-		if f.agents[0].beat(); !only(t, f.proxies[0].beat()).HoldReads {
+		f.agents[0].beat()
+		if !only(t, f.proxies[0].beat()).HoldReads {
 			t.Error("clients may read from the dead primary as soon as it starts")
 		}
 		f.agents[0].set(func(a *actor) {
@@ -342,7 +343,8 @@ func TestFlavorOnSets(t *testing.T) {
 			t.Errorf("level %d, flavor %q", level, flavor)
 		}
 		err := f.ask(api.ConfigPush, api.ConfigPushRequest{Content: plainDocument}, nil)
-		if wantCode(t, "without the key", err, api.ConfigCheck); !strings.Contains(fmt.Sprint(err), "write `flavor: mysql`") {
+		wantCode(t, "without the key", err, api.ConfigCheck)
+		if !strings.Contains(fmt.Sprint(err), "write `flavor: mysql`") {
 			t.Errorf("without the key: %v", err)
 		}
 		f.lacksProblem("too old")

@@ -53,7 +53,8 @@ func TestStrangerRefusesFailover(t *testing.T) {
 				}
 				f.cooldown()
 				s = f.ended(f.failOver(api.AnyIndex, api.PolicyAvailable))
-				if wantStates(t, s, wayDone...); !strings.Contains(s.MayBeLost, reporting.Address) || f.state().Group("orders").Stranger != (fsm.Stranger{}) {
+				wantStates(t, s, wayDone...)
+				if !strings.Contains(s.MayBeLost, reporting.Address) || f.state().Group("orders").Stranger != (fsm.Stranger{}) {
 					t.Errorf("may be lost: %q; the mark is %+v", s.MayBeLost, f.state().Group("orders").Stranger)
 				}
 			})
@@ -87,7 +88,8 @@ func TestSemiSyncOffRefusesFailover(t *testing.T) {
 					f.agents[0].beat()
 				}
 				reports("0-1-98", true)
-				if reports("0-1-99", true); test.onAgainAt != "" {
+				reports("0-1-99", true)
+				if test.onAgainAt != "" {
 					reports(test.onAgainAt, false)
 				}
 				f.agents[0].set(func(a *actor) { a.dead, a.says = true, nil })

@@ -64,7 +64,8 @@ func TestOneSwitchAtATimeAndCooldown(t *testing.T) {
 		wantCode(t, "a switch late in the cooldown", f.ask(api.SwitchStart, start, nil), api.TooFrequent)
 		f.clock.advance(time.Minute)
 		s := f.ended(f.startSwitch(2))
-		if wantStates(t, s, wayDone...); s.From != db1 || s.To != db2 || s.Generation != 2 {
+		wantStates(t, s, wayDone...)
+		if s.From != db1 || s.To != db2 || s.Generation != 2 {
 			t.Errorf("the second switch: %+v", s)
 		}
 

@@ -68,7 +68,8 @@ func wantOrders(t *testing.T, f *rig, votes bool) {
 	for _, g := range f.tape.of("") {
 		switch g.name {
 		case api.FollowDatasource:
-			if followers = append(followers, g.to); !waited {
+			followers = append(followers, g.to)
+			if !waited {
 				t.Errorf("%s came before the commit", g)
 			}
 			continue
@@ -93,7 +94,8 @@ func wantOrders(t *testing.T, f *rig, votes bool) {
 	if !slices.Equal(phases, want) {
 		t.Errorf("orders came as\n%v, want\n%v", phases, want)
 	}
-	if slices.Sort(followers); !slices.Equal(followers, []string{"a0", "a2"}) {
+	slices.Sort(followers)
+	if !slices.Equal(followers, []string{"a0", "a2"}) {
 		t.Errorf("FollowDatasource went to %v, want the two others once each", followers)
 	}
 	receivers := map[string]string{api.PrepareDatasource: "a1", api.FenceDatasource: "a0", api.WaitPosition: "a1", api.PromoteDatasource: "a1"}
@@ -222,7 +224,8 @@ func wantRecord(t *testing.T, s api.Switch, by string) {
 	}
 	var rules []string
 	for _, c := range s.Checks {
-		if rules = append(rules, c.Rule); !c.OK || c.Input == "" {
+		rules = append(rules, c.Rule)
+		if !c.OK || c.Input == "" {
 			t.Errorf("check %+v", c)
 		}
 	}

@@ -65,7 +65,8 @@ func TestCodesOfTheStateMachine(t *testing.T) {
 			if !ok {
 				continue
 			}
-			if seen++; wire[meaning] != value {
+			seen++
+			if wire[meaning] != value {
 				t.Errorf("fsm.%s is %s, api.%s is %q", name, value, meaning, wire[meaning])
 			}
 		}

@@ -70,7 +70,8 @@ func TestTriesOfADrain(t *testing.T) {
 					}
 				}
 				if test.helps == never {
-					if wantStates(t, s, undoneFrom(fsm.StateStopping)...); s.Code != api.DrainTimeout {
+					wantStates(t, s, undoneFrom(fsm.StateStopping)...)
+					if s.Code != api.DrainTimeout {
 						t.Errorf("the record says %d %s", s.Code, s.Error)
 					}
 					return

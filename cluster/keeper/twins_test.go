@@ -14,7 +14,8 @@ func (f *rig) twinOf(a *actor, incarnation string) *actor {
 	f.t.Helper()
 	twin := &actor{id: a.id + " " + incarnation, hello: a.hello, status: api.StatusReady, readOnly: true, serverID: a.serverID}
 	twin.hello.Incarnation = incarnation
-	if twin.usual = twin.obeyAgent; a.hello.Role == api.RoleProxy {
+	twin.usual = twin.obeyAgent
+	if a.hello.Role == api.RoleProxy {
 		twin.usual = twin.obeyProxy
 	}
 	return f.start(twin)

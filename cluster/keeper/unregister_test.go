@@ -59,7 +59,8 @@ func TestProxyLeaves(t *testing.T) {
 			t.Errorf("it is %+v", row)
 		}
 		p2.set(func(p *actor) { p.status = api.StatusUnreg }) // its beat says it, whatever the list says
-		if p2.beat(); f.status("p2") != api.StatusUnreg {
+		p2.beat()
+		if f.status("p2") != api.StatusUnreg {
 			t.Errorf("it is %q", f.status("p2"))
 		}
 		wantCode(t, "an unknown one", f.ask(api.ProxyDrop, api.ProxyRef{ID: "p9"}, nil), api.KeyMissing)
@@ -77,7 +78,8 @@ func TestUnregisterNeedsTheProxysWord(t *testing.T) {
 		f := world(t, 1, plainDocument, tuning{config: expiring})
 		f.proxies[1].on(api.UnregisterProxy, refuses(api.Common, "disk"))
 		err := f.ask(api.ProxyDrop, api.ProxyRef{ID: "p2", Reason: "r"}, nil)
-		if wantCode(t, "the answer", err, api.Common); err == nil || !strings.Contains(err.Error(), "stays on the list") || f.status("p2") != api.StatusUp {
+		wantCode(t, "the answer", err, api.Common)
+		if err == nil || !strings.Contains(err.Error(), "stays on the list") || f.status("p2") != api.StatusUp {
 			t.Errorf("%v, and it is %q", err, f.status("p2"))
 		}
 		f.proxies[1].stop()
@@ -141,11 +143,13 @@ func TestAgents(t *testing.T) {
 		a := f.agents[1]
 		wantCode(t, "a beat for another datasource", send(t, a.client, api.AgentHeartbeat, nil, api.AgentHeartbeatRequest{Address: db2}, nil), api.BadRequest)
 		a.set(func(a *actor) { a.serverID = "" }) // its server is down
-		if a.beat(); f.state().Agent(db1).ServerID != "server-1" {
+		a.beat()
+		if f.state().Agent(db1).ServerID != "server-1" {
 			t.Errorf("the server's name was forgotten: %+v", f.state().Agent(db1))
 		}
 		a.set(func(a *actor) { a.serverID = "server-9" })
-		if a.beat(); f.state().Agent(db1).ServerID != "server-9" || !strings.Contains(f.logs.String(), "another server answers") {
+		a.beat()
+		if f.state().Agent(db1).ServerID != "server-9" || !strings.Contains(f.logs.String(), "another server answers") {
 			t.Errorf("another server: %+v", f.state().Agent(db1))
 		}
 		var list api.AgentListAnswer
@@ -154,15 +158,18 @@ func TestAgents(t *testing.T) {
 			t.Errorf("agents %+v", list)
 		}
 		var load api.Load
-		if f.must(api.AgentLoad, api.AgentRef{Address: db0}, &load); load.Load1 != 1 || load.Cores != 4 {
+		f.must(api.AgentLoad, api.AgentRef{Address: db0}, &load)
+		if load.Load1 != 1 || load.Cores != 4 {
 			t.Errorf("load %+v", load)
 		}
 		var binlog api.Binlog
-		if f.must(api.AgentBinlog, api.AgentRef{Address: db0, Role: api.BinlogSlave}, &binlog); binlog.Position != 4711 {
+		f.must(api.AgentBinlog, api.AgentRef{Address: db0, Role: api.BinlogSlave}, &binlog)
+		if binlog.Position != 4711 {
 			t.Errorf("binlog %+v", binlog)
 		}
 		var state api.AgentState
-		if f.must(api.AgentStateFetch, api.AgentRef{Address: db0}, &state); state.ServerID != "server-0" {
+		f.must(api.AgentStateFetch, api.AgentRef{Address: db0}, &state)
+		if state.ServerID != "server-0" {
 			t.Errorf("state %+v", state)
 		}
 		wantCode(t, "an unknown agent", f.ask(api.AgentLoad, api.AgentRef{Address: "10.9.9.9:1"}, nil), api.KeyMissing)

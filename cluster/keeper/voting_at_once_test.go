@@ -62,7 +62,8 @@ func TestProbesAtOnce(t *testing.T) {
 				})
 			}
 			f.agents[0].set(func(a *actor) { a.dead = true })
-			if refused(t, f, f.opened()); !back.Load() {
+			refused(t, f, f.opened())
+			if !back.Load() {
 				t.Error("the probes were still hurried when the agent had reported the server alive")
 			}
 		},

@@ -152,7 +152,8 @@ func TestVoteNamesTheCandidatesError(t *testing.T) {
 		}
 		f.kill()
 		s := f.opened()
-		if wantStates(t, s, undoneFrom(fsm.StateVoting)...); s.Code != api.TooFewVotes || len(s.Votes) != 2 {
+		wantStates(t, s, undoneFrom(fsm.StateVoting)...)
+		if s.Code != api.TooFewVotes || len(s.Votes) != 2 {
 			t.Fatalf("%d %s, votes %+v", s.Code, s.Error, s.Votes)
 		}
 		if want := "2003 refused; it cannot log in to " + db1 + ": 1045 Access denied for user 'zero_probe'"; s.Votes[0].Error != want {

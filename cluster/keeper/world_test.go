@@ -267,7 +267,8 @@ func (a *actor) obeyAgent(_ context.Context, g given) (any, error) {
 	case api.PrepareDatasource:
 		a.prepared = g.stamp.Generation
 	case api.FenceDatasource:
-		if a.readOnly = true; !a.dead {
+		a.readOnly = true
+		if !a.dead {
 			state.Binlog = &binlog
 		}
 	case api.StopReceivingDatasource:

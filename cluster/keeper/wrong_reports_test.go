@@ -65,7 +65,8 @@ func TestBadInputAgentThatLiesAboutItsPosition(t *testing.T) {
 			s = f.ended(started.ID)
 			return true
 		})
-		if wantStates(t, s, wayDone...); slices.ContainsFunc(s.Replicas, func(r api.SwitchReplica) bool { return strings.Contains(r.Received, "999999") }) {
+		wantStates(t, s, wayDone...)
+		if slices.ContainsFunc(s.Replicas, func(r api.SwitchReplica) bool { return strings.Contains(r.Received, "999999") }) {
 			t.Errorf("the record believes what a heartbeat claimed: %+v", s.Replicas)
 		}
 	})

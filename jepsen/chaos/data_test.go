@@ -134,7 +134,8 @@ func TestJudgeMoved(t *testing.T) {
 	}
 	r = newTestRun(1)
 	r.stats["switches planned done"], r.stats["switches failover done"] = 2, 1
-	if judgeMoved(t.Context(), r); r.status != OK {
+	judgeMoved(t.Context(), r)
+	if r.status != OK {
 		t.Errorf("%s: %q", r.status, r.problems)
 	}
 }

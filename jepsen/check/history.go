@@ -96,7 +96,8 @@ func ReadJSONL(r io.Reader) (*History, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w: line %d: %w", ErrHistory, line, err)
 		}
-		if h.Add(op); h.err != nil {
+		h.Add(op)
+		if h.err != nil {
 			return nil, fmt.Errorf("line %d: %w", line, h.err)
 		}
 	}

@@ -53,7 +53,8 @@ func TestRealKeeper(t *testing.T) {
 		if err != nil || string(result.Data) != fmt.Sprint(seq) {
 			t.Fatalf("put %d: %v, %+v", seq, err, result)
 		}
-		if ops = append(ops, op); seq == 50 { // what the first snapshot holds is compacted when there is a second
+		ops = append(ops, op)
+		if seq == 50 { // what the first snapshot holds is compacted when there is a second
 			for len(snapshotsOf(t, dir)) < 2 && ctx.Err() == nil {
 				if _, err := n.Propose(ctx, fsm.Header{}, &fsm.PutSection{ID: "i", Section: "other"}); err != nil {
 					t.Fatal(err)

@@ -95,7 +95,8 @@ func sameStates(f *finding, logs []*RaftLog) {
 			f.stat("damaged snapshots of "+l.Name, l.Damaged)
 		}
 	}
-	if sameLog(f, logs); f.unknown {
+	sameLog(f, logs)
+	if f.unknown {
 		return
 	}
 	common := uint64(math.MaxUint64)

@@ -48,7 +48,8 @@ func (s *sealedLog) readSegments(dataDir string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", segment.FileName(info), err)
 		}
-		if last = info.BaseIndex + count - 1; !info.SealTime.IsZero() {
+		last = info.BaseIndex + count - 1
+		if !info.SealTime.IsZero() {
 			last = info.MaxIndex
 		}
 	}

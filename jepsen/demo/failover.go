@@ -79,7 +79,8 @@ func (d *demo) manyKills(ctx context.Context, r *report) error {
 			return err
 		}
 		s := switchReport{Kind: kindFailover, Took: ms(took), Blackout: ms(d.load.Gap(load.Span{From: begin, To: time.Now()}))}
-		if d.load.Paused(func() { d.primary, err = d.stage.Rejoin(ctx) }); err != nil {
+		d.load.Paused(func() { d.primary, err = d.stage.Rejoin(ctx) })
+		if err != nil {
 			return err
 		}
 		failures := d.load.Failures(load.Span{From: begin, To: time.Now()})

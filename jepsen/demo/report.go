@@ -76,7 +76,8 @@ func (e *errorCounts) add(failures []load.Failure) {
 		case f.Kind == load.Other:
 			e.Other++
 		default:
-			if e.Aborted++; strings.Contains(f.Reason(), stage.AnswerChanged) {
+			e.Aborted++
+			if strings.Contains(f.Reason(), stage.AnswerChanged) {
 				e.Changed++
 			}
 		}

@@ -66,7 +66,8 @@ func TestProgramsFillTheBudgetAndNeverExceedIt(t *testing.T) {
 				})
 			}
 		}
-		if all.Wait(); !shared.Load() {
+		all.Wait()
+		if !shared.Load() {
 			t.Error("no two fleets ran side by side")
 		}
 	})

@@ -54,7 +54,8 @@ func (f *Fleet) NewKeepers(ctx context.Context, configs ...KeeperConfig) (keeper
 		if k.addr, err = f.Listen(cfg.Host, KeeperPort); err != nil {
 			return nil, fmt.Errorf("make keepers: %w", err)
 		}
-		if keepers = append(keepers, k); !cfg.Spare {
+		keepers = append(keepers, k)
+		if !cfg.Spare {
 			members = append(members, k)
 		}
 	}

@@ -30,7 +30,8 @@ func newNetNS(t *testing.T) string {
 		<-release
 	}
 	go func() {
-		if runtime.LockOSThread(); unix.Gettid() != os.Getpid() {
+		runtime.LockOSThread()
+		if unix.Gettid() != os.Getpid() {
 			hold()
 			return
 		}

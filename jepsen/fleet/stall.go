@@ -47,7 +47,8 @@ func (m *stallMeter) run(last time.Time) {
 		if late := now.Sub(last) - stallInterval; late > longest.Length {
 			longest = Stall{Length: late, End: now}
 		}
-		if last = now; asked {
+		last = now
+		if asked {
 			m.answer <- longest
 		}
 	}

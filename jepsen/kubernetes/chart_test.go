@@ -45,7 +45,8 @@ func TestInstall(t *testing.T) {
 	}
 
 	var trust api.TrustStatusAnswer
-	if s.ask(&trust, "trust", "status"); trust.Mode != "closed" {
+	s.ask(&trust, "trust", "status")
+	if trust.Mode != "closed" {
 		t.Errorf("the fleet is %s, want closed", trust.Mode)
 	}
 	if _, err := s.zeroctl("switch", "list", "--identity=none"); err == nil || !strings.Contains(err.Error(), "certificate") {

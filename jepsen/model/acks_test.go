@@ -10,7 +10,8 @@ func TestAcks(t *testing.T) {
 	search := func(off func(AcksGuard) bool) (states int, wrong string) {
 		for _, agent := range []int{ofReplica, ofPrimary} {
 			n, found := (&acksModel{agent: agent, off: off, changes: 6}).search()
-			if states += n; found != "" {
+			states += n
+			if found != "" {
 				return states, found
 			}
 		}

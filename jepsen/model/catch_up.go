@@ -103,25 +103,29 @@ func (s catchUpState) replicate(without string, step catchUpStep) {
 		}
 		step(r.Receives && !turned && r.Received < s.Written, name+" receives and acknowledges", func(n *catchUpState) {
 			n.Replicas[i].Received++
-			if n.Acknowledged = max(s.Acknowledged, r.Received+1); i == theCandidate {
+			n.Acknowledged = max(s.Acknowledged, r.Received+1)
+			if i == theCandidate {
 				n.Own = max(s.Own, r.Received+1)
 			}
 		})
 		step(r.Receives && turned && !s.Gone && r.Received < source.Applied && (r.Received < s.Until || without == "FetchBounded"), name+" fetches", func(n *catchUpState) {
 			n.Own = max(s.Own, r.Received+1)
-			if n.Replicas[i].Received++; source.Holes.has(r.Received + 1) {
+			n.Replicas[i].Received++
+			if source.Holes.has(r.Received + 1) {
 				n.Replicas[i].Holes = r.Holes.with(r.Received + 1)
 			}
 		})
 		step(r.Applied < r.Received, name+" applies", func(n *catchUpState) {
-			if n.Replicas[i].Applied++; i == theSource && s.Filtered {
+			n.Replicas[i].Applied++
+			if i == theSource && s.Filtered {
 				n.Replicas[i].Holes = r.Holes.with(r.Applied + 1)
 			}
 		})
 		free := !r.Stopped || turned && without == "DetourKept"
 		back := s.Remembered && (r.Applied == r.Received || without == "DetourDrains")
 		step(free && (!turned || back), name+" follows the old primary", func(n *catchUpState) {
-			if n.Replicas[i].Receives = true; turned {
+			n.Replicas[i].Receives = true
+			if turned {
 				n.Turned, n.Until, n.Replicas[i].Received = false, 0, r.Applied
 			}
 		})

@@ -47,7 +47,8 @@ func confirmedSteps(without string) steps[confirmedState] {
 	return func(s confirmedState, step func(bool, string, func(*confirmedState))) {
 		// both changes Owed, and also Known unless the guard is removed.
 		both := func(n *confirmedState, guard string, f func(*confirmedCopies)) {
-			if f(&n.Owed); guard == "" || without != guard {
+			f(&n.Owed)
+			if guard == "" || without != guard {
 				f(&n.Known)
 			}
 		}
@@ -70,13 +71,15 @@ func confirmedSteps(without string) steps[confirmedState] {
 		step(!s.Dead && s.Replica < s.Written, "the replica receives", func(n *confirmedState) { n.Replica++ })
 		step(!s.Stopped && !s.Stale && s.Confirmed < s.Written, "a client gets OK", func(n *confirmedState) {
 			n.Confirmed++
-			if both(n, "", func(c *confirmedCopies) { c.Proxy = max(c.Proxy, n.Confirmed) }); without == "OnlyConfirmed" {
+			both(n, "", func(c *confirmedCopies) { c.Proxy = max(c.Proxy, n.Confirmed) })
+			if without == "OnlyConfirmed" {
 				n.Known.Proxy = s.Written
 			}
 		})
 		step(true, "a heartbeat arrives", func(n *confirmedState) { report(n, "BeatReports") })
 		step(true, "a grant arrives", func(n *confirmedState) {
-			if n.Stale = false; s.Stale {
+			n.Stale = false
+			if s.Stale {
 				both(n, "ProxyForgets", func(c *confirmedCopies) { c.Proxy = 0 })
 			}
 			both(n, "GrantReturns", func(c *confirmedCopies) { c.Proxy = max(c.Proxy, c.Leader, c.Record) })

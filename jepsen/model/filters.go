@@ -42,7 +42,8 @@ func filterSteps(without string) steps[filterState] {
 			// answers offers an order's answer with a reading, and with a failed one.
 			answers := func(may bool, what, guard string, f func(*filterState)) {
 				step(may, who+what, func(n *filterState) {
-					if f(n); without != guard {
+					f(n)
+					if without != guard {
 						n.Replicas[i].Barred, n.Replicas[i].Read = reading, r.Read || r.Filter
 					}
 				})

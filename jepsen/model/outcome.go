@@ -92,7 +92,8 @@ func outcomeProxySteps(s outcomeState, without string, step func(bool, string, f
 	})
 	step(s.Phase == outcomeBarred && !s.Waits, "the bar gets OK", func(n *outcomeState) { n.Phase = outcomeBarAnswered })
 	step(s.Phase == outcomeBarAnswered, "the proxy reads the marker", func(n *outcomeState) {
-		if n.Phase = outcomeRead; without != "ReadAfterBar" {
+		n.Phase = outcomeRead
+		if without != "ReadAfterBar" {
 			n.Seen = s.Primary
 		}
 	})
@@ -122,7 +123,8 @@ func outcomeServerSteps(s outcomeState, without string, step func(bool, string, 
 	fail := func(what string, f func(*outcomeState)) {
 		step(s.Failures < outcomeFailures, what, func(n *outcomeState) {
 			n.Failures, n.Open, n.Marks, n.Waits = s.Failures+1, false, false, false
-			if f(n); (s.Phase == outcomeBarred || s.Phase == outcomeBarAnswered) && without != "SameServer" {
+			f(n)
+			if (s.Phase == outcomeBarred || s.Phase == outcomeBarAnswered) && without != "SameServer" {
 				n.Phase = outcomeInDoubt
 			}
 		})

@@ -9,12 +9,14 @@ func TestOutcomeModel(t *testing.T) {
 		reached[s.Phase] = reached[s.Phase] || s.Failures == outcomeFailures
 		outcomeSteps("")(s, step)
 	})
-	if t.Logf("%d states", states); wrong != "" || !reached[outcomeConfirmed] || !reached[outcomeReplayed] {
+	t.Logf("%d states", states)
+	if wrong != "" || !reached[outcomeConfirmed] || !reached[outcomeReplayed] {
 		t.Errorf("%s: %q; phases reached: %v", wrong, way, reached)
 	}
 	for _, guard := range outcomeGuards {
 		_, wrong, way := explore(outcomeState{}, outcomeSteps(guard))
-		if t.Logf("without %s: %s: %q", guard, wrong, way); wrong == "" {
+		t.Logf("without %s: %s: %q", guard, wrong, way)
+		if wrong == "" {
 			t.Errorf("nothing is wrong without %s", guard)
 		}
 	}

@@ -84,7 +84,8 @@ func (s parkingState) moveServers(without string, step parkingStep) {
 	}
 	step(true, "the old primary and the candidate are lost", func(n *parkingState) { n.Gone = true })
 	step(s.Written < parkingWrites, "write", func(n *parkingState) {
-		if n.Written++; s.Committed {
+		n.Written++
+		if s.Committed {
 			n.Candidate = relayed{n.Written, n.Written}
 		}
 	})
@@ -99,7 +100,8 @@ func (s parkingState) moveServers(without string, step parkingStep) {
 	})
 	step(s.Parked && r.Received < c.Applied, "the replica receives from the candidate", func(n *parkingState) {
 		got := r.Received + 1
-		if n.Replica.Received = got; got != s.Errant {
+		n.Replica.Received = got
+		if got != s.Errant {
 			n.Most = max(s.Most, got)
 		}
 		if s.Committed {

@@ -40,7 +40,8 @@ func powerSteps(without string) steps[powerState] {
 	return func(s powerState, offer func(bool, string, func(*powerState))) {
 		step := func(may bool, what string, f func(*powerState)) {
 			offer(may && !s.Over, what, func(n *powerState) {
-				if f(n); n.Down && n.Replicas[0].Off && n.Replicas[1].Off {
+				f(n)
+				if n.Down && n.Replicas[0].Off && n.Replicas[1].Off {
 					n.Cold, n.Waited = true, false
 				}
 			})
@@ -64,7 +65,8 @@ func powerSteps(without string) steps[powerState] {
 		}
 		waits := a.Booted && b.Booted && !s.Waited && without != "ColdStartWaits"
 		step(s.Down && !a.Off && !b.Off && !doubt && !waits, "a lossless failover commits", func(n *powerState) {
-			switch n.Over = true; {
+			n.Over = true
+			switch {
 			case max(a.Has, b.Has) < s.Acknowledged:
 				n.Wrong = "R36: a lossless failover loses an acknowledged write"
 			case s.Cold:
@@ -78,7 +80,8 @@ func (s powerState) replicaSteps(i int, without string, step func(bool, string, 
 	r := s.Replicas[i]
 	follows := !r.Off && !s.Down
 	step(follows && r.Has < s.Logged, "receives and acknowledges", func(n *poweredReplica) {
-		if n.Has++; n.Syncs {
+		n.Has++
+		if n.Syncs {
 			n.Synced = n.Has
 		}
 	})

@@ -43,7 +43,8 @@ func releasedSteps(without string) steps[releasedState] {
 		step(!s.Dead && !s.Off, "semi-sync is turned off", func(n *releasedState) { n.Off, n.Counted = true, true })
 		step(!s.Dead && s.Off, "semi-sync is turned on", func(n *releasedState) { n.Off, n.InSight, n.Told = false, false, false })
 		step(!s.Dead && s.Off, "the clients get OK", func(n *releasedState) {
-			if n.Confirmed = s.Written; s.Told {
+			n.Confirmed = s.Written
+			if s.Told {
 				n.Seen, n.Owed = s.Written, s.Written
 			}
 		})

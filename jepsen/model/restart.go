@@ -96,7 +96,9 @@ func (s *restartState) report() {
 
 // open admits the running process.
 func (s *restartState) open(skip bool) {
-	if s.Open, s.Shortfall = true, 0; skip {
+	s.Open = true
+	s.Shortfall = 0
+	if skip {
 		s.Primary.add(transaction{Seq: max(s.Primary.seq(), s.Mark) + sequenceGap})
 	}
 }
@@ -138,7 +140,8 @@ func restartSteps(without string) steps[restartState] {
 		for i, r := range s.Replicas {
 			next, known := s.Primary.after(r.seq())
 			step(s.Open && known && next < s.Primary.Len, fmt.Sprintf("replica %d receives", i), func(n *restartState) {
-				if n.Replicas[i].add(s.Primary.Log[next]); !s.Primary.has(n.Replicas[i]) {
+				n.Replicas[i].add(s.Primary.Log[next])
+				if !s.Primary.has(n.Replicas[i]) {
 					n.Wrong = "R29: a replica follows with another history under equal GTIDs"
 				}
 			})

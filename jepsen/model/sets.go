@@ -132,7 +132,10 @@ func setSteps(without string) steps[setState] {
 			n.Down, n.Stops, n.Closed, n.Promised = true, s.Stops-1, s.logged(), s.Promised|s.Waiting
 		})
 		step(s.Down, "the primary starts, and its recovery commits what waited", func(n *setState) {
-			if n.Down, n.Held, n.Waiting = false, true, 0; without == "ClosedLogKept" {
+			n.Down = false
+			n.Held = true
+			n.Waiting = 0
+			if without == "ClosedLogKept" {
 				n.Closed = 0
 			}
 		})

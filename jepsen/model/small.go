@@ -64,7 +64,8 @@ func explore[S judged](start S, next steps[S]) (states int, wrong string, way []
 				return
 			}
 			n := s
-			if f(&n); !seen[n] {
+			f(&n)
+			if !seen[n] {
 				seen[n] = true
 				queue = append(queue, visit{n, i, what})
 			}

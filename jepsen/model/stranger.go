@@ -50,7 +50,8 @@ func strangerSteps(without string) steps[strangerState] {
 		step(!s.Dead && !s.Connected, "a stranger connects", func(n *strangerState) { n.Connected, n.Ever = true, true })
 		step(s.Connected, "the stranger leaves", func(n *strangerState) { n.Connected, n.InSight, n.Told = false, false, false })
 		step(!s.Dead && s.Connected, "the stranger acknowledges", func(n *strangerState) {
-			if n.Acknowledged = s.Written; s.InSight {
+			n.Acknowledged = s.Written
+			if s.InSight {
 				n.Seen = s.Written
 			}
 			if s.Told {
@@ -58,7 +59,8 @@ func strangerSteps(without string) steps[strangerState] {
 			}
 		})
 		step(!s.Dead, "the agent looks", func(n *strangerState) {
-			if n.InSight = s.Connected; s.Connected {
+			n.InSight = s.Connected
+			if s.Connected {
 				n.Seen = s.Acknowledged
 			}
 			n.Sighted = s.Connected && without != "SessionsCompared" || s.Stale && without == "StaleIsKnown"

@@ -109,7 +109,8 @@ func (s tryState) deliver(p, leader uint8, without string, step tryStep) {
 		fresh := rank > x.Stopped || without == "TryIsNew"
 		step(try > 0 && fresh && rank > x.Let, "a proxy lets writes through", func(n *tryState) { n.Proxies[p].Let, n.Proxies[p].Passing = rank, true })
 		if leader == 1 && s.Older {
-			if rank = noTry; without == "NoTryIsLast" {
+			rank = noTry
+			if without == "NoTryIsLast" {
 				rank = 0
 			}
 		}

@@ -106,8 +106,10 @@ func zoneSteps(without string) steps[zoneState] {
 			step(s.Row[i] != recorded && (!apart || without == "ZoneCompared"), on("joins"), func(n *zoneState) { n.Row[i] = recorded })
 			step(true, on("acts on the record"), func(n *zoneState) { n.Acks[i] = s.Row[i] == recorded })
 			step(s.Has[i] < written, on("receives"), func(n *zoneState) {
-				if n.Has[i] = written; s.Acks[i] && s.Owed < written {
-					if n.Owed = written; s.InForce {
+				n.Has[i] = written
+				if s.Acks[i] && s.Owed < written {
+					n.Owed = written
+					if s.InForce {
 						n.Covered = written
 					}
 				}

@@ -65,7 +65,8 @@ func (s *Server) revive(ctx context.Context) error {
 	if s.altered {
 		s.Kill()
 	}
-	if s.Wrap = nil; !s.Running() {
+	s.Wrap = nil
+	if !s.Running() {
 		if err := s.Start(ctx); err != nil {
 			return err
 		}

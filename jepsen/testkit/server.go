@@ -111,7 +111,8 @@ func (s *Server) launch(extra []string) error {
 		runtime.LockOSThread() // the kernel kills the server when the thread that forked it ends
 		defer runtime.UnlockOSThread()
 		err := cmd.Start()
-		if started <- err; err == nil {
+		started <- err
+		if err == nil {
 			_ = cmd.Wait() // tests kill their servers
 		}
 	}()

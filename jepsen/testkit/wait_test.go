@@ -73,7 +73,8 @@ func TestPollRestsAfterASlowCheck(t *testing.T) {
 		begun, busy := time.Now(), time.Duration(0)
 		err := Poll(t.Context(), time.Millisecond, func(context.Context) error {
 			<-time.After(check)
-			if busy += check; time.Since(begun) < wait {
+			busy += check
+			if time.Since(begun) < wait {
 				return errors.New("not yet")
 			}
 			return nil

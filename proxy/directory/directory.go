@@ -92,7 +92,8 @@ func (d *Directory) follow(ctx context.Context) error {
 	defer cancel()
 	d.syncMu.Lock()
 	r := d.next
-	if d.next = nil; r == nil {
+	d.next = nil
+	if r == nil {
 		d.interrupt = cancel
 	}
 	d.syncMu.Unlock()

@@ -41,7 +41,8 @@ func (t table[T]) merge(rows map[string]*T, full bool) (changes []Change[T]) {
 			continue
 		}
 		changes = append(changes, Change[T]{t[key], row})
-		if t[key] = row; row == nil {
+		t[key] = row
+		if row == nil {
 			delete(t, key)
 		}
 	}
@@ -139,7 +140,8 @@ func (r *replica) unlist(t *api.Transfer) {
 	delete(r.byHost, hostKey{t.Kind, t.ListenAddr})
 	r.discount(t)
 	for _, client := range clientsOf(t) {
-		if delete(r.byClient[client], t.ID); len(r.byClient[client]) == 0 {
+		delete(r.byClient[client], t.ID)
+		if len(r.byClient[client]) == 0 {
 			delete(r.byClient, client)
 		}
 	}

@@ -27,7 +27,8 @@ func TestFullUpdateReportsOnlyDifferences(t *testing.T) {
 	r.Apply(transfers(true, kept, gone))
 	var seen []Change[api.Transfer]
 	cancel := r.Subscribe(func(u Update) {
-		if seen = append(seen, u.Transfers...); r.Transfer("gone") != nil {
+		seen = append(seen, u.Transfers...)
+		if r.Transfer("gone") != nil {
 			t.Error("the subscriber was called before the change")
 		}
 	})

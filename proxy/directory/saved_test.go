@@ -63,7 +63,8 @@ func TestSavedServicesServeOnlyWithoutALeader(t *testing.T) {
 			t.Fatal(err)
 		}
 		restart()
-		if admits(restoreAfter, "third", false); !strings.Contains(log.String(), "cannot use the saved services") {
+		admits(restoreAfter, "third", false)
+		if !strings.Contains(log.String(), "cannot use the saved services") {
 			t.Errorf("the log hides the damaged file:\n%s", &log)
 		}
 		lead("fourth")

@@ -55,7 +55,8 @@ func (r *replica) discount(t *api.Transfer) {
 	if len(sources) == 0 {
 		delete(r.sources, t.TargetClientID)
 	}
-	if delete(r.byListener[t.ListenClientID], t.ID); len(r.byListener[t.ListenClientID]) == 0 {
+	delete(r.byListener[t.ListenClientID], t.ID)
+	if len(r.byListener[t.ListenClientID]) == 0 {
 		delete(r.byListener, t.ListenClientID)
 	}
 }

@@ -36,7 +36,8 @@ func TestProlong(t *testing.T) {
 		if ticket.Valid() {
 			t.Error("valid without a lease")
 		}
-		if g.Prolong(fakeNow().Add(time.Second)); ticket.Valid() {
+		g.Prolong(fakeNow().Add(time.Second))
+		if ticket.Valid() {
 			t.Error("a lease that was over, and counted out, was revived")
 		}
 		ticket.Release()

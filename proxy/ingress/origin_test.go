@@ -65,7 +65,8 @@ func TestOnlyABalancerNamesItsClient(t *testing.T) {
 		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(c.from)}}
 		conn := must(dialer.Dial("tcp", ln.Addr().String())).(*net.TCPConn)
 		conn.SetDeadline(time.Now().Add(time.Minute))
-		if io.WriteString(conn, c.sent+magic); c.want != "" {
+		io.WriteString(conn, c.sent+magic)
+		if c.want != "" {
 			conn.CloseWrite()
 		}
 		if c.want == own {

@@ -119,7 +119,8 @@ func TestMalformedOpeningsAreClosedAtOnce(t *testing.T) {
 	}
 	truncated := send("GET")
 	truncated.CloseWrite()
-	if rest(t, truncated); int(s.Counters.Malformed.Load()) != len(bad)+1 {
+	rest(t, truncated)
+	if int(s.Counters.Malformed.Load()) != len(bad)+1 {
 		t.Errorf("counted %d", s.Counters.Malformed.Load())
 	}
 }
@@ -127,7 +128,8 @@ func TestMalformedOpeningsAreClosedAtOnce(t *testing.T) {
 func TestSlowHandshakeEnds(t *testing.T) {
 	s, send := start(t, Config{HandshakeTimeout: 20 * time.Millisecond})
 	for i, opening := range []string{"h", ""} {
-		if rest(t, send(opening)); s.Counters.Slow.Load() != int64(i+1) {
+		rest(t, send(opening))
+		if s.Counters.Slow.Load() != int64(i+1) {
 			t.Fatalf("%q is not counted", opening)
 		}
 	}

@@ -28,7 +28,8 @@ func (r *Reporter) complain(ctx context.Context) {
 		}
 		call, cancel := context.WithTimeout(ctx, keeperTimeout)
 		err = rpc.Call(call, r.cfg.Keepers.Query, api.MonitorUpstream, nil, report, nil)
-		if cancel(); ctx.Err() == nil {
+		cancel()
+		if ctx.Err() == nil {
 			told.set(err)
 		}
 	}

@@ -94,7 +94,8 @@ func (d *dialect) polled(now time.Time) {
 func (d *dialect) answered(answer *zabbix.Message) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.refusals++; answer.Response == zabbix.Success || answer.Info != "" || answer.Upload == zabbix.UploadDisabled {
+	d.refusals++
+	if answer.Response == zabbix.Success || answer.Info != "" || answer.Upload == zabbix.UploadDisabled {
 		d.refusals = 0
 	}
 }

@@ -100,7 +100,8 @@ func (r *Reporter) Run(ctx context.Context) {
 
 // settle handles the server's answer to a report.
 func (r *Reporter) settle(report, answer *zabbix.Message) error {
-	if r.dialect.answered(answer); answer.Response != zabbix.Success {
+	r.dialect.answered(answer)
+	if answer.Response != zabbix.Success {
 		return refusal{answer}
 	}
 	r.outbox.acknowledge(report, time.Now())

@@ -64,7 +64,8 @@ func accessDenied(err error) bool {
 func (srv *Server) loginParams(user User) backend.Login {
 	p := accountOf(user)
 	if g, ok := srv.cfg.Directory.LookupGroup(user.HostGroup); ok {
-		if p.TLS = g.TLS; g.ClientAddress {
+		p.TLS = g.TLS
+		if g.ClientAddress {
 			p.Origin = user.from
 		}
 	}

@@ -67,7 +67,8 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error)
 			if denied.IsZero() {
 				denied = time.Now()
 			}
-			if pause = retryMax; time.Since(denied) > rotationWait {
+			pause = retryMax
+			if time.Since(denied) > rotationWait {
 				return nil, err
 			}
 		case !worthWaiting(err):

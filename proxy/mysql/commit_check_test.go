@@ -113,7 +113,8 @@ func TestMySQLCommitsOfALiveServerAreConfirmed(t *testing.T) {
 	}
 	before := used()
 	for _, text := range []string{"SELECT 1", "BEGIN", "SELECT * FROM t", "COMMIT", "BEGIN", "INSERT INTO t VALUES (4)", "SELECT * FROM t FOR UPDATE"} {
-		if c.must(text); !used().Equal(before) {
+		c.must(text)
+		if !used().Equal(before) {
 			t.Fatalf("%s commits nothing, and was confirmed", text)
 		}
 	}

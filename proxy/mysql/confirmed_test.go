@@ -77,10 +77,12 @@ func TestUntoldCommit(t *testing.T) {
 		p := newProxy(t, a.addr)
 		mark, c := p.confirming(), raw(t, p.addr, rawCaps&^packet.CapDeprecateEOF|kind)
 		exact := func() bool { return mark.Report().Position == a.scalar(t, "SELECT @@gtid_binlog_pos") }
-		if c.must("INSERT INTO t VALUES (1) RETURNING i"); exact() == mark.Report().Partial || exact() != (kind&packet.CapDeprecateEOF != 0) {
+		c.must("INSERT INTO t VALUES (1) RETURNING i")
+		if exact() == mark.Report().Partial || exact() != (kind&packet.CapDeprecateEOF != 0) {
 			t.Errorf("after RETURNING: %+v", mark.Report())
 		}
-		if c.must("INSERT INTO t VALUES (1)"); !exact() || mark.Report().Partial {
+		c.must("INSERT INTO t VALUES (1)")
+		if !exact() || mark.Report().Partial {
 			t.Errorf("after the next commit: %+v", mark.Report())
 		}
 		c.must("ANALYZE TABLE t")
@@ -138,7 +140,8 @@ func TestConfirmedUnderServerDefaults(t *testing.T) {
 		for range 3 {
 			mark := p.confirming()
 			c := raw(t, p.addr, rawCaps|packet.CapSessionTrack)
-			if c.play(strings.Split("BEGIN|INSERT t VALUES (1)|ROLLBACK|BEGIN|INSERT t VALUES (1)", "|"), nil); mark.Report() != (api.Confirmed{Era: "1"}) {
+			c.play(strings.Split("BEGIN|INSERT t VALUES (1)|ROLLBACK|BEGIN|INSERT t VALUES (1)", "|"), nil)
+			if mark.Report() != (api.Confirmed{Era: "1"}) {
 				t.Errorf("with %q, before any commit: %+v", list, mark.Report())
 			}
 			told := c.must("COMMIT").ok.Status&packet.StatusStateChanged != 0

@@ -51,7 +51,8 @@ func (vs *visits) begin(configured, proved User) {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	v := vs.byUser[proved.Name]
-	if v.seen = true; !v.accepted {
+	v.seen = true
+	if !v.accepted {
 		v.from = proved.from
 	}
 	if proved.Hashed && v.keyOf(proved.Password) == "" {
@@ -106,7 +107,8 @@ func (v Visit) choices(u User) (list []User) {
 	}
 	passwords := []string{u.Password}
 	if u.SecondPassword != "" && u.SecondPassword != u.Password {
-		if passwords = append(passwords, u.SecondPassword); v.password == u.SecondPassword {
+		passwords = append(passwords, u.SecondPassword)
+		if v.password == u.SecondPassword {
 			slices.Reverse(passwords)
 		}
 	}
@@ -127,7 +129,8 @@ func (d Dialer) ProbeUser(ctx context.Context, address string, u User, v Visit) 
 	}
 	for _, choice := range v.choices(u) {
 		login := accountOf(choice)
-		if login.TLS = d.TLS; d.ClientAddress {
+		login.TLS = d.TLS
+		if d.ClientAddress {
 			login.Origin = v.from
 		}
 		if err = d.probe(ctx, address, login); !accessDenied(err) {
@@ -158,7 +161,8 @@ func accountOf(u User) backend.Login {
 func (d Dialer) probeHeader(ctx context.Context, address string, login backend.Login) error {
 	greeted, answers := d.Greeted, false
 	d.Greeted = func(g ServerGreeting) {
-		if answers = true; greeted != nil {
+		answers = true
+		if greeted != nil {
 			greeted(g)
 		}
 	}

@@ -84,7 +84,8 @@ func TestBulk(t *testing.T) {
 		}
 	}
 	plain := raw(t, p.addr, rawCaps) // who did not agree on it gets what a server says
-	if plain.send(packet.ComStmtBulkExecute, 1, 0, 0, 0, 0, 0); plain.result().err == nil {
+	plain.send(packet.ComStmtBulkExecute, 1, 0, 0, 0, 0, 0)
+	if plain.result().err == nil {
 		t.Error("a client without the capability may send bulks")
 	}
 }

@@ -30,7 +30,8 @@ func TestWrongPasswordsAreSlowed(t *testing.T) {
 		idle()
 	}
 	began := time.Now()
-	if wrong(); time.Since(began) < login.FirstPenalty {
+	wrong()
+	if time.Since(began) < login.FirstPenalty {
 		t.Errorf("the sixth refusal came after %v", time.Since(began))
 	}
 	idle()

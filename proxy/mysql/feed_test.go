@@ -343,7 +343,8 @@ func (r *feedRig) endsDumps(t *testing.T) {
 	} {
 		c := r.reader(t, "SET autocommit=0")
 		c.at(c.end()).waits()
-		if r.reader(t); r.gate.InFlight() != 0 { // that client needs the pool's only connection
+		r.reader(t)
+		if r.gate.InFlight() != 0 { // that client needs the pool's only connection
 			t.Error("the reader has a ticket")
 		}
 		end(c)

@@ -141,7 +141,8 @@ func TestOKDescribesTheSession(t *testing.T) {
 			change := func(p *backend.Login) { p.ChangedTo = new(uint16(8)) }
 			_, want := logInWith(t, b.addr, change)
 			changed, got := logInWith(t, p.addr, change)
-			if changed.has("COM_CHANGE_USER", got.Status); got.Status != want.Status && !onMySQL(t) {
+			changed.has("COM_CHANGE_USER", got.Status)
+			if got.Status != want.Status && !onMySQL(t) {
 				t.Errorf("COM_CHANGE_USER: told %#x, directly %#x", got.Status, want.Status)
 			}
 
@@ -149,8 +150,11 @@ func TestOKDescribesTheSession(t *testing.T) {
 			c.send(packet.ComResetConnection)
 			if told := c.result().ok.Status; tt.variable != "init_connect" {
 				check("reset after a switch", c, told)
-			} else if c.has("reset after a switch", told); told != packet.StatusAutocommit {
-				t.Errorf("reset after a switch: told %#x, as if init_connect had run", told)
+			} else {
+				c.has("reset after a switch", told)
+				if told != packet.StatusAutocommit {
+					t.Errorf("reset after a switch: told %#x, as if init_connect had run", told)
+				}
 			}
 			if tt.variable == "autocommit" {
 				onlyMariaDB(t, "a true flag in the answer to a reset")

@@ -42,7 +42,8 @@ func FuzzGrants(f *testing.F) {
 	f.Add("GRANT SELECT (`a`), INSERT ON `shop`.`t` TO `app`@`%`")
 	f.Fuzz(func(t *testing.T, line string) {
 		g := Grants{}
-		if g.add(line); len(g.Lack(g)) > 0 {
+		g.add(line)
+		if len(g.Lack(g)) > 0 {
 			t.Errorf("%v lacks its own privileges", g)
 		}
 	})

@@ -48,7 +48,8 @@ func TestGreetsAsTheServer(t *testing.T) {
 			_ = Dialer{Greeted: func(g ServerGreeting) { heard = g }}.Probe(t.Context(), address, "nobody", "wrong") // refused by the real one
 			p := newProxy(t, address, func(cfg *Config) { cfg.Greeting = func() ServerGreeting { return heard } })
 			got, want := greetingAt(t, p.addr), greetingAt(t, address)
-			if want.Extended &= login.ExtendedCaps; got != want {
+			want.Extended &= login.ExtendedCaps
+			if got != want {
 				t.Errorf("clients are greeted with %+v, by the server with %+v", got, want)
 			}
 		})

@@ -16,7 +16,8 @@ func TestIdlePhases(t *testing.T) {
 		if i.waiting() || i.needsInspection() || i.sweep() || i.wake() {
 			t.Fatalf("a busy session is treated as idle: %+v", i)
 		}
-		if i.begin(c.phase); i.end() != nil {
+		i.begin(c.phase)
+		if i.end() != nil {
 			t.Errorf("phase %d: nobody has woken the session, and yet it has work", c.phase)
 		}
 		i.begin(c.phase)

@@ -48,13 +48,16 @@ func (k marking) try(ctx context.Context, b *backend.Conn, x *exchange) error {
 // replaceText makes a query or an execution run another text, until undo is called.
 func (x *exchange) replaceText(text []byte) (undo func()) {
 	body, supplies := x.body, x.suppliesGTID
-	if x.suppliesGTID = true; x.Stmt != nil {
+	x.suppliesGTID = true
+	if x.Stmt != nil {
 		text, x.Stmt.Text = x.Stmt.Text, text
 	} else {
 		x.body = packet.AppendPackets(nil, slices.Concat(x.Cmd.Data[:len(x.Cmd.Data)-len(x.Text())], text))
 	}
 	return func() {
-		if x.body, x.suppliesGTID = body, supplies; x.Stmt != nil {
+		x.body = body
+		x.suppliesGTID = supplies
+		if x.Stmt != nil {
 			x.Stmt.Text = text
 		}
 	}
@@ -193,7 +196,8 @@ func (k marking) beforeRelay(b *backend.Conn, x *exchange) error {
 	}
 	s.ctl.awaiting.Store(!s.client.Pipelined(x.Cmd))
 	err := m.Answer.Read(b, &s.client.Link)
-	if s.ctl.awaiting.Store(false); m.Answer.Streamed {
+	s.ctl.awaiting.Store(false)
+	if m.Answer.Streamed {
 		x.began, x.seq, x.answer = true, m.Answer.Seq, answerRows
 	}
 	if err == nil {

@@ -74,7 +74,8 @@ func (k marking) afterMarkedFailure(ctx context.Context, b *backend.Conn, x *exc
 // forbidReplay makes the loss of b final.
 func (k marking) forbidReplay(b *backend.Conn, why *replay.Refusal) {
 	s := k.s
-	if (replayer{s}).noteLoss(b); s.loss != nil {
+	(replayer{s}).noteLoss(b)
+	if s.loss != nil {
 		s.loss.Final = why
 	}
 }
@@ -98,7 +99,8 @@ func (k marking) WithTicket(ctx context.Context, work func(context.Context, gate
 	defer done()
 	s.srv.stats.held.Add(1)
 	ticket, err := s.group.Gate.AcquireFor(ctx, gate.Need{Single: true})
-	if s.srv.stats.held.Add(-1); err == nil {
+	s.srv.stats.held.Add(-1)
+	if err == nil {
 		s.ctl.holdTicket(ticket)
 		defer s.ctl.releaseTicket()
 		if err = work(ctx, ticket.Primary()); err == nil {

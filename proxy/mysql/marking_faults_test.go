@@ -62,7 +62,8 @@ func (r outcomeRig) notCommitted() {
 			thread := r.c.value("SELECT CONNECTION_ID()")
 			r.c.send(packet.ComQuery, []byte("INSERT closed VALUES (1)")...)
 			r.awaitThread("INFO LIKE 'INSERT closed%' AND STATE LIKE 'Waiting%'")
-			if r.a.exec(t, kill+thread); r.c.result().err == nil {
+			r.a.exec(t, kill+thread)
+			if r.c.result().err == nil {
 				t.Error("the write has succeeded")
 			}
 		})
@@ -80,11 +81,13 @@ func (r outcomeRig) notCommitted() {
 		onlyMariaDB(t, "RETURNING")
 		const long = pay + ",(2) RETURNING REPEAT('x',200000)"
 		got := r.last(pay+" RETURNING id", lostCommit)
-		if r.want(got, 0, 1, "0 1 0"); len(got.rows) != 1 || string(got.rows[0][1:]) != r.a.scalar(t, "SELECT id FROM shop.paid") {
+		r.want(got, 0, 1, "0 1 0")
+		if len(got.rows) != 1 || string(got.rows[0][1:]) != r.a.scalar(t, "SELECT id FROM shop.paid") {
 			t.Errorf("rows %q", got.rows)
 		}
 		got = r.last(long, lostOK)
-		if r.want(got, 0, 3, "1 1 0"); len(got.rows) != 2 {
+		r.want(got, 0, 3, "1 1 0")
+		if len(got.rows) != 2 {
 			t.Errorf("%d rows", len(got.rows))
 		}
 		r.want(r.last(long, lostCommit), packet.CodeOutcomeUnknown, 3, "1 2 0")
@@ -159,7 +162,8 @@ func (r outcomeRig) stock() {
 		p := newProxy(t, r.a.addr)
 		p.useMarkers(testUser)
 		got := raw(t, p.addr, markingCaps|packet.CapSessionTrack).play([]string{"SET session_track_state_change=1", "BEGIN", pay, "COMMIT"}, nil)
-		if r.want(got, 0, 1, "0 0 0"); got.ok.Status != packet.StatusAutocommit || p.stats.outcomes.marked.Load() != 1 {
+		r.want(got, 0, 1, "0 0 0")
+		if got.ok.Status != packet.StatusAutocommit || p.stats.outcomes.marked.Load() != 1 {
 			t.Errorf("status %#x, or the commit had no marker", got.ok.Status)
 		}
 	})
@@ -177,7 +181,8 @@ func (r outcomeRig) stock() {
 	r.run("retired markers are claimed again", func(t *testing.T, r outcomeRig) {
 		before := count(t)
 		r.a.exec(t, "UPDATE "+table+" SET commits=commits+5")
-		if r.want(r.last(pay+"|"+pay+"|"+pay, lostOK), 0, 3, "1 0 0"); count(t) != before {
+		r.want(r.last(pay+"|"+pay+"|"+pay, lostOK), 0, 3, "1 0 0")
+		if count(t) != before {
 			t.Errorf("%s markers after %s", count(t), before)
 		}
 	})
@@ -192,7 +197,8 @@ func (r outcomeRig) stock() {
 	}
 	r.run("a full table yields only abandoned rows", func(t *testing.T, r outcomeRig) {
 		r.a.exec(t, "REPLACE "+table+" WITH RECURSIVE n(i) AS (SELECT 0 UNION SELECT i+1 FROM n WHERE i<255) SELECT a.i*256+b.i,1,9,0,UNIX_TIMESTAMP() FROM n a,n b")
-		if r.want(r.last(pay+"|"+pay), 0, 2, "0 0 0"); r.stats.outcomes.unmarked.Load() != 2 {
+		r.want(r.last(pay+"|"+pay), 0, 2, "0 0 0")
+		if r.stats.outcomes.unmarked.Load() != 2 {
 			t.Error("a row in use was taken")
 		}
 		r.a.exec(t, "UPDATE "+table+" SET used=used-90000 WHERE slot%16=0")
@@ -242,7 +248,8 @@ func (r outcomeRig) replacedTable() {
 		r.a.exec(t, "DROP TABLE "+table)
 		defer r.admin(markers.Create(testUser))()
 		got := r.last("BEGIN|" + pay + "|COMMIT|SHOW WARNINGS")
-		if r.want(r.last(pay+"|"+pay), 0, 4, "0 0 0"); len(got.rows) != 0 || r.stats.outcomes.unmarked.Load() != 3 {
+		r.want(r.last(pay+"|"+pay), 0, 4, "0 0 0")
+		if len(got.rows) != 0 || r.stats.outcomes.unmarked.Load() != 3 {
 			t.Errorf("warnings %q, %d commits without a marker", got.rows, r.stats.outcomes.unmarked.Load())
 		}
 	})

@@ -104,7 +104,8 @@ func markedAnswers(t *testing.T, address string, caps uint32, steps []string) (a
 		if err := conn.SetDeadline(time.Now().Add(time.Minute)); err != nil {
 			t.Fatal(err)
 		}
-		if conn.got.Reset(); step[0] == '?' {
+		conn.got.Reset()
+		if step[0] == '?' {
 			c.send(packet.ComStmtExecute, append(u32(statements[step]), 0, 1, 0, 0, 0)...)
 		} else {
 			c.send(packet.ComQuery, []byte(step)...)

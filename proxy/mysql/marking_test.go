@@ -56,7 +56,8 @@ func (r outcomeRig) run(name string, f func(*testing.T, outcomeRig)) {
 		r.useMarkers(testUser)
 		raw(t, r.addr, markingCaps).must("DELETE FROM paid") // also claims the markers
 		r.c = raw(t, r.addr, markingCaps)
-		if f(t, r); r.link.play() != 0 {
+		f(t, r)
+		if r.link.play() != 0 {
 			t.Error("a fault has not happened")
 		}
 	})

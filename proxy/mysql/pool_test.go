@@ -369,7 +369,8 @@ func TestInitConnLogsInLikeAClient(t *testing.T) {
 			user.Password = a.scalar(t, "SELECT PASSWORD(?)", testPassword)
 		}
 		p.dir.addUser(user)
-		if p.warm(p.pools.of("main"), user); p.pool(a).Opened != 0 {
+		p.warm(p.pools.of("main"), user)
+		if p.pool(a).Opened != 0 {
 			t.Fatalf("hashed: %v; a login before the first client: %+v", hashed, p.pool(a))
 		}
 		raw(t, p.addr, poolCaps).must("BEGIN")

@@ -50,7 +50,8 @@ func (d Dialer) connect(ctx context.Context, network, address string) (net.Conn,
 // answered with an error, or an error of the network.
 func (d Dialer) Probe(ctx context.Context, address, user, password string) error {
 	login := accountOf(User{Name: user, Password: password})
-	if login.TLS = d.TLS; d.ClientAddress {
+	login.TLS = d.TLS
+	if d.ClientAddress {
 		return d.probeHeader(ctx, address, login)
 	}
 	return d.probe(ctx, address, login)

@@ -28,7 +28,8 @@ func TestMarkersOfReplica(t *testing.T) {
 		}
 		must(d.Probe(t.Context(), b.addr, testUser, testPassword))
 		owed, has := d.Position(t.Context(), a.addr, testUser, testPassword), d.Position(t.Context(), b.addr, testUser, testPassword)
-		if must(owed.Union(has).Err()); got != problem || has.Covers(owed) != caughtUp {
+		must(owed.Union(has).Err())
+		if got != problem || has.Covers(owed) != caughtUp {
 			t.Fatalf("after %s: %q at %v of %v, want %q", after, got, has, owed, problem)
 		}
 	}

@@ -34,7 +34,8 @@ func TestReadOfASeveredPrimaryIsRepeated(t *testing.T) {
 		t.Error("nothing was severed")
 	}
 	p.gate.Sever()
-	if _, b.Opened = p.gate.Severed(); b.Severed(p.gate) {
+	_, b.Opened = p.gate.Severed()
+	if b.Severed(p.gate) {
 		t.Error("what was opened since is not severed")
 	}
 	p.open(t, f.addr)
@@ -76,7 +77,8 @@ func TestHeldSessionKeepsItsConnection(t *testing.T) {
 // TestSeveredIsAboutOneReign: the same server, promoted again, is another primary.
 func TestSeveredIsAboutOneReign(t *testing.T) {
 	p := newProxy(t, "")
-	if p.gate.Sever(); (&backend.Conn{}).Severed(p.gate) {
+	p.gate.Sever()
+	if (&backend.Conn{}).Severed(p.gate) {
 		t.Error("a gate without a primary severs")
 	}
 	p.open(t, "a:1")

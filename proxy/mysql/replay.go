@@ -49,7 +49,8 @@ func (r replayer) before(ctx context.Context, b *backend.Conn, x *exchange) erro
 	x.tap, s.underway = &s.journal.Tap, s.ctl.ticket != nil
 	x.tap.Begin(x.Cmd.Code(), x.Info.Returning, cmp.Or(x.sink, &s.client.Link))
 	replayed := s.replayed
-	if s.replayed = false; replayed { // the replayed writes have put in doubt again what exchange had checked and read back
+	s.replayed = false
+	if replayed { // the replayed writes have put in doubt again what exchange had checked and read back
 		if err := s.inspector().CheckBefore(&x.Statement); err != nil {
 			return err
 		}
@@ -65,7 +66,8 @@ func (r replayer) before(ctx context.Context, b *backend.Conn, x *exchange) erro
 		}
 		s.srv.replays.Yield(waiting, s.group.Gate, b.Primary)
 		s.group.Replays.Yield(waiting)
-		if done(); errors.Is(context.Cause(waiting), errQueryKilled) {
+		done()
+		if errors.Is(context.Cause(waiting), errQueryKilled) {
 			return errQueryKilled
 		}
 	}
@@ -77,7 +79,8 @@ func (r replayer) afterAnswer(b *backend.Conn, x *exchange) error {
 	s := r.s
 	s.journal.Record(&s.state, &x.Statement)
 	x.tap.Forget()
-	if s.underway = false; !x.InTx && s.ctl.ticket != nil {
+	s.underway = false
+	if !x.InTx && s.ctl.ticket != nil {
 		s.answeredAt = lease.Now() // once for each transaction, because this clock takes a system call
 	}
 	err := s.afterAnswer(b, x)
@@ -104,18 +107,22 @@ func (r replayer) committed(x *exchange) {
 // afterCommand frees what no open transaction needs.
 func (r replayer) afterCommand() {
 	s := r.s
-	if r.forgetLoss(); s.journal == nil || s.aborted != nil {
+	r.forgetLoss()
+	if s.journal == nil || s.aborted != nil {
 		return
 	}
 	s.journal.Tap.Forget()
-	if s.underway, s.notReplayed = false, nil; !s.state.InTransaction() {
+	s.underway = false
+	s.notReplayed = nil
+	if !s.state.InTransaction() {
 		s.journal.Clear()
 	}
 }
 
 // close ends the session's part in replays.
 func (r replayer) close() {
-	if r.forgetLoss(); r.s.journal != nil {
+	r.forgetLoss()
+	if r.s.journal != nil {
 		r.s.journal.Clear()
 		r.s.journal = nil
 	}
@@ -175,12 +182,14 @@ func (r replayer) recover(x *exchange, cause error) bool {
 	if !s.state.Bound() {
 		s.ctl.releaseTicket()
 	}
-	if s.notReplayed = why; why != nil {
+	s.notReplayed = why
+	if why != nil {
 		s.log.Warn("a transaction has lost its server, and is not replayed", "host_group", s.group.Name, "user", s.user.Name,
 			"connection", s.client.ID, "client", s.client.Remote, "reason", string(why.Reason), "why", why.Why)
 		return false
 	}
-	if s.replayed = true; x != nil {
+	s.replayed = true
+	if x != nil {
 		x.tries++
 		x.sent, x.began, x.uncommitted, x.Err = false, false, false, nil
 		x.Restart()

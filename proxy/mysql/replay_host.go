@@ -73,7 +73,8 @@ func (h replayHost) Wait(ctx context.Context, work func(context.Context) error) 
 	if err = h.Valid(); err == nil {
 		err = work(ctx)
 	}
-	if done(); errors.Is(context.Cause(ctx), errQueryKilled) {
+	done()
+	if errors.Is(context.Cause(ctx), errQueryKilled) {
 		return replay.ErrEnded
 	}
 	return err

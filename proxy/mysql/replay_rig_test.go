@@ -180,7 +180,8 @@ func (r *replayRig) carry(wg *sync.WaitGroup, in *net.TCPConn, out net.Conn) {
 				return
 			}
 			if f := r.fault.Load(); f != nil && bytes.Contains(buf[:n], []byte(f.at)) && r.fault.CompareAndSwap(f, nil) {
-				if hit.Store(f); f.share < 0 {
+				hit.Store(f)
+				if f.share < 0 {
 					reset(f)
 					continue
 				}

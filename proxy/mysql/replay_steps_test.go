@@ -86,7 +86,8 @@ func replayAtEveryStep(t *testing.T, r *replayRig) {
 			c.must("SET @a=5, last_insert_id=77")
 			for i, step := range steps {
 				before(i)
-				if seen = append(seen, step.run(c)); r.fault.Swap(nil) != nil {
+				seen = append(seen, step.run(c))
+				if r.fault.Swap(nil) != nil {
 					t.Fatalf("seed %d: the link was not cut at %q: %q", seed, step.at, seen)
 				}
 			}

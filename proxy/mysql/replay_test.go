@@ -82,7 +82,8 @@ func replayGoesOn(t *testing.T, r *replayRig) {
 				t.Fatal(got.err)
 			}
 			c.must("COMMIT AND NO CHAIN")
-			if r.wantBalance(t, "11"); r.counted(t, "") != before+1 {
+			r.wantBalance(t, "11")
+			if r.counted(t, "") != before+1 {
 				t.Error("the replay was not counted")
 			}
 		})
@@ -92,7 +93,8 @@ func replayGoesOn(t *testing.T, r *replayRig) {
 	if e := c.query(addOne).err; e == nil || e.Code != codeReadOnlyTransaction {
 		t.Errorf("a write in a read-only transaction: %v", e)
 	}
-	if r.server.exec(t, freshAccounts); c.value(firstBalance) != "10" {
+	r.server.exec(t, freshAccounts)
+	if c.value(firstBalance) != "10" {
 		t.Error("the isolation level is lost")
 	}
 }
@@ -170,7 +172,8 @@ func replayOfChangedData(t *testing.T, r *replayRig) {
 	r.promote(t, "whole")
 	wantNotReplayed(t, reader.query("COMMIT"), "has changed, at statement 3")
 	wantNotReplayed(t, counter.query("COMMIT"), "has changed, at statement 2")
-	if quitter.must("ROLLBACK"); quitter.value("SELECT @kept") != "1" || r.counted(t, "changed") != before+3 {
+	quitter.must("ROLLBACK")
+	if quitter.value("SELECT @kept") != "1" || r.counted(t, "changed") != before+3 {
 		t.Error("a session has lost its variable, or a refusal was not counted")
 	}
 	quitter.must("BEGIN")
@@ -278,7 +281,8 @@ func replayThroughSecondFailover(t *testing.T, r *replayRig) {
 	r.fault.Store(&linkCut{at: addOne, then: func() { r.failover(t) }})
 	r.failover(t)
 	c.must("COMMIT")
-	if r.wantBalance(t, "13"); r.fault.Load() != nil {
+	r.wantBalance(t, "13")
+	if r.fault.Load() != nil {
 		t.Error("there was no second failover")
 	}
 }

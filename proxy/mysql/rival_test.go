@@ -87,7 +87,8 @@ func (r *rivalry) take(address string, graceOver bool) (taken, kept bool, err er
 			if !kept || s.ctl.backend.Slot == nil || s.borrower.whyKeepConnection() != "" || inGrace(s) && !graceOver {
 				return
 			}
-			if key = s.ctl.backend.Slot.Key(); inGrace(s) {
+			key = s.ctl.backend.Slot.Key()
+			if inGrace(s) {
 				s.ctl.backend.Slot.Rest(pool.Plain, func() {
 					s.ctl.mu.Lock()
 					defer s.ctl.mu.Unlock()

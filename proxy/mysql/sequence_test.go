@@ -250,7 +250,8 @@ func (q *sequencer) doAndLose(c sequenceClient, statement string, counts, graceO
 	q.statements, q.replicaReads = q.statements+1, q.replicaReads+int(q.reads("")-before)
 	q.inSnapshots += min(q.snapshots(), 1)
 	if taken {
-		if q.taken++; q.damage != nil {
+		q.taken++
+		if q.damage != nil {
 			must(q.whenIdle(c.address(), q.damage))
 		}
 	}

@@ -114,7 +114,8 @@ func (c *stopCase) inTransaction() {
 	c.must("BEGIN")
 	c.must("INSERT " + c.table + " VALUES (1)")
 	c.awaitIdle()
-	if c.stop(); c.reason != stopDrain {
+	c.stop()
+	if c.reason != stopDrain {
 		c.wantRows("0")
 		return
 	}
@@ -143,7 +144,8 @@ func (c *stopCase) running(statement string, code uint16) {
 	unlock := c.primary.lockTable(c.t, c.table)
 	c.send(packet.ComQuery, []byte(statement)...)
 	patiently(c.t, "the statement runs", func() bool { return c.threadOn(c.primary, statement) != "" })
-	if c.stop(); c.reason != stopDrain {
+	c.stop()
+	if c.reason != stopDrain {
 		c.wantError(code, c.reason.String())
 		unlock()
 		return
@@ -167,7 +169,8 @@ func (c *stopCase) readingOnReplica() {
 		thread = c.threadOn(c.replica, statement)
 		return thread != ""
 	})
-	if c.stop(); c.reason != stopDrain {
+	c.stop()
+	if c.reason != stopDrain {
 		c.wantRefusal()
 		_, _ = c.replica.root.Exec("KILL " + thread) // the server may have noticed the closed connection
 		return

@@ -43,7 +43,8 @@ func (s *session) view() api.ClientSession {
 	case s.user.Name == "":
 		v.State = "login"
 	case s.ctl.idle.waiting(): // the session's goroutine does not change its state meanwhile
-		if v.State, v.Database = "idle", shownName(s.state.Database()); s.state.InTransaction() {
+		v.State, v.Database = "idle", shownName(s.state.Database())
+		if s.state.InTransaction() {
 			v.State = "transaction"
 		}
 	case s.ctl.wait != nil:

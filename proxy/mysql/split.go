@@ -38,7 +38,8 @@ type splitting struct {
 
 // losePrimary ends what depends on the session's connection to the primary, which has ended or was reset.
 func (sp *splitting) losePrimary() {
-	if sp.locker.Lose(); sp.transaction.Phase != snapshot.None { // before that, the first read may still move the session
+	sp.locker.Lose()
+	if sp.transaction.Phase != snapshot.None { // before that, the first read may still move the session
 		sp.transaction.End()
 	}
 }
@@ -86,7 +87,8 @@ func (s *session) split(ctx context.Context, x *exchange) error {
 	if splits && sp.user.SplitTransactions || sp.transaction.Phase != snapshot.None {
 		t := newSnapshotSession(s, x)
 		defer t.settle()
-		if why = t.step.Route(ctx); t.over {
+		why = t.step.Route(ctx)
+		if t.over {
 			return t.err
 		}
 	}

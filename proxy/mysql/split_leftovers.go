@@ -44,7 +44,8 @@ func (s *session) servedByReplica(x, y *exchange, read sqltext.Read, rows uint64
 	s.state.RecordReplicaRead(&x.Statement)
 	s.borrower.counting = false
 	s.client.FinishCommand(x.Cmd)
-	if s.srv.stats.queries.Add(1); x.Err != nil {
+	s.srv.stats.queries.Add(1)
+	if x.Err != nil {
 		s.srv.stats.errors.Add(1)
 	}
 }

@@ -139,7 +139,8 @@ func (s splitScene) noLease(t *testing.T) {
 		wantIn(t, rowsOf(t.Context(), c, read), "1290 (HY000): host group [main] is not readable")
 	}
 	g.Fresh.Hear(forever) // the keepers answer, and hold the group
-	if wantIn(t, one(t, c, readHere), "primary"); served < 2 || g.Fresh.Served() != served {
+	wantIn(t, one(t, c, readHere), "primary")
+	if served < 2 || g.Fresh.Served() != served {
 		t.Errorf("%d reads are counted as stale, and later %d", served, g.Fresh.Served())
 	}
 }

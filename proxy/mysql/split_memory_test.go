@@ -45,7 +45,8 @@ func TestSplitOpensNoMemoryTable(t *testing.T) {
 	if got := b.scalar(t, gtids); got != want {
 		t.Errorf("the replica has logged %s, the primary %s", got, want)
 	}
-	if b.scalar(t, "SELECT COUNT(*) FROM shop.mem"); b.scalar(t, gtids) == want {
+	b.scalar(t, "SELECT COUNT(*) FROM shop.mem")
+	if b.scalar(t, gtids) == want {
 		t.Error("a direct read logs nothing on the replica, so this test shows nothing")
 	}
 }

@@ -62,7 +62,8 @@ func (t *snapshotSession) finish(err error) { t.over, t.err = true, err }
 
 // Fail answers the client's command with an error. The session ends instead if the client has a part of another answer.
 func (t *snapshotSession) Fail(e *packet.Error, fatal bool) {
-	if t.s.splitting.lastRead = (lastRead{}); t.x.began {
+	t.s.splitting.lastRead = (lastRead{})
+	if t.x.began {
 		t.finish(e)
 	} else if fatal {
 		t.finish(t.s.fatal(t.x.Cmd, e))
@@ -84,7 +85,8 @@ func (t *snapshotSession) OnReplica(ctx context.Context, read sqltext.Read) rout
 	defer hold.Free()
 	hold.Copy = &sum
 	y := *x
-	if y.InTx = true; t.openJournal(b) { // a replay compares this answer too
+	y.InTx = true
+	if t.openJournal(b) { // a replay compares this answer too
 		y.tap = &s.journal.Tap
 		y.tap.Begin(x.Cmd.Code(), false, nil)
 	}
@@ -118,7 +120,8 @@ func (t *snapshotSession) OnReplica(ctx context.Context, read sqltext.Read) rout
 		t.finish(s.refuse(x, errStopped))
 	default:
 		s.state.UndoRead(before)
-		if s.activity.rows = rowsBefore; killed {
+		s.activity.rows = rowsBefore
+		if killed {
 			t.finish(cmp.Or(s.settleTicket(b), s.refuse(x, errQueryKilled)))
 		} else if x.losses.Refusal() != nil {
 			t.finish(endLostRead(s, x, hold))
@@ -159,7 +162,8 @@ func (t *snapshotSession) perform(y *exchange, hold *route.Hold, stopPings func(
 
 // resume completes a long answer whose replica was lost.
 func (t *snapshotSession) resume(ctx context.Context, hold *route.Hold) {
-	if t.x.began = true; !t.step.TryReturn(ctx) {
+	t.x.began = true
+	if !t.step.TryReturn(ctx) {
 		t.finish(route.ErrDiffers)
 		return
 	}
@@ -174,7 +178,8 @@ func (t *snapshotSession) resume(ctx context.Context, hold *route.Hold) {
 func (t *snapshotSession) Primary() *backend.Conn {
 	ctl := &t.s.ctl
 	if ctl.backend == nil || ctl.ticket == nil || !ctl.ticket.Valid() || ctl.stopped().immediate() {
-		if t.lost = true; ctl.backend != nil {
+		t.lost = true
+		if ctl.backend != nil {
 			_ = ctl.backend.Net.Close() // a new lease must not let the command read another snapshot
 		}
 		return nil
@@ -214,7 +219,8 @@ func (t *snapshotSession) OnPrimary(ctx context.Context, own *state.Statement, a
 		t.losePrimary(b, bound)
 		return false
 	}
-	if own.Err = y.Err; y.Stmt != nil {
+	own.Err = y.Err
+	if y.Stmt != nil {
 		b.Forget(y.Stmt.ID)
 	}
 	s.state.Recorder(b).RecordAnswer(&y.Statement)
@@ -251,7 +257,8 @@ func (t *snapshotSession) losePrimary(b *backend.Conn, bound bool) {
 	s := t.s
 	b.PassTo(nil)
 	t.lost, b.Split = true, false // the client has no part of that answer
-	if _ = b.Net.Close(); !bound {
+	_ = b.Net.Close()
+	if !bound {
 		s.loseBackend()
 		s.ctl.releaseTicket()
 	}

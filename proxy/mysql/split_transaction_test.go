@@ -169,7 +169,8 @@ func (s splitScene) answers(t *testing.T) {
 func (s splitScene) play(t *testing.T, p *testProxy, script string) (answers string, routed bool) {
 	s.a.exec(t, "UPDATE shop.regs SET n=0")
 	address := s.a.addr
-	if routed = true; p != nil {
+	routed = true
+	if p != nil {
 		address = p.addr
 	}
 	c := newSequenceClient(t, address, poolCaps)
@@ -195,7 +196,8 @@ func (s splitScene) play(t *testing.T, p *testProxy, script string) (answers str
 		case "R":
 			step = readRegs
 		}
-		if answers += step + " => " + c.do(step) + "\n"; star {
+		answers += step + " => " + c.do(step) + "\n"
+		if star {
 			stars++
 		}
 		if p != nil && routed {
@@ -264,7 +266,8 @@ func (s splitScene) twoSnapshots(t *testing.T) {
 	c = p.splitBy(t, readHere)
 	inUse := func() bool { report, _ := p.Reads("main"); return report.Servers[0].InUse }
 	p.drainReplica()
-	if wantIn(t, one(t, c, readHere+", more"), "replica"); !inUse() {
+	wantIn(t, one(t, c, readHere+", more"), "replica")
+	if !inUse() {
 		t.Error("a drained replica may stop during a transaction")
 	}
 	mustExec(t, c, "COMMIT")
@@ -304,7 +307,8 @@ func (s splitScene) transfers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if t.Logf("%d reads on the replica, %d conflicts", p.reads(""), p.reads("conflict")); p.reads("") < 20 {
+	t.Logf("%d reads on the replica, %d conflicts", p.reads(""), p.reads("conflict"))
+	if p.reads("") < 20 {
 		t.Error("the replica has served too few reads")
 	}
 }
@@ -418,7 +422,8 @@ func (s splitScene) plannedSwitch(t *testing.T) {
 	p.gate.Hold()
 	wantIn(t, one(t, c, readHere+", more"), "replica")
 	over, cancel := context.WithCancel(t.Context())
-	if cancel(); p.gate.Drain(over) == nil {
+	cancel()
+	if p.gate.Drain(over) == nil {
 		t.Error("the switch does not wait for the transaction")
 	}
 	mustExec(t, c, "COMMIT")
@@ -429,7 +434,8 @@ func (s splitScene) plannedSwitch(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustExec(t, c, beginReadOnly)
-	if wantIn(t, one(t, c, readHere), "replica"); p.snapshots() != 0 {
+	wantIn(t, one(t, c, readHere), "replica")
+	if p.snapshots() != 0 {
 		t.Error("the new primary serves as a replica")
 	}
 	mustExec(t, c, "COMMIT")

@@ -124,7 +124,8 @@ func (r *suiteRelay) before(address string, text []byte) error {
 	if !taken {
 		return nil
 	}
-	if r.taken++; r.damage != nil {
+	r.taken++
+	if r.damage != nil {
 		return r.whenIdle(address, r.damage)
 	} else if r.taken%rivalStep == 0 {
 		return r.rival(address)

@@ -115,7 +115,8 @@ func (s *suite) play(t *testing.T, f suiteFile, limit time.Duration, connect fun
 	var pair []*mariadb
 	group := s.servers.Take(lent)
 	defer func() {
-		if lent.end(); s.spoiled || changesSystem.MatchString(f.text) {
+		lent.end()
+		if s.spoiled || changesSystem.MatchString(f.text) {
 			s.dropServers(t)
 		}
 	}()

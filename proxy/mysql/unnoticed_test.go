@@ -109,10 +109,12 @@ func TestOutage(t *testing.T) {
 	if e := g.outage(); e != nil {
 		t.Errorf("within the grace: %v", e)
 	}
-	if g.Outage.Since = time.Now().Add(-outageGrace); g.outage() == nil {
+	g.Outage.Since = time.Now().Add(-outageGrace)
+	if g.outage() == nil {
 		t.Error("a primary that is gone looks healthy")
 	}
-	if p.gate.ExpectFence(true); g.outage() != nil {
+	p.gate.ExpectFence(true)
+	if g.outage() != nil {
 		t.Error("clients do not wait for a switch")
 	}
 }
@@ -122,7 +124,8 @@ func TestWriteTimeoutFollowsTheSession(t *testing.T) {
 	for value, want := range map[string]time.Duration{"600": 10 * time.Minute, "1": time.Minute, "DEFAULT": time.Minute} {
 		set := &frontend.Command{Complete: true}
 		s.state.Recorder(&backend.Conn{}).RecordResult(&state.Statement{Cmd: set, Info: s.classify(set, []byte("SET net_write_timeout="+value))}, packet.OK{}, true)
-		if s.followWriteTimeout(); s.client.WriteTimeout != want {
+		s.followWriteTimeout()
+		if s.client.WriteTimeout != want {
 			t.Errorf("%s: %v, want %v", value, s.client.WriteTimeout, want)
 		}
 	}

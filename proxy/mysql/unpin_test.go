@@ -71,7 +71,8 @@ func TestUnpin(t *testing.T) {
 	staysUnlisted := func(t *testing.T) {
 		c := plainClient(t, r.addr)
 		defer r.leave(c.rawClient)
-		if c.must("DO grabs()"); !r.keeps(c) || c.value("SELECT RELEASE_LOCK('l')") != "1" {
+		c.must("DO grabs()")
+		if !r.keeps(c) || c.value("SELECT RELEASE_LOCK('l')") != "1" {
 			t.Error("the session has lost its connection or its lock")
 		}
 	}
@@ -164,7 +165,8 @@ func TestUnpin(t *testing.T) {
 	t.Run("without the key", func(t *testing.T) {
 		c := newSequenceClient(t, r.addr, poolCaps)
 		defer r.leave(c.rawClient)
-		if c.must("DO plus(1)"); !r.keeps(c) {
+		c.must("DO plus(1)")
+		if !r.keeps(c) {
 			t.Error("the session is not pinned")
 		}
 	})
@@ -173,7 +175,8 @@ func TestUnpin(t *testing.T) {
 		a.exec(t, "CREATE OR REPLACE PROCEDURE shop.p() "+table)
 		for _, own := range []bool{true, false} { // MySQL resets the counters of all sessions
 			c := newSequenceClient(t, r.addr, poolCaps)
-			if c.must("CALL p()"); own {
+			c.must("CALL p()")
+			if own {
 				c.must("FLUSH LOCAL STATUS")
 			} else {
 				a.exec(t, "FLUSH LOCAL STATUS")
@@ -191,7 +194,8 @@ func TestUnpin(t *testing.T) {
 		c.do("SELECT missing")
 		c.do("CALL idles()")
 		r.keeps(c)
-		if wantIn(t, c.do("SHOW WARNINGS"), "1054"); r.keeps(c) {
+		wantIn(t, c.do("SHOW WARNINGS"), "1054")
+		if r.keeps(c) {
 			t.Error("the session stays pinned")
 		}
 	})
@@ -208,7 +212,8 @@ func TestUnpin(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a.exec(t, "CREATE OR REPLACE PROCEDURE shop.p() SELECT 7 INTO @v")
 			p := &rivalry{testProxy: splitProxy(t, a, r.replica)}
-			if p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main", Replay: !pooled, UnpinAfterRoutines: pooled}); pooled {
+			p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main", Replay: !pooled, UnpinAfterRoutines: pooled})
+			if pooled {
 				p.pooled(PoolLimits{Max: 2})
 			}
 			harmless, holder := plainClient(t, p.addr), plainClient(t, p.addr)

@@ -133,14 +133,18 @@ func (n *Node) identifyNode(from *caller, raw net.Conn) ([]byte, error) {
 	if !n.recheck(func() bool {
 		if peer = n.dir.Node(from.TerminalID); peer == nil {
 			err = fmt.Errorf("node %.64q is unknown", from.TerminalID)
-		} else if err = nil; encrypted {
-			from.identity, err = n.credentials.judge(secure.ConnectionState(), peer)
+		} else {
+			err = nil
+			if encrypted {
+				from.identity, err = n.credentials.judge(secure.ConnectionState(), peer)
+			}
 		}
 		return err == nil
 	}) {
 		return nil, err
 	}
-	if from.fingerprint = peer.Fingerprint; encrypted {
+	from.fingerprint = peer.Fingerprint
+	if encrypted {
 		return nil, nil
 	}
 	if holder, ok := n.peers.keyHolders.Load(peer.NodeID); ok {

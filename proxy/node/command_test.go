@@ -145,7 +145,8 @@ func TestQuotaCountsANetworkForAMinute(t *testing.T) {
 	if !take("2001:db8::1") || take("2001:db8::2") || !take("192.0.2.1") || take("::ffff:192.0.2.1") {
 		t.Error("the sources are not grouped")
 	}
-	if now = now.Add(time.Minute); !take("192.0.2.1") {
+	now = now.Add(time.Minute)
+	if !take("192.0.2.1") {
 		t.Error("the quota was not renewed")
 	}
 }

@@ -103,7 +103,8 @@ func (w *web) proxy(f *flow, transport http.RoundTripper, body *upload) *httputi
 	return &httputil.ReverseProxy{
 		Transport: transport, BufferPool: &w.buffers, ErrorLog: w.quiet,
 		Rewrite: func(r *httputil.ProxyRequest) {
-			if rewrite(r); body != nil {
+			rewrite(r)
+			if body != nil {
 				r.Out.Body, r.Out.Trailer = body, r.In.Trailer // the values arrive in that map with the body's end
 			}
 		},

@@ -86,7 +86,8 @@ func TestGRPCIsRoutedByItsHostName(t *testing.T) {
 		var echo healthpb.HealthCheckRequest
 		for _, text := range []string{"one", "two"} {
 			r.must(both.SendMsg(&healthpb.HealthCheckRequest{Service: text}))
-			if r.must(both.RecvMsg(&echo)); echo.Service != text {
+			r.must(both.RecvMsg(&echo))
+			if echo.Service != text {
 				t.Errorf("%s: the echo of %q is %q", kind, text, echo.Service)
 			}
 		}

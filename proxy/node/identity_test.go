@@ -20,7 +20,8 @@ func (r *rig) authority() *trust.Authority {
 // enrolled gives a node the identity name. An empty mode gives it none.
 func (r *rig) enrolled(ca *trust.Authority, name string, mode api.TrustMode) func(*Config) {
 	return func(cfg *Config) {
-		if cfg.Trust = trust.New(); mode != "" {
+		cfg.Trust = trust.New()
+		if mode != "" {
 			r.must(cfg.Trust.Certify(ca, api.Identity{Role: api.RoleNode, Name: name}, mode))
 		}
 	}

@@ -150,7 +150,9 @@ func (n *Node) reportListeners(ctx context.Context) {
 		call, cancel := context.WithTimeout(ctx, doubtAfter)
 		err := n.dir.ReportListeners(call, report)
 		cancel()
-		if report.Number, pause = report.Number+1, reportPause; err == nil {
+		report.Number = report.Number + 1
+		pause = reportPause
+		if err == nil {
 			complained = len(report.Unreachable) > 0
 			continue
 		}

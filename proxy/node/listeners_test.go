@@ -114,11 +114,13 @@ func TestANodeIsProbedAgainOnlyAfterAFailedDial(t *testing.T) {
 		t.Error("want one probe of a new node")
 	}
 	for i := 1; i <= failedProbes; i++ {
-		if r.doubt(b.NodeRef); !due() || r.note(b.NodeRef, io.EOF) != (i == failedProbes) || len(r.unreachable()) != i/failedProbes {
+		r.doubt(b.NodeRef)
+		if !due() || r.note(b.NodeRef, io.EOF) != (i == failedProbes) || len(r.unreachable()) != i/failedProbes {
 			t.Errorf("after %d failures: %+v", i, r.nodes)
 		}
 	}
-	if r.due(nil); r.unreachable() != nil {
+	r.due(nil)
+	if r.unreachable() != nil {
 		t.Error("a node that has left is still unreachable")
 	}
 }

@@ -148,7 +148,8 @@ func (n *Node) sweep(ctx context.Context) bool {
 				}
 			})
 		}
-		if wg.Wait(); failed.Load() {
+		wg.Wait()
+		if failed.Load() {
 			return false
 		}
 	}

@@ -116,7 +116,8 @@ func (p *ports) keep(ctx context.Context, t *api.Transfer) {
 	pauses := wait.Backoff{Min: 10 * time.Millisecond, Max: time.Second}
 	for began, said := time.Now(), ""; ctx.Err() == nil; wait.Sleep(ctx, pauses.Next()) {
 		if err := serve(ctx, t, net.JoinHostPort(allowed.Host, port)); ctx.Err() == nil && time.Since(began) > portGrace {
-			if n.listeners.set(t, 0, "", err.Error()); err.Error() != said {
+			n.listeners.set(t, 0, "", err.Error())
+			if err.Error() != said {
 				said = err.Error()
 				n.log.Warn("cannot listen; trying again", "transfer", t.ID, "error", err)
 			}

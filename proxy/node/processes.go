@@ -85,7 +85,8 @@ func (t *processes) judge(clientID string) {
 		}
 		return p.ctx.Err() != nil
 	})
-	if t.byClient[clientID] = rest; len(rest) == 0 {
+	t.byClient[clientID] = rest
+	if len(rest) == 0 {
 		delete(t.byClient, clientID)
 	}
 }

@@ -203,7 +203,8 @@ func (r *rig) dial(n testNode) *terminal {
 			return tunnel.Targets{Addresses: []string{forbiddenTarget}}, nil
 		}, nil),
 		tunnel.Token: on(func(t tunnel.NewToken) error {
-			if c.tokens <- t; c.diskFull.Swap(false) {
+			c.tokens <- t
+			if c.diskFull.Swap(false) {
 				return errors.New("the disk is full")
 			}
 			return nil
@@ -243,7 +244,8 @@ func (c *terminal) await(holds func(tunnel.Listing) bool) {
 	c.Helper()
 	for {
 		var list tunnel.Listing
-		if c.must(c.call(tunnel.TransferList, nil, struct{}{}, &list)); holds(list) {
+		c.must(c.call(tunnel.TransferList, nil, struct{}{}, &list))
+		if holds(list) {
 			return
 		}
 		next(c.rig, c.changes)

@@ -40,7 +40,8 @@ func (t *targetPools) get(listener string) *pools {
 		p = newPools(func(plain bool) stream.PoolOptions {
 			return stream.PoolOptions{Ask: func(ctx context.Context) error { return t.ask(ctx, tunnel.Demand{Plain: plain, TerminalID: listener}) }}
 		})
-		if t.byListener[listener] = p; t.closed {
+		t.byListener[listener] = p
+		if t.closed {
 			p.close()
 		}
 	}

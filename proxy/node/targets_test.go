@@ -47,7 +47,8 @@ func TestATargetsConnectionsCarryTheListenersTerminalID(t *testing.T) {
 		listeners = append(listeners, r.join([]testNode{a, b}[i%2]))
 		r.transfer(api.TransferSpec{ID: fmt.Sprint(i), Kind: api.TransferTCP, ListenClientID: listeners[i].id.ClientID, TargetAddr: echo}, target)
 		for j, listener := range listeners {
-			if r.finish(listener.open(fmt.Sprint(j), "", false)); lastTerminal.Load() != listener.id.ClientID {
+			r.finish(listener.open(fmt.Sprint(j), "", false))
+			if lastTerminal.Load() != listener.id.ClientID {
 				t.Fatalf("a stream of %s took a connection of %v", listener.id.ClientID, lastTerminal.Load())
 			}
 		}

@@ -52,7 +52,8 @@ func TestAnUploadContinuesAfterAnEarlyAnswer(t *testing.T) {
 	for status, size := range map[int]int{413: large, 202: large, 401: 1 << 20, 200: 1 << 20, 201: 100} {
 		v := r.visit(n)
 		resp, err := v.put("one.test", fmt.Sprint("/", status), size)
-		if r.must(err); resp.StatusCode != status {
+		r.must(err)
+		if resp.StatusCode != status {
 			t.Errorf("the status is %d, want %d", resp.StatusCode, status)
 		}
 		v.conn.Close()

@@ -42,7 +42,8 @@ func (v visitor) ask(head string, status int) io.Reader {
 	v.Helper()
 	fmt.Fprint(v.conn, head, "\r\n\r\n")
 	resp, err := http.ReadResponse(v.in, nil)
-	if v.must(err); resp.StatusCode != status {
+	v.must(err)
+	if resp.StatusCode != status {
 		v.Fatalf("%q: status %d, want %d", head, resp.StatusCode, status)
 	}
 	return resp.Body

@@ -47,7 +47,8 @@ func TestOnlyAnAnswerDuringAnUploadEndsTheConnection(t *testing.T) {
 	} {
 		io.WriteString(v.conn, "POST / HTTP/1.1\r\nHost: "+c.rest)
 		resp, err := http.ReadResponse(v.in, nil)
-		if r.must(err); resp.StatusCode != c.status || resp.Close != (c.status == 401) {
+		r.must(err)
+		if resp.StatusCode != c.status || resp.Close != (c.status == 401) {
 			t.Errorf("%q: status %d, close %v", c.rest, resp.StatusCode, resp.Close)
 		}
 	}

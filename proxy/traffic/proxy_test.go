@@ -130,7 +130,8 @@ func TestLimitsReachTheRelay(t *testing.T) {
 	r := start(t)
 	running, data, begin := r.open("old"), strings.Repeat("x", 30_000), time.Now()
 	r.change(func(s *api.Service) { s.BytesPerSecond, s.IdleTimeoutMs = 100_000, 20 })
-	if r.expect(running, data, data); time.Since(begin) < 200*time.Millisecond {
+	r.expect(running, data, data)
+	if time.Since(begin) < 200*time.Millisecond {
 		t.Error("the new bandwidth did not slow a running relay")
 	}
 	idle := r.dial()

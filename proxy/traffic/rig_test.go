@@ -107,7 +107,8 @@ func start(t *testing.T, setup ...func(*rig)) *rig {
 		ln.Close()
 		accepting.Wait()
 		port.Close()
-		if r.proxy.Close(); files.Left() != 100 || r.proxy.Open() != 0 || port.Counters.Open.Load() != 0 {
+		r.proxy.Close()
+		if files.Left() != 100 || r.proxy.Open() != 0 || port.Counters.Open.Load() != 0 {
 			t.Errorf("%d of 100 descriptors are free; %d relays and %d connections are open", files.Left(), r.proxy.Open(), port.Counters.Open.Load())
 		}
 	})

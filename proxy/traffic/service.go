@@ -119,7 +119,8 @@ func (s *service) admit(q request, source netip.Addr) (ticket, reason) {
 		return t, tooMany
 	}
 	s.open.Add(1)
-	if t.ctx = s.ctx; !row.Open {
+	t.ctx = s.ctx
+	if !row.Open {
 		t.ctx = s.tokens[tokenID].ctx
 	}
 	t.target, t.proxyProtocol = net.JoinHostPort(host.Host, host.Service), row.ProxyProtocol

@@ -41,7 +41,8 @@ func (p *reader) hostGroups(root *mapping, c *Config, base account, global switc
 			m.fail("name", "there is another host group %s", g.Name)
 			continue
 		}
-		if c.HostGroups = append(c.HostGroups, g); m.has("read") {
+		c.HostGroups = append(c.HostGroups, g)
+		if m.has("read") {
 			p.readLists[g.Name] = m
 		}
 	}

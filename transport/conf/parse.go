@@ -154,7 +154,8 @@ func (p *reader) users(root *mapping, c *Config) {
 				root.fail("users", "names more than %d users", maxAllUsers)
 				return
 			default:
-				if names[u.Name] = i; !u.Mapped {
+				names[u.Name] = i
+				if !u.Mapped {
 					u.BackendUser = u.Name
 				}
 				c.Users = append(c.Users, u)

@@ -31,7 +31,8 @@ func TestExtendedSyntax(t *testing.T) {
 		extended := []byte(schemaDoc(map[string]string{test.key: test.extended}, ""))
 		basic := []byte(schemaDoc(map[string]string{test.key: test.basic}, ""))
 		got, want := mustParse(t, string(extended)), mustParse(t, string(basic))
-		if got.digest, got.Warnings = want.digest, want.Warnings; !reflect.DeepEqual(got, want) {
+		got.digest, got.Warnings = want.digest, want.Warnings
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %s gives %+v, want %+v", test.key, test.extended, got, want)
 		}
 		if !Extended(extended) || Extended(basic) {

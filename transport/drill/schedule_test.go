@@ -103,7 +103,8 @@ func TestHungCheckIsOutdated(t *testing.T) {
 			t.Errorf("while it hangs: %+v", s.Report())
 		}
 		s.set(func() {
-			if s.hang = nil; s.runs != 4 {
+			s.hang = nil
+			if s.runs != 4 {
 				t.Errorf("%d runs of two checks that hang in their second", s.runs)
 			}
 		})

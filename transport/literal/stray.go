@@ -19,7 +19,8 @@ func Stray(text string) (line, column int, advice string) {
 			if r == '#' && (previous == ' ' || previous == '\t') {
 				break
 			}
-			switch previous = r; {
+			previous = r
+			switch {
 			case r == '\u00a0' || r == '\u202f':
 				return line, column, fmt.Sprintf("a no-break space (%U), which YAML takes for a letter; type a plain space", r)
 			case r != ' ' && unicode.Is(unicode.Zs, r):

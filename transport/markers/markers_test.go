@@ -96,7 +96,8 @@ func repeated(s site) {
 			logged = append(logged, text)
 		}
 	}
-	if s.must(events.Err()); len(logged) != 1 || strings.Contains(logged[0], "Zr0_") {
+	s.must(events.Err())
+	if len(logged) != 1 || strings.Contains(logged[0], "Zr0_") {
 		s.Errorf("the binary log must create the definer once, without its password: %q", logged)
 	}
 }

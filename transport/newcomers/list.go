@@ -58,7 +58,8 @@ func Source(remote net.Addr) netip.Addr {
 func (l *List[C]) Remove(c C) {
 	if e := l.at[c]; e != nil {
 		n := l.order.Remove(e).(newcomer[C])
-		if l.from[n.source].Remove(n.within); l.from[n.source].Len() == 0 {
+		l.from[n.source].Remove(n.within)
+		if l.from[n.source].Len() == 0 {
 			delete(l.from, n.source)
 		}
 		delete(l.at, c)

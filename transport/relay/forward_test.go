@@ -127,7 +127,8 @@ func TestSilentTarget(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		client, done := forwarded(ctx, t, Target{Address: strings.Replace(ln.Addr().String(), "127.0.0.1", host, 1)}, Options{})
 		cancel()
-		if wantReset(t, client); <-done != context.Canceled {
+		wantReset(t, client)
+		if <-done != context.Canceled {
 			t.Errorf("%s: the cause is not the context", host)
 		}
 	}
@@ -156,7 +157,8 @@ func TestSilentRelayProbesBothPeers(t *testing.T) {
 				must(syscall.GetsockoptInt(int(p.target.fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE))
 		})
 	}
-	if cancel(); <-done != context.Canceled {
+	cancel()
+	if <-done != context.Canceled {
 		t.Error("a socket has no keep-alive")
 	}
 }

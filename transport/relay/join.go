@@ -115,7 +115,8 @@ func (p *pair) firstCheck() time.Duration {
 func (p *pair) check() {
 	silence := now() - p.active
 	if p.dialing != nil {
-		if p.timer.Reset(min(p.firstCheck(), dialTimeout-silence)); silence >= dialTimeout {
+		p.timer.Reset(min(p.firstCheck(), dialTimeout-silence))
+		if silence >= dialTimeout {
 			p.unreached(os.ErrDeadlineExceeded)
 		}
 		return

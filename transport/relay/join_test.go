@@ -188,20 +188,23 @@ func TestPipeWithBytesIsNotLentAgain(t *testing.T) {
 		t.Skip("this user has no quota for a large pipe")
 	}
 	p.held = 1
-	if pool.put(p); pool.open != 0 || len(pool.free) != 0 {
+	pool.put(p)
+	if pool.open != 0 || len(pool.free) != 0 {
 		t.Fatal("the pool kept the pipe")
 	}
 }
 
 func TestTimeouts(t *testing.T) {
 	withRelay(t, Options{Idle: 20 * time.Millisecond}, func(r rig) {
-		if wantReset(t, r.client); <-r.done != ErrIdle {
+		wantReset(t, r.client)
+		if <-r.done != ErrIdle {
 			t.Fatal("the cause is not ErrIdle")
 		}
 	})
 	withRelay(t, Options{HalfClose: 20 * time.Millisecond}, func(r rig) {
 		r.client.CloseWrite()
-		if wantReset(t, r.client); <-r.done != ErrHalfClosed {
+		wantReset(t, r.client)
+		if <-r.done != ErrHalfClosed {
 			t.Fatal("the cause is not ErrHalfClosed")
 		}
 	})

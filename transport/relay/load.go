@@ -32,7 +32,8 @@ func (l *load) fill(fd uintptr, most int) (err error) {
 		l.bulk = l.size >= bulkFrom
 		return nil
 	}
-	if l.release(); err == nil {
+	l.release()
+	if err == nil {
 		return io.EOF
 	}
 	return err

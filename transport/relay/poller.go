@@ -138,7 +138,8 @@ func (w watch) forget() {
 	if p := w.poller; p != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if delete(p.watchers, w.key); len(p.watchers) == 0 {
+		delete(p.watchers, w.key)
+		if len(p.watchers) == 0 {
 			p.expiry.Reset(pollerLife)
 		}
 	}

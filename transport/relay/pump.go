@@ -46,7 +46,8 @@ func (s *side) ready(events uint32) {
 		if p.dialing != nil && s == &p.target {
 			p.dialed(failed)
 		}
-		if p.advance(); failed && !s.gone && !p.closed { // no read has met the error
+		p.advance()
+		if failed && !s.gone && !p.closed { // no read has met the error
 			s.gone = true
 			p.timer.Reset(min(p.firstCheck(), lastWords))
 		}
@@ -77,7 +78,8 @@ func (p *pump) turn() {
 		pair.ended(p, err)
 	case !p.empty():
 	case p.end == io.EOF:
-		if p.to.fd.finished(); pair.running > 1 || pair.err != nil { // otherwise the close sends the FIN
+		p.to.fd.finished()
+		if pair.running > 1 || pair.err != nil { // otherwise the close sends the FIN
 			err = p.to.fd.closeWrite()
 		}
 		pair.ended(p, err)
@@ -98,7 +100,8 @@ func (p *pump) read() {
 	fd, most := uintptr(p.from.fd), p.Limit.portion()
 	err := p.fill(fd, most)
 	if room := min(most, bufferSize); p.buffer != nil && p.size < room {
-		if err = unix.EAGAIN; p.from.marked { // the last bytes and their FIN can then share a packet
+		err = unix.EAGAIN
+		if p.from.marked { // the last bytes and their FIN can then share a packet
 			var n int
 			if n, err = receive(fd, p.buffer[p.size:room]); n == 0 && err == nil {
 				err = io.EOF

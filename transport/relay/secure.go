@@ -110,7 +110,8 @@ func (r *secureRelay) copy(to, from io.ReadWriter, f Flow) error {
 				r.pause(lastWords)
 				return err
 			}
-			if r.moved(now()); f.Bytes != nil {
+			r.moved(now())
+			if f.Bytes != nil {
 				f.Bytes.Add(int64(n))
 			}
 		}

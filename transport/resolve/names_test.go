@@ -55,7 +55,8 @@ func (s *scene) wants(proves bool, want string, after time.Duration) {
 	s.Helper()
 	began, got := time.Now(), "error"
 	if a, err := s.lookup(s.Context(), "db", proves); err == nil {
-		if got = a.Addrs[0].String(); a.Failure != nil {
+		got = a.Addrs[0].String()
+		if a.Failure != nil {
 			got = "last " + got
 		}
 	}

@@ -43,7 +43,8 @@ func Attach(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter, done fun
 func join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter, done func(error)) {
 	relay.Unfinished(conn)
 	j := &joint{s: s, tcp: conn, direct: relay.Direct(conn), meter: m}
-	if j.young.Store(sealFrom); s.pool != nil {
+	j.young.Store(sealFrom)
+	if s.pool != nil {
 		j.young.Store(offerFrom)
 	}
 	s.onSeal = s.takeSeal
@@ -57,7 +58,8 @@ func join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter, done func(
 		relay.Reset(j.direct)
 	}
 	j.done = func(err error) {
-		if j.mature.Stop(); err != nil {
+		j.mature.Stop()
+		if err != nil {
 			relay.Reset(conn)
 		} else {
 			err = conn.Close()

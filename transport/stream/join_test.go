@@ -127,7 +127,8 @@ func TestNoByteReachesTheNextStream(t *testing.T) {
 				for i := range 24 {
 					conn, data := connect(t, address), random(1+draw.IntN(1<<draw.IntN(20)))
 					wg.Go(func() {
-						if conn.Write(data); i%4 != 0 {
+						conn.Write(data)
+						if i%4 != 0 {
 							conn.CloseWrite()
 						}
 					})

@@ -33,7 +33,8 @@ var ofSeals, ofParking garbage
 
 // afterSeal collects during a wave of seals. Later sessions then fill the gaps that earlier handshakes have left.
 func afterSeal() {
-	if ofSeals.Add(streamGarbage); ofSeals.due() {
+	ofSeals.Add(streamGarbage)
+	if ofSeals.due() {
 		runtime.GC()
 	}
 }

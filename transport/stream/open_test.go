@@ -48,7 +48,8 @@ func TestConnectionOfAMatureStreamIsNotReused(t *testing.T) {
 	s.opened = s.opened.Add(-matureAfter)
 	s.CloseWrite()
 	must(io.ReadAll(s))
-	if s.Close(); !s.conn.closed.Load() {
+	s.Close()
+	if !s.conn.closed.Load() {
 		t.Error("the pool keeps a connection that a parked server would close")
 	}
 }
@@ -103,7 +104,8 @@ func TestLostOpenIsRepeatedOnce(t *testing.T) {
 		})
 		wantEcho(t, h.Pool, "once")
 		close(late)
-		if <-over; len(taken) != 1 {
+		<-over
+		if len(taken) != 1 {
 			t.Errorf("silent=%t: the server took the stream %d times", silent, len(taken))
 		}
 	}
@@ -163,7 +165,8 @@ func TestAskedPool(t *testing.T) {
 	h, asked := newHop(t, true, joinTo(t, echo)), make(chan struct{}, maxDials)
 	p := NewPool(PoolOptions{Ask: func(context.Context) error { asked <- struct{}{}; return nil }})
 	unasked := must(h.opts.Dial(t.Context()))
-	if p.Put(unasked); !unasked.closed.Load() {
+	p.Put(unasked)
+	if !unasked.closed.Load() {
 		t.Error("the pool kept a connection that it had not asked for")
 	}
 	p.SetWarm(1)
@@ -184,7 +187,8 @@ func TestSweepKeepsOnlyWarmConnections(t *testing.T) {
 		c.idleSince = c.idleSince.Add(-sweepEvery)
 	}
 	h.SetWarm(1)
-	if h.sweep(); len(h.idle) != 1 {
+	h.sweep()
+	if len(h.idle) != 1 {
 		t.Errorf("%d connections stay", len(h.idle))
 	}
 }

@@ -40,7 +40,8 @@ func (in *intake) read() (buf *buffer, n int, err error) {
 	if n, err = in.conn.Read(buf[headroom : headroom+in.most]); n > 0 {
 		return buf, n, nil
 	}
-	if buffers.Put(buf); err == nil { // an empty datagram
+	buffers.Put(buf)
+	if err == nil { // an empty datagram
 		err = io.EOF
 	}
 	return nil, 0, err

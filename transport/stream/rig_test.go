@@ -90,7 +90,8 @@ func newHop(t *testing.T, plain bool, handle handler) *hop {
 		conn := Socket(tcp)
 		if !plain {
 			cfg := cfg.Clone()
-			if cfg.NextProtos = []string{ALPNSeal}; h.old.Load() {
+			cfg.NextProtos = []string{ALPNSeal}
+			if h.old.Load() {
 				cfg.NextProtos = []string{ALPN}
 			}
 			conn = tls.Server(conn, cfg)

@@ -106,7 +106,8 @@ func (s *Stream) startSeal(side func(net.Conn, *tls.Config) *tls.Conn) {
 	e.shaking.Add(1)
 	e.running.Go(func() {
 		e.bare = e.due() && e.session.Handshake() == nil
-		if e.shaking.Done(); e.bare {
+		e.shaking.Done()
+		if e.bare {
 			e.switchWriter()
 			afterSeal()
 		}
@@ -137,7 +138,8 @@ func (e *seal) switchWriter() {
 // switchReader waits only for computation, because the peer switches after its last flight.
 func (e *seal) switchReader() error {
 	e.endFlights()
-	if e.shaking.Wait(); !e.bare {
+	e.shaking.Wait()
+	if !e.bare {
 		return e.s.conn.unexpected(kindSealed)
 	}
 	e.s.conn.source = e.session

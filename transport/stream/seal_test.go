@@ -138,7 +138,8 @@ func TestSealRacesWithDataAndEnds(t *testing.T) {
 				}
 			})
 		}
-		if wg.Wait(); round%3 == 0 {
+		wg.Wait()
+		if round%3 == 0 {
 			relay.Reset(a)
 			c.wantReset(b, "")
 		}

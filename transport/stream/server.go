@@ -115,7 +115,8 @@ func (srv *Server) serveNext(c *Conn, state *connState, handle func(s *Stream, h
 	s := &Stream{conn: c, mature: make(chan struct{}, 1), owed: true, hadFirst: len(payload) > length}
 	slow := time.AfterFunc(pendingAfter, s.pending)
 	handle(s, payload[:length:length], payload[length:])
-	if slow.Stop(); c.detached {
+	slow.Stop()
+	if c.detached {
 		return nil
 	}
 	s.Fail(errUnanswered)

@@ -71,12 +71,14 @@ func TestAFollowedFileIsReadAgain(t *testing.T) {
 	} {
 		succeeds(t, os.WriteFile(path, content, 0o600))
 		before := h.Certificate()
-		if h.Reread(); h.Certificate() != before || h.Damage() == nil || !strings.Contains(h.Damage().Error(), reason) {
+		h.Reread()
+		if h.Certificate() != before || h.Damage() == nil || !strings.Contains(h.Damage().Error(), reason) {
 			t.Errorf("%s: %v", reason, h.Damage())
 		}
 	}
 	succeeds(t, os.WriteFile(path, next.File(), 0o600))
-	if h.Reread(); !h.Expires().Equal(next.Expires()) || h.Damage() != nil || h.SignedByKeepers() {
+	h.Reread()
+	if !h.Expires().Equal(next.Expires()) || h.Damage() != nil || h.SignedByKeepers() {
 		t.Errorf("the identity ends at %v: %v", h.Expires(), h.Damage())
 	}
 }

@@ -33,7 +33,8 @@ func (h *Holder) Reread() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	next, content, err := load(h.source.path)
-	if h.damage = err; err != nil || bytes.Equal(content, h.source.content) {
+	h.damage = err
+	if err != nil || bytes.Equal(content, h.source.content) {
 		return
 	}
 	if was, is := h.now().own.identity, next.now().own.identity; was.Fleet != is.Fleet || was.Role != is.Role || was.Name != is.Name {

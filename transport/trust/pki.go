@@ -85,7 +85,8 @@ func (h *Holder) Reload() (changed bool, err error) {
 	if was, is := old.own.identity, s.own.identity; err == nil && (was.Role != is.Role || was.Name != is.Name) {
 		err = fmt.Errorf("%s is for %s %s, and this program runs as %s %s", h.external.Certificate, is.Role, is.Name, was.Role, was.Name)
 	}
-	if h.damage = err; err != nil {
+	h.damage = err
+	if err != nil {
 		return false, err
 	}
 	if slices.EqualFunc(s.chain, old.chain, (*x509.Certificate).Equal) && reflect.DeepEqual(s.roster, old.roster) {

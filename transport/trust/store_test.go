@@ -61,7 +61,8 @@ func TestADamagedDirectoryIsNotEmpty(t *testing.T) {
 			case name == rosterFile && how == "readable":
 				succeeds(t, err)
 			case name == authorityFile: // the links do not need it
-				if succeeds(t, err); h.Authority() != nil || (h.Damage() == nil) != (how == "removed") {
+				succeeds(t, err)
+				if h.Authority() != nil || (h.Damage() == nil) != (how == "removed") {
 					t.Errorf("ca.key %s: %v", how, h.Damage())
 				}
 			case err == nil || !strings.Contains(err.Error(), name):

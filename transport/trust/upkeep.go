@@ -165,7 +165,8 @@ func (h *Holder) rotating(s *state) bool {
 func (u *upkeep) round(ctx context.Context) error {
 	for range maxExchanges {
 		s := u.h.now()
-		if u.seen = s; s.key == nil {
+		u.seen = s
+		if s.key == nil {
 			return nil
 		}
 		request := api.RenewRequest{Problem: cmp.Or(u.problem, u.inspect())}
@@ -183,7 +184,8 @@ func (u *upkeep) round(ctx context.Context) error {
 		if err = errors.Join(unmade, err); err != nil {
 			return err
 		}
-		if u.problem = ""; !installed {
+		u.problem = ""
+		if !installed {
 			u.confirmed = s.chain
 			return nil
 		}

@@ -72,7 +72,8 @@ func TestARotationSurvivesAKillAtEachRequest(t *testing.T) {
 			dies := func() bool { steps++; return steps > step }
 			h.Maintain(alive, func(ctx context.Context, r api.RenewRequest) (answer api.RenewAnswer, err error) {
 				if !dies() {
-					if answer, err = l.renew(ctx, r); !dies() {
+					answer, err = l.renew(ctx, r)
+					if !dies() {
 						return answer, err
 					}
 				}
@@ -106,12 +107,14 @@ func TestAKeyThatCannotBeStoredIsReported(t *testing.T) {
 			succeeds(t, os.RemoveAll(path))
 			succeeds(t, os.MkdirAll(filepath.Join(path, "in-the-way"), 0o700))
 			maintain(t, h, l.renew, time.Second)
-			if accepts(t, l.Holder, h); !strings.Contains(l.problem, text) || l.proof.Generation != 0 {
+			accepts(t, l.Holder, h)
+			if !strings.Contains(l.problem, text) || l.proof.Generation != 0 {
 				t.Errorf("%s: generation %d, problem %q", name, l.proof.Generation, l.problem)
 			}
 			succeeds(t, os.RemoveAll(path))
 		}
-		if maintain(t, h, l.renew, time.Minute); l.problem != "" || l.proof.Generation != 1 {
+		maintain(t, h, l.renew, time.Minute)
+		if l.problem != "" || l.proof.Generation != 1 {
 			t.Errorf("generation %d, problem %q", l.proof.Generation, l.problem)
 		}
 	})
@@ -125,19 +128,22 @@ func TestADirectoryThatFailsTheNextStartIsReported(t *testing.T) {
 		l := newLeader(t, ca, h)
 		reports := func(text string) {
 			t.Helper()
-			if maintain(t, h, l.renew, time.Second); !strings.Contains(l.problem, text) || text == "" && l.problem != "" {
+			maintain(t, h, l.renew, time.Second)
+			if !strings.Contains(l.problem, text) || text == "" && l.problem != "" {
 				t.Errorf("the problem is %q, want %q", l.problem, text)
 			}
 		}
 		roster, identity := filepath.Join(h.dir, rosterFile), filepath.Join(h.dir, identityFile)
 		succeeds(t, errors.Join(os.Remove(roster), os.MkdirAll(filepath.Join(roster, "in-the-way"), 0o700)))
 		next := h.Roster()
-		if next.Version = 7; h.SetRoster(next) == nil {
+		next.Version = 7
+		if h.SetRoster(next) == nil {
 			t.Fatal("the roster was stored")
 		}
 		reports("roster 7 was not stored")
 		succeeds(t, os.RemoveAll(roster))
-		if reports(""); got(Open(h.dir))(t).Roster().Version != 7 {
+		reports("")
+		if got(Open(h.dir))(t).Roster().Version != 7 {
 			t.Error("the mended disk has not got the roster")
 		}
 		succeeds(t, os.Chmod(identity, 0o644))
@@ -184,7 +190,8 @@ func TestAHostThatWasOffMeetsTheNewCA(t *testing.T) {
 		accepts(t, l.Holder, off)
 		got(Under(shown(t, l.Holder), old.Hash()))(t)
 		succeeds(t, off.SetRoster(l.Roster()))
-		if maintain(t, off, l.renew, time.Second); l.proof.Issuer != fresh.Hash() {
+		maintain(t, off, l.renew, time.Second)
+		if l.proof.Issuer != fresh.Hash() {
 			t.Fatal("the host has not confirmed the new CA")
 		}
 

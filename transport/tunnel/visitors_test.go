@@ -51,14 +51,16 @@ func TestAFloodOfVisitorsIsBoundedAndHidesNoOther(t *testing.T) {
 	total := linesOfAddress + 1
 	for i := range 20 {
 		n := flood(fmt.Sprint("web", i), many)
-		if total += n; n > linesOfTransfer || i == 1 && n != linesOfTransfer {
+		total += n
+		if n > linesOfTransfer || i == 1 && n != linesOfTransfer {
 			t.Errorf("transfer %d got %d lines", i, n)
 		}
 	}
 	if total != linesInAll || len(b.lines) > 2*linesInAll {
 		t.Errorf("%d lines and %d keys", total, len(b.lines))
 	}
-	if now = now.Add(time.Minute); flood("web0", many) != linesOfTransfer {
+	now = now.Add(time.Minute)
+	if flood("web0", many) != linesOfTransfer {
 		t.Error("the next minute has no new budget")
 	}
 }
@@ -70,7 +72,8 @@ func TestRefusedVisitorsHideNoAdmittedOne(t *testing.T) {
 	for range 2 * linesInAll {
 		visitors.Refused(log, "ssh", visitor)
 	}
-	if visitors.Admitted(log, "ssh", visitor); !strings.HasSuffix(text.String(), "a visitor has connected: transfer=ssh visitor=192.0.2.1:9\n") {
+	visitors.Admitted(log, "ssh", visitor)
+	if !strings.HasSuffix(text.String(), "a visitor has connected: transfer=ssh visitor=192.0.2.1:9\n") {
 		t.Errorf("the log is\n%s", &text)
 	}
 }

@@ -37,7 +37,8 @@ func TestBackoff(t *testing.T) {
 			t.Errorf("%d, want %d", got, want)
 		}
 	}
-	if b.Reset(); b.Next() != b.Min {
+	b.Reset()
+	if b.Next() != b.Min {
 		t.Error("a reset leaves the pause long")
 	}
 }
@@ -46,7 +47,8 @@ func TestJitter(t *testing.T) {
 	seen := map[time.Duration]bool{}
 	for range 1000 {
 		d := Jitter(20)
-		if seen[d] = true; d < 10 || d > 20 {
+		seen[d] = true
+		if d < 10 || d > 20 {
 			t.Fatalf("20 became %d", d)
 		}
 	}

@@ -19,7 +19,8 @@ func (s *Sink) Send(part []byte) error {
 		if err := s.put(&Message{Kind: KindPart, More: true, ID: s.id, Data: part[:n]}); err != nil {
 			return err
 		}
-		if part = part[n:]; n < fullPart {
+		part = part[n:]
+		if n < fullPart {
 			return nil
 		}
 	}

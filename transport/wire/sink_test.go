@@ -26,7 +26,8 @@ func TestOffer(t *testing.T) {
 					}
 					part, n := make([]byte, 5000), uint64(0)
 					for ; ; n++ {
-						if binary.LittleEndian.PutUint64(part, n); !to.Offer(part) {
+						binary.LittleEndian.PutUint64(part, n)
+						if !to.Offer(part) {
 							break
 						}
 					}

@@ -44,7 +44,8 @@ func ParseConfig(body []byte) (Config, error) {
 		return nil, err
 	}
 	var response, info string
-	if root.storeAll(fields{"response": &response, "info": &info}); response == Failed {
+	root.storeAll(fields{"response": &response, "info": &info})
+	if response == Failed {
 		return nil, fmt.Errorf("%w: %.200s", ErrRefused, info)
 	}
 	c, room := Config{}, maxCells

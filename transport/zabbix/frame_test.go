@@ -25,7 +25,8 @@ func must(t testing.TB, err error) {
 func forge(flags Flags, length, reserved int64, body []byte) []byte {
 	b := append([]byte(magic), byte(flags))
 	for _, n := range []int64{length, reserved} {
-		if b = binary.LittleEndian.AppendUint64(b, uint64(n)); flags&FlagLarge == 0 {
+		b = binary.LittleEndian.AppendUint64(b, uint64(n))
+		if flags&FlagLarge == 0 {
 			b = b[:len(b)-4]
 		}
 	}

@@ -36,7 +36,8 @@ func TestParseTolerates(t *testing.T) {
 	for body, want := range tolerated {
 		got, err := Parse([]byte(body))
 		must(t, err)
-		if got.Data = nil; !reflect.DeepEqual(*got, want) {
+		got.Data = nil
+		if !reflect.DeepEqual(*got, want) {
 			t.Errorf("%s:\n got %+v\nwant %+v", body, *got, want)
 		}
 	}

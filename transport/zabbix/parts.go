@@ -147,7 +147,8 @@ func (s *splitter) add(chunk []byte) (err error) {
 		}
 		body = append(body, c)
 	}
-	if s.frame.Body = body; len(body) > s.limit {
+	s.frame.Body = body
+	if len(body) > s.limit {
 		return fmt.Errorf("%w: over %d bytes besides a proxy's history", ErrTooLarge, s.limit)
 	}
 	return s.frame.share.resize(s.held + len(body))

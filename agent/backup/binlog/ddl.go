@@ -32,7 +32,8 @@ func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 				return opened, nil
 			}
 		}
-		if opened = -1; kind == untaggedEvent || kind == taggedEvent {
+		opened = -1
+		if kind == untaggedEvent || kind == taggedEvent {
 			if !first {
 				opened = end
 			}
@@ -43,7 +44,8 @@ func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if offset += int64(n); !between {
+		offset += int64(n)
+		if !between {
 			end = offset
 		}
 	}

@@ -139,7 +139,8 @@ func decodeTagged(body []byte) (b beginning, ok bool) {
 	version, _, _ := f.varint(), f.varint(), f.varint()
 	for next := uint64(0); next <= length && !f.bad; {
 		id := f.varint()
-		switch f.bad = f.bad || id < next || id > length; id {
+		f.bad = f.bad || id < next || id > length
+		switch id {
 		case uuid:
 			for i := range b.uuid {
 				b.uuid[i] = byte(f.varint())

@@ -178,9 +178,11 @@ func (r *Reader) walk(t Transaction, take func(event) error) (Transaction, error
 		case r.begins(e):
 			return t, r.corrupt("transaction " + t.ID() + " has no end")
 		}
-		if last = e.ends(single); r.mySQL {
+		last = e.ends(single)
+		if r.mySQL {
 			left := r.length - (r.offset - t.From) - e.size - int64(r.trailer)
-			if last = left == 0; left < 0 {
+			last = left == 0
+			if left < 0 {
 				return t, r.corrupt("transaction " + t.ID() + " exceeds its length")
 			}
 		}

@@ -48,7 +48,8 @@ func (r *Reader) newEvent(kind byte, flags uint16, body []byte) []byte {
 	le.PutUint32(event[9:], uint32(headerSize+len(body)+r.trailer))
 	le.PutUint32(event[13:], 0)
 	le.PutUint16(event[17:], flags)
-	if event = append(event, body...); r.trailer > 0 {
+	event = append(event, body...)
+	if r.trailer > 0 {
 		event = le.AppendUint32(event, crc32.ChecksumIEEE(event))
 	}
 	return event

@@ -66,7 +66,8 @@ func ReadSets(in io.Reader) (Sets, error) {
 	var own Collector
 	t, err := r.Next()
 	for ; err == nil; t, err = r.Next() {
-		if s.End = t.To; t.MySQL.Number == 0 {
+		s.End = t.To
+		if t.MySQL.Number == 0 {
 			s.Anonymous++
 		} else {
 			own.Add(t.MySQL)

@@ -49,7 +49,8 @@ func (r record) due(slot time.Time, newest string) bool {
 }
 
 func (r record) with(last result) record {
-	if r.Last = last; last.Error == "" {
+	r.Last = last
+	if last.Error == "" {
 		r.Passed = last
 	}
 	return r

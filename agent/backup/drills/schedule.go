@@ -158,13 +158,15 @@ func (s *Schedule) look(ctx context.Context, a backup.Archive) (newest string, m
 	if !known.Last.Ended.Equal(s.known.Last.Ended) {
 		s.due = now // after a drill that ran into this slot, a replica goes first again
 	}
-	if s.due = cmp.Or(s.due, now); !due {
+	s.due = cmp.Or(s.due, now)
+	if !due {
 		s.due, s.retry, s.trouble = time.Time{}, time.Time{}, ""
 	}
 	keyless := a.Keys.Reads(m.Recipients)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.known, s.since, s.unable = known, cmp.Or(s.since, s.due), s.trouble; keyless != nil {
+	s.known, s.since, s.unable = known, cmp.Or(s.since, s.due), s.trouble
+	if keyless != nil {
 		s.unable = keyless.Error()
 	}
 	return m.ID, due && keyless == nil && !now.Before(s.retry), nil
@@ -193,7 +195,8 @@ func (s *Schedule) perform(ctx context.Context, a backup.Archive, newest string,
 		return nil
 	case out.Error != "":
 		s.cfg.Logger.Error("the drill failed", "phase", out.Phase, "error", out.Error)
-		if last.Error = brief(out.Error); encrypted { // the error may quote names and rows
+		last.Error = brief(out.Error)
+		if encrypted { // the error may quote names and rows
 			last.Error = "the archive is encrypted, so only that agent's log has the error"
 		}
 	default:
@@ -206,7 +209,8 @@ func (s *Schedule) perform(ctx context.Context, a backup.Archive, newest string,
 	s.mu.Lock()
 	s.known, s.unable = known, ""
 	s.mu.Unlock()
-	if a.Store = storage; out.OtherRows { // first, so that the drill stays due if this fails
+	a.Store = storage
+	if out.OtherRows { // first, so that the drill stays due if this fails
 		if err := full.RecordDoubt(ctx, a, out.Backup, api.DoubtDrill); err != nil {
 			return err
 		}

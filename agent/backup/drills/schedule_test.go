@@ -106,7 +106,8 @@ func TestOneReplicaDrillsInEachSlot(t *testing.T) {
 		s.rounds("0", a)
 		time.Sleep(primaryDelay)
 		s.rounds("10", a, c)
-		if time.Sleep(2*every + time.Second); a.Report().OverdueMS == 0 {
+		time.Sleep(2*every + time.Second)
+		if a.Report().OverdueMS == 0 {
 			s.Error("two missing drills are not overdue")
 		}
 	})
@@ -123,7 +124,8 @@ func TestFailedDrillKeepsTheProvenPoint(t *testing.T) {
 			s.Errorf("%+v", r)
 		}
 		s.backUp(nil)
-		if s.rounds("12", b, a); a.Report().Error != "" {
+		s.rounds("12", b, a)
+		if a.Report().Error != "" {
 			s.Errorf("%+v", a.Report())
 		}
 	})
@@ -133,11 +135,13 @@ func TestHostInTroubleLeavesTheDrillToOthers(t *testing.T) {
 	onSite(t, func(s *site) {
 		a, b, c := s.agent("a", nil), s.agent("b", nil), s.agent("c", nil)
 		a.result = outcome{Error: "no room", Unable: true}
-		if s.rounds("11", a, a); a.Report().Unable != "no room" || a.Report().Error != "" {
+		s.rounds("11", a, a)
+		if a.Report().Unable != "no room" || a.Report().Error != "" {
 			s.Errorf("%+v", a.Report())
 		}
 		time.AfterFunc(time.Second, func() { b.primary.Store(true) })
-		if s.rounds("111", b, c, a); a.Report().Unable != "" || a.Report().Server != "c" {
+		s.rounds("111", b, c, a)
+		if a.Report().Unable != "" || a.Report().Server != "c" {
 			s.Errorf("%+v", a.Report())
 		}
 	})

@@ -32,7 +32,8 @@ func Clean(ctx context.Context, to *sql.Conn, as Name, dryRun bool) (statements 
 		return statements, err
 	}
 	for i, text := range statements {
-		if out.send(ctx, text); out.err != nil {
+		out.send(ctx, text)
+		if out.err != nil {
 			return statements[:i], fmt.Errorf("%s: %w", text, out.err)
 		}
 	}

@@ -25,7 +25,8 @@ func (b bench) cleans(query func(string) string) {
 	}
 	query("SET GLOBAL read_only=1")
 	err := b.visit(func(to *sql.Conn) error { _, err := Clean(b.Context(), to, whole, false); return err })
-	if query("SET GLOBAL read_only=0"); err == nil || !strings.Contains(err.Error(), "read-only") {
+	query("SET GLOBAL read_only=0")
+	if err == nil || !strings.Contains(err.Error(), "read-only") {
 		b.Errorf("on a replica: %v", err)
 	}
 	b.equal(query(partials), before)

@@ -76,7 +76,8 @@ func (s Selection) Find(ctx context.Context, from *sql.Conn) (err error) {
 func (s Selection) Check(ctx context.Context, to *sql.Conn) error {
 	out := &script{sink: loadInto(to)}
 	out.mysql, out.err = isMySQL(ctx, to)
-	if s.begin(ctx, out); out.err == nil {
+	s.begin(ctx, out)
+	if out.err == nil {
 		out.err = s.checkRights(ctx, to)
 	}
 	if out.err != nil {
@@ -201,7 +202,8 @@ func (d *dumper) run(ctx context.Context) (err error) {
 	}
 	options := fmt.Sprintf(" CHARACTER SET %s COLLATE %s", db.charset, db.collation)
 	database := Name{Database: d.As.Database}.sql()
-	if d.begun = d.out.err == nil; d.As.Table == "" {
+	d.begun = d.out.err == nil
+	if d.As.Table == "" {
 		d.out.send(ctx, "CREATE DATABASE "+database+options+d.out.pick(" COMMENT "+literal(d.incomplete()), ""))
 	} else {
 		d.out.send(ctx, "CREATE DATABASE IF NOT EXISTS "+database+options)

@@ -38,7 +38,8 @@ func (d *dumper) offset(ctx context.Context, t table, l layout) (string, error) 
 		if at == "" && g.dataType != "timestamp" && !strings.Contains(g.expression, "unix") { // FROM_UNIXTIME and UNIX_TIMESTAMP
 			continue
 		}
-		if zoned = true; g.stored {
+		zoned = true
+		if g.stored {
 			same = append(same, g.name+" <=> ("+g.expression+")")
 		}
 		if at != "" {

@@ -41,7 +41,8 @@ func (s *script) executeIfOK(ctx context.Context, text, complaint string) {
 // tryOnMySQL is tryProgram on MySQL. Only a load can go on after a refusal. A client of printed SQL stops there.
 func (s *script) tryOnMySQL(ctx context.Context, text string, row record) {
 	s.send(ctx, "SET @zero_why = NULL")
-	if s.send(ctx, sessionOf(row)); s.err != nil {
+	s.send(ctx, sessionOf(row))
+	if s.err != nil {
 		return
 	}
 	err := s.sink.statement(ctx, text, true)
@@ -49,7 +50,8 @@ func (s *script) tryOnMySQL(ctx context.Context, text string, row record) {
 	if !refused {
 		s.err = err
 	}
-	if s.send(ctx, "SET NAMES utf8mb4, "+sessionMode); refused {
+	s.send(ctx, "SET NAMES utf8mb4, "+sessionMode)
+	if refused {
 		s.send(ctx, "SET @zero_refused = @zero_refused + 1, @zero_why = "+literal(strings.ToValidUTF8(refusal.Message, "?")))
 	}
 }

@@ -122,7 +122,8 @@ func (d *dumper) disabled(name Name, text string, row record) string {
 	if e.Take("ON") { // as on a replica, where a promotion would enable the event
 		end = e.Next().To()
 	}
-	if e.replace(status.From, end, "DISABLE"); e.String() != text {
+	e.replace(status.From, end, "DISABLE")
+	if e.String() != text {
 		d.warn("the event %s is disabled: ALTER EVENT starts it again", name)
 	}
 	return e.String()

@@ -114,7 +114,8 @@ func (d *dumper) layout(ctx context.Context, t table) (l layout, err error) {
 func (d *dumper) sameRows(ctx context.Context, t table, partial Name, columns []column, period string) (string, error) {
 	sums := []string{"0"} // keeps the list valid for a table whose columns are all computed
 	for _, c := range columns {
-		if sums = append(sums, "IFNULL(CRC32("+c.read()+"), '')"); c.dataType == "enum" {
+		sums = append(sums, "IFNULL(CRC32("+c.read()+"), '')")
+		if c.dataType == "enum" {
 			sums = append(sums, "IFNULL(CRC32("+c.name+"), '')")
 		}
 	}
@@ -234,7 +235,8 @@ func (b *batch) add(ctx context.Context, values, types []sql.RawBytes) {
 		}
 		write(whole)
 	}
-	if b.text.WriteByte(')'); variables > 0 || b.text.Len() >= batchSize || b.casts >= batchCasts {
+	b.text.WriteByte(')')
+	if variables > 0 || b.text.Len() >= batchSize || b.casts >= batchCasts {
 		b.flush(ctx)
 	}
 }

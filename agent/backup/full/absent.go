@@ -77,7 +77,8 @@ func (m Manifest) count(ctx context.Context, a backup.Archive, pages []string) (
 				}
 			}
 		}
-		if found[i] = page; page.parts == 0 {
+		found[i] = page
+		if page.parts == 0 {
 			return errEmptyPage
 		}
 		return nil

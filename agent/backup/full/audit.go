@@ -167,7 +167,8 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time, i
 	known.base = base
 	known.pause = wait.Backoff{Min: listInterval, Max: auditInterval}.After(known.pause)
 	first := gap != "" && !known.suspect
-	if known.none, known.suspect, known.gap = !usable, gap != "", gap; first {
+	known.none, known.suspect, known.gap = !usable, gap != "", gap
+	if first {
 		known.gap, known.pause = "", 0
 	}
 	known.began, known.next = now, now.Add(known.pause)

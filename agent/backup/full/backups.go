@@ -150,7 +150,8 @@ func (b *Backups) Run(ctx context.Context) {
 	for {
 		var again <-chan time.Time
 		err := b.removeLeftover(ctx)
-		if warn(err); err != nil {
+		warn(err)
+		if err != nil {
 			again = time.After(leftoverPause)
 		}
 		select {

@@ -36,10 +36,12 @@ func TestFailedExpiryIsReportedAndRepeated(t *testing.T) {
 		must(t, err)
 		go b.clean(t.Context())
 		b.cleanup <- backup.Archive{Store: storage, Group: a.Group}
-		if synctest.Wait(); b.Audit().Expiry != "" {
+		synctest.Wait()
+		if b.Audit().Expiry != "" {
 			t.Error("a single failure is reported")
 		}
-		if <-time.After(time.Minute); !strings.Contains(b.Audit().Expiry, "denies access") {
+		<-time.After(time.Minute)
+		if !strings.Contains(b.Audit().Expiry, "denies access") {
 			t.Errorf("after a minute: %+v", b.Audit())
 		}
 		storage.open.Store(true)

@@ -36,7 +36,8 @@ func (b *Backups) WithBase(report api.Archive) api.Archive {
 	defer b.auditor.mu.Unlock()
 	if base := b.auditor.audit.base; base.ID != "" && !b.auditor.audit.none {
 		report.BaseDoubt = base.Doubt
-		if report.BaseStartedMS, report.BaseServer = base.Started.UnixMilli(), base.Server; base.Source != nil {
+		report.BaseStartedMS, report.BaseServer = base.Started.UnixMilli(), base.Server
+		if base.Source != nil {
 			report.BaseSettings = base.Source.Digest
 		}
 	}

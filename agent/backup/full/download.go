@@ -34,7 +34,8 @@ func (r *partReader) Read(p []byte) (int, error) {
 			r.release(r.part)
 			r.part = nil
 		}
-		if r.request(); len(r.running) == 0 {
+		r.request()
+		if len(r.running) == 0 {
 			return 0, io.EOF
 		}
 		if r.part, r.err = r.finish(); r.err == nil {

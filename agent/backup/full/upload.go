@@ -73,7 +73,8 @@ func (w *partWriter) send() {
 // confirm waits for the oldest upload. Its failure cancels the others.
 func (w *partWriter) confirm() {
 	part, err := w.finish()
-	if w.release(part); err != nil && w.err == nil {
+	w.release(part)
+	if err != nil && w.err == nil {
 		w.err = err
 		w.cancel()
 	}

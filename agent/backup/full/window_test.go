@@ -24,7 +24,8 @@ type distant struct {
 
 func (d *distant) Put(_ context.Context, key string, _ io.Reader) error {
 	defer d.running.Add(-1)
-	if time.Sleep(d.cost(d.running.Add(1))); key == d.refuses {
+	time.Sleep(d.cost(d.running.Add(1)))
+	if key == d.refuses {
 		return store.ErrDenied
 	}
 	return nil

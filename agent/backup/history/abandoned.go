@@ -27,7 +27,8 @@ func (t *Tree) readRewinds(ctx context.Context, asOf time.Time) error {
 		case !t.Survives(err):
 			return err
 		case err == nil && (asOf.IsZero() || !r.Abandoned.Time.After(asOf)):
-			if t.recorded = append(t.recorded, r); r.Abandoned.Time.Equal(asOf) {
+			t.recorded = append(t.recorded, r)
+			if r.Abandoned.Time.Equal(asOf) {
 				t.Mark = r.Abandoned
 			}
 		}

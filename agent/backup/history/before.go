@@ -28,7 +28,8 @@ type Moment struct {
 func (l Line) Before(ctx context.Context, g mysql.GTID) (Moment, error) {
 	for holders := l.holders(l.tree.pieces, g); len(holders) > 0; {
 		p := holders[0]
-		if holders = holders[1:]; p.Folded() {
+		holders = holders[1:]
+		if p.Folded() {
 			parts, err := l.tree.unfold(ctx, p)
 			if err != nil {
 				return Moment{}, err

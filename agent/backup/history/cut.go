@@ -133,13 +133,15 @@ func (c *cutter) judge(few int) {
 			c.stopByClock(e)
 		case wild, e.disputed() && e.window.Ahead(e.time):
 			c.Seen[e.gtid.Domain] = e.gtid
-			if c.undated.add(e); c.until.IsZero() || !e.committedBy().After(c.until) {
+			c.undated.add(e)
+			if c.until.IsZero() || !e.committedBy().After(c.until) {
 				c.keep(e, 0)
 			}
 		case c.until.IsZero() || e.time.Before(c.until):
 			c.Seen[e.gtid.Domain] = e.gtid
 			c.Time, c.latest = later(c.Time, e.time), later(c.latest, e.time)
-			if c.keep(e, 1); e.disputed() && e.committedBy().After(c.until) {
+			c.keep(e, 1)
+			if e.disputed() && e.committedBy().After(c.until) {
 				c.unsure.add(e)
 			}
 		default:

@@ -28,7 +28,8 @@ func (c *cutter) pass(l Line, p piece, pos mysql.GTIDPos) (end mysql.GTIDPos, ok
 	if !ok {
 		return nil, false
 	}
-	if c.judge(0); c.done {
+	c.judge(0)
+	if c.done {
 		return pos, true
 	}
 	maps.Copy(c.Seen, end)

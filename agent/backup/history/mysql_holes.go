@@ -66,7 +66,8 @@ func (l *logs) compare() {
 	t := timelineOf(l.series)
 	var uncopied gtid.Set
 	for _, s := range t.stretches {
-		if l.logged = l.logged.Union(s.Set); s.firsthand() {
+		l.logged = l.logged.Union(s.Set)
+		if s.firsthand() {
 			s.uncopied = s.Set
 			for _, o := range t.copies(s) {
 				s.uncopied = s.uncopied.Minus(o.Set)
@@ -111,7 +112,8 @@ func preceding(s *stretch, copies []*stretch, uncopied gtid.Set) (set gtid.Set, 
 // Parallel appliers may commit out of order, so a sound log has until its next stretch to close a hole.
 func lacking(series []stretch, i int, due, open gtid.Set) gtid.Set {
 	s := series[i]
-	if due = due.Minus(s.parent).Minus(s.Set); i > 0 && i+1 < len(series) && s.Set.Covers(open) {
+	due = due.Minus(s.parent).Minus(s.Set)
+	if i > 0 && i+1 < len(series) && s.Set.Covers(open) {
 		due = due.Minus(series[i+1].Set)
 	}
 	return due

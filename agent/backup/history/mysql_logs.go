@@ -88,7 +88,8 @@ func (t *Tree) findLogs(sightings []Sighting, asOf time.Time) {
 		uuid := file[0].in.ServerUUID
 		start := [2]string{uuid, file[0].parent.String()}
 		i, continues := ends[start]
-		if delete(ends, start); !continues {
+		delete(ends, start)
+		if !continues {
 			i, t.logs.series = len(t.logs.series), append(t.logs.series, nil)
 		}
 		t.logs.series[i] = append(t.logs.series[i], file...)
@@ -132,7 +133,8 @@ func (l *logs) inferMark() (m Mark) {
 				own = s
 			}
 		}
-		if m = (Mark{ServerID: newest.Writer}); own.in != nil {
+		m = (Mark{ServerID: newest.Writer})
+		if own.in != nil {
 			m.ServerUUID = own.in.ServerUUID
 		} else {
 			own.parent = own.parent.Union(l.withoutUnreplicated(newest.parent))
@@ -225,7 +227,8 @@ func (l *logs) survivor() (_ Path, others []string, err error) {
 			branches = append(branches, b)
 			return
 		}
-		if b.refuted = b.refuted || branches[i].refuted; branches[i].lost.Covers(b.lost) {
+		b.refuted = b.refuted || branches[i].refuted
+		if branches[i].lost.Covers(b.lost) {
 			b.tip, b.lost = branches[i].tip, branches[i].lost
 		}
 		branches[i] = b

@@ -298,7 +298,8 @@ func (p *mysqlPath) scan(ctx context.Context, since, until time.Time, decode dec
 		c.Position = p.withRewindGTIDs(c.Position)
 		switch at, rank, ok := r.next(c.Position); {
 		case !ok:
-			if err = r.jump(&c, since); c.Ended {
+			err = r.jump(&c, since)
+			if c.Ended {
 				return c, err
 			}
 		case !until.IsZero() && !at.First.Before(until):
@@ -328,7 +329,8 @@ func (c *cursor) nearest(pos gtid.Set) (best part, found bool) {
 func (r *reading) jump(c *Covered, since time.Time) error {
 	at, ok := r.nearest(c.Position)
 	to := c.Position.Union(r.Archived())
-	if c.Ended = !ok; ok {
+	c.Ended = !ok
+	if ok {
 		to = c.Position.Union(r.needs(at))
 	}
 	if !to.Equal(c.Position) && !(ok && at.First.Before(since)) {
@@ -351,7 +353,8 @@ func (r *reading) search(ctx context.Context, c *Covered, rank int, since time.T
 			if err != nil || !k.picks(tx.MySQL) {
 				return err
 			}
-			if k.take(tx.MySQL); !tx.Time.Before(since) && (r.until.IsZero() || tx.Time.Before(r.until)) {
+			k.take(tx.MySQL)
+			if !tx.Time.Before(since) && (r.until.IsZero() || tx.Time.Before(r.until)) {
 				found = append(found, func() { pass(Scanned{Transaction: tx}) })
 			}
 			return nil

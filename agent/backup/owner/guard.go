@@ -221,7 +221,8 @@ func (s *Storage) check(ctx context.Context, group string) error {
 		return nil
 	}
 	err := s.own(ctx, backup.Archive{Store: s.storage, Group: group})
-	if s.owned.Store(err == nil); err == nil {
+	s.owned.Store(err == nil)
+	if err == nil {
 		s.checked, s.refusal = time.Now(), nil
 	}
 	return err
@@ -255,7 +256,8 @@ func (s *Storage) own(ctx context.Context, a backup.Archive) error {
 			}
 			return err
 		}
-		if r.MySQL = !r.MySQL; r.Cluster == cluster {
+		r.MySQL = !r.MySQL
+		if r.Cluster == cluster {
 			return r.put(ctx, a)
 		}
 	}

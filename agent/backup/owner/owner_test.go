@@ -131,7 +131,8 @@ func TestAdoption(t *testing.T) {
 			t.Run(c.name+"/"+before, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					a := newArchive(t)
-					if fill(t, a, !c.noSegment); before != "" {
+					fill(t, a, !c.noSegment)
+					if before != "" {
 						must(t, Assign(t.Context(), a, before))
 					}
 					s := (&host{address: c.address, cluster: "new", peers: c.peers, server: c.server()}).guard(t, a)

@@ -42,7 +42,8 @@ func inspect(ctx context.Context, db *mysql.Server, files *mysql.BinlogFiles) (s
 	sets := state.Sets()
 	s := server{id: state.ServerID, hasSource: state.Replication != nil, executed: sets.Executed}
 	var unlogged gtid.Set // a MySQL file's start lacks what a copy has brought
-	if s.applied, _ = gtid.Parse(state.GTIDSlavePos); state.Flavor == mysql.MySQL {
+	s.applied, _ = gtid.Parse(state.GTIDSlavePos)
+	if state.Flavor == mysql.MySQL {
 		s.applied, unlogged = sets.Purged, sets.Purged
 	}
 	if err := errors.Join(s.executed.Err(), s.applied.Err()); err != nil {

@@ -92,13 +92,15 @@ func TestIndexDecidesLikeManifests(t *testing.T) {
 				w.domain = uint32(seed % 2 * random.Uint64N(2))
 				l = w.write(l, primary, 2+random.IntN(10))
 			}
-			if w.domain = 0; seed%5 < 2 {
+			w.domain = 0
+			if seed%5 < 2 {
 				w.misdate(&l[len(l)-1-random.IntN(4)], []time.Duration{-year, -3 * time.Hour, -5 * time.Minute, year}[random.IntN(4)])
 			}
 			ship(primary, l)
 			w.backup(fmt.Sprint("b", round), l[:len(l)-random.IntN(3)])
 		}
-		if w.mark(primary, l); seed%3 == 0 {
+		w.mark(primary, l)
+		if seed%3 == 0 {
 			w.remove(keys[random.IntN(len(keys))])
 		}
 		i := random.IntN(len(l))
@@ -116,7 +118,8 @@ func TestIndexOfSetsDecidesLikeManifests(t *testing.T) {
 		primary.save("a")
 		var keys []string
 		ship := func(n *node) {
-			if keys = append(keys, n.ship()); random.IntN(3) == 0 {
+			keys = append(keys, n.ship())
+			if random.IntN(3) == 0 {
 				n.rotate()
 			}
 		}
@@ -131,12 +134,14 @@ func TestIndexOfSetsDecidesLikeManifests(t *testing.T) {
 				primary.commit(1)
 				ship(primary)
 			}
-			if primary.save(fmt.Sprint("b", round)); round < 2 {
+			primary.save(fmt.Sprint("b", round))
+			if round < 2 {
 				primary, replica = replica, primary
 				replica.rebuild(primary.has)
 			}
 		}
-		if primary.confirm(); seed%3 == 0 {
+		primary.confirm()
+		if seed%3 == 0 {
 			w.remove(keys[random.IntN(len(keys))])
 		}
 		l := primary.has[:1+random.IntN(len(primary.has))]
@@ -174,7 +179,8 @@ func TestLostIndexIsRebuilt(t *testing.T) {
 		"cut":     func(file string) error { return os.Truncate(file, 200) },
 	} {
 		_, err := w.archive.Overview(t.Context(), backup.Reading{Indexed: w.must})
-		if w.must(err); reads() != 0 {
+		w.must(err)
+		if reads() != 0 {
 			t.Error("the index is not rebuilt")
 		}
 		files, _ := filepath.Glob(filepath.Join(w.dir, "g/index/1/*"))
@@ -188,7 +194,8 @@ func TestLostIndexIsRebuilt(t *testing.T) {
 	w.index()
 	before := w.indexBytes()
 	w.must(os.RemoveAll(filepath.Join(w.dir, "g", filepath.Dir(keys[0]))))
-	if w.index(); w.indexBytes() >= before {
+	w.index()
+	if w.indexBytes() >= before {
 		t.Error("the index keeps the line of an expired file")
 	}
 	w.must(os.RemoveAll(filepath.Join(w.dir, "g/binlog")))

@@ -32,7 +32,8 @@ func (r *Request) unsealKeyring(base full.Manifest) error {
 		return err
 	}
 	f.keys = &keys
-	if r.flavor = f; keys.Empty() || r.result == "" {
+	r.flavor = f
+	if keys.Empty() || r.result == "" {
 		return nil
 	}
 	return r.checkKeyring(keys)

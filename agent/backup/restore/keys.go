@@ -68,7 +68,8 @@ func encryptionOf(ctx context.Context, c full.Catalog) (*Encryption, error) {
 	}
 	e, keys := &Encryption{Plain: sets[""]}, map[string]Objects{}
 	for to, objects := range sets {
-		if e.All = e.All.plus(objects); c.Archive.Keys.Reads(to) != nil {
+		e.All = e.All.plus(objects)
+		if c.Archive.Keys.Reads(to) != nil {
 			e.Locked = e.Locked.plus(objects)
 		}
 		for recipient := range strings.FieldsSeq(string(to)) {

@@ -87,7 +87,8 @@ func TestFailoverIsListedWithoutTheKey(t *testing.T) {
 	if e := got.Encryption; e == nil || e.Locked != (Objects{Segments: 1}) || e.Plain != (Objects{Backups: 1, Segments: 1}) {
 		t.Errorf("%+v", e)
 	}
-	if got.Encryption, got.Stored = nil, want.Stored; !reflect.DeepEqual(got, want) || got.Backups[0].ToGTID != "0-2-13" {
+	got.Encryption, got.Stored = nil, want.Stored
+	if !reflect.DeepEqual(got, want) || got.Backups[0].ToGTID != "0-2-13" {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 	w.archive.Keys = w.newKeys()

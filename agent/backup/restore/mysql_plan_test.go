@@ -139,7 +139,8 @@ func TestUndecidedVersionsAreNamed(t *testing.T) {
 	b.commitAs(uuidOf(1), 6)
 	a.ship()
 	b.ship()
-	if w.gives(Target{}, a.has[2:]); len(w.doubts) > 0 {
+	w.gives(Target{}, a.has[2:])
+	if len(w.doubts) > 0 {
 		t.Errorf("the primary's log decides: %q", w.doubts)
 	}
 	c := w.node(3)
@@ -233,7 +234,8 @@ func TestStoriesOfSets(t *testing.T) {
 				case 9:
 					if n != primary {
 						primary.ship()
-						if n.rebuild(primary.has); random.IntN(2) == 0 { // as zero's clone does
+						n.rebuild(primary.has)
+						if random.IntN(2) == 0 { // as zero's clone does
 							n.uuid = uuidOf(10 + step)
 						} else { // only the time tells a backup's lost transaction from a later one, beyond the hosts' skew
 							w.now = w.now.Add(6 * time.Minute)

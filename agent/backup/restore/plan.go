@@ -42,7 +42,8 @@ func newPlan(c full.Catalog, target Target) (p plan, err error) {
 		return p, err
 	}
 	position, named := target.position()
-	switch p.line = p.surviving; {
+	p.line = p.surviving
+	switch {
 	case !named && !target.next().Empty():
 		return p, fmt.Errorf("the target before %s is not resolved", target.next())
 	case !named && !target.through.Empty():
@@ -187,7 +188,8 @@ func (p plan) warnings(w history.Progress) []string {
 	for _, err := range p.catalog.Damage {
 		note("%v", err)
 	}
-	if list = append(list, w.Doubts...); !p.target.next().Empty() {
+	list = append(list, w.Doubts...)
+	if !p.target.next().Empty() {
 		return append(list, p.warningsBefore()...)
 	}
 	if p.endsAbandoned() {

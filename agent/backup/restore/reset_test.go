@@ -147,7 +147,8 @@ func TestLaggingReplicaWritesAnAdoptedGTID(t *testing.T) {
 		c.ship()
 		w.now = w.now.Add(time.Hour)
 		b.commit(1)
-		if b.ship(); catchesUp {
+		b.ship()
+		if catchesUp {
 			b.follow(a.has)
 			b.ship()
 		}

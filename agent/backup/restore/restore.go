@@ -131,7 +131,8 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	if err != nil {
 		return report, err
 	}
-	if r.base = p.base; r.CheckFlavor != nil {
+	r.base = p.base
+	if r.CheckFlavor != nil {
 		if err := r.CheckFlavor(ctx, p.base.MySQL()); err != nil {
 			return report, err
 		}

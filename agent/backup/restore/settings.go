@@ -72,7 +72,8 @@ func (t *settings) warn(format string, args ...any) {
 }
 
 func (t *settings) set(name, value string, changed bool) {
-	if t.Options[name] = value; changed && !slices.Contains(t.Changed, name) {
+	t.Options[name] = value
+	if changed && !slices.Contains(t.Changed, name) {
 		t.Changed = append(t.Changed, name)
 	}
 }

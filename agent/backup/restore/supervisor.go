@@ -51,7 +51,8 @@ func (r *Request) supervise(ctx context.Context, s *stage) context.Context {
 	announce := r.Phase
 	r.supervisor, r.Archive.Store, r.Phase = e, e.storage, func(phase string) {
 		e.telling.Lock()
-		if e.begin(phase); announce != nil {
+		e.begin(phase)
+		if announce != nil {
 			announce(phase)
 		}
 		e.telling.Unlock()

@@ -31,7 +31,8 @@ func story(t *testing.T, wild int, shift time.Duration, size int, delay time.Dur
 	w = newWorld(t)
 	for i := range 12 {
 		l = w.write(l, 1, 1)
-		if commits = append(commits, w.now); i == wild {
+		commits = append(commits, w.now)
+		if i == wild {
 			l[i].Time = l[i].Time.Add(shift)
 		}
 		if i == 1 {

@@ -61,7 +61,8 @@ func (s Scope) Verify(ctx context.Context, a backup.Archive) (Survey, error) {
 		}
 	}
 	result := survey(c)
-	if result.Encryption = encryption; !whole {
+	result.Encryption = encryption
+	if !whole {
 		result.Verified = &v.read
 	}
 	return result, nil

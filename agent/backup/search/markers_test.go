@@ -12,7 +12,8 @@ func TestMarkersAreListedOnlyByName(t *testing.T) {
 	if (Query{}).wantsObject(mark) || !(Query{Database: markers.Database}).wantsObject(mark) {
 		t.Error("a marker's update is listed unasked, or not when asked for")
 	}
-	if mark.Kind = change.Drop; !(Query{}).wantsObject(mark) {
+	mark.Kind = change.Drop
+	if !(Query{}).wantsObject(mark) {
 		t.Error("the drop of the table is hidden")
 	}
 }

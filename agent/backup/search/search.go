@@ -150,7 +150,8 @@ func (s *search) decode(r *binlog.Reader) (binlog.Transaction, decoded, error) {
 	}
 	var d decoded
 	for _, c := range changes {
-		if d.asText = d.asText || c.AsText; s.wantsKind(c) && s.wantsObject(c) {
+		d.asText = d.asText || c.AsText
+		if s.wantsKind(c) && s.wantsObject(c) {
 			d.matches = append(d.matches, Change{string(c.Kind), c.Object, c.Database, c.Name, c.Unknown, c.Statement})
 		}
 	}
@@ -185,7 +186,8 @@ func (s *search) take(tx history.Scanned, d decoded) {
 	if len(d.matches) == 0 {
 		return
 	}
-	if s.Matches++; slices.ContainsFunc(d.matches, func(c Change) bool { return c.Unknown }) {
+	s.Matches++
+	if slices.ContainsFunc(d.matches, func(c Change) bool { return c.Unknown }) {
 		s.unknown++
 	}
 	if len(s.Transactions) > s.Limit {

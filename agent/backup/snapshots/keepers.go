@@ -73,7 +73,8 @@ func (k keepers) save(ctx context.Context, open func() (io.Writer, error)) (uint
 	err = k.client.QueryStream(ctx, api.SnapshotSave, nil, request, func() func([]byte) error {
 		to = nil
 		return func(part []byte) (err error) {
-			if progress.Note(ctx); to != nil {
+			progress.Note(ctx)
+			if to != nil {
 				_, err = to.Write(part)
 			} else if err = json.Unmarshal(part, &saved); err == nil {
 				to, err = open()

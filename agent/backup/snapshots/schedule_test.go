@@ -83,7 +83,8 @@ func (r *rig) after(d time.Duration, agents ...*Schedule) {
 func (r *rig) holds(what string, saves, objects int) {
 	r.Helper()
 	found, err := r.archive.Store.List(r.Context(), root(r.archive))
-	if r.must(err); r.saves != saves || len(found) != objects {
+	r.must(err)
+	if r.saves != saves || len(found) != objects {
 		r.Fatalf("%s: %d saves and %d objects, want %d and %d: %v", what, r.saves, len(found), saves, objects, found)
 	}
 }
@@ -110,7 +111,8 @@ func TestSchedule(t *testing.T) {
 	state, err := m.State(t.Context(), r.archive)
 	r.must(err)
 	config, err := m.Config(t.Context(), r.archive)
-	if r.must(err); string(state) != r.state || string(config) != "version 1.1.0" || m.Index != 7 || r.newest(m.Time).ConfigID != "1.0.0" {
+	r.must(err)
+	if string(state) != r.state || string(config) != "version 1.1.0" || m.Index != 7 || r.newest(m.Time).ConfigID != "1.0.0" {
 		t.Errorf("%+v has %.30q and %q", m, state, config)
 	}
 	r.after(standBy, replica)
@@ -150,7 +152,8 @@ func TestFailureIsAnAlarm(t *testing.T) {
 	s := r.agent(true)
 	r.after(0, s)
 	s.cfg.Storage = refusing{r.archive.Store}
-	if r.after(time.Hour, s); s.alarm() != "" {
+	r.after(time.Hour, s)
+	if s.alarm() != "" {
 		t.Errorf("a first failure is an alarm: %s", s.alarm())
 	}
 	r.after(abandoned, s)
@@ -159,11 +162,13 @@ func TestFailureIsAnAlarm(t *testing.T) {
 	}
 	r.holds("the good snapshot stays, and the first failure's remains go", 3, 5)
 	s.cfg.Storage = r.archive.Store
-	if r.after(time.Second, s); s.alarm() != "" {
+	r.after(time.Second, s)
+	if s.alarm() != "" {
 		t.Errorf("after the repair: %s", s.alarm())
 	}
 	s.begin() // an upload that hangs
-	if r.after(patience); !strings.Contains(s.alarm(), "overdue") {
+	r.after(patience)
+	if !strings.Contains(s.alarm(), "overdue") {
 		t.Errorf("a hanging upload gives the alarm %q", s.alarm())
 	}
 }
@@ -189,7 +194,8 @@ func TestEncryptionAndDamage(t *testing.T) {
 	for _, suffix := range []string{stateSuffix, configSuffix} {
 		file := filepath.Join(r.dir, m.key(reader, suffix))
 		stored, err := os.ReadFile(file)
-		if r.must(err); !crypt.Encrypted(stored) {
+		r.must(err)
+		if !crypt.Encrypted(stored) {
 			t.Errorf("%s is plain text", file)
 		}
 		r.must(os.WriteFile(file, bytes.ToUpper(stored), 0o600))

@@ -124,7 +124,8 @@ func (k *keyring) useService(cfg Config) error {
 		if relative+full == "" {
 			return errors.New("needs " + relativeURIVariable + " or " + fullURIVariable)
 		}
-		if endpoint += relative; relative == "" {
+		endpoint += relative
+		if relative == "" {
 			endpoint = full
 		}
 		if u, err := url.Parse(endpoint); err != nil || u.Scheme != origin.Scheme || u.Host != origin.Host {

@@ -84,7 +84,8 @@ func (p *past) list(ctx context.Context, prefix string) ([]Object, error) {
 	}
 	var objects []Object
 	for key, o := range newest {
-		if key = strings.TrimPrefix(key, s.prefix); !o.deletion {
+		key = strings.TrimPrefix(key, s.prefix)
+		if !o.deletion {
 			p.versions.Store(key, o.id)
 			objects = append(objects, Object{Key: key, Size: o.size, Modified: o.modified, ColdClass: o.coldClass})
 		}

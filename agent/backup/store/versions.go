@@ -25,7 +25,8 @@ func WatchVersions(ctx context.Context, s Store, alarm func(text string)) {
 	bucket, ok := s.(*s3)
 	for pause := time.Duration(0); ok && wait.Sleep(ctx, pause); {
 		text, known := bucket.pileUp(ctx)
-		if pause = versionsRetry; known {
+		pause = versionsRetry
+		if known {
 			pause = versionsInterval
 			alarm(text)
 		} // a write reports an outage

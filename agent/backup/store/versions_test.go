@@ -26,7 +26,8 @@ func TestOldVersionsAreAnnounced(t *testing.T) {
 		{"1", rule("Disabled", "", days), "no lifecycle rule"},
 	} {
 		s := open(t, Config{AccessKeyID: "id", SecretAccessKey: "hush", Endpoint: serve(t, func(w http.ResponseWriter, r *http.Request) {
-			switch io.Copy(io.Discard, r.Body); {
+			io.Copy(io.Discard, r.Body)
+			switch {
 			case r.Method == http.MethodPut:
 				w.Header().Set("X-Amz-Version-Id", c.version)
 			case strings.HasPrefix(c.rules, "<"):

@@ -57,7 +57,8 @@ func eventCipherOf(start []byte) *eventCipher {
 	c := &eventCipher{head: start[:at+size], nonce: [12]byte(event[nonceAt:])}
 	event[typeAt] = ignorableEvent
 	event[flagsAt] |= ignorableFlag
-	if clear(event[eventHeader:size]); size > bareSize {
+	clear(event[eventHeader:size])
+	if size > bareSize {
 		le.PutUint32(event[bareSize:], crc32.ChecksumIEEE(event[:bareSize]))
 	}
 	return c
@@ -135,7 +136,8 @@ func (r *eventReader) fill() error {
 	size := le.Uint32(header[sizeAt:])
 	r.left = max(int64(size), eventHeader) // the reader of the events refuses a smaller size
 	copy(r.iv[:], r.nonce[:])
-	if le.PutUint32(r.iv[len(r.nonce):], uint32(r.at)); r.ctr {
+	le.PutUint32(r.iv[len(r.nonce):], uint32(r.at))
+	if r.ctr {
 		r.apply = cipher.NewCTR(r.key, r.iv[:]).XORKeyStream
 	} else {
 		r.apply = cipher.NewCBCDecrypter(r.key, r.iv[:]).CryptBlocks

@@ -88,7 +88,8 @@ func (l *Log) unlock(head []byte, find Finder) error {
 	l.whole, _ = aes.NewCipher(derived[:32]) // the size is valid
 	l.skipped, l.counter = mysqlHeader, [aes.BlockSize]byte(derived[32:])
 	magic := head[mysqlHeader:][:len(plainMagic)]
-	if l.decrypt(magic, 0); string(magic) != plainMagic {
+	l.decrypt(magic, 0)
+	if string(magic) != plainMagic {
 		return fmt.Errorf("%w: the key %q of %s does not fit", ErrKey, name, source.File)
 	}
 	return nil

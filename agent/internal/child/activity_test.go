@@ -12,10 +12,12 @@ func TestActivity(t *testing.T) {
 	if err := os.WriteFile(os.DevNull, make([]byte, leastActivity), 0); err != nil {
 		t.Fatal(err)
 	}
-	if a.looked = (time.Time{}); !a.Advanced(os.Getpid) {
+	a.looked = (time.Time{})
+	if !a.Advanced(os.Getpid) {
 		t.Error("a write is no progress")
 	}
-	if a.looked = (time.Time{}); a.Advanced(func() int { return 0 }) {
+	a.looked = (time.Time{})
+	if a.Advanced(func() int { return 0 }) {
 		t.Error("a missing process makes progress")
 	}
 }

@@ -132,7 +132,8 @@ func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
 	view, err := w.cfg.Database.ClientView(ctx)
 	w.mu.Lock()
 	leads := w.leads
-	if w.xa = w.xa.next(view.XA); err != nil {
+	w.xa = w.xa.next(view.XA)
+	if err != nil {
 		w.xa = nil
 	}
 	w.mu.Unlock()

@@ -63,18 +63,22 @@ func TestWakesEvents(t *testing.T) {
 			t.Errorf("while it is being promoted it tries again in %v, alarm %q", pause, db.alarm)
 		}
 		db.err = fmt.Errorf("%w: shop.tick", mysql.ErrEventsAsleep)
-		if told(own, "shop.tick"); !strings.Contains(db.alarm, "shop.tick") {
+		told(own, "shop.tick")
+		if !strings.Contains(db.alarm, "shop.tick") {
 			t.Errorf("the alarm is %q", db.alarm)
 		}
-		if told(own); db.alarm == "" {
+		told(own)
+		if db.alarm == "" {
 			t.Error("the alarm has ended with the keepers' memory of the old primary")
 		}
-		if told(other); db.alarm != "" {
+		told(other)
+		if db.alarm != "" {
 			t.Errorf("on a replica the alarm is %q", db.alarm)
 		}
 		told(own, "shop.tick")
 		db.err = nil
-		if told(own); db.alarm != "" {
+		told(own)
+		if db.alarm != "" {
 			t.Errorf("when none is left the alarm is %q", db.alarm)
 		}
 	})

@@ -53,7 +53,8 @@ func (w *Watcher) WatchTables(ctx context.Context, tables Tables, state func() m
 		found, err := open(ctx)
 		if err != nil {
 			pause := retries.Next()
-			if due = time.Now().Add(pause); ctx.Err() == nil {
+			due = time.Now().Add(pause)
+			if ctx.Err() == nil {
 				w.cfg.Log.Info("whether all tables open is not known", "error", err, "again_in", pause)
 			}
 			continue
@@ -67,7 +68,8 @@ func (w *Watcher) WatchTables(ctx context.Context, tables Tables, state func() m
 
 func (w *Watcher) noteDamage(found map[string]string) {
 	w.mu.Lock()
-	if w.damaged = found; w.view != nil {
+	w.damaged = found
+	if w.view != nil {
 		view := *w.view // heartbeats read the old one without the lock
 		view.Damaged = found
 		w.view = &view

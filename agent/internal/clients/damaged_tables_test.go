@@ -74,7 +74,8 @@ func TestDamagedTables(t *testing.T) {
 			}
 		}
 		after("the first start", func() {}, 1, 0)
-		if after("no restart", func() {}, 0, 0); f.some > 0 {
+		after("no restart", func() {}, 0, 0)
+		if f.some > 0 {
 			t.Errorf("a sound server was asked %d times", f.some)
 		}
 		after("a restart with damage", func() { f.started, f.damaged = 2, map[string]string{"shop.t0": "Error 1877"} }, 1, 1)

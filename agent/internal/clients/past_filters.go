@@ -40,7 +40,8 @@ func (w *Watcher) withPastFilters(present map[string]string, leads bool) (map[st
 		all[name], stored[name] = value+removed, value
 	}
 	for name, value := range present {
-		if all[name] = value; strings.Contains(name, "replicate_") {
+		all[name] = value
+		if strings.Contains(name, "replicate_") {
 			stored[name] = value
 		}
 	}

@@ -23,7 +23,8 @@ func (ages xaAges) next(xa *api.PreparedXA) xaAges {
 		if !seen && ages != nil {
 			since = time.Now()
 		}
-		if next[id] = since; time.Since(since) >= oldXA {
+		next[id] = since
+		if time.Since(since) >= oldXA {
 			xa.Old = append(xa.Old, id)
 		}
 	}

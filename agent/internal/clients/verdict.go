@@ -47,7 +47,8 @@ func (w *Watcher) Verdict() (v fit.Verdict, filtersRead bool) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if v.Errant, v.Drift, v.Uncompared = w.told.Errant, w.told.Drift, w.told.Uncompared; w.view != nil {
+	v.Errant, v.Drift, v.Uncompared = w.told.Errant, w.told.Drift, w.told.Uncompared
+	if w.view != nil {
 		v.Filters = w.view.Filters
 	}
 	return v, w.view != nil
@@ -56,7 +57,8 @@ func (w *Watcher) Verdict() (v fit.Verdict, filtersRead bool) {
 // VerdictWith is Verdict with filters that the caller has just read.
 func (w *Watcher) VerdictWith(present map[string]string) (v fit.Verdict, err error) {
 	v, _ = w.Verdict()
-	if v.Filters = present; w != nil {
+	v.Filters = present
+	if w != nil {
 		v.Filters, err = w.withPastFilters(present, false)
 	}
 	return v, err

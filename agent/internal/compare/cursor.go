@@ -43,7 +43,11 @@ func (c *cursor) enter(o object) {
 }
 
 func (c *cursor) finish() {
-	if c.Finished, c.Key, c.After, c.Size = true, "", "", 0; c.Object.Kind == kindTable {
+	c.Finished = true
+	c.Key = ""
+	c.After = ""
+	c.Size = 0
+	if c.Object.Kind == kindTable {
 		c.Tables++
 	}
 }

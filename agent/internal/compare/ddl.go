@@ -83,7 +83,8 @@ func (p *ddlPeriod) noteLogged(ctx context.Context) error {
 	for p.offset < end {
 		events, last := 0, ""
 		err := p.each(ctx, fmt.Sprintf("SHOW BINLOG EVENTS IN %s FROM %d LIMIT %d", quote(file), p.offset, page), func(_, row []string) {
-			if events, last = events+1, row[1]; strings.HasPrefix(row[2], "Query") {
+			events, last = events+1, row[1]
+			if strings.HasPrefix(row[2], "Query") {
 				p.note(row[5])
 			}
 		})

@@ -250,7 +250,8 @@ func resumes(g *group) {
 	r = g.request("resumes.t")
 	r.Cursor, r.Percent = first.Cursor, 0
 	last := g.finish(r)
-	if g.finds(last, 2, "resumes.t", "1500", "2500"); last.Rows != 3*firstChunk || last.Tables != 1 {
+	g.finds(last, 2, "resumes.t", "1500", "2500")
+	if last.Rows != 3*firstChunk || last.Tables != 1 {
 		g.Errorf("%+v", last)
 	}
 	g.servers[2].Kill()

@@ -147,7 +147,8 @@ func (g *group) write(sources ...func(*rand.Rand) string) (done *atomic.Int64, s
 			for n := 1; ctx.Err() == nil; n++ {
 				statement := source(r)
 				_, err := db.Exec(statement)
-				if done.Add(1); err == nil && (n%50 == 0 || ddlWord.MatchString(statement)) {
+				done.Add(1)
+				if err == nil && (n%50 == 0 || ddlWord.MatchString(statement)) {
 					err = errors.Join(g.servers[1].WaitCaughtUp(ctx, g.servers[0].Instance), g.servers[2].WaitCaughtUp(ctx, g.servers[0].Instance))
 				}
 				if err != nil && ctx.Err() == nil {

@@ -100,7 +100,8 @@ func (c column) beyond(value string, isNull, greater bool) (condition string) {
 				members = append(members, strconv.Itoa(n))
 			}
 		}
-		if condition = "FALSE"; len(members) > 0 {
+		condition = "FALSE"
+		if len(members) > 0 {
 			condition = name + " IN (" + strings.Join(members, ",") + ")"
 		}
 	case greater:

@@ -73,7 +73,8 @@ func (s *server) close(ctx context.Context, logins Logins) {
 		return
 	}
 	s.end()
-	if s.end = nil; !s.abandoned || s.thread == "" {
+	s.end = nil
+	if !s.abandoned || s.thread == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)

@@ -54,7 +54,8 @@ func (w *walk) run(ctx context.Context) error {
 		case err != nil:
 			return err
 		}
-		if at.After = upTo; upTo == "" {
+		at.After = upTo
+		if upTo == "" {
 			return nil
 		}
 		if err := w.rest(ctx); err != nil {
@@ -181,7 +182,8 @@ func (w *walk) confirmEnds(ctx context.Context, g suspects) error {
 			if err != nil {
 				return err
 			}
-			if g.points = g.points[1:]; slices.ContainsFunc(found, g.like) {
+			g.points = g.points[1:]
+			if slices.ContainsFunc(found, g.like) {
 				break
 			}
 		}

@@ -129,7 +129,8 @@ func (s *server) each(ctx context.Context, query string, visit func(columns, row
 			break
 		}
 		for i, v := range values {
-			if row[i] = v.String; !v.Valid {
+			row[i] = v.String
+			if !v.Valid {
 				row[i] = null
 			}
 		}

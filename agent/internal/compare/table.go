@@ -105,7 +105,8 @@ func (s *server) describe(ctx context.Context, o object) (*table, error) {
 	if err != nil || len(found) == 0 || found[0][0] == "VIEW" {
 		return t, err
 	}
-	if t.engine, t.versioned = found[0][1], found[0][0] == "SYSTEM VERSIONED"; found[0][0] == "SEQUENCE" {
+	t.engine, t.versioned = found[0][1], found[0][0] == "SYSTEM VERSIONED"
+	if found[0][0] == "SEQUENCE" {
 		t.engine = "sequence"
 	}
 	created, err := s.row(ctx, "SHOW CREATE TABLE "+t.name)

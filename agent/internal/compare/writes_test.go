@@ -127,7 +127,8 @@ func hotRows(g *group) {
 				if errors.Is(err, errBusy) || len(obstacles(err)) > 0 { // a slow machine
 					return err
 				}
-				if g.must(err); w.unequal(lists, nil) != nil {
+				g.must(err)
+				if w.unequal(lists, nil) != nil {
 					g.Fatalf("%s: %v", rest, lists)
 				}
 				return nil

@@ -30,7 +30,8 @@ func TestHello(t *testing.T) {
 		{"an agent of no server", api.RoleAgent, "agents", "", api.BadRequest},
 	} {
 		p, _, err := hello(t.Context(), wire.Principal{Role: test.role, Hello: api.HelloRequest{ID: "x", Address: test.address}}, &wire.Request{Meta: wire.Meta{{Key: api.MetaToken, Value: test.token}}})
-		if refused(t, err, test.code); (p.Auth == "token") != (test.code == api.OK) {
+		refused(t, err, test.code)
+		if (p.Auth == "token") != (test.code == api.OK) {
 			t.Errorf("%s: proven by %q", test.name, p.Auth)
 		}
 	}

@@ -31,7 +31,8 @@ func (w Writer) Run(ctx context.Context) {
 			return
 		}
 		waits := s.SemiSync.SourceEnabled && s.SemiSync.Clients == 0 // a waiting commit would block the first replica's clone
-		if pause = look; !s.Reachable || !s.Open() || waits || !w.Leads() {
+		pause = look
+		if !s.Reachable || !s.Open() || waits || !w.Leads() {
 			continue
 		}
 		err := w.Write(ctx)

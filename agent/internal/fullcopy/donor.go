@@ -38,7 +38,9 @@ func openDonor(login mariabackup.Login) (donor, error) {
 	}
 	cfg := driver.NewConfig()
 	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.Logger = login.User, password, "unix", login.Socket, &driver.NopLogger{}
-	if cfg.Timeout, cfg.InterpolateParams = askTimeout, true; login.Socket == "" {
+	cfg.Timeout = askTimeout
+	cfg.InterpolateParams = true
+	if login.Socket == "" {
 		cfg.Net, cfg.Addr, cfg.TLSConfig = "tcp", login.Address, "preferred"
 	}
 	connector, err := driver.NewConnector(cfg)

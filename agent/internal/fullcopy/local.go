@@ -134,7 +134,8 @@ func (l *Local) Clone(ctx context.Context, progress func(bytes int64)) error {
 	watcher.Go(func() { abort(l.watch(copying, to, progress)) })
 	err := l.donor.clone(copying, to)
 	abort(nil)
-	if watcher.Wait(); err != nil {
+	watcher.Wait()
+	if err != nil {
 		return err
 	}
 	// Since Prepare, the server may have rotated its master key, or encrypted its first table.
@@ -154,7 +155,8 @@ func (l *Local) watch(ctx context.Context, dir string, progress func(bytes int64
 				return nil
 			}
 			if info, err := entry.Info(); err == nil {
-				if bytes += info.Size(); info.ModTime().After(written) {
+				bytes += info.Size()
+				if info.ModTime().After(written) {
 					written = info.ModTime()
 				}
 			}

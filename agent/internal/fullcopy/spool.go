@@ -85,7 +85,8 @@ func (s *spool) Write(p []byte) (int, error) {
 	for s.tell(!full); s.pending > 0 && (full || len(s.results) > 0); s.pending-- {
 		s.err = <-s.results
 	}
-	if s.tell(true); s.pending == 0 {
+	s.tell(true)
+	if s.pending == 0 {
 		s.used = 0
 	}
 	kept := s.memory[s.used:][:len(p)]

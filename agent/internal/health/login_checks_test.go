@@ -34,7 +34,8 @@ func TestNoFollow(t *testing.T) {
 		l, fail := newLogins(members...)
 		said := l.Unreached
 		look := func() { l.tryMembers(t.Context()) }
-		if look(); len(said()) != 0 {
+		look()
+		if len(said()) != 0 {
 			t.Errorf("after one look: %v", said())
 		}
 		look()
@@ -49,7 +50,8 @@ func TestNoFollow(t *testing.T) {
 		}
 		delete(fail, "Reach")
 		members[2].ServerID = "7"
-		if look(); len(said()) != 0 {
+		look()
+		if len(said()) != 0 {
 			t.Errorf("it is over: %v", said())
 		}
 	})

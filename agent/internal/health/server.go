@@ -119,7 +119,8 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 	if state.Flavor != "" {
 		s.seen = Description{state.Flavor, state.Version, state.ServerUUID}
 	}
-	if s.trouble = err; err != nil {
+	s.trouble = err
+	if err != nil {
 		state.Reachable, state.DataDir = false, s.state.DataDir
 		s.state = state
 		return state, convert.Error(err)

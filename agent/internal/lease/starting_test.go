@@ -28,12 +28,14 @@ func TestOnlyAStartingServerEscapesTheKill(t *testing.T) {
 				defer cancel()
 				f.Run(ctx)
 			}
-			if fence(); server.kills != kills {
+			fence()
+			if server.kills != kills {
 				t.Errorf("starting is %v: %d kills, want %d", starting, server.kills, kills)
 			}
 			starting = false // it opens its ports under a lease, which then ends
 			l.Grant(clock.Now(), clock.For(clock.Default), first)
-			if fence(); server.kills != 1 {
+			fence()
+			if server.kills != 1 {
 				t.Errorf("%d kills after the lease's end, want 1", server.kills)
 			}
 		})

@@ -26,7 +26,8 @@ func TestHeartbeatsBesideStalledDisk(t *testing.T) {
 				longest = max(longest, time.Since(began))
 				<-time.After(beat)
 			}
-			if w.wait(); longest != want || written.Load() != 19 {
+			w.wait()
+			if longest != want || written.Load() != 19 {
 				t.Errorf("a heartbeat waited %v, want %v; the file is that of heartbeat %d", longest, want, written.Load())
 			}
 		})

@@ -66,7 +66,8 @@ func (s *Store) loadHost(boot string) {
 	if !found { // an older agent stored no boot id, but each of its processes wrote received.json
 		rebooted = predatesBoot(s.markFile.path)
 	}
-	if h.Booted = h.Booted || rebooted; rebooted && s.memory.Role != RolePrimary {
+	h.Booted = h.Booted || rebooted
+	if rebooted && s.memory.Role != RolePrimary {
 		if unclean := closedByShutdown(h.LastRelay, s.memory.Keyring); unclean != nil {
 			h.Crashed, h.Dropped = true, h.Dropped || !h.Syncs
 			s.log.Warn("this host has restarted, and nothing shows a clean shutdown of its replica",

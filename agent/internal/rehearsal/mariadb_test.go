@@ -166,7 +166,8 @@ func (s *stage) binaryLogs(t *testing.T) {
 		{"RESET MASTER; SET GLOBAL gtid_binlog_state='0-2-7,0-3-50,1-2-9'", "0-3-50,1-2-9"},
 	} {
 		must(t, s.server.Exec(t.Context(), step[0]))
-		if s.round(t); s.Report().LogsAfter != step[1] {
+		s.round(t)
+		if s.Report().LogsAfter != step[1] {
 			t.Errorf("%s: the logs begin after %q, want %q", step[0], s.Report().LogsAfter, step[1])
 		}
 	}
@@ -177,7 +178,8 @@ func (s *stage) files(t *testing.T) {
 	s.cfg.ServerConf = filepath.Join(s.cfg.Dir, "zero.cnf")
 	s.Host.Secrets = map[string]func() (string, error){"--peer-token-ref": func() (string, error) { return "", errors.New("gone") }}
 	found, err := s.tryFiles(context.Background())
-	if must(t, err); len(found) != 3 {
+	must(t, err)
+	if len(found) != 3 {
 		t.Errorf("found %+v", found)
 	}
 }

@@ -121,7 +121,8 @@ func (s *mysqlStage) accountActions(t *testing.T) {
 	}...)
 	s.do(t, "REVOKE SELECT ON performance_schema.* FROM agent@localhost")
 	found, err := s.tryAgent(t.Context()) // the other checks cannot run now
-	if must(t, err); len(found) != 1 || !strings.Contains(found[0].Text, "SELECT on performance_schema.*") {
+	must(t, err)
+	if len(found) != 1 || !strings.Contains(found[0].Text, "SELECT on performance_schema.*") {
 		t.Fatalf("without the performance schema: %+v", found)
 	}
 	s.remedy(t, found[0])
@@ -178,7 +179,8 @@ func (s *mysqlStage) persisted(t *testing.T) {
 	}...)
 	s.do(t, "SET PERSIST_ONLY rpl_semi_sync_replica_enabled=1")
 	checks, err := s.db.Preflight(t.Context(), mysql.PreflightOptions{Role: mysql.RoleSlave})
-	if must(t, err); !slices.ContainsFunc(checks, func(f mysql.Finding) bool { return !f.OK && f.Rule == "the persisted rpl_semi_sync_replica_enabled" }) {
+	must(t, err)
+	if !slices.ContainsFunc(checks, func(f mysql.Finding) bool { return !f.OK && f.Rule == "the persisted rpl_semi_sync_replica_enabled" }) {
 		t.Errorf("the preflight of a candidate says %+v", checks)
 	}
 	s.do(t, "RESET PERSIST")
@@ -186,7 +188,8 @@ func (s *mysqlStage) persisted(t *testing.T) {
 
 func (s *mysqlStage) filters(t *testing.T) {
 	sound, err := s.db.ClientView(t.Context())
-	if must(t, err); len(fit.Compare(&sound, &sound)) > 0 || !strings.HasSuffix(sound.Settings[fit.TimeZone], ":00") || sound.NoEvents != "" {
+	must(t, err)
+	if len(fit.Compare(&sound, &sound)) > 0 || !strings.HasSuffix(sound.Settings[fit.TimeZone], ":00") || sound.NoEvents != "" {
 		t.Fatalf("a sound server has the view %+v", sound)
 	}
 	for _, step := range [][2]string{

@@ -38,7 +38,8 @@ func TestUnadoptedFlushKeepsTheReceiver(t *testing.T) {
 			t.Fatalf("after the adoption the mark has %q", mark)
 		}
 		f.StopErrant(t.Context(), primaryAt, r.has(flush+"-2", all, flush))
-		if f.Repairs = (repairs{err: mysql.ErrErrantData}); !f.StopErrant(t.Context(), primaryAt, r.has(flush+"-3", all, flush)) {
+		f.Repairs = (repairs{err: mysql.ErrErrantData})
+		if !f.StopErrant(t.Context(), primaryAt, r.has(flush+"-3", all, flush)) {
 			t.Error("a write after an unadopted FLUSH goes unnoticed")
 		}
 	})

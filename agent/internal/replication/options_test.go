@@ -26,7 +26,8 @@ func TestOptionsWait(t *testing.T) {
 			if !needsOptions(s, grant, "db2:3306") {
 				t.Fatal("a receiver that waits to reconnect keeps its options")
 			}
-			if change(s.Replication); needsOptions(s, grant, "db2:3306") {
+			change(s.Replication)
+			if needsOptions(s, grant, "db2:3306") {
 				t.Errorf("%s: the options would be set", name)
 			}
 		}

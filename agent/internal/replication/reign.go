@@ -27,7 +27,8 @@ func NoteBefore(was, m memory.Memory, s mysql.State) memory.Memory {
 		position = cmp.Or(r.Retrieved, r.GtidIOPos)
 	}
 	if !m.SameReign(was) {
-		if m.Before = ""; m.Committed == was.Committed && !m.Forgot {
+		m.Before = ""
+		if m.Committed == was.Committed && !m.Forgot {
 			m.Before = position
 		}
 		missed := was.Committed < m.Rewound && m.Rewound <= m.Committed && !was.Forgot && !m.Forgot && !m.IsAbandoned()

@@ -66,7 +66,8 @@ func settingsRelease(t *testing.T, flavor mysql.Flavor, cfg testkit.ServerConfig
 			return s
 		}
 		committed := make(chan error, 1)
-		if look(); test.waiting {
+		look()
+		if test.waiting {
 			go func() { committed <- server.Exec(ctx, write) }()
 			testkit.Eventually(t, "the commit waits", func() bool { return look().SemiSync.WaitSessions > 0 })
 		}

@@ -42,7 +42,8 @@ func TestReleased(t *testing.T) {
 		if got := reportOf(r).Released; got != test.want {
 			t.Errorf("%s: the report is %q", name, got)
 		}
-		if r.Told(reportOf(r).Released); reportOf(r).Released != "" {
+		r.Told(reportOf(r).Released)
+		if reportOf(r).Released != "" {
 			t.Errorf("%s: the report outlasts the answer", name)
 		}
 	}

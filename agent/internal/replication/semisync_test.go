@@ -19,7 +19,8 @@ func TestStuckCommitsAreAnAlarm(t *testing.T) {
 			t.Errorf("alarm %q", text)
 		}
 		for _, now := range []health.Status{{}, {Unacknowledged: 2 * time.Second, Dead: true}} {
-			if semiSync.checkStuck(now); s.warnings[finding.CommitsWait] != "" {
+			semiSync.checkStuck(now)
+			if s.warnings[finding.CommitsWait] != "" {
 				t.Errorf("alarm %q for a server that is dead: %v", s.warnings[finding.CommitsWait], now.Dead)
 			}
 		}

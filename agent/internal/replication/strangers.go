@@ -108,7 +108,8 @@ func compare(readers mysql.Readers, grant api.Grant) *api.Acknowledgers {
 		})
 		switch {
 		case recorded:
-			if found.Surplus--; len(found.Recorded) < maxSessions {
+			found.Surplus--
+			if len(found.Recorded) < maxSessions {
 				found.Recorded = append(found.Recorded, r.ServerID)
 			}
 		case len(found.Unrecorded) < maxSessions:

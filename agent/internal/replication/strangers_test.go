@@ -63,7 +63,8 @@ func TestStrangers(t *testing.T) {
 	if !sighted(report) || report.Unrecorded[0].Address != "host9" {
 		t.Fatalf("the stranger has left untold, and the report is %+v", report)
 	}
-	if s.Told(report); sighted(s.Report()) || s.Report().Position != "0-1-9" {
+	s.Told(report)
+	if sighted(s.Report()) || s.Report().Position != "0-1-9" {
 		t.Errorf("after the answer the report is %+v", s.Report())
 	}
 	broken := errors.New("denied")

@@ -54,7 +54,8 @@ func (a *Announcer) runsAgain() bool {
 }
 
 func (a *Announcer) answer(id string) {
-	if a.asked = time.Now(); id != a.verdict.ID {
+	a.asked = time.Now()
+	if id != a.verdict.ID {
 		a.begin(id)
 	}
 	if !a.verdict.Ready {

@@ -63,7 +63,8 @@ func TestClosedLog(t *testing.T) {
 			}}}
 			closed := NewClosedLog(server, func() {}, hclog.NewNullLogger())
 			closed.Look()
-			if server.now.State.Reachable, server.now.Trouble = false, error(&net.OpError{Op: "dial", Err: c.socket}); c.stopping {
+			server.now.State.Reachable, server.now.Trouble = false, error(&net.OpError{Op: "dial", Err: c.socket})
+			if c.stopping {
 				closed.Look()
 			}
 			server.now.Dead, server.now.DiedAt, server.now.ShutDown = true, time.Now(), c.fenced

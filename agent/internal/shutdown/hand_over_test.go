@@ -66,7 +66,8 @@ func TestHandOverEnds(t *testing.T) {
 			if took := time.Since(began); !strings.Contains(said, test.says) || took.Truncate(time.Second) != test.after {
 				t.Errorf("%s: %q after %v", name, said, took)
 			}
-			if wait.Sleep(ctx, time.Second); (contact.Stopping() != "") != test.announced {
+			wait.Sleep(ctx, time.Second)
+			if (contact.Stopping() != "") != test.announced {
 				t.Errorf("%s: the heartbeats announce %q", name, contact.Stopping())
 			}
 			ends := noticeLasts
@@ -74,7 +75,8 @@ func TestHandOverEnds(t *testing.T) {
 				pid.Add(1)
 				ends = time.Second
 			}
-			if wait.Sleep(ctx, ends); contact.Stopping() != "" {
+			wait.Sleep(ctx, ends)
+			if contact.Stopping() != "" {
 				t.Errorf("%s: a running server still counts as stopping", name)
 			}
 		})

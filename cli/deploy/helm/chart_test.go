@@ -118,7 +118,8 @@ func (h helpTexts) check(t *testing.T, container any) {
 			command = append(command, word)
 		}
 	}
-	if settings += h.of(t, command...); program == "zerokeeper" {
+	settings += h.of(t, command...)
+	if program == "zerokeeper" {
 		settings += h.of(t, "zeroctl") // for kubectl exec
 	}
 	for _, variable := range list(container, "env") {

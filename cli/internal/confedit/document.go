@@ -63,7 +63,8 @@ func (d *document) find(p path) []entry {
 		return nil
 	}
 	file, err := parser.ParseBytes([]byte(strings.Join(d.lines, "\n")+"\n"), 0)
-	if d.err = err; err != nil {
+	d.err = err
+	if err != nil {
 		return nil
 	}
 	way := []entry{{}}

@@ -76,7 +76,8 @@ func (r *request) form(do string, params url.Values, p *plan) *form {
 	f.Fields.Set("do", do)
 	f.Fields.Set("saw", p.digest())
 	f.Fields.Set("once", rand.Text())
-	if f.Flag = "--reason"; p.Reason == reasonComment {
+	f.Flag = "--reason"
+	if p.Reason == reasonComment {
 		f.Flag = "--comment"
 	}
 	if r.session != nil {

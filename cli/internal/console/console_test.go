@@ -82,7 +82,8 @@ func (b *bench) do(method, target string, form url.Values, headers ...string) re
 	r := httptest.NewRequestWithContext(b.Context(), method, "http://127.0.0.1:7400/"+strings.TrimPrefix(target, home), body)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	for i := 0; i < len(headers); i += 2 {
-		if r.Header.Set(headers[i], headers[i+1]); headers[i] == "Host" {
+		r.Header.Set(headers[i], headers[i+1])
+		if headers[i] == "Host" {
 			r.Host = headers[i+1]
 		}
 	}

@@ -101,7 +101,8 @@ func (c *counter) read(ctx context.Context, previous time.Time) time.Time {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.last = n; n.err != nil {
+	c.last = n
+	if n.err != nil {
 		return previous
 	}
 	return n.at

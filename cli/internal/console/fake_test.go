@@ -100,7 +100,8 @@ func marked(tree any, mark string) any {
 func (f *fake) Read(_ context.Context, name string, in, out any) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.reads[name]++; f.down != nil {
+	f.reads[name]++
+	if f.down != nil {
 		return f.down
 	}
 	return f.reply(name, in, out)
@@ -265,7 +266,8 @@ func (f *fake) writer(person string) Writer {
 	return func(_ context.Context, name string, in, out any) error {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if f.writes = append(f.writes, written{person, name, in}); f.refuse != nil {
+		f.writes = append(f.writes, written{person, name, in})
+		if f.refuse != nil {
 			return f.refuse
 		}
 		switch out := out.(type) {

@@ -82,7 +82,8 @@ func (o *observer) look(ctx context.Context) {
 	err := o.cfg.Source.Read(ctx, api.ClusterView, struct{}{}, view)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.problem = err; err != nil {
+	o.problem = err
+	if err != nil {
 		return
 	}
 	o.led, o.stale = timedView{view, asked, Keeper{Name: view.Leader.Name, Address: view.Leader.Address}}, timedView{}
@@ -226,7 +227,8 @@ func (o *observer) snapshot() *snapshot {
 		s.findings, s.Live = roll.Judge(seen.view, nil), true
 	}
 	if trouble != nil && stale.view != nil {
-		if s.staleAt = stale.keeper.Address; seen.view == nil || !stale.at.Before(seen.at) {
+		s.staleAt = stale.keeper.Address
+		if seen.view == nil || !stale.at.Before(seen.at) {
 			seen = stale
 		}
 	}

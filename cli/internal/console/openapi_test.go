@@ -68,7 +68,8 @@ func (all schemas) members(t reflect.Type) object {
 		if doc := f.Tag.Get("doc"); doc != "" {
 			s["description"] = doc
 		}
-		if properties[cmp.Or(name, f.Name)] = s; options == "" {
+		properties[cmp.Or(name, f.Name)] = s
+		if options == "" {
 			required = append(required, cmp.Or(name, f.Name))
 			// The console's own lists are never null, but those that it passes on may be.
 			if s["type"] == "array" && strings.HasSuffix(t.PkgPath(), "/api") {
@@ -112,7 +113,8 @@ func TestOpenAPIFileIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want = append(want, '\n'); *update {
+	want = append(want, '\n')
+	if *update {
 		if err := os.WriteFile("static/openapi.json", want, 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -146,7 +148,8 @@ func violations(file, schema, value any, at string) (found []string) {
 	case string:
 		is = []any{"string"}
 	case float64:
-		if is = []any{"number"}; v == float64(int64(v)) {
+		is = []any{"number"}
+		if v == float64(int64(v)) {
 			is = append(is, "integer")
 		}
 	case []any:

@@ -59,7 +59,8 @@ func loadBackups(r *request) (*Backups, error) {
 		if s, ok := r.archives.of(g.Name); errors.Is(s.err, ErrNoStorage) {
 			row.NoPolicy = true
 		} else if ok {
-			if row.Read, row.Error = s.at, explain(s.err); s.err == nil {
+			row.Read, row.Error = s.at, explain(s.err)
+			if s.err == nil {
 				row.Archive, row.Ranges = &s.archive, rangesOf(s.archive.Backups)
 			}
 		}

@@ -39,7 +39,9 @@ func loadEvents(r *request) (*Events, error) {
 			return nil, err
 		}
 		p.Started, p.Events = list.Started, append(p.Events, list.Events...)
-		if ask.After, ask.Last = list.Cursor, 0; !list.More || len(list.Events) == 0 || len(p.Events) >= 2*want {
+		ask.After = list.Cursor
+		ask.Last = 0
+		if !list.More || len(list.Events) == 0 || len(p.Events) >= 2*want {
 			break
 		}
 	}

@@ -36,7 +36,8 @@ type Tally struct {
 }
 
 func (t *Tally) add(ok bool) {
-	if t.Of++; ok {
+	t.Of++
+	if ok {
 		t.OK++
 	}
 }

@@ -86,7 +86,8 @@ func loadHost(r *request) (*Host, error) {
 	slices.Reverse(newest)
 	p.Values, p.Partial = listOf(newest, maxValues, false, err), history.Partial
 	if drawn && err == nil {
-		if p.Charts = []Chart{chartOf(p.Item.Key, history.Values)}; history.More {
+		p.Charts = []Chart{chartOf(p.Item.Key, history.Values)}
+		if history.More {
 			p.Partial = cmp.Or(p.Partial, "the chart has only the newest "+view.Count(len(history.Values), "value", "values"))
 		}
 	}

@@ -37,7 +37,8 @@ func loadMove(r *request) (*Move, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.DryRun = &found; found.Would {
+	p.DryRun = &found
+	if found.Would {
 		p.Form = r.form("switch", r.query, switchPlan(g, start))
 	}
 	return p, nil

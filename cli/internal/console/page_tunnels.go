@@ -21,7 +21,9 @@ func readAll[A, T any](r *request, name string, body func(api.Page) any, rows fu
 			return nil, false, err
 		}
 		items, next := rows(answer)
-		if all, page.Cursor = append(all, items...), next; next == "" || len(items) == 0 {
+		all = append(all, items...)
+		page.Cursor = next
+		if next == "" || len(items) == 0 {
 			return all, false, nil
 		}
 	}

@@ -263,7 +263,8 @@ func BenchmarkFleetPage(b *testing.B) {
 			c.observer.callRoll(b.Context())
 			for b.Loop() {
 				w := httptest.NewRecorder()
-				if c.handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/", nil)); w.Code != http.StatusOK {
+				c.handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/", nil))
+				if w.Code != http.StatusOK {
 					b.Fatal(w.Body)
 				}
 			}

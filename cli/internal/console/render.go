@@ -63,7 +63,8 @@ func (p page) With(name, value string) string {
 	for other := range p.Query {
 		query.Set(other, p.Query.Get(other))
 	}
-	if query.Set(name, value); value == "" {
+	query.Set(name, value)
+	if value == "" {
 		query.Del(name)
 	}
 	own, _, _ := strings.Cut(p.Self, "?")
@@ -97,7 +98,8 @@ func (r *request) render(w http.ResponseWriter, status int, name string, p page)
 	default:
 		p.Notice = r.sessions.swapNotice(r.session, "")
 	}
-	if p.State = r.currentState(); part == "layout" {
+	p.State = r.currentState()
+	if part == "layout" {
 		p.Alarm = p.State.Alarm()
 	}
 	var body bytes.Buffer

@@ -149,7 +149,8 @@ func (m *rowMaker) server(g *api.Group, d api.GroupMember) Server {
 			s.Condition = "read-only"
 		}
 		s.LagMS, s.Differences, s.Connections, s.Load = d.LagMS, d.Differences, new(a.MySQL.Connected), new(a.SystemInfo.LoadAvg.Avg1Min)
-		if s.Position = a.Position; !s.Primary {
+		s.Position = a.Position
+		if !s.Primary {
 			s.Position = cmp.Or(a.Applied, a.Position)
 		}
 	}

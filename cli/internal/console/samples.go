@@ -115,7 +115,8 @@ func (s *samples) addView(at time.Time, view *api.ClusterViewAnswer) {
 			if own == nil {
 				own = &serverTracks{newTrack(now), newTrack(now), newTrack(now)}
 			}
-			if servers[d.Address] = own; d.LagMS != nil {
+			servers[d.Address] = own
+			if d.LagMS != nil {
 				own.lag.put(first, now, float64(*d.LagMS)/1000)
 			}
 			if a := running[d.Address]; a != nil {
@@ -171,7 +172,8 @@ func (s *samples) charts(group string, at time.Time, known names) []Chart {
 	lags := []Series{}
 	for _, address := range slices.SortedFunc(maps.Keys(t.servers), func(a, b string) int { return cmp.Compare(known.of(a), known.of(b)) }) {
 		lag := times.series(address, t.servers[address].lag)
-		if lag.Label = known[address]; address != t.primary || slices.ContainsFunc(lag.Values, func(v *float64) bool { return v != nil }) {
+		lag.Label = known[address]
+		if address != t.primary || slices.ContainsFunc(lag.Values, func(v *float64) bool { return v != nil }) {
 			lags = append(lags, lag)
 		}
 	}

@@ -93,7 +93,8 @@ func TestSecretsAreMadeOnceAndKept(t *testing.T) {
 				}
 			})
 		}
-		if runs.Wait(); len(created) != 2 {
+		runs.Wait()
+		if len(created) != 2 {
 			t.Errorf("%T: %d sets were created", s, len(created))
 		}
 		before, err := s.Read(t.Context(), FleetSet)

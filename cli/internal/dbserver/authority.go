@@ -67,7 +67,9 @@ func (a Authority) sign(template *x509.Certificate) (certificate, key []byte, er
 	if err != nil {
 		return nil, nil, err
 	}
-	if template.NotBefore, template.NotAfter = validFrom, validUntil; a.key == nil {
+	template.NotBefore = validFrom
+	template.NotAfter = validUntil
+	if a.key == nil {
 		a = Authority{template, private}
 	}
 	if certificate, err = x509.CreateCertificate(rand.Reader, template, a.certificate, private.Public(), a.key); err != nil {

@@ -107,8 +107,11 @@ func (w *watcher) tell(f File, period auth.Validity, now time.Time, last string)
 	level, args := hclog.Info, []any{"setting", f.setting, "file", f.path}
 	if err := period.Check(now); err != nil {
 		level, warning, args = hclog.Error, messageInvalid, append(args, "error", err)
-	} else if args = append(args, "valid-until", period.Until.UTC().Format(time.RFC3339)); period.Until.Sub(now) < warnAhead {
-		level, warning = hclog.Warn, messageSoon
+	} else {
+		args = append(args, "valid-until", period.Until.UTC().Format(time.RFC3339))
+		if period.Until.Sub(now) < warnAhead {
+			level, warning = hclog.Warn, messageSoon
+		}
 	}
 	if warning != last {
 		w.log.Log(level, cmp.Or(warning, messageValid), args...)

@@ -182,7 +182,8 @@ func attend(ctx context.Context, holder *peer, stop <-chan struct{}, seen func(p
 	for {
 		select {
 		case <-stop:
-			if stop = nil; holder.send(message{Say: sayStop}) != nil {
+			stop = nil
+			if holder.send(message{Say: sayStop}) != nil {
 				return
 			}
 		case <-ended:

@@ -159,7 +159,8 @@ func (p *Process) Lock(dir, identity string) (unlock func() error, err error) {
 // unlock closes this process's copy. The lock ends with the last copy.
 func (p *Process) unlock() error {
 	lock := p.lock
-	if p.lock = nil; lock == nil {
+	p.lock = nil
+	if lock == nil {
 		return nil
 	}
 	return lock.Close()

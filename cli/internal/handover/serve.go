@@ -274,7 +274,8 @@ func (p *Process) drain(ctx context.Context, d Daemon) error {
 	defer cancel()
 	orphaned := make(chan struct{})
 	running.Go(func() {
-		if watch(watching, p.dir, nil, func(int) {}); watching.Err() == nil {
+		watch(watching, p.dir, nil, func(int) {})
+		if watching.Err() == nil {
 			close(orphaned)
 		}
 	})

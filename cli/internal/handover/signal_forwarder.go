@@ -61,7 +61,8 @@ func (s *signalForwarder) reap(orphaned <-chan struct{}) {
 			s.code <- code
 			return
 		case int64(pid) == s.holder.Load():
-			if code = status.ExitStatus(); !status.Exited() {
+			code = status.ExitStatus()
+			if !status.Exited() {
 				code = 1
 			}
 			go func(code int) {

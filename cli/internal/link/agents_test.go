@@ -46,7 +46,8 @@ func TestPeersInEveryMode(t *testing.T) {
 		if cas[fleet] == nil {
 			cas[fleet], err = trust.NewAuthority(fleet)
 		}
-		if h = trust.New(); err == nil {
+		h = trust.New()
+		if err == nil {
 			err = h.Certify(cas[fleet], api.Identity{Role: role, Name: name, Datasource: name + ":3306"}, mode)
 		}
 		if err != nil {

@@ -67,11 +67,13 @@ func TestResetMendsADamagedIdentity(t *testing.T) {
 		t.Errorf("the remedy: %v", err)
 	}
 	must(0, d.reset())
-	if d.open(t, proxyP1); d.key() != "" || d.mode() != api.TrustClosed || !exists(TrustDir(d.data)+".before-reset/roster.json") {
+	d.open(t, proxyP1)
+	if d.key() != "" || d.mode() != api.TrustClosed || !exists(TrustDir(d.data)+".before-reset/roster.json") {
 		t.Errorf("after a reset the daemon is %s, with the key %q", d.mode(), d.key())
 	}
 	must(0, d.reset("--open"))
-	if d.open(t, proxyP1); d.mode() != api.TrustOpen {
+	d.open(t, proxyP1)
+	if d.mode() != api.TrustOpen {
 		t.Errorf("after --open the daemon is %s", d.mode())
 	}
 }

@@ -148,7 +148,8 @@ func TestKeepersFallBackOnlyWhileOpen(t *testing.T) {
 
 	fresh := newDaemon(t, false)
 	fresh.give(t, right.Keeper)
-	if fresh.open(t, k2); fresh.Trust.Mode() != api.TrustClosed || fresh.Trust.Founding() == nil {
+	fresh.open(t, k2)
+	if fresh.Trust.Mode() != api.TrustClosed || fresh.Trust.Founding() == nil {
 		t.Errorf("a new keeper with a join file is %s", fresh.Trust.Mode())
 	}
 
@@ -162,7 +163,8 @@ func TestKeepersFallBackOnlyWhileOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if restored.open(t, k2); dial(restored, proved).peer == nil {
+		restored.open(t, k2)
+		if dial(restored, proved).peer == nil {
 			t.Error("the keeper did not sign with its ca.key")
 		}
 	}
@@ -197,7 +199,8 @@ func TestAKeeperTakesTheJoinFileOfANewCA(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.give(t, ca.JoinFile())
-	if d.open(t, k2); d.Trust.Founding() == nil || d.key() != key {
+	d.open(t, k2)
+	if d.Trust.Founding() == nil || d.key() != key {
 		t.Errorf("the file was read: %v; the key is %.12s, and was %.12s", d.Trust.Founding() != nil, d.key(), key)
 	}
 }

@@ -23,7 +23,8 @@ func TestOnlyAnotherFleetsStandingFilePreventsTheStart(t *testing.T) {
 	nextCA := must(trust.NewAuthority(k.ca.Fleet()))
 	for _, j := range []*trust.Join{nextCA.StandingToken(api.RoleProxy), trust.NewToken(other.Hash(), api.RoleProxy)} {
 		d.give(t, j.File())
-		if d.open(t, claim); d.key() != key {
+		d.open(t, claim)
+		if d.key() != key {
 			t.Errorf("%v has changed the identity", j)
 		}
 	}

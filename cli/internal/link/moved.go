@@ -42,7 +42,8 @@ func orMoved(outdated func(context.Context) error, moved func(context.Context) b
 			pause, cancel := context.WithTimeout(ctx, nameLook)
 			err := outdated(pause)
 			over := pause.Err() != nil && ctx.Err() == nil
-			if cancel(); !over {
+			cancel()
+			if !over {
 				return err
 			}
 			if moved(ctx) {

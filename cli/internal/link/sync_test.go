@@ -42,7 +42,8 @@ func TestOnlyForgetfulKeepersGetTheWholeRoster(t *testing.T) {
 			if request.Holds.Seal.Digest != held.Seal.Digest || request.Holds.Version != held.Version {
 				t.Errorf("%s: the daemon confirms %+v", name, request.Holds)
 			}
-			if whole = append(whole, len(request.Holds.Revoked) > 0); keeper.CheckSeal(request.Holds) == nil {
+			whole = append(whole, len(request.Holds.Revoked) > 0)
+			if keeper.CheckSeal(request.Holds) == nil {
 				answer.Roster = merged
 			}
 			return &wire.Response{Data: must(json.Marshal(answer))}, err

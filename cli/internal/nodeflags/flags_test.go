@@ -26,7 +26,8 @@ func TestVisitors(t *testing.T) {
 		t.Errorf("none gives %+v, %v", v.Config(), err)
 	}
 	for _, text := range []string{"", "0", "0-9", "9-8", "9-", "-9", "65536", "1-65536", "ssh", "1-2-3"} {
-		if v.ports = []string{text}; v.Validate(listen) == nil {
+		v.ports = []string{text}
+		if v.Validate(listen) == nil {
 			t.Errorf("the ports %q are accepted", text)
 		}
 	}
@@ -41,7 +42,8 @@ func TestBalancers(t *testing.T) {
 	if v.Validate(nil) == nil {
 		t.Error("balancers without a frame port are accepted")
 	}
-	if v.proxyProtocol = []string{"balancer"}; v.Validate(listen) == nil {
+	v.proxyProtocol = []string{"balancer"}
+	if v.Validate(listen) == nil {
 		t.Error("a name is accepted as a network")
 	}
 }

@@ -21,7 +21,8 @@ func TestAProxyFetchesOnceAndStartsWithoutKeepers(t *testing.T) {
 		start := func() *Files {
 			return &Files{DataDir: dir, ReadFile: os.ReadFile, Log: hclog.NewNullLogger(),
 				Keepers: func(ctx context.Context, _ string, _ wire.Meta, _ []byte) (*wire.Response, error) {
-					if calls++; silent {
+					calls++
+					if silent {
 						<-ctx.Done()
 						return nil, ctx.Err()
 					}

@@ -107,7 +107,8 @@ func (d Declared) firstPrimary(v view) (string, error) {
 			empty = append(empty, address)
 			continue
 		}
-		if filled = append(filled, address+" at "+position); a.Role != roleReplica {
+		filled = append(filled, address+" at "+position)
+		if a.Role != roleReplica {
 			sources = append(sources, address)
 		}
 	}

@@ -132,11 +132,13 @@ func (h *host) surveyJoin(ctx context.Context, address string, token *trust.Join
 		return refuse("%w", err)
 	}
 	if h.Roles == nil {
-		if h.Roles = []string{api.RoleAgent, api.RoleProxy}; len(offer.Keepers) < fullQuorum {
+		h.Roles = []string{api.RoleAgent, api.RoleProxy}
+		if len(offer.Keepers) < fullQuorum {
 			h.Roles = slices.Sorted(slices.Values(allRoles))
 		}
 	}
-	if h.Keepers = offer.Keepers; h.has(api.RoleKeeper) {
+	h.Keepers = offer.Keepers
+	if h.has(api.RoleKeeper) {
 		h.Keepers = append(h.Keepers, h.listen(api.RoleKeeper))
 	}
 	g, err := h.chooseGroup(offer)

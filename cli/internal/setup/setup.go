@@ -28,7 +28,8 @@ func (s Session) Setup(ctx context.Context, o Options) (Result, error) {
 }
 
 func (h *host) surveyFirst(ctx context.Context) error {
-	if h.First, h.Restored = true, h.Snapshot != ""; h.Roles == nil {
+	h.First, h.Restored = true, h.Snapshot != ""
+	if h.Roles == nil {
 		h.Roles = slices.Sorted(slices.Values(allRoles))
 	}
 	switch {
@@ -43,7 +44,8 @@ func (h *host) surveyFirst(ctx context.Context) error {
 	if err := h.surveyHost(ctx); err != nil {
 		return err
 	}
-	if h.Keepers = []string{h.listen(api.RoleKeeper)}; !h.has(api.RoleAgent) {
+	h.Keepers = []string{h.listen(api.RoleKeeper)}
+	if !h.has(api.RoleAgent) {
 		return nil
 	}
 	if err := h.surveyServer(ctx); err != nil {

@@ -88,7 +88,8 @@ func chooseAddress(given string, addresses []net.Addr) (string, error) {
 	var v4, all []string
 	for _, a := range addresses {
 		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
-			if all = append(all, n.IP.String()); n.IP.To4() != nil {
+			all = append(all, n.IP.String())
+			if n.IP.To4() != nil {
 				v4 = append(v4, n.IP.String())
 			}
 		}
@@ -116,7 +117,8 @@ func (h *host) surveyHost(ctx context.Context) error {
 	}
 	taken := []string{identityFile, settingsFile("ctl")}
 	for _, role := range h.Roles {
-		if taken = append(taken, settingsFile(role)); joinFile(role) != h.CAFile {
+		taken = append(taken, settingsFile(role))
+		if joinFile(role) != h.CAFile {
 			taken = append(taken, joinFile(role))
 		}
 		if entries, err := os.ReadDir(dataDir(role)); err == nil && len(entries) > 0 {

@@ -30,7 +30,8 @@ func (s *supervisor) keepAgent(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("start the agent: %w", err)
 		}
-		if s.watchAgent(ctx, agent); ctx.Err() != nil {
+		s.watchAgent(ctx, agent)
+		if ctx.Err() != nil {
 			agent.terminate(agentStopLimit)
 			return nil
 		}
@@ -66,7 +67,8 @@ func (s *supervisor) watchAgent(ctx context.Context, agent *child) {
 		}
 		bounded, cancel := context.WithTimeout(ctx, probeEvery)
 		err := s.Alive(bounded)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			failed, fenced = 0, false
 			continue
 		}

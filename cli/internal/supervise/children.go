@@ -87,7 +87,8 @@ func (r *reaper) run(ctx context.Context, output *os.File, command ...string) er
 		return err
 	}
 	defer context.AfterFunc(ctx, c.kill)()
-	if <-c.ended; c.status != 0 {
+	<-c.ended
+	if c.status != 0 {
 		return errors.Join(fmt.Errorf("%s ended with %s", filepath.Base(command[0]), c.outcome()), ctx.Err())
 	}
 	return nil

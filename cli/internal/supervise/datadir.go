@@ -80,7 +80,8 @@ func (s *supervisor) initialise(ctx context.Context, output *os.File) error {
 	}
 	defer context.AfterFunc(ctx, server.kill)()
 	err = s.populate(ctx, server, root, output)
-	if server.terminate(initialiseLimit); err != nil {
+	server.terminate(initialiseLimit)
+	if err != nil {
 		return err
 	} else if server.status != 0 {
 		return fmt.Errorf("the server ended with %s", server.outcome())

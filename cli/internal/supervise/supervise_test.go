@@ -75,7 +75,8 @@ func TestForeignVolumes(t *testing.T) {
 func TestServerIDLasts(t *testing.T) {
 	first := restored(t)
 	next := &supervisor{Config: first.Config}
-	if must(t, next.checkVolume(), next.prepareData(t.Context())); next.record != first.record {
+	must(t, next.checkVolume(), next.prepareData(t.Context()))
+	if next.record != first.record {
 		t.Errorf("after a restart: %+v, want %+v", next.record, first.record)
 	}
 	must(t, os.WriteFile(next.Volume.restoreFile(), nil, 0o600), next.prepareData(t.Context()), next.writeOptions())
@@ -140,7 +141,8 @@ character_set_server = latin1
 	lock, err := s.openVolume()
 	must(t, err)
 	s.warnOfOverrides(t.Context())
-	if must(t, lock.Close()); !strings.Contains(log.String(), `options="binlog_format=ROW sync_binlog=1"`) {
+	must(t, lock.Close())
+	if !strings.Contains(log.String(), `options="binlog_format=ROW sync_binlog=1"`) {
 		t.Errorf("the log has %q", log.String())
 	}
 }

@@ -16,7 +16,8 @@ func Protections(g api.Group, members []api.Member, findings []api.Finding) []ap
 		if !m.Voter {
 			continue
 		}
-		if voters++; !slices.ContainsFunc(findings, func(f api.Finding) bool { return f.Subject == m.Name && slices.Contains(down, finding.Kind(f.Kind)) }) {
+		voters++
+		if !slices.ContainsFunc(findings, func(f api.Finding) bool { return f.Subject == m.Name && slices.Contains(down, finding.Kind(f.Kind)) }) {
 			up++
 		}
 	}

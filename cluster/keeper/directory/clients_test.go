@@ -36,7 +36,8 @@ func TestLifeOfAClient(t *testing.T) {
 		wantNoDigest(t, g, api.TunnelClientShow, a)
 		wantNoDigest(t, g, api.TunnelClientList, struct{}{})
 		var pruned api.TunnelClientPruneAnswer
-		if g.Must(api.TunnelClientPrune, api.TunnelClientPruneRequest{}, &pruned); pruned.Deleted != 1 {
+		g.Must(api.TunnelClientPrune, api.TunnelClientPruneRequest{}, &pruned)
+		if pruned.Deleted != 1 {
 			t.Errorf("%d clients were pruned", pruned.Deleted)
 		}
 		_, err = n.login("a")
@@ -69,7 +70,8 @@ func TestSilentNodeLosesItsLogins(t *testing.T) {
 		if view.Nodes[0].Clients != 1 || !strings.Contains(fmt.Sprint(view.Problems), "node n2 at n2.test:4885 is lost") {
 			t.Errorf("n1 is %+v, and the problems are %q", view.Nodes[0], view.Problems)
 		}
-		if alive.sees(g, api.TunnelNodeRemove, api.NodeRequest{NodeID: "n2"}); len(alive.Nodes()) != 1 {
+		alive.sees(g, api.TunnelNodeRemove, api.NodeRequest{NodeID: "n2"})
+		if len(alive.Nodes()) != 1 {
 			t.Error("the replica still has n2")
 		}
 	})

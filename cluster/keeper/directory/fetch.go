@@ -123,7 +123,8 @@ func (u *update) scan(ctx context.Context, store feature.Store, done func() bool
 				u.note(change.Row)
 			}
 		}
-		if u.Index = max(u.Index, upTo); len(entries) < scanChunk && !done() {
+		u.Index = max(u.Index, upTo)
+		if len(entries) < scanChunk && !done() {
 			select {
 			case <-more:
 			case <-ctx.Done():

@@ -97,8 +97,11 @@ func TestSyncSeesEveryAcknowledgedWrite(t *testing.T) {
 						t.Error(err)
 					} else if err := n.Sync(t.Context()); err != nil {
 						t.Error(err)
-					} else if synced.Add(1); n.Client(id) == nil {
-						t.Errorf("client %s is missing after Sync", id)
+					} else {
+						synced.Add(1)
+						if n.Client(id) == nil {
+							t.Errorf("client %s is missing after Sync", id)
+						}
 					}
 				}
 			})

@@ -95,7 +95,8 @@ func service(name string) api.ServicePutRequest {
 func wantNoDigest(t *testing.T, g *keepertest.Group, name string, body any) {
 	t.Helper()
 	var answer json.RawMessage
-	if g.Must(name, body, &answer); bytes.Contains(bytes.ToLower(answer), []byte("digest")) {
+	g.Must(name, body, &answer)
+	if bytes.Contains(bytes.ToLower(answer), []byte("digest")) {
 		t.Errorf("%s shows a digest: %s", name, answer)
 	}
 }

@@ -87,7 +87,8 @@ func (f *feeder) define(ctx context.Context, s sample) error {
 	}
 	// Unlike ProposeInTerm, Propose leaves the last free disk space to the switches.
 	result, err := f.env.Store.Propose(ctx, fsm.Header{}, &fsm.PutMonitor{Hosts: []fsm.MonitorHost{{Name: s.host}}, Items: s.items, Own: true, Replace: true})
-	if _, err = feature.Refused(result, err); result.Code == fsm.CodeRateLimited {
+	_, err = feature.Refused(result, err)
+	if result.Code == fsm.CodeRateLimited {
 		f.full, f.fullAt = err, state.MonitorRevision()
 	}
 	return err

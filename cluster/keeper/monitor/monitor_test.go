@@ -150,7 +150,8 @@ func TestEveryKeeperAccepts(t *testing.T) {
 		for _, m := range g.Members {
 			claims.Go(func() {
 				tasks, err := m.Keeper.Monitor().Link().Claim(keepertest.Within(t), "dc1", []uint64{id})
-				if won.Add(int32(len(tasks))); err != nil {
+				won.Add(int32(len(tasks)))
+				if err != nil {
 					t.Error(err)
 				}
 			})

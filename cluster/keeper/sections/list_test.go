@@ -132,7 +132,8 @@ func TestSectionList(t *testing.T) {
 				}
 				pages++
 				for _, s := range answer.Sections {
-					if ids = append(ids, string(s.ID)); page.Data != (len(s.Data) > 0) || s.Size != 300<<10 || s.Version != 1 || s.Index == 0 || s.Timestamp == 0 {
+					ids = append(ids, string(s.ID))
+					if page.Data != (len(s.Data) > 0) || s.Size != 300<<10 || s.Version != 1 || s.Index == 0 || s.Timestamp == 0 {
 						t.Errorf("%s: %d of %d bytes, version %d, index %d", s.ID, len(s.Data), s.Size, s.Version, s.Index)
 					}
 				}

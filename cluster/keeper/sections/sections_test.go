@@ -31,7 +31,8 @@ func TestSectionsOverInvokes(t *testing.T) {
 			t.Errorf("read back %+v", got)
 		}
 		err := f.Ask(api.SectionGet, api.SectionRequest{ID: []byte("x"), Section: []byte("s")}, nil)
-		if keepertest.WantCode(t, "a section that is not there", err, api.KeyMissing); err == nil || !strings.Contains(err.Error(), "no section") {
+		keepertest.WantCode(t, "a section that is not there", err, api.KeyMissing)
+		if err == nil || !strings.Contains(err.Error(), "no section") {
 			t.Errorf("answered %v", err)
 		}
 		f.Must(api.SectionPut, []byte(`{"id":"","section":"","data":"eA=="}`), nil) // empty keys are keys

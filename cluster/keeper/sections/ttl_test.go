@@ -43,10 +43,12 @@ func TestTTLBeginsAnew(t *testing.T) {
 	if look() != 0 || len(w.seen) != 1 {
 		t.Fatalf("a section that was just seen: %+v", w.seen)
 	}
-	if later(59 * time.Second); look() != 0 {
+	later(59 * time.Second)
+	if look() != 0 {
 		t.Error("it ends before its time")
 	}
-	if later(time.Second); look() != 1 {
+	later(time.Second)
+	if look() != 1 {
 		t.Error("it does not end")
 	}
 	w = term()

@@ -36,7 +36,8 @@ func (f *Feature) create(ctx context.Context, r api.RepairRequest) (api.RepairAn
 		}
 		return api.RepairAnswer{Done: "it has data, and stays as it is"}, err
 	}
-	if r.Position = ""; !NeverRan(v.group) {
+	r.Position = ""
+	if !NeverRan(v.group) {
 		r.Position = v.firstPosition()
 	} else if err = f.noDataOutside(state, v); err == nil {
 		if r.Position, err = f.orderCreate(ctx, r); err == nil {

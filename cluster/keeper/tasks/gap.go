@@ -43,7 +43,8 @@ func (v view) mayBackUp(by string, seen time.Time) bool {
 		case t.Running(), t.Outcome.State == fsm.TaskDone && ended.Add(heardWithin).After(seen): // the audit does not know that backup yet
 			return false
 		case t.By == by && v.now.Sub(ended) < remembered:
-			if pause = min(max(4*pause, gapPause), longestPause); ended.After(last) {
+			pause = min(max(4*pause, gapPause), longestPause)
+			if ended.After(last) {
 				last = ended
 			}
 		}

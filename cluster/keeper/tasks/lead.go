@@ -92,7 +92,8 @@ func (f *Feature) autoClone(ctx context.Context, term uint64, v view) error {
 			continue // Problems shows the reason
 		}
 		command := v.closingFor(address, false).startTask(fsm.TaskClone, address, donor, "auto_clone")
-		if command.Auto = true; v.servers[address].Empty {
+		command.Auto = true
+		if v.servers[address].Empty {
 			command.By = byFilling
 		}
 		return f.launch(ctx, term, v, command)

@@ -129,7 +129,8 @@ func (r *rig) await(state string) api.Task {
 func (r *rig) wantProblem(text, gauge string) {
 	r.t.Helper()
 	var view api.ClusterViewAnswer
-	if r.Must(api.ClusterView, struct{}{}, &view); !strings.Contains(strings.Join(view.Problems, "\n"), text) {
+	r.Must(api.ClusterView, struct{}{}, &view)
+	if !strings.Contains(strings.Join(view.Problems, "\n"), text) {
 		r.t.Errorf("no %q in %q", text, view.Problems)
 	}
 	registry := prometheus.NewRegistry()

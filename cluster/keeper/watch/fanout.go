@@ -84,7 +84,8 @@ func (c *fanout) dismiss(w *follower) {
 	if c.reader != w {
 		return
 	}
-	if c.reader = nil; last > 0 {
+	c.reader = nil
+	if last > 0 {
 		c.reader = c.members[0]
 		c.reader.nudge()
 	}

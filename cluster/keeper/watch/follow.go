@@ -83,7 +83,8 @@ func (w *follower) catchUp(ctx context.Context, store feature.Store) error {
 		if cap(part) > 2*watchPart {
 			part = nil
 		}
-		if w.after = max(w.after, upTo); !rest {
+		w.after = max(w.after, upTo)
+		if !rest {
 			return nil
 		}
 	}

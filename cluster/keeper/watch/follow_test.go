@@ -114,7 +114,8 @@ func TestWatchTellsOfWhatFollowsAnEvent(t *testing.T) {
 		var told []uint64
 		ctx, cancel := context.WithCancel(within(t))
 		err := newWatches(store).follow(ctx, filter{prefix: "i"}, 0, &listener{t: t, line: func(line api.WatchLine) error {
-			if told = append(told, line.Index); line.Index == 2 {
+			told = append(told, line.Index)
+			if line.Index == 2 {
 				cancel()
 			}
 			return nil
@@ -146,7 +147,8 @@ func TestFanout(t *testing.T) {
 				if len(line.Events) == 0 {
 					return nil
 				}
-				if got = append(got, line.Index); line.Index >= last {
+				got = append(got, line.Index)
+				if line.Index >= last {
 					return errSeen
 				}
 				return nil

@@ -109,13 +109,15 @@ func (r *run) note(name string, value float64) {
 }
 
 func (r *run) atMost(name string, value, target float64) {
-	if r.note(name, value); value > target {
+	r.note(name, value)
+	if value > target {
 		r.missed = append(r.missed, fmt.Errorf("%s is %.2f, above the target %.2f", name, value, target))
 	}
 }
 
 func (r *run) atLeast(name string, value, target float64) {
-	if r.note(name, value); value < target {
+	r.note(name, value)
+	if value < target {
 		r.missed = append(r.missed, fmt.Errorf("%s is %.2f, below the target %.2f", name, value, target))
 	}
 }

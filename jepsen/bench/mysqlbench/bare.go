@@ -84,7 +84,8 @@ func copyBare(to, from *net.TCPConn) {
 	}
 	read, write := call(syscall.SYS_RECVFROM, 0), call(syscall.SYS_SENDTO, syscall.MSG_NOSIGNAL)
 	for {
-		if rest = buf[:]; in.Read(read) != nil || errno != 0 || n == 0 {
+		rest = buf[:]
+		if in.Read(read) != nil || errno != 0 || n == 0 {
 			return
 		}
 		for rest = buf[:n]; len(rest) > 0; rest = rest[n:] {

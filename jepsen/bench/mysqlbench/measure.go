@@ -27,7 +27,8 @@ type round map[string]map[string]seen
 
 // measure runs the parts of the plan.
 func (p *plan) measure(ctx context.Context) (r *report, err error) {
-	if r = (&report{Rounds: p.rounds, Seconds: p.duration.Seconds()}); len(p.points) > 0 || p.clients {
+	r = (&report{Rounds: p.rounds, Seconds: p.duration.Seconds()})
+	if len(p.points) > 0 || p.clients {
 		if r, err = p.onOneServer(ctx); err != nil {
 			return nil, err
 		}
@@ -81,7 +82,8 @@ func (p *plan) onOneServer(ctx context.Context) (r *report, err error) {
 		rounds = append(rounds, got)
 	}
 	r = p.summary(rounds)
-	if r.Load = loads; !p.clients {
+	r.Load = loads
+	if !p.clients {
 		return r, nil
 	}
 	if p.idle > 0 {

@@ -123,7 +123,8 @@ func (s *scene) killNode(ctx context.Context, c *census) (*storm, error) {
 	}
 	all := later[math.Inf(1)] - earlier[math.Inf(1)]
 	for _, bound := range slices.Sorted(maps.Keys(later)) {
-		if got.CommitP99MS = bound * 1000; later[bound]-earlier[bound] >= 0.99*all {
+		got.CommitP99MS = bound * 1000
+		if later[bound]-earlier[bound] >= 0.99*all {
 			break
 		}
 	}

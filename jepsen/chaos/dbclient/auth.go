@@ -35,7 +35,8 @@ func (c *Conn) authenticate(password string, salt []byte) error {
 		switch {
 		case len(p) > 0 && p[0] == authSwitch:
 			name, rest, _ := bytes.Cut(p[1:], []byte{0})
-			switch salt = bytes.TrimSuffix(rest, []byte{0}); string(name) {
+			salt = bytes.TrimSuffix(rest, []byte{0})
+			switch string(name) {
 			case plugin:
 				answer = scramble(salt, password)
 			case pluginSHA2:

@@ -124,7 +124,8 @@ func TestCorrupt(t *testing.T) {
 	c := dialed(t, n, 1, echo(t, n, 0))
 	set(t, n, between(1, 0, fault.Rule{Corrupt: 0.3}))
 	for range 100 {
-		if answers(t, c); n.Counts().Corrupted > bad {
+		answers(t, c)
+		if n.Counts().Corrupted > bad {
 			return
 		}
 	}

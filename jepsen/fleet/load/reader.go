@@ -66,7 +66,8 @@ func (l *Load) noteRead(of Ack, parts int, err error) {
 		l.reads.Failures = append(l.reads.Failures, Failure{At: time.Now(), Kind: Other, Err: err})
 		return
 	}
-	if l.reads.Answered++; parts < of.Parts {
+	l.reads.Answered++
+	if parts < of.Parts {
 		l.reads.Stale = append(l.reads.Stale, of.Op)
 	}
 }

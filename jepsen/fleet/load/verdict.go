@@ -144,7 +144,8 @@ func (l *Load) Examine(ctx context.Context, server *sql.DB, database string) (Lo
 		f := there[op]
 		f.parts++
 		f.most = max(f.most, count)
-		if f.want = 1; note == "transaction" {
+		f.want = 1
+		if note == "transaction" {
 			f.want = 2
 		}
 		there[op] = f

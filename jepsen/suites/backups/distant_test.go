@@ -62,7 +62,8 @@ func TestDistantBucket(t *testing.T) {
 	near := backUp(0)
 	distant := min(backUp(far), backUp(far))
 	ratio := min(near, backUp(0)).Seconds() / distant.Seconds()
-	if s.Logf("the rate behind %v is %.2f of the rate without delay", far, ratio); ratio < least {
+	s.Logf("the rate behind %v is %.2f of the rate without delay", far, ratio)
+	if ratio < least {
 		s.Errorf("less than %v", least)
 	}
 	s.checkAgentMemory()

@@ -30,7 +30,8 @@ func (s *scene) checkAgentMemory() {
 	var kib int
 	_, err = fmt.Sscan(rest, &kib)
 	s.must(err)
-	if s.Logf("peak resident memory of the agent: %d MiB", kib>>10); kib >= 128<<10 {
+	s.Logf("peak resident memory of the agent: %d MiB", kib>>10)
+	if kib >= 128<<10 {
 		s.Error("128 MiB or more")
 	}
 }
@@ -55,7 +56,8 @@ func TestBinlogSpeed(t *testing.T) {
 		job, err := s.tryBinlogBackup(0, request)
 		s.must(err)
 		rate := float64(job.Bytes) / 1e6 / time.Since(start).Seconds()
-		if s.Logf("%s: %d MB stored as %d MB and read back, at %.0f MB/s", job.Id, job.Bytes/1e6, job.Stored/1e6, rate); rate < least {
+		s.Logf("%s: %d MB stored as %d MB and read back, at %.0f MB/s", job.Id, job.Bytes/1e6, job.Stored/1e6, rate)
+		if rate < least {
 			s.Errorf("less than %v MB/s", least)
 		}
 		s.checkAgentMemory()
@@ -106,7 +108,8 @@ func TestBinlogLag(t *testing.T) {
 	s.must(<-outcome)
 	slices.Sort(lags)
 	p99 := lags[len(lags)*99/100]
-	if s.Logf("lag of %d samples: median %v, p99 %v", len(lags), lags[len(lags)/2], p99); p99 > 2*time.Second {
+	s.Logf("lag of %d samples: median %v, p99 %v", len(lags), lags[len(lags)/2], p99)
+	if p99 > 2*time.Second {
 		s.Error("more than 2 s")
 	}
 	s.checkAgentMemory()

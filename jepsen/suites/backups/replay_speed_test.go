@@ -51,14 +51,16 @@ func replaySpeed(t *testing.T, flavor, redo string) {
 	s.must(s.dbs[0].Kill())
 	var began, ended time.Time
 	report, err := restore.Request{Archive: s.archive, Phase: func(phase string) {
-		if ended = time.Now(); strings.HasPrefix(phase, "replaying") {
+		ended = time.Now()
+		if strings.HasPrefix(phase, "replaying") {
 			began = ended
 		}
 	}}.Restore(s.Context(), s.path("restored"), -1, -1)
 	s.must(err)
 	s.must(expect(report.Transactions >= transactions, "replayed only %d transactions", report.Transactions))
 	ratio := ended.Sub(began).Seconds() / live.Seconds()
-	if s.Logf("live %.1f s, replayed %.1f s, ratio %.2f", live.Seconds(), ended.Sub(began).Seconds(), ratio); ratio > 2 {
+	s.Logf("live %.1f s, replayed %.1f s, ratio %.2f", live.Seconds(), ended.Sub(began).Seconds(), ratio)
+	if ratio > 2 {
 		s.Error("more than 2")
 	}
 }

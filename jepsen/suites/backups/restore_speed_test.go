@@ -62,7 +62,8 @@ func TestRestoreSpeed(t *testing.T) {
 	var report restore.Report
 	own := timed(func() { s.fromStorage(&report, "restore", "--dir", s.path("own"), "--owner", "root") })
 	ratio := bare.Seconds() / own.Seconds()
-	if s.Logf("%d MiB and %d transactions: by hand %v, zeroctl %v, ratio %.2f", base.Size>>20, report.Transactions, bare, own, ratio); ratio < 0.8 {
+	s.Logf("%d MiB and %d transactions: by hand %v, zeroctl %v, ratio %.2f", base.Size>>20, report.Transactions, bare, own, ratio)
+	if ratio < 0.8 {
 		s.Error("less than 0.8")
 	}
 }

@@ -221,7 +221,8 @@ func (z *zoo) census(db *fleet.Maria) (lines []string) {
 	z.must(err)
 	queries := append(slices.Clone(questions), "SHOW CREATE DATABASE zoo")
 	for _, table := range tables {
-		if queries = append(queries, "SHOW CREATE TABLE "+inZoo(table["name"])); table["kind"] != "MEMORY" {
+		queries = append(queries, "SHOW CREATE TABLE "+inZoo(table["name"]))
+		if table["kind"] != "MEMORY" {
 			queries = append(queries, "SELECT * FROM "+inZoo(table["name"]))
 		}
 	}
@@ -254,7 +255,8 @@ func (z *zoo) compare(db *fleet.Maria, want []string) {
 			differences = append(differences, fmt.Sprintf("%+d %.600q", n, line))
 		}
 	}
-	if slices.SortFunc(differences, func(a, b string) int { return cmp.Compare(a[2:], b[2:]) }); len(differences) > 0 {
+	slices.SortFunc(differences, func(a, b string) int { return cmp.Compare(a[2:], b[2:]) })
+	if len(differences) > 0 {
 		z.Errorf("%s differs in %d of %d lines:\n%s", db.Name(), len(differences), len(want), strings.Join(differences[:min(12, len(differences))], "\n"))
 	}
 	for name := range farAnimals {

@@ -151,7 +151,8 @@ func (z *zoo) sight(r *rand.Rand) restorePoint {
 	z.still.Lock()
 	defer z.still.Unlock()
 	at := restorePoint{gtid: z.value(0, "SELECT @@gtid_binlog_pos"), census: z.census(z.dbs[0])}
-	if at.target = []string{"--to-gtid", at.gtid}; r.IntN(2) == 0 {
+	at.target = []string{"--to-gtid", at.gtid}
+	if r.IntN(2) == 0 {
 		at.target = []string{"--to-time", z.nextSecond()}
 	}
 	return at

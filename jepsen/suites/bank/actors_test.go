@@ -91,7 +91,8 @@ func (s *site) place(a *actor) {
 				return nil
 			}
 			close(stopped)
-			if <-resumed; a.state == leaving {
+			<-resumed
+			if a.state == leaving {
 				return errLeft
 			}
 			return nil

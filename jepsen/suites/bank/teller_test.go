@@ -126,7 +126,8 @@ func (a *attempt) run() {
 	case audit:
 		a.begin()
 		for id := range accounts {
-			if a.total += a.value("SELECT balance FROM accounts WHERE id = ?", id); id == 0 {
+			a.total += a.value("SELECT balance FROM accounts WHERE id = ?", id)
+			if id == 0 {
 				a.reach(midway)
 			}
 		}

@@ -54,7 +54,8 @@ func reserve(t *testing.T) {
 // within fails a time above the stated one. Without -long it allows ten times as much, because other tests share the machine.
 func within(t *testing.T, what string, took, stated time.Duration) {
 	t.Helper()
-	if t.Logf("%s: %v", what, took.Round(time.Millisecond)); !*long {
+	t.Logf("%s: %v", what, took.Round(time.Millisecond))
+	if !*long {
 		stated *= 10
 	}
 	if took > stated {

@@ -117,7 +117,8 @@ func (s *scene) kill(p *tab) {
 	row := `[...document.querySelectorAll("#sessions tr")].find(r => r.innerText.includes("` + alias + `"))`
 	p.open("queries").shows("insert into").until(row).judge("queries")
 	p.until(`(r => r && !r.querySelector(".kill").click())(`+row+`)`).shows("zeroctl proxy sessions kill", "select sleep").confirm("blocks the night")
-	if p.shows("is killed."); <-ended == nil {
+	p.shows("is killed.")
+	if <-ended == nil {
 		p.Error("the statement has succeeded")
 	}
 }
@@ -129,7 +130,8 @@ func (s *scene) otherPages(p *tab) {
 	p.open("trust").shows("mTLS is required.", "oncall operator valid").judge("trust").judgeDarkPhone("trust")
 	p.open("switches").shows("orders-1").judge("switches")
 	p.open("events").shows("ConfigPush", "ProxySessionKill").judge("events")
-	if p.open("backups?group=orders").has(".range-bar .range"); *long {
+	p.open("backups?group=orders").has(".range-bar .range")
+	if *long {
 		p.shows("restore test passed")
 	}
 	p.judge("backups")

@@ -228,7 +228,8 @@ func (s *scene) neighbourAhead(t *testing.T, ctx context.Context, l *loadedScene
 		waiting, err := s.Servers[0].Row(ctx, "SHOW STATUS LIKE 'Rpl_semi_sync_master_wait_sessions'")
 		near, errNear := s.Servers[1].Row(ctx, "SHOW SLAVE STATUS")
 		far, errFar := s.Servers[3].Row(ctx, "SHOW SLAVE STATUS")
-		if succeeds(t, err, errNear, errFar); waiting["Value"] == "0" || near["Gtid_IO_Pos"] == far["Gtid_IO_Pos"] {
+		succeeds(t, err, errNear, errFar)
+		if waiting["Value"] == "0" || near["Gtid_IO_Pos"] == far["Gtid_IO_Pos"] {
 			return fmt.Errorf("%s commits wait, and it has %s", waiting["Value"], near["Gtid_IO_Pos"])
 		}
 		return nil

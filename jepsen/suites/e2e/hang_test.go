@@ -42,7 +42,8 @@ func pause(t *testing.T, ctx context.Context, p *fleet.Proc) (resume func()) {
 		if resumed {
 			return
 		}
-		if resumed = true; p.Resume() != nil {
+		resumed = true
+		if p.Resume() != nil {
 			t.Errorf("%s cannot be resumed", p.Name())
 		}
 	}

@@ -25,7 +25,8 @@ func (s *scene) endpoints(t *testing.T, ctx context.Context) {
 		t.Helper()
 		eventually(t, ctx, settled, url, func(ctx context.Context) error { // a keeper is not ready during an election
 			status, body, err := fleet.Get(ctx, url)
-			if text = string(body); err == nil && status != want {
+			text = string(body)
+			if err == nil && status != want {
 				err = fmt.Errorf("status %d, want %d: %s", status, want, body)
 			}
 			return err

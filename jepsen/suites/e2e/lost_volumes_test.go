@@ -49,7 +49,8 @@ func lostVolumes(t *testing.T, flavor string) {
 	// The primary restarts, and its only semi-sync replica returns empty too.
 	primary := s.primary(t, ctx)
 	for _, p := range replicas(old) {
-		if p.kill(t); p != primary {
+		p.kill(t)
+		if p != primary {
 			succeeds(t, os.RemoveAll(p.file("mysql")))
 		}
 	}

@@ -31,7 +31,8 @@ func (s *scene) queries(t *testing.T, ctx context.Context) {
 		var list struct{ Sessions []api.ClientSession }
 		err := ask(ctx, s.Fleet, &list, "proxy", "sessions", "--active")
 		for _, c := range list.Sessions {
-			if id = c.ID; c.State == "transaction" && c.Statement == "do ? and ?" {
+			id = c.ID
+			if c.State == "transaction" && c.Statement == "do ? and ?" {
 				return err
 			}
 		}

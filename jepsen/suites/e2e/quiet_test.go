@@ -57,7 +57,8 @@ func TestQuietAt200Groups(t *testing.T) {
 	}
 	// Each group logs that it writes. Every other line is about the start, or a sample of a warning.
 	lines := grep(t, f, regexp.MustCompile(`.`))
-	if t.Logf("%d lines", len(lines)); len(lines) > groups+100 {
+	t.Logf("%d lines", len(lines))
+	if len(lines) > groups+100 {
 		t.Errorf("%d lines:\n%s", len(lines), strings.Join(lines[len(lines)-20:], "\n"))
 	}
 }

@@ -260,7 +260,8 @@ func startKeepers(t *testing.T, ctx context.Context, keepers []*fleet.Keeper) {
 			}
 		})
 	}
-	if all.Wait(); t.Failed() {
+	all.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 }

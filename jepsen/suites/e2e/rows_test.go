@@ -310,7 +310,8 @@ func (s *scene) reopened(t *testing.T, ctx context.Context) {
 	succeeds(t, err)
 	next, err1 := strconv.Atoi(position)
 	given, err2 := strconv.Atoi(ahead)
-	if succeeds(t, err1, err2); next < given+1_000_000_000 {
+	succeeds(t, err1, err2)
+	if next < given+1_000_000_000 {
 		t.Errorf("the primary continues at %d, and the replica has %d", next, given)
 	}
 	s.counts(t, ctx, replica, "given up", 3)

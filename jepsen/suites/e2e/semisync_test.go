@@ -203,7 +203,8 @@ func (s *scene) failsOverWithout(t *testing.T, ctx context.Context, db *sql.DB) 
 	var id string
 	eventually(t, ctx, failedOver, "a lossless failover", func(ctx context.Context) error {
 		g := s.group(t, ctx)
-		if id = g.LastSwitch; g.Writable != 1 || g.OpenSwitch != "" {
+		id = g.LastSwitch
+		if g.Writable != 1 || g.OpenSwitch != "" {
 			return fmt.Errorf("index %d is writable, switch %q is open", g.Writable, g.OpenSwitch)
 		}
 		return nil

@@ -82,7 +82,8 @@ func (s *scene) routed(t *testing.T, ctx context.Context, metric, label string, 
 	t.Helper()
 	eventually(t, ctx, caughtUp, metric+" "+label, func(context.Context) error {
 		before := counted(t, ctx, s.Proxies[0], metric, label)
-		if f(); counted(t, ctx, s.Proxies[0], metric, label) == before {
+		f()
+		if counted(t, ctx, s.Proxies[0], metric, label) == before {
 			return fmt.Errorf("the count stays at %v", before)
 		}
 		return nil
@@ -184,7 +185,8 @@ func (s *scene) check(t *testing.T, ctx context.Context, proxies ...*fleet.Proxy
 						c.failure.Store(&err)
 						return
 					}
-					if c.reads.Add(1); n < least {
+					c.reads.Add(1)
+					if n < least {
 						c.stale.Add(1)
 					}
 				}

@@ -93,7 +93,8 @@ func (s *supervised) returnsEmpty(t *testing.T, ctx context.Context) {
 		}
 	}
 	s.apply(t, ctx)
-	if s.writesGoOn(t, ctx); s.primary(t, ctx) == old {
+	s.writesGoOn(t, ctx)
+	if s.primary(t, ctx) == old {
 		t.Fatal("the empty server is the primary")
 	}
 	s.ready(t, ctx)

@@ -66,7 +66,8 @@ type site struct {
 
 // newSite returns when status exits with 0 and the client writes. Everything lies in memory.
 func newSite(t *testing.T, open bool, features fleet.Features) *site {
-	if testkit.Need(t, "nsenter"); flavor == testkit.FlavorMySQL {
+	testkit.Need(t, "nsenter")
+	if flavor == testkit.FlavorMySQL {
 		testkit.Need(t, testkit.MySQLProgram("mysqld"), testkit.MySQLProgram("mysql"))
 	} else {
 		testkit.NeedMaria(t)

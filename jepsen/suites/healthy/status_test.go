@@ -86,7 +86,8 @@ func (s *site) look() status {
 	st := status{asked: time.Now()}
 	r, err := s.fleet.Zeroctl(s.Context(), "status", "-o", "json")
 	s.must(err)
-	if st.code = r.Code; r.Stdout != "" {
+	st.code = r.Code
+	if r.Stdout != "" {
 		s.must(json.Unmarshal([]byte(r.Stdout), &st))
 	}
 	if len(st.Groups) == 0 {

@@ -85,7 +85,8 @@ func TestSpread(t *testing.T) {
 			}
 			for _, round := range p.rounds() {
 				for _, s := range round {
-					if played[s.entry]++; !s.harmless() && len(round) > 1 {
+					played[s.entry]++
+					if !s.harmless() && len(round) > 1 {
 						t.Errorf("with %d turns, %s is not judged alone", most, s.name)
 					}
 				}

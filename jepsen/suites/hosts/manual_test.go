@@ -68,7 +68,8 @@ func TestWhereInstallStepsRun(t *testing.T) {
 		for _, one := range first {
 			got = append(got, one.Hosts...)
 		}
-		if slices.Sort(got); err != nil || !slices.Equal(slices.Compact(got), want) {
+		slices.Sort(got)
+		if err != nil || !slices.Equal(slices.Compact(got), want) {
 			t.Errorf("%q: the steps run on %v, want %v: %v", line, got, want, err)
 		}
 	}

@@ -68,7 +68,8 @@ func (o *operator) mysqlDrills() {
 	})
 	o.drill("the primary's service stops", 0, func() {
 		was := o.primary()
-		if o.on(was, "systemctl stop mysql"); o.primary() == was {
+		o.on(was, "systemctl stop mysql")
+		if o.primary() == was {
 			o.Errorf("%s has stopped without a switchover", was)
 		}
 		o.on(was, "systemctl start mysql")

@@ -133,7 +133,8 @@ done`
 func (i *installer) interrupted(host, command string) {
 	i.Helper()
 	kills := strings.Count(i.run(host, "set -- "+command+killEachStep), "killed in ")
-	if i.Logf("on %s: %s ended after %d kills", host, command, kills); kills == 0 {
+	i.Logf("on %s: %s ended after %d kills", host, command, kills)
+	if kills == 0 {
 		i.Error("the command was never killed")
 	}
 }

@@ -85,7 +85,8 @@ func TestApplications(t *testing.T) {
 			}
 			return nil
 		})
-		if cancel(); err != nil || over.Load() {
+		cancel()
+		if err != nil || over.Load() {
 			t.Errorf("the applications do not get on after %d switches: %v", switches, err)
 			break
 		}

@@ -68,7 +68,8 @@ func (s *scene) mirrorOnReplica(t *testing.T, ctx context.Context, c client) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if t.Logf("the replica has served %v reads", after-before); t.Failed() || after-before >= leastOnReplica {
+		t.Logf("the replica has served %v reads", after-before)
+		if t.Failed() || after-before >= leastOnReplica {
 			return
 		}
 	}

@@ -118,7 +118,8 @@ func (s *scene) underSettings(t *testing.T, ctx context.Context, seed uint64, li
 		if err != nil {
 			t.Fatal(err)
 		}
-		if before[name] = "'" + value + "'"; value != "" && strings.Trim(value, "0123456789") == "" {
+		before[name] = "'" + value + "'"
+		if value != "" && strings.Trim(value, "0123456789") == "" {
 			before[name] = value
 		}
 	}

@@ -192,7 +192,8 @@ func checkNames(t *testing.T, p server) {
 		}
 	}
 	for name, file := range rare {
-		if exported[name] = strings.Contains(read(t, file), `"`+name+`"`); !strings.Contains(page, name) {
+		exported[name] = strings.Contains(read(t, file), `"`+name+`"`)
+		if !strings.Contains(page, name) {
 			t.Errorf("%s lacks %s", metricsFile, name)
 		}
 	}
@@ -224,7 +225,8 @@ func checkRules(t *testing.T, p server) {
 		loaded := 0
 		for _, g := range data.Groups {
 			for _, r := range g.Rules {
-				if loaded++; r.Health != "ok" {
+				loaded++
+				if r.Health != "ok" {
 					return fmt.Errorf("rule %s is %s: %s", r.Name, r.Health, r.LastError)
 				}
 				cell := find(r.Name+"` \\| "+r.Labels.Severity+` \| (\w+)`, page)

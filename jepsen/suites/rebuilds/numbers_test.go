@@ -59,12 +59,14 @@ func (b bench) finish() {
 
 // check compares a ratio and the agents' memory with their targets.
 func (b bench) check(ratio, target float64) {
-	if b.Logf("the ratio is %.2f", ratio); ratio < target {
+	b.Logf("the ratio is %.2f", ratio)
+	if ratio < target {
 		b.Errorf("the target is %v", target)
 	}
 	for _, h := range b.hosts {
 		peak := b.number(b.sh("awk '/VmHWM/ {print $2}' /proc/%d/status", h.agent.PID())) / 1024
-		if b.Logf("the agent of %s: at most %.0f MiB resident", h.name, peak); peak > 64 {
+		b.Logf("the agent of %s: at most %.0f MiB resident", h.name, peak)
+		if peak > 64 {
 			b.Error("the limit is 64 MiB")
 		}
 	}

@@ -59,7 +59,8 @@ func (s *site) primaryLast() {
 	s.powerOn(1, 2)
 	s.awaitsPrimary()
 	r, err := s.Fleet.Zeroctl(s.Context(), "switch", "start", "--group", stage.Group, "--failover", "--reason", "test")
-	if s.must(err); r.Code == 0 || !strings.Contains(r.Stdout+r.Stderr, "went down uncleanly") {
+	s.must(err)
+	if r.Code == 0 || !strings.Contains(r.Stdout+r.Stderr, "went down uncleanly") {
 		s.Fatalf("a lossless failover: %+v", r)
 	}
 	s.powerOn(0)

@@ -50,7 +50,8 @@ func TestRewindLeavesAQuietArchive(t *testing.T) {
 	var survey restore.Survey
 	s.await(func() error {
 		out, err := s.onStorage("verify", identity, "-o", "json")
-		if survey = (restore.Survey{}); err == nil {
+		survey = (restore.Survey{})
+		if err == nil {
 			err = json.Unmarshal([]byte(out), &survey)
 		}
 		return expect(err == nil && len(survey.Abandoned) == 1 && len(survey.Branches) == 0 &&

@@ -57,7 +57,8 @@ func (a accident) reaches(state string) (r api.Rewind) {
 	a.Helper()
 	a.await(func() error {
 		result, err := a.fleet.Zeroctl(a.Context(), "backup", "rewind", "orders", "--status", "--no-wait", "-o", "json")
-		if r = (api.Rewind{}); err == nil {
+		r = (api.Rewind{})
+		if err == nil {
 			err = json.Unmarshal([]byte(result.Stdout), &r)
 		}
 		return expect(r.State == state || r.ID != "" && !r.Open, "%s, %v", result.Stdout, err)

@@ -77,7 +77,8 @@ func (s *scene) must(err error) {
 func (s *scene) run(name string, f func()) {
 	parent := s.T
 	ok := parent.Run(name, func(t *testing.T) { s.T = t; f() })
-	if s.T = parent; !ok {
+	s.T = parent
+	if !ok {
 		s.FailNow()
 	}
 }

@@ -125,7 +125,8 @@ func TestIdleCrowd(t *testing.T) {
 	l.must(errors.Join(err, connected()))
 	memory, err := gauge.Memory(pid)
 	l.must(err)
-	if t.Logf("%d idle clients: %.3f cores, %.0f MiB", all, share, memory); share > 0.2 {
+	t.Logf("%d idle clients: %.3f cores, %.0f MiB", all, share, memory)
+	if share > 0.2 {
 		t.Error("want at most a fifth of a core")
 	}
 }

@@ -247,7 +247,8 @@ func (l lab) loop(request func(context.Context) error) *loop {
 				start := time.Now()
 				err := request(l.Context())
 				mu.Lock()
-				if times = append(times, time.Since(start)); err != nil && l.Context().Err() == nil {
+				times = append(times, time.Since(start))
+				if err != nil && l.Context().Err() == nil {
 					failures = append(failures, fmt.Errorf("%s: %w", start.Format(time.StampMilli), err))
 				}
 				mu.Unlock()

@@ -134,7 +134,8 @@ func fill(l lab, c net.Conn) (sent int) {
 	for block := make([]byte, 1<<20); sent < 256<<20; {
 		l.must(c.SetWriteDeadline(time.Now().Add(200 * time.Millisecond)))
 		n, err := c.Write(block)
-		if sent += n; errors.Is(err, os.ErrDeadlineExceeded) {
+		sent += n
+		if errors.Is(err, os.ErrDeadlineExceeded) {
 			return sent
 		}
 		l.must(err)

@@ -91,7 +91,8 @@ func (s userSite) hides(passwords ...string) {
 			if !bytes.Contains(content, []byte(password)) {
 				continue
 			}
-			if copies[password] = true; filepath.Base(filepath.Dir(path)) != "fleet-secrets" {
+			copies[password] = true
+			if filepath.Base(filepath.Dir(path)) != "fleet-secrets" {
 				s.t.Errorf("%s holds a password", path)
 			}
 		}

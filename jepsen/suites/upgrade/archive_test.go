@@ -47,7 +47,8 @@ func (s *site) addRewind(primary int) (abandoned history) {
 	// Run has no time limit of its own, and a rewind includes a restore, a clone and a backup.
 	result, err := s.Fleet.Run(ctx, filepath.Join(s.bin, "zeroctl"), "--keepers", s.Fleet.KeeperAddrs(),
 		"backup", "rewind", stage.Group, "--to-gtid", kept.end, "--identity-ref", s.identity, "--yes")
-	if s.must(err); result.Code != 0 {
+	s.must(err)
+	if result.Code != 0 {
 		s.t.Fatalf("rewind: %+v", result)
 	}
 	s.must(s.Healthy(ctx))

@@ -144,7 +144,8 @@ func (c *closing) releasedCtl(args ...string) (fleet.Result, error) {
 // releaseWrites is the control of releaseChangesNothing.
 func (c *closing) releaseWrites() {
 	result, err := c.releasedCtl("section", "put", "release", "note", "allowed")
-	if c.must(err); result.Code != 0 {
+	c.must(err)
+	if result.Code != 0 {
 		c.t.Fatalf("the release's zeroctl must work in a mixed fleet: %+v", result)
 	}
 }

@@ -57,7 +57,8 @@ func (s *site) lostNoRow(primary int) {
 	for _, server := range s.Servers {
 		for _, l := range s.loads {
 			loss, err := l.Examine(s.ctx, server.DB(), stage.Database)
-			if s.must(err); len(loss.Lost)+len(loss.Doubled)+len(loss.Partial) > 0 {
+			s.must(err)
+			if len(loss.Lost)+len(loss.Doubled)+len(loss.Partial) > 0 {
 				s.t.Errorf("%s: %+v", server.Name(), loss)
 			}
 		}

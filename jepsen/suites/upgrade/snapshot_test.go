@@ -49,7 +49,8 @@ func (s *site) restoreKeeper(today string) {
 	s.install(today)
 	result, err := s.Fleet.Run(s.ctx, filepath.Join(today, "zerokeeper"),
 		"restore", "--snapshot", saved, "--data", s.dataDir(k.Proc), "--name", k.Name(), "--listen", k.Addr())
-	if s.must(err); result.Code != 0 {
+	s.must(err)
+	if result.Code != 0 {
 		s.t.Fatalf("restore: %+v", result)
 	}
 	s.must(k.Start(s.ctx))

@@ -22,7 +22,8 @@ func zabbix60(t *testing.T) release { return release{version: "6.0", root: fleet
 func zabbix70(t *testing.T) release {
 	root := filepath.Join(filepath.Dir(fleet.NeedZabbix(t)), "zabbix7")
 	loaders, err := filepath.Glob(filepath.Join(root, "usr/lib/*-linux-gnu/ld-linux-*.so.*"))
-	if must(t, err); len(loaders) == 0 {
+	must(t, err)
+	if len(loaders) == 0 {
 		testkit.Missing(t, "Zabbix 7.0", fmt.Errorf("%s has no programs (`make zabbix-programs` unpacks them)", root))
 	}
 	return release{version: "7.0", root: root, loader: []string{loaders[0], "--library-path", filepath.Dir(loaders[0])}}

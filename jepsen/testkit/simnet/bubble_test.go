@@ -37,7 +37,8 @@ func TestRealTimeSkipsOnlyUnderStalls(t *testing.T) {
 	for value, want := range map[string]bool{"": true, "1": false} {
 		t.Setenv("ZERO_STALL", value)
 		s := &skipRecorder{TB: t}
-		if RealTime(s, "a server"); s.skipped == want {
+		RealTime(s, "a server")
+		if s.skipped == want {
 			t.Errorf("with ZERO_STALL=%q, skipped is %v", value, s.skipped)
 		}
 	}

@@ -113,7 +113,8 @@ func parse(address string) (netip.AddrPort, error) {
 func (n *network) freePort(ip netip.Addr) netip.AddrPort {
 	for {
 		at := netip.AddrPortFrom(ip, uint16(firstPort+n.chosen%(1<<16-firstPort)))
-		if n.chosen++; n.listeners[at] == nil {
+		n.chosen++
+		if n.listeners[at] == nil {
 			return at
 		}
 	}

@@ -46,7 +46,8 @@ func CutChanges(p []byte, hidden Trackers) (Changes, []byte, error) {
 		entry := c.p
 		from := Trackers(1) << min(c.u8("tracker"), 7)
 		data := cursor{p: c.bytes("session change")}
-		switch changes.From |= from; from {
+		changes.From |= from
+		switch from {
 		case TrackVariables:
 			if name := data.bytes("variable"); string(name) == "last_gtid" {
 				changes.LastGTID, from = string(data.bytes("value")), from|TrackLastGTID

@@ -112,7 +112,8 @@ func ParseAuthSwitch(p []byte) (AuthSwitch, error) {
 	if c.err != nil {
 		return AuthSwitch{}, fmt.Errorf("AuthSwitchRequest: %w", c.err)
 	}
-	if a.Salt = c.p; a.Plugin != PluginEd25519 { // that nonce is binary, and may end in a zero
+	a.Salt = c.p
+	if a.Plugin != PluginEd25519 { // that nonce is binary, and may end in a zero
 		a.Salt = bytes.TrimSuffix(c.p, []byte{0})
 	}
 	return a, nil

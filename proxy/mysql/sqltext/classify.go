@@ -257,7 +257,8 @@ func (c *classifier) statementByWord(first string) bool {
 		c.variables()
 	case "BEGIN":
 		c.advance()
-		if c.accept("WORK"); !c.atEnd() {
+		c.accept("WORK")
+		if !c.atEnd() {
 			c.compound() // BEGIN NOT ATOMIC, or Oracle's BEGIN ... END
 		}
 		c.raise(ClassBegin)

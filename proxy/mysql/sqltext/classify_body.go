@@ -115,15 +115,18 @@ func (c *classifier) bodyWord() {
 			c.raise(ClassWrite)
 		}
 	case "FOUND_ROWS":
-		if c.advance(); c.noArguments() {
+		c.advance()
+		if c.noArguments() {
 			c.readsFoundRows()
 		}
 	case "ROW_COUNT":
-		if c.advance(); c.noArguments() {
+		c.advance()
+		if c.noArguments() {
 			c.readsRowCount()
 		}
 	case "LASTVAL", "PREVIOUS":
-		if c.advance(); c.isOther('(') || c.is("VALUE") {
+		c.advance()
+		if c.isOther('(') || c.is("VALUE") {
 			c.reads(LeftSequence)
 			if name := c.sequence(); name != "" && c.inherits() && !slices.Contains(c.advanced, name) {
 				c.out.Sequences = appendName(c.out.Sequences, name)
@@ -148,7 +151,8 @@ func (c *classifier) bodyWord() {
 		c.out.Leaves |= LeftInsertID
 		c.advance()
 	case "LAST_INSERT_ID":
-		if c.advance(); c.noArguments() {
+		c.advance()
+		if c.noArguments() {
 			c.readsInsertID()
 		} else if c.isOther('(') {
 			c.out.Leaves |= LeftInsertID

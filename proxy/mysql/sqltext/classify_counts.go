@@ -61,7 +61,8 @@ func (n *counting) differsFromRows() {
 func (n *counting) word(word string) {
 	switch word {
 	case "SELECT", "TABLE":
-		if n.raise(FoundMaybeSet); n.depth <= 0 && word == "SELECT" { // after INSERT, WITH or UNION
+		n.raise(FoundMaybeSet)
+		if n.depth <= 0 && word == "SELECT" { // after INSERT, WITH or UNION
 			n.raise(FoundSet)
 		}
 	case "SQL_CALC_FOUND_ROWS":

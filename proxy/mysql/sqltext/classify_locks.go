@@ -18,7 +18,8 @@ func (c *classifier) lockArgument() LockName {
 	ahead.advance()
 	start, end := ahead.tok.start, ahead.tok.start
 	if ahead.isOther('?') {
-		if ahead.advance(); ahead.isOther(',') {
+		ahead.advance()
+		if ahead.isOther(',') {
 			return LockName{Parameter: c.parametersBefore(start) + 1}
 		}
 		return LockName{}
@@ -35,7 +36,8 @@ func (c *classifier) lockArgument() LockName {
 			depth--
 		}
 		end = ahead.tok.end
-		if ahead.advance(); call && !ahead.isOther('(') {
+		ahead.advance()
+		if call && !ahead.isOther('(') {
 			return LockName{} // a column
 		}
 	}

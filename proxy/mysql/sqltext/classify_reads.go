@@ -20,7 +20,8 @@ func appendName(names []string, name string) []string {
 func (c *classifier) inherits() bool { return c.out.Class < ClassDML && !c.cur.ddl }
 
 func (c *classifier) readsInsertID() {
-	if c.reads(LeftInsertID); c.inherits() && c.out.Leaves&LeftInsertID == 0 {
+	c.reads(LeftInsertID)
+	if c.inherits() && c.out.Leaves&LeftInsertID == 0 {
 		c.reads(LeftReportedID)
 	}
 }

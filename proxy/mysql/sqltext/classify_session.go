@@ -225,7 +225,8 @@ func (c *classifier) killStatement() {
 		return
 	}
 	k.ID, k.start, k.end = id, c.tok.start, c.tok.end
-	if c.advance(); c.atEnd() { // otherwise the number starts an expression
+	c.advance()
+	if c.atEnd() { // otherwise the number starts an expression
 		c.out.Kill = &k
 	}
 }
@@ -239,7 +240,8 @@ func (c *classifier) flushLocks() {
 	if c.atEnd() {
 		return
 	}
-	if c.advance(); c.is("WITH") {
+	c.advance()
+	if c.is("WITH") {
 		c.effect(EffGlobalLock, "", "")
 		return
 	}

@@ -141,7 +141,8 @@ func (r *readScanner) step() bool {
 	case r.isOther(','):
 		r.table, r.read.Skips = at.from, r.read.Skips || at.limit
 	case r.isOther('.'):
-		if r.next(); table || r.tok.kind == tokEnd {
+		r.next()
+		if table || r.tok.kind == tokEnd {
 			return false
 		}
 		if r.isName() { // never a keyword
@@ -195,11 +196,13 @@ func (r *readScanner) keyword(at *level, table bool) bool {
 func (r *readScanner) tableName() bool {
 	first, end, function := r.tok, r.tok.end, r.is("LATERAL") || r.is("JSON_TABLE")
 	db, _, dotted := bytes.Cut(r.text[first.start:first.end], []byte(".")) // a number takes its dots along
-	if r.next(); r.isOther('(') {
+	r.next()
+	if r.isOther('(') {
 		return function
 	}
 	if r.isOther('.') {
-		if r.next(); !r.isName() || r.tok.start != first.end+1 { // the name must be whole without its neighbours
+		r.next()
+		if !r.isName() || r.tok.start != first.end+1 { // the name must be whole without its neighbours
 			return false
 		}
 		db, dotted, end = r.text[first.start:first.end], true, r.tok.end
@@ -221,7 +224,8 @@ func (r *readScanner) otherName() bool {
 		return !r.isOther('(') // a stored function, or the columns of an alias
 	}
 	word := r.upperBytes()
-	if r.next(); boundWords[string(word)] {
+	r.next()
+	if boundWords[string(word)] {
 		return false
 	}
 	if !r.isOther('(') {

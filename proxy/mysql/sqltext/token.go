@@ -50,7 +50,8 @@ func (l *lexer) next() token {
 	c := l.text[l.pos]
 	switch {
 	case c == '\'' || c == '"' || c == '`':
-		if t.kind = tokString; l.mode.rules().IsName(c) {
+		t.kind = tokString
+		if l.mode.rules().IsName(c) {
 			t.kind = tokQuoted
 		}
 		l.quoted()

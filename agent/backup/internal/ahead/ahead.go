@@ -76,7 +76,8 @@ func (s *Store) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	}
 	d := s.running[0]
 	s.first, s.running[0], s.running = place+1, nil, s.running[1:]
-	if <-d.done; d.rest == nil {
+	<-d.done
+	if d.rest == nil {
 		d.cancel()
 		return nil, d.err
 	}
@@ -99,7 +100,8 @@ func (s *Store) start(key string, size int64) *download {
 	go func() {
 		defer close(d.done)
 		body, err := s.Store.Get(ctx, key)
-		if d.err = err; err != nil {
+		d.err = err
+		if err != nil {
 			return
 		}
 		head, filled := make([]byte, size), 0
@@ -124,7 +126,8 @@ func (d *download) Read(p []byte) (int, error) {
 
 func (d *download) Close() error {
 	defer d.cancel()
-	if <-d.done; d.rest == nil {
+	<-d.done
+	if d.rest == nil {
 		return nil
 	}
 	return d.rest.Close()

@@ -89,7 +89,8 @@ func TestReaderLeavesTheList(t *testing.T) {
 		for _, key := range []string{"object3", "object3", "object1", "unlisted", "object60"} {
 			read(t, s, key, nil)
 		}
-		if s.Stop(); from.open.Load() != 0 {
+		s.Stop()
+		if from.open.Load() != 0 {
 			t.Errorf("%d objects are still open", from.open.Load())
 		}
 	})

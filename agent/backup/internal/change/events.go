@@ -140,7 +140,8 @@ func (d *decoder) add(c Change) {
 		c = Change{Kind: c.Kind, Unknown: true, Statement: "(more tables)"}
 	}
 	key := c
-	if key.Statement = ""; d.seen[key] {
+	key.Statement = ""
+	if d.seen[key] {
 		return
 	}
 	if d.seen == nil {

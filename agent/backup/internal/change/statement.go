@@ -211,7 +211,8 @@ func (p *parser) object() string {
 	for {
 		t := p.Next()
 		if t.Is("DEFINER") && p.Take("=") { // its name may be any keyword
-			if p.Next(); p.Take("@") {
+			p.Next()
+			if p.Take("@") {
 				p.Next()
 			}
 		}
@@ -265,7 +266,8 @@ func (p *parser) create() {
 	if p.common(object, Create) {
 		return
 	}
-	if p.named(object, kinds...); object == "trigger" {
+	p.named(object, kinds...)
+	if object == "trigger" {
 		p.seek("ON")
 		p.named(Table, Alter)
 	}

@@ -67,7 +67,8 @@ func (h *Hold) write(ctx context.Context, key string) {
 	if h.failure = h.archive.Store.Put(ctx, h.key, strings.NewReader("")); h.failure != nil {
 		return
 	}
-	if h.renewed = began; old != h.key && old != "" {
+	h.renewed = began
+	if old != h.key && old != "" {
 		_ = h.archive.Store.Delete(ctx, old) // Release tries again
 	}
 }

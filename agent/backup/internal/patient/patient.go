@@ -185,7 +185,8 @@ func (d *download) reopen() (changed bool, _ error) {
 
 func (d *download) Close() error {
 	body := d.body
-	if d.body = nil; body == nil {
+	d.body = nil
+	if body == nil {
 		return nil
 	}
 	return body.Close()

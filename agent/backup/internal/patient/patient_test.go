@@ -39,7 +39,8 @@ func (f *flaky) Get(context.Context, string) (io.ReadCloser, error) {
 
 func (f *flaky) Put(_ context.Context, _ string, r io.Reader) error {
 	data, err := io.ReadAll(r)
-	if f.object = string(data); time.Now().Before(f.until) {
+	f.object = string(data)
+	if time.Now().Before(f.until) {
 		return f.cause
 	}
 	return err
@@ -87,7 +88,8 @@ func TestPut(t *testing.T) {
 		if err := put(); err != store.ErrNoBucket {
 			t.Errorf("a wrong name: %v", err)
 		}
-		if f.cause = store.ErrUnavailable; put() != nil || f.object != "whole" {
+		f.cause = store.ErrUnavailable
+		if put() != nil || f.object != "whole" {
 			t.Errorf("throttled: stored %q", f.object)
 		}
 		f.until = time.Now().Add(time.Hour)

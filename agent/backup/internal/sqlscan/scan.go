@@ -89,7 +89,8 @@ func (s *Scanner) Next() Token {
 	case rest == "":
 		kind, size = End, 0
 	case rest[0] == '\'' || rest[0] == '"' || rest[0] == '`':
-		if kind = String; s.mode.IsName(rest[0]) {
+		kind = String
+		if s.mode.IsName(rest[0]) {
 			kind = Quoted
 		}
 		size, _ = sqlquote.Quoted(rest, s.mode) // the scanner knows no character set
@@ -97,7 +98,8 @@ func (s *Scanner) Next() Token {
 		for size < len(rest) && wordByte(rest[size]) {
 			size++
 		}
-		if kind = Word; number(rest[:size]) {
+		kind = Word
+		if number(rest[:size]) {
 			kind = Number
 		}
 	}

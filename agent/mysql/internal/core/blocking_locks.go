@@ -56,7 +56,8 @@ func BlockadeOf(sessions []Locker, own ...string) (b Blockade) {
 	for _, p := range sessions {
 		switch lock := p.waitsFor(); {
 		case p.User == "system user" && lock != "":
-			if b.Age = max(b.Age, p.Age); !slices.Contains(b.Locks, lock) {
+			b.Age = max(b.Age, p.Age)
+			if !slices.Contains(b.Locks, lock) {
 				b.Locks = append(b.Locks, lock)
 			}
 		case !p.Internal() && !p.WaitsForAck() && p.Command != "Killed" && !slices.Contains(own, p.User):
@@ -122,7 +123,8 @@ func (o *Roles) unblockOnce(ctx context.Context, u *unblocking) error {
 		return err
 	}
 	waited := max(b.Age, u.blocked)
-	if u.blocked += LockLook; waited < LockPatience {
+	u.blocked += LockLook
+	if waited < LockPatience {
 		return nil
 	}
 	holders := b.Clients

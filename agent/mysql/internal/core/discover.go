@@ -205,7 +205,8 @@ func (o DiscoverOptions) examine(ctx context.Context, dialects Dialects, m *Memb
 	err := o.visit(ctx, dialects, m.Address, func(c *Session) error {
 		st, err := c.dialect.State(ctx, c)
 		st.Address = m.Address
-		if m.State = st; err == nil {
+		m.State = st
+		if err == nil {
 			m.Clients, err = c.dialect.ClientView(ctx, c)
 		}
 		if err == nil {

@@ -58,7 +58,8 @@ func newDumpConn(conn net.Conn, t *tlsClient, password string) *DumpConn {
 // Write sends one whole packet of the driver. The first packet is the login.
 func (d *DumpConn) Write(p []byte) (int, error) {
 	first := !d.wrote && d.tls != nil && (d.greeting.tls || !d.tls.optional)
-	if d.wrote = true; !first && !d.behind {
+	d.wrote = true
+	if !first && !d.behind {
 		return d.rw.Write(p)
 	}
 	if len(p) < packetHeader {

@@ -52,7 +52,8 @@ func TestPasswordProvesCertificate(t *testing.T) {
 			t.Errorf("the unproven server asks for %q: %v", request, err)
 		}
 	}
-	if c.leaf.Raw[len(der)-1]++; c.loggedIn(ok, g.scramble, "secret") == nil {
+	c.leaf.Raw[len(der)-1]++
+	if c.loggedIn(ok, g.scramble, "secret") == nil {
 		t.Error("another certificate is accepted")
 	}
 }

@@ -42,7 +42,8 @@ func (m *Lifts) NoteLifted(change func(*Lifted)) {
 	}
 	was := m.now
 	m.loaded = true
-	if change(&m.now); m.now == was || m.path == "" {
+	change(&m.now)
+	if m.now == was || m.path == "" {
 		return
 	}
 	if err := durable.WriteJSON(m.path, m.now); err != nil {

@@ -33,7 +33,8 @@ func DirectoriesOf(v Record) []string {
 		dirs = append(dirs, filepath.Dir(v[log]))
 	}
 	for i, dir := range dirs {
-		if dirs[i] = filepath.Clean(dir); !filepath.IsAbs(dir) {
+		dirs[i] = filepath.Clean(dir)
+		if !filepath.IsAbs(dir) {
 			dirs[i] = filepath.Join(v["datadir"], dir)
 		}
 	}

@@ -106,13 +106,15 @@ type sourceNames struct {
 func (n *sourceNames) set(address, name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.load(); name != "" {
+	n.load()
+	if name != "" {
 		n.added = time.Now()
 	}
 	if n.names[address] == name {
 		return
 	}
-	if n.names[address] = name; name == "" {
+	n.names[address] = name
+	if name == "" {
 		delete(n.names, address)
 	} else {
 		n.log.Warn("the source's name does not resolve: replication gets its last good address until DNS works", "source", name, "address", address)
@@ -126,7 +128,8 @@ func (n *sourceNames) inUse(address string) string {
 	defer n.mu.Unlock()
 	n.load()
 	if before := len(n.names); time.Since(n.added) > sourceNameKept {
-		if maps.DeleteFunc(n.names, func(a, _ string) bool { return a != address }); len(n.names) < before {
+		maps.DeleteFunc(n.names, func(a, _ string) bool { return a != address })
+		if len(n.names) < before {
 			n.store()
 		}
 	}
@@ -138,7 +141,8 @@ func (n *sourceNames) load() {
 	if n.names != nil {
 		return
 	}
-	if n.names = map[string]string{}; n.path == "" {
+	n.names = map[string]string{}
+	if n.path == "" {
 		return
 	}
 	var stored map[string]string

@@ -78,7 +78,9 @@ func (m *tlsMemory) load() {
 		m.damage = fmt.Errorf("the TLS settings that this server replicated with: %w", err)
 		return
 	}
-	if m.loaded, m.damage = true, nil; err == nil {
+	m.loaded = true
+	m.damage = nil
+	if err == nil {
 		m.stored = file
 		m.known = tlsKnown{Own: cmp.Or(m.known.Own, file.Own), Group: cmp.Or(m.known.Group, file.Group)}
 	}

@@ -67,7 +67,8 @@ func dataSettingsOf(variables []core.Record) core.DataSettings {
 		case !slices.Contains(shapingVariables, name):
 			continue
 		case name == "ft_stopword_file": // an empty name turns the stopwords off, and no value of the option selects the built-in ones
-			if changed = true; value == "(built-in)" {
+			changed = true
+			if value == "(built-in)" {
 				continue
 			}
 		case value == "" && !changed: // unset, which some options cannot spell
@@ -77,7 +78,8 @@ func dataSettingsOf(variables []core.Record) core.DataSettings {
 		case name == "time_zone":
 			name = "default_time_zone"
 		}
-		if d.Options[name] = value; changed {
+		d.Options[name] = value
+		if changed {
 			d.Changed = append(d.Changed, name)
 		}
 	}

@@ -69,7 +69,8 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 	}
 	stop := s.Unblock(ctx) // a blocked applier delays STOP SLAVE, and so the acknowledgements
 	err = s.repoint(ctx, c, src, change+delay, nil, f)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		return err
 	}
 	s.Lifts.ForgetDelay()

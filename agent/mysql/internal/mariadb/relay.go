@@ -236,7 +236,8 @@ func (c *session) scanRelayLogFrom(ctx context.Context, file string, from uint64
 		}
 		from = 0
 	}
-	if scan.jumps, scan.skips = g.jumps, g.skips; !g.skips {
+	scan.jumps, scan.skips = g.jumps, g.skips
+	if !g.skips {
 		scan.GTID, scan.file, scan.pos = g.got.String(), g.file, g.pos
 	}
 	return scan, nil

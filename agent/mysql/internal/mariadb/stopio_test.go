@@ -40,7 +40,8 @@ func TestStopWithSilentSource(t *testing.T) {
 			err := test.stop(b, c, s)
 			took := time.Since(began)
 			t.Logf("took %s", took)
-			if quickest = min(quickest, took); err != nil {
+			quickest = min(quickest, took)
+			if err != nil {
 				t.Errorf("took %s: %v", took, err)
 			}
 			if n := b.value(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO'"); n != "0" && test.name != "follow another" {

@@ -153,7 +153,8 @@ func dataSettingsOf(variables []core.Record) core.DataSettings {
 			}
 			value = strings.Join(files, ";")
 		}
-		if d.Options[name] = value; v.On("changed") && value != "SYSTEM" {
+		d.Options[name] = value
+		if v.On("changed") && value != "SYSTEM" {
 			d.Changed = append(d.Changed, name)
 		}
 	}

@@ -231,7 +231,8 @@ func (s *Server) repoint(ctx context.Context, c *core.Session, src core.Source, 
 // answer, because the receiver keeps trying.
 func (s *Server) finishFollowing(ctx context.Context, c *core.Session, f *core.Following) error {
 	r, unconnected := c.AwaitConnected(ctx, s.Cfg.StatementTimeout)
-	if f.Replication = r; r == nil {
+	f.Replication = r
+	if r == nil {
 		return unconnected
 	}
 	if f.Demoted {

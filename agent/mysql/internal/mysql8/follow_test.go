@@ -47,7 +47,8 @@ func TestMySQLReplicaReconnects(t *testing.T) {
 			quickest = min(quickest, time.Since(start))
 		}
 		t.Logf("stopped in %s", quickest)
-		if l.budget.Store(math.MaxInt64); quickest > time.Second {
+		l.budget.Store(math.MaxInt64)
+		if quickest > time.Second {
 			t.Error("the stop has waited for the source")
 		}
 		b.follow(l.source)

@@ -20,7 +20,8 @@ func randomSet(r *rand.Rand, tags []string) string {
 				entries[i] += ":" + tags[r.IntN(len(tags))]
 			}
 			first := []uint64{1, 1, 1, 1<<63 - 40}[r.IntN(4)] + r.Uint64N(20)
-			if entries[i] += fmt.Sprint(":", first); r.IntN(3) > 0 {
+			entries[i] += fmt.Sprint(":", first)
+			if r.IntN(3) > 0 {
 				entries[i] += fmt.Sprint("-", first+r.Uint64N(12))
 			}
 		}

@@ -73,7 +73,8 @@ func TestMySQLWaitingCommits(t *testing.T) {
 		defer session.End()
 		logged := must[gtid.Set](t)(steps{}.LoggedBefore(t.Context(), session.Session, b.state().Replication))
 		refused(t, core.RequireReceived(c.state().Replication, logged), core.ErrNotReceived) // c has only what the source has executed
-		if a.has(""); len(follower) > 0 {
+		a.has("")
+		if len(follower) > 0 {
 			t.Fatal("the reconnect has released the commits")
 		}
 		testkit.Await(t, "the commits are released", func(ctx context.Context) error {

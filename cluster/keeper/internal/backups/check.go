@@ -37,7 +37,8 @@ func (p *Policies) check(ctx context.Context, c *rpc.Request[api.BackupPolicy]) 
 	t.step(ctx, api.ProbeHost)
 	t.share(ctx)
 	if before := slices.Clone(t.verdicts); len(t.sound()) > 0 && !slices.ContainsFunc(before, p.blocks) {
-		if t.step(ctx, api.ProbeOwn); len(t.sound()) > 0 { // one server's proof serves the group
+		t.step(ctx, api.ProbeOwn)
+		if len(t.sound()) > 0 { // one server's proof serves the group
 			t.verdicts = before
 		}
 	}

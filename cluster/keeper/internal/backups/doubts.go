@@ -47,7 +47,8 @@ func (d *doubter) look(ctx context.Context, orders *sync.WaitGroup, state *fsm.S
 			defer d.busy.Delete(address)
 			next := attempt{id: id, at: time.Now()}
 			if err := d.order(ctx, g, address); err != nil {
-				if next.problem = err.Error(); last.problem == "" && ctx.Err() == nil {
+				next.problem = err.Error()
+				if last.problem == "" && ctx.Err() == nil {
 					d.env.Log.Warn("an agent cannot record which backups may have wrong rows", "datasource", address, "error", err)
 				}
 			}

@@ -123,7 +123,8 @@ func (p *Policies) shares(ctx context.Context, g *fsm.HostGroup, order api.Backu
 		}
 	}
 	t := p.trial(order, addresses...)
-	switch t.share(ctx); {
+	t.share(ctx)
+	switch {
 	case t.verdicts[0].Problem != "":
 		return errors.New(t.verdicts[0].Problem)
 	case len(addresses) > 1 && len(t.probe.Writers) == 1:

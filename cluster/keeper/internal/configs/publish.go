@@ -132,7 +132,8 @@ func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 	if e.expect != "" && e.expect != p.Previous {
 		return nil, api.Errorf(api.StaleGeneration, "the live version of cluster %s is %q, not %q: look at it and try again", p.Cluster, p.Previous, e.expect)
 	}
-	if p.ConfigID = version.NextFull().String(); e.edit && p.Previous != "" {
+	p.ConfigID = version.NextFull().String()
+	if e.edit && p.Previous != "" {
 		p.ConfigID = version.NextEdit().String()
 	}
 	return p, nil

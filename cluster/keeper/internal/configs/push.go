@@ -198,7 +198,8 @@ func (pub *Publisher) deliverOrUndo(ctx context.Context, term uint64, cluster, i
 	}
 	refusedBy := ""
 	for _, d := range pub.deliver(ctx, term, cluster, id, version.Of, waitMS) {
-		if answer.Proxies = append(answer.Proxies, d.ack); d.refused {
+		answer.Proxies = append(answer.Proxies, d.ack)
+		if d.refused {
 			refusedBy = d.ack.ID
 		}
 	}

@@ -27,11 +27,13 @@ func TestPushesOfOneProxyInTurn(t *testing.T) {
 	if !p.begin("a", false) {
 		t.Error("after a failure an operator does not wait")
 	}
-	if p.end("a", "", nil); !p.begin("a", true) || p.wasRefused("a", "2.0.0") {
+	p.end("a", "", nil)
+	if !p.begin("a", true) || p.wasRefused("a", "2.0.0") {
 		t.Error("after a success nothing waits")
 	}
 	p.failed["c"] = failedPush{at: time.Now().Add(-2 * refusalKept)}
-	if p.end("a", "", nil); len(p.failed) != 0 {
+	p.end("a", "", nil)
+	if len(p.failed) != 0 {
 		t.Error("old failures are kept")
 	}
 }
@@ -82,7 +84,8 @@ func TestRefusedVersionIsNotOfferedAgain(t *testing.T) {
 			want  int
 		}{{0, 1}, {2 * pushRetry, 1}, {refusalKept, 2}} {
 			time.Sleep(step.after)
-			if pub.Offer(proxy(), api.ProxyHeartbeatRequest{ConfError: "no"}); *tasks != step.want {
+			pub.Offer(proxy(), api.ProxyHeartbeatRequest{ConfError: "no"})
+			if *tasks != step.want {
 				t.Errorf("%v later: %d pushes, want %d", step.after, *tasks, step.want)
 			}
 		}

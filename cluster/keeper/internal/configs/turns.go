@@ -40,7 +40,8 @@ func (p *pushes) end(key, refused string, err error) {
 	defer p.mu.Unlock()
 	delete(p.busy, key)
 	maps.DeleteFunc(p.failed, func(_ string, f failedPush) bool { return time.Since(f.at) > refusalKept })
-	if delete(p.failed, key); err != nil {
+	delete(p.failed, key)
+	if err != nil {
 		p.failed[key] = failedPush{time.Now(), refused}
 	}
 }

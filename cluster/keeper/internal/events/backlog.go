@@ -98,7 +98,8 @@ func (w *waiting) full(c fsm.Cause) bool {
 	distinct, fromSource := 0, 0
 	for _, o := range w.events {
 		if o.Cause.Proved == c.Proved {
-			if distinct++; o.Cause.From == c.From {
+			distinct++
+			if o.Cause.From == c.From {
 				fromSource++
 			}
 		}

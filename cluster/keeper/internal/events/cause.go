@@ -190,7 +190,8 @@ func (m *member) UnmarshalJSON(data []byte) error {
 				texts = append(texts, string(item))
 			}
 		}
-		if *m = member(strings.Join(texts, ",")); len(texts) < len(list) {
+		*m = member(strings.Join(texts, ","))
+		if len(texts) < len(list) {
 			*m = member(strconv.Itoa(len(list)))
 		}
 	default:

@@ -137,7 +137,8 @@ func TestChangeAndEventAreOneEntry(t *testing.T) {
 		if got := r.list(api.EventListRequest{By: "anna"}).Events; len(got) != 1 || got[0].From != "10.0.0.1:40000" || got[0].Outcome != fsm.EventOK {
 			t.Errorf("%+v", got)
 		}
-		if r.after(time.Second); r.store.State().Index() != before+1 {
+		r.after(time.Second)
+		if r.store.State().Index() != before+1 {
 			t.Errorf("%d entries", r.store.State().Index()-before)
 		}
 	})
@@ -177,7 +178,8 @@ func TestAFloodOfRefusals(t *testing.T) {
 		r.after(time.Hour)
 		var count uint64
 		for _, e := range r.list(api.EventListRequest{Kinds: []string{api.EventRefusal}}).Events {
-			if count += e.Count; strings.Contains(fmt.Sprint(e), "hunter2") {
+			count += e.Count
+			if strings.Contains(fmt.Sprint(e), "hunter2") {
 				t.Errorf("an error's message is in the log: %+v", e)
 			}
 		}
@@ -195,7 +197,8 @@ func TestNoEntryDuringASwitch(t *testing.T) {
 		r.send(anna, api.BrakeSet, "", refuse)
 		r.send(wire.Principal{Role: api.RoleProxy, ID: "p1"}, api.ClientKill, `{"user":"app"}`, func(context.Context) error { return nil })
 		r.sectionWrites.Add(5)
-		if r.after(time.Hour); r.store.State().Index() != before {
+		r.after(time.Hour)
+		if r.store.State().Index() != before {
 			t.Error("the backlog has made an entry")
 		}
 		r.store.Must(&fsm.AdvanceSwitch{ID: "orders-1", Generation: 1, From: fsm.StateRequested, To: fsm.StateRolledBack})

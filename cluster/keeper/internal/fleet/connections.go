@@ -66,7 +66,8 @@ func (c *Connections) Closed(inv *wire.Invoker) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if processes := c.open[nameOf(who)]; processes[who.Hello.Incarnation] == inv {
-		if delete(processes, who.Hello.Incarnation); len(processes) == 0 {
+		delete(processes, who.Hello.Incarnation)
+		if len(processes) == 0 {
 			delete(c.open, nameOf(who))
 		}
 	}

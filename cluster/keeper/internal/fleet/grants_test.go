@@ -54,7 +54,8 @@ func TestNoDrainWithoutASwitch(t *testing.T) {
 		state := newRig(t).store.State()
 		g := *state.Group("orders")
 		for _, step := range []uint8{fsm.StepRequested, fsm.StepStopping, fsm.StepFencing, fsm.StepCatchingUp, fsm.StepPromoting, fsm.StepRollingBack, fsm.StepIdle} {
-			if g.Step = step; draining(state, &g) {
+			g.Step = step
+			if draining(state, &g) {
 				t.Errorf("without a switch, in step %d", step)
 			}
 		}

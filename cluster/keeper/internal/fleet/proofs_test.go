@@ -42,7 +42,8 @@ func TestFailedEntryProvesNothing(t *testing.T) {
 		}
 		p.ByEntry()(nil) // a later entry, for which nobody waits
 		proven(api.ErrOutcomeUnknown)
-		if synctest.Wait(); len(got) != 0 || !p.Wanted() {
+		synctest.Wait()
+		if len(got) != 0 || !p.Wanted() {
 			t.Fatal("the heartbeat does not wait for the next proof")
 		}
 		p.ByEntry()(nil)
@@ -54,7 +55,8 @@ func TestFailedEntryProvesNothing(t *testing.T) {
 			t.Errorf("after the term: %v", err)
 		}
 		next := p.next
-		if p.ByEntry()(nil); p.next != next {
+		p.ByEntry()(nil)
+		if p.next != next {
 			t.Error("a term that is over proves something")
 		}
 	})

@@ -39,7 +39,8 @@ func (r *Reporter) drills(g *fsm.HostGroup) (newest api.Drills) {
 	if !newest.Scheduled && unscheduled.Error != "" { // a failure outlasts its schedule
 		return unscheduled
 	}
-	if newest.Unable = ""; !able {
+	newest.Unable = ""
+	if !able {
 		newest.Unable = strings.Join(obstacles, "; ")
 	}
 	return newest

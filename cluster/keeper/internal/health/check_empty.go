@@ -24,7 +24,8 @@ func (r *Reporter) checkEmpty(state *fsm.State, out *report) {
 		if row.Status != fsm.StatusUp || beat.MySQL.Unsupported {
 			continue
 		}
-		if servers = append(servers, row.Address); beat.HostGroup != "" {
+		servers = append(servers, row.Address)
+		if beat.HostGroup != "" {
 			stored[beat.HostGroup] = true
 		}
 	}

@@ -19,7 +19,8 @@ func TestUpgradeNamesItsNextStep(t *testing.T) {
 		for i, v := range strings.Fields(versions) {
 			v, stopped := strings.CutSuffix(v, ",stopped")
 			servers[i].Receiving = !stopped
-			if servers[i].Rehearsal.Series = "mariadb " + v; v == "down" {
+			servers[i].Rehearsal.Series = "mariadb " + v
+			if v == "down" {
 				servers[i].MySQL.Status = 0
 			}
 		}

@@ -35,7 +35,8 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 		out.group = g.Name
 		r.checkHolds(state, g, out)
 		r.checkFrozen(state, g, out)
-		if r.checkRewind(state, g, out); g.Rewind.Holds() { // the rewind explains what the other checks would find
+		r.checkRewind(state, g, out)
+		if g.Rewind.Holds() { // the rewind explains what the other checks would find
 			r.checkServers(state, g, out)
 			continue
 		}

@@ -48,7 +48,8 @@ func (o *onsets) date(list []api.Finding, now time.Time) {
 		if !seen {
 			at = now
 		}
-		if first[identityOf(f)] = at; f.Since.IsZero() {
+		first[identityOf(f)] = at
+		if f.Since.IsZero() {
 			list[i].Since, list[i].OrEarlier = at.UTC().Truncate(time.Second), at.Sub(o.led) < 2*lookEvery
 		}
 	}

@@ -13,7 +13,8 @@ func TestFindingsKeepTheirStart(t *testing.T) {
 	look := func(after time.Duration, f api.Finding, since time.Time, orEarlier bool) {
 		t.Helper()
 		list := []api.Finding{f}
-		if o.date(list, led.Add(after)); !list[0].Since.Equal(since) || list[0].OrEarlier != orEarlier {
+		o.date(list, led.Add(after))
+		if !list[0].Since.Equal(since) || list[0].OrEarlier != orEarlier {
 			t.Errorf("after %v: %+v, want since %v, or earlier %t", after, list[0], since, orEarlier)
 		}
 	}

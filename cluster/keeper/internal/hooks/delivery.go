@@ -202,7 +202,9 @@ func (h *Delivery) run(ctx context.Context, spec hook.Spec, s *fsm.Switch, what 
 	for {
 		note, err := spec.Run(ctx, h.payload(s, what))
 		result.Tries++
-		if result.OK, result.Note = err == nil, note; err != nil {
+		result.OK = err == nil
+		result.Note = note
+		if err != nil {
 			result.Note = err.Error()
 		}
 		if what.name() == beforeSwitch && skips(spec, s, err) {

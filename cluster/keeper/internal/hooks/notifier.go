@@ -141,7 +141,8 @@ func (n *Notifier) deliver(ctx context.Context, spec hook.Spec) {
 		if ctx.Err() != nil {
 			return // the next leader repeats the event
 		}
-		if n.noteOutcome(spec.Name, err); err == nil {
+		n.noteOutcome(spec.Name, err)
+		if err == nil {
 			pause, skip = idle, 0
 		} else {
 			pause, skip = wait.Backoff{Min: idle, Max: longestRetry}.After(pause), skip+1
@@ -153,7 +154,8 @@ func (n *Notifier) deliver(ctx context.Context, spec hook.Spec) {
 func (n *Notifier) tell(ctx context.Context, spec hook.Spec, c change) error {
 	if slices.Contains(spec.On, c.event) {
 		e := hook.Event{ID: c.id(), Event: c.event, Step: hook.Finding, Group: c.finding.Group, Finding: &c.finding, Keeper: n.env.Name()}
-		if e.Time = display.Time(c.notice.Since); c.event == hook.FindingCleared {
+		e.Time = display.Time(c.notice.Since)
+		if c.event == hook.FindingCleared {
 			e.Time = n.env.Now().UTC()
 		}
 		if _, err := spec.Run(ctx, e); err != nil {
@@ -162,7 +164,8 @@ func (n *Notifier) tell(ctx context.Context, spec hook.Spec, c change) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.told[c.notice.Key] = c.notice; c.event == hook.FindingCleared {
+	n.told[c.notice.Key] = c.notice
+	if c.event == hook.FindingCleared {
 		delete(n.told, c.notice.Key)
 	}
 	return nil

@@ -84,7 +84,8 @@ func (p *pager) hears(t *testing.T, want ...string) {
 	})
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if slices.Sort(p.heard); !slices.Equal(p.heard, want) {
+	slices.Sort(p.heard)
+	if !slices.Equal(p.heard, want) {
 		t.Fatalf("heard %q, want %q", p.heard, want)
 	}
 	p.heard = nil

@@ -188,7 +188,8 @@ func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 		answer := answers[i]
 		has := answer.HighWater
 		if beat := r.Presence.Agent(address); beat.Committed != g.Committed || beat.Reign != g.Reign {
-			if has = ""; answer.Source == primary { // its agent has yet to hear of this reign
+			has = ""
+			if answer.Source == primary { // its agent has yet to hear of this reign
 				has = cmp.Or(answer.Received, answer.Applied)
 			}
 		}
@@ -197,7 +198,8 @@ func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 			left := position.State(cmp.Or(answer.Received, answer.Applied)).Without(answer.ServerID).Position()
 			received = received.Union(WithoutReplicas(state, g, left))
 			if !g.IsMySQL() && answer.IORunning != "Yes" { // MariaDB shows what its relay log had only after applying it
-				if f.unsure = true; g.Replica(address) != "" && (f.patient || !primaryBeat.Restart.SyncBinlog) {
+				f.unsure = true
+				if g.Replica(address) != "" && (f.patient || !primaryBeat.Restart.SyncBinlog) {
 					f.silent = append(f.silent, address)
 				}
 			}
@@ -266,7 +268,8 @@ func (r *Record) recordShortfall(ctx context.Context, g *fsm.HostGroup, p *prima
 	if !p.verdict.compared {
 		return
 	}
-	if p.short = (gtid.Set{}); p.verdict.lacks != "" {
+	p.short = (gtid.Set{})
+	if p.verdict.lacks != "" {
 		p.short = p.verdict.position
 	}
 	change := &fsm.SetShortfall{Group: g.Name, Committed: g.Committed, Reign: g.Reign, Shortfall: fsm.Shortfall{Position: p.short.String()}}

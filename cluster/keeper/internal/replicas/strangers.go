@@ -128,7 +128,9 @@ func (r *Record) Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger {
 	mark := g.Stranger
 	beat := r.Presence.Agent(g.Datasources[g.Writable])
 	if hosts := r.strangersIn(state, g, beat.AgentHeartbeatRequest); hosts != "" {
-		if mark.Hosts, mark.Until = hosts, ""; !mark.Marked() {
+		mark.Hosts = hosts
+		mark.Until = ""
+		if !mark.Marked() {
 			mark.Since = r.Env.Now().Add(-beat.Age).UnixNano()
 		}
 	}

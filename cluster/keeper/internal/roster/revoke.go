@@ -195,7 +195,8 @@ func neededKeeper(keepers []report, c fsm.Credential, goes func(key string) bool
 			return "leads: move the leadership first"
 		}
 		if member = member || its; k.member.Voter {
-			if voters++; !its && k.Error == "" {
+			voters++
+			if !its && k.Error == "" {
 				remain++
 			}
 		}

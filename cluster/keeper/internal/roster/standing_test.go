@@ -64,10 +64,12 @@ func TestAProxyWithAnEmptyDirectoryGetsItsNameBack(t *testing.T) {
 		r.refused(err, api.Conflict, "another key")
 		time.Sleep(11 * time.Second) // simulated
 		_, err = r.request(second, r.agent)
-		if r.refused(err, api.BadJoinToken, "role"); r.State().Credential(first.key()) == nil {
+		r.refused(err, api.BadJoinToken, "role")
+		if r.State().Credential(first.key()) == nil {
 			t.Error("a wrong secret has freed the name")
 		}
-		if r.enrol(second, r.proxy); r.State().Credential(first.key()) != nil || len(second.Roster().Revoked) > 0 {
+		r.enrol(second, r.proxy)
+		if r.State().Credential(first.key()) != nil || len(second.Roster().Revoked) > 0 {
 			t.Error("the first key has left a trace")
 		}
 	})

@@ -102,7 +102,8 @@ func (r *Registrar) rebuild(always bool) *view {
 	}
 	v.row, v.roster = row, roster
 	if old.row != nil && old.roster.Seal.Digest == roster.Seal.Digest {
-		if v.since = old.since; r.sealed(old) {
+		v.since = old.since
+		if r.sealed(old) {
 			v.roster = old.roster // a new signature would count as a change
 		}
 	}

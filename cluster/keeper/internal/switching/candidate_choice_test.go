@@ -86,7 +86,8 @@ func TestChoose(t *testing.T) {
 			if !strings.Contains(got.why, test.why) || (err == nil) != (got.why != "") {
 				t.Errorf("chose it because %q, want %q", got.why, test.why)
 			}
-			if wantCode(t, "the choice", err, test.code); got.address != test.want || !strings.Contains(text, test.says) || (err == nil && test.says == "" && got.lost != "") {
+			wantCode(t, "the choice", err, test.code)
+			if got.address != test.want || !strings.Contains(text, test.says) || (err == nil && test.says == "" && got.lost != "") {
 				t.Errorf("chose %q (%s), want %q (%s)", got.address, text, test.want, test.says)
 			}
 		})

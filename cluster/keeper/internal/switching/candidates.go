@@ -77,7 +77,8 @@ func (v Survey) choiceSoFar(g *fsm.HostGroup, joining bool) fsm.Check {
 	list := v.contenders(g, joining)
 	found, err := foresee(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
 	check := choiceCheck(list, found)
-	if check.Rule += " (as it stands)"; err != nil {
+	check.Rule += " (as it stands)"
+	if err != nil {
 		check.OK, check.Detail = false, display.Line(err)
 	}
 	return check
@@ -93,10 +94,12 @@ func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from
 		c.near = old.Zone != "" && old.Zone == c.zone
 	}
 	beat := v.Presence.Agent(c.address)
-	if c.behind = -1; beat.Heard && beat.LastLagMS >= 0 {
+	c.behind = -1
+	if beat.Heard && beat.LastLagMS >= 0 {
 		c.behind = time.Duration(beat.LastLagMS) * time.Millisecond
 	}
-	if c.noteCatchUp(beat); beat.Flavor == api.FlavorMySQL {
+	c.noteCatchUp(beat)
+	if beat.Flavor == api.FlavorMySQL {
 		c.purged = cmp.Or(c.purged, beat.GTIDPurged)
 	}
 	c.delay, c.misfit = time.Duration(beat.DelayS)*time.Second, v.Misfit(state, from, c.address)

@@ -31,7 +31,8 @@ func levelOf(tried map[string]attempt, group string, refusal error, first hclog.
 	last := tried[group]
 	was := last.code
 	last.code, _ = api.CodeOf(refusal)
-	if tried[group] = last; last.code == was {
+	tried[group] = last
+	if last.code == was {
 		return hclog.Debug
 	}
 	return first

@@ -49,15 +49,18 @@ func TestOneDriverForASwitch(t *testing.T) {
 		ctx, end := context.WithCancel(t.Context())
 		var over atomic.Bool
 		go func() { sw.Lead(ctx, envtest.Term); over.Store(true) }()
-		if synctest.Wait(); !sw.startDriver("orders-1") || sw.startDriver("orders-1") {
+		synctest.Wait()
+		if !sw.startDriver("orders-1") || sw.startDriver("orders-1") {
 			t.Error("the switch has not exactly one driver")
 		}
 		end()
-		if synctest.Wait(); over.Load() || sw.startDriver("orders-2") {
+		synctest.Wait()
+		if over.Load() || sw.startDriver("orders-2") {
 			t.Error("a driver outlives its term")
 		}
 		close(slow.release)
-		if synctest.Wait(); !over.Load() {
+		synctest.Wait()
+		if !over.Load() {
 			t.Error("the term does not end")
 		}
 	})

@@ -45,7 +45,8 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 		checks = append(checks, d.survey.choiceSoFar(g, d.survey.takesJoining(s)))
 	}
 	if g := state.Group(s.Group); g != nil {
-		if checks = append(checks, d.survey.checkFlavors(g, s)...); g.IsMySQL() {
+		checks = append(checks, d.survey.checkFlavors(g, s)...)
+		if g.IsMySQL() {
 			checks = append(checks, d.examineMySQLFailover(g, s)...)
 		}
 		checks = append(checks, d.survey.checkConfirmed(ctx, g, s)...)

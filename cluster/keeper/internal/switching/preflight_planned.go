@@ -29,7 +29,8 @@ func (d *driver) examinePlanned(ctx context.Context, s *fsm.Switch) []fsm.Check 
 		checks = append(d.survey.checkFlavors(g, s), checks...) // a foreign server explains other failures
 	}
 	servers, err := d.examineServers(ctx, s, source(s))
-	if checks = append(checks, servers...); err != nil {
+	checks = append(checks, servers...)
+	if err != nil {
 		return append(checks, fsm.Check{Rule: "both agents answer", Input: err.Error(), Detail: "agents must be up and reach their servers"})
 	}
 	return append(checks, d.checkLoad(ctx, s), d.checkBinlog(ctx, s))

@@ -242,7 +242,8 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	} else if isOutside(state) {
 		c = outside(c, s, state)
 	}
-	if c.crashed = state.HostCrashed; c.outside {
+	c.crashed = state.HostCrashed
+	if c.outside {
 		c.forgot = c.crashed && state.Forgot // R36
 		row.Stopped, row.Received, row.Note = c.stopped, c.received, c.excluded
 		return row, c

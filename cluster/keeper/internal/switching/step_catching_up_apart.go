@@ -40,11 +40,13 @@ func (d *driver) takeFromApart(ctx context.Context, s *fsm.Switch, g *stoppedRep
 	} else {
 		check.Detail = fmt.Sprintf("%s did not catch up from %s, which may need a rebuild: %s", address, t.source, display.Line(err))
 	}
-	if g.tell(check, check.Detail); check.OK || !supplied {
+	g.tell(check, check.Detail)
+	if check.OK || !supplied {
 		return nil
 	}
 	needed := *chosen
-	if d.stopFetching(ctx, s, g, i); chosen.excluded != "" || !position.Required(chosen.received).Covers(position.Required(needed.received)) {
+	d.stopFetching(ctx, s, g, i)
+	if chosen.excluded != "" || !position.Required(chosen.received).Covers(position.Required(needed.received)) {
 		return api.Errorf(api.NotDrained, "%s", check.Detail)
 	}
 	_, err = d.applyRelayLog(ctx, s, *chosen, g.marks)

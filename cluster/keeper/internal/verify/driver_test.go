@@ -244,7 +244,8 @@ func TestTablesWithoutTransactionsAreComparedAfterARestart(t *testing.T) {
 		})
 		last := func() *api.VerifyRun { return s.after(time.Minute, "nontransactional-tables").Run }
 		first := last()
-		if s.elect(); last().ID != first.ID {
+		s.elect()
+		if last().ID != first.ID {
 			t.Error("they were compared again without a restart")
 		}
 		s.locked(func() { s.third = func(b *api.AgentHeartbeatRequest) { b.Started++ } })

@@ -120,7 +120,8 @@ func addDifference(v *fsm.Verification, d fsm.Difference) (news bool) {
 	switch i := slices.IndexFunc(list, alike); {
 	case i >= 0:
 		known := list[i]
-		if d.Drifted = union(d.Drifted, known.Drifted); known.Run == d.Run {
+		d.Drifted = union(d.Drifted, known.Drifted)
+		if known.Run == d.Run {
 			d.From = cmp.Or(known.From, d.From)
 		}
 		d.Found, news = known.Found, len(d.Drifted) > len(known.Drifted)
@@ -202,7 +203,8 @@ func amongMembers(d fsm.Difference, g *fsm.HostGroup) fsm.Difference {
 func finish(v *fsm.Verification, g *fsm.HostGroup, now int64) {
 	r := &v.Run
 	r.State, r.Ended, r.Cursor, r.Table = fsm.TaskDone, now, "", ""
-	if settle(v, g); !r.Whole() {
+	settle(v, g)
+	if !r.Whole() {
 		amendFull(v)
 	}
 	if len(r.Only) > 0 {
@@ -213,7 +215,9 @@ func finish(v *fsm.Verification, g *fsm.HostGroup, now int64) {
 	if !r.Whole() {
 		return
 	}
-	if v.Full, v.Attempted = *r, now; missedServers(*r) {
+	v.Full = *r
+	v.Attempted = now
+	if missedServers(*r) {
 		return
 	}
 	v.Complete = now

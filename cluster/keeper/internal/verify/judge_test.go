@@ -86,10 +86,12 @@ func TestWhatALaterRunEnds(t *testing.T) {
 	} {
 		v := fsm.Verification{Run: fsm.VerifyRun{ID: "earlier"}}
 		addDifference(&v, judged("shop.orders", c.before, ""))
-		if v.Run = c.run; c.now != "" {
+		v.Run = c.run
+		if c.now != "" {
 			addDifference(&v, judged("shop.orders", c.now, ""))
 		}
-		if finish(&v, &fsm.HostGroup{Datasources: strings.Split("abcde", "")}, 1); driftedIn(v) != c.drifted || len(v.Differences) != c.standing {
+		finish(&v, &fsm.HostGroup{Datasources: strings.Split("abcde", "")}, 1)
+		if driftedIn(v) != c.drifted || len(v.Differences) != c.standing {
 			t.Errorf("%s: %+v", name, v.Differences)
 		}
 	}

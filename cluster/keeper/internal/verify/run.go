@@ -121,7 +121,8 @@ func (w *worker) meet(ctx context.Context, g group, obstacles []api.CompareObsta
 }
 
 func (w *worker) stall(ctx context.Context, why string) (time.Duration, error) {
-	if w.waits = short(why); time.Since(w.advanced) >= runPatience {
+	w.waits = short(why)
+	if time.Since(w.advanced) >= runPatience {
 		return 0, w.fail(ctx, fmt.Sprintf("no progress for %.0f minutes: %s", runPatience.Minutes(), why))
 	}
 	return retryEvery, nil
@@ -129,7 +130,8 @@ func (w *worker) stall(ctx context.Context, why string) (time.Duration, error) {
 
 func (w *worker) fail(ctx context.Context, why string) error {
 	r := &w.record.Run
-	if r.State, r.Ended, r.Error, r.Cursor = fsm.TaskFailed, w.env.Now().UnixNano(), short(why), ""; r.Auto {
+	r.State, r.Ended, r.Error, r.Cursor = fsm.TaskFailed, w.env.Now().UnixNano(), short(why), ""
+	if r.Auto {
 		w.record.Failure = r.Error
 	}
 	w.env.Log.Warn("a comparison of rows has failed", "group", w.record.Group, "id", r.ID, "error", r.Error)
@@ -156,7 +158,8 @@ func (w *worker) take(g group, a api.CompareAnswer) (news bool) {
 	}
 	for _, reported := range a.Differences {
 		d := judge(reported, g.primary(), v.Copies)
-		if d.Found = w.env.Now().UnixNano(); addDifference(v, d) {
+		d.Found = w.env.Now().UnixNano()
+		if addDifference(v, d) {
 			w.env.Log.Warn("the servers' data differs", "group", g.Name, "kind", d.Kind, "object", d.Table, "drifted", d.Drifted)
 			news = true
 		}

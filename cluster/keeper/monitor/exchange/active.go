@@ -75,7 +75,8 @@ func (s *Server) answerConfig(ctx context.Context, from caller, m *zabbix.Messag
 		return nil, err
 	}
 	v := cmp.Or(parseVersion(m.Version), version60)
-	if s.unserved.note(p.Name, v); v == version70 {
+	s.unserved.note(p.Name, v)
+	if v == version70 {
 		return s.update(ctx, state, p, m.ConfigRevision)
 	}
 	return s.configuration(ctx, state, p, v)

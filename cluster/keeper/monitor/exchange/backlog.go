@@ -106,11 +106,13 @@ type backlog struct {
 func (b *backlogs) fail(proxy string, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.expire(); b.failed == nil {
+	b.expire()
+	if b.failed == nil {
 		b.failed = map[string]backlog{}
 	}
 	e, known := b.failed[proxy]
-	if e.last, e.cause = time.Now(), printable(err.Error(), maxError); !known {
+	e.last, e.cause = time.Now(), printable(err.Error(), maxError)
+	if !known {
 		e.first = e.last
 	}
 	b.failed[proxy] = e

@@ -33,7 +33,8 @@ func load(t *testing.T, name string) (c capture) {
 	content, err := os.ReadFile(captures + name + ".json")
 	must(t, err)
 	must(t, json.Unmarshal(content, &c))
-	if c.frame, err = hex.DecodeString(c.Hex); c.Hex == "" {
+	c.frame, err = hex.DecodeString(c.Hex)
+	if c.Hex == "" {
 		c.frame = zabbix.Encode(c.Flags, c.JSON)
 	}
 	must(t, err)

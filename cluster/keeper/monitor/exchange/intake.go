@@ -13,7 +13,8 @@ import (
 // take stores the data of an active or a passive proxy. The caller acknowledges the data only after nil.
 func (s *Server) take(ctx context.Context, proxy string, m *zabbix.Message) error {
 	v := parseVersion(m.Version)
-	if s.unserved.note(proxy, v); !v.readable() {
+	s.unserved.note(proxy, v)
+	if !v.readable() {
 		return v.refusal()
 	}
 	if err := checkSession(m.Session); err != nil {

@@ -72,7 +72,8 @@ func (f *follower) State() *fsm.State {
 }
 
 func (f *follower) Fresh(context.Context) (*fsm.State, error) {
-	if f.reads.Add(1); f.cutOff.Load() {
+	f.reads.Add(1)
+	if f.cutOff.Load() {
 		return nil, errCutOff
 	}
 	f.stale.Store(nil)

@@ -57,7 +57,8 @@ func (s *Store) compareAll(ctx context.Context, created int64, reports replies[r
 		if r.from.ID == s.cfg.Self() {
 			continue
 		}
-		if others++; r.err == nil {
+		others++
+		if r.err == nil {
 			first := max(s.replica.expiry(), s.replica.usage.Load().Evicted) + 1
 			r.err = s.compare(ctx, r.from, stamps{first, r.answer.Newest})
 		}
@@ -65,7 +66,8 @@ func (s *Store) compareAll(ctx context.Context, created int64, reports replies[r
 			s.cfg.Log.Trace("cannot compare the history", "keeper", r.from.Name, "error", r.err)
 			continue
 		}
-		if compared++; r.answer.Complete {
+		compared++
+		if r.answer.Complete {
 			complete++
 		}
 		fence, cursor = max(fence, r.answer.Fence), max(cursor, r.answer.Cursor)

@@ -186,7 +186,8 @@ func (f *file) setAside(cause error) {
 
 func (f *file) closeDB() error {
 	db := f.db
-	if f.db = nil; db == nil {
+	f.db = nil
+	if db == nil {
 		return nil
 	}
 	return db.Close()
@@ -255,7 +256,8 @@ func (f *file) begin(tx *bbolt.Tx) *tables {
 func (f *file) mark(ctx context.Context, change func(*marks)) error {
 	return f.use(ctx, func() error {
 		m := f.usage.Load().marks
-		if change(&m); m == f.usage.Load().marks {
+		change(&m)
+		if m == f.usage.Load().marks {
 			return nil
 		}
 		return f.write(func(t *tables) error { t.marks = m; return nil })

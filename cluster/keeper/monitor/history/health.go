@@ -28,7 +28,8 @@ func (s *Store) watch(ctx context.Context) {
 	for pause := s.cfg.round; wait.Sleep(ctx, pause); {
 		err := s.probe(ctx)
 		s.refusal.Store(&err)
-		if pause = s.cfg.round; err != nil {
+		pause = s.cfg.round
+		if err != nil {
 			pause /= 4
 		}
 	}
@@ -48,7 +49,8 @@ func (s *Store) Status(ctx context.Context) api.HistoryStatusAnswer {
 		if r.err == nil && r.answer.Created == 0 { // the keeper has no file
 			k.CaughtUp = s.replica.unused() && !inUse(reports)
 		}
-		if k.Name = r.from.Name; r.err != nil {
+		k.Name = r.from.Name
+		if r.err != nil {
 			_, k.Problem = api.CodeOf(r.err)
 		}
 		keepers = append(keepers, k)

@@ -26,7 +26,8 @@ func (n *node) pages(req api.HistoryReadRequest) (values []Value, count int) {
 	for {
 		page := n.read(req)
 		equal(n.t, page.Partial, "")
-		if values, count = append(page.Values, values...), count+1; !page.More {
+		values, count = append(page.Values, values...), count+1
+		if !page.More {
 			return values, count
 		}
 		req.Before = values[0].Time()

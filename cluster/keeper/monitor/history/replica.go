@@ -168,7 +168,8 @@ func (r *replica) report(ctx context.Context, req marksRequest) (report, error) 
 	u := r.usage.Load()
 	status := api.HistoryKeeper{Values: u.Values, Bytes: u.size, MaxBytes: r.cfg.MaxBytes, Oldest: Cursor(u.Oldest).Time(), CaughtUp: r.caughtUp()}
 	if problem != nil {
-		if status.Problem = problem.Error(); req.Writable {
+		status.Problem = problem.Error()
+		if req.Writable {
 			err = api.Errorf(api.StoreOperation, "%v", problem)
 		}
 	}

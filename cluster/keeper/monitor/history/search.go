@@ -106,7 +106,8 @@ func (s *search) advance(t *tables) error {
 	s.Complete = s.Complete && t.Complete
 	for began := time.Now(); time.Since(began) < searchSlice; {
 		id, row := t.heads.before(s.below)
-		if s.below = slices.Clone(id); id == nil {
+		s.below = slices.Clone(id)
+		if id == nil {
 			return nil
 		}
 		h, err := checked(id, row)
@@ -144,7 +145,8 @@ func (s *search) take(t *tables, id []byte, h head) error {
 		if v.Item != s.Item || nanos(v) < s.From || nanos(v) >= s.Before || positionOnly(v) {
 			return
 		}
-		if v.Value = strings.Clone(v.Value); v.Log != nil { // the texts would keep the whole body in memory
+		v.Value = strings.Clone(v.Value)
+		if v.Log != nil { // the texts would keep the whole body in memory
 			v.Log.Source = strings.Clone(v.Log.Source)
 		}
 		s.Values, s.weight = append(s.Values, stamped{v, order.Uint64(id)}), s.weight+weight(v)

@@ -110,7 +110,8 @@ func (s *Sender) retryHeld(ctx context.Context, h *hold) (settled int, ok bool) 
 	if s.stored != h.stored {
 		h.blamed += min(time.Since(h.tried), patience/10) // a long gap was an outage
 	}
-	if h.tried, h.stored = time.Now(), s.stored; h.blamed > 0 {
+	h.tried, h.stored = time.Now(), s.stored
+	if h.blamed > 0 {
 		h.tries++
 	}
 	switch {

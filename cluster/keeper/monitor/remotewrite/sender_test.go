@@ -228,7 +228,8 @@ func TestARenewedCANeedsNoRestart(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	q.end = cancel
-	if s.Run(ctx); q.saved != 1 {
+	s.Run(ctx)
+	if q.saved != 1 {
 		t.Error("the value was not sent")
 	}
 }

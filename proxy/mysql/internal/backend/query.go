@@ -103,7 +103,8 @@ func (b *Conn) ReadRows(columns int) (kind Type, rows [][][]byte, err error) {
 			return Type{}, nil, brokenAnswer(err)
 		}
 		end := h.Size > 0 && h.Data[0] == packet.HeadEOF && h.Size < packet.MaxPayload && (b.Caps&packet.CapDeprecateEOF != 0 || h.Size < 9)
-		if payload = nil; end || h.Size > maxRowSize {
+		payload = nil
+		if end || h.Size > maxRowSize {
 			_, err = b.SkipPacket(h)
 		} else {
 			payload, _, err = b.ReadPayload(maxRowSize)

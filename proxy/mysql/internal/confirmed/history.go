@@ -66,7 +66,8 @@ func (m *Mark) Answered(sent lease.Instant) {
 	h := m.heartbeats
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.sent = sent; h.next != nil {
+	h.sent = sent
+	if h.next != nil {
 		close(h.next)
 		h.next = nil
 	}

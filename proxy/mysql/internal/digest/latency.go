@@ -66,7 +66,8 @@ func (t *Table) Histograms() (all []Histogram) {
 		for k := range kinds {
 			h := Histogram{Group: group.(string), Kind: k, Seconds: float64(l[k].micros.Load()) / 1e6, Buckets: make(map[float64]uint64, len(bounds))}
 			for i := range l[k].buckets {
-				if h.Count += l[k].buckets[i].Load(); i < len(bounds) {
+				h.Count += l[k].buckets[i].Load()
+				if i < len(bounds) {
 					h.Buckets[bounds[i].Seconds()] = h.Count
 				}
 			}

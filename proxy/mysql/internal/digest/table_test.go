@@ -18,7 +18,8 @@ func everything(t *Table) (all []Row, displaced Figures) {
 		rows, rest, next := t.Page(from, 100)
 		all = append(all, rows...)
 		displaced.add(rest)
-		if from = next; next == 0 {
+		from = next
+		if next == 0 {
 			return all, displaced
 		}
 	}
@@ -96,7 +97,8 @@ func TestAMillionStatements(t *testing.T) {
 	rows, sum := everything(table)
 	var frequent uint64
 	for _, r := range rows {
-		if sum.add(r.Figures); r.Text == "select frequent from t" {
+		sum.add(r.Figures)
+		if r.Text == "select frequent from t" {
 			frequent = r.Calls
 		}
 	}

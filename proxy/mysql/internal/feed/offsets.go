@@ -61,7 +61,8 @@ func (o *offsets) add(list *[]*span, s *span) {
 func (o *offsets) extend(s *span, to place) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if s.to = to; s.from.file == "" {
+	s.to = to
+	if s.from.file == "" {
 		s.from = place{to.file, firstOffset}
 	}
 }

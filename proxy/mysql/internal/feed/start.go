@@ -32,7 +32,8 @@ func (r *Reader) start(ctx context.Context, q request, v Variables) (_ *stream, 
 		return nil, err
 	}
 	defer func() {
-		if release(); err != nil {
+		release()
+		if err != nil {
 			b.Leave()
 		}
 	}()

@@ -190,7 +190,8 @@ func (s *stream) compose(kind byte, when, server uint32, body []byte) error {
 	for _, field := range []uint32{server, uint32(size), uint32(s.at.offset)} {
 		e = le.AppendUint32(e, field)
 	}
-	if e = append(append(e, 0, 0), body...); s.checksum {
+	e = append(append(e, 0, 0), body...)
+	if s.checksum {
 		e = le.AppendUint32(e, crc32.ChecksumIEEE(e))
 	}
 	return errors.Join(s.beginEvent(int64(size)), s.out.write(e))

@@ -65,7 +65,8 @@ func FuzzDump(f *testing.F) {
 		}
 		for _, kind := range []byte{mysqlGTID, taggedGTID, previousGTIDs, mariaDBGTID, mariaDBGTIDList} {
 			e := event(append(make([]byte, headerSize), data...))
-			if e[4] = kind; e.gtids().Empty() && e.begins() {
+			e[4] = kind
+			if e.gtids().Empty() && e.begins() {
 				t.Errorf("a transaction of type %d needs no proof", kind)
 			}
 		}

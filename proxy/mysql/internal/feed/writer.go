@@ -56,7 +56,8 @@ func (w *writer) payload(b []byte) error {
 
 func (w *writer) flush() error {
 	b := w.buf
-	if w.buf = b[:0]; len(b) == 0 {
+	w.buf = b[:0]
+	if len(b) == 0 {
 		return nil
 	}
 	return w.client.Write(b)

@@ -124,7 +124,8 @@ func TestLinkContinuedPackets(t *testing.T) {
 		if err := from.Pass(); err != nil {
 			t.Fatal(err)
 		}
-		if from.Drop(); !bytes.Equal(dst.out.Bytes(), in[:len(in)-8]) {
+		from.Drop()
+		if !bytes.Equal(dst.out.Bytes(), in[:len(in)-8]) {
 			t.Fatalf("%d bytes were not passed on as they came", n)
 		}
 		again := Link{Net: &scriptConn{in: in, rng: rng, most: 1 << 30}}

@@ -96,7 +96,8 @@ func (e Examiner) decideOn(ctx context.Context, a *Attempt, primary gate.Primary
 			position = "@@last_gtid"
 		}
 		v, err := a.examine(b, position)
-		switch committed = v.committed; {
+		committed = v.committed
+		switch {
 		case codeOf(err) == codeLockWait: // the server may not have noticed the broken connection
 			return errors.Join(err, e.Evict(ctx, b))
 		case err != nil:

@@ -32,7 +32,8 @@ func readDiagnostics(b *backend.Conn, count int) (*diagnostics, error) {
 		if len(row) != 3 {
 			return
 		}
-		if d.warnings++; isError(row) {
+		d.warnings++
+		if isError(row) {
 			d.errors++
 		}
 		if size += len(payload); size <= maxDiagnostics {

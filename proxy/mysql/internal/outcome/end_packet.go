@@ -34,7 +34,8 @@ func parseEnd(p []byte) (e endPacket, err error) {
 		return e, nil
 	}
 	_, after, err := cutString(rest)
-	if e.info = rest[:len(rest)-len(after)]; err != nil || len(after) == 0 {
+	e.info = rest[:len(rest)-len(after)]
+	if err != nil || len(after) == 0 {
 		return e, err
 	}
 	for rest, _, err = cutString(after); err == nil && len(rest) > 0; rest = after {
@@ -67,7 +68,8 @@ func (e *endPacket) addChanges(commit endPacket) {
 	if len(e.changes) > 0 {
 		e.Status |= packet.StatusStateChanged
 	} else if !e.eof {
-		if e.Status &^= packet.StatusStateChanged; len(e.info) == 1 {
+		e.Status &^= packet.StatusStateChanged
+		if len(e.info) == 1 {
 			e.info = nil // an empty text is sent only before changes
 		}
 	}

@@ -76,7 +76,8 @@ func (s *Stock) Take() (*Marker, error) {
 	defer s.mu.Unlock()
 	for len(s.free) > 0 {
 		m := s.free[0]
-		if s.free = s.free[1:]; time.Since(time.Unix(m.used, 0)) < maxIdle {
+		s.free = s.free[1:]
+		if time.Since(time.Unix(m.used, 0)) < maxIdle {
 			return m, nil
 		}
 		s.retired = append(s.retired, m)

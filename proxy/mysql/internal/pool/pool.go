@@ -220,7 +220,8 @@ func (p *Pool[C]) Drop(unwanted func(key any, c C) bool) {
 	defer p.unlock()
 	for e := p.idle.Front(); e != nil; {
 		s := e.Value.(*Slot[C])
-		if e = e.Next(); unwanted(s.key, s.Conn) {
+		e = e.Next()
+		if unwanted(s.key, s.Conn) {
 			p.evict(s)
 		}
 	}

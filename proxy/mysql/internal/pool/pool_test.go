@@ -76,11 +76,13 @@ func TestRecall(t *testing.T) {
 	reluctant := get(t, p, 1)
 	reluctant.Rest(WithGrace, func() {})
 	now = now.Add(maxIdleBeforeRecall[Plain])
-	if p.Sweep(2); p.Stats().Idle != recallFromOpen || reluctant.Recalled() {
+	p.Sweep(2)
+	if p.Stats().Idle != recallFromOpen || reluctant.Recalled() {
 		t.Errorf("after a rest: %+v", p.Stats())
 	}
 	now = now.Add(idleLife)
-	if p.Sweep(2); p.Stats().Open != 2 || !reluctant.Recalled() {
+	p.Sweep(2)
+	if p.Stats().Open != 2 || !reluctant.Recalled() {
 		t.Errorf("much later: %+v", p.Stats())
 	}
 }
@@ -98,17 +100,20 @@ func TestRandomOwners(t *testing.T) {
 				key := rng.IntN(3)
 				ctx, cancel := context.WithTimeout(t.Context(), []time.Duration{0, time.Minute}[rng.IntN(2)])
 				s, err := p.Get(ctx, key, time.Minute)
-				if cancel(); err != nil {
+				cancel()
+				if err != nil {
 					continue
 				}
 				if c := s.Conn; owners.Add(1) > limit || c != nil && (c.key != key || c.left.Load()) {
 					t.Errorf("seed %d: too many owners, or a wrong connection", seed)
 				}
 				s.Rest(Plain, func() {})
-				if runtime.Gosched(); rng.IntN(2) == 0 {
+				runtime.Gosched()
+				if rng.IntN(2) == 0 {
 					s.Resume()
 				}
-				if owners.Add(-1); rng.IntN(5) == 0 {
+				owners.Add(-1)
+				if rng.IntN(5) == 0 {
 					s.Free()
 				} else {
 					s.Put(key, &conn{key: key})
@@ -117,7 +122,8 @@ func TestRandomOwners(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if p.Drop(func(any, *conn) bool { return true }); p.Stats().Open != 0 || p.Stats().Waiting != 0 || len(p.kinds) != 0 {
+	p.Drop(func(any, *conn) bool { return true })
+	if p.Stats().Open != 0 || p.Stats().Waiting != 0 || len(p.kinds) != 0 {
 		t.Errorf("at the end: %+v", p.Stats())
 	}
 }

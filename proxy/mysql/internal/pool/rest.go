@@ -74,7 +74,9 @@ func (s *Slot[C]) Resume() {
 func (p *Pool[C]) call(s *Slot[C], w *waiter[C]) {
 	p.after = append(p.after, s.recall)
 	s.unlist()
-	if s.recalled, s.wanted = true, w; w != nil {
+	s.recalled = true
+	s.wanted = w
+	if w != nil {
 		w.awaits = true
 	}
 }

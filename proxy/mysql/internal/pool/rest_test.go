@@ -21,7 +21,8 @@ func TestALongQueueSharesTheGrace(t *testing.T) {
 				}
 				began, recalled := time.Now(), make(chan struct{})
 				s.Rest(WithGrace, func() { close(recalled) })
-				if <-recalled; time.Since(began) < leastGrace {
+				<-recalled
+				if time.Since(began) < leastGrace {
 					t.Errorf("recalled after %v", time.Since(began))
 				}
 				s.Put(0, &conn{})

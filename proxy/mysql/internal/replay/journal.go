@@ -39,7 +39,8 @@ type Step struct {
 // Statement returns the command for one run, which may overwrite the statement id in it.
 func (s *Step) Statement() state.Statement {
 	x := state.Statement{Info: s.Info, Cmd: &frontend.Command{Size: len(s.data), Data: s.data, Caps: s.caps, Complete: true}}
-	if x.KeepsWarnings = s.data[0] == packet.ComInitDB; s.Stmt != nil {
+	x.KeepsWarnings = s.data[0] == packet.ComInitDB
+	if s.Stmt != nil {
 		x.Stmt = s.Stmt.With(s.bindings)
 	}
 	return x
@@ -100,7 +101,8 @@ func (j *Journal) Forbid(why string) {
 
 // stop frees the memory. Nothing is recorded while why is set.
 func (j *Journal) stop(why *Refusal) {
-	if j.refusal = why; !j.Started {
+	j.refusal = why
+	if !j.Started {
 		return
 	}
 	j.shared.bytes.Add(-j.bytes)
@@ -113,9 +115,11 @@ func (j *Journal) stop(why *Refusal) {
 
 // Before precedes each try of a command. history is that of the command's server.
 func (j *Journal) Before(s *state.State, x *state.Statement, history confirmed.History) {
-	if j.mode = s.Mode(); !s.InTransaction() {
+	j.mode = s.Mode()
+	if !s.InTransaction() {
 		j.Clear()
-		if j.History = history; x.Info.Class == sqltext.ClassBegin || x.Info.Count > 1 || !s.Autocommit() {
+		j.History = history
+		if x.Info.Class == sqltext.ClassBegin || x.Info.Count > 1 || !s.Autocommit() {
 			j.Start, j.Started = state.TakeSnapshot(s), true
 		}
 	} else if !j.Started && j.refusal == nil {
@@ -158,7 +162,8 @@ func (j *Journal) Record(s *state.State, x *state.Statement) {
 
 func (j *Journal) add(x *state.Statement, size int64) {
 	step := j.stepOf(x)
-	if step.Answer = j.Tap.Answer(); x.Stmt != nil {
+	step.Answer = j.Tap.Answer()
+	if x.Stmt != nil {
 		var bound int
 		step.bindings, bound = x.Stmt.Bindings()
 		size += int64(bound + len(x.Stmt.Text)) // the client may close the statement

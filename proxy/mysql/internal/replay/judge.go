@@ -92,7 +92,8 @@ func (v *verdict) step(s *Step) *Refusal {
 		if words[0] == "start" && slices.Contains(words, "consistent") {
 			return errSnapshot
 		}
-		if v.statements++; v.catalog == nil {
+		v.statements++
+		if v.catalog == nil {
 			continue
 		}
 		if name := v.catalog.find(words, v.databases, lastsIfUsed); name != "" {

@@ -59,7 +59,8 @@ func (l *Loss) Close() {
 
 func (l *Loss) describe(b *backend.Conn, signs Signs) {
 	l.Server, l.Thread, l.Alive, l.at = b.Primary, b.ThreadID, max(b.Opened, signs.Answered), lease.Now()
-	if l.byGate, l.closed, l.lingered = signs.ByGate, signs.Closed, false; signs.Requested {
+	l.byGate, l.closed, l.lingered = signs.ByGate, signs.Closed, false
+	if signs.Requested {
 		l.Final = ErrEnded
 	}
 }
@@ -94,7 +95,8 @@ func (l *Loss) Evict(ctx context.Context, host Host, c *backend.Conn, timeout ti
 	case former.Killed(true) && l.closed && !l.lingered: // a read-only primary is fenced
 		l.Final = notResent(resend.ErrKilled)
 	}
-	if l.closed = false; former.Lingers {
+	l.closed = false
+	if former.Lingers {
 		l.lingered = true
 		return host.Kill(ctx, c, l.Thread)
 	}

@@ -48,7 +48,8 @@ func (p *Peers) leave() {
 // wait, so a proxy that keeps losing connections does not slow the others down.
 func (p *Peers) Open(primary gate.Primary, othersReplay bool) {
 	isNew := !p.opened.Same(primary)
-	if p.opened = primary; isNew || !othersReplay {
+	p.opened = primary
+	if isNew || !othersReplay {
 		p.release(p.waiting.Load())
 	}
 	if isNew && othersReplay {

@@ -71,7 +71,8 @@ func TestNewWorkYieldsForABoundedTime(t *testing.T) {
 		waits := func(g *gate.Gate, generation uint64, want time.Duration) {
 			t.Helper()
 			began := time.Now()
-			if shared.Yield(t.Context(), g, gate.Primary{Address: "a:1", Generation: generation}); time.Since(began) != want {
+			shared.Yield(t.Context(), g, gate.Primary{Address: "a:1", Generation: generation})
+			if time.Since(began) != want {
 				t.Errorf("waited %v, want %v", time.Since(began), want)
 			}
 		}

@@ -140,7 +140,8 @@ func (r *Run) replay(ctx context.Context) *Refusal {
 		return ErrHistory
 	}
 	if why := r.persist(ctx); why != nil {
-		if *r.State = known; why == errLate && r.conn != nil {
+		*r.State = known
+		if why == errLate && r.conn != nil {
 			return r.abandon(ctx)
 		}
 		return why

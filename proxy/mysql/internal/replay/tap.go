@@ -183,7 +183,8 @@ func (t *Tap) digest(p []byte, noEOF bool) {
 		ok, _ := packet.ParseEOF(p)
 		t.end(ok)
 	case t.next == atRow:
-		if t.write(p); t.idColumn > 0 {
+		t.write(p)
+		if t.idColumn > 0 {
 			t.id, t.idColumn = t.returnedID(p), 0
 		}
 	case t.next == atResult:
@@ -194,8 +195,10 @@ func (t *Tap) digest(p []byte, noEOF bool) {
 		}
 	case t.next == atColumn:
 		t.column++
-		if t.definition(p); t.column == t.columns {
-			if t.next = atColumnsEnd; noEOF {
+		t.definition(p)
+		if t.column == t.columns {
+			t.next = atColumnsEnd
+			if noEOF {
 				t.next = atRow
 			}
 		}
@@ -217,7 +220,8 @@ func (t *Tap) end(ok packet.OK) {
 	if ok.InsertID != 0 {
 		t.id = ok.InsertID
 	}
-	if t.next = atEnd; ok.Status&packet.StatusMoreResults != 0 {
+	t.next = atEnd
+	if ok.Status&packet.StatusMoreResults != 0 {
 		t.next = atResult
 	}
 }

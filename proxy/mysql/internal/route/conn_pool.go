@@ -144,7 +144,8 @@ func (p *ConnPool) take(o Order) (c, replaced *Conn, _ Reason) {
 		if c.key != o.Key {
 			continue
 		}
-		if victim = i; c.Opened >= since {
+		victim = i
+		if c.Opened >= since {
 			r.spare = slices.Delete(r.spare, i, i+1)
 			return c, nil, None
 		}

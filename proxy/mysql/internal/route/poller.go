@@ -52,7 +52,8 @@ func (p *poller) join(await *position, owned bool) *question {
 		p.next = &question{done: make(chan struct{})}
 	}
 	q := p.next
-	if q.owned = q.owned || owned; q.await == nil {
+	q.owned = q.owned || owned
+	if q.await == nil {
 		q.await = await
 	}
 	if !p.asking {

@@ -76,7 +76,8 @@ func (p *replica) answered(q *question) {
 		p.defaultsSince.Store(int64(lease.Now()))
 	}
 	p.latest.Store(q.sample)
-	if p.failed.Store(0); q.err != nil {
+	p.failed.Store(0)
+	if q.err != nil {
 		p.failed.Store(int64(lease.Now()))
 	}
 	switch {

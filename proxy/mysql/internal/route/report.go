@@ -36,7 +36,8 @@ func (r *Router) Report(list *List) api.ReadReport {
 		if n, used := r.transactions.Load(s.Address); used {
 			s.Transactions = int(n.(*atomic.Int64).Load())
 		}
-		if s.InUse = s.Transactions > 0 || s.Unfit == "" && r.transacts.Load(); s.Unfit != "" {
+		s.InUse = s.Transactions > 0 || s.Unfit == "" && r.transacts.Load()
+		if s.Unfit != "" {
 			r.released.Store(s.Address, lease.Now())
 		}
 		if s.Unfit == "" {

@@ -69,7 +69,8 @@ func TestAnswerCountsOnlyUnderItsLease(t *testing.T) {
 			t.Fatal(err)
 		}
 		q := &question{sample: &sample{position: &position{}}}
-		if generation.answered(q); (q.err == nil) != (what == "") || (generation.newest.Load() != nil) != (what == "") {
+		generation.answered(q)
+		if (q.err == nil) != (what == "") || (generation.newest.Load() != nil) != (what == "") {
 			t.Errorf("%q: the answer gives %v", what, q.err)
 		}
 	}

@@ -20,7 +20,8 @@ func (c *Conn) StatementFor(text, execution, types []byte, params int) uint32 {
 	var room [512]byte
 	key := append(append(append(room[:0], text...), 0), types...)
 	if !packet.EachParameter(execution, types, params, c.Caps, func(i int, kind byte, value []byte) {
-		if key = append(key, 0, byte(i), byte(i>>8)); isText(kind) {
+		key = append(key, 0, byte(i), byte(i>>8))
+		if isText(kind) {
 			key = appendForm(key, value)
 		}
 	}) {

@@ -91,14 +91,16 @@ func (k *Locker) Answered(info *sqltext.Analysis, succeeded, locked bool) {
 	case succeeded && (info.Class == sqltext.ClassBegin || has(info, sqltext.Effect{Kind: sqltext.EffTableUnlock})):
 		k.hidden = false
 	}
-	if k.running = false; !locked && !k.hidden {
+	k.running = false
+	if !locked && !k.hidden {
 		k.Release()
 	}
 }
 
 // Lose records that the session's server connection has ended or was reset.
 func (k *Locker) Lose() {
-	if k.hidden = false; !k.running {
+	k.hidden = false
+	if !k.running {
 		k.Release()
 	}
 }

@@ -120,7 +120,8 @@ func (v *Views) Steady(c *Conn, by Reader, tables []string) (t Tables, steady bo
 		if !f.plain || f.unsteady {
 			return Tables{}, false, err
 		}
-		if t.Base = cmp.Or(t.Base, f.base); !f.missing {
+		t.Base = cmp.Or(t.Base, f.base)
+		if !f.missing {
 			t.Existing = append(t.Existing, table)
 		}
 	}

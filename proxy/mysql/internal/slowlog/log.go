@@ -90,7 +90,8 @@ func (l *Log) run() {
 			}
 			continue
 		}
-		if batch = batch[:0]; l.torn {
+		batch = batch[:0]
+		if l.torn {
 			batch = append(batch, ";\n"...)
 		}
 		n := uint64(1)
@@ -99,7 +100,8 @@ func (l *Log) run() {
 			batch = next.appendTo(batch)
 		}
 		err := l.store(batch)
-		if l.report(err); err != nil {
+		l.report(err)
+		if err != nil {
 			l.dropped.Add(n)
 		} else {
 			l.written.Add(n)
@@ -191,7 +193,8 @@ func (l *Log) reopen() error {
 		return err
 	}
 	old := l.file
-	if l.file = file; old != nil {
+	l.file = file
+	if old != nil {
 		return old.Close()
 	}
 	return nil

@@ -63,7 +63,8 @@ func (t *Transaction) KeepAlive(primary *backend.Conn, timeout time.Duration) (s
 		if err == nil {
 			_, _, err = primary.Ping()
 		}
-		if t.pinged = time.Now(); err != nil {
+		t.pinged = time.Now()
+		if err != nil {
 			_, _ = primary.Net.Close(), replica.Close() // the session finds both closed
 		}
 		return err == nil

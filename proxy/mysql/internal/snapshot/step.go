@@ -62,7 +62,8 @@ func (t *Step) Route(ctx context.Context) route.Reason {
 	case tx.Phase == Avoided:
 		return cmp.Or(t.Router.Openings.Judge(tx.Opening), route.Untried)
 	default:
-		if why = t.read(ctx, read); tx.Phase == Avoided {
+		why = t.read(ctx, read)
+		if tx.Phase == Avoided {
 			return why
 		}
 	}

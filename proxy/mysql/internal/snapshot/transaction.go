@@ -113,11 +113,13 @@ func (t *Transaction) Keep(command []byte, st *prepared.Stmt, sum uint64) {
 	if t.Level != RepeatableRead || t.Stranded != "" {
 		return
 	}
-	if t.kept += len(command) + readCost; st != nil {
+	t.kept += len(command) + readCost
+	if st != nil {
 		t.kept += len(st.Text) + len(st.Types())
 		st = st.Copy(0)
 	}
-	if t.Reads = append(t.Reads, Read{slices.Clone(command), st, sum}); t.kept > maxKept {
+	t.Reads = append(t.Reads, Read{slices.Clone(command), st, sum})
+	if t.kept > maxKept {
 		t.Strand("its reads so far are too many to repeat")
 	}
 }
@@ -138,7 +140,8 @@ func (t *Transaction) Leave() {
 	if t.Autocommit {
 		texts = texts[:1]
 	}
-	if c.Snapshot = 0; c.Busy || c.Private || t.Phase == Split && t.run(texts) != nil {
+	c.Snapshot = 0
+	if c.Busy || c.Private || t.Phase == Split && t.run(texts) != nil {
 		t.router.Conns.Drop(c)
 	} else {
 		t.router.Conns.Put(c)

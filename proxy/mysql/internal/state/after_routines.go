@@ -61,7 +61,8 @@ func (rec Recorder) noteCaller(x *Statement) {
 	if c.calls = c.calls || s.Unpins && x.Info.Unseen != ""; !c.calls || x.Prepares != nil {
 		return
 	}
-	switch c.kept = ""; {
+	c.kept = ""
+	switch {
 	case x.Err != nil:
 	case !x.CountSaved && (x.Last.Affected > maxRoutineCount || x.Last.Affected > 1 && !rec.conn.MariaDB): // see setCounts
 		c.kept = keptForCount

@@ -76,7 +76,8 @@ func (rec Recorder) RecordCheck(c *Check) {
 	}
 	s := rec.state
 	hadFoundRows := s.found.on(rec.conn)
-	if rec.conn.Recounted = true; len(c.values) != 2+len(c.keys) {
+	rec.conn.Recounted = true
+	if len(c.values) != 2+len(c.keys) {
 		return
 	}
 	if hadFoundRows && s.found.defined {
@@ -117,7 +118,8 @@ func (in Inspector) CheckBefore(x *Statement) error {
 	if err == nil {
 		err = c.Read(b)
 	}
-	if s.Recorder(b).RecordCheck(c); err != nil && s.InTransaction() {
+	s.Recorder(b).RecordCheck(c)
+	if err != nil && s.InTransaction() {
 		return fmt.Errorf("%w: %w", ErrWorkLost, err)
 	}
 	return err

@@ -79,7 +79,8 @@ func (f *foundRows) save(value []byte) {
 func (f *foundRows) read(b *backend.Conn, query string, columns int, timeout time.Duration) ([][]byte, error) {
 	right := f.on(b)
 	row, err := b.QueryRow(query, columns, timeout)
-	if f.present = false; err == nil && right {
+	f.present = false
+	if err == nil && right {
 		f.save(row[0])
 	} else if err == nil && f.saved {
 		row[0] = strconv.AppendUint(nil, f.n, 10)
@@ -98,7 +99,8 @@ func (in Inspector) saveFoundRows() error {
 		f.wanted = false
 		return nil
 	}
-	if s.left.lose(sqltext.LeftCounts); b.MySQL8 {
+	s.left.lose(sqltext.LeftCounts)
+	if b.MySQL8 {
 		s.left.lose(sqltext.LeftWarnings)
 	}
 	if _, err := f.read(b, foundRowsQuery, 1, in.questionTimeout()); !isRefusal(err) {
@@ -123,7 +125,8 @@ func (rs Restorer) restoreFoundRows(x *Statement) {
 		rs.conn.Busy = !refused // a late answer must not reach a pool's next client
 		return
 	}
-	if f.putOn(rs.conn); f.latest {
+	f.putOn(rs.conn)
+	if f.latest {
 		s.left.made(sqltext.LeftCounts)
 	}
 }

@@ -56,7 +56,8 @@ func (in Inspector) inspectMySQL(account GroupAccount) (found inspection, err er
 	if _, err := fmt.Sscan(string(row[0]), &found.locks, &found.lastInsertID, &limit); err != nil {
 		return found, fmt.Errorf("%w: what the session has done: %q", packet.ErrMalformed, row[0])
 	}
-	if found.db = string(row[1]); found.locks > 0 {
+	found.db = string(row[1])
+	if found.locks > 0 {
 		return found, nil
 	}
 	counters, err := b.Query(mysqlCountersQuery, 2, timeout)

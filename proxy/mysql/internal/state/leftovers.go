@@ -74,7 +74,8 @@ func (rs Restorer) SupplyValues(x *Statement) (replacement []byte, missing strin
 	if err := rs.hideOwnWarnings(x); err != nil {
 		return nil, "", err
 	}
-	if rs.restoreFoundRows(x); x.Info.Counts.ReadsFoundRows && !x.hasCount && !rs.state.found.on(rs.conn) {
+	rs.restoreFoundRows(x)
+	if x.Info.Counts.ReadsFoundRows && !x.hasCount && !rs.state.found.on(rs.conn) {
 		return nil, "its FOUND_ROWS() is lost", nil
 	}
 	if missing = rs.state.left.missed(x); missing == "" {

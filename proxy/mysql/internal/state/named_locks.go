@@ -70,7 +70,8 @@ func (in Inspector) CheckLocks(x *Statement) error {
 
 // countLocks replaces the locks that the texts have shown by those that the server has confirmed or may still hold.
 func (s *State) countLocks() {
-	if s.userLocks = nil; len(s.locks.names)+s.locks.unnamed > 0 {
+	s.userLocks = nil
+	if len(s.locks.names)+s.locks.unnamed > 0 {
 		s.userLocks = map[string]int{"": len(s.locks.names) + s.locks.unnamed}
 	}
 }

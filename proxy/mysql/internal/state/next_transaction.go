@@ -60,7 +60,8 @@ func setsNextTransaction(e sqltext.Effect) bool {
 func (rec Recorder) WatchPending(x *Statement) error {
 	s := rec.state
 	info := x.Info
-	if x.watched = false; len(s.once) == 0 && !hasEffect(info, setsNextTransaction) {
+	x.watched = false
+	if len(s.once) == 0 && !hasEffect(info, setsNextTransaction) {
 		return nil
 	}
 	pending := s.pendingTransaction()
@@ -116,7 +117,8 @@ func (in Inspector) readPending() error {
 
 // noteEnd records that a statement has ended any transaction. A chained transaction inherits the characteristics.
 func (s *State) noteEnd() {
-	if s.savepoint = false; s.status&packet.StatusInTrans == 0 {
+	s.savepoint = false
+	if s.status&packet.StatusInTrans == 0 {
 		s.dropPendingTransaction()
 	}
 }

@@ -116,7 +116,8 @@ func (s *State) Reset() {
 func (s *State) RecordReset(b *backend.Conn) error {
 	role := s.records["role"].text
 	s.Reset()
-	if s.wasReset = true; role != "" {
+	s.wasReset = true
+	if role != "" {
 		s.keep("role", role)
 	}
 	if b == nil {

@@ -90,7 +90,8 @@ func TestOnlyTheReaderOfALostValueIsRefused(t *testing.T) {
 	for text, want := range map[string]string{"SELECT 1": "", "SELECT ROW_COUNT()": "ROW_COUNT()", "SELECT @@last_gtid": "last_gtid"} {
 		b, _ := server()
 		_, missing, err := s.Restorer(b).SupplyValues(statement(s, text))
-		if wantPart(t, text, missing, want); err != nil {
+		wantPart(t, text, missing, want)
+		if err != nil {
 			t.Error(err)
 		}
 	}
@@ -136,7 +137,8 @@ func TestFlagsStayTold(t *testing.T) {
 	s := New(Config{})
 	s.Presume("orders", 0, false)
 	b, _ := server()
-	if s.Attach(b); !s.FlagsTold() {
+	s.Attach(b)
+	if !s.FlagsTold() {
 		t.Error("untold after a first connection that came after the login")
 	}
 	if err := s.RecordReset(b); err != nil || !s.FlagsTold() {

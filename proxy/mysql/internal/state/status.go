@@ -38,7 +38,8 @@ func (s *State) Bound() bool { return s.InTransaction() || s.HoldsLock() }
 // noteStatus records the flags of an answer to a text.
 func (s *State) noteStatus(status uint16, info *sqltext.Analysis) {
 	if changed := (s.status ^ status) & backend.ModeFlags; changed != 0 {
-		if s.falseModes ^= changed; info.Dynamic || hasEffect(info, setsMode) {
+		s.falseModes ^= changed
+		if info.Dynamic || hasEffect(info, setsMode) {
 			s.falseModes = 0
 		}
 	}
@@ -62,7 +63,8 @@ func (s *State) PingForStatus(b *backend.Conn) error {
 	if err != nil {
 		return fmt.Errorf("ask for status: %v", err) // not wrapped: a refusal is not the answer to the client's command
 	}
-	if s.noteStatus(ok.Status, sqltext.InfoSession); b.MySQL8 {
+	s.noteStatus(ok.Status, sqltext.InfoSession)
+	if b.MySQL8 {
 		if s.reportDue && ok.Status&packet.StatusStateChanged != 0 {
 			s.changeUnseen()
 		}
