@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -37,14 +37,14 @@ func TestAcknowledgesAgain(t *testing.T) {
 		{"a replica", func(*rig, *mysql.State, *api.Grant) {}, true, true},
 		{"not named", func(_ *rig, _ *mysql.State, g *api.Grant) { g.Acknowledge = false }, false, false},
 		{"not named in the memory", func(r *rig, _ *mysql.State, _ *api.Grant) {
-			r.amend(func(m *memory.Memory) { m.Acks = false })
+			r.amend(func(m *rolestate.Memory) { m.Acks = false })
 		}, false, false},
 		{"stopped by an order", func(r *rig, _ *mysql.State, g *api.Grant) {
-			r.amend(func(m *memory.Memory) { m.Stopped = g.Stamp.Generation })
+			r.amend(func(m *rolestate.Memory) { m.Stopped = g.Stamp.Generation })
 			g.Stamp.Step = api.StepFencing
 		}, false, false},
 		{"an old grant", func(r *rig, _ *mysql.State, g *api.Grant) {
-			r.amend(func(m *memory.Memory) { m.Stamp.Generation = 9 })
+			r.amend(func(m *rolestate.Memory) { m.Stamp.Generation = 9 })
 		}, false, false},
 		{"another source", func(_ *rig, s *mysql.State, _ *api.Grant) { s.Replication = replicating(other) }, false, false},
 		{"not receiving", func(_ *rig, s *mysql.State, _ *api.Grant) { s.Replication.IORunning = "Connecting" }, false, false},

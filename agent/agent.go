@@ -12,16 +12,16 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/backuplock"
 	"github.com/zerokeeper/zero/agent/internal/clients"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
-	"github.com/zerokeeper/zero/agent/internal/handover"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/lease"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/reconcile"
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/internal/shutdown"
+	"github.com/zerokeeper/zero/agent/internal/suspend"
 	"github.com/zerokeeper/zero/agent/internal/tasks"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
@@ -29,7 +29,7 @@ import (
 )
 
 // ErrForeign is returned by Open if the data directory belongs to another server's agent.
-var ErrForeign = memory.ErrForeign
+var ErrForeign = rolestate.ErrForeign
 
 // Agent is one zeroagent. It wires the components below internal, and directs them by the keepers' orders and grants.
 type Agent struct {
@@ -43,7 +43,7 @@ type Agent struct {
 
 	roleLock rolelock.Lock // serializes changes of the server's role and of the memory
 	ordered  string        // the order that holds the role lock, empty when none has
-	memory   *memory.Store
+	memory   *rolestate.Store
 
 	alarms    *health.Alarms
 	archive   atomic.Pointer[func() api.Archive] // nil: no backup storage
@@ -67,7 +67,7 @@ type Agent struct {
 	locator    keepers.Locator
 	reconciler *reconcile.Loop
 	backups    *backuplock.Holders
-	handover   *handover.Handover
+	handover   *suspend.Handover
 	reports    tasks.Reports
 
 	beating atomic.Bool    // a heartbeat is in flight

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -14,10 +14,10 @@ import (
 
 // R42: the agent keeps an empty server out by itself, even if the keepers grant it everything.
 func TestEmptyServerTakesNoPart(t *testing.T) {
-	for _, remembered := range []string{"", memory.RolePrimary, memory.RoleNotPrimary} {
+	for _, remembered := range []string{"", rolestate.RolePrimary, rolestate.RoleNotPrimary} {
 		simnet.Bubble(t, func(t *testing.T) {
 			r := newLeased(t, mysql.State{Address: own, Reachable: true, Identity: "7", ReadOnly: true, Empty: true, GTIDBinlogState: "0-7-1"})
-			r.amend(func(m *memory.Memory) { m.Role, m.Forgot = remembered, remembered == "" })
+			r.amend(func(m *rolestate.Memory) { m.Role, m.Forgot = remembered, remembered == "" })
 			for _, leads := range []string{primary, own} {
 				g := grant(stamp(1, api.StepIdle), 1, leads, true)
 				g.ReplicaSet, g.ReplicaVersion = []string{other}, 5

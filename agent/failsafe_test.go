@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -276,7 +276,7 @@ func TestOpenSwitchIsRemembered(t *testing.T) {
 		ok(t, r.hear(groupGrant(stamp(2, api.StepIdle), own, true, members...)))
 		ok(t, r.hear(groupGrant(stamp(3, api.StepRequested), own, true, members...)))
 		ok(t, r.hear(groupGrant(stamp(3, api.StepStopping), own, true, members...)))
-		if r = r.restart(); !memory.InSwitch(r.memory.Get().Stamp.Step) {
+		if r = r.restart(); !rolestate.InSwitch(r.memory.Get().Stamp.Step) {
 			t.Error("a restart forgot the open switch")
 		}
 		ok(t, r.hear(groupGrant(stamp(3, api.StepIdle), own, true, members...)))

@@ -3,14 +3,14 @@ package agent
 import (
 	"cmp"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // rememberedFlavor returns the flavor that a starting agent expects, or "" if only the keepers can say. A MySQL server
 // that was refused last time is not fenced before it has been examined again.
-func rememberedFlavor(m memory.Memory) mysql.Flavor {
+func rememberedFlavor(m rolestate.Memory) mysql.Flavor {
 	if m.HostGroup == "" || m.Flavor == api.FlavorMySQL && m.ServerID == "" {
 		return ""
 	}

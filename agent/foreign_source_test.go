@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -25,7 +25,7 @@ func TestSourceOnThePrimary(t *testing.T) {
 	} {
 		simnet.Run(t, name, func(t *testing.T) {
 			r := newLeased(t, writable())
-			r.amend(func(m *memory.Memory) { m.Prepared = 2 })
+			r.amend(func(m *rolestate.Memory) { m.Prepared = 2 })
 			g := grant(stamp(2, api.StepIdle), 2, own, true)
 			g.Members = []api.Datasource{{Address: own}, {Address: primary}}
 			if c.seenWithout {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/host"
 )
@@ -64,7 +64,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	if a.clients != nil {
 		beat.Clients = a.clients.View()
 	}
-	if m.Role == memory.RolePrimary {
+	if m.Role == rolestate.RolePrimary {
 		beat.ReplicaSet, beat.ReplicaVersion = m.Set(), m.ReplicaVersion
 	}
 	a.reportSource(&beat, now)

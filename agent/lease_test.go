@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -153,7 +153,7 @@ func TestStartOfAHungPrimary(t *testing.T) {
 		role   string
 		fail   error
 		killed bool
-	}{{"it was the primary", memory.RolePrimary, nil, true}, {"it was not", memory.RoleNotPrimary, nil, false}} {
+	}{{"it was the primary", rolestate.RolePrimary, nil, true}, {"it was not", rolestate.RoleNotPrimary, nil, false}} {
 		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newRig(t, writable())
 			m := r.memory.Get()
@@ -188,7 +188,7 @@ func TestDeath(t *testing.T) {
 		eventually(t, "the keepers hear of it", func() bool { return k.last().Dead })
 		answer, err := r.fence(2)
 		ok(t, err)
-		if !answer.Dead || answer.Alive || r.memory.Get().Role != memory.RoleNotPrimary {
+		if !answer.Dead || answer.Alive || r.memory.Get().Role != rolestate.RoleNotPrimary {
 			t.Errorf("%+v", answer)
 		}
 		k.set(func() { k.grants = []api.Grant{grant(stamp(2, api.StepFencing), 1, own, false)} })
@@ -232,7 +232,7 @@ func TestFailoverOrders(t *testing.T) {
 		ok(t, err)
 		_, err = r.promote(3)
 		ok(t, err)
-		if m := r.memory.Get(); m.Stopped != 0 || m.Role != memory.RolePrimary {
+		if m := r.memory.Get(); m.Stopped != 0 || m.Role != rolestate.RolePrimary {
 			t.Errorf("%+v", m)
 		}
 		_, err = r.give(stamp(4, api.StepFencing), api.DrainDatasource, api.DrainDatasourceRequest{HostGroup: "orders", Candidate: me(), TimeoutMS: 100})
@@ -335,7 +335,7 @@ func TestFenceWarnsOfAWritableReplica(t *testing.T) {
 		simnet.Run(t, named, func(t *testing.T) {
 			var log strings.Builder
 			r := newRig(t, replica(), func(c *Config) { c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log}) })
-			r.amend(func(m *memory.Memory) { m.Primary = named })
+			r.amend(func(m *rolestate.Memory) { m.Primary = named })
 			stop := r.runUntil(&keeper{down: true})
 			defer stop()
 			synctest.Wait()

@@ -13,7 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
@@ -29,7 +29,7 @@ func TestMayRestart(t *testing.T) {
 			is    func(w *keepers.Answer, s *health.Status)
 			wants string // in the reason; empty: it may
 		}{
-			{"the role is lost", func(w *keepers.Answer, s *health.Status) { s.Memory.Role, w.Heard = memory.RoleNotPrimary, false }, ""},
+			{"the role is lost", func(w *keepers.Answer, s *health.Status) { s.Memory.Role, w.Heard = rolestate.RoleNotPrimary, false }, ""},
 			{"no keeper was heard", func(w *keepers.Answer, _ *health.Status) { w.Heard = false }, "no keeper has answered"},
 			{"none since the death", func(w *keepers.Answer, s *health.Status) { w.Answered = s.DiedAt.Add(-time.Millisecond) }, "no keeper has answered"},
 			{"none now", func(w *keepers.Answer, _ *health.Status) { w.Answered = now.Add(-2 * keepers.MaxSilence) }, "no keeper has answered"},
@@ -39,13 +39,13 @@ func TestMayRestart(t *testing.T) {
 				s.Memory.Stamp, w.Grants = stamp(3, api.StepRequested), []api.Grant{{}}
 			}, "a switch is open"},
 			{"fenced, and not committed", func(w *keepers.Answer, s *health.Status) {
-				s.Memory, w.Grants = memory.Memory{Role: memory.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepFencing)}, []api.Grant{{}}
+				s.Memory, w.Grants = rolestate.Memory{Role: rolestate.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepFencing)}, []api.Grant{{}}
 			}, "a switch is open"},
 			{"nobody took its place", func(*keepers.Answer, *health.Status) {}, ""},
 			{"and nothing is said of the group", func(_ *keepers.Answer, s *health.Status) { s.Memory.Stamp = stamp(3, api.StepRollingBack) }, ""},
 		} {
 			latest := keepers.Answer{Heard: true, Answered: now, Since: now.Add(-time.Hour)}
-			server := health.Status{DiedAt: now.Add(-time.Minute), Memory: memory.Memory{Role: memory.RolePrimary, Stamp: stamp(2, api.StepIdle)}}
+			server := health.Status{DiedAt: now.Add(-time.Minute), Memory: rolestate.Memory{Role: rolestate.RolePrimary, Stamp: stamp(2, api.StepIdle)}}
 			test.is(&latest, &server)
 			if err := mayRestart(latest, server, now); (err == nil) != (test.wants == "") || !strings.Contains(fmt.Sprint(err), test.wants) {
 				t.Errorf("%s: %v, want %q", test.name, err, test.wants)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -24,10 +24,10 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	if o.Role != memory.RoleNotPrimary { // even a failover rolls back if a replica is missing
+	if o.Role != rolestate.RoleNotPrimary { // even a failover rolls back if a replica is missing
 		o.Lent = o.Stamp.Generation
 	}
-	o.Role = memory.RoleNotPrimary
+	o.Role = rolestate.RoleNotPrimary
 	a.lease.Revoke()
 	permit, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
@@ -128,7 +128,7 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if r := s.Replication; r != nil {
 		return api.AgentState{}, api.Errorf(api.StillReplica, "%s replicates from %s: it is not made writable", a.db.Address(), r.Source())
 	}
-	o.Role = memory.RolePrimary
+	o.Role = rolestate.RolePrimary
 	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -23,7 +23,7 @@ func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Reques
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	o.Prepared, o.Role = o.Stamp.Generation, memory.RoleNotPrimary
+	o.Prepared, o.Role = o.Stamp.Generation, rolestate.RoleNotPrimary
 	o.Admitted = a.server.State().Started        // R29: the switch compares this process with the others
 	if err := a.remember(o.Memory); err != nil { // R13, R16
 		return api.AgentState{}, err
@@ -142,7 +142,7 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 		return api.AgentState{}, err
 	}
 	o.Admitted = a.memory.Get().Admitted
-	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped = memory.RolePrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0
+	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped = rolestate.RolePrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0
 	o.Acks = false
 	a.failsafe.TakeSet(&o.Memory, body.ReplicaSet, body.ReplicaVersion) // R17: the role and the set are stored together
 	permit, remembered := a.rememberMeanwhile(o.Memory)

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -23,7 +23,7 @@ func (a *Agent) FollowDatasourceProcessor(ctx context.Context, req *wire.Request
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped, o.Lent = memory.RoleNotPrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0, 0
+	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped, o.Lent = rolestate.RoleNotPrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0, 0
 	o.Acks = o.Acks || body.Acknowledge && a.db.ManagesSemiSync() // R20: stored before acknowledging starts
 	source.Async = !body.Acknowledge
 	a.lease.Revoke()
@@ -54,7 +54,7 @@ func (a *Agent) StopReceivingDatasourceProcessor(ctx context.Context, req *wire.
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	o.Role, o.Stopped, o.HighWater = memory.RoleNotPrimary, o.Stamp.Generation, a.server.Status().HighWater.String()
+	o.Role, o.Stopped, o.HighWater = rolestate.RoleNotPrimary, o.Stamp.Generation, a.server.Status().HighWater.String()
 	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}

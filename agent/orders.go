@@ -8,9 +8,9 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -19,9 +19,9 @@ import (
 
 // order is a validated order of a switch that holds the role lock.
 type order struct {
-	memory.Memory                 // the memory after the order
-	ctx           context.Context // for the order's operations on the server
-	release       func()          // releases the role lock
+	rolestate.Memory                 // the memory after the order
+	ctx              context.Context // for the order's operations on the server
+	release          func()          // releases the role lock
 }
 
 // begin takes the role lock and validates an order. The order must name this server (R24), and its stamp must be current
@@ -87,7 +87,7 @@ func (o *order) failed(err error) error {
 func (a *Agent) here() api.Datasource { return api.Datasource{Address: a.db.Address()} }
 
 // remember stores a memory that may have another role or reign. The caller holds the role lock.
-func (a *Agent) remember(m memory.Memory) error {
+func (a *Agent) remember(m rolestate.Memory) error {
 	was := a.memory.Get()
 	m = replication.NoteBefore(was, m, a.server.State())
 	if err := a.memory.Write(m); err != nil {
@@ -112,7 +112,7 @@ type pendingWrite struct {
 
 // rememberMeanwhile writes the memory concurrently with an order's preparatory steps. The caller holds the role lock until
 // remembered returns.
-func (a *Agent) rememberMeanwhile(m memory.Memory) (permit *pendingWrite, remembered func()) {
+func (a *Agent) rememberMeanwhile(m rolestate.Memory) (permit *pendingWrite, remembered func()) {
 	p := &pendingWrite{Permit: a.permit, done: make(chan struct{})}
 	go func() {
 		defer close(p.done)

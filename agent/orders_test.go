@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -92,7 +92,7 @@ func TestOldPrimary(t *testing.T) {
 		_, err = r.give(stamp(4, api.StepRollingBack), api.RestoreDatasource, api.RestoreDatasourceRequest{HostGroup: "orders", Primary: me()})
 		refused(t, err, api.StillReplica)
 		r.did("Fence", "Promote", "Fence", "Follow", "Follow")
-		if m := r.memory.Get(); m.Role != memory.RoleNotPrimary || m.Committed != 3 {
+		if m := r.memory.Get(); m.Role != rolestate.RoleNotPrimary || m.Committed != 3 {
 			t.Errorf("%+v", m)
 		}
 	})

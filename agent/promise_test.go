@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -70,7 +70,7 @@ func TestRefusesToPromise(t *testing.T) {
 		}, primary, stamp(3, api.StepFencing), api.NoPromise},
 		{"primary itself", func(t *testing.T, r *rig) {
 			m := r.memory.Get()
-			m.Role = memory.RolePrimary
+			m.Role = rolestate.RolePrimary
 			ok(t, r.remember(m))
 		}, primary, now, api.NoPromise},
 		{"failsafe is off here", func(t *testing.T, r *rig) { ok(t, r.hear(grant(now, 1, primary, true))) }, primary, now, api.Forbidden},

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/internal/handover"
 	"github.com/zerokeeper/zero/agent/internal/optionfiles"
+	"github.com/zerokeeper/zero/agent/internal/suspend"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -24,7 +24,7 @@ func ServeRepairs(a *Agent, db *mysql.Server, deleteOld func(context.Context) ([
 			answer.Done, err = "its past filters and failed clones no longer count", a.handover.AcceptRebuilt(ctx, db)
 		case api.RepairCreate:
 			answer.Position, err = a.handover.Create(ctx, db, order.Position)
-			if errors.Is(err, handover.ErrNotFirst) {
+			if errors.Is(err, suspend.ErrNotFirst) {
 				return answer, api.Errorf(api.TaskRefused, "%s stays empty: %v", db.Address(), err)
 			}
 			return answer, err

@@ -16,8 +16,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
@@ -104,7 +104,7 @@ func mature(t testing.TB, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, "promise.json")
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		ok(t, os.WriteFile(path, []byte(`{"boot":"`+memory.BootID()+`"}`), 0o600))
+		ok(t, os.WriteFile(path, []byte(`{"boot":"`+rolestate.BootID()+`"}`), 0o600))
 	}
 }
 
@@ -217,7 +217,7 @@ func (r *rig) granted(grants ...api.Grant) {
 }
 
 // amend changes the memory.
-func (r *rig) amend(change func(*memory.Memory)) {
+func (r *rig) amend(change func(*rolestate.Memory)) {
 	r.t.Helper()
 	m := r.memory.Get()
 	change(&m)

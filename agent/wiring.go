@@ -10,14 +10,14 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/backuplock"
 	"github.com/zerokeeper/zero/agent/internal/clients"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
-	"github.com/zerokeeper/zero/agent/internal/handover"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/lease"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/reconcile"
 	"github.com/zerokeeper/zero/agent/internal/replication"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/internal/shutdown"
+	"github.com/zerokeeper/zero/agent/internal/suspend"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -27,11 +27,11 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	store, err := memory.Open(cfg.DataDir, cfg.Database.Address(), cfg.ServerConf, cfg.Logger)
+	store, err := rolestate.Open(cfg.DataDir, cfg.Database.Address(), cfg.ServerConf, cfg.Logger)
 	if err != nil {
 		return nil, err
 	}
-	boot := memory.BootID()
+	boot := rolestate.BootID()
 	promises, err := failsafe.OpenPromises(cfg.DataDir, boot, store.Fresh())
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
@@ -53,7 +53,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	}
 	a.failsafe = failsafe.New(failsafe.Config{
 		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Log: a.log,
-		Won: func(m memory.Memory) { a.reconciler.WantWritable(m) },
+		Won: func(m rolestate.Memory) { a.reconciler.WantWritable(m) },
 	})
 	a.wireRoleChanges()
 	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.Cancel(ErrSwitch) }, Log: a.log}
@@ -130,7 +130,7 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 func (a *Agent) wireRoleChanges() {
 	a.locator = keepers.Locator{Contact: a.contact, Memory: a.memory, Ordered: a.failsafe.Newest}
 	a.backups = &backuplock.Holders{Database: a.db, Server: a.server, Contact: a.contact, Locator: a.locator, Log: a.log}
-	a.handover = &handover.Handover{
+	a.handover = &suspend.Handover{
 		Database: a.db, RoleLock: &a.roleLock, Memory: a.memory, Remember: a.remember, Server: a.server, Alarms: a.alarms,
 		Contact: a.contact, Locator: a.locator, Backups: a.backups, Follower: a.follower, Restarts: a.restarts, Clients: a.clients,
 		Log: a.log, RoleTimeout: a.cfg.RoleTimeout,

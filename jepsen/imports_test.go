@@ -81,7 +81,7 @@ var layers = []layer{
 	{dir: "agent/internal/backuplock", own: append([]string{"agent/internal/convert", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
 	{dir: "agent/internal/restarter", own: append([]string{"agent/internal/health", "agent/internal/tasks"}, agentGround...)},
 	{dir: "agent/internal/optionfiles", own: append([]string{"agent/internal/child", "agent/internal/health"}, agentGround...)},
-	{dir: "agent/internal/handover", own: append([]string{"agent/internal/backuplock", "agent/internal/clients", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
+	{dir: "agent/internal/suspend", own: append([]string{"agent/internal/backuplock", "agent/internal/clients", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "agent/internal/reconcile", own: append([]string{"agent/internal/convert", "agent/internal/failsafe", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
 	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
@@ -113,7 +113,7 @@ func component(name string, others ...string) layer {
 }
 
 // agentGround is what every component of the agent may import.
-var agentGround = []string{"agent/internal/atrest", "agent/internal/fileowner", "agent/internal/memory", "agent/internal/rolelock", "agent/mysql", "transport"}
+var agentGround = []string{"agent/internal/atrest", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/mysql", "transport"}
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}
@@ -275,7 +275,7 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "proxy with cluster", files: file("proxy/mysql/a.go", z("cluster")), want: "only proxy, transport"},
 		{name: "agent with proxy", files: file("agent/a_test.go", z("proxy")), want: "only agent, transport"},
 		{name: "agent with fsm", files: file("agent/a.go", z("fsm")), want: "only agent, transport"},
-		{name: "an agent's component as it is", files: file("agent/internal/x/a.go", z("agent/internal/memory"), z("agent/mysql"), z("transport/api"))},
+		{name: "an agent's component as it is", files: file("agent/internal/x/a.go", z("agent/internal/rolestate"), z("agent/mysql"), z("transport/api"))},
 		{name: "a component with the agent", files: file("agent/internal/x/a.go", z("agent")), want: "agent/internal/x may import of zero only"},
 		{name: "the lease with health", files: file("agent/internal/lease/a.go", z("agent/internal/health")), want: "may import of zero only"},
 		{name: "health with replication", files: file("agent/internal/health/a.go", z("agent/internal/replication")), want: "may import of zero only"},

@@ -53,7 +53,7 @@ var shown = map[string][]string{
 	"R33": {"cluster/keeper.TestL3AReplicaIsRecordedByItsSet", "cluster/keeper.TestFailoverOnSets", "cluster/keeper/internal/switching.TestCatchUpFromSeveralSources"},
 	"R34": {"cluster/keeper.TestP1ARecoveredPrimaryIsCopiedFirst"},
 	"R35": {"proxy.TestTriesOnlyRise", "proxy/gate.TestLetThrough", "proxy/gate.TestPassageEndsWithTheLease"},
-	"R36": {"agent/internal/memory.TestHostRestarts", "cluster/keeper.TestRebootedHosts", "jepsen/suites/rebuilds.TestPowerCut", "jepsen/suites/rebuilds.TestMySQLPowerCut"},
+	"R36": {"agent/internal/rolestate.TestHostRestarts", "cluster/keeper.TestRebootedHosts", "jepsen/suites/rebuilds.TestPowerCut", "jepsen/suites/rebuilds.TestMySQLPowerCut"},
 	"R37": {"agent/internal/replication.TestSemiSyncOff", "agent/internal/replication.TestSettingsRelease", "cluster/keeper.TestSemiSyncOffRefusesFailover", "jepsen/suites/e2e.TestLastMoments", "jepsen/suites/e2e.TestMySQLLastMoments"},
 	"R38": {"agent/internal/clients.TestReadFilters", "cluster/keeper.TestFiltersAreReadAfresh", "jepsen/suites/e2e.TestLastMoments", "jepsen/suites/e2e.TestMySQLLastMoments"},
 	"R39": {"proxy/mysql.TestConfirmedPosition", "cluster/keeper.TestConfirmedRefusesFailover", "cluster/keeper.TestConfirmedEnds", "jepsen/suites/e2e.TestConfirmedCommits"},

@@ -44,7 +44,7 @@ var ownSockets = map[string]string{
 	"cli/ctl/tunnel_connect.go":          "the local port for an operator's program",
 	"cli/daemon/http.go":                 "health and metrics",
 	"cli/daemon/notify.go":               "systemd",
-	"cli/internal/handover/control.go":   "the socket for reloads, in the data directory",
+	"cli/internal/reload/control.go":     "the socket for reloads, in the data directory",
 	"cli/internal/supervise/control.go":  "the socket that starts and stops the server, in the volume",
 	"cli/zeroproxy/listen.go":            "MySQL clients",
 	"cli/zeroproxy/zabbix.go":            "a Zabbix server",

@@ -18,7 +18,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/dump"
 	"github.com/zerokeeper/zero/agent/backup/restore"
-	"github.com/zerokeeper/zero/cli/internal/slips"
+	"github.com/zerokeeper/zero/cli/internal/typos"
 )
 
 // tableRestore is the part of "zeroctl backup restore" that brings back tables or databases.
@@ -94,7 +94,7 @@ func (t *tableRestore) named(sources []dump.Name) (list []dump.Selection, err er
 		sources = slices.Compact(sources)
 	}
 	if len(sources) == 1 && len(as) > 1 {
-		t.warn("%s", slips.OnlyLast("as"))
+		t.warn("%s", typos.OnlyLast("as"))
 		as = as[len(as)-1:]
 	}
 	if len(as) > 0 && len(as) != len(sources) {

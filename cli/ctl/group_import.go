@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/cli/internal/slips"
+	"github.com/zerokeeper/zero/cli/internal/typos"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -102,7 +102,7 @@ func (a *app) groupImport(ctx context.Context, f importFlags) error {
 	request := DiscoverRequest{Primary: primary.Address, User: f.user, TLS: f.tls}
 	f.probeRef = cmp.Or(f.probeRef, f.passwordRef)
 	if f.passwordRef != "" {
-		if request.Password, err = conf.ResolveSecret(f.passwordRef, slips.ReadSecret, a.streams.LookupEnv, false); err != nil {
+		if request.Password, err = conf.ResolveSecret(f.passwordRef, typos.ReadSecret, a.streams.LookupEnv, false); err != nil {
 			return badInput("--password-ref: %w", err)
 		}
 	}

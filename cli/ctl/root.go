@@ -14,7 +14,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cli/internal/link"
-	"github.com/zerokeeper/zero/cli/internal/slips"
+	"github.com/zerokeeper/zero/cli/internal/typos"
 )
 
 // DefaultKeeper is where a keeper of this host listens.
@@ -62,7 +62,7 @@ func Main(ctx context.Context, args []string, streams Streams, deps Dependencies
 		return ExitFailed
 	}
 	a.args = args
-	slips.WarnOfSpaces(func(path string) { a.warn("%s: %s", path, slips.TrailingSpace) })
+	typos.WarnOfSpaces(func(path string) { a.warn("%s: %s", path, typos.TrailingSpace) })
 	root.SetArgs(args)
 	ran, err := root.ExecuteContextC(ctx)
 	if a.client != nil {
@@ -261,7 +261,7 @@ func (a *app) load(cmd *cobra.Command) error {
 			return usage("--keepers: %w", err)
 		}
 	}
-	for _, warning := range slips.Repeated(cmd.Flags(), a.args) {
+	for _, warning := range typos.Repeated(cmd.Flags(), a.args) {
 		a.warn("%s", warning)
 	}
 	// Cobra checks required flags only later, and with an untyped error.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/zerokeeper/zero/cli/internal/slips"
+	"github.com/zerokeeper/zero/cli/internal/typos"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -68,7 +68,7 @@ func (a *app) secret(flag, ref string) (string, error) {
 		ref = "${file:" + path.Join(filepath.ToSlash(strings.TrimPrefix(home, filepath.VolumeName(home))), rest)
 	}
 	s, err := conf.ResolveSecret(ref, func(name string) ([]byte, error) {
-		content, err := slips.ReadSecret(name)
+		content, err := typos.ReadSecret(name)
 		return []byte(conf.TrimBOM(string(content))), err
 	}, a.streams.LookupEnv, false)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cli/internal/journal"
-	"github.com/zerokeeper/zero/cli/internal/slips"
+	"github.com/zerokeeper/zero/cli/internal/typos"
 )
 
 // App describes one daemon.
@@ -231,10 +231,10 @@ func (f *frame) load(cmd *cobra.Command) error {
 		return usageError{err}
 	}
 	f.level = level
-	f.warnings = slices.Concat(f.settings.Warnings(), slips.Repeated(cmd.Flags(), f.process.args))
+	f.warnings = slices.Concat(f.settings.Warnings(), typos.Repeated(cmd.Flags(), f.process.args))
 	if cmd.HasParent() { // the daemon itself logs them
-		slips.WarnOfSpaces(func(path string) {
-			fmt.Fprintf(f.process.err, "%s: warning: %s: %s\n", f.app.Name, path, slips.TrailingSpace)
+		typos.WarnOfSpaces(func(path string) {
+			fmt.Fprintf(f.process.err, "%s: warning: %s: %s\n", f.app.Name, path, typos.TrailingSpace)
 		})
 		for _, warning := range f.warnings {
 			fmt.Fprintf(f.process.err, "%s: warning: %s\n", f.app.Name, warning)
@@ -242,7 +242,7 @@ func (f *frame) load(cmd *cobra.Command) error {
 	}
 	if !cmd.HasParent() && f.app.Validate != nil {
 		// Validate reads some secrets before the daemon has a log.
-		slips.WarnOfSpaces(func(path string) { f.warnings = append(f.warnings, path+": "+slips.TrailingSpace) })
+		typos.WarnOfSpaces(func(path string) { f.warnings = append(f.warnings, path+": "+typos.TrailingSpace) })
 		if err := f.app.Validate(); err != nil {
 			return usageError{err}
 		}

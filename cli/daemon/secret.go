@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
 
-	"github.com/zerokeeper/zero/cli/internal/slips"
+	"github.com/zerokeeper/zero/cli/internal/typos"
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
@@ -60,7 +60,7 @@ var (
 // ReadSecretFile reads a file for [conf.ResolveSecret]. A serving daemon warns once of each file with a byte order mark.
 // Every program warns once of a secret that ends in a space.
 func ReadSecretFile(path string) ([]byte, error) {
-	content, err := slips.ReadSecret(path)
+	content, err := typos.ReadSecret(path)
 	if log := secretLog.Load(); log != nil && len(conf.TrimBOM(string(content))) < len(content) {
 		if _, warned := markedFiles.LoadOrStore(path, true); !warned {
 			(*log).Warn("a secret file begins with a byte order mark, which can count as part of the secret: see Secret files in SECURITY.md", "file", path)

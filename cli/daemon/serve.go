@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/cli/internal/journal"
-	"github.com/zerokeeper/zero/cli/internal/slips"
+	"github.com/zerokeeper/zero/cli/internal/typos"
 )
 
 // errStopping is why a daemon that was told to stop is not ready.
@@ -26,7 +26,7 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 	log, limiter := newLogger(f.app.Name, f.level, f.logJSON, io.MultiWriter(recent, journal.Adapt(f.app.Name, f.process.err)))
 	defer limiter.watch()()
 	secretLog.Store(&log)
-	slips.WarnOfSpaces(func(path string) { log.Warn(slips.TrailingSpace, "file", path) })
+	typos.WarnOfSpaces(func(path string) { log.Warn(typos.TrailingSpace, "file", path) })
 	for _, warning := range f.warnings {
 		log.Warn("a setting is probably not meant as it was read", "setting", warning)
 	}

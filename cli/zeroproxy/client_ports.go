@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/cli/internal/handover"
+	"github.com/zerokeeper/zero/cli/internal/reload"
 	"github.com/zerokeeper/zero/proxy"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -34,8 +34,8 @@ type clientPorts struct {
 }
 
 // part is the MySQL side's share of a reload.
-func (d *clientPorts) part(ctx context.Context, succeeds bool) handover.Part {
-	return handover.Part{
+func (d *clientPorts) part(ctx context.Context, succeeds bool) reload.Part {
+	return reload.Part{
 		Check: d.proxy.CanHandOver, Writable: d.writable, Release: d.proxy.HandOver, Retire: d.shut,
 		Busy:  func() (int, error) { return int(d.server.Stats().Connections), d.proxy.Rejected() },
 		Ready: d.ready, Settled: d.proxy.Named,
@@ -69,7 +69,7 @@ func (d *clientPorts) writable() (names []string) {
 // ready returns nil once this process can write wherever its predecessor could.
 func (d *clientPorts) ready(_ context.Context, needed []string) error {
 	if err := d.proxy.Rejected(); err != nil {
-		return fmt.Errorf("%w: %w", handover.ErrHopeless, err)
+		return fmt.Errorf("%w: %w", reload.ErrHopeless, err)
 	}
 	var held error
 	for _, g := range d.proxy.Groups() {

@@ -15,8 +15,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/cli/daemon"
-	"github.com/zerokeeper/zero/cli/internal/handover"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cli/internal/reload"
 	"github.com/zerokeeper/zero/proxy/directory"
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/proxy/node"
@@ -180,7 +180,7 @@ func (f *frames) start(live context.Context, running *sync.WaitGroup) {
 }
 
 // part is the frame ports' share of a reload. Only one process can be the node, so the ports close before the successor starts.
-func (f *frames) part() handover.Part {
+func (f *frames) part() reload.Part {
 	accepts := func() bool {
 		select {
 		case <-f.accepting:
@@ -189,7 +189,7 @@ func (f *frames) part() handover.Part {
 			return false
 		}
 	}
-	return handover.Part{
+	return reload.Part{
 		Check: func() error {
 			if !accepts() || !f.node.Registered() {
 				return errors.New("the node is not registered with the keepers, so a new process could not serve tunnels")

@@ -7,11 +7,11 @@ import (
 	"os"
 
 	"github.com/zerokeeper/zero/cli/daemon"
-	"github.com/zerokeeper/zero/cli/internal/handover"
+	"github.com/zerokeeper/zero/cli/internal/reload"
 )
 
 func main() {
-	process, err := handover.Begin()
+	process, err := reload.Begin()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "zeroproxy:", err)
 		os.Exit(daemon.ExitFailed)

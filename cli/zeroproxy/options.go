@@ -11,8 +11,8 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
-	"github.com/zerokeeper/zero/cli/internal/handover"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cli/internal/reload"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/drill"
 )
@@ -22,7 +22,7 @@ const defaultMySQL = "127.0.0.1:3306"
 // options are the proxy's flags.
 type options struct {
 	network link.Network
-	process *handover.Process
+	process *reload.Process
 
 	drainIdle, reloadDrain time.Duration
 

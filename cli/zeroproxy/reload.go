@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/daemon"
-	"github.com/zerokeeper/zero/cli/internal/handover"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cli/internal/reload"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -24,7 +24,7 @@ The old process serves its sessions until they end. After a failure it goes on a
 			if o.data == "" {
 				return errors.New("--data is needed: it names the proxy to reload")
 			}
-			pid, err := handover.Reload(cmd.Context(), o.data)
+			pid, err := reload.Reload(cmd.Context(), o.data)
 			if err == nil {
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "reloaded: process %d has the ports\n", pid)
 			}
@@ -35,7 +35,7 @@ The old process serves its sessions until they end. After a failure it goes on a
 
 // serve starts the parts, and returns when the process must stop.
 func (o *options) serve(ctx context.Context, env *daemon.Env) error {
-	return o.process.Serve(ctx, handover.Daemon{
+	return o.process.Serve(ctx, reload.Daemon{
 		Log: env.Log, Ready: func() { env.Ready(true) }, Stop: env.Stop, HandOver: env.HandOver, Drain: o.reloadDrain,
 	})
 }
@@ -61,7 +61,7 @@ func (o *options) keepTrust(ctx context.Context, env *daemon.Env, hello api.Hell
 	}
 	start := func() error { return begin(o.network.KeepTrust) }
 	stop = func() { end(); end = func() {} }
-	o.process.Add(handover.Part{
+	o.process.Add(reload.Part{
 		Start: start, Check: o.network.Revoked,
 		Pause: func() func() error { stop(); return start },
 		Release: func() {

@@ -16,8 +16,8 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
-	"github.com/zerokeeper/zero/cli/internal/handover"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cli/internal/reload"
 	"github.com/zerokeeper/zero/proxy/monitor"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -149,6 +149,6 @@ func (o *options) startZabbix(ctx context.Context, env *daemon.Env) (stop func()
 	var running sync.WaitGroup
 	stop = sync.OnceFunc(func() { cancel(); running.Wait(); keepers.Close() })
 	// Only one process reports, because the buffer is in the data directory. A server that calls in between waits in the port's queue.
-	o.process.Add(handover.Part{Start: func() error { running.Go(func() { reporter.Run(ctx) }); return nil }, Release: stop})
+	o.process.Add(reload.Part{Start: func() error { running.Go(func() { reporter.Run(ctx) }); return nil }, Release: stop})
 	return stop, nil
 }

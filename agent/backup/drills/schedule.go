@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/internal/claim"
-	"github.com/zerokeeper/zero/agent/backup/internal/patient"
+	"github.com/zerokeeper/zero/agent/backup/internal/retry"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/transport/api"
@@ -175,7 +175,7 @@ func (s *Schedule) look(ctx context.Context, a backup.Archive) (newest string, m
 // perform runs a drill, and records its result. A drill that this host could not finish has no result, and stays due.
 func (s *Schedule) perform(ctx context.Context, a backup.Archive, newest string, primary bool) error {
 	last, known := result{Server: s.cfg.Server, Started: time.Now().UTC(), Newest: newest}, s.known
-	storage := patient.New(a.Store, restore.DefaultPatience)
+	storage := retry.NewStore(a.Store, restore.DefaultPatience)
 	if known.Since.IsZero() {
 		known.Since = last.Started
 		if err := store.PutJSON(ctx, storage, recordKey(a), known); err != nil {

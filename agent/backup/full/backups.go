@@ -16,7 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/crypt"
-	"github.com/zerokeeper/zero/agent/backup/internal/patient"
+	"github.com/zerokeeper/zero/agent/backup/internal/retry"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
 	"github.com/zerokeeper/zero/agent/mariabackup"
@@ -207,7 +207,7 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 		return err
 	}
 	waiting := a
-	waiting.Store = patient.New(a.Store, patience)
+	waiting.Store = retry.NewStore(a.Store, patience)
 	if err := waiting.Admit(ctx); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
-	"github.com/zerokeeper/zero/agent/backup/internal/patient"
+	"github.com/zerokeeper/zero/agent/backup/internal/retry"
 	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -70,7 +70,7 @@ func (b *Backups) clean(ctx context.Context) {
 func (e *expiry) attempt(ctx context.Context, a backup.Archive, retention time.Duration) error {
 	ctx, stop := progress.Watch(ctx, stallLimit)
 	defer stop()
-	a.Store = patient.New(a.Store, patience)
+	a.Store = retry.NewStore(a.Store, patience)
 	err := sweep(ctx, a, time.Now().Add(-abandoned))
 	if retention > 0 {
 		err = errors.Join(err, e.expire(ctx, a, time.Now().Add(-retention)))

@@ -3,10 +3,10 @@ package history
 import (
 	"context"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/patient"
+	"github.com/zerokeeper/zero/agent/backup/internal/retry"
 )
 
 // Retry repeats a transfer during a short outage of the storage. One broken connection must not waste hours of work.
 func Retry(ctx context.Context, transfer func() error) error {
-	return patient.Retry(ctx, transfer)
+	return retry.Transfer(ctx, transfer)
 }

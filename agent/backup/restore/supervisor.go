@@ -10,7 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/internal/hold"
-	"github.com/zerokeeper/zero/agent/backup/internal/patient"
+	"github.com/zerokeeper/zero/agent/backup/internal/retry"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -31,7 +31,7 @@ type supervisor struct {
 	stage    *stage
 	reserve  int64
 	archive  backup.Archive // does not wait
-	storage  *patient.Store
+	storage  *retry.Store
 	patience time.Duration
 	hold     *hold.Hold
 
@@ -46,7 +46,7 @@ type supervisor struct {
 // supervise starts the supervisor, and routes the request's storage and phases through it. The restore runs in the returned context.
 func (r *Request) supervise(ctx context.Context, s *stage) context.Context {
 	e := &supervisor{stage: s, reserve: max(r.Reserve, leastRoom), archive: r.Archive, patience: cmp.Or(r.Patience, DefaultPatience), progress: r.Progress}
-	e.storage = patient.New(r.Archive.Store, e.patience)
+	e.storage = retry.NewStore(r.Archive.Store, e.patience)
 	e.ctx, e.abort = context.WithCancelCause(ctx)
 	announce := r.Phase
 	r.supervisor, r.Archive.Store, r.Phase = e, e.storage, func(phase string) {

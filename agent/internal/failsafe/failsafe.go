@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -21,7 +21,7 @@ type Peers func(api.Peer) rpc.Sender
 
 // Memory is the agent's durable state.
 type Memory interface {
-	Get() memory.Memory
+	Get() rolestate.Memory
 }
 
 // Lease takes the lease that a round has won.
@@ -52,7 +52,7 @@ type Config struct {
 	Lease    Lease
 	Server   Server
 	Restarts Restarts
-	Won      func(memory.Memory) // called after each round that won a lease
+	Won      func(rolestate.Memory) // called after each round that won a lease
 	Log      hclog.Logger
 }
 
@@ -161,7 +161,7 @@ func (f *Failsafe) newestOf(group string) api.Stamp {
 }
 
 // Adopt copies a grant's failsafe settings into m.
-func (f *Failsafe) Adopt(m memory.Memory, grant api.Grant) memory.Memory {
+func (f *Failsafe) Adopt(m rolestate.Memory, grant api.Grant) rolestate.Memory {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m.Failsafe, m.Peers = grant.Failsafe, api.JoinPeers(grant.Peers)

@@ -3,7 +3,7 @@ package failsafe
 import (
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -27,7 +27,7 @@ func TestLends(t *testing.T) {
 		{"nothing but what the fence needs is left", func(r *rig) { r.until = clock.Now().Add(longest.Fence) }, now, "orders", api.NoFailsafe},
 		{"a keeper has answered", func(r *rig) { r.Answered(clock.Now(), api.HeartbeatAnswer{}) }, now, "orders", api.NoFailsafe},
 		{"a switch was heard of", func(r *rig) { r.Learn("orders", stamp(2, api.StepStopping)) }, now, "orders", api.NoFailsafe},
-		{"fenced", func(r *rig) { r.memory.Role = memory.RoleNotPrimary }, now, "orders", api.NoFailsafe},
+		{"fenced", func(r *rig) { r.memory.Role = rolestate.RoleNotPrimary }, now, "orders", api.NoFailsafe},
 		{"read-only", func(r *rig) { r.state.ReadOnly = true }, now, "orders", api.NoFailsafe},
 	} {
 		simnet.Run(t, test.name, func(t *testing.T) {

@@ -1,7 +1,7 @@
 package failsafe
 
 import (
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -17,8 +17,8 @@ func lastStep(s api.Stamp) api.Stamp {
 
 // hasOpened reports whether the switch of the memory's generation made this server the primary, and the server has been writable
 // since. The answer stays true when missing promises make the server read-only for a while.
-func (f *Failsafe) hasOpened(m memory.Memory) bool {
-	if m.Role != memory.RolePrimary || m.Committed != m.Stamp.Generation {
+func (f *Failsafe) hasOpened(m rolestate.Memory) bool {
+	if m.Role != rolestate.RolePrimary || m.Committed != m.Stamp.Generation {
 		return false
 	}
 	if m.Stamp.Step != api.StepPromoting {

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -12,7 +12,7 @@ import (
 
 // asksReplicaAt runs a round against a prepared replica that has seen that stamp.
 func (r *rig) asksReplicaAt(t *testing.T, seen api.Stamp) error {
-	replica := memory.Memory{Address: other, HostGroup: "orders", Failsafe: true, Role: memory.RoleNotPrimary, Stamp: seen, Prepared: seen.Generation}
+	replica := rolestate.Memory{Address: other, HostGroup: "orders", Failsafe: true, Role: rolestate.RoleNotPrimary, Stamp: seen, Prepared: seen.Generation}
 	r.Reach(answering(func(body []byte) (*wire.Response, error) {
 		var asked api.PromiseFailsafeRequest
 		if err := json.Unmarshal(body, &asked); err != nil {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
@@ -46,7 +46,7 @@ func (f *Failsafe) Promise(ctx context.Context, asker string, body api.PromiseFa
 }
 
 // stranger refuses the agent of a server outside the host group.
-func stranger(m memory.Memory, asker string) error {
+func stranger(m rolestate.Memory, asker string) error {
 	if _, ok := m.Peer(asker); !ok {
 		return api.Errorf(api.Forbidden, "%s: %s is no member of host group %q here", api.PromiseFailsafe, asker, m.HostGroup)
 	}
@@ -54,7 +54,7 @@ func stranger(m memory.Memory, asker string) error {
 }
 
 // refuses returns the reason why the memory forbids a promise (R18c), or nil.
-func refuses(m memory.Memory, body api.PromiseFailsafeRequest, newest api.Stamp) error {
+func refuses(m rolestate.Memory, body api.PromiseFailsafeRequest, newest api.Stamp) error {
 	if newest.Compare(m.Stamp) < 0 {
 		newest = m.Stamp
 	}
@@ -70,9 +70,9 @@ func refuses(m memory.Memory, body api.PromiseFailsafeRequest, newest api.Stamp)
 		return api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the primary %s", newest, body.Stamp)
 	case m.IsAbandoned(): // R31
 		return api.Errorf(api.NoPromise, "%s has the history that a rewind abandoned", m.Address)
-	case m.Role != memory.RoleNotPrimary:
+	case m.Role != rolestate.RoleNotPrimary:
 		return api.Errorf(api.NoPromise, "%s is the primary itself, or nobody has said that it is not", m.Address)
-	case memory.InSwitch(newest.Step):
+	case rolestate.InSwitch(newest.Step):
 		return api.Errorf(api.NoPromise, "a switch of host group %s is open: stamp %s", m.HostGroup, newest)
 	case m.Prepared != 0 && m.Prepared >= newest.Generation && newest.Step != api.StepIdle:
 		return api.Errorf(api.NoPromise, "%s is prepared to become the primary in generation %d", m.Address, m.Prepared)

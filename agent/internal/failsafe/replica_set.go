@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -16,7 +16,7 @@ func (f *Failsafe) BlockRounds() (done func()) {
 
 // TakeSet copies the recorded replica set into a primary's memory, which is stored before it is reported (R16, R17). It
 // keeps the old set while a round or a lease relies on that.
-func (f *Failsafe) TakeSet(m *memory.Memory, set []string, version uint64) {
+func (f *Failsafe) TakeSet(m *rolestate.Memory, set []string, version uint64) {
 	if f.quiet() == 0 {
 		m.ReplicaSet, m.ReplicaVersion = strings.Join(set, ","), version
 	}

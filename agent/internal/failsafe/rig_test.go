@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/lease"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -28,17 +28,17 @@ type rig struct {
 	*Failsafe
 	Restarts
 	lease  *lease.Lease
-	memory memory.Memory
+	memory rolestate.Memory
 	state  mysql.State
 }
 
 func newRig(t *testing.T, set ...string) *rig {
-	r := &rig{state: mysql.State{Reachable: true}, memory: memory.Memory{
-		Address: own, HostGroup: "orders", Stamp: stamp(1, api.StepIdle), Role: memory.RolePrimary, Failsafe: true, LeaseMS: longest.Lease.Milliseconds(),
+	r := &rig{state: mysql.State{Reachable: true}, memory: rolestate.Memory{
+		Address: own, HostGroup: "orders", Stamp: stamp(1, api.StepIdle), Role: rolestate.RolePrimary, Failsafe: true, LeaseMS: longest.Lease.Milliseconds(),
 	}}
 	log := hclog.NewNullLogger()
 	r.lease, _ = lease.Open(lease.Config{Dir: t.TempDir(), Promised: func() time.Duration { return 0 }, Log: log}, r.memory)
-	r.Failsafe = New(Config{Memory: r, Lease: r.lease, Server: r, Restarts: r, Won: func(memory.Memory) {}, Log: log})
+	r.Failsafe = New(Config{Memory: r, Lease: r.lease, Server: r, Restarts: r, Won: func(rolestate.Memory) {}, Log: log})
 	var peers []api.Peer
 	for _, address := range set {
 		peers = append(peers, api.Peer{Address: address, Listen: address})
@@ -49,7 +49,7 @@ func newRig(t *testing.T, set ...string) *rig {
 	return r
 }
 
-func (r *rig) Get() memory.Memory                { return r.memory }
+func (r *rig) Get() rolestate.Memory             { return r.memory }
 func (r *rig) State() mysql.State                { return r.state }
 func (r *rig) Empty() bool                       { return false }
 func (r *rig) Dead() bool                        { return false }

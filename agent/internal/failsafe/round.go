@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -50,7 +50,7 @@ func (f *Failsafe) step(ctx context.Context) time.Duration {
 	began := clock.Now()
 	if err == nil {
 		err = f.round(ctx)
-	} else if !m.Failsafe || m.Role != memory.RolePrimary {
+	} else if !m.Failsafe || m.Role != rolestate.RolePrimary {
 		f.end(endedByRole, err)
 		return roundLook
 	}
@@ -83,18 +83,18 @@ func (f *Failsafe) silent(times clock.Times) bool {
 
 // mayAsk returns the stamp for rounds and lending. It fails unless the stored role is primary (R18a) and no switch is
 // known to be open (R18f).
-func (f *Failsafe) mayAsk(m memory.Memory) (api.Stamp, error) {
+func (f *Failsafe) mayAsk(m rolestate.Memory) (api.Stamp, error) {
 	newest := f.Newest(m.HostGroup)
 	switch {
 	case !m.Failsafe || f.peers == nil:
 		return m.Stamp, fmt.Errorf("%w: it is off", errNotNow)
 	case f.refused.Load():
 		return m.Stamp, fmt.Errorf("%w: the keepers know another agent for this datasource", errNotNow)
-	case m.Role != memory.RolePrimary || m.ReplicaSet == "": // R18a
+	case m.Role != rolestate.RolePrimary || m.ReplicaSet == "": // R18a
 		return m.Stamp, fmt.Errorf("%w: this server is not the primary, or its replicas are not known", errNotNow)
 	case newest.Compare(m.Stamp) > 0:
 		return m.Stamp, fmt.Errorf("%w: stamp %s was heard of, and is not on the disk yet", errNotNow, newest)
-	case memory.InSwitch(m.Stamp.Step): // R18f
+	case rolestate.InSwitch(m.Stamp.Step): // R18f
 		return m.Stamp, fmt.Errorf("%w: a switch is open (stamp %s)", errNotNow, m.Stamp)
 	case f.cfg.Server.Dead():
 		return m.Stamp, fmt.Errorf("%w: the database server is dead", errNotNow)
@@ -152,7 +152,7 @@ func (f *Failsafe) round(ctx context.Context) error {
 }
 
 // collect returns nil when every other member of the set has promised in time.
-func (f *Failsafe) collect(ctx context.Context, m memory.Memory, times clock.Times, body api.PromiseFailsafeRequest) error {
+func (f *Failsafe) collect(ctx context.Context, m rolestate.Memory, times clock.Times, body api.PromiseFailsafeRequest) error {
 	data, err := json.Marshal(body)
 	if err != nil {
 		return err
@@ -212,7 +212,7 @@ func (f *Failsafe) askOne(ctx context.Context, listen, address string, asked api
 }
 
 // hold takes the lease that a round has won, unless a change during the round forbids it.
-func (f *Failsafe) hold(token uint64, asked memory.Memory, times clock.Times, end clock.Instant) error {
+func (f *Failsafe) hold(token uint64, asked rolestate.Memory, times clock.Times, end clock.Instant) error {
 	m := f.cfg.Memory.Get()
 	stamp, err := f.mayAsk(m)
 	switch {

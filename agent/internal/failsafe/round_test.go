@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -20,13 +20,13 @@ func TestWhoAsks(t *testing.T) {
 		r.Learn("orders", r.memory.Stamp)
 		_, err := r.mayAsk(r.memory)
 		ok(t, err)
-		for name, change := range map[string]func(*memory.Memory){
-			"not the primary":            func(m *memory.Memory) { m.Role = memory.RoleNotPrimary },
-			"off":                        func(m *memory.Memory) { m.Failsafe = false },
-			"no replica set":             func(m *memory.Memory) { m.ReplicaSet = "" },
-			"a switch stops it":          func(m *memory.Memory) { m.Stamp = stamp(3, api.StepStopping) },
-			"fenced, and not said so":    func(m *memory.Memory) { m.Stamp = stamp(3, api.StepFencing) },
-			"an older stamp than it saw": func(m *memory.Memory) { m.Stamp = stamp(1, api.StepIdle) },
+		for name, change := range map[string]func(*rolestate.Memory){
+			"not the primary":            func(m *rolestate.Memory) { m.Role = rolestate.RoleNotPrimary },
+			"off":                        func(m *rolestate.Memory) { m.Failsafe = false },
+			"no replica set":             func(m *rolestate.Memory) { m.ReplicaSet = "" },
+			"a switch stops it":          func(m *rolestate.Memory) { m.Stamp = stamp(3, api.StepStopping) },
+			"fenced, and not said so":    func(m *rolestate.Memory) { m.Stamp = stamp(3, api.StepFencing) },
+			"an older stamp than it saw": func(m *rolestate.Memory) { m.Stamp = stamp(1, api.StepIdle) },
 		} {
 			m := r.memory
 			change(&m)
@@ -44,7 +44,7 @@ func TestWhoAsks(t *testing.T) {
 // TestTakenAwayInARound: what takes the role away while promises are on their way wins.
 func TestTakenAwayInARound(t *testing.T) {
 	for name, happens := range map[string]func(r *rig){
-		"the role is lost":     func(r *rig) { r.memory.Role = memory.RoleNotPrimary },
+		"the role is lost":     func(r *rig) { r.memory.Role = rolestate.RoleNotPrimary },
 		"the lease is revoked": func(r *rig) { r.lease.Revoke() },
 		"a keeper answers":     func(r *rig) { r.Answered(clock.Now(), api.HeartbeatAnswer{}) },
 		"a switch begins":      func(r *rig) { r.Learn("orders", stamp(2, api.StepStopping)) },

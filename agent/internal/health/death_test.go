@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
@@ -31,7 +31,7 @@ func (unheard) Hurry() {}
 func TestDeathExplainsAnErrorJustBeforeIt(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		quiet := hclog.NewNullLogger()
-		store, err := memory.Open(t.TempDir(), own, "", quiet)
+		store, err := rolestate.Open(t.TempDir(), own, "", quiet)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
@@ -37,7 +37,7 @@ func TestKillInRecoveryLogsOnlyWhatHappened(t *testing.T) {
 	} {
 		simnet.Run(t, name, func(t *testing.T) {
 			quiet := hclog.NewNullLogger()
-			store, err := memory.Open(t.TempDir(), own, "", quiet)
+			store, err := rolestate.Open(t.TempDir(), own, "", quiet)
 			if err != nil {
 				t.Fatal(err)
 			}

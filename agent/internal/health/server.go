@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -42,7 +42,7 @@ type Config struct {
 	Database   Database
 	Heartbeats Heartbeats
 	Lease      Lease
-	Memory     *memory.Store
+	Memory     *rolestate.Store
 	RoleLock   *rolelock.Lock
 	Alarms     *Alarms
 	Log        hclog.Logger

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -40,7 +40,7 @@ type Status struct {
 	Unkillable  string // why the agent could not kill this server
 	Unsupported bool   // zero does not drive the server that last answered
 
-	Memory    memory.Memory
+	Memory    rolestate.Memory
 	HighWater gtid.Set // of the memory's reign
 }
 

@@ -3,7 +3,7 @@ package keepers
 import (
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
@@ -21,7 +21,7 @@ type Place struct {
 // and an order can overtake the answer to a heartbeat.
 type Locator struct {
 	Contact *Contact
-	Memory  *memory.Store
+	Memory  *rolestate.Store
 	Ordered func(group string) api.Stamp // the highest stamp that has arrived for a group
 }
 

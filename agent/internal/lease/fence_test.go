@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -25,7 +25,7 @@ func (*hung) Recheck()                              {}
 // After a pause of its agent that outlasts the lease, a busy server has as long as ever to become read-only.
 func TestPausedBeyondTheLease(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
-		l, server := open(t, config(t), memory.Memory{}), new(hung)
+		l, server := open(t, config(t), rolestate.Memory{}), new(hung)
 		l.Grant(clock.Now(), clock.For(clock.Longest), first)
 		ok(t, l.Await(t.Context()))
 		times := clock.For(clock.Default)

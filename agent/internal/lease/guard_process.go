@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/agent/guard"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/finding"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -62,7 +62,7 @@ func (l *Lease) reportGuard(err error) {
 // DismissGuard disarms the guard on a clean stop. The next agent usually starts at once, and semi-sync protects commits
 // meanwhile. Without semi-sync the guard stays armed, except in a group of one server, which cannot get a second
 // primary.
-func (l *Lease) DismissGuard(m memory.Memory, s mysql.SemiSync) {
+func (l *Lease) DismissGuard(m rolestate.Memory, s mysql.SemiSync) {
 	post := l.guardPost()
 	if post == nil {
 		return

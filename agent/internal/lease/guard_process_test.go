@@ -3,7 +3,7 @@ package lease
 import (
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -13,7 +13,7 @@ import (
 // be writable.
 func TestGuardKnowsTheLease(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
-		l := open(t, config(t), memory.Memory{})
+		l := open(t, config(t), rolestate.Memory{})
 		wantFence := func(what string, want clock.Instant) { // 0: the guard does not fence
 			t.Helper()
 			if fence, _ := l.post.Armed(); fence != want {
@@ -58,10 +58,10 @@ func TestStoppedAgentAndItsGuard(t *testing.T) {
 		{"nobody else can be the primary", mysql.SemiSync{}, own, false},
 	} {
 		simnet.Run(t, test.name, func(t *testing.T) {
-			l := open(t, config(t), memory.Memory{})
+			l := open(t, config(t), rolestate.Memory{})
 			l.Grant(clock.Now(), clock.For(clock.Longest), first)
 			l.Suspect() // it is writable
-			l.DismissGuard(memory.Memory{Address: own, ReplicaSet: test.set}, test.state)
+			l.DismissGuard(rolestate.Memory{Address: own, ReplicaSet: test.set}, test.state)
 			if fence, _ := l.post.Armed(); (fence != 0) != test.armed {
 				t.Errorf("the guard fences at %v, want one: %v", fence, test.armed)
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/guard"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -71,7 +71,7 @@ type Lease struct {
 
 // Open returns the lease of a starting agent with the memory m. If the previous process's lease is resumed, serverPID is
 // the server's process of that time. Otherwise the server counts as writable until the Fencer has fenced it.
-func Open(cfg Config, m memory.Memory) (l *Lease, serverPID int) {
+func Open(cfg Config, m rolestate.Memory) (l *Lease, serverPID int) {
 	l = &Lease{cfg: cfg, wake: make(chan struct{}, 1), secured: make(chan struct{}), changed: make(chan struct{})}
 	l.takePost()
 	serverPID, resumed := l.resume(m)

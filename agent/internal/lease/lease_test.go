@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -31,7 +31,7 @@ func config(t *testing.T) Config {
 	}
 }
 
-func open(t *testing.T, cfg Config, m memory.Memory) *Lease {
+func open(t *testing.T, cfg Config, m rolestate.Memory) *Lease {
 	l, _ := Open(cfg, m)
 	t.Cleanup(func() { ok(t, l.Close()) })
 	return l
@@ -47,17 +47,17 @@ func ok(t *testing.T, err error) {
 // R14: the next process resumes only the lease of this boot, role, generation and server.
 func TestResume(t *testing.T) {
 	for name, c := range map[string]struct {
-		change  func(*Config, *memory.Memory)
+		change  func(*Config, *rolestate.Memory)
 		resumed bool
 	}{
-		"nothing changed":    {func(*Config, *memory.Memory) {}, true},
-		"another boot":       {func(c *Config, _ *memory.Memory) { c.Boot = "another" }, false},
-		"the role is lost":   {func(_ *Config, m *memory.Memory) { m.Role = memory.RoleNotPrimary }, false},
-		"another generation": {func(_ *Config, m *memory.Memory) { m.Stamp.Generation++ }, false},
-		"another server":     {func(_ *Config, m *memory.Memory) { m.ServerID = "8" }, false},
+		"nothing changed":    {func(*Config, *rolestate.Memory) {}, true},
+		"another boot":       {func(c *Config, _ *rolestate.Memory) { c.Boot = "another" }, false},
+		"the role is lost":   {func(_ *Config, m *rolestate.Memory) { m.Role = rolestate.RoleNotPrimary }, false},
+		"another generation": {func(_ *Config, m *rolestate.Memory) { m.Stamp.Generation++ }, false},
+		"another server":     {func(_ *Config, m *rolestate.Memory) { m.ServerID = "8" }, false},
 	} {
 		simnet.Run(t, name, func(t *testing.T) {
-			cfg, m := config(t), memory.Memory{Address: own, Role: memory.RolePrimary, Stamp: first, ServerID: "7"}
+			cfg, m := config(t), rolestate.Memory{Address: own, Role: rolestate.RolePrimary, Stamp: first, ServerID: "7"}
 			cfg.Guard = nil
 			grant := api.Grant{Stamp: first, Open: true, Primary: api.Datasource{Address: own}}
 			answer := api.HeartbeatAnswer{LeaseMS: clock.Longest.Milliseconds(), Grants: []api.Grant{grant}}
@@ -83,7 +83,7 @@ func TestPromiseIsReadOutsideTheLock(t *testing.T) {
 			l.mu.Unlock()
 			return 0
 		}
-		l = open(t, cfg, memory.Memory{})
+		l = open(t, cfg, rolestate.Memory{})
 		l.Grant(clock.Now(), clock.For(clock.Longest), first)
 		ok(t, l.Holds())
 		ok(t, l.Await(t.Context()))

@@ -3,7 +3,7 @@ package lease
 import (
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -11,7 +11,7 @@ import (
 
 // Holder is the agent and the server that a grant must name.
 type Holder struct {
-	Memory   memory.Memory
+	Memory   rolestate.Memory
 	Identity string // of the server
 	PID      int    // of the server; 0: unknown
 }

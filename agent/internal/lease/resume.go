@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -34,7 +34,7 @@ func (l *Lease) save(h Holder) {
 }
 
 func (l *Lease) write(f leaseFile) {
-	if err := memory.WriteUnsynced(l.path(), f); err != nil {
+	if err := rolestate.WriteUnsynced(l.path(), f); err != nil {
 		l.cfg.Log.Warn("a restart of this agent will make the server read-only for a moment", "error", err)
 	}
 }
@@ -54,14 +54,14 @@ func (l *Lease) noteStop() {
 // resume adopts the previous process's lease (R14) and returns the server's PID of that time. The lease must be live
 // and match this boot and the memory's generation and role. An agent stores a lost role before answering, so a revoked
 // lease is never resumed.
-func (l *Lease) resume(m memory.Memory) (pid int, resumed bool) {
+func (l *Lease) resume(m rolestate.Memory) (pid int, resumed bool) {
 	var f leaseFile
 	found, err := durable.ReadJSON(l.path(), &f)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.tellGuard()
 	driven := m.ServerID != "" // a server that never said what it is may be unsupported, and is not killed
-	l.loose, l.bound = true, driven && m.Role == memory.RolePrimary
+	l.loose, l.bound = true, driven && m.Role == rolestate.RolePrimary
 	if !driven || err != nil || !found || l.cfg.Boot == "" || f.Boot != l.cfg.Boot {
 		return 0, false
 	}
@@ -71,12 +71,12 @@ func (l *Lease) resume(m memory.Memory) (pid int, resumed bool) {
 		return 0, false
 	}
 	sameStamp := f.Stamp.Epoch == m.Stamp.Epoch && f.Stamp.Generation == m.Stamp.Generation
-	unchanged := m.Role == memory.RolePrimary && sameStamp && f.Identity == m.ServerID
+	unchanged := m.Role == rolestate.RolePrimary && sameStamp && f.Identity == m.ServerID
 	l.times, l.renewable = times, unchanged && !f.Running
 	if now >= f.End {
 		return 0, false
 	}
-	if m.Role == memory.RoleNotPrimary && m.Primary != m.Address && m.Stamp.Epoch == f.Stamp.Epoch && m.Committed >= f.Stamp.Generation && m.Primary != "" {
+	if m.Role == rolestate.RoleNotPrimary && m.Primary != m.Address && m.Stamp.Epoch == f.Stamp.Epoch && m.Committed >= f.Stamp.Generation && m.Primary != "" {
 		return 0, false // a switch has committed since, so nobody waits for this lease's end
 	}
 	l.end, l.bound, l.inherited = f.End, true, !f.Running

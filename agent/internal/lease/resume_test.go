@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -22,7 +22,7 @@ func (s slow) SetReadOnly(ctx context.Context) error {
 
 // restarted returns the Fencer of a primary's next agent, which opens its lease after away.
 func restarted(t *testing.T, clean bool, away time.Duration, db Database) (*Fencer, *hung) {
-	cfg, m := config(t), memory.Memory{Address: own, Primary: own, Role: memory.RolePrimary, Stamp: first, ServerID: "7"}
+	cfg, m := config(t), rolestate.Memory{Address: own, Primary: own, Role: rolestate.RolePrimary, Stamp: first, ServerID: "7"}
 	grant := api.Grant{Stamp: first, Open: true, Primary: api.Datasource{Address: own}}
 	unguarded := cfg
 	unguarded.Guard = nil

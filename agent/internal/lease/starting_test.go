@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -21,7 +21,7 @@ func (refusing) SetReadOnly(context.Context) error { return syscall.ECONNREFUSED
 func TestOnlyAStartingServerEscapesTheKill(t *testing.T) {
 	for starting, kills := range map[bool]int{true: 0, false: 1} {
 		simnet.Bubble(t, func(t *testing.T) {
-			l, server := open(t, config(t), memory.Memory{ServerID: "1", Role: memory.RolePrimary}), new(hung)
+			l, server := open(t, config(t), rolestate.Memory{ServerID: "1", Role: rolestate.RolePrimary}), new(hung)
 			f := Fencer{Lease: l, Database: refusing{}, Server: server, EndBackups: func() {}, Log: l.cfg.Log, Starting: func(context.Context) bool { return starting }}
 			fence := func() {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -44,15 +44,17 @@ func TestOnlyAStartingServerEscapesTheKill(t *testing.T) {
 
 func TestAStartingAgentKillsSoonOnlyUnderALease(t *testing.T) {
 	for name, c := range map[string]struct {
-		change      func(*Config, *memory.Memory)
+		change      func(*Config, *rolestate.Memory)
 		soon, later int // kills
 	}{
-		"after a reboot":   {func(c *Config, _ *memory.Memory) { c.Boot = "another" }, 0, 1},
-		"in a switch":      {func(_ *Config, m *memory.Memory) { m.Role = memory.RoleNotPrimary }, 1, 1},
-		"after its commit": {func(_ *Config, m *memory.Memory) { m.Role, m.Primary, m.Committed = memory.RoleNotPrimary, other, 2 }, 0, 0},
+		"after a reboot": {func(c *Config, _ *rolestate.Memory) { c.Boot = "another" }, 0, 1},
+		"in a switch":    {func(_ *Config, m *rolestate.Memory) { m.Role = rolestate.RoleNotPrimary }, 1, 1},
+		"after its commit": {func(_ *Config, m *rolestate.Memory) {
+			m.Role, m.Primary, m.Committed = rolestate.RoleNotPrimary, other, 2
+		}, 0, 0},
 	} {
 		simnet.Run(t, name, func(t *testing.T) {
-			cfg, m := config(t), memory.Memory{Address: own, Primary: own, Role: memory.RolePrimary, Stamp: first, Committed: 1, ServerID: "7"}
+			cfg, m := config(t), rolestate.Memory{Address: own, Primary: own, Role: rolestate.RolePrimary, Stamp: first, Committed: 1, ServerID: "7"}
 			cfg.Guard = nil
 			answer := api.HeartbeatAnswer{LeaseMS: clock.Default.Milliseconds(), Grants: []api.Grant{{Stamp: first, Open: true, Primary: api.Datasource{Address: own}}}}
 			open(t, cfg, m).Renew(clock.Now(), answer, Holder{Memory: m, Identity: "7"})

@@ -3,14 +3,14 @@ package reconcile
 import (
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // R31
 func TestAbandonedServerNeitherFollowsNorOpens(t *testing.T) {
-	m := memory.Memory{Address: "b:1", Rewound: 3, Abandoned: "b:1"}
+	m := rolestate.Memory{Address: "b:1", Rewound: 3, Abandoned: "b:1"}
 	replica := func(host, io string) mysql.State {
 		return mysql.State{ReadOnly: true, GTIDSlavePos: "0-1-9", Replication: &mysql.Replication{SourceHost: host, SourcePort: 1, IORunning: io}}
 	}

@@ -8,14 +8,14 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // noteServer stores what the agent must know about a server while that is dead or has no transaction.
-func noteServer(m memory.Memory, grant api.Grant, s mysql.State) memory.Memory {
+func noteServer(m rolestate.Memory, grant api.Grant, s mysql.State) rolestate.Memory {
 	m.Flavor, m.BinlogIndex = grant.Flavor, cmp.Or(s.BinlogIndex, m.BinlogIndex)
 	if !s.Reachable || s.Flavor != mysql.MySQL {
 		return m
@@ -34,7 +34,7 @@ func noteServer(m memory.Memory, grant api.Grant, s mysql.State) memory.Memory {
 }
 
 // hadGroupData reports whether anything shows that a server without a source has the group's data.
-func hadGroupData(m memory.Memory, s mysql.State) bool {
+func hadGroupData(m rolestate.Memory, s mysql.State) bool {
 	return s.GTIDBinlogState != "" || s.GTIDSlavePos != "" || m.Blank != "" && m.Blank == s.ServerUUID
 }
 

@@ -3,7 +3,7 @@ package reconcile
 import (
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -14,7 +14,7 @@ func TestEmptySetIsValid(t *testing.T) {
 	s := mysql.State{Reachable: true, Flavor: mysql.MySQL, ServerUUID: uuid, ReadOnly: true}
 	leads := api.Grant{Flavor: api.FlavorMySQL, Primary: me(), Open: true}
 	replaced := api.Grant{Flavor: api.FlavorMySQL, Primary: api.Datasource{Address: primary}, Committed: 1, Stamp: stamp(1, api.StepIdle)}
-	m := noteServer(memory.Memory{Address: own}, leads, s)
+	m := noteServer(rolestate.Memory{Address: own}, leads, s)
 	if v := compareWith(noteServer(m, replaced, s), replaced, s); v.do != follow {
 		t.Errorf("the old primary: %+v", v)
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -36,8 +36,8 @@ type Config struct {
 	NoTLS       bool         // the database keeps no TLS settings for replication
 	Permit      mysql.Permit // to make the server writable
 	RoleLock    *rolelock.Lock
-	Memory      *memory.Store
-	Remember    func(memory.Memory) error // writes the memory; needs the role lock
+	Memory      *rolestate.Store
+	Remember    func(rolestate.Memory) error // writes the memory; needs the role lock
 	Contact     *keepers.Contact
 	Server      *health.Server
 	Alarms      *health.Alarms
@@ -201,7 +201,7 @@ func (l *Loop) keepRole(ctx context.Context, v verdict, primary api.Datasource, 
 }
 
 // Adopt stores a grant in the memory. ok is false if the grant is stale or names another server at this address.
-func (l *Loop) Adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok bool, err error) {
+func (l *Loop) Adopt(ctx context.Context, grant api.Grant) (m rolestate.Memory, ok bool, err error) {
 	m = l.Memory.Get().In(grant.HostGroup)
 	if m.Stale(grant.Stamp) { // R8
 		return m, false, nil
@@ -223,10 +223,10 @@ func (l *Loop) Adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok 
 	switch {
 	case mine && empty: // R42: it takes neither the role nor the replica set
 	case mine && (grant.Open || replication.PrimaryBehind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members
-		m.Role, m.Acks = memory.RolePrimary, false
+		m.Role, m.Acks = rolestate.RolePrimary, false
 		l.Failsafe.TakeSet(&m, grant.ReplicaSet, grant.ReplicaVersion)
 	case !mine:
-		m.Role, m.Lent, m.Acks = memory.RoleNotPrimary, 0, m.Acks || grant.Acknowledge && l.Database.ManagesSemiSync() // R20: stored before acknowledging starts
+		m.Role, m.Lent, m.Acks = rolestate.RoleNotPrimary, 0, m.Acks || grant.Acknowledge && l.Database.ManagesSemiSync() // R20: stored before acknowledging starts
 	}
 	now := l.Server.Status()
 	m.ServerID, m.DataDir = cmp.Or(now.Identity, m.ServerID), cmp.Or(now.State.DataDir, m.DataDir)
@@ -319,7 +319,7 @@ func (l *Loop) changeRole(ctx, yielding context.Context, v verdict, grant api.Gr
 
 // WantWritable wakes the reconcile loop if the server is read-only. The memory stands in for the grant if no keeper has answered
 // since the start.
-func (l *Loop) WantWritable(m memory.Memory) {
+func (l *Loop) WantWritable(m rolestate.Memory) {
 	l.Contact.StandIn(api.Grant{
 		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
 		ReplicaSet: m.Set(), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers), Flavor: m.Flavor,

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -37,7 +37,7 @@ type verdict struct {
 
 // compareWith is the reconcile loop's rule (R14): it derives the required action from the newest grant and the server's state.
 // During a switch only orders act. The exception is a second writable server, which is always made read-only.
-func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
+func compareWith(m rolestate.Memory, grant api.Grant, s mysql.State) verdict {
 	r := s.Replication
 	if s.Empty {
 		return asEmpty(s)
@@ -49,7 +49,7 @@ func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 		return asReplica(m, grant, s)
 	}
 	switch {
-	case !grant.Open || memory.InSwitch(grant.Stamp.Step):
+	case !grant.Open || rolestate.InSwitch(grant.Stamp.Step):
 		return verdict{quiet: true}
 	case grant.ClosedForClone && s.ReadOnly:
 		return verdict{quiet: true}
@@ -76,13 +76,13 @@ func asAbandoned(grant api.Grant, s mysql.State) verdict {
 	return verdict{do: stopReceiving, quiet: true}
 }
 
-func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
+func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) verdict {
 	r := s.Replication
 	primary := grant.Primary.Address
 	switch {
 	case !s.ReadOnly:
 		return verdict{do: setReadOnly, quiet: true}
-	case memory.InSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.StoppedAt(grant.Stamp):
+	case rolestate.InSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.StoppedAt(grant.Stamp):
 		return verdict{quiet: true} // R19: replication that an order stopped stays stopped
 	case r != nil && replication.PrimaryBehind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
 		return verdict{do: stopReceiving, quiet: true}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -83,7 +83,7 @@ func TestCompareWith(t *testing.T) {
 		{name: "the old primary, before the commit", grant: grant(stamp(5, api.StepFencing), 3, primary, false), state: fenced(), quiet: true},
 		{name: "a broken replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "No", "No")), quiet: true},
 	} {
-		m := memory.Memory{Address: own, HostGroup: "orders", Prepared: test.prepared}
+		m := rolestate.Memory{Address: own, HostGroup: "orders", Prepared: test.prepared}
 		v := compareWith(m, test.grant, test.state)
 		if v.do != test.do || v.quiet != test.quiet || (v.alarm == "") != (test.alarm == "") || !strings.Contains(v.alarm, test.alarm) {
 			t.Errorf("%s: %+v, want action %d, quiet %v, alarm %q", test.name, v, test.do, test.quiet, test.alarm)

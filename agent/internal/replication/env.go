@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -43,8 +43,8 @@ type Alarms interface {
 
 // Memory is the agent's durable state. Write needs the role lock. This package changes neither the role nor the reign.
 type Memory interface {
-	Get() memory.Memory
-	Write(memory.Memory) error
+	Get() rolestate.Memory
+	Write(rolestate.Memory) error
 }
 
 // Env is what every part of this package needs.

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -32,7 +32,7 @@ func newScene(s mysql.State) *scene {
 
 func (s *scene) Status() health.Status                     { return s.now }
 func (s *scene) State() mysql.State                        { return s.now.State }
-func (s *scene) Get() memory.Memory                        { return s.now.Memory }
+func (s *scene) Get() rolestate.Memory                     { return s.now.Memory }
 func (s *scene) Grants() []api.Grant                       { return nil }
 func (s *scene) Ending(context.Context, error) bool        { return false }
 func (s *scene) Hurry()                                    {}

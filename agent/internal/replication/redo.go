@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"path/filepath"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -55,7 +55,7 @@ func (r Redo) CrashLoses(s mysql.State, boot string) bool {
 const uncheckedStart = "older data files beside current binary logs would go unnoticed at this start"
 
 func (r *Restarts) loadRedo() {
-	if err := memory.ReadUnsynced(r.redoFile(), &r.redo); err != nil {
+	if err := rolestate.ReadUnsynced(r.redoFile(), &r.redo); err != nil {
 		r.Log.Warn(uncheckedStart, "error", err)
 	}
 }
@@ -110,7 +110,7 @@ func (r *Restarts) keepRedo(s mysql.State, admitted bool) {
 	if unchanged && !r.redoUnsaved {
 		return
 	}
-	err := memory.WriteUnsynced(r.redoFile(), now)
+	err := rolestate.WriteUnsynced(r.redoFile(), now)
 	r.redo, r.redoUnsaved = now, err != nil
 	text := ""
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -21,7 +21,7 @@ const sourceSilence = time.Second
 //
 // That happens when a reign begins under the same primary, and when the server returns to a group that was rewound without
 // it. Such a server may not run yet. It acknowledges nothing until its agent has seen it, so its position can be read then.
-func NoteBefore(was, m memory.Memory, s mysql.State) memory.Memory {
+func NoteBefore(was, m rolestate.Memory, s mysql.State) rolestate.Memory {
 	position := ""
 	if r := s.Replication; r != nil {
 		position = cmp.Or(r.Retrieved, r.GtidIOPos)
@@ -41,7 +41,7 @@ func NoteBefore(was, m memory.Memory, s mysql.State) memory.Memory {
 }
 
 // noteRelayLog notes where a replica keeps its relay log, and whether it syncs each event before it acknowledges (R36).
-func noteRelayLog(h memory.Host, s mysql.State) memory.Host {
+func noteRelayLog(h rolestate.Host, s mysql.State) rolestate.Host {
 	if !s.Reachable {
 		return h
 	}
@@ -58,7 +58,7 @@ func noteRelayLog(h memory.Host, s mysql.State) memory.Host {
 }
 
 // NoteReign updates the memory's reign and high-water mark from a grant (R27).
-func NoteReign(m memory.Memory, grant api.Grant, now health.Status) memory.Memory {
+func NoteReign(m rolestate.Memory, grant api.Grant, now health.Status) rolestate.Memory {
 	r := now.State.Replication
 	hears := now.State.Reachable && r != nil && r.Source() == grant.Primary.Address && r.IORunning == "Yes" &&
 		now.SourceHeardMS <= sourceSilence.Milliseconds()

@@ -6,14 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 // RewindRelayLogInfo makes a stopped MariaDB read its relay log from the beginning (R36). MariaDB does not sync
 // relay-log.info, so after a power cut the file may be empty or name a deleted log. The server then refuses CHANGE MASTER
 // until RESET SLAVE has deleted the relay log. Nothing is applied twice, because a drain skips transactions by GTID.
-func RewindRelayLogInfo(m memory.Memory) error {
+func RewindRelayLogInfo(m rolestate.Memory) error {
 	path := filepath.Join(m.DataDir, "relay-log.info")
 	info, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -37,7 +37,7 @@ func RewindRelayLogInfo(m memory.Memory) error {
 }
 
 // lostRelayLog reports whether a restarted replica cannot find its relay log, however well that was synced.
-func lostRelayLog(h memory.Host, s mysql.State) bool {
+func lostRelayLog(h rolestate.Host, s mysql.State) bool {
 	switch r := s.Replication; {
 	case r == nil || r.RelayFile == "":
 		return true

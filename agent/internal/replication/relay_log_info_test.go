@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -18,7 +18,7 @@ func TestRewindRelayLogInfo(t *testing.T) {
 		"6\n./relay.000002\n900\nbinlog.000001\n700\n3600\n": "6\n./relay.000003\n4\nbinlog.000001\n700\n3600\n",
 	} {
 		dir := t.TempDir()
-		m, path := memory.Memory{DataDir: dir, Host: memory.Host{RelayLog: filepath.Join(dir, "relay")}}, filepath.Join(dir, "relay-log.info")
+		m, path := rolestate.Memory{DataDir: dir, Host: rolestate.Host{RelayLog: filepath.Join(dir, "relay")}}, filepath.Join(dir, "relay-log.info")
 		err := errors.Join(os.WriteFile(path, []byte(left), 0o600),
 			os.WriteFile(m.Host.RelayLog+".index", []byte("./relay.000003\n./relay.000004\n"), 0o600), RewindRelayLogInfo(m))
 		if err != nil {
@@ -38,7 +38,7 @@ func TestSyncedRelayLogMustBeFound(t *testing.T) {
 	}
 	for file, want := range map[string]bool{"": true, "relay.000002": true, "relay.000003": false} {
 		s := mysql.State{Reachable: true, DataDir: dir, SyncRelayLog: 1, Replication: &mysql.Replication{RelayFile: file, IORunning: "No", SQLRunning: "No"}}
-		if h := noteRelayLog(memory.Host{Crashed: true}, s); h.Dropped != want {
+		if h := noteRelayLog(rolestate.Host{Crashed: true}, s); h.Dropped != want {
 			t.Errorf("the server reads %q, and the agent notes %+v", file, h)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -44,7 +44,7 @@ type releases struct {
 // Load prepares r, and reads what the previous agent process has left in dir. managed says whether the agent manages semi-sync.
 func (r *Released) Load(env Env, dir string, managed func() bool) {
 	r.address, r.log, r.managed, r.file = env.Address, env.Log, managed, filepath.Join(dir, "released.json")
-	if err := memory.ReadUnsynced(r.file, &r.saved); err != nil {
+	if err := rolestate.ReadUnsynced(r.file, &r.saved); err != nil {
 		r.log.Warn("cannot tell whether semi-sync was turned off while no agent ran", "error", err)
 	}
 	r.releases = r.saved
@@ -118,7 +118,7 @@ func (r *Released) save(now releases) {
 	if now == r.saved {
 		return
 	}
-	err := memory.WriteUnsynced(r.file, now)
+	err := rolestate.WriteUnsynced(r.file, now)
 	if err == nil {
 		r.saved = now
 	} else if !r.unsaved {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -153,7 +153,7 @@ func PrimaryBehind(grant api.Grant) bool { return grant.Admission != nil && gran
 
 // NoteAdmission updates the memory of a primary's agent from a grant. A privileged write on a primary that is behind takes
 // a GTID that replicas know as another transaction. The memory keeps the fork, because a further restart would hide it.
-func (r *Restarts) NoteAdmission(m memory.Memory, grant api.Grant) memory.Memory {
+func (r *Restarts) NoteAdmission(m rolestate.Memory, grant api.Grant) rolestate.Memory {
 	start, now := r.now()
 	s := now.State
 	_, forked := storedFork(m, s)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -29,7 +29,7 @@ func (st Start) fork(now health.Status) (at gtid.Set, forked bool) {
 
 // storedFork returns the position after which the server has logged transactions under reused GTIDs. An unreadable position
 // counts as a fork before the first transaction.
-func storedFork(m memory.Memory, s mysql.State) (at gtid.Set, forked bool) {
+func storedFork(m rolestate.Memory, s mysql.State) (at gtid.Set, forked bool) {
 	if !m.Forked {
 		return gtid.Set{}, false
 	}

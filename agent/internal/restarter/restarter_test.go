@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/internal/tasks"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
@@ -48,7 +48,7 @@ func (h *host) restart(ctx context.Context, _ string) error {
 func (h *host) live(t *testing.T, dir string, d time.Duration, orders []string, want string) {
 	t.Helper()
 	log, reports := hclog.NewNullLogger(), new(tasks.Reports)
-	store, err := memory.Open(dir, h.Address(), "", log)
+	store, err := rolestate.Open(dir, h.Address(), "", log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -30,7 +30,7 @@ const (
 // with init_rpl_role=SLAVE if a write that cannot be rolled back follows a prepared transaction. A plain start commits both.
 type AbortedStart struct {
 	Server   *health.Server
-	Memory   *memory.Store
+	Memory   *rolestate.Store
 	RoleLock *rolelock.Lock
 	Restart  func(ctx context.Context, dataDir string) error // nil: the agent cannot start the server
 	Log      hclog.Logger
@@ -98,7 +98,7 @@ func (a *AbortedStart) startAgain(ctx context.Context) {
 
 // recoveryAborted reports whether the server's last process has exited by itself without finishing crash recovery. It judges by
 // files, because the agent may have missed that process. An error means that the exit may also have been a shutdown.
-func recoveryAborted(m memory.Memory) (bool, error) {
+func recoveryAborted(m rolestate.Memory) (bool, error) {
 	if m.DataDir == "" || !cleanedUp(m.DataDir) {
 		return false, nil
 	}
@@ -121,7 +121,7 @@ func cleanedUp(dataDir string) bool {
 }
 
 // needsRecovery reports whether the last binary log is still marked as in use.
-func needsRecovery(m memory.Memory) (bool, error) {
+func needsRecovery(m rolestate.Memory) (bool, error) {
 	// The logs may lie outside a data directory that an operator is replacing. Every server that has run leaves this file.
 	if _, err := os.Lstat(filepath.Join(m.DataDir, "multi-master.info")); err != nil {
 		return false, err

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 )
 
 // Only an aborted recovery may make the agent start a server, and a crash must not cost the truncation.
@@ -35,7 +35,7 @@ func TestRecoveryAborted(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		aborted, err := recoveryAborted(memory.Memory{DataDir: dir, BinlogIndex: filepath.Join(dir, index)})
+		aborted, err := recoveryAborted(rolestate.Memory{DataDir: dir, BinlogIndex: filepath.Join(dir, index)})
 		if aborted != c.aborted || (err != nil) != c.unknown {
 			t.Errorf("%s: aborted is %v, with the error %v", name, aborted, err)
 		}

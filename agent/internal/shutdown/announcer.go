@@ -8,7 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -65,7 +65,7 @@ func (a *Announcer) answer(id string) {
 		return
 	}
 	a.written = a.verdict
-	if err := memory.WriteUnsynced(verdictFile(a.Dir), a.verdict); err != nil {
+	if err := rolestate.WriteUnsynced(verdictFile(a.Dir), a.verdict); err != nil {
 		a.Log.Warn("`zeroagent hand-over` gets no answer, and ends at its time limit", "error", err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -58,7 +58,7 @@ func TestClosedLog(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			server := &knowledge{health.Status{PID: 7, State: mysql.State{Reachable: true}, Memory: memory.Memory{
+			server := &knowledge{health.Status{PID: 7, State: mysql.State{Reachable: true}, Memory: rolestate.Memory{
 				Address: "db1:3306", Primary: "db1:3306", Flavor: "mysql", DataDir: dir, BinlogIndex: filepath.Join(dir, "binlog.index"),
 			}}}
 			closed := NewClosedLog(server, func() {}, hclog.NewNullLogger())

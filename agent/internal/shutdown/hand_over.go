@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -58,7 +58,7 @@ func handOver(ctx context.Context, dir string, bound time.Duration, patient bool
 	if bound <= 0 {
 		return "", fmt.Errorf("a wait of %v for the hand-over: want more than 0", bound)
 	}
-	asked := request{ID: rand.Text(), Boot: memory.BootID(), Until: clock.Now().Add(bound), Patient: patient}
+	asked := request{ID: rand.Text(), Boot: rolestate.BootID(), Until: clock.Now().Add(bound), Patient: patient}
 	data, err := json.Marshal(asked)
 	if err == nil {
 		err = durable.Write(requestFile(dir), data, 0o644) // the agent may have another user

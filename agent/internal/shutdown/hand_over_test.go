@@ -13,7 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
-	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -42,7 +42,7 @@ func TestHandOverEnds(t *testing.T) {
 		simnet.Bubble(t, func(t *testing.T) {
 			var pid atomic.Int64
 			contact := keepers.NewContact(time.Second)
-			a := &Announcer{Dir: t.TempDir(), Boot: memory.BootID(), Contact: contact, Log: hclog.NewNullLogger(), Status: func() health.Status {
+			a := &Announcer{Dir: t.TempDir(), Boot: rolestate.BootID(), Contact: contact, Log: hclog.NewNullLogger(), Status: func() health.Status {
 				now := test.server
 				now.PID, now.State.Reachable, now.Memory.HostGroup = int(pid.Load()), !now.Dead, "orders"
 				return now
@@ -101,8 +101,8 @@ func TestHandOverOutlastsStall(t *testing.T) {
 	for name, after := range map[string]time.Duration{"before the agent answers": 0, "before the keepers answer": time.Second} {
 		simnet.Run(t, name, func(t *testing.T) {
 			contact := keepers.NewContact(time.Second)
-			a := &Announcer{Dir: t.TempDir(), Boot: memory.BootID(), Contact: contact, Log: hclog.NewNullLogger(), Status: func() health.Status {
-				return health.Status{Memory: memory.Memory{HostGroup: "orders"}}
+			a := &Announcer{Dir: t.TempDir(), Boot: rolestate.BootID(), Contact: contact, Log: hclog.NewNullLogger(), Status: func() health.Status {
+				return health.Status{Memory: rolestate.Memory{HostGroup: "orders"}}
 			}}
 			ctx, cancel := context.WithCancel(t.Context())
 			var all sync.WaitGroup

@@ -1,2 +1,0 @@
-// Package slips notices input that is valid, but probably not meant: a repeated flag, or a space after a secret.
-package slips
