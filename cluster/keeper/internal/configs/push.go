@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -211,7 +212,7 @@ func (pub *Publisher) deliverOrUndo(ctx context.Context, term uint64, cluster, i
 		if target == nil {
 			return draft{}, api.Errorf(api.KeyMissing, "there is no version before %s", id)
 		}
-		e, err := pub.draftOf(target, author, undoComment(id))
+		e, err := pub.draftOf(target, author, phrase.ConfigRefused(id))
 		e.expect = id
 		return e, err
 	})
@@ -227,14 +228,11 @@ func (pub *Publisher) deliverOrUndo(ctx context.Context, term uint64, cluster, i
 	return answer
 }
 
-// undoComment marks the version that replaces a refused version.
-func undoComment(id string) string { return "a proxy refused " + id }
-
 // undoneBy returns the version that replaced the refused version id, or "".
 func undoneBy(state *fsm.State, cluster, id string) string {
 	versions := state.Configs(cluster)
 	i := slices.IndexFunc(versions, func(v *fsm.Config) bool { return v.ConfigID == id })
-	if i >= 0 && i+1 < len(versions) && versions[i+1].Of != "" && versions[i+1].Comment == undoComment(id) {
+	if i >= 0 && i+1 < len(versions) && versions[i+1].Of != "" && phrase.IsConfigRefused(versions[i+1].Comment, id) {
 		return versions[i+1].ConfigID
 	}
 	return ""

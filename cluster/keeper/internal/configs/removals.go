@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -21,12 +22,12 @@ func removalsOf(state *fsm.State, cluster, id string) []string {
 	for i, v := range versions {
 		var err error
 		if parsed[i], err = conf.Parse(v.Content, conf.Options{Dev: true}); err != nil {
-			return []string{fmt.Sprintf("version %s may remove host groups or users, because version %s is unreadable: %v", id, v.ConfigID, err)}
+			return []string{phrase.Removal(id, fmt.Sprintf("may remove host groups or users, because version %s is unreadable: %v", v.ConfigID, err))}
 		}
 	}
 	lines := conf.Removals(parsed[0], parsed[1])
 	for i, line := range lines {
-		lines[i] = "version " + id + " " + line
+		lines[i] = phrase.Removal(id, line)
 	}
 	return lines
 }

@@ -2,8 +2,8 @@ package fleet
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -18,8 +18,10 @@ func (s *Server) holdsReads(state *fsm.State, g *fsm.HostGroup) bool {
 // Only its agent brings the old data back, and the rewind does not wait for a silent agent.
 func (s *Server) mayStaySwapped(state *fsm.State, g *fsm.HostGroup) bool {
 	r := g.Rewind
-	if r.State != fsm.RewindUndone || !strings.HasPrefix(r.Error, "while "+fsm.RewindSwapping) || r.Address != g.Datasources[g.Writable] ||
-		g.Committed >= r.Generation {
+	if r.State != fsm.RewindUndone || !phrase.IsUndoneWhile(r.Error, fsm.RewindSwapping) {
+		return false
+	}
+	if r.Address != g.Datasources[g.Writable] || g.Committed >= r.Generation { // a switch has committed since
 		return false
 	}
 	if beat := s.fleet.Presence.Agent(r.Address); beat.Heard {

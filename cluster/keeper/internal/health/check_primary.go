@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -39,7 +40,7 @@ func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report)
 	}
 	f := finding.PrimaryDown.About(g.Name, "host group %s takes no writes: its primary %s has been %s since %s: %s", g.Name, primary, condition, since, outage.Why)
 	f.Group, f.Since, f.OrEarlier = g.Name, began, !outage.Dated
-	f = r.withFailover(state, g, f)
+	f = r.withFailover(state, g, f, "the primary")
 	last := state.Switch(g.LastSwitch)
 	if left := g.CooldownLeft(r.Env.Now().UnixNano()); left > 0 && g.OpenSwitch == "" && last != nil && last.Kind == fsm.KindFailover {
 		f = f.Advise("%s After failover %s, switch.frequency refuses the next one for another %s.", f.Remedy, last.ID, left.Round(time.Second))
@@ -62,13 +63,12 @@ func (r *Reporter) emptyPrimary(state *fsm.State, g *fsm.HostGroup) api.Finding 
 		return f.Advise("Every server is empty, and the group has run before. Bring a volume back, or restore a backup on the primary. " +
 			"To start again without the data, push the servers as a host group of another name.")
 	}
-	f = r.withFailover(state, g, f)
-	return f.Advise("%s", strings.Replace(f.Remedy, "Bring the primary back", "Bring the primary's data back", 1))
+	return r.withFailover(state, g, f, "the primary's data")
 }
 
 // withFailover adds the failover command that the keepers would accept. A failover that loses writes needs an operator's decision, so
-// it appears only in the remedy's text, and not among the commands.
-func (r *Reporter) withFailover(state *fsm.State, g *fsm.HostGroup, f api.Finding) api.Finding {
+// it appears only in the remedy's text, and not among the commands. lost names what the operator could bring back instead.
+func (r *Reporter) withFailover(state *fsm.State, g *fsm.HostGroup, f api.Finding, lost string) api.Finding {
 	if g.OpenSwitch != "" {
 		return f.Advise("Switch %s is under way. `%s` shows how far it is.", g.OpenSwitch, finding.Zeroctl("switch", "show", g.OpenSwitch).Shell)
 	}
@@ -80,10 +80,10 @@ func (r *Reporter) withFailover(state *fsm.State, g *fsm.HostGroup, f api.Findin
 		return f.With(replacePrimary(g))
 	}
 	if lasting := r.Survey.OperatorObstacles(state, g, fsm.PolicyAvailable); len(lasting) > 0 {
-		return f.Advise("Bring the primary back. A failover would be refused: %s.", strings.Join(lasting, "; "))
+		return f.Advise("Bring %s back. A failover would be refused: %s.", lost, strings.Join(lasting, "; "))
 	}
-	return f.Advise("Bring the primary back. A lossless failover would be refused: %s. To fail over and risk acknowledged writes, run `%s`.",
-		strings.Join(obstacles, "; "), replacePrimary(g, "--policy", fsm.PolicyAvailable).Shell)
+	return f.Advise("Bring %s back. A lossless failover would be refused: %s. To fail over and risk acknowledged writes, run `%s`.",
+		lost, strings.Join(obstacles, "; "), replacePrimary(g, "--policy", fsm.PolicyAvailable).Shell)
 }
 
 // replacePrimary names the present primary, so that the command is refused once another server has taken over.
@@ -97,7 +97,7 @@ func (out *report) withholdRebuilds() {
 	for i, f := range out.list {
 		_, down := out.index[identity{string(finding.PrimaryDown), f.Group, f.Group}]
 		_, empty := out.index[identity{string(finding.PrimaryEmpty), f.Group, f.Group}]
-		if (down || empty) && f.Kind == string(finding.ReplicationBroken) && strings.Contains(f.Remedy, "rebuild") { // the agent words the remedy
+		if (down || empty) && f.Kind == string(finding.ReplicationBroken) && phrase.AdvisesRebuild(f.Remedy) {
 			f.Commands = nil
 			out.list[i] = f.Advise("Fix the quoted error, or bring the primary back. Do not rebuild this server until the group has a primary: " +
 				"its relay log may hold the only copy of acknowledged writes.")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -50,23 +51,23 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 	primary, drills := r.Presence.Agent(view.Primary), r.drills(g)
 	unheard, alone := when(!primary.Fresh(), "unknown"), when(len(g.Datasources) == 1, "no replica")
 	return []api.Protection{
-		unless("automatic failover", when(!g.Settings.AutoFailover || !g.Settings.EnableSwitch, "off"), alone, when(g.OpenSwitch != "", "a switch runs"),
+		unless("automatic failover", when(!g.Settings.AutoFailover || !g.Settings.EnableSwitch, phrase.Off), alone, when(g.OpenSwitch != "", "a switch runs"),
 			found(finding.GroupFrozen, finding.Brake, finding.Maintenance, finding.FailoverRefused), when(view.AckPending != nil, string(finding.FailoverUnreviewed)),
 			when(g.Rewind.Holds(), "a rewind runs"), when(len(r.Survey.Obstacles(state, g)) > 0, string(finding.FailoverObstacle)),
 			when(allBroken(g.ReplicaSet(), view.Primary, findings), string(finding.ReplicationBroken))),
-		unless("lossless", when(view.Policy != api.PolicyLossless, "off"), alone, unheard,
+		unless("lossless", when(view.Policy != api.PolicyLossless, phrase.Off), alone, unheard,
 			found(finding.GroupDegraded, finding.SemiSyncOff, finding.Stranger, finding.StrangerWrites, finding.StrangersUnchecked),
 			when(view.Degraded != nil || !primary.SemiSync.Source, "commits wait for no replica"),
 			when(primary.Clients != nil && primary.Clients.Filters["binlog_do_db"]+primary.Clients.Filters["binlog_ignore_db"] != "", "its binary log is filtered")),
 		unless("second proxy", when(proxies == 0, "none serves"), when(proxies == 1, "one serves")),
-		unless("spare keeper", when(voters < 3, "under 3 keepers")),
-		unless("archive", when(view.ArchiveAgeMS == nil, cmp.Or(unheard, "off")), found(finding.ArchiveForeign, finding.ArchiveGap, finding.ArchiveUnreadable, finding.BackupFiltered),
+		unless(phrase.SpareKeeper, when(voters < 3, "under 3 keepers")),
+		unless(phrase.Archive, when(view.ArchiveAgeMS == nil, cmp.Or(unheard, phrase.Off)), found(finding.ArchiveForeign, finding.ArchiveGap, finding.ArchiveUnreadable, finding.BackupFiltered),
 			when(view.ArchiveAgeMS != nil && fromMS(*view.ArchiveAgeMS) > archiveLimit, string(finding.ArchiveBehind))),
-		unless("full backup", unheard, when(!primary.Tasks.CanBackup, "off"),
+		unless("full backup", unheard, when(!primary.Tasks.CanBackup, phrase.Off),
 			found(finding.BackupMissing, finding.BackupOverdue, finding.BackupIncomplete, finding.ArchiveGap, finding.ArchiveUnreadable, finding.ArchiveForeign),
 			when(primary.Archive.BaseStartedMS == 0, "not confirmed"),
 			when(tasks.BaseDoubt(primary.Archive, fsm.VerificationOf(state, g)) != "", "doubted")),
-		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, "off"), when(drills.ProvenMS == 0, "none yet"),
+		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, phrase.Off), when(drills.ProvenMS == 0, "none yet"),
 			when(g.Rewind.Committed() && drills.EndedMS < time.Unix(0, g.Rewind.Started).UnixMilli(), "none since the rewind")),
 		unless("verified rows", alone, unverified(view.Verify, r.Env.Now()), found(finding.RowsUncompared, finding.CrashUncompared)),
 	}
@@ -85,7 +86,7 @@ func allBroken(recorded []string, primary string, findings []api.Finding) bool {
 func unverified(v *api.VerifySummary, now time.Time) string {
 	switch {
 	case v == nil:
-		return "off"
+		return phrase.Off
 	case v.Result != "" && v.Result != api.VerifyEqual:
 		return v.Result
 	case v.Compared.IsZero() || v.Result == "":

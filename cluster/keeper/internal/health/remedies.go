@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -50,8 +51,6 @@ var (
 	}
 	number    = regexp.MustCompile(`^\d+$`)
 	plainText = regexp.MustCompile(`^[\w,-]*$`) // needs no escape in any sql_mode
-	// offsets matches the value of fit.TimeZone, with the offsets of January and July.
-	offsets = regexp.MustCompile(`^UTC (-?\d\d:\d\d):00, in July (-?\d\d:\d\d):00$`)
 )
 
 // align adds the remedy to a finding about the differences of the server at address.
@@ -78,8 +77,8 @@ func alignSettings(address string, differences []api.Difference) (list []api.Rem
 		switch {
 		case d.Name == fit.TimeZone:
 			// Only a zone without summer time equals its offset.
-			if m := offsets.FindStringSubmatch(d.Primary); m != nil && m[1] == m[2] {
-				list = append(list, finding.SQL(address, "SET GLOBAL time_zone='"+strings.Replace("+"+m[1], "+-", "-", 1)+"'"))
+			if january, july, ok := phrase.ParseTimeZone(d.Primary); ok && january == july {
+				list = append(list, finding.SQL(address, "SET GLOBAL time_zone='"+strings.Replace("+"+january, "+-", "-", 1)+"'"))
 			}
 		case !d.Refuses || !slices.Contains(settable, d.Name):
 		case number.MatchString(d.Primary):

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -208,7 +209,7 @@ func (h *Delivery) run(ctx context.Context, spec hook.Spec, s *fsm.Switch, what 
 			result.Note = err.Error()
 		}
 		if what.name() == beforeSwitch && skips(spec, s, err) {
-			result.Note = skipped + result.Note
+			result.Note = phrase.VetoSkipped(result.Note)
 		}
 		if err == nil || result.Tries >= tries || ctx.Err() != nil {
 			break

@@ -8,16 +8,13 @@ import (
 	"sync"
 
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // asked reports whether a hook may veto a switch. No hook may veto a superseding failover, because writes are already held.
 func asked(spec hook.Spec, s *fsm.Switch) bool { return spec.Veto && s.Supersedes == "" }
-
-// skipped begins the recorded note of a veto that did not count, so that the next leader decides alike. A hook cannot
-// forge it, because the note of every other failure begins with hook.ErrFailed.
-const skipped = "skipped, because it gave no answer: "
 
 // skips reports whether a switch goes on despite a veto's error. A planned switch can wait for the hook's repair.
 func skips(spec hook.Spec, s *fsm.Switch, err error) bool {
@@ -59,7 +56,7 @@ func (h *Delivery) Ask(ctx context.Context, term uint64, s *fsm.Switch) error {
 				recorded := h.recordResult(ctx, term, s, t)
 				h.keep(s.ID, r, recorded)
 			}
-			if !result.OK && !strings.HasPrefix(result.Note, skipped) {
+			if !result.OK && !phrase.IsVetoSkipped(result.Note) {
 				mu.Lock()
 				defer mu.Unlock()
 				said = append(said, result.Hook+": "+result.Note)

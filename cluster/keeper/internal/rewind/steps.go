@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -84,7 +85,7 @@ func (r round) undo(format string, args ...any) outcome {
 	if r.rewind.State == fsm.RewindRestoring {
 		out.To = fsm.RewindUndone
 	}
-	out.Error = "while " + r.rewind.State + ": " + fmt.Sprintf(format, args...)
+	out.Error = phrase.UndoneWhile(r.rewind.State, fmt.Sprintf(format, args...))
 	return out
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 )
@@ -111,7 +112,7 @@ func choiceCheck(list []contender, found choice) fsm.Check {
 	for i, c := range list {
 		inputs[i] = c.String()
 	}
-	return fsm.Check{Rule: ruleChoice, OK: true, Input: strings.Join(inputs, "; "), Detail: found.address + ": " + found.why}
+	return fsm.Check{Rule: ruleChoice, OK: true, Input: strings.Join(inputs, "; "), Detail: phrase.Chosen(found.address, found.why)}
 }
 
 // reason explains why best was chosen from full, which is not empty.

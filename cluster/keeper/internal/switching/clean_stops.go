@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -25,8 +26,6 @@ const (
 	stopReaders = 20 * time.Second
 	// staleNames is how long DNS may give the old address of a keeper that has restarted.
 	staleNames = 30 * time.Second
-	// byAgent begins the RequestedBy of a switchover before a clean stop. An agent can request no other switch.
-	byAgent = api.RoleAgent + " "
 	// isStopping is why a server that has announced its stop is no candidate.
 	isStopping = "it is being stopped"
 )
@@ -204,7 +203,7 @@ func (c *cleanStop) request(state *fsm.State, g *fsm.HostGroup, to string) *fsm.
 	pending, _ := g.AckPending(now)
 	return &fsm.RequestSwitch{
 		Group: g.Name, From: g.Writable, To: slices.Index(g.Datasources, to), Kind: fsm.KindPlanned,
-		Reason: "the primary is being stopped", RequestedBy: byAgent + name,
+		Reason: "the primary is being stopped", RequestedBy: phrase.CleanStop(name),
 		CleanStop: (pending != "" || g.CooldownLeft(now) > 0) && c.Survey.stopsCleanly(g),
 	}
 }

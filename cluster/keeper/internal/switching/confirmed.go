@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
@@ -38,9 +39,6 @@ func (v Survey) orderStop(ctx context.Context, p *fsm.Proxy, meta wire.Meta, bod
 	return unchecked, nil
 }
 
-// uncheckedPrefix begins the note of a proxy that has stopped without a complete position.
-const uncheckedPrefix = "unchecked: "
-
 // checkReported records the confirmed position, and the proxies whose last commits it may lack. Those delay nothing, so it
 // always passes.
 func (v Survey) checkReported(s *fsm.Switch, stopped []fsm.Stopped) fsm.Check {
@@ -50,7 +48,7 @@ func (v Survey) checkReported(s *fsm.Switch, stopped []fsm.Stopped) fsm.Check {
 	}
 	var unchecked []string
 	for _, p := range stopped {
-		if why, ok := strings.CutPrefix(p.Note, uncheckedPrefix); ok {
+		if why, ok := phrase.ParseUnchecked(p.Note); ok {
 			unchecked = append(unchecked, fmt.Sprintf("%s (%s)", p.Proxy, why))
 		} else if p.How != api.ProxyStopped {
 			unchecked = append(unchecked, p.Proxy+" (silent)")
@@ -62,7 +60,7 @@ func (v Survey) checkReported(s *fsm.Switch, stopped []fsm.Stopped) fsm.Check {
 		}
 	}
 	if len(unchecked) > 0 {
-		check.Detail = uncheckedPrefix + strings.Join(unchecked, ", ")
+		check.Detail = "unchecked: " + strings.Join(unchecked, ", ")
 	}
 	return check
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -42,7 +43,7 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	}
 	now := sw.Env.Now().UnixNano()
 	answer.Automatic = sw.Survey.wouldRefuse(state, g, now)
-	answer.VoteRule, answer.VoteAuto = "skipped: operator", sw.Survey.votesNeeded(state, g)
+	answer.VoteRule, answer.VoteAuto = phrase.OperatorSkipsVote, sw.Survey.votesNeeded(state, g)
 	if err := sw.Survey.fillCandidate(state, request); err != nil {
 		return refuse(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/fit"
@@ -80,7 +81,7 @@ func (d *driver) checkFit(s *fsm.Switch, primary, candidate *api.ClientView) []f
 			check.OK = true
 		case accepted || d.accepts || s.AcceptDifferences:
 			check.OK, check.Detail = true, one.Effect+"; accepted by "+s.RequestedBy
-		case strings.HasPrefix(s.RequestedBy, byAgent) && d.survey.rolledOut(g, one):
+		case phrase.IsCleanStop(s.RequestedBy) && d.survey.rolledOut(g, one):
 			check.OK, check.Detail = true, one.Effect+"; accepted, because the primary is being stopped and every replica has this value"
 		default:
 			check.Detail += "; --accept-differences goes on all the same"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -200,7 +201,7 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 		case err := <-answered:
 			switch {
 			case err == nil && unchecked != "":
-				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: uncheckedPrefix + unchecked}, nil
+				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: phrase.Unchecked(unchecked)}, nil
 			case err == nil:
 				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped}, nil
 			case errors.Is(err, api.ErrNoSuchGroup): // the proxy cannot write to an unknown group

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -62,8 +63,8 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 	rule := ""
 	switch {
 	case s.ByOperator:
-		rule = "skipped: operator"
-	case !failover(s) && strings.HasPrefix(s.RequestedBy, byAgent):
+		rule = phrase.OperatorSkipsVote
+	case !failover(s) && phrase.IsCleanStop(s.RequestedBy):
 		rule = "skipped: clean stop"
 	case !s.Settings.NeedVote:
 		rule = "skipped: config"
