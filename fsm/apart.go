@@ -102,8 +102,10 @@ func (s *State) Neighbour(g *HostGroup, address string) bool {
 // Only the preflight compares the zones, because an agent may report another at any time.
 func (t *txn) fallsOnNeighbour(g *HostGroup, s *Switch) bool {
 	apart := t.apart(g, s.ToAddress)
-	return g.ZoneRule() && (apart == ApartZone || apart == "") && s.Kind == KindPlanned && s.Position.GTIDPos != "" &&
-		slices.ContainsFunc(s.Prepared, func(p Prepared) bool { return g.Replica(p.Address) == ReplicaMember })
+	mayBeNeighbour := g.ZoneRule() && (apart == ApartZone || apart == "")
+	primaryGavePosition := s.Kind == KindPlanned && s.Position.GTIDPos != ""
+	memberPrepared := slices.ContainsFunc(s.Prepared, func(p Prepared) bool { return g.Replica(p.Address) == ReplicaMember })
+	return mayBeNeighbour && primaryGavePosition && memberPrepared
 }
 
 // WhyApart words a reason to be apart.

@@ -31,10 +31,19 @@ func (c *Changes) Form(build func(*Changes) any) any {
 // Changes returns the changes of the last entry. A restored state has none.
 func (s *State) Changes() []Change { return s.changes }
 
-// note records a change, unless the table is internal. Nothing watches monitoring, whose imports would
-// displace the changes that watchers need.
+// watchable is false for the internal tables, and for those of monitoring, whose imports would displace the changes that
+// watchers need.
+func watchable(table string) bool {
+	switch table {
+	case tableSessions, tableMeta, tableMortals, tableTunnelIDs, tableEvents:
+		return false
+	}
+	return !strings.HasPrefix(table, "monitor ")
+}
+
+// note records a change for the watchers.
 func (t *txn) note(table string, row any, deleted bool) {
-	if table != tableSessions && table != tableMeta && table != tableMortals && table != tableTunnelIDs && table != tableEvents && !strings.HasPrefix(table, "monitor ") {
+	if watchable(table) {
 		t.changes = append(t.changes, Change{Row: row, Deleted: deleted})
 	}
 }

@@ -158,7 +158,7 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 			g.Recorded, g.RecordVersion, g.Degraded = nil, t.index, Degraded{}
 			g.HandsOff, g.ZonesRelaxed, g.Rewind, g.Loss = nil, Hold{}, Rewind{}, Loss{}
 			g.restart(t.index)
-			noteGap(t, g)
+			t.noteGap(g)
 		}
 		g.Cluster, g.Datasources, g.Writable, g.Settings = cluster, spec.Datasources, spec.ActiveWrite, spec.Settings
 		g.Flavor = spec.storedFlavor()
@@ -194,7 +194,7 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 	}
 	g.Settings = spec.Settings
 	if old.WaitsForReplica() && !g.WaitsForReplica() {
-		noteGap(t, &g)
+		t.noteGap(&g)
 	}
 	if r := t.configureApart(old, &g); r != nil {
 		return r

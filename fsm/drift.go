@@ -103,8 +103,8 @@ func (v *Verification) noteCopy(g *HostGroup, made Copy) {
 }
 
 // replaceData notes that a server has new data. It takes its donor's place in each difference. donor may be empty.
-func replaceData(t *txn, g *HostGroup, address, donor string) {
-	v := verificationOf(t, g)
+func (t *txn) replaceData(g *HostGroup, address, donor string) {
+	v := t.verificationOf(g)
 	if v.Version == 0 {
 		return
 	}
@@ -132,13 +132,13 @@ func replaceData(t *txn, g *HostGroup, address, donor string) {
 }
 
 // forgetComparisons drops what was known of the data that a rewind has replaced, except what concerns its backups.
-func forgetComparisons(t *txn, g *HostGroup) {
-	if old := verificationOf(t, g); old.Version > 0 {
+func (t *txn) forgetComparisons(g *HostGroup) {
+	if old := t.verificationOf(g); old.Version > 0 {
 		v := &Verification{Group: g.Name, Version: old.Version + 1, Agreed: old.Agreed, Doubts: old.Doubts}
 		v.noteDoubts(g, t.header.Time)
 		if old.Run.Running() {
 			v.Run = old.Run
-			endVerifyRun(t, v, "the host group was rewound")
+			t.endVerifyRun(v, "the host group was rewound")
 		}
 		t.put(tableVerifications, v)
 	}
@@ -155,7 +155,7 @@ func (*ForgetDrift) commandType() Type { return typeForgetDrift }
 func (c *ForgetDrift) apply(t *txn) ([]byte, *Refusal) {
 	g, refusal := t.taskGroup(c.Group, TaskKey{c.Address, TaskClone, "by hand"})
 	if refusal == nil {
-		replaceData(t, g, c.Address, "")
+		t.replaceData(g, c.Address, "")
 	}
 	return nil, refusal
 }

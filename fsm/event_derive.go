@@ -180,7 +180,7 @@ func (t *txn) noteEnd(row any) {
 			t.record(e)
 		}
 	case *Verification:
-		noteVerifyEnd(t, r)
+		t.noteVerifyEnd(r)
 	case *HostGroup:
 		if r.Rewind.ID == "" || first[HostGroup](t.Txn, tableGroups, key(r.Name)) != r { // only the entry's last write counts
 			return

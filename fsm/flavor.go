@@ -29,6 +29,6 @@ func (t *txn) changeFlavor(g *HostGroup, spec GroupSpec) *Refusal {
 	}
 	g.Flavor, g.Received, g.Stranger = spec.storedFlavor(), nil, Stranger{}
 	g.restart(t.index)
-	noteGap(t, g)
+	t.noteGap(g)
 	return nil
 }

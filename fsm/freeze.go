@@ -14,12 +14,6 @@ const maxLead = 1 << 20
 // switches (R25).
 func (g *HostGroup) IsFrozen() bool { return g.Frozen != "" }
 
-// NamedByOperator reports whether an operator's thaw has made the present primary. Only that thaw commits in its own generation.
-func (g *HostGroup) NamedByOperator() bool {
-	before, _, _ := strings.Cut(g.Thawed, ", primary ")
-	return strings.HasSuffix(before, fmt.Sprint(" in generation ", g.Committed))
-}
-
 // Ahead reports whether a proxy or an agent has seen a stamp that these keepers never issued. Then
 // the keepers were restored from an older state, or the stamp belongs to another cluster. epoch is
 // the cluster's epoch. sensible is false for a stamp that no restore can explain.
@@ -160,8 +154,8 @@ func (c *ThawGroup) apply(t *txn) ([]byte, *Refusal) {
 	g.Frozen, g.FrozenAt, g.Heard, g.Decided = "", 0, 0, t.meta().Epoch
 	t.recordThaw(&g)
 	g.restart(t.index)
-	noteGap(t, &g)
-	g.Thawed = clip(fmt.Sprintf("by %s in generation %d, primary %s: %s", c.By, g.Generation, c.Primary, c.Reason))
+	t.noteGap(&g)
+	g.Thawed = c.describe(g.Generation)
 	t.put(tableGroups, &g)
 	return nil, nil
 }

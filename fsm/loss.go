@@ -27,7 +27,7 @@ func (c *SetLoss) apply(t *txn) ([]byte, *Refusal) {
 	g.Loss = (Loss{})
 	if c.What != "" {
 		g.Loss = Loss{What: clip(c.What), Breach: c.Breach, Since: t.header.Time}
-		noteGap(t, &g)
+		t.noteGap(&g)
 	}
 	t.put(tableGroups, &g)
 	return nil, nil

@@ -20,7 +20,7 @@ func (g *HostGroup) Lossless(s *State) string {
 }
 
 // noteGap ends the name that Lossless returns, because this entry may give up writes.
-func noteGap(t *txn, g *HostGroup) {
+func (t *txn) noteGap(g *HostGroup) {
 	if t.meta().Feature >= losslessLevel {
 		g.LastGap = t.index
 	}

@@ -26,16 +26,16 @@ func (s *State) Sift(r MonitorReport) (changes MonitorReport, dropped int) {
 	return (&txn{Txn: s.txn()}).sift(r)
 }
 
-// verdict is what becomes of one record.
-type verdict int
+// recordEffect is what becomes of one record.
+type recordEffect int
 
 const (
-	recordChanges verdict = iota
+	recordChanges recordEffect = iota
 	recordKnown
 	recordDropped
 )
 
-func changesIf(differs bool) verdict {
+func changesIf(differs bool) recordEffect {
 	if differs {
 		return recordChanges
 	}
@@ -46,7 +46,7 @@ func changesIf(differs bool) verdict {
 type sieve struct {
 	*txn
 	proxy                      string
-	registrations, discoveries func() verdict // each call takes the room for one new row
+	registrations, discoveries func() recordEffect // each call takes the room for one new row
 }
 
 func (t *txn) sift(r MonitorReport) (changes MonitorReport, dropped int) {
@@ -73,9 +73,9 @@ func (t *txn) sift(r MonitorReport) (changes MonitorReport, dropped int) {
 }
 
 // room hands out a table's free rows. It counts them on first use, because most reports add none.
-func room(count func() int) func() verdict {
+func room(count func() int) func() recordEffect {
 	free, used := sync.OnceValue(count), 0
-	return func() verdict {
+	return func() recordEffect {
 		if used++; used > free() {
 			return recordDropped
 		}
@@ -84,7 +84,7 @@ func room(count func() int) func() verdict {
 }
 
 // siftList judges a copy of the last record for each key.
-func siftList[T any](records []T, dropped *int, keyOf func(*T) []byte, judge func(*T) verdict) (changes []T) {
+func siftList[T any](records []T, dropped *int, keyOf func(*T) []byte, judge func(*T) recordEffect) (changes []T) {
 	seen := map[string]bool{}
 	for _, record := range slices.Backward(records) {
 		k := string(keyOf(&record))
@@ -111,7 +111,7 @@ func cut(s string, most int) string {
 	return strings.ToValidUTF8(s, "")
 }
 
-func (s sieve) availability(i *InterfaceReport) verdict {
+func (s sieve) availability(i *InterfaceReport) recordEffect {
 	h := firstBy[MonitorHost](s.Txn, tableMonitorHosts, byInterface, number(i.ID))
 	if h == nil || h.Proxy != s.proxy || s.proxy == "" || i.State < AvailabilityUnknown || i.State > Unavailable {
 		return recordDropped
@@ -120,7 +120,7 @@ func (s sieve) availability(i *InterfaceReport) verdict {
 	return changesIf(!h.Disabled && (i.State != h.Availability.State || i.Error != h.Availability.Error))
 }
 
-func (s sieve) registration(r *Registration) verdict {
+func (s sieve) registration(r *Registration) recordEffect {
 	if r.Host == "" || len(r.Host) > maxReportText || len(r.IP) > maxReportText {
 		return recordDropped
 	}
@@ -133,9 +133,11 @@ func (s sieve) registration(r *Registration) verdict {
 	return changesIf(*r != *old)
 }
 
-func (s sieve) discovery(d *Discovery) verdict {
+func (s sieve) discovery(d *Discovery) recordEffect {
 	rule := firstBy[MonitorRule](s.Txn, tableMonitorRules, byNumber, number(d.Rule))
-	if rule == nil || rule.Proxy != s.proxy || d.Check != 0 && !rule.hasCheck(d.Check) || d.IP == "" || len(d.IP) > maxReportText {
+	assigned := rule != nil && rule.Proxy == s.proxy && (d.Check == 0 || rule.hasCheck(d.Check))
+	validIP := d.IP != "" && len(d.IP) <= maxReportText
+	if !assigned || !validIP {
 		return recordDropped
 	}
 	d.DNS, d.Value = cut(d.DNS, maxReportText), cut(d.Value, maxReportText)
@@ -148,7 +150,7 @@ func (s sieve) discovery(d *Discovery) verdict {
 	return recordKnown // most addresses of a range were never up
 }
 
-func (s sieve) result(r *MonitorResult) verdict {
+func (s sieve) result(r *MonitorResult) recordEffect {
 	k := first[MonitorTask](s.Txn, tableMonitorTasks, number(r.Task))
 	if k == nil || k.Proxy != s.proxy || k.State == MonitorTaskPending {
 		return recordDropped

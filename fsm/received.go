@@ -35,7 +35,7 @@ func (c *BeginReign) apply(t *txn) ([]byte, *Refusal) {
 	}
 	g := *old
 	g.begin(t.index, c.Received)
-	noteGap(t, &g)
+	t.noteGap(&g)
 	t.put(tableGroups, &g)
 	return nil, nil
 }

@@ -23,7 +23,7 @@ func (s *State) RecoveredAt(index, term uint64, clusterID string, now int64) (*S
 	t.put(tableMeta, &m)
 	t.freezeAll("the keepers were recovered: who the primary is has to be asked")
 	t.doubtMonitorTasks()
-	withdrawJoinTokens(t)
+	t.withdrawJoinTokens()
 	if t.logsEvents() {
 		t.record(restored(m.Epoch))
 	}

@@ -135,7 +135,7 @@ func (c *SetReplica) apply(t *txn) ([]byte, *Refusal) {
 		g.Recorded[i] = row
 	}
 	if c.Force {
-		noteGap(t, &g)
+		t.noteGap(&g)
 	}
 	switch {
 	case c.Force && (len(c.Received) > 0 || old.Reign != 0):
@@ -252,8 +252,12 @@ func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool, enlist []strin
 		rows = append(rows, Recorded{Address: s.FromAddress, State: ReplicaMember, Index: t.index, Since: t.header.Time, Why: s.ID})
 	}
 	for _, address := range g.Datasources {
-		if slices.Contains(enlist, address) && address != s.ToAddress && address != s.FromAddress && g.replica(address) < 0 &&
-			g.apart(s.ToAddress, address, t.zone) == "" && t.recordedElsewhere(g.Name, address) == nil {
+		changesRole := address == s.ToAddress || address == s.FromAddress
+		if changesRole || !slices.Contains(enlist, address) {
+			continue
+		}
+		unrecorded := g.replica(address) < 0 && t.recordedElsewhere(g.Name, address) == nil
+		if unrecorded && g.apart(s.ToAddress, address, t.zone) == "" {
 			rows = append(rows, Recorded{Address: address, State: ReplicaJoining, Index: t.index, Since: t.header.Time, Why: s.ID})
 		}
 	}

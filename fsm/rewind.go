@@ -216,7 +216,7 @@ func (c *AdvanceRewind) apply(t *txn) ([]byte, *Refusal) {
 		r.Generation = g.Generation
 	case RewindCommitting:
 		t.commitRewind(&g)
-		forgetComparisons(t, &g)
+		t.forgetComparisons(&g)
 	case RewindFinishing:
 		r.Closed = false
 	}
@@ -239,7 +239,7 @@ func (t *txn) commitRewind(g *HostGroup) {
 	g.giveBack(func(address string) bool { return address == primary })
 	g.Stranger, g.Shortfall, g.Degraded = Stranger{}, Shortfall{}, Degraded{}
 	g.begin(t.index, []Received{{Address: primary, Position: g.Rewind.Position}})
-	noteGap(t, g)
+	t.noteGap(g)
 	if g.Settings.Policy == PolicyAvailable && len(g.Datasources) > 1 {
 		g.Degraded = Degraded{Since: max(t.header.Time, 1), Why: "no replica is rebuilt yet", By: "rewind " + g.Rewind.ID, Index: t.index}
 	}

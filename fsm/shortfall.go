@@ -37,7 +37,7 @@ func (c *SetShortfall) apply(t *txn) ([]byte, *Refusal) {
 	g := *old
 	if waives {
 		g.begin(t.index, c.Received)
-		noteGap(t, &g)
+		t.noteGap(&g)
 		if t.meta().Feature >= ChecksLevel {
 			g.Reopened = t.header.Time
 		}

@@ -318,7 +318,7 @@ func (c *AdvanceSwitch) apply(t *txn) ([]byte, *Refusal) {
 		}
 		g.Writable, g.Committed = s.To, s.Generation
 		if s.mayLose() {
-			noteGap(t, &g)
+			t.noteGap(&g)
 		}
 		if g.Rewind.Undecided() {
 			t.endRewind(&g, "while restoring: failover "+s.ID+" has replaced the primary; start the rewind again")

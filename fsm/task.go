@@ -204,7 +204,7 @@ func (c *RecordTask) apply(t *txn) ([]byte, *Refusal) {
 	t.noteRebuilt(g, row)
 	watched := old != nil && (old.Running() || old.Outcome.State == TaskLost) // another clone may be older than a difference
 	if watched && c.Key.Kind == TaskClone && o.State == TaskDone {
-		replaceData(t, g, c.Key.Address, row.Donor)
+		t.replaceData(g, c.Key.Address, row.Donor)
 	}
 	return nil, nil
 }

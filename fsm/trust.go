@@ -207,9 +207,9 @@ func (c *MergeTrust) apply(t *txn) ([]byte, *Refusal) {
 	if c.Held.Version >= row.Version {
 		row.Version, row.Authorities, row.Plain = c.Held.Version, c.Held.Authorities, c.Held.Plain
 		row.Mode = trustModes[max(slices.Index(trustModes, row.Mode), slices.Index(trustModes, c.Held.Mode))]
-		changed = c.Held.Version > before.Version || c.Held.Mode != before.Mode || c.Held.Began != before.Began ||
-			!row.Plain.Equal(before.Plain) || !slices.EqualFunc(row.Authorities, before.Authorities, bytes.Equal) ||
-			len(c.Revoked) != t.countRevoked()
+		sameAdmission := c.Held.Mode == before.Mode && row.Plain.Equal(before.Plain)
+		sameAuthorities := slices.EqualFunc(row.Authorities, before.Authorities, bytes.Equal)
+		changed = c.Held.Version > before.Version || c.Held.Began != before.Began || !sameAdmission || !sameAuthorities || len(c.Revoked) != t.countRevoked()
 	}
 	// The tokens end as they would have in the rotation that the keepers forgot.
 	if !bytes.Equal(before.Authorities[len(before.Authorities)-1], row.Authorities[len(row.Authorities)-1]) {
@@ -228,7 +228,7 @@ func (c *MergeTrust) apply(t *txn) ([]byte, *Refusal) {
 		}
 		changed = t.revoke(Credential{Key: k, Adopted: true}) || changed
 	}
-	dropWithdrawn(t)
+	t.dropWithdrawn()
 	if !changed {
 		return nil, nil
 	}

@@ -64,7 +64,9 @@ func (c *Credential) sameIdentity(o *Credential) bool {
 
 // rivals reports whether two keys could speak for one name or one datasource.
 func (c *Credential) rivals(o *Credential) bool {
-	return c.sameName(o) || c.Datasource != "" && c.Datasource == o.Datasource || c.isNode() && o.isNode() && c.Name == o.Name
+	sameDatasource := c.Datasource != "" && c.Datasource == o.Datasource
+	sameNode := c.isNode() && o.isNode() && c.Name == o.Name
+	return c.sameName(o) || sameDatasource || sameNode
 }
 
 func (c *Credential) isNode() bool { return c.Node || c.Role == roleNode }
@@ -208,8 +210,12 @@ func (c *AdoptCredential) Recorded(s *State) bool {
 // completes reports whether the command knows more of a valid key than its row does.
 func (c *AdoptCredential) completes(old *Credential) bool {
 	seen := &c.Credential
-	return old.Revoked == 0 && old.sameName(seen) &&
-		(seen.Member != "" && seen.Member != old.Member || seen.Linked && !old.Linked || seen.Expires > old.Expires)
+	if old.Revoked != 0 || !old.sameName(seen) {
+		return false
+	}
+	otherMember := seen.Member != "" && seen.Member != old.Member
+	newlyLinked := seen.Linked && !old.Linked
+	return otherMember || newlyLinked || seen.Expires > old.Expires
 }
 
 func (c *AdoptCredential) apply(t *txn) ([]byte, *Refusal) {

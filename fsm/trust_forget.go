@@ -39,7 +39,7 @@ func (c *ForgetKeys) apply(t *txn) ([]byte, *Refusal) {
 
 // withdrawJoinTokens drops the unused tokens of a saved state, because each may have been used or withdrawn since.
 // Standing secrets stay: proxies that are newer than the state need them, and the daemons bring a withdrawal back.
-func withdrawJoinTokens(t *txn) {
+func (t *txn) withdrawJoinTokens() {
 	for _, j := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
 		if j.UsedBy == "" && !j.Standing {
 			t.drop(tableJoinTokens, j)

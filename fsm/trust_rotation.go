@@ -35,8 +35,12 @@ func (*ConfirmKey) commandType() Type { return typeConfirmKey }
 // Recorded reports whether the command would change nothing.
 func (c *ConfirmKey) Recorded(s *State) bool {
 	old, seen := s.Credential(c.Credential.Key), &c.Credential
-	return old != nil && old.Revoked == 0 && old.sameName(seen) && old.Generation == seen.Generation && old.Digest == seen.Digest &&
-		old.Issuer == seen.Issuer && old.Expires >= seen.Expires && old.Ends == seen.Ends
+	if old == nil || old.Revoked != 0 || !old.sameName(seen) {
+		return false
+	}
+	sameKey := old.Generation == seen.Generation && old.Digest == seen.Digest
+	certificateKnown := old.Issuer == seen.Issuer && old.Expires >= seen.Expires && old.Ends == seen.Ends
+	return sameKey && certificateKnown
 }
 
 func (c *ConfirmKey) apply(t *txn) ([]byte, *Refusal) {

@@ -24,7 +24,7 @@ func (j *JoinToken) withdraw(t *txn) bool {
 }
 
 // dropWithdrawn ends the standing secrets whose withdrawal a merge has brought back.
-func dropWithdrawn(t *txn) {
+func (t *txn) dropWithdrawn() {
 	for _, j := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
 		if j.Standing && t.credential(j.withdrawal()) != nil {
 			t.drop(tableJoinTokens, j)

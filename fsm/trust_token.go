@@ -111,7 +111,9 @@ func (c *AddJoinToken) apply(t *txn) ([]byte, *Refusal) {
 
 // covers reports whether the token names a credential, by its name or by its datasource.
 func (j *JoinToken) covers(c *Credential) bool {
-	return j.Role == c.Role && (j.Name == c.Name && (j.Cluster == "" || j.Cluster == c.Cluster) || j.Datasource != "" && j.Datasource == c.Datasource)
+	sameName := j.Name == c.Name && (j.Cluster == "" || j.Cluster == c.Cluster)
+	sameDatasource := j.Datasource != "" && j.Datasource == c.Datasource
+	return j.Role == c.Role && (sameName || sameDatasource)
 }
 
 func enrolledAlready(by *Credential) *Refusal {

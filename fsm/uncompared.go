@@ -8,8 +8,12 @@ import "slices"
 func Uncompared(s *State, address string) (found bool) {
 	eachBy(s.txn(), tableSwitches, byOldPrimary, key(address, KindFailover), func(failover *Switch) bool {
 		g := s.Group(failover.Group)
-		found = g != nil && !g.Removed && g.Settings.VerifyEvery > 0 && !g.IsMySQL() && len(g.Datasources) > 1 && slices.Contains(g.Datasources, address) &&
-			failover.Committed() && len(failover.Steps) > 0 && !VerificationOf(s, g).checkedSince(address, failover.Steps[0].Time)
+		if g == nil || g.Removed || !slices.Contains(g.Datasources, address) {
+			return true
+		}
+		comparesAfterFailover := !g.IsMySQL() && g.Settings.VerifyEvery > 0 && len(g.Datasources) > 1
+		replaced := failover.Committed() && len(failover.Steps) > 0
+		found = comparesAfterFailover && replaced && !VerificationOf(s, g).checkedSince(address, failover.Steps[0].Time)
 		return !found
 	})
 	return found

@@ -94,10 +94,11 @@ type ServerStart struct {
 
 // VerificationOf returns a host group's record. Its Version is 0 if none is stored. Callers must not change its lists in place.
 func VerificationOf(s *State, g *HostGroup) Verification {
-	return verificationOf(&txn{Txn: s.txn()}, g)
+	t := &txn{Txn: s.txn()}
+	return t.verificationOf(g)
 }
 
-func verificationOf(t *txn, g *HostGroup) Verification {
+func (t *txn) verificationOf(g *HostGroup) Verification {
 	if row := first[Verification](t.Txn, tableVerifications, key(g.Name)); row != nil {
 		return *row
 	}
@@ -105,12 +106,12 @@ func verificationOf(t *txn, g *HostGroup) Verification {
 }
 
 // changeVerification stores a live group's record after change has accepted it. A new record learns the recorded clones.
-func changeVerification(t *txn, group string, change func(*Verification) *Refusal) *Refusal {
+func (t *txn) changeVerification(group string, change func(*Verification) *Refusal) *Refusal {
 	g := first[HostGroup](t.Txn, tableGroups, key(group))
 	if g == nil || g.Removed {
 		return refuse(CodeKeyMissing, "no host group %q", clip(group))
 	}
-	v := verificationOf(t, g)
+	v := t.verificationOf(g)
 	full := v.Full.ID
 	if refusal := change(&v); refusal != nil {
 		return refusal
@@ -137,7 +138,7 @@ func (r VerifyRun) bounded() bool {
 		len(r.Cursor) <= maxVerifyCursor
 }
 
-func endVerifyRun(t *txn, v *Verification, why string) {
+func (t *txn) endVerifyRun(v *Verification, why string) {
 	v.Run.State, v.Run.Ended, v.Run.Error, v.Run.Cursor = TaskCancelled, t.header.Time, clip(why), ""
 }
 
@@ -154,7 +155,7 @@ func (c *StartVerify) apply(t *txn) ([]byte, *Refusal) {
 	run := c.Run
 	run.ID = fmt.Sprint(time.Unix(0, t.header.Time).UTC().Format("20060102T150405Z"), "-", t.index)
 	run.By, run.State, run.Started = clip(run.By), TaskRunning, t.header.Time
-	refusal := changeVerification(t, c.Group, func(v *Verification) *Refusal {
+	refusal := t.changeVerification(c.Group, func(v *Verification) *Refusal {
 		switch {
 		case !run.bounded() || !validName(run.Only...):
 			return refuse(CodeBadRequest, "a comparison takes at most %d names of 1 to %d bytes each", MaxVerifyItems, maxName)
@@ -180,11 +181,11 @@ type CancelVerify struct {
 func (*CancelVerify) commandType() Type { return typeCancelVerify }
 
 func (c *CancelVerify) apply(t *txn) ([]byte, *Refusal) {
-	return nil, changeVerification(t, c.Group, func(v *Verification) *Refusal {
+	return nil, t.changeVerification(c.Group, func(v *Verification) *Refusal {
 		if !v.Run.Running() {
 			return refuse(CodeConflict, "no comparison of host group %s is running", c.Group)
 		}
-		endVerifyRun(t, v, "cancelled by "+c.By)
+		t.endVerifyRun(v, "cancelled by "+c.By)
 		if v.Run.Whole() {
 			v.Attempted = t.header.Time
 		}
@@ -201,7 +202,7 @@ type RecordVerify struct {
 func (*RecordVerify) commandType() Type { return typeRecordVerify }
 
 func (c *RecordVerify) apply(t *txn) ([]byte, *Refusal) {
-	return nil, changeVerification(t, c.Record.Group, func(v *Verification) *Refusal {
+	return nil, t.changeVerification(c.Record.Group, func(v *Verification) *Refusal {
 		switch r := c.Record; {
 		case r.Version != v.Version:
 			return refuse(CodeStaleGeneration, "the comparisons of host group %s are at version %d, not %d", r.Group, v.Version, r.Version)
@@ -217,7 +218,7 @@ func (c *RecordVerify) apply(t *txn) ([]byte, *Refusal) {
 }
 
 // noteVerifyEnd records the end of the run that the entry has ended or replaced.
-func noteVerifyEnd(t *txn, v *Verification) {
+func (t *txn) noteVerifyEnd(v *Verification) {
 	old := first[Verification](t.base.db.Txn(false), tableVerifications, key(v.Group))
 	if old == nil || !old.Run.Running() || v.Run.Running() && v.Run.ID == old.Run.ID {
 		return
