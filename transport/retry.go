@@ -58,17 +58,17 @@ func (r *request) send(ctx context.Context, inv *wire.Invoker) (*wire.Response, 
 	return &wire.Response{}, err
 }
 
-// verdict is what an attempt's end means for the request.
-type verdict int
+// attemptOutcome is what an attempt's end means for the request.
+type attemptOutcome int
 
 const (
-	settled verdict = iota // this is the answer
-	refused                // it surely did not happen: try again
-	lost                   // it may have happened
+	settled attemptOutcome = iota // this is the answer
+	refused                       // it surely did not happen: try again
+	lost                          // it may have happened
 )
 
-// judge finds the verdict. resp is nil when there was no answer.
-func judge(resp *wire.Response, err error) verdict {
+// judge classifies the end of an attempt. resp is nil when there was no answer.
+func judge(resp *wire.Response, err error) attemptOutcome {
 	if err == nil {
 		return settled
 	}

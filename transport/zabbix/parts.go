@@ -139,7 +139,7 @@ func (s *splitter) add(chunk []byte) (err error) {
 			}
 		case c == ',' && s.depth == 2 && s.list > 0:
 			if s.records++; s.records == maxPartRecords || len(body)-s.list >= s.limit/16 {
-				if body, err = s.handOver(body); err != nil {
+				if body, err = s.flushRecords(body); err != nil {
 					return err
 				}
 				continue
@@ -167,8 +167,8 @@ func (s *splitter) keeps(body []byte, c byte) bool {
 	return !s.cut
 }
 
-// handOver gives the collected records to take, and returns the body without them.
-func (s *splitter) handOver(body []byte) ([]byte, error) {
+// flushRecords gives the collected records to take, and returns the body without them.
+func (s *splitter) flushRecords(body []byte) ([]byte, error) {
 	m, err := Parse(append(body, "]}"...))
 	if err == nil {
 		err = s.take(m)
