@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/host"
 )
 
@@ -47,6 +48,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	beat.CatchesUp, beat.Parks = a.catchesUp(s), a.parks(now)
 	beat.IgnoresSource = a.ignoring.Why(s) != ""
 	beat.KnowsApart, beat.KnowsRewind, beat.KnowsFlavor, beat.History = true, true, true, m.History()
+	beat.KnowsEdition = conf.NewestEdition
 	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
 	if beat.Empty = now.Empty; beat.Empty { // R42
 		beat.Tasks.Rebuild, beat.Tasks.Unsaved, beat.Forgot = health.IsEmpty, false, true

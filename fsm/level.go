@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/zerokeeper/zero/fsm/codec"
 )
@@ -13,11 +14,15 @@ const BaseLevel = 2
 // ChecksLevel is the feature level of the commands and fields that check and protect a group's data.
 const ChecksLevel = 16
 
-// featureLevel is the highest level in the table of commands, and in the tags of fields.
+// editionLevels has the feature level of each edition of the configuration. Each has its own, because a keeper
+// cannot parse a document of a later edition.
+var editionLevels = []uint32{0: BaseLevel, 1: 19}
+
+// featureLevel is the highest level in the tables of commands and editions, and in the tags of fields.
 var featureLevel uint32 = BaseLevel
 
 func init() {
-	featureLevel = max(featureLevel, codec.TopLevel(Header{}))
+	featureLevel = max(featureLevel, codec.TopLevel(Header{}), slices.Max(editionLevels))
 	for _, table := range tables {
 		featureLevel = max(featureLevel, codec.TopLevel(table.row()))
 	}
@@ -33,6 +38,11 @@ func Needs(h Header, c Command) (level uint32, what string) {
 	what = reflect.TypeOf(c).Elem().Name()
 	if h.Cause != (Cause{}) && level < EventLevel { // the header's only field with a level; reflection would slow every write
 		level, what = EventLevel, "Header.Cause"
+	}
+	if p, ok := c.(*PublishConfig); ok && len(p.Groups) > 0 {
+		if edition := p.Groups[0].Settings.Edition; edition > 0 && edition < len(editionLevels) {
+			level, what = max(level, editionLevels[edition]), fmt.Sprint("edition ", edition)
+		}
 	}
 	if l, field := codec.Level(c); l > level {
 		level, what = l, reflect.TypeOf(c).Elem().Name()+"."+field

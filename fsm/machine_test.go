@@ -107,6 +107,7 @@ var chapters = []struct {
 	{"testdata/level17-sessions.golden", sessionKeys},
 	{"testdata/level17-gaps.golden", gaps},
 	{"testdata/level18-standing.golden", standingSecrets},
+	{"testdata/level19-edition.golden", firstEdition},
 }
 
 // story is a run through every command.

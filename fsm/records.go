@@ -141,6 +141,7 @@ type Settings struct {
 	CrossZoneAck    bool     `level:"9"`  // only replicas outside the primary's zone acknowledge
 	CloneAlone      bool     `level:"15"` // a lossless primary without a replica can donate one
 	VerifyEvery     int64    `level:"16"` // between two comparisons of the data; 0: no schedule
+	Edition         int      `level:"19"` // of the configuration, for behaviour without a key; see editionLevels
 }
 
 // Switch is the record of one switch.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/clip"
+	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -226,6 +227,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 		ClusterName: p.cfg.Cluster, Address: p.cfg.Address, Status: status, SystemInfo: host.SystemInfo(), ConfVersion: now.ConfigID,
 		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{}, Rehearsal: p.rehearsed(), KnowsRewind: p.knowsRewind(),
 		KnowsFlavor: true, Reads: p.readReports(now), Feeds: now.feeds, KnowsTries: true, KnowsReplay: true, Confirmed: confirmedIn(now.groups),
+		KnowsEdition: conf.NewestEdition,
 	}
 	beat.Beside, beat.Version, beat.AsksOthers = p.line.beside.Load(), p.cfg.Version, p.stopRule().Active
 	for name, g := range now.groups {

@@ -27,6 +27,8 @@ type ConfigPushRequest struct {
 	Edit    bool   `json:"edit,omitempty"`   // a single edit: the version's last digit rises
 	Expect  string `json:"expect,omitempty"` // refuse unless this is the live version
 	WaitMS  int64  `json:"waitMs,omitempty"` // 0 is 10 s
+	// Allow is the consent to an edition's defaults that admit accounts or delete data: words with commas between them.
+	Allow string `json:"allow,omitempty"`
 }
 
 // ConfigPushAnswer is the result of a push or a rollback.
@@ -92,6 +94,7 @@ type ConfigRollbackRequest struct {
 	Comment  string `json:"comment,omitempty"`
 	WaitMS   int64  `json:"waitMs,omitempty"`
 	Expect   string `json:"expect,omitempty"` // refuse unless this is the live version
+	Allow    string `json:"allow,omitempty"`  // as in ConfigPushRequest
 }
 
 // ConfigFetchRequest asks for the live configuration. Data of the answer is

@@ -45,6 +45,8 @@ type ProxyHeartbeatRequest struct {
 	KnowsTries  bool `json:"knowsTries,omitempty"`  // the proxy obeys LetWritesThrough, and drains the holders of GET_LOCK
 	KnowsReplay bool `json:"knowsReplay,omitempty"` // the proxy obeys a user's key replay
 
+	KnowsEdition int `json:"knowsEdition,omitempty"` // the newest edition of the configuration that the proxy knows
+
 	// Beside means that another process of this proxy has the ports, before or after a reload. The keepers list the sender as an instance.
 	Beside  bool   `json:"beside,omitempty"`
 	Version string `json:"version,omitempty"` // of the program
@@ -309,6 +311,8 @@ type AgentHeartbeatRequest struct {
 	// Started is when the server's process started, in unix seconds. Restart asks for that process's admission (R29).
 	Started int64    `json:"started,omitempty"`
 	Restart *Restart `json:"restart,omitempty"`
+
+	KnowsEdition int `json:"knowsEdition,omitempty"` // the newest edition of the configuration that the agent knows
 
 	KnowsFlavor bool `json:"knowsFlavor,omitempty"` // false: the agent gets no grant for a MySQL group
 	// Flavor, ServerVersion and ServerUUID describe the server as last seen. They are empty if it never answered.

@@ -34,14 +34,18 @@ type Config struct {
 	// of lines.
 	Warnings []Issue
 	// ReadsWithoutLease is how long a proxy serves reads after its lease has ended and no keeper answers. It is
-	// [Forever] if the operator accepts any staleness, and 0 if the document does not say.
+	// [Forever] if the operator accepts any staleness, and 0 if neither the document nor its edition says.
 	ReadsWithoutLease time.Duration
 	// UnpinAfterRoutines lets a session share its connection again after routines that have left nothing there.
 	UnpinAfterRoutines bool
+	// Edition has selected the [Defaults]. It is 0 if the document has none.
+	Edition int
 
 	digest  string
 	routing bool // the document has a switch of feature level 13. Older programs cannot parse it even if it is false
 	newer   bool // the same for newerKeys
+
+	explicit map[string]explicitValues // by Default.Key
 }
 
 // StopService says when a proxy takes itself out of service.

@@ -2,8 +2,9 @@
 // the pure rules around it (versions, remapping of the writable datasource,
 // secrets, diffs).
 //
-// One YAML document configures one cluster. Its sections are:
+// One YAML document configures one cluster. Its parts are:
 //
+//	edition:      a number that selects better [Defaults] (optional)
 //	basic:        name of the cluster and defaults
 //	stop_service: when a proxy takes itself out of service (optional)
 //	switch:       rules and times of the datasource switch (optional)

@@ -29,6 +29,7 @@ func seeds(f *testing.F) {
 		f.Add(content)
 	}
 	f.Add([]byte(minimal))
+	f.Add([]byte(editionOne + minimal + "switch: {failsafe: no}\n"))
 	f.Add([]byte(minimal + "switch:\t# tab\n  never: [a:1]\n  failsafe: yes\n  safe_lag: 1d\n  max_held_bytes: 1.5 GiB\n"))
 }
 

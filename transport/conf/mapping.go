@@ -74,6 +74,9 @@ func looksLikeKey(name string) bool {
 
 // hint helps with an unknown key.
 func (m *mapping) hint(name string) string {
+	if name == editionKey {
+		return "; it belongs at the top level, beside basic"
+	}
 	if places := sectionOfKey[name]; len(places) > 0 {
 		return "; it belongs in " + strings.Join(places, " or ")
 	}

@@ -1,8 +1,10 @@
 package conf
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 )
 
 // newerKeys are the keys of feature level 17 that proxies read. Each has a scalar value. Older proxies refuse them as
@@ -14,11 +16,23 @@ const newerMark = "#level17 "
 
 var newerComment = regexp.MustCompile(`(?m)^( *)` + newerMark)
 
+// editionMark hides the key edition in the same way. The edition's keys are written out beside it.
+const editionMark = "#level19 "
+
+var editionComment = regexp.MustCompile(`(?m)^` + editionMark + editionKey + `: (\d{1,9})$`)
+
 // noteNewer records whether a mapping has one of newerKeys.
 func (p *reader) noteNewer(m *mapping) { p.newer = p.newer || slices.ContainsFunc(newerKeys, m.has) }
 
 // HasSessionKeys reports whether the document has a key, such as replay, that programs below feature level 17 cannot parse.
 func (c *Config) HasSessionKeys() bool { return c.newer }
 
-// FromKeepers restores the keys that [ForProxies] has hidden from older proxies.
-func FromKeepers(content []byte) []byte { return newerComment.ReplaceAll(content, []byte("$1")) }
+// FromKeepers restores the keys that [ForProxies] has hidden from older proxies. An edition that this program does
+// not know becomes [NewestEdition], because a proxy that refused it would serve nobody.
+func FromKeepers(content []byte) []byte {
+	content = editionComment.ReplaceAllFunc(content, func(line []byte) []byte {
+		edition, _ := strconv.Atoi(string(editionComment.FindSubmatch(line)[1])) // nine digits fit
+		return fmt.Appendf(nil, "%s: %d", editionKey, min(edition, NewestEdition))
+	})
+	return newerComment.ReplaceAll(content, []byte("$1"))
+}

@@ -40,7 +40,7 @@ func (p *reader) read(content []byte) (c *Config, root *ast.MappingNode) {
 		return nil, nil
 	}
 	if root = parseDocument(p.findings, text); root != nil {
-		c = p.config(newMapping(p.findings, root, "", ""))
+		c = p.config(root)
 	}
 	if len(p.errors) > 0 {
 		if line, column, advice := literal.Stray(string(text)); line > 0 {
@@ -50,8 +50,10 @@ func (p *reader) read(content []byte) (c *Config, root *ast.MappingNode) {
 	return c, root
 }
 
-func (p *reader) config(root *mapping) *Config {
-	c := &Config{}
+func (p *reader) config(tree *ast.MappingNode) *Config {
+	root := newMapping(p.findings, tree, "", "")
+	c := &Config{Edition: readEdition(root), explicit: readExplicit(tree)}
+	p.addDefaults(root, tree, c.Edition)
 	basic := root.section("basic", "basic")
 	if !root.has("basic") {
 		root.fail("basic", "is required")

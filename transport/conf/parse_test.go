@@ -48,7 +48,7 @@ func TestExample(t *testing.T) {
 	if marked := strings.Count(example(t), mark) - 1; marked != len(c.Warnings) { // the head says what the mark means
 		t.Errorf("%d keys are marked as without effect, warned of is %v", marked, c.Warnings)
 	}
-	c.Warnings = nil
+	c.Warnings, c.explicit = nil, nil
 	rules := Switch{
 		NeedVote: true, VoteApproveRatio: 50, NeedLoadCheck: true, SafeLoad: 8, NeedBinlogCheck: true,
 		SafeBinlogDelay: 16777216, BinlogWaitTime: 5 * time.Second, Frequency: 10 * time.Second,

@@ -17,6 +17,7 @@ var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ac
 
 // ForProxies returns a valid document in a form that older proxies accept: in the basic syntax, and without the keys
 // that only keepers read. Keys that only newer proxies know become comments, which [FromKeepers] restores.
+// An edition's defaults are written out as keys.
 // The document stays unchanged if the new text would mean anything else to a proxy.
 func ForProxies(content []byte) []byte {
 	p := &reader{opts: Options{Dev: true}, findings: &findings{}}
@@ -24,7 +25,8 @@ func ForProxies(content []byte) []byte {
 	named := func(key string) bool {
 		return bytes.Contains(content, []byte(key)) && (key != "backup" || hasBackup(content))
 	}
-	if len(p.errors) > 0 || !p.extended() && !p.newer && !newerComment.Match(content) && !slices.ContainsFunc(keepersKeys, named) {
+	marked := newerComment.Match(content) || editionComment.Match(content)
+	if len(p.errors) > 0 || !p.extended() && !p.newer && !marked && !slices.ContainsFunc(keepersKeys, named) {
 		return content
 	}
 	if basic := []byte(p.render(root, "") + "\n"); reflect.DeepEqual(proxiesView(FromKeepers(basic)), proxiesView(content)) {
@@ -59,6 +61,8 @@ func (f *findings) render(n ast.Node, indent string) string {
 			if key, value := v.Key.GetToken().Value, f.render(v.Value, indent+"  "); !slices.Contains(keepersKeys, key) && value != "" {
 				if slices.Contains(newerKeys, key) {
 					key = newerMark + key
+				} else if key == editionKey {
+					key = editionMark + key
 				}
 				b.WriteString("\n" + indent + key + ":" + value)
 			}
@@ -78,7 +82,7 @@ func proxiesView(content []byte) *Config {
 		s.AutoClone, s.CloneAlone, s.CrossZoneAck, s.Prefer, s.Never = false, false, false, "", ""
 		s.VerifyEvery = 0
 	} // only keepers act on these
-	c.Warnings, c.digest = nil, ""
+	c.Warnings, c.digest, c.explicit = nil, "", nil
 	forget(&c.Switch)
 	for i := range c.HostGroups {
 		forget(&c.HostGroups[i].Switch)

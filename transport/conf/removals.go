@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Removals says which host groups, servers, backup policies, users and passwords next lacks that live has, in one sentence for each.
+// Removals says which host groups, servers, backup policies, users, passwords and defaults of an edition next lacks that live has, in one sentence for each.
 func Removals(live, next *Config) []string {
-	var lines []string
+	lines := editionRemovals(live, next)
 	for i := range live.HostGroups {
 		g := &live.HostGroups[i]
 		if h, kept := next.HostGroup(g.Name); kept {

@@ -47,6 +47,11 @@ type Key struct {
 func Schema() []Key { return slices.Clone(schema) }
 
 var schema = []Key{
+	{
+		Path: editionKey, Kind: KindInteger, Default: "none, which counts as 0", Range: fmt.Sprintf("from 1; the newest is %d", NewestEdition),
+		Doc: "Selects the defaults of this edition and of all earlier ones. An explicit key always wins.",
+	},
+
 	section("basic", "required", "The cluster and its defaults."),
 	text("basic.config_name", "required", nameRange, "Name of the cluster. A push with another name configures another cluster."),
 	text("basic.user", "none", userRange, "Default backend account of the host groups. Proxies probe the servers with this account. Needs basic.password."),

@@ -11,6 +11,7 @@ import (
 // sample has, for each key, a line that sets it to something else than the
 // base document or the default does. The indentation of schemaDoc is added.
 var sample = map[string]string{
+	"edition":                               "1",
 	"basic.config_name":                     "other",
 	"basic.user":                            "someone",
 	"basic.password":                        "${file:/p}",
@@ -118,6 +119,7 @@ func schemaDoc(values map[string]string, groupSwitch string) string {
 			}
 		}
 	}
+	write("", "")
 	for _, section := range []string{"basic", "stop_service", "switch"} {
 		fmt.Fprintf(&b, "%s:\n", section)
 		write(section, "  ")
@@ -152,7 +154,7 @@ func TestEveryKey(t *testing.T) {
 				with[other] = sample[other]
 			}
 			c := mustParse(t, schemaDoc(with, ""))
-			c.digest, c.Warnings = base.digest, base.Warnings
+			c.digest, c.Warnings, c.explicit = base.digest, base.Warnings, base.explicit
 			if reflect.DeepEqual(c, base) {
 				t.Error("the key has no effect")
 			}

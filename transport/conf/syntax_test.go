@@ -31,7 +31,7 @@ func TestExtendedSyntax(t *testing.T) {
 		extended := []byte(schemaDoc(map[string]string{test.key: test.extended}, ""))
 		basic := []byte(schemaDoc(map[string]string{test.key: test.basic}, ""))
 		got, want := mustParse(t, string(extended)), mustParse(t, string(basic))
-		got.digest, got.Warnings = want.digest, want.Warnings
+		got.digest, got.Warnings, got.explicit = want.digest, want.Warnings, want.explicit
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %s gives %+v, want %+v", test.key, test.extended, got, want)
 		}

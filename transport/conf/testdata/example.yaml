@@ -10,6 +10,8 @@
 #   ${env:NAME}              an environment variable of the daemon
 # Indent with spaces. Anchors, aliases, tags and block text are not used.
 
+# edition: 1                         # better defaults than those below; `zeroctl config edition` shows them
+
 basic:
   config_name: shop                  # the cluster's name; required
   user: zero_probe                   # backend account of the host groups that name none:

@@ -25,6 +25,8 @@ type draft struct {
 	of      string // the older version with this content
 	edit    bool   // a single edit: the version's last digit rises
 	expect  string // refuse unless this is the live version; empty: any
+	allow   string // the request's Allow
+	undo    bool   // the keepers take back a version that a proxy refused
 }
 
 // draftOf makes a draft from an older version's content.
@@ -71,6 +73,9 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 		return "", nil, err
 	}
 	if err := pub.checkFlavors(state, p); err != nil {
+		return "", nil, err
+	}
+	if err := pub.checkEdition(state, &e, p); err != nil {
 		return "", nil, err
 	}
 	kept, err := e.keepPrimaries(state, p.Groups)
@@ -163,6 +168,7 @@ func settings(parsed *conf.Config, g *conf.HostGroup) fsm.Settings {
 		HungAfter: int64(s.HungAfter),
 		AutoClone: s.AutoClone, CloneAlone: s.CloneAlone,
 		Observers: g.Observers, CrossZoneAck: s.CrossZoneAck, VerifyEvery: int64(s.VerifyEvery),
+		Edition: parsed.Edition,
 	}
 }
 

@@ -213,7 +213,7 @@ func (pub *Publisher) deliverOrUndo(ctx context.Context, term uint64, cluster, i
 			return draft{}, api.Errorf(api.KeyMissing, "there is no version before %s", id)
 		}
 		e, err := pub.draftOf(target, author, phrase.ConfigRefused(id))
-		e.expect = id
+		e.expect, e.undo = id, true
 		return e, err
 	})
 	if err != nil {

@@ -51,7 +51,7 @@ func (pub *Publisher) push(ctx context.Context, c *rpc.Request[api.ConfigPushReq
 	id, warnings, err := pub.publish(ctx, c.Raw, func(*fsm.State) (draft, error) {
 		return draft{
 			parsed: parsed, content: []byte(c.Body.Content), author: c.Caller.ID, comment: c.Body.Comment,
-			edit: c.Body.Edit, expect: c.Body.Expect,
+			edit: c.Body.Edit, expect: c.Body.Expect, allow: c.Body.Allow,
 		}, nil
 	})
 	if err != nil {
@@ -85,7 +85,7 @@ func (pub *Publisher) rollback(ctx context.Context, c *rpc.Request[api.ConfigRol
 			return draft{}, api.Errorf(api.KeyMissing, "cluster %s has no version %q to return to: `zeroctl config list` shows them", cluster, c.Body.ConfigID)
 		}
 		e, err := pub.draftOf(target, c.Caller.ID, c.Body.Comment)
-		e.expect = c.Body.Expect
+		e.expect, e.allow = c.Body.Expect, c.Body.Allow
 		return e, err
 	})
 	if err != nil {

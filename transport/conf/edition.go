@@ -1,0 +1,60 @@
+package conf
+
+import "slices"
+
+// NewestEdition is the highest edition that this program knows. A document without the key has edition 0.
+const NewestEdition = 1
+
+// Default is a default that an edition changes.
+type Default struct {
+	Edition int `json:"edition"`
+	// Key is a path of the [Schema]. It is empty for a behaviour without a key.
+	Key string `json:"key,omitempty"`
+	// Old and New are values as a document spells them, or a few words if there is no key.
+	Old string `json:"old"`
+	New string `json:"new"`
+	// Consent is the word with which an operator allows the change, or empty if it needs none.
+	Consent string `json:"consent,omitempty"`
+	// Doc says in one sentence what New does.
+	Doc string `json:"doc"`
+}
+
+// The values of Default.Consent.
+const (
+	admitAccounts = "admit-accounts"
+	deleteData    = "delete-data"
+)
+
+// defaults is in the order of editions. The rows of a released edition never change.
+var defaults = []Default{
+	{1, "switch.auto_failover", "false", "true", "", "The keepers replace a dead primary without an operator."},
+	{1, "switch.hung_after", "10s", "5s", "", "A primary that hangs for 5 s is killed and replaced."},
+	{1, "switch.failsafe", "false", "true", "", "The primary stays writable while no keeper is reachable, for which every agent needs --listen."},
+	{1, "switch.auto_clone", "false", "true", deleteData, "A clone replaces the data of a replica that cannot rejoin, once its errant transactions are saved."},
+	{1, "switch.clone_alone", "false", "true", "", "A lossless primary without a replica can donate one, and writes wait during such a rebuild."},
+	{1, "switch.verify_every", "0s", "7d", "", "The rows of all servers are compared every week, and after a MariaDB server's crash."},
+	{1, "stop_service.enabled", "false", "true", "", "A proxy that alone has lost a primary takes itself out of service, by the rules of stop_service."},
+	{1, "basic.reads_without_lease", "forever", "30s", "", "A proxy without a lease and without keepers refuses reads after 30 s, because they may be stale."},
+	{1, "basic.unpin_after_routines", "false", "true", "", "A session is pooled and split again after routines that have left nothing behind."},
+}
+
+// Defaults returns what each edition changes, the oldest edition first.
+func Defaults() []Default { return slices.Clone(defaults) }
+
+// Consents returns the words with which an operator can allow a [Default].
+func Consents() []string { return []string{admitAccounts, deleteData} }
+
+// valueIn returns the value in an edition. Several editions may change one key.
+func (d Default) valueIn(edition int) string {
+	value := ""
+	for _, row := range defaults {
+		switch {
+		case row != d && (d.Key == "" || row.Key != d.Key):
+		case row.Edition <= edition:
+			value = row.New
+		case value == "":
+			value = row.Old
+		}
+	}
+	return value
+}
