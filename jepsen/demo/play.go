@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/conf"
 )
 
 // The shape of the load and of the play.
@@ -60,9 +61,9 @@ func (d *demo) say(format string, args ...any) {
 // play runs the scenes and makes the report.
 func (d *demo) play(ctx context.Context) (*report, error) {
 	var err error
-	cfg := stage.Config{Say: d.say, Replay: d.replay, Clones: true, HostNames: true, Switch: []string{"auto_failover: true", "auto_clone: true"}}
+	cfg := stage.Config{Say: d.say, Replay: d.replay, Clones: true, HostNames: true, Edition: conf.NewestEdition}
 	if d.kills > 0 {
-		cfg.Switch = stage.Unattended
+		cfg.Edition, cfg.Switch = 0, stage.Unattended // a comparison after each crash would disturb the measurement
 	}
 	if d.stage, err = stage.Set(ctx, d.fleet, cfg); err != nil {
 		return nil, err

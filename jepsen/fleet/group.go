@@ -40,6 +40,8 @@ type Configuration struct {
 	PasswordRef string
 	// MaxConnections limits the application's account. Zero: the default.
 	MaxConnections int
+	// Edition is that key. Zero: none.
+	Edition int
 	// Switch are the lines of the switch section, such as "policy: available".
 	Switch []string
 	// GroupKeys are further lines of the host group, such as "max_conn: 100".
@@ -85,6 +87,9 @@ host_groups:
     password: %[3]s
     host_group: %[5]s
 `, c.Cluster, c.ProbeUser, c.PasswordRef, strings.Join(c.Switch, "\n  "), c.Group, strings.Join(write, ", "), c.User, groupKeys)
+	if c.Edition > 0 {
+		text = fmt.Sprintf("edition: %d\n%s", c.Edition, text)
+	}
 	if c.MaxConnections > 0 {
 		text += fmt.Sprintf("    max_connections: %d\n", c.MaxConnections)
 	}

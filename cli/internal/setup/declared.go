@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
@@ -76,7 +77,11 @@ func (d Declared) Grow(ctx context.Context) error {
 			return refuse("the keepers' secret %s differs from the servers' probe password: give the files that this fleet was made with", api.ProbeSecret)
 		}
 		group := confedit.Group{Name: d.Name, Flavor: d.Flavor, Servers: []string{primary}}
-		first, edits = firstConfiguration(d.Cluster, group), append(edits, confedit.AddGroup(group))
+		first, err = v.firstConfiguration(d.Cluster, group, d.firstEdition(v))
+		if err != nil {
+			return err
+		}
+		edits = append(edits, confedit.AddGroup(group))
 	}
 	for _, address := range d.Servers {
 		if serverOf(g, address).Address == "" {
@@ -90,6 +95,17 @@ func (d Declared) Grow(ctx context.Context) error {
 		d.Say("Added %s to host group %s.", strings.Join(added, ", "), d.Name)
 	}
 	return err
+}
+
+// firstEdition is the newest only for empty servers. Others may belong to a fleet that has lost its keepers, and whose
+// operator has agreed to no later edition.
+func (d Declared) firstEdition(v view) int {
+	for _, address := range d.Servers {
+		if a := v.agent(address); cmp.Or(a.Position, a.Applied) != "" {
+			return baseEdition
+		}
+	}
+	return conf.NewestEdition
 }
 
 // firstPrimary returns the only server that has data and is no replica, as after a restore or the loss of all keepers. If there is

@@ -10,7 +10,6 @@ import (
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
-	"github.com/zerokeeper/zero/cli/internal/secrets"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -166,31 +165,6 @@ func (f *fleet) settle(ctx context.Context) (left []api.Finding, _ error) {
 		return left, nil
 	}
 	return nil, err
-}
-
-// firstConfiguration has the choices of a new fleet.
-func firstConfiguration(cluster string, g confedit.Group) string {
-	return fmt.Sprintf(`basic:
-  config_name: %s
-  user: %s
-  password: %s
-  reads_without_lease: 30s
-  unpin_after_routines: true
-stop_service:
-  enabled: true
-switch:
-  auto_failover: true
-  hung_after: 5s
-  failsafe: true
-  auto_clone: true
-  clone_alone: true
-  verify_every: 7d
-host_groups:
-  - name: %q
-    flavor: %s
-    write:
-      - %q
-`, cluster, dbserver.ProbeUser, secrets.Ref(api.ProbeSecret), g.Name, g.Flavor, g.Servers[0])
 }
 
 // edit changes the live configuration, and starts again if another host has changed it meanwhile. A cluster without one begins with first.

@@ -47,7 +47,7 @@ func (k *racingKeepers) Write(_ context.Context, _ string, in, _ any) error {
 func TestTwoHostsJoinAtTheSameMoment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := &racingKeepers{
-			versions: []string{firstConfiguration("main", confedit.Group{Name: "orders", Flavor: "mariadb", Servers: []string{"db1:3306"}})},
+			versions: []string{bareConfiguration("main", confedit.Group{Name: "orders", Flavor: "mariadb", Servers: []string{"db1:3306"}})},
 			other:    confedit.AddServer("orders", "db2:3306", false),
 		}
 		if err := (&fleet{client: k}).edit(t.Context(), "main", "", "db3 joins", confedit.AddServer("orders", "db3:3306", false)); err != nil {
@@ -82,7 +82,7 @@ func (k *accountKeepers) Write(_ context.Context, _ string, in, _ any) error {
 }
 
 func TestArmingCreatesMarkers(t *testing.T) {
-	k := &accountKeepers{config: firstConfiguration("main", confedit.Group{Name: "orders", Flavor: "mariadb", Servers: []string{"db1:3306"}}) +
+	k := &accountKeepers{config: bareConfiguration("main", confedit.Group{Name: "orders", Flavor: "mariadb", Servers: []string{"db1:3306"}}) +
 		`  - {name: stock, write: "db2:3306"}
 users:
   - {name: filtered, password: "${env:PW}", host_group: orders, replay: true}

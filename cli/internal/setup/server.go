@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -220,7 +221,11 @@ func (h *host) groupStep() step {
 		case primary != "":
 			return fmt.Errorf("%s has become the primary of %s meanwhile: run `zeroctl leave`, and join again", primary, h.Group)
 		}
-		return h.fleet.edit(ctx, h.Cluster, firstConfiguration(h.Cluster, group), comment, edits...)
+		first, err := v.firstConfiguration(h.Cluster, group, conf.NewestEdition)
+		if err != nil {
+			return err
+		}
+		return h.fleet.edit(ctx, h.Cluster, first, comment, edits...)
 	}}
 }
 

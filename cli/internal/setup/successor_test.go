@@ -45,7 +45,7 @@ func TestSuccessorServesReads(t *testing.T) {
 		{"a:1", "lose b, join b", "a:1"},
 		{"a:1, b:1", "lose b, join b, leave b, join b", "a:1"},
 	} {
-		first := firstConfiguration("main", confedit.Group{Name: "orders", Flavor: "mariadb", Servers: []string{"a:1"}}) +
+		first := bareConfiguration("main", confedit.Group{Name: "orders", Flavor: "mariadb", Servers: []string{"a:1"}}) +
 			"      - b:1\n      - c:1\n    read: " + test.read + "\n"
 		k := &versionKeepers{versions: []api.ConfigShowAnswer{{ConfigInfo: api.ConfigInfo{ConfigID: "0"}, Content: first}}}
 		h := &host{record: &record{Options: Options{Group: "orders"}}, fleet: fleet{client: k}}

@@ -57,7 +57,10 @@ func TestKeeperAddress(t *testing.T) {
 }
 
 func TestNewFleetHasTheSafeChoices(t *testing.T) {
-	text := firstConfiguration(firstCluster, confedit.Group{Name: "007", Flavor: "mysql", Servers: []string{"[2001:db8::1]:3306"}})
+	text, err := view{}.firstConfiguration(firstCluster, confedit.Group{Name: "007", Flavor: "mysql", Servers: []string{"[2001:db8::1]:3306"}}, conf.NewestEdition)
+	if err != nil {
+		t.Fatal(err)
+	}
 	c, err := conf.Parse([]byte(text), conf.Options{})
 	if err != nil {
 		t.Fatal(err)

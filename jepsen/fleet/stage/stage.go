@@ -41,6 +41,8 @@ type Config struct {
 	Keepers, Proxies, Servers int
 	// Say receives progress messages. It may be nil.
 	Say func(format string, args ...any)
+	// Edition is the configuration's edition; 0: none. Its defaults need Clones.
+	Edition int
 	// Switch are further lines of the configuration's switch section.
 	Switch []string
 	// Features turn the pool and the read split on.
@@ -227,7 +229,7 @@ func (s *Stage) publish(ctx context.Context, cfg Config) error {
 	}
 	c := fleet.Configuration{
 		Cluster: Cluster, Group: Group, Servers: s.Servers, ProbeUser: "zero_probe", User: AppUser, PasswordRef: "${file:" + password + "}",
-		MaxConnections: cfg.AppConnections, Features: cfg.Features, Replay: cfg.Replay,
+		MaxConnections: cfg.AppConnections, Features: cfg.Features, Replay: cfg.Replay, Edition: cfg.Edition,
 		Switch: []string{
 			"need_vote: true", "frequency: 1s", fmt.Sprint("drain_timeout: ", cmp.Or(cfg.Drain, 2*time.Second)),
 			"binlog_wait_time: 5s", "fence_timeout: 2s", "hold_timeout: 15s",
