@@ -3,7 +3,6 @@ package verify
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
@@ -144,59 +143,6 @@ func eachAlone(addresses []string) (sides []fsm.Side) {
 		sides = append(sides, fsm.Side{Servers: []string{address}})
 	}
 	return sides
-}
-
-// covers reports whether the finished run has compared all of an earlier difference's object.
-func covers(v *fsm.Verification, d fsm.Difference) bool {
-	names := func(name string) bool { return d.Table == name || strings.HasPrefix(d.Table, name+".") }
-	switch r := v.Run; {
-	case d.Table == "":
-		return r.Whole() && len(r.Uncompared) == 0
-	case r.Truncated || slices.ContainsFunc(r.Uncompared, func(o fsm.Omission) bool { return names(o.Name) }):
-		return false
-	case r.Nontransactional:
-		return d.Kind == api.DifferentRows && slices.Contains(v.Nontransactional, d.Table)
-	default:
-		return r.Whole() || slices.ContainsFunc(r.Only, names)
-	}
-}
-
-// settle ends the earlier differences that the finished run has disproved or replaced. Those of a skipped server stay.
-func settle(v *fsm.Verification, g *fsm.HostGroup) {
-	compared := func(address string) bool { return !v.Run.Skips(address) }
-	unheard := func(side fsm.Side) bool { return !slices.ContainsFunc(side.Servers, compared) }
-	var standing []fsm.Difference
-	for _, d := range v.Differences {
-		d = amongMembers(d, g)
-		foundAgain := slices.ContainsFunc(v.Differences, func(o fsm.Difference) bool {
-			return o.Run == v.Run.ID && (sameObject(o, d) || o.Table == "" || d.Table == "")
-		})
-		drifted, ended, rest := d.Drifted, false, d
-		switch {
-		case d.Run == v.Run.ID || !covers(v, d):
-		case !slices.ContainsFunc(servers(d), v.Run.Skips):
-			ended = true
-		case foundAgain:
-		case !slices.ContainsFunc(d.Sides, unheard) && !slices.ContainsFunc(drifted, v.Run.Skips):
-			ended = true
-		case slices.ContainsFunc(servers(d), func(a string) bool { return compared(a) && !slices.Contains(drifted, a) }):
-			rest = d.Without(func(a string) bool { return compared(a) && slices.Contains(drifted, a) })
-		}
-		if (ended || len(rest.Drifted) < len(drifted)) && mayHaveMoved(v, d) {
-			ended, rest = false, d
-			rest.Run = notFoundAgain
-		} else if v.Run.Whole() && rest.Run == notFoundAgain {
-			rest.Run = ""
-		}
-		if !ended && len(rest.Sides) > 1 {
-			standing = append(standing, rest)
-		}
-	}
-	v.Differences = standing
-}
-
-func amongMembers(d fsm.Difference, g *fsm.HostGroup) fsm.Difference {
-	return d.Without(func(address string) bool { return !slices.Contains(g.Datasources, address) })
 }
 
 // finish ends a run that has reached its last table.

@@ -11,19 +11,32 @@ import (
 // RENAME TABLE may have given the name to another table. Only a run over all tables can tell.
 const notFoundAgain = "not found again"
 
-// mayHaveMoved reports whether a difference that the finished run would end may still exist under another name.
-func mayHaveMoved(v *fsm.Verification, d fsm.Difference) bool {
-	if v.Run.Whole() || slices.Contains([]string{"database", "routine", "trigger"}, d.Kind) { // no statement renames these
+// mayBeRenamed reports whether d's object may have another name by now, under which the finished run did not look for it.
+func mayBeRenamed(v *fsm.Verification, d fsm.Difference) bool {
+	if v.Run.Whole() { // it has looked under every name
 		return false
 	}
-	return !slices.ContainsFunc(v.Differences, func(o fsm.Difference) bool { return o.Run == v.Run.ID && sameObject(o, d) && divides(o, d) })
+	if slices.Contains([]string{"database", "routine", "trigger"}, d.Kind) { // no statement renames these
+		return false
+	}
+	stillUnderItsName := slices.ContainsFunc(v.Differences, func(found fsm.Difference) bool {
+		return found.Run == v.Run.ID && sameObject(found, d) && divides(found, d)
+	})
+	return !stillUnderItsName
 }
 
-// divides reports whether all servers that disagree in earlier disagree in d too.
+// divides reports whether d has all servers of earlier, and any two that disagree in earlier disagree in d too.
 func divides(d, earlier fsm.Difference) bool {
-	for _, a := range servers(earlier) {
-		if d.SideOf(a) < 0 || slices.ContainsFunc(servers(earlier), func(b string) bool { return earlier.SideOf(a) != earlier.SideOf(b) && d.SideOf(a) == d.SideOf(b) }) {
+	all := servers(earlier)
+	for _, a := range all {
+		if d.SideOf(a) < 0 {
 			return false
+		}
+		for _, b := range all {
+			disagreed := earlier.SideOf(a) != earlier.SideOf(b)
+			if disagreed && d.SideOf(a) == d.SideOf(b) {
+				return false
+			}
 		}
 	}
 	return true
@@ -41,7 +54,7 @@ func amendFull(v *fsm.Verification) {
 	}
 	list := slices.DeleteFunc(slices.Clone(v.Full.Uncompared), func(old fsm.Omission) bool {
 		return slices.ContainsFunc(v.Run.Uncompared, func(o fsm.Omission) bool { return o.Name == old.Name }) ||
-			!v.Full.Truncated && !missedServers(v.Run) && covers(v, fsm.Difference{Kind: api.DifferentRows, Table: old.Name})
+			!v.Full.Truncated && !missedServers(v.Run) && comparedObject(v, fsm.Difference{Kind: api.DifferentRows, Table: old.Name})
 	})
 	list = append(list, v.Run.Uncompared...)
 	v.Full.Truncated = v.Full.Truncated || v.Run.Truncated || len(list) > fsm.MaxVerifyItems

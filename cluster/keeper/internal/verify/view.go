@@ -160,6 +160,7 @@ func sidesText(d fsm.Difference) string {
 
 // repeats reports whether d only says for fewer servers what another difference says.
 func repeats(d, other fsm.Difference) bool {
-	return sameObject(d, other) && d.From == other.From && d.To == other.To && slices.Equal(d.Drifted, other.Drifted) &&
-		len(servers(d)) < len(servers(other)) && divides(other, d)
+	sameRows := sameObject(d, other) && d.From == other.From && d.To == other.To
+	fewerServers := len(servers(d)) < len(servers(other))
+	return sameRows && fewerServers && slices.Equal(d.Drifted, other.Drifted) && divides(other, d)
 }
