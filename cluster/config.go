@@ -325,7 +325,9 @@ func checkAddress(address string) error {
 	if err != nil {
 		return fmt.Errorf("%q: %w", address, err)
 	}
-	if ip := net.ParseIP(host); host == "" || (ip != nil && ip.IsUnspecified()) || port == "" || port == "0" || len(address) > 255 {
+	anyHost := host == "" || net.ParseIP(host).IsUnspecified()
+	anyPort := port == "" || port == "0"
+	if anyHost || anyPort || len(address) > 255 {
 		return fmt.Errorf("%q: want host:port that other machines can dial", address)
 	}
 	return nil

@@ -38,7 +38,7 @@ const patience = 30 * time.Second
 
 // Timeouts for newCalmFleet.
 const (
-	noElection  = 5 * time.Second // the leader stays until it hands over
+	noElection  = 5 * time.Second // the leader stays until it transfers leadership
 	oneElection = time.Second     // the test waits for an election, and relies on the winner
 )
 

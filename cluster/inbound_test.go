@@ -76,7 +76,7 @@ func sendSnapshot(t *testing.T, from, to *Node, size int64, data io.Reader) <-ch
 		dial: func(ctx context.Context, a string) (net.Conn, error) {
 			return simnet.Dial(ctx, a)
 		},
-		judge:       func(preamble) verdict { return notMember },
+		judge:       func(preamble) preambleReply { return notMember },
 		incarnation: from.stores.identity.get().Incarnation,
 		known:       func(string) string { return "" },
 	}

@@ -377,7 +377,7 @@ func TestHandleDiscoverAndJoinRefuseNonsense(t *testing.T) {
 	})
 }
 
-// A leader that is to be removed hands over; the next one removes it.
+// A leader that is to be removed transfers leadership; the next one removes it.
 func TestRemoveLeader(t *testing.T) {
 	t.Parallel()
 	simnet.Bubble(t, func(t *testing.T) {
@@ -423,7 +423,7 @@ func TestCloseWithoutQuorum(t *testing.T) {
 		}
 		f.close(leader)
 		if strings.Contains(f.log.String(), "handed leadership over") {
-			t.Error("it says that it handed over")
+			t.Error("it says that it transferred leadership")
 		}
 	})
 }

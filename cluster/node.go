@@ -19,7 +19,7 @@ const (
 	transportTimeout  = 3 * time.Second // of one Raft RPC; a snapshot gets this per 256 KiB
 	transportPool     = 3               // idle connections kept to each keeper
 	maxAppendEntries  = 128             // entries in one AppendEntries and one batch
-	transferTimeout   = 2 * time.Second // to hand over leadership when closing
+	transferTimeout   = 2 * time.Second // to transfer leadership when closing
 	closeTimeout      = 10 * time.Second
 	notifyBuffer      = 16
 	observationBuffer = 64
@@ -309,14 +309,14 @@ func (n *Node) Close(ctx context.Context) error {
 	n.closeOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 		defer cancel()
-		n.handOver(ctx)
+		n.transferBeforeClose(ctx)
 		n.stop(nil)
 		n.closeErr = n.finish(ctx)
 	})
 	return n.closeErr
 }
 
-// kill stops the node without handing over, as a crash would.
+// kill stops the node without a leadership transfer, as a crash would.
 func (n *Node) kill() error {
 	n.closeOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)

@@ -7,7 +7,7 @@ import (
 )
 
 // judge decides on an incoming Raft connection.
-func (n *Node) judge(p preamble) verdict {
+func (n *Node) judge(p preamble) preambleReply {
 	own := n.ClusterID()
 	_, sibling := find(n.configuration(), raft.ServerID(p.sender))
 	switch {

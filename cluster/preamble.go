@@ -12,24 +12,24 @@ const (
 	maxPreambleField = 64 // bytes of each field
 )
 
-// verdict is the acceptor's one byte.
-type verdict byte
+// preambleReply is the acceptor's one byte.
+type preambleReply byte
 
 const (
-	accepted      verdict = 0
-	otherCluster  verdict = 1
-	notAddressee  verdict = 2
-	otherVersion  verdict = 3
-	notMember     verdict = 4
-	olderHere     verdict = 5
-	olderSender   verdict = 6 // followed by the sender's recorded incarnation
-	otherName     verdict = 7
-	needsProof    verdict = 8
-	secondSender  verdict = 9
-	verdictsKnown         = 10
+	accepted     preambleReply = 0
+	otherCluster preambleReply = 1
+	notAddressee preambleReply = 2
+	otherVersion preambleReply = 3
+	notMember    preambleReply = 4
+	olderHere    preambleReply = 5
+	olderSender  preambleReply = 6 // followed by the sender's recorded incarnation
+	otherName    preambleReply = 7
+	needsProof   preambleReply = 8
+	secondSender preambleReply = 9
+	repliesKnown               = 10
 )
 
-func (v verdict) String() string {
+func (v preambleReply) String() string {
 	return [...]string{
 		"accepted",
 		"it belongs to another cluster: one of the two was recovered alone, or the address is wrong. `zeroctl status` says what to do",

@@ -23,8 +23,8 @@ func (n *Node) nameOf(id string) string {
 }
 
 // vet decides on an incoming connection. It checks the certificate first, because a preamble can stop this keeper.
-// The error explains the verdicts needsProof and otherName.
-func (s *stream) vet(c net.Conn, p preamble) (verdict, error) {
+// The error explains the replies needsProof and otherName.
+func (s *stream) vet(c net.Conn, p preamble) (preambleReply, error) {
 	if proved, ok := c.(ProvedConn); ok {
 		if _, err := proved.Keeper(); err != nil {
 			return needsProof, err

@@ -31,7 +31,7 @@ func TestCertificatesMustFitTheMember(t *testing.T) {
 		p := preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: n.ID(), incarnation: n.stream.incarnation}
 		for name, test := range map[string]struct {
 			conn provedConn
-			want verdict
+			want preambleReply
 		}{
 			"its own name":   {provedConn{name: "k1"}, accepted},
 			"plain":          {provedConn{}, accepted},

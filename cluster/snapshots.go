@@ -70,7 +70,7 @@ func (s *snapshotFiles) List() ([]*raft.SnapshotMeta, error) {
 			s.condemn(m.ID, err)
 			continue
 		}
-		if s.verdict(m.ID) == nil {
+		if s.whyCondemned(m.ID) == nil {
 			m.Size -= int64(trailerSize)
 			good = append(good, m)
 		}
@@ -125,7 +125,7 @@ func (s *snapshotFiles) condemn(id string, why error) {
 	}
 }
 
-func (s *snapshotFiles) verdict(id string) error {
+func (s *snapshotFiles) whyCondemned(id string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.bad[id]

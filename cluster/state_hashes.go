@@ -44,8 +44,8 @@ func entryKind(c fsm.Command) []byte {
 
 var markKind, compareKind = entryKind(&fsm.MarkState{}), entryKind(&fsm.CompareState{})
 
-// mark is the state at one MarkState.
-type mark struct {
+// markedState is the state at one MarkState.
+type markedState struct {
 	index uint64
 	state *fsm.State        // nil once it is hashed
 	hash  string            // hex, empty until then
@@ -63,7 +63,7 @@ type sameState struct {
 	work    chan struct{} // there is something to hash or to compare
 
 	mu    sync.Mutex
-	marks []*mark // the newest, in the order of their indexes
+	marks []*markedState // the newest, in the order of their indexes
 }
 
 func newSameState(log hclog.Logger) *sameState {
@@ -81,7 +81,7 @@ func (s *sameState) applied(index uint64, entry []byte, state *fsm.State) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.changed.Store(0)
-		s.marks = append(s.marks, &mark{index: index, state: state})
+		s.marks = append(s.marks, &markedState{index: index, state: state})
 		s.marks = slices.Delete(s.marks, 0, max(len(s.marks)-keptMarks, 0))
 	case bytes.HasPrefix(entry, compareKind):
 		_, c, err := fsm.Decode(entry)
@@ -91,7 +91,7 @@ func (s *sameState) applied(index uint64, entry []byte, state *fsm.State) {
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		i := slices.IndexFunc(s.marks, func(m *mark) bool { return m.index == want.Index })
+		i := slices.IndexFunc(s.marks, func(m *markedState) bool { return m.index == want.Index })
 		if i < 0 {
 			return // restarted or restored since: nothing to compare
 		}
@@ -118,7 +118,7 @@ func (s *sameState) restored() {
 }
 
 // next is the oldest mark without a hash.
-func (s *sameState) next() *mark {
+func (s *sameState) next() *markedState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.marks {
@@ -145,11 +145,11 @@ func (s *sameState) hashAll() {
 
 // difference drops the marks that match the majority's hash. It returns the
 // first mark that differs, or nil.
-func (s *sameState) difference() *mark {
+func (s *sameState) difference() *markedState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var differs *mark
-	s.marks = slices.DeleteFunc(s.marks, func(m *mark) bool {
+	var differs *markedState
+	s.marks = slices.DeleteFunc(s.marks, func(m *markedState) bool {
 		if m.want == nil || m.hash == "" {
 			return false
 		}

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	preambleTimeout = 5 * time.Second // absolute, from accept to verdict
+	preambleTimeout = 5 * time.Second // absolute, from accept to reply
 	dialTimeout     = time.Second     // to connect and to be accepted
 	maxHandshakes   = 64              // connections whose preamble is awaited
 	maxRaftConns    = 256             // accepted and not yet closed
@@ -32,9 +32,9 @@ type stream struct {
 	listener net.Listener
 	dial     func(ctx context.Context, address string) (net.Conn, error)
 	local    advertised
-	self     string                   // own member id
-	cluster  func() string            // own cluster id, empty when unknown
-	judge    func(p preamble) verdict // accepts or refuses an incoming connection
+	self     string                         // own member id
+	cluster  func() string                  // own cluster id, empty when unknown
+	judge    func(p preamble) preambleReply // accepts or refuses an incoming connection
 
 	incarnation string                 // this node's incarnation
 	known       func(id string) string // incarnation of a member, empty when unknown
@@ -199,8 +199,8 @@ func (s *stream) handshake(c *trackedConn) {
 	}
 }
 
-// refusal words the verdict for the acceptor's log.
-func (v verdict) refusal() string {
+// refusal words the reply for the acceptor's log.
+func (v preambleReply) refusal() string {
 	switch v {
 	case otherCluster:
 		return "the sender belongs to another cluster: one of the two was recovered alone, or an address is wrong. `zeroctl status` says what to do"
@@ -227,7 +227,7 @@ func target(id, address string) raft.ServerAddress {
 	return raft.ServerAddress(id + "@" + address)
 }
 
-// Dial connects to a target and waits for the verdict. Close ends all dials, because
+// Dial connects to a target and waits for the reply. Close ends all dials, because
 // raft's shutdown waits for several in a row to a silent host.
 func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	t, err := s.connect(address, timeout)
@@ -278,7 +278,7 @@ func (s *stream) introduce(ctx context.Context, c net.Conn, addressee string) er
 	if _, err := io.ReadFull(c, answer[:]); err != nil {
 		return fmt.Errorf("await answer to the Raft preamble: %w", err)
 	}
-	if v := verdict(answer[0]); v >= verdictsKnown {
+	if v := preambleReply(answer[0]); v >= repliesKnown {
 		return fmt.Errorf("refused for a reason (%d) that this version does not know", v)
 	} else if v != accepted {
 		if v == olderSender {

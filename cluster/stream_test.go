@@ -98,7 +98,7 @@ func TestRaftPort(t *testing.T) {
 		tests := []struct {
 			name string
 			send preamble
-			want verdict
+			want preambleReply
 		}{
 			{"a later start of the addressee is known, says a stranger", preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID(), known: "99-x"}, olderHere},
 			{"the start before of the addressee is known", preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID(), known: "0-x"}, accepted},
@@ -119,7 +119,7 @@ func TestRaftPort(t *testing.T) {
 			}
 			write(t, c, test.send.append(nil))
 			var answer [1]byte
-			if _, err := io.ReadFull(c, answer[:]); err != nil || verdict(answer[0]) != test.want {
+			if _, err := io.ReadFull(c, answer[:]); err != nil || preambleReply(answer[0]) != test.want {
 				t.Fatalf("answer %d, %v; want %d", answer[0], err, test.want)
 			}
 			if test.want != accepted {
@@ -160,7 +160,7 @@ func TestRaftPort(t *testing.T) {
 			t.Fatal(err)
 		}
 		var answer [1]byte
-		if _, err := io.ReadFull(c, answer[:]); err != nil || verdict(answer[0]) != accepted {
+		if _, err := io.ReadFull(c, answer[:]); err != nil || preambleReply(answer[0]) != accepted {
 			t.Errorf("kept out by connections that say nothing: %d, %v", answer[0], err)
 		}
 
@@ -251,7 +251,7 @@ func TestDialRefused(t *testing.T) {
 				return simnet.Dial(ctx, a)
 			},
 			cluster: func() string { return "" },
-			judge:   func(preamble) verdict { return accepted },
+			judge:   func(preamble) preambleReply { return accepted },
 
 			incarnation: "1-x",
 			known:       func(string) string { return "" },

@@ -151,8 +151,8 @@ func (n *Node) transferWithin(ctx context.Context, d time.Duration) error {
 	return n.TransferLeadership(ctx, "")
 }
 
-// handOver tries to transfer leadership before a planned stop.
-func (n *Node) handOver(ctx context.Context) {
+// transferBeforeClose tries to transfer leadership before a planned stop.
+func (n *Node) transferBeforeClose(ctx context.Context) {
 	if n.usable() != nil || !n.IsLeader() || voters(n.configuration()) < 2 {
 		return
 	}

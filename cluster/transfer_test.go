@@ -13,7 +13,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-func TestCloseHandsOver(t *testing.T) {
+func TestCloseTransfersLeadership(t *testing.T) {
 	t.Parallel()
 	simnet.Bubble(t, func(t *testing.T) {
 		f := newCalmFleet(t, noElection)
@@ -23,7 +23,7 @@ func TestCloseHandsOver(t *testing.T) {
 		// Whoever leads now was told to, and did not have to find out.
 		f.leader(others(nodes, leader)...)
 		if !strings.Contains(f.log.String(), "handed leadership over") {
-			t.Error("leadership was not handed over")
+			t.Error("leadership was not transferred")
 		}
 	})
 }

@@ -118,7 +118,13 @@ func ends(state types.PersistentState, tail walTail) (first, last uint64, err er
 	}
 	for i, s := range state.Segments {
 		sealed := !s.SealTime.IsZero()
-		if sealed != (i < n-1) || s.BaseIndex == 0 || s.MinIndex < s.BaseIndex || (sealed && (s.MaxIndex < s.MinIndex || state.Segments[i+1].BaseIndex != s.MaxIndex+1)) {
+		isTail := i == n-1
+		startFits := s.BaseIndex != 0 && s.MinIndex >= s.BaseIndex
+		endFits := !sealed // only the tail is open
+		if !isTail {
+			endFits = sealed && s.MaxIndex >= s.MinIndex && state.Segments[i+1].BaseIndex == s.MaxIndex+1
+		}
+		if !startFits || !endFits {
 			return 0, 0, fmt.Errorf("segment %d of %d (entries %d to %d) does not fit the others", i+1, n, s.MinIndex, s.MaxIndex)
 		}
 	}

@@ -14,15 +14,15 @@ const exitDiskHung = 74
 // hungGrace bounds closing the servers, and then logging, which may use the hung disk.
 const hungGrace = 2 * time.Second
 
-// verdict is how the process ends.
-type verdict struct {
+// processEnd is how the process ends.
+type processEnd struct {
 	hung atomic.Bool
 	exit func(code int) // of the process
 }
 
 // code overrides daemon.Main's exit code if the disk hung.
-func (v *verdict) code(frame int) int {
-	if v.hung.Load() {
+func (e *processEnd) code(frame int) int {
+	if e.hung.Load() {
 		return exitDiskHung
 	}
 	return frame
@@ -31,9 +31,9 @@ func (v *verdict) code(frame int) int {
 // abandon shuts down without waiting for the disk. A thread stuck in the kernel keeps the sockets open even after
 // exit, so abandon closes them first. Otherwise clients and keepers would wait for answers. A timer ends the
 // process if a later step, such as logging, hangs too.
-func (v *verdict) abandon(port io.Closer, stopServing context.CancelFunc, servers *sync.WaitGroup) {
-	v.hung.Store(true)
-	time.AfterFunc(2*hungGrace, func() { v.exit(exitDiskHung) })
+func (e *processEnd) abandon(port io.Closer, stopServing context.CancelFunc, servers *sync.WaitGroup) {
+	e.hung.Store(true)
+	time.AfterFunc(2*hungGrace, func() { e.exit(exitDiskHung) })
 	_ = port.Close() // the process is exiting, and logging may hang
 	stopServing()
 	ended := make(chan struct{})

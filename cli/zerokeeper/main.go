@@ -10,6 +10,6 @@ import (
 )
 
 func main() {
-	o := &options{end: verdict{exit: os.Exit}}
+	o := &options{end: processEnd{exit: os.Exit}}
 	os.Exit(o.end.code(daemon.Main(o.app())))
 }

@@ -49,7 +49,7 @@ type options struct {
 	hooks      []hook.Spec // of that file
 	skipVetoes bool
 
-	end verdict
+	end processEnd
 }
 
 func (o *options) app() daemon.App {

@@ -63,7 +63,7 @@ func TestAbandon(t *testing.T) {
 		t.Fatal(err)
 	}
 	codes := make(chan int, 1)
-	v := verdict{exit: func(code int) { codes <- code }}
+	v := processEnd{exit: func(code int) { codes <- code }}
 	ctx, cancel := context.WithCancel(t.Context())
 	var servers sync.WaitGroup
 	forever := make(chan struct{})

@@ -227,7 +227,10 @@ func (w *pageWalk) content(buf, low, high []byte, depth int) error {
 			return fmt.Errorf("element %d is at %d to %d of %d", i, start, start+keySize+valueSize, len(buf))
 		}
 		keys[i], values[i] = buf[start:start+keySize], buf[start+keySize:start+keySize+valueSize]
-		if before := i - 1; (i == 0 && low != nil && bytes.Compare(keys[i], low) < 0) || (i > 0 && bytes.Compare(keys[i], keys[before]) <= 0) || (high != nil && bytes.Compare(keys[i], high) >= 0) {
+		belowRange := i == 0 && low != nil && bytes.Compare(keys[i], low) < 0
+		notAscending := i > 0 && bytes.Compare(keys[i], keys[i-1]) <= 0
+		aboveRange := high != nil && bytes.Compare(keys[i], high) >= 0
+		if belowRange || notAscending || aboveRange {
 			return fmt.Errorf("the key of element %d is out of order", i)
 		}
 	}

@@ -35,7 +35,7 @@ type Group interface {
 	Status() api.NodeStatusAnswer
 	Members() []api.Member
 	TransferLeadership(ctx context.Context, to string) error
-	// RemoveMember removes a keeper. To remove itself, a leader hands over leadership and returns NotLeader.
+	// RemoveMember removes a keeper. To remove itself, a leader transfers leadership and returns NotLeader.
 	RemoveMember(ctx context.Context, who string) error
 	HandleDiscover(ctx context.Context, req api.KeeperDiscoverRequest) (api.KeeperDiscoverAnswer, error)
 	HandleJoin(ctx context.Context, req api.KeeperJoinRequest) error

@@ -25,11 +25,11 @@ const (
 type progress uint8
 
 const (
-	unrecorded progress = iota
-	inDoubt             // a proposal carried the event, and its outcome is unknown
-	announced           // the event says "started", and the outcome must still be recorded
-	recorded            // in the entry of its change
-	handedOver          // to a switch, whose end the state machine records
+	unrecorded   progress = iota
+	inDoubt               // a proposal carried the event, and its outcome is unknown
+	announced             // the event says "started", and the outcome must still be recorded
+	recorded              // in the entry of its change
+	leftToSwitch          // it has started a switch, whose end the state machine records
 )
 
 // attempt is one request for a change.
@@ -101,7 +101,7 @@ func (a *attempt) carry(h fsm.Header, c fsm.Command, send func(fsm.Header) (fsm.
 		a.progress = inDoubt
 	case err != nil || result.Code != 0:
 	case opensSwitch:
-		a.progress = handedOver
+		a.progress = leftToSwitch
 	default:
 		a.progress = recorded
 	}
@@ -116,7 +116,7 @@ func (a *attempt) finish(req *wire.Request, err error) {
 	code, _ := api.CodeOf(err)
 	e := fsm.Event{Cause: a.cause, Time: l.env.Now().UnixNano(), Outcome: fsm.EventOK, Code: uint16(code)}
 	switch {
-	case !l.started(), a.progress == inDoubt, a.progress == handedOver, a.progress == recorded && err == nil:
+	case !l.started(), a.progress == inDoubt, a.progress == leftToSwitch, a.progress == recorded && err == nil:
 		return
 	case a.progress == unrecorded && (code == api.NotLeader || code == api.NoLeader):
 		return // the caller asks the leader next

@@ -110,9 +110,14 @@ func rangeStart(events []*fsm.Event, r api.EventListRequest) (position, bool) {
 
 func matches(e *fsm.Event, r api.EventListRequest) bool {
 	c := &e.Cause
-	return (len(r.Kinds) == 0 || slices.Contains(r.Kinds, c.Kind)) && (r.By == "" || r.By == c.Role || r.By == c.Name) &&
-		(r.Request == "" || strings.EqualFold(r.Request, c.Request)) && strings.Contains(c.Subject, r.Subject) &&
-		(r.Outcome == "" || r.Outcome == e.Outcome) && !time.Unix(0, e.Time).Before(r.Since)
+	if time.Unix(0, e.Time).Before(r.Since) {
+		return false
+	}
+	kindFits := len(r.Kinds) == 0 || slices.Contains(r.Kinds, c.Kind)
+	authorFits := r.By == "" || r.By == c.Role || r.By == c.Name
+	requestFits := r.Request == "" || strings.EqualFold(r.Request, c.Request)
+	outcomeFits := r.Outcome == "" || r.Outcome == e.Outcome
+	return kindFits && authorFits && requestFits && outcomeFits && strings.Contains(c.Subject, r.Subject)
 }
 
 // jsonBound is the most bytes that an event takes in JSON, which writes a control character as six.

@@ -39,8 +39,9 @@ func (r *Reporter) checkRewind(state *fsm.State, g *fsm.HostGroup, out *report) 
 func (r *Reporter) checkForgottenRewind(g *fsm.HostGroup, out *report) {
 	for _, address := range g.Datasources {
 		beat := r.Presence.Agent(address)
-		if h := beat.History; !g.IsFrozen() && beat.Fresh() && beat.HostGroup == g.Name && h != nil && h.Rewound > g.History.Rewound &&
-			fsm.History(*h).Abandons(address) {
+		reports := beat.Fresh() && beat.HostGroup == g.Name
+		knowsLaterRewind := beat.History != nil && beat.History.Rewound > g.History.Rewound
+		if !g.IsFrozen() && reports && knowsLaterRewind && fsm.History(*beat.History).Abandons(address) {
 			out.add(finding.HistoryAbandoned.About(address, "%s has the timeline that a rewind gave up, and the keepers were restored from before that rewind: "+
 				"clone the server, then stop its agent, run `zeroagent reset`, and start the agent", datasource(g, address)))
 		}

@@ -69,8 +69,11 @@ func located(g *fsm.HostGroup, address string, findings []api.Finding) (list []a
 
 // checkRole compares a server with its place in the group. A switch or a rewind changes roles on purpose.
 func checkRole(g *fsm.HostGroup, address string, beat fleet.AgentBeat, out *report) {
-	switch primary := address == g.Datasources[g.Writable]; {
-	case !beat.Heard || g.OpenSwitch != "" || g.Rewind.Disturbs() || beat.MySQL.Unsupported || primary && beat.Empty:
+	primary := address == g.Datasources[g.Writable]
+	rolesChange := g.OpenSwitch != "" || g.Rewind.Disturbs()
+	hasOwnFinding := beat.MySQL.Unsupported || primary && beat.Empty
+	switch {
+	case !beat.Heard || rolesChange || hasOwnFinding:
 	case beat.Role == "" && beat.MySQL.Status != 1:
 		down := finding.ServerDown.About(address, "%s: its agent is up, and its server does not answer it", datasource(g, address))
 		if !primary {

@@ -38,8 +38,10 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 	}
 	proxies, voters := 0, 0
 	for _, p := range state.Proxies(g.Cluster) {
-		if beat := r.Presence.Proxy(p); !p.IsInstance() && p.Status == api.StatusUp && r.Connections.HasProxy(p) && !beat.Silent &&
-			!slices.Contains(beat.Leaseless, g.Name) && beat.Probes[g.Name].Failures == 0 {
+		beat := r.Presence.Proxy(p)
+		up := p.Status == api.StatusUp && r.Connections.HasProxy(p) && !beat.Silent
+		servesGroup := !slices.Contains(beat.Leaseless, g.Name) && beat.Probes[g.Name].Failures == 0
+		if !p.IsInstance() && up && servesGroup {
 			proxies++
 		}
 	}

@@ -242,7 +242,9 @@ func needsReplica(g *fsm.HostGroup) bool {
 func (r round) rebuilding(context.Context) outcome {
 	acknowledges := func(row fsm.Recorded) bool {
 		b := r.Presence.Agent(row.Address)
-		return row.State != fsm.ReplicaLeaving && b.Fresh() && b.Receiving && b.Source == r.primary() && (b.SemiSync.Replica || !b.SemiSync.Managed)
+		followsPrimary := b.Fresh() && b.Receiving && b.Source == r.primary()
+		mayAcknowledge := b.SemiSync.Replica || !b.SemiSync.Managed
+		return row.State != fsm.ReplicaLeaving && followsPrimary && mayAcknowledge
 	}
 	if !needsReplica(r.group) || slices.ContainsFunc(r.group.Recorded, acknowledges) || r.needsFailover() {
 		return next(fsm.RewindReopening)

@@ -91,7 +91,11 @@ func (r *Registrar) formerKeepers(state *fsm.State, keepers []report) (list []ap
 	for _, c := range state.Credentials() {
 		replaced := func(k report) bool { return c.Member != "" && k.member.ID == c.Member && !k.uses(c) }
 		refused := r.env.Trust.StrictExpiry() && c.Ends != 0 && c.Ends < r.now()
-		if c.Revoked == 0 && !renewed[c.Key] && !refused && (left(state, c) || !r.env.Trust.External() && slices.ContainsFunc(keepers, replaced)) {
+		if c.Revoked != 0 || renewed[c.Key] || refused {
+			continue
+		}
+		unused := left(state, c) || !r.env.Trust.External() && slices.ContainsFunc(keepers, replaced)
+		if unused {
 			list = append(list, finding.TrustFormerKeeper.About(c.Name, "key %.12s of keeper %s is valid, and no member uses it", c.Key, c.Name).
 				With(finding.Zeroctl("trust", "revoke", api.RoleKeeper, c.Name, "--key", c.Key)))
 		}

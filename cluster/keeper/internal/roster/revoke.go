@@ -42,7 +42,9 @@ func (r *Registrar) revoke(ctx context.Context, c *rpc.Request[api.RevokeRequest
 		}
 	}
 	for _, j := range state.JoinTokens() {
-		if req.Key == "" && j.Role == req.Role && j.Name == req.Name && (req.Cluster == "" || j.Cluster == "" || j.Cluster == req.Cluster) && j.Usable(r.now()) {
+		sameName := j.Role == req.Role && j.Name == req.Name
+		inCluster := req.Cluster == "" || j.Cluster == "" || j.Cluster == req.Cluster
+		if req.Key == "" && sameName && inCluster && j.Usable(r.now()) {
 			command.Tokens = append(command.Tokens, j.Digest)
 		}
 	}
@@ -117,9 +119,11 @@ func nothingToRevoke(req api.RevokeRequest) error {
 func keysOf(state *fsm.State, req api.RevokeRequest) ([]fsm.Credential, error) {
 	var valid, revoked []fsm.Credential
 	for _, c := range state.Credentials() {
+		sameName := c.Name != "" && c.Role == req.Role && c.Name == req.Name
+		inCluster := req.Cluster == "" || c.Cluster == req.Cluster
 		switch {
 		case trust.IsBar(c.Key):
-		case c.Role != req.Role || c.Name != req.Name || c.Name == "" || req.Cluster != "" && c.Cluster != req.Cluster || !strings.HasPrefix(c.Key, req.Key):
+		case !sameName || !inCluster || !strings.HasPrefix(c.Key, req.Key):
 		case c.Revoked == 0:
 			valid = append(valid, *c)
 		default:

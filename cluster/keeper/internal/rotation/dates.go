@@ -100,8 +100,14 @@ func (d *dates) findings(credentials []*fsm.Credential, now time.Time, ownPKI bo
 // personsKey returns the key whose expiry matters, or nil. An own PKI renews with a new key, so the newest counts.
 // The keepers renew with the same key, so each key is another file, and the first to expire counts.
 func personsKey(keys []*fsm.Credential, ownPKI bool) (found *fsm.Credential) {
+	mattersMore := func(a, b *fsm.Credential) bool {
+		if ownPKI {
+			return a.Since > b.Since
+		}
+		return a.Expires < b.Expires
+	}
 	for _, c := range keys {
-		if c.Expires != 0 && (found == nil || ownPKI && c.Since > found.Since || !ownPKI && c.Expires < found.Expires) {
+		if c.Expires != 0 && (found == nil || mattersMore(c, found)) {
 			found = c
 		}
 	}

@@ -122,7 +122,9 @@ func checkName(name string) error {
 		return fmt.Errorf("name is too long (max %d characters)", maxName)
 	}
 	for _, r := range name {
-		if !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune(". _-", r)) {
+		letter := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z'
+		digit := '0' <= r && r <= '9'
+		if !letter && !digit && !strings.ContainsRune(". _-", r) {
 			return fmt.Errorf("name contains invalid character %q", r)
 		}
 	}

@@ -137,9 +137,9 @@ func (c *contacts) prune() {
 	maps.DeleteFunc(c.proxies, func(name string, _ *contact) bool { return state.MonitorProxy(name) == nil })
 	for kind, all := range c.strangers {
 		maps.DeleteFunc(all, func(name string, e *contact) bool {
-			return time.Since(e.Seen) > strangerAge ||
-				kind == api.MonitorKindProxy && state.MonitorProxy(name) != nil ||
-				kind == api.MonitorKindHost && e.missing && state.MonitorHost(name) != nil
+			addedProxy := kind == api.MonitorKindProxy && state.MonitorProxy(name) != nil
+			addedHost := kind == api.MonitorKindHost && e.missing && state.MonitorHost(name) != nil
+			return time.Since(e.Seen) > strangerAge || addedProxy || addedHost
 		})
 	}
 }

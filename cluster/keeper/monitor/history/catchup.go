@@ -72,7 +72,7 @@ func (s *Store) compareAll(ctx context.Context, created int64, reports replies[r
 		}
 		fence, cursor = max(fence, r.answer.Fence), max(cursor, r.answer.Cursor)
 	}
-	return s.replica.mark(ctx, func(m *marks) {
+	return s.replica.changeState(ctx, func(m *fileState) {
 		if m.Created != created || len(reports) == 0 {
 			return
 		}

@@ -18,5 +18,5 @@
 //	heads      id: u32 lowest clock | u32 highest clock | u32 records | u32 size of the body | uvarint increase of each item
 //	spans      u64 first stamp of 2^36 ns: u32 lowest clock | u32 highest clock | u64 XOR of the ids' hashes
 //	positions  u64 item: JSON of the item's newest log position
-//	marks      "marks": JSON
+//	marks      "marks": fileState as JSON
 package history

@@ -30,8 +30,8 @@ var (
 	errClosed  = errors.New("the history file is closed")
 )
 
-// marks is a file's durable state beside its blocks.
-type marks struct {
+// fileState is a file's durable state beside its blocks.
+type fileState struct {
 	Created  int64  `json:"created"`  // Unix nanoseconds; tells a file from its replacement
 	Complete bool   `json:"complete"` // the file has copied what was acknowledged before its creation
 	Values   int64  `json:"values"`
@@ -45,7 +45,7 @@ type marks struct {
 
 // usage describes a file after its last write.
 type usage struct {
-	marks
+	fileState
 	size, used int64 // bytes with and without free pages
 }
 
@@ -135,7 +135,7 @@ func (f *file) open() (err error) {
 		return fmt.Errorf("%w: %v", errDamaged, err)
 	}
 	f.db.AllocSize = 256 << 10
-	u := usage{marks: marks{Created: time.Now().UnixNano()}}
+	u := usage{fileState: fileState{Created: time.Now().UnixNano()}}
 	empty := false
 	// A read suffices for an existing file. A write could fail on a full disk, and each retry would check all pages again.
 	err = f.db.View(func(tx *bbolt.Tx) error {
@@ -143,7 +143,7 @@ func (f *file) open() (err error) {
 		if u.size, empty = tx.Size(), name == nil; empty {
 			return nil
 		}
-		return tablesOf(tx).meta.getJSON(marksKey, &u.marks)
+		return tablesOf(tx).meta.getJSON(stateKey, &u.fileState)
 	})
 	if empty {
 		err = f.db.Update(createTables)
@@ -207,7 +207,7 @@ func (f *file) view(ctx context.Context, read func(*tables) error) error {
 	})
 }
 
-// write commits a change and the marks. The caller is inside use.
+// write commits a change and the file's state. The caller is inside use.
 func (f *file) write(change func(*tables) error) error {
 	var u usage
 	f.failure = f.db.Update(func(tx *bbolt.Tx) error {
@@ -219,8 +219,8 @@ func (f *file) write(change func(*tables) error) error {
 		if id, _ := t.heads.Cursor().First(); id != nil {
 			t.Oldest = order.Uint64(id)
 		}
-		u.marks = t.marks
-		return t.meta.putJSON(marksKey, t.marks)
+		u.fileState = t.fileState
+		return t.meta.putJSON(stateKey, t.fileState)
 	})
 	if f.failure != nil {
 		return f.failure
@@ -248,18 +248,18 @@ func (f *file) begin(tx *bbolt.Tx) *tables {
 		}
 	}
 	t := tablesOf(tx)
-	t.marks = f.usage.Load().marks
+	t.fileState = f.usage.Load().fileState
 	return t
 }
 
-// mark changes the marks durably. It writes nothing if they stay the same.
-func (f *file) mark(ctx context.Context, change func(*marks)) error {
+// changeState changes the file's state durably. It writes nothing if it stays the same.
+func (f *file) changeState(ctx context.Context, change func(*fileState)) error {
 	return f.use(ctx, func() error {
-		m := f.usage.Load().marks
+		m := f.usage.Load().fileState
 		change(&m)
-		if m == f.usage.Load().marks {
+		if m == f.usage.Load().fileState {
 			return nil
 		}
-		return f.write(func(t *tables) error { t.marks = m; return nil })
+		return f.write(func(t *tables) error { t.fileState = m; return nil })
 	})
 }

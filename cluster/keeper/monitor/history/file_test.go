@@ -142,7 +142,7 @@ func TestOneWrongClockChangesNothing(t *testing.T) {
 					n.awaitValues(2)
 					u := n.replica.usage.Load()
 					if u.Dropped != 0 || time.Since(Cursor(u.Oldest).Time()) > time.Hour || time.Until(Cursor(u.Newest).Time()) > time.Hour {
-						t.Errorf("%+v", u.marks)
+						t.Errorf("%+v", u.fileState)
 					}
 				}
 				batch, err := k[2].Next(t.Context(), 0)

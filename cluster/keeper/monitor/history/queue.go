@@ -83,7 +83,7 @@ func union(blocks []block) (values []Value, err error) {
 }
 
 // highest returns the highest Newest, Fence and Cursor of a majority.
-func (s *Store) highest(ctx context.Context) (m marks, err error) {
+func (s *Store) highest(ctx context.Context) (m fileState, err error) {
 	rs := ask(ctx, s.group, callTimeout, api.HistoryMarks, marksRequest{}, covering[report])
 	if !covering(rs) {
 		return m, cmp.Or(ctx.Err(), rs.failure())

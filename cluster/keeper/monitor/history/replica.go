@@ -81,7 +81,7 @@ func (r *replica) fetch(ctx context.Context, req fetchRequest) (p page, err erro
 		if req.Last >= maxStamp {
 			return p, api.Errorf(api.BadRequest, "%s: the fence %d is not a stamp", api.HistoryFetch, req.Last)
 		}
-		if err := r.mark(ctx, func(m *marks) { m.Fence = max(m.Fence, req.Last) }); err != nil {
+		if err := r.changeState(ctx, func(m *fileState) { m.Fence = max(m.Fence, req.Last) }); err != nil {
 			return p, err
 		}
 	}
@@ -148,7 +148,7 @@ type marksRequest struct {
 
 // report describes a file to the other keepers.
 type report struct {
-	marks
+	fileState
 	Status api.HistoryKeeper `json:"status"`
 	Now    int64             `json:"now"` // Unix nanoseconds on the keeper's own clock
 }
@@ -160,7 +160,7 @@ func (r *replica) report(ctx context.Context, req marksRequest) (report, error) 
 		return report{Status: api.HistoryKeeper{MaxBytes: r.cfg.MaxBytes}}, nil
 	}
 	var problem error
-	err := r.mark(ctx, func(m *marks) {
+	err := r.changeState(ctx, func(m *fileState) {
 		m.Cursor = max(m.Cursor, req.Cursor)
 		_, full := r.excess()
 		problem = cmp.Or(full, r.failure)
@@ -173,5 +173,5 @@ func (r *replica) report(ctx context.Context, req marksRequest) (report, error) 
 			err = api.Errorf(api.StoreOperation, "%v", problem)
 		}
 	}
-	return report{u.marks, status, r.cfg.now().UnixNano()}, err
+	return report{u.fileState, status, r.cfg.now().UnixNano()}, err
 }

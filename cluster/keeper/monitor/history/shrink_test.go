@@ -23,7 +23,7 @@ func TestFileShrinksToALoweredLimit(t *testing.T) {
 			n.add(series(last, 10, 19000)...)
 		}
 		n.stop()
-		before := n.replica.usage.Load().marks
+		before := n.replica.usage.Load().fileState
 		must(t, os.WriteFile(n.replica.path()+copySuffix, []byte("half a copy"), 0o600))
 		n.config.MaxBytes = MinBytes
 		n.start()

@@ -19,7 +19,7 @@ const (
 	pieceSize = 980
 )
 
-var marksKey = []byte("marks")
+var stateKey = []byte("marks")
 
 func key(n uint64) []byte { return order.AppendUint64(nil, n) }
 
@@ -74,7 +74,7 @@ func (t table) before(k []byte) (found, row []byte) {
 
 // tables is a file during one transaction.
 type tables struct {
-	marks
+	fileState
 	bodies, heads, spans, positions, meta table
 }
 

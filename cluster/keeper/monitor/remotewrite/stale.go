@@ -25,7 +25,12 @@ func numeric(item *fsm.MonitorItem) bool {
 // collected reports whether the item's series can get further numbers.
 func collected(state *fsm.State, series *fsm.MonitorItem) bool {
 	item, host := state.MonitorItem(series.ID), state.MonitorHost(series.Host)
-	return item != nil && item.Host == series.Host && item.Key == series.Key && numeric(item) && !item.Disabled && host != nil && !host.Disabled
+	if item == nil || host == nil {
+		return false
+	}
+	sameSeries := item.Host == series.Host && item.Key == series.Key
+	enabled := !item.Disabled && !host.Disabled
+	return sameSeries && enabled && numeric(item)
 }
 
 // newOrder takes every collected series for open, because an earlier leader may have sent its values.
