@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -39,6 +40,8 @@ var templateFuncs = template.FuncMap{
 	"at":  func(part float64) string { return fmt.Sprintf("%.2f%%", 100*min(max(part, 0), 1)) },
 	"sum": func(a, b uint64) uint64 { return a + b },
 	"div": func(a, b any) float64 { return valueOf(a) / max(valueOf(b), 1) },
+
+	"operatorSkipsVote": phrase.OperatorSkipsVote,
 }
 
 // valueOf reads any number, or a pointer to one. Nil gives NaN.

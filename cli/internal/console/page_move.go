@@ -58,7 +58,7 @@ func (m *Move) Differs() bool {
 
 // Needless reports whether a failover would replace a primary that works.
 func (m *Move) Needless() bool {
-	return m.Kind == api.KindFailover && slices.ContainsFunc(m.Group.Servers, func(s Server) bool { return s.Primary && s.Condition == "writable" })
+	return m.Kind == api.KindFailover && slices.ContainsFunc(m.Group.Servers, func(s Server) bool { return s.writablePrimary })
 }
 
 // groupNow reads a host group from the leader.

@@ -33,12 +33,12 @@ type GroupRow struct {
 	ArchiveAgeMS *int64   `json:"archiveAgeMs,omitempty" doc:"every older transaction is archived"`
 	OpenSwitch   string   `json:"openSwitch,omitempty"`
 	LastSwitch   string   `json:"lastSwitch,omitempty"`
+
+	primaryDown bool
 }
 
-const conditionPrimaryDown = "Primary down"
-
 // PrimaryDown reports whether the group needs a failover, and cannot have a planned switch.
-func (g GroupRow) PrimaryDown() bool { return g.Condition == conditionPrimaryDown }
+func (g GroupRow) PrimaryDown() bool { return g.primaryDown }
 
 func hasKind(findings []api.Finding, kind finding.Kind) bool {
 	return slices.ContainsFunc(findings, func(f api.Finding) bool { return f.Kind == string(kind) })
@@ -64,6 +64,8 @@ type Server struct {
 	Load         *float64         `json:"load,omitempty"`
 	Maintenance  *api.Hold        `json:"maintenance,omitempty" doc:"zero leaves its replication alone"`
 	Differences  []api.Difference `json:"differences,omitempty" doc:"from the primary, as clients would notice them"`
+
+	writablePrimary bool // it is the primary, runs without read_only, and is not reported as down
 }
 
 // rowMaker joins the parts of a snapshot.
@@ -113,7 +115,7 @@ func (m *rowMaker) group(g *api.Group) GroupRow {
 	case g.Frozen != "":
 		row.Tone, row.Condition = toneCritical, "Frozen"
 	case hasKind(m.byGroup[g.Name], finding.PrimaryDown), hasKind(m.byGroup[g.Name], finding.PrimaryEmpty):
-		row.Condition = conditionPrimaryDown
+		row.primaryDown, row.Condition = true, "Primary down"
 	case row.Tone == toneCritical:
 		row.Condition = "Critical"
 	case g.OpenSwitch != "":
@@ -145,6 +147,7 @@ func (m *rowMaker) server(g *api.Group, d api.GroupMember) Server {
 		s.Tone, s.Condition = toneCritical, "down"
 	default:
 		s.Up, s.Tone, s.Condition = true, toneOf(m.bySubject[d.Address]), "writable"
+		s.writablePrimary = s.Primary && !d.ReadOnly
 		if d.ReadOnly {
 			s.Condition = "read-only"
 		}
@@ -169,6 +172,7 @@ func (m *rowMaker) duringOutage(s *Server) {
 	switch {
 	case s.Primary && s.Up:
 		s.Tone, s.Condition = toneCritical, "unusable"
+		s.writablePrimary = false
 	case s.Primary:
 		s.Tone, s.Condition = toneCritical, "down"
 	case s.Up && toneOf(own) != toneCritical:

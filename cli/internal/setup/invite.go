@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -153,7 +154,7 @@ func noteRemoval(r *Result, v view, name, server string) {
 }
 
 func (f *fleet) removalSteps(v view, lost lostHost) (steps []step) {
-	reason := "host " + lost.name + isLost
+	reason := phrase.HostLost(lost.name)
 	if g := v.groupOf(lost.server); g.Name != "" {
 		steps = append(steps, step{"server", "Remove " + lost.server + " from host group " + g.Name + ".", func(ctx context.Context) error {
 			return f.dropServer(ctx, g, lost.server, reason)

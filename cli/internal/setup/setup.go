@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
 )
@@ -154,7 +155,7 @@ func (h *host) conclude(ctx context.Context) (err error) {
 		h.result.next("The fleet survives the loss of a host once it has %d keepers. It has %d.", fullQuorum, len(v.Members))
 	case h.Origin == clonedReplica:
 		h.result.next("`zeroctl status` shows the fleet, and `zeroctl user add NAME --database NAME --replay` gives an application its account.")
-		if !slices.ContainsFunc(g.Protections, func(p api.Protection) bool { return p.Name == "archive" && p.Why != "off" }) {
+		if !slices.ContainsFunc(g.Protections, phrase.IsArchiveOn) {
 			h.result.next("`zeroctl backup enable %s --storage DIRECTORY` turns on backups, to a shared directory or to S3.", h.Group)
 		}
 	}

@@ -4,15 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
-
-// isLost ends the comment of the configuration from which `invite --replace` has removed a server.
-const isLost = " is lost"
 
 // addServer adds a replica to the host's group. At the address of a lost server, it takes that server's place in read.
 func (h *host) addServer(ctx context.Context, address, comment string, observer bool) error {
@@ -32,7 +29,7 @@ func (h *host) lostWeight(ctx context.Context, address string) (int, error) {
 	if err := h.fleet.read(ctx, api.ConfigList, api.ConfigListRequest{Cluster: h.Cluster}, &list); err != nil {
 		return 0, err
 	}
-	lost := func(c api.ConfigInfo) bool { return strings.HasSuffix(c.Comment, isLost) }
+	lost := func(c api.ConfigInfo) bool { return phrase.IsHostLost(c.Comment) }
 	for versions := list.Configs; len(versions) > 1 && slices.ContainsFunc(versions, lost); versions = versions[1:] {
 		var before api.ConfigShowAnswer
 		if err := h.fleet.read(ctx, api.ConfigShow, api.ConfigShowRequest{Cluster: h.Cluster, ConfigID: versions[1].ConfigID}, &before); err != nil {

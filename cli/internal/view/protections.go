@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -23,7 +24,7 @@ func Protections(g api.Group, members []api.Member, findings []api.Finding) []ap
 	}
 	list := slices.Clone(g.Protections)
 	for i, p := range list {
-		if p.Name == "spare keeper" && p.Has && up-1 <= voters/2 {
+		if phrase.IsSpareKeeper(p) && p.Has && up-1 <= voters/2 {
 			list[i].Has, list[i].Why = false, Count(voters-up, "is down", "are down")
 		}
 	}
