@@ -84,6 +84,18 @@ var layers = []layer{
 	{dir: "agent/internal/suspend", own: append([]string{"agent/internal/backuplock", "agent/internal/clients", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "agent/internal/reconcile", own: append([]string{"agent/internal/convert", "agent/internal/failsafe", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
+	// A package of zeroctl imports a family of commands only if its row names that family.
+	ctlPackage("*"),
+	ctlPackage("backups", "configs"),
+	ctlPackage("benchmark", "sections"),
+	ctlPackage("groups", "agents", "importer", "proxies", "switches"),
+	ctlPackage("status", "groups", "keepers", "proxies", "tunnels"),
+	ctlPackage("debug", "status"),
+	ctlPackage("users", "configs"),
+	ctlPackage("hosts", "backups", "switches", "users"),
+	ctlPackage("repairs", "groups", "hosts", "users"),
+	ctlPackage("vault", "configs", "users"),
+	ctlPackage("web", "backups", "groups", "proxies", "status"),
 	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
 	// The kit imports nothing of zero, so the tests of every layer may import it.
 	{dir: testkit + "/simnet", own: []string{"transport/lease"}},
@@ -110,6 +122,19 @@ const (
 func component(name string, others ...string) layer {
 	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "verdict", "fsm", "transport"}
 	return layer{dir: components + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
+}
+
+// ctlShared are the packages that all of zeroctl's families of commands may import.
+var ctlShared = []string{"app", "command", "complete", "connection", "describe", "exit", "files", "input", "lists", "lookup", "printer", "tasks", "terminal", "text"}
+
+// ctlPackage is the row for a package below cli/ctl/internal.
+func ctlPackage(name string, families ...string) layer {
+	const parent = "cli/ctl/internal/"
+	own := []string{"agent", "cli/bench", "cli/daemon", "cli/internal", "fsm", "transport"}
+	for _, other := range slices.Concat(ctlShared, families) {
+		own = append(own, parent+other)
+	}
+	return layer{dir: parent + name, own: own}
 }
 
 // agentGround is what every component of the agent may import.
@@ -285,6 +310,8 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "raft in cli", files: file("cli/a.go", "github.com/hashicorp/raft"), want: "only cluster"},
 		{name: "raft-boltdb in proxy", files: file("proxy/a.go", "github.com/hashicorp/raft-boltdb/v2"), want: "only cluster"},
 		{name: "cobra in agent", files: file("agent/a.go", "github.com/spf13/cobra"), want: "only cli"},
+		{name: "a new family of commands", files: file("cli/ctl/internal/x/a.go", z("cli/ctl/internal/app"), z("cli/internal/view"))},
+		{name: "a shared package with a family", files: file("cli/ctl/internal/lookup/a.go", z("cli/ctl/internal/groups")), want: "lookup may import of zero only"},
 		{name: "cli with jepsen", files: file("cli/a.go", z("jepsen/fleet")), want: "cli may import of zero only"},
 		{name: "a test with jepsen", files: file("proxy/a_test.go", z("jepsen/fleet")), want: "only proxy, transport"},
 		{name: "a test with the kit", files: file("proxy/a_test.go", z(testkit))},

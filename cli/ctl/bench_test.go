@@ -16,8 +16,8 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// sections is a keeper's op-0 side, and its requests for sections.
-type sections struct {
+// sectionStore is a keeper's op-0 side, and its requests for sections.
+type sectionStore struct {
 	stored  sync.Map
 	full    atomic.Bool
 	invoked atomic.Int64
@@ -27,7 +27,7 @@ type sections struct {
 	watchers []chan api.WatchLine
 }
 
-func (s *sections) Update(_ context.Context, id, section, data []byte) error {
+func (s *sectionStore) Update(_ context.Context, id, section, data []byte) error {
 	if s.full.Load() {
 		return api.Errorf(api.DiskLow, "the disk is full")
 	}
@@ -42,7 +42,7 @@ func (s *sections) Update(_ context.Context, id, section, data []byte) error {
 	return nil
 }
 
-func (s *sections) Query(_ context.Context, id, section []byte) (int64, []byte, bool, error) {
+func (s *sectionStore) Query(_ context.Context, id, section []byte) (int64, []byte, bool, error) {
 	size, ok := s.stored.Load(string(id) + "/" + string(section))
 	if !ok {
 		return 0, nil, false, nil
@@ -51,7 +51,7 @@ func (s *sections) Query(_ context.Context, id, section []byte) (int64, []byte, 
 }
 
 // invoke counts the reads of op 2 that say which consistency they want.
-func (s *sections) invoke(_ context.Context, r *wire.Request) (*wire.Response, error) {
+func (s *sectionStore) invoke(_ context.Context, r *wire.Request) (*wire.Response, error) {
 	if r.Name == api.SectionGet && r.Meta.Get(api.MetaConsistency) == "leader" {
 		s.invoked.Add(1)
 	}
@@ -61,7 +61,7 @@ func (s *sections) invoke(_ context.Context, r *wire.Request) (*wire.Response, e
 	return &wire.Response{Data: []byte("{}")}, nil
 }
 
-func (s *sections) watch(ctx context.Context, to *wire.Sink) error {
+func (s *sectionStore) watch(ctx context.Context, to *wire.Sink) error {
 	lines := make(chan api.WatchLine, 1000)
 	s.mu.Lock()
 	lines <- api.WatchLine{Index: s.index, Begin: new(api.WatchBegin)}
@@ -84,9 +84,9 @@ func (s *sections) watch(ctx context.Context, to *wire.Sink) error {
 }
 
 // benched is a keeper for a load, and zeroctl's view of it.
-func benched(t *testing.T) (*sections, *fake) {
+func benched(t *testing.T) (*sectionStore, *fake) {
 	t.Helper()
-	s := new(sections)
+	s := new(sectionStore)
 	server, err := transport.NewServer(transport.ServerConfig{
 		Agent: s, Invoker: wire.Config{Handler: s.invoke},
 		Hello: func(_ context.Context, caller wire.Principal, _ *wire.Request) (wire.Principal, *wire.Response, error) {

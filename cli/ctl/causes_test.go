@@ -19,7 +19,8 @@ type forwarded struct {
 	status api.NodeStatusAnswer
 }
 
-func (*forwarded) Read(context.Context, string, any, any) error  { return api.ErrNotLeader }
+func (*forwarded) Read(context.Context, string, any, any) error { return api.ErrNotLeader }
+
 func (*forwarded) Write(context.Context, string, any, any) error { return api.ErrNotLeader }
 
 func (f *forwarded) At(_ context.Context, endpoint, _ string, _, out any) error {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -123,10 +125,10 @@ func TestClientKeepers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := k.Write(ctx, api.SwitchStart, api.SwitchStartRequest{}, nil); exitOf(err) != ExitRefused {
-		t.Errorf("refused: exit %d, %v", exitOf(err), err)
+	if err := k.Write(ctx, api.SwitchStart, api.SwitchStartRequest{}, nil); exit.Of(err) != ExitRefused {
+		t.Errorf("refused: exit %d, %v", exit.Of(err), err)
 	}
-	if err := k.Read(ctx, api.GroupList, struct{}{}, &api.GroupListAnswer{}); codeOf(err) != api.DataRead {
+	if err := k.Read(ctx, api.GroupList, struct{}{}, &api.GroupListAnswer{}); exit.APICode(err) != api.DataRead {
 		t.Errorf("an answer that cannot be read: %v", err)
 	}
 	var status api.NodeStatusAnswer
@@ -164,11 +166,11 @@ func TestClientKeepersWithoutKeepers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	err = k.Read(ctx, api.GroupList, struct{}{}, nil)
-	if !errors.Is(err, ErrUnreachable) || exitOf(err) != ExitUnreachable || codeOf(err) != api.NetConnect {
-		t.Errorf("exit %d, code %d: %v", exitOf(err), codeOf(err), err)
+	if !errors.Is(err, ErrUnreachable) || exit.Of(err) != ExitUnreachable || exit.APICode(err) != api.NetConnect {
+		t.Errorf("exit %d, code %d: %v", exit.Of(err), exit.APICode(err), err)
 	}
-	if err := k.At(t.Context(), address, api.NodeStatus, struct{}{}, nil); err == nil || reason(err) != "connect: connection refused" {
-		t.Errorf("at: %v (%s)", err, reason(err))
+	if err := k.At(t.Context(), address, api.NodeStatus, struct{}{}, nil); err == nil || connection.NetReason(err) != "connect: connection refused" {
+		t.Errorf("at: %v (%s)", err, connection.NetReason(err))
 	}
 	if _, err := NewClientKeepers(Connection{}); err == nil {
 		t.Error("a client without endpoints was made")
@@ -223,7 +225,7 @@ func TestExitWithoutMajority(t *testing.T) {
 			conn.Close()
 		}
 	}()
-	if err := k.Read(ctx, api.MonitorList, struct{}{}, nil); exitOf(err) != ExitUnreachable || !strings.Contains(advice(err), "majority") {
-		t.Errorf("exit %d: %v. %s", exitOf(err), err, advice(err))
+	if err := k.Read(ctx, api.MonitorList, struct{}{}, nil); exit.Of(err) != ExitUnreachable || !strings.Contains(exit.Advice(err), "majority") {
+		t.Errorf("exit %d: %v. %s", exit.Of(err), err, exit.Advice(err))
 	}
 }

@@ -26,7 +26,7 @@ func TestExportedTextIsNoFormula(t *testing.T) {
 	if err != nil || len(records) != len(texts)+1 {
 		t.Fatalf("%d records: %v", len(records), err)
 	}
-	var exact itemHistory
+	var exact api.HistoryReadAnswer
 	if err := json.Unmarshal([]byte(export("-o json")), &exact); err != nil || len(exact.Values) != len(texts) {
 		t.Fatalf("%d values: %v", len(exact.Values), err)
 	}

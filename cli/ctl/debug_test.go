@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -54,7 +55,7 @@ func bundled(t *testing.T, f *fake) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	archive, err := unpack(packed)
+	archive, err := lookup.UnpackDaemonText(packed)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,9 +8,69 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/importer"
+	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/fit"
 )
+
+// Discover inspects a primary and its replicas. It changes nothing.
+type Discover func(ctx context.Context, r DiscoverRequest) (*Topology, error)
+
+// DiscoverRequest names the primary and the login.
+type DiscoverRequest struct {
+	Primary  string // host:port
+	User     string
+	Password conf.Secret
+	TLS      api.ReplicationTLS // of the logins; zero: TLS if a server offers it
+}
+
+// Topology is a replication setup.
+type Topology struct {
+	Flavor   string    `json:"flavor,omitempty"` // api.FlavorMySQL, or empty for MariaDB
+	Primary  Server    `json:"primary"`
+	Replicas []Server  `json:"replicas"`
+	Findings []Finding `json:"findings"`
+}
+
+// Server is a database server of a setup.
+type Server struct {
+	Address   string `json:"address"` // host:port, as the proxies would reach it
+	Version   string `json:"version"`
+	ReadOnly  bool   `json:"readOnly"`
+	Reachable bool   `json:"reachable"`        // from here
+	DelayS    int64  `json:"delayS,omitempty"` // MASTER_DELAY of a replica
+
+	ReplicationTLS *api.ReplicationTLS `json:"replicationTls,omitempty"` // of a replica; nil: clear text
+}
+
+// Finding is a requirement of zero that a server does not meet.
+type Finding struct {
+	Server  string `json:"server"`
+	Rule    string `json:"rule"`
+	Problem bool   `json:"problem"` // a switch would fail or be unsafe; false for advice
+	Input   string `json:"input"`   // what was found
+	Detail  string `json:"detail,omitempty"`
+}
+
+// forImport is d with the types of package importer.
+func (d Discover) forImport(ctx context.Context, r importer.DiscoverRequest) (*importer.Topology, error) {
+	found, err := d(ctx, DiscoverRequest(r))
+	if err != nil {
+		return nil, err
+	}
+	t := &importer.Topology{Flavor: found.Flavor, Primary: importer.Server(found.Primary)}
+	// A nil list stays nil, because JSON tells it from an empty one.
+	if found.Replicas != nil {
+		t.Replicas = lists.Map(found.Replicas, func(s Server) importer.Server { return importer.Server(s) })
+	}
+	if found.Findings != nil {
+		t.Findings = lists.Map(found.Findings, func(f Finding) importer.Finding { return importer.Finding(f) })
+	}
+	return t, nil
+}
 
 // DiscoverMySQL is Discover on real servers.
 func DiscoverMySQL(ctx context.Context, r DiscoverRequest) (*Topology, error) {
@@ -21,9 +81,9 @@ func DiscoverMySQL(ctx context.Context, r DiscoverRequest) (*Topology, error) {
 	})
 	switch {
 	case errors.Is(err, mysql.ErrUnreachable):
-		return nil, failed(api.MySQLUnreachable, "%w", err)
+		return nil, exit.Failedf(api.MySQLUnreachable, "%w", err)
 	case err != nil:
-		return nil, failed(api.MySQLQuery, "%w", err)
+		return nil, exit.Failedf(api.MySQLQuery, "%w", err)
 	}
 	return topologyOf(found), nil
 }

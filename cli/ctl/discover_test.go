@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -52,7 +53,7 @@ func TestDiscoverNobody(t *testing.T) {
 	closed.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	if _, err := DiscoverMySQL(ctx, DiscoverRequest{Primary: address, User: "root"}); codeOf(err) != api.MySQLUnreachable || exitOf(err) != ExitFailed {
-		t.Errorf("code %d, exit %d: %v", codeOf(err), exitOf(err), err)
+	if _, err := DiscoverMySQL(ctx, DiscoverRequest{Primary: address, User: "root"}); exit.APICode(err) != api.MySQLUnreachable || exit.Of(err) != ExitFailed {
+		t.Errorf("code %d, exit %d: %v", exit.APICode(err), exit.Of(err), err)
 	}
 }

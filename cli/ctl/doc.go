@@ -1,5 +1,5 @@
 // Package ctl is zeroctl: the command tree with which operators drive a
-// cluster. Each group of commands is a file; Main runs the tree.
+// cluster. Main runs the tree. Each family of commands is a package below internal, and DESIGN.md lists them.
 //
 // # Requests
 //
@@ -19,7 +19,7 @@
 //
 // # Exit codes
 //
-// 0 ok, 1 failed, 2 no keeper reachable, 3 bad input, 4 refused, 5 unhealthy, 64 usage. exit.go maps every
+// 0 ok, 1 failed, 2 no keeper reachable, 3 bad input, 4 refused, 5 unhealthy, 64 usage. Package internal/exit maps every
 // api.Code to an exit code.
 //
 // # Invariants

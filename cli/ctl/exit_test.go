@@ -4,35 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/transport/api"
 )
-
-// TestEveryCodeHasAnExit holds the table total: a new code needs a place in it.
-func TestEveryCodeHasAnExit(t *testing.T) {
-	for _, code := range api.Codes() {
-		exit, ok := apiExit[code]
-		if !ok {
-			t.Errorf("%s (%d) has no exit code", code, int32(code))
-			continue
-		}
-		if !slices.ContainsFunc(exitText, func(e struct {
-			code  int
-			name  string
-			means string
-		}) bool {
-			return e.code == exit
-		}) {
-			t.Errorf("%s has exit code %d, which is not documented", code, exit)
-		}
-	}
-	if len(apiExit) != len(api.Codes()) {
-		t.Errorf("%d codes have an exit, there are %d", len(apiExit), len(api.Codes()))
-	}
-}
 
 func TestExitCodes(t *testing.T) {
 	for _, test := range []struct {
@@ -45,23 +23,23 @@ func TestExitCodes(t *testing.T) {
 		{"something", errors.New("x"), 1, api.Common},
 		{"unreachable", fmt.Errorf("x: %w", ErrUnreachable), 2, api.NetConnect},
 		{"no leader", api.ErrNoLeader, 2, api.NoLeader},
-		{"bad input", badInput("x"), 3, api.BadRequest},
+		{"bad input", exit.BadInputf("x"), 3, api.BadRequest},
 		{"not found", fmt.Errorf("x: %w", api.ErrKeyMissing), 3, api.KeyMissing},
 		{"busy", api.ErrBusy, 4, api.Busy},
 		{"switch in progress", api.ErrorOf(api.SwitchInProgress, "x", ""), 4, api.SwitchInProgress},
-		{"unhealthy", unhealthy("x"), 5, api.ClusterStatus},
-		{"usage", usage("x"), 64, api.BadRequest},
+		{"unhealthy", exit.Unhealthyf("x"), 5, api.ClusterStatus},
+		{"usage", exit.Usagef("x"), 64, api.BadRequest},
 		{"outcome unknown", api.ErrOutcomeUnknown, 1, api.OutcomeUnknown},
-		{"rolled back", failed(api.TooFewVotes, "x"), 1, api.TooFewVotes},
+		{"rolled back", exit.Failedf(api.TooFewVotes, "x"), 1, api.TooFewVotes},
 		{"deadline", context.DeadlineExceeded, 1, api.Deadline},
 		{"a code of a newer keeper", api.ErrorOf(2999, "x", ""), 1, 2999},
-		{"shown already", &saidError{unhealthy("x")}, 5, api.ClusterStatus},
+		{"shown already", &printer.ShownError{Err: exit.Unhealthyf("x")}, 5, api.ClusterStatus},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			if got := exitOf(test.err); got != test.exit {
+			if got := exit.Of(test.err); got != test.exit {
 				t.Errorf("exit %d, want %d", got, test.exit)
 			}
-			if got := codeOf(test.err); got != test.code {
+			if got := exit.APICode(test.err); got != test.code {
 				t.Errorf("code %d, want %d", got, test.code)
 			}
 		})
@@ -129,9 +107,9 @@ func TestErrorsAreJSON(t *testing.T) {
 
 func TestExitCodesAreDocumented(t *testing.T) {
 	help := run{}.do("help", "exit-codes").out
-	for _, e := range exitText {
-		if !strings.Contains(help, fmt.Sprintf("%-3d %-12s %s", e.code, e.name, e.means)) {
-			t.Errorf("exit code %d is not in: %s", e.code, help)
+	for _, e := range exit.Meanings {
+		if !strings.Contains(help, fmt.Sprintf("%-3d %-12s %s", e.Code, e.Name, e.Means)) {
+			t.Errorf("exit code %d is not in: %s", e.Code, help)
 		}
 	}
 	for _, code := range api.Codes() {

@@ -232,3 +232,10 @@ func golden(t *testing.T, name, got string) {
 		t.Errorf("%s differs; got:\n%s\nwant:\n%s", path, got, want)
 	}
 }
+
+// jsonError is the member "error" of an answer in JSON.
+type jsonError struct {
+	Code    int32
+	Message string
+	Exit    int
+}

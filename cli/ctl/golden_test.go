@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -132,7 +133,7 @@ func TestGolden(t *testing.T) {
 			f.handlers[api.SwitchStart] = refuse(api.SwitchInProgress, "switch sw-6 of orders is in progress")
 		}, 4},
 	} {
-		for _, format := range []string{formatTable, formatJSON} {
+		for _, format := range []string{printer.Table, printer.JSON} {
 			t.Run(test.name+"/"+format, func(t *testing.T) {
 				f := healthy()
 				if test.change != nil {
@@ -142,7 +143,7 @@ func TestGolden(t *testing.T) {
 				if got.code != test.code {
 					t.Errorf("exit %d, want %d\n%s", got.code, test.code, got.err)
 				}
-				if format == formatJSON && !json.Valid([]byte(got.out)) {
+				if format == printer.JSON && !json.Valid([]byte(got.out)) {
 					t.Errorf("no JSON: %s", got.out)
 				}
 				if strings.Contains(got.out+got.err, "\x1b") {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -99,7 +100,7 @@ func TestGroupImportWithoutReplicas(t *testing.T) {
 
 func TestGroupImportFails(t *testing.T) {
 	nobody := func(context.Context, DiscoverRequest) (*Topology, error) {
-		return nil, failed(api.MySQLUnreachable, "look at it: %w", errors.New("connection refused"))
+		return nil, exit.Failedf(api.MySQLUnreachable, "look at it: %w", errors.New("connection refused"))
 	}
 	for _, test := range []struct {
 		name string

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/switches"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -29,7 +30,7 @@ func (g *rollingGroup) do(args ...string) outcome {
 	return run{fake: &fake{handlers: map[string]handler{
 		api.GroupList:    say(api.GroupListAnswer{Groups: []api.Group{group}}),
 		api.SwitchDryRun: say(api.SwitchDryRunAnswer{Would: true}),
-		api.SwitchShow:   say(api.Switch{ID: "orders-1", State: stateDone, To: "c"}),
+		api.SwitchShow:   say(api.Switch{ID: "orders-1", State: switches.StateDone, To: "c"}),
 		api.RestartPlan:  func([]byte) (any, error) { return api.RestartPlanAnswer{Servers: g.servers}, nil },
 		api.RestartStart: func(body []byte) (any, error) {
 			var r api.RestartStartRequest

@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
 )
@@ -69,7 +71,7 @@ func TestIdentityFile(t *testing.T) {
 	f := found(t).with(t, map[string]handler{api.TrustStatus: say(api.TrustStatusAnswer{})})
 	write := func(name string, content []byte) string {
 		path := filepath.Join(f.home, name)
-		if err := createAll(secretFile{path, content}); err != nil {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)); err != nil {
 			t.Fatal(err)
 		}
 		return path
@@ -125,6 +127,6 @@ func TestIdentityFile(t *testing.T) {
 func TestRefusedIdentityIsNoOutage(t *testing.T) {
 	for _, code := range []api.Code{api.ForeignIdentity, api.Revoked, api.IdentityExpired, api.PlainRefused} {
 		r := run{fake: &fake{nodes: map[string]handler{"k2:1": refuse(code, "the reason")}}}
-		r.do("status", "--keepers", "k1:1,k2:1").is(t, ExitRefused, api.Errorf(code, "the reason").Error()+"\n"+advice(&api.Error{Code: code}))
+		r.do("status", "--keepers", "k1:1,k2:1").is(t, ExitRefused, api.Errorf(code, "the reason").Error()+"\n"+exit.Advice(&api.Error{Code: code}))
 	}
 }

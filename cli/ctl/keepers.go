@@ -6,9 +6,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
 )
+
+// DefaultKeeper is where a keeper of this host listens.
+const DefaultKeeper = connection.DefaultKeeper
 
 // Keepers is zeroctl's interface to the keepers. in becomes the JSON request, and out, if not nil, receives the
 // answer. An answer that is not OK returns an *api.Error. If no keeper answers, the error is ErrUnreachable.
@@ -38,37 +42,47 @@ type Connection struct {
 	Identity    *trust.Holder // nil: plain connections, as an operator
 }
 
-// nodeTimeout bounds the request to one keeper, so that a black-holed keeper cannot hide the others.
-const nodeTimeout = 2 * time.Second
+// ClientKeepers implements Keepers with a transport.Client.
+type ClientKeepers struct{ client *connection.Client }
 
-// write sends a change within --timeout plus extra.
-func (a *app) write(ctx context.Context, extra time.Duration, name string, in, out any) error {
-	client, err := a.connect()
+var _ Keepers = (*ClientKeepers)(nil)
+
+// NewClientKeepers makes a client that introduces itself with c.Identity, or without one as an operator. It
+// connects with the first request.
+func NewClientKeepers(c Connection) (*ClientKeepers, error) {
+	client, err := connection.NewClient(connection.Options(c))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.timeout+extra)
-	defer cancel()
-	defer a.progress("waiting for the keepers")()
-	return client.Write(ctx, name, in, out)
+	return &ClientKeepers{client: client}, nil
 }
 
-// connect makes the client when it is first needed.
-func (a *app) connect() (Keepers, error) {
-	if a.client != nil {
-		return a.client, nil
-	}
-	if err := a.identify(); err != nil {
-		return nil, err
-	}
-	log := hclog.NewNullLogger()
-	if a.verbose {
-		log = hclog.New(&hclog.LoggerOptions{Name: "zeroctl", Level: hclog.Trace, Output: a.streams.Err})
-	}
-	client, err := a.deps.Connect(Connection{Endpoints: a.keepers, Consistency: a.consistency, MaxAge: a.maxAge, Logger: log, Identity: a.network.Trust})
-	if err != nil {
-		return nil, err
-	}
-	a.client = client
-	return client, nil
+// Read implements Keepers.
+func (k *ClientKeepers) Read(ctx context.Context, name string, in, out any) error {
+	return k.client.Read(ctx, name, in, out)
+}
+
+// ReadStream implements Keepers.
+func (k *ClientKeepers) ReadStream(ctx context.Context, name string, in any, taker func() func([]byte) error) error {
+	return k.client.ReadStream(ctx, name, in, taker)
+}
+
+// Write implements Keepers.
+func (k *ClientKeepers) Write(ctx context.Context, name string, in, out any) error {
+	return k.client.Write(ctx, name, in, out)
+}
+
+// At implements Keepers.
+func (k *ClientKeepers) At(ctx context.Context, endpoint, name string, in, out any) error {
+	return k.client.At(ctx, endpoint, name, in, out)
+}
+
+// Watch implements Keepers.
+func (k *ClientKeepers) Watch(ctx context.Context, r api.WatchRequest, each func(api.WatchLine) error) error {
+	return k.client.Watch(ctx, r, each)
+}
+
+// Close implements Keepers.
+func (k *ClientKeepers) Close() error {
+	return k.client.Close()
 }

@@ -10,17 +10,20 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/zerokeeper/zero/cli/ctl/internal/backups"
+	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 )
 
 func TestManualZeroctl(t *testing.T) {
-	a := newApp(Streams{}, Dependencies{})
-	root, err := a.command()
+	p := newProgram(Streams{}, Dependencies{})
+	root, err := p.command()
 	if err != nil {
 		t.Fatal(err)
 	}
-	reads, storage := flagList(a.consistencyFlag(&cobra.Command{})), flagList(a.onStorage(&cobra.Command{}, nil))
+	reads, storage := flagList(command.ConsistencyFlag(p.app, &cobra.Command{})), flagList(backups.WithOptionalStorage(p.app, &cobra.Command{}, nil))
 	parts := map[string]string{
-		"global":  strings.Join(settingList(t, a.settings.Reference()), ""),
+		"global":  strings.Join(settingList(t, p.settings.Reference()), ""),
 		"reads":   strings.Join(reads, ""),
 		"storage": strings.Join(storage, ""),
 	}

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/cli/ctl/internal/backups"
 )
 
 // flagEntry is a flag's line in the reference.
@@ -106,7 +108,7 @@ func TestManualFlags(t *testing.T) {
 		}
 	}
 	storage := map[string]bool{} // zeroctl's page explains these
-	for _, entry := range flagList(newApp(Streams{}, Dependencies{}).onStorage(&cobra.Command{}, nil)) {
+	for _, entry := range flagList(backups.WithOptionalStorage(newProgram(Streams{}, Dependencies{}).app, &cobra.Command{}, nil)) {
 		storage["--backup"+flagWord.FindString(entry)[1:]] = true
 	}
 	parts := map[string]string{}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -95,16 +96,16 @@ func TestManualConfiguration(t *testing.T) {
 
 func TestManualErrorCodes(t *testing.T) {
 	parts := map[string]string{"exits": "| code | name | meaning |\n|---|---|---|\n"}
-	for _, e := range exitText {
-		parts["exits"] += fmt.Sprintf("| %d | %s | %s |\n", e.code, e.name, e.means)
+	for _, e := range exit.Meanings {
+		parts["exits"] += fmt.Sprintf("| %d | %s | %s |\n", e.Code, e.Name, e.Means)
 		var list string
 		for _, code := range api.Codes() {
-			if code != api.OK && apiExit[code] == e.code {
+			if code != api.OK && exit.For(code) == e.Code {
 				list += fmt.Sprintf("- %d: %s\n", int32(code), code)
 			}
 		}
 		if list != "" {
-			parts["answers"] += fmt.Sprintf("\n### Exit code %d: %s\n\n%s", e.code, e.name, list)
+			parts["answers"] += fmt.Sprintf("\n### Exit code %d: %s\n\n%s", e.Code, e.Name, list)
 		}
 	}
 	holdPage(t, "reference/errors.md", parts)

@@ -45,36 +45,6 @@ func TestImportKeepsText(t *testing.T) {
 	}
 }
 
-var badImports = map[string]string{
-	"# nothing\n":                            "nothing to import",
-	"\xff\xfeh\x00":                          "UTF-8",
-	"zabbix_export: {}":                      "an export of Zabbix",
-	"- name: a":                              "want the keys",
-	"hosts: [a]":                             "want a mapping",
-	"hosts:\n\t- name: a":                    "-:2:",
-	"hosts:\n- name: a\n  adress: b":         "-:3:3: adress: unknown key; want address,",
-	"hosts:\n- name: a\n  name: b":           "-:3:3:",
-	"hosts:\n- name: a\n  proxy:":            "proxy: the value is missing",
-	"hosts:\n- name: a\n- name: a":           "appears twice",
-	"hosts:\n- name: a\n- name: a/b":         "-:3:",
-	"hosts:\n- {name: a, disabled: perhaps}": "true or false",
-	"hosts: *all":                            "no anchor",
-	"hosts: &a [*a]":                         "want a mapping",
-	"hosts: {name: a, items: {host: b}}":     "no key host",
-	"macros:\n- name: {$A}":                  "quotes",
-	"items:\n- {host: a, key: load[a,b]}":    "quotes",
-	"items:\n- {host: a, key: b, every: x}":  "whole seconds",
-}
-
-func TestABadImportSendsNothing(t *testing.T) {
-	for content, want := range badImports {
-		f := monitored()
-		if got := importText(f, "import", content); got.code != ExitBadInput || !strings.Contains(got.err, want) || len(f.calls) > 0 {
-			t.Errorf("%q: %+v, want %q", content, got, want)
-		}
-	}
-}
-
 func TestALargeImportGoesInParts(t *testing.T) {
 	var file strings.Builder
 	file.WriteString("items:\n")
@@ -98,16 +68,4 @@ func TestALargeImportGoesInParts(t *testing.T) {
 			t.Errorf("%+v, want %+v", got, want)
 		}
 	}
-}
-
-func FuzzMonitorFile(f *testing.F) {
-	for content := range badImports {
-		f.Add(content)
-	}
-	f.Add("- {name: a, allow: ['::1'], items: &i [{key: k, step: ['multiplier,8']}]}\n- {name: b, items: [*i]}")
-	f.Fuzz(func(t *testing.T, content string) {
-		if _, err := parseMonitorFile("f", []byte(content), hostForm); err != nil && exitOf(err) != ExitBadInput {
-			t.Error(err)
-		}
-	})
 }

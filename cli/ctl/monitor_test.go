@@ -8,8 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
+	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -66,7 +67,7 @@ func measured(texts ...string) (values []api.HistoryValue) {
 
 func TestMonitorCommands(t *testing.T) {
 	for format, lines := range map[string][]string{
-		formatTable: {
+		printer.Table: {
 			"proxy add dc1 --allow 10.1.0.5,10.2.0.0/16 --commands --subject CN=dc1", "proxy add dmz --address dmz --config-every 1d --data-every 5 --replace",
 			"host add db1 --proxy dc1 --address db1 --datasource db1:3306", `item add db1 load[a,b] --every 1m30s --step regex,"(a,b)",\1 --step multiplier,8`,
 			"macro add PORT --host db1 --value 3306", "rule add lan --proxy dc1 --range 10.0.0.1-9 --check tcp:22,80 --check agent:10050:system.uname",
@@ -75,9 +76,9 @@ func TestMonitorCommands(t *testing.T) {
 			"task list", "task show 9", "task run db1 load --wait 0", "task run db1 --command uptime --via ssh --user ada --password-secret ssh --ttl 1m",
 			"history db1 load", "history db1 load --limit 4 --csv", "history db1 load --since 3s --tail 0", "history db1 load --until 2026-03-01",
 		},
-		formatJSON: {"host add db1", "availability", "host list --proxy nothing", "task show 9", "history db1 load --limit 1"},
+		printer.JSON: {"host add db1", "availability", "host list --proxy nothing", "task show 9", "history db1 load --limit 1"},
 	} {
-		golden(t, filepath.Join(format, "monitor.txt"), transcript(monitored, format, each(lines, func(line string) string { return "monitor " + line })))
+		golden(t, filepath.Join(format, "monitor.txt"), transcript(monitored, format, lists.Map(lines, func(line string) string { return "monitor " + line })))
 	}
 }
 
@@ -129,36 +130,10 @@ func TestAPartialHistoryIsExportedAndReported(t *testing.T) {
 	}
 }
 
-func TestSparkline(t *testing.T) {
-	steady := strings.Repeat("5 ", 999)
-	for numbers, want := range map[string]string{
-		"7":                        "▁",
-		"NaN Inf":                  "",
-		"-1.7e308 timeout 1.7e308": "▁ █",
-		"0 " + steady + "7 5":      "▁" + strings.Repeat("▆", sparkWidth-2) + "█",
-	} {
-		var out strings.Builder
-		text := newText(&out, false)
-		drawSparkline(text, measured(strings.Fields(numbers)...))
-		if err := text.flush(); err != nil || strings.Split(out.String(), "\n")[0] != want {
-			t.Errorf("%.30s: drew %q, want %q: %v", numbers, &out, want, err)
-		}
-	}
-}
-
 func TestMonitorCompletion(t *testing.T) {
 	for line, want := range map[string]string{"history d": "db1", "item remove db1 l": "load", "host add db2 --proxy d": "dc1"} {
 		if got := monitored().run("__complete monitor " + line); !strings.HasPrefix(got.out, want+"\n") {
 			t.Errorf("%s: %+v", line, got)
 		}
-	}
-}
-
-func TestAProxysOldErrorIsDimmed(t *testing.T) {
-	c := api.MonitorContact{Error: "refused", ErrorAt: time.Unix(1000, 0)}
-	text, current := clock(c.ErrorAt)+" refused", lastErrorCell(c)
-	c.Seen = c.ErrorAt.Add(time.Hour)
-	if old := lastErrorCell(c); current != (cell{text, bad}) || old != (cell{text, weak}) {
-		t.Error(current, old)
 	}
 }

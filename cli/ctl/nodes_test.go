@@ -4,12 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -18,7 +18,7 @@ func TestMembersByIdentity(t *testing.T) {
 	f := healthy()
 	f.nodes["k1.example:7001"] = f.nodes["10.0.0.1:7001"]
 	got := run{fake: f}.do("member", "list", "--keepers", "k1.example:7001,10.0.0.2:7001", "-o", "json")
-	var list struct{ Members []member }
+	var list struct{ Members []connection.Member }
 	if err := json.Unmarshal([]byte(got.out), &list); err != nil || len(list.Members) != 3 {
 		t.Fatalf("%v: %s", err, got.out)
 	}
@@ -113,10 +113,12 @@ func (h *hanging) At(ctx context.Context, endpoint, name string, in, out any) er
 // of one question, and is shown.
 func TestBlackHole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &app{client: &hanging{healthy(), "10.0.0.2:7001"}, timeout: time.Minute}
+		connect := func(Connection) (Keepers, error) { return &hanging{healthy(), "10.0.0.2:7001"}, nil }
+		a := newProgram(Streams{}, Dependencies{Connect: connect}).app
+		a.Conn.Identity, a.Conn.Timeout = connection.NoIdentity, time.Minute
 		started := time.Now()
-		nodes, err := a.reader().askNodes(t.Context(), []string{"10.0.0.1:7001", "10.0.0.2:7001", "10.0.0.3:7001"})
-		if err != nil || time.Since(started) != nodeTimeout {
+		nodes, err := a.Conn.Reader().AskNodes(t.Context(), []string{"10.0.0.1:7001", "10.0.0.2:7001", "10.0.0.3:7001"})
+		if err != nil || time.Since(started) != connection.NodeTimeout {
 			t.Fatalf("%v after %s", err, time.Since(started))
 		}
 		if !nodes[0].Reachable || nodes[1].Reachable || !nodes[2].Reachable || nodes[1].Error != "no answer within 2s" {
@@ -138,13 +140,6 @@ func TestVersion(t *testing.T) {
 	f.nodes = nil
 	if got := (run{fake: f, env: threeKeepers}).do("version", "-o", "json"); got.code != ExitUnreachable || !strings.Contains(got.out, `"zeroctl"`) {
 		t.Errorf("exit %d: %s", got.code, got.out)
-	}
-}
-
-func TestEndpoints(t *testing.T) {
-	got := endpointsOf([]api.Member{{Address: "a:1"}, {}, {Address: "b:1"}}, []string{"b:1", "c:1", "c:1"})
-	if want := []string{"a:1", "b:1", "c:1"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

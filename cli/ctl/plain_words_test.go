@@ -15,6 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/zerokeeper/zero/cli/ctl/internal/command"
+	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 )
 
 var goInternals = regexp.MustCompile(`strconv|arg\(s\)|flag\(s\)|context |unmarshal|Go (struct|value)|time: |%!|<nil>|\bEOF\b|i/o|\btcp\b`)
@@ -37,7 +40,7 @@ func TestPlainWords(t *testing.T) {
 		"the cluster does not: no leader":          errors.New("the cluster does not: call ClusterView: no leader"),
 		"table EOF: not found":                     errors.New("table EOF: not found"),
 	} {
-		if got := plainWords(err.Error()); got != want {
+		if got := printer.PlainWords(err.Error()); got != want {
 			t.Errorf("%q became %q, want %q", err, got, want)
 		}
 	}
@@ -45,7 +48,7 @@ func TestPlainWords(t *testing.T) {
 
 // TestNoCommandLineShowsGo gives every command wrong numbers of arguments, and every flag a wrong value. No command runs.
 func TestNoCommandLineShowsGo(t *testing.T) {
-	root, err := newApp(Streams{}, Dependencies{}).command()
+	root, err := newProgram(Streams{}, Dependencies{}).command()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,11 +62,11 @@ func TestNoCommandLineShowsGo(t *testing.T) {
 		for n := range 6 {
 			check(fmt.Sprint(cmd.CommandPath(), " with ", n), cmd.ValidateArgs(strings.Fields(strings.Repeat("x ", n))))
 		}
-		check(cmd.CommandPath(), missingFlags(cmd))
+		check(cmd.CommandPath(), command.MissingFlags(cmd))
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			for _, value := range []string{"x", "-1", "99999999999", "1e999"} {
 				if err := f.Value.Set(value); err != nil {
-					check(cmd.CommandPath()+" --"+f.Name, errors.New(plainWords(err.Error())))
+					check(cmd.CommandPath()+" --"+f.Name, errors.New(printer.PlainWords(err.Error())))
 				}
 			}
 		})

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/proxies"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -43,7 +44,7 @@ func threeProxies() *fake {
 func TestTopMerges(t *testing.T) {
 	for window, want := range map[string][3]uint64{"0s": {2, 15, 29}, "1ms": {1, 10, 10}} {
 		got := run{fake: threeProxies()}.do("proxy", "top", "-o", "json", "--for", window)
-		var top topAnswer
+		var top proxies.TopAnswer
 		if err := json.Unmarshal([]byte(got.out), &top); err != nil || len(top.Digests) == 0 {
 			t.Fatalf("%v: %+v", err, got)
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -69,7 +70,7 @@ func (f *fake) run(line string) outcome {
 
 // TestRelayCommands holds each command's writes and output to a transcript.
 func TestRelayCommands(t *testing.T) {
-	for _, format := range []string{formatTable, formatJSON} {
+	for _, format := range []string{printer.Table, printer.JSON} {
 		golden(t, filepath.Join(format, "relays.txt"), transcript(relays, format, []string{
 			"service list", "service show web", "service put new --host db:3306 --no-token", "service delete web",
 			"service token add web --id billing --token-ref ${env:S}", "service token revoke web t2", "service token revoke web t2 --cut",
@@ -90,7 +91,7 @@ func transcript(keepers func() *fake, format string, lines []string) string {
 		got := f.run(line + " -o " + format)
 		fmt.Fprintf(&b, "$ %s (exit %d)\n", line, got.code)
 		for _, c := range f.calls {
-			if c.Write && format == formatTable {
+			if c.Write && format == printer.Table {
 				fmt.Fprintf(&b, "> %s %s\n", c.Name, c.Body)
 			}
 		}
@@ -127,7 +128,7 @@ func TestRelayMistakesChangeNothing(t *testing.T) {
 	}
 }
 
-func servicePutOf(t *testing.T, f *fake, flags string) (request api.ServicePutRequest, answer tokenAnswer) {
+func servicePutOf(t *testing.T, f *fake, flags string) (request api.ServicePutRequest, answer struct{ Result, TokenID, Token, Warning string }) {
 	t.Helper()
 	got := f.run("-o json service put " + flags)
 	if len(f.calls) != 2 || json.Unmarshal([]byte(f.calls[1].Body), &request) != nil || json.Unmarshal([]byte(got.out), &answer) != nil {

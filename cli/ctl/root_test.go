@@ -164,8 +164,7 @@ func TestCompletion(t *testing.T) {
 
 // TestEveryCommandIsDescribed: help is what an operator has at night.
 func TestEveryCommandIsDescribed(t *testing.T) {
-	a := &app{}
-	root, err := a.command()
+	root, err := newProgram(Streams{}, Dependencies{}).command()
 	if err != nil {
 		t.Fatal(err)
 	}

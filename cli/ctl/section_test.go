@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/sections"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -104,7 +105,7 @@ func TestSectionsOnATerminal(t *testing.T) {
 }
 
 func TestBadSections(t *testing.T) {
-	large := strings.Repeat("x", maxSection+1)
+	large := strings.Repeat("x", sections.MaxData+1)
 	for _, test := range []struct {
 		name  string
 		stdin string

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/files"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -112,7 +114,7 @@ func TestSaveFileDoesNotOverwrite(t *testing.T) {
 	if err := os.WriteFile(path, []byte("theirs"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := saveFile(path, []byte("ours"), false); exitOf(err) != ExitBadInput {
+	if err := files.Save(path, []byte("ours"), false); exit.Of(err) != ExitBadInput {
 		t.Errorf("got %v", err)
 	}
 	if data, err := os.ReadFile(path); err != nil || string(data) != "theirs" {

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -57,7 +59,11 @@ critical stranger (runbook.md#stranger)
     # wherever zeroctl runs
     zeroctl brake off
 `})
-	var answer statusAnswer
+	var answer struct {
+		Healthy           bool
+		Trouble, Problems []string
+		Findings          []api.Finding
+	}
 	if err := json.Unmarshal([]byte(finds(1, note, stranger).wantStatus(t, ExitUnhealthy, nil, "-o", "json")), &answer); err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +86,7 @@ func TestStatusOfManyGroups(t *testing.T) {
 	r.wantStatus(t, ExitUnhealthy, []string{"g199 is silent", "SERVERS\n"}, "--all")
 	r.wantStatus(t, ExitUnhealthy, []string{"g150 is silent", "SERVERS\n"}, "--group", "g150")
 	r.wantStatus(t, 0, []string{"healthy"}, "--group", "g0")
-	r.wantStatus(t, exitOf(&api.Error{Code: api.KeyMissing}), nil, "--group", "nowhere")
+	r.wantStatus(t, exit.Of(&api.Error{Code: api.KeyMissing}), nil, "--group", "nowhere")
 }
 
 func TestStatusLeadsWithTheVerdict(t *testing.T) {
@@ -112,11 +118,12 @@ func TestStatusListsEachServerOnce(t *testing.T) {
 
 // TestStatusWatch plays five seconds: healthy twice, no leader twice, and healthy again.
 func TestStatusWatch(t *testing.T) {
+	const watchEvery, clearScreen = time.Second, "\x1b[H\x1b[J"
 	for _, test := range []struct {
 		format, frame string
 		tty           bool
 		want          int
-	}{{formatTable, " UTC\n", false, 3}, {formatJSON, "\n", false, 3}, {formatTable, clearScreen, true, 5}} {
+	}{{printer.Table, " UTC\n", false, 3}, {printer.JSON, "\n", false, 3}, {printer.Table, clearScreen, true, 5}} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 4*watchEvery+watchEvery/2)
 			defer cancel()

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/switches"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -13,7 +14,7 @@ func TestFailoverAnnouncesNoGuessAndTellsItsOutage(t *testing.T) {
 		Steps: []api.SwitchStep{{State: "requested"}},
 	}
 	done := open
-	done.Open, done.Provisional, done.State, done.To, done.ToIndex = false, false, stateDone, "db3:3306", 2
+	done.Open, done.Provisional, done.State, done.To, done.ToIndex = false, false, switches.StateDone, "db3:3306", 2
 	done.Choice, done.BlackoutMS, done.OutageMS = "it alone has received most", 557, 20000
 	f := &fake{handlers: map[string]handler{
 		api.SwitchStart: say(api.SwitchStarted{ID: open.ID}), api.SwitchList: say(api.SwitchListAnswer{Switches: []api.Switch{done}}),

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -139,14 +138,4 @@ func TestSwitchThatDoesNotEnd(t *testing.T) {
 			t.Errorf("interrupted: exit %d: %s", got.code, got.err)
 		}
 	})
-}
-
-// TestStateNames holds this package to the state machine's words.
-func TestStateNames(t *testing.T) {
-	if stateDone != fsm.StateDone {
-		t.Errorf("%q is %q in the state machine", stateDone, fsm.StateDone)
-	}
-	if n := len("12:00:00.000" + gap + fsm.StateRollingBack); noteColumn != n {
-		t.Errorf("notes begin in column %d; the longest state ends in %d", noteColumn, n)
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -84,7 +85,7 @@ func TestSwitchoverTakesDoubtedRowsLast(t *testing.T) {
 }
 
 func TestSwitchoverWaitsForStatus(t *testing.T) {
-	for _, stale := range []time.Duration{0, 3 * pollEvery, time.Hour} {
+	for _, stale := range []time.Duration{0, 3 * command.PollEvery, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			var first time.Time
 			f := twoGroups(nil)
@@ -99,7 +100,7 @@ func TestSwitchoverWaitsForStatus(t *testing.T) {
 				return api.ClusterViewAnswer{Findings: found}, nil
 			}
 			got := run{fake: f}.do("switchover", "shop")
-			if waited := time.Since(first); got.code != ExitOK || waited != min(stale, heartbeatWait) {
+			if waited := time.Since(first); got.code != ExitOK || waited != min(stale, 2*time.Second) {
 				t.Errorf("with a finding for %v it waited %v: %+v", stale, waited, got)
 			}
 		})

@@ -1,64 +1,12 @@
 package ctl
 
 import (
-	"bytes"
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/zerokeeper/zero/cli/internal/view"
+	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 )
-
-func TestPrintable(t *testing.T) {
-	for _, test := range []struct{ in, line, lines string }{
-		{"plain ünïcode →", "plain ünïcode →", "plain ünïcode →"},
-		{"a\x1b[2Jb", `a\x1b[2Jb`, `a\x1b[2Jb`},
-		{"a\nb\tc", `a\nb\tc`, "a\nb\tc"},
-		{"\r", `\r`, `\r`},
-		{"\xff", `\xff`, `\xff`},
-		{"\uFFFD", "\uFFFD", "\uFFFD"},
-		{"right\u202eleft", `right\u202eleft`, `right\u202eleft`},
-		{"", "", ""},
-	} {
-		if got := printable(test.in, false); got != test.line {
-			t.Errorf("line %q: %q, want %q", test.in, got, test.line)
-		}
-		if got := printable(test.in, true); got != test.lines {
-			t.Errorf("lines %q: %q, want %q", test.in, got, test.lines)
-		}
-	}
-}
-
-func TestTableAligns(t *testing.T) {
-	rows := [][]any{{"ü", 1, "x"}, {"longer", 22, ""}, {cell{"bad\n", bad}, "", "end"}}
-	var out bytes.Buffer
-	text := newText(&out, false)
-	text.Table([]string{"A", "B", "C"}, rows)
-	if err := text.flush(); err != nil {
-		t.Fatal(err)
-	}
-	want := "A       B   C\nü       1   x\nlonger  22  -\nbad\\n   -   end\n"
-	if out.String() != want {
-		t.Errorf("got:\n%swant:\n%s", out.String(), want)
-	}
-	out.Reset()
-	text = newText(&out, true)
-	text.Table([]string{"A", "B", "C"}, rows)
-	if err := text.flush(); err != nil {
-		t.Fatal(err)
-	}
-	colored := out.String()
-	for _, s := range []style{bad, weak, reset} {
-		if !strings.Contains(colored, string(s)) {
-			t.Errorf("%q is not in %q", s, colored)
-		}
-		colored = strings.ReplaceAll(colored, string(s), "")
-	}
-	if colored != want {
-		t.Errorf("without its colours it is:\n%s", colored)
-	}
-}
 
 func TestColor(t *testing.T) {
 	for _, test := range []struct {
@@ -92,7 +40,7 @@ func (brokenWriter) Write([]byte) (int, error) { return 0, errors.New("pipe is c
 
 // TestBrokenOutput: an answer that could not be written is a failure.
 func TestBrokenOutput(t *testing.T) {
-	for _, format := range []string{formatTable, formatJSON} {
+	for _, format := range []string{printer.Table, printer.JSON} {
 		var errs lockedBuffer
 		streams := Streams{In: strings.NewReader(""), Out: brokenWriter{}, Err: &errs, LookupEnv: func(string) (string, bool) { return "", false }}
 		code := Main(t.Context(), []string{"group", "list", "-o", format}, streams, Dependencies{
@@ -100,19 +48,6 @@ func TestBrokenOutput(t *testing.T) {
 		})
 		if code != ExitFailed || !strings.Contains(errs.String(), "pipe is closed") {
 			t.Errorf("%s: exit %d: %s", format, code, errs.String())
-		}
-	}
-}
-
-func TestUnits(t *testing.T) {
-	for _, test := range []struct{ got, want string }{
-		{view.Millis(1.25), "1.2 ms"}, {view.Millis(250), "250 ms"}, {view.Millis(1500), "1.50 s"}, {view.Millis(90_000), "1m30s"},
-		{age(-1), ""}, {age(20), "20 ms ago"},
-		{view.Size(1023), "1023 B"}, {view.Size(1536), "1.5 KiB"}, {view.Size(1 << 40), "1.0 TiB"},
-		{clock(time.Time{}), ""}, {clock(moment), "2026-03-01 02:03:04.005"},
-	} {
-		if test.got != test.want {
-			t.Errorf("got %q, want %q", test.got, test.want)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -16,9 +17,9 @@ func TestRulesForVisitorsAreNeverDropped(t *testing.T) {
 		exit   int
 		sent   string
 	}{
-		{"--allow-from 10.0.0.0/8,fd00::1 --proxy-protocol 2", 14, 0, "10.0.0.0/8,fd00::1 (PROXY v2)"},
-		{"--allow-from 10.0.0.0/8 --allow-from ::1,::2", 15, 0, "10.0.0.0/8 and 2 more"},
-		{"", 13, 0, "all"},
+		{"--allow-from 10.0.0.0/8,fd00::1 --proxy-protocol 2", 14, 0, "[10.0.0.0/8,fd00::1] v2"},
+		{"--allow-from 10.0.0.0/8 --allow-from ::1,::2", 15, 0, "[10.0.0.0/8,::1,::2] v0"},
+		{"", 13, 0, "[] v0"},
 		{"--allow-from 10.0.0.0/8", 13, ExitRefused, ""},
 		{"--proxy-protocol 1", 0, ExitRefused, ""},
 		{"--allow-from=", 14, ExitUsage, ""},
@@ -28,7 +29,7 @@ func TestRulesForVisitorsAreNeverDropped(t *testing.T) {
 		f.handlers[api.TransferAdd] = func(body []byte) (any, error) {
 			var request api.TransferAddRequest
 			err := json.Unmarshal(body, &request)
-			sent = visitorsCell(request.TransferSpec)
+			sent = fmt.Sprintf("[%s] v%d", request.AllowFrom, request.ProxyProtocol)
 			return api.Written{Index: 42}, err
 		}
 		if got := f.run(strings.TrimSpace(add + c.flags)); got.code != c.exit || sent != c.sent {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
 )
@@ -36,7 +37,7 @@ func found(t *testing.T) *founder {
 // with gives the founder fake keepers. They count as having proved themselves, so zeroctl dials nobody.
 func (f *founder) with(t *testing.T, handlers map[string]handler) *founder {
 	t.Helper()
-	if err := os.RemoveAll(f.identity + unusedSuffix); err != nil {
+	if err := os.RemoveAll(f.identity + connection.UnusedSuffix); err != nil {
 		t.Fatal(err)
 	}
 	f.fake = &fake{handlers: handlers}
@@ -94,7 +95,7 @@ func TestTrustIssueKeepsTheKeyWithItsOwner(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "new", "alice.pem")
 	alice := run{env: map[string]string{"ZERO_IDENTITY": path}}
 	certificate := func(role, name string) string {
-		f.stdin = alice.do("trust", "request").is(t, ExitOK, pemRequest).out
+		f.stdin = alice.do("trust", "request").is(t, ExitOK, "CERTIFICATE REQUEST").out
 		return f.do("trust", "issue", role, name).is(t, ExitOK, role+" "+name).out
 	}
 	accept := func(input string, flags ...string) outcome {

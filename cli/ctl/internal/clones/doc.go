@@ -1,0 +1,2 @@
+// Package clones is "zeroctl clone", which rebuilds a replica from another server.
+package clones

@@ -1,0 +1,360 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/cli/ctl/internal/app"
+	"github.com/zerokeeper/zero/cli/ctl/internal/command"
+	"github.com/zerokeeper/zero/cli/ctl/internal/complete"
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
+	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
+	"github.com/zerokeeper/zero/cli/ctl/internal/switches"
+	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+func restartCommand(a *app.App) *cobra.Command {
+	r := &rollingRestart{app: a, Restarted: []string{}, Skipped: []skippedServer{}}
+	var since string
+	cmd := &cobra.Command{
+		Use: "restart GROUP", Short: "Restart a host group's servers in turn", Args: command.OneName,
+		Long: `Restarts each replica, and waits until it has rejoined and caught up. A switchover then
+moves the primary, and the old primary restarts last. Each agent needs --clone-start-command.
+A server that is in server maintenance is skipped.
+
+The command checks the group first and before each server, and stops at the first failure.
+An agent finishes its restart if the command is interrupted. Running the command again is
+safe, and --since skips the servers that are done.`,
+		Example: "  zeroctl group restart orders --dry-run\n  zeroctl group restart orders --reason \"new buffer pool size\"",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if r.limit <= 0 {
+				return exit.Usagef("--wait must be above 0")
+			}
+			if r.Group, r.since, r.resumed = args[0], a.Now(), since != ""; r.resumed {
+				if r.since, err = time.Parse(time.RFC3339, since); err != nil {
+					return exit.Usagef("--since %q: want a time such as 2026-03-01T02:00:00Z", since)
+				}
+			}
+			return r.finish(r.run(cmd.Context()))
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&r.reason, "reason", "rolling restart", "reason to record with the switch")
+	flags.StringVar(&since, "since", "", "skip the servers that have started since this `time`")
+	flags.DurationVar(&r.limit, "wait", 30*time.Minute, "how long each server may take to restart, and then to catch up")
+	flags.BoolVar(&r.allowLast, "allow-last-replica", false, "also restart the only replica that acknowledges commits")
+	flags.BoolVar(&r.accept, "accept-differences", false, "switch even if the restarted replicas differ from the primary for clients")
+	flags.BoolVar(&r.closeLocks, "close-lock-holders", false, "let the switch close the sessions whose GET_LOCK outlasts its drain")
+	flags.BoolVar(&r.DryRun, "dry-run", false, "check the group, show the steps and restart nothing")
+	complete.Arg(a, cmd, lookup.GroupNames)
+	return cmd
+}
+
+// rollingRestart is one run of "zeroctl group restart". Its exported fields are the command's JSON.
+type rollingRestart struct {
+	app        *app.App
+	reason     string
+	since      time.Time // of the first run
+	resumed    bool      // since is an earlier run's
+	limit      time.Duration
+	allowLast  bool
+	accept     bool // the differences that a new my.cnf makes
+	closeLocks bool
+	began      bool // something may have been changed
+
+	Group     string          `json:"hostGroup"`
+	DryRun    bool            `json:"dryRun,omitempty"`
+	Restarted []string        `json:"restarted"`
+	Skipped   []skippedServer `json:"skipped"`
+	Left      []string        `json:"left"` // in their order
+	Primary   string          `json:"primary,omitempty"`
+	Switch    string          `json:"switch,omitempty"`
+}
+
+type skippedServer struct {
+	Address string `json:"address"`
+	Why     string `json:"why"`
+}
+
+func (r *rollingRestart) run(ctx context.Context) error {
+	plan, err := r.awaitCalm(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.check(ctx, plan); err != nil || r.DryRun {
+		return err
+	}
+	for len(r.Left) > 0 {
+		address := r.Left[0]
+		if plan, err = r.awaitCalm(ctx); err != nil {
+			return err
+		}
+		switch s := lookup.PlannedServer(plan, address); {
+		case s.Address == "":
+			r.skip(address, "it has left the host group")
+		case s.HandsOff:
+			r.skip(address, "it is in server maintenance")
+		case s.Primary && len(r.Left) > 1: // somebody else has switched
+			r.Left = append(r.Left, address)
+		case s.Primary && r.Switch != "":
+			return exit.Failedf(api.Conflict, "%s has become the primary again", address)
+		case s.Primary:
+			if err := r.switchAway(ctx, plan); err != nil {
+				return err
+			}
+			continue
+		default:
+			if err := r.restart(ctx, s); err != nil {
+				return err
+			}
+			r.Restarted = append(r.Restarted, address)
+		}
+		r.Left = r.Left[1:]
+	}
+	return nil
+}
+
+// check lists the servers to restart, with the primary last. It refuses what would stop the run later.
+func (r *rollingRestart) check(ctx context.Context, plan api.RestartPlanAnswer) error {
+	var refusals, last []string
+	for _, s := range plan.Servers {
+		switch {
+		case s.HandsOff:
+			r.skip(s.Address, "it is in server maintenance")
+			continue
+		case r.resumed && time.Duration(s.UptimeS)*time.Second <= r.app.Now().Sub(r.since):
+			r.skip(s.Address, "it has started since "+r.since.UTC().Format(time.RFC3339))
+			continue
+		case s.Primary:
+			last = append(last, s.Address)
+		default:
+			r.Left = append(r.Left, s.Address)
+		}
+		if s.Unable != "" {
+			refusals = append(refusals, s.Unable)
+		}
+		if s.Last != "" && !r.allowLast {
+			refusals = append(refusals, s.Last+"; --allow-last-replica accepts that")
+		}
+	}
+	r.Left = append(r.Left, last...)
+	if len(refusals) > 0 {
+		return api.Errorf(api.TaskRefused, "%s", strings.Join(refusals, "; "))
+	}
+	if len(last) == 0 {
+		return nil
+	}
+	_, err := r.successor(ctx, plan, false)
+	return err
+}
+
+func (r *rollingRestart) skip(address, why string) {
+	r.Skipped = append(r.Skipped, skippedServer{address, why})
+	r.say("%s is skipped: %s", address, why)
+}
+
+// awaitCalm returns the plan once nothing is in the way. It waits long only for a restart that an earlier run left behind.
+func (r *rollingRestart) awaitCalm(ctx context.Context) (api.RestartPlanAnswer, error) {
+	plan, err := r.plan(ctx, "")
+	if err != nil {
+		return plan, err
+	}
+	for _, s := range plan.Servers {
+		if s.Restart != nil && s.Restart.State == api.TaskRunning && !r.DryRun {
+			r.say("%s is restarting already", s.Address)
+			if err := r.follow(ctx, s.Address, s.Restart.ID); err != nil {
+				return plan, err
+			}
+		}
+	}
+	err = r.poll(ctx, r.app.Conn.Timeout, api.TaskRefused, func(ctx context.Context) (_ string, err error) {
+		plan, err = r.plan(ctx, "")
+		return plan.Obstacle, err
+	})
+	return plan, err
+}
+
+func (r *rollingRestart) restart(ctx context.Context, s api.RestartServer) error {
+	if s.Last != "" && r.allowLast {
+		r.say("%s", s.Last)
+	}
+	r.say("restarting %s", s.Address)
+	r.began = true
+	request := api.RestartStartRequest{ID: rand.Text(), Address: s.Address, AllowLast: r.allowLast}
+	if err := r.app.Conn.Write(ctx, 0, api.RestartStart, request, nil); err != nil {
+		return err
+	}
+	return r.follow(ctx, s.Address, request.ID)
+}
+
+// awaitRestart waits until an agent reports the end of a restart.
+func (r *rollingRestart) awaitRestart(ctx context.Context, address, id string) error {
+	return r.poll(ctx, r.limit, api.Deadline, func(ctx context.Context) (string, error) {
+		plan, err := r.plan(ctx, "")
+		switch s := lookup.PlannedServer(plan, address); {
+		case err != nil:
+			return "", err
+		case s.Restart == nil && s.Unsettled != "": // a new leader has no heartbeat yet
+			return s.Unsettled, nil
+		case s.Restart == nil || s.Restart.ID != id:
+			return "", exit.Failedf(api.OutcomeUnknown, "the agent of %s no longer reports the restart", address)
+		case s.Restart.State == api.TaskRunning:
+			return address + " is still " + s.Restart.Phase, nil
+		case s.Restart.State != api.TaskDone:
+			return "", exit.Failedf(api.Common, "the restart of %s failed: %s", address, s.Restart.Error)
+		}
+		return "", nil
+	})
+}
+
+// follow waits until a server has restarted, rejoined, and applied what the primary had by then.
+func (r *rollingRestart) follow(ctx context.Context, address, id string) error {
+	err := r.awaitRestart(ctx, address, id)
+	if err != nil {
+		return err
+	}
+	reach, rejoined := "", false
+	err = r.poll(ctx, r.limit, api.Deadline, func(ctx context.Context) (string, error) {
+		plan, err := r.plan(ctx, reach)
+		switch s := lookup.PlannedServer(plan, address); {
+		case s.Rebuild != "" && s.Unsettled != "":
+			return "", exit.Failedf(api.Common, "%s has restarted, and cannot rejoin without a rebuild: %s", address, s.Unsettled)
+		case err != nil || s.Unsettled != "" || rejoined:
+			return s.Unsettled, err
+		}
+		reach, rejoined = plan.Position, true
+		return address + " is catching up", nil
+	})
+	if err == nil {
+		r.say("%s has rejoined and caught up", address)
+	}
+	return err
+}
+
+// switchAway moves the primary with a planned switch.
+func (r *rollingRestart) switchAway(ctx context.Context, plan api.RestartPlanAnswer) error {
+	request, err := r.successor(ctx, plan, true)
+	if err != nil {
+		return err
+	}
+	r.began = true
+	var started api.SwitchStarted
+	if err := r.app.Conn.Write(ctx, 0, api.SwitchStart, request, &started); err != nil {
+		return err
+	}
+	r.Switch = started.ID
+	record, err := switches.Watch(ctx, r.app, started.ID, r.limit)
+	if err != nil {
+		return err
+	}
+	if record.State != switches.StateDone {
+		return exit.Failedf(record.Code, "switch %s was not done: %s", record.ID, switches.Why(record))
+	}
+	r.Primary = record.To
+	return nil
+}
+
+// successor returns a planned switch that passes its dry run. It follows prefer and never. With cooled, it waits for the end
+// of the group's cooldown; otherwise it takes a switch that the cooldown hides from the dry run.
+func (r *rollingRestart) successor(ctx context.Context, plan api.RestartPlanAnswer, cooled bool) (request api.SwitchStartRequest, err error) {
+	groups, err := lookup.Groups(ctx, r.app, r.Group)
+	if err != nil {
+		return request, err
+	}
+	if len(groups) == 0 || groups[0].Detail == nil {
+		return request, api.Errorf(api.KeyMissing, "there is no host group %q", r.Group)
+	}
+	g, limit := groups[0], r.app.Conn.Timeout
+	candidates := switches.Successors(g, plan)
+	if len(candidates) == 0 {
+		return request, api.Errorf(api.NoCandidate, "no replica of %s may become the primary, so %s cannot restart without an outage", g.Name, g.Primary)
+	}
+	if cooldown := time.Duration(g.CooldownLeftMS) * time.Millisecond; cooled && cooldown > 0 {
+		r.say("the next switch is allowed in %v", cooldown.Round(time.Second))
+		limit += cooldown
+	}
+	err = r.poll(ctx, limit, api.PreflightFailed, func(ctx context.Context) (string, error) {
+		var refusals []string
+		for _, m := range candidates {
+			request = api.SwitchStartRequest{HostGroup: g.Name, FromIndex: &g.Writable, ToIndex: m.Index, Reason: r.reason, AcceptDifferences: r.accept}
+			request.CloseLockHolders = r.closeLocks
+			var dry api.SwitchDryRunAnswer
+			if err := r.app.Conn.Read(ctx, api.SwitchDryRun, request, &dry); err != nil || dry.Would || dry.Code == api.TooFrequent && !cooled {
+				return "", err
+			}
+			refusals = append(refusals, fmt.Sprintf("a switch to %s would be refused: %s", m.Address, dry.Error))
+		}
+		return strings.Join(refusals, "; "), nil
+	})
+	return request, err
+}
+
+func (r *rollingRestart) plan(ctx context.Context, reach string) (plan api.RestartPlanAnswer, err error) {
+	err = r.app.Conn.Read(ctx, api.RestartPlan, api.RestartPlanRequest{HostGroup: r.Group, Reach: reach}, &plan)
+	if exit.APICode(err) == api.UnknownRequest {
+		return plan, api.Errorf(api.UpgradeFirst, "the leading keeper is too old to restart servers: upgrade the keepers")
+	}
+	for _, s := range plan.Servers {
+		if s.Primary {
+			r.Primary = s.Address
+		}
+	}
+	return plan, err
+}
+
+// poll asks until pending says that nothing is missing, also while the keepers elect. After limit it fails with code.
+func (r *rollingRestart) poll(ctx context.Context, limit time.Duration, code api.Code, pending func(context.Context) (string, error)) error {
+	for until := time.Now().Add(limit); ; {
+		missing, err := pending(ctx)
+		switch {
+		case ctx.Err() != nil:
+		case err == nil && missing == "", err != nil && (!exit.Transient(err) || time.Now().After(until)):
+			return err
+		case time.Now().After(until) && code == api.Deadline:
+			return exit.Failedf(code, "--wait ran out after %v: %s", limit, missing)
+		case time.Now().After(until):
+			return api.Errorf(code, "%s", missing)
+		}
+		if !wait.Sleep(ctx, command.PollEvery) {
+			return exit.Failedf(api.Cancelled, "interrupted; a restart that has begun goes on")
+		}
+	}
+}
+
+// say shows a step at once. JSON output has only the outcome.
+func (r *rollingRestart) say(format string, args ...any) {
+	if r.app.Printer.Format != printer.JSON {
+		fmt.Fprintln(r.app.Streams.Out, text.Printable(fmt.Sprintf(format, args...), false))
+	}
+}
+
+// finish shows where the run stands, and how to go on after a failure.
+func (r *rollingRestart) finish(err error) error {
+	if err != nil && !r.began {
+		return fmt.Errorf("nothing was restarted: %w", err)
+	}
+	if r.Left == nil {
+		r.Left = []string{}
+	}
+	list := func(addresses []string) string { return cmp.Or(strings.Join(addresses, ", "), "none") }
+	return r.app.Printer.Answer(printer.Output{JSON: r, Err: err, Text: func(t *text.Writer) {
+		switch {
+		case r.DryRun:
+			t.Line("would restart, in this order: %s", list(r.Left))
+		case err == nil:
+			t.Marked(text.Good, "Done. Restarted: %s. The primary is %s.", list(r.Restarted), r.Primary)
+		default:
+			t.Marked(text.Bad, "Stopped at %s. Restarted: %s. Left: %s. The primary is %s.", r.Left[0], list(r.Restarted), list(r.Left), r.Primary)
+			t.Line("To go on, run the command again with --since %s", r.since.UTC().Format(time.RFC3339))
+		}
+	}})
+}

@@ -1,0 +1,2 @@
+// Package repairs is "zeroctl repair". Packages groups, hosts and users make the repairs.
+package repairs

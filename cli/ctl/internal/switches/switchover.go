@@ -1,0 +1,193 @@
+package switches
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/cli/ctl/internal/app"
+	"github.com/zerokeeper/zero/cli/ctl/internal/command"
+	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
+	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
+	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/view"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// noReason is recorded for a switchover or failover without --reason.
+const noReason = "no reason was given"
+
+// SwitchoverCommand is "zeroctl switchover".
+func SwitchoverCommand(a *app.App) *cobra.Command {
+	f := StartFlags{choose: true}
+	return newStartCommand(a, &f, f.planned, &cobra.Command{
+		Use: "switchover GROUP [--to SERVER] [--reason TEXT]", Short: "Move a running primary to the best replica, or to a named one",
+		Long: `Starts a switchover and shows each step. Proxies hold writes meanwhile: clients see a
+pause. A session whose state cannot move gets error 1927. The exit code is 0 if the
+switchover is done, 1 if it was rolled back, and 4 if it was refused. After a switchover
+the command waits up to 2 s until status shows the group as healthy.
+
+Without --to, zeroctl takes the first replica that passes a dry run. It tries those in
+prefer first, then those in the primary's zone, then those with the least lag. It skips
+observers, replicas in never, and replicas that are in server maintenance. A replica
+that differs from the primary, or was not compared since its crash, comes last.
+
+Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
+		Example: `  zeroctl switchover orders --dry-run
+  zeroctl switchover orders --reason "kernel update of db1"
+  zeroctl switchover orders --from db1 --to db2 --reason drill`,
+	})
+}
+
+// FailoverCommand is "zeroctl failover".
+func FailoverCommand(a *app.App) *cobra.Command {
+	f := StartFlags{choose: true, failover: true}
+	return newStartCommand(a, &f, f.unplanned, &cobra.Command{
+		Use: "failover GROUP [--to SERVER] [--reason TEXT]", Short: "Replace a lost primary",
+		Long: `The keepers treat the primary as lost and do not depend on it. They promote the best
+replica, unless --to names another.
+
+The command refuses to replace a primary that answers and is writable, unless --from names
+it. "zeroctl switchover" moves such a primary. --dry-run assumes that the primary is lost.
+
+The lossless policy refuses a failover that might lose acknowledged writes. --policy
+available promotes the best replica and records the possible loss.`,
+		Example: `  zeroctl failover orders --dry-run
+  zeroctl failover orders --from db1 --reason "db1 burns"`,
+	})
+}
+
+// aimFailover binds a failover to the present primary, and refuses if that works. The keepers may have replaced the
+// lost primary before the operator has finished typing.
+func aimFailover(ctx context.Context, a *app.App, request *api.SwitchStartRequest) error {
+	groups, err := lookup.Groups(ctx, a, request.HostGroup)
+	if err != nil {
+		return err
+	}
+	if len(groups) == 0 {
+		return lookup.NoSuchGroup(request.HostGroup)
+	}
+	g := groups[0]
+	request.FromIndex = &g.Writable
+	if g.Detail == nil {
+		return nil
+	}
+	agent := lookup.AgentsByAddress(g.Detail.Agents)[g.Primary]
+	writable := slices.ContainsFunc(g.Datasources, func(d api.GroupMember) bool { return d.Address == g.Primary && !d.ReadOnly })
+	if !writable || !agent.Connected || !agent.Heard() || agent.MySQL.Status != 1 {
+		return nil
+	}
+	return api.Errorf(api.InvalidSwitch, "nothing was done: %s is the primary of %s, and was running and writable %s ago. "+
+		"`zeroctl switchover %[2]s` moves a working primary. To fail over anyway, add --from %[4]s",
+		lookup.Server{Name: agent.ID, Address: g.Primary}, g.Name, view.Millis(float64(agent.AgeMS)), cmp.Or(agent.ID, g.Primary))
+}
+
+// chooseSuccessor aims a planned switch at the best replica whose dry run passes, and returns that dry run. A replica whose
+// rows are in doubt comes last. If none passes, it returns the best replica's.
+func chooseSuccessor(ctx context.Context, a *app.App, request *api.SwitchStartRequest) (*api.SwitchDryRunAnswer, error) {
+	groups, err := lookup.Groups(ctx, a, request.HostGroup)
+	if err != nil {
+		return nil, err
+	}
+	if len(groups) == 0 {
+		return nil, lookup.NoSuchGroup(request.HostGroup)
+	}
+	g := groups[0]
+	if g.Detail == nil {
+		return nil, exit.Usagef("the keepers do not tell the settings of %s, so zeroctl cannot choose: give --to", g.Name)
+	}
+	if request.FromIndex == nil { // the choice holds only for this primary
+		request.FromIndex = &g.Writable
+	}
+	candidates := BestFirst(g)
+	if len(candidates) == 0 {
+		return nil, api.Errorf(api.NoCandidate, "host group %s has no replica that zeroctl may choose; --to can name one that is in never", g.Name)
+	}
+	var refused, doubted []*api.SwitchDryRunAnswer
+	for _, m := range candidates {
+		request.ToIndex = m.Index
+		found, err := askDryRun(ctx, a, *request)
+		if err != nil {
+			return nil, err
+		}
+		switch {
+		case !found.Would:
+			refused = append(refused, found)
+		case found.RowsDoubt != "":
+			doubted = append(doubted, found)
+		default:
+			passedOver(a, append(refused, doubted...), "")
+			return found, nil
+		}
+	}
+	if len(doubted) > 0 {
+		passedOver(a, refused, "")
+		request.ToIndex = doubted[0].ToIndex
+		return doubted[0], nil
+	}
+	passedOver(a, refused[1:], refused[0].Error)
+	return refused[0], nil
+}
+
+// heartbeatWait is five heartbeats at the default interval.
+const heartbeatWait = 2 * time.Second
+
+// awaitHeartbeats waits until a host group is healthy, for at most heartbeatWait. Status goes by heartbeats, so just after a
+// switch it still reports a read-only primary and a writable replica, which would stop a script. The switch is done in any
+// case, so an error only ends the wait.
+func awaitHeartbeats(ctx context.Context, fr connection.Reader, group string) {
+	ctx, cancel := context.WithTimeout(ctx, heartbeatWait)
+	defer cancel()
+	amiss := func(f api.Finding) bool { return f.Group == group && f.Severity != api.SeverityNote }
+	for {
+		var cluster api.ClusterViewAnswer
+		if fr.Read(ctx, api.ClusterView, struct{}{}, &cluster) != nil || !slices.ContainsFunc(cluster.Findings, amiss) || !wait.Sleep(ctx, command.PollEvery) {
+			return
+		}
+	}
+}
+
+// passedOver says on stderr why replicas were not chosen. It leaves out a reason that the caller reports itself.
+func passedOver(a *app.App, refused []*api.SwitchDryRunAnswer, reported string) {
+	for _, r := range refused {
+		if why := cmp.Or(r.Error, r.RowsDoubt); why != reported {
+			fmt.Fprintln(a.Streams.Err, text.Printable("passed over "+r.To+": "+printer.PlainWords(why), false))
+		}
+	}
+}
+
+// BestFirst orders the replicas that may become the primary: by prefer, the primary's zone, lag and index.
+func BestFirst(g api.Group) []api.GroupMember {
+	list := slices.DeleteFunc(Successors(g, api.RestartPlanAnswer{}), func(m api.GroupMember) bool { return m.HandsOff != nil })
+	agentOf := lookup.AgentsByAddress(g.Detail.Agents)
+	rank := func(m api.GroupMember) []uint64 {
+		far := uint64(0)
+		if agentOf[m.Address].Zone != agentOf[g.Primary].Zone {
+			far = 1
+		}
+		// An absent address has the position -1, which comes last.
+		return []uint64{uint64(slices.Index(g.Detail.Settings.Prefer, m.Address)), far, uint64(*cmp.Or(m.LagMS, new(int64(math.MaxInt64))))}
+	}
+	slices.SortStableFunc(list, func(a, b api.GroupMember) int { return slices.Compare(rank(a), rank(b)) })
+	return list
+}
+
+// Successors lists the replicas that may become the primary, best first.
+func Successors(g api.Group, plan api.RestartPlanAnswer) []api.GroupMember {
+	settings := g.Detail.Settings
+	list := slices.DeleteFunc(slices.Clone(g.Datasources), func(m api.GroupMember) bool {
+		return m.Index == g.Writable || lookup.PlannedServer(plan, m.Address).HandsOff || slices.Contains(settings.Never, m.Address) ||
+			slices.Contains(settings.Observers, m.Address)
+	})
+	rank := func(m api.GroupMember) uint { return uint(slices.Index(settings.Prefer, m.Address)) } // the others come last
+	slices.SortStableFunc(list, func(a, b api.GroupMember) int { return cmp.Compare(rank(a), rank(b)) })
+	return list
+}
