@@ -15,7 +15,7 @@ var nativeHash = regexp.MustCompile(`^\*[0-9A-Fa-f]{40}$`)
 
 // passwords is one reading of the users' passwords. It reads each table once.
 type passwords struct {
-	p      *Proxy
+	cfg    *Config
 	tables map[conf.Ref]passwordTable
 }
 
@@ -41,7 +41,7 @@ func (r passwords) fill(user *mysql.User, u *conf.User) (err error) {
 
 // read returns one password of a user. An optional one may be empty.
 func (r passwords) read(u *conf.User, ref conf.Ref, optional bool) (string, error) {
-	cfg := &r.p.cfg
+	cfg := r.cfg
 	var secret conf.Secret
 	if u.Listed {
 		table, ok := r.tables[ref]

@@ -220,7 +220,7 @@ func (p *Proxy) Run(ctx context.Context, link Link) {
 	lending.Go(func() { p.keepSecrets(ctx) })
 	lending.Go(func() { p.rehearsal.Run(ctx) })
 	lending.Go(func() { p.watchService(ctx, link) })
-	lending.Go(func() { logCutOffReads(ctx, p) })
+	lending.Go(func() { p.logCutOffReads(ctx) })
 	p.beat(ctx, link)
 	lending.Wait()
 	p.stopProbers()

@@ -33,7 +33,7 @@ type cutOffLog struct {
 }
 
 // logCutOffReads says once in each outage that reads may be stale, and once that they are refused.
-func logCutOffReads(ctx context.Context, p *Proxy) {
+func (p *Proxy) logCutOffReads(ctx context.Context) {
 	said := map[string]cutOffLog{}
 	for wait.Sleep(ctx, serviceRound) {
 		now := p.live.Load()

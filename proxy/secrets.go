@@ -32,7 +32,7 @@ type secrets struct {
 func (p *Proxy) readSecrets(c *conf.Config) secrets {
 	s := secrets{users: map[string]mysql.User{}, accounts: map[string]account{}, unreadUsers: map[string]error{}, unreadGroups: map[string]error{}}
 	s.clientAddress = map[string]bool{}
-	read := passwords{p, map[conf.Ref]passwordTable{}}
+	read := passwords{&p.cfg, map[conf.Ref]passwordTable{}}
 	for i := range c.Users {
 		if user, err := p.readUser(&c.Users[i], read); err != nil {
 			s.unreadUsers[user.Name] = err

@@ -8,7 +8,7 @@ import (
 )
 
 // Confirmed is the position up to which the clients of a host group got an OK for their commits. The zero value is ready for use.
-type Confirmed = confirmed.Mark
+type Confirmed = confirmed.Position
 
 // noteCommit raises the confirmed position, just before the packet that ends a result goes to the client. The session still has
 // its ticket, so the answer to a stop order covers the commit (R39).

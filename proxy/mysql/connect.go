@@ -176,7 +176,7 @@ func (s *session) detachBackend(dispose func(*backend.Conn)) {
 	if s.ctl.backend == nil {
 		return
 	}
-	replayer{s}.noteLoss(s.ctl.backend)
+	s.noteLoss(s.ctl.backend)
 	address := s.ctl.backend.Primary.Address
 	dispose(s.ctl.takeBackend())
 	if s.group.Pool.Max == 0 {

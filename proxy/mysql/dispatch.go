@@ -56,15 +56,15 @@ func (s *session) dispatch(ctx context.Context, c *frontend.Command) error {
 	case packet.ComSetOption:
 		return s.setOption(ctx, c)
 	case packet.ComResetConnection:
-		s.marks = outcome.Session{}
+		s.commits = outcome.Session{}
 		return s.resetConnection(ctx, c)
 	case packet.ComChangeUser:
-		s.marks = outcome.Session{}
+		s.commits = outcome.Session{}
 		return s.changeUser(ctx, c)
 	case packet.ComProcessKill:
 		return s.processKill(ctx, c)
 	case packet.ComRegisterSlave, packet.ComBinlogDump, packet.ComBinlogDumpGTID:
-		return serveReader(ctx, s, c)
+		return s.serveReader(ctx, c)
 	case packet.ComTableDump, packet.ComConnectOut:
 		return s.reject(c, packet.Errorf(packet.CodeUnknownCommand, packet.StateConnectionFailure,
 			"Replication does not go through the proxy: connect to the server itself"))
@@ -95,7 +95,7 @@ func (s *session) query(ctx context.Context, cmd *frontend.Command) error {
 	}
 	s.statement = *newExchange(cmd, info, answerResults)
 	if s.user.ReadBinlog {
-		overhearOffsets(s, &s.statement, text)
+		s.overhearOffsets(&s.statement, text)
 	}
 	return s.timed(ctx, &s.statement, s.shapeOf(cmd, text))
 }
@@ -118,7 +118,7 @@ func (s *session) ping(cmd *frontend.Command) error {
 		s.loseBackend()
 		s.ctl.releaseTicket()
 		switch {
-		case inTx && (replayer{s}).recover(nil, errServerGone):
+		case inTx && s.recoverLoss(nil, errServerGone):
 		case inTx:
 			return s.fatal(cmd, errTransactionLost(s.group.Name, "the server closed the connection"))
 		case reason != "":

@@ -29,11 +29,13 @@
 //   - internal/state records, tracks, inspects and replays the session's state.
 //   - internal/defaults keeps the global settings of its login, and internal/routines finds what its routines have left.
 //   - internal/prepared holds the prepared statements.
-//   - internal/replay records an open transaction, and runs it again after the loss of its server. replay.go has its hooks.
+//   - internal/replay records an open transaction, and runs it again after the loss of its server. replay.go connects it.
 //   - internal/resend forbids another try after a KILL, or of a statement that may crash servers. resend.go connects it.
 //   - internal/outcome marks commits, and decides those whose answer was lost (R40). marking.go connects it.
 //   - control (session_control.go) is what other goroutines may touch: the server connection, the ticket and the idleState.
 //   - borrower (pool_borrow.go) is the session's side of internal/pool.
+//
+// No part refers back to the session. Packages replay, outcome and snapshot act through it, by the adapters of adapters.go.
 //
 // Package packet holds the wire format, and internal/route chooses replicas.
 // feed.go hands a client that asks for the binary log to internal/feed.

@@ -83,7 +83,7 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 		return err
 	}
 	if s.state.RanHiddenCode() {
-		if err := (unpinner{s}).before(x.Info); err != nil {
+		if err := s.unpinBefore(x.Info); err != nil {
 			return err
 		}
 	}
@@ -94,10 +94,10 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 	}
 	s.followWriteTimeout()
 	if s.user.Replay {
-		defer s.marks.Answered(&x.Statement, s.marks.Outlast(&s.state, &x.Statement, s.group.Flavor != api.FlavorMySQL))
+		defer s.commits.Answered(&x.Statement, s.commits.Outlast(&s.state, &x.Statement, s.group.Flavor != api.FlavorMySQL))
 	}
 	if x.Info.Effects != nil || x.Info.Dynamic {
-		announceTableLocks(s, x)
+		s.announceTableLocks(x)
 	}
 	if s.splitting.locker.Holds() {
 		defer func() {
@@ -123,18 +123,18 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 		open := s.user.Replay && s.state.InTransaction()
 		b, err := s.admit(ctx, x)
 		if err != nil {
-			if open && (replayer{s}).recover(x, err) {
+			if open && s.recoverLoss(x, err) {
 				continue
 			}
 			return s.refuse(x, err)
 		}
 		if s.user.Replay {
-			x.InTx, x.Supplied = s.state.InTransaction(), s.marks.Supplies(&s.state, &x.Statement)
-			err = replayer{s}.before(ctx, b, x)
+			x.InTx, x.Supplied = s.state.InTransaction(), s.commits.Supplies(&s.state, &x.Statement)
+			err = s.beginTry(ctx, b, x)
 		}
 		if err == nil {
 			var missing string
-			if missing, err = readyFor(s, b, x); missing != "" {
+			if missing, err = s.readyFor(b, x); missing != "" {
 				return s.refuse(x, state.ErrUnmovable(s.group.Name, missing))
 			}
 		}
@@ -142,16 +142,16 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 			err = s.forbidWrites(b, x)
 		}
 		if err == nil && s.user.Replay {
-			err = marking{s}.try(ctx, b, x)
+			err = s.tryWithMarker(ctx, b, x)
 		} else if err == nil {
 			err = s.performSparingCommits(ctx, b, x)
 		}
 		if err == nil && s.user.Replay {
-			return replayer{s}.afterAnswer(b, x)
+			return s.afterJournaledAnswer(b, x)
 		} else if err == nil {
 			return s.afterAnswer(b, x)
 		}
-		again, err := marking{s}.afterMarkedFailure(ctx, b, x, err)
+		again, err := s.afterMarkedFailure(ctx, b, x, err)
 		if !again {
 			return err
 		}
@@ -159,7 +159,7 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 }
 
 // readyFor gives b what a command needs from the session's earlier connections. missing names a value that is lost.
-func readyFor(s *session, b *backend.Conn, x *exchange) (missing string, _ error) {
+func (s *session) readyFor(b *backend.Conn, x *exchange) (missing string, _ error) {
 	s.borrower.beforeCommand(x)
 	withGTID, reason, err := s.state.Restorer(b).SupplyValues(&x.Statement)
 	if withGTID != nil {
@@ -188,17 +188,17 @@ func (s *session) perform(b *backend.Conn, x *exchange) error {
 		return err
 	}
 	sent := time.Now()
-	err := sendAndRelay(s, b, x)
+	err := s.sendAndRelay(b, x)
 	if err == nil && x.Err != nil && s.ctl.reading != nil && slices.Contains(disconnectErrors, x.Err.Code) {
 		err = fmt.Errorf("%w: %w", errKilledUnderway, x.Err) // the end of a replica's answer is still held back
 	}
 	if err != nil && x.sent {
-		failedTry{s, b, x, sent, err}.judge()
+		s.judgeTry(failedTry{b, x, sent, err})
 	}
 	return err
 }
 
-func sendAndRelay(s *session, b *backend.Conn, x *exchange) error {
+func (s *session) sendAndRelay(b *backend.Conn, x *exchange) error {
 	// take forgets the KILLs of earlier commands. But a KILL between two tries on a read-only server is meant for this
 	// command, and the server has forgotten it.
 	if x.mayCommit() && s.ctl.kills.take() && !x.fenced.IsZero() {
@@ -212,7 +212,7 @@ func sendAndRelay(s *session, b *backend.Conn, x *exchange) error {
 	}
 	b.Busy = true
 	if s.user.Replay {
-		if err := (marking{s}).beforeRelay(b, x); err != nil {
+		if err := s.hideMarker(b, x); err != nil {
 			return err
 		}
 	}

@@ -85,15 +85,15 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 		s.srv.stats.retries.Add(1)
 		return true, nil
 	}
-	if (replayer{s}).recover(x, err) {
+	if s.recoverLoss(x, err) {
 		return true, nil
 	}
 	if split {
 		return false, fmt.Errorf("server connection failed in the middle of a packet: %w", err)
 	}
 	why := failureReason(err, stopped, abortedBy)
-	if forbidden != nil && s.notReplayed == nil { // a replay gives its own reason
-		why = notResent(s, forbidden)
+	if forbidden != nil && !s.recovery.Refused() { // a replay gives its own reason
+		why = s.notResent(forbidden)
 	}
 	var e *packet.Error
 	switch {
@@ -114,7 +114,7 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 }
 
 // notResent logs a refusal of package resend, and words it for the client.
-func notResent(s *session, refusal error) string {
+func (s *session) notResent(refusal error) string {
 	if !errors.Is(refusal, resend.ErrKilled) {
 		s.log.Warn("a statement is not sent again", "host_group", s.group.Name, "user", s.user.Name,
 			"connection", s.client.ID, "client", s.client.Remote, "why", refusal)
@@ -147,7 +147,7 @@ func failureReason(err error, stopped stopReason, abortedBy error) string {
 func (s *session) afterLoss(inTx bool, err error) error {
 	s.loseBackend()
 	s.ctl.releaseTicket()
-	if inTx && !(replayer{s}).recover(nil, err) {
+	if inTx && !s.recoverLoss(nil, err) {
 		return fmt.Errorf("server connection ended inside a transaction: %w", err)
 	}
 	return nil

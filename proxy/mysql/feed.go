@@ -18,7 +18,7 @@ import (
 type Feed = feed.Group
 
 // serveReader serves the commands of a reader of the binary log. A dump takes over the client's connection, and ends the session.
-func serveReader(ctx context.Context, s *session, cmd *frontend.Command) error {
+func (s *session) serveReader(ctx context.Context, cmd *frontend.Command) error {
 	srv, user, shared := s.srv, s.user, s.group.Feed
 	permitted := func() bool {
 		now, _ := srv.cfg.Directory.LookupUser(user.Name)
@@ -81,7 +81,7 @@ func serveReader(ctx context.Context, s *session, cmd *frontend.Command) error {
 }
 
 // overhearOffsets notes the files and offsets that a statement tells a user with ReadBinlog, whose dump may then start there.
-func overhearOffsets(s *session, x *exchange, text []byte) {
+func (s *session) overhearOffsets(x *exchange, text []byte) {
 	if sink := s.group.Feed.Overhear(text, s.user.Name, &s.client.Link, func() gate.Primary { return s.ctl.backend.Primary }); sink != nil {
 		x.divert(sink)
 	}

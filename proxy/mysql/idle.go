@@ -88,7 +88,7 @@ func (s *session) becomeIdle(wokenForSwitch *bool) (idle bool, _ error) {
 	default:
 		ctl.idle.begin(idleRecorded)
 	}
-	ctl.idle.unpinAt = unpinner{s}.idleDeadline()
+	ctl.idle.unpinAt = s.unpinDeadline()
 	switching := st.NeedsInspection() && !inTx && isHeld(s.group.Gate) && s.group.Gate.FenceExpected()
 	verifyNow := canVerify && !st.WarningsAtRisk() && isHeld(s.group.Gate) // cannot repeat, because Verify clears Unverified
 	if switching && !*wokenForSwitch || verifyNow {

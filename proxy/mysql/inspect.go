@@ -57,9 +57,9 @@ func (s *session) inspectIfHeld() error {
 const maxExamining = 16
 
 // inspectWhenWoken is the work of an idle session that was woken. It always verifies what the client cannot notice. The rest
-// would overwrite counts and warnings, so it is read only while the gate is held, or when unpinner asks for it.
+// would overwrite counts and warnings, so it is read only while the gate is held, or when unpin.go asks for it.
 func (s *session) inspectWhenWoken() error {
-	if err := (unpinner{s}).whenWoken(); err != nil {
+	if err := s.unpinWhenWoken(); err != nil {
 		return err
 	}
 	if state.VerifiesUnnoticed(s.ctl.backend) {

@@ -131,8 +131,8 @@ func (s *session) cleanUpAbort() {
 	}
 	s.loseBackend()
 	s.ctl.releaseTicket()
-	if !(replayer{s}).recover(nil, why) {
-		s.aborted = s.errLost(abortReason(why))
+	if !s.recoverLoss(nil, why) {
+		s.recovery.Abort(s.errLost(abortReason(why)))
 	}
 }
 
@@ -144,7 +144,7 @@ func (s *session) tellAborted(cmd *frontend.Command) error {
 	case packet.ComStmtClose, packet.ComStmtSendLongData: // have no answer
 		return s.client.SkipCommand(cmd)
 	}
-	return s.fatal(cmd, s.aborted)
+	return s.fatal(cmd, s.recovery.Aborted())
 }
 
 func abortReason(why error) string {

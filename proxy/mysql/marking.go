@@ -16,29 +16,27 @@ import (
 // claimWait bounds how long a commit waits for new markers. It then runs without one.
 const claimWait = 10 * time.Second
 
-// marking connects a session of a user with Replay to package outcome (R40). marking_doubt.go handles the failures.
-type marking struct{ s *session }
+// This file connects a session of a user with Replay to package outcome (R40). marking_doubt.go handles the failures.
 
-// try replaces performSparingCommits in onPrimary. If it leaves x.marked set, afterMarkedFailure must follow.
-func (k marking) try(ctx context.Context, b *backend.Conn, x *exchange) error {
-	s := k.s
+// tryWithMarker replaces performSparingCommits in onPrimary. If it leaves x.marked set, afterMarkedFailure must follow.
+func (s *session) tryWithMarker(ctx context.Context, b *backend.Conn, x *exchange) error {
 	var query []byte
 	if x.suppliesGTID && x.Stmt == nil {
 		query = x.body
 	}
-	text, err := s.marks.Supply(&s.state, b, &x.Statement, query)
+	text, err := s.commits.Supply(&s.state, b, &x.Statement, query)
 	if err != nil {
 		return err
 	}
 	if text != nil {
 		defer x.replaceText(text)()
 	}
-	if err := k.performMarked(ctx, b, x); err != nil || x.marked == nil {
+	if err := s.performMarked(ctx, b, x); err != nil || x.marked == nil {
 		return err
 	}
 	// A write that has returned an error was rolled back. A COMMIT that has done so leaves the marker's count unknown.
 	if x.Err == nil {
-		s.marks.Committed(x.marked)
+		s.commits.Committed(x.marked)
 		s.srv.stats.outcomes.marked.Add(1)
 	}
 	x.unmark()
@@ -70,9 +68,8 @@ func (x *exchange) unmark() {
 }
 
 // performMarked is performSparingCommits, with a marker if the command commits a write.
-func (k marking) performMarked(ctx context.Context, b *backend.Conn, x *exchange) error {
-	s := k.s
-	err := k.mark(ctx, b, x)
+func (s *session) performMarked(ctx context.Context, b *backend.Conn, x *exchange) error {
+	err := s.changeMarker(ctx, b, x)
 	if err == nil {
 		err = s.performSparingCommits(ctx, b, x)
 	}
@@ -88,7 +85,7 @@ func (k marking) performMarked(ctx context.Context, b *backend.Conn, x *exchange
 	switch e, refused := errors.AsType[*packet.Error](unmarked.Err); {
 	case refused && s.waitsForFence(x, e):
 		return errFenced
-	case refused && readOnly(e) && x.InTx && s.journal.Replayable(): // the server would refuse COMMIT too
+	case refused && readOnly(e) && x.InTx && s.recovery.Replayable(): // the server would refuse COMMIT too
 		return errFenceEnded
 	case refused && e.Code == packet.CodeQueryInterrupted:
 		return errQueryKilled
@@ -100,20 +97,19 @@ func (k marking) performMarked(ctx context.Context, b *backend.Conn, x *exchange
 	return s.performSparingCommits(ctx, b, x)
 }
 
-// mark changes a marker if the command commits a write, and sets x.marked.
-func (k marking) mark(ctx context.Context, b *backend.Conn, x *exchange) error {
-	s := k.s
+// changeMarker changes a marker if the command commits a write, and sets x.marked.
+func (s *session) changeMarker(ctx context.Context, b *backend.Conn, x *exchange) error {
 	if s.ctl.ticket == nil {
 		return nil
 	}
-	attempt, err := s.marks.Plan(&s.state, &x.Statement, s.group.Confirmed.History(b.Primary))
+	attempt, err := s.commits.Plan(&s.state, &x.Statement, s.group.Confirmed.History(b.Primary))
 	if attempt == nil {
 		return err
 	}
 	if s.ctl.kills.take() && !x.fenced.IsZero() { // as in perform
 		return errQueryKilled
 	}
-	marker, err := k.takeMarker(ctx, b)
+	marker, err := s.takeMarker(ctx, b)
 	if err != nil {
 		return err
 	}
@@ -122,7 +118,7 @@ func (k marking) mark(ctx context.Context, b *backend.Conn, x *exchange) error {
 	if err := s.ctl.maySend(); err != nil { // R12b
 		return err
 	}
-	if err := s.marks.Change(&s.state, b, attempt, s.srv.cfg.AnswerTimeout); err != nil {
+	if err := s.commits.Change(&s.state, b, attempt, s.srv.cfg.AnswerTimeout); err != nil {
 		return err
 	}
 	if s.ctl.kills.take() && attempt.Wrapped { // the server has forgotten a KILL QUERY that came before the write
@@ -132,8 +128,7 @@ func (k marking) mark(ctx context.Context, b *backend.Conn, x *exchange) error {
 }
 
 // takeMarker returns a marker of the session's account, and claims new ones if none is free.
-func (k marking) takeMarker(ctx context.Context, b *backend.Conn) (*outcome.Marker, error) {
-	s := k.s
+func (s *session) takeMarker(ctx context.Context, b *backend.Conn) (*outcome.Marker, error) {
 	stock := s.srv.markers.Of(s.group.Name, accountOf(s.user).User)
 	marker, err := stock.Take()
 	if marker == nil && err == nil {
@@ -142,7 +137,7 @@ func (k marking) takeMarker(ctx context.Context, b *backend.Conn) (*outcome.Mark
 			defer done()
 			ctx, cancel := context.WithTimeout(ctx, claimWait)
 			defer cancel()
-			if marker, err = stock.Claim(ctx, k.Connect); err != nil {
+			if marker, err = stock.Claim(ctx, s.asideUnderTicket); err != nil {
 				if why := context.Cause(ctx); errors.Is(why, errQueryKilled) || errors.Is(why, errClientGone) {
 					return nil, errQueryKilled
 				}
@@ -166,10 +161,9 @@ func (k marking) takeMarker(ctx context.Context, b *backend.Conn) (*outcome.Mark
 	return nil, &outcome.UnmarkedError{Err: err}
 }
 
-// Connect runs work on a new connection to the primary of the session's ticket. ctx must come from beginWait, so that the end of
+// asideUnderTicket runs work on a new connection to the primary of the session's ticket. ctx must come from beginWait, so that the end of
 // the ticket closes the connection (R12d).
-func (k marking) Connect(ctx context.Context, work func(*backend.Conn) error) error {
-	s := k.s
+func (s *session) asideUnderTicket(ctx context.Context, work func(*backend.Conn) error) error {
 	return s.srv.aside(ctx, s.ctl.ticket.Primary(), s.user, s.backendWait(), func(b *backend.Conn) error {
 		if err := s.ctl.maySend(); err != nil { // R12b
 			return err
@@ -178,13 +172,12 @@ func (k marking) Connect(ctx context.Context, work func(*backend.Conn) error) er
 	})
 }
 
-// beforeRelay runs when a command has been sent. It leaves in b the answer that the client would get without markers.
-func (k marking) beforeRelay(b *backend.Conn, x *exchange) error {
-	s := k.s
+// hideMarker runs when a command has been sent. It leaves in b the answer that the client would get without markers.
+func (s *session) hideMarker(b *backend.Conn, x *exchange) error {
 	m := x.marked
 	switch {
 	case m == nil && x.Info.Reads&sqltext.LeftWarnings != 0 && x.Cmd.Complete:
-		return s.marks.ReplaceWarnings(b, outcome.TextOf(&s.state, &x.Statement), x.Stmt != nil)
+		return s.commits.ReplaceWarnings(b, outcome.TextOf(&s.state, &x.Statement), x.Stmt != nil)
 	case m == nil:
 		return nil
 	case !m.Wrapped:
@@ -209,7 +202,7 @@ func (k marking) beforeRelay(b *backend.Conn, x *exchange) error {
 	if m.Answer.Reported {
 		s.state.Recorder(b).RecordSwallowedReport()
 	}
-	s.marks.Keep(&m.Answer)
+	s.commits.Keep(&m.Answer)
 	x.CountSaved, x.Check = true, m.Check
 	b.PutBack(m.Answer.Packets())
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
@@ -20,8 +19,7 @@ import (
 var errRowsRelayed = replay.Refuse(replay.TooLarge, "the client has a part of the rows of RETURNING")
 
 // afterMarkedFailure is afterFailure, except that it first asks the marker of a commit that may have happened.
-func (k marking) afterMarkedFailure(ctx context.Context, b *backend.Conn, x *exchange, err error) (again bool, _ error) {
-	s := k.s
+func (s *session) afterMarkedFailure(ctx context.Context, b *backend.Conn, x *exchange, err error) (again bool, _ error) {
 	m := x.marked
 	if errors.Is(err, outcome.ErrDismissed) {
 		err = fmt.Errorf("%w: %v", errKilledUnderway, err) // a replay must not undo a KILL
@@ -44,19 +42,19 @@ func (k marking) afterMarkedFailure(ctx context.Context, b *backend.Conn, x *exc
 		if !m.Answer.Streamed {
 			x.began, x.seq = false, x.Cmd.Seq
 		}
-		replayer{s}.noteLoss(b)
+		s.noteLoss(b)
 		_ = b.Net.Close() // so that the server ends the first attempt
 		s.ctl.releaseTicket()
-		examiner := outcome.Examiner{Host: k, Confirmed: s.group.Confirmed, Wait: s.backendWait(), Executed: ownExecuted, ReadExecuted: readExecuted}
+		examiner := outcome.Examiner{Host: outcomeHost{s}, Confirmed: s.group.Confirmed, Wait: s.backendWait(), Executed: ownExecuted, ReadExecuted: readExecuted}
 		committed, why := examiner.Decide(ctx, m)
 		switch {
 		case why != nil:
 			s.srv.stats.outcomes.undecided.Add(1)
-			k.forbidReplay(b, replay.ErrCommit)
+			s.forbidReplay(b, replay.ErrCommit)
 			s.srv.warn("a marker has not decided its commit: the client gets \"outcome unknown\"", "user", s.user.Name, "error", why)
 		case committed:
 			s.srv.stats.outcomes.confirmed.Add(1)
-			return false, k.answerCommitted(ctx, b, x)
+			return false, s.answerCommitted(ctx, b, x)
 		default:
 			s.srv.stats.outcomes.barred.Add(1)
 			x.uncommitted = true
@@ -64,7 +62,7 @@ func (k marking) afterMarkedFailure(ctx context.Context, b *backend.Conn, x *exc
 	}
 	if m != nil {
 		if m.Answer.Streamed {
-			k.forbidReplay(b, errRowsRelayed)
+			s.forbidReplay(b, errRowsRelayed)
 		}
 		x.unmark()
 	}
@@ -72,26 +70,13 @@ func (k marking) afterMarkedFailure(ctx context.Context, b *backend.Conn, x *exc
 }
 
 // forbidReplay makes the loss of b final.
-func (k marking) forbidReplay(b *backend.Conn, why *replay.Refusal) {
-	s := k.s
-	(replayer{s}).noteLoss(b)
-	if s.loss != nil {
-		s.loss.Final = why
-	}
+func (s *session) forbidReplay(b *backend.Conn, why *replay.Refusal) {
+	s.noteLoss(b)
+	s.recovery.MakeFinal(why)
 }
 
-// Evict ends the first attempt's thread, which keeps the marker locked if its server has not noticed the broken connection.
-// killThread spares a commit that waits for a replica.
-func (k marking) Evict(ctx context.Context, b *backend.Conn) error {
-	if s := k.s; s.loss != nil {
-		return s.loss.Evict(ctx, replayHost{s}, b, s.srv.cfg.ReadTimeout)
-	}
-	return nil
-}
-
-// WithTicket implements outcome.Host.
-func (k marking) WithTicket(ctx context.Context, work func(context.Context, gate.Primary) error) error {
-	s := k.s
+// withTicket waits for a writable primary, and runs work under a ticket. It fails unless the ticket is still valid afterwards.
+func (s *session) withTicket(ctx context.Context, work func(context.Context, gate.Primary) error) error {
 	ctx, done, err := s.ctl.beginWait(ctx)
 	if err != nil {
 		return err
@@ -113,26 +98,20 @@ func (k marking) WithTicket(ctx context.Context, work func(context.Context, gate
 	return err
 }
 
-// Pause implements outcome.Host.
-func (k marking) Pause(ctx context.Context, d time.Duration) error {
-	s := k.s
-	return s.ctl.pause(ctx, s.group.Gate, d)
-}
-
 // answerCommitted gives the client the OK of a commit that its marker has proven. b is closed. No later failure may turn that
 // OK into an error, because the client would then repeat the transaction.
-func (k marking) answerCommitted(ctx context.Context, b *backend.Conn, x *exchange) error {
-	s := k.s
+func (s *session) answerCommitted(ctx context.Context, b *backend.Conn, x *exchange) error {
 	m := x.marked
-	s.marks.Committed(m)
+	s.commits.Committed(m)
 	x.unmark()
 	x.commit, s.wrote = confirmed.Commit{}, false
 	x.losses = resend.Record{} // what commitAgain sends has nothing left to commit
-	replayer{s}.committed(x)
+	s.recovery.Committed()
+	x.tap = nil
 	s.ctl.kills.take()
 	if !m.Wrapped {
 		state.PinUnchecked(&s.state)
-		return k.commitAgain(ctx, x)
+		return s.commitAgain(ctx, x)
 	}
 	defer s.loseBackend()
 	b.Discard()
@@ -141,7 +120,7 @@ func (k marking) answerCommitted(ctx context.Context, b *backend.Conn, x *exchan
 	if err := errors.Join(s.relay(b, x), b.Pass()); err != nil {
 		return fmt.Errorf("client: %w", err)
 	}
-	s.marks.Keep(&m.Answer)
+	s.commits.Keep(&m.Answer)
 	s.client.FinishCommand(x.Cmd)
 	s.srv.stats.queries.Add(1)
 	x.Check = m.Check
@@ -152,8 +131,7 @@ func (k marking) answerCommitted(ctx context.Context, b *backend.Conn, x *exchan
 
 // commitAgain runs the committing statement on a new connection. It finds nothing to commit there, and does the rest of its
 // work: it may open the next transaction, or turn autocommit on. If that fails, the error answers the client's next command.
-func (k marking) commitAgain(ctx context.Context, x *exchange) error {
-	s := k.s
+func (s *session) commitAgain(ctx context.Context, x *exchange) error {
 	s.loseBackend()
 	lost := s.errLost(errServerGone.Error())
 	for range maxTries {
@@ -170,13 +148,14 @@ func (k marking) commitAgain(ctx context.Context, x *exchange) error {
 			if err := s.sendOK(x.Cmd.Seq); err != nil {
 				return err
 			}
-			defer replayer{s}.chain()
+			defer s.chainJournal()
 			return s.afterAnswer(b, x)
 		}
 		s.loseBackend()
 		s.ctl.releaseTicket()
 	}
-	s.aborted, x.Err = lost, nil
+	s.recovery.Abort(lost)
+	x.Err = nil
 	s.client.FinishCommand(x.Cmd)
 	return s.sendOK(x.Cmd.Seq)
 }

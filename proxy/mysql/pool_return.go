@@ -101,7 +101,7 @@ func (br *borrower) yieldsWhileHeld() bool {
 // borrows one and replays the state. If some state cannot be replayed, the session keeps the connection.
 func (s *session) giveBack() error {
 	if s.inspector().MayUnpin() {
-		if err := (unpinner{s}).unpin(); err != nil || s.ctl.backend == nil || s.state.RanHiddenCode() {
+		if err := s.unpin(); err != nil || s.ctl.backend == nil || s.state.RanHiddenCode() {
 			return err
 		}
 	}

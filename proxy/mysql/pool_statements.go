@@ -16,7 +16,7 @@ func (br *borrower) beforeCommand(x *exchange) {
 		return
 	}
 	if br.group == nil {
-		if x.Info.Reads&sqltext.LeftCounts != 0 { // unpinner saves the counts without a pool too
+		if x.Info.Reads&sqltext.LeftCounts != 0 { // unpin saves the counts without a pool too
 			x.body, _ = br.state.SupplyCount(&x.Statement)
 		}
 		return

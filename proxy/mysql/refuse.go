@@ -87,9 +87,7 @@ func (s *session) fatal(cmd *frontend.Command, e *packet.Error) error {
 
 // sendError answers the client with an error. seq is that of the packet before.
 func (s *session) sendError(seq byte, e *packet.Error) error {
-	if s.journal != nil {
-		seq, e = replayer{s}.explain(seq, e)
-	}
+	seq, e = s.recovery.Explain(&s.cmd, seq, e)
 	s.activity.refusal = e.Code
 	s.srv.stats.errors.Add(1)
 	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendERR(nil, e)))

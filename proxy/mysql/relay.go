@@ -214,7 +214,7 @@ func (s *session) relayERR(b *backend.Conn, x *exchange) error {
 		b.Busy = false
 		return s.fenced(b, x)
 	}
-	if err := (replayer{s}).lossIn(x, e); err != nil {
+	if err := s.lossIn(x, e); err != nil {
 		return err
 	}
 	x.Err = e

@@ -24,25 +24,25 @@ const repointing = 5 * time.Second
 
 // failedTry is a command that was sent on b, and got no complete answer.
 type failedTry struct {
-	s    *session
 	b    *backend.Conn
 	x    *exchange
 	sent time.Time
 	err  error
 }
 
-// judge adds the try to x.losses, if the command could be sent again. It may close the failed connection.
-func (f failedTry) judge() {
-	s, x := f.s, f.x
-	if !x.repeatable() && !x.diverted && !s.user.Replay || f.requested() {
+// judgeTry adds the try to x.losses, if the command could be sent again. It may close the failed connection.
+func (s *session) judgeTry(f failedTry) {
+	x := f.x
+	if !x.repeatable() && !x.diverted && !s.user.Replay || s.ctl.endsCommandOn(f.b) {
 		return
 	}
-	until, silent := f.lastSignOfLife()
+	until, silent := s.lastSignOfLife(f.b)
 	primary, open, _ := s.group.Gate.Current()
 	moved := s.group.Gate.Moved()
 	try := resend.Try{
-		End: f.end(silent), Ran: until.Sub(f.sent), Ask: f.ask, Stopping: s.group.Gate.StopExpected(f.b.Primary.Address),
+		End: f.end(silent), Ran: until.Sub(f.sent), Stopping: s.group.Gate.StopExpected(f.b.Primary.Address),
 		Primary: primary.Address == f.b.Primary.Address, Switching: !open || moved.After(f.sent) && time.Since(moved) < repointing,
+		Ask: func() (resend.Former, error) { return s.askFormer(f) },
 	}
 	if x.Info.Count == 1 && x.Info.Ends(0) || x.marked != nil && (!x.marked.Wrapped || x.marked.Answer.InDoubt) {
 		try.Ran = 0 // a commit waits for a replica
@@ -50,21 +50,21 @@ func (f failedTry) judge() {
 	x.losses.Add(try)
 }
 
-// requested reports whether the proxy itself ends the command, for a KILL, a shutdown or a client that has gone.
-func (f failedTry) requested() bool {
-	ctl := &f.s.ctl
+// endsCommandOn reports whether the proxy itself ends the command on b, for a KILL, a shutdown or a client that has gone.
+func (ctl *control) endsCommandOn(b *backend.Conn) bool {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
 	r := ctl.reading
-	return ctl.stop.immediate() || ctl.killing || f.b.HalfClosed || r != nil && (r.killed || r.halfClosed)
+	endsReplicaRead := r != nil && (r.killed || r.halfClosed)
+	return ctl.stop.immediate() || ctl.killing || b.HalfClosed || endsReplicaRead
 }
 
 // lastSignOfLife returns the present, or the server's last answer to a probe if it has left a later one unanswered.
-func (f failedTry) lastSignOfLife() (at time.Time, silent bool) {
-	if r := f.s.ctl.reading; r != nil {
+func (s *session) lastSignOfLife(b *backend.Conn) (at time.Time, silent bool) {
+	if r := s.ctl.reading; r != nil {
 		at, silent = r.choice.LastAnswer()
 	} else {
-		at, silent = f.s.group.Gate.Silent(f.b.Primary.Address)
+		at, silent = s.group.Gate.Silent(b.Primary.Address)
 	}
 	if !silent {
 		at = time.Now()
@@ -94,9 +94,9 @@ func (f failedTry) end(silent bool) resend.End {
 	return resend.Harmless
 }
 
-// ask asks the server what has become of the connection. A failover ends the session's ticket, and with it this wait.
-func (f failedTry) ask() (former resend.Former, err error) {
-	s, b := f.s, f.b
+// askFormer asks the server what has become of the connection. A failover ends the session's ticket, and with it this wait.
+func (s *session) askFormer(f failedTry) (former resend.Former, err error) {
+	b := f.b
 	_ = b.Net.Close() // it has failed
 	timeout := s.srv.cfg.Dialer.withDefaults().Timeout
 	ctx, cancel := context.WithTimeout(s.srv.ctx, timeout)

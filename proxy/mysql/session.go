@@ -13,12 +13,14 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/replay"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
 // session serves one client in one goroutine. It takes each command along the path that doc.go describes. What it knows is
-// kept in parts, and no part refers back to the session.
+// kept in parts, and no part refers back to the session. A package that acts through the session gets an adapter (adapters.go).
 type session struct {
 	srv *Server
 	log hclog.Logger
@@ -30,7 +32,8 @@ type session struct {
 	borrower  borrower        // the use of a pool
 	splitting splitting       // the use of replicas
 	activity  activity        // the figures of the running statement
-	recovery                  // what follows the loss of a transaction
+	recovery  replay.Recovery // the journal of the open transaction, and what follows its loss
+	commits   outcome.Session // what the markers of commits need between two commands
 
 	user     User   // written under ctl.mu, because other goroutines read it
 	counted  string // the user name whose max_connections this session counts against
@@ -58,6 +61,7 @@ func newSession(srv *Server, nc net.Conn) *session {
 	})
 	s.ctl = control{client: &s.client, stats: &srv.stats}
 	s.borrower = borrower{srv: srv, ctl: &s.ctl, state: &s.state}
+	s.recovery = srv.replays.NewRecovery(&s.state)
 	return s
 }
 
@@ -88,13 +92,13 @@ func (s *session) run(ctx context.Context) {
 		s.cmd, err = s.nextCommand()
 		switch {
 		case err != nil:
-		case s.aborted != nil && !(replayer{s}).pardons(&s.cmd):
+		case s.recovery.Aborted() != nil && !s.recovery.Pardon(&s.cmd, s.classify):
 			err = s.tellAborted(&s.cmd)
 		default:
 			err = s.dispatch(ctx, &s.cmd)
 		}
 		if err == nil {
-			replayer{s}.afterCommand()
+			s.recovery.EndCommand()
 			continue
 		}
 		switch {
@@ -123,7 +127,7 @@ func (s *session) nextCommand() (frontend.Command, error) {
 
 // close releases the session's resources.
 func (s *session) close() {
-	replayer{s}.close()
+	s.recovery.Close()
 	s.leaveBackend()
 	s.splitting.close()
 	s.dropNext()

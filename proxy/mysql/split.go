@@ -85,8 +85,8 @@ func (s *session) split(ctx context.Context, x *exchange) error {
 	sp.knowsID = sp.knowsID || splits && mentionsOf(text, x, &s.state).connectionID
 	why := route.Transaction
 	if splits && sp.user.SplitTransactions || sp.transaction.Phase != snapshot.None {
-		t := newSnapshotSession(s, x)
-		defer t.settle()
+		t := s.newSplitCommand(x)
+		defer s.settleSplit(t)
 		why = t.step.Route(ctx)
 		if t.over {
 			return t.err
@@ -170,7 +170,7 @@ func mayChangeViews(text []byte) bool {
 // tryReplica serves a read on a replica, or says why the primary must. With route.None the command is over, and the error
 // is that of exchange.
 func (s *session) tryReplica(ctx context.Context, x *exchange, text []byte) (route.Reason, error) {
-	by := readerOf(s)
+	by := s.routeReader()
 	read, plain := s.state.Mode().PlainRead(text, x.Info)
 	switch {
 	case !plain || len(read.Tables) == 0 || !x.Cmd.Complete || x.Stmt != nil && !x.Stmt.SelfContained(x.Cmd):
@@ -189,7 +189,7 @@ func (s *session) tryReplica(ctx context.Context, x *exchange, text []byte) (rou
 	return s.readOnReplica(ctx, x, read, by, route.Need{Staleness: s.splitting.user.MaxStaleness, Since: s.splitting.since, OwnIsolation: s.replicaSettings().OwnIsolation})
 }
 
-func readerOf(s *session) route.Reader {
+func (s *session) routeReader() route.Reader {
 	return route.Reader{User: s.user.Name, Database: s.state.Database(), NoBackslash: s.state.Mode().NoBackslashEscapes}
 }
 

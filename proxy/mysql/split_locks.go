@@ -2,7 +2,7 @@ package mysql
 
 // announceTableLocks keeps the host group's reads on the primary from before a command that may lock a table for writing.
 // It also does so in a group without ReadSplit, because a push can turn that on during the lock.
-func announceTableLocks(s *session, x *exchange) {
+func (s *session) announceTableLocks(x *exchange) {
 	locker := &s.splitting.locker
 	if s.group.Reads != nil {
 		locker.Watch(x.Info, x.Cmd.Data)

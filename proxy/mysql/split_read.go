@@ -85,7 +85,7 @@ func (s *session) readOnReplica(ctx context.Context, x *exchange, read sqltext.R
 	case killed:
 		return route.None, s.refuse(x, errQueryKilled)
 	case x.losses.Refusal() != nil:
-		return route.None, endLostRead(s, x, hold)
+		return route.None, s.endLostRead(x, hold)
 	case hold.Begun():
 		router.OnPrimary(why)
 		return route.None, s.resumeOnPrimary(ctx, x, hold)
@@ -94,8 +94,8 @@ func (s *session) readOnReplica(ctx context.Context, x *exchange, read sqltext.R
 }
 
 // endLostRead ends the session of a read that has lost its replica and must not go to the primary, as one server would.
-func endLostRead(s *session, x *exchange, hold *route.Hold) error {
-	e := errReadLost(s.group.Name, notResent(s, x.losses.Refusal()))
+func (s *session) endLostRead(x *exchange, hold *route.Hold) error {
+	e := errReadLost(s.group.Name, s.notResent(x.losses.Refusal()))
 	if hold.Begun() { // the client may have half a packet
 		return fmt.Errorf("%w: %w", errSessionOver, e)
 	}
@@ -109,7 +109,7 @@ func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hol
 	if why != route.None {
 		return why
 	}
-	c, why := router.Conns.Take(replicaOrder(ctx, s, choice))
+	c, why := router.Conns.Take(s.replicaOrder(ctx, choice))
 	if why != route.None {
 		return why
 	}
@@ -157,7 +157,7 @@ func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hol
 }
 
 // replicaOrder describes the connection that a session needs to a replica.
-func replicaOrder(ctx context.Context, s *session, choice route.Choice) route.Order {
+func (s *session) replicaOrder(ctx context.Context, choice route.Choice) route.Order {
 	order := route.Order{Address: choice.Address(), Key: s.replicaSettings().key, Since: s.splitting.began, Limit: replicaLimit,
 		Open: func() (*backend.Conn, route.Reason) { return s.openReplica(ctx, choice) }}
 	if s.group.Pool.Max > 0 { // clients share connections

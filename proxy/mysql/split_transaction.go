@@ -15,14 +15,12 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
-	"github.com/zerokeeper/zero/transport/lease"
 )
 
 const codeLockWaitTimeout = 1205
 
-// snapshotSession is the snapshot.Session for one command of a user with SplitTransactions.
-type snapshotSession struct {
-	s    *session
+// splitCommand is the progress of one command of a user with SplitTransactions.
+type splitCommand struct {
 	x    *exchange
 	step snapshot.Step
 
@@ -31,51 +29,42 @@ type snapshotSession struct {
 	lost bool  // the primary's connection has failed, which session.onPrimary handles
 }
 
-func newSnapshotSession(s *session, x *exchange) *snapshotSession {
-	t, sp := &snapshotSession{s: s, x: x}, &s.splitting
-	t.step = snapshot.Step{Session: t, Tx: &sp.transaction, Router: sp.router, State: &s.state, Command: &x.Statement, Reader: readerOf(s), KnowsID: sp.knowsID}
+// newSplitCommand connects a command to package snapshot.
+func (s *session) newSplitCommand(x *exchange) *splitCommand {
+	host := &snapshotHost{s: s, command: splitCommand{x: x}}
+	t, sp := &host.command, &s.splitting
+	t.step = snapshot.Step{Session: host, Tx: &sp.transaction, Router: sp.router, State: &s.state, Command: &x.Statement, Reader: s.routeReader(), KnowsID: sp.knowsID}
 	return t
 }
 
-// settle follows the command, wherever it ran.
-func (t *snapshotSession) settle() {
-	if st := &t.s.state; t.step.Tx.Phase == snapshot.Split && !st.InTransaction() && !st.Autocommit() {
-		t.s.splitting.lastRead.again = nil // running it would open a transaction
+func (t *splitCommand) stopped() bool { return t.over || t.lost }
+
+func (t *splitCommand) finish(err error) { t.over, t.err = true, err }
+
+// settleSplit follows the command, wherever it ran.
+func (s *session) settleSplit(t *splitCommand) {
+	if st := &s.state; t.step.Tx.Phase == snapshot.Split && !st.InTransaction() && !st.Autocommit() {
+		s.splitting.lastRead.again = nil // running it would open a transaction
 	}
 	t.step.Settle()
 }
 
-func (t *snapshotSession) Settings() *state.Settings { return &t.s.replicaSettings().Settings }
-
-func (t *snapshotSession) Order(ctx context.Context, choice route.Choice) route.Order {
-	return replicaOrder(ctx, t.s, choice)
-}
-
-func (t *snapshotSession) Servers() *route.List {
-	group, _ := t.s.srv.cfg.Directory.LookupGroup(t.s.user.HostGroup)
-	return (*route.List)(group.Reads)
-}
-
-func (t *snapshotSession) Stopped() bool { return t.over || t.lost }
-
-func (t *snapshotSession) finish(err error) { t.over, t.err = true, err }
-
-// Fail answers the client's command with an error. The session ends instead if the client has a part of another answer.
-func (t *snapshotSession) Fail(e *packet.Error, fatal bool) {
-	t.s.splitting.lastRead = (lastRead{})
+// failSplit answers the client's command with an error. The session ends instead if the client has a part of another answer.
+func (s *session) failSplit(t *splitCommand, e *packet.Error, fatal bool) {
+	s.splitting.lastRead = lastRead{}
 	if t.x.began {
 		t.finish(e)
 	} else if fatal {
-		t.finish(t.s.fatal(t.x.Cmd, e))
+		t.finish(s.fatal(t.x.Cmd, e))
 	} else {
-		t.finish(t.s.reject(t.x.Cmd, e))
+		t.finish(s.reject(t.x.Cmd, e))
 	}
 }
 
-// OnReplica is readOnReplica for the transaction's connection.
-func (t *snapshotSession) OnReplica(ctx context.Context, read sqltext.Read) route.Reason {
-	s, tx, x, router := t.s, t.step.Tx, t.x, t.s.splitting.router
-	b := t.Primary()
+// readInSnapshot is readOnReplica for the transaction's connection.
+func (s *session) readInSnapshot(ctx context.Context, t *splitCommand, read sqltext.Read) route.Reason {
+	tx, x, router := t.step.Tx, t.x, s.splitting.router
+	b := s.splitPrimary(t)
 	if b == nil {
 		return route.NoLease
 	}
@@ -86,17 +75,17 @@ func (t *snapshotSession) OnReplica(ctx context.Context, read sqltext.Read) rout
 	hold.Copy = &sum
 	y := *x
 	y.InTx = true
-	if t.openJournal(b) { // a replay compares this answer too
-		y.tap = &s.journal.Tap
-		y.tap.Begin(x.Cmd.Code(), false, nil)
+	if s.user.Replay {
+		s.recovery.BeforeSplit(&x.Statement, s.group.Confirmed.History(b.Primary))
+		y.tap = s.recovery.TapReplica(&x.Statement)
 	}
-	why, killed := t.perform(&y, hold, tx.KeepAlive(b, s.srv.cfg.ReadTimeout))
+	why, killed := s.performInSnapshot(t, &y, hold, tx.KeepAlive(b, s.srv.cfg.ReadTimeout))
 	x.losses = y.losses
 	if why == route.None && hold.Release() != nil {
 		why = cmp.Or(hold.Why, route.Lost)
 	}
 	if y.Err != nil {
-		router.Views.Forget(readerOf(s), read.Tables)
+		router.Views.Forget(s.routeReader(), read.Tables)
 	}
 	switch stop := s.ctl.stopped(); {
 	case hold.ClientErr != nil:
@@ -107,7 +96,7 @@ func (t *snapshotSession) OnReplica(ctx context.Context, read sqltext.Read) rout
 			tx.Keep(x.Cmd.Data, x.Stmt, sum.Value)
 		}
 		if y.tap != nil {
-			s.journal.Record(&s.state, &x.Statement)
+			s.recovery.ReplicaAnswered(&x.Statement)
 		}
 		router.Served(tx.Choice.Address())
 		s.servedByReplica(x, &y, read, s.activity.rows-rowsBefore)
@@ -124,19 +113,19 @@ func (t *snapshotSession) OnReplica(ctx context.Context, read sqltext.Read) rout
 		if killed {
 			t.finish(cmp.Or(s.settleTicket(b), s.refuse(x, errQueryKilled)))
 		} else if x.losses.Refusal() != nil {
-			t.finish(endLostRead(s, x, hold))
+			t.finish(s.endLostRead(x, hold))
 		} else if hold.Begun() {
 			router.OnPrimary(why)
-			t.resume(ctx, hold)
+			s.resumeSplit(ctx, t, hold)
 		}
 	}
 	return why
 }
 
-// perform runs a read on the replica, where a KILL and the sweeper can reach it, and leaves the end of its answer in hold.
-func (t *snapshotSession) perform(y *exchange, hold *route.Hold, stopPings func()) (why route.Reason, killed bool) {
+// performInSnapshot runs a read on the replica, where a KILL and the sweeper can reach it, and leaves the end of its answer in hold.
+func (s *session) performInSnapshot(t *splitCommand, y *exchange, hold *route.Hold, stopPings func()) (why route.Reason, killed bool) {
 	defer stopPings()
-	s, c, status := t.s, t.step.Tx.Conn, t.s.state.Status()
+	c, status := t.step.Tx.Conn, s.state.Status()
 	r := &reading{choice: t.step.Tx.Choice, conn: c}
 	s.ctl.mu.Lock()
 	s.ctl.reading = r
@@ -160,23 +149,21 @@ func (t *snapshotSession) perform(y *exchange, hold *route.Hold, stopPings func(
 	return why, killed
 }
 
-// resume completes a long answer whose replica was lost.
-func (t *snapshotSession) resume(ctx context.Context, hold *route.Hold) {
+// resumeSplit completes a long answer whose replica was lost.
+func (s *session) resumeSplit(ctx context.Context, t *splitCommand, hold *route.Hold) {
 	t.x.began = true
 	if !t.step.TryReturn(ctx) {
 		t.finish(route.ErrDiffers)
 		return
 	}
 	t.x.InTx = true
-	if t.s.journal != nil {
-		t.s.journal.Forbid("one of its answers came from two servers")
-	}
-	t.finish(t.s.resumeOnPrimary(ctx, t.x, hold))
+	s.recovery.Forbid("one of its answers came from two servers")
+	t.finish(s.resumeOnPrimary(ctx, t.x, hold))
 }
 
-// Primary returns the connection of the open transaction. If that is lost, it returns nil and leaves the rest to session.onPrimary.
-func (t *snapshotSession) Primary() *backend.Conn {
-	ctl := &t.s.ctl
+// splitPrimary returns the connection of the open transaction. If that is lost, it returns nil and leaves the rest to session.onPrimary.
+func (s *session) splitPrimary(t *splitCommand) *backend.Conn {
+	ctl := &s.ctl
 	if ctl.backend == nil || ctl.ticket == nil || !ctl.ticket.Valid() || ctl.stopped().immediate() {
 		t.lost = true
 		if ctl.backend != nil {
@@ -188,22 +175,24 @@ func (t *snapshotSession) Primary() *backend.Conn {
 	return ctl.backend
 }
 
-// OnPrimary runs a statement of the proxy's for the client's command, and reports whether that command can go on. A KILL or
+// runOwnOnPrimary runs a statement of the proxy's for the client's command, and reports whether that command can go on. A KILL or
 // a timeout is meant for the command, so the client gets that error.
-func (t *snapshotSession) OnPrimary(ctx context.Context, own *state.Statement, answer io.Writer) bool {
-	s, bound := t.s, t.s.state.Bound()
+func (s *session) runOwnOnPrimary(ctx context.Context, t *splitCommand, own *state.Statement, answer io.Writer) bool {
+	bound := s.state.Bound()
 	defer func(rows uint64) { s.activity.rows = rows }(s.activity.rows)
 	var b *backend.Conn
 	var err error
 	if bound {
-		b = t.Primary()
+		b = s.splitPrimary(t)
 	} else if b, err = s.admit(ctx, t.x); err != nil {
 		t.finish(s.refuse(t.x, err))
 	}
 	if b == nil {
 		return false
 	}
-	t.openJournal(b)
+	if s.user.Replay {
+		s.recovery.BeforeSplit(&t.x.Statement, s.group.Confirmed.History(b.Primary))
+	}
 	y := &exchange{Statement: *own, losses: t.x.losses}
 	y.divert(snapshot.Sink(answer))
 	y.InTx, y.sentAt, s.wrote = s.state.InTransaction(), time.Now(), s.wrote && bound
@@ -216,7 +205,7 @@ func (t *snapshotSession) OnPrimary(ctx context.Context, own *state.Statement, a
 		err = s.state.LearnStatus(b)
 	}
 	if err != nil {
-		t.losePrimary(b, bound)
+		s.loseSplitPrimary(t, b, bound)
 		return false
 	}
 	own.Err = y.Err
@@ -230,31 +219,13 @@ func (t *snapshotSession) OnPrimary(ctx context.Context, own *state.Statement, a
 		t.finish(err)
 	case e == nil:
 	case e.Code == codeLockWaitTimeout || e.Code == codeDeadlock || slices.Contains(interruptions, e.Code) || y.InTx && !s.state.InTransaction():
-		t.Fail(e, false)
+		s.failSplit(t, e, false)
 	}
 	return !t.over
 }
 
-// openJournal precedes the command of a user with Replay, and reports whether it is one. With autocommit off, the proxy's
-// own statement opens the transaction.
-func (t *snapshotSession) openJournal(b *backend.Conn) bool {
-	s := t.s
-	if !s.user.Replay {
-		return false
-	}
-	if s.journal == nil {
-		s.journal = s.srv.replays.NewJournal()
-	}
-	if !s.state.InTransaction() {
-		s.answeredAt = lease.Now()
-	}
-	s.journal.Before(&s.state, &t.x.Statement, s.group.Confirmed.History(b.Primary))
-	return true
-}
-
-// losePrimary closes a connection that has failed. The client's command then finds it closed, like any other.
-func (t *snapshotSession) losePrimary(b *backend.Conn, bound bool) {
-	s := t.s
+// loseSplitPrimary closes a connection that has failed. The client's command then finds it closed, like any other.
+func (s *session) loseSplitPrimary(t *splitCommand, b *backend.Conn, bound bool) {
 	b.PassTo(nil)
 	t.lost, b.Split = true, false // the client has no part of that answer
 	_ = b.Net.Close()

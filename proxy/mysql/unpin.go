@@ -6,13 +6,12 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
-// unpinner decides when a session that has run a routine is examined outside a switch. An examination costs the server far
+// This file decides when a session that has run a routine is examined outside a switch. An examination costs the server far
 // more than a query, so it never directly follows the routine. It runs:
 //
 //   - when the pool recalls the connection (giveBack);
 //   - for a user with ReadSplit or Replay, before a statement that comes a while after the latest routine;
 //   - for a user with Replay, when the session is idle, so that it survives a failover.
-type unpinner struct{ s *session }
 
 // These count in Config.SweepInterval.
 const (
@@ -21,8 +20,7 @@ const (
 )
 
 // unpin examines the session, unless too many others keep it waiting. It returns an error only if the session is over.
-func (u unpinner) unpin() error {
-	s := u.s
+func (s *session) unpin() error {
 	select {
 	case s.srv.examining <- struct{}{}:
 		defer func() { <-s.srv.examining }()
@@ -32,9 +30,9 @@ func (u unpinner) unpin() error {
 	return s.afterInspection(s.inspector().Unpin(s.srv.groupAccount(&s.group)))
 }
 
-// before runs ahead of each command of a session that has run hidden code.
-func (u unpinner) before(info *sqltext.Analysis) error {
-	s, in := u.s, u.s.inspector()
+// unpinBefore runs ahead of each command of a session that has run hidden code.
+func (s *session) unpinBefore(info *sqltext.Analysis) error {
+	in := s.inspector()
 	gains := s.user.Replay || s.splitting.user.ReadSplit && (info.Class == sqltext.ClassRead || info.Class == sqltext.ClassBegin)
 	if !gains || !in.MayUnpin() || !in.Overwrites(info) || len(s.srv.examining) == maxExamining {
 		return nil
@@ -42,12 +40,11 @@ func (u unpinner) before(info *sqltext.Analysis) error {
 	if routine, _ := in.Activity(); time.Since(routine) < sweepsAfterRoutine*s.srv.cfg.SweepInterval {
 		return nil
 	}
-	return u.unpin()
+	return s.unpin()
 }
 
-// idleDeadline returns when the session is examined if its client stays silent, or zero.
-func (u unpinner) idleDeadline() time.Time {
-	s := u.s
+// unpinDeadline returns when the session is examined if its client stays silent, or zero.
+func (s *session) unpinDeadline() time.Time {
 	if !s.user.Replay || !s.inspector().MayUnpin() {
 		return time.Time{}
 	}
@@ -58,10 +55,10 @@ func (u unpinner) idleDeadline() time.Time {
 	return command.Add(s.srv.cfg.SweepInterval)
 }
 
-// whenWoken examines an idle session whose deadline has passed.
-func (u unpinner) whenWoken() error {
-	if at := u.idleDeadline(); at.IsZero() || time.Now().Before(at) || isHeld(u.s.group.Gate) {
+// unpinWhenWoken examines an idle session whose deadline has passed.
+func (s *session) unpinWhenWoken() error {
+	if at := s.unpinDeadline(); at.IsZero() || time.Now().Before(at) || isHeld(s.group.Gate) {
 		return nil
 	}
-	return u.unpin()
+	return s.unpin()
 }

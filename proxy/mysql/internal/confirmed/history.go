@@ -24,12 +24,12 @@ type primaryHistory struct {
 	History
 }
 
-// History returns the history to which a server belongs now. It is unknown unless that server is the primary. m may be nil.
-func (m *Mark) History(server gate.Primary) History {
-	if m == nil {
+// History returns the history to which a server belongs now. It is unknown unless that server is the primary. p may be nil.
+func (p *Position) History(server gate.Primary) History {
+	if p == nil {
 		return History{}
 	}
-	if h := m.history.Load(); h != nil && h.primary.Same(server) {
+	if h := p.history.Load(); h != nil && h.primary.Same(server) {
 		return h.History
 	}
 	return History{}
@@ -37,33 +37,33 @@ func (m *Mark) History(server gate.Primary) History {
 
 // Kept reports whether the server has every write that a replica has acknowledged since History returned since. It goes by
 // the last grant or order.
-func (m *Mark) Kept(since History, server gate.Primary) bool {
-	return since.Known() && m.History(server) == since
+func (p *Position) Kept(since History, server gate.Primary) bool {
+	return since.Known() && p.History(server) == since
 }
 
 // Prove is Kept by the answer to a heartbeat that was sent after the call, and false without such an answer. A primary that
 // restarts with a loss stays the same gate.Primary, and can open before this proxy's next heartbeat. The keepers record the
 // loss before it opens, so call Prove after the server has taken a write.
-func (m *Mark) Prove(ctx context.Context, since History, server gate.Primary) bool {
-	return m.Kept(since, server) && m.heartbeats.await(ctx) && m.Kept(since, server)
+func (p *Position) Prove(ctx context.Context, since History, server gate.Primary) bool {
+	return p.Kept(since, server) && p.heartbeats.await(ctx) && p.Kept(since, server)
 }
 
 // OpenHistory takes the history from the order that opens a primary. The order may be older or newer than the last grant, so
 // the history of a known primary is unknown while the two disagree.
-func (m *Mark) OpenHistory(primary gate.Primary, name string) {
-	if h := m.history.Load(); h != nil && h.primary.Same(primary) && h.name != name {
+func (p *Position) OpenHistory(primary gate.Primary, name string) {
+	if h := p.history.Load(); h != nil && h.primary.Same(primary) && h.name != name {
 		name = ""
 	}
-	m.history.Store(&primaryHistory{primary, History{name}})
+	p.history.Store(&primaryHistory{primary, History{name}})
 }
 
-// AskWith sets the function that triggers a heartbeat. Call it before any session starts. A Mark without one has no keepers
+// AskWith sets the function that triggers a heartbeat. Call it before any session starts. A Position without one has no keepers
 // to wait for.
-func (m *Mark) AskWith(poke func()) { m.heartbeats = &heartbeats{poke: poke} }
+func (p *Position) AskWith(poke func()) { p.heartbeats = &heartbeats{poke: poke} }
 
 // Answered says that the grant for a heartbeat of that time has been followed. It needs AskWith.
-func (m *Mark) Answered(sent lease.Instant) {
-	h := m.heartbeats
+func (p *Position) Answered(sent lease.Instant) {
+	h := p.heartbeats
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.sent = sent

@@ -42,7 +42,7 @@ type Host interface {
 // Examiner decides the attempts of a session.
 type Examiner struct {
 	Host
-	Confirmed *confirmed.Mark
+	Confirmed *confirmed.Position
 	Wait      time.Duration // bounds an examination
 
 	// Executed is an expression for a MySQL server's own transactions, and ReadExecuted reads its value.

@@ -74,13 +74,13 @@ type Pending struct {
 
 // Run is the recovery of one transaction, over all its attempts.
 type Run struct {
-	Host    Host
-	Journal *Journal
-	Loss    *Loss
-	State   *state.State
-	Mark    *confirmed.Mark
-	Pending *Pending      // nil between two commands
-	Timeout time.Duration // for the whole run
+	Host      Host
+	Journal   *Journal
+	Loss      *Loss
+	State     *state.State
+	Confirmed *confirmed.Position
+	Pending   *Pending      // nil between two commands
+	Timeout   time.Duration // for the whole run
 
 	conn       *backend.Conn
 	unanswered *state.Statement // nil if no statement may have run unseen
@@ -203,7 +203,7 @@ func (r *Run) attempt(ctx context.Context) (err error) {
 	if r.conn, err = r.Host.Connect(ctx); err != nil {
 		return err
 	}
-	if now := r.Mark.History(r.conn.Primary); r.blank {
+	if now := r.Confirmed.History(r.conn.Primary); r.blank {
 		j.History = now
 	} else if now != j.History {
 		if r.doubted = cmp.Or(r.doubted, time.Now()); !now.Known() && time.Since(r.doubted) < historyPatience {
@@ -215,7 +215,7 @@ func (r *Run) attempt(ctx context.Context) (err error) {
 		return err
 	}
 	err = r.steps(ctx)
-	if err == nil && !r.blank && !r.Mark.Prove(ctx, j.History, r.conn.Primary) {
+	if err == nil && !r.blank && !r.Confirmed.Prove(ctx, j.History, r.conn.Primary) {
 		err = cmp.Or[error](r.Host.Valid(), ErrHistory) // without a ticket, the next primary decides
 	}
 	if err != nil { // this connection may hold locks too

@@ -13,9 +13,9 @@ import (
 // maxDomains bounds the GTID domains of a position, because a privileged client may choose any number of them.
 const maxDomains = 256
 
-// Mark is the confirmed position of one host group. The zero value has no era, and records nothing. Any goroutine may call
+// Position is the confirmed position of one host group. The zero value has no era, and records nothing. Any goroutine may call
 // Begin and Report. Calls of Follow, Open and OpenHistory must not overlap.
-type Mark struct {
+type Position struct {
 	current    atomic.Pointer[era]
 	history    atomic.Pointer[primaryHistory]
 	heartbeats *heartbeats // nil: no keepers
@@ -35,19 +35,19 @@ type era struct {
 
 // Follow takes a grant. Another era ends the position. The proxy also keeps what the other proxies have confirmed, so that the
 // next leader learns it even if they are gone.
-func (m *Mark) Follow(primary gate.Primary, all api.Confirmed) {
-	m.history.Store(&primaryHistory{primary, History{all.Lossless}})
-	m.follow(primary, all)
+func (p *Position) Follow(primary gate.Primary, all api.Confirmed) {
+	p.history.Store(&primaryHistory{primary, History{all.Lossless}})
+	p.follow(primary, all)
 }
 
-func (m *Mark) follow(primary gate.Primary, all api.Confirmed) {
+func (p *Position) follow(primary gate.Primary, all api.Confirmed) {
 	if all.Era == "" {
 		return // the leader is older; the next one knows whether the era has lasted
 	}
-	e := m.current.Load()
+	e := p.current.Load()
 	if e == nil || e.name != all.Era || !e.primary.Same(primary) {
 		e = &era{name: all.Era, primary: primary}
-		m.current.Store(e)
+		p.current.Store(e)
 	}
 	if set, err := gtid.Parse(all.Position); err == nil {
 		Commit{era: e}.Within(set)
@@ -56,15 +56,15 @@ func (m *Mark) follow(primary gate.Primary, all api.Confirmed) {
 
 // Open takes the era from the order that opens a new primary. For a known primary it does nothing, because the order may be
 // older than the last grant.
-func (m *Mark) Open(primary gate.Primary, name string) {
-	if e := m.current.Load(); e == nil || !e.primary.Same(primary) {
-		m.follow(primary, api.Confirmed{Era: name})
+func (p *Position) Open(primary gate.Primary, name string) {
+	if e := p.current.Load(); e == nil || !e.primary.Same(primary) {
+		p.follow(primary, api.Confirmed{Era: name})
 	}
 }
 
 // Report returns the position for the keepers.
-func (m *Mark) Report() api.Confirmed {
-	e := m.current.Load()
+func (p *Position) Report() api.Confirmed {
+	e := p.current.Load()
 	if e == nil {
 		return api.Confirmed{}
 	}
@@ -79,12 +79,12 @@ type Commit struct {
 	untold uint64 // of the era, when the statement was sent
 }
 
-// Begin is called before a statement is sent to a server. m may be nil.
-func (m *Mark) Begin(server gate.Primary) Commit {
-	if m == nil {
+// Begin is called before a statement is sent to a server. p may be nil.
+func (p *Position) Begin(server gate.Primary) Commit {
+	if p == nil {
 		return Commit{}
 	}
-	e := m.current.Load()
+	e := p.current.Load()
 	if e == nil || !e.primary.Same(server) {
 		return Commit{}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
@@ -15,62 +14,59 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
-const codeDeadlock = replay.CodeDeadlock
+// This file has what a replay.Run asks of its session. replay.Host describes each call.
 
-// replayHost is a session as a replay.Host.
-type replayHost struct{ s *session }
+const codeDeadlock = replay.CodeDeadlock
 
 // infoTransaction asks the gate for the ticket of a whole transaction.
 var infoTransaction = &sqltext.Analysis{Class: sqltext.ClassBegin, Count: 1, CountedOn: true}
 
-func (h replayHost) Connect(ctx context.Context) (*backend.Conn, error) {
-	h.s.dropNext()
-	b, err := h.s.admit(ctx, newExchange(&frontend.Command{}, infoTransaction, answerResults))
+// connectForReplay takes a ticket, and returns a new connection to the primary.
+func (s *session) connectForReplay(ctx context.Context) (*backend.Conn, error) {
+	s.dropNext()
+	b, err := s.admit(ctx, newExchange(&frontend.Command{}, infoTransaction, answerResults))
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, refusalOf(context.Cause(ctx))
 	case err != nil:
 		return nil, refusalOf(err)
-	case link.Gone(h.s.client.Net):
+	case link.Gone(s.client.Net):
 		return nil, replay.ErrEnded
 	}
 	return b, nil
 }
 
-func (h replayHost) Valid() error { return h.s.ctl.maySend() }
-
-func (h replayHost) Signs(err error) replay.Signs {
-	ctl, invalid := &h.s.ctl, h.Valid() != nil
+// signsOfLoss says who has ended the connection. err may be nil.
+func (s *session) signsOfLoss(err error) replay.Signs {
+	ctl, invalid := &s.ctl, s.ctl.maySend() != nil
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
 	swept := errors.Is(ctl.abortedBy, errServerGone)
+	sessionEnds := ctl.stop != stopNone || ctl.killing
+	clientGone := ctl.backend != nil && ctl.backend.HalfClosed
 	return replay.Signs{
-		Answered: h.s.answeredAt,
-		ByGate:   invalid || ctl.abortedBy != nil && !swept,
-		Closed:   swept || errors.Is(err, errServerGone) || errors.Is(err, errKilledUnderway),
-		Requested: ctl.stop != stopNone || ctl.killing || ctl.backend != nil && ctl.backend.HalfClosed ||
-			errors.Is(err, errCommitHit) || errors.Is(err, errQueryKilled),
+		Answered:  s.recovery.AnsweredAt(),
+		ByGate:    invalid || ctl.abortedBy != nil && !swept,
+		Closed:    swept || errors.Is(err, errServerGone) || errors.Is(err, errKilledUnderway),
+		Requested: sessionEnds || clientGone || errors.Is(err, errCommitHit) || errors.Is(err, errQueryKilled),
 	}
 }
 
-func (h replayHost) Disconnect() {
-	h.s.loseBackend()
-	h.s.ctl.releaseTicket()
-}
-
-func (h replayHost) Pause(ctx context.Context, d time.Duration) *replay.Refusal {
-	if err := h.s.ctl.pause(ctx, h.s.group.Gate, d); err != nil {
+// pauseReplay waits for d, or until the gate changes.
+func (s *session) pauseReplay(ctx context.Context, d time.Duration) *replay.Refusal {
+	if err := s.ctl.pause(ctx, s.group.Gate, d); err != nil {
 		return refusalOf(err)
 	}
 	return nil
 }
 
-func (h replayHost) Wait(ctx context.Context, work func(context.Context) error) error {
-	ctx, done, err := h.s.ctl.beginWait(ctx)
+// waitInReplay runs work until the ticket ends or the session is killed.
+func (s *session) waitInReplay(ctx context.Context, work func(context.Context) error) error {
+	ctx, done, err := s.ctl.beginWait(ctx)
 	if err != nil {
 		return refusalOf(err)
 	}
-	if err = h.Valid(); err == nil {
+	if err = s.ctl.maySend(); err == nil {
 		err = work(ctx)
 	}
 	done()
@@ -80,22 +76,20 @@ func (h replayHost) Wait(ctx context.Context, work func(context.Context) error) 
 	return err
 }
 
-func (h replayHost) Aside(ctx context.Context, server gate.Primary, work func(*backend.Conn) error) error {
-	return h.s.srv.aside(ctx, server, h.s.user, h.s.backendWait(), work)
-}
-
-func (h replayHost) Kill(ctx context.Context, c *backend.Conn, thread uint32) error {
-	srv := h.s.srv
-	e := srv.killThread(ctx, srv.loginParams(srv.account(h.s.user)), serverThread{c.Primary.Address, thread, c.MariaDB, &killWatch{}}, false)
+// killLostThread ends the thread of a lost connection on the server of c.
+func (s *session) killLostThread(ctx context.Context, c *backend.Conn, thread uint32) error {
+	srv := s.srv
+	e := srv.killThread(ctx, srv.loginParams(srv.account(s.user)), serverThread{c.Primary.Address, thread, c.MariaDB, &killWatch{}}, false)
 	if e == nil || e.Code == packet.CodeNoSuchThread {
 		return nil
 	}
 	return e
 }
 
-func (h replayHost) Send(b *backend.Conn, step *replay.Step, tap *replay.Tap, insertID uint64) (*packet.Error, error) {
+// replayStep runs one command of the journal. Its answer goes only to tap.
+func (s *session) replayStep(b *backend.Conn, step *replay.Step, tap *replay.Tap, insertID uint64) (*packet.Error, error) {
 	statement := step.Statement()
-	s, x := h.s, &exchange{Statement: statement, losses: step.Losses, tap: tap, diverted: true, wantsCursor: statement.Cmd.AsksForCursor()}
+	x := &exchange{Statement: statement, losses: step.Losses, tap: tap, diverted: true, wantsCursor: statement.Cmd.AsksForCursor()}
 	switch x.Cmd.Code() {
 	case packet.ComStmtFetch, packet.ComFieldList:
 		x.answer = answerRows
@@ -106,7 +100,7 @@ func (h replayHost) Send(b *backend.Conn, step *replay.Step, tap *replay.Tap, in
 	if err := s.inspector().ReadBackBefore(&x.Statement); err != nil {
 		return nil, err
 	}
-	missing, err := readyFor(s, b, x)
+	missing, err := s.readyFor(b, x)
 	if missing != "" {
 		return nil, replay.Refuse(replay.Session, missing)
 	}
