@@ -87,8 +87,7 @@ func unusable(now, next *live) error {
 		if !unread || now.conf == nil || len(errs) >= conf.MaxErrors {
 			continue
 		}
-		if before, ok := now.configured(u.Name); !ok || before.Password != u.Password || before.BackendPassword != u.BackendPassword ||
-			before.SecondPassword != u.SecondPassword || before.PasswordHashed != u.PasswordHashed || before.Listed != u.Listed {
+		if before, ok := now.configured(u.Name); !ok || !samePasswordSources(before, u) {
 			errs = append(errs, why)
 		}
 	}
@@ -192,4 +191,10 @@ func (a account) same(b account) bool {
 		return false
 	}
 	return a.tls == nil || a.tls.RootCAs.Equal(b.tls.RootCAs)
+}
+
+// samePasswordSources reports whether two users' passwords are read from the same places, in the same way.
+func samePasswordSources(a, b conf.User) bool {
+	return a.Password == b.Password && a.BackendPassword == b.BackendPassword && a.SecondPassword == b.SecondPassword &&
+		a.PasswordHashed == b.PasswordHashed && a.Listed == b.Listed
 }

@@ -195,7 +195,9 @@ const freshAnswer = 100 * time.Millisecond
 // That check costs a system call. A plain read can do without, because it is retried if the connection turns out to be dead.
 func (s *session) needsNoPeek(x *exchange, primary gate.Primary) bool {
 	b := s.ctl.backend
-	if b == nil || s.next != nil || s.ctl.ticket != nil || !b.Primary.Same(primary) || x.Info.Class != sqltext.ClassRead || x.tries > 0 || !x.repeatable() {
+	staysOnConnection := b != nil && s.next == nil && b.Primary.Same(primary)
+	firstTryOfRead := s.ctl.ticket == nil && x.Info.Class == sqltext.ClassRead && x.tries == 0
+	if !staysOnConnection || !firstTryOfRead || !x.repeatable() {
 		return false
 	}
 	now := time.Now() // the lease's clock takes a system call

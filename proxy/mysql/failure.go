@@ -19,8 +19,15 @@ const maxTries = 3
 // repeatable reports whether the command, if unanswered, may be retried on another connection. forbidWrites covers
 // only one statement.
 func (x *exchange) repeatable() bool {
-	return !x.InTx && x.Cmd.Complete && x.Info.Repeatable() && (x.Info.Count <= 1 || x.Info.Class < sqltext.ClassRead) && x.tries+1 < maxTries
+	severalWithRead := x.Info.Count > 1 && x.Info.Class >= sqltext.ClassRead
+	return !x.InTx && x.Cmd.Complete && x.Info.Repeatable() && !severalWithRead && x.hasTriesLeft()
 }
+
+// hasTriesLeft reports whether maxTries permits a try after the current one.
+func (x *exchange) hasTriesLeft() bool { return x.tries+1 < maxTries }
+
+// mayStartOver reports whether any command, even a write, may be retried because no server has seen it or its transaction.
+func (x *exchange) mayStartOver() bool { return !x.sent && !x.InTx && x.hasTriesLeft() }
 
 // afterFailure handles a failed exchange. It reports whether to retry the command. A non-nil error ends
 // the session.
@@ -47,7 +54,7 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 		return false, errors.Join(s.settleTicket(b), s.refuse(x, err))
 	}
 	stopped := s.ctl.stopped()
-	if errors.Is(err, errLeaseOver) && !x.sent && !x.InTx && x.tries+1 < maxTries {
+	if errors.Is(err, errLeaseOver) && x.mayStartOver() {
 		// Nothing was sent and the connection is intact, so the command waits for the next lease.
 		x.tries++
 		s.ctl.releaseTicket()
@@ -74,8 +81,8 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 	s.log.Debug("server connection failed", "address", b.Primary.Address, "sent", x.sent, "began", x.began,
 		"in_transaction", x.InTx, "error", err)
 	forbidden := x.losses.Refusal()
-	retry := !stopped.immediate() && forbidden == nil &&
-		(!x.sent && !x.InTx && x.tries+1 < maxTries || (!x.began || !split && x.resumes(err)) && x.repeatable())
+	answerCanFollow := !x.began || !split && x.resumes(err)
+	retry := !stopped.immediate() && forbidden == nil && (x.mayStartOver() || answerCanFollow && x.repeatable())
 	if retry {
 		x.tries++
 		s.ctl.releaseTicket()

@@ -30,7 +30,8 @@ func readOnly(e *packet.Error) bool {
 // waiting when the gate is held or the proxy stops. backendWait bounds the wait.
 func (s *session) waitsForFence(x *exchange, e *packet.Error) bool {
 	plain := x.Info.Class == sqltext.ClassDML || x.Info.Class == sqltext.ClassBegin && !x.InTx
-	if !readOnly(e) || !x.Cmd.Complete || !plain || x.Info.Count != 1 || x.Stmt != nil && x.Stmt.LongDataLost() {
+	keptWhole := x.Cmd.Complete && (x.Stmt == nil || !x.Stmt.LongDataLost())
+	if !readOnly(e) || !keptWhole || !plain || x.Info.Count != 1 {
 		return false
 	}
 	if _, open, _ := s.group.Gate.Current(); x.InTx && (!open || s.ctl.stopped() != stopNone) {

@@ -77,7 +77,7 @@ func (ctl *control) mayRelay(ctx context.Context, b *backend.Conn, inTransaction
 func (ctl *control) setKept(on bool) {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
-	ctl.kept = on
+	ctl.withholdsOK = on
 }
 
 // TicketEnded aborts the session's work in flight. The gate calls it when the lease ends (R12d),
@@ -98,7 +98,7 @@ func (ctl *control) TicketEnded(t *gate.Ticket, why error) {
 // caller holds mu.
 func (ctl *control) abortWork(why error) {
 	over := errors.Is(why, gate.ErrLeaseOver)
-	if ctl.kept && over {
+	if ctl.withholdsOK && over {
 		return // the kept OK waits for a new lease
 	}
 	ctl.abortedBy = why

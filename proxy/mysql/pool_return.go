@@ -138,7 +138,7 @@ func (s *session) giveBack() error {
 func (br *borrower) poolOrClose(b *backend.Conn, hostGroup string) {
 	slot := b.Slot
 	// MariaDB hands a prepared XA transaction to other sessions only when its connection closes. After a reset its locks stay.
-	if slot == nil || br.state.MayHavePreparedXA() || b.Busy || b.Private || b.HalfClosed || len(b.Unread()) > 0 {
+	if slot == nil || br.state.MayHavePreparedXA() || b.Private || !betweenCommands(b) {
 		b.Leave()
 		return
 	}
@@ -157,3 +157,6 @@ func (br *borrower) poolOrClose(b *backend.Conn, hostGroup string) {
 	b.Slot, b.Stmts, br.optionSetOn = nil, nil, nil
 	slot.Put(key, b)
 }
+
+// betweenCommands reports whether b can take a command, and has nothing left of an earlier answer.
+func betweenCommands(b *backend.Conn) bool { return !b.Busy && !b.HalfClosed && len(b.Unread()) == 0 }

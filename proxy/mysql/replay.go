@@ -101,7 +101,7 @@ func (s *session) recoverLoss(x *exchange, cause error) bool {
 	var pending *replay.Pending
 	if x != nil {
 		pending = &replay.Pending{Statement: &x.Statement, Sent: x.sent, Began: x.began, Uncommitted: x.uncommitted,
-			LastTry: x.tries+1 >= maxTries, Losses: x.losses}
+			LastTry: !x.hasTriesLeft(), Losses: x.losses}
 	}
 	rows, affected := s.activity.rows, s.activity.affected
 	why := s.recovery.Recover(s.srv.ctx, replayHost{s}, s.group.Confirmed, pending, s.backendWait(), cause)

@@ -28,13 +28,13 @@ type control struct {
 	mu sync.Mutex
 
 	// Only the session's goroutine writes these, so it reads them without mu.
-	userName string                  // empty until the client has logged in
-	backend  *backend.Conn           // the connection to the primary; nil if there is none
-	ticket   *gate.Ticket            // held during a write, a transaction or a lock; nil otherwise
-	reading  *reading                // the read that runs on a replica; nil if there is none
-	wait     context.CancelCauseFunc // ends a wait for the gate or for a server; nil if the session is not waiting
-	kept     bool                    // an OK is kept from the client until there is a lease again
-	pinned   string                  // why the idle session keeps its pooled connection; empty if it does not
+	userName    string                  // empty until the client has logged in
+	backend     *backend.Conn           // the connection to the primary; nil if there is none
+	ticket      *gate.Ticket            // held during a write, a transaction or a lock; nil otherwise
+	reading     *reading                // the read that runs on a replica; nil if there is none
+	wait        context.CancelCauseFunc // ends a wait for the gate or for a server; nil if the session is not waiting
+	withholdsOK bool                    // an OK is kept from the client until there is a lease again
+	pinned      string                  // why the idle session keeps its pooled connection; empty if it does not
 
 	// Other goroutines write these too.
 	idle      idleState

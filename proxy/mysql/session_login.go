@@ -196,8 +196,11 @@ func (s *session) connectEarly(ctx context.Context) *packet.Error {
 		return err
 	})
 	var e *packet.Error
-	if errors.As(err, &e) && (!worthWaiting(e) || e == reserve.ErrFull || (group.Pool.Max > 0 || group.Outage != nil) && e.Code == packet.CodeConCount) {
-		return e
+	if errors.As(err, &e) {
+		reportsFull := e == reserve.ErrFull || (group.Pool.Max > 0 || group.Outage != nil) && e.Code == packet.CodeConCount
+		if !worthWaiting(e) || reportsFull {
+			return e
+		}
 	}
 	if err != nil {
 		s.log.Debug("cannot connect at login", "host_group", group.Name, "error", err)

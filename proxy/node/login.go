@@ -100,8 +100,8 @@ func (l *login) send(ctx context.Context, name string, body any) error {
 	return l.inv.Send(ctx, name, nil, data)
 }
 
-// verdict returns why the login has ended, or "" while the login is valid.
-func (l *login) verdict() string {
+// whyEnded returns why the login has ended, or "" while the login is valid.
+func (l *login) whyEnded() string {
 	if l.node.registration.current() != l.registration {
 		return tunnel.Expired
 	}
@@ -150,7 +150,7 @@ func (l *login) attend() {
 func (l *login) follow(calls *sync.WaitGroup) string {
 	var lingered <-chan time.Time
 	for ending := closed; ; {
-		switch verdict := l.verdict(); verdict {
+		switch why := l.whyEnded(); why {
 		case "":
 			l.announce()
 			l.publishPorts()
@@ -165,7 +165,7 @@ func (l *login) follow(calls *sync.WaitGroup) string {
 				ending, lingered = moved, time.After(linger)
 			}
 		default:
-			return verdict
+			return why
 		}
 		select {
 		case <-l.woken:

@@ -36,7 +36,7 @@ func fieldChoosesTheHost(t *testing.T, r *rig) {
 
 func TestExpressTakesOnlyWholeFrames(t *testing.T) {
 	r, good := start(t), frame("web", "a", "old")
-	for range 20 { // the kernel also hands over a connection that is silent for a second, as on a busy machine
+	for range 20 { // the kernel also delivers a connection that is silent for a second, as on a busy machine
 		r.expect(r.dial(), good+"data", "a:data")
 	}
 	before := r.serves.Load()

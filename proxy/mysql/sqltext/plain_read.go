@@ -45,9 +45,14 @@ func SystemSchema(db string) bool {
 	return false
 }
 
+// usesSession reports whether a text may change its session beyond the counts, or reads what earlier statements have left there.
+func (a *Analysis) usesSession() bool {
+	return a.Effects != nil || a.Unseen != "" || a.Reads != 0 || a.Leaves != LeftCounts
+}
+
 // PlainRead reports whether a text is a plain read. a is the text's Analysis. Any doubt gives false.
 func (m Mode) PlainRead(text []byte, a *Analysis) (Read, bool) {
-	if a.Class != ClassRead || a.Count != 1 || a.Effects != nil || a.Unseen != "" || a.Reads != 0 || a.Leaves != LeftCounts || a.Announces || a.SeesFence {
+	if a.Class != ClassRead || a.Count != 1 || a.usesSession() || a.Announces || a.SeesFence {
 		return Read{}, false
 	}
 	r := readScanner{classifier: classifier{lexer: lexer{text: text, mode: m}}}

@@ -67,7 +67,7 @@ func (m Mode) RoleOf(text []byte, a *Analysis) Role {
 		return RoleBegins
 	case a.Effects != nil && changesReads(a.Effects[0]):
 		return RoleSnapshot
-	case a.Class == ClassDML && o.first != "SELECT" && o.first != "WITH" && o.first != "SET" && o.first != "DO" && o.first != "":
+	case a.Class == ClassDML && !mayBeginQuery(o.first):
 		return RoleAside
 	}
 	switch o.first {
@@ -99,6 +99,15 @@ func changesReads(effects []Effect) bool {
 		default:
 			return true
 		}
+	}
+	return false
+}
+
+// mayBeginQuery reports whether a statement with this first word may only read, whatever its Class.
+func mayBeginQuery(first string) bool {
+	switch first {
+	case "SELECT", "WITH", "SET", "DO", "":
+		return true
 	}
 	return false
 }

@@ -156,10 +156,11 @@ func (l *lexer) number() {
 	}
 }
 
-func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
-func IsDigit(c byte) bool { return c >= '0' && c <= '9' }
+func isSpace(c byte) bool  { return c == ' ' || c >= '\t' && c <= '\r' }
+func isLetter(c byte) bool { return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' }
+func IsDigit(c byte) bool  { return c >= '0' && c <= '9' }
 func IsWordByte(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || IsDigit(c) || c == '_' || c == '$' || c >= 0x80
+	return isLetter(c) || IsDigit(c) || c == '_' || c == '$' || c >= 0x80
 }
 
 // LowerASCII is strings.ToLower for the 26 letters that MySQL folds in names whatever the character set.

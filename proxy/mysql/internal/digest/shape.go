@@ -151,10 +151,15 @@ func (s *shaper) partOfLiteral(word []byte, before int, next byte) bool {
 	return false
 }
 
+// isExponentSign reports whether text[i] is the sign in a number such as 1e-5. i is above 0.
+func isExponentSign(text []byte, i int) bool {
+	return (text[i] == '+' || text[i] == '-') && text[i-1]|0x20 == 'e' && at(text, i+1)-'0' <= 9
+}
+
 func (s *shaper) number(text []byte, i int) int {
 	for i++; i < len(text); i++ {
 		c := text[i]
-		if lower[c] == 0 && c != '.' && (c != '+' && c != '-' || text[i-1]|0x20 != 'e' || at(text, i+1)-'0' > 9) {
+		if lower[c] == 0 && c != '.' && !isExponentSign(text, i) {
 			break
 		}
 	}

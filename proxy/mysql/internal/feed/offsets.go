@@ -75,7 +75,8 @@ func (o *offsets) ours(now source, user string, q request) bool {
 		return true
 	}
 	for _, s := range slices.Backward(o.read) {
-		if s.user == user && s.serverID == q.serverID && s.from.compare(q.from) <= 0 && q.from.compare(s.to) <= 0 && (s.source == now || !q.finite) {
+		readerWasThere := s.user == user && s.serverID == q.serverID && s.from.compare(q.from) <= 0 && q.from.compare(s.to) <= 0
+		if readerWasThere && (s.source == now || !q.finite) {
 			return s.source == now
 		}
 	}

@@ -12,32 +12,32 @@ import (
 
 var errUnacknowledged = errors.New("semi-sync is off, or has given up waiting for a replica")
 
-// verdict is what a marker proves, unless the host group has lost writes meanwhile.
-type verdict struct {
+// markerProof is what a marker proves, unless the host group has lost writes meanwhile.
+type markerProof struct {
 	committed bool   // otherwise the attempt has not committed, and never will
 	position  string // the value of examine's expression after the bar
 }
 
 // examine decides an attempt whose COMMIT was sent. b is a new connection to the primary, and position is an expression to read
 // there. After any error but errMissing, examine may be called again with another connection.
-func (a *Attempt) examine(b *backend.Conn, position string) (verdict, error) {
+func (a *Attempt) examine(b *backend.Conn, position string) (markerProof, error) {
 	if err := setUp(b); err != nil {
-		return verdict{}, err
+		return markerProof{}, err
 	}
 	before, err := readAcknowledgements(b)
 	if err != nil {
-		return verdict{}, err
+		return markerProof{}, err
 	}
 	if err := a.bar(b); err != nil {
-		return verdict{}, err
+		return markerProof{}, err
 	}
 	// R40: a server also answers OK when semi-sync times out, is turned off or shuts down.
 	after, err := readAcknowledgements(b)
 	if err != nil {
-		return verdict{}, err
+		return markerProof{}, err
 	}
 	if after.yes <= before.yes || after.no != before.no {
-		return verdict{}, errUnacknowledged
+		return markerProof{}, errUnacknowledged
 	}
 	m := a.marker
 	database, name, _ := strings.Cut(m.stock.table, ".")
@@ -46,15 +46,15 @@ func (a *Attempt) examine(b *backend.Conn, position string) (verdict, error) {
 		"WHERE slot=%d AND owner=%d AND TABLE_SCHEMA='%s' AND TABLE_NAME='%s' AND ENGINE='InnoDB'",
 		m.commits, position, a.hasEarlierCommit(), m.stock.table, m.slot, m.owner, database, name), 4, queryTimeout)
 	if err != nil {
-		return verdict{}, err
+		return markerProof{}, err
 	}
 	if len(rows) != 1 || string(rows[0][0]) != "0" && string(rows[0][0]) != "1" {
-		return verdict{}, errMissing
+		return markerProof{}, errMissing
 	}
 	row := rows[0]
-	v := verdict{committed: string(row[0]) == "1", position: string(row[1])}
+	v := markerProof{committed: string(row[0]) == "1", position: string(row[1])}
 	if !v.committed && (string(row[2]) != "1" || a.mayPrecedeTable(row[3])) {
-		return verdict{}, errOlderCopy
+		return markerProof{}, errOlderCopy
 	}
 	return v, nil
 }

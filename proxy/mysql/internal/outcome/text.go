@@ -62,7 +62,8 @@ func (t Text) commits(info *sqltext.Analysis, autocommit bool) bool {
 // wrappable reports whether the text is one write that does the same inside a transaction. LOAD DATA and SET STATEMENT are
 // left out: the first cannot be repeated, and the second may set a variable that a transaction forbids.
 func (t Text) wrappable(info *sqltext.Analysis) bool {
-	return info.Class == sqltext.ClassDML && info.Count == 1 && !info.SeesTrackers &&
-		info.Reads&(sqltext.LeftCounts|sqltext.LeftWarnings) == 0 && t.begins("INSERT", "UPDATE", "DELETE", "REPLACE", "WITH") &&
+	oneWrite := info.Class == sqltext.ClassDML && info.Count == 1
+	seesMarker := info.SeesTrackers || info.Reads&(sqltext.LeftCounts|sqltext.LeftWarnings) != 0
+	return oneWrite && !seesMarker && t.begins("INSERT", "UPDATE", "DELETE", "REPLACE", "WITH") &&
 		!t.has("DELAYED", "@@in_transaction", "@@session.in_transaction")
 }

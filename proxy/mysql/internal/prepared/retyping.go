@@ -41,8 +41,8 @@ func (st *Stmt) onlyComputes() bool {
 	if bytes.Contains(st.Text, []byte("FROM")) || bytes.Contains(st.Text, []byte("from")) { // spares most statements the slower patterns
 		return false
 	}
-	return st.Info.Count == 1 && st.Info.Class <= sqltext.ClassRead && st.Info.Leaves == sqltext.LeftCounts &&
-		computes.Match(st.Text) && !usesMore.Match(st.Text) &&
+	oneWithoutWrite := st.Info.Count == 1 && st.Info.Class <= sqltext.ClassRead && st.Info.Leaves == sqltext.LeftCounts
+	return oneWithoutWrite && computes.Match(st.Text) && !usesMore.Match(st.Text) &&
 		!slices.ContainsFunc(slices.Concat(st.Info.Effects...), func(e sqltext.Effect) bool { return !strings.HasPrefix(e.Key, "@") })
 }
 

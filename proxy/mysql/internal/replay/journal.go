@@ -187,7 +187,12 @@ func (j *Journal) stepOf(x *state.Statement) Step {
 // Chains reports whether an answered command has ended a transaction, so that an open one is new.
 func Chains(x *state.Statement) bool {
 	info := x.Info
-	return x.InTx && x.Err == nil && info.Count == 1 && (info.Class == sqltext.ClassBegin || info.Class == sqltext.ClassSession && info.Ends(0))
+	return x.InTx && x.Err == nil && (info.Count == 1 && info.Class == sqltext.ClassBegin || onlyEnds(info))
+}
+
+// onlyEnds reports whether a text is one statement that only ends the transaction, such as COMMIT or ROLLBACK.
+func onlyEnds(info *sqltext.Analysis) bool {
+	return info.Count == 1 && info.Class == sqltext.ClassSession && info.Ends(0)
 }
 
 // Chain starts over with the transaction that the end of the previous one has opened. caps are the client's.
@@ -220,6 +225,5 @@ func (j *Journal) blank() bool {
 // OnlyRollsBack reports whether a text is a ROLLBACK whose work the loss of the connection has done, in a session that has lost
 // nothing else.
 func (j *Journal) OnlyRollsBack(s *state.State, info *sqltext.Analysis) bool {
-	return info.Count == 1 && info.Class == sqltext.ClassSession && info.Ends(0) && info.NeverCommits &&
-		j.refusal != errXA && j.refusal != errLocks && s.Unmovable() == ""
+	return onlyEnds(info) && info.NeverCommits && j.refusal != errXA && j.refusal != errLocks && s.Unmovable() == ""
 }

@@ -13,13 +13,13 @@ import (
 // Judge returns why something of the transaction may have outlasted its connection, or nil. unanswered is the command that
 // was under way, or nil. database is the session's current one. With a nil catalog, Judge goes by the texts alone.
 func (j *Journal) Judge(unanswered *state.Statement, database string, c *Catalog) *Refusal {
-	v := verdict{catalog: c, databases: map[uint32]string{}}
+	scan := effectScan{catalog: c, databases: map[uint32]string{}}
 	if j.Started {
 		database = j.Start.Database()
 	}
-	v.use(database)
+	scan.use(database)
 	for i := range j.Steps {
-		if why := v.step(&j.Steps[i]); why != nil {
+		if why := scan.step(&j.Steps[i]); why != nil {
 			return why
 		}
 	}
@@ -27,46 +27,46 @@ func (j *Journal) Judge(unanswered *state.Statement, database string, c *Catalog
 		return nil
 	}
 	if j.commitsOnlyReads(unanswered) {
-		if v.views {
+		if scan.views {
 			return ErrCommit
 		}
 		return nil
 	}
 	last := j.stepOf(unanswered)
-	return v.step(&last)
+	return scan.step(&last)
 }
 
 // commitsOnlyReads reports whether x is the plain COMMIT of a transaction whose texts show no write. Its outcome does not matter.
 func (j *Journal) commitsOnlyReads(x *state.Statement) bool {
-	return j.Started && x.Info.Count == 1 && x.Info.Class == sqltext.ClassSession && x.Info.Ends(0) && !x.Info.NeverCommits &&
+	return j.Started && onlyEnds(x.Info) && !x.Info.NeverCommits &&
 		!slices.ContainsFunc(j.Steps, func(s Step) bool { return s.Info.Class >= sqltext.ClassDML })
 }
 
-// verdict walks through a transaction.
-type verdict struct {
+// effectScan walks through a transaction, and looks for effects that outlast a rollback.
+type effectScan struct {
 	catalog    *Catalog
 	databases  map[uint32]string // all that have been current, by checksum
 	statements int
 	views      bool // a statement may name a view, whose function could write
 }
 
-func (v *verdict) use(database string) {
+func (scan *effectScan) use(database string) {
 	database = sqltext.LowerASCII([]byte(database))
-	v.databases[checksum(database)] = database
+	scan.databases[checksum(database)] = database
 }
 
-func (v *verdict) step(s *Step) *Refusal {
+func (scan *effectScan) step(s *Step) *Refusal {
 	effects := slices.Concat(s.Info.Effects...)
 	for _, e := range effects {
 		if e.Kind == sqltext.EffUse {
-			v.use(e.Key)
+			scan.use(e.Key)
 		}
 	}
 	switch s.data[0] {
 	case packet.ComInitDB, packet.ComStmtPrepare, packet.ComStmtFetch, packet.ComStmtReset, packet.ComFieldList:
 		return nil
 	case packet.ComStmtExecute, packet.ComStmtBulkExecute:
-		v.use(s.Stmt.Scope.Database)
+		scan.use(s.Stmt.Scope.Database)
 	case packet.ComQuery:
 	default:
 		return Refuse(Lasting, "it has a command that is no statement")
@@ -85,29 +85,30 @@ func (v *verdict) step(s *Step) *Refusal {
 		return Refuse(Lasting, "it has dynamic SQL, a compound statement or an ambiguous text")
 	}
 	for _, words := range statements {
-		if what := lastsByText(words, v.statements == 0); what != "" {
+		if what := lastsByText(words, scan.statements == 0); what != "" {
 			return Refuse(Lasting, "it has "+what+", which may have lasted")
 		}
 		// A dump ties such a snapshot to a binary log position, or to its other connections. No answer would show a newer one.
 		if words[0] == "start" && slices.Contains(words, "consistent") {
 			return errSnapshot
 		}
-		v.statements++
-		if v.catalog == nil {
+		scan.statements++
+		if scan.catalog == nil {
 			continue
 		}
-		if name := v.catalog.find(words, v.databases, lastsIfUsed); name != "" {
+		if name := scan.catalog.find(words, scan.databases, lastsIfUsed); name != "" {
 			return Refuse(Lasting, "it uses "+name+", which may commit, take a lock, or write to a table without transactions")
 		}
-		if name := v.catalog.find(words, v.databases, lastsIfWritten); name != "" && writes(words) {
+		if name := scan.catalog.find(words, scan.databases, lastsIfWritten); name != "" && writes(words) {
 			return Refuse(Lasting, "it may write to "+name+", which has no transactions, or leads to something that a rollback does not undo")
 		}
-		hasView := v.catalog.find(words, v.databases, view) != ""
-		v.views = v.views || hasView
+		hasView := scan.catalog.find(words, scan.databases, view) != ""
+		scan.views = scan.views || hasView
 		// If another row has taken the id, the statement must fail. A trigger or a function could use the id for another table.
-		s.ForcesID = s.Answer.ID != 0 && len(statements) == 1 && words[0] == "insert" && firstOf(words, "duplicate", "ignore") == "" &&
-			s.Info.Unseen == "" && s.Info.Reads&sqltext.LeftWarnings == 0 && !s.Info.Counts.ReadsRowCount && !hasView &&
-			v.catalog.find(words, v.databases, triggered) == ""
+		plainInsertWithID := s.Answer.ID != 0 && len(statements) == 1 && words[0] == "insert" && firstOf(words, "duplicate", "ignore") == ""
+		mayCallFunction := s.Info.Unseen != "" || hasView
+		seesPreviousStatement := s.Info.Reads&sqltext.LeftWarnings != 0 || s.Info.Counts.ReadsRowCount // which would be SET insert_id
+		s.ForcesID = plainInsertWithID && !mayCallFunction && !seesPreviousStatement && scan.catalog.find(words, scan.databases, triggered) == ""
 	}
 	return nil
 }

@@ -117,11 +117,19 @@ func (r *Run) objection() *Refusal {
 	case !x.Sent:
 	case !x.Cmd.Complete:
 		return errCutInPacket
-	case !x.InTx && r.State.Autocommit() && x.Info.Class >= sqltext.ClassDML && (!x.Uncommitted || x.Began),
-		!x.Uncommitted && x.Info.Ends(0) && !x.Info.NeverCommits && !r.Journal.commitsOnlyReads(x.Statement):
+	case r.mayHaveCommitted(x):
 		return ErrCommit
 	}
 	return nil
+}
+
+// mayHaveCommitted reports whether a command that was sent may have committed a write.
+func (r *Run) mayHaveCommitted(x *Pending) bool {
+	autocommitted := !x.InTx && r.State.Autocommit() && x.Info.Class >= sqltext.ClassDML
+	if autocommitted && (!x.Uncommitted || x.Began) {
+		return true
+	}
+	return !x.Uncommitted && x.Info.Ends(0) && !x.Info.NeverCommits && !r.Journal.commitsOnlyReads(x.Statement)
 }
 
 func (r *Run) replay(ctx context.Context) *Refusal {

@@ -68,7 +68,7 @@ func waitQuery(mariaDB bool, want *position) string {
 	return fmt.Sprintf("DO %s('%s',%g)", function, want.has, patience.Seconds())
 }
 
-// position is one answer of a server. Equal answers share one position, and so its last verdict.
+// position is one answer of a server. Equal answers share one position, and so its last comparison.
 type position struct {
 	text             string
 	serverID, origin string
@@ -78,10 +78,11 @@ type position struct {
 	has              gtid.Set // on the primary every commit so far, on a replica what it has applied
 	own              gtid.Set // MariaDB's domains that end with a write of the replica itself
 
-	judged atomic.Pointer[verdict]
+	judged atomic.Pointer[comparison]
 }
 
-type verdict struct {
+// comparison says why a position does not serve a reader that needs want, or None.
+type comparison struct {
 	want *position
 	why  Reason
 }
@@ -136,7 +137,7 @@ func (p *position) judge(want *position) Reason {
 	case waits && !p.has.Covers(want.has):
 		why = Lag
 	}
-	p.judged.Store(&verdict{want, why})
+	p.judged.Store(&comparison{want, why})
 	return why
 }
 

@@ -62,7 +62,10 @@ func (k *Locker) Watch(info *sqltext.Analysis, text []byte) {
 
 // Wants reports whether a text may lock a table for writing. whole is false if it is only the beginning.
 func (k *Locker) Wants(info *sqltext.Analysis, text []byte, whole bool) bool {
-	return k.stored && info.Dynamic || has(info, sqltext.Effect{Kind: sqltext.EffTableLocks}) && (!whole || text == nil || writeWord.Match(text))
+	if k.stored && info.Dynamic { // it may run the LOCK TABLES that Watch has seen
+		return true
+	}
+	return has(info, sqltext.Effect{Kind: sqltext.EffTableLocks}) && (!whole || text == nil || writeWord.Match(text))
 }
 
 func storesText(e sqltext.Effect) bool {

@@ -56,8 +56,9 @@ func (t *Step) Route(ctx context.Context) route.Reason {
 	}
 	why := route.Statement
 	read, plain := st.Mode().PlainRead(t.Command.Text(), x.Info)
+	steadyReadOfTables := plain && !read.Varies && len(read.Tables) > 0
 	switch {
-	case !plain || read.Varies || len(read.Tables) == 0 || !x.Cmd.Complete || x.Stmt != nil && !x.Stmt.SelfContained(x.Cmd):
+	case !steadyReadOfTables || !x.Cmd.Complete || x.Stmt != nil && !x.Stmt.SelfContained(x.Cmd):
 		t.role = t.roleOfCommand()
 	case tx.Phase == Avoided:
 		return cmp.Or(t.Router.Openings.Judge(tx.Opening), route.Untried)
@@ -100,7 +101,9 @@ func (t *Step) roleOfCommand() sqltext.Role {
 func (t *Step) Settle() {
 	st, tx := t.State, t.Tx
 	succeeded := t.Command.Results > 0 && t.Command.Err == nil
-	if !st.InTransaction() || succeeded && (t.role == sqltext.RoleEnds || t.role == sqltext.RoleBegins) || tx.Phase != Split && tx.Conn != nil {
+	ended := !st.InTransaction() || succeeded && (t.role == sqltext.RoleEnds || t.role == sqltext.RoleBegins)
+	replicaUnused := tx.Phase != Split && tx.Conn != nil
+	if ended || replicaUnused {
 		if succeeded && tx.Phase >= Avoided && tx.Level != ReadCommitted {
 			t.Router.Openings.NotePlain(tx.Opening)
 		}

@@ -29,12 +29,12 @@ const (
 
 // afterRoutines is what has happened since a session first ran hidden code that is still unexamined.
 type afterRoutines struct {
-	ran      time.Time // of the latest routine, or of the latest Unpin
-	answered time.Time // of the latest command
-	kept     string    // why Unpin has failed, until a statement may have changed that
-	dynamic  bool      // the code may have changed sql_mode or the client's character set, which a routine cannot
-	ended    bool      // the client has ended a transaction since the latest routine
-	written  uint64    // bytes to the server before the first such command
+	ran       time.Time // of the latest routine, or of the latest Unpin
+	answered  time.Time // of the latest command
+	whyPinned string    // why Unpin has failed, until a statement may have changed that
+	dynamic   bool      // the code may have changed sql_mode or the client's character set, which a routine cannot
+	ended     bool      // the client has ended a transaction since the latest routine
+	written   uint64    // bytes to the server before the first such command
 }
 
 // note records an answered command.
@@ -44,15 +44,15 @@ func (a *afterRoutines) note(x *Statement) {
 	if info.Unseen != "" || a.ran.IsZero() {
 		a.ran = a.answered
 	}
-	if info.Unseen != "" || info.Effects != nil || info.Ends(0) || a.kept == keptForLock || a.kept == keptForUnlisted {
-		a.kept = ""
+	if info.Unseen != "" || info.Effects != nil || info.Ends(0) || a.whyPinned == keptForLock || a.whyPinned == keptForUnlisted {
+		a.whyPinned = ""
 	}
 }
 
 // caller keeps a session that runs routines on its connection while that has a value which a move would lose without an error.
 type caller struct {
-	calls bool   // the session has run a routine or dynamic SQL
-	kept  string // why it is pinned until its next statement, or ""
+	calls     bool   // the session has run a routine or dynamic SQL
+	whyPinned string // why it is pinned until its next statement, or ""
 }
 
 // noteCaller precedes noteLeftovers.
@@ -61,13 +61,13 @@ func (rec Recorder) noteCaller(x *Statement) {
 	if c.calls = c.calls || s.Unpins && x.Info.Unseen != ""; !c.calls || x.Prepares != nil {
 		return
 	}
-	c.kept = ""
+	c.whyPinned = ""
 	switch {
 	case x.Err != nil:
 	case !x.CountSaved && (x.Last.Affected > maxRoutineCount || x.Last.Affected > 1 && !rec.conn.MariaDB): // see setCounts
-		c.kept = keptForCount
+		c.whyPinned = keptForCount
 	case rec.conn.MariaDB && x.Info.Unseen != "" && x.Last.Warnings == 0 && s.Has(sqltext.LeftWarnings): // only a table clears them
-		c.kept = keptForWarnings
+		c.whyPinned = keptForWarnings
 	}
 }
 
@@ -75,16 +75,21 @@ func (rec Recorder) noteCaller(x *Statement) {
 // up a one-time setting, so none may be pending.
 func (in Inspector) MayUnpin() bool {
 	s := in.state
-	return s.Unpins && s.unseen != "" && in.WhyStillPinned() == "" && in.conn != nil && in.conn.Tracks() && !s.Bound() &&
-		!s.nextTransaction && !s.profiled && len(s.once)+len(s.pins)+len(s.computed)+len(s.tempTables) == 0
+	unexamined := s.Unpins && s.unseen != "" && in.WhyStillPinned() == ""
+	return unexamined && in.conn != nil && in.conn.Tracks() && !s.staysDespiteUnpin()
+}
+
+// staysDespiteUnpin reports whether something other than hidden code keeps the session on its connection.
+func (s *State) staysDespiteUnpin() bool {
+	return s.Bound() || s.nextTransaction || s.profiled || len(s.once)+len(s.pins)+len(s.computed)+len(s.tempTables) > 0
 }
 
 // WhyStillPinned says why routines keep the session pinned although it may be unpinned, or "".
 func (in Inspector) WhyStillPinned() string {
-	if s := in.state; s.unseen != "" && s.after.kept != "" {
-		return s.after.kept
+	if s := in.state; s.unseen != "" && s.after.whyPinned != "" {
+		return s.after.whyPinned
 	}
-	return in.state.caller.kept
+	return in.state.caller.whyPinned
 }
 
 // Activity returns when a session for which MayUnpin holds has run its latest routine, and its latest command.
@@ -102,7 +107,7 @@ func (in Inspector) Overwrites(info *sqltext.Analysis) bool {
 // keeps what it has, and stays pinned. The counts are saved as by SaveLeftovers. Errors are as for Inspect.
 func (in Inspector) Unpin(account GroupAccount) error {
 	s := in.state
-	s.after.ran, s.after.kept = time.Now(), keptForDoubt
+	s.after.ran, s.after.whyPinned = time.Now(), keptForDoubt
 	if !in.usable() || in.conn.Severed(in.gate) || s.Prepared.Unmovable() != "" {
 		return nil
 	}
@@ -113,10 +118,10 @@ func (in Inspector) Unpin(account GroupAccount) error {
 	case err != nil:
 		account.Warn("cannot list the locks of a session that has run a routine, so it stays pinned: run zeroagent init on the server again",
 			"host_group", s.group, "address", in.conn.Primary.Address, "needs", routines.LocksNeed(in.conn), "error", err)
-		s.after.kept = keptForUnlisted
+		s.after.whyPinned = keptForUnlisted
 		return nil
 	case locked:
-		s.after.kept = keptForLock
+		s.after.whyPinned = keptForLock
 		return nil
 	}
 	ended := s.after.ended
@@ -127,7 +132,7 @@ func (in Inspector) Unpin(account GroupAccount) error {
 		return err
 	}
 	if s.unseen != "" {
-		s.after.kept = cmp.Or(kept, keptForDoubt)
+		s.after.whyPinned = cmp.Or(kept, keptForDoubt)
 	}
 	texts := []string{clearSignal}
 	if !s.Autocommit() && (ended || !savepoints) { // the questions have taken metadata locks

@@ -101,8 +101,8 @@ func (in Inspector) CheckBefore(x *Statement) error {
 	if !s.unchecked {
 		return nil
 	}
-	starts := info.Class == sqltext.ClassBegin ||
-		!s.InTransaction() && (!s.Autocommit() || info.Class == sqltext.ClassDML || info.Count > 1 && info.CountedOn)
+	beginsImplicitly := !s.InTransaction() && (!s.Autocommit() || info.Class == sqltext.ClassDML || info.Count > 1 && info.CountedOn)
+	starts := info.Class == sqltext.ClassBegin || beginsImplicitly
 	notices := info.Leaves == 0 || info.Reads&(sqltext.LeftCounts|sqltext.LeftWarnings) != 0 || info.Opaque
 	if !starts || notices || s.PinReason() != "" || !in.usable() {
 		return nil

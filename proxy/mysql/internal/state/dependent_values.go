@@ -100,7 +100,10 @@ func (s *State) collatesLikeDatabase() bool {
 
 // parsedInOtherScope reports whether the server may have read a statement with other settings than a replay would give it.
 func (rec Recorder) parsedInOtherScope(x *Statement, earlier []sqltext.Effect) bool {
-	return rec.state.scopeUnknown || rec.state.collatesLikeDatabase() || slices.ContainsFunc(x.captures, isScopeKey) ||
-		slices.ContainsFunc(earlier, func(e sqltext.Effect) bool { return isScopeKey(e.Key) }) ||
-		x.Stmt != nil && !slices.Equal(x.Stmt.Scope.Settings, rec.state.Scope().Settings)
+	if rec.state.scopeUnknown || rec.state.collatesLikeDatabase() {
+		return true
+	}
+	commandSetsScope := slices.ContainsFunc(x.captures, isScopeKey) ||
+		slices.ContainsFunc(earlier, func(e sqltext.Effect) bool { return isScopeKey(e.Key) })
+	return commandSetsScope || x.Stmt != nil && !slices.Equal(x.Stmt.Scope.Settings, rec.state.Scope().Settings)
 }

@@ -17,36 +17,37 @@ import (
 
 const foundRowsQuery = "SELECT CAST(FOUND_ROWS() AS BINARY) LIMIT 1"
 
-// foundRows tracks FOUND_ROWS(), which unlike ROW_COUNT() outlasts most statements. It is lost if it is neither saved nor on the
+// foundRows tracks FOUND_ROWS(), which unlike ROW_COUNT() outlasts most statements. It is lost if it is neither cached nor on the
 // connection. The zero value is a session without a query, for which the value is undefined.
 type foundRows struct {
-	defined bool
-	present bool // on the current connection, unless that is Recounted
-	saved   bool // in n
-	wanted  bool // the client has used SQL_CALC_FOUND_ROWS or has asked, so the value is worth a query
-	latest  bool // it comes from the latest statement, whose ROW_COUNT() is -1
-	n       uint64
+	defined bool // a statement of the session has set the count
+	// FOUND_ROWS() on the current connection gives the client's count, unless a query of the proxy has overwritten it (Conn.Recounted).
+	onServer   bool
+	cached     bool // n holds the count, so it survives a change of connection
+	wanted     bool // the client has used SQL_CALC_FOUND_ROWS or has asked, so the value is worth a query
+	fromLatest bool // the count comes from the latest statement, whose ROW_COUNT() is -1
+	n          uint64
 }
 
 // MaxFoundRows bounds the rows that a server counts again.
 const MaxFoundRows = 1 << 24
 
 // on reports whether b gives the right value.
-func (f *foundRows) on(b *backend.Conn) bool { return !f.defined || f.present && !b.Recounted }
+func (f *foundRows) on(b *backend.Conn) bool { return !f.defined || f.onServer && !b.Recounted }
 
 // putOn records that b has got the right value.
-func (f *foundRows) putOn(b *backend.Conn) { f.present, b.Recounted = true, false }
+func (f *foundRows) putOn(b *backend.Conn) { f.onServer, b.Recounted = true, false }
 
 // unread reports whether the value is worth reading before the session leaves its connection.
-func (f *foundRows) unread() bool { return f.wanted && f.present && !f.saved }
+func (f *foundRows) unread() bool { return f.wanted && f.onServer && !f.cached }
 
 // foundBy returns the value after a command that has set it.
 func foundBy(x *Statement) foundRows {
 	single := x.Err == nil && x.Info.Count == 1
 	return foundRows{
 		defined: true, wanted: x.Info.CalcFoundRows && x.Err == nil, n: uint64(x.Rows),
-		latest: single && x.Last.Affected == 0 && (x.Rows > 0 || x.Info.Class == sqltext.ClassRead),
-		saved:  single && x.Info.Counts.FoundRows == sqltext.FoundSetToRows && x.Cmd.Complete && !x.Cursor && x.Rows <= MaxFoundRows,
+		fromLatest: single && x.Last.Affected == 0 && (x.Rows > 0 || x.Info.Class == sqltext.ClassRead),
+		cached:     single && x.Info.Counts.FoundRows == sqltext.FoundSetToRows && x.Cmd.Complete && !x.Cursor && x.Rows <= MaxFoundRows,
 	}
 }
 
@@ -56,11 +57,12 @@ func (f *foundRows) note(x *Statement, b *backend.Conn) {
 	if x.Info.Leaves&sqltext.LeftCounts == 0 {
 		return
 	}
-	sets := effect >= sqltext.FoundSetToRows || effect == sqltext.FoundSetOnMySQL && x.Info.Count == 1 && x.Last.Affected > 0 ||
-		x.Info.Opaque && (x.Rows > 0 || x.Results > x.Info.Count || x.Info.Executes != "") // presumably by a query
+	setByWrite := effect == sqltext.FoundSetOnMySQL && x.Info.Count == 1 && x.Last.Affected > 0
+	presumablyQueried := x.Info.Opaque && (x.Rows > 0 || x.Results > x.Info.Count || x.Info.Executes != "")
+	sets := effect >= sqltext.FoundSetToRows || setByWrite || presumablyQueried
 	switch {
 	case effect == sqltext.FoundKept, effect == sqltext.FoundSetOnMySQL && b.MariaDB:
-		f.latest = false
+		f.fromLatest = false
 	case sets && x.Err == nil, f.on(b):
 		*f = foundBy(x)
 		f.putOn(b)
@@ -72,17 +74,17 @@ func (f *foundRows) note(x *Statement, b *backend.Conn) {
 // save keeps the answer of a connection that had the right value.
 func (f *foundRows) save(value []byte) {
 	n, err := strconv.ParseUint(string(value), 10, 64)
-	f.defined, f.n, f.saved = true, n, err == nil
+	f.defined, f.n, f.cached = true, n, err == nil
 }
 
 // read runs a query whose first column is FOUND_ROWS(), and saves that. If b lacks the value, the row gets any saved one.
 func (f *foundRows) read(b *backend.Conn, query string, columns int, timeout time.Duration) ([][]byte, error) {
 	right := f.on(b)
 	row, err := b.QueryRow(query, columns, timeout)
-	f.present = false
+	f.onServer = false
 	if err == nil && right {
 		f.save(row[0])
-	} else if err == nil && f.saved {
+	} else if err == nil && f.cached {
 		row[0] = strconv.AppendUint(nil, f.n, 10)
 	}
 	return row, err
@@ -114,8 +116,8 @@ func (rs Restorer) restoreFoundRows(x *Statement) {
 	s := rs.state
 	f, use := &s.found, x.Info.Counts
 	f.wanted = f.wanted || use.ReadsFoundRows
-	needed := use.ReadsFoundRows && !f.on(rs.conn) || use.ReadsRowCount && f.latest && s.left.lost&sqltext.LeftCounts != 0
-	if !needed || x.hasCount || !f.saved || f.n > MaxFoundRows {
+	needed := use.ReadsFoundRows && !f.on(rs.conn) || use.ReadsRowCount && f.fromLatest && s.left.lost&sqltext.LeftCounts != 0
+	if !needed || x.hasCount || !f.cached || f.n > MaxFoundRows {
 		return
 	}
 	s.left.lose(sqltext.LeftCounts | sqltext.LeftWarnings)
@@ -126,7 +128,7 @@ func (rs Restorer) restoreFoundRows(x *Statement) {
 		return
 	}
 	f.putOn(rs.conn)
-	if f.latest {
+	if f.fromLatest {
 		s.left.made(sqltext.LeftCounts)
 	}
 }

@@ -57,7 +57,7 @@ func (in Inspector) questionTimeout() time.Duration {
 
 // NeedsInspection reports whether the session has state that only the server knows.
 func (s *State) NeedsInspection() bool {
-	return len(s.unread) > 0 || s.unseen != "" || s.left.present&sqltext.LeftInsertID != 0 || s.found.unread() || s.locks.due
+	return len(s.unread) > 0 || s.unseen != "" || s.left.onServer&sqltext.LeftInsertID != 0 || s.found.unread() || s.locks.due
 }
 
 // RanHiddenCode reports whether a routine, a trigger or dynamic SQL may have changed the session. Inspect is then expensive.
@@ -88,7 +88,7 @@ func (in Inspector) Inspect(account GroupAccount) error {
 			s.left.lose(sqltext.LeftWarnings)
 		}
 	}
-	if s.left.present&sqltext.LeftInsertID != 0 && in.usable() {
+	if s.left.onServer&sqltext.LeftInsertID != 0 && in.usable() {
 		s.unread = append(s.unread, insertIDKey)
 		s.setInsertID(0)
 	}
@@ -130,7 +130,7 @@ func (in Inspector) inspectUnseen(account GroupAccount) error {
 	}
 	s.unseen, s.changedUnseen, s.scopeUnknown, s.after = "", false, false, afterRoutines{}
 	if !found.unlisted {
-		s.left.present &^= sqltext.LeftUnnamedVariable
+		s.left.onServer &^= sqltext.LeftUnnamedVariable
 	}
 	return nil
 }

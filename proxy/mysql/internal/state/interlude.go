@@ -22,7 +22,7 @@ func MayNoticeReads(s *State, x *Statement) bool {
 // BeginInterlude precedes such reads. It returns only errors of the connection.
 func (rs Restorer) BeginInterlude(x *Statement) (i Interlude, _ error) {
 	if rs.conn.MariaDB || x.Info.Reads&sqltext.LeftWarnings != 0 { // on MySQL, x clears them
-		i.lost = rs.state.left.present & sqltext.LeftWarnings
+		i.lost = rs.state.left.onServer & sqltext.LeftWarnings
 	}
 	i.saved = rs.state.savedCounts
 	row, err := rs.state.found.read(rs.conn, countsQuery, 2, rs.state.cfg.ReadTimeout)

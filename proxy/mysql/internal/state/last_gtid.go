@@ -36,7 +36,7 @@ func (rs Restorer) supplyGTID(x *Statement) (replacement []byte, missing string)
 	}
 	text, ok := x.Cmd.QueryText()
 	if x.Stmt != nil || !ok || !x.Cmd.Complete || x.Info.Count > 1 && x.Info.Class == sqltext.ClassWrite { // that may define a routine
-		if s.left.present&sqltext.LeftGTID != 0 {
+		if s.left.onServer&sqltext.LeftGTID != 0 {
 			return nil, ""
 		}
 		return nil, gtidLost

@@ -11,8 +11,8 @@ import (
 // leftovers tracks the values that statements leave on a server connection, and that no other connection can be given.
 // Most sessions never read these values, so such a session moves. The session ends only if it then reads a lost value.
 type leftovers struct {
-	present sqltext.Leftover // on the current connection
-	lost    sqltext.Leftover
+	onServer sqltext.Leftover // the current connection can still answer for these
+	lost     sqltext.Leftover // these were overwritten by a query of the proxy, or stayed on an earlier connection
 
 	// These last until the client's next statement. See saved_warnings.go.
 	savedWarnings string
@@ -21,15 +21,15 @@ type leftovers struct {
 
 // made records that the current connection has new values.
 func (l *leftovers) made(which sqltext.Leftover) {
-	l.present |= which
+	l.onServer |= which
 	l.lost &^= which
 }
 
 // lose records that the connection's values were overwritten, or left behind.
 func (l *leftovers) lose(which sqltext.Leftover) {
 	l.questioned = l.questioned || which&sqltext.LeftWarnings != 0
-	l.lost |= l.present & which
-	l.present &^= which
+	l.lost |= l.onServer & which
+	l.onServer &^= which
 }
 
 // recorded notes values that the session state has, and that move with it.
@@ -37,7 +37,7 @@ func (l *leftovers) recorded(which sqltext.Leftover) {
 	if which&sqltext.LeftWarnings != 0 {
 		l.savedWarnings = ""
 	}
-	l.present &^= which
+	l.onServer &^= which
 	l.lost &^= which
 }
 
@@ -59,7 +59,7 @@ func (l *leftovers) missed(x *Statement) string {
 }
 
 // Has reports whether the current connection has any of these values of the session.
-func (s *State) Has(which sqltext.Leftover) bool { return s.left.present&which != 0 }
+func (s *State) Has(which sqltext.Leftover) bool { return s.left.onServer&which != 0 }
 
 // LoseWarnings records that a statement of the proxy's own clears the client's warnings.
 func (s *State) LoseWarnings() { s.left.lose(sqltext.LeftWarnings) }
@@ -109,7 +109,7 @@ func (rec Recorder) noteLeftovers(x *Statement) {
 		}
 	}
 	if info.Class >= sqltext.ClassDML {
-		left.present |= sqltext.LeftUnnamedSequence
+		left.onServer |= sqltext.LeftUnnamedSequence
 		s.unchecked = s.hasVariables
 		if x.Err != nil && rec.conn.Tracks() && left.lost&(sqltext.LeftInsertID|sqltext.LeftReportedID) == 0 {
 			left.made(sqltext.LeftReportedID) // a row before the failing one sets LAST_INSERT_ID(), and an ERR packet has no id
@@ -119,10 +119,10 @@ func (rec Recorder) noteLeftovers(x *Statement) {
 		}
 	}
 	if info.Class >= sqltext.ClassRead {
-		left.present |= sqltext.LeftUnnamedVariable
+		left.onServer |= sqltext.LeftUnnamedVariable
 	}
-	s.unverified = rec.conn.Tracks() && (s.unverified || left.present&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 ||
-		s.hasVariables && left.present&sqltext.LeftUnnamedVariable != 0)
+	s.unverified = rec.conn.Tracks() && (s.unverified || left.onServer&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 ||
+		s.hasVariables && left.onServer&sqltext.LeftUnnamedVariable != 0)
 }
 
 // knowsVariable reports whether the session or the text has assigned a user variable.

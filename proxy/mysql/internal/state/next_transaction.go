@@ -133,8 +133,8 @@ func (rec Recorder) noteOneTimeSettings(x *Statement) {
 	if len(s.once) == 0 || info.Class == sqltext.ClassSession { // SET autocommit=1 commits, but leaves the characteristics
 		return
 	}
-	if !x.watched && !s.InTransaction() && !hasEffect(info, setsNextTransaction) &&
-		(x.InTx || x.Err == nil && s.Autocommit() && (info.Class >= sqltext.ClassDML || !rec.conn.Tracks())) {
+	ranTransaction := x.InTx || x.Err == nil && s.Autocommit() && (info.Class >= sqltext.ClassDML || !rec.conn.Tracks())
+	if !x.watched && !s.InTransaction() && !hasEffect(info, setsNextTransaction) && ranTransaction {
 		s.dropPendingTransaction()
 	}
 	switch set := s.once[nextInsertID]; { // only a generated id uses it up

@@ -47,10 +47,10 @@ func (in Inspector) readLeftovers(wrote bool) (counts []string, _ error) {
 	if s.unseen != "" { // giving up on a busy server would end the session
 		timeout = in.questionTimeout()
 	}
-	if left.present&(sqltext.LeftCounts|sqltext.LeftUnnamedVariable|sqltext.LeftGTID) == 0 {
+	if left.onServer&(sqltext.LeftCounts|sqltext.LeftUnnamedVariable|sqltext.LeftGTID) == 0 {
 		return s.savedCounts, nil
 	}
-	gtid, logged := "NULL", left.present&sqltext.LeftGTID != 0
+	gtid, logged := "NULL", left.onServer&sqltext.LeftGTID != 0
 	if logged {
 		gtid = "@@last_gtid"
 	}
@@ -68,7 +68,7 @@ func (in Inspector) readLeftovers(wrote bool) (counts []string, _ error) {
 		}
 		counts = append(counts, count)
 	}
-	if left.present&sqltext.LeftCounts == 0 { // an earlier question has overwritten them
+	if left.onServer&sqltext.LeftCounts == 0 { // an earlier question has overwritten them
 		counts = s.savedCounts
 	}
 	left.lose(sqltext.LeftCounts | sqltext.LeftWarnings)
@@ -77,7 +77,7 @@ func (in Inspector) readLeftovers(wrote bool) (counts []string, _ error) {
 		return nil, errors.New("the session has lost a lock")
 	}
 	switch {
-	case left.present&sqltext.LeftUnnamedVariable == 0:
+	case left.onServer&sqltext.LeftUnnamedVariable == 0:
 	case in.conn.MariaDB:
 		names, err := in.conn.Query(userVariablesQuery, 1, timeout)
 		if err != nil {
@@ -89,9 +89,9 @@ func (in Inspector) readLeftovers(wrote bool) (counts []string, _ error) {
 				s.unread = append(s.unread, key)
 			}
 		}
-		left.present &^= sqltext.LeftUnnamedVariable
+		left.onServer &^= sqltext.LeftUnnamedVariable
 	case !wrote: // no trigger has run
-		left.present &^= sqltext.LeftUnnamedVariable
+		left.onServer &^= sqltext.LeftUnnamedVariable
 	}
 	return counts, nil
 }
@@ -109,7 +109,7 @@ func (s *State) SupplyCount(x *Statement) (replacement []byte, simple bool) {
 	value, alias := strconv.FormatUint(s.found.n, 10), string(m[3])
 	if len(m[2]) == len("ROW_COUNT") {
 		value = s.savedCounts[1]
-	} else if !s.found.saved {
+	} else if !s.found.cached {
 		return nil, true
 	} else {
 		x.OtherWarnings = 1 // FOUND_ROWS() is deprecated

@@ -45,6 +45,5 @@ func latestOf(s *State, keys ...string) string {
 // SnapshotNeedsPrimary is ReadsNeedPrimary for the first read of a read-only transaction. Warnings and a pending
 // SET TRANSACTION are no obstacle, because the primary's connection gets a statement too.
 func SnapshotNeedsPrimary(s *State) bool {
-	return !s.connected || s.xa || s.savepoint || len(s.unread) > 0 || len(s.once) > len(s.pendingTransaction()) || s.scopeUnknown ||
-		s.reportDue || s.falseModes != 0 || s.PinReason() != ""
+	return s.recordsIncomplete() || s.xa || s.savepoint || len(s.once) > len(s.pendingTransaction()) || s.PinReason() != ""
 }

@@ -17,8 +17,12 @@ import (
 // ReadsNeedPrimary reports whether a plain read may depend on the session's own connection, or would change it. A read
 // clears the warnings, and uses up a SET TRANSACTION. See also Settings.NeedPrimary.
 func (s *State) ReadsNeedPrimary() bool {
-	return !s.connected || s.Bound() || len(s.unread) > 0 || len(s.once) > 0 || s.scopeUnknown || s.reportDue ||
-		s.falseModes != 0 || s.Has(sqltext.LeftWarnings) || s.PinReason() != ""
+	return s.recordsIncomplete() || s.Bound() || len(s.once) > 0 || s.Has(sqltext.LeftWarnings) || s.PinReason() != ""
+}
+
+// recordsIncomplete reports whether the records may give a replica other settings or status flags than the session has.
+func (s *State) recordsIncomplete() bool {
+	return !s.connected || len(s.unread) > 0 || s.scopeUnknown || s.reportDue || s.falseModes != 0
 }
 
 // Settings are what a connection to a replica needs of a session.
@@ -128,7 +132,7 @@ func (s *State) UndoRead(c Checkpoint) {
 // RecordReplicaRead records that a replica has served a read, so the counts and warnings of earlier statements no longer matter.
 func (s *State) RecordReplicaRead(x *Statement) {
 	s.warnings.note(x)
-	s.found, s.savedCounts, s.warned, s.caller.kept = foundBy(x), nil, false, ""
+	s.found, s.savedCounts, s.warned, s.caller.whyPinned = foundBy(x), nil, false, ""
 	s.left.recorded(sqltext.LeftCounts | sqltext.LeftWarnings)
 }
 
@@ -142,7 +146,7 @@ func (s *State) SaveReadCounts(rows uint64) {
 func (rec Recorder) RecordRepeatedRead(x *Statement, rows uint64, exact bool) {
 	rec.state.left.made(sqltext.LeftCounts)
 	rec.noteLeftovers(x)
-	rec.state.found = foundRows{defined: true, latest: true, n: rows, saved: exact}
+	rec.state.found = foundRows{defined: true, fromLatest: true, n: rows, cached: exact}
 	rec.state.found.putOn(rec.conn)
 }
 

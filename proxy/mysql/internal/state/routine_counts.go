@@ -90,7 +90,7 @@ func (rs Restorer) setCounts(found uint64, changed int64) error {
 		}
 	}
 	b.Recounted = true
-	if f := &rs.state.found; err == nil && f.saved && f.n == found && (b.MariaDB || changed < 0) {
+	if f := &rs.state.found; err == nil && f.cached && f.n == found && (b.MariaDB || changed < 0) {
 		f.putOn(b)
 	}
 	return err

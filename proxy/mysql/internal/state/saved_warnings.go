@@ -15,7 +15,11 @@ const showWarnings = "SHOW WARNINGS"
 // saveWarnings keeps the answer to SHOW WARNINGS, if the questions of a switch are about to clear it. Its only error is ErrDiscard.
 func (in Inspector) saveWarnings() error {
 	s, b := in.state, in.conn
-	if !s.warned || !s.Has(sqltext.LeftWarnings) || s.InTransaction() || !s.NeedsInspection() && (!s.unverified || s.Unmovable() != "") {
+	if !s.warned || !s.Has(sqltext.LeftWarnings) || s.InTransaction() {
+		return nil
+	}
+	switchWillAsk := s.NeedsInspection() || s.unverified && s.Unmovable() == ""
+	if !switchWillAsk {
 		return nil
 	}
 	if _, open, _ := in.gate.Current(); open || !in.usable() || b.Severed(in.gate) {
@@ -73,7 +77,7 @@ func (in Inspector) SavedWarnings(text []byte) []byte {
 func (rs Restorer) hideOwnWarnings(x *Statement) error {
 	left := &rs.state.left
 	if x.Info.Reads&(sqltext.LeftWarnings|sqltext.LeftCounts) != sqltext.LeftWarnings || !left.questioned || !rs.conn.MySQL8 ||
-		(left.present|left.lost)&sqltext.LeftWarnings != 0 {
+		(left.onServer|left.lost)&sqltext.LeftWarnings != 0 {
 		return nil
 	}
 	return rs.conn.Exec("DO 0", rs.state.cfg.ReadTimeout)

@@ -151,16 +151,16 @@ func (s *State) Connected() bool { return s.connected }
 func (s *State) Detach() {
 	s.status &^= transactionFlags
 	s.savepoint, s.xa = false, false
-	if s.left.present&sqltext.LeftGTID != 0 {
+	if s.left.onServer&sqltext.LeftGTID != 0 {
 		s.lastGTID = "" // a later one was not read
 	}
 	if s.pendingTransaction() == nil {
 		s.unread = slices.DeleteFunc(s.unread, func(key string) bool { return key == watchedKey })
 	}
 	s.unread = slices.DeleteFunc(s.unread, func(key string) bool { return slices.Contains(s.login.retaken, key) })
-	s.hidden.own, s.caller.kept = 0, ""
-	s.left.lose(s.left.present)
-	s.found.present = false
+	s.hidden.own, s.caller.whyPinned = 0, ""
+	s.left.lose(s.left.onServer)
+	s.found.onServer = false
 	s.unverified, s.unchecked, s.changedRows, s.reportDue = false, false, false, false
 	if len(s.unread) > 0 {
 		s.pin("the value of " + s.unread[0] + " could not be read before its server was gone")

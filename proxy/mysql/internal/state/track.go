@@ -66,8 +66,9 @@ func (rec Recorder) TakeChanges(x *Statement, h link.Head) (link.Head, error) {
 	hidden := t.Proxy &^ t.Client
 	if h.Size == 5 { // an EOF packet has the flag alone
 		loggedSequence := t.Proxy&packet.TrackLastGTID != 0 && x.Info.Leaves&sqltext.LeftSequence != 0 && !x.Info.Returning && x.Info.Unseen == ""
-		if !loggedSequence && t.Client&backend.TrackTransactions == 0 && (!x.watched || x.Info.Unseen != "") &&
-			(x.Stmt == nil || x.Stmt.Scope.Database == rec.state.db) {
+		byTransactionTracker := t.Client&backend.TrackTransactions != 0 || x.watched && x.Info.Unseen == ""
+		inOtherDatabase := x.Stmt != nil && x.Stmt.Scope.Database != rec.state.db
+		if !loggedSequence && !byTransactionTracker && !inOtherDatabase {
 			rec.noteChanges(x, packet.Changes{From: t.Proxy & packet.TrackState})
 		}
 		if hidden != 0 && t.Client == 0 {

@@ -54,7 +54,7 @@ func (in Inspector) Verify(timeout time.Duration) error {
 		}
 		return nil
 	}
-	if s.left.present&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 {
+	if s.left.onServer&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 {
 		s.setInsertID(answers[0] | answers[1]<<16 | answers[2]<<32 | answers[3]<<48)
 	}
 	s.unchecked = s.unchecked && len(keys) == maxCaptured

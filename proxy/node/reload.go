@@ -7,8 +7,8 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// handOverMove bounds the wait for clients that move to other nodes before a reload.
-const handOverMove = 2 * time.Second
+// evacuationWait bounds the wait for clients that move to other nodes before a reload.
+const evacuationWait = 2 * time.Second
 
 // Registered reports whether the keepers have the node's registration.
 func (n *Node) Registered() bool { return n.registration.current() != nil }
@@ -21,7 +21,7 @@ func (n *Node) Evacuate(ctx context.Context) {
 	}
 	n.stopping.Store(true)
 	n.logins.wakeAll()
-	ctx, cancel := context.WithTimeout(ctx, handOverMove)
+	ctx, cancel := context.WithTimeout(ctx, evacuationWait)
 	defer cancel()
 	for len(n.dir.ClientsAt(n.cfg.ID)) > 0 && wait.Sleep(ctx, 10*time.Millisecond) {
 	}
