@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
@@ -74,15 +73,30 @@ func loginsOf(addresses []string, users []mysql.User) []userLogin {
 	return list
 }
 
+// lacksBesideMarkers is has.Lack(wanted) without the database of markers, which replicaMarkers judges with an allowance for lag.
+func lacksBesideMarkers(has, wanted mysql.Grants) []string {
+	onMarkers := func(g mysql.Grant) bool { return strings.HasPrefix(g.On, "`"+markers.Database+"`.") }
+	compared := mysql.Grants{}
+	for g := range wanted {
+		if !onMarkers(g) {
+			compared[g] = true
+		}
+	}
+	for g := range has {
+		if onMarkers(g) { // so that a partial revoke there is no difference either
+			compared[g] = true
+		}
+	}
+	return has.Lack(compared)
+}
+
 // shortfalls says which accounts lack privileges that they have on the primary. A GRANT may fall between two logins, so a
 // difference counts only when new logins to both servers have shown it again. shortfalls marks those attempts.
 func shortfalls(attempts map[userLogin]attempt, primary string) map[userLogin]string {
 	found, differ := map[userLogin]string{}, map[string]bool{}
 	for l, t := range attempts {
 		there := attempts[l.on(primary)]
-		lacks := slices.DeleteFunc(t.grants.Lack(there.grants), func(grant string) bool {
-			return strings.Contains(grant, " ON `"+markers.Database+"`.") // replicaMarkers covers these, and allows for lag
-		})
+		lacks := lacksBesideMarkers(t.grants, there.grants)
 		switch {
 		case len(lacks) == 0:
 			t.short = time.Time{}

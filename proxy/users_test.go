@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
+	"github.com/zerokeeper/zero/transport/markers"
 )
 
 // accounts lets these log in to a server of package mysql.
@@ -106,5 +107,15 @@ func TestRefusedFor(t *testing.T) {
 		if got := mysql.Refused(err); got != want {
 			t.Errorf("%v is a refusal: %v", err, got)
 		}
+	}
+}
+
+func TestShortfallsLeaveOutMarkers(t *testing.T) {
+	ours := "`" + markers.Database + "`"
+	everywhere := mysql.Grant{Privilege: "SELECT", On: "*.*"}
+	has := mysql.Grants{everywhere: true, {Privilege: "REVOKE SELECT", On: ours + ".*"}: true}
+	wanted := mysql.Grants{everywhere: true, {Privilege: "UPDATE", On: ours + ".`app`"}: true, {Privilege: "UPDATE", On: "`shop`.*"}: true}
+	if lacks := lacksBesideMarkers(has, wanted); len(lacks) != 1 || lacks[0] != "UPDATE ON `shop`.*" {
+		t.Errorf("the account lacks %q, want only UPDATE on shop", lacks)
 	}
 }

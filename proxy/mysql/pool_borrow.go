@@ -27,7 +27,7 @@ type borrower struct {
 
 	optionSetOn     *backend.Conn // the connection on which the client has run COM_SET_OPTION
 	idReadOn        *backend.Conn // the connection whose CONNECTION_ID() the client has read
-	giveBackFailure string        // why giveBack has failed; valid until the next answer
+	giveBackFailure state.Pin     // why giveBack has failed; valid until the next answer
 	wrote           bool          // the session has written since it borrowed the connection
 
 	readsCounts bool // some session of the user has read a value that cannot follow a session, as in SELECT ROW_COUNT()+1

@@ -57,5 +57,5 @@ func (br *borrower) yieldsBefore(info *sqltext.Analysis) bool {
 	}
 	mayRead := info.Reads&^(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 || info.Unseen != ""
 	keeps := info.Leaves == 0 || info.Class == sqltext.ClassSession && !br.grace.overdue()
-	return !mayRead && !keeps && br.whyKeepConnection() == "" && b.Slot.Wanted()
+	return !mayRead && !keeps && br.whyKeepConnection().Text == "" && b.Slot.Wanted()
 }

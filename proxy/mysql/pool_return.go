@@ -3,6 +3,7 @@ package mysql
 import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
@@ -22,37 +23,37 @@ import (
 //
 // A session that ends, changes its user or moves to another primary leaves its connection in any case (poolOrClose).
 
-// whyKeepConnection says why the session must keep its connection. It returns "" if giveBack may be tried, which can still
+// whyKeepConnection gives a reason for the session to keep its connection. It gives none if giveBack may be tried, which can still
 // find a reason: this runs after every command, so it examines neither prepared statements nor the effects of routines.
-func (br *borrower) whyKeepConnection() string {
+func (br *borrower) whyKeepConnection() state.Pin {
 	switch {
-	case br.state.InTransaction() && !br.state.LocksTables(): // InTransaction is also true under LOCK TABLES, which PinReason names
-		return "it has an open transaction"
+	case br.state.InTransaction() && !br.state.LocksTables(): // InTransaction is also true under LOCK TABLES, which Pin names
+		return state.Pin{Text: "it has an open transaction"}
 	case br.idReadOn == br.ctl.backend:
-		return "it has read CONNECTION_ID()"
+		return state.Pin{Text: "it has read CONNECTION_ID()"}
 	case br.state.Has(sqltext.LeftSequence):
-		return "it has advanced a sequence"
+		return state.Pin{Text: "it has advanced a sequence"}
 	case br.state.Profiled():
-		return "it has turned on profiling or the optimizer trace"
-	case br.giveBackFailure != "":
+		return state.Pin{Text: "it has turned on profiling or the optimizer trace"}
+	case br.giveBackFailure.Text != "":
 		return br.giveBackFailure
 	}
 	if br.state.Unpins && br.ctl.ticket == nil {
 		if in := br.state.Inspector(br.ctl.backend, nil); in.MayUnpin() || in.WhyStillPinned() != "" {
-			return in.WhyStillPinned() // giveBack examines the session, unless it has done so
+			return state.Pin{Text: in.WhyStillPinned()} // giveBack examines the session, unless it has done so
 		}
 	}
-	if reason := br.state.PinReason(); reason != "" || br.ctl.ticket == nil {
+	if reason := br.state.Pin(); reason.Text != "" || br.ctl.ticket == nil {
 		return reason
 	}
-	return "a switch waits for it"
+	return state.Pin{Text: "a switch waits for it"}
 }
 
 // offer lets the pool recall the connection of a session that has become idle. It returns the slot for endOffer, or nil if
 // the session has no pooled connection or must keep it.
 func (br *borrower) offer(limits PoolLimits) *backend.Slot {
 	var slot *backend.Slot
-	reason := ""
+	var reason state.Pin
 	if br.ctl.backend != nil && br.ctl.backend.Slot != nil && limits.Max > 0 {
 		slot, reason = br.ctl.backend.Slot, br.whyKeepConnection()
 	}
@@ -61,7 +62,7 @@ func (br *borrower) offer(limits PoolLimits) *backend.Slot {
 		br.ctl.pinned = reason
 		br.ctl.mu.Unlock()
 	}
-	if slot == nil || reason != "" {
+	if slot == nil || reason.Text != "" {
 		return nil
 	}
 	if br.recall == nil {
@@ -94,7 +95,7 @@ func (s *session) endOffer(slot *backend.Slot, silent bool) error {
 // transactions, and their applications may first read on a second connection. Held sessions must leave room for those reads.
 func (br *borrower) yieldsWhileHeld() bool {
 	b := br.ctl.backend
-	return b != nil && b.Slot != nil && br.whyKeepConnection() == "" && b.Slot.Crowded()
+	return b != nil && b.Slot != nil && br.whyKeepConnection().Text == "" && b.Slot.Crowded()
 }
 
 // giveBack reads what only the server knows about the session, and returns the connection to its pool. The next command
@@ -106,7 +107,7 @@ func (s *session) giveBack() error {
 		}
 	}
 	b, br := s.ctl.backend, &s.borrower
-	if br.giveBackFailure = s.state.Unmovable(); br.giveBackFailure != "" {
+	if br.giveBackFailure = s.state.Obstacle(); br.giveBackFailure.Text != "" {
 		return nil
 	}
 	if !link.Quiet(b.Net) || b.Severed(s.group.Gate) {
@@ -116,7 +117,7 @@ func (s *session) giveBack() error {
 	if saved, err := s.inspector().SaveLeftovers(br.wrote); err != nil {
 		return s.afterLoss(false, err)
 	} else if !saved {
-		br.giveBackFailure = "the server does not describe its state"
+		br.giveBackFailure = state.Pin{Text: "the server does not describe its state"}
 		return nil
 	}
 	// inspect verifies too, but its short timeout would take a busy server for a dead one.
@@ -126,7 +127,7 @@ func (s *session) giveBack() error {
 	if err := s.inspect(); err != nil {
 		return err
 	}
-	if br.giveBackFailure = s.state.Unmovable(); br.giveBackFailure == "" && s.ctl.backend != nil {
+	if br.giveBackFailure = s.state.Obstacle(); br.giveBackFailure.Text == "" && s.ctl.backend != nil {
 		s.leaveBackend()
 		br.counting, br.wrote, br.grace = false, false, grace{}
 	}

@@ -43,7 +43,7 @@ func (br *borrower) afterAnswer(b *backend.Conn, x *exchange) {
 	if b.Slot == nil || b != br.ctl.backend {
 		return
 	}
-	br.giveBackFailure, br.wrote = "", br.wrote || x.Info.Class >= sqltext.ClassDML
+	br.giveBackFailure, br.wrote = state.Pin{}, br.wrote || x.Info.Class >= sqltext.ClassDML
 	if x.Cmd.Code() == packet.ComSetOption {
 		br.optionSetOn = b
 	}

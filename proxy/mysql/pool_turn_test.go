@@ -53,7 +53,7 @@ func TestProfilesPinTheirSession(t *testing.T) {
 		c.must("DO 1") // the session has rested before it
 		s := p.session(c.id)
 		s.ctl.mu.Lock()
-		reason := s.ctl.pinned
+		reason := s.ctl.pinned.Text
 		s.ctl.mu.Unlock()
 		if strings.Contains(reason, "profiling") != pins {
 			t.Errorf("%s: pinned for %q", text, reason)

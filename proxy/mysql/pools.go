@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -286,28 +285,17 @@ func (srv *Server) closePools() {
 	}
 }
 
-// pinKind leaves the names of routines and variables out of a reason.
-func pinKind(reason string) string {
-	switch {
-	case strings.HasPrefix(reason, "it has run ") && strings.Contains(reason, ", "):
-		return "it has run a routine, a trigger or dynamic SQL"
-	case strings.HasPrefix(reason, "the value of "):
-		return "the value of a variable could not be read"
-	}
-	return reason
-}
-
 // Pools describes the pools, sorted by host group and address.
 func (srv *Server) Pools() []PoolStats {
 	pinned := map[poolName]map[string]int{}
 	for _, s := range srv.all() {
 		s.ctl.mu.Lock()
-		if s.ctl.pinned != "" && s.ctl.backend != nil {
+		if s.ctl.pinned.Text != "" && s.ctl.backend != nil {
 			name := poolName{s.user.HostGroup, s.ctl.backend.Primary.Address}
 			if pinned[name] == nil {
 				pinned[name] = map[string]int{}
 			}
-			pinned[name][pinKind(s.ctl.pinned)]++
+			pinned[name][s.ctl.pinned.Label()]++
 		}
 		s.ctl.mu.Unlock()
 	}

@@ -84,7 +84,7 @@ func (r *rivalry) take(address string, graceOver bool) (taken, kept bool, err er
 		var key any
 		err := r.whenIdle(address, func(s *session) {
 			kept = s.ctl.backend != nil
-			if !kept || s.ctl.backend.Slot == nil || s.borrower.whyKeepConnection() != "" || inGrace(s) && !graceOver {
+			if !kept || s.ctl.backend.Slot == nil || s.borrower.whyKeepConnection().Text != "" || inGrace(s) && !graceOver {
 				return
 			}
 			key = s.ctl.backend.Slot.Key()

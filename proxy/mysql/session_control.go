@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 )
 
 // control is the part of a session that other goroutines act on: a KILL, a shutdown, the gate at the end of a lease, the
@@ -34,7 +35,7 @@ type control struct {
 	reading     *reading                // the read that runs on a replica; nil if there is none
 	wait        context.CancelCauseFunc // ends a wait for the gate or for a server; nil if the session is not waiting
 	withholdsOK bool                    // an OK is kept from the client until there is a lease again
-	pinned      string                  // why the idle session keeps its pooled connection; empty if it does not
+	pinned      state.Pin               // why the idle session keeps its pooled connection; empty if it does not
 
 	// Other goroutines write these too.
 	idle      idleState
@@ -131,7 +132,7 @@ func (ctl *control) takeBackend() *backend.Conn {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
 	b := ctl.backend
-	ctl.backend, ctl.pinned = nil, ""
+	ctl.backend, ctl.pinned = nil, state.Pin{}
 	return b
 }
 

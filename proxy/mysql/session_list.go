@@ -56,7 +56,7 @@ func (s *session) view() api.ClientSession {
 	if r := s.ctl.reading; r != nil && r.conn != nil {
 		v.Server, v.Thread = r.conn.Primary.Address, r.conn.ThreadID
 	}
-	v.Pinned = shownName(s.ctl.pinned)
+	v.Pinned = shownName(s.ctl.pinned.Text)
 	if since := s.activity.since.Load(); since != 0 && s.srv.queries.table != nil {
 		v.ForMS = (s.srv.queries.now() - time.Duration(since)).Milliseconds()
 	}

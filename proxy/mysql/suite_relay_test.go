@@ -113,7 +113,7 @@ func (r *suiteRelay) before(address string, text []byte) error {
 	if err != nil {
 		return err
 	} else if kept {
-		return r.whenIdle(address, func(s *session) { r.kept[cmp.Or(pinKind(s.borrower.whyKeepConnection()), "the grace")]++ })
+		return r.whenIdle(address, func(s *session) { r.kept[cmp.Or(s.borrower.whyKeepConnection().Label(), "the grace")]++ })
 	}
 	if reads && !r.applied && r.stopped == nil {
 		// Some files break an applier, or keep it busy for minutes. The primary then serves their reads.

@@ -15,26 +15,44 @@ import (
 // Most routines leave nothing in their session. Unpin proves that outside a switch, so that the session can share its
 // connection, read on replicas and survive a failover. It is stricter than Inspect, because a session in doubt can simply stay.
 
-// Why a session stays pinned. They are labels of a metric, so they have no names from SQL.
+// keptReason is why a session that has run a routine stays pinned.
+type keptReason uint8
+
 const (
-	keptForLock     = "a routine has left a lock or a HANDLER"
-	keptForUnlisted = "it has run a routine and the server does not list locks"
-	keptForPrepare  = "a routine may have left a statement of PREPARE"
-	keptForTable    = "a routine may have left a temporary table"
-	keptForSetting  = "a routine has left a setting that cannot be restored"
-	keptForCount    = "it runs routines and has a row count that cannot be restored"
-	keptForWarnings = "earlier warnings may have outlasted its routine"
-	keptForDoubt    = "it has run a routine and the server does not describe its state"
+	notKept keptReason = iota
+	keptForLock
+	keptForUnlisted
+	keptForPrepare
+	keptForTable
+	keptForSetting
+	keptForCount
+	keptForWarnings
+	keptForDoubt
+	keptReasons // the number of reasons
 )
+
+// keptTexts are labels of a metric, so they have no names from SQL.
+var keptTexts = [keptReasons]string{
+	keptForLock:     "a routine has left a lock or a HANDLER",
+	keptForUnlisted: "it has run a routine and the server does not list locks",
+	keptForPrepare:  "a routine may have left a statement of PREPARE",
+	keptForTable:    "a routine may have left a temporary table",
+	keptForSetting:  "a routine has left a setting that cannot be restored",
+	keptForCount:    "it runs routines and has a row count that cannot be restored",
+	keptForWarnings: "earlier warnings may have outlasted its routine",
+	keptForDoubt:    "it has run a routine and the server does not describe its state",
+}
+
+func (r keptReason) String() string { return keptTexts[r] }
 
 // afterRoutines is what has happened since a session first ran hidden code that is still unexamined.
 type afterRoutines struct {
-	ran       time.Time // of the latest routine, or of the latest Unpin
-	answered  time.Time // of the latest command
-	whyPinned string    // why Unpin has failed, until a statement may have changed that
-	dynamic   bool      // the code may have changed sql_mode or the client's character set, which a routine cannot
-	ended     bool      // the client has ended a transaction since the latest routine
-	written   uint64    // bytes to the server before the first such command
+	ran       time.Time  // of the latest routine, or of the latest Unpin
+	answered  time.Time  // of the latest command
+	whyPinned keptReason // why Unpin has failed, until a statement may have changed that
+	dynamic   bool       // the code may have changed sql_mode or the client's character set, which a routine cannot
+	ended     bool       // the client has ended a transaction since the latest routine
+	written   uint64     // bytes to the server before the first such command
 }
 
 // note records an answered command.
@@ -45,14 +63,14 @@ func (a *afterRoutines) note(x *Statement) {
 		a.ran = a.answered
 	}
 	if info.Unseen != "" || info.Effects != nil || info.Ends(0) || a.whyPinned == keptForLock || a.whyPinned == keptForUnlisted {
-		a.whyPinned = ""
+		a.whyPinned = notKept
 	}
 }
 
 // caller keeps a session that runs routines on its connection while that has a value which a move would lose without an error.
 type caller struct {
-	calls     bool   // the session has run a routine or dynamic SQL
-	whyPinned string // why it is pinned until its next statement, or ""
+	calls     bool       // the session has run a routine or dynamic SQL
+	whyPinned keptReason // why it is pinned until its next statement
 }
 
 // noteCaller precedes noteLeftovers.
@@ -61,7 +79,7 @@ func (rec Recorder) noteCaller(x *Statement) {
 	if c.calls = c.calls || s.Unpins && x.Info.Unseen != ""; !c.calls || x.Prepares != nil {
 		return
 	}
-	c.whyPinned = ""
+	c.whyPinned = notKept
 	switch {
 	case x.Err != nil:
 	case !x.CountSaved && (x.Last.Affected > maxRoutineCount || x.Last.Affected > 1 && !rec.conn.MariaDB): // see setCounts
@@ -86,10 +104,10 @@ func (s *State) staysDespiteUnpin() bool {
 
 // WhyStillPinned says why routines keep the session pinned although it may be unpinned, or "".
 func (in Inspector) WhyStillPinned() string {
-	if s := in.state; s.unseen != "" && s.after.whyPinned != "" {
-		return s.after.whyPinned
+	if s := in.state; s.unseen != "" && s.after.whyPinned != notKept {
+		return s.after.whyPinned.String()
 	}
-	return in.state.caller.whyPinned
+	return in.state.caller.whyPinned.String()
 }
 
 // Activity returns when a session for which MayUnpin holds has run its latest routine, and its latest command.
@@ -145,29 +163,29 @@ func (in Inspector) Unpin(account GroupAccount) error {
 }
 
 // recordHidden is Unpin for a session without locks. savepoints is false if the connection is known to have run no SAVEPOINT.
-func (in Inspector) recordHidden(account GroupAccount) (kept string, savepoints bool, _ error) {
+func (in Inspector) recordHidden(account GroupAccount) (kept keptReason, savepoints bool, _ error) {
 	s, b := in.state, in.conn
 	if s.reportDue { // the answer to a question would carry the report away
 		if err := s.LearnStatus(b); err != nil {
-			return "", true, err
+			return notKept, true, err
 		}
 	}
 	if saved, err := in.SaveLeftovers(true); !saved {
-		return "", true, err
+		return notKept, true, err
 	}
 	s.left.lose(sqltext.LeftWarnings)
 	traces, err := routines.ReadTraces(b, in.questionTimeout())
 	if err != nil {
-		return "", true, err
+		return notKept, true, err
 	}
-	if kept, err = in.judge(traces); kept == "" && err == nil {
+	if kept, err = in.judge(traces); kept == notKept && err == nil {
 		err = in.recordVariables(account, traces)
 	}
 	return kept, traces.Savepoints > 0, err
 }
 
-// judge returns why the traces keep a session pinned, or "".
-func (in Inspector) judge(t routines.Traces) (kept string, _ error) {
+// judge returns why the traces keep a session pinned, or notKept.
+func (in Inspector) judge(t routines.Traces) (kept keptReason, _ error) {
 	s := in.state
 	s.profiled = t.Profiled
 	switch {
@@ -179,12 +197,15 @@ func (in Inspector) judge(t routines.Traces) (kept string, _ error) {
 		return keptForPrepare, nil
 	case t.Savepoints > 0 && !s.Autocommit() && !s.after.ended: // no status flag shows a transaction that has only a savepoint
 		return keptForDoubt, nil
-	case t.Creates == 0 || s.hidden.reason != "":
-		return "", nil
+	case t.Creates == 0 || s.hidden.reason.Text != "":
+		return notKept, nil
 	}
-	s.hidden.reason = keptForTable
+	s.hidden.reason = Pin{Text: keptForTable.String()}
 	err := in.forgetDroppedTables()
-	kept, s.hidden.reason = s.hidden.reason, "" // a switch judges for itself
+	if s.hidden.reason.Text != "" {
+		kept = keptForTable
+	}
+	s.hidden.reason = Pin{} // a switch judges for itself
 	return kept, err
 }
 
@@ -258,7 +279,7 @@ func (in Inspector) tryRecords(seq uint64) error {
 	}
 	_, err := in.conn.RunAll(texts)
 	if isRefusal(err) {
-		in.state.pin(keptForSetting)
+		in.state.pin(keptForSetting.String())
 	}
 	return err
 }

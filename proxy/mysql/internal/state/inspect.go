@@ -165,18 +165,18 @@ func (in Inspector) examine(account GroupAccount) (found inspection, err error) 
 		there  bool
 		reason string
 	}{
-		{found.handlers > 0, "a HANDLER"}, {found.prepared > s.countPrepared(), "a statement of PREPARE"},
+		{found.handlers > 0, "and has or had a HANDLER"}, {found.prepared > s.countPrepared(), "and has or had a statement of PREPARE"},
 	} {
 		if object.there {
-			s.pin("it has run " + s.unseen + ", and has or had " + object.reason)
+			s.addPin(s.hiddenCodePin(object.reason))
 		}
 	}
 	if found.locks > 0 {
-		s.pin("it has run " + s.unseen + ", and its locks of GET_LOCK were released")
+		s.addPin(s.hiddenCodePin("and its locks of GET_LOCK were released"))
 		return found, errLocksReleased
 	}
 	if found.temporary > 0 {
-		s.hidden.reason = "it has run " + s.unseen + ", and has or had temporary tables"
+		s.hidden.reason = s.hiddenCodePin("and has or had temporary tables")
 	}
 	if err != nil {
 		return found, err

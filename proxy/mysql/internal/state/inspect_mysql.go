@@ -118,8 +118,8 @@ func (in Inspector) findUserVariables(account GroupAccount, found *inspection) e
 	if s.changedUnseen {
 		account.Warn("cannot list the user variables of a session, which therefore cannot move: "+
 			"grant the host group's user SELECT on performance_schema.user_variables_by_thread", "host_group", s.group, "error", err)
-		s.pin("it has run " + s.unseen + ", which may have set user variables, and the host group's user cannot read " +
-			"performance_schema.user_variables_by_thread")
+		s.addPin(s.hiddenCodePin("which may have set user variables, and the host group's user cannot read " +
+			"performance_schema.user_variables_by_thread"))
 	}
 	found.unlisted = true
 	for key := range s.records {

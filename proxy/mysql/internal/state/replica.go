@@ -132,7 +132,7 @@ func (s *State) UndoRead(c Checkpoint) {
 // RecordReplicaRead records that a replica has served a read, so the counts and warnings of earlier statements no longer matter.
 func (s *State) RecordReplicaRead(x *Statement) {
 	s.warnings.note(x)
-	s.found, s.savedCounts, s.warned, s.caller.whyPinned = foundBy(x), nil, false, ""
+	s.found, s.savedCounts, s.warned, s.caller.whyPinned = foundBy(x), nil, false, notKept
 	s.left.recorded(sqltext.LeftCounts | sqltext.LeftWarnings)
 }
 

@@ -84,9 +84,9 @@ type resettable struct {
 	hidden          hiddenTables
 	userLocks       map[string]int // GET_LOCK by name; "" for names that are not literals
 	locks           namedLocks
-	computed        map[string]string // by name: why a PREPAREd statement cannot be replayed
-	nextTransaction bool              // a routine's SET TRANSACTION is pending
-	pins            map[string]bool   // further reasons, which last until a reset
+	computed        map[string]string  // by name: why a PREPAREd statement cannot be replayed
+	nextTransaction bool               // a routine's SET TRANSACTION is pending
+	pins            map[string]pinKind // further reasons by their text, which last until a reset
 
 	// What the status flags omit or get wrong.
 	tableLocks bool         // LOCK TABLES
@@ -158,56 +158,55 @@ func (s *State) Detach() {
 		s.unread = slices.DeleteFunc(s.unread, func(key string) bool { return key == watchedKey })
 	}
 	s.unread = slices.DeleteFunc(s.unread, func(key string) bool { return slices.Contains(s.login.retaken, key) })
-	s.hidden.own, s.caller.whyPinned = 0, ""
+	s.hidden.own, s.caller.whyPinned = 0, notKept
 	s.left.lose(s.left.onServer)
 	s.found.onServer = false
 	s.unverified, s.unchecked, s.changedRows, s.reportDue = false, false, false, false
 	if len(s.unread) > 0 {
-		s.pin("the value of " + s.unread[0] + " could not be read before its server was gone")
+		s.addPin(unreadValuePin(s.unread[0], "could not be read before its server was gone"))
 		s.unread = nil
 	}
 }
 
-// Unmovable returns why the session cannot move to another connection, or "".
-func (s *State) Unmovable() string {
-	if reason := s.PinReason(); reason != "" {
-		return reason
+// Unmovable is the text of Obstacle, or "".
+func (s *State) Unmovable() string { return s.Obstacle().Text }
+
+// Obstacle returns why the session cannot move to another connection.
+func (s *State) Obstacle() Pin {
+	if pin := s.Pin(); pin.Text != "" {
+		return pin
 	}
-	return s.Prepared.Unmovable()
+	return Pin{Text: s.Prepared.Unmovable()}
 }
 
-// PinReason is Unmovable without the look at each prepared statement. It is cheap enough to call for every query.
-func (s *State) PinReason() string {
+// PinReason is the text of Pin, or "".
+func (s *State) PinReason() string { return s.Pin().Text }
+
+// Pin is Obstacle without the look at each prepared statement. It is cheap enough to call for every query.
+func (s *State) Pin() Pin {
 	switch {
 	case len(s.tempTables) > 0:
-		return "it has temporary tables"
-	case s.hidden.reason != "":
+		return Pin{Text: "it has temporary tables"}
+	case s.hidden.reason.Text != "":
 		return s.hidden.reason
 	case len(s.userLocks) > 0:
-		return "it holds a lock of GET_LOCK"
+		return Pin{Text: "it holds a lock of GET_LOCK"}
 	case s.tableLocks || s.globalLock:
-		return "it has locked tables"
+		return Pin{Text: "it has locked tables"}
 	case s.nextTransaction:
-		return "a routine has run SET TRANSACTION for its next transaction"
+		return Pin{Text: "a routine has run SET TRANSACTION for its next transaction"}
 	}
 	for _, reason := range s.computed { // all are the same
-		return reason
+		return Pin{Text: reason}
 	}
 	if s.unseen != "" {
-		return "it has run " + s.unseen + ", whose effects on the session are not seen"
+		return s.hiddenCodePin("whose effects on the session are not seen")
 	}
 	if len(s.pins) > 0 {
-		return slices.Min(slices.Collect(maps.Keys(s.pins))) // the same reason every time
+		text := slices.Min(slices.Collect(maps.Keys(s.pins))) // the same reason every time
+		return Pin{text, s.pins[text]}
 	}
-	return ""
-}
-
-// pin makes the session unmovable until its next reset.
-func (s *State) pin(reason string) {
-	if s.pins == nil {
-		s.pins = make(map[string]bool)
-	}
-	s.pins[reason] = true
+	return Pin{}
 }
 
 // ErrUnmovable ends a session that has state which cannot be carried to another server.

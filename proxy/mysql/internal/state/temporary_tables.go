@@ -31,8 +31,8 @@ func CheckTables(autocommit bool) []string {
 
 // hiddenTables is what a session knows about the temporary tables of routines and dynamic SQL.
 type hiddenTables struct {
-	reason string // why the session may have one; "": it has none
-	own    int    // temporary tables that the client's own statements have created on the current connection
+	reason Pin // why the session may have one; zero: it has none
+	own    int // temporary tables that the client's own statements have created on the current connection
 }
 
 // noteTables records what an answered command means for the hidden temporary tables.
@@ -47,7 +47,7 @@ func (rec Recorder) noteTables(x *Statement) {
 			creates, drops = creates || e.Kind == sqltext.EffTempTable, drops || e.Kind == sqltext.EffDropTable
 		}
 	}
-	if drops && h.reason != "" {
+	if drops && h.reason.Text != "" {
 		rec.state.unseen = cmp.Or(rec.state.unseen, "DROP TABLE") // the next question may find none
 	}
 	if info.Count != 1 || !creates || !x.Cmd.Complete {
@@ -66,7 +66,7 @@ func (rec Recorder) noteTables(x *Statement) {
 // errors of the connection.
 func (in Inspector) forgetDroppedTables() error {
 	s, b := in.state, in.conn
-	if len(s.tempTables) == 0 && s.hidden.reason == "" {
+	if len(s.tempTables) == 0 && s.hidden.reason.Text == "" {
 		return nil
 	}
 	if len(s.once) > 0 || s.nextTransaction || len(s.pins) > 0 {
@@ -82,7 +82,7 @@ func (in Inspector) forgetDroppedTables() error {
 	case !answered:
 		return err
 	case answer.State == "45000" && answer.Message == NoTables:
-		s.tempTables, s.hidden.reason = nil, ""
+		s.tempTables, s.hidden.reason = nil, Pin{}
 	default:
 		s.cfg.Log.Debug("the session may have temporary tables", "address", b.Primary.Address, "thread", b.ThreadID, "code", answer.Code)
 	}

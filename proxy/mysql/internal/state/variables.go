@@ -63,10 +63,10 @@ func (in Inspector) capture(keys []string) error {
 		switch {
 		case errors.As(err, &e):
 			if e.Code != packet.CodeUnknownVariable {
-				in.state.pin("the value of " + key + " could not be read")
+				in.state.addPin(unreadValuePin(key, "could not be read"))
 			}
 		case errors.Is(err, packet.ErrMalformed):
-			in.state.pin("the value of " + key + " is not understood")
+			in.state.addPin(unreadValuePin(key, "is not understood"))
 		case err != nil:
 			return fmt.Errorf("read %s: %w", key, err)
 		}
