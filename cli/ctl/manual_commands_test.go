@@ -90,6 +90,7 @@ var topics = map[string]string{
 	"zeroctl brake":              "../ha/failover.md#pausing-automatic-failover",
 	"zeroctl clone start":        "../ha/replicas.md#rebuilds",
 	"zeroctl console":            "../operate/console.md",
+	"zeroctl config edition":     "configuration.md#edition",
 	"zeroctl config push":        "configuration.md#changing-the-configuration",
 	"zeroctl config rollback":    "configuration.md#changing-the-configuration",
 	"zeroctl group import":       "../start/install-by-hand.md",

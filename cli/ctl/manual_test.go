@@ -66,14 +66,42 @@ func allowed(key conf.Key) string {
 	return fmt.Sprintf("%s: %s", key.Kind, key.Range)
 }
 
+// defaultsOf is a key's default in each edition.
+func defaultsOf(key conf.Key) string {
+	text := key.Default
+	for _, d := range conf.Defaults() {
+		if d.Key == key.Path {
+			text += fmt.Sprintf("; %s from [edition](#edition) %d", d.New, d.Edition)
+		}
+	}
+	return text
+}
+
+func editionsTable() string {
+	code := func(word string) string {
+		if word == "" {
+			return "none"
+		}
+		return "`" + word + "`"
+	}
+	table := "| edition | key | old | new | consent | effect |\n|---|---|---|---|---|---|\n"
+	for _, d := range conf.Defaults() {
+		table += fmt.Sprintf("| %d | %s | %s | %s | %s | %s |\n", d.Edition, code(d.Key), d.Old, d.New, code(d.Consent), markCode(d.Doc))
+	}
+	return table
+}
+
 func TestManualConfiguration(t *testing.T) {
+	var editions string
 	var b strings.Builder
 	for _, key := range conf.Schema() {
 		doc := markCode(key.Doc)
 		_, name, nested := strings.Cut(key.Path, ".")
 		switch {
+		case key.Path == "edition":
+			editions = fmt.Sprintf("%s A whole number %s. If absent: %s.\n\n%s", doc, key.Range, key.Default, editionsTable())
 		case nested:
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", name, allowed(key), key.Default, doc)
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", name, allowed(key), defaultsOf(key), doc)
 		default:
 			if key.Kind == conf.KindList {
 				doc += " A list of " + key.Range + "."
@@ -85,7 +113,7 @@ func TestManualConfiguration(t *testing.T) {
 			fmt.Fprintf(&b, "\n## %s\n\n%s %s\n\n| key | value | default | meaning |\n|---|---|---|---|\n", key.Path, doc, absent)
 		}
 	}
-	holdPage(t, "reference/configuration.md", map[string]string{"keys": b.String()})
+	holdPage(t, "reference/configuration.md", map[string]string{"keys": b.String(), "editions": editions})
 
 	_, example, _ := strings.Cut(fileText(t, "../../docs/reference/configuration.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")

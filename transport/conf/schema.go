@@ -65,8 +65,8 @@ var schema = []Key{
 	},
 	boolean("basic.unpin_after_routines", "false", "A session is pooled and split again once the proxy has found that its routines left nothing behind. A user's replay implies it. Older proxies ignore the key."),
 
-	section("stop_service", "a proxy never takes itself out of service", "Conditions under which a proxy unregisters after too many refused switch requests."),
-	boolean("stop_service.enabled", "false", "Let a proxy take itself out of service. Without it, the section changes nothing."),
+	section("stop_service", "the defaults of its keys", "Conditions under which a proxy unregisters after too many refused switch requests."),
+	boolean("stop_service.enabled", "false", "Let a proxy take itself out of service. While it is false, the section changes nothing."),
 	boolean("stop_service.offline_on_lost_keeper", "false", "Also close the MySQL port when the proxy stops serving."),
 	integer("stop_service.offline_swh_rejected_num", 3, 1, 1000, "refusals", "Consecutive refusals after which a host group counts as down."),
 	integer("stop_service.offline_down_host_num", 1, 0, MaxHostGroups, "host groups", "Number of host groups that must be down. 0 means 1."),

@@ -3,7 +3,7 @@
 //	peerbench [-bin DIR] [-report FILE] [-rounds N] [-duration D] [-events N] [-only mariadb|mysql]
 //
 // Each system has three servers and one proxy, and syncs its redo and binary log at each commit. The peers keep their default
-// failure timers, behind HAProxy. zero has three keepers, mTLS, and the hung_after that `zeroctl setup` writes.
+// failure timers, behind HAProxy. zero has three keepers, mTLS, and the hung_after of edition 1.
 // Both systems of a flavour run at once, and take turns under sysbench. Each then moves its primary, and loses it in three ways.
 //
 // The exit code is 0 on success, 1 on failure or a lost write, and 64 for invalid flags.

@@ -63,16 +63,34 @@ func configDiff(ctx context.Context, a *app.App, cluster, from, to string) error
 		return err
 	}
 	diff := conf.Diff(before, after)
+	answer := map[string]any{"from": from, "to": to, "equal": diff == "", "diff": diff}
+	changes, edition := changedDefaults(before, after)
+	if len(changes) > 0 {
+		answer["editionChanges"] = changes
+	}
 	return a.Printer.Answer(printer.Output{
-		JSON: map[string]any{"from": from, "to": to, "equal": diff == "", "diff": diff},
+		JSON: answer,
 		Text: func(t *text.Writer) {
 			if diff == "" {
 				t.Line("%s and %s are equal", from, to)
 				return
 			}
 			diffText(t, diff, from, to)
+			changesText(t, "CHANGES THROUGH THE EDITION", changes, edition)
 		},
 	})
+}
+
+// changedDefaults returns what the lines of a diff do not show, and the edition of after. Invalid texts are compared
+// only by their lines.
+func changedDefaults(before, after []byte) (changes []conf.Effect, edition int) {
+	was, errBefore := conf.Parse(before, conf.Options{Dev: true})
+	next, errAfter := conf.Parse(after, conf.Options{Dev: true})
+	if errBefore != nil || errAfter != nil {
+		return nil, 0
+	}
+	changes, _ = conf.EditionEffects(was, next)
+	return changes, next.Edition
 }
 
 // diffText shows a unified diff under the names that were given.

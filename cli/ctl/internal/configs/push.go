@@ -31,6 +31,7 @@ type pushFlags struct {
 	comment, expect string
 	edit, dev, yes  bool
 	wait            time.Duration
+	allow           consents
 }
 
 func pushCommand(a *app.App) *cobra.Command {
@@ -44,7 +45,8 @@ a primary: use "zeroctl switchover".
 
 The file replaces the cluster's whole configuration. The command names every host group,
 server and user that the file lacks, and every password that it replaces, as a file from
-before "zeroctl user password" does. If the standard input is a terminal, it asks first.`,
+before "zeroctl user password" does. It also names what a lower or missing edition changes.
+If the standard input is a terminal, it asks first.`,
 		Example: `  zeroctl config push zero.yaml --comment "two more replicas"
   zeroctl config show | sed s/1024/2048/ | zeroctl config push - --edit --expect 1.0.3`,
 		RunE: func(cmd *cobra.Command, args []string) error { return push(cmd.Context(), a, args[0], f) },
@@ -53,6 +55,7 @@ before "zeroctl user password" does. If the standard input is a terminal, it ask
 	cmd.Flags().BoolVar(&f.edit, "edit", false, "a small change: raises the last digit of the version, not the first")
 	cmd.Flags().StringVar(&f.expect, "expect", "", "refuse unless this is the live version")
 	YesFlag(cmd, &f.yes)
+	allowFlag(cmd, &f.allow)
 	cmd.Flags().DurationVar(&f.wait, "wait", PushWait, "timeout for the proxies to apply the version")
 	return cmd
 }
@@ -77,7 +80,7 @@ func push(ctx context.Context, a *app.App, name string, f pushFlags) error {
 		}
 		return exit.BadInputf("%s: %w", name, err)
 	}
-	request := api.ConfigPushRequest{Content: string(content), Comment: f.comment, Edit: f.edit, Expect: f.expect, WaitMS: f.wait.Milliseconds()}
+	request := api.ConfigPushRequest{Content: string(content), Comment: f.comment, Edit: f.edit, Expect: f.expect, WaitMS: f.wait.Milliseconds(), Allow: f.allow.String()}
 	if a.Streams.InTTY && !f.yes {
 		if err := confirmPush(ctx, a, name, parsed, &request); err != nil {
 			return err
@@ -87,7 +90,7 @@ func push(ctx context.Context, a *app.App, name string, f pushFlags) error {
 	defer done()
 	var pushed api.ConfigPushAnswer
 	if err := a.Conn.Write(ctx, f.wait, api.ConfigPush, request, &pushed); err != nil {
-		return err
+		return explainOldLeader(ctx, a, parsed.Edition, err)
 	}
 	done()
 	return showPushed(a, &pushed, "")
@@ -156,6 +159,7 @@ func pushedText(t *text.Writer, p *api.ConfigPushAnswer) {
 func rollbackCommand(a *app.App, f *Flags) *cobra.Command {
 	var comment string
 	var yes bool
+	var allow consents
 	wait := PushWait
 	cmd := ClusterFlag(&cobra.Command{
 		Use: "rollback [VERSION]", Short: "Publish the content of an older version again", Args: cobra.MaximumNArgs(1),
@@ -173,7 +177,7 @@ it replaces. If the standard input is a terminal, it asks first.`,
 			if err := checkWait(wait); err != nil {
 				return err
 			}
-			request := api.ConfigRollbackRequest{Cluster: f.Cluster, Comment: comment, WaitMS: wait.Milliseconds()}
+			request := api.ConfigRollbackRequest{Cluster: f.Cluster, Comment: comment, WaitMS: wait.Milliseconds(), Allow: allow.String()}
 			if len(args) == 1 {
 				if _, err := conf.ParseVersion(args[0]); err != nil {
 					return exit.BadInputf("VERSION: %w", err)
@@ -199,6 +203,7 @@ it replaces. If the standard input is a terminal, it asks first.`,
 	}, f)
 	cmd.Flags().StringVar(&comment, "comment", "", "comment to store with the version")
 	YesFlag(cmd, &yes)
+	allowFlag(cmd, &allow)
 	cmd.Flags().DurationVar(&wait, "wait", wait, "timeout for the proxies to apply the version")
 	complete.Arg(a, cmd, configVersions(f))
 	return cmd
