@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -89,7 +89,7 @@ func (e *Editor) judge(pushed api.ConfigPushAnswer) error {
 		return &exit.Error{Code: exit.Refused, API: api.ConfigCheck, Err: fmt.Errorf("the change was rolled back, because %s refused it", cmp.Or(missing, "a proxy"))}
 	}
 	for _, warning := range pushed.Warnings {
-		if !strings.HasPrefix(warning, "version "+pushed.ConfigID+" ") { // those name the removals that the command was for
+		if !phrase.IsRemoval(warning, pushed.ConfigID) { // the command was for those removals
 			e.App.Printer.Warn("%s", warning)
 		}
 	}
