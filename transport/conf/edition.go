@@ -32,7 +32,7 @@ var defaults = []Default{
 	{1, "switch.failsafe", "false", "true", "", "The primary stays writable while no keeper is reachable, for which every agent needs --listen."},
 	{1, "switch.auto_clone", "false", "true", deleteData, "A clone replaces the data of a replica that cannot rejoin, once its errant transactions are saved."},
 	{1, "switch.clone_alone", "false", "true", "", "A lossless primary without a replica can donate one, and writes wait during such a rebuild."},
-	{1, "switch.verify_every", "0s", "7d", "", "The rows of all servers are compared every week, and after a MariaDB server's crash."},
+	{1, "switch.verify_every", "0s", "7d", "", "The rows of all servers are compared every week and after a crash of MariaDB, for which each needs the account zero_verify."},
 	{1, "stop_service.enabled", "false", "true", "", "A proxy that alone has lost a primary takes itself out of service, by the rules of stop_service."},
 	{1, "basic.reads_without_lease", "forever", "30s", "", "A proxy without a lease and without keepers refuses reads after 30 s, because they may be stale."},
 	{1, "basic.unpin_after_routines", "false", "true", "", "A session is pooled and split again after routines that have left nothing behind."},

@@ -130,6 +130,14 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 		return nil, err
 	}
 	cfg.Say("db1 is the primary; the others replicate from it, semi-synchronously")
+	if cfg.Edition > 0 { // its comparisons need the account, which zeroctl setup creates too
+		agent, replication := fleet.Accounts(s.secret)
+		for _, server := range s.Servers {
+			if err := f.InitAccounts(ctx, server, agent, replication, "--only-verify-account"); err != nil {
+				return nil, err
+			}
+		}
+	}
 	if cfg.Application == nil {
 		cfg.Application = (*Stage).application
 	}
