@@ -67,7 +67,7 @@ type Agent struct {
 	locator    keepers.Locator
 	reconciler *reconcile.Loop
 	backups    *backuplock.Holders
-	handover   *suspend.Handover
+	suspender  *suspend.Suspender
 	reports    tasks.Reports
 
 	beating atomic.Bool    // a heartbeat is in flight

@@ -14,14 +14,14 @@ import (
 // Unfiltered returns nil if the server's data and binary log may stand for its host group's. The primary may, unless it is empty.
 // The error wraps mysql.ErrFiltered for a replica with past or present filters, errant transactions or drift, for a delayed
 // observer, and for a server out of zero's hands.
-func (a *Agent) Unfiltered(ctx context.Context) error { return standsForGroup(ctx, a, fit.Verdict.Any) }
+func (a *Agent) Unfiltered(ctx context.Context) error { return a.standsForGroup(ctx, fit.Verdict.Any) }
 
 // MayArchive returns the check of Agent.Unfiltered for the binary log alone.
 func MayArchive(a *Agent) func(context.Context) error {
-	return func(ctx context.Context) error { return standsForGroup(ctx, a, fit.Verdict.Log) }
+	return func(ctx context.Context) error { return a.standsForGroup(ctx, fit.Verdict.Log) }
 }
 
-func standsForGroup(ctx context.Context, a *Agent, objection func(fit.Verdict) string) error {
+func (a *Agent) standsForGroup(ctx context.Context, objection func(fit.Verdict) string) error {
 	switch apart, r := a.locator.Place().Grant.Apart, a.server.State().Replication; {
 	case a.server.Status().Empty: // R42
 		return fmt.Errorf("%w: %s is empty", mysql.ErrFiltered, a.db.Address())

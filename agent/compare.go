@@ -17,7 +17,7 @@ func PrimaryChecksums(a *Agent, db *mysql.Server) func(context.Context, time.Dur
 }
 
 // serveComparisons lets the keepers order comparisons, if the agent has a real server.
-func serveComparisons(a *Agent) {
+func (a *Agent) serveComparisons() {
 	db, own := a.cfg.Database.(*mysql.Server)
 	if !own {
 		return
@@ -35,7 +35,7 @@ func serveComparisons(a *Agent) {
 }
 
 // watchTables has the tables opened after each start of the server, if that is a real one.
-func watchTables(a *Agent) {
+func (a *Agent) watchTables() {
 	db, own := a.cfg.Database.(*mysql.Server)
 	if !own {
 		return

@@ -8,7 +8,7 @@ import (
 )
 
 // firstWriter gives a new group the position that a switch needs.
-func firstWriter(a *Agent, db *mysql.Server) firstwrite.Writer {
+func (a *Agent) firstWriter(db *mysql.Server) firstwrite.Writer {
 	return firstwrite.Writer{
 		State: a.server.State, Log: a.log,
 		Leads: func() bool {

@@ -21,9 +21,9 @@ func ServeRepairs(a *Agent, db *mysql.Server, deleteOld func(context.Context) ([
 	Answer(a, api.RepairDatasource, func(ctx context.Context, order api.RepairRequest) (answer api.RepairAnswer, err error) {
 		switch order.Kind {
 		case api.RepairRebuilt:
-			answer.Done, err = "its past filters and failed clones no longer count", a.handover.AcceptRebuilt(ctx, db)
+			answer.Done, err = "its past filters and failed clones no longer count", a.suspender.AcceptRebuilt(ctx, db)
 		case api.RepairCreate:
-			answer.Position, err = a.handover.Create(ctx, db, order.Position)
+			answer.Position, err = a.suspender.Create(ctx, db, order.Position)
 			if errors.Is(err, suspend.ErrNotFirst) {
 				return answer, api.Errorf(api.TaskRefused, "%s stays empty: %v", db.Address(), err)
 			}
@@ -49,6 +49,6 @@ func ServeRepairs(a *Agent, db *mysql.Server, deleteOld func(context.Context) ([
 // restart that server. Call CheckOptionFiles before Run.
 func CheckOptionFiles(a *Agent) {
 	check := &optionfiles.Check{Server: a.server, Alarms: a.alarms, Log: a.log}
-	a.handover.MayStart = check.Now
+	a.suspender.MayStart = check.Now
 	a.loops = append(a.loops, check.Run)
 }

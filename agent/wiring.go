@@ -60,10 +60,10 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.reconciler.Run)
 	a.wireRehearsal()
 	a.handlers = a.handlerTable()
-	serveComparisons(a)
+	a.serveComparisons()
 	if db, own := cfg.Database.(*mysql.Server); own {
 		a.wireAdoption(db)
-		a.loops = append(a.loops, firstWriter(a, db).Run)
+		a.loops = append(a.loops, a.firstWriter(db).Run)
 		a.wireSocketUnits(db.Socket())
 		fencer.Starting = func(ctx context.Context) bool {
 			p, err := db.Attach(ctx, a.server.DataDir())
@@ -96,7 +96,7 @@ func (a *Agent) wireHealth(pid int, now func() time.Time) {
 			Timeout: a.cfg.StateTimeout, Every: a.cfg.RehearseEvery,
 		})
 		a.loops = append(a.loops, a.clients.Run)
-		watchTables(a)
+		a.watchTables()
 	}
 }
 
@@ -130,7 +130,7 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 func (a *Agent) wireRoleChanges() {
 	a.locator = keepers.Locator{Contact: a.contact, Memory: a.memory, Ordered: a.failsafe.Newest}
 	a.backups = &backuplock.Holders{Database: a.db, Server: a.server, Contact: a.contact, Locator: a.locator, Log: a.log}
-	a.handover = &suspend.Handover{
+	a.suspender = &suspend.Suspender{
 		Database: a.db, RoleLock: &a.roleLock, Memory: a.memory, Remember: a.remember, Server: a.server, Alarms: a.alarms,
 		Contact: a.contact, Locator: a.locator, Backups: a.backups, Follower: a.follower, Restarts: a.restarts, Clients: a.clients,
 		Log: a.log, RoleTimeout: a.cfg.RoleTimeout,

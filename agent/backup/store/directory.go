@@ -47,7 +47,7 @@ func (d directory) Put(ctx context.Context, key string, r io.Reader) error {
 	if err != nil {
 		return d.explain("write", key, err)
 	}
-	d.handOver(key, f.Chown)
+	d.chownToOwner(key, f.Chown)
 	if _, err = io.Copy(f, cancellable{ctx, io.NopCloser(r)}); err == nil {
 		err = f.Sync()
 	}
@@ -93,14 +93,14 @@ func (d directory) mkdir(dir string) error {
 	if err := os.Mkdir(d.path(dir), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	d.handOver(dir, func(uid, gid int) error { return os.Lchown(d.path(dir), uid, gid) })
+	d.chownToOwner(dir, func(uid, gid int) error { return os.Lchown(d.path(dir), uid, gid) })
 	return d.sync(path.Dir(dir))
 }
 
-// handOver gives what root has created for key to the owner of the key's first directory. Agents that are not root
+// chownToOwner gives what root has created for key to the owner of the key's first directory. Agents that are not root
 // could otherwise not read the hold of root's restore.
 // A file system that refuses this has its own idea of owners.
-func (d directory) handOver(key string, chown func(uid, gid int) error) {
+func (d directory) chownToOwner(key string, chown func(uid, gid int) error) {
 	if os.Geteuid() != 0 {
 		return
 	}

@@ -40,40 +40,40 @@ func hadGroupData(m rolestate.Memory, s mysql.State) bool {
 
 // asEmpty keeps a server with mysql.EmptyMark from writing and from receiving, whatever the grant says (R42). The keepers
 // report the server, so it needs no alarm.
-func asEmpty(s mysql.State) verdict {
+func asEmpty(s mysql.State) plan {
 	switch r := s.Replication; {
 	case !s.ReadOnly:
-		return verdict{do: setReadOnly, quiet: true}
+		return plan{do: setReadOnly, quiet: true}
 	case r != nil && r.IORunning != "No":
-		return verdict{do: stopReceiving, why: health.IsEmpty, quiet: true}
+		return plan{do: stopReceiving, why: health.IsEmpty, quiet: true}
 	}
-	return verdict{alone: true}
+	return plan{alone: true}
 }
 
 // withEmptySource keeps a replica from a new server without transactions at the primary's address (R42). The keepers may
 // not know of that server, because its agent has lost its identity too. It accepts any replica and sends heartbeats, so
 // the primary would seem alive and the replica unfit, and no failover would begin.
-func (l *Loop) withEmptySource(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (verdict, error) {
+func (l *Loop) withEmptySource(ctx context.Context, p plan, primary api.Datasource, s mysql.State) (plan, error) {
 	r := s.Replication
-	if l.Logins == nil || primary.ServerID == "" || v.quiet || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
-		return v, nil
+	if l.Logins == nil || primary.ServerID == "" || p.quiet || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
+		return p, nil
 	}
 	connected := r != nil && r.Source() == primary.Address && r.IORunning == "Yes" && replication.OtherSource(r, primary)
-	if !connected && (v.do != follow || !errors.Is(l.Logins.Reach(ctx, primary), health.ErrOtherServer)) {
-		return v, nil
+	if !connected && (p.do != follow || !errors.Is(l.Logins.Reach(ctx, primary), health.ErrOtherServer)) {
+		return p, nil
 	}
 	source, err := convert.Source(primary)
 	if err != nil {
-		return v, err
+		return p, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.RoleTimeout)
 	defer cancel()
 	if has, err := l.Follower.Database.SourceState(ctx, source); err != nil || has != "" {
-		return v, err
+		return p, err
 	}
 	why := fmt.Sprintf("an empty server answers at %s in the primary's place", primary.Address)
 	if connected {
-		return verdict{do: stopReceiving, why: why}, nil
+		return plan{do: stopReceiving, why: why}, nil
 	}
-	return verdict{alarm: "this server does not replicate, because " + why}, nil
+	return plan{alarm: "this server does not replicate, because " + why}, nil
 }

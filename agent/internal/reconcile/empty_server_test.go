@@ -15,15 +15,15 @@ func TestEmptySetIsValid(t *testing.T) {
 	leads := api.Grant{Flavor: api.FlavorMySQL, Primary: me(), Open: true}
 	replaced := api.Grant{Flavor: api.FlavorMySQL, Primary: api.Datasource{Address: primary}, Committed: 1, Stamp: stamp(1, api.StepIdle)}
 	m := noteServer(rolestate.Memory{Address: own}, leads, s)
-	if v := compareWith(noteServer(m, replaced, s), replaced, s); v.do != follow {
-		t.Errorf("the old primary: %+v", v)
+	if p := compareWith(noteServer(m, replaced, s), replaced, s); p.do != follow {
+		t.Errorf("the old primary: %+v", p)
 	}
 	wiped, written := s, s
 	wiped.ServerUUID, written.GTIDBinlogState = another, uuid+":1"
-	if v := compareWith(noteServer(m, replaced, wiped), replaced, wiped); !v.unfit {
-		t.Errorf("a wiped server: %+v", v)
+	if p := compareWith(noteServer(m, replaced, wiped), replaced, wiped); !p.unfit {
+		t.Errorf("a wiped server: %+v", p)
 	}
-	if v := compareWith(noteServer(m, leads, written), replaced, s); !v.unfit {
-		t.Errorf("a server whose GTIDs were reset: %+v", v)
+	if p := compareWith(noteServer(m, leads, written), replaced, s); !p.unfit {
+		t.Errorf("a server whose GTIDs were reset: %+v", p)
 	}
 }

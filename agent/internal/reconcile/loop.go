@@ -119,12 +119,12 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		return err
 	}
 	seen := l.Server.State()
-	v := compareWith(m, grant, seen)
-	if v.do != nothing { // the cached state may be stale
+	p := compareWith(m, grant, seen)
+	if p.do != nothing { // the cached state may be stale
 		if seen, err = l.Server.Probe(taken); err != nil {
 			return err
 		}
-		v = compareWith(m, grant, seen)
+		p = compareWith(m, grant, seen)
 	}
 	l.watchSource(grant, seen)
 	l.Follower.ReportOptions(grant, seen)
@@ -133,20 +133,20 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 			l.Log.Debug("init_rpl_role stays in the file of --server-conf", "error", err)
 		}
 	}
-	if v.alone {
+	if p.alone {
 		retry.Ended(nil)
 		l.Alarms.SetAlarm("")
 		return nil
 	}
-	if v, err = l.refine(taken, v, grant.Primary, seen); err != nil {
+	if p, err = l.refine(taken, p, grant.Primary, seen); err != nil {
 		retry.Ended(err)
 		return err
 	}
-	switch v.do {
+	switch p.do {
 	case nothing:
 		retry.Ended(nil)
-		if !v.quiet {
-			l.keepRole(taken, v, grant.Primary, seen)
+		if !p.quiet {
+			l.keepRole(taken, p, grant.Primary, seen)
 			l.Follower.SetOptions(taken, grant, l.RoleTimeout)
 		}
 		return nil
@@ -172,15 +172,15 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		}
 	case setReadOnly, stopReceiving, rename, renew: // needs no further check
 	}
-	err = l.changeRole(ctx, taken, v, grant)
+	err = l.changeRole(ctx, taken, p, grant)
 	if !rolelock.GaveWay(taken) {
 		retry.Ended(err)
 	}
 	return err
 }
 
-// keepRole looks after a server whose role needs no change, and sets the verdict's alarm.
-func (l *Loop) keepRole(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) {
+// keepRole looks after a server whose role needs no change, and sets the plan's alarm.
+func (l *Loop) keepRole(ctx context.Context, p plan, primary api.Datasource, s mysql.State) {
 	if primary.Address != l.Database.Address() {
 		l.Follower.KeepApplying(ctx, primary, s)
 		if l.Follower.StopErrant(ctx, primary, s) {
@@ -188,12 +188,12 @@ func (l *Loop) keepRole(ctx context.Context, v verdict, primary api.Datasource, 
 		}
 	}
 	switch {
-	case v.unfit:
-		l.Alarms.SetUnfit(v.alarm)
+	case p.unfit:
+		l.Alarms.SetUnfit(p.alarm)
 	case primary.Address != l.Database.Address():
-		l.Alarms.SetBroken(v.alarm)
+		l.Alarms.SetBroken(p.alarm)
 	default:
-		l.Alarms.SetAlarm(v.alarm)
+		l.Alarms.SetAlarm(p.alarm)
 	}
 	if s.Replication != nil {
 		l.Follower.RecheckErrant(ctx, primary, s) // an operator may have rebuilt the server and set up replication
@@ -238,8 +238,8 @@ func (l *Loop) Adopt(ctx context.Context, grant api.Grant) (m rolestate.Memory, 
 }
 
 // changeRole changes the server's role. Orders do not interrupt a promotion, which is short and unsafe to leave half done.
-func (l *Loop) changeRole(ctx, yielding context.Context, v verdict, grant api.Grant) error {
-	do := v.do
+func (l *Loop) changeRole(ctx, yielding context.Context, p plan, grant api.Grant) error {
+	do := p.do
 	if do == promote {
 		yielding = ctx
 	}
@@ -268,7 +268,7 @@ func (l *Loop) changeRole(ctx, yielding context.Context, v verdict, grant api.Gr
 		err = l.CloseAlone(ctx)
 		now, wrong = func(s *mysql.State) { s.ReadOnly = true }, "this server should be read-only for a clone, and is not"
 	case stopReceiving:
-		why := cmp.Or(v.why, replication.IgnoresSource(l.Server.State()), "the primary lacks what replicas have received")
+		why := cmp.Or(p.why, replication.IgnoresSource(l.Server.State()), "the primary lacks what replicas have received")
 		l.Log.Warn("taking nothing more from the primary", "primary", primary, "why", why)
 		_, err = l.Database.StopReceiving(ctx)
 		now, wrong = func(*mysql.State) {}, "this server still receives, although "+why

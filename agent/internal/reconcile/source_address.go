@@ -7,12 +7,12 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// withAddress amends the verdict on a replica that needs its primary's last good address because DNS fails, or that can
+// withAddress amends the plan for a replica that needs its primary's last good address because DNS fails, or that can
 // return to the name.
-func withAddress(v verdict, primary api.Datasource, r *mysql.Replication) verdict {
-	if v.do != nothing || v.quiet || v.unfit || v.alone || r == nil || r.Source() != primary.Address || !r.Readdress {
-		return v
+func withAddress(p plan, primary api.Datasource, r *mysql.Replication) plan {
+	if p.do != nothing || p.quiet || p.unfit || p.alone || r == nil || r.Source() != primary.Address || !r.Readdress {
+		return p
 	}
-	v.do, v.alarm = renew, cmp.Or(v.alarm, "replication must change between the primary's name and its last good address")
-	return v
+	p.do, p.alarm = renew, cmp.Or(p.alarm, "replication must change between the primary's name and its last good address")
+	return p
 }

@@ -25,11 +25,11 @@ const restartFile = "restarting.json"
 
 // Config is what a Restarter needs.
 type Config struct {
-	Address  string                                          // of the server
-	Dir      string                                          // the agent's data directory
-	Restart  func(ctx context.Context, dataDir string) error // stops the server if it runs, and starts it
-	Server   *health.Server
-	Handover interface {
+	Address   string                                          // of the server
+	Dir       string                                          // the agent's data directory
+	Restart   func(ctx context.Context, dataDir string) error // stops the server if it runs, and starts it
+	Server    *health.Server
+	Suspender interface {
 		CheckReplica() error
 		SuspendForRestart(context.Context) (resume func(), err error)
 		SuspendHeldPrimary(context.Context) (resume func(), err error)
@@ -66,7 +66,7 @@ func (r *Restarter) Accept(_ context.Context, order api.RestartDatasourceRequest
 	if r.cfg.Reports.Has(api.TaskRestart, order.ID) {
 		return nil
 	}
-	if err := r.cfg.Handover.CheckReplica(); err != nil && !(renewsUUID(order.ID) && r.cfg.Server.State().ReadOnly) {
+	if err := r.cfg.Suspender.CheckReplica(); err != nil && !(renewsUUID(order.ID) && r.cfg.Server.State().ReadOnly) {
 		return err
 	}
 	return r.begin(order.ID)
@@ -101,9 +101,9 @@ func (r *Restarter) Run(ctx context.Context) {
 func (r *Restarter) restart(ctx context.Context, id string) error {
 	r.cfg.Backups.Cancel(errors.New(health.UnderRestart))
 	r.awaitReaders(ctx)
-	suspend := r.cfg.Handover.SuspendForRestart
-	if renewsUUID(id) && r.cfg.Handover.CheckReplica() != nil {
-		suspend = r.cfg.Handover.SuspendHeldPrimary
+	suspend := r.cfg.Suspender.SuspendForRestart
+	if renewsUUID(id) && r.cfg.Suspender.CheckReplica() != nil {
+		suspend = r.cfg.Suspender.SuspendHeldPrimary
 	}
 	resume, err := suspend(ctx)
 	if err != nil {

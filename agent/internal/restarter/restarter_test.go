@@ -54,7 +54,7 @@ func (h *host) live(t *testing.T, dir string, d time.Duration, orders []string, 
 	}
 	defer store.Close()
 	server := health.New(health.Config{Database: h, Memory: store, Alarms: health.NewAlarms(h.Address(), log), Log: log, Now: time.Now, Timeout: time.Second})
-	r := New(Config{Dir: dir, Restart: h.restart, Server: server, Handover: h, Backups: h, Reports: reports, Hurry: func() {}, Log: log})
+	r := New(Config{Dir: dir, Restart: h.restart, Server: server, Suspender: h, Backups: h, Reports: reports, Hurry: func() {}, Log: log})
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
 	h.did = nil

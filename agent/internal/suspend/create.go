@@ -12,31 +12,31 @@ import (
 // Create is the agent's part in the creation of a host group (R42), and returns the server's position. Without recorded,
 // an empty server logs its first transaction and stays empty. The keepers record that position and call again with it.
 // Only the server that wrote it then loses its mark, so no repetition opens a directory that was initialised later.
-func (h *Handover) Create(ctx context.Context, db *mysql.Server, recorded string) (position string, err error) {
-	ctx, release, err := h.RoleLock.Take(ctx, rolelock.Clone)
+func (s *Suspender) Create(ctx context.Context, db *mysql.Server, recorded string) (position string, err error) {
+	ctx, release, err := s.RoleLock.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return "", err
 	}
 	defer release()
-	s, err := h.Server.Probe(ctx)
-	switch task := h.Server.Status().Clone; {
+	state, err := s.Server.Probe(ctx)
+	switch task := s.Server.Status().Clone; {
 	case task.Runs():
 		return "", errors.New(task.Why())
-	case err != nil || !s.Empty:
-		return s.GTIDBinlogPos, err
+	case err != nil || !state.Empty:
+		return state.GTIDBinlogPos, err
 	case recorded == "":
 		err = mysql.WriteFirstFenced(ctx, db)
-	case recorded != s.GTIDBinlogPos:
-		return "", fmt.Errorf("%w: the group began at %s, and this server stands at %q", ErrNotFirst, recorded, s.GTIDBinlogPos)
+	case recorded != state.GTIDBinlogPos:
+		return "", fmt.Errorf("%w: the group began at %s, and this server stands at %q", ErrNotFirst, recorded, state.GTIDBinlogPos)
 	default:
-		err = mysql.RemoveEmptyMark(s.DataDir)
+		err = mysql.RemoveEmptyMark(state.DataDir)
 	}
 	if err != nil {
 		return "", err
 	}
-	s, err = h.Server.Probe(ctx)
-	h.Server.Recheck()
-	return s.GTIDBinlogPos, err
+	state, err = s.Server.Probe(ctx)
+	s.Server.Recheck()
+	return state.GTIDBinlogPos, err
 }
 
 // ErrNotFirst means that the host group was created on another data directory.

@@ -12,59 +12,59 @@ import (
 
 // SuspendForRewind suspends the agent at once. Unlike a clone, a rewind takes the primary, which the keepers have fenced.
 // A nil stamp skips the checks, for the recovery of an interrupted rewind.
-func (h *Handover) SuspendForRewind(ctx context.Context, stamp *api.Stamp) (resume func(), err error) {
-	taken, release, err := h.RoleLock.Take(ctx, rolelock.Clone)
+func (s *Suspender) SuspendForRewind(ctx context.Context, stamp *api.Stamp) (resume func(), err error) {
+	taken, release, err := s.RoleLock.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 	if stamp != nil {
-		if err := h.mayRewind(taken, *stamp); err != nil {
+		if err := s.mayRewind(taken, *stamp); err != nil {
 			return nil, err
 		}
 	}
-	h.Server.SetRewinding(true)
-	h.Backups.Cancel(backuplock.ErrSwitch)
+	s.Server.SetRewinding(true)
+	s.Backups.Cancel(backuplock.ErrSwitch)
 	return sync.OnceFunc(func() {
-		if _, err := h.Server.Probe(context.Background()); err != nil { // no heartbeat may show the other data's position
-			h.Log.Warn("the database server does not answer after the rewind", "error", err)
+		if _, err := s.Server.Probe(context.Background()); err != nil { // no heartbeat may show the other data's position
+			s.Log.Warn("the database server does not answer after the rewind", "error", err)
 		}
-		h.Server.SetRewinding(false)
-		h.Server.Recheck()
+		s.Server.SetRewinding(false)
+		s.Server.Recheck()
 	}), nil
 }
 
 // mayRewind checks that the server takes no write, and will not. The caller holds the role lock.
-func (h *Handover) mayRewind(ctx context.Context, stamp api.Stamp) error {
-	s, err := h.Server.Probe(ctx)
-	switch m, clone := h.Memory.Get(), h.Server.Status().Clone; {
+func (s *Suspender) mayRewind(ctx context.Context, stamp api.Stamp) error {
+	state, err := s.Server.Probe(ctx)
+	switch m, clone := s.Memory.Get(), s.Server.Status().Clone; {
 	case err != nil:
 		return err
 	case m.Stale(stamp): // R8
 		return api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the rewind has %s", m.Stamp, stamp)
 	case clone.Runs():
-		return api.Errorf(api.TaskInProgress, "%s: %s", h.Database.Address(), clone.Why())
-	case !s.ReadOnly:
-		return api.Errorf(api.TaskRefused, "%s is writable, so its data is not replaced", h.Database.Address())
+		return api.Errorf(api.TaskInProgress, "%s: %s", s.Database.Address(), clone.Why())
+	case !state.ReadOnly:
+		return api.Errorf(api.TaskRefused, "%s is writable, so its data is not replaced", s.Database.Address())
 	}
 	return nil
 }
 
 // AdmitRewound forgets what the agent knows about the abandoned data, and admits the running process as the primary (R29).
 // The keepers have committed the rewind, so no replica's position counts against the server. The agent is suspended.
-func (h *Handover) AdmitRewound(ctx context.Context) error {
-	taken, release, err := h.RoleLock.Take(ctx, rolelock.Clone)
+func (s *Suspender) AdmitRewound(ctx context.Context) error {
+	taken, release, err := s.RoleLock.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return err
 	}
 	defer release()
-	s, err := h.Server.Probe(taken)
-	if err = errors.Join(err, h.Restarts.Forget()); err != nil {
+	state, err := s.Server.Probe(taken)
+	if err = errors.Join(err, s.Restarts.Forget()); err != nil {
 		return err
 	}
-	h.Follower.ClearErrant()
-	h.Alarms.SetAlarm("")
-	m := h.Memory.Get()
-	m.Admitted, m.Forked, m.Fork, m.Before = s.Started, false, "", ""
-	return h.Remember(m) // the commit's new reign resets the high-water mark
+	s.Follower.ClearErrant()
+	s.Alarms.SetAlarm("")
+	m := s.Memory.Get()
+	m.Admitted, m.Forked, m.Fork, m.Before = state.Started, false, "", ""
+	return s.Remember(m) // the commit's new reign resets the high-water mark
 }

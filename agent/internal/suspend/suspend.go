@@ -27,9 +27,9 @@ const (
 	suspendPoll = 50 * time.Millisecond
 )
 
-// Handover suspends and resumes the agent's care for its server. The marks that it sets are part of health.Status, so that
+// Suspender suspends and resumes the agent's care for its server. The marks that it sets are part of health.Status, so that
 // a heartbeat reads them in the same instant as the server's state.
-type Handover struct {
+type Suspender struct {
 	Database interface {
 		Address() string
 		ManagesSemiSync() bool
@@ -52,10 +52,10 @@ type Handover struct {
 }
 
 // suspendWith repeats try for up to suspendWait. It gives up at once on TaskRefused, which no wait can cure.
-func (h *Handover) suspendWith(ctx context.Context, try func() error) (resume func(), err error) {
+func (s *Suspender) suspendWith(ctx context.Context, try func() error) (resume func(), err error) {
 	for until := time.Now().Add(suspendWait); ; {
 		if err = try(); err == nil {
-			return sync.OnceFunc(h.resume), nil
+			return sync.OnceFunc(s.resume), nil
 		}
 		if errors.Is(err, &api.Error{Code: api.TaskRefused}) || time.Now().After(until) {
 			return nil, err
@@ -66,20 +66,20 @@ func (h *Handover) suspendWith(ctx context.Context, try func() error) (resume fu
 	}
 }
 
-func (h *Handover) resume() {
-	h.Server.SetSuspended(false)
-	h.Server.Recheck()
+func (s *Suspender) resume() {
+	s.Server.SetSuspended(false)
+	s.Server.Recheck()
 }
 
 // unrecorded fails while a failover would need this server's answer (R19).
-func (h *Handover) unrecorded() error {
-	switch p := h.Locator.Place(); {
+func (s *Suspender) unrecorded() error {
+	switch p := s.Locator.Place(); {
 	case p.Group == "":
 	case p.Switching():
 		return p.ErrSwitch()
-	case p.Grant.Acknowledge || h.Memory.Get().Acks || h.Database.ManagesSemiSync() && slices.Contains(p.Grant.ReplicaSet, h.Database.Address()):
+	case p.Grant.Acknowledge || s.Memory.Get().Acks || s.Database.ManagesSemiSync() && slices.Contains(p.Grant.ReplicaSet, s.Database.Address()):
 		return api.Errorf(api.NotReady, "%s is still a recorded replica of %s, and a failover would wait for it: "+
-			"check the keepers, and kill the server if it hangs", h.Database.Address(), p.Group)
+			"check the keepers, and kill the server if it hangs", s.Database.Address(), p.Group)
 	}
 	return nil
 }

@@ -25,8 +25,8 @@ const (
 	renew  // follow, if the agent can log in while replication is refused or retries too rarely
 )
 
-// verdict is the result of comparing a server with a grant.
-type verdict struct {
+// plan is what the loop does about a server, after comparing it with a grant.
+type plan struct {
 	do    action
 	alarm string // empty: no alarm
 	why   string // for stopReceiving; empty: the grant or the server's state shows it
@@ -37,7 +37,7 @@ type verdict struct {
 
 // compareWith is the reconcile loop's rule (R14): it derives the required action from the newest grant and the server's state.
 // During a switch only orders act. The exception is a second writable server, which is always made read-only.
-func compareWith(m rolestate.Memory, grant api.Grant, s mysql.State) verdict {
+func compareWith(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	r := s.Replication
 	if s.Empty {
 		return asEmpty(s)
@@ -50,124 +50,124 @@ func compareWith(m rolestate.Memory, grant api.Grant, s mysql.State) verdict {
 	}
 	switch {
 	case !grant.Open || rolestate.InSwitch(grant.Stamp.Step):
-		return verdict{quiet: true}
+		return plan{quiet: true}
 	case grant.ClosedForClone && s.ReadOnly:
-		return verdict{quiet: true}
+		return plan{quiet: true}
 	case grant.ClosedForClone:
-		return verdict{do: closeForClone}
+		return plan{do: closeForClone}
 	case r == nil && s.Open():
-		return verdict{}
+		return plan{}
 	case r == nil, grant.Committed != 0 && m.Prepared == grant.Committed:
-		return verdict{do: promote}
+		return plan{do: promote}
 	}
-	return verdict{alarm: fmt.Sprintf("the configuration names this server as writable, but it replicates from %s: "+
+	return plan{alarm: fmt.Sprintf("the configuration names this server as writable, but it replicates from %s: "+
 		"correct active_write, switch to it, or remove a source that was set by hand", r.Source())}
 }
 
 // asAbandoned keeps a server of an abandoned history from writing and from following (R31). A replica that the primary has
 // accepted is left alone: that is a new clone, of which the keepers have not heard yet.
-func asAbandoned(grant api.Grant, s mysql.State) verdict {
+func asAbandoned(grant api.Grant, s mysql.State) plan {
 	switch r := s.Replication; {
 	case !s.ReadOnly:
-		return verdict{do: setReadOnly, quiet: true}
+		return plan{do: setReadOnly, quiet: true}
 	case r == nil, r.IORunning == "No", grant.Apart == api.ApartHandsOff, r.IORunning == "Yes" && r.Source() == grant.Primary.Address:
-		return verdict{alone: true}
+		return plan{alone: true}
 	}
-	return verdict{do: stopReceiving, quiet: true}
+	return plan{do: stopReceiving, quiet: true}
 }
 
-func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) verdict {
+func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	r := s.Replication
 	primary := grant.Primary.Address
 	switch {
 	case !s.ReadOnly:
-		return verdict{do: setReadOnly, quiet: true}
+		return plan{do: setReadOnly, quiet: true}
 	case rolestate.InSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.StoppedAt(grant.Stamp):
-		return verdict{quiet: true} // R19: replication that an order stopped stays stopped
+		return plan{quiet: true} // R19: replication that an order stopped stays stopped
 	case r != nil && replication.PrimaryBehind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
-		return verdict{do: stopReceiving, quiet: true}
+		return plan{do: stopReceiving, quiet: true}
 	case grant.Apart == api.ApartHandsOff:
-		return verdict{alone: true}
+		return plan{alone: true}
 	case replication.PrimaryBehind(grant):
-		return verdict{quiet: true}
+		return plan{quiet: true}
 	case grant.Apart == "" && r != nil && r.Source() == primary && replication.IgnoresSource(s) != "":
 		if r.IORunning != "No" {
-			return verdict{do: stopReceiving, quiet: true}
+			return plan{do: stopReceiving, quiet: true}
 		}
-		return verdict{unfit: true, alarm: replication.IgnoresSource(s)}
+		return plan{unfit: true, alarm: replication.IgnoresSource(s)}
 	case r != nil && r.Source() == primary && r.IORunning == "Yes" && replication.OtherSource(r, grant.Primary): // R24
-		return verdict{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: "+
+		return plan{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: "+
 			"fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
 	case r != nil && r.Source() == primary && r.IORunning != "No" && r.SQLRunning == "Yes":
 		if err := r.Err(); err != nil { // the server keeps retrying
-			v := verdict{alarm: fmt.Sprintf("this server does not receive from %s: %v%s", primary, err, replication.Remedy(err))}
+			p := plan{alarm: fmt.Sprintf("this server does not receive from %s: %v%s", primary, err, replication.Remedy(err))}
 			if errors.Is(err, mysql.ErrReplicationLogin) || errors.Is(err, mysql.ErrSourceUnreachable) && r.ConnectRetry > 1 {
-				v.do = renew
+				p.do = renew
 			}
-			return v
+			return p
 		}
-		return verdict{}
+		return plan{}
 	case r == nil && m.Host.Crashed && m.Acks && hadGroupData(m, s): // R36: a power cut can empty master.info
-		return verdict{do: follow}
+		return plan{do: follow}
 	case r == nil && (grant.Committed == 0 || !hadGroupData(m, s)):
-		return verdict{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: "+
+		return plan{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: "+
 			"clone it, or set replication up", primary)}
 	case r != nil && r.Source() != primary && r.Source() != m.Detour && !m.IsParked(r) && grant.Committed == 0:
-		return verdict{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
+		return plan{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
 	}
-	return verdict{do: follow}
+	return plan{do: follow}
 }
 
-// refine settles the verdicts that need a query or a test login: rename and renew.
-func (l *Loop) refine(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (_ verdict, err error) {
-	if v, err = l.withEmptySource(ctx, v, primary, s); err != nil {
-		return v, err
+// refine settles the plans that need a query or a test login: rename and renew.
+func (l *Loop) refine(ctx context.Context, p plan, primary api.Datasource, s mysql.State) (_ plan, err error) {
+	if p, err = l.withEmptySource(ctx, p, primary, s); err != nil {
+		return p, err
 	}
-	if v.do == rename {
-		if v, err = l.renamed(ctx, v, primary, s); err != nil {
-			return v, err
+	if p.do == rename {
+		if p, err = l.renamed(ctx, p, primary, s); err != nil {
+			return p, err
 		}
 	}
-	v = withAddress(v, primary, s.Replication)
-	if v = l.withTLS(v, primary, s.Replication); v.do == renew {
-		return l.renewed(ctx, v, primary)
+	p = withAddress(p, primary, s.Replication)
+	if p = l.withTLS(p, primary, s.Replication); p.do == renew {
+		return l.renewed(ctx, p, primary)
 	}
-	return v, nil
+	return p, nil
 }
 
 // renamed judges a replica whose source's name differs from the primary's. If both are one server, the replica moves to
 // the configured name, which keepers compare.
-func (l *Loop) renamed(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (verdict, error) {
+func (l *Loop) renamed(ctx context.Context, p plan, primary api.Datasource, s mysql.State) (plan, error) {
 	known, err := l.Follower.Recognises(ctx, s.Replication, primary)
 	if known {
 		l.Log.Info("replication was set up with another name for the primary", "name", s.Replication.Source(), "primary", primary.Address)
-		return verdict{do: follow}, nil
+		return plan{do: follow}, nil
 	}
-	v.do = nothing
+	p.do = nothing
 	if err != nil {
-		l.Alarms.SetUnfit(v.alarm + "; whether they are one server cannot be seen from here: " + err.Error())
+		l.Alarms.SetUnfit(p.alarm + "; whether they are one server cannot be seen from here: " + err.Error())
 	}
-	return v, err
+	return p, err
 }
 
 // renewed judges a replica whose stored password or TLS settings are out of date, or that retries rarely
 // (MASTER_CONNECT_RETRY defaults to 60 s). If the agent can log in, replication is set up again.
-func (l *Loop) renewed(ctx context.Context, v verdict, primary api.Datasource) (verdict, error) {
-	v.do = nothing
+func (l *Loop) renewed(ctx context.Context, p plan, primary api.Datasource) (plan, error) {
+	p.do = nothing
 	if l.Logins == nil {
-		return v, nil
+		return p, nil
 	}
 	err := l.Logins.Reach(ctx, primary)
 	switch {
 	case err == nil:
-		l.Log.Info("the primary lets this host in: setting replication up again", "primary", primary.Address, "why", v.alarm)
-		return verdict{do: follow}, nil
+		l.Log.Info("the primary lets this host in: setting replication up again", "primary", primary.Address, "why", p.alarm)
+		return plan{do: follow}, nil
 	case errors.Is(err, mysql.ErrTLS): // the server's own error may be "Access denied"
 		l.Alarms.SetBroken("replication cannot be set up: " + mysql.Plain(err))
 	case errors.Is(err, mysql.ErrLogin):
-		l.Alarms.SetBroken(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
+		l.Alarms.SetBroken(p.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
 	default:
-		l.Alarms.SetBroken(v.alarm)
+		l.Alarms.SetBroken(p.alarm)
 	}
-	return v, err
+	return p, err
 }

@@ -81,7 +81,7 @@ func TestSuspendRefuses(t *testing.T) {
 		simnet.Run(t, name, func(t *testing.T) {
 			r := recipient(t)
 			c.before(r)
-			refused(t, r.handover.TrySuspend(t.Context(), "c", true), c.want)
+			refused(t, r.suspender.TrySuspend(t.Context(), "c", true), c.want)
 			if r.server.Status().Clone.Suspended {
 				t.Error("the agent is suspended")
 			}
@@ -111,7 +111,7 @@ func TestSuspendKillsHungServer(t *testing.T) {
 				r.server.Check(t.Context())
 			}
 			r.later(c.silent)
-			if err := r.handover.TrySuspend(t.Context(), "c", true); err == nil || r.db.called("Kill") != c.kills {
+			if err := r.suspender.TrySuspend(t.Context(), "c", true); err == nil || r.db.called("Kill") != c.kills {
 				t.Errorf("%v after %d kills", err, r.db.called("Kill"))
 			}
 		})
@@ -128,7 +128,7 @@ func TestSuspendGivesWay(t *testing.T) {
 			<-ctx.Done()
 			return stamp(1, api.StepIdle), nil
 		}))
-		go func() { ended <- r.handover.TrySuspend(t.Context(), "c", true) }()
+		go func() { ended <- r.suspender.TrySuspend(t.Context(), "c", true) }()
 		<-asked
 		_, err := r.prepare(2)
 		ok(t, err)

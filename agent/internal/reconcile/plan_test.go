@@ -84,9 +84,9 @@ func TestCompareWith(t *testing.T) {
 		{name: "a broken replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "No", "No")), quiet: true},
 	} {
 		m := rolestate.Memory{Address: own, HostGroup: "orders", Prepared: test.prepared}
-		v := compareWith(m, test.grant, test.state)
-		if v.do != test.do || v.quiet != test.quiet || (v.alarm == "") != (test.alarm == "") || !strings.Contains(v.alarm, test.alarm) {
-			t.Errorf("%s: %+v, want action %d, quiet %v, alarm %q", test.name, v, test.do, test.quiet, test.alarm)
+		p := compareWith(m, test.grant, test.state)
+		if p.do != test.do || p.quiet != test.quiet || (p.alarm == "") != (test.alarm == "") || !strings.Contains(p.alarm, test.alarm) {
+			t.Errorf("%s: %+v, want action %d, quiet %v, alarm %q", test.name, p, test.do, test.quiet, test.alarm)
 		}
 	}
 }

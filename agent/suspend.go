@@ -20,18 +20,18 @@ func (a *Agent) Lend(ctx context.Context) (_ context.Context, done func(), err e
 // MayReplace asks the keepers whether the clone id may replace this server's data, and returns the donor. An empty
 // donor lets the keepers choose. The result is zero for an external donor, and for a server outside every host group.
 func (a *Agent) MayReplace(ctx context.Context, id, donor string, external bool) (api.Peer, error) {
-	return a.handover.MayReplace(ctx, id, donor, external)
+	return a.suspender.MayReplace(ctx, id, donor, external)
 }
 
 // MayDonate asks the keepers whether they have permitted the clone id from this server to the datasource recipient.
 // It waits up to permitWait for a leader.
 func (a *Agent) MayDonate(ctx context.Context, id, recipient string) error {
-	return a.handover.MayDonate(ctx, id, recipient)
+	return a.suspender.MayDonate(ctx, id, recipient)
 }
 
 // SetCloning marks the server as the recipient of a clone. A recipient is no candidate and no donor.
 func (a *Agent) SetCloning(on bool) {
-	a.handover.SetCloning(on)
+	a.suspender.SetCloning(on)
 }
 
 // Suspend leaves the server to the clone id until resume is called. Meanwhile the agent refuses orders, and only stores
@@ -40,13 +40,13 @@ func (a *Agent) SetCloning(on bool) {
 // With check, Suspend first waits up to a minute until the server may stop. Only the recovery of an interrupted clone
 // omits the check.
 func (a *Agent) Suspend(ctx context.Context, id string, check bool) (resume func(), err error) {
-	return a.handover.Suspend(ctx, id, check)
+	return a.suspender.Suspend(ctx, id, check)
 }
 
 // Rejoin makes a suspended server with new data follow the primary, and ends the alarms about the old data. The server
 // acknowledges nothing before the keepers record it (R20). A failure may be retried.
 func (a *Agent) Rejoin(ctx context.Context) error {
-	return a.handover.Rejoin(ctx)
+	return a.suspender.Rejoin(ctx)
 }
 
 // SuspendForRewind leaves the server to a rewind until resume is called. Meanwhile the agent refuses orders, makes the server
@@ -54,13 +54,13 @@ func (a *Agent) Rejoin(ctx context.Context) error {
 //
 // The server must be read-only, and stamp must be current (R8). Only the recovery of an interrupted rewind passes no stamp.
 func (a *Agent) SuspendForRewind(ctx context.Context, stamp *api.Stamp) (resume func(), err error) {
-	return a.handover.SuspendForRewind(ctx, stamp)
+	return a.suspender.SuspendForRewind(ctx, stamp)
 }
 
 // AdmitRewound forgets what the agent knows about the abandoned data, and admits the running process as the primary (R29).
 // The keepers have committed the rewind, so no replica's position counts against the server. The agent is suspended.
 func (a *Agent) AdmitRewound(ctx context.Context) error {
-	return a.handover.AdmitRewound(ctx)
+	return a.suspender.AdmitRewound(ctx)
 }
 
 // ServeRestarts lets the keepers order restarts of the server. restart stops the server in dataDir if it runs, and starts
@@ -69,7 +69,7 @@ func (a *Agent) AdmitRewound(ctx context.Context) error {
 // A restart that the previous process left unfinished is done again, because its server may be down or still stopping.
 func (a *Agent) ServeRestarts(restart func(ctx context.Context, dataDir string) error) {
 	r := restarter.New(restarter.Config{
-		Address: a.db.Address(), Dir: a.cfg.DataDir, Restart: restart, Server: a.server, Handover: a.handover, Backups: a.backups,
+		Address: a.db.Address(), Dir: a.cfg.DataDir, Restart: restart, Server: a.server, Suspender: a.suspender, Backups: a.backups,
 		Reports: &a.reports, Hurry: a.contact.Hurry, Grants: a.contact.Grants, Log: a.log,
 	})
 	a.aborted.Restart = restart
