@@ -9,7 +9,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/stream"
@@ -120,7 +119,7 @@ func socksCode(err error) byte {
 		return socksFailed
 	case refusal.Code == stream.Forbidden:
 		return socksForbidden
-	case refusal.Code == stream.Unreachable && strings.HasSuffix(refusal.Reason, "connection refused"): // targets of every version end so
+	case portClosed(refusal):
 		return socksRefused
 	case refusal.Code == stream.Unreachable:
 		return socksHostUnreachable

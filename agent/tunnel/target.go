@@ -84,7 +84,7 @@ func (c *Client) dialTarget(in *login, open protocol.Open) (net.Conn, error) {
 	case errors.Is(err, relay.ErrForbidden):
 		return nil, &stream.Refusal{Code: stream.Forbidden, Reason: err.Error()}
 	case err != nil:
-		return nil, &stream.Refusal{Code: stream.Unreachable, Reason: err.Error()}
+		return nil, unreachable(err)
 	}
 	return conn, nil
 }
