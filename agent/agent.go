@@ -21,6 +21,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/internal/shutdown"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/internal/suspend"
 	"github.com/zerokeeper/zero/agent/internal/tasks"
 	"github.com/zerokeeper/zero/transport/access"
@@ -44,6 +45,7 @@ type Agent struct {
 	roleLock rolelock.Lock // serializes changes of the server's role and of the memory
 	ordered  string        // the order that holds the role lock, empty when none has
 	memory   *rolestate.Store
+	files    *statefile.Directory
 
 	alarms    *health.Alarms
 	archive   atomic.Pointer[func() api.Archive] // nil: no backup storage
@@ -61,7 +63,8 @@ type Agent struct {
 	strangers replication.Strangers
 	released  replication.Released
 	rehearsal *rehearsal.Rehearsal
-	afterExit
+	closedLog *shutdown.ClosedLog
+	aborted   *shutdown.AbortedStart
 
 	contact    *keepers.Contact
 	locator    keepers.Locator
@@ -75,12 +78,6 @@ type Agent struct {
 
 	mu  sync.Mutex // taken before every component's lock
 	lag int64      // last known replication lag, ms; -1: unknown
-}
-
-// afterExit has the components that judge the files of a server whose process has ended.
-type afterExit struct {
-	closedLog *shutdown.ClosedLog
-	aborted   *shutdown.AbortedStart
 }
 
 // Open loads an agent's memory and locks the data directory until Close. Errors include ErrForeign, durable.ErrInUse
@@ -104,7 +101,9 @@ func (a *Agent) Run(ctx context.Context, link Link) {
 
 // Close unlocks the data directory. Call it after Run has returned.
 func (a *Agent) Close() error {
-	return errors.Join(a.lease.Close(), a.memory.Close())
+	err := a.lease.Close()
+	a.files.Close()
+	return errors.Join(err, a.memory.Close())
 }
 
 // Handler answers the keepers' orders.

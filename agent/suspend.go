@@ -45,6 +45,8 @@ func (a *Agent) Suspend(ctx context.Context, id string, check bool) (resume func
 
 // Rejoin makes a suspended server with new data follow the primary, and ends the alarms about the old data. The server
 // acknowledges nothing before the keepers record it (R20). A failure may be retried.
+//
+// The clone may still be undone, so the files about the old data stay. Package clone clears them after its commit.
 func (a *Agent) Rejoin(ctx context.Context) error {
 	return a.suspender.Rejoin(ctx)
 }

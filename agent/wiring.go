@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/internal/shutdown"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/internal/suspend"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -37,7 +38,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		return nil, errors.Join(err, store.Close())
 	}
 	a := &Agent{
-		cfg: cfg, log: cfg.Logger, incarnation: newIncarnation(), memory: store, promises: promises,
+		cfg: cfg, log: cfg.Logger, incarnation: newIncarnation(), memory: store, promises: promises, files: statefile.Open(cfg.DataDir, cfg.Logger),
 		alarms: health.NewAlarms(cfg.Database.Address(), cfg.Logger), contact: keepers.NewContact(cfg.CallTimeout), lag: -1,
 	}
 	a.db, a.lacks = adapt(cfg.Database)
@@ -57,7 +58,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	})
 	a.wireRoleChanges()
 	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.Cancel(ErrSwitch) }, Log: a.log}
-	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.reconciler.Run)
+	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.files.Run, a.reconciler.Run)
 	a.wireRehearsal()
 	a.handlers = a.handlerTable()
 	a.serveComparisons()
@@ -132,7 +133,7 @@ func (a *Agent) wireRoleChanges() {
 	a.backups = &backuplock.Holders{Database: a.db, Server: a.server, Contact: a.contact, Locator: a.locator, Log: a.log}
 	a.suspender = &suspend.Suspender{
 		Database: a.db, RoleLock: &a.roleLock, Memory: a.memory, Remember: a.remember, Server: a.server, Alarms: a.alarms,
-		Contact: a.contact, Locator: a.locator, Backups: a.backups, Follower: a.follower, Restarts: a.restarts, Clients: a.clients,
+		Contact: a.contact, Locator: a.locator, Backups: a.backups, Follower: a.follower, Dir: a.cfg.DataDir,
 		Log: a.log, RoleTimeout: a.cfg.RoleTimeout,
 	}
 	a.reconciler = reconcile.New(reconcile.Config{

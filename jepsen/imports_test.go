@@ -68,6 +68,7 @@ var layers = []layer{
 	// The agent's components import only those below them, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
 	{dir: "agent/internal/atrest", own: []string{"agent/internal/atrest", "agent/internal/fileowner", "transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
+	{dir: "agent/internal/statefile", own: []string{"transport/durable", "transport/wait"}},
 	{dir: "agent/internal/rolelock", own: []string{"transport/api", "transport/wait"}},
 	{dir: "agent/internal/lease", own: append([]string{"agent/guard"}, agentGround...)},
 	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
@@ -138,7 +139,7 @@ func ctlPackage(name string, families ...string) layer {
 }
 
 // agentGround is what every component of the agent may import.
-var agentGround = []string{"agent/internal/atrest", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/mysql", "transport"}
+var agentGround = []string{"agent/internal/atrest", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/internal/statefile", "agent/mysql", "transport"}
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}

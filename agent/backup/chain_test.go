@@ -190,7 +190,7 @@ func (r *rig) firstTransaction() int64 {
 func TestUnreadableSavedStateForbidsPurges(t *testing.T) {
 	dir := t.TempDir()
 	fresh := readSavedState(dir, hclog.NewNullLogger())
-	if err := os.WriteFile(fresh.path, []byte("{"), 0o600); err != nil {
+	if err := os.WriteFile(fresh.file.Path(), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if damaged := readSavedState(dir, hclog.NewNullLogger()); fresh.HadStorage || !damaged.HadStorage {

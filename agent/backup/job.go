@@ -80,7 +80,7 @@ func (j *job) enter(phase string) {
 	}
 }
 
-// record saves and reports the job's state. A failed write is only logged, because a purge must work on a full disk.
+// record saves and reports the job's state. A failed write is repeated later, because a purge must work on a full disk.
 func (j *job) record(s Job) {
 	j.saved.Job = s
 	if err := j.saved.write(); err != nil {

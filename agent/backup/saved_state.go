@@ -1,17 +1,15 @@
 package backup
 
 import (
-	"path/filepath"
-
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 )
 
 // savedState is the content of binlogs.json: the last job, and which binary logs are known to be archived and so may be
 // purged. It holds no storage credentials. Only the running job uses it, so it needs no lock.
 type savedState struct {
-	path string
+	file statefile.File
 
 	// HadStorage forbids the purge of files that are not archived, permanently. It does not stop the server's expiry.
 	HadStorage bool `json:"hadStorage"`
@@ -20,17 +18,20 @@ type savedState struct {
 	Job      Job               `json:"job"`
 }
 
-// readSavedState never fails, because the agent must start. An unreadable saved state allows no purge without a new backup.
+// AssumeWorst allows no purge without a new backup.
+func (s *savedState) AssumeWorst(error) { s.HadStorage = true }
+
+// readSavedState never fails, because the agent must start.
 func readSavedState(dir string, log hclog.Logger) *savedState {
-	s := &savedState{path: filepath.Join(dir, "binlogs.json")}
-	if _, err := durable.ReadJSON(s.path, s); err != nil {
+	s, file := new(savedState), statefile.Binlogs.In(dir)
+	if _, err := file.Read(s); err != nil {
 		log.Warn("cannot read the record of binlog backups", "error", err)
-		return &savedState{path: s.path, HadStorage: true}
 	}
+	s.file = file
 	if s.Job.Running {
 		s.Job.Running, s.Job.Error = false, s.Job.Phase+": the agent stopped; repeat the request"
 	}
 	return s
 }
 
-func (s *savedState) write() error { return durable.WriteJSON(s.path, s) }
+func (s *savedState) write() error { return s.file.Write(s) }

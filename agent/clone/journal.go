@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // record is what a restarted agent needs to clean up after a clone.
@@ -27,16 +27,15 @@ type record struct {
 	Plugin   *plugin `json:"plugin,omitempty"`   // MySQL may have been told to clone
 
 	Memory []omitted.MemoryTable `json:"memory,omitempty"` // of the running clone's MySQL donor
-}
 
-// journalName is the record's file in the agent's data directory.
-const journalName = "clone.json"
+	Replaced bool `json:"replaced,omitempty"` // the swap is final, and the agent's files may still describe the old data
+}
 
 // RestoresAccounts reports whether the agent with that data directory is cloning a MySQL server from outside its group. It then
 // logs in with the donor's administrator to restore zero's accounts, so nobody else may change accounts.
 func RestoresAccounts(stateDir string) (bool, error) {
 	var r record
-	_, err := durable.ReadJSON(filepath.Join(stateDir, journalName), &r)
+	_, err := statefile.CloneJournal.In(stateDir).Read(&r)
 	return r.Plugin != nil && len(r.Plugin.Accounts) > 0, err
 }
 
@@ -69,7 +68,7 @@ func (r *record) end(err error) {
 
 // journal holds the record in memory and in a file. Readers never wait for the disk.
 type journal struct {
-	path    string
+	file    statefile.File
 	writing sync.Mutex // taken before mu
 	mu      sync.Mutex
 	now     record
@@ -87,13 +86,26 @@ func (j *journal) note(change func(*record)) { _ = j.update(change, false) }
 // write changes the record on disk, and then in memory. An error leaves the memory unchanged.
 func (j *journal) write(change func(*record)) error { return j.update(change, true) }
 
+// writeOrRepeat changes the record in memory even if the disk fails. The agent then repeats the write.
+func (j *journal) writeOrRepeat(change func(*record)) error {
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	next := j.read()
+	change(&next)
+	err := j.file.WriteOrRepeat(next)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.now = next
+	return err
+}
+
 func (j *journal) update(change func(*record), store bool) error {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	next := j.read()
 	change(&next)
 	if store {
-		if err := durable.WriteJSON(j.path, next); err != nil {
+		if err := j.file.Write(next); err != nil {
 			return fmt.Errorf("write the clone's journal: %w", err)
 		}
 	}

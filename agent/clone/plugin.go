@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -168,6 +169,9 @@ func (c *pluginClone) complete(ctx context.Context) error {
 		return err
 	}
 	// The old data is gone, so a cancel cannot bring anything back.
+	if err := c.forgetOldData(); err != nil {
+		return err
+	}
 	if err := c.enter(c.life, PhaseFollow); err != nil {
 		return err
 	}
@@ -285,7 +289,7 @@ func (r *Recipient) awaitRestart(ctx context.Context, admin *mysql.Server) (mysq
 			return s, also(errors.New("the server does not tell the clone's outcome"), err)
 		case started == nil && starts < maxStarts && time.Now().After(quiet) && r.cfg.StartCommand != "" && !alive(layout):
 			starts++
-			started = service{Config: &r.cfg}.launch(context.Background(), "start", r.cfg.StartCommand)
+			started = service{Config: &r.cfg}.launch(context.Background(), "start", r.cfg.StartCommand, statefile.StartLog)
 		case !mysql.Answered(err):
 			hopeful = time.Now()
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -85,16 +86,39 @@ func (s *staged) swapIn(ctx context.Context) error {
 		err = r.journal.write(func(rec *record) {
 			rec.Status.GTID, rec.Status.OldDir = s.position, p.places[0].work(dirOld)
 			rec.end(nil)
+			rec.Replaced = true
 		})
 	}
 	if err != nil {
 		return r.undo(err, dirNew, resume)
+	}
+	if err := r.forgetOldData(); err != nil {
+		return err
 	}
 	resume()
 	if err := p.places.discard(); err != nil {
 		r.cfg.Logger.Warn("the clone's work directory cannot be tidied", "error", err)
 	}
 	return nil
+}
+
+// forgetOldData clears the agent's files that described the replaced data. Call it once no undo can bring that data back.
+// It retries for as long as the agent runs, and the agent stays suspended meanwhile: a later attempt could otherwise clear
+// what the agent has learnt about the new data.
+func (r *Recipient) forgetOldData() error {
+	for {
+		err := statefile.Clear(r.cfg.StateDir, statefile.Clone)
+		if err == nil {
+			err = r.journal.write(func(rec *record) { rec.Replaced = false })
+		}
+		if err == nil {
+			return nil
+		}
+		r.cfg.Logger.Warn("the clone's last step is retried", "error", err)
+		if !wait.Sleep(r.life, undoPause) {
+			return err
+		}
+	}
 }
 
 func (s *staged) reachDonor(ctx context.Context) (*link, error) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"path/filepath"
 	"reflect"
 	"sync"
 	"sync/atomic"
@@ -13,7 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 )
 
@@ -52,9 +51,9 @@ func Open(cfg Config) (*Recipient, error) {
 	if cfg.Changed == nil {
 		cfg.Changed = func() {}
 	}
-	r := &Recipient{cfg: cfg, queue: make(chan *job, 1), journal: journal{path: filepath.Join(cfg.StateDir, journalName)}}
+	r := &Recipient{cfg: cfg, queue: make(chan *job, 1), journal: journal{file: statefile.CloneJournal.In(cfg.StateDir)}}
 	r.metrics = newMetrics(&r.journal)
-	if _, err := durable.ReadJSON(r.journal.path, &r.journal.now); err != nil {
+	if _, err := r.journal.file.Read(&r.journal.now); err != nil {
 		return nil, fmt.Errorf("read the clone's journal: %w", err)
 	}
 	switch was := r.journal.read(); {
@@ -71,6 +70,12 @@ func Open(cfg Config) (*Recipient, error) {
 			return nil, fmt.Errorf("continue the clone %s: %w", was.Status.ID, err)
 		}
 		r.enqueue(was.Status.ID, r.resumePlugin(resume))
+	case was.Replaced:
+		resume, err := cfg.Host.Suspend(context.Background(), was.Status.ID, false)
+		if err != nil {
+			return nil, fmt.Errorf("complete the clone %s: %w", was.Status.ID, err)
+		}
+		r.enqueue(was.Status.ID, func(context.Context) error { return r.suspended(resume, r.forgetOldData) })
 	case was.Status.State == Running:
 		r.enqueue(was.Status.ID, func(context.Context) error { return also(errInterrupted, r.endOrphanedCopy()) })
 	}
@@ -138,7 +143,7 @@ func (r *Recipient) do(ctx context.Context, j *job) {
 		err = also(context.Cause(j.ctx), err)
 	}
 	rec := r.journal.read()
-	unfinished := err != nil && ctx.Err() != nil && (rec.Swapping || rec.Plugin != nil) // the next agent goes on
+	unfinished := err != nil && ctx.Err() != nil && (rec.Swapping || rec.Plugin != nil || rec.Replaced) // the next agent goes on
 	if !unfinished {
 		r.conclude(err)
 		r.cfg.Host.SetCloning(false)
@@ -152,10 +157,8 @@ func (r *Recipient) do(ctx context.Context, j *job) {
 func (r *Recipient) conclude(err error) {
 	if rec := r.journal.read(); rec.Status.State == Running {
 		err = also(err, rec.Places.discard())
-		end := func(rec *record) { rec.end(err) }
-		if err := r.journal.write(end); err != nil {
+		if err := r.journal.writeOrRepeat(func(rec *record) { rec.end(err) }); err != nil {
 			r.cfg.Logger.Warn("the clone's outcome cannot be stored", "error", err)
-			r.journal.note(end)
 		}
 	}
 	s := r.journal.read().Status

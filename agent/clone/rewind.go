@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -13,8 +12,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -36,7 +35,7 @@ type RewindConfig struct {
 type Rewinder struct {
 	cfg    RewindConfig
 	clones *Recipient
-	path   string
+	file   statefile.File
 	plans  planner
 	wake   chan struct{}
 	resume func() // of Run; not nil while the agent is suspended
@@ -107,8 +106,8 @@ func (j rewind) report() api.TaskReport {
 
 // OpenRewinder reads the journal of rewinds. Call it before the agent runs: an unfinished swap suspends the agent.
 func (r *Recipient) OpenRewinder(cfg RewindConfig) (*Rewinder, error) {
-	w := &Rewinder{cfg: cfg, clones: r, path: filepath.Join(r.cfg.StateDir, "rewind.json"), wake: make(chan struct{}, 1)}
-	found, err := durable.ReadJSON(w.path, &w.now)
+	w := &Rewinder{cfg: cfg, clones: r, file: statefile.RewindJournal.In(r.cfg.StateDir), wake: make(chan struct{}, 1)}
+	found, err := w.file.Read(&w.now)
 	if err == nil && w.now.hasServer() {
 		w.resume, err = cfg.Suspend(context.Background(), nil)
 	}
@@ -211,7 +210,7 @@ func (w *Rewinder) poke() {
 }
 
 func (w *Rewinder) save(next rewind) error {
-	if err := durable.WriteJSON(w.path, next); err != nil {
+	if err := w.file.Write(next); err != nil {
 		return fmt.Errorf("write the rewind's journal: %w", err)
 	}
 	return nil
@@ -229,11 +228,12 @@ func (w *Rewinder) store(next rewind) error {
 // storeOrNote begins an undo even on a full disk, which the undo frees. The keepers commit no rewind that they have cancelled,
 // and a restarted agent undoes an unfinished step anyway.
 func (w *Rewinder) storeOrNote(next rewind) error {
-	err := w.store(next)
+	err := w.file.WriteOrRepeat(next)
+	w.note(next)
 	if err != nil {
-		w.note(next)
+		return fmt.Errorf("write the rewind's journal: %w", err)
 	}
-	return err
+	return nil
 }
 
 func (w *Rewinder) note(next rewind) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -63,7 +64,7 @@ func (s service) stop() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
 	defer cancel()
-	if err := <-s.launch(ctx, "stop", s.StopCommand); err != nil {
+	if err := <-s.launch(ctx, "stop", s.StopCommand, statefile.StopLog); err != nil {
 		if s.up() {
 			return err
 		}
@@ -77,7 +78,7 @@ func (s service) stop() error {
 
 // start runs the start command, and waits until the agent can log in.
 func (s service) start(ctx context.Context) error {
-	ended := s.launch(context.Background(), "start", s.StartCommand)
+	ended := s.launch(context.Background(), "start", s.StartCommand, statefile.StartLog)
 	var work child.Activity
 	for began, advanced, hopeful := time.Now(), time.Now(), time.Now(); ; time.Sleep(poll) {
 		if work.Advanced(func() int { return mysql.ProcessIn(s.dataDir) }) {
@@ -107,10 +108,10 @@ func (s service) start(ctx context.Context) error {
 
 // launch runs a command and sends its outcome. The command may be the server itself, which outlives the agent. So the
 // command has its own session and writes to a file, and nobody waits for the goroutine that reaps it.
-func (s service) launch(ctx context.Context, name, command string) <-chan error {
+func (s service) launch(ctx context.Context, name, command string, log *statefile.Row) <-chan error {
 	ended := make(chan error, 1)
 	go func() {
-		out, err := os.Create(filepath.Join(s.StateDir, "clone-"+name+".log"))
+		out, err := os.Create(log.In(s.StateDir).Path())
 		if err != nil {
 			ended <- err
 			return

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -101,7 +102,7 @@ func TestOldDataStaysSevenDays(t *testing.T) {
 	dir := t.TempDir()
 	put(t, dir, "", "six/old/x", "eight/old/x")
 	ago := func(days int) time.Time { return time.Now().AddDate(0, 0, -days) }
-	j := journal{path: dir + "/clone.json", now: record{Kept: []kept{{dir + "/eight", ago(8)}, {dir + "/six", ago(6)}, {dir + "/deleted", ago(1)}}}}
+	j := journal{file: statefile.CloneJournal.In(dir), now: record{Kept: []kept{{dir + "/eight", ago(8)}, {dir + "/six", ago(6)}, {dir + "/deleted", ago(1)}}}}
 	must(t, j.expire(time.Now().Add(-DefaultKeepOld)))
 	if !exists(dir+"/six/old/x") || exists(dir+"/eight") || len(j.read().Kept) != 1 {
 		t.Fatalf("kept %v", j.read().Kept)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,15 +12,10 @@ import (
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 )
 
-const (
-	// policyFile has the last policy with its secrets, so that backups go on without keepers.
-	policyFile = "backup-policy.json"
-	// policyLook is the time between two looks at a waiting policy, and at the files of its secrets.
-	policyLook = time.Second
-)
+// policyLook is the time between two looks at a waiting policy, and at the files of its secrets.
+const policyLook = time.Second
 
 // policyFollower runs the agent's backups, and starts them anew when the group's policy changes.
 type policyFollower struct {
@@ -68,11 +62,8 @@ func (h *host) openBackups(o *options) (*backup.Binlogs, error) {
 	return f.binlogs, nil
 }
 
-func (o *options) savedPolicy() (order api.BackupOrder, _ error) {
-	if found, err := durable.ReadJSON(filepath.Join(o.data, policyFile), &order); err != nil || !found {
-		return api.BackupOrder{ID: api.NoBackupPolicy}, err
-	}
-	return order, nil
+func (o *options) savedPolicy() (api.BackupOrder, error) {
+	return agent.Files(o.data).ReadBackupPolicy()
 }
 
 // under returns the options with a policy's values in place of the flags that were not given.
@@ -124,7 +115,7 @@ func (f *policyFollower) follow(_ context.Context, order api.BackupOrder) error 
 	if order.ID == f.wanted.ID {
 		return nil
 	}
-	if err := durable.WriteJSON(filepath.Join(f.flags.data, policyFile), order); err != nil {
+	if err := agent.Files(f.flags.data).WriteBackupPolicy(order); err != nil {
 		return refusal(fmt.Errorf("store the backup policy: %w", err))
 	}
 	f.wanted = order

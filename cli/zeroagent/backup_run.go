@@ -5,20 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -29,7 +28,6 @@ const (
 	// changeGrace is that time for a new policy. It outlasts a drill that is being stopped.
 	changeGrace = 20 * time.Second
 
-	settingsFile = "backup-settings.json"
 	settingsLook = 20 * time.Second
 )
 
@@ -204,9 +202,9 @@ func (h *backupRun) report() api.Archive {
 // watchServer notices changed settings. It also excuses a filtered or delayed replica from the archive, because a policy
 // reaches every server of its group.
 func (h *backupRun) watchServer(ctx context.Context) {
-	log, path := h.Log.Named("backup"), filepath.Join(h.options.data, settingsFile)
+	log, files := h.Log.Named("backup"), agent.Files(h.options.data)
 	var seen seenSettings
-	if _, err := durable.ReadJSON(path, &seen); err != nil {
+	if err := files.ReadBackupSettings(&seen); err != nil {
 		log.Warn("the server's earlier settings are unknown", "error", err)
 	}
 	for pause := time.Duration(0); wait.Sleep(ctx, pause); pause = settingsLook {
@@ -223,8 +221,8 @@ func (h *backupRun) watchServer(ctx context.Context) {
 				seen.ChangedMS = time.Now().UnixMilli()
 			}
 			seen.Digest = digest
-			if err := durable.WriteJSON(path, seen); err != nil {
-				log.Warn("a restart will forget the server's settings", "error", err)
+			if err := files.WriteBackupSettings(seen); err != nil {
+				log.Warn("a restart may forget the server's settings", "error", err)
 			}
 		}
 		h.settings.Store(new(seen))

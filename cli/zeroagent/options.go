@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/tunnel"
 	"github.com/zerokeeper/zero/cli/daemon"
@@ -147,11 +147,10 @@ func (o *options) secret(ref string) func() (string, error) {
 }
 
 func (o *options) database() mysql.Config {
-	return mysql.Config{
+	return agent.Files(o.data).WithPaths(mysql.Config{
 		Address: o.mysql, Socket: o.socket, User: o.user, Password: o.secret(o.password),
 		ReplicationUser: o.replUser, ReplicationPassword: o.secret(o.replPass),
-		ReplicationTLS: o.replTLS.settings(), TLSMemory: filepath.Join(o.data, tlsMemoryName),
-		SourceNames: filepath.Join(o.data, "source-names.json"), LiftedSettings: filepath.Join(o.data, "lifted.json"),
-		AdminUsers: o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events, StrictAccounts: o.strict,
-	}
+		ReplicationTLS: o.replTLS.settings(),
+		AdminUsers:     o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events, StrictAccounts: o.strict,
+	})
 }

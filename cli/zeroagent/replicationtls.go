@@ -8,9 +8,6 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 )
 
-// tlsMemoryName is the file in --data that keeps the TLS settings of a server without a source.
-const tlsMemoryName = "replication-tls.json"
-
 // replicationTLSOptions are the least TLS of this server's replication.
 type replicationTLSOptions struct {
 	on, verify    bool

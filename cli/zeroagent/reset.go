@@ -5,11 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/cli/internal/reset"
 )
-
-// roleFiles hold what the keepers have told the agent. The other files describe the server's data, and stay.
-var roleFiles = []string{"agent.json", "received.json", "lease.json", "promise.json"}
 
 func (o *options) resetCommand() *cobra.Command {
 	const long = `Without FILE, the agent forgets its server's role and its fencing tokens. It keeps its identity,
@@ -20,6 +18,6 @@ replica has caught up. With FILE, reset sets only that file aside, as when it is
 			return named, nil
 		}
 		all, err := reset.All(o.data)
-		return slices.DeleteFunc(all, func(name string) bool { return !slices.Contains(roleFiles, name) }), err
+		return slices.DeleteFunc(agent.Files(o.data).ClearedByReset(), func(name string) bool { return !slices.Contains(all, name) }), err
 	})
 }

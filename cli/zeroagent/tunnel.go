@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/tunnel"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
@@ -32,7 +32,7 @@ func (o *options) validateTunnel() error {
 		}
 		return nil
 	}
-	t.Name, t.Version, t.Dir = o.name, daemon.Version, filepath.Join(o.data, "tunnel")
+	t.Name, t.Version, t.Dir = o.name, daemon.Version, agent.Files(o.data).TunnelDir()
 	if _, err := tunnel.New(*t); err != nil {
 		return fmt.Errorf("the --tunnel flags: %w", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -19,17 +18,16 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/internal/retry"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // ErrBusy means that the agent is taking another backup.
 var ErrBusy = errors.New("a full backup is already running")
 
 const (
-	journalFile   = "full-backup.json"
 	rememberedIDs = 16
 	// patience is how long a backup waits for a storage that fails or throttles. During its locks, lockedStall applies.
 	patience = 2 * time.Minute
@@ -103,7 +101,7 @@ func New(cfg Config) (*Backups, error) {
 		metrics.NewGauge(prometheus.GaugeOpts{Name: "zero_backup_full_interval_seconds", Help: "Time between scheduled full backups."}).Set(cfg.Every.Seconds())
 	}
 	var last api.TaskReport
-	if found, err := durable.ReadJSON(filepath.Join(cfg.Dir, journalFile), &last); err != nil {
+	if found, err := statefile.FullBackup.In(cfg.Dir).Read(&last); err != nil {
 		cfg.Logger.Warn("the outcome of the last full backup is unknown", "error", err)
 	} else if found {
 		if last.State == api.TaskRunning {
@@ -185,8 +183,8 @@ func (b *Backups) perform(ctx context.Context, id string) {
 
 // record reports a task. A host with a failing disk needs its backup, so the journal is optional.
 func (b *Backups) record(task api.TaskReport) {
-	if err := durable.WriteJSON(filepath.Join(b.cfg.Dir, journalFile), task); err != nil {
-		b.cfg.Logger.Warn("a restart will forget this full backup's outcome", "error", err)
+	if err := statefile.FullBackup.In(b.cfg.Dir).Write(task); err != nil {
+		b.cfg.Logger.Warn("a restart may forget this full backup's outcome", "error", err)
 	}
 	b.cfg.Report(task)
 }

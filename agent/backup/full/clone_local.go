@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -14,16 +12,15 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/internal/tablelist"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
-	copyFile = "full-backup-copy.json" // names the directory of a local copy while it may exist
 	// confirmLimit is how long a backup waits for the primary to show all transactions of the copy.
 	confirmLimit = 5 * time.Second
 	// leftoverPause lies between attempts to remove the copy of a killed agent.
@@ -52,7 +49,7 @@ func (b cloneLocal) copy(ctx context.Context, a backup.Archive, m *Manifest, tas
 	if err := errors.Join(b.removeLeftover(ctx), local.Remove()); err != nil {
 		return err
 	}
-	if err := durable.WriteJSON(filepath.Join(b.cfg.Dir, copyFile), local.Dir); err != nil {
+	if err := statefile.FullBackupCopy.In(b.cfg.Dir).Write(local.Dir); err != nil {
 		b.cfg.Logger.Warn("a restart during this full backup would leave its copy on the disk until the next one", "error", err)
 	}
 	defer func() {
@@ -148,7 +145,7 @@ func (b cloneLocal) shown(ctx context.Context) (gtid.Set, error) {
 // removeLeftover deletes the copy that a killed agent has left.
 func (b *Backups) removeLeftover(ctx context.Context) error {
 	local := &fullcopy.Local{Login: b.cfg.Login}
-	if found, err := durable.ReadJSON(filepath.Join(b.cfg.Dir, copyFile), &local.Dir); err != nil {
+	if found, err := statefile.FullBackupCopy.In(b.cfg.Dir).Read(&local.Dir); err != nil {
 		b.cfg.Logger.Warn("the place of an interrupted backup's local copy is unknown", "error", err)
 		return b.forget(nil)
 	} else if !found {
@@ -165,8 +162,5 @@ func (b *Backups) forget(failure error) error {
 	if failure != nil {
 		return failure
 	}
-	if err := os.Remove(filepath.Join(b.cfg.Dir, copyFile)); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return statefile.FullBackupCopy.In(b.cfg.Dir).Remove()
 }

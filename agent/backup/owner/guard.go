@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,8 +14,8 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -24,8 +23,6 @@ import (
 var ErrForeign = errors.New("this cluster must not write to the backup storage")
 
 const (
-	clusterFile = "backup-cluster.json"
-
 	trust     = 5 * time.Second // how long an answer of the storage or of the keepers counts
 	askLimit  = time.Second     // for the keepers' answer, if an older answer is at hand
 	watchStep = 2 * time.Second
@@ -72,7 +69,7 @@ func New(cfg Config) *Guard {
 
 func newGuard(cfg Config, address string, inspect func(context.Context) (server, error)) *Guard {
 	g := &Guard{cfg: cfg, address: address, inspect: inspect, flavor: func() mysql.Flavor { return "" }}
-	if _, err := durable.ReadJSON(filepath.Join(cfg.Dir, clusterFile), &g.cluster); err != nil {
+	if _, err := statefile.BackupCluster.In(cfg.Dir).Read(&g.cluster); err != nil {
 		cfg.Logger.Warn("backups wait until a keeper tells the cluster id", "error", err)
 	}
 	return g
@@ -97,7 +94,7 @@ func (g *Guard) clusterID(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("%w: the cluster id is not known yet: %w", backup.ErrNotNow, err)
 	case err == nil && id != g.cluster:
 		g.cluster = id
-		if err := durable.WriteJSON(filepath.Join(g.cfg.Dir, clusterFile), id); err != nil {
+		if err := statefile.BackupCluster.In(g.cfg.Dir).Write(id); err != nil {
 			g.cfg.Logger.Warn("after a restart, backups will wait until a keeper tells the cluster id", "error", err)
 		}
 	}

@@ -51,7 +51,7 @@ type Config struct {
 // Watcher reads the client view for heartbeats, and enables the old primary's events on a new primary.
 type Watcher struct {
 	cfg  Config
-	wake chan struct{} // the events or the verdict have changed
+	wake chan struct{} // the events, the verdict or the past filters have changed
 
 	mu      sync.Mutex      // a leaf
 	view    *api.ClientView // nil: never seen
@@ -64,13 +64,15 @@ type Watcher struct {
 	filing sync.Mutex // a leaf; guards the file of past filters
 
 	owed   []string // of Run: events that could not be enabled
-	stored told     // of Run: what verdictFile holds
+	stored told     // of Run: what was last written to verdict.json
 }
 
 // New returns a Watcher that has not read its server yet.
 func New(cfg Config) *Watcher {
 	t := readTold(cfg.Dir)
-	return &Watcher{cfg: cfg, wake: make(chan struct{}, 1), told: t, stored: t}
+	w := &Watcher{cfg: cfg, wake: make(chan struct{}, 1), told: t, stored: t}
+	w.filtersFile().OnClear(&w.filing, w.refresh) // the cached view shows the past filters
+	return w
 }
 
 // Granted takes the events to enable and the verdict from a keeper's answer.
@@ -88,6 +90,11 @@ func (w *Watcher) Granted(grants []api.Grant) {
 		return
 	}
 	w.events = events
+	w.refresh()
+}
+
+// refresh makes Run begin its next round at once.
+func (w *Watcher) refresh() {
 	select {
 	case w.wake <- struct{}{}:
 	default:

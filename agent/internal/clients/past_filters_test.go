@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -29,7 +30,7 @@ func TestRemovedFilterCountsUntilARebuild(t *testing.T) {
 	reports(start(), set, set)
 	w := start()
 	reports(w, nil, past)
-	if err := w.ForgetFilters(); err != nil {
+	if err := statefile.Clear(dir, statefile.Rebuilt); err != nil {
 		t.Fatal(err)
 	}
 	reports(w, nil, nil)

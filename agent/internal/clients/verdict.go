@@ -1,27 +1,23 @@
 package clients
 
 import (
-	"path/filepath"
-
-	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/fit"
 )
 
-// verdictFile keeps the keepers' part of the verdict, because backups and the archive go on while no keeper answers.
-const verdictFile = "verdict.json"
-
-// told is what only the keepers know about a replica's data.
+// told is what only the keepers know about a replica's data. It is stored, because backups and the archive go on while no
+// keeper answers.
 type told struct {
 	Errant     string `json:"errant,omitempty"`
 	Drift      string `json:"drift,omitempty"`
 	Uncompared bool   `json:"uncompared,omitempty"`
 }
 
-// readTold returns the stored verdict. An unreadable one counts against the server until a keeper answers.
+// AssumeWorst makes an unreadable verdict count against the server until a keeper answers.
+func (t *told) AssumeWorst(cause error) { t.Drift = "or may have: " + cause.Error() }
+
 func readTold(dir string) (t told) {
-	if _, err := durable.ReadJSON(filepath.Join(dir, verdictFile), &t); err != nil {
-		return told{Drift: "or may have: " + err.Error()}
-	}
+	_, _ = statefile.Verdict.In(dir).Read(&t) // t reports the error
 	return t
 }
 
@@ -33,9 +29,8 @@ func (w *Watcher) storeTold() {
 	if now == w.stored {
 		return
 	}
-	if err := durable.WriteJSON(filepath.Join(w.cfg.Dir, verdictFile), now); err != nil {
+	if err := statefile.Verdict.In(w.cfg.Dir).Write(now); err != nil {
 		w.cfg.Log.Error("after a restart, the agent would not know whether its server has drifted", "error", err)
-		return
 	}
 	w.stored = now
 }

@@ -2,9 +2,9 @@ package clients
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -25,7 +25,7 @@ func TestVerdictOutlivesTheAgent(t *testing.T) {
 	if got := restarted(); got != drifted {
 		t.Errorf("after the answer for a frozen group: %q", got)
 	}
-	if err := os.WriteFile(filepath.Join(cfg.Dir, verdictFile), []byte("{"), 0o600); err != nil {
+	if err := os.WriteFile(statefile.Verdict.In(cfg.Dir).Path(), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if restarted() == "" {

@@ -3,12 +3,11 @@ package failsafe
 import (
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -25,7 +24,7 @@ type promise struct {
 
 // Promises keeps the promise in the file promise.json of the data directory.
 type Promises struct {
-	path string
+	file statefile.File
 	boot string
 
 	mu sync.Mutex // held while a promise is judged and synced
@@ -34,8 +33,8 @@ type Promises struct {
 
 // OpenPromises loads the stored promise. A reboot resets the clock, so the promise then restarts at full length.
 func OpenPromises(dir, boot string, fresh bool) (*Promises, error) {
-	p := &Promises{path: filepath.Join(dir, "promise.json"), boot: boot}
-	found, err := durable.ReadJSON(p.path, &p.promise)
+	p := &Promises{file: statefile.Promise.In(dir), boot: boot}
+	found, err := p.file.Read(&p.promise)
 	if err != nil {
 		return nil, fmt.Errorf("read what the agent has promised: %w", err)
 	}
@@ -59,7 +58,7 @@ func OpenPromises(dir, boot string, fresh bool) (*Promises, error) {
 }
 
 func (p *Promises) write(next promise) error {
-	if err := durable.WriteJSON(p.path, next); err != nil {
+	if err := p.file.Write(next); err != nil {
 		return fmt.Errorf("remember a promise: %w", err)
 	}
 	return nil

@@ -1,12 +1,11 @@
 package lease
 
 import (
-	"path/filepath"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -22,7 +21,8 @@ type leaseFile struct {
 	Running bool `json:"running,omitempty"`
 }
 
-func (l *Lease) path() string { return filepath.Join(l.cfg.Dir, "lease.json") }
+// BootID returns the boot in which the lease counts.
+func (f leaseFile) BootID() string { return f.Boot }
 
 // save writes the lease for the next process. An older file is safe, because its lease ends sooner.
 func (l *Lease) save(h Holder) {
@@ -34,7 +34,7 @@ func (l *Lease) save(h Holder) {
 }
 
 func (l *Lease) write(f leaseFile) {
-	if err := rolestate.WriteUnsynced(l.path(), f); err != nil {
+	if err := statefile.Lease.In(l.cfg.Dir).Write(f); err != nil {
 		l.cfg.Log.Warn("a restart of this agent will make the server read-only for a moment", "error", err)
 	}
 }
@@ -56,13 +56,13 @@ func (l *Lease) noteStop() {
 // lease is never resumed.
 func (l *Lease) resume(m rolestate.Memory) (pid int, resumed bool) {
 	var f leaseFile
-	found, err := durable.ReadJSON(l.path(), &f)
+	found, err := statefile.Lease.In(l.cfg.Dir).ReadInBoot(l.cfg.Boot, &f)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.tellGuard()
 	driven := m.ServerID != "" // a server that never said what it is may be unsupported, and is not killed
 	l.loose, l.bound = true, driven && m.Role == rolestate.RolePrimary
-	if !driven || err != nil || !found || l.cfg.Boot == "" || f.Boot != l.cfg.Boot {
+	if !driven || err != nil || !found || l.cfg.Boot == "" {
 		return 0, false
 	}
 	times := clock.For(f.Lease)

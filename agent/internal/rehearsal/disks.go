@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -42,7 +43,7 @@ func (r *Rehearsal) tryDisks(ctx context.Context) ([]api.Finding, error) {
 
 // tryFiles writes where an order of a switch must write before it acts (R16), and reads the secrets.
 func (r *Rehearsal) tryFiles(context.Context) (findings []api.Finding, _ error) {
-	if err := cmp.Or(durable.Probe(r.cfg.Dir), replaceable(filepath.Join(r.cfg.Dir, "agent.json"))); err != nil {
+	if err := cmp.Or(durable.Probe(r.cfg.Dir), replaceable(statefile.Role.In(r.cfg.Dir).Path())); err != nil {
 		findings = append(findings, finding.AgentDisk.New("its agent cannot store an order, so a switch of the group would be refused: %v", err))
 	}
 	if path := r.cfg.ServerConf; path != "" {

@@ -2,12 +2,11 @@ package replication
 
 import (
 	"fmt"
-	"path/filepath"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -21,25 +20,30 @@ type claims struct {
 	Had   string `json:"had,omitempty"` // all that the server had received or written when it was last compared
 }
 
-func (f *Follower) claimsFile() string { return filepath.Join(f.Dir, "claimed.json") }
+func (f *Follower) claimsFile() statefile.File { return statefile.Claimed.In(f.Dir) }
 
 // LoadClaims reads what the agent's previous process stored. Call it first.
 func (f *Follower) LoadClaims() error {
-	if _, err := durable.ReadJSON(f.claimsFile(), &f.claims); err != nil {
+	if _, err := f.claimsFile().Read(&f.claims); err != nil {
 		return fmt.Errorf("read which GTIDs the server has claimed: %w", err)
 	}
+	f.claimsFile().OnClear(&f.claiming, func() { f.setClaims(claims{}) })
 	return nil
 }
 
-// storeClaims keeps the claims in memory even if the disk fails.
+func (f *Follower) setClaims(c claims) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.claims = c
+}
+
+// storeClaims keeps the claims in memory even if the disk fails. The caller holds claiming.
 func (f *Follower) storeClaims(c claims) {
 	if c == f.claims {
 		return
 	}
-	f.mu.Lock()
-	f.claims = c
-	f.mu.Unlock()
-	if err := durable.WriteJSON(f.claimsFile(), c); err != nil {
+	f.setClaims(c)
+	if err := f.claimsFile().Write(c); err != nil {
 		f.Log.Error("the next agent process may misjudge which GTIDs this server has claimed", "datasource", f.Address, "gtids", c.GTIDs, "error", err)
 	}
 }
@@ -66,6 +70,8 @@ func (f *Follower) believable(text string, start Start, now health.Status) (stri
 	if err != nil || !s.Reachable {
 		return text, err
 	}
+	f.claiming.Lock()
+	defer f.claiming.Unlock()
 	claimed := f.claimed(s).Union(f.newClaims(theirs, now))
 	believed := theirs.Minus(claimed).Minus(reusedOnMySQL(start, now))
 	if err := believed.Err(); err != nil {

@@ -45,7 +45,7 @@ func TestACrashIsRemembered(t *testing.T) {
 		r := &Restarts{Env: scene.env(), Database: step.db, Memory: scene, Dir: dir, LastRecovery: step.db.LastRecovery}
 		r.Now = func() time.Time { return time.Unix(now, 0) }
 		if step.damaged {
-			if err := os.WriteFile(r.crashFile(), []byte(`{"star`), 0o600); err != nil {
+			if err := os.WriteFile(r.crashFile().Path(), []byte(`{"star`), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}

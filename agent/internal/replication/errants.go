@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"path/filepath"
 	"strconv"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -130,7 +130,7 @@ func (f *Follower) saveErrant(ctx context.Context, s mysql.State, state string, 
 	if errors.Is(why, mysql.ErrPurged) && err == nil && theirs.Covers(convert.Executed(s)) {
 		return "", true, nil
 	}
-	path, err = f.Database.SaveErrant(ctx, state, filepath.Join(f.Dir, "errant"))
+	path, err = f.Database.SaveErrant(ctx, state, statefile.Errant.In(f.Dir).Path())
 	if err != nil {
 		if f.Server.Ending(ctx, err) {
 			return "", false, err

@@ -42,8 +42,10 @@ type Follower struct {
 	Restarts  *Restarts
 	Vouch     func(own gtid.Set) // takes the transactions of a MySQL replica's own UUID that the primary has
 	SetParked func(bool)         // tells the guard; optional
-	Dir       string             // for copies of errant transactions
+	Dir       string             // the agent's data directory
 	CanClone  bool               // a clone may rebuild this server
+
+	claiming sync.Mutex // held while the claims and their file change; taken before mu
 
 	// The role lock guards these.
 	kept         refusal

@@ -2,7 +2,6 @@ package replication
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,8 +9,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // IgnoresSource says why a MySQL replica acknowledges its source's transactions and then drops them, or returns "".
@@ -35,18 +34,25 @@ func IgnoresSource(s mysql.State) string {
 // Ignoring remembers IgnoresSource until the replica receives again. Correcting the setting alone fetches nothing.
 type Ignoring struct {
 	mu  sync.Mutex // a leaf
-	why string
+	why dropReason
 
-	file string // empty: the memory ends with the process
-	log  hclog.Logger
+	dir string // empty: the memory ends with the process
+	log hclog.Logger
 }
 
-// Load reads what the previous agent process has left in dir. An unreadable file counts as a reason.
+// dropReason is the content of ignoring.json.
+type dropReason string
+
+// AssumeWorst makes an unreadable file count as a reason.
+func (d *dropReason) AssumeWorst(error) {
+	*d = "its agent cannot read whether this server has acknowledged transactions and dropped them"
+}
+
+// Load reads what the previous agent process has left in dir.
 func (i *Ignoring) Load(dir string, log hclog.Logger) {
-	i.file, i.log = filepath.Join(dir, "ignoring.json"), log
-	if _, err := durable.ReadJSON(i.file, &i.why); err != nil {
+	i.dir, i.log = dir, log
+	if _, err := statefile.Ignoring.In(dir).Read(&i.why); err != nil {
 		log.Warn("this replica counts as one that dropped transactions, until it receives again", "error", err)
-		i.why = "its agent cannot read whether this server has acknowledged transactions and dropped them"
 	}
 }
 
@@ -56,14 +62,14 @@ func (i *Ignoring) Why(s mysql.State) string {
 	defer i.mu.Unlock()
 	was := i.why
 	if why := IgnoresSource(s); why != "" {
-		i.why = why
+		i.why = dropReason(why)
 	} else if s.Reachable && (s.Replication == nil || s.Replication.IORunning == "Yes") {
 		i.why = ""
 	}
-	if i.why != was && i.file != "" {
-		if err := durable.WriteJSON(i.file, i.why); err != nil {
+	if i.why != was && i.dir != "" {
+		if err := statefile.Ignoring.In(i.dir).Write(i.why); err != nil {
 			i.log.Error("the next agent process may not know that this replica has dropped transactions", "error", err)
 		}
 	}
-	return i.why
+	return string(i.why)
 }

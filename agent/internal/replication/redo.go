@@ -2,11 +2,9 @@ package replication
 
 import (
 	"cmp"
-	"path/filepath"
 
-	"github.com/zerokeeper/zero/agent/internal/rolestate"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -55,22 +53,22 @@ func (r Redo) CrashLoses(s mysql.State, boot string) bool {
 const uncheckedStart = "older data files beside current binary logs would go unnoticed at this start"
 
 func (r *Restarts) loadRedo() {
-	if err := rolestate.ReadUnsynced(r.redoFile(), &r.redo); err != nil {
+	if _, err := r.redoFile().Read(&r.redo); err != nil {
 		r.Log.Warn(uncheckedStart, "error", err)
 	}
+	r.redoFile().OnClear(&r.looking, r.forgetRedo)
 }
 
-// Forget drops what is known about the server's earlier processes, whose data a rewind has replaced. Look must be paused.
-func (r *Restarts) Forget() error {
+// forgetRedo drops what is known about the server's earlier processes, whose data was replaced.
+func (r *Restarts) forgetRedo() {
 	r.mu.Lock()
 	r.start, r.redo = Start{lastCrash: r.start.lastCrash}, Redo{}
 	r.mu.Unlock()
 	r.Alarms.SetWarning(finding.DataRewound, "")
-	return durable.WriteJSON(r.redoFile(), Redo{})
 }
 
 // redoFile holds the last Redo. An old content only weakens the check.
-func (r *Restarts) redoFile() string { return filepath.Join(r.Dir, "redo.json") }
+func (r *Restarts) redoFile() statefile.File { return statefile.Redo.In(r.Dir) }
 
 // dataBehindLog reports whether a restarted primary may lack rows that its GTIDs claim, and sets the alarm.
 func (r *Restarts) dataBehindLog(s mysql.State, crashed bool) bool {
@@ -93,10 +91,12 @@ func (r *Restarts) dataBehindLog(s mysql.State, crashed bool) bool {
 }
 
 // keepRedo stores an admitted primary's place in its logs. A replica has none, because a clone replaces its redo log.
-// Each check repeats a write that has failed.
+// Each check repeats a write that has failed, to learn when the alarm ends.
 func (r *Restarts) keepRedo(s mysql.State, admitted bool) {
 	var now Redo
 	switch {
+	case r.Server.Status().Clone.Suspended: // an undo of the clone would bring the old data back
+		return
 	case s.Replication != nil:
 	case admitted:
 		now = Redo{
@@ -110,7 +110,7 @@ func (r *Restarts) keepRedo(s mysql.State, admitted bool) {
 	if unchanged && !r.redoUnsaved {
 		return
 	}
-	err := rolestate.WriteUnsynced(r.redoFile(), now)
+	err := r.redoFile().Write(now)
 	r.redo, r.redoUnsaved = now, err != nil
 	text := ""
 	if err != nil {

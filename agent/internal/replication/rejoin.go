@@ -27,7 +27,6 @@ func (f *Follower) FollowAsClone(ctx context.Context, primary api.Datasource) er
 	if err := hasOwnWrites(s, source.GTIDState); err != nil {
 		return err
 	}
-	f.storeClaims(claims{})
 	f.Server.Rejoining()
 	source.Async = true
 	result, err := f.Database.Follow(ctx, source)

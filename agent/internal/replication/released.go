@@ -1,12 +1,11 @@
 package replication
 
 import (
-	"path/filepath"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/agent/internal/rolestate"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -14,9 +13,11 @@ import (
 // Released notices commits that a primary confirmed without a replica's acknowledgement. A KILL does that on MariaDB (R28).
 // On both flavours so does every setting that turns semi-sync off, however briefly (R37).
 type Released struct {
-	address, file string
-	managed       func() bool
-	log           hclog.Logger
+	address string
+	file    statefile.File
+	server  Server
+	managed func() bool
+	log     hclog.Logger
 
 	// Look's goroutine owns these.
 	last    mysql.State
@@ -39,12 +40,18 @@ type releases struct {
 
 	Untold    string `json:"untold,omitempty"` // a position that covers the released commits
 	BySetting bool   `json:"bySetting,omitempty"`
+
+	unknown bool // the file was unreadable, and no look has followed
 }
+
+// AssumeWorst makes the next look count every commit so far as released.
+func (r *releases) AssumeWorst(error) { r.unknown = true }
 
 // Load prepares r, and reads what the previous agent process has left in dir. managed says whether the agent manages semi-sync.
 func (r *Released) Load(env Env, dir string, managed func() bool) {
-	r.address, r.log, r.managed, r.file = env.Address, env.Log, managed, filepath.Join(dir, "released.json")
-	if err := rolestate.ReadUnsynced(r.file, &r.saved); err != nil {
+	r.address, r.log, r.managed, r.file = env.Address, env.Log, managed, statefile.Released.In(dir)
+	r.server = env.Server
+	if _, err := r.file.Read(&r.saved); err != nil {
 		r.log.Warn("cannot tell whether semi-sync was turned off while no agent ran", "error", err)
 	}
 	r.releases = r.saved
@@ -53,14 +60,17 @@ func (r *Released) Load(env Env, dir string, managed func() bool) {
 // Look takes the server's next state and the newest grants. It reports whether the keepers should hear of a release at once.
 func (r *Released) Look(s mysql.State, grants []api.Grant) (news bool) {
 	excused := !r.managed() || s.Replication != nil || len(grants) > 0 && (grants[0].Degraded || grants[0].Primary.Address != r.address)
+	// A power cut tears the file too, but the keepers compare a restarted primary with its replicas (R29).
+	unknown := r.saved.unknown && !excused && r.server.Status().Memory.Admits(s)
 	r.mu.Lock()
+	r.unknown = false
 	was := r.releases
 	killed := r.killed(s)
 	r.follow(s, excused, len(grants) > 0)
 	// R37: the look after a lapse gives the final position, because a look may read the position before the counters.
 	bySetting := r.Lapsed || was.Lapsed && was.Started == s.Started
 	counted := r.Started != 0 && r.Started == was.Started && r.Unacknowledged > was.Unacknowledged // also while no agent ran
-	if killed || bySetting || counted {
+	if killed || bySetting || counted || unknown {
 		r.Untold, r.BySetting = s.GTIDBinlogPos, bySetting || s.Flavor == mysql.MySQL
 	}
 	now := r.releases
@@ -113,15 +123,14 @@ func (r *Released) lapsedMeanwhile(now mysql.SemiSync) bool {
 		was.WaitPoint != "" && was.WaitPoint != now.WaitPoint // a commit between the two points waits at neither
 }
 
-// save writes a changed state. The next look repeats a write that has failed.
+// save writes a changed state.
 func (r *Released) save(now releases) {
 	if now == r.saved {
 		return
 	}
-	err := rolestate.WriteUnsynced(r.file, now)
-	if err == nil {
-		r.saved = now
-	} else if !r.unsaved {
+	r.saved = now
+	err := r.file.Write(now)
+	if err != nil && !r.unsaved {
 		r.log.Warn("the next agent process may not notice that semi-sync was turned off", "error", err)
 	}
 	r.unsaved = err != nil

@@ -36,7 +36,7 @@ type Restarts struct {
 
 	LastRecovery func(context.Context) (int64, error) // [mysql.LastRecovery]; optional
 
-	// Look's caller owns these.
+	looking     sync.Mutex // held by Look, and taken before mu; guards the next three
 	crash       storedCrash
 	redo        Redo
 	redoUnsaved bool // the file has an older one
@@ -89,6 +89,8 @@ func (r *Restarts) now() (Start, health.Status) {
 // A process is known by its start time in whole seconds. A reading counts only once that second is over, because no later
 // process can then have the same start time.
 func (r *Restarts) Look(ctx context.Context, s mysql.State) {
+	r.looking.Lock()
+	defer r.looking.Unlock()
 	r.mu.Lock()
 	admitted, known := r.Memory.Get().Admits(s), r.start.describes(s)
 	if admitted {

@@ -14,14 +14,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/internal/tasks"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/wait"
 )
-
-// restartFile holds a restart's id, from just before the server is stopped until it was started.
-const restartFile = "restarting.json"
 
 // Config is what a Restarter needs.
 type Config struct {
@@ -51,12 +48,12 @@ type Restarter struct {
 func New(cfg Config) *Restarter {
 	r := &Restarter{cfg: cfg, orders: make(chan string, 1)}
 	var id string
-	found, err := durable.ReadJSON(r.path(), &id)
+	found, err := r.file().Read(&id)
 	if found && err == nil {
 		err = r.begin(id)
 	}
 	if err != nil {
-		r.cfg.Log.Error("an interrupted restart cannot go on: start the server if it is down", "error", errors.Join(err, r.forget()))
+		r.cfg.Log.Error("an interrupted restart cannot go on: start the server if it is down", "error", errors.Join(err, r.file().Remove()))
 	}
 	return r
 }
@@ -93,7 +90,7 @@ func (r *Restarter) Run(ctx context.Context) {
 			if err != nil && ctx.Err() != nil {
 				return // the next process finds the file
 			}
-			r.end(id, errors.Join(err, r.forget()))
+			r.end(id, errors.Join(err, r.file().Remove()))
 		}
 	}
 }
@@ -110,7 +107,7 @@ func (r *Restarter) restart(ctx context.Context, id string) error {
 		return err
 	}
 	defer resume()
-	if err := durable.WriteJSON(r.path(), id); err != nil {
+	if err := r.file().Write(id); err != nil {
 		return fmt.Errorf("note the restart: %w", err)
 	}
 	if dir := r.cfg.Server.DataDir(); renewsUUID(id) && dir != "" { // MySQL reads the file only at its start
@@ -159,14 +156,7 @@ func (r *Restarter) report(t api.TaskReport) {
 	r.cfg.Hurry()
 }
 
-// forget removes restartFile durably, so that a power failure repeats no restart.
-func (r *Restarter) forget() error {
-	if err := os.Remove(r.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return durable.SyncDir(r.cfg.Dir)
-}
-
-func (r *Restarter) path() string { return filepath.Join(r.cfg.Dir, restartFile) }
+// file holds a restart's id, from just before the server is stopped until it was started.
+func (r *Restarter) file() statefile.File { return statefile.Restarting.In(r.cfg.Dir) }
 
 func renewsUUID(id string) bool { return strings.HasPrefix(id, api.NewUUIDRestart) }

@@ -1,8 +1,6 @@
 // Package rolestate is an agent's durable state: its role, its stamp and the highest position that its server has received.
 //
-//	file           content                               synced
-//	agent.json     Memory                                before any answer or change that depends on it (R16)
-//	received.json  the high-water mark of a reign (R27)  when the agent stops
-//	host.json      Host (R36)                            at the agent's start and stop, and with each change
-//	ServerConf     init_rpl_role for the next start      together with agent.json
+// It owns agent.json (Memory, R16), received.json (the high-water mark, R27) and host.json (Host, R36), which package
+// statefile declares. received.json is synced only when the agent stops. ServerConf, which has init_rpl_role for the server's
+// next start, is synced together with agent.json.
 package rolestate

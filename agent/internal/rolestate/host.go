@@ -7,8 +7,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // Host is what the agent knows about the starts of its host (R36). A replica acknowledges a write before it syncs its relay
@@ -54,17 +52,17 @@ func (s *Store) SinceBoot(m Memory) time.Duration {
 	return max(time.Since(s.opened), time.Millisecond)
 }
 
-// loadHost reads host.json, and judges how the host went down if boot is another boot id.
+// loadHost reads host.json, and judges how the host went down if boot is another boot id. An unreadable file
+// gives the zero Host, which is the worst: another boot, no clean stop, and a relay log that was not synced.
 func (s *Store) loadHost(boot string) {
-	found, err := durable.ReadJSON(s.hostPath, &s.hostOnDisk)
+	found, err := s.hostFile.Read(&s.hostOnDisk)
 	if err != nil {
 		s.log.Warn("how this host last went down is not known: assuming a power cut", "error", err)
-		found, s.hostOnDisk = true, Host{}
 	}
 	h := s.hostOnDisk
 	rebooted := h.Boot != boot || boot == ""
 	if !found { // an older agent stored no boot id, but each of its processes wrote received.json
-		rebooted = predatesBoot(s.markFile.path)
+		rebooted = predatesBoot(s.markFile.file.Path())
 	}
 	h.Booted = h.Booted || rebooted
 	if rebooted && s.memory.Role != RolePrimary {
@@ -73,6 +71,9 @@ func (s *Store) loadHost(boot string) {
 			s.log.Warn("this host has restarted, and nothing shows a clean shutdown of its replica",
 				"datasource", s.memory.Address, "why", unclean, "may_lack_acknowledged_writes", h.Dropped)
 		}
+	}
+	if s.markLost && s.memory.Role != RolePrimary { // whatever damaged received.json, the mark may be too low, as after a power cut
+		h.Booted, h.Crashed, h.Dropped = true, true, h.Dropped || !h.Syncs
 	}
 	h.Boot, h.LastRelay = boot, ""
 	s.memory.Host = h
@@ -102,7 +103,7 @@ func (s *Store) writeHost(h Host) (err error) {
 		_, err = syncRelayLog(h.RelayLog)
 	}
 	if err == nil {
-		err = durable.WriteJSON(s.hostPath, h)
+		err = s.hostFile.Write(h)
 	}
 	switch {
 	case err == nil:
@@ -126,7 +127,7 @@ func (s *Store) noteStop() (err error) {
 	if m.Host.LastRelay, err = syncRelayLog(m.Host.RelayLog); err != nil {
 		return err
 	}
-	if err := syncFile(s.markFile.path); err != nil {
+	if err := syncFile(s.markFile.file.Path()); err != nil {
 		return err
 	}
 	return s.writeHost(m.Host)

@@ -3,12 +3,12 @@ package rolestate
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -19,15 +19,16 @@ var ErrForeign = errors.New("the data directory belongs to the agent of another 
 // Store locks the data directory, and keeps the memory and the high-water mark. They share a lock, because a new reign
 // resets the mark.
 type Store struct {
-	path     string
+	file     statefile.File
 	lock     *durable.DirLock
 	log      hclog.Logger
 	fresh    bool
+	markLost bool       // Open found received.json damaged
 	conf     serverConf // guarded by the role lock
 	markFile *markFile  // owned by KeepHighWater
 	opened   time.Time
 
-	hostPath   string
+	hostFile   statefile.File
 	hostOnDisk Host // guarded by the role lock, as is hostFailed
 	hostFailed bool // the last write of host.json
 
@@ -44,18 +45,18 @@ func Open(dir, address, confPath string, log hclog.Logger) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{path: filepath.Join(dir, "agent.json"), lock: lock, log: log, conf: serverConf{path: confPath}}
+	s := &Store{file: statefile.Role.In(dir), lock: lock, log: log, conf: serverConf{path: confPath}}
 	if err := s.load(dir, address); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	s.opened, s.hostPath = time.Now(), filepath.Join(dir, "host.json")
+	s.opened, s.hostFile = time.Now(), statefile.Host.In(dir)
 	s.loadHost(BootID())
 	return s, nil
 }
 
 func (s *Store) load(dir, address string) error {
 	m := &s.memory
-	found, err := durable.ReadJSON(s.path, m)
+	found, err := s.file.Read(m)
 	switch {
 	case err != nil:
 		return fmt.Errorf("read what the agent remembers: %w", err)
@@ -68,15 +69,12 @@ func (s *Store) load(dir, address string) error {
 	if err != nil {
 		return fmt.Errorf("what the agent remembers to have been received: %w", err)
 	}
-	s.markFile = &markFile{path: filepath.Join(dir, "received.json")}
-	left, parked, err := s.markFile.read(*m)
-	if err != nil {
-		return err
-	}
+	s.markFile = &markFile{file: statefile.Received.In(dir)}
+	left, parked := s.markFile.read(*m)
 	s.parkedMark = parked
 	if s.highWater = stored.Union(left); s.highWater.Err() != nil {
 		s.log.Warn("received.json is damaged: a failover may not know what this replica had received", "datasource", address, "error", s.highWater.Err())
-		s.highWater = stored
+		s.highWater, s.markLost = stored, true
 	}
 	return nil
 }
@@ -86,7 +84,7 @@ func (s *Store) Close() error {
 	if err := s.noteStop(); err != nil {
 		s.log.Warn("a restart of this host before the agent's next start will count as a power cut", "error", err)
 	}
-	return errors.Join(s.markFile.close(), s.lock.Close())
+	return s.lock.Close()
 }
 
 // Fresh reports whether Open found no memory.
@@ -145,7 +143,7 @@ func (s *Store) writeFiles(was, m Memory) error {
 		conf.Go(func() { hostErr = s.writeHost(m.Host) })
 	}
 	if m.onDisk() != was.onDisk() && !forgetful {
-		if err = durable.WriteJSON(s.path, m); err != nil {
+		if err = s.file.Write(m); err != nil {
 			err = fmt.Errorf("remember: %w", err)
 		}
 	}

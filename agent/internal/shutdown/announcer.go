@@ -8,9 +8,8 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
-	"github.com/zerokeeper/zero/agent/internal/rolestate"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -36,9 +35,9 @@ type Announcer struct {
 func (a *Announcer) Run(ctx context.Context) {
 	for wait.Sleep(ctx, handOverLook) {
 		var r request
-		found, err := durable.ReadJSON(requestFile(a.Dir), &r) // HandOver reports a request that gets no answer
+		found, err := statefile.StopRequest.In(a.Dir).ReadInBoot(a.Boot, &r) // HandOver reports a request that gets no answer
 		switch {
-		case found && err == nil && r.Boot == a.Boot && clock.Until(r.Until) > 0:
+		case found && err == nil && clock.Until(r.Until) > 0:
 			a.patient = r.Patient
 			a.answer(r.ID)
 		case a.Contact.Stopping() != "" && a.runsAgain():
@@ -65,8 +64,8 @@ func (a *Announcer) answer(id string) {
 		return
 	}
 	a.written = a.verdict
-	if err := rolestate.WriteUnsynced(verdictFile(a.Dir), a.verdict); err != nil {
-		a.Log.Warn("`zeroagent hand-over` gets no answer, and ends at its time limit", "error", err)
+	if err := statefile.StopVerdict.In(a.Dir).Write(a.verdict); err != nil {
+		a.Log.Warn("`zeroagent hand-over` gets no answer yet, and may end at its time limit", "error", err)
 	}
 }
 

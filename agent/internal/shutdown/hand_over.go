@@ -3,16 +3,13 @@ package shutdown
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -40,8 +37,8 @@ type request struct {
 	Patient bool `json:"patient,omitempty"`
 }
 
-func requestFile(dir string) string { return filepath.Join(dir, "stop-request.json") }
-func verdictFile(dir string) string { return filepath.Join(dir, "stop-verdict.json") }
+// BootID returns the boot in which the request counts.
+func (r request) BootID() string { return r.Boot }
 
 // HandOver tells the agent with the data directory dir that its server is about to stop. It waits until the keepers have
 // moved the server's role or will not do so, at most for bound, and returns their words.
@@ -59,17 +56,13 @@ func handOver(ctx context.Context, dir string, bound time.Duration, patient bool
 		return "", fmt.Errorf("a wait of %v for the hand-over: want more than 0", bound)
 	}
 	asked := request{ID: rand.Text(), Boot: rolestate.BootID(), Until: clock.Now().Add(bound), Patient: patient}
-	data, err := json.Marshal(asked)
-	if err == nil {
-		err = durable.Write(requestFile(dir), data, 0o644) // the agent may have another user
-	}
-	if err != nil {
+	if err := statefile.StopRequest.In(dir).Write(asked); err != nil {
 		return "", fmt.Errorf("%w: tell the agent: %w", ErrNotHandedOver, err)
 	}
-	defer func() { err = errors.Join(err, os.Remove(requestFile(dir))) }()
+	defer func() { err = errors.Join(err, statefile.StopRequest.In(dir).Remove()) }()
 	for began, looks := time.Now(), 1; wait.Sleep(ctx, handOverLook); looks++ {
 		var verdict api.StopVerdict
-		_, unreadable := durable.ReadJSON(verdictFile(dir), &verdict) // an earlier stop's file may be torn
+		_, unreadable := statefile.StopVerdict.In(dir).Read(&verdict) // an earlier stop's file may be torn
 		switch waited := time.Since(began); {
 		case verdict.ID == asked.ID && verdict.Ready:
 			return verdict.Text, nil

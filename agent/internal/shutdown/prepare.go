@@ -2,17 +2,14 @@ package shutdown
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -43,21 +40,12 @@ type notice struct {
 	Until clock.Instant `json:"until"`
 }
 
-func noticeFile(dir string) string { return filepath.Join(dir, "stopping.json") }
-
-// announce writes a file that an agent of another user can read.
-func announce(dir string, n notice) error {
-	data, err := json.Marshal(n)
-	if err != nil {
-		return err
-	}
-	return durable.Write(noticeFile(dir), data, 0o644)
-}
+func announce(dir string, n notice) error { return statefile.Stopping.In(dir).Write(n) }
 
 // Announced returns ErrAnnounced while Prepare holds the server's process read-only. dir is the agent's data directory.
 func Announced(dir string, pid int) error {
 	var n notice
-	found, err := durable.ReadJSON(noticeFile(dir), &n)
+	found, err := statefile.Stopping.In(dir).Read(&n)
 	if left := clock.Until(n.Until); found && err == nil && n.PID == pid && left > 0 && left <= MaxBound+noticeLasts {
 		return ErrAnnounced
 	}
@@ -66,7 +54,7 @@ func Announced(dir string, pid int) error {
 
 // Forget removes what an earlier stop has left in the agent's data directory.
 func Forget(dir string) error {
-	return errors.Join(os.RemoveAll(noticeFile(dir)), os.RemoveAll(requestFile(dir)))
+	return errors.Join(statefile.Stopping.In(dir).Remove(), statefile.StopRequest.In(dir).Remove())
 }
 
 // Prepare fences a MySQL server, and kills it if its commits could still be confirmed without a replica after bound.

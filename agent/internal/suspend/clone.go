@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -135,11 +136,6 @@ func (s *Suspender) Rejoin(ctx context.Context) error {
 		return err
 	}
 	defer release()
-	if s.Clients != nil {
-		if err := s.Clients.ForgetFilters(); err != nil {
-			return err
-		}
-	}
 	switch p := s.Locator.Place(); {
 	case p.Group == "":
 	case !p.Fresh:
@@ -176,8 +172,8 @@ func (s *Suspender) AcceptRebuilt(ctx context.Context, db *mysql.Server) error {
 	if err == nil && state.Empty {
 		err = mysql.RemoveEmptyMark(state.DataDir)
 	}
-	if err != nil || s.Clients == nil {
+	if err != nil {
 		return err
 	}
-	return s.Clients.ForgetFilters()
+	return statefile.Clear(s.Dir, statefile.Rebuilt)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/backuplock"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -59,7 +60,7 @@ func (s *Suspender) AdmitRewound(ctx context.Context) error {
 	}
 	defer release()
 	state, err := s.Server.Probe(taken)
-	if err = errors.Join(err, s.Restarts.Forget()); err != nil {
+	if err = errors.Join(err, statefile.Clear(s.Dir, statefile.Rewind)); err != nil {
 		return err
 	}
 	s.Follower.ClearErrant()

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/backuplock"
-	"github.com/zerokeeper/zero/agent/internal/clients"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/replication"
@@ -43,8 +42,7 @@ type Suspender struct {
 	Locator     keepers.Locator
 	Backups     *backuplock.Holders
 	Follower    *replication.Follower
-	Restarts    *replication.Restarts
-	Clients     *clients.Watcher // nil: the database has no client view
+	Dir         string // the agent's data directory
 	Log         hclog.Logger
 	RoleTimeout time.Duration // bounds Rejoin
 

@@ -34,6 +34,9 @@ func TestAutoClone(t *testing.T) {
 	s.switchTo(old)
 	old.sql("INSERT INTO app.t (v) VALUES ('after the switch')")
 	s.sameRows(old, next)
+	s.sh("test ! -e db1/agent/crash.json") // the crash was that of the replaced data
+	old.hasOnlyDeclaredFiles()
+	next.hasOnlyDeclaredFiles()
 }
 
 // An empty server outside every group copies a server that has other accounts and another token.

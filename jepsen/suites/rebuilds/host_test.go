@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
 	"github.com/zerokeeper/zero/jepsen/fleet"
@@ -84,6 +85,14 @@ func (h *host) startServer() {
 	h.Cleanup(h.killServer)
 	// The fleet does not know a server that the agent starts. The timeout ends that server if the test is killed.
 	h.sh(`echo "exec timeout -s KILL 30m $(tr '\0' ' ' </proc/%d/cmdline)" >%s`, h.db.PID(), h.file("start"))
+}
+
+// hasOnlyDeclaredFiles fails if the agent has made a file that its table lacks.
+func (h *host) hasOnlyDeclaredFiles() {
+	h.Helper()
+	names, err := agent.Files(h.file("agent")).Undeclared()
+	h.must(err)
+	h.must(expect(len(names) == 0, "the agent of %s has made %q: add a row to agent/internal/statefile/table.go", h.name, names))
 }
 
 func (h *host) killServer() {

@@ -109,6 +109,7 @@ func (a accident) serves(id int, want string) {
 	for _, h := range a.hosts {
 		got := h.value("SELECT GROUP_CONCAT(id ORDER BY id) FROM app.kept")
 		a.must(expect(got == want, "%s has the rows %s, want %s", h.name, got, want))
+		h.hasOnlyDeclaredFiles()
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 )
 
 // Lifted holds an operator's settings that zero has changed to apply a relay log, and has yet to restore.
@@ -15,7 +15,7 @@ type Lifted struct {
 	ParallelMode string `json:"parallelMode,omitempty"` // MariaDB's slave_parallel_mode
 }
 
-// Lifts keeps Lifted for the next agent process. A failover must not depend on the disk, so errors are only logged.
+// Lifts keeps Lifted for the next agent process. A failover must not depend on the disk, so a failed write is repeated later.
 type Lifts struct {
 	path string // empty: the memory ends with the process
 	log  hclog.Logger
@@ -36,7 +36,7 @@ func (m *Lifts) NoteLifted(change func(*Lifted)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.loaded && m.path != "" {
-		if _, err := durable.ReadJSON(m.path, &m.now); err != nil {
+		if _, err := statefile.Lifted.At(m.path).Read(&m.now); err != nil {
 			m.log.Warn("a lifted MASTER_DELAY or slave_parallel_mode may not be restored", "error", err)
 		}
 	}
@@ -46,8 +46,8 @@ func (m *Lifts) NoteLifted(change func(*Lifted)) {
 	if m.now == was || m.path == "" {
 		return
 	}
-	if err := durable.WriteJSON(m.path, m.now); err != nil {
-		m.log.Warn("the next agent process will not know which settings to restore", "delay", m.now.DelayS, "slave_parallel_mode", m.now.ParallelMode, "error", err)
+	if err := statefile.Lifted.At(m.path).Write(m.now); err != nil {
+		m.log.Warn("the next agent process may not know which settings to restore", "delay", m.now.DelayS, "slave_parallel_mode", m.now.ParallelMode, "error", err)
 	}
 }
 

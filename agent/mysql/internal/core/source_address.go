@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/resolve"
 )
 
@@ -146,19 +146,19 @@ func (n *sourceNames) load() {
 		return
 	}
 	var stored map[string]string
-	if _, err := durable.ReadJSON(n.path, &stored); err != nil {
+	if _, err := statefile.SourceNames.At(n.path).Read(&stored); err != nil {
 		n.log.Warn("a source that was set by its address during a DNS outage counts as another server until DNS works", "error", err)
 	}
 	maps.Copy(n.names, stored)
 	n.added = time.Now()
 }
 
-// store only logs a failure, because a full disk must not keep a replica from acknowledging.
+// store leaves a failed write to be repeated, because a full disk must not keep a replica from acknowledging.
 func (n *sourceNames) store() {
 	if n.path == "" {
 		return
 	}
-	if err := durable.WriteJSON(n.path, n.names); err != nil {
+	if err := statefile.SourceNames.At(n.path).Write(n.names); err != nil {
 		n.log.Warn("a restart of this agent may forget which name the source's address stands for", "error", err)
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // tlsKnown is the content of Config.TLSMemory. A nil field is unknown, which differs from clear text.
@@ -71,7 +71,7 @@ func (m *tlsMemory) load() {
 		return
 	}
 	var file tlsKnown
-	_, err := durable.ReadJSON(m.path, &file)
+	_, err := statefile.ReplicationTLS.At(m.path).Read(&file)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err != nil && m.known.Own == nil {
@@ -94,7 +94,7 @@ func (m *tlsMemory) store() {
 	if !m.loaded || known == m.stored {
 		return
 	}
-	err := durable.WriteJSON(m.path, known)
+	err := statefile.ReplicationTLS.At(m.path).Write(known)
 	if err == nil {
 		m.stored = known
 	} else if !m.failing {
@@ -230,7 +230,7 @@ func ForgetTLS(s *Server) error {
 		return errors.New("the server replicates with TLS, or its agent has replication-tls settings: turn those off first")
 	}
 	if m.path != "" {
-		if err := durable.WriteJSON(m.path, tlsKnown{}); err != nil {
+		if err := statefile.ReplicationTLS.At(m.path).Write(tlsKnown{}); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,184 @@
+package statefile
+
+// The table. Released agents read these files after a downgrade, so a name or an encoding never changes.
+// A new row needs a case in TestEveryFile of package agent, and `go test ./agent/internal/statefile -update` for the manual.
+
+// The server's role.
+var (
+	// Role comes first, so that an interrupted reset is safe: without it, the agent assumes unknown promises and marks.
+	Role = declare(Row{
+		Name: "agent.json", Content: "the host group, the server's role and the highest fencing token",
+		Storage: Synced, Failure: FailsOperation, ClearedBy: []Event{Reset},
+		Damage: Refuse, Consequence: "The agent does not start.",
+	})
+	Lease = declare(Row{
+		Name: "lease.json", Content: "the primary's lease, for the agent's next process",
+		Storage: Unsynced, Failure: Repeated, ClearedBy: []Event{Reset, Reboot},
+		Damage: Discard, Consequence: "The primary is read-only until it gets a new lease.",
+	})
+	Promise = declare(Row{
+		Name: "promise.json", Content: "a replica's failsafe promise",
+		Storage: Synced, Failure: FailsOperation, ClearedBy: []Event{Reset},
+		Damage: Refuse, Consequence: "The agent does not start.",
+	})
+	Received = declare(Row{
+		Name: "received.json", Content: "the highest position that the replica has received",
+		Storage: InPlace, Failure: OwnerRepeats, ClearedBy: []Event{Reset},
+		Damage: AssumeWorst, Consequence: "On a replica, it counts as a power cut.",
+	})
+)
+
+// Writes that clients were told are safe. No clone clears these, because new data does not bring such a write back (R27).
+var (
+	Host = declare(Row{
+		Name: "host.json", Content: "the host's boot id, and whether the relay log was synced",
+		Storage: Synced, Failure: OwnerRepeats,
+		Damage: AssumeWorst, Consequence: "It counts as a power cut.",
+	})
+	Ignoring = declare(Row{
+		Name: "ignoring.json", Content: "why a MySQL replica acknowledged transactions and dropped them",
+		Storage: Synced, Failure: Repeated,
+		Damage: AssumeWorst, Consequence: "The replica counts as having dropped some, until it receives again.",
+	})
+	Released = declare(Row{
+		Name: "released.json", Content: "commits that the primary confirmed without an acknowledgement",
+		Storage: Unsynced, Failure: Repeated,
+		Damage: AssumeWorst, Consequence: "Unless the primary has restarted, a lossless failover needs all its commits so far.",
+	})
+)
+
+// The server's data.
+var (
+	// Crash outlasts a rewind, whose backup may have been taken from this server after the crash.
+	Crash = declare(Row{
+		Name: "crash.json", Content: "the time of MariaDB's last crash",
+		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone},
+		Damage: AssumeWorst, Consequence: "It counts as a crash just now.",
+	})
+	// Redo cannot assume the worst: any power cut may tear it, and a sound primary would then stay read-only.
+	Redo = declare(Row{
+		Name: "redo.json", Content: "the primary's place in its redo log and its binary log",
+		Storage: Unsynced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind},
+		Damage: Discard, Consequence: "Older data files beside a current binary log go unnoticed at this start.",
+	})
+	Claimed = declare(Row{
+		Name: "claimed.json", Content: "GTIDs that a MySQL replica had before its primary",
+		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind},
+		Damage: Refuse, Consequence: "The agent does not start.",
+	})
+	Filters = declare(Row{
+		Name: "filters.json", Content: "the replication filters that the replica has had",
+		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind, Rebuilt},
+		Damage: Refuse, Consequence: "The replica's filters count as unreadable.",
+	})
+	// Verdict outlasts a clone, because only the keepers may withdraw it.
+	Verdict = declare(Row{
+		Name: "verdict.json", Content: "whether the keepers found the replica errant, drifted or uncompared",
+		Storage: Synced, Failure: Repeated,
+		Damage: AssumeWorst, Consequence: "The replica counts as drifted until a keeper answers.",
+	})
+)
+
+// The settings of replication.
+var (
+	ReplicationTLS = declare(Row{
+		Name: "replication-tls.json", Content: "the TLS settings with which the server last replicated",
+		Storage: Synced, Failure: OwnerRepeats,
+		Damage: Refuse, Consequence: "A server without a source does not fall back on replication without TLS.",
+	})
+	SourceNames = declare(Row{
+		Name: "source-names.json", Content: "the host name of a source that was set by its address while DNS failed",
+		Storage: Synced, Failure: Repeated,
+		Damage: Discard, Consequence: "That source counts as another server until DNS works.",
+	})
+	Lifted = declare(Row{
+		Name: "lifted.json", Content: "a `MASTER_DELAY` or a parallel replication mode that the agent has yet to restore",
+		Storage: Synced, Failure: Repeated,
+		Damage: Discard, Consequence: "The setting is not restored.",
+	})
+)
+
+// Tasks that stop the server.
+var (
+	CloneJournal = declare(Row{
+		Name: "clone.json", Content: "the last clone's progress, and where replaced data is kept",
+		Storage: Synced, Failure: FailsOperation,
+		Damage: Refuse, Consequence: "The agent does not start.",
+	})
+	RewindJournal = declare(Row{
+		Name: "rewind.json", Content: "the last rewind's progress",
+		Storage: Synced, Failure: FailsOperation,
+		Damage: Refuse, Consequence: "The agent does not start.",
+	})
+	Restarting = declare(Row{
+		Name: "restarting.json", Content: "the id of an ordered restart, until the server runs again",
+		Storage: Synced, Failure: FailsOperation,
+		Damage: Discard, Consequence: "The restart does not go on.",
+	})
+	StopRequest = declare(Row{
+		Name: "stop-request.json", Content: "the request of a waiting `zeroagent hand-over`",
+		Storage: SyncedPublic, Failure: FailsOperation, ClearedBy: []Event{Reboot},
+		Damage: Ignore, Consequence: "That command gets no answer.",
+	})
+	StopVerdict = declare(Row{
+		Name: "stop-verdict.json", Content: "the agent's answer to `zeroagent hand-over`",
+		Storage: Unsynced, Failure: Repeated,
+		Damage: Ignore, Consequence: "That command waits for the next answer.",
+	})
+	Stopping = declare(Row{
+		Name: "stopping.json", Content: "the server process that `zeroagent prepare-stop` has fenced",
+		Storage: SyncedPublic, Failure: FailsOperation,
+		Damage: Ignore, Consequence: "The agent may make the server writable again.",
+	})
+)
+
+// Backups.
+var (
+	Binlogs = declare(Row{
+		Name: "binlogs.json", Content: "the last binary log job, and which logs are archived",
+		Storage: Synced, Failure: Repeated,
+		Damage: AssumeWorst, Consequence: "No binary log is purged before a new backup.",
+	})
+	FullBackup = declare(Row{
+		Name: "full-backup.json", Content: "the last full backup's outcome",
+		Storage: Synced, Failure: Repeated,
+		Damage: Discard, Consequence: "That outcome is not reported.",
+	})
+	FullBackupCopy = declare(Row{
+		Name: "full-backup-copy.json", Content: "the directory of a MySQL backup's local copy",
+		Storage: Synced, Failure: Repeated,
+		Damage: Discard, Consequence: "The copy stays until the next full backup.",
+	})
+	BackupCluster = declare(Row{
+		Name: "backup-cluster.json", Content: "the id of the cluster that owns the archive",
+		Storage: Synced, Failure: Repeated,
+		Damage: Discard, Consequence: "Backups wait until a keeper tells the id.",
+	})
+	BackupPolicy = declare(Row{
+		Name: "backup-policy.json", Content: "the group's backup policy, with its secrets",
+		Storage: Synced, Failure: FailsOperation,
+		Damage: Refuse, Consequence: "The agent follows no policy until the keepers send it again.",
+	})
+	BackupSettings = declare(Row{
+		Name: "backup-settings.json", Content: "a digest of the server's settings, and when they changed",
+		Storage: Synced, Failure: Repeated,
+		Damage: Discard, Consequence: "An earlier change of the settings goes unnoticed.",
+	})
+)
+
+// Entries that are no state files. Those without a variable are made by code that also works in other directories.
+var (
+	Errant   = declare(Row{Name: "errant", Content: "copies of binary logs with errant transactions"})
+	StartLog = declare(Row{Name: "clone-start.log", Content: "the output of the last `--clone-start-command`"})
+	StopLog  = declare(Row{Name: "clone-stop.log", Content: "the output of the last `--clone-stop-command`"})
+	Tunnel   = declare(Row{Name: "tunnel", Content: "the tunnel client's identity"})
+	_        = declare(Row{Name: "trust", Content: "the agent's key and certificate, and what it knows about the fleet's members"})
+	_        = declare(Row{Name: "trust.*", Content: "the mark of a fleet that requires mTLS, and identities that `zeroagent trust reset` has set aside"})
+	_        = declare(Row{Name: "fleet-secrets", Content: "secrets that the keepers have sent"})
+	_        = declare(Row{Name: "lock", Content: "the lock that keeps a second agent out"})
+	_        = declare(Row{Name: "before-reset", Content: "what `zeroagent reset` has set aside"})
+	_        = declare(Row{Name: "zero-drills-*", Content: "the data of a running restore drill"})
+	_        = declare(Row{Name: ".snapshot-*", Content: "a keepers' snapshot on its way to the repository"})
+	_        = declare(Row{Name: ".probe.*", Content: "a test of whether the disk takes writes"})
+	_        = declare(Row{Name: "lost+found", Content: "the file system's own directory, on a volume for the agent alone"})
+)
