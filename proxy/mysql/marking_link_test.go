@@ -94,11 +94,12 @@ func (l *faultyLink) serve(in net.Conn, target string) {
 			if muted.Load() {
 				return
 			}
+			answersCheck := checking.Swap(false) // before the write, after which the proxy may send a check
 			if _, werr := in.Write(buf[:n]); err != nil || werr != nil {
 				in.Close()
 				return
 			}
-			if checking.Swap(false) {
+			if answersCheck {
 				checked <- struct{}{}
 			}
 		}
