@@ -3,6 +3,7 @@ package replay
 import (
 	"context"
 	"io"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -36,6 +37,7 @@ type fakeSession struct {
 func newFakeSession(t *testing.T) *fakeSession {
 	s := &fakeSession{t: t, Recovery: NewShared().NewRecovery(new(state.State)), onSend: func() {}}
 	s.conn.Primary = gate.Primary{Address: "a:1", Generation: 1}
+	s.conn.Net, _ = net.Pipe() // a Run that is cancelled closes it
 	s.position.OpenHistory(s.conn.Primary, "whole")
 	s.setStatus(0)
 	t.Cleanup(func() {
