@@ -28,7 +28,7 @@ func TestADoubtOutlastsTheDrift(t *testing.T) {
 
 func TestARebuiltServerIsNotMissed(t *testing.T) {
 	server := ServerStart{Address: "v-c:1", Started: 1}
-	for reason, want := range map[string]bool{"it is behind": true, rebuiltMeanwhile: false} {
+	for reason, want := range map[string]bool{"it is behind": true, rebuiltMeanwhile("").Reason: false} {
 		run := VerifyRun{Servers: []ServerStart{server}, Skipped: []Omission{{Name: server.Address, Reason: reason}}}
 		if run.Missed(server) != want || run.Missed(ServerStart{Address: server.Address, Started: 2}) {
 			t.Errorf("%s: want missed to be %v, and false after a restart", reason, want)

@@ -122,7 +122,7 @@ func (t *txn) replaceData(g *HostGroup, address, donor string) {
 		standing = append(standing, d)
 	}
 	if v.Run.Running() && !v.Run.Skips(address) {
-		v.Run.Skipped = append(slices.Clone(v.Run.Skipped), Omission{Name: address, Reason: rebuiltMeanwhile})
+		v.Run.Skipped = append(slices.Clone(v.Run.Skipped), rebuiltMeanwhile(address))
 	}
 	v.noteCopy(g, Copy{address, donor, t.header.Time})
 	v.Differences, v.Version = standing, v.Version+1

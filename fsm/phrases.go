@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -15,4 +16,14 @@ func (c *ThawGroup) describe(generation uint64) string {
 func (g *HostGroup) NamedByOperator() bool {
 	before, _, _ := strings.Cut(g.Thawed, ", primary ")
 	return strings.HasSuffix(before, fmt.Sprint(" in generation ", g.Committed))
+}
+
+// rebuiltMeanwhile is the entry of VerifyRun.Skipped for a server that got new data during the run. Its Reason is a stored format.
+func rebuiltMeanwhile(address string) Omission {
+	return Omission{Name: address, Reason: "it was rebuilt during the comparison"}
+}
+
+// skipsRebuilt reports whether the run has left out a server because it was rebuilt meanwhile.
+func (r VerifyRun) skipsRebuilt(address string) bool {
+	return slices.Contains(r.Skipped, rebuiltMeanwhile(address))
 }

@@ -17,6 +17,10 @@ func TestReleasedSpellings(t *testing.T) {
 			t.Errorf("committed in generation %d: NamedByOperator is not %t", committed, want)
 		}
 	}
+	run := VerifyRun{Skipped: []Omission{{Name: "db2", Reason: "it was rebuilt during the comparison"}, {Name: "db3", Reason: "it is down"}}}
+	if rebuiltMeanwhile("db2") != run.Skipped[0] || !run.skipsRebuilt("db2") || run.skipsRebuilt("db3") {
+		t.Errorf("wrote %+v; of the released %+v, only the first was rebuilt", rebuiltMeanwhile("db2"), run.Skipped)
+	}
 	got, want := []string{byAgent, byFirstReplica, withdrawnPrefix}, []string{"agent", "clone_alone", "withdrawn-"}
 	if !slices.Equal(got, want) {
 		t.Errorf("wrote %q, but the releases wrote %q", got, want)

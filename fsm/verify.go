@@ -71,12 +71,10 @@ func (r VerifyRun) Skips(address string) bool {
 	return slices.ContainsFunc(r.Skipped, func(o Omission) bool { return o.Name == address })
 }
 
-const rebuiltMeanwhile = "it was rebuilt during the comparison"
-
 // Missed reports whether the run has left out this process of a server, for a cause that the next run may meet again.
 // The end of a rebuild is no such cause.
 func (r VerifyRun) Missed(s ServerStart) bool {
-	return r.Skips(s.Address) && slices.Contains(r.Servers, s) && !slices.Contains(r.Skipped, Omission{Name: s.Address, Reason: rebuiltMeanwhile})
+	return r.Skips(s.Address) && slices.Contains(r.Servers, s) && !r.skipsRebuilt(s.Address)
 }
 
 // Omission is a server or an object that a run did not compare.

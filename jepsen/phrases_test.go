@@ -55,6 +55,7 @@ var (
 	proseName = regexp.MustCompile(`^(Comment|Condition|Detail|Effect|Error|Input|Msg|Note|Reason|Remedy|RequestedBy|Text|Thawed|VoteRule|What|Why|` +
 		`detail|note|reason|remedy|warning|why)$`)
 	searchFunction = regexp.MustCompile(`^strings\.(Contains|EqualFold|(Has|Cut)(Prefix|Suffix)|Cut|(Last)?Index)$`)
+	listSearch     = regexp.MustCompile(`^slices\.(Contains|Index)$`)
 	regexpMethod   = regexp.MustCompile(`^(MatchString|Find(All)?String\w*)$`)
 	// words matches a lower-case word beside a space. SQL, names and codes have none.
 	words = regexp.MustCompile(`\b[a-z]{2,}:? | [a-z]{2,}\b`)
@@ -113,6 +114,8 @@ func patternOf(n ast.Node, constants []string) ast.Expr {
 		case !ok || len(n.Args) == 0:
 		case regexpMethod.MatchString(called.Sel.Name) && isProse(n.Args[0]):
 			return called.X
+		case len(n.Args) == 2 && listSearch.MatchString(types.ExprString(called)) && hasWords(n.Args[1], constants):
+			return n.Args[1]
 		case len(n.Args) == 2 && searchFunction.MatchString(types.ExprString(called)):
 			if isProse(n.Args[0]) || hasWords(n.Args[1], constants) {
 				return n.Args[1]
@@ -161,6 +164,10 @@ func hasWords(e ast.Expr, constants []string) bool {
 		return hasWords(e.X, constants) || hasWords(e.Y, constants)
 	case *ast.CallExpr:
 		return slices.ContainsFunc(e.Args, func(arg ast.Expr) bool { return hasWords(arg, constants) })
+	case *ast.CompositeLit:
+		return slices.ContainsFunc(e.Elts, func(field ast.Expr) bool { return hasWords(field, constants) })
+	case *ast.KeyValueExpr:
+		return hasWords(e.Value, constants)
 	}
 	return false
 }
@@ -244,6 +251,7 @@ func TestPhraseRuleCanFail(t *testing.T) {
 		{name: "a regular expression", files: in("cli/a.go", `since.FindStringSubmatch(c.Detail)`), want: "with since"},
 		{name: "a comparison", files: in("cli/a.go", `_ = c.Comment == "a proxy refused "+id`), want: "a proxy refused"},
 		{name: "a reversed comparison", files: in("cli/a.go", `_ = lost != why`), want: "with lost"},
+		{name: "a row in a list", files: in("fsm/a.go", `slices.Contains(skipped, Omission{Reason: lost})`), want: "with Omission"},
 		{name: "a switch", files: in("cli/a.go", `switch p.Why { case "", "no replica": }`), want: "no replica"},
 		{name: "a template", files: map[string]string{"cli/a.html": `{{if eq .VoteRule "skipped: config"}}`}, want: "cli/a.html: eq .VoteRule"},
 		{name: "listed for another place", files: in("cli/a.go", `_ = err.Error() == "not found"`), want: "not found"},
