@@ -110,7 +110,7 @@ func (o Options) Load(ctx context.Context, s Selection, from, to *sql.Conn) (Res
 		return d.Result, nil
 	case !d.begun:
 		return Result{}, err
-	case strings.Contains(err.Error(), noTriggers), strings.Contains(err.Error(), heldBack):
+	case d.lacksOnlyTriggers:
 		return Result{}, fmt.Errorf("load %s: %w: %s", s.As, err, strings.Join(d.Warnings, "; "))
 	default:
 		return Result{}, fmt.Errorf("load %s: %w; before the next attempt, `zeroctl backup clean-load` with the same --as and --into clears the incomplete restore", s.As, err)
@@ -149,6 +149,8 @@ type dumper struct {
 
 	included    map[Name]bool // the names of tables
 	hasTriggers bool          // some table so far has one
+
+	lacksOnlyTriggers bool // the load has ended for a refused trigger, and its rows are worth keeping
 }
 
 func newDumper(s Selection, from *sql.Conn, to sink) *dumper {
@@ -219,7 +221,7 @@ func (d *dumper) run(ctx context.Context) (err error) {
 		return err
 	}
 	if !d.copies() && !d.NeedTriggers {
-		d.out.sendIf(ctx, fmt.Sprintf("@zero_refused = 0 OR @zero_whole <> %d", d.staged), "DO 0", noTriggers)
+		d.requireTriggers(ctx, fmt.Sprintf("@zero_refused = 0 OR @zero_whole <> %d", d.staged), noTriggers)
 	}
 	if d.As.Table == "" && !d.out.mysql { // MySQL's databases have no comment
 		ours := fmt.Sprintf("EXISTS (SELECT 1 FROM information_schema.schemata WHERE schema_name = %s AND schema_comment = %s)",
@@ -227,6 +229,15 @@ func (d *dumper) run(ctx context.Context) (err error) {
 		d.out.sendIf(ctx, fmt.Sprintf("@zero_whole = %d AND @zero_refused = 0 AND %s", d.staged, ours), "ALTER DATABASE "+database+" COMMENT "+literal(db.comment), "the restore is incomplete")
 	}
 	return d.out.err
+}
+
+// requireTriggers ends the load with the complaint, unless a condition on its triggers holds.
+func (d *dumper) requireTriggers(ctx context.Context, condition, complaint string) {
+	if d.out.err != nil {
+		return
+	}
+	d.out.sendIf(ctx, condition, "DO 0", complaint)
+	d.lacksOnlyTriggers = isComplaint(d.out.err)
 }
 
 // renameBatch bounds the tables of one RENAME TABLE, whose work grows with the square of their number.
@@ -248,7 +259,7 @@ func (d *dumper) publish(ctx context.Context) {
 		if d.As.Table == "" {
 			d.warnIf(ctx, held, literal("the load stops before the database's routines, events and views: to get those too, run zeroctl backup clean-load, and load as another account"))
 		}
-		d.out.sendIf(ctx, "NOT ("+held+")", "DO 0", heldBack)
+		d.requireTriggers(ctx, "NOT ("+held+")", heldBack)
 		ready, complaint = ready+" AND @zero_refused = 0", "rows or triggers are missing, so the tables keep their names zero_partial_*"
 	}
 	for _, statement := range statements {

@@ -34,7 +34,7 @@ func (s *script) executeIfOK(ctx context.Context, text, complaint string) {
 	s.send(ctx, "PREPARE zero_step FROM @zero_step")
 	s.send(ctx, "EXECUTE zero_step")
 	if failure, ok := errors.AsType[*mysql.MySQLError](s.err); ok && failure.Message == complaintError+"'"+complaint+"'" {
-		s.err = errors.New(complaint)
+		s.err = unmetCondition(complaint)
 	}
 }
 

@@ -46,6 +46,19 @@ func (b bench) needsRights(client func(string, ...string) (string, error)) {
 	}
 	b.equal(query("SELECT /*M! @@gtid_binlog_pos */ /*!80000 @@gtid_executed */"), position)
 
+	for condition, want := range map[string]bool{"TRUE": false, "FALSE": true, "no_such_column": false} {
+		b.must(b.visit(func(to *sql.Conn) error {
+			onMySQL, err := isMySQL(b.Context(), to)
+			d := dumper{out: &script{sink: loadInto(to), mysql: onMySQL}}
+			d.out.send(b.Context(), "SET sql_mode = ''") // a load's literals need backslash escapes
+			d.requireTriggers(b.Context(), condition, heldBack)
+			if d.lacksOnlyTriggers != want {
+				b.Errorf("%s: the error %v counts as a refused trigger: %v", condition, d.out.err, !want)
+			}
+			return err
+		}))
+	}
+
 	const trigger = "CREATE TRIGGER twice BEFORE INSERT ON t FOR EACH ROW SET NEW.v = NEW.v * 2"
 	query("CREATE DATABASE till; USE till; CREATE TABLE t (v INT); INSERT INTO t VALUES (1); " + trigger)
 	var text strings.Builder

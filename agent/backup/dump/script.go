@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/go-sql-driver/mysql"
 )
 
 // sessionMode is not strict, because a table may hold values that a strict session refuses. The checksum notices a changed value.
@@ -98,6 +100,18 @@ func (s *script) sendIf(ctx context.Context, condition, text, complaint string) 
 		return
 	}
 	s.send(ctx, fmt.Sprintf("EXECUTE IMMEDIATE IF(@zero_ok, %s, %s)", literal(text), literal("SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = "+literal(complaint))))
+}
+
+// unmetCondition is the complaint of sendIf on MySQL, which cannot SIGNAL in a prepared statement.
+type unmetCondition string
+
+func (u unmetCondition) Error() string { return string(u) }
+
+// isComplaint reports whether sendIf has failed because its condition did not hold.
+func isComplaint(err error) bool {
+	const signalled = 1644 // ER_SIGNAL_EXCEPTION
+	_, unmet := errors.AsType[unmetCondition](err)
+	return unmet || errors.Is(err, &mysql.MySQLError{Number: signalled})
 }
 
 // sessionOf returns the statement for the kind of session that first created a view or a stored program. row is that of SHOW CREATE.
