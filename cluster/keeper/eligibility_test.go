@@ -1,0 +1,120 @@
+package keeper
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+type heartbeat = api.AgentHeartbeatRequest
+
+// trouble is something that is wrong with db1, which would otherwise be the first choice.
+type trouble struct {
+	settings string
+	says     func(*heartbeat)
+	compared *fsm.Verification
+	keeps    string // the duties that db1 still gets
+}
+
+func differing(drifted ...string) *fsm.Verification {
+	sides := []fsm.Side{{Servers: []string{db0, db2}}, {Servers: []string{db1}}}
+	return &fsm.Verification{Group: "orders", Differences: []fsm.Difference{{Table: "shop.items", Sides: sides, Drifted: drifted}}}
+}
+
+var troubles = map[string]trouble{
+	"none":              {keeps: "failover switchover reads ready"},
+	"never":             {settings: "  never: " + db1 + "\n", keeps: "reads ready"},
+	"another preferred": {settings: "  prefer: " + db2 + "\n", keeps: "reads ready"},
+	"another zone":      {says: func(b *heartbeat) { b.Zone = "far" }, keeps: "reads ready"},
+	"disputed rows":     {compared: differing(), keeps: "reads ready"},
+	"drift":             {compared: differing(db1)},
+	"a crash":           {settings: "  verify_every: 24h\n", compared: &fsm.Verification{Group: "orders", Scheduled: 1}, says: func(b *heartbeat) { b.LastCrash = 5 }, keeps: "reads ready"},
+	"errant":            {says: func(b *heartbeat) { b.Role, b.Position = "replica", "0-1-99,7-"+b.ServerID+"-1" }},
+	"unfit":             {says: func(b *heartbeat) { b.Unfit = "it cannot replicate" }},
+	"stopping":          {says: func(b *heartbeat) { b.Stopping = "1" }},
+	"dead":              {says: func(b *heartbeat) { b.Dead, b.MySQL.Status = true, 0 }, keeps: "ready"}, // its agent fails /memberz
+	"stalled":           {says: func(b *heartbeat) { b.StalledMS = 60_000 }, keeps: "reads"},
+	"a filter":          {says: func(b *heartbeat) { b.Clients.Filters = map[string]string{"replicate_ignore_db": "shop"} }},
+	"another sql_mode":  {says: func(b *heartbeat) { b.Clients.Settings["sql_mode"] = "ANSI" }, keeps: "ready"},
+	"a damaged table":   {says: func(b *heartbeat) { b.Clients.Damaged = map[string]string{"shop.items": "1877"} }},
+	"an older series":   {says: func(b *heartbeat) { b.ServerVersion = "10.6.1" }, keeps: "reads ready"},
+	"some lag":          {says: func(b *heartbeat) { b.LastLagMS = 1000 }, keeps: "failover reads ready"},
+	"preferred, but far behind": {
+		settings: "  prefer: " + db1 + "\n", says: func(b *heartbeat) { b.LastLagMS, b.Applied = 60_000, "0-1-1" }, keeps: "reads ready",
+	},
+	"delayed":  {says: func(b *heartbeat) { b.DelayS, b.Applied = 60, "0-1-1" }, keeps: "ready"},
+	"an alarm": {says: func(b *heartbeat) { b.Alarm = "the disk is slow" }, keeps: "failover switchover reads ready"},
+}
+
+func troubledWorld(t *testing.T, wrong trouble) *rig {
+	f := world(t, 1, autoDocument(wrong.settings), short)
+	for i, a := range f.agents {
+		a.set(func(a *actor) {
+			a.serverID = strconv.Itoa(i + 1)
+			a.says = func(b *heartbeat) {
+				b.KnowsFlavor, b.Zone, b.ServerVersion, b.Clients = true, "near", "10.11.9", new(mode(""))
+				if i == 1 && wrong.says != nil {
+					wrong.says(b)
+				}
+			}
+		})
+	}
+	f.beating()
+	if wrong.compared != nil {
+		for _, command := range []fsm.Command{&fsm.RaiseFeatureLevel{Level: fsm.ChecksLevel}, &fsm.RecordVerify{Record: *wrong.compared}} {
+			eventually(t, "the comparison is recorded", func() bool {
+				_, err := feature.Refused(f.leader().node.Propose(t.Context(), fsm.Header{}, command))
+				return err == nil
+			})
+		}
+	}
+	time.Sleep(time.Second)
+	return f
+}
+
+// servesReads reports whether a proxy that splits reads may send them to db1.
+func (f *rig) servesReads() bool {
+	p := f.proxies[0]
+	p.beating <- struct{}{}
+	defer func() { <-p.beating }()
+	beat := api.ProxyHeartbeatRequest{
+		ClusterName: "shop", Address: p.hello.Address, Status: api.StatusUp, Incarnation: p.hello.Incarnation, Reads: map[string]api.ReadReport{"orders": {}},
+	}
+	p.set(func(p *actor) {
+		p.seq++
+		beat.Seq, beat.ConfVersion = p.seq, p.confVersion
+	})
+	var answer api.HeartbeatAnswer
+	if err := send(f.t, p.client, api.ProxyHeartbeat, nil, beat, &answer); err != nil {
+		f.t.Fatal(err)
+	}
+	return only(f.t, answer).Readers[1].Unfit == ""
+}
+
+func TestDutiesOfATroubledReplica(t *testing.T) {
+	t.Parallel()
+	for name, wrong := range troubles {
+		t.Run(name, func(t *testing.T) {
+			simnet.Bubble(t, func(t *testing.T) {
+				f := troubledWorld(t, wrong)
+				gets := map[string]bool{
+					"failover": f.dryRun(api.SwitchStartRequest{Kind: api.KindFailover, ToIndex: api.AnyIndex}).To == db1,
+					"reads":    f.servesReads(),
+					"ready":    only(t, f.agents[1].beat()).Membership.Lacks == "",
+				}
+				for duty, got := range gets {
+					if want := slices.Contains(strings.Fields(wrong.keeps), duty); got != want {
+						t.Errorf("%s: %v, want %v", duty, got, want)
+					}
+				}
+			})
+		})
+	}
+}
