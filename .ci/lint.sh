@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The checks that run nothing of zero: form, vet, staticcheck, switches over enums, module files, shell syntax. All are run, even after a failure.
+# The checks that run nothing of zero: form, vet, staticcheck, switches over enums, actions hidden in conditions, module files, shell syntax. All are run, even after a failure.
 #
 #	.ci/lint.sh          the ordinary build and the main module
 #	.ci/lint.sh more     the builds with tags, and the modules of tools and peers
@@ -58,6 +58,7 @@ else
 	check 'go vet' go vet ./...
 	check staticcheck bin/tools/staticcheck ./...
 	check exhaustive exhaustive
+	check 'one action a line' go test -count=1 -run '^TestOneActionALine$' ./jepsen
 	check 'go mod tidy' go mod tidy -diff
 	check 'bash -n' shell_syntax
 fi
