@@ -43,7 +43,7 @@ var layers = []layer{
 	// A feature imports neither the keeper nor another feature. Its tests may run whole keepers.
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The choice of a donor compares positions as the components do.
-	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", components + "verdict", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
+	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", components + "eligibility", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},
@@ -121,7 +121,7 @@ const (
 // component is the row for a component of the keeper. Every component may import the contract of features and the helpers that have no state.
 // Its tests may run whole keepers.
 func component(name string, others ...string) layer {
-	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "verdict", "fsm", "transport"}
+	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "eligibility", "fsm", "transport"}
 	return layer{dir: components + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 

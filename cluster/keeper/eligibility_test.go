@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -98,6 +99,46 @@ func (f *rig) servesReads() bool {
 	return only(f.t, answer).Readers[1].Unfit == ""
 }
 
+func (f *rig) primaryAfterCleanStop() string {
+	f.agents[0].set(func(a *actor) {
+		usual := a.says
+		a.says = func(b *heartbeat) {
+			usual(b)
+			b.Stopping = "0"
+		}
+	})
+	eventually(f.t, "the primary has moved", func() bool { return f.state().Group("orders").Writable != 0 })
+	return f.group().Primary
+}
+
+func TestNoSuccessor(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := troubledWorld(t, trouble{settings: "  never: " + db2 + "\n", says: troubles["dead"].says})
+		dry := f.dryRun(api.SwitchStartRequest{ToIndex: api.AnyIndex})
+		if want := db1 + ": its server is dead; " + db2 + ": it is in never"; dry.Code != api.NoCandidate || !strings.Contains(dry.Error, want) {
+			t.Errorf("got %d %q, want %q", dry.Code, dry.Error, want)
+		}
+	})
+}
+
+// A failover chooses again once the replicas have stopped receiving. That choice must heed the same conditions.
+func TestFailoverPassesOverAStalledReplica(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := troubledWorld(t, trouble{})
+		f.agents[1].on(api.StopReceivingDatasource, func(ctx context.Context, g given) (any, error) {
+			f.agents[1].set(func(a *actor) { a.says = troubles["stalled"].says })
+			f.agents[1].beat()
+			return f.agents[1].usual(ctx, g)
+		})
+		f.kill()
+		if s := f.opened(); s.State != fsm.StateDone || s.To != db2 {
+			t.Errorf("%s to %s: %s", s.State, s.To, s.Error)
+		}
+	})
+}
+
 func TestDutiesOfATroubledReplica(t *testing.T) {
 	t.Parallel()
 	for name, wrong := range troubles {
@@ -108,6 +149,14 @@ func TestDutiesOfATroubledReplica(t *testing.T) {
 					"failover": f.dryRun(api.SwitchStartRequest{Kind: api.KindFailover, ToIndex: api.AnyIndex}).To == db1,
 					"reads":    f.servesReads(),
 					"ready":    only(t, f.agents[1].beat()).Membership.Lacks == "",
+				}
+				planned := f.dryRun(api.SwitchStartRequest{ToIndex: api.AnyIndex})
+				gets["switchover"] = planned.To == db1
+				if !planned.Would || len(planned.Candidates) != 2 || planned.Candidates[0].Address != planned.To {
+					t.Errorf("the dry run of a switchover: %+v", planned)
+				}
+				if got := f.primaryAfterCleanStop(); got != planned.To {
+					t.Errorf("a clean stop promoted %s, and zeroctl would take %s", got, planned.To)
 				}
 				for duty, got := range gets {
 					if want := slices.Contains(strings.Fields(wrong.keeps), duty); got != want {

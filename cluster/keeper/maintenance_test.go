@@ -153,7 +153,6 @@ func TestDryRun(t *testing.T) {
 		}{
 			{api.SwitchStartRequest{ToIndex: 0}, api.InvalidSwitch},
 			{api.SwitchStartRequest{ToIndex: 9}, api.InvalidSwitch},
-			{api.SwitchStartRequest{ToIndex: api.AnyIndex}, api.InvalidSwitch},
 			{api.SwitchStartRequest{ToIndex: 1, Kind: fsm.KindFailover, Policy: "hope"}, api.InvalidSwitch},
 		} {
 			if answer = f.dryRun(test.body); answer.Would || answer.Code != test.want {

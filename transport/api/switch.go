@@ -20,7 +20,7 @@ const ClusterDatasourcesSwitch = "ClusterDatasourcesSwitch"
 type SwitchStartRequest struct {
 	HostGroup string `json:"hostGroup"`
 	FromIndex *int   `json:"fromIndex,omitempty"` // expected index of the current primary
-	ToIndex   int    `json:"toIndex"`             // AnyIndex: the keeper chooses (in a failover)
+	ToIndex   int    `json:"toIndex"`             // AnyIndex: the keeper chooses (in a failover or a dry run)
 	Reason    string `json:"reason"`
 	// Kind is KindPlanned (also when empty) or KindFailover. A failover supersedes
 	// an open switch that has passed its commit point (R23).
@@ -154,7 +154,7 @@ type PendingAck struct {
 	Until  time.Time `json:"until"` // when the next automatic failover is allowed anyway
 }
 
-// SwitchCandidate is a datasource that a failover may choose.
+// SwitchCandidate is a replica that the keeper has weighed as the new primary.
 type SwitchCandidate struct {
 	Address  string `json:"address"`
 	Chosen   bool   `json:"chosen"`
@@ -163,6 +163,7 @@ type SwitchCandidate struct {
 	BehindMS int64  `json:"behindMs"` // last known lag; -1: never known
 	Zone     string `json:"zone,omitempty"`
 	Excluded string `json:"excluded,omitempty"` // why it cannot be the primary
+	Drawback string `json:"drawback,omitempty"` // the worst reason to prefer another
 }
 
 // SwitchDryRunAnswer predicts a switch without starting it.
@@ -182,7 +183,7 @@ type SwitchDryRunAnswer struct {
 	VoteRule   string            `json:"voteRule"`             // votes that an operator's switch needs
 	VoteAuto   string            `json:"voteAuto"`             // votes that an automatic switch needs
 	Automatic  string            `json:"automatic"`            // why an automatic switch would be refused now, or empty
-	Candidates []SwitchCandidate `json:"candidates,omitempty"` // of a failover
+	Candidates []SwitchCandidate `json:"candidates,omitempty"` // of a failover; of a planned switch to AnyIndex, the best first
 
 	// RowsDoubt is the warning that the new primary of a planned switch may have other rows than the old one.
 	RowsDoubt string `json:"rowsDoubt,omitempty"`

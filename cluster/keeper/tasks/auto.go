@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -78,8 +79,8 @@ func (v view) planAuto(address string) (string, error) {
 	}
 	v = v.closingFor(address, false)
 	donor, err := v.plan(address, "")
-	if err == nil && v.dissent(donor) != "" {
-		return "", refused("the only possible donor, %s, differs from the primary in %s", donor, v.dissent(donor))
+	if table := eligibility.DisputedTable(v.compared, v.primary(), donor); err == nil && table != "" {
+		return "", refused("the only possible donor, %s, differs from the primary in %s", donor, table)
 	}
 	if err == nil && !v.closing && donor == v.primary() && v.commitsWouldWait(address) {
 		return "", refused("no other replica acknowledges, so the commits of %s would block the copy (set `clone_alone: true`)", donor)

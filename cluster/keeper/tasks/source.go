@@ -7,16 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
-	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
-	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/fit"
 )
-
-// maxLag is the lag above which the primary is a better source than a replica.
-const maxLag = time.Minute
 
 // ackStuck is how long commits wait without any acknowledgement before they count as stuck.
 const ackStuck = time.Second
@@ -80,12 +76,8 @@ func (v view) source(job, named, recipient string, unable func(address string, s
 	}
 	var sound, objections []string
 	for _, address := range candidates {
-		why := "has a silent agent"
-		if s := v.servers[address]; s.fresh {
-			why = cmp.Or(unable(address, s), v.unsound(address))
-		}
-		if why != "" {
-			objections = append(objections, address+" "+why)
+		if why := v.objection(address, unable); why != "" {
+			objections = append(objections, why)
 			continue
 		}
 		sound = append(sound, address)
@@ -94,76 +86,48 @@ func (v view) source(job, named, recipient string, unable func(address string, s
 		return "", refused("found no server that can %s: %s", job, strings.Join(objections, "; "))
 	}
 	return slices.MinFunc(sound, func(a, b string) int {
-		return cmp.Or(cmp.Compare(v.rank(a, recipient), v.rank(b, recipient)), cmp.Compare(v.servers[a].LagMS, v.servers[b].LagMS))
+		return cmp.Or(eligibility.CompareDrawbacks(v.asDonor(a), v.asDonor(b)),
+			cmp.Compare(v.distance(a, recipient), v.distance(b, recipient)), cmp.Compare(v.servers[a].LagMS, v.servers[b].LagMS))
 	}), nil
 }
 
-// unsound says why a server's data must not be copied now, or returns "".
-func (v view) unsound(address string) string {
-	switch s := v.servers[address]; {
-	case s.Empty: // R42
-		return "is empty"
-	case !s.alive():
-		return "does not answer"
-	case v.running(address, api.TaskClone) != "":
-		return "is being rebuilt"
-	case v.running(address, api.TaskBackup) != "":
-		return "is being backed up"
-	case s.commitsStuck() && !v.closing:
-		return "has commits that wait for a replica and would block the copy (`zeroctl clone start --hold-writes` ends them)"
-	case address == v.primary() && s.Restart != nil: // R29
-		return "was restarted, and may lack what its replicas have"
-	case address == v.primary():
-		return ""
-	case s.apart == fsm.ApartHandsOff:
-		return "is out of zero's hands"
-	case s.apart == fsm.ApartAbandoned: // R31
-		return "has the history that a rewind gave up"
-	case s.apart == fsm.ApartObserver && s.DelayS > 0:
-		return "is a delayed observer"
-	case v.verdict(address).Any() != "":
-		return v.verdict(address).Any()
-	case s.Unfit != "" || s.Tasks.Rebuild != "":
-		return fmt.Sprintf("is unfit (%s)", cmp.Or(s.Tasks.Rebuild, s.Unfit))
-	case v.group.Replica(address) != fsm.ReplicaMember && s.apart == "" || !s.Receiving || s.Source != v.primary() || s.LagMS < 0:
-		return "does not follow the primary"
+// objection names a server with the reason why it must not be copied now, or returns "".
+func (v view) objection(address string, unable func(address string, s server) string) string {
+	s := v.servers[address]
+	if why := cmp.Or(unable(address, s), v.busy(address)); why != "" && s.fresh { // the table bars a silent one
+		return address + " " + why
+	}
+	switch bar := v.asDonor(address).Bar(); {
+	case bar.Condition == eligibility.Filtered: // these words have the remedy
+		return address + " " + fit.Filtered(s.Clients.Filters)
+	case bar.Holds():
+		return address + ": " + bar.Text
 	}
 	return ""
 }
 
-// rank orders sound servers, best first. A healthy replica spares the primary the load.
-func (v view) rank(address, recipient string) int {
-	const near, far, tried, primary, doubtful, dissenting = 0, 1, 2, 3, 4, 5
+// busy says what would be in the way of a copy, or returns "".
+func (v view) busy(address string) string {
+	switch {
+	case v.running(address, api.TaskClone) != "":
+		return "is being rebuilt"
+	case v.running(address, api.TaskBackup) != "":
+		return "is being backed up"
+	case v.servers[address].commitsStuck() && !v.closing:
+		return "has commits that wait for a replica and would block the copy (`zeroctl clone start --hold-writes` ends them)"
+	}
+	return ""
+}
+
+// distance orders equally sound donors of a recipient, the best first.
+func (v view) distance(donor, recipient string) int {
+	const near, far, tried = 0, 1, 2
 	zone, recent := v.servers[recipient].Zone, v.recent(recipient)
-	switch s := v.servers[address]; {
-	case address == v.primary():
-		return primary
-	case v.dissent(address) != "", s.Clients != nil && len(s.Clients.Damaged) > 0:
-		return dissenting
-	case s.Alarm != "" || s.DelayS > 0 || s.LagMS > maxLag.Milliseconds() || s.wroteLocally() || v.lacksWritesOf(s):
-		return doubtful
-	case len(recent) > 0 && recent[0].Donor == address: // the donor may be why another clone is needed
+	switch {
+	case len(recent) > 0 && recent[0].Donor == donor: // the donor may be why another clone is needed
 		return tried
-	case zone != "" && s.Zone != zone:
+	case zone != "" && v.servers[donor].Zone != zone:
 		return far
 	}
 	return near
-}
-
-func (v view) dissent(address string) string {
-	return verdict.Dissent(v.compared, v.primary(), address)
-}
-
-// wroteLocally reports whether a domain of a replica's binary log ends with a write that was not replicated. An unreadable
-// position counts as such a write.
-func (s server) wroteLocally() bool {
-	logged, err := gtid.Parse(s.Position)
-	applied, errApplied := gtid.Parse(s.Applied)
-	replicated := func(id gtid.ID) bool { return applied.Last(id.Domain) == id }
-	return err != nil || errApplied != nil || !logged.From(s.ServerID).Drop(replicated).Empty()
-}
-
-// lacksWritesOf is wroteLocally for MySQL, which counts a server's own writes as applied. Only the primary's set shows them.
-func (v view) lacksWritesOf(s server) bool {
-	return v.group.IsMySQL() && !position.Read(v.servers[v.primary()].Position).Covers(position.Read(s.Position).From(s.ServerUUID))
 }

@@ -5,10 +5,9 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/fit"
 )
 
 // server is the last heartbeat of a datasource's agent.
@@ -84,12 +83,17 @@ func views(env *feature.Env, state *fsm.State) (list []view) {
 
 func (v view) primary() string { return v.group.Datasources[v.group.Writable] }
 
-// verdict returns the verdict on a replica's data.
-func (v view) verdict(address string) fit.Verdict {
-	primary, s := v.servers[v.primary()], v.servers[address]
-	data := verdict.FromHeartbeats(&primary.AgentHeartbeatRequest, &s.AgentHeartbeatRequest)
-	data.Drift, data.Uncompared = s.drift, s.uncompared
-	return data
+// asDonor asks the table of eligibility whether a server may be copied.
+func (v view) asDonor(address string) eligibility.Verdict {
+	s := v.servers[address]
+	return eligibility.Judge(eligibility.Donor, &eligibility.Server{
+		Address: address, Report: s.heartbeat(), Primary: v.servers[v.primary()].heartbeat(), Group: v.group, Settings: v.group.Settings,
+		Apart: s.apart, Drift: s.drift, Uncompared: s.uncompared, Compared: v.compared,
+	})
+}
+
+func (s server) heartbeat() eligibility.Report {
+	return eligibility.Report{AgentHeartbeatRequest: s.AgentHeartbeatRequest, Heard: s.fresh, Fresh: s.fresh}
 }
 
 // history returns a datasource's tasks of one kind, newest first.

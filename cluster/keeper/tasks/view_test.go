@@ -143,8 +143,8 @@ func TestPlan(t *testing.T) {
 	}))
 	decide(t, func(v view) (string, error) { return v.plan("x", "c") }, []decision{
 		{"named", all(), "c"},
-		{"named and drifted", on("c", func(s *server) { s.drift = "app.t differs" }), "c has drifted (app.t differs)"},
-		{"named and unfit", on("c", func(s *server) { s.Unfit = "errant" }), "c is unfit"},
+		{"named and drifted", on("c", func(s *server) { s.drift = "app.t differs" }), "c: it has drifted (app.t differs)"},
+		{"named and unfit", on("c", func(s *server) { s.Unfit = "it is errant" }), "c: it is errant"},
 		{"named stranger", func(v *view) { v.group.Datasources = []string{"a", "x"} }, "no datasource"},
 	})
 }

@@ -112,9 +112,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 			one.Events = s.eventsToWake(state, g)
 			_, one.ClosedForClone = s.closedForClone(state, g)
 		} else {
-			v := Verdict(state, address, s.fleet.Presence.Agent(one.Primary.Address), s.fleet.Presence.Agent(address))
-			one.Errant, one.Drift, one.Uncompared = v.Errant, v.Drift, v.Uncompared
-			one.Membership = s.membership(state, g, address)
+			tellVerdict(&one, s.describe(state, g, address))
 			one.InUse = InUse(s.fleet.Presence.Proxy, state, g, address)
 		}
 		one.Failsafe, one.Peers = failsafe(state, g)

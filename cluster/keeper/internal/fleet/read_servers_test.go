@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -72,9 +72,11 @@ func TestWhoMayServeReads(t *testing.T) {
 		}
 
 		r.readers(sound)
-		g, beat := r.store.State().Group("orders"), r.Presence.Agent(db1)
+		g := r.store.State().Group("orders")
 		for apart, fit := range map[string]bool{fsm.ApartObserver: true, fsm.ApartZone: true, fsm.ApartHandsOff: false, fsm.ApartAbandoned: false} {
-			if why := unfitForReads(g, apart, beat, verdict.FromHeartbeats(&api.AgentHeartbeatRequest{}, &beat.AgentHeartbeatRequest)); (why == "") != fit {
+			server := r.server.describe(r.store.State(), g, db1)
+			server.Apart = apart
+			if why := eligibility.Judge(eligibility.Reads, server).Bar().Text; (why == "") != fit {
 				t.Errorf("%s: unfit for %q", apart, why)
 			}
 		}

@@ -41,8 +41,8 @@ func (r *Reporter) checkFit(state *fsm.State, g *fsm.HostGroup, out *report) {
 		if address == primary || r.Presence.Agent(address).FellSilent() {
 			continue
 		}
-		if misfit := r.Survey.Misfit(state, primary, address); misfit != "" {
-			differences, how := r.Survey.Differences(state, g, primary, address), "it differs from the primary in"
+		if misfit := r.Survey.Misfit(state, g, address); misfit != "" {
+			differences, how := r.Survey.Differences(state, g, address), "it differs from the primary in"
 			if slices.ContainsFunc(differences, func(d api.Difference) bool { return d.Refuses && d.Primary == d.Candidate }) {
 				how = "it would lack data or fail clients, even where the primary is set alike, because of"
 			}

@@ -1,7 +1,7 @@
 package health
 
 import (
-	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -32,5 +32,5 @@ func ownWrites(primary, replica api.AgentHeartbeatRequest) string {
 	if primary.Role != "primary" || !replica.Receiving || replica.Unfit != "" {
 		return ""
 	}
-	return verdict.FromHeartbeats(&primary, &replica).Errant
+	return eligibility.Errant(&primary, &replica)
 }

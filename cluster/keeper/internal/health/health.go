@@ -79,8 +79,8 @@ type Survey interface {
 	Obstacles(state *fsm.State, g *fsm.HostGroup) []string
 	Outage(state *fsm.State, g *fsm.HostGroup) (_ switching.Outage, down bool)
 	OperatorObstacles(state *fsm.State, g *fsm.HostGroup, policy string) []string
-	Differences(state *fsm.State, g *fsm.HostGroup, primary, address string) []api.Difference
-	Misfit(state *fsm.State, primary, address string) string
+	Differences(state *fsm.State, g *fsm.HostGroup, address string) []api.Difference
+	Misfit(state *fsm.State, g *fsm.HostGroup, address string) string
 	UnreachedBy(state *fsm.State, g *fsm.HostGroup, address string) map[string]string
 	CutOff(state *fsm.State, g *fsm.HostGroup) bool
 }

@@ -52,7 +52,7 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 			member.Alarm = switching.Unfenceable
 		}
 		if i != g.Writable && g.OpenSwitch == "" {
-			member.Differences = r.Survey.Differences(state, g, view.Primary, address)
+			member.Differences = r.Survey.Differences(state, g, address)
 		}
 		view.Datasources = append(view.Datasources, member)
 	}

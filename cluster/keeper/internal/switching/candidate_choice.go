@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
@@ -16,41 +16,44 @@ import (
 
 // contender is a replica that might become the primary.
 type contender struct {
-	address   string
-	stopped   bool   // the received position counts as final
-	excluded  string // why the replica cannot be the primary; empty when it can
-	received  string // GTID position
-	applied   string
-	highWater string // the highest position received in this reign, as the agent remembers
-	own       string // an outside server's own writes
-	forgot    bool   // the agent lost highWater
-	crashed   bool   // its host went down uncleanly, and it has not caught up since
-	outside   bool   // the server does not replicate; received holds its share of the old primary's writes and may be empty
-	prefer    int    // index in the prefer list, or the list's length
-	zone      string
-	near      bool          // in the zone of the old primary
-	behind    time.Duration // last known lag; negative when unknown
-	delay     time.Duration // deliberate apply delay
-	lagging   bool          // behind by more than safe_lag, and not caught up
-	misfit    string        // differences that would make clients fail or alter data
-	filtered  bool          // its replication filters have left rows out
-	changed   string        // why its rows are not the group's: drift, or errant transactions
-	dissent   string        // an object in which it differs from the primary, whoever is right
-	recovered bool          // its server has crashed, and its rows were not compared since
-	noSource  string        // why no replica may catch up from this one; empty when one may
-	stays     bool          // it cannot catch up from another replica
-	purged    string        // MySQL's gtid_purged, which it cannot supply
-	version   string        // of a MySQL server
+	address  string
+	zone     string
+	verdict  eligibility.Verdict
+	excluded eligibility.Reason // why it cannot be the primary: a bar of the verdict, or what this switch has found
+
+	// What it has. The positions are GTIDs.
+	stopped     bool // the received position counts as final
+	received    string
+	applied     string
+	highWater   string // the highest position received in this reign, as the agent remembers
+	forgot      bool   // the agent lost highWater
+	hostCrashed bool   // its host went down uncleanly, and it has not caught up since
+	outside     bool   // the server does not replicate; received holds its share of the old primary's writes and may be empty
+	own         string // an outside server's own writes
+
+	// Its part in a catch-up, and as the others' source.
+	noSource    string // why no replica may catch up from this one; empty when one may
+	cannotFetch bool   // it cannot catch up from another replica
+	delayed     bool   // it has a MASTER_DELAY
+	purged      string // MySQL's gtid_purged, which it cannot supply
+	version     string // of its server; empty if that is older than the primary's, because an upgrade does not go back for its sake
 }
 
-// These exclude a sound replica, from which another may still catch up.
-const (
-	inNever      = "it is in never"
-	anotherAsked = "another was asked for"
-)
+func (c contender) eligible() bool { return !c.excluded.Holds() }
+
+// hasApplied notes the end of a catch-up, after which neither side lags.
+func (c *contender) hasApplied(position string) {
+	c.applied = position
+	c.verdict = c.verdict.Without(eligibility.Lagging)
+}
+
+// because is a reason that is no condition of the server, but something that has happened in this switch.
+func because(text string) eligibility.Reason { return eligibility.Reason{Text: text} }
+
+var anotherAsked = because("another was asked for")
 
 func (c contender) forgetful() string {
-	if c.crashed { // R36
+	if c.hostCrashed { // R36
 		return c.address + " may have acknowledged more than it has: its host went down uncleanly, and it has not caught up with the primary since"
 	}
 	return c.address + " may have received more than it has: its agent lost its memory"
@@ -90,19 +93,19 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 		}
 		switch {
 		case !c.stopped:
-			lost = append(lost, fmt.Sprintf("%s was not reached (%s): what it alone has received", c.address, cmp.Or(c.excluded, "no answer")))
+			lost = append(lost, fmt.Sprintf("%s was not reached (%s): what it alone has received", c.address, cmp.Or(c.excluded.Text, "no answer")))
 		case received.Err() != nil:
 			lost = append(lost, fmt.Sprintf("%s does not say what it has received (%v)", c.address, received.Err()))
 		default:
 			known[i] = received
 			most = most.Union(received)
-			if c.excluded == "" {
+			if c.eligible() {
 				eligible = append(eligible, i)
 				continue
 			}
 		}
-		if c.excluded != "" {
-			reasons = append(reasons, c.address+": "+c.excluded)
+		if !c.eligible() {
+			reasons = append(reasons, c.address+": "+c.excluded.Text)
 		}
 	}
 	left := most

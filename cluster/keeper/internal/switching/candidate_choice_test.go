@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
@@ -13,7 +14,7 @@ import (
 
 func TestChoose(t *testing.T) {
 	replica := func(address, received string) contender {
-		return contender{address: address, stopped: true, received: received, applied: received, prefer: 1}
+		return contender{address: address, stopped: true, received: received, applied: received, verdict: eligibility.Verdict{Prefer: 1}}
 	}
 	with := func(c contender, changes ...func(c *contender)) contender {
 		for _, change := range changes {
@@ -21,11 +22,11 @@ func TestChoose(t *testing.T) {
 		}
 		return c
 	}
-	lags := func(c *contender) { c.lagging, c.behind = true, time.Minute }
-	near := func(c *contender) { c.zone, c.near = "z1", true }
-	preferred := func(c *contender) { c.prefer = 0 }
-	excluded := func(c *contender) { c.excluded = "it is in never" }
-	away := func(c *contender) { c.stopped, c.received, c.excluded = false, "", "no connection" }
+	lags := func(c *contender) { c.verdict = c.verdict.With(eligibility.Lagging, "it was 1m0s behind") }
+	near := func(c *contender) { c.zone, c.verdict.Near = "z1", true }
+	preferred := func(c *contender) { c.verdict.Prefer = 0 }
+	excluded := func(c *contender) { c.excluded = because("it is in never") }
+	away := func(c *contender) { c.stopped, c.received, c.excluded = false, "", because("no connection") }
 	tests := []struct {
 		name   string
 		list   []contender
@@ -39,13 +40,13 @@ func TestChoose(t *testing.T) {
 		{name: "the most advanced", list: []contender{replica("a", "0-1-9"), replica("b", "0-1-11"), replica("c", "0-1-10")}, want: "b"},
 		{name: "numbers, not text", list: []contender{replica("a", "0-1-9"), replica("b", "0-1-10")}, want: "b"},
 		{name: "the first of equals", list: []contender{replica("a", "0-1-9"), replica("b", "0-1-9")}, want: "a"},
-		{name: "the preferred of equals", list: []contender{replica("a", "0-1-9"), with(replica("b", "0-1-9"), func(c *contender) { c.prefer = 0 })}, want: "b"},
-		{name: "not the preferred that is behind", list: []contender{replica("a", "0-1-9"), with(replica("b", "0-1-8"), func(c *contender) { c.prefer = 0 })}, want: "a"},
+		{name: "the preferred of equals", list: []contender{replica("a", "0-1-9"), with(replica("b", "0-1-9"), func(c *contender) { c.verdict.Prefer = 0 })}, want: "b"},
+		{name: "not the preferred that is behind", list: []contender{replica("a", "0-1-9"), with(replica("b", "0-1-8"), func(c *contender) { c.verdict.Prefer = 0 })}, want: "a"},
 		{name: "less lag of equals", list: []contender{with(replica("a", "0-1-9"), func(c *contender) { c.applied = "0-1-2" }), replica("b", "0-1-9")}, want: "b"},
 		{name: "one that lags is passed over", list: []contender{with(replica("a", "0-1-9"), lags), replica("b", "0-1-9")}, want: "b", why: "a was passed over, it was 1m0s behind"},
 		{name: "also when it is preferred", list: []contender{with(replica("a", "0-1-9"), lags, preferred), replica("b", "0-1-9")}, want: "b"},
 		{name: "not when it alone has all", list: []contender{with(replica("a", "0-1-10"), lags), replica("b", "0-1-9")}, want: "a", why: "it alone has received most"},
-		{name: "an uncompared crash", list: []contender{with(replica("a", "0-1-9"), preferred, func(c *contender) { c.recovered = true }), replica("b", "0-1-9")}, want: "b", why: "a was passed over, it has crashed"},
+		{name: "an uncompared crash", list: []contender{with(replica("a", "0-1-9"), preferred, func(c *contender) { c.verdict = c.verdict.With(eligibility.Crashed, "it has crashed") }), replica("b", "0-1-9")}, want: "b", why: "a was passed over, it has crashed"},
 		{name: "not when all lag", list: []contender{with(replica("a", "0-1-9"), lags), with(replica("b", "0-1-9"), lags)}, want: "a"},
 		{name: "the zone of the old primary", list: []contender{replica("a", "0-1-9"), with(replica("b", "0-1-9"), near)}, want: "b", why: "zone of the old primary"},
 		{name: "before who has applied more", list: []contender{replica("a", "0-1-9"), with(replica("b", "0-1-9"), near, func(c *contender) { c.applied = "0-1-1" })}, want: "b"},
@@ -67,10 +68,10 @@ func TestChoose(t *testing.T) {
 		{name: "less than was once received", marks: []fsm.Received{{Address: "c", Position: "0-1-12"}}, list: []contender{replica("a", "0-1-9"), replica("b", "0-1-10")}, code: api.MayLoseWrites, says: "c had received up to 0-1-12, and 0-*-10 is the last that is left"},
 		{name: "less than was once received, and available", policy: fsm.PolicyAvailable, marks: []fsm.Received{{Address: "a", Position: "0-1-12"}}, list: []contender{replica("a", "0-1-9"), replica("b", "0-1-10")}, want: "b", says: "a had received up to 0-1-12"},
 		{name: "nobody at all", list: nil, code: api.NoCandidate},
-		{name: "an errant one that has nothing of the old primary", list: []contender{replica("a", "0-1-9"), {address: "b", stopped: true, outside: true, excluded: "errant"}}, want: "a"},
-		{name: "an errant one that has less", list: []contender{replica("a", "0-1-9"), {address: "b", stopped: true, outside: true, received: "0-1-7", excluded: "errant"}}, want: "a"},
-		{name: "an errant one that has more", list: []contender{replica("a", "0-1-9"), {address: "b", stopped: true, outside: true, received: "0-1-10", excluded: "errant"}}, code: api.MayLoseWrites, says: "0-1-10"},
-		{name: "one of which it is not known", list: []contender{replica("a", "0-1-9"), {address: "b", outside: true, excluded: "it does not replicate"}}, code: api.MayLoseWrites, says: "b was not reached"},
+		{name: "an errant one that has nothing of the old primary", list: []contender{replica("a", "0-1-9"), {address: "b", stopped: true, outside: true, excluded: because("errant")}}, want: "a"},
+		{name: "an errant one that has less", list: []contender{replica("a", "0-1-9"), {address: "b", stopped: true, outside: true, received: "0-1-7", excluded: because("errant")}}, want: "a"},
+		{name: "an errant one that has more", list: []contender{replica("a", "0-1-9"), {address: "b", stopped: true, outside: true, received: "0-1-10", excluded: because("errant")}}, code: api.MayLoseWrites, says: "0-1-10"},
+		{name: "one of which it is not known", list: []contender{replica("a", "0-1-9"), {address: "b", outside: true, excluded: because("it does not replicate")}}, code: api.MayLoseWrites, says: "b was not reached"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

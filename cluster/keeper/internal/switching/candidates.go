@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -20,43 +23,22 @@ func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 			continue
 		}
 		beat := v.Presence.Agent(address)
-		c := contender{address: address, stopped: true, received: beat.Received, applied: beat.Applied}
+		c := contender{address: address, stopped: beat.Fresh(), received: beat.Received, applied: beat.Applied}
 		if g.IsMySQL() {
 			c.highWater = beat.HighWater // for screenErrants
 		} else if c.received == "" && beat.Source != "" {
 			c.received = beat.Applied // Gtid_IO_Pos is empty after a restart; the failover reads the relay log before it chooses
 		}
-		v.rank(&c, state, g.Settings, primary)
-		switch {
-		case !beat.Fresh():
-			c.stopped, c.excluded = false, "its agent is silent"
-		case beat.Dead || beat.MySQL.Status == 0 && beat.Received == "":
-			c.excluded = "its server does not answer"
-		case time.Duration(beat.StalledMS)*time.Millisecond > v.Times.Lease: // volumes often fill up together
-			c.excluded = "its own commits stand still"
-		case beat.Unfit != "": // not Alarm: every replica of a dead primary has an alarm
-			c.excluded = beat.Unfit
-		}
-		if c.excluded != "" {
-			c.noSource = c.excluded
-		} else if beat.Stopping != "" {
-			c.excluded = isStopping
-		} else if slices.Contains(g.Settings.Never, address) {
-			c.excluded = inNever
-		}
+		c.judge(state, v.describe(state, g, address))
+		c.verdict = c.verdict.Without(eligibility.NotMember)         // a joining replica is here only if it may be promoted
+		c.excluded = c.verdict.Without(eligibility.OwnFilters).Bar() // see screenFiltered
+		unsound := c.verdict.Without(eligibility.OwnFilters, eligibility.Stopping, eligibility.InNever).Bar()
+		c.noSource = cmp.Or(unsound.Text, c.noSource)
 		list = append(list, c)
 	}
 	v.screenErrants(g, list)
 	screenFiltered(list, g.Settings.Policy)
 	return list
-}
-
-// preferred returns an address's index in the prefer list, or the list's length.
-func preferred(s fsm.Settings, address string) int {
-	if i := slices.Index(s.Prefer, address); i >= 0 {
-		return i
-	}
-	return len(s.Prefer)
 }
 
 // provisional chooses a new primary from heartbeats. The final choice follows when all replicas have stopped receiving.
@@ -84,45 +66,75 @@ func (v Survey) choiceSoFar(g *fsm.HostGroup, joining bool) fsm.Check {
 	return check
 }
 
-// rank fills in a contender's preference, zone, lag, fitness for clients, and part in a catch-up.
-func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from string) {
-	c.prefer = preferred(settings, c.address)
-	if a := state.Agent(c.address); a != nil {
-		c.zone = a.Zone
+// describe gathers the facts by which the table of eligibility judges a server.
+func (v Survey) describe(state *fsm.State, g *fsm.HostGroup, address string) *eligibility.Server {
+	return fleet.Describe(v.Presence, v.Times, state, g, address)
+}
+
+// judge fills in the verdict on a replica as a failover's candidate, and its part in a catch-up.
+func (c *contender) judge(state *fsm.State, server *eligibility.Server) {
+	c.verdict = eligibility.Judge(eligibility.Failover, server)
+	c.zone = state.Zone(c.address)
+	c.delayed = server.DelayS > 0
+	c.cannotFetch = server.Heard && !server.CatchesUp
+	c.noSource = whyNoSource(&server.AgentHeartbeatRequest, server.Heard)
+	if server.Flavor == api.FlavorMySQL {
+		c.purged = cmp.Or(c.purged, server.GTIDPurged)
 	}
-	if old := state.Agent(from); old != nil {
-		c.near = old.Zone != "" && old.Zone == c.zone
+	if !position.OlderSeries(server.ServerVersion, server.Primary.ServerVersion) {
+		c.version = server.ServerVersion
 	}
-	beat := v.Presence.Agent(c.address)
-	c.behind = -1
-	if beat.Heard && beat.LastLagMS >= 0 {
-		c.behind = time.Duration(beat.LastLagMS) * time.Millisecond
+}
+
+// exclusion says why a replica that has stopped receiving cannot become the primary in this switch.
+func (d *driver) exclusion(s *fsm.Switch, c contender, incarnation string) eligibility.Reason {
+	bar := c.verdict.Without(waivedBy(s)...).Bar()
+	switch prepared := incarnationOf(s, c.address); {
+	case !d.survey.promotable(s, c.address): // R17
+		return because(cmp.Or(replicas.NotMember(d.survey.membership(s.Group, c.address)), "it has only just become a member"))
+	case !s.Any && c.address != s.ToAddress:
+		return anotherAsked
+	case bar.Holds():
+		return bar
+	case prepared == "":
+		return because("it was not prepared")
+	case prepared != incarnation: // R13
+		return because("its agent was restarted since it was prepared")
 	}
-	c.noteCatchUp(beat)
-	if beat.Flavor == api.FlavorMySQL {
-		c.purged = cmp.Or(c.purged, beat.GTIDPurged)
+	return because(d.barredByFilters(s, c.address))
+}
+
+// waivedBy lists the bars that do not count in a switch.
+func waivedBy(s *fsm.Switch) []*eligibility.Condition {
+	waived := []*eligibility.Condition{eligibility.NotMember} // promotable decides, because an operator may take a joining replica
+	if !s.Any {                                               // an operator has named the candidate
+		waived = append(waived, eligibility.InNever)
 	}
-	c.delay, c.misfit = time.Duration(beat.DelayS)*time.Second, v.Misfit(state, from, c.address)
-	if olderSeries(beat.ServerVersion, v.Presence.Agent(from).ServerVersion) { // an upgrade does not go back for its sake
-		c.misfit = cmp.Or(c.misfit, "it runs an older major version than the primary")
-	} else {
-		c.version = beat.ServerVersion
+	if !refusesFiltered(s) {
+		waived = append(waived, eligibility.OwnFilters)
 	}
-	c.filtered, c.changed = v.filtered(state, from, c.address), v.verdict(from, c.address).Changed()
-	c.dissent = verdict.Dissent(comparisons(state, from), from, c.address)
-	c.recovered = v.crashUncompared(state, c.address)
-	c.lagging = (c.delay > 0 || settings.SafeLag > 0 && c.behind > time.Duration(settings.SafeLag)) && !c.caughtUp()
+	if !failover(s) { // its preflight has asked the agent
+		waived = append(waived, eligibility.Stopping)
+	}
+	return waived
 }
 
 // viewCandidates lists the current candidates for a failover.
 func (v Survey) viewCandidates(g *fsm.HostGroup, joining bool) []api.SwitchCandidate {
 	list := v.contenders(g, joining)
 	found, err := foresee(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
+	if err != nil { // the dry run reports it
+		return viewOf(list, "")
+	}
+	return viewOf(list, found.address)
+}
+
+func viewOf(list []contender, chosen string) []api.SwitchCandidate {
 	views := make([]api.SwitchCandidate, len(list))
 	for i, c := range list {
 		views[i] = api.SwitchCandidate{
-			Address: c.address, Chosen: err == nil && found.address == c.address, Received: c.received, Applied: c.applied,
-			BehindMS: behindMS(c.behind), Zone: c.zone, Excluded: c.excluded,
+			Address: c.address, Chosen: c.address == chosen, Received: c.received, Applied: c.applied,
+			BehindMS: behindMS(c.verdict.Lag), Zone: c.zone, Excluded: c.excluded.Text, Drawback: cmp.Or(c.among(list).Drawbacks()...).Text,
 		}
 	}
 	return views

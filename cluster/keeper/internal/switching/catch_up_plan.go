@@ -7,9 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // ruleCatchUp is the rule under which each attempt to catch up is recorded.
@@ -27,14 +28,15 @@ type catchUp struct {
 // pair identifies a catch-up that was tried.
 type pair struct{ candidate, source string }
 
-// noteCatchUp fills in which sides of a catch-up the replica's last heartbeat rules out. An unheard agent may try both.
-func (c *contender) noteCatchUp(beat fleet.AgentBeat) {
-	switch c.stays = beat.Heard && !beat.CatchesUp; {
+// whyNoSource says why a replica's last heartbeat rules it out as the source of a catch-up, or returns "". An unheard agent may try.
+func whyNoSource(beat *api.AgentHeartbeatRequest, heard bool) string {
+	switch {
 	case beat.Clients != nil && len(beat.Clients.Filters) > 0:
-		c.noSource = "it has the filters " + strings.Join(slices.Sorted(maps.Keys(beat.Clients.Filters)), ", ")
-	case c.stays:
-		c.noSource = cannotCatchUp
+		return "it has the filters " + strings.Join(slices.Sorted(maps.Keys(beat.Clients.Filters)), ", ")
+	case heard && !beat.CatchesUp:
+		return cannotCatchUp
 	}
+	return ""
 }
 
 // supplies reports whether other replicas may fetch from this one.
@@ -44,7 +46,7 @@ func (c contender) supplies() bool { return c.stopped && !c.outside && c.noSourc
 // in any domain. MySQL sends whatever the replica's set lacks, unless it has purged that.
 func (c contender) gainsFrom(source contender, tried map[pair]bool) bool {
 	had, has := position.Required(c.received), position.Required(source.received)
-	if !source.supplies() || c.excluded != "" || c.stays || tried[pair{c.address, source.address}] || had.Covers(has) {
+	if !source.supplies() || !c.eligible() || c.cannotFetch || tried[pair{c.address, source.address}] || had.Covers(has) {
 		return false
 	}
 	return has.Covers(had) && !has.IsMySQL() || had.IsMySQL() && has.IsMySQL() && had.Covers(position.Read(source.purged))
@@ -81,11 +83,10 @@ func planCatchUp(list []contender, marks []fsm.Received, policy string, tried ma
 	return catchUp{}, false
 }
 
-// standing orders replicas by what makes a catch-up worth its time: the right rows, fitness for clients, preference and zone. Lag is no
-// reason, because a lagging source must apply its relay log too.
+// standing orders replicas by what makes a catch-up worth its time. Lag is no reason, because a lagging source must apply
+// its relay log too.
 func standing(a, b contender) int {
-	return cmp.Or(flag(a.changed != "")-flag(b.changed != ""), flag(a.dissent != "")-flag(b.dissent != ""),
-		flag(a.misfit != "")-flag(b.misfit != ""), flag(a.recovered)-flag(b.recovered), a.prefer-b.prefer, far(a)-far(b))
+	return eligibility.Compare(a.verdict.Without(eligibility.Lagging), b.verdict.Without(eligibility.Lagging))
 }
 
 // suppliesSooner orders sources: the one that has received most, then one with the right rows, then one without
@@ -93,8 +94,8 @@ func standing(a, b contender) int {
 func suppliesSooner(list []contender, a, b int) int {
 	count := func(text string) uint64 { return position.Read(text).Count() }
 	x, y := list[a], list[b]
-	return cmp.Or(cmp.Compare(count(y.received), count(x.received)), flag(x.changed != "")-flag(y.changed != ""),
-		flag(x.delay > 0)-flag(y.delay > 0), cmp.Compare(count(y.applied), count(x.applied)), a-b)
+	return cmp.Or(cmp.Compare(count(y.received), count(x.received)), flag(x.verdict.HasOtherRows())-flag(y.verdict.HasOtherRows()),
+		flag(x.delayed)-flag(y.delayed), cmp.Compare(count(y.applied), count(x.applied)), a-b)
 }
 
 func flag(set bool) int {
@@ -135,14 +136,14 @@ func foresee(list []contender, marks []fsm.Received, policy string) (choice, err
 
 // noSources explains why the replicas that are ahead of every eligible replica help none of them.
 func noSources(list []contender) string {
-	if !slices.ContainsFunc(list, func(c contender) bool { return c.excluded == "" }) {
+	if !slices.ContainsFunc(list, func(c contender) bool { return c.eligible() }) {
 		return ""
 	}
 	text := ""
 	for _, source := range list {
 		has := position.Read(source.received)
-		level := func(c contender) bool { return c.excluded == "" && position.Required(c.received).Covers(has) }
-		able := func(c contender) bool { return c.excluded == "" && !c.stays }
+		level := func(c contender) bool { return c.eligible() && position.Required(c.received).Covers(has) }
+		able := func(c contender) bool { return c.eligible() && !c.cannotFetch }
 		switch {
 		case !source.stopped || source.outside || slices.ContainsFunc(list, level):
 		case source.noSource != "":
@@ -157,13 +158,13 @@ func noSources(list []contender) string {
 // deadEnds reports the replicas that acknowledge writes, are in never, and cannot pass those writes on. A lossless
 // failover is refused whenever such a replica is ahead.
 func deadEnds(list []contender) (obstacles []string) {
-	able := slices.ContainsFunc(list, func(c contender) bool { return c.excluded == "" && !c.stays })
+	able := slices.ContainsFunc(list, func(c contender) bool { return c.eligible() && !c.cannotFetch })
 	for _, c := range list {
 		why := c.noSource
 		if why == "" && !able {
 			why = "for each candidate, " + cannotCatchUp
 		}
-		if c.excluded == inNever && why != "" {
+		if c.excluded.Condition == eligibility.InNever && why != "" {
 			obstacles = append(obstacles, fmt.Sprintf("%s may be the only replica with an acknowledged write, is in never, and no replica can catch up from it (%s): "+
 				"mend that, or make it an observer", c.address, why))
 		}

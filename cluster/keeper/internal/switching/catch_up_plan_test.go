@@ -3,32 +3,32 @@ package switching
 import (
 	"cmp"
 	"testing"
-	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 )
 
 func TestPlanCatchUp(t *testing.T) {
 	replica := func(address, received string, changes ...func(*contender)) contender {
-		c := contender{address: address, stopped: true, received: received, applied: received, prefer: 1}
+		c := contender{address: address, stopped: true, received: received, applied: received, verdict: eligibility.Verdict{Prefer: 1}}
 		for _, change := range changes {
 			change(&c)
 		}
 		return c
 	}
 	var (
-		preferred = func(c *contender) { c.prefer = 0 }
-		near      = func(c *contender) { c.near = true }
-		never     = func(c *contender) { c.excluded = inNever }
+		preferred = func(c *contender) { c.verdict.Prefer = 0 }
+		near      = func(c *contender) { c.verdict.Near = true }
+		never     = func(c *contender) { c.excluded = because("it is in never") }
 		filtered  = func(c *contender) { c.noSource = "filters" }
-		errant    = func(c *contender) { c.outside, c.excluded = true, "errant" }
-		misfit    = func(c *contender) { c.misfit = "sql_mode" }
-		drifted   = func(c *contender) { c.changed = "has drifted" }
-		dissents  = func(c *contender) { c.dissent = "app.t" }
-		recovered = func(c *contender) { c.recovered = true }
-		lags      = func(c *contender) { c.lagging, c.applied = true, "0-1-1" }
-		delayed   = func(c *contender) { c.delay = time.Hour }
-		away      = func(c *contender) { c.stopped, c.excluded = false, "silent" }
+		errant    = func(c *contender) { c.outside, c.excluded = true, because("errant") }
+		misfit    = func(c *contender) { c.verdict = c.verdict.With(eligibility.UnfitForClients, "sql_mode") }
+		drifted   = func(c *contender) { c.verdict = c.verdict.With(eligibility.Drifted, "it has drifted") }
+		dissents  = func(c *contender) { c.verdict = c.verdict.With(eligibility.DisputedRows, "app.t") }
+		recovered = func(c *contender) { c.verdict = c.verdict.With(eligibility.Crashed, "it has crashed") }
+		lags      = func(c *contender) { c.verdict, c.applied = c.verdict.With(eligibility.Lagging, "it lags"), "0-1-1" }
+		delayed   = func(c *contender) { c.delayed = true }
+		away      = func(c *contender) { c.stopped, c.excluded = false, because("silent") }
 	)
 	const less, more = "0-1-9", "0-1-10"
 	for _, test := range []struct {

@@ -1,7 +1,6 @@
 package switching
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,8 +25,6 @@ const (
 	stopReaders = 20 * time.Second
 	// staleNames is how long DNS may give the old address of a keeper that has restarted.
 	staleNames = 30 * time.Second
-	// isStopping is why a server that has announced its stop is no candidate.
-	isStopping = "it is being stopped"
 )
 
 // StopVerdict returns the answer to the stop that a server's agent has announced, or nil if there is none yet.
@@ -134,22 +131,6 @@ func (c *cleanStop) others(state *fsm.State, g *fsm.HostGroup) []string {
 	})
 }
 
-// successors orders the candidates as `zeroctl switchover` does: by prefer, the primary's zone, and lag.
-func (c *cleanStop) successors(state *fsm.State, g *fsm.HostGroup) []contender {
-	var list []contender
-	for _, address := range c.others(state, g) {
-		if !slices.Contains(g.Settings.Never, address) {
-			next := contender{address: address}
-			c.Survey.rank(&next, state, g.Settings, c.address)
-			list = append(list, next)
-		}
-	}
-	slices.SortStableFunc(list, func(a, b contender) int {
-		return cmp.Or(a.prefer-b.prefer, far(a)-far(b), cmp.Compare(a.behind, b.behind))
-	})
-	return list
-}
-
 // switchOver opens a switch to the first candidate that passes a dry run. A dry run leaves no record and calls no
 // hook, so it can be repeated until a lag or a long transaction has ended.
 func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (ready bool, text string) {
@@ -161,7 +142,10 @@ func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.Hos
 		}
 	}
 	var objections []string
-	for _, next := range c.successors(state, g) {
+	for _, next := range c.Survey.successors(state, g) {
+		if !next.eligible() {
+			continue
+		}
 		request := c.request(state, g, next.address)
 		s, refusal := state.Preview(request, c.Env.Now().UnixNano())
 		if refusal != nil {

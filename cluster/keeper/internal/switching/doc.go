@@ -9,7 +9,8 @@
 //	the steps, in order    step_preflight.go, step_voting.go, step_stopping.go, step_fencing.go, step_catching_up*.go,
 //	                       step_promoting.go, step_switching.go, step_recovering.go, step_repointing.go, step_rolling_back.go
 //	the preflight's rules  preflight_*.go, failover_obstacles.go (predicts them)
-//	choosing the primary   candidate_choice.go (decides), candidate_ranking.go, candidates.go, errant_servers.go,
+//	choosing the primary   package eligibility (who may, and who is best), successors.go (planned switches), and for failovers:
+//	                       candidate_choice.go (no write is lost), candidate_ranking.go, candidates.go, errant_servers.go,
 //	                       ignored_servers.go, joining_replicas.go, high_water_marks.go
 //	orders                 orders.go, overlap.go, silent_peers.go, failsafe_promises.go
 package switching

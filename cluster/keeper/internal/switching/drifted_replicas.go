@@ -5,24 +5,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/fit"
 )
 
-// A drifted replica has received every write, so it keeps acknowledging, and others may catch up from it. A failover promotes it
-// only if no other replica can take over, because a few wrong rows usually cost less than an outage.
-
-// verdict returns the verdict on a replica's data.
-func (v Survey) verdict(primary, address string) fit.Verdict {
-	return fleet.Verdict(v.Env.Store.State(), address, v.Presence.Agent(primary), v.Presence.Agent(address))
-}
+// This file has what a switch tells its operator about a new primary whose rows are in doubt.
 
 // lostByDrift describes what a new primary may lack although its GTIDs are complete, or returns "".
-func (v Survey) lostByDrift(primary, address string) string {
-	if drift := v.verdict(primary, address).Drift; drift != "" {
+func (v Survey) lostByDrift(address string) string {
+	if drift := fsm.Drift(v.Env.Store.State(), address); drift != "" {
 		return "the rows in which " + address + " had drifted (" + drift + ")"
 	}
 	return ""
@@ -31,11 +23,10 @@ func (v Survey) lostByDrift(primary, address string) string {
 // driftAsDifference makes a planned switch refuse a drifted or uncompared candidate, unless the operator accepts differences.
 // Any other known difference in the rows is only a remark.
 func (v Survey) driftAsDifference(primary, address string) []api.Difference {
-	data := v.verdict(primary, address)
-	if data.Drift != "" {
-		return []api.Difference{{Name: rowsName, Primary: "the rows of the majority", Candidate: data.Drift, Effect: "clients would get other rows", Refuses: true}}
+	if drift := fsm.Drift(v.Env.Store.State(), address); drift != "" {
+		return []api.Difference{{Name: rowsName, Primary: "the rows of the majority", Candidate: drift, Effect: "clients would get other rows", Refuses: true}}
 	}
-	if data.Uncompared {
+	if fsm.Uncompared(v.Env.Store.State(), address) {
 		return []api.Difference{{
 			Name: rowsName, Primary: "the rows that clients know", Candidate: "not compared since it failed as the primary",
 			Effect: "crash recovery may have left it with other rows, so wait for `zeroctl group verify`", Refuses: true,
@@ -57,7 +48,7 @@ const (
 
 func (v Survey) crashUncompared(state *fsm.State, address string) bool {
 	beat := v.Presence.Agent(address)
-	return (beat.LastCrash != 0 || beat.ServerCrashed) && verdict.CrashUncompared(comparisons(state, address), address, &beat.AgentHeartbeatRequest)
+	return (beat.LastCrash != 0 || beat.ServerCrashed) && eligibility.CrashUncompared(comparisons(state, address), address, &beat.AgentHeartbeatRequest)
 }
 
 // comparisons returns the record of a server's host group.

@@ -44,7 +44,12 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	now := sw.Env.Now().UnixNano()
 	answer.Automatic = sw.Survey.wouldRefuse(state, g, now)
 	answer.VoteRule, answer.VoteAuto = phrase.OperatorSkipsVote, sw.Survey.votesNeeded(state, g)
-	if err := sw.Survey.fillCandidate(state, request); err != nil {
+	if request.Kind == fsm.KindPlanned && request.To == api.AnyIndex {
+		answer.Candidates, err = sw.Survey.fillSuccessor(ctx, state, g, request)
+	} else {
+		err = sw.Survey.fillCandidate(state, request)
+	}
+	if err != nil {
 		return refuse(err)
 	}
 	answer.ToIndex, answer.To = request.To, addressAt(g, request.To)
@@ -92,13 +97,11 @@ func (v Survey) checkCatchUp(g *fsm.HostGroup, s *fsm.Switch) []fsm.Check {
 	list := v.contenders(g, v.takesJoining(s))
 	for i := range list {
 		switch c := &list[i]; {
-		case c.filtered && refusesFiltered(s):
-			c.excluded = cmp.Or(c.excluded, hasFilters)
-		case s.Any:
-		case c.address != s.ToAddress:
+		case c.outside:
+		case s.Any || c.address == s.ToAddress:
+			c.excluded = c.verdict.Without(waivedBy(s)...).Bar()
+		default:
 			c.excluded = cmp.Or(c.excluded, anotherAsked)
-		case c.excluded == inNever, c.excluded == hasFilters:
-			c.excluded = ""
 		}
 	}
 	if plan, ok := planCatchUp(list, nil, s.Policy, nil); ok {

@@ -20,12 +20,12 @@ func isOutside(state api.AgentState) bool {
 // old primary's server_id. The server's own writes are errant and do not count. If that server_id is unknown, the server
 // counts as unreachable. An unreadable position or state gives an unreadable result, which choose refuses.
 func outside(c contender, s *fsm.Switch, state api.AgentState) contender {
-	c.outside, c.excluded = true, "it is errant"
+	c.outside, c.excluded = true, because("it is errant")
 	if state.Outside {
-		c.excluded = "it does not replicate"
+		c.excluded = because("it does not replicate")
 	}
 	if state.Unfit != "" {
-		c.excluded += ": " + state.Unfit
+		c.excluded.Text += ": " + state.Unfit
 	}
 	if s.FromServer == "" || state.Binlog == nil {
 		c.stopped, c.received = false, ""
@@ -40,7 +40,7 @@ func outside(c contender, s *fsm.Switch, state api.AgentState) contender {
 // outsideMySQL is outside for a MySQL server that is unfit or does not replicate. Only the transactions under the old
 // primary's UUID count. If that UUID is unknown, the server counts as unreachable.
 func outsideMySQL(c contender, primaryUUID string, state api.AgentState) contender {
-	c.outside, c.excluded = true, cmp.Or(state.Unfit, "it does not replicate")
+	c.outside, c.excluded = true, because(cmp.Or(state.Unfit, "it does not replicate"))
 	if primaryUUID == "" || c.received == "" && c.applied == "" {
 		c.stopped, c.received = false, ""
 		return c
@@ -71,8 +71,8 @@ func (v Survey) screenErrants(g *fsm.HostGroup, list []contender) {
 			}
 		}
 		if errant.IsMySQL() && !c.outside {
-			c.outside, c.excluded = true, "it is errant: the primary lacked "+position.Text(errant)
-			c.own, c.received, c.noSource = errant.String(), has.Minus(errant).String(), c.excluded
+			c.outside, c.excluded = true, because("it is errant: the primary lacked "+position.Text(errant))
+			c.own, c.received, c.noSource = errant.String(), has.Minus(errant).String(), c.excluded.Text
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestOutside(t *testing.T) {
 			if !test.outside {
 				return
 			}
-			if c := outside(contender{stopped: true}, &fsm.Switch{FromServer: from}, test.state); !c.stopped || c.received != test.want || c.excluded == "" {
+			if c := outside(contender{stopped: true}, &fsm.Switch{FromServer: from}, test.state); !c.stopped || c.received != test.want || c.eligible() {
 				t.Errorf("%+v, want %q", c, test.want)
 			}
 			if c := outside(contender{stopped: true}, &fsm.Switch{}, test.state); c.stopped {

@@ -48,7 +48,7 @@ func (v Survey) Obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 	}
 	for _, address := range v.recorded(s) {
 		if beat := v.Presence.Agent(address); beat.Forgot && s.Policy != fsm.PolicyAvailable { // R27
-			list = append(list, contender{address: address, crashed: beat.HostCrashed}.forgetful())
+			list = append(list, contender{address: address, hostCrashed: beat.HostCrashed}.forgetful())
 		}
 	}
 	for _, mark := range v.Replicas.Marks(g) {

@@ -1,8 +1,10 @@
 package switching
 
 import (
+	"cmp"
 	"sync"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -52,11 +54,11 @@ func (f *freshFilters) unread(address string) string {
 
 // barredByFilters says why its filters keep a replica from becoming the primary in this switch, or returns "".
 func (d *driver) barredByFilters(s *fsm.Switch, address string) string {
-	switch {
-	case !refusesFiltered(s):
+	state := d.Env.Store.State()
+	g := state.Group(s.Group)
+	if g == nil || !refusesFiltered(s) {
 		return ""
-	case d.survey.filtered(d.Env.Store.State(), s.FromAddress, address): // R38
-		return hasFilters
 	}
-	return d.filters.unread(address)
+	verdict := eligibility.Judge(eligibility.Failover, d.survey.describe(state, g, address))
+	return cmp.Or(verdict.Reason(eligibility.OwnFilters).Text, d.filters.unread(address)) // R38
 }

@@ -12,7 +12,7 @@ import (
 func TestIgnored(t *testing.T) {
 	chosen := contender{address: "b", stopped: true, received: "0-2-9"}
 	errant := func(own string) contender {
-		return contender{address: "a", stopped: true, outside: true, received: "0-2-4", own: own, excluded: "errant"}
+		return contender{address: "a", stopped: true, outside: true, received: "0-2-4", own: own, excluded: because("errant")}
 	}
 	for _, test := range []struct {
 		name   string

@@ -48,9 +48,8 @@ func (v Survey) toPark(s *fsm.Switch) string {
 	state := v.Env.Store.State()
 	g := state.Group(s.Group)
 	next := v.Presence.Agent(s.ToAddress)
-	var source contender
-	source.noteCatchUp(next)
-	if g == nil || failover(s) || g.Replica(s.ToAddress) != fsm.ReplicaMember || !next.Parks || source.noSource != "" {
+	passesOn := next.Parks && whyNoSource(&next.AgentHeartbeatRequest, next.Heard) == ""
+	if g == nil || failover(s) || g.Replica(s.ToAddress) != fsm.ReplicaMember || !passesOn {
 		return ""
 	}
 	list := Acknowledgers(state, g, s.ToAddress)

@@ -16,51 +16,15 @@ import (
 // ruleFit names the check that compares candidate and primary as clients see them.
 const ruleFit = "fit for clients"
 
-// clientsOf joins an agent's client view with the users whose logins from proxies fail. It returns nil when nothing is known.
-func (v Survey) clientsOf(state *fsm.State, g *fsm.HostGroup, address string, said *api.ClientView) *api.ClientView {
-	var view api.ClientView
-	if said != nil {
-		view = *said
-	}
-	view.Refused = map[string]string{}
-	for _, p := range v.Voters.Active(state, g.Cluster) {
-		beat := v.Presence.Proxy(p)
-		users := beat.Probes[g.Name].Users
-		if users == nil || beat.Silent {
-			continue
-		}
-		for user, why := range users.Refused[address] {
-			view.Refused[user] = cmp.Or(view.Refused[user], why+", from "+p.ID)
-		}
-	}
-	if said == nil && len(view.Refused) == 0 {
-		return nil
-	}
-	return &view
+// Differences compares a replica with its primary, using their last heartbeats.
+func (v Survey) Differences(state *fsm.State, g *fsm.HostGroup, address string) []api.Difference {
+	server := v.describe(state, g, address)
+	return server.Differences(server.Primary.Clients, server.Clients)
 }
 
-// Differences compares a datasource with the primary, using their last heartbeats.
-func (v Survey) Differences(state *fsm.State, g *fsm.HostGroup, primary, address string) []api.Difference {
-	was := v.Presence.Agent(primary)
-	is := v.Presence.Agent(address)
-	return fit.Compare(v.clientsOf(state, g, primary, was.Clients), v.clientsOf(state, g, address, is.Clients))
-}
-
-// Misfit names what would make clients fail, or alter data, if the server took the place of the primary.
-func (v Survey) Misfit(state *fsm.State, primary, address string) string {
-	g, _ := state.GroupOf(address)
-	if g == nil {
-		return ""
-	}
-	return names(fit.Refusing(v.Differences(state, g, primary, address)))
-}
-
-func names(list []api.Difference) string {
-	all := make([]string, len(list))
-	for i, d := range list {
-		all[i] = d.Name
-	}
-	return strings.Join(all, ", ")
+// Misfit is [eligibility.Server.Misfit].
+func (v Survey) Misfit(state *fsm.State, g *fsm.HostGroup, address string) string {
+	return v.describe(state, g, address).Misfit()
 }
 
 // checkFit compares a planned switch's candidate with the primary. It returns one check per difference, or one passing check.
@@ -70,7 +34,7 @@ func (d *driver) checkFit(s *fsm.Switch, primary, candidate *api.ClientView) []f
 	if g == nil {
 		return nil
 	}
-	list := fit.Compare(d.survey.clientsOf(state, g, s.FromAddress, primary), d.survey.clientsOf(state, g, s.ToAddress, candidate))
+	list := d.survey.describe(state, g, s.ToAddress).Differences(primary, candidate)
 	list = append(list, d.survey.driftAsDifference(s.FromAddress, s.ToAddress)...)
 	_, accepted := d.memory.accepted.Load(s.ID)
 	checks := make([]fsm.Check, 0, len(list)+1)
@@ -103,7 +67,7 @@ func (v Survey) rolledOut(g *fsm.HostGroup, change api.Difference) bool {
 	})
 }
 
-// checkFitFailover records the differences and never fails. passOver prefers a fit replica.
+// checkFitFailover records the differences and never fails. The ranking prefers a fit replica.
 func (d *driver) checkFitFailover(s *fsm.Switch) fsm.Check {
 	state := d.Env.Store.State()
 	check := fsm.Check{Rule: ruleFit, OK: true, Input: "the host group is gone"}
@@ -111,7 +75,7 @@ func (d *driver) checkFitFailover(s *fsm.Switch) fsm.Check {
 		primary := d.Presence.Agent(s.FromAddress)
 		candidate := d.Presence.Agent(s.ToAddress)
 		check.Input = d.survey.compared(state, g, primary.Clients, candidate.Clients)
-		if list := d.survey.Differences(state, g, s.FromAddress, s.ToAddress); len(list) > 0 {
+		if list := d.survey.Differences(state, g, s.ToAddress); len(list) > 0 {
 			check.Input, check.Detail = differencesText(list), "no failover is refused for it"
 		}
 	}

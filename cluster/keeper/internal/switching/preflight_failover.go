@@ -141,7 +141,7 @@ func (d *driver) checkReceived(ctx context.Context, s *fsm.Switch) fsm.Check {
 			return check
 		}
 		if beat.Forgot {
-			check.OK, check.Detail = s.Policy == fsm.PolicyAvailable, contender{address: address, crashed: beat.HostCrashed}.forgetful()
+			check.OK, check.Detail = s.Policy == fsm.PolicyAvailable, contender{address: address, hostCrashed: beat.HostCrashed}.forgetful()
 			return check
 		}
 		received := position.Read(beat.Received)

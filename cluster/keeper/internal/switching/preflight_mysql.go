@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
@@ -121,7 +120,7 @@ func (d *driver) checkPurged(ctx context.Context, g *fsm.HostGroup, s *fsm.Switc
 // The candidate's agent compares it with the primary.
 func (d *driver) checkVersions(g *fsm.HostGroup, s *fsm.Switch, version string) fsm.Check {
 	return d.everyFollower(g, s, fsm.Check{Rule: ruleVersions, OK: true, Input: "the candidate runs " + version}, func(beat fleet.AgentBeat) string {
-		if beat.Address == s.FromAddress || !olderSeries(beat.ServerVersion, version) {
+		if beat.Address == s.FromAddress || !position.OlderSeries(beat.ServerVersion, version) {
 			return ""
 		}
 		return "runs " + beat.ServerVersion + ": upgrade it first"
@@ -141,10 +140,4 @@ func (d *driver) everyFollower(g *fsm.HostGroup, s *fsm.Switch, check fsm.Check,
 		}
 	}
 	return check
-}
-
-// olderSeries reports whether version a has a lower major and minor number than b. An unknown version has no order.
-func olderSeries(a, b string) bool {
-	x, y := position.Series(a), position.Series(b)
-	return x != nil && y != nil && slices.Compare(x, y) < 0
 }

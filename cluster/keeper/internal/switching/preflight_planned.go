@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -118,7 +119,7 @@ func (d *driver) examineServers(ctx context.Context, s *fsm.Switch, primary api.
 	checks = append(checks, named("primary", examined.Checks)...)
 	if g := d.Env.Store.State().Group(s.Group); g != nil && g.IsMySQL() {
 		checks = append(checks, d.examineMySQLPlanned(ctx, g, s, examined.State, candidate.State)...)
-	} else if g != nil && olderSeries(state.Version, candidate.State.Version) {
+	} else if g != nil && position.OlderSeries(state.Version, candidate.State.Version) {
 		checks = append(checks, d.checkVersions(g, s, candidate.State.Version))
 	}
 	return append(checks, d.checkFit(s, examined.Clients, candidate.Clients)...), nil

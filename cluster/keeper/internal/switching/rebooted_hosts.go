@@ -80,7 +80,7 @@ func (v Survey) excuseCrashed(g *fsm.HostGroup, list []contender) (lost string) 
 		return "" // a power cut takes nothing from a synced binary log, so the primary's current files are elsewhere
 	}
 	for i, c := range list {
-		if c.crashed && c.forgot {
+		if c.hostCrashed && c.forgot {
 			list[i].forgot = false
 			lost = fmt.Sprintf("the last writes before the power cut, which neither %s nor a replica had synced", primary.Address)
 		}

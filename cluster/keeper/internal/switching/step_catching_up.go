@@ -88,7 +88,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	}
 	out := next(fsm.StatePromoting, note)
 	if failover(s) {
-		out.MayBeLost = sentences(d.lostByFilters(s.ToAddress), d.survey.lostByDrift(s.FromAddress, s.ToAddress))
+		out.MayBeLost = sentences(d.lostByFilters(s.ToAddress), d.survey.lostByDrift(s.ToAddress))
 	}
 	out.MayBeLost = sentences(out.MayBeLost, loss)
 	out.Received = replicas.Storable(d.Env, fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
@@ -157,7 +157,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 	if text := replicas.Degradation(d.Env.Store.State().Group(s.Group)); text != "" { // the preflight checked that the policy allows this
 		found.lost = sentences(found.lost, "the group was "+text)
 	}
-	found.lost = sentences(found.lost, unsynced, d.lostByJoining(s, found.address), d.lostByFilters(found.address), d.survey.lostByDrift(s.FromAddress, found.address))
+	found.lost = sentences(found.lost, unsynced, d.lostByJoining(s, found.address), d.lostByFilters(found.address), d.survey.lostByDrift(found.address))
 	note := fmt.Sprintf("%s has applied all that it received, %s", found.address, position.Brief(chosen.received))
 	if found.lost == "" {
 		note += ", and no replica ever had more"
@@ -212,7 +212,7 @@ func (d *driver) stopReceiving(ctx context.Context, s *fsm.Switch, policy string
 	all.Wait()
 	d.survey.screenErrants(d.Env.Store.State().Group(s.Group), list)
 	for i, c := range list {
-		rows[i].Note = cmp.Or(rows[i].Note, c.excluded)
+		rows[i].Note = cmp.Or(rows[i].Note, c.excluded.Text)
 	}
 	return rows, list
 }
@@ -232,7 +232,7 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	row := fsm.Replica{Address: address}
 	c := contender{address: address}
 	if err != nil {
-		row.Note, c.excluded = display.Line(err), display.Line(err)
+		row.Note, c.excluded = display.Line(err), because(display.Line(err))
 		return row, c
 	}
 	row.Stopped, row.Received = true, receivedOf(state)
@@ -242,39 +242,24 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	} else if isOutside(state) {
 		c = outside(c, s, state)
 	}
-	c.crashed = state.HostCrashed
+	c.hostCrashed = state.HostCrashed
 	if c.outside {
-		c.forgot = c.crashed && state.Forgot // R36
-		row.Stopped, row.Received, row.Note = c.stopped, c.received, c.excluded
+		c.forgot = c.hostCrashed && state.Forgot // R36
+		row.Stopped, row.Received, row.Note = c.stopped, c.received, c.excluded.Text
 		return row, c
 	}
 	c.forgot, c.purged = state.Forgot, state.GTIDPurged // R27
-	d.survey.rank(&c, d.Env.Store.State(), s.Settings, s.FromAddress)
-	switch prepared := incarnationOf(s, address); {
-	case !d.survey.promotable(s, address):
-		c.excluded = replicas.NotMember(d.survey.membership(s.Group, address))
-	case failover(s) && d.Presence.Agent(address).Stopping != "":
-		c.excluded = isStopping
-	case !slices.Contains(d.candidates(s), address):
-		c.excluded = anotherAsked
-		if s.Any {
-			c.excluded = inNever
-		}
-	case prepared == "":
-		c.excluded = "it was not prepared"
-	case prepared != state.Incarnation: // R13
-		c.excluded = "its agent was restarted since it was prepared"
-	case state.Dead:
-		c.excluded = "its server is dead"
-	case state.Unfit != "":
-		c.excluded = state.Unfit
-	default:
-		c.excluded = d.barredByFilters(s, address)
+	if g := d.Env.Store.State().Group(s.Group); g != nil {
+		server := d.survey.describe(d.Env.Store.State(), g, address)
+		server.Settings = s.Settings
+		server.Stopped(state, c.received, c.applied)
+		c.judge(d.Env.Store.State(), server)
 	}
+	c.excluded = d.exclusion(s, c, state.Incarnation)
 	if state.Dead {
 		c.noSource = "its server is dead"
 	}
-	row.Note, c.noSource = c.excluded, cmp.Or(state.Unfit, c.noSource, d.filters.unread(address))
+	row.Note, c.noSource = c.excluded.Text, cmp.Or(state.Unfit, c.noSource, d.filters.unread(address))
 	if state.Source != s.FromAddress && slices.Contains(s.Members, state.Source) { // as an earlier leader's catch-up leaves it
 		row.Note = sentences(row.Note, "it last received from "+state.Source)
 	}

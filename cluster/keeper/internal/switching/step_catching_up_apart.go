@@ -20,7 +20,7 @@ import (
 func (d *driver) takeFromApart(ctx context.Context, s *fsm.Switch, g *stoppedReplicas, address string) error {
 	i := indexOf(g.list, address)
 	chosen := &g.list[i]
-	if chosen.stays {
+	if chosen.cannotFetch {
 		return nil
 	}
 	source, ahead := d.aheadApart(ctx, s, chosen.received)
@@ -46,7 +46,7 @@ func (d *driver) takeFromApart(ctx context.Context, s *fsm.Switch, g *stoppedRep
 	}
 	needed := *chosen
 	d.stopFetching(ctx, s, g, i)
-	if chosen.excluded != "" || !position.Required(chosen.received).Covers(position.Required(needed.received)) {
+	if !chosen.eligible() || !position.Required(chosen.received).Covers(position.Required(needed.received)) {
 		return api.Errorf(api.NotDrained, "%s", check.Detail)
 	}
 	_, err = d.applyRelayLog(ctx, s, *chosen, g.marks)
@@ -86,8 +86,7 @@ func (v Survey) suppliesApart(s *fsm.Switch, address string) bool {
 	if g == nil || g.Replica(address) != "" || !slices.Contains([]string{fsm.ApartObserver, fsm.ApartZone}, state.Apart(g, address)) {
 		return false
 	}
-	var c contender
-	c.noteCatchUp(b)
+	follows := b.Fresh() && b.MySQL.Status == 1 && b.Source == s.FromAddress && b.Unfit == ""
 	ownWrites := !position.Read(b.Received).Covers(position.Read(b.Position).From(b.ServerID))
-	return b.Fresh() && b.MySQL.Status == 1 && b.Source == s.FromAddress && b.Unfit == "" && b.DelayS == 0 && c.noSource == "" && !ownWrites
+	return follows && b.DelayS == 0 && !ownWrites && whyNoSource(&b.AgentHeartbeatRequest, b.Heard) == ""
 }

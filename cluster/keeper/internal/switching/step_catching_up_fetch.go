@@ -67,7 +67,7 @@ func (d *driver) settleOnPrimary(ctx context.Context, s *fsm.Switch, g *stoppedR
 			failure, least = err, chosen.received
 		}
 		why := cmp.Or(d.barredByFilters(s, chosen.address), notApplied)
-		chosen.excluded, chosen.noSource = why, why
+		chosen.excluded, chosen.noSource = because(why), why
 		g.tell(fsm.Check{Rule: ruleApplied, Input: chosen.address + " has received " + position.Brief(chosen.received), Detail: display.Line(err)}, display.Line(err))
 	}
 }
@@ -106,8 +106,8 @@ func (d *driver) catchUp(ctx context.Context, s *fsm.Switch, g *stoppedReplicas)
 			source.noSource = "the attempt failed"
 		} else if err = d.fetch(ctx, s, t); err == nil {
 			candidate.received = position.Join(candidate.received, t.position)
-			candidate.applied, candidate.lagging = candidate.received, false
-			source.applied, source.lagging = t.position, false
+			candidate.hasApplied(candidate.received)
+			source.hasApplied(t.position)
 			g.rows[plan.candidate].Note = "caught up to " + position.Brief(t.position) + " from " + t.source
 		} else if !givenUp(ctx, err) {
 			d.stopFetching(ctx, s, g, plan.candidate)
@@ -201,7 +201,7 @@ func (d *driver) stopFetching(ctx context.Context, s *fsm.Switch, g *stoppedRepl
 		*was = now
 		d.survey.screenErrants(d.Env.Store.State().Group(s.Group), g.list)
 	} else {
-		was.excluded, was.noSource = now.excluded, now.excluded
+		was.excluded, was.noSource = now.excluded, now.excluded.Text
 	}
-	g.rows[i].Note = was.excluded
+	g.rows[i].Note = was.excluded.Text
 }

@@ -3,7 +3,7 @@ package verify
 import (
 	"slices"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -19,7 +19,7 @@ func (g group) crashedServerIsBack(v fsm.Verification, now int64) bool {
 		beat, _ := g.agents.Beat(address)
 		process := fsm.ServerStart{Address: address, Started: beat.Started}
 		justMissed := v.Full.Missed(process) && now < v.Full.Ended+delay(g.HostGroup)
-		return verdict.CrashUncompared(v, address, &beat) && !justMissed && g.present(address) && beat.LagMS < behindPatience.Milliseconds()
+		return eligibility.CrashUncompared(v, address, &beat) && !justMissed && g.present(address) && beat.LagMS < behindPatience.Milliseconds()
 	})
 }
 

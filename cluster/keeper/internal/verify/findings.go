@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/verdict"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -22,7 +22,7 @@ func Findings(agents feature.Agents, state *fsm.State, hostGroup *fsm.HostGroup,
 		if beat, _ := agents.Beat(address); beat.MySQL.Status == 1 && fsm.Uncompared(state, address) {
 			list = append(list, finding.RowsUncompared.About(address, "server %s has failed as the primary of host group %s, and its rows were not compared since: "+
 				"as a replica it acknowledges, but gives no reads, clones or backups, and is promoted last", address, g.Name))
-		} else if beat.MySQL.Status == 1 && !v.Full.Skips(address) && verdict.CrashUncompared(v, address, &beat) {
+		} else if beat.MySQL.Status == 1 && !v.Full.Skips(address) && eligibility.CrashUncompared(v, address, &beat) {
 			list = append(list, crashFinding(hostGroup, v, address, now).With(again))
 		}
 	}

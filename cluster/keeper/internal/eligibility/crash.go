@@ -1,4 +1,4 @@
-package verdict
+package eligibility
 
 import (
 	"slices"
@@ -9,7 +9,7 @@ import (
 )
 
 // CrashUncompared reports whether a MariaDB server has crashed, and no run over all tables has compared it since. Crash
-// recovery can apply old redo records a second time, on a replica too. That bars nothing, but a switch prefers other servers.
+// recovery can apply old redo records a second time, on a replica too.
 // It is false without verify_every, because no comparison would end it.
 func CrashUncompared(v fsm.Verification, address string, beat *api.AgentHeartbeatRequest) bool {
 	recovered := beat.LastCrash

@@ -1,4 +1,4 @@
-package verdict
+package eligibility
 
 import (
 	"cmp"
@@ -7,28 +7,11 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/fit"
 )
 
-// On returns the verdict on the replica at address, given the last heartbeats of its primary and itself.
-func On(state *fsm.State, address string, primary, replica *api.AgentHeartbeatRequest) fit.Verdict {
-	v := FromHeartbeats(primary, replica)
-	v.Drift, v.Uncompared = fsm.Drift(state, address), fsm.Uncompared(state, address)
-	return v
-}
-
-// FromHeartbeats is On without the comparison of rows.
-func FromHeartbeats(primary, replica *api.AgentHeartbeatRequest) fit.Verdict {
-	v := fit.Verdict{Errant: errant(primary, replica)}
-	if replica.Clients != nil {
-		v.Filters = replica.Clients.Filters
-	}
-	return v
-}
-
-// Dissent names an object in which a server is known to differ from its primary, or returns "". That bars nothing, but zero
-// prefers other servers, because clients know the primary's rows. It does not count where the primary itself has drifted.
-func Dissent(v fsm.Verification, primary, address string) string {
+// DisputedTable names an object in which a server is known to differ from its primary, or returns "". Whichever is
+// right, clients know the primary's rows. It does not count where the primary itself has drifted.
+func DisputedTable(v fsm.Verification, primary, address string) string {
 	for _, d := range v.Differences {
 		if own, other := d.SideOf(address), d.SideOf(primary); min(own, other) >= 0 && own != other && !slices.Contains(d.Drifted, primary) {
 			return cmp.Or(d.Table, "some objects")
@@ -37,8 +20,8 @@ func Dissent(v fsm.Verification, primary, address string) string {
 	return ""
 }
 
-// errant returns the last GTIDs that a replica has certainly made outside the group's history.
-func errant(primary, replica *api.AgentHeartbeatRequest) string {
+// Errant returns the last GTIDs that a replica has certainly made outside the group's history.
+func Errant(primary, replica *api.AgentHeartbeatRequest) string {
 	if replica.Role != "replica" || origin(primary) == origin(replica) { // another check reports equal ids
 		return ""
 	}

@@ -1,4 +1,4 @@
-package verdict
+package eligibility
 
 import (
 	"testing"
@@ -14,7 +14,7 @@ func TestErrantBesideADeadPrimary(t *testing.T) {
 		{"an unreadable position", "?", "0-1-5", ""},
 	} {
 		replica := api.AgentHeartbeatRequest{ServerID: "2", Role: "replica", Position: c.logged, Applied: c.applied}
-		if got := FromHeartbeats(&api.AgentHeartbeatRequest{ServerID: "1", Dead: true}, &replica).Errant; got != c.want {
+		if got := Errant(&api.AgentHeartbeatRequest{ServerID: "1", Dead: true}, &replica); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}

@@ -1,0 +1,60 @@
+package fleet
+
+import (
+	"cmp"
+	"sync"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Heartbeats is the part of [Presence] that has the last heartbeats.
+type Heartbeats interface {
+	Agent(address string) AgentBeat
+	Proxy(p *fsm.Proxy) ProxyBeat
+}
+
+// Describe gathers the facts by which the table of eligibility judges a server.
+func Describe(beats Heartbeats, times Timing, state *fsm.State, g *fsm.HostGroup, address string) *eligibility.Server {
+	primary, zone := beats.Agent(g.Datasources[g.Writable]), state.Zone(address)
+	s := &eligibility.Server{
+		Address: address, Report: beats.Agent(address).report(), Group: g, Settings: g.Settings,
+		Apart: state.Apart(g, address), Near: zone != "" && zone == state.Zone(g.Datasources[g.Writable]),
+		Drift: fsm.Drift(state, address), Uncompared: fsm.Uncompared(state, address), Compared: fsm.VerificationOf(state, g),
+		Primary: primary.report(), PrimaryHad: cmp.Or(primary.PositionBefore, primary.Position), StallLimit: times.Lease,
+	}
+	if g.IsMySQL() {
+		s.PrimaryHad = cmp.Or(primary.AppliedBefore, primary.Position)
+	}
+	for _, replica := range g.ReplicaSet() {
+		s.SetViews = append(s.SetViews, beats.Agent(replica).Clients)
+	}
+	s.Probes = sync.OnceValue(func() []eligibility.Probe { return probes(beats, state, g) })
+	return s
+}
+
+func probes(beats Heartbeats, state *fsm.State, g *fsm.HostGroup) (list []eligibility.Probe) {
+	for _, p := range state.Proxies(g.Cluster) {
+		if beat := beats.Proxy(p); beat.Fresh() && p.Status != fsm.StatusUnreg {
+			list = append(list, eligibility.Probe{Proxy: p.ID, Probe: beat.Probes[g.Name]})
+		}
+	}
+	return list
+}
+
+func (b AgentBeat) report() eligibility.Report {
+	return eligibility.Report{AgentHeartbeatRequest: b.AgentHeartbeatRequest, Heard: b.Heard, Fresh: b.Fresh()}
+}
+
+func (s *Server) describe(state *fsm.State, g *fsm.HostGroup, address string) *eligibility.Server {
+	return Describe(s.fleet.Presence, s.times, state, g, address)
+}
+
+// tellVerdict adds to a replica's grant what its agent needs for /replica, /memberz, scheduled backups and the archive.
+func tellVerdict(grant *api.Grant, replica *eligibility.Server) {
+	grant.Errant = eligibility.Errant(&replica.Primary.AgentHeartbeatRequest, &replica.AgentHeartbeatRequest)
+	grant.Drift, grant.Uncompared = replica.Drift, replica.Uncompared
+	lacks := eligibility.Judge(eligibility.Readiness, replica).Bar()
+	grant.Membership = &api.Membership{Started: replica.Started, Lacks: lacks.Public()} // /memberz needs no token
+}
