@@ -36,7 +36,7 @@ var troubles = map[string]trouble{
 	"another zone":      {says: func(b *heartbeat) { b.Zone = "far" }, keeps: "reads ready"},
 	"disputed rows":     {compared: differing(), keeps: "reads ready"},
 	"drift":             {compared: differing(db1)},
-	"a crash":           {settings: "  verify_every: 24h\n", compared: &fsm.Verification{Group: "orders", Scheduled: 1}, says: func(b *heartbeat) { b.LastCrash = 5 }, keeps: "reads ready"},
+	"a crash":           {settings: "  verify_every: 24h\n", says: func(b *heartbeat) { b.LastCrash = 5 }, keeps: "reads ready"},
 	"errant":            {says: func(b *heartbeat) { b.Role, b.Position = "replica", "0-1-99,7-"+b.ServerID+"-1" }},
 	"unfit":             {says: func(b *heartbeat) { b.Unfit = "it cannot replicate" }},
 	"stopping":          {says: func(b *heartbeat) { b.Stopping = "1" }},
@@ -76,6 +76,10 @@ func troubledWorld(t *testing.T, wrong trouble) *rig {
 			})
 		}
 	}
+	eventually(t, "a schedule of comparisons has begun", func() bool {
+		g := f.state().Group("orders")
+		return g.Settings.VerifyEvery == 0 || fsm.VerificationOf(f.state(), g).Scheduled != 0
+	})
 	time.Sleep(time.Second)
 	return f
 }

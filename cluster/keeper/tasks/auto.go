@@ -32,8 +32,9 @@ const byFilling = "auto_clone (empty server)"
 func (v view) broken() []string {
 	return slices.DeleteFunc(slices.Clone(v.group.Datasources), func(address string) bool {
 		s := v.servers[address]
-		return !s.fresh || s.Tasks.Rebuild == "" || address == v.primary() || s.apart == fsm.ApartHandsOff || s.apart == fsm.ApartAbandoned ||
-			v.running(address, api.TaskClone) != ""
+		cannotRejoin := s.fresh && s.Tasks.Rebuild != "" && address != v.primary()
+		leftAlone := s.apart == fsm.ApartHandsOff || s.apart == fsm.ApartAbandoned
+		return !cannotRejoin || leftAlone || v.running(address, api.TaskClone) != ""
 	})
 }
 

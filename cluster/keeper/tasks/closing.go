@@ -24,7 +24,8 @@ func (v view) closingFor(recipient string, holdWrites bool) view {
 		return address != recipient && (unseen || v.acknowledges(address))
 	})
 	allowed := holdWrites || v.group.Settings.CloneAlone && !v.acknowledges(recipient)
-	v.closing = allowed && !served && p.Tasks.CanRepair && p.SemiSync.Source && v.group.Settings.Policy != fsm.PolicyAvailable && !v.group.Rewind.Closed
+	commitsWouldWait := !served && p.SemiSync.Source && v.group.Settings.Policy != fsm.PolicyAvailable
+	v.closing = allowed && commitsWouldWait && p.Tasks.CanRepair && !v.group.Rewind.Closed
 	return v
 }
 

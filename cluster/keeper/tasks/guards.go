@@ -76,7 +76,8 @@ func (v view) oneAtATime(recipient string) error {
 
 func (v view) acknowledges(address string) bool {
 	s := v.servers[address]
-	return s.alive() && s.Receiving && s.Source == v.primary() && s.SemiSync.Replica && s.Unfit == "" && s.apart != fsm.ApartAbandoned
+	follows := s.alive() && s.Receiving && s.Source == v.primary()
+	return follows && s.SemiSync.Replica && s.Unfit == "" && s.apart != fsm.ApartAbandoned
 }
 
 // maySwap checks a finished copy. task is nil if the clone is not recorded yet.

@@ -81,6 +81,9 @@ type AgentBeat struct {
 	shut bool // see agentEntry
 }
 
+// Answers reports whether a fresh heartbeat says that the server answers its agent.
+func (b AgentBeat) Answers() bool { return b.Fresh() && b.MySQL.Status == 1 }
+
 // now is the clock for silence.
 func now() time.Time {
 	if control.WallClock {

@@ -207,9 +207,10 @@ func (r *Record) confirmedGone(ctx context.Context, g *fsm.HostGroup, aged map[s
 	aged[g.Name] = agedConfirmation{now, time.Now()}
 	primary := g.Datasources[g.Writable]
 	beat := r.Presence.Agent(primary)
-	writable := beat.Fresh() && beat.MySQL.Status == 1 && !beat.ReadOnly && beat.Restart == nil && beat.Started != 0 && beat.Committed == g.Committed
+	admitted := beat.Restart == nil && beat.Started != 0 && beat.Committed == g.Committed
+	writable := beat.Answers() && !beat.ReadOnly && admitted && g.Open() && g.OpenSwitch == ""
 	owesShutdown := g.Shutdown.Position != "" && len(g.Datasources) > 1 // R32: a new reign would forget that
-	if old.era != now.era || !writable || !g.Open() || g.OpenSwitch != "" || owesShutdown || lasting(beat.AgentHeartbeatRequest).Covers(old.position) {
+	if old.era != now.era || !writable || owesShutdown || lasting(beat.AgentHeartbeatRequest).Covers(old.position) {
 		return nil
 	}
 	if last := r.highestPositions.last(primary); r.viewRecord(r.Env.Store.State(), g).historyDeleted(last) != nil {

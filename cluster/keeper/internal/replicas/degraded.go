@@ -17,8 +17,10 @@ func (v recordView) degraded() *fsm.SetDegraded {
 		return nil // R17: fixed during a switch
 	}
 	available, stuck := g.Settings.Policy == fsm.PolicyAvailable, v.stuck()
-	switch d := g.Degraded; {
-	case (!d.On() || d.Restoring) && available && stuck != "" && p.SemiSync.Source && (!d.On() || v.acted(p, d.Index)):
+	d := g.Degraded
+	commitsWait := p.SemiSync.Source && (!d.On() || d.Restoring && v.acted(p, d.Index))
+	switch {
+	case commitsWait && available && stuck != "":
 		return &fsm.SetDegraded{To: fsm.SemiSyncOff, Why: stuck}
 	case d.On() && !d.Restoring && !available && !g.AwaitsFirstReplica():
 		return &fsm.SetDegraded{To: fsm.SemiSyncRestoring, Why: "the policy is " + fsm.PolicyLossless}
@@ -50,11 +52,12 @@ func (v recordView) stuck() string {
 func (v recordView) caughtUp() string {
 	p := v.beats[v.primary]
 	want := position.Required(p.PositionBefore)
-	unwritten := v.group.AwaitsFirstReplica() && p.Fresh() && p.MySQL.Status == 1 && p.Position == ""
+	unwritten := v.group.AwaitsFirstReplica() && p.Answers() && p.Position == ""
 	for _, r := range v.group.Recorded {
 		b := v.beats[r.Address]
-		if r.State != fsm.ReplicaLeaving && b.Fresh() && b.Receiving && b.Source == v.primary && b.SemiSync.Replica && v.acted(b, r.Index) &&
-			(unwritten || position.Required(b.Received).Covers(want)) {
+		receives := b.Fresh() && b.Receiving && b.Source == v.primary
+		acknowledges := r.State != fsm.ReplicaLeaving && b.SemiSync.Replica && v.acted(b, r.Index)
+		if receives && acknowledges && (unwritten || position.Required(b.Received).Covers(want)) {
 			return r.Address
 		}
 	}

@@ -4,7 +4,7 @@
 //	record.go              the loop that changes a group's record
 //	membership.go          when a replica joins and leaves (R17, R20)
 //	lost.go, drop.go       dead replicas, and an operator's drop-replica
-//	handover.go            when a replica that is apart has left (R30)
+//	departure.go           when a replica that is apart has left (R30)
 //	hands_off.go           an operator's hands-off and relax-zones
 //	degraded.go            when semi-sync goes off and on again (R20)
 //	high_water_marks.go    the most that each replica ever received (R27)

@@ -20,8 +20,8 @@ func (v recordView) emptied(address string) bool {
 // be of an admitted process (R29), and newer than the entry that made the replica leave.
 func (v recordView) primaryCovers(r fsm.Recorded) bool {
 	p := v.beats[v.primary]
-	return p.Fresh() && p.MySQL.Status == 1 && p.Restart == nil && !v.group.Shortfall.Holds() && p.Committed == v.group.Committed &&
-		p.ReplicaVersion >= r.Index && lasting(p.AgentHeartbeatRequest).Err() == nil
+	admitted := p.Restart == nil && !v.group.Shortfall.Holds() && p.Committed == v.group.Committed
+	return p.Answers() && admitted && p.ReplicaVersion >= r.Index && lasting(p.AgentHeartbeatRequest).Err() == nil
 }
 
 // orphaned reports whether the primary is empty and no member can replace it, as under keepers that have lost their state.

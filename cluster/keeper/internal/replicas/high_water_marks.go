@@ -190,7 +190,7 @@ func (r *Record) Reminder(g *fsm.HostGroup, address string) string {
 		return ""
 	}
 	has := position.OfPrimary(beat.Position, beat.Applied)
-	if !beat.Fresh() || beat.Dead || beat.MySQL.Status != 1 || beat.Committed != g.Committed || has.Err() != nil {
+	if beat.Dead || !beat.Answers() || beat.Committed != g.Committed || has.Err() != nil {
 		return ""
 	}
 	return has.String()

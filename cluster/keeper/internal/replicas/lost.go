@@ -42,7 +42,7 @@ func (v recordView) hasLeft(address string, since uint64) string {
 func (v recordView) memberWith(lost, upTo string) string {
 	p := v.beats[v.primary]
 	want := position.Required(upTo)
-	if !p.Fresh() || p.Dead || p.MySQL.Status != 1 || p.ReadOnly {
+	if p.Dead || !p.Answers() || p.ReadOnly {
 		return ""
 	}
 	for _, r := range v.group.Recorded {

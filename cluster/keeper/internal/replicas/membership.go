@@ -16,7 +16,7 @@ type recordView struct {
 	lost    map[string]bool   // servers whose agents are lost
 	apart   map[string]string // why servers stay outside the record
 
-	handovers map[string]handover // by address; nil outside Lead
+	departures map[string]departure // by address; nil outside Lead
 }
 
 func (r *Record) viewRecord(state *fsm.State, g *fsm.HostGroup) recordView {
@@ -43,12 +43,13 @@ func (v recordView) replica(address string) (to, why string) {
 	i := slices.IndexFunc(v.group.Recorded, func(r fsm.Recorded) bool { return r.Address == address })
 	apart := v.apart[address]
 	named := slices.Contains(v.group.Datasources, address) && apart == ""
-	follows := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Source == v.primary && b.Unfit == "" &&
+	sound := b.Answers() && !b.Dead && b.ReadOnly && b.Unfit == ""
+	mayJoin := sound && named && address != v.primary
+	follows := mayJoin && b.Source == v.primary &&
 		(b.Receiving || v.lastResort() || v.group.Shortfall.Holds()) // R29: replicas stop receiving from a primary that is behind
 	// Record an old primary before it follows. MariaDB takes back events with its own server_id only over an acknowledging
 	// connection, and otherwise skips them.
-	returns := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Role == "none" && b.Unfit == "" &&
-		b.SemiSync.Managed && v.group.Committed != 0 && !v.group.IsMySQL()
+	returns := mayJoin && b.Role == "none" && b.SemiSync.Managed && v.group.Committed != 0 && !v.group.IsMySQL()
 	joins := follows && (now == "" || now == fsm.ReplicaLeaving) && v.diskAllows(address) && v.unready(address) == "" // R33
 	if why := v.whySkipped(address); why != "" && (now == fsm.ReplicaJoining || now == fsm.ReplicaMember) {
 		return fsm.ReplicaLeaving, why
@@ -94,7 +95,7 @@ func (v recordView) replica(address string) (to, why string) {
 			if v.stopped(v.group.Recorded[i]) && v.primaryCovers(v.group.Recorded[i]) {
 				return "", "it acknowledges nothing, and " + v.primary + " has all that it can have acknowledged"
 			}
-		case v.stopped(v.group.Recorded[i]) && (!v.needsHandover(address) || v.handedOver(v.group.Recorded[i])): // R20, R30
+		case v.stopped(v.group.Recorded[i]) && (!v.mayUnderreport(address) || v.coveredByMember(v.group.Recorded[i])): // R20, R30
 			return "", "it confirmed that it acknowledges nothing"
 		}
 		if holder := v.hasLeft(address, v.group.Recorded[i].Index); holder != "" {
@@ -112,7 +113,7 @@ func (v recordView) stopping(address string) bool {
 // relieved reports whether the primary is open, and another member that keeps running acknowledges its commits.
 func (v recordView) relieved(address string) bool {
 	p := v.beats[v.primary]
-	return p.Fresh() && p.MySQL.Status == 1 && !p.ReadOnly && slices.ContainsFunc(v.group.Recorded, func(r fsm.Recorded) bool {
+	return p.Answers() && !p.ReadOnly && slices.ContainsFunc(v.group.Recorded, func(r fsm.Recorded) bool {
 		return r.Address != address && v.acknowledges(r) && !v.stopping(r.Address)
 	})
 }

@@ -61,7 +61,7 @@ func lasting(beat api.AgentHeartbeatRequest) gtid.Set {
 func (v recordView) sets(address string) (has, primary gtid.Set) {
 	b, p := v.beats[address], v.beats[v.primary]
 	has = position.Read(b.Received).Union(position.Read(b.Applied))
-	if !p.Fresh() || p.MySQL.Status != 1 || p.Committed != v.group.Committed {
+	if !p.Answers() || p.Committed != v.group.Committed {
 		return has, gtid.Unknown(fmt.Errorf("the agent of %s gives no position", v.primary))
 	}
 	return has, position.Read(cmp.Or(p.AppliedBefore, p.Applied))

@@ -86,7 +86,7 @@ func (r *Record) Handlers() wire.Handlers {
 func (r *Record) Lead(ctx context.Context, term uint64) {
 	tick := time.NewTicker(r.Times.HeartbeatInterval / 2)
 	defer tick.Stop()
-	handovers, aged := map[string]handover{}, map[string]agedConfirmation{}
+	departures, aged := map[string]departure{}, map[string]agedConfirmation{}
 	for {
 		select {
 		case <-ctx.Done():
@@ -95,8 +95,8 @@ func (r *Record) Lead(ctx context.Context, term uint64) {
 		case <-r.due:
 		}
 		for _, g := range r.Env.Store.State().Groups() {
-			r.readHandovers(ctx, g.Name, handovers)
-			r.keepGroup(ctx, term, g.Name, handovers)
+			r.readDepartures(ctx, g.Name, departures)
+			r.keepGroup(ctx, term, g.Name, departures)
 			r.endLostConfirmed(ctx, term, g.Name, aged)
 		}
 		wait.Sleep(ctx, recordGap)
@@ -104,14 +104,14 @@ func (r *Record) Lead(ctx context.Context, term uint64) {
 }
 
 // keepGroup changes one group's record step by step, and reads the state again after each change.
-func (r *Record) keepGroup(ctx context.Context, term uint64, name string, handovers map[string]handover) {
+func (r *Record) keepGroup(ctx context.Context, term uint64, name string, departures map[string]departure) {
 	for range recordSteps {
 		state := r.Env.Store.State()
 		g := state.Group(name)
 		if g == nil || g.Removed || ctx.Err() != nil {
 			return
 		}
-		change := r.nextChange(state, g, handovers)
+		change := r.nextChange(state, g, departures)
 		if change == nil {
 			return
 		}
@@ -157,13 +157,13 @@ func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 }
 
 // nextChange returns the next change to a group's record, or nil.
-func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, handovers map[string]handover) fsm.Command {
+func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, departures map[string]departure) fsm.Command {
 	if g.Rewind.Disturbs() || g.Rewind.Undecided() && g.Rewind.Holds() {
 		return nil // R17, as during a switch
 	}
 	last := r.highestPositions.last(g.Datasources[g.Writable]) // read before the heartbeats: compared with a newer mark, their position would seem to have fallen
 	v := r.viewRecord(state, g)
-	v.handovers = handovers
+	v.departures = departures
 	if c := v.degraded(); c != nil {
 		c.Group, c.Version, c.By = g.Name, g.RecordVersion, "keeper "+r.Env.Name()
 		return c

@@ -299,7 +299,7 @@ func (r *Record) Admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 		a = api.Admission{Started: p.started, Skip: p.verdict.skip, Past: p.verdict.position.String()}
 	case p.checking:
 		return a, true
-	case beat.Fresh() && beat.MySQL.Status == 1 && beat.Restart == nil:
+	case beat.Answers() && beat.Restart == nil:
 		a.Started = beat.Started
 	}
 	if i := slices.IndexFunc(g.Received, func(r fsm.Received) bool { return r.Address == g.Datasources[g.Writable] }); i >= 0 && g.Shortfall.Waived != 0 {

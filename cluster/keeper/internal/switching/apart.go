@@ -103,6 +103,6 @@ func (v Survey) enlist(s *fsm.Switch, out *outcome) {
 	}
 	out.Enlist = slices.DeleteFunc(Acknowledgers(state, g, cmp.Or(out.Chosen, s.ToAddress)), func(address string) bool {
 		b := v.Presence.Agent(address)
-		return state.Apart(g, address) == "" || !b.Fresh() || b.MySQL.Status != 1 || b.Source != s.FromAddress || b.Unfit != ""
+		return state.Apart(g, address) == "" || !b.Answers() || b.Source != s.FromAddress || b.Unfit != ""
 	})
 }

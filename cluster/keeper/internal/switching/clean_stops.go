@@ -120,7 +120,7 @@ func (c *cleanStop) heardAll(g *fsm.HostGroup) bool {
 
 // stays reports whether a server runs, and has announced no stop.
 func stays(beat fleet.AgentBeat) bool {
-	return beat.Fresh() && beat.MySQL.Status == 1 && beat.Stopping == ""
+	return beat.Answers() && beat.Stopping == ""
 }
 
 // others lists the replicas that keep running, and that acknowledge or could be promoted now or soon.

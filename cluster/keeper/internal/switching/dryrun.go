@@ -91,7 +91,7 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 // checkCatchUp foresees a failover's catch-up, or the refusal for want of one. Only a dry run has this check: a real
 // failover does not trust heartbeats, and decides once the replicas have stopped receiving.
 func (v Survey) checkCatchUp(g *fsm.HostGroup, s *fsm.Switch) []fsm.Check {
-	if beat := v.Presence.Agent(s.FromAddress); beat.Fresh() && beat.MySQL.Status == 1 {
+	if beat := v.Presence.Agent(s.FromAddress); beat.Answers() {
 		return nil // the positions still move
 	}
 	list := v.contenders(g, v.takesJoining(s))

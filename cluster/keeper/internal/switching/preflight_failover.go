@@ -217,7 +217,7 @@ func (d *driver) checkStranger(state *fsm.State, s *fsm.Switch) fsm.Check {
 	}
 	check.Input = d.Replicas.StrangerRisk(s.Group, "")
 	beat := d.Presence.Agent(s.FromAddress)
-	if runs := beat.Fresh() && beat.MySQL.Status == 1; !runs && mark.Until == "" && s.Policy != fsm.PolicyAvailable {
+	if runs := beat.Answers(); !runs && mark.Until == "" && s.Policy != fsm.PolicyAvailable {
 		check.OK, check.Detail = false, strangerRemedy
 	}
 	return check

@@ -80,7 +80,7 @@ func (v Survey) foreseeShutdown(g *fsm.HostGroup, policy string) []fsm.Check {
 		left = left.Union(position.Read(v.Presence.Agent(address).Received))
 	}
 	risk, primary := v.Replicas.ShutdownRisk(g, left), v.Presence.Agent(g.Datasources[g.Writable])
-	if risk == "" || primary.Fresh() && primary.MySQL.Status == 1 {
+	if risk == "" || primary.Answers() {
 		return nil
 	}
 	return []fsm.Check{{Rule: ruleShutdown, OK: policy == fsm.PolicyAvailable, Input: risk, Detail: shutdownRemedy}}
@@ -132,7 +132,9 @@ func (d *driver) checkVersions(g *fsm.HostGroup, s *fsm.Switch, version string) 
 func (d *driver) everyFollower(g *fsm.HostGroup, s *fsm.Switch, check fsm.Check, objection func(fleet.AgentBeat) string) fsm.Check {
 	for _, address := range followers(s) {
 		beat, apart := d.Presence.Agent(address), d.Env.Store.State().Apart(g, address)
-		if !beat.Fresh() || beat.MySQL.Status != 1 || beat.Unfit != "" || beat.Tasks.Rebuild != "" || apart == fsm.ApartHandsOff || apart == fsm.ApartAbandoned {
+		broken := beat.Unfit != "" || beat.Tasks.Rebuild != ""
+		leftAlone := apart == fsm.ApartHandsOff || apart == fsm.ApartAbandoned
+		if !beat.Answers() || broken || leftAlone {
 			continue // it follows nobody
 		}
 		if why := objection(beat); why != "" {

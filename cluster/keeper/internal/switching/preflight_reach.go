@@ -37,7 +37,7 @@ func (v Survey) UnreachedBy(state *fsm.State, g *fsm.HostGroup, address string) 
 func (v Survey) UnfollowedBy(g *fsm.HostGroup, address string) map[string]string {
 	found := map[string]string{}
 	for _, other := range g.Datasources {
-		if beat := v.Presence.Agent(other); beat.Fresh() && beat.MySQL.Status == 1 && beat.NoFollow[address] != "" {
+		if beat := v.Presence.Agent(other); beat.Answers() && beat.NoFollow[address] != "" {
 			found[other] = beat.NoFollow[address]
 		}
 	}

@@ -66,7 +66,9 @@ func (sw *Switches) usualKind(group string, byOperator bool) string {
 func (sw *Switches) refuted(request *fsm.RequestSwitch) error {
 	state := sw.Env.Store.State()
 	g := state.Group(request.Group)
-	if request.ByOperator || request.Kind != fsm.KindFailover || g == nil || g.Removed || g.OpenSwitch != "" || sw.Env.Leads() != nil {
+	automaticFailover := request.Kind == fsm.KindFailover && !request.ByOperator
+	idleGroup := g != nil && !g.Removed && g.OpenSwitch == ""
+	if !automaticFailover || !idleGroup || sw.Env.Leads() != nil {
 		return nil // requestSwitch decides
 	}
 	gone, why := sw.Survey.evidenceOf(state, g).gone()

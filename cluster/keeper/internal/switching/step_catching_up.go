@@ -43,10 +43,15 @@ func (d *driver) anotherHas(s *fsm.Switch) bool {
 // failover then uses the replicas' positions.
 func (d *driver) primaryHasAll(s *fsm.Switch) bool {
 	g := d.Env.Store.State().Group(s.Group)
+	if !failover(s) || g == nil {
+		return true
+	}
 	has := position.Required(s.Position.GTIDPos)
-	return !failover(s) || g == nil || d.Replicas.Shortfall(g) == "" && replicas.Missing(d.Replicas.Marks(g), has) == "" &&
-		d.survey.confirmedLoss(s.Group, s.FromAddress, has) == "" &&
-		(position.Check(g.Shutdown.Position) != nil || d.Replicas.ShutdownRisk(g, has) == "") // a running primary has its own log, readable or not
+	hasReceived := d.Replicas.Shortfall(g) == "" && replicas.Missing(d.Replicas.Marks(g), has) == ""
+	hasConfirmed := d.survey.confirmedLoss(s.Group, s.FromAddress, has) == ""
+	// A running primary has its own log, whether or not the position of its last shutdown is readable.
+	hasLastCommits := position.Check(g.Shutdown.Position) != nil || d.Replicas.ShutdownRisk(g, has) == ""
+	return hasReceived && hasConfirmed && hasLastCommits
 }
 
 // reachPosition waits until the candidate has applied all that the fenced

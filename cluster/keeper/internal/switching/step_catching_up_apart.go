@@ -86,7 +86,7 @@ func (v Survey) suppliesApart(s *fsm.Switch, address string) bool {
 	if g == nil || g.Replica(address) != "" || !slices.Contains([]string{fsm.ApartObserver, fsm.ApartZone}, state.Apart(g, address)) {
 		return false
 	}
-	follows := b.Fresh() && b.MySQL.Status == 1 && b.Source == s.FromAddress && b.Unfit == ""
+	follows := b.Answers() && b.Source == s.FromAddress && b.Unfit == ""
 	ownWrites := !position.Read(b.Received).Covers(position.Read(b.Position).From(b.ServerID))
 	return follows && b.DelayS == 0 && !ownWrites && whyNoSource(&b.AgentHeartbeatRequest, b.Heard) == ""
 }

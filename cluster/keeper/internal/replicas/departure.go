@@ -13,8 +13,8 @@ import (
 // those. So it stays recorded until a member has all that the primary had after the acknowledgements stopped (R30).
 // The same holds for a replica that has acknowledged writes and dropped them, and for one that is being stopped.
 
-// handover is what a member must have before such a replica leaves the record.
-type handover struct {
+// departure is what a member must have before such a replica leaves the record.
+type departure struct {
 	reign
 	leaving  uint64 // index of the entry that made the replica leave
 	position string // of the primary; empty: it has logged nothing
@@ -26,33 +26,33 @@ func (v recordView) stopped(r fsm.Recorded) bool {
 	return r.State == fsm.ReplicaLeaving && v.acted(b, r.Index) && b.SemiSync.Known && !b.SemiSync.Replica
 }
 
-// needsHandover reports whether a replica's own position may lack writes that it has acknowledged.
-func (v recordView) needsHandover(address string) bool {
+// mayUnderreport reports whether a replica's own position may lack writes that it has acknowledged.
+func (v recordView) mayUnderreport(address string) bool {
 	b := v.beats[address]
 	return v.apart[address] != "" || v.stopping(address) || b.IgnoresSource || b.DiskFault() != "" || b.HostCrashed // R36
 }
 
-// handedOver reports whether a member has every write that the replica may have acknowledged.
-func (v recordView) handedOver(r fsm.Recorded) bool {
-	h := v.handovers[r.Address]
+// coveredByMember reports whether a member has every write that the replica may have acknowledged.
+func (v recordView) coveredByMember(r fsm.Recorded) bool {
+	h := v.departures[r.Address]
 	return h.reign == reignOf(v.group) && h.leaving == r.Index && (h.position == "" || v.memberWith(r.Address, h.position) != "")
 }
 
-// readHandovers asks the primary for its position, once for each such replica that has stopped. A heartbeat's position
+// readDepartures asks the primary for its position, once for each such replica that has stopped. A heartbeat's position
 // could predate the stop. The next pass repeats a failed question.
-func (r *Record) readHandovers(ctx context.Context, group string, handovers map[string]handover) {
+func (r *Record) readDepartures(ctx context.Context, group string, departures map[string]departure) {
 	state := r.Env.Store.State()
 	g := state.Group(group)
 	if g == nil || !slices.ContainsFunc(g.Recorded, func(r fsm.Recorded) bool { return r.State == fsm.ReplicaLeaving }) {
 		return
 	}
 	v := r.viewRecord(state, g)
-	if p := v.beats[v.primary]; !p.Fresh() || p.MySQL.Status != 1 || p.ReadOnly || v.stuck() != "" || !slices.ContainsFunc(g.Recorded, v.acknowledges) {
+	if p := v.beats[v.primary]; !p.Answers() || p.ReadOnly || v.stuck() != "" || !slices.ContainsFunc(g.Recorded, v.acknowledges) {
 		return // no member could take over, and a primary whose commits wait may not answer
 	}
 	for _, row := range v.group.Recorded {
-		now := handover{reign: reignOf(v.group), leaving: row.Index}
-		if was := handovers[row.Address]; !v.needsHandover(row.Address) || !v.stopped(row) || was.reign == now.reign && was.leaving == now.leaving {
+		now := departure{reign: reignOf(v.group), leaving: row.Index}
+		if was := departures[row.Address]; !v.mayUnderreport(row.Address) || !v.stopped(row) || was.reign == now.reign && was.leaving == now.leaving {
 			continue
 		}
 		var log api.Binlog
@@ -67,6 +67,6 @@ func (r *Record) readHandovers(ctx context.Context, group string, handovers map[
 			return
 		}
 		now.position = log.GTIDBinlogPos
-		handovers[row.Address] = now
+		departures[row.Address] = now
 	}
 }
