@@ -35,7 +35,7 @@ func (r *Reporter) checkApartServer(state *fsm.State, g *fsm.HostGroup, address,
 	}
 	follows := beat.Source == primary && beat.Receiving
 	switch {
-	case !beat.Fresh() || beat.MySQL.Status != 1: // already reported as a server or agent problem
+	case !beat.Answers(): // already reported as a server or agent problem
 	case !beat.KnowsApart && apart == fsm.ApartHandsOff:
 		out.add(finding.ApartAgentOld.About(address, "%s: its agent is too old to leave it alone, and restarts its replication", name))
 	case !beat.KnowsApart && apart == fsm.ApartObserver:

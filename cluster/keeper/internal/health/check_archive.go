@@ -15,7 +15,7 @@ const archiveLimit = time.Minute
 func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 	for _, address := range g.Datasources {
 		beat := r.Presence.Agent(address)
-		if a := beat.Archive; beat.Fresh() && beat.MySQL.Status == 1 && a.AgeMS != nil && fromMS(*a.AgeMS) > archiveLimit {
+		if a := beat.Archive; beat.Answers() && a.AgeMS != nil && fromMS(*a.AgeMS) > archiveLimit {
 			out.add(finding.ArchiveBehind.About(address, "%s: the archive of its binary logs is %s behind: %s",
 				datasource(g, address), fromMS(*a.AgeMS).Round(time.Second), cmp.Or(a.Error, "the repository is slow, or hangs")))
 		}

@@ -14,7 +14,7 @@ import (
 // checkReach reports the proxies that cannot reach a running server.
 func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
 	for _, address := range g.Datasources {
-		if beat := r.Presence.Agent(address); !beat.Fresh() || beat.MySQL.Status != 1 || pluginClones(beat) {
+		if beat := r.Presence.Agent(address); !beat.Answers() || pluginClones(beat) {
 			continue // already reported as a server or agent problem
 		}
 		if who, why := display.Names(r.Survey.UnreachedBy(state, g, address)); who != "" {

@@ -12,7 +12,7 @@ import (
 // unless its agent manages events.
 func (r *Reporter) checkEvents(g *fsm.HostGroup, out *report) {
 	primary := g.Datasources[g.Writable]
-	if beat := r.Presence.Agent(primary); beat.Fresh() && beat.MySQL.Status == 1 && !beat.ReadOnly && g.OpenSwitch == "" {
+	if beat := r.Presence.Agent(primary); beat.Answers() && !beat.ReadOnly && g.OpenSwitch == "" {
 		out.add(located(g, primary, idleEvents(beat.Clients))...)
 		out.add(located(g, primary, undecidedEvents(g, beat.Clients))...)
 	}

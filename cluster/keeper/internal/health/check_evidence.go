@@ -16,7 +16,7 @@ func (r *Reporter) checkEvidence(state *fsm.State, g *fsm.HostGroup, out *report
 		case agent == nil || agent.Status != fsm.StatusUp: // already reported
 		case !beat.Heard:
 			out.add(finding.AgentSilent.About(address, "%s: this leader has not heard its agent yet", datasource(g, address)))
-		case beat.Fresh() && beat.MySQL.Status == 1 && beat.Version != "" && beat.Started == 0: // newer agents name the server's start
+		case beat.Answers() && beat.Version != "" && beat.Started == 0: // newer agents name the server's start
 			unchecked := "runs no readiness checks"
 			if i == g.Writable {
 				unchecked += " and looks for no unmanaged semi-sync replicas, so a lossless failover could lose writes"

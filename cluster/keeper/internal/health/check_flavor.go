@@ -65,7 +65,7 @@ func (r *Reporter) checkUnlogged(g *fsm.HostGroup, out *report) {
 	for _, address := range g.Datasources {
 		switch beat := r.Presence.Agent(address); {
 		case address == primary:
-		case g.Replica(address) == fsm.ReplicaMember || !beat.Fresh() || beat.MySQL.Status != 1:
+		case g.Replica(address) == fsm.ReplicaMember || !beat.Answers():
 			return
 		default:
 			lacks, heard = lacks.Minus(position.Read(beat.Received)).Minus(position.Read(beat.Applied)), true

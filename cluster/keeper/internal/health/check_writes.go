@@ -13,7 +13,7 @@ import (
 // checkWrites reports why clients cannot write although the primary is writable.
 func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) {
 	primary := g.Datasources[g.Writable]
-	if beat := r.Presence.Agent(primary); !beat.Fresh() || beat.MySQL.Status != 1 || beat.ReadOnly || g.OpenSwitch != "" || g.IsFrozen() {
+	if beat := r.Presence.Agent(primary); !beat.Answers() || beat.ReadOnly || g.OpenSwitch != "" || g.IsFrozen() {
 		return // other findings say why
 	}
 	if all := state.Proxies(g.Cluster); len(all) > 0 && !slices.ContainsFunc(all, func(p *fsm.Proxy) bool { return p.Status == fsm.StatusUp }) {

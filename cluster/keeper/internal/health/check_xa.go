@@ -26,7 +26,7 @@ func (r *Reporter) checkXA(g *fsm.HostGroup, out *report) {
 // unreplicatedXA counts them. It returns 0 unless some replica is current.
 func unreplicatedXA(beats []fleet.AgentBeat, primary int) int {
 	lists := func(b fleet.AgentBeat) bool {
-		return b.Fresh() && b.MySQL.Status == 1 && b.Clients != nil && b.Clients.XA != nil
+		return b.Answers() && b.Clients != nil && b.Clients.XA != nil
 	}
 	if !lists(beats[primary]) {
 		return 0

@@ -79,9 +79,9 @@ func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string) er
 		return api.Errorf(api.GroupFrozen, "host group %s is frozen, so its primary is not known: see `zeroctl group show %s`", g.Name, g.Name)
 	case g.OpenSwitch != "":
 		return api.Errorf(api.SwitchInProgress, "switch %s of host group %s is open", g.OpenSwitch, g.Name)
-	case !alive(d.Presence.Agent(address)):
+	case !d.Presence.Agent(address).Answers():
 		return refused("%s or its agent does not answer: repair it, or fail over first", address)
-	case address != primary && !g.Rewind.Closed && alive(d.Presence.Agent(primary)): // only a rewind of the primary archives its last writes
+	case address != primary && !g.Rewind.Closed && d.Presence.Agent(primary).Answers(): // only a rewind of the primary archives its last writes
 		return refused("the primary %s serves: rewind it instead of %s", primary, address)
 	}
 	if err := cmp.Or(d.agentsReady(g, address), d.proxiesReady(state, g)); err != nil {

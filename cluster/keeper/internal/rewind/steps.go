@@ -276,9 +276,7 @@ func (r round) reopening(context.Context) outcome {
 	return next(fsm.RewindFinishing)
 }
 
-func alive(b fleet.AgentBeat) bool { return b.Fresh() && b.MySQL.Status == 1 }
-
-func writable(b fleet.AgentBeat) bool { return alive(b) && !b.ReadOnly }
+func writable(b fleet.AgentBeat) bool { return b.Answers() && !b.ReadOnly }
 
 func (r round) finishing(context.Context) outcome {
 	if backup, waits := tasks.RewindBackup(r.Env, r.state, r.group); backup.State != api.TaskDone {
