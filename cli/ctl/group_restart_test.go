@@ -23,13 +23,13 @@ func newRollingGroup() *rollingGroup {
 }
 
 func (g *rollingGroup) do(args ...string) outcome {
-	group := api.Group{Name: "orders", Detail: &api.GroupDetail{Settings: api.GroupSettings{Prefer: []string{"x", "c"}}}}
+	group := api.Group{Name: "orders", Detail: &api.GroupDetail{}}
 	for i, s := range g.servers {
 		group.Datasources = append(group.Datasources, api.GroupMember{Index: i, Address: s.Address})
 	}
 	return run{fake: &fake{handlers: map[string]handler{
 		api.GroupList:    say(api.GroupListAnswer{Groups: []api.Group{group}}),
-		api.SwitchDryRun: say(api.SwitchDryRunAnswer{Would: true}),
+		api.SwitchDryRun: ranks(refusingDryRuns(), 2, api.SwitchCandidate{Address: "c"}, api.SwitchCandidate{Address: "b"}),
 		api.SwitchShow:   say(api.Switch{ID: "orders-1", State: switches.StateDone, To: "c"}),
 		api.RestartPlan:  func([]byte) (any, error) { return api.RestartPlanAnswer{Servers: g.servers}, nil },
 		api.RestartStart: func(body []byte) (any, error) {

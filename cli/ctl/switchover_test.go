@@ -26,7 +26,7 @@ func refusingDryRuns(indexes ...int) handler {
 	}
 }
 
-func TestSwitchoverChooses(t *testing.T) {
+func TestSwitchoverChoosesForOldKeepers(t *testing.T) {
 	const none = -1
 	for _, test := range []struct {
 		name    string
@@ -47,7 +47,7 @@ func TestSwitchoverChooses(t *testing.T) {
 			g.Detail.Settings.Never, g.Detail.Settings.Observers = []string{"b.example:3306"}, []string{"c.example:3306"}
 		}, nil, 3, ""},
 		{"not hands-off", func(g *api.Group) { g.Datasources[1].HandsOff = new(api.Hold) }, nil, 2, ""},
-		{"the next that passes", nil, []int{1}, 2, "passed over server 1: server 1 is unfit"},
+		{"the next that passes", nil, []int{1}, 2, "passed over b.example:3306: server 1 is unfit"},
 		{"none passes", nil, []int{1, 2, 3}, none, "server 3 is unfit\nzeroctl: the switch would be refused: server 1 is unfit"},
 		{"no replica", func(g *api.Group) { g.Datasources = g.Datasources[:1] }, nil, none, "no replica"},
 	} {
@@ -77,9 +77,48 @@ func TestSwitchoverTakesDoubtedRowsLast(t *testing.T) {
 			return found, err
 		}
 		got := run{fake: f}.do("switchover", "shop")
-		body, said := f.sent(api.SwitchStart), strings.Contains(got.err, "passed over server 2: it has crashed")
+		body, said := f.sent(api.SwitchStart), strings.Contains(got.err, "passed over c.example:3306: it has crashed")
 		if got.code != ExitOK || !strings.Contains(body, fmt.Sprintf(`"toIndex":%d,`, want)) || said != (want == 3) {
 			t.Errorf("doubts of %v: %+v, sent %s", doubted, got, body)
+		}
+	}
+}
+
+// ranks adds the keepers' ranking to dry runs. best is the index of its first replica.
+func ranks(dryRuns handler, best int, ranking ...api.SwitchCandidate) handler {
+	return func(body []byte) (any, error) {
+		named := strings.Replace(string(body), `"toIndex":-1`, fmt.Sprint(`"toIndex":`, best), 1)
+		answer, err := dryRuns([]byte(named))
+		found := answer.(api.SwitchDryRunAnswer)
+		if named != string(body) {
+			found.Candidates = ranking
+		}
+		return found, err
+	}
+}
+
+func TestSwitchoverFollowsTheKeepers(t *testing.T) {
+	cooldownEnds := func(body []byte) (any, error) {
+		if strings.Contains(string(body), `"toIndex":3`) {
+			return api.SwitchDryRunAnswer{ToIndex: 3, Code: api.TooFrequent, Error: "the next is allowed in 1ms"}, nil
+		}
+		return refusingDryRuns()(body)
+	}
+	for _, test := range []struct {
+		dryRuns    handler
+		sent, says string
+	}{
+		{refusingDryRuns(), `"toIndex":3`, "passed over c.example:3306: it has crashed"},
+		{refusingDryRuns(3), `"toIndex":2`, "passed over d.example:3306: server 3 is unfit"},
+		{refusingDryRuns(3, 2), "", "passed over b.example:3306: it is being stopped"},
+		{cooldownEnds, "", "allowed in 1ms"},
+	} {
+		f := twoGroups(nil)
+		f.handlers[api.SwitchDryRun] = ranks(test.dryRuns, 3, api.SwitchCandidate{Address: "d.example:3306"},
+			api.SwitchCandidate{Address: "c.example:3306", Drawback: "it has crashed"}, api.SwitchCandidate{Address: "b.example:3306", Excluded: "it is being stopped"})
+		got := run{fake: f}.do("switchover", "shop")
+		if sent := f.sent(api.SwitchStart); (sent == "") != (test.sent == "") || !strings.Contains(sent, test.sent) || !strings.Contains(got.err, test.says) {
+			t.Errorf("sent %q, want %q and %q: %+v", sent, test.sent, test.says, got)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -98,7 +99,7 @@ func (r *rollingRestart) run(ctx context.Context) error {
 		if plan, err = r.awaitCalm(ctx); err != nil {
 			return err
 		}
-		switch s := lookup.PlannedServer(plan, address); {
+		switch s := serverIn(plan, address); {
 		case s.Address == "":
 			r.skip(address, "it has left the host group")
 		case s.HandsOff:
@@ -108,7 +109,7 @@ func (r *rollingRestart) run(ctx context.Context) error {
 		case s.Primary && r.Switch != "":
 			return exit.Failedf(api.Conflict, "%s has become the primary again", address)
 		case s.Primary:
-			if err := r.switchAway(ctx, plan); err != nil {
+			if err := r.switchAway(ctx); err != nil {
 				return err
 			}
 			continue
@@ -153,7 +154,7 @@ func (r *rollingRestart) check(ctx context.Context, plan api.RestartPlanAnswer) 
 	if len(last) == 0 {
 		return nil
 	}
-	_, err := r.successor(ctx, plan, false)
+	_, err := r.successor(ctx, false)
 	return err
 }
 
@@ -200,7 +201,7 @@ func (r *rollingRestart) restart(ctx context.Context, s api.RestartServer) error
 func (r *rollingRestart) awaitRestart(ctx context.Context, address, id string) error {
 	return r.poll(ctx, r.limit, api.Deadline, func(ctx context.Context) (string, error) {
 		plan, err := r.plan(ctx, "")
-		switch s := lookup.PlannedServer(plan, address); {
+		switch s := serverIn(plan, address); {
 		case err != nil:
 			return "", err
 		case s.Restart == nil && s.Unsettled != "": // a new leader has no heartbeat yet
@@ -225,7 +226,7 @@ func (r *rollingRestart) follow(ctx context.Context, address, id string) error {
 	reach, rejoined := "", false
 	err = r.poll(ctx, r.limit, api.Deadline, func(ctx context.Context) (string, error) {
 		plan, err := r.plan(ctx, reach)
-		switch s := lookup.PlannedServer(plan, address); {
+		switch s := serverIn(plan, address); {
 		case s.Rebuild != "" && s.Unsettled != "":
 			return "", exit.Failedf(api.Common, "%s has restarted, and cannot rejoin without a rebuild: %s", address, s.Unsettled)
 		case err != nil || s.Unsettled != "" || rejoined:
@@ -241,8 +242,8 @@ func (r *rollingRestart) follow(ctx context.Context, address, id string) error {
 }
 
 // switchAway moves the primary with a planned switch.
-func (r *rollingRestart) switchAway(ctx context.Context, plan api.RestartPlanAnswer) error {
-	request, err := r.successor(ctx, plan, true)
+func (r *rollingRestart) switchAway(ctx context.Context) error {
+	request, err := r.successor(ctx, true)
 	if err != nil {
 		return err
 	}
@@ -263,9 +264,9 @@ func (r *rollingRestart) switchAway(ctx context.Context, plan api.RestartPlanAns
 	return nil
 }
 
-// successor returns a planned switch that passes its dry run. It follows prefer and never. With cooled, it waits for the end
+// successor returns a planned switch that passes its dry run. With cooled, it waits for the end
 // of the group's cooldown; otherwise it takes a switch that the cooldown hides from the dry run.
-func (r *rollingRestart) successor(ctx context.Context, plan api.RestartPlanAnswer, cooled bool) (request api.SwitchStartRequest, err error) {
+func (r *rollingRestart) successor(ctx context.Context, cooled bool) (request api.SwitchStartRequest, err error) {
 	groups, err := lookup.Groups(ctx, r.app, r.Group)
 	if err != nil {
 		return request, err
@@ -274,26 +275,25 @@ func (r *rollingRestart) successor(ctx context.Context, plan api.RestartPlanAnsw
 		return request, api.Errorf(api.KeyMissing, "there is no host group %q", r.Group)
 	}
 	g, limit := groups[0], r.app.Conn.Timeout
-	candidates := switches.Successors(g, plan)
-	if len(candidates) == 0 {
-		return request, api.Errorf(api.NoCandidate, "no replica of %s may become the primary, so %s cannot restart without an outage", g.Name, g.Primary)
-	}
 	if cooldown := time.Duration(g.CooldownLeftMS) * time.Millisecond; cooled && cooldown > 0 {
 		r.say("the next switch is allowed in %v", cooldown.Round(time.Second))
 		limit += cooldown
 	}
+	request = api.SwitchStartRequest{HostGroup: g.Name, FromIndex: &g.Writable, Reason: r.reason, AcceptDifferences: r.accept, CloseLockHolders: r.closeLocks}
 	err = r.poll(ctx, limit, api.PreflightFailed, func(ctx context.Context) (string, error) {
-		var refusals []string
-		for _, m := range candidates {
-			request = api.SwitchStartRequest{HostGroup: g.Name, FromIndex: &g.Writable, ToIndex: m.Index, Reason: r.reason, AcceptDifferences: r.accept}
-			request.CloseLockHolders = r.closeLocks
-			var dry api.SwitchDryRunAnswer
-			if err := r.app.Conn.Read(ctx, api.SwitchDryRun, request, &dry); err != nil || dry.Would || dry.Code == api.TooFrequent && !cooled {
-				return "", err
-			}
-			refusals = append(refusals, fmt.Sprintf("a switch to %s would be refused: %s", m.Address, dry.Error))
+		choice, err := switches.Choose(ctx, r.app, g, request, nil)
+		if err != nil {
+			return "", err
 		}
-		return strings.Join(refusals, "; "), nil
+		dry := choice.DryRun
+		request.ToIndex = dry.ToIndex
+		switch {
+		case dry.Would, dry.Code == api.TooFrequent && !cooled:
+			return "", nil
+		case dry.Code == api.NoCandidate && !cooled:
+			return "", api.Errorf(api.NoCandidate, "%s cannot restart without an outage: %s", g.Primary, choice.Refusal())
+		}
+		return fmt.Sprintf("a switch to %s would be refused: %s", cmp.Or(dry.To, "a replica"), choice.Refusal()), nil
 	})
 	return request, err
 }
@@ -309,6 +309,14 @@ func (r *rollingRestart) plan(ctx context.Context, reach string) (plan api.Resta
 		}
 	}
 	return plan, err
+}
+
+// serverIn returns a plan's server, or the zero value.
+func serverIn(plan api.RestartPlanAnswer, address string) api.RestartServer {
+	if i := slices.IndexFunc(plan.Servers, func(s api.RestartServer) bool { return s.Address == address }); i >= 0 {
+		return plan.Servers[i]
+	}
+	return api.RestartServer{}
 }
 
 // poll asks until pending says that nothing is missing, also while the keepers elect. After limit it fails with code.

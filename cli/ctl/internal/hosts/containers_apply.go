@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
@@ -190,21 +191,18 @@ func (p *applier) switchover(ctx context.Context) error {
 	if slices.Contains(p.group.Servers, g.Primary) {
 		return nil
 	}
-	err = errors.New("no server that stays may become the primary")
-	for _, m := range switches.BestFirst(g) {
-		if !slices.Contains(p.group.Servers, m.Address) {
-			continue
-		}
-		f := switches.StartFlags{Group: g.Name, From: g.Primary, To: m.Address, Reason: setup.DeclaredReason, Wait: p.limit, DryRun: true}
-		if err = switches.Start(ctx, p.quiet(), f, true, true); err != nil {
-			continue
-		}
-		f.DryRun = false
-		p.a.Printer.Note("Switching from %s to %s.", g.Primary, m.Address)
-		if err = switches.Start(ctx, p.quiet(), f, true, true); exit.Of(err) == exit.Failed {
-			return lastingError{err}
-		}
-		break
+	request := api.SwitchStartRequest{HostGroup: g.Name, FromIndex: &g.Writable, Reason: setup.DeclaredReason}
+	choice, err := switches.Choose(ctx, p.a, g, request, p.group.Servers)
+	if err != nil {
+		return err
+	}
+	if !choice.DryRun.Would {
+		return fmt.Errorf("no server that stays can take over: %s", choice.Refusal())
+	}
+	f := switches.StartFlags{Group: g.Name, From: g.Primary, To: choice.DryRun.To, Reason: request.Reason, Wait: p.limit}
+	p.a.Printer.Note("Switching from %s to %s.", f.From, f.To)
+	if err = switches.Start(ctx, p.quiet(), f, true, true); exit.Of(err) == exit.Failed {
+		return lastingError{err}
 	}
 	return err
 }

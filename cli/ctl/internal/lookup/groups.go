@@ -2,7 +2,6 @@ package lookup
 
 import (
 	"context"
-	"slices"
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
@@ -31,12 +30,4 @@ func GroupNames(ctx context.Context, a *app.App) ([]string, error) {
 // NoSuchGroup is the error for an unknown host group.
 func NoSuchGroup(name string) error {
 	return api.Errorf(api.KeyMissing, "no host group %q: `zeroctl group list` shows them", name)
-}
-
-// PlannedServer returns a plan's server, or the zero value.
-func PlannedServer(plan api.RestartPlanAnswer, address string) api.RestartServer {
-	if i := slices.IndexFunc(plan.Servers, func(s api.RestartServer) bool { return s.Address == address }); i >= 0 {
-		return plan.Servers[i]
-	}
-	return api.RestartServer{}
 }

@@ -1,6 +1,7 @@
 package switches
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -64,7 +65,7 @@ func dryRunText(t *text.Writer, f *api.SwitchDryRunAnswer, all bool) {
 		t.Title("RULES")
 		checkTable(t, checks)
 	}
-	if len(f.Candidates) > 0 && (all || !f.Would) {
+	if len(f.Candidates) > 0 && (all || !f.Would && f.Kind == api.KindFailover) {
 		t.Title("CANDIDATES")
 		candidateTable(t, f.Candidates)
 	}
@@ -88,7 +89,7 @@ func candidateTable(t *text.Writer, candidates []api.SwitchCandidate) {
 		if c.BehindMS >= 0 {
 			behind = view.Millis(float64(c.BehindMS))
 		}
-		rows = append(rows, []any{c.Address, mark, common.Cell(c.Received), common.Cell(c.Applied), behind, c.Zone, c.Excluded})
+		rows = append(rows, []any{c.Address, mark, common.Cell(c.Received), common.Cell(c.Applied), behind, c.Zone, cmp.Or(c.Excluded, c.Drawback)})
 	}
 	t.Table([]string{"DATASOURCE", "CHOICE", "RECEIVED", "APPLIED", "WAS BEHIND", "ZONE", "WHY NOT"}, rows)
 	common.Explain(t)

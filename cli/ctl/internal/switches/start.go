@@ -29,7 +29,7 @@ type StartFlags struct {
 	To, From      string
 	noWait        bool
 	failover      bool
-	DryRun, all   bool
+	dryRun, all   bool
 	policy        string
 	accept        bool
 	closeLocks    bool
@@ -57,7 +57,7 @@ func newStartCommand(a *app.App, f *StartFlags, own func(*pflag.FlagSet), cmd *c
 	flags.StringVar(&f.Reason, "reason", "", "reason to record")
 	flags.BoolVar(&f.noWait, "no-wait", false, "return once the keepers accept the switch")
 	flags.DurationVar(&f.Wait, "wait", 5*time.Minute, "how long to watch; the switch continues afterwards")
-	flags.BoolVar(&f.DryRun, "dry-run", false, "check every rule and start nothing")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "check every rule and start nothing")
 	flags.BoolVar(&f.all, "all", false, "with --dry-run: also show the rules that passed")
 	own(flags)
 	command.GroupArgument(a, cmd)
@@ -116,7 +116,7 @@ func (f *StartFlags) check(toGiven bool) error {
 	switch {
 	case f.Group == "":
 		return exit.Usagef("GROUP is missing: `zeroctl group list` shows the host groups")
-	case f.Reason == "" && !f.DryRun && !f.choose:
+	case f.Reason == "" && !f.dryRun && !f.choose:
 		return exit.Usagef("--reason is empty: say why, it is kept")
 	case !toGiven && !f.failover && !f.choose:
 		return exit.Usagef("--to is missing: name the new primary, or let `zeroctl switchover %s` choose", f.Group)
@@ -128,7 +128,7 @@ func (f *StartFlags) check(toGiven bool) error {
 		return exit.Usagef("--policy is for --failover")
 	case f.policy != "" && f.policy != api.PolicyLossless && f.policy != api.PolicyAvailable:
 		return exit.Usagef("--policy %q: want %s or %s", f.policy, api.PolicyLossless, api.PolicyAvailable)
-	case f.all && !f.DryRun:
+	case f.all && !f.dryRun:
 		return exit.Usagef("--all is for --dry-run")
 	case f.Wait <= 0:
 		return exit.Usagef("--wait must be above 0; --no-wait does not wait")
@@ -144,7 +144,7 @@ func newRequest(ctx context.Context, a *app.App, f StartFlags, fromGiven, toGive
 	if f.failover {
 		request.Kind = api.KindFailover
 	}
-	if f.DryRun {
+	if f.dryRun {
 		request.Reason = cmp.Or(f.Reason, "dry run")
 	}
 	if fromGiven {
@@ -170,7 +170,7 @@ func Start(ctx context.Context, a *app.App, f StartFlags, fromGiven, toGiven boo
 	switch {
 	case !toGiven && !f.failover:
 		found, err = chooseSuccessor(ctx, a, &request)
-	case f.DryRun:
+	case f.dryRun:
 		found, err = askDryRun(ctx, a, request)
 	case f.failover && f.choose && !fromGiven:
 		err = aimFailover(ctx, a, &request)
@@ -178,7 +178,7 @@ func Start(ctx context.Context, a *app.App, f StartFlags, fromGiven, toGiven boo
 	if err != nil {
 		return err
 	}
-	if found != nil && (f.DryRun || !found.Would) {
+	if found != nil && (f.dryRun || !found.Would) {
 		return showDryRun(a, found, f.all)
 	}
 	var started api.SwitchStarted

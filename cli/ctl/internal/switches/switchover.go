@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
-	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
@@ -35,10 +33,11 @@ pause. A session whose state cannot move gets error 1927. The exit code is 0 if 
 switchover is done, 1 if it was rolled back, and 4 if it was refused. After a switchover
 the command waits up to 2 s until status shows the group as healthy.
 
-Without --to, zeroctl takes the first replica that passes a dry run. It tries those in
-prefer first, then those in the primary's zone, then those with the least lag. It skips
-observers, replicas in never, and replicas that are in server maintenance. A replica
-that differs from the primary, or was not compared since its crash, comes last.
+Without --to, zeroctl takes the first replica in the keepers' ranking that passes a dry
+run. Replicas with doubtful rows or other drawbacks come last. Otherwise those in prefer
+come first, then those in the primary's zone, then those with the least lag. Observers,
+replicas in never and replicas in server maintenance are skipped. --dry-run --all shows
+the ranking.
 
 Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
 		Example: `  zeroctl switchover orders --dry-run
@@ -90,8 +89,7 @@ func aimFailover(ctx context.Context, a *app.App, request *api.SwitchStartReques
 		lookup.Server{Name: agent.ID, Address: g.Primary}, g.Name, view.Millis(float64(agent.AgeMS)), cmp.Or(agent.ID, g.Primary))
 }
 
-// chooseSuccessor aims a planned switch at the best replica whose dry run passes, and returns that dry run. A replica whose
-// rows are in doubt comes last. If none passes, it returns the best replica's.
+// chooseSuccessor aims a planned switch at the replica that [Choose] takes, and returns its dry run.
 func chooseSuccessor(ctx context.Context, a *app.App, request *api.SwitchStartRequest) (*api.SwitchDryRunAnswer, error) {
 	groups, err := lookup.Groups(ctx, a, request.HostGroup)
 	if err != nil {
@@ -101,40 +99,18 @@ func chooseSuccessor(ctx context.Context, a *app.App, request *api.SwitchStartRe
 		return nil, lookup.NoSuchGroup(request.HostGroup)
 	}
 	g := groups[0]
-	if g.Detail == nil {
-		return nil, exit.Usagef("the keepers do not tell the settings of %s, so zeroctl cannot choose: give --to", g.Name)
-	}
 	if request.FromIndex == nil { // the choice holds only for this primary
 		request.FromIndex = &g.Writable
 	}
-	candidates := BestFirst(g)
-	if len(candidates) == 0 {
-		return nil, api.Errorf(api.NoCandidate, "host group %s has no replica that zeroctl may choose; --to can name one that is in never", g.Name)
+	choice, err := Choose(ctx, a, g, *request, nil)
+	if err != nil {
+		return nil, err
 	}
-	var refused, doubted []*api.SwitchDryRunAnswer
-	for _, m := range candidates {
-		request.ToIndex = m.Index
-		found, err := askDryRun(ctx, a, *request)
-		if err != nil {
-			return nil, err
-		}
-		switch {
-		case !found.Would:
-			refused = append(refused, found)
-		case found.RowsDoubt != "":
-			doubted = append(doubted, found)
-		default:
-			passedOver(a, append(refused, doubted...), "")
-			return found, nil
-		}
+	for _, objection := range choice.PassedOver {
+		fmt.Fprintln(a.Streams.Err, text.Printable("passed over "+printer.PlainWords(objection), false))
 	}
-	if len(doubted) > 0 {
-		passedOver(a, refused, "")
-		request.ToIndex = doubted[0].ToIndex
-		return doubted[0], nil
-	}
-	passedOver(a, refused[1:], refused[0].Error)
-	return refused[0], nil
+	request.ToIndex = choice.DryRun.ToIndex
+	return choice.DryRun, nil
 }
 
 // heartbeatWait is five heartbeats at the default interval.
@@ -153,41 +129,4 @@ func awaitHeartbeats(ctx context.Context, fr connection.Reader, group string) {
 			return
 		}
 	}
-}
-
-// passedOver says on stderr why replicas were not chosen. It leaves out a reason that the caller reports itself.
-func passedOver(a *app.App, refused []*api.SwitchDryRunAnswer, reported string) {
-	for _, r := range refused {
-		if why := cmp.Or(r.Error, r.RowsDoubt); why != reported {
-			fmt.Fprintln(a.Streams.Err, text.Printable("passed over "+r.To+": "+printer.PlainWords(why), false))
-		}
-	}
-}
-
-// BestFirst orders the replicas that may become the primary: by prefer, the primary's zone, lag and index.
-func BestFirst(g api.Group) []api.GroupMember {
-	list := slices.DeleteFunc(Successors(g, api.RestartPlanAnswer{}), func(m api.GroupMember) bool { return m.HandsOff != nil })
-	agentOf := lookup.AgentsByAddress(g.Detail.Agents)
-	rank := func(m api.GroupMember) []uint64 {
-		far := uint64(0)
-		if agentOf[m.Address].Zone != agentOf[g.Primary].Zone {
-			far = 1
-		}
-		// An absent address has the position -1, which comes last.
-		return []uint64{uint64(slices.Index(g.Detail.Settings.Prefer, m.Address)), far, uint64(*cmp.Or(m.LagMS, new(int64(math.MaxInt64))))}
-	}
-	slices.SortStableFunc(list, func(a, b api.GroupMember) int { return slices.Compare(rank(a), rank(b)) })
-	return list
-}
-
-// Successors lists the replicas that may become the primary, best first.
-func Successors(g api.Group, plan api.RestartPlanAnswer) []api.GroupMember {
-	settings := g.Detail.Settings
-	list := slices.DeleteFunc(slices.Clone(g.Datasources), func(m api.GroupMember) bool {
-		return m.Index == g.Writable || lookup.PlannedServer(plan, m.Address).HandsOff || slices.Contains(settings.Never, m.Address) ||
-			slices.Contains(settings.Observers, m.Address)
-	})
-	rank := func(m api.GroupMember) uint { return uint(slices.Index(settings.Prefer, m.Address)) } // the others come last
-	slices.SortStableFunc(list, func(a, b api.GroupMember) int { return cmp.Compare(rank(a), rank(b)) })
-	return list
 }
