@@ -115,6 +115,31 @@ func (f *rig) primaryAfterCleanStop() string {
 	return f.group().Primary
 }
 
+func TestCleanStopWaitsForTheSoundReplica(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := troubledWorld(t, troubles["disputed rows"])
+		f.agents[2].on(api.PreflightDatasource, finding("lag"))
+		time.AfterFunc(time.Second, func() { f.agents[2].on(api.PreflightDatasource, nil) })
+		if got := f.primaryAfterCleanStop(); got != db2 {
+			t.Errorf("a moment's lag of %s promoted %s", db2, got)
+		}
+	})
+}
+
+func TestABarHoldsForANamedCandidate(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := troubledWorld(t, trouble{settings: "  never: " + db2 + "\n", says: func(b *heartbeat) { b.HungMS = 1 }})
+		if dry := f.dryRun(api.SwitchStartRequest{ToIndex: 1}); !strings.Contains(dry.Error, "it does not answer its agent") {
+			t.Errorf("to a replica that hangs: %+v", dry)
+		}
+		if dry := f.dryRun(api.SwitchStartRequest{ToIndex: 2}); !dry.Would {
+			t.Errorf("to a replica in never: %s", dry.Error)
+		}
+	})
+}
+
 func TestNoSuccessor(t *testing.T) {
 	t.Parallel()
 	simnet.Bubble(t, func(t *testing.T) {

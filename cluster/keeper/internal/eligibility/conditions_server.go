@@ -27,7 +27,7 @@ var (
 	}}
 	unresponsive = when("it does not answer its agent", func(s *Server) bool { return s.MySQL.Status != 1 || s.HungMS > 0 }).alsoOfPrimary()
 	// Volumes of equal size often fill up together, so the replica of a stalled primary may be stalled too.
-	stalled = when("its own commits stand still", func(s *Server) bool { return s.stopped == nil && s.commitsStandStill() }).alsoOfPrimary()
+	Stalled = when("its own commits stand still", func(s *Server) bool { return s.stopped == nil && s.commitsStandStill() }).alsoOfPrimary()
 	// A failover that has fenced the primary goes on, because this replica may be the only one with an acknowledged write.
 	stalledInFailover = when("its own commits stand still while a failover is under way", func(s *Server) bool {
 		return s.stopped != nil && s.commitsStandStill()

@@ -52,7 +52,7 @@ var table = []struct {
 	{needsRebuild, effects{ignored, checked, bars, bars, checked}},
 	{down, effects{bars, bars, bars, bars, checked}},
 	{unresponsive, effects{ignored, bars, bars, bars, checked}},
-	{stalled, effects{bars, demotes, ignored, bars, ignored}},
+	{Stalled, effects{bars, demotes, ignored, bars, ignored}},
 	{stalledInFailover, effects{demotes, ignored, ignored, ignored, ignored}},
 
 	{observer, effects{bars, bars, ignored, ignored, ignored}},

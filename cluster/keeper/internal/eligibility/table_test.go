@@ -53,7 +53,7 @@ var causes = map[*Condition]func(*Server){
 	needsRebuild: func(s *Server) { s.Tasks.Rebuild = "it lacks secret.t" },
 	down:         func(s *Server) { s.Dead = true },
 	unresponsive: func(s *Server) { s.HungMS = 1 },
-	stalled:      func(s *Server) { s.StalledMS = 1001 },
+	Stalled:      func(s *Server) { s.StalledMS = 1001 },
 	stalledInFailover: func(s *Server) {
 		s.StalledMS = 1001
 		s.Stopped(api.AgentState{}, s.Received, s.Applied)

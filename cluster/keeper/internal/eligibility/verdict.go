@@ -117,9 +117,14 @@ func (v Verdict) Reason(c *Condition) Reason {
 // Has reports whether a condition bars or demotes the server.
 func (v Verdict) Has(c *Condition) bool { return v.Reason(c).Holds() }
 
-// HasOtherRows reports whether the server's rows are known or feared not to be the group's.
-func (v Verdict) HasOtherRows() bool {
-	return v.Has(Drifted) || v.Has(errantWrites) || v.Has(failedAsPrimary)
+// OtherRows returns why the server's rows are known or feared not to be those that clients know, if they are.
+func (v Verdict) OtherRows() Reason {
+	return cmp.Or(v.Reason(Drifted), v.Reason(errantWrites), v.Reason(failedAsPrimary), v.Reason(DisputedRows))
+}
+
+// Broken returns a bar that also keeps other replicas from catching up from the server, if it has one.
+func (v Verdict) Broken() Reason {
+	return cmp.Or(v.Reason(agentSilent), v.Reason(empty), v.Reason(unfit), v.Reason(down), v.Reason(Stalled))
 }
 
 // Bar returns the first reason that bars the server, if any.

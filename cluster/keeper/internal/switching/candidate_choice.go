@@ -69,6 +69,8 @@ type choice struct {
 // choose picks an eligible replica that has everything that any replica has (R19) or ever had (R27, marks). passOver and
 // precedes break ties. Under PolicyLossless every replica must have stopped receiving, and an eligible replica must have
 // everything. Under PolicyAvailable choose takes the best remaining replica and reports the possible loss.
+//
+// A better replica that lacks transactions has had its chance before: see planCatchUp.
 func choose(list []contender, marks []fsm.Received, policy string) (choice, error) {
 	var (
 		lost     []string
@@ -137,7 +139,7 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 	}
 	full = passOver(list, full)
 	best := slices.MinFunc(full, func(a, b int) int { return precedes(list, a, b) })
-	return choice{address: list[best].address, lost: strings.Join(lost, "; "), why: reason(list, eligible, full, best)}, nil
+	return choice{address: list[best].address, lost: strings.Join(lost, "; "), why: reason(list, eligible, full, best, known[best].Covers(most))}, nil
 }
 
 // shortOf describes a replica that lacks some of the received transactions. Two long MySQL sets look alike, so the text names their

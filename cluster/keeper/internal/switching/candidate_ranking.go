@@ -84,7 +84,7 @@ func choiceCheck(list []contender, found choice) fsm.Check {
 }
 
 // reason explains why best was chosen from full, which is not empty.
-func reason(list []contender, eligible, full []int, best int) string {
+func reason(list []contender, eligible, full []int, best int, hasAll bool) string {
 	chosen, passed := list[best].among(list), ""
 	for _, i := range eligible {
 		if drawback := list[i].among(list).WorseThan(chosen); drawback.Holds() {
@@ -94,6 +94,10 @@ func reason(list []contender, eligible, full []int, best int) string {
 	rival := func(level func(eligibility.Verdict) bool) bool {
 		return slices.ContainsFunc(full, func(i int) bool { return i != best && level(list[i].verdict) })
 	}
+	has := "it has all that was received"
+	if !hasAll {
+		has = "it has received as much as any candidate"
+	}
 	var why string
 	switch {
 	case len(eligible) == 1:
@@ -101,13 +105,13 @@ func reason(list []contender, eligible, full []int, best int) string {
 	case len(full) == 1 && passed == "":
 		why = "it alone has received most"
 	case len(full) == 1:
-		why = "it has all that was received"
+		why = has
 	case !rival(func(v eligibility.Verdict) bool { return v.Prefer <= chosen.Prefer }):
-		why = "it has all that was received, and is preferred"
+		why = has + ", and is preferred"
 	case chosen.Near && !rival(func(v eligibility.Verdict) bool { return v.Prefer == chosen.Prefer && v.Near }):
-		why = "it has all that was received, and is in the zone of the old primary"
+		why = has + ", and is in the zone of the old primary"
 	default:
-		why = "it has all that was received, and has applied most, or is the first of these"
+		why = has + ", and has applied most, or is the first of these"
 	}
 	for _, drawback := range chosen.Drawbacks() {
 		why += "; but " + drawback.Text

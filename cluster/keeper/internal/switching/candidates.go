@@ -32,8 +32,7 @@ func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 		c.judge(state, v.describe(state, g, address))
 		c.verdict = c.verdict.Without(eligibility.NotMember)         // a joining replica is here only if it may be promoted
 		c.excluded = c.verdict.Without(eligibility.OwnFilters).Bar() // see screenFiltered
-		unsound := c.verdict.Without(eligibility.OwnFilters, eligibility.Stopping, eligibility.InNever).Bar()
-		c.noSource = cmp.Or(unsound.Text, c.noSource)
+		c.noSource = cmp.Or(c.verdict.Broken().Text, c.noSource)
 		list = append(list, c)
 	}
 	v.screenErrants(g, list)
@@ -104,11 +103,29 @@ func (d *driver) exclusion(s *fsm.Switch, c contender, incarnation string) eligi
 	return because(d.barredByFilters(s, c.address))
 }
 
+// checkNamed refuses a barred candidate that the keepers did not choose. It follows the checks that ask the servers, which
+// have better words, and adds nothing to the record of a sound candidate.
+func (v Survey) checkNamed(s *fsm.Switch) []fsm.Check {
+	state := v.Env.Store.State()
+	g := state.Group(s.Group)
+	if g == nil || s.Any || !v.Presence.Agent(s.ToAddress).Fresh() { // without a heartbeat nothing is known against it
+		return nil
+	}
+	duty := eligibility.Switchover
+	if failover(s) {
+		duty = eligibility.Failover
+	}
+	if bar := eligibility.Judge(duty, v.describe(state, g, s.ToAddress)).Without(waivedBy(s)...).Bar(); bar.Holds() {
+		return []fsm.Check{{Rule: "the candidate may be promoted", Input: s.ToAddress, Detail: bar.Text}}
+	}
+	return nil
+}
+
 // waivedBy lists the bars that do not count in a switch.
 func waivedBy(s *fsm.Switch) []*eligibility.Condition {
 	waived := []*eligibility.Condition{eligibility.NotMember} // promotable decides, because an operator may take a joining replica
 	if !s.Any {                                               // an operator has named the candidate
-		waived = append(waived, eligibility.InNever)
+		waived = append(waived, eligibility.InNever, eligibility.Stalled)
 	}
 	if !refusesFiltered(s) {
 		waived = append(waived, eligibility.OwnFilters)

@@ -63,7 +63,7 @@ func planCatchUp(list []contender, marks []fsm.Received, policy string, tried ma
 	for i := range list {
 		candidates[i], sources[i] = i, i
 	}
-	slices.SortFunc(candidates, func(a, b int) int { return cmp.Or(standing(list[a], list[b]), precedes(list, a, b)) })
+	slices.SortFunc(candidates, func(a, b int) int { return cmp.Or(standing(list, a, b), precedes(list, a, b)) })
 	slices.SortFunc(sources, func(a, b int) int { return suppliesSooner(list, a, b) })
 	for _, source := range sources {
 		has := position.Required(list[source].received)
@@ -72,7 +72,7 @@ func planCatchUp(list []contender, marks []fsm.Received, policy string, tried ma
 			c := list[candidate]
 			switch {
 			case !c.gainsFrom(list[source], tried):
-			case !needed && standing(c, list[present]) >= 0:
+			case !needed && standing(list, candidate, present) >= 0:
 			default:
 				if found, err := choose(afterCatchUp(list, candidate, source, tried), marks, policy); err == nil && found.address == c.address {
 					return catchUp{candidate, source, needed}, true
@@ -85,8 +85,8 @@ func planCatchUp(list []contender, marks []fsm.Received, policy string, tried ma
 
 // standing orders replicas by what makes a catch-up worth its time. Lag is no reason, because a lagging source must apply
 // its relay log too.
-func standing(a, b contender) int {
-	return eligibility.Compare(a.verdict.Without(eligibility.Lagging), b.verdict.Without(eligibility.Lagging))
+func standing(list []contender, a, b int) int {
+	return eligibility.Compare(list[a].among(list).Without(eligibility.Lagging), list[b].among(list).Without(eligibility.Lagging))
 }
 
 // suppliesSooner orders sources: the one that has received most, then one with the right rows, then one without
@@ -94,7 +94,7 @@ func standing(a, b contender) int {
 func suppliesSooner(list []contender, a, b int) int {
 	count := func(text string) uint64 { return position.Read(text).Count() }
 	x, y := list[a], list[b]
-	return cmp.Or(cmp.Compare(count(y.received), count(x.received)), flag(x.verdict.HasOtherRows())-flag(y.verdict.HasOtherRows()),
+	return cmp.Or(cmp.Compare(count(y.received), count(x.received)), flag(x.verdict.OtherRows().Holds())-flag(y.verdict.OtherRows().Holds()),
 		flag(x.delayed)-flag(y.delayed), cmp.Compare(count(y.applied), count(x.applied)), a-b)
 }
 
@@ -106,7 +106,7 @@ func flag(set bool) int {
 }
 
 // afterCatchUp returns the list as a successful catch-up would leave it. MySQL's sets have gaps, so the candidate
-// then goes on to the other sources.
+// then goes on to the other sources. A lagging candidate keeps that drawback, because its catch-up would be slow.
 func afterCatchUp(list []contender, candidate, source int, tried map[pair]bool) []contender {
 	list = slices.Clone(list)
 	c := &list[candidate]

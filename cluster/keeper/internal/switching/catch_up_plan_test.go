@@ -30,6 +30,7 @@ func TestPlanCatchUp(t *testing.T) {
 		delayed   = func(c *contender) { c.delayed = true }
 		away      = func(c *contender) { c.stopped, c.excluded = false, because("silent") }
 	)
+	runs := func(version string) func(*contender) { return func(c *contender) { c.version = version } }
 	const less, more = "0-1-9", "0-1-10"
 	for _, test := range []struct {
 		name   string
@@ -51,6 +52,7 @@ func TestPlanCatchUp(t *testing.T) {
 		{name: "dissent weighs less than drift", list: []contender{replica("a", less, dissents), replica("b", more, drifted, preferred)}, want: pair{"a", "b"}},
 		{name: "an uncompared crash", list: []contender{replica("a", less), replica("b", more, recovered, preferred)}, want: pair{"a", "b"}},
 		{name: "a crash weighs less than lag", list: []contender{replica("a", less, lags), replica("b", more, recovered)}},
+		{name: "the other could not follow a newer series", list: []contender{replica("a", less, runs("10.11.9")), replica("b", more, runs("11.8.2"), preferred)}, want: pair{"a", "b"}},
 		{name: "not for a drifted one", list: []contender{replica("a", less, drifted, preferred), replica("b", more)}},
 		{name: "a drifted one is the last resort", list: []contender{replica("a", less, drifted), replica("b", more, never)}, want: pair{"a", "b"}, needed: true},
 		{name: "not for one that lags", list: []contender{replica("a", less, preferred, lags), replica("b", more)}},

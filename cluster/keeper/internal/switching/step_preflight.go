@@ -15,10 +15,15 @@ func (d *driver) preflight(ctx context.Context, s *fsm.Switch) outcome {
 	ctx, cancel := context.WithTimeout(ctx, 2*d.Times.CallTimeout)
 	defer cancel()
 	d.awaitConnections(ctx, s)
+	examine := d.examinePlanned
 	if failover(s) {
-		return d.verdict(d.examineFailover(ctx, s))
+		examine = d.examineFailover
 	}
-	return d.verdict(d.examinePlanned(ctx, s))
+	checks := examine(ctx, s)
+	if !slices.ContainsFunc(checks, func(c fsm.Check) bool { return !c.OK }) {
+		checks = append(checks, d.survey.checkNamed(s)...)
+	}
+	return d.verdict(checks)
 }
 
 // refusalCodes gives some rules an error code of their own. The others fail with PreflightFailed.

@@ -25,10 +25,27 @@ func (v Survey) successors(state *fsm.State, g *fsm.HostGroup) []contender {
 			address: address, received: server.Received, applied: server.Applied, zone: state.Zone(address), verdict: verdict, excluded: verdict.Bar(),
 		})
 	}
+	v.screenOtherRows(list)
 	slices.SortStableFunc(list, func(a, b contender) int {
 		return cmp.Or(flag(b.eligible())-flag(a.eligible()), eligibility.Compare(a.verdict, b.verdict))
 	})
 	return list
+}
+
+// screenOtherRows excludes the replicas with other rows while a sound one replicates. A moment's lag of the sound one would
+// otherwise fail its preflight, and give the clients other rows for good.
+func (v Survey) screenOtherRows(list []contender) {
+	sound := slices.IndexFunc(list, func(c contender) bool {
+		beat := v.Presence.Agent(c.address)
+		replicates := beat.Receiving && beat.LagMS >= 0 && beat.DelayS == 0
+		return replicates && c.eligible() && len(c.verdict.Without(eligibility.Lagging, eligibility.Crashed).Drawbacks()) == 0
+	})
+	if sound < 0 {
+		return
+	}
+	for i, c := range list {
+		list[i].excluded = cmp.Or(c.excluded, c.verdict.OtherRows())
+	}
 }
 
 // fillSuccessor aims the dry run of a planned switch that names no candidate at the best one, and returns the ranking.
