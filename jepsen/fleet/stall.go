@@ -19,6 +19,14 @@ func (s Stall) String() string {
 	return fmt.Sprintf("the machine's longest stall was %v, until %s", s.Length.Round(time.Millisecond), s.End.UTC().Format("15:04:05.000Z"))
 }
 
+// StallDuring calls do, and returns the longest stall meanwhile.
+func StallDuring(do func()) Stall {
+	m := startStallMeter()
+	defer m.stop()
+	do()
+	return m.longest()
+}
+
 // stallMeter measures how late a timer fires.
 type stallMeter struct {
 	ask    chan struct{} // closed to stop the meter

@@ -62,7 +62,7 @@ func (l *Lab) create(name string) (err error) {
 	if number < 0 {
 		return fmt.Errorf("%w: the lab has no address for it", ErrPage)
 	}
-	h := &host{dir: l.path("hosts", name), cgroup: filepath.Join(l.cgroup.dir, name), netNS: l.net.Namespace(number)}
+	h := &host{dir: l.Dir(name), cgroup: filepath.Join(l.cgroup.dir, name), netNS: l.net.Namespace(number)}
 	// The script dies with unshare, and takes the host's processes along.
 	h.Proc, err = l.fleet.NewProc(fleet.ProcConfig{
 		Name: name, Path: "unshare", NetNS: h.netNS, KillOnClose: true,

@@ -45,7 +45,7 @@ var addresses = map[string]byte{
 // Lab is one network with the manual's hosts.
 type Lab struct {
 	fleet  *fleet.Fleet
-	net    *netns.Bridge
+	net    fault.Net
 	cgroup *cgroup
 	image  string
 	binds  []string // options of systemd-nspawn for the shared directories
@@ -57,7 +57,16 @@ type Lab struct {
 
 // NewLab creates the network. Every host starts from the root file system at the absolute path image, and gets the Debian package deb.
 // The process must run in its own namespaces (package enter), and joins the network as the applications' host.
-func NewLab(f *fleet.Fleet, image, deb string) (_ *Lab, err error) {
+func NewLab(f *fleet.Fleet, image, deb string) (*Lab, error) {
+	return labOn(netns.NewBridge, f, image, deb)
+}
+
+// NewShapedLab is NewLab with a network that can also delay packets. Every packet passes through this process.
+func NewShapedLab(f *fleet.Fleet, image, deb string) (*Lab, error) {
+	return labOn(netns.NewSwitch, f, image, deb)
+}
+
+func labOn[N fault.Net](network func(netns.Config) (N, error), f *fleet.Fleet, image, deb string) (_ *Lab, err error) {
 	l := &Lab{fleet: f, image: image, hosts: map[string]*host{}}
 	if err := l.share(deb); err != nil {
 		return nil, err
@@ -71,7 +80,7 @@ func NewLab(f *fleet.Fleet, image, deb string) (_ *Lab, err error) {
 		cfg.Hosts = append(cfg.Hosts, addresses[name])
 	}
 	cfg.Nodes = len(cfg.Hosts)
-	if l.net, err = netns.NewBridge(cfg); err != nil {
+	if l.net, err = network(cfg); err != nil {
 		return nil, err
 	}
 	if l.cgroup, err = newCgroup(); err != nil {
@@ -118,6 +127,9 @@ func (l *Lab) Hosts() []string {
 // Addr is a host's address.
 func (l *Lab) Addr(name string) string { return l.net.Addr(slices.Index(l.names, name)).String() }
 
+// Dir holds all that a host writes. A volume that is mounted there before Add becomes the host's disk; Wipe then fails.
+func (l *Lab) Dir(name string) string { return l.path("hosts", name) }
+
 // Add creates Debian hosts without zero, and powers them on.
 func (l *Lab) Add(ctx context.Context, names ...string) error {
 	return each(names, func(name string) error {
@@ -137,6 +149,26 @@ func (l *Lab) Cut(names ...string) error {
 			if other != one {
 				rules[fault.Pair{From: one, To: other}] = fault.Rule{Cut: true}
 				rules[fault.Pair{From: other, To: one}] = fault.Rule{Cut: true}
+			}
+		}
+	}
+	return l.net.Set(rules)
+}
+
+// Applications is the name of the applications' host in Shape.
+const Applications = "applications"
+
+// Shape replaces the rule for each direction between two hosts.
+func (l *Lab) Shape(rule func(from, to string) fault.Rule) error {
+	places := map[string]int{Applications: fault.Driver}
+	for number, name := range l.names {
+		places[name] = number
+	}
+	rules := map[fault.Pair]fault.Rule{}
+	for from := range places {
+		for to := range places {
+			if from != to {
+				rules[fault.Pair{From: places[from], To: places[to]}] = rule(from, to)
 			}
 		}
 	}

@@ -47,7 +47,7 @@ func (l *Lab) CutPower(names ...string) error {
 		if !h.Running() {
 			return nil
 		}
-		return os.WriteFile(filepath.Join(h.cgroup, "cgroup.freeze"), []byte("1"), 0)
+		return h.freeze()
 	})
 	return errors.Join(frozen, l.all(what, names, func(h *host) error {
 		said, err := exec.Command("nsenter", "--net="+h.netNS, "ip", "link", "set", "eth0", "down").CombinedOutput()
@@ -56,6 +56,20 @@ func (l *Lab) CutPower(names ...string) error {
 		}
 		return errors.Join(err, h.Kill(), h.sweep())
 	}))
+}
+
+// Pause stops every process of the hosts until Resume. Their kernel still answers packets.
+func (l *Lab) Pause(names ...string) error { return l.all("pause", names, (*host).freeze) }
+
+// Resume ends Pause.
+func (l *Lab) Resume(names ...string) error { return l.all("resume", names, (*host).thaw) }
+
+func (h *host) freeze() error {
+	return os.WriteFile(filepath.Join(h.cgroup, "cgroup.freeze"), []byte("1"), 0)
+}
+
+func (h *host) thaw() error {
+	return os.WriteFile(filepath.Join(h.cgroup, "cgroup.freeze"), []byte("0"), 0)
 }
 
 // Shutdown runs systemctl poweroff on the hosts together, and waits until they are off.
