@@ -71,6 +71,7 @@ DEATH    ?= process
 TURNS    ?= 1
 PICTURES ?=
 LAB      ?=
+RELEASE  ?=
 
 .PHONY: $(SUITES) $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 .NOTPARALLEL:
@@ -214,6 +215,10 @@ host-image: ## bin/_image: the Debian system of those hosts; needs root
 
 lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs commands on them, reboots them and cuts their power
 	cd jepsen/suites/hosts && ZERO_BIN=$(CURDIR)/bin go test -v -timeout 0 -run '^TestKeep$$' -keep $(CURDIR)/bin/lab
+
+availability: $(if $(RELEASE),released-packages,package) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## the same troubles on a fleet and on one plain server; SEED, COUNT (50), FLAVOR, ONLY=gap-all:3s,crash, RELEASE=677c246c; bin/availability.json
+	go build -o bin/zeroavailability ./jepsen/availability
+	bin/zeroavailability -seed $(SEED) $(if $(filter file,$(origin COUNT)),,-count $(COUNT)) -flavor '$(FLAVOR)' -only '$(ONLY)' -release '$(RELEASE)' $(ARGS)
 
 kubernetes: $(if $(call on,$(LAB)),kubernetes-load,image kubernetes-programs) backup-peers ## the chart on a Kubernetes of three nodes, with rollouts and faults; ONLY picks, FLAVOR=mysql, LAB=1 uses the kept cluster
 	go test -c -o bin/kubernetes.test ./jepsen/kubernetes

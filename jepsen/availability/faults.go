@@ -1,0 +1,114 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fault"
+)
+
+const (
+	lossShare    = 0.2
+	crashesInRow = 3
+	// hostAbsence is added to the length of lost-host, so that the host outstays every gap.
+	hostAbsence = longestSeconds * time.Second
+)
+
+// disturb breaks links for the trouble's length.
+func (k *strike) disturb(ctx context.Context, f linkFault) error {
+	if err := k.network.set(k.side, f); err != nil {
+		return err
+	}
+	return errors.Join(sleep(ctx, k.trouble.length), k.network.set(k.side, nil))
+}
+
+func (k *strike) gapLink(ctx context.Context) error {
+	if len(k.struck) == 0 {
+		return sleep(ctx, k.trouble.length)
+	}
+	return k.disturb(ctx, between(k.at.primary, k.struck[0]))
+}
+
+func (k *strike) gapHost(ctx context.Context) error { return k.disturb(ctx, around(1, k.struck...)) }
+
+func (k *strike) gapReplicas(ctx context.Context) error {
+	return k.disturb(ctx, around(1, k.at.replicas...))
+}
+
+func (k *strike) gapAll(ctx context.Context) error { return k.disturb(ctx, around(1, k.hosts...)) }
+
+func (k *strike) losePackets(ctx context.Context) error {
+	return k.disturb(ctx, around(lossShare, k.struck...))
+}
+
+// pauseHost also cuts the host's links, because a paused virtual machine acknowledges no packet.
+func (k *strike) pauseHost(ctx context.Context) error {
+	if err := k.lab.Pause(k.struck...); err != nil {
+		return err
+	}
+	return errors.Join(k.gapHost(ctx), k.lab.Resume(k.struck...))
+}
+
+func (k *strike) stallDisk(ctx context.Context) error {
+	if err := each(k.struck, func(host string) error { return k.disks[host].Break(fault.DiskHung) }); err != nil {
+		return err
+	}
+	return errors.Join(sleep(ctx, k.trouble.length), each(k.struck, func(host string) error { return k.disks[host].Heal() }))
+}
+
+func (k *strike) loseHost(ctx context.Context) error {
+	if err := k.lab.CutPower(k.struck...); err != nil {
+		return err
+	}
+	if err := sleep(ctx, hostAbsence+k.trouble.length); err != nil {
+		return err
+	}
+	return k.lab.PowerOn(ctx, k.struck...)
+}
+
+func (k *strike) onStruck(ctx context.Context, script string) error {
+	return each(k.struck, func(host string) error { return k.do(ctx, host, script) })
+}
+
+func restartDaemon(unit string) func(*strike, context.Context) error {
+	return func(k *strike, ctx context.Context) error {
+		if !k.zero {
+			return nil
+		}
+		return k.onStruck(ctx, "systemctl restart "+unit)
+	}
+}
+
+func (k *strike) restartServer(ctx context.Context) error {
+	return k.onStruck(ctx, "systemctl restart "+k.flavor)
+}
+
+// crash leaves the next start to systemd, on both sides.
+func (k *strike) crash(ctx context.Context) error {
+	k.crashes += len(k.struck)
+	return k.onStruck(ctx, "systemctl kill --kill-whom=main --signal=KILL "+k.flavor)
+}
+
+// crashesInARow kills whichever server is the primary, as soon as writes have resumed.
+func (k *strike) crashesInARow(ctx context.Context) error {
+	for {
+		if err := k.crash(ctx); err != nil || k.crashes == crashesInRow {
+			return err
+		}
+		for dead := time.Now().Add(time.Second); !k.app.wroteSince(dead); {
+			if time.Since(dead) > k.patience {
+				k.cost.note("writes did not resume after crash %d, so the others were left out", k.crashes)
+				return nil
+			}
+			if err := sleep(ctx, lookEvery); err != nil {
+				return err
+			}
+		}
+		now, err := k.roles(ctx)
+		if err != nil {
+			return err
+		}
+		k.struck = []string{now.primary}
+	}
+}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fault/disk"
+	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/suites/hosts"
+)
+
+// site is the lab with both sides.
+type site struct {
+	options
+	lab          *hosts.Lab
+	network      *network
+	disks        map[string]*disk.Ext4
+	fleet, plain *side
+}
+
+// side is the fleet or the plain server, with its application.
+type side struct {
+	*site
+	zero  bool // it is the fleet
+	hosts []string
+	port  string // for the application
+	app   *application
+}
+
+// withSite installs both sides, calls play, and removes everything.
+func withSite(ctx context.Context, o options, deb string, play func(*site) error) (err error) {
+	undo := func(step func() error) { err = errors.Join(err, step()) }
+	image, err := filepath.Abs(filepath.Join(o.bin, "_image", "root"))
+	if err != nil {
+		return err
+	}
+	place, err := fleet.TakePlace(ctx, fleet.Machine)
+	if err != nil {
+		return err
+	}
+	defer undo(place.Release)
+	f, err := fleet.New(fleet.Options{})
+	if err != nil {
+		return err
+	}
+	defer undo(f.Close)
+	s := &site{options: o, disks: map[string]*disk.Ext4{}}
+	s.fleet = &side{site: s, zero: true, hosts: []string{"db1", "db2", "db3"}, port: "6033"}
+	s.plain = &side{site: s, hosts: []string{"db4"}, port: "3306"}
+	if s.lab, err = hosts.NewShapedLab(f, image, deb); err != nil {
+		return err
+	}
+	defer undo(s.close)
+	s.network = &network{lab: s.lab, faults: map[*side]linkFault{}}
+	for _, host := range slices.Concat(s.fleet.hosts, s.plain.hosts) {
+		volume, err := disk.NewExt4(ctx, disk.Config{Dir: s.lab.Dir(host), Image: filepath.Join(f.Dir(), host+".ext4"), SizeMiB: s.diskMiB()})
+		if err != nil {
+			return err
+		}
+		s.disks[host] = volume
+	}
+	if err := each(s.sides(), func(d *side) error { return d.install(ctx) }); err != nil {
+		return fmt.Errorf("install: %w", err)
+	}
+	if err := s.network.set(s.fleet, nil); err != nil {
+		return err
+	}
+	for _, d := range s.sides() {
+		if d.app, err = d.startApplication(ctx); err != nil {
+			return err
+		}
+	}
+	log.Print("both sides are installed")
+	return play(s)
+}
+
+// journalLines bounds what is kept of each host's journal.
+const journalLines = 20_000
+
+// close keeps the journals beside the report.
+func (s *site) close() (err error) {
+	for _, d := range s.sides() {
+		if d.app != nil {
+			err = errors.Join(err, d.app.close())
+		}
+	}
+	journals := strings.TrimSuffix(s.report, ".json") + "-" + s.flavor + ".log"
+	err = errors.Join(err, s.lab.Close(), os.WriteFile(journals, []byte(s.lab.Logs(journalLines)), 0o644))
+	for _, volume := range s.disks {
+		err = errors.Join(err, volume.Close())
+	}
+	return err
+}
+
+func (s *site) sides() []*side { return []*side{s.plain, s.fleet} }
+
+// do runs a script on a host.
+func (s *site) do(ctx context.Context, host, script string) error {
+	_, err := s.lab.Run(ctx, host, script)
+	return err
+}
+
+// sqlScript runs statements as the server's root. The client and the server's unit are named after the flavour.
+func (s *site) sqlScript(statements string) string {
+	return s.flavor + " -N <<'END_OF_SQL'\n" + statements + "\nEND_OF_SQL\n"
+}
+
+// hostAt returns the host of a HOST:PORT, or nothing if the side has no such host.
+func (d *side) hostAt(address string) string {
+	for _, host := range d.hosts {
+		if strings.HasPrefix(address, d.lab.Addr(host)+":") {
+			return host
+		}
+	}
+	return ""
+}
+
+// each calls do for all items concurrently.
+func each[T any](items []T, do func(T) error) error {
+	errs := make([]error, len(items))
+	var wg sync.WaitGroup
+	for i, item := range items {
+		wg.Go(func() { errs[i] = do(item) })
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}
