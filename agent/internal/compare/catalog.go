@@ -20,8 +20,6 @@ const (
 	kindEvent    = "event"
 )
 
-var kinds = []string{kindDatabase, kindTable, kindView, kindTrigger, kindRoutine, kindEvent}
-
 // ownSchemas belong to each server alone.
 var ownSchemas = []string{"mysql", "sys", "information_schema", "performance_schema", mysql.ChecksDatabase}
 
@@ -50,54 +48,144 @@ func (s *server) schemas(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// catalogQuery selects, for a database's objects of one kind: the name, the table on which it depends, the text that the server has
-// composed, and further attributes. An event's status and times are left out: a replica disables it, and reads them in its own zone.
-func (s *server) catalogQuery(kind string) string {
-	switch kind {
-	case kindDatabase:
-		return "SELECT '', '', default_collation_name FROM information_schema.schemata WHERE BINARY schema_name="
-	case kindTable:
-		return "SELECT table_name, '', '' FROM information_schema.tables WHERE table_type<>'VIEW' AND table_schema="
-	case kindView:
-		return "SELECT table_name, '', view_definition, definer, security_type, check_option FROM information_schema.views WHERE table_schema="
-	case kindTrigger:
-		return "SELECT trigger_name, event_object_table, sql_mode, definer, action_timing, event_manipulation, action_order, action_statement " +
-			"FROM information_schema.triggers WHERE event_object_schema="
-	case kindRoutine:
-		return s.pick("SELECT name, '', CONCAT(returns, sql_mode), definer, type, security_type, is_deterministic, param_list, body FROM mysql.proc WHERE db=",
-			"SELECT routine_name, '', CONCAT_WS(' ', sql_mode, (SELECT GROUP_CONCAT(CONCAT_WS(' ', parameter_mode, parameter_name, p.dtd_identifier) ORDER BY ordinal_position) "+
-				"FROM information_schema.parameters p WHERE specific_schema=routine_schema AND p.specific_name=r.specific_name AND p.routine_type=r.routine_type)), "+
-				"definer, routine_type, security_type, is_deterministic, routine_definition FROM information_schema.routines r WHERE routine_schema=")
-	}
-	return s.pick("SELECT name, '', sql_mode, definer, interval_value, interval_field, on_completion, body FROM mysql.event WHERE db=",
-		"SELECT event_name, '', sql_mode, definer, interval_value, interval_field, on_completion, event_definition FROM information_schema.events WHERE event_schema=")
+// nameList is a list of names that one statement reads. All but listDatabases cover one database.
+type nameList int
+
+const (
+	listDatabases nameList = iota
+	listTablesAndViews
+	listNontransactional
+	listTriggers
+	listRoutines
+	listEvents
+)
+
+// entry is an object in a nameList.
+type entry struct {
+	object
+	table string // of a trigger, on some server when it was listed
 }
 
-// catalog returns a database's objects of some kinds. Only describe gives the whole definition of a table.
-func (s *server) catalog(ctx context.Context, schema string, kinds ...string) (map[object]definition, error) {
-	all := map[object]definition{}
-	for _, kind := range kinds {
-		rows, err := s.dictionary(ctx, s.catalogQuery(kind)+quote(schema))
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range rows {
-			o := object{schema, r[0], kind}
-			d := all[o]
-			d.facts = append(d.facts, part{"the definition", digest(r[1], r[3:])})
-			d.printed = append(d.printed, part{"the definition", digest(incidental.ReplaceAllString(plain(r[2]), ""))})
-			d.table = r[1]
-			all[o] = d
-		}
+// listQuery selects names of one kind. A second column has the type of a table, which may be VIEW, or the table of a trigger.
+func (s *server) listQuery(l nameList, schema string) (query, kind string) {
+	// If one database has most objects, MySQL scans those of all databases for each of the others. These hints make it begin at the
+	// database and follow the indexes. They use the aliases in information_schema's views, and an unknown alias is only a warning.
+	selectVia := func(aliases string) string {
+		return s.pick("SELECT ", "SELECT /*+ JOIN_PREFIX(cat,sch,"+aliases+") SET_VAR(max_seeks_for_key=1) */ ")
 	}
-	return all, nil
+	in := quote(schema)
+	switch l {
+	case listTablesAndViews: // MariaDB's information_schema would parse each table's definition
+		return s.pick("SHOW FULL TABLES FROM "+identifier(schema), selectVia("tbl")+"table_name, table_type FROM information_schema.tables WHERE table_schema="+in), kindTable
+	case listNontransactional:
+		return selectVia("tbl") + "table_name, table_type" + nontransactionalTables + " AND table_schema=" + in, kindTable
+	case listTriggers:
+		return selectVia("tbl,trg") + "trigger_name, event_object_table FROM information_schema.triggers WHERE event_object_schema=" + in, kindTrigger
+	case listRoutines:
+		return selectVia("rtn") + s.pick("name FROM mysql.proc WHERE db=", "routine_name FROM information_schema.routines WHERE routine_schema=") + in, kindRoutine
+	default:
+		return selectVia("evt") + s.pick("name FROM mysql.event WHERE db=", "event_name FROM information_schema.events WHERE event_schema=") + in, kindEvent
+	}
+}
+
+// list reads a list of names. A database that does not exist has no objects.
+func (s *server) list(ctx context.Context, l nameList, schema string) (entries []entry, _ error) {
+	if l == listDatabases {
+		names, err := s.schemas(ctx)
+		for _, name := range names {
+			entries = append(entries, entry{object: object{name, "", kindDatabase}})
+		}
+		return entries, err
+	}
+	query, kind := s.listQuery(l, schema)
+	rows, err := s.dictionary(ctx, query)
+	if isOneOf(err, []uint16{noSuchDatabase}) {
+		return nil, nil
+	}
+	for _, r := range rows {
+		e := entry{object: object{schema, r[0], kind}}
+		switch {
+		case kind == kindTrigger:
+			e.table = r[1]
+		case kind == kindTable && r[1] == "VIEW":
+			e.Kind = kindView
+		}
+		entries = append(entries, e)
+	}
+	return entries, err
+}
+
+// definitionQuery selects an object's name, the table on which it depends, the text that the server has composed, and further
+// attributes. An event's status and times are left out: a replica disables it, and reads them in its own zone.
+// The conditions let the server find the object without reading the others of its kind.
+func (s *server) definitionQuery(o object) string {
+	where := func(schema, name string) string {
+		return " WHERE " + schema + "=" + quote(o.Schema) + " AND " + name + "=" + quote(o.Name)
+	}
+	switch o.Kind {
+	case kindDatabase:
+		return "SELECT '', '', default_collation_name FROM information_schema.schemata WHERE schema_name=" + quote(o.Schema) + " AND BINARY schema_name=" + quote(o.Schema)
+	case kindView:
+		return "SELECT table_name, '', view_definition, definer, security_type, check_option FROM information_schema.views" + where("table_schema", "table_name")
+	case kindTrigger:
+		return "SELECT trigger_name, event_object_table, sql_mode, definer, action_timing, event_manipulation, action_order, action_statement " +
+			"FROM information_schema.triggers" + where("event_object_schema", "trigger_name")
+	case kindRoutine:
+		ofType := func(routineType string) string { // MySQL's index has the type before the name
+			return "SELECT routine_name, '', CONCAT_WS(' ', sql_mode, (SELECT GROUP_CONCAT(CONCAT_WS(' ', parameter_mode, parameter_name, p.dtd_identifier) ORDER BY ordinal_position) " +
+				"FROM information_schema.parameters p" + where("specific_schema", "p.specific_name") + " AND p.routine_type=" + quote(routineType) + ")), " +
+				"definer, routine_type, security_type, is_deterministic, routine_definition FROM information_schema.routines" + where("routine_schema", "routine_name") +
+				" AND routine_type=" + quote(routineType)
+		}
+		return s.pick("SELECT name, '', CONCAT(returns, sql_mode), definer, type, security_type, is_deterministic, param_list, body FROM mysql.proc"+where("db", "name"),
+			ofType("FUNCTION")+" UNION ALL "+ofType("PROCEDURE"))
+	}
+	return s.pick("SELECT name, '', sql_mode, definer, interval_value, interval_field, on_completion, body FROM mysql.event"+where("db", "name"),
+		"SELECT event_name, '', sql_mode, definer, interval_value, interval_field, on_completion, event_definition FROM information_schema.events"+where("event_schema", "event_name"))
+}
+
+// define reads the definition of anything but a table, for which there is describe.
+func (s *server) define(ctx context.Context, e entry) (definition, error) {
+	query := s.definitionQuery(e.object)
+	if e.Kind != kindTrigger {
+		return s.readDefinition(ctx, query, e.Name)
+	}
+	// Without a trigger's table, information_schema searches all tables. Only a trigger that is on another table needs that.
+	d, err := s.readDefinition(ctx, query+" AND event_object_table="+quote(e.table), e.Name)
+	if err != nil || d.exists() {
+		return d, err
+	}
+	const noSuchTrigger = 1360
+	err = s.exec(ctx, "SHOW CREATE TRIGGER "+identifier(e.Schema)+"."+identifier(e.Name))
+	switch {
+	case isOneOf(err, []uint16{noSuchTrigger, noSuchDatabase}):
+		return definition{}, nil
+	case endsSlice(err):
+		return definition{}, err
+	}
+	return s.readDefinition(ctx, query, e.Name) // also after another error, which leaves open whether the trigger exists
+}
+
+func (s *server) readDefinition(ctx context.Context, query, name string) (d definition, _ error) {
+	rows, err := s.dictionary(ctx, query)
+	for _, r := range rows {
+		if r[0] != name { // the server may ignore case and accents
+			continue
+		}
+		d.facts = append(d.facts, part{"the definition", digest(r[1], r[3:])})
+		d.printed = append(d.printed, part{"the definition", digest(incidental.ReplaceAllString(plain(r[2]), ""))})
+		d.table = r[1]
+	}
+	return d, err
 }
 
 var usersTables = " FROM information_schema.tables WHERE table_type<>'VIEW' AND table_schema NOT IN ('" + strings.Join(ownSchemas, "','") + "')"
 
+var nontransactionalTables = usersTables + " AND engine IN ('MyISAM','Aria','ARCHIVE','CSV')"
+
 // nontransactional lists, in order, the tables that a crash or a copy can leave with other rows.
 func (s *server) nontransactional(ctx context.Context) (tables []object, err error) {
-	rows, err := s.dictionary(ctx, "SELECT table_schema, table_name"+usersTables+" AND engine IN ('MyISAM','Aria','ARCHIVE','CSV')")
+	rows, err := s.dictionary(ctx, "SELECT table_schema, table_name"+nontransactionalTables)
 	for _, r := range rows {
 		tables = append(tables, object{r[0], r[1], kindTable})
 	}

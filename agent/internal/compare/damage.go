@@ -53,7 +53,7 @@ func (c *slice) compareDamaged(ctx context.Context, o object) error {
 	}
 	defer func() { c.servers = all }()
 	c.servers = sound
-	return c.compareObject(ctx, o, nil)
+	return c.compareObject(ctx, entry{object: o})
 }
 
 // readAgain reads the chunk at the cursor in a period without DDL on the table. For each server it returns the damage, or nil.

@@ -31,7 +31,9 @@ type Engine struct {
 	// Permit fails unless the agent's server is the order's primary and no switch is open. It is asked throughout a slice.
 	Permit func(api.CompareRequest) error
 
-	running atomic.Bool
+	running atomic.Bool // guards the fields below
+	names   *inventory  // of the unfinished comparison
+	namesAt string      // its cursor
 }
 
 // Compare works through one slice. After api.NotReady the same order may be sent again.
@@ -45,12 +47,12 @@ func (e *Engine) Compare(ctx context.Context, r api.CompareRequest) (api.Compare
 	}
 	defer e.running.Store(false)
 
-	now := time.Now()
-	c := &slice{logins: e.Logins, only: r.Only, at: at, locker: &server{address: r.Primary},
-		pace: pace{cmp.Or(r.Percent, defaultPercent), now}, ends: now.Add(time.Duration(cmp.Or(r.SliceMS, defaultSliceMS)) * time.Millisecond)}
-	if r.Nontransactional {
-		c.picked = map[object]bool{}
+	if r.Cursor == "" || r.Cursor != e.namesAt {
+		e.names, e.namesAt = newInventory(), r.Cursor
 	}
+	now, length := time.Now(), time.Duration(cmp.Or(r.SliceMS, defaultSliceMS))*time.Millisecond
+	c := &slice{logins: e.Logins, only: r.Only, nontransactional: r.Nontransactional, names: e.names, at: at, locker: &server{address: r.Primary},
+		pace: pace{cmp.Or(r.Percent, defaultPercent), now}, ends: now.Add(length)}
 	for _, address := range append([]string{r.Primary}, r.Replicas...) {
 		c.servers = append(c.servers, &server{address: address})
 	}
@@ -77,6 +79,10 @@ func (e *Engine) Compare(ctx context.Context, r api.CompareRequest) (api.Compare
 	}
 	c.answer.Done = err == nil
 	err = c.at.report(&c.answer)
+	e.namesAt = c.answer.Cursor
+	if c.answer.Done {
+		e.names = nil
+	}
 	return c.answer, err
 }
 

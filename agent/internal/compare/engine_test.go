@@ -39,7 +39,7 @@ func scenarios(t *testing.T, programs testkit.Programs) {
 		run  func(*group)
 	}{
 		{"drifts", false, drifts}, {"keys", false, keys}, {"drawn", false, drawn}, {"hot", false, hotRows}, {"ddl", false, ddlPeriods}, {"accounts", false, accounts},
-		{"details", false, details}, {"damage", false, damage}, {"unopenable", false, unopenable},
+		{"growth", false, growth}, {"meanwhile", false, meanwhile}, {"details", false, details}, {"damage", false, damage}, {"unopenable", false, unopenable},
 		{"named", false, named}, {"refusals", false, refusals}, {"locked", true, lockedRows}, {"behind", true, behind}, {"crowded", true, crowded}, {"switch", false, resumes},
 	} {
 		if *long || !s.slow {
@@ -260,7 +260,7 @@ func resumes(g *group) {
 
 // open gives a test the sessions of a slice.
 func (g *group) open(o object) *walk {
-	c := &slice{logins: g.engine.Logins, locker: &server{address: g.servers[0].Addr()}, at: cursor{Object: o}}
+	c := &slice{logins: g.engine.Logins, names: newInventory(), locker: &server{address: g.servers[0].Addr()}, at: cursor{Object: o}}
 	for _, s := range g.servers {
 		c.servers = append(c.servers, &server{address: s.Addr()})
 	}

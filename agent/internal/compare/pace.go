@@ -25,3 +25,6 @@ func (p *pace) pause(ctx context.Context) error {
 	}
 	return ctx.Err()
 }
+
+// span returns how long some work takes with its pauses.
+func (p *pace) span(work time.Duration) time.Duration { return work * 100 / time.Duration(p.percent) }

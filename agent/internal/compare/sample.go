@@ -6,9 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"time"
 
@@ -105,8 +103,12 @@ func tablesToSample(ctx context.Context, s *server) (tables []object, _ error) {
 	schemas, err := s.schemas(ctx)
 	for i := 0; err == nil && i < len(schemas); i++ {
 		err = persist(ctx, func() error {
-			catalog, err := s.catalog(ctx, schemas[i], kindTable)
-			tables = slices.AppendSeq(tables, maps.Keys(catalog))
+			entries, err := s.list(ctx, listTablesAndViews, schemas[i])
+			for _, e := range entries {
+				if e.Kind == kindTable {
+					tables = append(tables, e.object)
+				}
+			}
 			return err
 		})
 	}

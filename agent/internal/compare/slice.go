@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -40,13 +39,14 @@ func persist(ctx context.Context, f func() error) error {
 
 // slice is the work for one order.
 type slice struct {
-	logins  Logins
-	only    []string
-	picked  map[object]bool // for an order with Nontransactional; otherwise nil
-	servers []*server       // the primary first
-	locker  *server         // a second session on the primary, opened on demand
-	pace    pace
-	ends    time.Time
+	logins           Logins
+	only             []string
+	nontransactional bool // only such tables are wanted
+	names            *inventory
+	servers          []*server // the primary first
+	locker           *server   // a second session on the primary, opened on demand
+	pace             pace
+	ends             time.Time
 
 	at     cursor
 	answer api.CompareAnswer
@@ -58,29 +58,44 @@ func (c *slice) run(ctx context.Context) error {
 	if err := c.connect(ctx); err != nil {
 		return err
 	}
-	if err := c.findNontransactional(ctx); err != nil || len(c.servers) == 1 || c.picked != nil && len(c.picked) == 0 {
-		return err
-	}
-	lists, err := onAll(c.servers, func(s *server) ([]string, error) { return s.schemas(ctx) })
-	if err != nil {
-		return err
-	}
-	schemas := slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
-	schemas = slices.DeleteFunc(schemas, func(schema string) bool {
-		named := func(name string) bool { return strings.HasPrefix(name+".", schema+".") }
-		return schema < c.at.Object.Schema || len(c.only) > 0 && !slices.ContainsFunc(c.only, named)
-	})
-	if c.at.Object == (object{}) {
-		if err := c.begin(ctx, schemas); err != nil {
+	first := c.at.Object == object{}
+	var picked map[object]bool
+	if first {
+		var err error
+		picked, err = c.findNontransactional(ctx)
+		if err != nil || c.nontransactional && len(picked) == 0 {
 			return err
 		}
 	}
-	for _, schema := range schemas {
-		if err := c.compareSchema(ctx, schema); err != nil {
+	if len(c.servers) == 1 {
+		return nil
+	}
+	if err := c.names.review(ctx, c.servers); err != nil {
+		return err
+	}
+	databases, err := c.names.list(ctx, c.servers, listDatabases, "")
+	if err != nil {
+		return err
+	}
+	if first {
+		if err := c.begin(ctx, databases, picked); err != nil {
+			return err
+		}
+	}
+	for _, database := range from(databases, object{Schema: c.at.Object.Schema}) {
+		if len(c.only) > 0 && !reaches(c.only, database) {
+			continue
+		}
+		if err := c.compareDatabase(ctx, database); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// reaches reports whether one of the names is that of the database, or may be that of an object in it.
+func reaches(names []string, database entry) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name+".", database.Schema+".") })
 }
 
 func (c *slice) close(ctx context.Context) {
@@ -91,29 +106,24 @@ func (c *slice) close(ctx context.Context) {
 	closing.Wait()
 }
 
-// findNontransactional names such tables in the first answer, and notes them if the order wants no others.
-func (c *slice) findNontransactional(ctx context.Context) error {
-	first := c.at.Object == object{}
-	if !first && c.picked == nil {
-		return nil
-	}
+// findNontransactional returns the primary's tables without transactions, and names them in the answer.
+func (c *slice) findNontransactional(ctx context.Context) (map[object]bool, error) {
 	var tables []object
 	err := persist(ctx, func() (err error) {
 		tables, err = c.servers[0].nontransactional(ctx)
 		return err
 	})
-	if c.picked == nil && !endsSlice(err) { // a whole comparison covers them without this list
+	if !c.nontransactional && !endsSlice(err) { // a whole comparison covers them without this list
 		err = nil
 	}
+	found := map[object]bool{}
 	for _, o := range tables {
-		if c.picked != nil {
-			c.picked[o] = true
-		}
-		if first && c.wanted(o) && len(c.answer.Nontransactional) < api.MaxCompareResults {
+		found[o] = true
+		if c.wanted(o) && len(c.answer.Nontransactional) < api.MaxCompareResults {
 			c.answer.Nontransactional = append(c.answer.Nontransactional, o.String())
 		}
 	}
-	return err
+	return found, err
 }
 
 func (c *slice) connect(ctx context.Context) error {
@@ -134,63 +144,78 @@ func (c *slice) connect(ctx context.Context) error {
 }
 
 func (c *slice) wanted(o object) bool {
-	if c.picked != nil && !c.picked[o] {
-		return false
-	}
 	return len(c.only) == 0 || slices.Contains(c.only, o.Schema) || slices.Contains(c.only, o.String())
 }
 
 // begin refuses a name that matches nothing, which would pass, and estimates the work.
-func (c *slice) begin(ctx context.Context, schemas []string) (err error) {
-	unknown := slices.DeleteFunc(slices.Clone(c.only), func(name string) bool { return slices.Contains(schemas, name) })
-	for i := 0; i < len(schemas) && len(unknown) > 0; i++ {
-		_, catalogs, err := c.objects(ctx, schemas[i])
+func (c *slice) begin(ctx context.Context, databases []entry, nontransactional map[object]bool) (err error) {
+	unknown := slices.Clone(c.only)
+	note := func(e entry) {
+		known := e.String()
+		unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == known })
+	}
+	for _, database := range databases {
+		note(database)
+		if !reaches(unknown, database) {
+			continue
+		}
+		lists, err := c.allObjects(ctx, database)
 		if err != nil {
 			return err
 		}
-		for _, catalog := range catalogs {
-			for o := range catalog {
-				unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == o.String() })
-			}
+		for e := range merged(lists, object{}) {
+			note(e)
 		}
 	}
 	if len(unknown) > 0 {
 		return api.Errorf(api.BadRequest, "no server has %.200q outside its system databases: want DATABASE or DATABASE.TABLE", unknown[0])
 	}
-	c.at.TablesTotal, c.at.RowsTotal, err = c.servers[0].estimate(ctx, c.wanted)
+	c.at.TablesTotal, c.at.RowsTotal, err = c.servers[0].estimate(ctx, func(o object) bool {
+		return c.wanted(o) && (!c.nontransactional || nontransactional[o])
+	})
 	return err
 }
 
-// objects returns, in order, what remains to compare in a database on any server, and each server's catalog.
-func (c *slice) objects(ctx context.Context, schema string) (objects []object, catalogs []map[object]definition, err error) {
-	err = persist(ctx, func() (err error) {
-		catalogs, err = onAll(c.servers, func(s *server) (map[object]definition, error) { return s.catalog(ctx, schema, kinds...) })
-		return err
-	})
-	for _, catalog := range catalogs {
-		objects = slices.AppendSeq(objects, maps.Keys(catalog))
+// allObjects lists a database, and what it has on any server.
+func (c *slice) allObjects(ctx context.Context, database entry) ([][]entry, error) {
+	lists := [][]entry{{database}}
+	for _, l := range []nameList{listTablesAndViews, listTriggers, listRoutines, listEvents} {
+		entries, err := c.names.list(ctx, c.servers, l, database.Schema)
+		if err != nil {
+			return nil, err
+		}
+		lists = append(lists, entries)
 	}
-	slices.SortFunc(objects, object.compare)
-	return slices.DeleteFunc(slices.Compact(objects), func(o object) bool { return c.at.passed(o) || !c.wanted(o) }), catalogs, err
+	return lists, nil
 }
 
-func (c *slice) compareSchema(ctx context.Context, schema string) error {
+// objects lists a database's objects of the kinds that the order wants.
+func (c *slice) objects(ctx context.Context, database entry) ([][]entry, error) {
+	if !c.nontransactional {
+		return c.allObjects(ctx, database)
+	}
+	tables, err := c.names.list(ctx, c.servers[:1], listNontransactional, database.Schema)
+	return [][]entry{tables}, err
+}
+
+func (c *slice) compareDatabase(ctx context.Context, database entry) error {
+	schema := database.Schema
 	last := object{Schema: schema, Name: "\U0010FFFF"} // no name has this character
 	if c.at.passed(last) {
 		return nil
 	}
-	objects, catalogs, err := c.objects(ctx, schema)
+	lists, err := c.objects(ctx, database)
 	if endsSlice(err) {
 		return err
 	} else if err != nil {
 		c.answer.Uncompared = append(c.answer.Uncompared, api.Uncompared{Table: schema, Reason: "its objects cannot be listed: " + reason(err)})
-		c.at.enter(last)
-		c.at.finish()
-		return c.rest(ctx)
 	}
-	for _, o := range objects {
-		c.at.enter(o)
-		if err := persist(ctx, func() error { return c.compareObject(ctx, o, catalogs) }); endsSlice(err) {
+	for e := range merged(lists, c.at.Object) {
+		if c.at.passed(e.object) || !c.wanted(e.object) {
+			continue
+		}
+		c.at.enter(e.object)
+		if err := persist(ctx, func() error { return c.compareObject(ctx, e) }); endsSlice(err) {
 			return err
 		} else if err != nil {
 			c.uncompared(err)
@@ -200,25 +225,25 @@ func (c *slice) compareSchema(ctx context.Context, schema string) error {
 			return err
 		}
 	}
-	return nil
+	c.at.enter(last) // a listing is work too, also if it gives nothing to compare
+	c.at.finish()
+	return c.rest(ctx)
 }
 
-func (c *slice) compareObject(ctx context.Context, o object, catalogs []map[object]definition) error {
-	if o.Kind == kindTable {
-		err := c.compareTable(ctx, o)
+func (c *slice) compareObject(ctx context.Context, e entry) error {
+	if e.Kind == kindTable {
+		err := c.compareTable(ctx, e.object)
 		if damaged(err) && !endsSlice(err) {
-			return c.compareDamaged(ctx, o)
+			return c.compareDamaged(ctx, e.object)
 		}
 		return err
 	}
-	var seen []definition
-	for _, catalog := range catalogs {
-		seen = append(seen, catalog[o])
+	define := func(s *server) (definition, error) { return s.define(ctx, e) }
+	seen, err := onAll(c.servers, define)
+	if err != nil {
+		return err
 	}
-	return c.settle(ctx, seen, func(s *server) (definition, error) {
-		catalog, err := s.catalog(ctx, o.Schema, o.Kind)
-		return catalog[o], err
-	})
+	return c.settle(ctx, seen, define)
 }
 
 func (c *slice) compareTable(ctx context.Context, o object) error {
@@ -263,7 +288,9 @@ func (c *slice) rest(ctx context.Context) error {
 			return err
 		}
 	}
-	if time.Now().After(c.ends) || max(len(c.answer.Differences), len(c.answer.Uncompared)) >= api.MaxCompareResults/2 {
+	// Under constant DDL each slice lists names again. It then goes on for as long again, so that listing is at most half of the work.
+	ends := c.ends.Add(min(c.pace.span(2*c.names.relisting), overtime/4))
+	if time.Now().After(ends) || max(len(c.answer.Differences), len(c.answer.Uncompared)) >= api.MaxCompareResults/2 {
 		return errSliceOver
 	}
 	return nil
