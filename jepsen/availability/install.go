@@ -25,11 +25,10 @@ func (d *side) install(ctx context.Context) error {
 	if err := each(d.hosts, func(host string) error { return d.do(ctx, host, d.packagesScript()) }); err != nil {
 		return err
 	}
-	first := d.hosts[0]
 	if !d.zero {
-		return d.do(ctx, first, d.sqlScript("CREATE DATABASE shop; CREATE USER app IDENTIFIED BY '"+password+"'; GRANT ALL ON shop.* TO app")+d.dataScript())
+		return d.loadData(ctx, d.sqlScript("CREATE DATABASE shop; CREATE USER app IDENTIFIED BY '"+password+"'; GRANT ALL ON shop.* TO app"))
 	}
-	printed, err := d.lab.Run(ctx, first, "zeroctl setup --group orders --yes")
+	printed, err := d.lab.Run(ctx, d.hosts[0], "zeroctl setup --group orders --yes")
 	if err != nil {
 		return err
 	}
@@ -37,7 +36,7 @@ func (d *side) install(ctx context.Context) error {
 	if join == "" {
 		return errors.New("zeroctl setup has printed no line for the other hosts")
 	}
-	if err := d.do(ctx, first, "echo "+password+" | zeroctl user add app --database shop --password-stdin\n"+d.dataScript()); err != nil {
+	if err := d.loadData(ctx, "echo "+password+" | zeroctl user add app --database shop --password-stdin"); err != nil {
 		return err
 	}
 	return each(d.hosts[1:], func(host string) error { return d.do(ctx, host, join+" --yes") })
@@ -61,12 +60,26 @@ func (d *side) packagesScript() string {
 		apt-get install --yes %s`, settings, d.flavor, packages)
 }
 
-func (d *side) dataScript() string {
+// loadData runs the script that creates the account and its database, and then fills that database in several sessions.
+func (d *side) loadData(ctx context.Context, account string) error {
+	const sessions = 4
+	if err := d.do(ctx, d.hosts[0], account); err != nil {
+		return err
+	}
+	scripts := []string{d.busyTablesScript()}
+	for first := 1; first <= sessions; first++ {
+		scripts = append(scripts, fmt.Sprintf(`for i in {%d..%d..%d}; do
+			echo "CREATE TABLE t$i (id INT PRIMARY KEY); INSERT INTO t$i VALUES ($i);"
+		done | %s shop`, first, tables, sessions, d.flavor))
+	}
+	return each(scripts, func(script string) error { return d.do(ctx, d.hosts[0], script) })
+}
+
+func (d *side) busyTablesScript() string {
 	return d.sqlScript(fmt.Sprintf(`USE shop;
 		CREATE TABLE writes (id BIGINT PRIMARY KEY);
 		CREATE TABLE wide (id INT PRIMARY KEY, n INT, pad VARBINARY(%[1]d));
 		INSERT INTO wide WITH RECURSIVE s(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM s WHERE i + 1 < %[2]d) SELECT i, 0, REPEAT('x', %[1]d) FROM s;
 		CREATE TABLE bulk (id INT PRIMARY KEY, n INT, pad VARBINARY(200));
-		INSERT INTO bulk SELECT a.id * %[2]d + b.id, 0, REPEAT('x', 200) FROM wide a, wide b WHERE a.id < %[3]d ORDER BY 1`, wideBytes, wideRows, bulkRows/wideRows)) +
-		fmt.Sprintf(`for i in {1..%d}; do echo "CREATE TABLE t$i (id INT PRIMARY KEY); INSERT INTO t$i VALUES ($i);"; done | %s shop`, tables, d.flavor)
+		INSERT INTO bulk SELECT a.id * %[2]d + b.id, 0, REPEAT('x', 200) FROM wide a, wide b WHERE a.id < %[3]d ORDER BY 1`, wideBytes, wideRows, bulkRows/wideRows))
 }
