@@ -11,16 +11,25 @@ import (
 const (
 	lossShare    = 0.2
 	crashesInRow = 3
+	// lastRequests is the time in which each proxy gets two requests.
+	lastRequests = 6 * requestEvery
 	// hostAbsence is added to the length of lost-host, so that the host outstays every gap.
 	hostAbsence = longestSeconds * time.Second
 )
 
-// disturb breaks links for the trouble's length.
+// disturb breaks links for the trouble's length. The fleet's links to the application break a moment after the others, so that a commit waits
+// for its replica, as one always does on a busy primary. With the lab's few requests that would be chance, and an idle primary is easy to fence.
 func (k *strike) disturb(ctx context.Context, f linkFault) error {
+	end := time.Now().Add(k.trouble.length)
+	if k.zero {
+		if err := errors.Join(k.network.set(k.side, f.amongServers), sleep(ctx, lastRequests)); err != nil {
+			return err
+		}
+	}
 	if err := k.network.set(k.side, f); err != nil {
 		return err
 	}
-	return errors.Join(sleep(ctx, k.trouble.length), k.network.set(k.side, nil))
+	return errors.Join(sleep(ctx, time.Until(end)), k.network.set(k.side, nil))
 }
 
 func (k *strike) gapLink(ctx context.Context) error {

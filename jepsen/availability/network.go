@@ -15,6 +15,14 @@ const roundTrip = time.Millisecond
 // linkFault gives the share of packets that are lost from one host to another. It is applied to both directions.
 type linkFault func(a, b string) float64
 
+// amongServers is the fault without the application's links.
+func (f linkFault) amongServers(a, b string) float64 {
+	if a == hosts.Applications || b == hosts.Applications {
+		return 0
+	}
+	return f(a, b)
+}
+
 // network lets each side break its own links, although the lab has one set of rules.
 type network struct {
 	lab *hosts.Lab
