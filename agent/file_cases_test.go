@@ -96,7 +96,10 @@ var fileCases = map[*statefile.Row]fileCase{
 		stored: `"had"`,
 	},
 	statefile.Filters: {
-		damaged: func(r *rig) bool { return isDamage(errorOf(r.clientWatcher().VerdictWith(nil))) },
+		damaged: func(r *rig) bool {
+			v, err := r.clientWatcher().VerdictWith(nil)
+			return err == nil && v.Rows() != ""
+		},
 		write: func(r *rig) error {
 			return errorOf(r.clientWatcher().VerdictWith(map[string]string{"replicate_do_db": "shop"}))
 		},

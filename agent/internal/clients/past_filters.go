@@ -2,7 +2,6 @@ package clients
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"strings"
 
@@ -15,6 +14,15 @@ import (
 
 const removed = " (removed, but the server was not rebuilt)"
 
+// pastFilters is the content of filters.json: the values by the variables' names.
+type pastFilters map[string]string
+
+// AssumeWorst stands in for a filter, because only a filter creates the file. Status and dry runs then show what a failover
+// would find.
+func (p *pastFilters) AssumeWorst(cause error) {
+	*p = pastFilters{"replicate_*": "unknown: " + cause.Error()}
+}
+
 func (w *Watcher) filtersFile() statefile.File { return statefile.Filters.In(w.cfg.Dir) }
 
 // withPastFilters stores a replica's new filters, and returns its filters together with the removed ones.
@@ -24,10 +32,8 @@ func (w *Watcher) withPastFilters(present map[string]string, leads bool) (map[st
 	if leads {
 		return present, w.filtersFile().Remove()
 	}
-	var past map[string]string
-	if _, err := w.filtersFile().Read(&past); err != nil {
-		return nil, fmt.Errorf("read the server's past filters: %w", err)
-	}
+	var past pastFilters
+	_, unreadable := w.filtersFile().Read(&past) // past reports the error
 	all, stored := map[string]string{}, map[string]string{}
 	for name, value := range past {
 		all[name], stored[name] = value+removed, value
@@ -38,7 +44,7 @@ func (w *Watcher) withPastFilters(present map[string]string, leads bool) (map[st
 			stored[name] = value
 		}
 	}
-	if !maps.Equal(stored, past) {
+	if unreadable == nil && !maps.Equal(stored, past) {
 		if err := w.filtersFile().Write(stored); err != nil { // the present filters must be reported all the same
 			w.cfg.Log.Error("the next agent process may not notice the removal of this server's filters", "error", err)
 		}

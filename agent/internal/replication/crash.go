@@ -20,7 +20,7 @@ func (r *Restarts) crashFile() statefile.File { return statefile.Crash.In(r.Dir)
 // LastCrash returns the start time of the first process that the agent saw after the server's last crash, or 0.
 func (st Start) LastCrash() int64 { return st.lastCrash }
 
-// loadCrash reads crash.json. Only a crash creates that file, so an unreadable one counts as a crash just now.
+// loadCrash reads crash.json. Only a crash creates that file, so an unreadable one counts as a crash before the running process.
 func (r *Restarts) loadCrash() {
 	if _, err := r.crashFile().Read(&r.crash); err != nil {
 		r.Log.Warn("the time of the server's last crash is unreadable, so it counts as recent", "datasource", r.Address, "error", err)

@@ -53,7 +53,7 @@ var (
 	Crash = declare(Row{
 		Name: "crash.json", Content: "the time of MariaDB's last crash",
 		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone},
-		Damage: AssumeWorst, Consequence: "It counts as a crash just now.",
+		Damage: AssumeWorst, Consequence: "It counts as a crash before the server's last start.",
 	})
 	// Redo cannot assume the worst: any power cut may tear it, and a sound primary would then stay read-only.
 	Redo = declare(Row{
@@ -69,7 +69,7 @@ var (
 	Filters = declare(Row{
 		Name: "filters.json", Content: "the replication filters that the replica has had",
 		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind, Rebuilt},
-		Damage: Refuse, Consequence: "The replica's filters count as unreadable.",
+		Damage: AssumeWorst, Consequence: "The replica counts as having had a filter.",
 	})
 	// Verdict outlasts a clone, because only the keepers may withdraw it.
 	Verdict = declare(Row{
