@@ -288,6 +288,11 @@ func (r *rollingRestart) successor(ctx context.Context, cooled bool) (request ap
 		dry := choice.DryRun
 		request.ToIndex = dry.ToIndex
 		switch {
+		case dry.Would && cooled:
+			for _, objection := range choice.PassedOver {
+				r.say("passed over %s", objection)
+			}
+			return "", nil
 		case dry.Would, dry.Code == api.TooFrequent && !cooled:
 			return "", nil
 		case dry.Code == api.NoCandidate && !cooled:

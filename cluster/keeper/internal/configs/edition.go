@@ -47,6 +47,8 @@ func (pub *Publisher) stepsBefore(state *fsm.State, p *fsm.PublishConfig, editio
 	}
 	for _, proxy := range state.Proxies(p.Cluster) {
 		switch beat := pub.Presence.Proxy(proxy); {
+		case beat.Fresh() && beat.KnowsEdition < edition && proxy.IsInstance():
+			steps = append(steps, fmt.Sprintf("wait until the old process %s has ended its sessions after the reload, or restart proxy %s", proxy.ID, proxy.Name()))
 		case beat.Fresh() && beat.KnowsEdition < edition:
 			upgrade("proxy "+proxy.ID, proxy.Version)
 		case !beat.Fresh() && proxy.Status != fsm.StatusUnreg:
