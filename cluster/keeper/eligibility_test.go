@@ -127,6 +127,24 @@ func TestCleanStopWaitsForTheSoundReplica(t *testing.T) {
 	})
 }
 
+func TestCleanRestartOutwaitsADriftedReplica(t *testing.T) {
+	t.Parallel()
+	for booted, promoted := range map[time.Duration]bool{0: false, time.Second: false, 2 * time.Minute: true} {
+		simnet.Bubble(t, func(t *testing.T) {
+			f := troubledWorld(t, trouble{settings: "  never: " + db2 + "\n", compared: differing(db1)})
+			f.agents[0].announcesStop("0")
+			if booted > 0 {
+				f.agents[0].set(func(a *actor) { a.says = func(b *heartbeat) { b.BootedMS = booted.Milliseconds() } })
+			}
+			f.kill()
+			time.Sleep(3 * time.Second)
+			if got := f.group().Primary; (got == db1) != promoted {
+				t.Errorf("%v after a reboot, the primary is %s", booted, got)
+			}
+		})
+	}
+}
+
 func TestABarHoldsForANamedCandidate(t *testing.T) {
 	t.Parallel()
 	simnet.Bubble(t, func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -40,7 +41,29 @@ func (v Survey) AwaitsPrimary(g *fsm.HostGroup) error {
 	if left := v.coldStartLeft(g); left > 0 {
 		return api.Errorf(api.PrimaryAlive, "the group's hosts have restarted, and %s has another %v to start before a failover", primary, left.Round(time.Second))
 	}
+	if left := v.cleanRestartLeft(primary); left > 0 && v.onlyDriftedCandidates(g) {
+		return api.Errorf(api.PrimaryAlive, "every candidate has drifted, so %s has another %v to start after its clean stop", primary, left.Round(time.Second))
+	}
 	return nil
+}
+
+// cleanRestartLeft is positive while a server that was stopped cleanly, alone or with its host, is likely to return.
+func (v Survey) cleanRestartLeft(address string) time.Duration {
+	switch beat := v.Presence.Agent(address); {
+	case beat.BootedMS > 0 && !beat.HostCrashed:
+		return coldStartWait - time.Duration(beat.BootedMS)*time.Millisecond - beat.Age
+	case beat.Stopping != "" && beat.Dead:
+		return coldStartWait - time.Since(beat.Died)
+	case beat.Stopping != "" && beat.Silent:
+		return coldStartWait - beat.Age
+	}
+	return 0
+}
+
+// onlyDriftedCandidates reports whether a failover would have to give the clients rows that are known to be wrong.
+func (v Survey) onlyDriftedCandidates(g *fsm.HostGroup) bool {
+	candidates := slices.DeleteFunc(v.contenders(g, false), func(c contender) bool { return !c.eligible() })
+	return len(candidates) > 0 && !slices.ContainsFunc(candidates, func(c contender) bool { return !c.verdict.Has(eligibility.Drifted) })
 }
 
 // coldStartLeft is positive while every host that answers has restarted, and the primary still has time to start. One
