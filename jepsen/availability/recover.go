@@ -56,7 +56,7 @@ func (d *side) settle(ctx context.Context, c *cost, want health) (time.Time, err
 			log.Printf("a person is called to %v", d.hosts)
 			c.Calls++
 			c.note("a person is called: %q", why)
-			d.visit(ctx, c, now, visits > 0 && h == unwell)
+			d.visit(ctx, c, now, h == comparing, visits > 0 && h == unwell)
 			visits++
 			clear(spent)
 			last, since = time.Now(), time.Now()
@@ -78,9 +78,10 @@ func reasons(now status, complaint error) (why []string) {
 }
 
 // visit does what a person would: start what is stopped, type the commands of the findings, and acknowledge the failover.
+// A slow comparison is started anew without its pauses.
 // Called again in vain, that person also resets the hosts, because a server without a free connection takes no command.
 // A step that fails is noted, and the next look shows whether that matters.
-func (d *side) visit(ctx context.Context, c *cost, now status, again bool) {
+func (d *side) visit(ctx context.Context, c *cost, now status, slow, again bool) {
 	try := func(host, script string) {
 		ctx, cancel := context.WithTimeout(ctx, d.patience)
 		defer cancel()
@@ -107,6 +108,10 @@ func (d *side) visit(ctx context.Context, c *cost, now status, again bool) {
 			c.note("the person acknowledges %s", group.AckPending.Switch)
 			try(d.hosts[0], "zeroctl switch ack "+group.AckPending.Switch+" --reason 'a passing trouble'")
 		}
+	}
+	if slow {
+		c.note("the person compares the rows without pauses")
+		try(d.hosts[0], "zeroctl group verify orders --cancel; zeroctl group verify orders --unthrottled")
 	}
 	if again && h == unwell {
 		c.note("the person resets the hosts")
