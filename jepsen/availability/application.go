@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -32,6 +33,7 @@ type application struct {
 	pools      []*sql.DB
 	stop       context.CancelFunc
 	running    sync.WaitGroup
+	resting    atomic.Bool // no requests arrive
 
 	mu       sync.Mutex
 	acks     []time.Time
@@ -84,6 +86,9 @@ func (a *application) serve(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
+		}
+		if a.resting.Load() {
+			continue
 		}
 		if !a.admit(id) {
 			a.record(id, errNoWorker)

@@ -16,9 +16,6 @@ import (
 const attempts = 2
 
 func (s *site) playAll(ctx context.Context, troubles []trouble, r *report) error {
-	if err := each(s.sides(), func(d *side) error { return d.catchUp(ctx) }); err != nil {
-		return err
-	}
 	for i, t := range troubles {
 		for attempt := 1; ; attempt++ {
 			o, err := s.play(ctx, t)

@@ -18,7 +18,13 @@ const (
 func (s *site) diskMiB() int { return 8<<10 + 8*s.binlogMiB }
 
 // wear makes a whole side a used one again, because restarts and switches rotate the binary logs, and clones take space.
+// The application rests meanwhile, because its commits would wait behind the filling and take every connection.
 func (d *side) wear(ctx context.Context) error {
+	d.app.resting.Store(true)
+	defer d.app.resting.Store(false)
+	if err := d.catchUp(ctx); err != nil {
+		return err
+	}
 	if err := d.fillBinlogs(ctx); err != nil {
 		return fmt.Errorf("fill the binary logs: %w", err)
 	}
