@@ -108,6 +108,7 @@ var chapters = []struct {
 	{"testdata/level17-gaps.golden", gaps},
 	{"testdata/level18-standing.golden", standingSecrets},
 	{"testdata/level19-edition.golden", firstEdition},
+	{"testdata/level20-recent.golden", recentTables},
 }
 
 // story is a run through every command.

@@ -22,3 +22,17 @@ func TestWhatChecksAFailedPrimary(t *testing.T) {
 		}
 	}
 }
+
+// recentTables is a chapter of level 20.
+func recentTables(r *rig) {
+	for _, m := range r.m.State().Members() {
+		r.do(0, &RegisterMember{ID: m.ID, Name: m.Name, Address: m.Address, FeatureLevel: 20})
+	}
+	r.do(0, &RaiseFeatureLevel{Level: 20})
+	r.do(0, &StartVerify{Group: "compared", Run: VerifyRun{By: "me"}})
+	v := comparisonsOf(r)
+	v.Run.Recent = RecentPass{Servers: []ServerStart{{"v-b:1", 7}}, Started: 9, Cursor: "a key"}
+	v.RecentChecks = []RecentCheck{{ServerStart{"v-a:1", 5}, 6}}
+	r.do(0, &RecordVerify{v})
+	r.do(0, &CancelVerify{Group: "compared", By: "me"})
+}

@@ -31,6 +31,8 @@ type Verification struct {
 	// The state machine derives these two. RecordVerify cannot set them.
 	Agreed []Agreement
 	Doubts []Doubt
+
+	RecentChecks []RecentCheck `level:"20"` // the last one of each server
 }
 
 // VerifyRun is one comparison. Its states are those of a task. The zero value means none.
@@ -58,6 +60,8 @@ type VerifyRun struct {
 	Skipped    []Omission // servers
 	Uncompared []Omission // tables and other objects
 	Truncated  bool       // Uncompared is full, and more objects were not compared
+
+	Recent RecentPass `level:"20"` // goes before the run's other work
 }
 
 // Running reports whether the run is open.
@@ -132,12 +136,13 @@ func (t *txn) changeVerification(group string, change func(*Verification) *Refus
 }
 
 func (r VerifyRun) bounded() bool {
-	return max(len(r.Only), len(r.Uncompared)) <= MaxVerifyItems && max(len(r.Servers), len(r.Skipped)) <= 2*maxGroupSlots &&
-		len(r.Cursor) <= maxVerifyCursor
+	return max(len(r.Only), len(r.Uncompared)) <= MaxVerifyItems && max(len(r.Servers), len(r.Skipped), len(r.Recent.Servers)) <= 2*maxGroupSlots &&
+		max(len(r.Cursor), len(r.Recent.Cursor)) <= maxVerifyCursor
 }
 
 func (t *txn) endVerifyRun(v *Verification, why string) {
 	v.Run.State, v.Run.Ended, v.Run.Error, v.Run.Cursor = TaskCancelled, t.header.Time, clip(why), ""
+	v.Run.Recent = RecentPass{}
 }
 
 // StartVerify opens a run. An operator's run replaces an automatic one over the tables without transactions, which is then
@@ -205,7 +210,7 @@ func (c *RecordVerify) apply(t *txn) ([]byte, *Refusal) {
 		case r.Version != v.Version:
 			return refuse(CodeStaleGeneration, "the comparisons of host group %s are at version %d, not %d", r.Group, v.Version, r.Version)
 		case !r.Run.bounded() || !r.Full.bounded() || max(len(r.Differences), len(r.Nontransactional)) > MaxVerifyItems ||
-			max(len(r.Copies), len(r.Starts)) > maxGroupSlots:
+			max(len(r.Copies), len(r.Starts), len(r.RecentChecks)) > maxGroupSlots:
 			return refuse(CodeTooLarge, "a list in the comparisons of host group %s is too long", r.Group)
 		}
 		next := c.Record

@@ -101,7 +101,7 @@ var orders = []row{
 		topic: "Orders to agents", roles: keeper,
 		reads: names{
 			api.LoadFetch, api.BinlogFetch, api.StateFetch, api.PreflightDatasource, api.WaitPosition, api.RewindInspect,
-			api.DonorInspect, api.RecipientInspect, api.CompareDatasource,
+			api.DonorInspect, api.RecipientInspect, api.CompareDatasource, api.RecentTablesFetch,
 		},
 		changes: names{
 			api.PrepareDatasource, api.FenceDatasource, api.PromoteDatasource, api.FollowDatasource, api.RestoreDatasource,

@@ -4,6 +4,24 @@ package api
 // It is read-only, and the agent keeps nothing between two orders. A CompareAnswer answers it.
 const CompareDatasource = "CompareDatasource"
 
+// RecentTablesFetch asks an agent which tables its MariaDB server wrote shortly before it crashed. It is read-only. RecentTables
+// answers it, and an error means that any table may be among them.
+const RecentTablesFetch = "RecentTablesFetch"
+
+// MaxRecentBytes bounds the JSON of the names in RecentTables, so that they fit into one order.
+const MaxRecentBytes = 256 << 10
+
+// RecentTablesRequest is the body of RecentTablesFetch.
+type RecentTablesRequest struct {
+	After   int64 `json:"after,omitempty"`   // unix seconds; earlier crash recoveries have been checked
+	Crashed bool  `json:"crashed,omitempty"` // the last one has not, whatever its time
+}
+
+// RecentTables names the tables in which a crash has most likely left other rows.
+type RecentTables struct {
+	Tables []string `json:"tables,omitempty"` // each DATABASE.NAME; some may not exist
+}
+
 // Limits of a comparison.
 const (
 	MaxCompareSliceMS = 60_000
@@ -26,6 +44,8 @@ type CompareRequest struct {
 	Percent int `json:"percent,omitempty"`
 	// Nontransactional chooses only the tables whose engine has no transactions. Without Replicas, the agent just lists them.
 	Nontransactional bool `json:"nontransactional,omitempty"`
+	// Recent chooses only these tables, and those that some server lacks. It needs AgentTasks.CanCompareRecent.
+	Recent *RecentTables `json:"recent,omitempty"`
 }
 
 // CompareAnswer is the result of one slice.

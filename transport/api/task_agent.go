@@ -31,6 +31,8 @@ type AgentTasks struct {
 	CanRewind bool `json:"canRewind,omitempty"`
 	// CanCompare means that the agent obeys CompareDatasource.
 	CanCompare bool `json:"canCompare,omitempty"`
+	// CanCompareRecent means that it also answers RecentTablesFetch, and knows CompareRequest.Recent.
+	CanCompareRecent bool `json:"canCompareRecent,omitempty"`
 	// InspectsClones means that the agent answers DonorInspect and RecipientInspect.
 	InspectsClones bool `json:"inspectsClones,omitempty"`
 	// Rebuild says why the server cannot rejoin without a clone: it is errant, or the binary logs that it needs
