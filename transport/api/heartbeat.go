@@ -152,6 +152,8 @@ type Grant struct {
 	Drift  string `json:"drift,omitempty"`
 	// Uncompared means that the server has failed as the primary, and that its rows were not compared since.
 	Uncompared bool `json:"uncompared,omitempty"`
+	// Replaced goes to the agent of a MySQL server that does not replicate, if a lossless failover last took the primary role from it.
+	Replaced *Replacement `json:"replaced,omitempty"`
 
 	History *History `json:"history,omitempty"` // nil: the group was never rewound
 	// HoldReads tells a proxy that reads wait too, because the primary lacks writes, or may show rows that a failover or
