@@ -35,6 +35,7 @@ const (
 	typeSetBrake          Type = 86
 	typeAckSwitch         Type = 87
 	typeRecordHook        Type = 88
+	typeMarkWhole         Type = 89
 	typeSetReplica        Type = 80
 	typeSetDegraded       Type = 81
 	typeBeginReign        Type = 82
@@ -168,6 +169,7 @@ func init() {
 	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))
 	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil), (*SetLoss)(nil))
 	enter(StandingLevel, (*SetStandingSecret)(nil), (*LapseKeys)(nil))
+	enter(20, (*MarkWhole)(nil))
 }
 
 // enter puts commands of one level into the table.

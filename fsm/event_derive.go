@@ -88,6 +88,8 @@ func (t *txn) describe(c Command, id string) Event {
 		return own("SwitchStart", EventStarted, s.Reason, "hostGroup=%s id=%s kind=%s from=%s to=%s", s.Group, s.ID, s.Kind, s.FromAddress, to)
 	case *AbortSwitch:
 		return own("SwitchAbort", EventOK, c.Reason, "hostGroup=%s id=%s", first[Switch](t.Txn, tableSwitches, key(c.ID)).Group, c.ID)
+	case *MarkWhole:
+		return own("GroupWhole", EventOK, "all servers are back after a failover that lost nothing", "hostGroup=%s id=%s", c.Group, c.Switch)
 	case *StartTask:
 		request := "BackupCreate"
 		if c.Kind == TaskClone {

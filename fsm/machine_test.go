@@ -109,6 +109,7 @@ var chapters = []struct {
 	{"testdata/level18-standing.golden", standingSecrets},
 	{"testdata/level19-edition.golden", firstEdition},
 	{"testdata/level20-recent.golden", recentTables},
+	{"testdata/level20-rearm.golden", rearmedFailovers},
 }
 
 // story is a run through every command.

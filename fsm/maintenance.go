@@ -39,12 +39,16 @@ type Pending struct {
 	Since  int64 // end of the failover
 }
 
-// pendingUntil returns the time of the automatic acknowledgement, or 0 if none is pending.
+// pendingUntil returns the end of the last automatic failover's block, or 0 if none is pending.
 func (g *HostGroup) pendingUntil() int64 {
 	if g.Pending.Switch == "" || g.Settings.AckAfter <= 0 {
 		return 0
 	}
-	return g.Pending.Since + g.Settings.AckAfter
+	until := g.Pending.Since + g.Settings.AckAfter
+	if g.ArmsItself() && g.Rearm.Whole {
+		return min(until, g.LimitedUntil())
+	}
+	return until
 }
 
 // AckPending returns the unacknowledged failover that blocks automatic switches, and the end of
@@ -58,7 +62,7 @@ func (g *HostGroup) AckPending(now int64) (id string, until int64) {
 
 // CooldownLeft is how long the group has to wait for its next switch.
 func (g *HostGroup) CooldownLeft(now int64) time.Duration {
-	if g.LastEnd == 0 {
+	if g.LastEnd == 0 || g.Rearm.Whole && g.Rearm.Switch == g.LastSwitch {
 		return 0
 	}
 	if g.LastEnd-now > g.Settings.Cooldown {
@@ -94,16 +98,22 @@ func (t *txn) restrained(c *RequestSwitch, g *HostGroup, superseding bool) (warn
 		return nil, refuse(CodeBraked, "the brake is on, %s; only an operator may switch (zeroctl brake off)", brake)
 	case g.Maintenance.Active(now):
 		return nil, refuse(CodeMaintenance, "host group %s is in maintenance, %s; only an operator may switch it (zeroctl group maintenance %s off)", g.Name, g.Maintenance, g.Name)
-	case pending != "" && !superseding && !c.CleanStop: // R23: a superseding failover continues the same incident
+	case pending == "" || superseding || c.CleanStop: // R23: a superseding failover continues the same incident
+	case g.ArmsItself() && g.LimitedUntil() > now:
+		return nil, refuse(CodeAckPending, "host group %s has reached switch.failovers_per_hour (%d); the next automatic failover is allowed from %s on, or after `zeroctl switch ack %s`", g.Name, g.Settings.FailoversPerHour, utc(until), pending)
+	case g.ArmsItself():
+		return nil, refuse(CodeAckPending, "host group %s has not had all its servers back since failover %s; without them the next automatic failover is allowed from %s on (switch.auto_ack_after), or after `zeroctl switch ack %s`", g.Name, pending, utc(until), pending)
+	default:
 		return nil, refuse(CodeAckPending, "host group %s: nobody has acknowledged the failover %s yet; the next one by itself is allowed after `zeroctl switch ack %s`, or from %s on (switch.auto_ack_after)", g.Name, pending, pending, utc(until))
 	}
 	return nil, nil
 }
 
 // awaitAck marks a completed automatic failover as pending. After a clean stop, only a possible loss needs an operator.
-func (g *HostGroup) awaitAck(s *Switch, now int64) {
+func (t *txn) awaitAck(g *HostGroup, s *Switch) {
 	if s.Kind == KindFailover && !s.ByOperator && s.State == StateDone && (!s.CleanStop || s.MayBeLost != "") {
-		g.Pending = Pending{Switch: s.ID, Since: now}
+		t.noteFailover(g, s)
+		g.Pending = Pending{Switch: s.ID, Since: t.header.Time}
 	}
 }
 

@@ -111,6 +111,7 @@ type HostGroup struct {
 	Reopened      int64      `level:"16"` // when an operator last gave up the writes of a Shortfall
 	Loss          Loss       `level:"16"`
 	LastGap       uint64     `level:"17"` // index of the last entry that may have given up writes; see Lossless
+	Rearm         Rearm      `level:"20"`
 }
 
 // Settings are a group's rules of switching, parsed by the leader.
@@ -142,6 +143,8 @@ type Settings struct {
 	CloneAlone      bool     `level:"15"` // a lossless primary without a replica can donate one
 	VerifyEvery     int64    `level:"16"` // between two comparisons of the data; 0: no schedule
 	Edition         int      `level:"19"` // of the configuration, for behaviour without a key; see editionLevels
+
+	FailoversPerHour int `level:"20"` // up to which failover arms itself; 0: it never does
 }
 
 // Switch is the record of one switch.

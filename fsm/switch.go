@@ -330,7 +330,7 @@ func (c *AdvanceSwitch) apply(t *txn) ([]byte, *Refusal) {
 		if s.Kind != KindFailover || c.From != StateRequested && c.From != StatePreflight && c.From != StateVoting {
 			g.LastEnd = t.header.Time
 		}
-		g.awaitAck(&s, t.header.Time)
+		t.awaitAck(&g, &s)
 	}
 	t.put(tableSwitches, &s)
 	t.put(tableGroups, &g)

@@ -165,6 +165,8 @@ type GroupSettings struct {
 	CloneAlone      bool     `json:"cloneAlone,omitempty"`
 	Observers       []string `json:"observers,omitempty"`
 	CrossZoneAck    bool     `json:"crossZoneAck,omitempty"`
+
+	FailoversPerHour int `json:"failoversPerHour,omitempty"`
 }
 
 // GroupDetail is what GroupList adds when one group is asked for by name.

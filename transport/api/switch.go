@@ -152,6 +152,10 @@ type Ack struct {
 type PendingAck struct {
 	Switch string    `json:"switch"`
 	Until  time.Time `json:"until"` // when the next automatic failover is allowed anyway
+	// ArmsItself means that no operator is needed: the block ends once all servers are back, but not before LimitedUntil.
+	ArmsItself bool `json:"armsItself,omitempty"`
+	// LimitedUntil is set while the group has reached failovers_per_hour.
+	LimitedUntil time.Time `json:"limitedUntil,omitzero"`
 }
 
 // SwitchCandidate is a replica that the keeper has weighed as the new primary.

@@ -61,6 +61,8 @@ type CloneStartRequest struct {
 	Force   bool   `json:"force,omitempty"` // replace a server that is not empty
 	// HoldWrites lets the keepers close a primary that has no other acknowledging replica, until the clone ends.
 	HoldWrites bool `json:"holdWrites,omitempty"`
+	// DeleteFirst lets the server delete its data before the copy, if its volume has no room for both. It implies Force.
+	DeleteFirst bool `json:"deleteFirst,omitempty"`
 }
 
 // CloneCancelRequest cancels the running clone of a datasource.

@@ -35,6 +35,10 @@ type AgentTasks struct {
 	CanCompareRecent bool `json:"canCompareRecent,omitempty"`
 	// InspectsClones means that the agent answers DonorInspect and RecipientInspect.
 	InspectsClones bool `json:"inspectsClones,omitempty"`
+	// CanDeleteFirst means that the agent obeys CloneDatasourceRequest.DeleteFirst.
+	CanDeleteFirst bool `json:"canDeleteFirst,omitempty"`
+	// Deleted means that a clone has deleted the server's data to make room, and that no clone has succeeded since.
+	Deleted bool `json:"deleted,omitempty"`
 	// Rebuild says why the server cannot rejoin without a clone: it is errant, or the binary logs that it needs
 	// were purged. Unsaved means that the agent has no copy of the errant transactions.
 	Rebuild string `json:"rebuild,omitempty"`
@@ -51,7 +55,15 @@ type CloneDatasourceRequest struct {
 	Donor     Peer   `json:"donor"`
 	Force     bool   `json:"force,omitempty"`
 	Urgent    bool   `json:"urgent,omitempty"` // a rewind keeps writes closed until this clone ends, so it is not throttled
+	// DeleteFirst says whether a server without room for two copies may delete its own. Empty: only MySQL does.
+	DeleteFirst string `json:"deleteFirst,omitempty"`
 }
+
+// The values of CloneDatasourceRequest.DeleteFirst.
+const (
+	DeleteAllowed     = "allowed"      // an operator has said so
+	DeleteIfRedundant = "if-redundant" // it needs a permit with ClonePermitRequest.Deletes
+)
 
 // CancelCloneRequest orders an agent to give up a clone and keep the old data.
 type CancelCloneRequest struct {
@@ -71,6 +83,9 @@ type ClonePermitRequest struct {
 	Donor    string `json:"donor,omitempty"`    // a datasource's address; default: the keepers choose
 	External bool   `json:"external,omitempty"` // the donor is outside the group
 	Swap     bool   `json:"swap,omitempty"`
+	// Deletes, with Swap, asks to delete the data before there is a copy. Position has the GTIDs of that data.
+	Deletes  bool   `json:"deletes,omitempty"`
+	Position string `json:"position,omitempty"`
 }
 
 // ClonePermitAnswer permits a clone. The permit is void once the agent has seen a stamp above Stamp.

@@ -21,7 +21,9 @@ switch.clone_alone false true
 switch.verify_every 0s 7d
 stop_service.enabled false true
 basic.reads_without_lease forever 30s
-basic.unpin_after_routines false true`} {
+basic.unpin_after_routines false true`, 2: `
+switch.failovers_per_hour 0 5
+a clone needs room a clone makes room delete-data`} {
 		got := ""
 		for _, d := range defaults {
 			if d.Edition == edition {
@@ -57,7 +59,7 @@ func TestEveryDefault(t *testing.T) {
 		}
 		head, written := fmt.Sprintf("edition: %d\n", d.Edition), map[string]string{}
 		for _, other := range defaults {
-			if other.Edition <= d.Edition {
+			if other.Edition <= d.Edition && other.Key != "" {
 				written[other.Key] = other.New
 			}
 		}

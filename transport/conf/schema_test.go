@@ -45,6 +45,7 @@ var sample = map[string]string{
 	"switch.never":                          "10.0.0.1:3306, 10.0.0.2:3306",
 	"switch.safe_lag":                       "0",
 	"switch.auto_ack_after":                 "0",
+	"switch.failovers_per_hour":             "30",
 	"switch.failsafe":                       "true",
 	"switch.auto_clone":                     "true", "switch.clone_alone": "true", "switch.verify_every": "7d",
 	"switch.cross_zone_ack":        "true",

@@ -53,6 +53,8 @@ type Switch struct {
 	CrossZoneAck bool
 	// VerifyEvery is the pause between two comparisons of the servers' data; 0: no schedule.
 	VerifyEvery time.Duration
+	// FailoversPerHour is the number of automatic failovers in an hour up to which failover arms itself; 0: it never does.
+	FailoversPerHour int
 }
 
 // Policies of a failover: what it may lose.
@@ -85,6 +87,8 @@ type switchValues struct {
 	crossZoneAck  optional[bool]
 	cloneAlone    optional[bool]
 	verifyEvery   optional[time.Duration]
+
+	failoversPerHour optional[int64]
 }
 
 const maxLoad = 10000
@@ -118,6 +122,7 @@ func readSwitch(m *mapping) switchValues {
 		never:            readCandidates(m, "never"),
 		safeLag:          m.duration("safe_lag"),
 		autoAckAfter:     m.duration("auto_ack_after"),
+		failoversPerHour: m.integer("failovers_per_hour"),
 		failsafe:         m.boolean("failsafe"),
 		hungAfter:        readHungAfter(m),
 		autoClone:        m.boolean("auto_clone"),
@@ -178,6 +183,7 @@ func (v switchValues) over(base switchValues) switchValues {
 		never:            v.never.over(base.never),
 		safeLag:          v.safeLag.over(base.safeLag),
 		autoAckAfter:     v.autoAckAfter.over(base.autoAckAfter),
+		failoversPerHour: v.failoversPerHour.over(base.failoversPerHour),
 		failsafe:         v.failsafe.over(base.failsafe),
 		hungAfter:        v.hungAfter.over(base.hungAfter),
 		autoClone:        v.autoClone.over(base.autoClone),
@@ -211,6 +217,7 @@ func (v switchValues) resolve() Switch {
 		Never:            v.never.or(""),
 		SafeLag:          v.safeLag.or(presetTime("switch.safe_lag")),
 		AutoAckAfter:     v.autoAckAfter.or(presetTime("switch.auto_ack_after")),
+		FailoversPerHour: int(v.failoversPerHour.or(0)),
 		Failsafe:         v.failsafe.or(false),
 		HungAfter:        v.hungAfter.or(presetTime("switch.hung_after")),
 		AutoClone:        v.autoClone.or(false),

@@ -16,6 +16,8 @@ var (
 	StrangerWrites     = critical("stranger-writes", "Wait until a semi-sync replica has received those writes.")
 	SwitchOpen         = warning("switch-open", "Wait, or read the switch's record. Never restart replication on a replica that is still applying.")
 	FailoverUnreviewed = warning("failover-unreviewed", "Read the switch's record, fix the cause, and acknowledge the failover.")
+	FailoverRearming   = note("failover-rearming", "Nothing: failover arms itself when all servers are back.")
+	FailoverLimited    = warning("failover-limited", "Find out why the primaries keep failing. Failover arms itself at the named time.")
 	SwitchHookFailed   = warning("switch-hook-failed", "Read the switch's record, do the hook's work by hand, and acknowledge the switch.")
 	Maintenance        = warning("maintenance", "End the maintenance when the work is done.")
 	NoReplica          = note("no-replica", "Add a replica to the group's write list.")

@@ -61,6 +61,7 @@ switch:
   # never: 10.0.1.13:3306,10.0.1.14:3306
   safe_lag: 10s                       # skip a replica with more lag if another is eligible (default 10s; 0: any)
   auto_ack_after: 1h                  # the next automatic failover waits for an acknowledgement, or this long (default 1h; 0: no wait)
+  failovers_per_hour: 0               # up to this many, that wait ends once all servers are back and nothing was lost (default 0)
 
 # Clients are greeted with the version and collation of the first group's primary.
 host_groups:

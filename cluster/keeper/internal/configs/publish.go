@@ -163,7 +163,7 @@ func settings(parsed *conf.Config, g *conf.HostGroup) fsm.Settings {
 		Cooldown: int64(s.Frequency), DrainTimeout: int64(s.DrainTimeout), FenceTimeout: int64(s.FenceTimeout),
 		PushWhenFail: parsed.PushWhenFail,
 		AutoFailover: s.AutoFailover, Policy: s.Policy, Probes: s.PingCount, Prefer: commaList(s.Prefer), Never: commaList(s.Never),
-		AckAfter: int64(s.AutoAckAfter), SafeLag: int64(s.SafeLag),
+		AckAfter: int64(s.AutoAckAfter), FailoversPerHour: s.FailoversPerHour, SafeLag: int64(s.SafeLag),
 		Failsafe:  s.Failsafe,
 		HungAfter: int64(s.HungAfter),
 		AutoClone: s.AutoClone, CloneAlone: s.CloneAlone,
