@@ -48,6 +48,7 @@ type HelloRequest struct {
 	Cluster     string `json:"cluster,omitempty"`     // config_name of a proxy
 	Incarnation string `json:"incarnation,omitempty"` // random per start
 	Address     string `json:"address,omitempty"`     // a proxy's MySQL address or an agent's datasource
+	Overlaps    bool   `json:"overlaps,omitempty"`    // the caller closes its older command connection itself, after the orders in flight
 }
 
 // HelloAnswer introduces the keeper.
@@ -57,6 +58,7 @@ type HelloAnswer struct {
 	MemberID  string     `json:"memberId"`
 	Name      string     `json:"name"`
 	Leader    LeaderHint `json:"leader"`
+	Relays    bool       `json:"relays,omitempty"` // as the caller asked, all further bytes go to the leader and come from it
 }
 
 // LeaderHint is the data of a NotLeader answer.

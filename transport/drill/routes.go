@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -43,10 +44,34 @@ func KeeperTrials(link any, voters []api.Voter, self string) (list []Check) {
 			if err != nil && self == "" && slices.ContainsFunc(aliases(d, voters), func(a string) bool { return greet(ctx, d, a, v) == nil }) {
 				err = nil
 			}
-			return nil, err
+			return nil, withDetour(link, v, err)
 		}))
 	}
 	return list
+}
+
+// shortDetour is how long a follower may relay a daemon's connection before the broken route to the leader is reported.
+const shortDetour = time.Minute
+
+// relayed is a transport.Client, whose connection to the leader may lead through a follower.
+type relayed interface {
+	Detour() (leaderID, follower string, since time.Time)
+}
+
+// withDetour revises the failed trial of a keeper that the daemon reaches through a follower.
+func withDetour(link any, v api.Voter, err error) error {
+	r, able := link.(relayed)
+	if err == nil || !able {
+		return err
+	}
+	switch leader, follower, since := r.Detour(); {
+	case leader != v.ID:
+		return err
+	case time.Since(since) < shortDetour:
+		return nil
+	default:
+		return fmt.Errorf("keeper %s relays the connection, because the direct route fails: %w", follower, err)
+	}
 }
 
 // greet wants one of some keepers to answer at address.

@@ -20,6 +20,8 @@ type Dialer struct {
 	// Proves says that the caller checks the peer's identity before it sends any data. The last good addresses then serve
 	// without a limit. Otherwise they serve for five minutes after DNS gave them, and not if DNS says "no such host".
 	Proves bool
+	// Again is the pause after which an unanswered connection attempt gets another beside it; 0: the kernel repeats the SYN.
+	Again time.Duration
 }
 
 // Route is how a name was reached. It is zero for an IP address or a Unix socket.
@@ -38,7 +40,7 @@ func (d Dialer) DialContext(ctx context.Context, network, address string) (net.C
 func (d Dialer) Dial(ctx context.Context, network, address string) (net.Conn, Route, error) {
 	host, port, err := net.SplitHostPort(address)
 	if _, notIP := netip.ParseAddr(host); err != nil || notIP == nil || host == "" || strings.HasPrefix(network, "unix") {
-		conn, err := d.Net.DialContext(ctx, network, address)
+		conn, err := d.connect(ctx, network, address)
 		return conn, Route{}, err
 	}
 	ctx, cancel := d.bound(ctx)
@@ -88,7 +90,7 @@ func (d Dialer) bound(ctx context.Context) (context.Context, context.CancelFunc)
 func (d Dialer) first(ctx context.Context, network string, addrs []netip.Addr, port string) (net.Conn, error) {
 	address := net.JoinHostPort(addrs[0].String(), port)
 	if len(addrs) == 1 {
-		return d.Net.DialContext(ctx, network, address)
+		return d.connect(ctx, network, address)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -106,7 +108,7 @@ func (d Dialer) first(ctx context.Context, network string, addrs []netip.Addr, p
 			rest <- conn
 		}
 	}()
-	conn, err := d.Net.DialContext(ctx, network, address)
+	conn, err := d.connect(ctx, network, address)
 	if err == nil {
 		cancel()
 	} else {

@@ -30,7 +30,7 @@ func newKeepalive(inv *Invoker) *keepalive {
 // that would come before PingInterval has passed.
 func (k *keepalive) tick(now time.Time) error {
 	late := now.Sub(k.due) > k.period
-	heard := k.inv.started.Add(time.Duration(k.inv.received.Load()))
+	heard := k.inv.Heard()
 	left := k.inv.cfg.PingInterval - now.Sub(heard)
 	if k.due = k.due.Add(k.period * max(1, (left+k.period-1)/k.period)); k.due.Before(now) {
 		k.due = now.Add(k.period)
@@ -54,4 +54,14 @@ func (k *keepalive) tick(now time.Time) error {
 		return fmt.Errorf("%w: nothing came for %v", ErrPeerSilent, now.Sub(heard).Round(time.Millisecond))
 	}
 	return nil
+}
+
+// Heard returns when the peer's last byte came, or else when the invoker was made.
+func (inv *Invoker) Heard() time.Time { return inv.started.Add(time.Duration(inv.received.Load())) }
+
+// SendPing queues a [Ping] and returns. [Invoker.Heard] shows the answer.
+func (inv *Invoker) SendPing() error {
+	_, err := inv.out.put(context.Background(), &Message{Kind: KindRequest, ID: pingID, Name: Ping}, urgent, false)
+	inv.out.signal()
+	return err
 }
