@@ -29,19 +29,21 @@ func (v Verification) RecentCheckOf(address string) RecentCheck {
 // since, not even in its recently written tables. Its GTIDs do not prove its rows: crash recovery can leave an XA COMMIT ONE
 // PHASE prepared, and can keep the effect of a TRUNCATE that is in no binary log. It is false without verify_every, because
 // no comparison would end it.
-func Uncompared(s *State, address string) bool {
-	return replacedUnless(s, address, func(v Verification, failed int64) bool {
+func Uncompared(s *State, address string) bool { return len(UncomparedFailovers(s, address)) > 0 }
+
+// UncomparedFailovers returns the start times of the failovers for which a server is Uncompared.
+func UncomparedFailovers(s *State, address string) []int64 {
+	return uncheckedFailovers(s, address, func(v Verification, failed int64) bool {
 		return v.checkedSince(address, failed) || v.RecentCheckOf(address).At > failed
 	})
 }
 
 // NotFullyCompared is like Uncompared, but only a rebuild or a run over all tables ends it.
 func NotFullyCompared(s *State, address string) bool {
-	return replacedUnless(s, address, func(v Verification, failed int64) bool { return v.checkedSince(address, failed) })
+	return len(uncheckedFailovers(s, address, func(v Verification, failed int64) bool { return v.checkedSince(address, failed) })) > 0
 }
 
-// replacedUnless reports whether a failover has replaced a server that needs a comparison for that, and is not checked since.
-func replacedUnless(s *State, address string, checked func(v Verification, failed int64) bool) (found bool) {
+func uncheckedFailovers(s *State, address string, checked func(v Verification, failed int64) bool) (times []int64) {
 	eachBy(s.txn(), tableSwitches, byOldPrimary, key(address, KindFailover), func(failover *Switch) bool {
 		g := s.Group(failover.Group)
 		if g == nil || g.Removed || !slices.Contains(g.Datasources, address) {
@@ -49,10 +51,12 @@ func replacedUnless(s *State, address string, checked func(v Verification, faile
 		}
 		comparesAfterFailover := !g.IsMySQL() && g.Settings.VerifyEvery > 0 && len(g.Datasources) > 1
 		replaced := failover.Committed() && len(failover.Steps) > 0
-		found = comparesAfterFailover && replaced && !checked(VerificationOf(s, g), failover.Steps[0].Time)
-		return !found
+		if comparesAfterFailover && replaced && !checked(VerificationOf(s, g), failover.Steps[0].Time) {
+			times = append(times, failover.Steps[0].Time)
+		}
+		return true
 	})
-	return found
+	return times
 }
 
 // checkedSince reports whether a server was rebuilt after a time, or was in a run over all tables, whatever the result.

@@ -36,3 +36,10 @@ func (a Accounts) DialVerify(ctx context.Context, address string) (conn *sql.Con
 func (a Accounts) DialAgent(ctx context.Context) (conn *sql.Conn, end func(), err error) {
 	return core.DialOwn(ctx, a.s.shared, a.s.shared.Cfg.User, a.s.shared.Cfg.Password)
 }
+
+// EachStart visits the server's starts that its newest binary logs show, the last one first, until visit returns false.
+// started is in unix seconds. before has the paths of the earlier logs, and crashed means that the last of them has no Stop
+// event. visit must be quick, because it holds one of the agent's sessions.
+func EachStart(ctx context.Context, s *Server, visit func(started int64, crashed bool, before []string) bool) error {
+	return core.EachStart(ctx, s.shared, visit)
+}
