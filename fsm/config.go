@@ -188,12 +188,14 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 		g.Step = StepIdle
 		g.Datasources = spec.Datasources
 		t.recordDatasources(&g)
-		if len(old.Datasources) == 1 && len(old.Recorded) == 0 && spec.Settings.CloneAlone {
+		clonesAlone := len(old.Recorded) == 0 && spec.Settings.CloneAlone
+		if len(old.Datasources) == 1 && (clonesAlone || spec.Settings.WriteAlone) {
 			g.Degraded = Degraded{Since: max(t.header.Time, 1), Why: "its first replica has not caught up yet", By: byFirstReplica, Index: t.index}
 		}
 	}
 	g.Settings = spec.Settings
-	if old.WaitsForReplica() && !g.WaitsForReplica() {
+	g.configureAlone()
+	if old.KeepsWrites() && !g.KeepsWrites() {
 		t.noteGap(&g)
 	}
 	if r := t.configureApart(old, &g); r != nil {

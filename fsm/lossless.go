@@ -5,7 +5,7 @@ import "fmt"
 // losslessLevel is the feature level from which HostGroup.LastGap is kept.
 const losslessLevel = 17
 
-// WaitsForReplica reports whether the group confirms a commit only after a replica has it, and never gives that up by itself.
+// WaitsForReplica reports whether the group confirms a commit only after a replica has it, and its policy keeps such commits.
 func (g *HostGroup) WaitsForReplica() bool {
 	return g.Settings.Policy != PolicyAvailable && !g.Degraded.On() && len(g.Datasources) > 1
 }
@@ -13,7 +13,7 @@ func (g *HostGroup) WaitsForReplica() bool {
 // Lossless names the stretch of a group's history in which no acknowledged write can have been lost. Switchovers, lossless
 // failovers and complete restarts keep the name, and a name that has ended never returns. It is empty while nothing is promised.
 func (g *HostGroup) Lossless(s *State) string {
-	if s.FeatureLevel() < losslessLevel || !g.WaitsForReplica() || g.IsFrozen() {
+	if s.FeatureLevel() < losslessLevel || !g.KeepsWrites() || g.IsFrozen() {
 		return ""
 	}
 	return fmt.Sprintf("%.8s.%d.%d", s.ClusterID(), g.Decided, g.LastGap)

@@ -110,6 +110,7 @@ var chapters = []struct {
 	{"testdata/level19-edition.golden", firstEdition},
 	{"testdata/level20-recent.golden", recentTables},
 	{"testdata/level20-rearm.golden", rearmedFailovers},
+	{"testdata/level20-alone.golden", loneWriters},
 }
 
 // story is a run through every command.

@@ -144,7 +144,8 @@ type Settings struct {
 	VerifyEvery     int64    `level:"16"` // between two comparisons of the data; 0: no schedule
 	Edition         int      `level:"19"` // of the configuration, for behaviour without a key; see editionLevels
 
-	FailoversPerHour int `level:"20"` // up to which failover arms itself; 0: it never does
+	FailoversPerHour int  `level:"20"` // up to which failover arms itself; 0: it never does
+	WriteAlone       bool `level:"20"` // see MayWriteAlone
 }
 
 // Switch is the record of one switch.

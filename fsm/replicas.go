@@ -38,6 +38,8 @@ type Degraded struct {
 	By        string
 	Restoring bool
 	Index     uint64 // of the entry that last changed it
+	// Alone means that the group is degraded under write_alone. It stays so until a member has all that was written (R44).
+	Alone bool `level:"20"`
 }
 
 // On reports whether the group is recorded as degraded.
@@ -173,6 +175,8 @@ type SetDegraded struct {
 	Version uint64
 	Why     string
 	By      string
+	// Received holds the known positions when a primary begins to write alone, because its restart waits for no replica (R44).
+	Received []Received `level:"20"`
 }
 
 func (*SetDegraded) commandType() Type { return typeSetDegraded }
@@ -190,7 +194,7 @@ func (c *SetDegraded) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeSwitchInProgress, "switch %s of host group %s is open: its record does not change", old.OpenSwitch, c.Group)
 	case old.RecordVersion != c.Version:
 		return nil, refuse(CodeStaleGeneration, "the record of host group %s has version %d, not %d", c.Group, old.RecordVersion, c.Version)
-	case c.To == SemiSyncOff && old.Settings.Policy != PolicyAvailable:
+	case c.To == SemiSyncOff && !old.MayDegrade():
 		return nil, refuse(CodeInvalidSwitch, "host group %s: its policy is %s, its commits wait", c.Group, cmp.Or(old.Settings.Policy, PolicyLossless))
 	case c.To == SemiSyncOff && d.On() && !d.Restoring, c.To == SemiSyncRestoring && (!d.On() || d.Restoring), c.To == SemiSyncOn && !d.Restoring:
 		return nil, refuse(CodeBadRequest, "host group %s: degraded is %v, restoring is %v: semi-sync cannot become %q", c.Group, d.On(), d.Restoring, c.To)
@@ -204,10 +208,10 @@ func (c *SetDegraded) apply(t *txn) ([]byte, *Refusal) {
 	case SemiSyncRestoring:
 		g.Degraded.Restoring, g.Degraded.Index = true, t.index
 	case SemiSyncOff:
-		if !d.On() {
-			g.Degraded.Since, g.Degraded.Why, g.Degraded.By = max(t.header.Time, 1), clip(c.Why), clip(c.By)
-		}
-		g.Degraded.Restoring, g.Degraded.Index = false, t.index
+		t.degrade(&g, clip(c.Why), clip(c.By))
+	}
+	if len(c.Received) > 0 {
+		g.Received = c.Received
 	}
 	g.RecordVersion = t.index
 	t.put(tableGroups, &g)
@@ -247,6 +251,9 @@ func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool, enlist []strin
 	if state != ReplicaMember && !(joining && state == ReplicaJoining && fallsOnJoining(g, s)) && !t.fallsOnNeighbour(g, s) {
 		return refuse(CodeNotRecorded, "switch %s: %s is %q in the record of host group %s, want %q", s.ID, s.ToAddress, state, g.Name, ReplicaMember)
 	}
+	if r := g.checkCaughtUp(s); r != nil {
+		return r
+	}
 	rows := slices.DeleteFunc(slices.Clone(g.Recorded), func(r Recorded) bool { return r.Address == s.ToAddress })
 	if s.Position.GTIDPos != "" && g.replica(s.FromAddress) < 0 && g.apart(s.ToAddress, s.FromAddress, t.zone) == "" {
 		rows = append(rows, Recorded{Address: s.FromAddress, State: ReplicaMember, Index: t.index, Since: t.header.Time, Why: s.ID})
@@ -266,8 +273,9 @@ func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool, enlist []strin
 	g.Stranger, g.Shortfall, g.Shutdown = Stranger{}, Shortfall{}, Shutdown{} // all describe the old primary
 	// The new primary is promoted with semi-sync on.
 	g.Degraded = Degraded{}
-	if len(rows) == 0 && cmp.Or(s.Policy, g.Settings.Policy) == PolicyAvailable && g.Settings.Policy == PolicyAvailable {
-		g.Degraded = Degraded{Since: max(t.header.Time, 1), Why: "no other replica is recorded", By: s.ID, Index: t.index}
+	available := cmp.Or(s.Policy, g.Settings.Policy) == PolicyAvailable && g.Settings.Policy == PolicyAvailable
+	if len(rows) == 0 && (available || g.MayWriteAlone()) {
+		t.degrade(g, "no other replica is recorded", s.ID)
 	}
 	return nil
 }
@@ -286,6 +294,10 @@ func (t *txn) recordThaw(g *HostGroup) {
 	primary := g.Datasources[g.Writable]
 	g.giveBack(func(address string) bool { return address == primary })
 	t.recordApart(g, primary)
+	if g.MayWriteAlone() { // R44
+		t.degrade(g, "the keepers were restored: the primary may have written alone since", "thaw")
+		g.Degraded.Restoring = true
+	}
 }
 
 // recordDatasources marks replicas that left the configuration as leaving. They count until they

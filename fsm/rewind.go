@@ -240,8 +240,8 @@ func (t *txn) commitRewind(g *HostGroup) {
 	g.Stranger, g.Shortfall, g.Degraded = Stranger{}, Shortfall{}, Degraded{}
 	g.begin(t.index, []Received{{Address: primary, Position: g.Rewind.Position}})
 	t.noteGap(g)
-	if g.Settings.Policy == PolicyAvailable && len(g.Datasources) > 1 {
-		g.Degraded = Degraded{Since: max(t.header.Time, 1), Why: "no replica is rebuilt yet", By: "rewind " + g.Rewind.ID, Index: t.index}
+	if g.MayDegrade() && len(g.Datasources) > 1 {
+		t.degrade(g, "no replica is rebuilt yet", "rewind "+g.Rewind.ID)
 	}
 }
 

@@ -11,6 +11,8 @@ type Confirmed struct {
 	// Lossless, in a grant, names the stretch of history in which no acknowledged write can have been lost. Unlike Era it outlasts
 	// switchovers and lossless failovers. It is empty if the keepers promise nothing.
 	Lossless string `json:"lossless,omitempty"`
+	// Alone, in a grant, means that the primary writes alone, and that a lossless failover needs all that it has now (R44).
+	Alone bool `json:"alone,omitempty"`
 }
 
 // ConfirmedByGroup holds a proxy's positions by the names of the host groups.

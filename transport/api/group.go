@@ -44,7 +44,10 @@ type Group struct {
 
 	Flavor string `json:"flavor,omitempty"` // FlavorMySQL, or empty for MariaDB
 
-	Protections []Protection `json:"protections,omitempty"` // only in the leader's ClusterView
+	Protections  []Protection `json:"protections,omitempty"`  // only in the leader's ClusterView
+	SingleLosses []SingleLoss `json:"singleLosses,omitempty"` // likewise
+
+	WriteAlone bool `json:"writeAlone,omitempty"` // the primary goes on when no replica acknowledges
 
 	Verify *VerifySummary `json:"verify,omitempty"` // nil: its data was never compared, and it has no schedule for that
 }
@@ -163,6 +166,7 @@ type GroupSettings struct {
 	Never           []string `json:"never,omitempty"`
 	AutoClone       bool     `json:"autoClone,omitempty"`
 	CloneAlone      bool     `json:"cloneAlone,omitempty"`
+	WriteAlone      bool     `json:"writeAlone,omitempty"`
 	Observers       []string `json:"observers,omitempty"`
 	CrossZoneAck    bool     `json:"crossZoneAck,omitempty"`
 

@@ -74,4 +74,5 @@ type Degraded struct {
 	Why       string `json:"why"`
 	By        string `json:"by"`
 	Restoring bool   `json:"restoring,omitempty"` // commits are about to wait again
+	Alone     bool   `json:"alone,omitempty"`     // under write_alone: no replica is promoted until one has caught up
 }

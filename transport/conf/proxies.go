@@ -13,7 +13,7 @@ import (
 )
 
 // keepersKeys are read only by keepers. Older proxies refuse them as unknown.
-var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ack", "failovers_per_hour", "observers", "verify_every"}
+var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ack", "failovers_per_hour", "observers", "verify_every", "write_alone"}
 
 // ForProxies returns a valid document in a form that older proxies accept: in the basic syntax, and without the keys
 // that only keepers read. Keys that only newer proxies know become comments, which [FromKeepers] restores.
@@ -81,6 +81,7 @@ func proxiesView(content []byte) *Config {
 	forget := func(s *Switch) {
 		s.AutoClone, s.CloneAlone, s.CrossZoneAck, s.Prefer, s.Never = false, false, false, "", ""
 		s.VerifyEvery, s.FailoversPerHour = 0, 0
+		s.WriteAlone = false
 	} // only keepers act on these
 	c.Warnings, c.digest, c.explicit = nil, "", nil
 	forget(&c.Switch)

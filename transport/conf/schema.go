@@ -110,6 +110,7 @@ var schema = []Key{
 	boolean("switch.failsafe", "false", "Keep the primary writable while no keeper is reachable, provided that the agents of all replicas promise to refuse promotion. Every agent of the group then needs --listen, and every proxy a join file or --lend-token-ref."),
 	boolean("switch.auto_clone", "false", "Rebuild a replica automatically when it cannot rejoin, because it has errant transactions or needs purged binary logs. The agents must be set up for clones."),
 	boolean("switch.clone_alone", "false", "A lossless primary without a replica can donate one. Writes go on until a single server has its first replica, and wait in the proxies during a later rebuild."),
+	boolean("switch.write_alone", "false", "The primary goes on when no replica acknowledges, and no replica is promoted until one has caught up. What is written meanwhile is lost if the primary's disk is lost. It has no effect under the policy available."),
 	boolean("switch.cross_zone_ack", "false", "Only replicas outside the primary's zone acknowledge writes, so the loss of a zone loses none. Every agent needs --zone."),
 	duration("switch.verify_every", 0, 0, 365*24*time.Hour, "Compare the definitions and rows of all servers this long after the last comparison, and the tables without transactions after each clone or restart. 0 disables both."),
 

@@ -47,7 +47,7 @@ var sample = map[string]string{
 	"switch.auto_ack_after":                 "0",
 	"switch.failovers_per_hour":             "30",
 	"switch.failsafe":                       "true",
-	"switch.auto_clone":                     "true", "switch.clone_alone": "true", "switch.verify_every": "7d",
+	"switch.auto_clone":                     "true", "switch.clone_alone": "true", "switch.write_alone": "true", "switch.verify_every": "7d",
 	"switch.cross_zone_ack":        "true",
 	"host_groups[].observers":      "10.0.0.6:3306",
 	"switch.hung_after":            "1m",

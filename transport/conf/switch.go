@@ -49,6 +49,8 @@ type Switch struct {
 	AutoClone bool
 	// CloneAlone lets a lossless primary without an acknowledging replica be the donor of one.
 	CloneAlone bool
+	// WriteAlone lets a lossless primary go on without a replica, which is then not promoted until it has caught up.
+	WriteAlone bool
 	// CrossZoneAck lets only replicas outside the primary's zone acknowledge writes.
 	CrossZoneAck bool
 	// VerifyEvery is the pause between two comparisons of the servers' data; 0: no schedule.
@@ -85,6 +87,7 @@ type switchValues struct {
 	hungAfter     optional[time.Duration]
 	autoClone     optional[bool]
 	crossZoneAck  optional[bool]
+	writeAlone    optional[bool]
 	cloneAlone    optional[bool]
 	verifyEvery   optional[time.Duration]
 
@@ -127,6 +130,7 @@ func readSwitch(m *mapping) switchValues {
 		hungAfter:        readHungAfter(m),
 		autoClone:        m.boolean("auto_clone"),
 		cloneAlone:       m.boolean("clone_alone"),
+		writeAlone:       m.boolean("write_alone"),
 		crossZoneAck:     m.boolean("cross_zone_ack"),
 		verifyEvery:      m.duration("verify_every"),
 	}
@@ -188,6 +192,7 @@ func (v switchValues) over(base switchValues) switchValues {
 		hungAfter:        v.hungAfter.over(base.hungAfter),
 		autoClone:        v.autoClone.over(base.autoClone),
 		cloneAlone:       v.cloneAlone.over(base.cloneAlone),
+		writeAlone:       v.writeAlone.over(base.writeAlone),
 		crossZoneAck:     v.crossZoneAck.over(base.crossZoneAck),
 		verifyEvery:      v.verifyEvery.over(base.verifyEvery),
 	}
@@ -222,6 +227,7 @@ func (v switchValues) resolve() Switch {
 		HungAfter:        v.hungAfter.or(presetTime("switch.hung_after")),
 		AutoClone:        v.autoClone.or(false),
 		CloneAlone:       v.cloneAlone.or(false),
+		WriteAlone:       v.writeAlone.or(false),
 		CrossZoneAck:     v.crossZoneAck.or(false),
 		VerifyEvery:      v.verifyEvery.or(0),
 	}

@@ -53,6 +53,7 @@ switch:
   failsafe: false                     # stay writable without keepers while all replicas promise to refuse promotion (default false)
   auto_clone: false                   # rebuild a replica that cannot rejoin (default false)
   clone_alone: false                  # a lossless primary without a replica can donate one (default false)
+  write_alone: false                  # the primary goes on when no replica acknowledges (default false)
   verify_every: 0                     # pause between two comparisons of the servers' rows (default 0: none)
   cross_zone_ack: false               # only replicas outside the primary's zone acknowledge (default false)
   hung_after: 10s                     # a primary that runs and answers nobody is killed and replaced; 0: never (default 10s)

@@ -1,0 +1,45 @@
+package fsm
+
+// MayWriteAlone reports whether the keepers let a lossless primary go on when no replica acknowledges (R44).
+func (g *HostGroup) MayWriteAlone() bool {
+	return g.Settings.WriteAlone && g.Settings.Policy != PolicyAvailable && len(g.Datasources) > 1
+}
+
+// MayDegrade reports whether commits go on without a replica, by the policy or by write_alone.
+func (g *HostGroup) MayDegrade() bool {
+	return g.Settings.Policy == PolicyAvailable || g.MayWriteAlone()
+}
+
+// KeepsWrites reports whether only an operator can give up a confirmed commit: a replica has it, or no replica is promoted.
+func (g *HostGroup) KeepsWrites() bool { return g.WaitsForReplica() || g.Degraded.Alone }
+
+// degrade records that commits wait for no replica. A group that is degraded already keeps its first cause.
+func (t *txn) degrade(g *HostGroup, why, by string) {
+	d := &g.Degraded
+	if !d.On() {
+		d.Since, d.Why, d.By = max(t.header.Time, 1), why, by
+	}
+	d.Restoring, d.Index, d.Alone = false, t.index, g.MayWriteAlone()
+}
+
+// configureAlone adapts Degraded.Alone to a new configuration. Turning write_alone off leaves it set, because the replicas
+// still lack what was written.
+func (g *HostGroup) configureAlone() {
+	switch {
+	case g.Degraded.Alone && len(g.Datasources) == 1:
+		g.Degraded = Degraded{}
+	case g.Settings.Policy == PolicyAvailable:
+		g.Degraded.Alone = false
+	case g.Degraded.On() && g.MayWriteAlone():
+		g.Degraded.Alone = true
+	}
+}
+
+// checkCaughtUp refuses to replace a primary that has written alone, unless the candidate has reached its fenced position or
+// an operator accepts the loss (R44).
+func (g *HostGroup) checkCaughtUp(s *Switch) *Refusal {
+	if !g.Degraded.Alone || s.Position.GTIDPos != "" || s.Policy == PolicyAvailable {
+		return nil
+	}
+	return refuse(CodeInvalidSwitch, "switch %s: %s has written alone, and %s has not caught up", s.ID, s.FromAddress, s.ToAddress)
+}
