@@ -111,6 +111,7 @@ var chapters = []struct {
 	{"testdata/level20-recent.golden", recentTables},
 	{"testdata/level20-rearm.golden", rearmedFailovers},
 	{"testdata/level20-alone.golden", loneWriters},
+	{"testdata/level20-pauses.golden", pauses},
 }
 
 // story is a run through every command.

@@ -194,6 +194,8 @@ type Switch struct {
 	CleanStop         bool `level:"15"` // see RequestSwitch
 	AcceptDifferences bool `level:"15"`
 	CloseLockHolders  bool `level:"15"`
+
+	Pause Pause `level:"20"`
 }
 
 // Prepared is a candidate whose agent confirmed that it is prepared.

@@ -271,6 +271,8 @@ type AdvanceSwitch struct {
 	Joining bool `level:"4"`
 	// Enlist names replicas that join the record at the commit, because they are outside the new primary's zone.
 	Enlist []string `level:"9"`
+
+	Pause Pause `level:"20"`
 }
 
 func (*AdvanceSwitch) commandType() Type { return typeAdvanceSwitch }
@@ -353,6 +355,7 @@ func (c *AdvanceSwitch) choose(t *txn, s *Switch) *Refusal {
 
 // fill copies the transition's results into the record.
 func (c *AdvanceSwitch) fill(s *Switch) {
+	s.Pause.add(c.Pause)
 	if len(c.Checks) > 0 {
 		s.Checks = append(slices.Clone(s.Checks), c.Checks...)
 	}
