@@ -34,6 +34,7 @@ var layers = []layer{
 	// Package syscall lacks some of epoll's and TCP's constants.
 	{dir: "transport/relay", own: []string{"transport/resolve"}, libs: []string{"golang.org/x/sys/unix"}},
 	// Package syscall lacks the locks and access lists of Windows.
+	{dir: "transport/distance", own: []string{}, libs: []string{"golang.org/x/sys/unix"}},
 	{dir: "transport/durable", own: []string{}, libs: []string{"golang.org/x/sys/windows"}},
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},
 	{dir: "transport/zabbix", own: []string{}, libs: []string{}},

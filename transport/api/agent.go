@@ -144,6 +144,8 @@ type AgentState struct {
 	HostCrashed bool `json:"hostCrashed,omitempty"` // as in the heartbeat (R36)
 	Empty       bool `json:"empty,omitempty"`       // as in the heartbeat (R42)
 
+	Commits *Commits `json:"commits,omitempty"` // nil from an older agent
+
 	Unreached string `json:"unreached,omitempty"` // why the login of StateFetchRequest.Reach failed
 
 	// As in the heartbeat.
@@ -151,4 +153,12 @@ type AgentState struct {
 	ServerUUID string `json:"serverUuid,omitempty"`
 	GTIDPurged string `json:"gtidPurged,omitempty"`
 	ClosedLog  string `json:"closedLog,omitempty"`
+}
+
+// Commits shows whether the commits of a primary can end.
+type Commits struct {
+	NeedReplica  bool   `json:"needReplica"`  // each waits for a replica's acknowledgement
+	Replicas     uint64 `json:"replicas"`     // semi-sync replicas that are connected
+	Waiting      uint64 `json:"waiting"`      // sessions that wait now
+	Acknowledged uint64 `json:"acknowledged"` // commits, since the server's start
 }

@@ -8,10 +8,14 @@ type ReadServer struct {
 	Recorded bool `json:"recorded,omitempty"`
 	// Unfit is why the server serves no reads now.
 	Unfit string `json:"unfit,omitempty"`
+	// Tier ranks the read servers by their distance from the proxy; 0 is the nearest. A read goes to the lowest tier that can serve it.
+	Tier int `json:"tier,omitempty"`
 
 	// Only a proxy sets these. Weight is 0 for a server outside the group's read list.
 	Weight int    `json:"weight,omitempty"`
 	Reads  uint64 `json:"reads,omitempty"` // since the proxy's start
+	// RoundTripUS is the round-trip time from the proxy; 0: unknown.
+	RoundTripUS int64 `json:"roundTripUs,omitempty"`
 	// Transactions counts the read-only transactions that have their snapshot on the server now.
 	Transactions int `json:"transactions,omitempty"`
 	// InUse: the server has such a transaction, or may get one at any moment.

@@ -81,9 +81,12 @@ type Switch struct {
 	Open       bool            `json:"open"`
 	Code       Code            `json:"code"` // of the outcome; OK while open and when done
 	Error      string          `json:"error,omitempty"`
-	BlackoutMS float64         `json:"blackoutMs,omitempty"` // from stopping to recovering, as the leaders stamped it
+	BlackoutMS float64         `json:"blackoutMs,omitempty"` // from the hold of writes until a commit could be acknowledged again
 	Progress   string          `json:"progress,omitempty"`   // of an open failover whose new primary is still applying
 	TotalMS    float64         `json:"totalMs"`
+
+	// CommitsWaited means that no replica acknowledged yet at the end of BlackoutMS and OutageMS, so clients waited longer.
+	CommitsWaited bool `json:"commitsWaited,omitempty"`
 
 	Warnings   []string     `json:"warnings,omitempty"` // shown to the operator who requested the switch
 	Ack        *Ack         `json:"ack,omitempty"`
