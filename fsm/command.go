@@ -24,6 +24,7 @@ const (
 	typeAdvanceSwitch     Type = 51
 	typeCastVote          Type = 52
 	typeAbortSwitch       Type = 53
+	typeSetStopping       Type = 54
 	typeExpireSessions    Type = 60
 	typeRaiseClusterEpoch Type = 70
 	typeMarkState         Type = 71
@@ -169,7 +170,7 @@ func init() {
 	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))
 	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil), (*SetLoss)(nil))
 	enter(StandingLevel, (*SetStandingSecret)(nil), (*LapseKeys)(nil))
-	enter(20, (*MarkWhole)(nil))
+	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil))
 }
 
 // enter puts commands of one level into the table.

@@ -112,6 +112,7 @@ var chapters = []struct {
 	{"testdata/level20-rearm.golden", rearmedFailovers},
 	{"testdata/level20-alone.golden", loneWriters},
 	{"testdata/level20-pauses.golden", pauses},
+	{"testdata/level20-stops.golden", announcedStops},
 }
 
 // story is a run through every command.

@@ -112,6 +112,7 @@ type HostGroup struct {
 	Loss          Loss       `level:"16"`
 	LastGap       uint64     `level:"17"` // index of the last entry that may have given up writes; see Lossless
 	Rearm         Rearm      `level:"20"`
+	Stopping      string     `level:"20"` // the primary, while it has announced a clean stop
 }
 
 // Settings are a group's rules of switching, parsed by the leader.

@@ -185,6 +185,9 @@ type Grant struct {
 	ClosedForClone bool `json:"closedForClone,omitempty"`
 
 	Membership *Membership `json:"membership,omitempty"` // to a replica's agent; nil from an older keeper
+
+	// NoFailover tells a dead primary's agent that automatic failover is blocked, so that the server's start need not wait for one.
+	NoFailover bool `json:"noFailover,omitempty"`
 }
 
 // Membership says whether a host group could rely on a replica if another server stopped now.
