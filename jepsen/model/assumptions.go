@@ -79,7 +79,7 @@ func Assumptions() []Assumption {
 			Note: "The agent turns it on again. A write in between is an errant transaction.",
 		},
 		{
-			Rules: list("R15", "R22"), Text: "The agent or its guard runs, and may kill the server.",
+			Rules: list("R15", "R22", "R43"), Text: "The agent or its guard runs, and may kill the server.",
 			Kinds: list("guard-down", "server-unkillable"),
 			Note:  "Nothing can fence a server whose agent and guard both hang. The proxies then still refuse its writes (R12).",
 		},

@@ -104,7 +104,7 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R15", Title: "Fence before the lease ends", Modelled: true,
-			Text:    "The agent makes its server read-only, or kills the server, before the lease ends.",
+			Text:    "The agent makes its server read-only, or kills the server, before the lease ends. R43 is the one exception.",
 			Without: "The old primary still takes writes when the leader promotes the candidate.",
 		},
 		{
@@ -348,6 +348,17 @@ func Rules() []Rule {
 				"The keepers record the first transaction before the file goes, and only the server with that transaction loses the file.",
 			},
 			Without: "A primary that lost its volume opens without data, or a replica that lost its volume tells a failover that no write is missing.",
+		},
+		{
+			ID: "R43", Title: "A primary whose commits wait may outlive its lease", Modelled: true, Mutants: slices.Clone(pendingGuards),
+			Text: "The agent does not kill a lossless primary while its pending read_only blocks new writes, and its commits need a semi-sync replica.",
+			Details: []string{
+				"That is no confirmed fence, so a failover stops every semi-sync replica (R19).",
+				"The agent kills when the statement fails, semi-sync goes off, a stranger acknowledges, or a later generation appears.",
+				"The guard kills when the agent stops watching.",
+				"A failover that an operator forces with the policy available may miss a running write of a direct client.",
+			},
+			Without: "A short gap in the network kills a healthy primary. Without its conditions, a replaced primary confirms a write.",
 		},
 	}
 	for i := range rules {

@@ -30,6 +30,7 @@ func SmallModels() []Small {
 			return explore(confirmedState{}, confirmedSteps(without))
 		}},
 		{"R40", outcomeGuards, func(without string) (int, string, []string) { return explore(outcomeState{}, outcomeSteps(without)) }},
+		{"R43", pendingGuards, func(without string) (int, string, []string) { return explore(pendingState{}, pendingSteps(without)) }},
 	}
 }
 
