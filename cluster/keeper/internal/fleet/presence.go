@@ -29,6 +29,7 @@ type Presence struct {
 type proxyEntry struct {
 	at   time.Time
 	beat api.ProxyHeartbeatRequest
+	gap  Gap
 
 	leaseless map[string]time.Time // never changed once stored
 }
@@ -36,6 +37,7 @@ type proxyEntry struct {
 type agentEntry struct {
 	at   time.Time
 	beat api.AgentHeartbeatRequest
+	gap  Gap
 	dead int // consecutive heartbeats that reported the server dead
 
 	died time.Time // of the first of those heartbeats
@@ -52,6 +54,19 @@ type Contact struct {
 	Heard  bool          // a heartbeat came in this term
 	Age    time.Duration // of that heartbeat; without one, of the term
 	Silent bool          // Age exceeds a lease
+	Gap    Gap           // the last one in this term; zero: none
+}
+
+// Gap is a time in which several heartbeats in a row were lost.
+type Gap struct{ From, To time.Time }
+
+// nextGap returns the last gap of a holder whose heartbeat has just come. previous is when the one before came, if any did.
+func (p *Presence) nextGap(last Gap, previous time.Time) Gap {
+	gap := Gap{From: cmp.Or(previous, p.since), To: now()}
+	if gap.To.Sub(gap.From) < p.lease*3/4 {
+		return last
+	}
+	return gap
 }
 
 // Fresh reports whether a heartbeat came within the last lease.
@@ -113,7 +128,7 @@ func (p *Presence) Proxy(row *fsm.Proxy) ProxyBeat {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	e, heard := p.proxies[ProxyKey(row.Cluster, row.ID)]
-	return ProxyBeat{e.beat, p.contact(e.at, heard), e.leaseless}
+	return ProxyBeat{e.beat, p.contact(e.at, e.gap, heard), e.leaseless}
 }
 
 // Agent returns the last heartbeat of a datasource's agent.
@@ -122,18 +137,18 @@ func (p *Presence) Agent(address string) AgentBeat {
 	defer p.mu.Unlock()
 	e, heard := p.agents[address]
 	return AgentBeat{
-		AgentHeartbeatRequest: e.beat, Contact: p.contact(e.at, heard),
+		AgentHeartbeatRequest: e.beat, Contact: p.contact(e.at, e.gap, heard),
 		DeadBeats: e.dead, Died: e.died, PositionBefore: e.before, AppliedBefore: e.appliedBefore, Unmoved: time.Since(e.moved), shut: e.shut,
 	}
 }
 
 // The caller of contact must hold the lock.
-func (p *Presence) contact(at time.Time, heard bool) Contact {
+func (p *Presence) contact(at time.Time, gap Gap, heard bool) Contact {
 	if !heard {
 		at = p.since
 	}
 	age := time.Since(at)
-	return Contact{Heard: heard, Age: age, Silent: age > p.lease}
+	return Contact{Heard: heard, Age: age, Silent: age > p.lease, Gap: gap}
 }
 
 func (p *Presence) beatProxy(key string, beat api.ProxyHeartbeatRequest) {
@@ -142,6 +157,7 @@ func (p *Presence) beatProxy(key string, beat api.ProxyHeartbeatRequest) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	last, e := p.proxies[key], proxyEntry{at: now(), beat: beat, leaseless: map[string]time.Time{}}
+	e.gap = p.nextGap(last.gap, last.at)
 	for _, group := range beat.Leaseless {
 		e.leaseless[group] = e.at
 		if since, still := last.leaseless[group]; still && last.beat.Stamps[group] == beat.Stamps[group] && e.at.Sub(last.at) < p.lease {
@@ -161,7 +177,7 @@ func (p *Presence) OthersReplaying(self *fsm.Proxy) (groups []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for key := range p.replaying {
-		if e, heard := p.proxies[key]; !p.contact(e.at, heard).Fresh() {
+		if e, heard := p.proxies[key]; !p.contact(e.at, e.gap, heard).Fresh() {
 			delete(p.replaying, key)
 		} else if key != ProxyKey(self.Cluster, self.ID) {
 			groups = append(groups, e.beat.Replaying...)
@@ -178,6 +194,7 @@ func (p *Presence) beatAgent(address string, beat api.AgentHeartbeatRequest) {
 	defer p.mu.Unlock()
 	last := p.agents[address]
 	e := agentEntry{at: now(), beat: beat, before: last.beat.Position, appliedBefore: last.beat.Applied, moved: last.moved, confirmed: last.confirmed}
+	e.gap = p.nextGap(last.gap, last.at)
 	e.shut = beat.MySQL.Status == 1 && beat.ReadOnly && beat.Stamp.Compare(last.confirmed) >= 0
 	if beat.Dead {
 		e.dead, e.died = last.dead+1, cmp.Or(last.died, e.at)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -31,6 +33,8 @@ type evidence struct {
 	behind  bool          // the restarted primary lacks what replicas have received
 	empty   bool          // a newly initialised server runs in the primary's place (R42)
 	tieWins bool          // the votes of half the proxies would permit a failover
+	shared  bool          // a proxy or replica fell silent together with the primary's agent, and is only just back
+	waits   bool          // the primary confirms no commit without a replica, and may outlive its lease (R43)
 }
 
 // gone reports whether the primary is gone, with the reason. An overloaded primary is not gone: its agent, its replicas or
@@ -67,6 +71,8 @@ func (e evidence) verdict() (bool, string) {
 			e.stalled.Round(time.Millisecond), e.patient, e.quiet.Round(time.Millisecond))
 	case e.silent <= e.lease:
 		return false, fmt.Sprintf("its agent was heard %v ago and does not say that mysqld is dead", e.silent.Round(time.Millisecond))
+	case e.shared:
+		return false, fmt.Sprintf("its agent is silent for %v, but others were cut off with it, and are only just back", e.silent.Round(time.Millisecond))
 	case e.abandoned():
 		return true, fmt.Sprintf("its agent is silent for %v, and %d of %d proxies find it read-only: only that agent could make it writable",
 			e.silent.Round(time.Millisecond), e.closed, e.proxies)
@@ -74,6 +80,8 @@ func (e evidence) verdict() (bool, string) {
 		return false, fmt.Sprintf("its agent is silent for %v, but it is heard by %s", e.silent.Round(time.Millisecond), strings.Join(e.hearing, ", "))
 	case e.unused:
 		return true, fmt.Sprintf("it was to be promoted, its agent is silent for %v, and no replica hears it", e.silent.Round(time.Millisecond))
+	case e.isolated():
+		return true, fmt.Sprintf("its agent is silent for %v, and no replica hears it: proxies reach it, but it can confirm no commit", e.silent.Round(time.Millisecond))
 	case e.failing*2 <= e.proxies && !e.tieBroken() || e.proxies == 0:
 		return false, fmt.Sprintf("its agent is silent for %v, but the probes of only %d of %d proxies fail",
 			e.silent.Round(time.Millisecond), e.failing, e.proxies)
@@ -124,11 +132,29 @@ func (e evidence) abandoned() bool {
 	return e.patient > 0 && e.silent >= max(e.patient, e.lease) && e.closed*2 > e.proxies
 }
 
+// isolated reports whether a primary that answers most proxies has lost the keepers and its replicas for hung_after. Its
+// read_only=1 stays pending behind the commits that wait (R43), so no probe shows that it takes no write.
+func (e evidence) isolated() bool {
+	unheard := len(e.hearing) == 0 && len(e.deaf) > 0
+	answers := e.proxies > 0 && e.failing*2 <= e.proxies
+	return e.waits && unheard && answers && e.silent >= max(cmp.Or(e.patient, isolatedAfter), e.lease)
+}
+
+// isolatedAfter stands in for a hung_after that is off.
+const isolatedAfter = 10 * time.Second
+
+// sharedGap reports whether a witness fell silent with the primary's agent, and came back less than a lease ago. Its reports
+// then describe the gap, and that agent is probably about to return too.
+func (e evidence) sharedGap(witness fleet.Contact) bool {
+	return time.Since(witness.Gap.To) < e.lease && (time.Since(witness.Gap.From)-e.silent).Abs() < e.lease
+}
+
 // evidenceOf gathers the evidence on a group's primary from heartbeats.
 func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 	primary := g.Datasources[g.Writable]
 	e := evidence{lease: v.Times.Lease, probes: g.Settings.Probes, unused: g.Step == fsm.StepPromoting, patient: time.Duration(g.Settings.HungAfter)}
 	e.behind = v.Replicas.Shortfall(g) != ""
+	e.waits = g.Settings.Policy == fsm.PolicyLossless && replicas.Degradation(g) == ""
 	agent := v.Presence.Agent(primary)
 	e.dead, e.silent, e.empty = agent.DeadBeats, agent.Age, agent.Empty
 	if e.silent > e.lease {
@@ -145,6 +171,7 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 			continue
 		}
 		e.proxies++
+		e.shared = e.shared || e.sharedGap(beat.Contact)
 		if probe := beat.Probes[g.Name]; probe.Address == primary && probe.ReadOnly {
 			e.closed++
 		}
@@ -160,6 +187,7 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 		if address == primary || !beat.Fresh() || beat.Source != primary {
 			continue
 		}
+		e.shared = e.shared || e.sharedGap(beat.Contact)
 		if e.quiet == 0 || beat.Unmoved < e.quiet {
 			e.quiet = beat.Unmoved
 		}

@@ -4,8 +4,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 )
+
+func (e *evidence) isolate() {
+	e.waits, e.failing, e.deaf, e.patient, e.silent = true, 0, []string{"b:1"}, 5*time.Second, 5*time.Second
+}
+
+func TestSharedGap(t *testing.T) {
+	e := evidence{lease: time.Minute, silent: 10 * time.Minute}
+	ago := func(minutes time.Duration) time.Time { return time.Now().Add(-minutes * time.Minute) }
+	for gap, want := range map[fleet.Gap]bool{{}: false, {From: ago(10), To: ago(0)}: true, {From: ago(10), To: ago(2)}: false, {From: ago(2), To: ago(0)}: false} {
+		if got := e.sharedGap(fleet.Contact{Gap: gap}); got != want {
+			t.Errorf("%v: %v", gap, got)
+		}
+	}
+}
 
 func TestEvidence(t *testing.T) {
 	base := evidence{lease: 2 * time.Second, probes: 3, silent: 3 * time.Second, proxies: 3, failing: 3}
@@ -15,6 +30,12 @@ func TestEvidence(t *testing.T) {
 		gone   bool
 	}{
 		{"silent, and everybody says so", func(e *evidence) {}, true},
+		{"silent, and the witnesses are only just back", func(e *evidence) { e.shared = true }, false},
+		{"dead, and the witnesses are only just back", func(e *evidence) { e.shared, e.dead = true, 3 }, true},
+		{"only proxies reach it", func(e *evidence) { e.isolate() }, true},
+		{"only proxies reach it, a moment too short", func(e *evidence) { e.isolate(); e.silent = 4 * time.Second }, false},
+		{"only proxies reach it, and its commits need no replica", func(e *evidence) { e.isolate(); e.waits = false }, false},
+		{"proxies and one replica reach it", func(e *evidence) { e.isolate(); e.hearing = []string{"c:1"} }, false},
 		{"two of three say so", func(e *evidence) { e.failing = 2 }, true},
 		{"never opened, silent", func(e *evidence) { e.unused, e.failing = true, 0 }, true},
 		{"never opened, heard", func(e *evidence) { e.unused, e.silent = true, 0 }, false},

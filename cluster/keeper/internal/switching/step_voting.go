@@ -79,6 +79,8 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 			rule = "skipped: the primary ends no commit, which the probes of proxies do not see"
 		case e.abandoned():
 			rule = "skipped: most proxies have said that the primary is read-only, and its agent is gone"
+		case e.isolated():
+			rule = "skipped: the primary reaches no replica, which the probes of proxies do not see"
 		}
 	}
 	if rule != "" {
