@@ -59,6 +59,7 @@ var shown = map[string][]string{
 	"R39": {"proxy/mysql.TestConfirmedPosition", "cluster/keeper.TestConfirmedRefusesFailover", "cluster/keeper.TestConfirmedEnds", "jepsen/suites/e2e.TestConfirmedCommits"},
 	"R40": {"proxy/mysql.TestOutcome", "proxy/mysql.TestMySQLOutcome"},
 	"R41": {"proxy/mysql.TestFeed", "proxy/mysql.TestMySQLFeed", "jepsen/suites/e2e.TestChangeFeed", "jepsen/suites/e2e.TestMySQLChangeFeed", "jepsen/suites/rebuilds.TestRewindStopsReader"},
+	"R43": {"agent/internal/lease.TestPendingFence", "agent/guard.TestPostponedKill"},
 	"R42": {"agent.TestEmptyServerTakesNoPart", "agent.TestReplicaLeavesEmptySource", "cluster/keeper.TestEmptyPrimaryIsReplaced", "cluster/keeper.TestEmptyReplicaDoesNotVouch", "cluster/keeper.TestGroupCreation"},
 }
 

@@ -30,6 +30,8 @@ type page struct {
 
 	flavor atomic.Int64 // index in flavors
 	parked atomic.Bool  // a switch has stopped the replica's applier
+
+	postponed atomic.Int64 // lease.Instant before which the server is not killed (R43)
 }
 
 // flavors lists the flavors of a host group, after the unknown one.
@@ -139,6 +141,9 @@ func (p *Post) Arm(fence, kill lease.Instant) {
 	p.kill.Store(int64(kill)) // first, so that a reader of the new fence sees the new kill
 	p.fence.Store(int64(fence))
 }
+
+// Postpone keeps the guard from killing the server before until. The guard still sends its own read_only=1.
+func (p *Post) Postpone(until lease.Instant) { p.postponed.Store(int64(until)) }
 
 // ExpectFlavor names the flavor of the server's host group. The guard leaves a server of another flavor alone.
 func (p *Post) ExpectFlavor(f mysql.Flavor) { p.flavor.Store(int64(slices.Index(flavors, f))) }

@@ -153,7 +153,9 @@ func (w *watch) takeAway(ctx context.Context, fence, kill lease.Instant) {
 			w.over = fence
 			return
 		}
-		if w.now() >= killAt {
+		if w.postponed() {
+			began = w.now()
+		} else if w.now() >= killAt {
 			err := w.kill(ctx)
 			if err == nil {
 				w.log.Error("the agent did not renew its lease, and the server did not become read-only in time: killed it", "agent_lives", !w.orphan(), "error", failure)
@@ -172,6 +174,11 @@ func (w *watch) takeAway(ctx context.Context, fence, kill lease.Instant) {
 			go set()
 		}
 	}
+}
+
+// postponed reports whether a live agent has just found that the server may outlive its lease (R43).
+func (w *watch) postponed() bool {
+	return w.now() < lease.Instant(w.post.postponed.Load()) && !w.orphan()
 }
 
 // passFlavor tells the server its group's flavor, if the agent has named one.

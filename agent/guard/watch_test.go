@@ -292,3 +292,24 @@ func TestGuardIsReplacedDuringAFence(t *testing.T) {
 		}
 	}
 }
+
+// TestPostponedKill (R43): the server outlives its lease only while the agent lives and watches it.
+func TestPostponedKill(t *testing.T) {
+	for dies, within := range map[bool]time.Duration{true: 2 * fenceTick, false: time.Second} {
+		withGuard(t, func(s *stand) {
+			s.server.mu.Lock()
+			s.server.hangs = true
+			s.server.mu.Unlock()
+			s.renew()
+			for began := time.Now(); time.Since(began) < 2*giveUp; time.Sleep(times.Beat) {
+				s.post.Postpone(s.now().Add(time.Second))
+			}
+			s.want(t, false)
+			if dies {
+				s.agentDies()
+			}
+			time.Sleep(within)
+			s.want(t, dies, "killed")
+		})
+	}
+}

@@ -31,6 +31,7 @@ var contract = []struct {
 	{"a candidate catches up from another replica", (*trio).catchUp},
 	{"semi-sync follows the record", (*trio).semiSync},
 	{"no operation confirms a waiting commit", (*trio).waitingCommits},
+	{"pending fence", (*trio).pendingFence},
 	{"an errant server is refused and saved", (*trio).errant},
 	{"a primary is refused what only a replica can do", (*trio).notReplica},
 	{"a server of another flavor is not changed", (*trio).otherFlavor},

@@ -10,9 +10,18 @@ const (
 	deadLook = 50 * time.Millisecond
 	// startLook is the pause between checks of a server in the first second of its process.
 	startLook = 100 * time.Millisecond
-	// ackLook is the pause between checks of a server whose commits wait for an acknowledgement.
+	// ackLook is the pause between checks of a server whose commits wait for an acknowledgement, and of a replica that they may wait for.
 	ackLook = 100 * time.Millisecond
+	// reconnectUrgent is how long a replica without its source is checked that often.
+	reconnectUrgent = time.Minute
 )
+
+// reconnects reports whether a replica has lately lost its source, and tries to connect again.
+func (s Status) reconnects() bool {
+	r := s.State.Replication
+	lately := s.SourceHeardMS >= 0 && s.SourceHeardMS < reconnectUrgent.Milliseconds()
+	return lately && r != nil && r.IORunning != "Yes" && r.IORunning != "No"
+}
 
 // Watch checks the server after each Recheck, and periodically without one, until ctx ends.
 func (s *Server) Watch(ctx context.Context) {
@@ -24,7 +33,7 @@ func (s *Server) Watch(ctx context.Context) {
 			pause = deadLook // R21: a returning server must be made read-only at once
 		case now.State.Started != 0 && now.State.Uptime == 0:
 			pause = startLook // R29: a restarted primary is compared once its first second is over
-		case now.Unacknowledged > 0:
+		case now.Unacknowledged > 0, now.reconnects():
 			pause = ackLook
 		}
 		select {

@@ -46,13 +46,14 @@ type Server interface {
 	WritableReplica() bool
 }
 
-// Fencer makes the server read-only before the lease ends, or kills the server (R15).
+// Fencer makes the server read-only before the lease ends, or kills the server (R15), unless it can confirm nothing (R43).
 type Fencer struct {
 	Lease      *Lease
 	Database   Database
 	Server     Server
-	EndBackups func()                     // their locks would block the fence
-	Starting   func(context.Context) bool // optional: the server's process runs, and no client can reach it yet
+	EndBackups func()                              // their locks would block the fence
+	Starting   func(context.Context) bool          // optional: the server's process runs, and no client can reach it yet
+	Look       func(context.Context) (Look, error) // optional: without it no server outlives its lease
 	Log        hclog.Logger
 }
 
@@ -87,9 +88,18 @@ func (f *Fencer) fence(ctx context.Context) {
 	done := make(chan error, 1)
 	setReadOnly := func() { done <- f.Database.SetReadOnly(ctx) } // R15: without a statement limit
 	go setReadOnly()
+	pending := &pendingFence{began: began, waited: began}
+	var watching sync.WaitGroup
+	if f.Look != nil {
+		watching.Go(func() { pending.watch(ctx, f.Look) })
+	}
+	tellPostponed := sync.OnceFunc(func() {
+		f.Log.Warn("the lease is over and read_only=1 is pending: the server keeps running, because no write begins and none is confirmed without a replica")
+	})
 	running, renewed := true, false
 	defer func() {
 		cancel()
+		watching.Wait()
 		if running {
 			<-done
 		}
@@ -113,6 +123,7 @@ func (f *Fencer) fence(ctx context.Context) {
 				f.Lease.Secure()
 				return
 			}
+			pending.lapsed()
 		case <-time.After(min(max(clock.Until(killAt), fenceRetry/4), fenceRetry)):
 		}
 		// An unsupported server is left alone, and has its own alarm.
@@ -128,8 +139,12 @@ func (f *Fencer) fence(ctx context.Context) {
 		} else if clock.Since(began) >= fullGrace {
 			f.Lease.seekRenewal()
 		}
-		if clock.Now() >= killAt && !f.spare(failure) {
-			if f.Server.Kill(ctx, "it could not be made read-only before its lease ends") == nil {
+		unsafe, overdue := f.Lease.postponeKill(pending), clock.Now() >= killAt
+		if overdue && unsafe == nil {
+			tellPostponed()
+			killAt = clock.Now().Add(fenceRetry)
+		} else if overdue && !f.spare(failure) {
+			if f.Server.Kill(ctx, "it could not be made read-only before its lease ends, and "+unsafe.Error()) == nil {
 				break
 			}
 			killAt = clock.Now().Add(4 * fenceRetry)

@@ -64,7 +64,7 @@ func (l *Lease) reportGuard(err error) {
 // primary.
 func (l *Lease) DismissGuard(m rolestate.Memory, s mysql.SemiSync) {
 	post := l.guardPost()
-	if post == nil {
+	if post == nil || l.killPostponed() {
 		return
 	}
 	if sound, _ := s.Sound(); s.SourceEnabled && s.SourceActive && sound || m.ReplicaSet == m.Address {

@@ -62,8 +62,9 @@ type Lease struct {
 	inherited bool // end is that of a cleanly stopped agent, and awaits takeDeadlines
 	renewable bool // that agent held a lease for the role, generation and server that the memory has
 
-	excused bool // bound is off until the next lease, because the server was still starting
-	yield   bool // another agent answers for the server
+	excused   bool // bound is off until the next lease, because the server was still starting
+	postponed bool // at its last check, the Fencer let the server outlive the lease (R43)
+	yield     bool // another agent answers for the server
 
 	loosened    uint64 // counts permissions to become writable
 	revocations uint64

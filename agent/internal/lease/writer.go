@@ -1,6 +1,9 @@
 package lease
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+)
 
 const (
 	// writePatience is how long a heartbeat waits for its own write of lease.json.
@@ -15,6 +18,8 @@ const (
 type fileWriter struct {
 	done  chan struct{} // closed when the last write has ended; nil before the first
 	began time.Time
+
+	blocks atomic.Bool // run waits for a write; any goroutine may read this
 }
 
 // run starts write, or skips it if the previous write hangs. After stallGrace it waits for that write instead.
@@ -25,7 +30,9 @@ func (w *fileWriter) run(write func()) {
 		if time.Since(w.began) < stallGrace {
 			return
 		}
+		w.blocks.Store(true)
 		w.wait()
+		w.blocks.Store(false)
 	}
 	done := make(chan struct{})
 	w.done, w.began = done, time.Now()

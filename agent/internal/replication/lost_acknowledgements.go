@@ -33,8 +33,19 @@ type ackCheck struct {
 	since        time.Time     // when the position last changed
 	next         time.Duration // idle time at which to ask
 	asked        time.Time
-	running      atomic.Bool   // one question at a time
-	longer       time.Duration // added to owedTimeout; the running question owns it
+	running      atomic.Bool        // one question at a time
+	longer       time.Duration      // added to owedTimeout; the running question owns it
+	cancel       context.CancelFunc // ends the last question
+	broken       bool               // the receiver was not acknowledging at the last look
+}
+
+// interrupted notes that the receiver has lost its connection, or acknowledges nothing. A question from before may hang in the
+// same gap of the network.
+func (o *ackCheck) interrupted() {
+	o.broken = true
+	if o.cancel != nil {
+		o.cancel()
+	}
 }
 
 // ended takes the result of a question.
@@ -50,6 +61,10 @@ func (o *ackCheck) timeout() time.Duration { return owedTimeout + o.longer }
 
 // due reports whether to ask now, and sets running if so.
 func (o *ackCheck) due(r *mysql.Replication, now time.Time) bool {
+	if o.broken && o.source == r.Source() { // acknowledgements are lost with a connection, so ask at once
+		o.gtid, o.since, o.next, o.asked = r.GtidIOPos, now, 0, time.Time{}
+	}
+	o.broken = false
 	if o.source != r.Source() || o.gtid != r.GtidIOPos {
 		o.source, o.gtid, o.since, o.next = r.Source(), r.GtidIOPos, now, owedQuiet
 		return false
@@ -66,15 +81,20 @@ func (o *ackCheck) due(r *mysql.Replication, now time.Time) bool {
 // acknowledgement was lost would otherwise wait forever.
 func (ss *SemiSync) AcknowledgeAgain(ctx context.Context, grants []api.Grant, s mysql.State) {
 	r := s.Replication
-	if len(grants) == 0 || !s.Reachable || r == nil || r.IORunning != "Yes" || !s.SemiSync.ReplicaActive || !ss.mayAcknowledge(grants[0], r.Source()) {
+	if r != nil && (r.IORunning != "Yes" || !s.SemiSync.ReplicaActive) {
+		ss.ackCheck.interrupted()
+		return
+	}
+	if len(grants) == 0 || !s.Reachable || r == nil || !ss.mayAcknowledge(grants[0], r.Source()) {
 		return
 	}
 	if !ss.ackCheck.due(r, ss.Now()) {
 		return
 	}
+	ctx, cancel := context.WithTimeout(ctx, ss.ackCheck.timeout())
+	ss.ackCheck.cancel = cancel
 	ss.asking.Go(func() {
 		defer ss.ackCheck.running.Store(false)
-		ctx, cancel := context.WithTimeout(ctx, ss.ackCheck.timeout())
 		defer cancel()
 		done, err := ss.Database.AcknowledgeReceived(ctx, ss.lockForAcknowledgement(r.Source()))
 		ss.ackCheck.ended(done, ctx.Err() != nil)

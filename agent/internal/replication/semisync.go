@@ -185,6 +185,7 @@ func (ss *SemiSync) setReplicaSide(ctx context.Context, want bool, s mysql.State
 		}
 		ss.Server.Acted(func(s *mysql.State) { s.SemiSync.ReplicaEnabled, s.SemiSync.ReplicaActive = true, true })
 		ss.Log.Info("acknowledges what it receives", "datasource", ss.Address)
+		ss.Server.Recheck() // commits may wait for what it received before
 		return true, nil
 	}
 	if on && !dead {

@@ -58,6 +58,12 @@ func (s *Strangers) Look(ctx context.Context, read func(context.Context) (mysql.
 	return appeared, err
 }
 
+// Present reads the sessions now, and reports whether a stranger acknowledges, or did so unknown to the keepers.
+func (s *Strangers) Present(ctx context.Context, db SessionDatabase, grant api.Grant) (bool, error) {
+	_, err := s.Look(ctx, db.Readers, grant)
+	return sighted(s.Report()), err
+}
+
 // Report returns what the next heartbeat says, or nil.
 func (s *Strangers) Report() *api.Acknowledgers {
 	s.mu.Lock()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/wait"
@@ -59,7 +58,7 @@ func (o *Roles) endWaits(ctx, pending context.Context, c *Session, fence uint64)
 			return o.releaseUnanswered(ctx, pending, c, sessions)
 		}
 		blocking = slices.ContainsFunc(sessions, func(p Client) bool {
-			return p.ID == fence && strings.HasPrefix(p.State, "Waiting for") && strings.HasSuffix(p.State, " lock")
+			return p.ID == fence && waitsForLock(p.State)
 		})
 	}
 	return nil

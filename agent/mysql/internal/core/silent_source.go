@@ -55,6 +55,7 @@ type sourceWatch struct {
 	looked time.Time
 	normal bool // the variable is known to have no timeout of a search
 	raised bool // the receiver may be connecting with one
+	cutOff bool // the last connections to the source got no answer
 	former int  // the variable before it was raised; 0: unknown
 }
 
@@ -89,11 +90,11 @@ func (o *Roles) TendReceiver(ctx context.Context, may Turn) error {
 		return nil
 	}
 	if h.IORunning == "" || time.Since(h.moved) < h.patience() {
-		w.raised = false
+		w.raised, w.cutOff = false, false
 		return o.restoreTimeout(ctx)
 	}
-	if h.IORunning != "Yes" && !w.raised && w.normal { // it retries by itself
-		return nil
+	if h.IORunning != "Yes" && !w.raised && w.normal {
+		return o.hurryReceiver(ctx, h, may)
 	}
 	w.looked = time.Now()
 	before, silent, err := o.stillSilent(ctx, h)
@@ -101,6 +102,7 @@ func (o *Roles) TendReceiver(ctx context.Context, may Turn) error {
 		return err
 	}
 	failure := o.tryLogin(ctx, before)
+	w.cutOff = errors.Is(failure, context.DeadlineExceeded)
 	after, silent, err := o.stillSilent(ctx, before)
 	if !silent {
 		return err
@@ -113,7 +115,10 @@ func (o *Roles) TendReceiver(ctx context.Context, may Turn) error {
 		return err
 	}
 	if waits && networkFailed(failure) && after.silence() >= lostAfter {
-		return o.reconnect(ctx, after, may)
+		return o.reconnect(ctx, after, may, func(r *Replication) bool {
+			o.s.Log.Warn("the source sends nothing and answers no login: connecting again", "source", r.Source(), "silence", after.silence())
+			return true
+		})
 	}
 	return nil
 }
@@ -206,7 +211,7 @@ func (o *Roles) changeTimeout(ctx context.Context, message string, next func(now
 
 // reconnect restarts the receiver, as its own timeout would. It leaves alone a receiver that an order has stopped (R19), and one
 // without an applier, whose start would delete MariaDB's relay log (R27).
-func (o *Roles) reconnect(ctx context.Context, h hearing, may Turn) error {
+func (o *Roles) reconnect(ctx context.Context, h hearing, may Turn, needed func(*Replication) bool) error {
 	ctx, release, err := may(ctx)
 	if err != nil {
 		return err
@@ -214,10 +219,9 @@ func (o *Roles) reconnect(ctx context.Context, h hearing, may Turn) error {
 	defer release()
 	return o.s.Change(ctx, "reconnection", func(c *Session) error {
 		r, err := c.Replica(ctx)
-		if err != nil || r.Source() != h.Source() || r.IORunning == "No" || r.SQLRunning != "Yes" {
+		if err != nil || r.Source() != h.Source() || r.IORunning == "No" || r.SQLRunning != "Yes" || !needed(r) {
 			return err
 		}
-		o.s.Log.Warn("the source sends nothing and answers no login: connecting again", "source", r.Source(), "silence", h.silence())
 		if err := o.steps.StopReceiver(ctx, c); err != nil {
 			return err
 		}

@@ -1,0 +1,149 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	clock "github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// This file decides whether a primary whose read_only=1 is pending may outlive its lease (R43).
+
+const (
+	lookEvery = 100 * time.Millisecond
+	// lookCounts is how long a look stands while later ones get no answer. A returning replica can block the server for seconds.
+	lookCounts = 5 * time.Second
+	// guardPatience is how long the guard trusts the agent's last decision.
+	guardPatience = time.Second
+	// longestWait bounds the whole wait. longestStatement bounds a time in which no commit waits for a replica: the replicas
+	// may then still hear the server, and only its death lets the keepers replace it.
+	longestWait      = 10 * time.Minute
+	longestStatement = 15 * time.Second
+)
+
+// Look is what decides whether a fence may stay pending.
+type Look struct {
+	Pending  bool // the statement waits in the server, so no new write begins
+	SemiSync mysql.SemiSync
+	Stranger bool      // a server outside the semi-sync set acknowledges
+	Grant    api.Grant // the last one
+	Newest   api.Stamp // of any grant, order or other agent
+}
+
+// unsafe says why the server could confirm a commit that a failover misses, or why it will not be the primary again.
+func (k Look) unsafe() error {
+	sound, why := k.SemiSync.Sound()
+	switch {
+	case k.Grant.Policy != api.PolicyLossless:
+		return errors.New("the group's policy is not lossless")
+	case k.Grant.Degraded:
+		return errors.New("its commits wait for no replica")
+	case !k.SemiSync.SourceEnabled || !k.SemiSync.SourceActive:
+		return errors.New("semi-sync is off")
+	case !sound:
+		return errors.New(why)
+	case k.Stranger:
+		return errors.New("a server outside the semi-sync set acknowledges its commits")
+	case k.Newest.Epoch > k.Grant.Stamp.Epoch || k.Newest.Generation > k.Grant.Stamp.Generation:
+		return errSwitched
+	}
+	return nil
+}
+
+var errSwitched = errors.New("a switch has begun")
+
+// pendingFence follows the statement of one fence.
+type pendingFence struct {
+	began clock.Instant
+
+	mu      sync.Mutex
+	seen    clock.Instant // when the statement was last seen pending; 0: not since it was sent
+	waited  clock.Instant // when a commit last waited for a replica, or began
+	failed  clock.Instant // when the statement last failed
+	unsafe  error         // by the last look
+	unknown error         // why the last look failed
+}
+
+// watch looks at the server until ctx ends. Most fences end before the first look.
+func (p *pendingFence) watch(ctx context.Context, look func(context.Context) (Look, error)) {
+	for pause := fenceRetry; wait.Sleep(ctx, pause); pause = lookEvery {
+		asked := clock.Now()
+		found, err := look(ctx)
+		p.note(asked, found, err)
+	}
+}
+
+func (p *pendingFence) note(asked clock.Instant, found Look, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.unknown = err
+	if err != nil {
+		return
+	}
+	p.unsafe = found.unsafe()
+	if found.Pending && asked > p.failed { // a statement that is not pending may just have succeeded
+		p.seen = asked
+	}
+	if found.SemiSync.WaitSessions > 0 {
+		p.waited = asked
+	}
+}
+
+// lapsed notes that the statement has failed.
+func (p *pendingFence) lapsed() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.seen, p.failed = 0, clock.Now()
+}
+
+// mustEnd says why the server may not outlive its lease, or returns nil.
+func (p *pendingFence) mustEnd() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	unseen := p.seen == 0 || clock.Since(p.seen) > lookCounts
+	switch {
+	case p.unsafe != nil:
+		return p.unsafe
+	case unseen && p.unknown != nil:
+		return fmt.Errorf("its state is unknown: %w", p.unknown)
+	case unseen:
+		return errors.New("no pending read_only=1 is known to block new writes")
+	case clock.Since(p.waited) > longestStatement:
+		return fmt.Errorf("a statement has blocked read_only=1 for %v", longestStatement)
+	case clock.Since(p.began) > longestWait:
+		return fmt.Errorf("its commits have waited for a replica for %v", longestWait)
+	}
+	return nil
+}
+
+// postponeKill keeps the guard from killing the server for now (R43), or says why the kill stays due.
+func (l *Lease) postponeKill(p *pendingFence) error {
+	err := p.mustEnd()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case err != nil:
+	case !l.open:
+		err = errSwitched
+	case l.file.blocks.Load():
+		err = errors.New("the agent's disk hangs")
+	case l.post != nil:
+		l.post.Postpone(clock.Now().Add(guardPatience))
+	}
+	l.postponed = err == nil
+	return err
+}
+
+// killPostponed reports whether the server lives only because this agent watches its pending fence.
+func (l *Lease) killPostponed() bool {
+	due, _ := l.fenceDue()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return due && l.postponed
+}

@@ -1,0 +1,90 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	"github.com/zerokeeper/zero/transport/api"
+	clock "github.com/zerokeeper/zero/transport/lease"
+)
+
+// cutOff is a lossless primary whose commits wait for a replica.
+type cutOff struct {
+	hung
+	lease *Lease
+	fails chan struct{}
+
+	mu   sync.Mutex
+	look Look
+	err  error
+}
+
+func (c *cutOff) SetReadOnly(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-c.fails:
+		return errors.New("lock wait timeout exceeded")
+	}
+}
+
+func (c *cutOff) Look(context.Context) (Look, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.look, c.err
+}
+
+// TestPendingFence (R43): a gap of a minute kills nothing, and each change ends that within its time.
+func TestPendingFence(t *testing.T) {
+	const gap, atOnce = time.Minute, 2 * lookEvery
+	times := clock.For(clock.Default)
+	for name, c := range map[string]struct {
+		change func(*cutOff)
+		kills  int
+		after  time.Duration
+	}{
+		"the lease is renewed":    {func(c *cutOff) { c.lease.Grant(clock.Now(), times, first) }, 0, 0},
+		"the statement fails":     {func(c *cutOff) { close(c.fails) }, 1, 0},
+		"semi-sync goes off":      {func(c *cutOff) { c.look.SemiSync.SourceActive = false }, 1, 0},
+		"semi-sync may time out":  {func(c *cutOff) { c.look.SemiSync.TimeoutMS = 1000 }, 1, 0},
+		"available":               {func(c *cutOff) { c.look.Grant.Policy = api.PolicyAvailable }, 1, 0},
+		"degraded or alone":       {func(c *cutOff) { c.look.Grant.Degraded = true }, 1, 0},
+		"a stranger":              {func(c *cutOff) { c.look.Stranger = true }, 1, 0},
+		"a later generation":      {func(c *cutOff) { c.look.Newest.Generation++ }, 1, 0},
+		"a later epoch":           {func(c *cutOff) { c.look.Newest.Epoch++ }, 1, 0},
+		"another primary":         {func(c *cutOff) { c.lease.Revoke() }, 1, 0},
+		"the agent's disk hangs":  {func(c *cutOff) { c.lease.file.blocks.Store(true) }, 1, 0},
+		"the server hangs":        {func(c *cutOff) { c.err = context.DeadlineExceeded }, 1, lookCounts},
+		"the statement is unseen": {func(c *cutOff) { c.look.Pending = false }, 1, lookCounts},
+		"no commit waits":         {func(c *cutOff) { c.look.SemiSync.WaitSessions = 0 }, 1, longestStatement},
+		"nothing":                 {func(*cutOff) {}, 1, longestWait - gap},
+	} {
+		simnet.Run(t, name, func(t *testing.T) {
+			l := open(t, config(t), rolestate.Memory{})
+			l.Grant(clock.Now(), times, first)
+			ok(t, l.Await(t.Context()))
+			l.Grant(clock.Now().Add(times.Fence-times.Lease), times, first)
+			server := &cutOff{lease: l, fails: make(chan struct{}), look: Look{
+				Pending: true, SemiSync: mysql.SemiSync{SourceActive: true, WaitSessions: 1}.SourceOn(),
+				Grant: api.Grant{Policy: api.PolicyLossless, Stamp: first}, Newest: first,
+			}}
+			time.AfterFunc(gap, func() {
+				server.mu.Lock()
+				defer server.mu.Unlock()
+				c.change(server)
+			})
+			f := Fencer{Lease: l, Database: server, Server: server, EndBackups: func() {}, Look: server.Look, Log: l.cfg.Log}
+			began := time.Now()
+			f.fence(t.Context())
+			if after := time.Since(began) - gap; server.kills != c.kills || (after-c.after).Abs() > atOnce {
+				t.Errorf("%d kills, %v after the change; want %d after %v", server.kills, after, c.kills, c.after)
+			}
+		})
+	}
+}

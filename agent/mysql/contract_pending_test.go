@@ -1,0 +1,34 @@
+package mysql_test
+
+import (
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// pendingFence (R43): behind a waiting commit, read_only=1 is seen to wait, and a new write gets no further than its lock.
+func (g *trio) pendingFence() {
+	pending := func(mysql.State) bool {
+		pending, err := mysql.FencePending(g.ctx, g.a.Server)
+		g.ok(err)
+		return pending
+	}
+	answer := g.waitingCommit(1)
+	before := g.state(g.a)
+	g.holds(!pending(before), "a fence is pending before its statement")
+	fenced, queued := make(chan error, 1), make(chan error, 1)
+	go func() { fenced <- g.a.SetReadOnly(g.ctx) }()
+	g.until(g.a, "a pending fence", pending)
+	go func() { queued <- g.a.root.Exec(g.ctx, "INSERT INTO app.t VALUES (2)") }()
+	g.until(g.a, "a write that waits for the fence's lock", func(mysql.State) bool {
+		var count int
+		g.ok(g.a.root.DB().QueryRowContext(g.ctx, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%' AND STATE LIKE 'Waiting for % lock'").Scan(&count))
+		return count == 1
+	})
+	_, err := g.a.Readers(g.ctx)
+	g.ok(err)
+	g.holds(g.state(g.a).GTIDBinlogPos == before.GTIDBinlogPos && len(answer)+len(fenced) == 0, "something ended without a replica")
+	g.ok(g.b.Resume(g.ctx))
+	g.ok(<-answer)
+	g.ok(<-fenced)
+	<-queued // MariaDB's root writes despite read_only
+	g.holds(!pending(before), "a fence is pending after its end")
+}
