@@ -15,12 +15,6 @@ func (t Times) outlivedFailsafe() time.Duration {
 // then fit before the agent must fence its server (inequality 5).
 func (t Times) Silence() time.Duration { return t.Lease - t.Fence - 2*t.Round }
 
-// SilenceAfter is Silence for an agent whose last heartbeat took this long. A distant leader's next answer is as late, and
-// that is no silence. One round still fits before the fence.
-func (t Times) SilenceAfter(took time.Duration) time.Duration {
-	return t.Silence() + min(took, t.Round*2/3)
-}
-
 // Lent returns the longest lease that an agent may lend when left remains of its failsafe lease, or 0 (inequality
 // 3). The borrower counts on its own clock, from sending its request. Safety requires only that the loan ends Kill
 // before the lease. Lent ends it Fence before, when the server turns read-only, so that writes are held and not
