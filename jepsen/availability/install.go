@@ -10,7 +10,6 @@ import (
 )
 
 const (
-	tables   = 2000
 	bulkRows = 200_000 // of the table for the large transaction and the long ALTER
 	password = "app-secret"
 )
@@ -70,7 +69,7 @@ func (d *side) loadData(ctx context.Context, account string) error {
 	for first := 1; first <= sessions; first++ {
 		scripts = append(scripts, fmt.Sprintf(`for i in {%d..%d..%d}; do
 			echo "CREATE TABLE t$i (id INT PRIMARY KEY); INSERT INTO t$i VALUES ($i);"
-		done | %s shop`, first, tables, sessions, d.flavor))
+		done | %s shop`, first, d.tables, sessions, d.flavor))
 	}
 	return each(scripts, func(script string) error { return d.do(ctx, d.hosts[0], script) })
 }

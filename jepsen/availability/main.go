@@ -28,7 +28,7 @@ import (
 type options struct {
 	bin, release, flavor, only, report string
 	seed                               uint64
-	count, binlogMiB                   int
+	count, binlogMiB, tables           int
 	patience                           time.Duration
 }
 
@@ -42,6 +42,7 @@ func main() {
 	flag.Uint64Var(&o.seed, "seed", 0, "seed of the troubles; 0: a random one")
 	flag.IntVar(&o.count, "count", 50, "number of drawn troubles")
 	flag.IntVar(&o.binlogMiB, "binlog", 128, "max_binlog_size in MiB, 64 to 1024")
+	flag.IntVar(&o.tables, "tables", 2000, "number of small tables")
 	flag.DurationVar(&o.patience, "patience", time.Minute, "time after a trouble until a person is called")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
