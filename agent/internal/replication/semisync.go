@@ -166,7 +166,9 @@ func replicating(grant api.Grant, s mysql.State) mysql.State {
 // setReplicaSide turns a replica's acknowledgements on or off. They count as off once the server has confirmed. For a
 // dead server the memory must be written.
 func (ss *SemiSync) setReplicaSide(ctx context.Context, want bool, s mysql.State, dead bool) (bool, error) {
-	on := s.SemiSync.ReplicaEnabled || s.SemiSync.ReplicaActive
+	r := s.Replication
+	connecting := r != nil && r.IORunning == "Connecting" // the status is then that of the last connection
+	on := s.SemiSync.ReplicaEnabled || s.SemiSync.ReplicaActive && !connecting
 	m := ss.Memory.Get()
 	if want {
 		ss.setUnstored(false)
@@ -176,8 +178,8 @@ func (ss *SemiSync) setReplicaSide(ctx context.Context, want bool, s mysql.State
 				return false, err
 			}
 		}
-		r := s.Replication
-		if dead || r == nil || r.IORunning != "Yes" || r.SQLRunning != "Yes" || s.SemiSync.ReplicaEnabled && s.SemiSync.ReplicaActive {
+		runs := !dead && r != nil && (r.IORunning == "Yes" || connecting) && r.SQLRunning == "Yes"
+		if !runs || s.SemiSync.ReplicaEnabled && (s.SemiSync.ReplicaActive || connecting) {
 			return true, nil // already on, or deferred until the replica receives
 		}
 		if err := ss.Database.SemiSyncReplica(ctx, true); err != nil {
@@ -193,7 +195,7 @@ func (ss *SemiSync) setReplicaSide(ctx context.Context, want bool, s mysql.State
 			return false, err
 		}
 		ss.Server.Acted(func(s *mysql.State) { s.SemiSync.ReplicaEnabled, s.SemiSync.ReplicaActive = false, false })
-		ss.Log.Info("acknowledges nothing: the record does not name it", "datasource", ss.Address)
+		ss.Log.Info("acknowledges nothing: the record does not name it, or it reaches neither its source nor a keeper", "datasource", ss.Address)
 	}
 	if !m.Acks {
 		return true, nil

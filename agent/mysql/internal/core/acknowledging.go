@@ -47,7 +47,7 @@ func (o *Roles) SemiSyncReplica(ctx context.Context, on bool) error {
 		if err != nil || active == on || r.IORunning == "No" {
 			return err
 		}
-		if !on {
+		if !on || r.IORunning == "Connecting" {
 			if r, err = c.Replica(ctx); err != nil || r.IORunning != "Yes" {
 				return err // disconnected: the change applies on reconnect
 			}

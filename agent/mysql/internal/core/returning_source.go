@@ -20,17 +20,20 @@ const (
 // hurryReceiver restarts a connecting receiver when its source, which was cut off, answers again.
 func (o *Roles) hurryReceiver(ctx context.Context, h hearing, may Turn) error {
 	w := &o.source
+	if w.reached { // the source logs each connection without a login
+		return nil
+	}
 	err := knock(ctx, net.JoinHostPort(h.SourceHost, strconv.Itoa(int(h.SourcePort))))
 	if err == context.DeadlineExceeded {
 		w.cutOff = true
 		return nil
 	}
-	returned := w.cutOff && err == nil
-	w.cutOff, w.looked = false, time.Now()
-	if !returned {
-		return nil // the receiver reports a refusal, and retries by itself
+	if !w.cutOff || err != nil { // the receiver reports a refusal, and retries by itself
+		w.cutOff, w.reached = false, true
+		return nil
 	}
 	return o.reconnect(ctx, h, may, func(r *Replication) bool {
+		w.cutOff, w.reached = false, true
 		if r.IORunning == "Yes" {
 			return false
 		}

@@ -52,11 +52,12 @@ type sourceWatch struct {
 	now hearing
 
 	// Only TendReceiver uses these.
-	looked time.Time
-	normal bool // the variable is known to have no timeout of a search
-	raised bool // the receiver may be connecting with one
-	cutOff bool // the last connections to the source got no answer
-	former int  // the variable before it was raised; 0: unknown
+	looked  time.Time
+	normal  bool // the variable is known to have no timeout of a search
+	raised  bool // the receiver may be connecting with one
+	cutOff  bool // the last connections to the source got no answer
+	reached bool // its host has answered since the receiver fell silent
+	former  int  // the variable before it was raised; 0: unknown
 }
 
 // saw takes a reading that began at asked.
@@ -90,7 +91,7 @@ func (o *Roles) TendReceiver(ctx context.Context, may Turn) error {
 		return nil
 	}
 	if h.IORunning == "" || time.Since(h.moved) < h.patience() {
-		w.raised, w.cutOff = false, false
+		w.raised, w.cutOff, w.reached = false, false, false
 		return o.restoreTimeout(ctx)
 	}
 	if h.IORunning != "Yes" && !w.raised && w.normal {
