@@ -29,6 +29,14 @@ func (a *Agent) MayDonate(ctx context.Context, id, recipient string) error {
 	return a.suspender.MayDonate(ctx, id, recipient)
 }
 
+// MayDelete asks the keepers whether the clone id may delete the server's data, which has the GTIDs executed, before it copies.
+func (a *Agent) MayDelete(ctx context.Context, id, executed string) error {
+	return a.suspender.MayDelete(ctx, id, executed)
+}
+
+// SetDeleted says whether a clone has deleted the server's data. The server then counts as empty, even while it is down.
+func (a *Agent) SetDeleted(on bool) { a.server.SetDeleted(on) }
+
 // SetCloning marks the server as the recipient of a clone. A recipient is no candidate and no donor.
 func (a *Agent) SetCloning(on bool) {
 	a.suspender.SetCloning(on)

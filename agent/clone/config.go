@@ -51,6 +51,12 @@ type Config struct {
 	// Beside makes a MySQL server keep its data until the copy is complete, where that is possible.
 	Beside bool
 
+	// MayDelete asks the keepers whether other servers have all the executed GTIDs, so that the clone id may delete the data
+	// first. nil: they never have.
+	MayDelete func(ctx context.Context, id, executed string) error
+	// SetDeleted is optional. It is told whether the server is without data because a clone has made room.
+	SetDeleted func(bool)
+
 	KeepOld time.Duration // 0: DefaultKeepOld
 	Logger  hclog.Logger
 	Changed func() // optional; called after each change of phase or state

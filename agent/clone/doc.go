@@ -39,6 +39,12 @@
 // While the data directory is incomplete, the engines' main files are symbolic links to themselves. No server starts on
 // such a directory, and none takes the directory for an empty one.
 //
+// # Without room for two copies
+//
+// With [Request.DeleteFirst], the copies that earlier clones have kept go first, and then the server's data. The journal
+// and mysql.EmptyMark are written before the first file goes. While both say so, the agent reports an empty server even if
+// none runs, and the keepers order the clone again.
+//
 // # Rewinds
 //
 // A [Rewinder] swaps in a restore from the archive. The keepers hold its commit point, so the journal rewind.json decides what

@@ -80,10 +80,7 @@ func roomFor(dir string, size int64) error {
 	if err != nil {
 		return err
 	}
-	if free, need := disk.Free, size+size/10; free < need {
-		return fmt.Errorf("the copy needs %d MiB beside the old data, and %s has %d MiB free: %w", need>>20, dir, free>>20, unix.ENOSPC)
-	}
-	return nil
+	return room{dir: dir, free: disk.Free, need: size + size/10}.short()
 }
 
 // exists is false only for a path that is certainly absent.

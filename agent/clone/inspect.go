@@ -118,7 +118,12 @@ func (r *Recipient) canReceive(ctx context.Context, order api.RecipientInspectRe
 	if layout.Version.Flavor == mysql.MySQL { // the plugin deletes the old data first
 		return cmp.Or(r.cfg.Server.CanClone(ctx), roomFor(layout.DataDir, size-own.size))
 	}
-	return cmp.Or(mariabackup.Installed(), swappable(layout), roomFor(layout.DataDir, size))
+	ps, err := placesOf(layout, r.cfg.StateDir)
+	if err := cmp.Or(mariabackup.Installed(), err); err != nil {
+		return err
+	}
+	m, err := r.measure(ps, size)
+	return cmp.Or(err, m.short())
 }
 
 func (r *Recipient) canReach(ctx context.Context, donor api.Peer) error {

@@ -29,6 +29,7 @@ type record struct {
 	Memory []omitted.MemoryTable `json:"memory,omitempty"` // of the running clone's MySQL donor
 
 	Replaced bool `json:"replaced,omitempty"` // the swap is final, and the agent's files may still describe the old data
+	Deleted  bool `json:"deleted,omitempty"`  // a clone has put mysql.EmptyMark on the data, in order to delete it
 }
 
 // RestoresAccounts reports whether the agent with that data directory is cloning a MySQL server from outside its group. It then

@@ -9,12 +9,14 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // plugin is the journal's part for MySQL. The server clones by itself, so a restarted agent goes on watching.
@@ -70,21 +72,32 @@ func (r *Recipient) runPlugin(ctx context.Context, p plan) error {
 			donor.Rate = 0
 		}
 	}
+	var tight *room
 	if r.cfg.Beside && p.Force { // without Force the server has no data to keep
+		if tight, err = c.roomBeside(ctx, p, size); err != nil {
+			return err
+		}
 		obstacle, err := c.beside(ctx, p, donor, size)
 		if obstacle == nil || err != nil {
 			return err
 		}
-		r.cfg.Logger.Warn("this clone deletes the old data before it copies", "why", obstacle)
-		r.journal.note(func(rec *record) { rec.Status.InPlace, rec.Places = obstacle.Error(), nil })
-		r.cfg.Changed()
+		if tight == nil && r.mayMakeRoom(p) && errors.Is(obstacle, syscall.ENOSPC) { // the room has gone since it was measured
+			return obstacle
+		}
+		r.journal.note(func(rec *record) { rec.Places = nil })
+		r.noteInPlace(obstacle)
 	}
 	resume, err := r.cfg.Host.Suspend(ctx, p.ID, true)
 	if err != nil {
 		return err
 	}
 	return r.suspended(resume, func() error {
-		if err := c.begin(ctx, p); err != nil {
+		if tight != nil {
+			if err := r.permitDeleting(ctx, p, tight); err != nil {
+				return err
+			}
+		}
+		if err := c.begin(ctx, p, tight != nil || p.DeleteFirst == api.DeleteAllowed); err != nil {
 			return err
 		}
 		statement := make(chan error, 1)
@@ -104,7 +117,7 @@ func (r *Recipient) resumePlugin(resume func()) func(context.Context) error {
 func (r *Recipient) suspended(resume func(), work func() error) error {
 	err := work()
 	if r.life.Err() == nil {
-		resume()
+		r.giveBack(resume)
 	}
 	return err
 }
@@ -120,8 +133,9 @@ type pluginClone struct {
 	refusal    error // why CLONE failed, once that is known
 }
 
-// begin looks at the server again, marks its data, and records the clone.
-func (c *pluginClone) begin(ctx context.Context, p plan) error {
+// begin looks at the server again, marks its data, and records the clone. With makesRoom, the keepers repeat a clone that
+// fails after the deletion.
+func (c *pluginClone) begin(ctx context.Context, p plan, makesRoom bool) error {
 	if _, err := c.replaceable(ctx, p.Force); err != nil {
 		return err
 	}
@@ -142,14 +156,26 @@ func (c *pluginClone) begin(ctx context.Context, p plan) error {
 		return err
 	}
 	c.journal.note(func(rec *record) { rec.Plugin = note })
-	if err = c.enter(ctx, PhaseCopy); err == nil {
+	err = c.enter(ctx, PhaseCopy)
+	if err == nil && makesRoom && !exists(emptyMark(p.layout)) {
+		err = c.markDeleted(p.layout)
+	}
+	if err == nil {
 		select {
 		case err = <-c.withdrawn:
 		default:
 			return nil
 		}
 	}
-	return also(err, c.cfg.Server.EndClone(context.WithoutCancel(ctx), note.Complete))
+	return also(err, c.end(context.WithoutCancel(ctx), note.Complete))
+}
+
+// end removes the marks of begin if the server's data is complete.
+func (c *pluginClone) end(ctx context.Context, complete bool) error {
+	if err := c.cfg.Server.EndClone(ctx, complete); err != nil || !complete {
+		return err
+	}
+	return c.unmarkDeleted()
 }
 
 // complete follows the server's clone to its end, and makes the copy a replica.
@@ -162,7 +188,7 @@ func (c *pluginClone) complete(ctx context.Context) error {
 	if err != nil && c.life.Err() != nil {
 		return err // the next agent settles the clone
 	}
-	if err = also(err, c.cfg.Server.EndClone(c.life, complete)); err != nil && !complete {
+	if err = also(err, c.end(c.life, complete)); err != nil && !complete {
 		return fmt.Errorf("%w; the server has no usable data until a clone succeeds", err)
 	}
 	if err != nil {

@@ -15,8 +15,32 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// besideSpare is the room for what a survey does not count: MySQL's dictionary and the copy's redo log.
-const besideSpare = 256 << 20
+// roomBeside is makeRoom for MySQL. Without an order to make room, the plugin deletes the old data as it does by default.
+func (c *pluginClone) roomBeside(ctx context.Context, p plan, size int64) (_ *room, err error) {
+	if !c.mayMakeRoom(p) {
+		return nil, nil
+	}
+	known := p.layout
+	if swappable(known) != nil { // the plugin needs no swap, so only the measurement leaves those directories out
+		known.Scattered = nil
+	}
+	if p.places, err = placesOf(known, c.cfg.StateDir); err != nil {
+		return nil, err
+	}
+	if size, err = sizeOr(size, p.layout); err != nil {
+		return nil, err
+	}
+	return c.makeRoom(ctx, p, size)
+}
+
+// sizeOr returns a donor's size, or that of the server's own data if the donor gave none.
+func sizeOr(size int64, own mysql.Layout) (int64, error) {
+	if size != 0 {
+		return size, nil
+	}
+	files, err := survey(own)
+	return files.size, err
+}
 
 // beside has MySQL write the copy into a work directory, and swaps that in as on MariaDB. An obstacle means that this is
 // not possible here, and that nothing has changed. size is the donor's; 0: unknown.
@@ -62,8 +86,11 @@ func (r *Recipient) placesBeside(p plan, size int64) (places, error) {
 	case strings.HasPrefix(ps[0].Work, ps[0].Dir+"/"):
 		return nil, fmt.Errorf("MySQL writes no copy inside %s, and its volume has no writable place outside", ps[0].Dir)
 	}
-	own, err := survey(p.layout)
-	return ps, cmp.Or(err, roomFor(ps[0].Dir, cmp.Or(size, own.size)+besideSpare))
+	if size, err = sizeOr(size, p.layout); err != nil {
+		return nil, err
+	}
+	m, err := r.measure(ps, size)
+	return ps, cmp.Or(err, m.short())
 }
 
 // copyInto runs the statement to its end. It interrupts the copy when ctx ends, or when the donor's agent withdraws.
@@ -94,6 +121,7 @@ func (c *pluginClone) copyInto(ctx context.Context, ps places, donor mysql.Clone
 		s, err := c.cfg.Server.PluginStatus(lasting)
 		if err == nil && s.State == "In Progress" {
 			c.progress(s.Bytes, s.Total)
+			cause = cmp.Or(cause, c.keepReserve(ps[0].Dir, s.Bytes))
 			if cause != nil {
 				err = c.cfg.Server.KillClone(lasting, s)
 			}

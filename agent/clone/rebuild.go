@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/omitted"
-	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -33,6 +32,7 @@ type staged struct {
 	position   string // of the copy's rows, as far as it is known so far
 	donorState string
 	options    []string // of the donor
+	resume     func()   // ends the suspension of deleteFirst; nil without one
 }
 
 // step is the work of one phase.
@@ -60,6 +60,11 @@ func (r *Recipient) walk(ctx context.Context, steps ...step) error {
 // rebuild clones MariaDB. The journal's entry that ends the clone is the commit point.
 func (r *Recipient) rebuild(ctx context.Context, p plan) error {
 	s := &staged{plan: p, Recipient: r, dir: p.places[0].work(dirNew)}
+	defer func() {
+		if s.resume != nil {
+			s.resume()
+		}
+	}()
 	if err := r.walk(ctx, step{PhaseConnect, s.fetch}, step{PhasePrepare, s.prepare}, step{PhaseStop, s.recheck}); err != nil {
 		return err
 	}
@@ -69,10 +74,12 @@ func (r *Recipient) rebuild(ctx context.Context, p plan) error {
 // swapIn restarts the server on the complete copy, or brings the old data back.
 func (s *staged) swapIn(ctx context.Context) error {
 	r, p := s.Recipient, s.plan
+	deleted := r.deleted()
 	resume, err := r.cfg.Host.Suspend(ctx, p.ID, true)
 	if err != nil {
 		return err
 	}
+	s.resume = nil // the swap decides when the suspension ends
 	server := service{&r.cfg, p.places[0].Dir}
 	if err := r.journal.write(func(rec *record) { rec.Swapping, rec.WasUp = true, server.up() }); err != nil {
 		resume()
@@ -84,41 +91,30 @@ func (s *staged) swapIn(ctx context.Context) error {
 	if err == nil {
 		faultpoint.Reach("clone/commit")
 		err = r.journal.write(func(rec *record) {
-			rec.Status.GTID, rec.Status.OldDir = s.position, p.places[0].work(dirOld)
+			rec.Status.GTID = s.position
+			if !deleted {
+				rec.Status.OldDir = p.places[0].work(dirOld)
+			}
 			rec.end(nil)
-			rec.Replaced = true
+			rec.Replaced, rec.Deleted = true, false
 		})
 	}
 	if err != nil {
 		return r.undo(err, dirNew, resume)
 	}
+	r.cfg.SetDeleted(false)
 	if err := r.forgetOldData(); err != nil {
 		return err
 	}
-	resume()
-	if err := p.places.discard(); err != nil {
+	r.giveBack(resume)
+	tidy := p.places.discard
+	if deleted {
+		tidy = p.places.discardRemains
+	}
+	if err := tidy(); err != nil {
 		r.cfg.Logger.Warn("the clone's work directory cannot be tidied", "error", err)
 	}
 	return nil
-}
-
-// forgetOldData clears the agent's files that described the replaced data. Call it once no undo can bring that data back.
-// It retries for as long as the agent runs, and the agent stays suspended meanwhile: a later attempt could otherwise clear
-// what the agent has learnt about the new data.
-func (r *Recipient) forgetOldData() error {
-	for {
-		err := statefile.Clear(r.cfg.StateDir, statefile.Clone)
-		if err == nil {
-			err = r.journal.write(func(rec *record) { rec.Replaced = false })
-		}
-		if err == nil {
-			return nil
-		}
-		r.cfg.Logger.Warn("the clone's last step is retried", "error", err)
-		if !wait.Sleep(r.life, undoPause) {
-			return err
-		}
-	}
 }
 
 func (s *staged) reachDonor(ctx context.Context) (*link, error) {
@@ -128,18 +124,31 @@ func (s *staged) reachDonor(ctx context.Context) (*link, error) {
 	return s.cfg.reach(ctx, s.peer, s.ID)
 }
 
-// fetch copies the donor's backup into the work directory.
-func (s *staged) fetch(ctx context.Context) error {
+// askDonor connects to the donor's agent, and checks its offer. The caller closes the link.
+func (s *staged) askDonor(ctx context.Context) (_ *link, o offer, _ error) {
 	l, err := s.reachDonor(ctx)
 	if err != nil {
-		return fmt.Errorf("connect to the donor's agent at %s: %w", s.from.Address, err)
+		return nil, o, fmt.Errorf("connect to the donor's agent at %s: %w", s.from.Address, err)
 	}
-	defer l.close()
-	var o offer
-	if err := l.expectJSON(kindOffer, &o); err != nil {
+	if err = l.expectJSON(kindOffer, &o); err == nil {
+		err = o.fits(s.layout)
+	}
+	if err != nil {
+		l.close()
+		return nil, o, err
+	}
+	return l, o, nil
+}
+
+// fetch makes room for the donor's backup, and copies it into the work directory.
+func (s *staged) fetch(ctx context.Context) error {
+	l, o, err := s.askDonor(ctx)
+	if err != nil {
 		return err
 	}
-	if err := errors.Join(o.fits(s.layout), roomFor(s.places[0].Dir, o.Size)); err != nil {
+	defer l.close()
+	tight, err := s.makeRoom(ctx, s.plan, o.Size)
+	if err != nil {
 		return err
 	}
 	if err := s.places.create(); err != nil {
@@ -148,6 +157,28 @@ func (s *staged) fetch(ctx context.Context) error {
 	if err := s.places.own(); err != nil { // a missing privilege shows now, not after hours
 		return err
 	}
+	if tight == nil {
+		return s.receive(ctx, l, o)
+	}
+	l.close() // the server's stop can outlast the donor's patience, and the permit to reach it
+	if err := s.deleteFirst(ctx, tight); err != nil {
+		return err
+	}
+	if _, err := s.cfg.Host.MayReplace(ctx, s.ID, s.peer.Address, s.External); err != nil {
+		return err
+	}
+	again, o, err := s.askDonor(ctx)
+	if err != nil {
+		return err
+	}
+	defer again.close()
+	return s.receive(ctx, again, o)
+}
+
+// receive takes the backup that the donor has offered.
+func (s *staged) receive(ctx context.Context, l *link, o offer) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	s.progress(0, o.Size)
 	if err := s.enter(ctx, PhaseCopy); err != nil {
 		return err
@@ -159,9 +190,14 @@ func (s *staged) fetch(ctx context.Context) error {
 	if err := l.send(kindGo, []byte(how)); err != nil {
 		return err
 	}
-	in := &receiver{link: l, progress: func(n int64) { s.progress(n, o.Size) }}
+	in := &receiver{link: l, progress: func(n int64) {
+		s.progress(n, o.Size)
+		if err := s.keepReserve(s.places[0].Dir, n); err != nil {
+			stop(err)
+		}
+	}}
 	if err := mariabackup.Extract(ctx, in, s.dir); err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	if !in.complete {
 		return fmt.Errorf("%w: mbstream stopped before its end", errDamaged)

@@ -29,6 +29,8 @@ type Recipient struct {
 
 	rewinding atomic.Bool // a Rewinder uses the server
 	warnings  logLimiter
+	outgrown  atomic.Int64 // the bytes at which the last copy ran out of room
+	withheld  func()       // ends a suspension that has outlasted its clone; only Run uses it
 
 	mu   sync.Mutex
 	last *job // nil before this process's first clone
@@ -51,11 +53,15 @@ func Open(cfg Config) (*Recipient, error) {
 	if cfg.Changed == nil {
 		cfg.Changed = func() {}
 	}
+	if cfg.SetDeleted == nil {
+		cfg.SetDeleted = func(bool) {}
+	}
 	r := &Recipient{cfg: cfg, queue: make(chan *job, 1), journal: journal{file: statefile.CloneJournal.In(cfg.StateDir)}}
 	r.metrics = newMetrics(&r.journal)
 	if _, err := r.journal.file.Read(&r.journal.now); err != nil {
 		return nil, fmt.Errorf("read the clone's journal: %w", err)
 	}
+	cfg.SetDeleted(r.deleted())
 	switch was := r.journal.read(); {
 	case was.Swapping:
 		resume, err := cfg.Host.Suspend(context.Background(), was.Status.ID, false)
@@ -116,12 +122,19 @@ func (r *Recipient) Run(ctx context.Context) {
 
 // tidy deletes expired data and notes the server's paths and delay. It returns the time until its next call.
 func (r *Recipient) tidy(ctx context.Context) time.Duration {
+	r.forgetLate()
+	r.cfg.SetDeleted(r.deleted())
 	if err := r.journal.expire(time.Now().Add(-r.cfg.KeepOld)); err != nil {
 		r.cfg.Logger.Warn("the data that a clone replaced cannot be deleted", "error", err)
 	}
 	has, err := r.cfg.Server.Contents(ctx)
 	if err != nil {
 		return 5 * time.Second // the agent reports a server that does not answer
+	}
+	if r.journal.read().Deleted && !r.deleted() { // an operator has restored the data
+		if err := r.unmarkDeleted(); err != nil {
+			r.cfg.Logger.Warn("the server's repair cannot be stored", "error", err)
+		}
 	}
 	if !reflect.DeepEqual(has.Layout, r.journal.read().Layout) {
 		if err := r.journal.write(func(rec *record) { rec.Layout = has.Layout }); err != nil {
@@ -164,6 +177,7 @@ func (r *Recipient) conclude(err error) {
 	s := r.journal.read().Status
 	r.count(s)
 	if s.State == Done {
+		r.outgrown.Store(0)
 		r.cfg.Logger.Info("the clone is done", "id", s.ID, "gtid", s.GTID, "old", s.OldDir)
 	} else {
 		r.cfg.Logger.Error("the clone did not complete", "id", s.ID, "phase", s.Phase, "error", s.Error)
@@ -184,6 +198,8 @@ func (r *Recipient) Start(ctx context.Context, req Request) (Status, error) {
 		return s, nil
 	case s.State == Running:
 		return Status{}, fmt.Errorf("%w: %s, in the phase %s", ErrBusy, s.ID, s.Phase)
+	case r.journal.read().Replaced:
+		return Status{}, fmt.Errorf("%w: %w", ErrRefused, errUnforgotten)
 	case r.rewinding.Load():
 		return Status{}, fmt.Errorf("%w: a rewind of this server has not ended", ErrRefused)
 	case r.stopped:
@@ -194,6 +210,9 @@ func (r *Recipient) Start(ctx context.Context, req Request) (Status, error) {
 		return Status{}, err
 	}
 	s := Status{ID: req.ID, Donor: p.donor, State: Running, Phase: PhaseConnect, Started: time.Now()}
+	if r.deleted() {
+		s.InPlace = "an earlier clone has deleted it"
+	}
 	if err := r.journal.write(func(rec *record) { rec.Status, rec.Layout, rec.Places = s, p.layout, p.places }); err != nil {
 		return Status{}, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
@@ -220,9 +239,12 @@ func (r *Recipient) running() *job {
 
 // Status describes the running clone or the last one, even after a restart. It does no I/O.
 func (r *Recipient) Status() Status {
-	s := r.journal.read().Status
+	rec := r.journal.read()
+	s := rec.Status
 	if j := r.running(); j != nil && j.id == s.ID { // the outcome shows once the agent has the server back
 		s.State, s.Ended = Running, time.Time{}
+	} else if rec.Replaced {
+		s.Error = cmp.Or(s.Error, errUnforgotten.Error())
 	}
 	return s
 }

@@ -27,7 +27,6 @@ type Readiness struct {
 	// StartCommand and StopCommand are those of Config. Without StartCommand the host only donates.
 	StartCommand, StopCommand string
 
-	files    inventory
 	tables   omitted.Tables
 	engines  error // of onlyInnoDB
 	resurvey time.Time
@@ -45,9 +44,6 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 		return r.checkPlugin(ctx, has.DataDir)
 	}
 	if began := time.Now(); began.After(r.resurvey) {
-		if r.files, err = survey(has.Layout); err != nil {
-			return nil, err
-		}
 		if r.tables, err = omitted.Find(has.DataDir); err != nil {
 			return nil, err
 		}
@@ -58,9 +54,6 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 	if r.StartCommand != "" {
 		all.note(r.commandsRun(ctx), correctCommand)
 		all.note(swappable(has.Layout), "Move those files into the data directory.")
-		if roomFor(has.DataDir, r.files.size) != nil { // its figures would change with each check
-			all.note(fmt.Errorf("the volume of %s has no room for a copy beside the old data", has.DataDir), "Free space, or enlarge the volume.")
-		}
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()

@@ -16,6 +16,7 @@ var (
 
 	errCancelled   = errors.New("cancelled by request")
 	errInterrupted = errors.New("the agent stopped during the clone")
+	errUnforgotten = errors.New("the server takes no part until its agent can clear the files about the old data: make the agent's --data writable")
 )
 
 // Request asks for a clone.
@@ -25,6 +26,8 @@ type Request struct {
 	External bool   // use Config.External instead of Donor
 	Force    bool   // replace a server that has data, or that does not answer
 	Urgent   bool   // the group's writes wait for this clone, so the donor's rate does not apply
+	// DeleteFirst says whether a server without room for two copies may delete its own; see api.CloneDatasourceRequest.
+	DeleteFirst string
 }
 
 // State says whether a clone runs, or how it ended. The state is empty before the first clone.
@@ -53,6 +56,9 @@ const (
 	PhaseUndo    Phase = "undo"
 )
 
+// phaseDelete comes before PhaseCopy if MariaDB's data must make room for the copy.
+const phaseDelete Phase = "delete"
+
 // Status describes the running clone, or the last one.
 type Status struct {
 	ID      string        `json:"id"`
@@ -68,7 +74,7 @@ type Status struct {
 	Error   string        `json:"error,omitempty"`
 	GTID    string        `json:"gtid,omitempty"`    // the copy's position
 	OldDir  string        `json:"oldDir,omitempty"`  // holds the replaced data
-	InPlace string        `json:"inPlace,omitempty"` // why MySQL deletes the old data first despite Config.Beside
+	InPlace string        `json:"inPlace,omitempty"` // why the old data goes first; on MySQL only with Config.Beside
 	Lacks   string        `json:"lacks,omitempty"`   // names the tables whose rows the copy lacks
 }
 

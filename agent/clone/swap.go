@@ -138,10 +138,18 @@ func (p place) shutGates(to string) error {
 
 // vacate moves the server's entries to a work directory. The gates are shut.
 func (p place) vacate(to string) error {
+	if err := p.stopped(); err != nil {
+		return err
+	}
+	return p.move(p.Dir, p.work(to))
+}
+
+// stopped fails if a server runs in the directory.
+func (p place) stopped() error {
 	if mysql.Runs(p.Dir) {
 		return fmt.Errorf("something started the server in %s again: set a --clone-stop-command that stops its supervisor", p.Dir)
 	}
-	return p.move(p.Dir, p.work(to))
+	return nil
 }
 
 func (p place) shut(gate string) bool {

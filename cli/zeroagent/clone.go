@@ -136,7 +136,7 @@ func (h *host) openClones(o *options) (*clone.Recipient, error) {
 		StateDir: o.data, Server: h.db, Host: h.agent, Trust: o.network.Trust, Token: o.cloneToken(), Dial: o.network.Dial,
 		StartCommand: c.start, StopCommand: c.stop, Accounts: func(external bool) (string, error) { return o.accounts(h.db.Flavor(), external) },
 		External: c.external, DonorUser: donorUser, DonorPassword: donorPassword, KeepOld: c.keepOld, Logger: h.Log.Named("clone"),
-		Beside: c.beside,
+		Beside: c.beside, MayDelete: h.agent.MayDelete, SetDeleted: h.agent.SetDeleted,
 		Changed: func() {
 			select {
 			case changed <- struct{}{}:
@@ -157,7 +157,7 @@ func (h *host) openClones(o *options) (*clone.Recipient, error) {
 	h.Registry.MustRegister(r)
 	h.loops = append(h.loops, r.Run, func(ctx context.Context) { h.reportClones(ctx, r, changed) })
 	agent.Serve(h.agent, api.CloneDatasource, func(ctx context.Context, order api.CloneDatasourceRequest) error {
-		_, err := r.Start(ctx, clone.Request{ID: order.ID, Donor: order.Donor.Address, Force: order.Force, Urgent: order.Urgent})
+		_, err := r.Start(ctx, clone.Request{ID: order.ID, Donor: order.Donor.Address, Force: order.Force, Urgent: order.Urgent, DeleteFirst: order.DeleteFirst})
 		return refusal(err)
 	}, "id")
 	agent.Serve(h.agent, api.CancelClone, func(_ context.Context, order api.CancelCloneRequest) error {

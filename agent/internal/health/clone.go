@@ -13,6 +13,7 @@ type Clone struct {
 	Restarting bool // likewise, for a restart
 	Suspended  bool // neither orders nor the reconcile loop change the server, and its death is expected
 	Rewinding  bool // Suspended is a rewind's, and the server's position may belong to either history
+	Deleted    bool // a clone has deleted the data to make room, and none has succeeded since
 }
 
 // Runs reports whether a clone or a restart has the server.
@@ -52,6 +53,13 @@ func (s *Server) SetCloning(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clone.Receiving = on
+}
+
+// SetDeleted sets Clone.Deleted.
+func (s *Server) SetDeleted(on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clone.Deleted = on
 }
 
 // SetSuspended sets Clone.Suspended. Only a caller with the role lock may turn it on.

@@ -27,7 +27,7 @@ type Status struct {
 	DiedAt   time.Time
 	ShutDown bool // Dead since a fence in its shutdown, which the process may outlast
 	Clone    Clone
-	Empty    bool // the server had mysql.EmptyMark when it last answered (R42)
+	Empty    bool // the server had mysql.EmptyMark when it last answered, or Clone.Deleted (R42)
 
 	Hung           time.Duration // a live process has answered nothing for so long
 	Stalled        time.Duration // commits have made no progress for so long, and a failover would help
@@ -62,6 +62,9 @@ func (s *Server) Status() Status {
 	if now.Empty = s.empty; now.Empty {
 		now.Unfit = IsEmpty
 	}
+	if s.clone.Deleted {
+		now.Empty, now.Unfit = true, "this server is empty: a clone has deleted its data to make room"
+	}
 	if s.clone.Runs() {
 		now.Unfit = s.clone.Why()
 	}
@@ -73,7 +76,7 @@ func (s *Server) Status() Status {
 func (s *Server) Empty() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.empty
+	return s.empty || s.clone.Deleted
 }
 
 // ServerID returns the server's identity, from the memory if this process has not seen the server.

@@ -50,11 +50,27 @@ func (s *Suspender) permit(ctx context.Context, req api.ClonePermitRequest) (api
 	return answer.Donor, nil
 }
 
+// MayDelete gets the permit to delete the data, which has the GTIDs executed, before there is a copy. It waits up to
+// permitWait for other servers to apply them.
+func (s *Suspender) MayDelete(ctx context.Context, id, executed string) error {
+	return untilDecided(ctx, func() error {
+		_, err := s.permit(ctx, api.ClonePermitRequest{ID: id, Swap: true, Deletes: true, Position: executed})
+		return err
+	})
+}
+
 // MayDonate asks the keepers whether they have permitted the clone id from this server to the datasource recipient.
 // It waits up to permitWait for a leader.
 func (s *Suspender) MayDonate(ctx context.Context, id, recipient string) error {
+	return untilDecided(ctx, func() error {
+		return s.Contact.Ask(ctx, api.DonorPermit, api.DonorPermitRequest{ID: id, Recipient: recipient}, nil)
+	})
+}
+
+// untilDecided repeats a request for a permit until the keepers give or refuse it, for up to permitWait.
+func untilDecided(ctx context.Context, ask func() error) error {
 	for until := time.Now().Add(permitWait); ; {
-		err := s.Contact.Ask(ctx, api.DonorPermit, api.DonorPermitRequest{ID: id, Recipient: recipient}, nil)
+		err := ask()
 		if err == nil || errors.Is(err, &api.Error{Code: api.TaskRefused}) || time.Now().After(until) || !wait.Sleep(ctx, permitPoll) {
 			return err
 		}
@@ -169,11 +185,12 @@ func (s *Suspender) AcceptRebuilt(ctx context.Context, db *mysql.Server) error {
 	case state.Flavor == mysql.MySQL:
 		err = db.EndClone(ctx, true)
 	}
-	if err == nil && state.Empty {
+	if err == nil && (state.Empty || s.Server.Status().Clone.Deleted) {
 		err = mysql.RemoveEmptyMark(state.DataDir)
 	}
 	if err != nil {
 		return err
 	}
+	s.Server.SetDeleted(false)
 	return statefile.Clear(s.Dir, statefile.Rebuilt)
 }

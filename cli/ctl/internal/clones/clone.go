@@ -34,6 +34,10 @@ starts replication. The command shows the progress until the clone ends. The clo
 continues if the command is interrupted. MySQL deletes the old data when the copy begins,
 unless its agent has --clone-beside and room for both.
 
+Without room for both, --delete-first deletes what earlier clones have kept, and then the
+server's data. The keepers repeat such a clone until it succeeds. From edition 2 the flag
+is needed only if no two other servers have all the server's writes.
+
 The keepers never replace a primary or the last copy of a received write, even with
 --force. They also refuse during a switch, and while the primary is down.`,
 		Example: "  zeroctl clone start db3 --force",
@@ -47,6 +51,7 @@ The keepers never replace a primary or the last copy of a received write, even w
 	}
 	cmd.Flags().StringVar(&request.Donor, "from", "", "`server` that gives the copy (default: a healthy replica, otherwise the primary)")
 	cmd.Flags().BoolVar(&request.Force, "force", false, "replace a server that has data or does not answer")
+	cmd.Flags().BoolVar(&request.DeleteFirst, "delete-first", false, "if the volume has no room for both, delete the old data before the copy; implies --force")
 	cmd.Flags().BoolVar(&request.HoldWrites, "hold-writes", false, "if no other replica acknowledges, stop all writes until the clone ends")
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return when the clone has started")
 	return cmd
@@ -104,7 +109,8 @@ func cancelCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "cancel SERVER", Short: "Stop a clone; MariaDB keeps the old data, but MySQL can be left without data", Args: command.OneName,
 		Long: "Stops the clone of SERVER, and waits until the agent confirms the end.\n" +
-			"A MariaDB server gets its old data back. MySQL deletes the old data when the copy begins,\n" +
+			"A MariaDB server gets its old data back, unless that was deleted to make room.\n" +
+			"MySQL deletes the old data when the copy begins,\n" +
 			"so a MySQL server is left without data, unless it copies beside the data (--clone-beside).\n" +
 			"auto_clone then leaves the server alone for 24 hours.",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -118,6 +124,6 @@ func cancelCommand(a *app.App) *cobra.Command {
 			return tasks.Finish(cmd.Context(), a, task, api.TaskCancelled)
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "also cancel a clone that could not keep the old data despite --clone-beside")
+	cmd.Flags().BoolVar(&force, "force", false, "also cancel a clone that could not keep the old data")
 	return cmd
 }
