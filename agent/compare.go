@@ -5,6 +5,7 @@ import (
 	"time"
 
 	comparing "github.com/zerokeeper/zero/agent/internal/compare"
+	"github.com/zerokeeper/zero/agent/internal/recent"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -32,6 +33,9 @@ func (a *Agent) serveComparisons() {
 		return nil
 	}}
 	Answer(a, api.CompareDatasource, engine.Compare, "hostGroup", "primary", "replicas")
+	Answer(a, api.RecentTablesFetch, func(ctx context.Context, r api.RecentTablesRequest) (api.RecentTables, error) {
+		return recent.Tables(ctx, db, r)
+	})
 }
 
 // watchTables has the tables opened after each start of the server, if that is a real one.

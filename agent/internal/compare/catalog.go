@@ -33,6 +33,8 @@ func (o object) String() string {
 	return o.Schema + "." + o.Name
 }
 
+func (o object) identifier() string { return identifier(o.Schema) + "." + identifier(o.Name) }
+
 // compare gives the order of a comparison.
 func (o object) compare(p object) int {
 	return cmp.Or(cmp.Compare(o.Schema, p.Schema), cmp.Compare(o.Name, p.Name), cmp.Compare(o.Kind, p.Kind))
@@ -63,7 +65,8 @@ const (
 // entry is an object in a nameList.
 type entry struct {
 	object
-	table string // of a trigger, on some server when it was listed
+	table   string // of a trigger, on some server when it was listed
+	partial bool   // some server did not list it
 }
 
 // listQuery selects names of one kind. A second column has the type of a table, which may be VIEW, or the table of a trigger.
@@ -156,7 +159,7 @@ func (s *server) define(ctx context.Context, e entry) (definition, error) {
 		return d, err
 	}
 	const noSuchTrigger = 1360
-	err = s.exec(ctx, "SHOW CREATE TRIGGER "+identifier(e.Schema)+"."+identifier(e.Name))
+	err = s.exec(ctx, "SHOW CREATE TRIGGER "+e.identifier())
 	switch {
 	case isOneOf(err, []uint16{noSuchTrigger, noSuchDatabase}):
 		return definition{}, nil

@@ -53,6 +53,12 @@ func (e *Engine) Compare(ctx context.Context, r api.CompareRequest) (api.Compare
 	now, length := time.Now(), time.Duration(cmp.Or(r.SliceMS, defaultSliceMS))*time.Millisecond
 	c := &slice{logins: e.Logins, only: r.Only, nontransactional: r.Nontransactional, names: e.names, at: at, locker: &server{address: r.Primary},
 		pace: pace{cmp.Or(r.Percent, defaultPercent), now}, ends: now.Add(length)}
+	if r.Recent != nil {
+		c.recent = map[string]bool{}
+		for _, name := range r.Recent.Tables {
+			c.recent[name] = true
+		}
+	}
 	for _, address := range append([]string{r.Primary}, r.Replicas...) {
 		c.servers = append(c.servers, &server{address: address})
 	}

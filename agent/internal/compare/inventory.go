@@ -53,18 +53,20 @@ func (l nameList) unchanged(was, now ddlCounts) bool {
 }
 
 // inventory keeps the names of the databases, and of the objects of one database, from slice to slice. To list them in each slice
-// would cost the square of their number. It has no definitions, and its loss costs only another listing.
+// would cost the square of their number. Its loss costs only another listing.
 type inventory struct {
 	counts   []ddlCounts // read before the lists
 	schema   string
 	lists    map[nameList][]entry // each in order, and from all servers
 	outdated map[nameList]bool
 
+	described descriptions
+
 	relisting time.Duration // what the outdated lists have cost the current slice
 }
 
 func newInventory() *inventory {
-	return &inventory{lists: map[nameList][]entry{}, outdated: map[nameList]bool{}}
+	return &inventory{lists: map[nameList][]entry{}, outdated: map[nameList]bool{}, described: descriptions{}}
 }
 
 // review begins a slice. It notes which lists may lack a name by now.
@@ -103,6 +105,10 @@ func (v *inventory) list(ctx context.Context, servers []*server, l nameList, sch
 	}
 	entries = slices.Concat(each...)
 	slices.SortFunc(entries, func(a, b entry) int { return a.compare(b.object) })
+	for i := range entries { // only the first of equal entries stays
+		last := i + len(servers) - 1
+		entries[i].partial = last >= len(entries) || entries[last].object != entries[i].object
+	}
 	entries = slices.Clone(slices.CompactFunc(entries, func(a, b entry) bool { return a.object == b.object }))
 	v.lists[l], v.outdated[l] = entries, false
 	if known {

@@ -75,6 +75,9 @@ type server struct {
 	mysql                     bool
 	version, serverID, thread string
 	abandoned                 bool // a statement may still run
+
+	fastest    time.Duration // of all statements, and so about one round trip
+	statements int           // since the last call of networkTime
 }
 
 // prepare gives the session the settings under which all servers print a value alike.
@@ -114,10 +117,14 @@ func (s *server) within(limit time.Duration, statement string) string {
 func (s *server) each(ctx context.Context, query string, visit func(columns, row []string)) error {
 	ctx, cancel := context.WithTimeout(ctx, statementLimit+answerGrace)
 	defer cancel()
+	began := time.Now()
 	rows, err := s.conn.QueryContext(ctx, query)
 	if err != nil {
 		return s.failed(err)
 	}
+	took := time.Since(began)
+	s.fastest = min(cmp.Or(s.fastest, took), took)
+	s.statements++
 	defer rows.Close()
 	columns, err := rows.Columns()
 	values, targets, row := make([]sql.NullString, len(columns)), make([]any, len(columns)), make([]string, len(columns))

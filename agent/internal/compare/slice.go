@@ -41,7 +41,8 @@ func persist(ctx context.Context, f func() error) error {
 type slice struct {
 	logins           Logins
 	only             []string
-	nontransactional bool // only such tables are wanted
+	nontransactional bool            // only such tables are wanted
+	recent           map[string]bool // unless nil, only these tables are wanted, and those that some server lacks
 	names            *inventory
 	servers          []*server // the primary first
 	locker           *server   // a second session on the primary, opened on demand
@@ -58,7 +59,7 @@ func (c *slice) run(ctx context.Context) error {
 	if err := c.connect(ctx); err != nil {
 		return err
 	}
-	first := c.at.Object == object{}
+	first := c.at.Object == object{} && c.recent == nil // the lists and estimates of a first slice open every table
 	var picked map[object]bool
 	if first {
 		var err error
@@ -139,12 +140,21 @@ func (c *slice) connect(ctx context.Context) error {
 		return err
 	}
 	err := catchUp(ctx, c.servers, lagLimit)
+	networkTime(c.servers) // the logins do not count
 	c.pace.since = time.Now()
 	return err
 }
 
 func (c *slice) wanted(o object) bool {
 	return len(c.only) == 0 || slices.Contains(c.only, o.Schema) || slices.Contains(c.only, o.String())
+}
+
+// chosen is wanted for a listed object.
+func (c *slice) chosen(e entry) bool {
+	if c.recent != nil {
+		return e.partial || c.recent[e.String()]
+	}
+	return c.wanted(e.object)
 }
 
 // begin refuses a name that matches nothing, which would pass, and estimates the work.
@@ -191,6 +201,10 @@ func (c *slice) allObjects(ctx context.Context, database entry) ([][]entry, erro
 
 // objects lists a database's objects of the kinds that the order wants.
 func (c *slice) objects(ctx context.Context, database entry) ([][]entry, error) {
+	if c.recent != nil {
+		tables, err := c.names.list(ctx, c.servers, listTablesAndViews, database.Schema)
+		return [][]entry{tables}, err
+	}
 	if !c.nontransactional {
 		return c.allObjects(ctx, database)
 	}
@@ -211,7 +225,7 @@ func (c *slice) compareDatabase(ctx context.Context, database entry) error {
 		c.answer.Uncompared = append(c.answer.Uncompared, api.Uncompared{Table: schema, Reason: "its objects cannot be listed: " + reason(err)})
 	}
 	for e := range merged(lists, c.at.Object) {
-		if c.at.passed(e.object) || !c.wanted(e.object) {
+		if c.at.passed(e.object) || !c.chosen(e) {
 			continue
 		}
 		c.at.enter(e.object)
@@ -247,6 +261,13 @@ func (c *slice) compareObject(ctx context.Context, e entry) error {
 }
 
 func (c *slice) compareTable(ctx context.Context, o object) error {
+	alike, err := c.describeAlike(ctx, o)
+	if err != nil {
+		return err
+	}
+	if alike != nil && len(c.servers) > 1 {
+		return (&walk{slice: c, table: alike, servers: c.servers}).run(ctx)
+	}
 	tables := make([]*table, len(c.servers))
 	describe := func(s *server) (definition, error) {
 		t, err := s.describe(ctx, o)
@@ -264,6 +285,9 @@ func (c *slice) compareTable(ctx context.Context, o object) error {
 		return err
 	}
 	w := walk{slice: c, table: tables[0]}
+	if c.recent != nil && (w.table.engine == "memory" || w.table.readable() != nil) { // no run could find a difference in its rows
+		return nil
+	}
 	if err := w.table.readable(); err != nil {
 		return err
 	}
@@ -283,6 +307,7 @@ func (c *slice) compareTable(ctx context.Context, o object) error {
 
 // rest follows each piece of work. It returns errSliceOver when the time is up or the answer is nearly full.
 func (c *slice) rest(ctx context.Context) error {
+	c.pace.discount(networkTime(c.servers))
 	if time.Since(c.ends) < overtime-2*longestPause {
 		if err := c.pace.pause(ctx); err != nil {
 			return err

@@ -99,7 +99,7 @@ func digest(values ...any) string {
 
 // describe reads a table's definition, which is empty if the server has no such table.
 func (s *server) describe(ctx context.Context, o object) (*table, error) {
-	t := &table{name: identifier(o.Schema) + "." + identifier(o.Name)}
+	t := &table{name: o.identifier()}
 	where := " WHERE table_schema=" + quote(o.Schema) + " AND table_name=" + quote(o.Name)
 	found, err := s.dictionary(ctx, "SELECT table_type, LOWER(engine), table_collation FROM information_schema.tables"+where)
 	if err != nil || len(found) == 0 || found[0][0] == "VIEW" {
