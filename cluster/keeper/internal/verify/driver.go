@@ -46,7 +46,7 @@ func (d *Driver) Lead(ctx context.Context, term uint64) {
 		for _, g := range state.Groups() {
 			if _, taken := d.working[g.Name]; !taken && hasWork(state, g) {
 				d.working[g.Name] = progress{}
-				workers.Go(func() { (&worker{Driver: d, term: term, listed: time.Now()}).work(ctx, g.Name) })
+				workers.Go(func() { d.newWorker(term).work(ctx, g.Name) })
 			}
 		}
 		d.mu.Unlock()
@@ -73,6 +73,11 @@ type worker struct {
 	waits    string
 	listed   time.Time // the last try to list the tables without transactions, or the worker's start
 	listAt   time.Time // the earliest next try
+	recent   recentWork
+}
+
+func (d *Driver) newWorker(term uint64) *worker {
+	return &worker{Driver: d, term: term, listed: time.Now(), recent: recentWork{postponed: map[fsm.ServerStart]postponement{}}}
 }
 
 func (w *worker) work(ctx context.Context, name string) {
@@ -101,6 +106,7 @@ func (w *worker) work(ctx context.Context, name string) {
 				w.env.Log.Warn("a step of the comparison of rows was not recorded, and is repeated", "group", name, "error", err)
 			}
 			w.record, pause = fsm.Verification{}, retryEvery
+			w.recent.pass = 0
 		}
 		w.mu.Lock()
 		w.working[name] = progress{w.record.Version, w.record.Run, w.waits}

@@ -34,6 +34,7 @@ type site struct {
 	boots  int64                                        // of all servers
 	third  func(*api.AgentHeartbeatRequest)             // changes the heartbeat of db3; without an address it is silent
 	result func(api.CompareRequest, *api.CompareAnswer) // changes a slice's answer
+	recent func() ([]string, error)                     // answers RecentTablesFetch; nil: the agents are too old
 }
 
 func newSite(t *testing.T, every time.Duration) *site {
@@ -68,6 +69,7 @@ func (s *site) Beat(address string) (api.AgentHeartbeatRequest, bool) {
 	beat := api.AgentHeartbeatRequest{Address: address, MySQL: api.MySQLStatus{Status: 1}, Receiving: true, Started: 1, Tasks: api.AgentTasks{CanCompare: true}}
 	s.locked(func() {
 		beat.Started += s.boots
+		beat.Tasks.CanCompareRecent = s.recent != nil
 		if address == db3 && s.third != nil {
 			s.third(&beat)
 		}
@@ -75,7 +77,11 @@ func (s *site) Beat(address string) (api.AgentHeartbeatRequest, bool) {
 	return beat, beat.Address != ""
 }
 
-func (s *site) Order(ctx context.Context, _, _ string, body, answer any) error {
+func (s *site) Order(ctx context.Context, _, _ string, body, answer any) (err error) {
+	if a, ok := answer.(*api.RecentTables); ok {
+		s.locked(func() { a.Tables, err = s.recent() })
+		return err
+	}
 	if !wait.Sleep(ctx, slice) {
 		return ctx.Err()
 	}
@@ -83,6 +89,9 @@ func (s *site) Order(ctx context.Context, _, _ string, body, answer any) error {
 	s.locked(func() {
 		s.orders++
 		*a = api.CompareAnswer{Cursor: r.Cursor + "x", Tables: len(r.Cursor) + 1, Done: len(r.Cursor)+1 == s.tables || r.Nontransactional}
+		if r.Recent != nil {
+			a.Done = a.Tables >= len(r.Recent.Tables)
+		}
 		if s.result != nil {
 			s.result(r, a)
 		}

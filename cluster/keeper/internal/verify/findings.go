@@ -19,10 +19,13 @@ func Findings(agents feature.Agents, state *fsm.State, hostGroup *fsm.HostGroup,
 	list := differenceFindings(g, v)
 	again := finding.Zeroctl("group", "verify", g.Name)
 	for _, address := range g.Datasources {
-		if beat, _ := agents.Beat(address); beat.MySQL.Status == 1 && fsm.Uncompared(state, address) {
+		switch beat, _ := agents.Beat(address); {
+		case beat.MySQL.Status != 1:
+		case fsm.Uncompared(state, address):
 			list = append(list, finding.RowsUncompared.About(address, "server %s has failed as the primary of host group %s, and its rows were not compared since: "+
 				"as a replica it acknowledges, but gives no reads, clones or backups, and is promoted last", address, g.Name))
-		} else if beat.MySQL.Status == 1 && !v.Full.Skips(address) && eligibility.CrashUncompared(v, address, &beat) {
+		case v.Full.Skips(address): // verify-incomplete names it
+		case fsm.NotFullyCompared(state, address) || eligibility.CrashNotFullyCompared(v, address, &beat):
 			list = append(list, crashFinding(hostGroup, v, address, now).With(again))
 		}
 	}
@@ -47,7 +50,7 @@ func Findings(agents feature.Agents, state *fsm.State, hostGroup *fsm.HostGroup,
 }
 
 func crashFinding(g *fsm.HostGroup, v fsm.Verification, address string, now time.Time) api.Finding {
-	f := finding.CrashUncompared.About(address, "server %s of host group %s has crashed, and its rows were not compared since: it is in use meanwhile", address, g.Name)
+	f := finding.CrashUncompared.About(address, "server %s of host group %s has crashed, and not all of its tables were compared since: it is in use meanwhile", address, g.Name)
 	if next := timeOf(notBefore(g, v)); next.Sub(now) > resultStays {
 		return f.Advise("The last automatic comparison was cancelled or has failed, so none starts by itself before %s.", next.Format(time.RFC3339))
 	}

@@ -39,6 +39,19 @@ func judge(reported api.DataDifference, primary string, copies []fsm.Copy) fsm.D
 	return d
 }
 
+// withClones puts the servers that were cloned from a drifted one during a run on its side. The run leaves them out, and a
+// crashed server is a donor before all of its tables are compared. copies has the oldest first.
+func withClones(d fsm.Difference, copies []fsm.Copy, r fsm.VerifyRun) fsm.Difference {
+	for _, c := range copies {
+		if c.At > r.Started && d.SideOf(c.Address) < 0 && slices.Contains(d.Drifted, c.Donor) {
+			side := &d.Sides[d.SideOf(c.Donor)]
+			side.Servers = union(side.Servers, []string{c.Address})
+			d.Drifted = append(d.Drifted, c.Address)
+		}
+	}
+	return d
+}
+
 func servers(d fsm.Difference) (all []string) {
 	for _, side := range d.Sides {
 		all = append(all, side.Servers...)

@@ -20,6 +20,8 @@ const (
 	absentPatience = 30 * time.Second // for a replica that is away, as after a switch or an election
 	behindPatience = 5 * time.Minute  // for one that lags
 	runPatience    = 15 * time.Minute // without progress; then the run fails
+
+	nothingCompared = "the last slice has compared nothing"
 )
 
 // advance does the next step of the open run, and returns the pause before the one after it.
@@ -29,6 +31,12 @@ func (w *worker) advance(ctx context.Context, g group) (time.Duration, error) {
 		clear(w.hinders)
 		return w.stall(ctx, why)
 	}
+	if err := w.beginPass(ctx, g); err != nil {
+		return 0, err
+	}
+	if len(r.Recent.Servers) > 0 {
+		return w.advancePass(ctx, g)
+	}
 	replicas, awaited := w.participants(g)
 	switch {
 	case awaited != "":
@@ -36,10 +44,7 @@ func (w *worker) advance(ctx context.Context, g group) (time.Duration, error) {
 	case len(replicas) == 0:
 		return 0, w.fail(ctx, noReplica(r.Skipped))
 	}
-	request := api.CompareRequest{Replicas: replicas, Cursor: r.Cursor, Only: r.Only, Nontransactional: r.Nontransactional}
-	if r.Unthrottled {
-		request.Percent = 100
-	}
+	request := api.CompareRequest{Replicas: replicas, Cursor: r.Cursor, Only: r.Only, Nontransactional: r.Nontransactional, Percent: percentOf(*r)}
 	answer, err := w.order(ctx, g, request)
 	if code, _ := api.CodeOf(err); code == api.BadRequest || code == api.UnknownRequest {
 		return 0, w.fail(ctx, err.Error())
@@ -65,6 +70,14 @@ func (w *worker) advance(ctx context.Context, g group) (time.Duration, error) {
 		return 0, nil
 	}
 	return w.meet(ctx, g, answer.Obstacles)
+}
+
+// percentOf returns the Percent of a run's orders.
+func percentOf(r fsm.VerifyRun) int {
+	if r.Unthrottled {
+		return 100
+	}
+	return 0
 }
 
 // participants returns the replicas for the next slice, or says which is awaited. It leaves the others out of the run.
@@ -103,21 +116,24 @@ func (w *worker) meet(ctx context.Context, g group, obstacles []api.CompareObsta
 	maps.DeleteFunc(w.hinders, func(address string, _ time.Time) bool {
 		return !slices.ContainsFunc(obstacles, func(o api.CompareObstacle) bool { return o.Server == address })
 	})
-	why := "the last slice has compared nothing"
+	why := nothingCompared
 	for _, o := range obstacles {
 		why = o.Server + ": " + o.Reason
-		patience := absentPatience
-		if o.Kind == api.ObstacleBehind {
-			patience = behindPatience
-		}
 		switch {
 		case o.Kind == api.ObstacleAccount:
 			return 0, w.fail(ctx, why)
-		case slices.Contains(g.replicas(), o.Server) && !w.record.Run.Skips(o.Server) && w.hindered(o.Server) >= patience:
+		case slices.Contains(g.replicas(), o.Server) && !w.record.Run.Skips(o.Server) && w.hindered(o.Server) >= patienceWith(o):
 			w.skip(fsm.Omission{Name: o.Server, Reason: short(o.Reason)})
 		}
 	}
 	return w.stall(ctx, why)
+}
+
+func patienceWith(o api.CompareObstacle) time.Duration {
+	if o.Kind == api.ObstacleBehind {
+		return behindPatience
+	}
+	return absentPatience
 }
 
 func (w *worker) stall(ctx context.Context, why string) (time.Duration, error) {
@@ -131,6 +147,7 @@ func (w *worker) stall(ctx context.Context, why string) (time.Duration, error) {
 func (w *worker) fail(ctx context.Context, why string) error {
 	r := &w.record.Run
 	r.State, r.Ended, r.Error, r.Cursor = fsm.TaskFailed, w.env.Now().UnixNano(), short(why), ""
+	w.postpone(why, r.Recent.Servers...)
 	if r.Auto {
 		w.record.Failure = r.Error
 	}
@@ -156,8 +173,13 @@ func (w *worker) take(g group, a api.CompareAnswer) (news bool) {
 			r.Uncompared = append(slices.Clip(r.Uncompared), fsm.Omission{Name: name, Reason: short(u.Reason)})
 		}
 	}
+	return w.takeDifferences(g, a)
+}
+
+func (w *worker) takeDifferences(g group, a api.CompareAnswer) (news bool) {
+	v := &w.record
 	for _, reported := range a.Differences {
-		d := judge(reported, g.primary(), v.Copies)
+		d := withClones(judge(reported, g.primary(), v.Copies), v.Copies, v.Run)
 		d.Found = w.env.Now().UnixNano()
 		if addDifference(v, d) {
 			w.env.Log.Warn("the servers' data differs", "group", g.Name, "kind", d.Kind, "object", d.Table, "drifted", d.Drifted)

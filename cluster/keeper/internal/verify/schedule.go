@@ -47,16 +47,24 @@ func (w *worker) schedule(ctx context.Context, g group) error {
 	case !scheduled && v.Scheduled != 0:
 		v.Scheduled, v.Failure = 0, ""
 		return w.save(ctx)
-	case g.busy() != "" || g.Maintenance.Active(now) || now < notBefore(g.HostGroup, *v):
+	case g.busy() != "" || g.Maintenance.Active(now):
+		return nil
+	case scheduled && w.firstPassDue(g, now):
+		return w.startScheduled(ctx, g)
+	case now < notBefore(g.HostGroup, *v):
 		return nil
 	case awaitsFullRun(*v) && slices.ContainsFunc(g.replicas(), g.present):
 		return w.propose(ctx, &fsm.StartVerify{Group: g.Name, Run: fsm.VerifyRun{By: v.Run.By, Auto: true, Servers: g.starts()}})
 	case g.Settings.VerifyEvery == 0:
 		return nil
 	case scheduled && (now >= due(g.HostGroup, *v) || g.recoveredFromCrash(*v, now)) && slices.ContainsFunc(g.replicas(), g.present):
-		return w.propose(ctx, &fsm.StartVerify{Group: g.Name, Run: fsm.VerifyRun{By: bySchedule, Auto: true, Servers: g.starts()}})
+		return w.startScheduled(ctx, g)
 	}
 	return w.afterRestarts(ctx, g)
+}
+
+func (w *worker) startScheduled(ctx context.Context, g group) error {
+	return w.propose(ctx, &fsm.StartVerify{Group: g.Name, Run: fsm.VerifyRun{By: bySchedule, Auto: true, Servers: g.starts()}})
 }
 
 // afterRestarts compares the tables without transactions when a server has a new process. That covers each clone and crash,
