@@ -15,8 +15,8 @@ const MaxRecentBytes = 256 << 10
 type RecentTablesRequest struct {
 	After   int64 `json:"after,omitempty"`   // unix seconds; earlier crash recoveries have been checked
 	Crashed bool  `json:"crashed,omitempty"` // the last one has not, whatever its time
-	// FailedAgoMS is the age of an unchecked failover that has replaced the server, or 0. Each start since then counts as a
-	// crash, because a recovery that truncates the binary log ends it with a Stop event, as a shutdown does.
+	// FailedAgoMS is the age of an unchecked failover that has replaced the server, or 0. If the server has started since
+	// then, its binary logs must still show how it had stopped.
 	FailedAgoMS int64 `json:"failedAgoMs,omitempty"`
 }
 

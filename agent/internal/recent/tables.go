@@ -74,30 +74,26 @@ func Tables(ctx context.Context, db *mysql.Server, r api.RecentTablesRequest) (n
 	return api.RecentTables{Tables: tables}, err
 }
 
-// crash is a start of the server that may have begun with a crash recovery.
+// crash is a start of the server that began with a crash recovery.
 type crash struct {
 	recovered time.Time
 	logs      []string // the binary logs before it, the oldest first
 }
 
-// uncheckedCrashes returns none for a primary that a failover has replaced while its process went on.
+// uncheckedCrashes returns none for a primary that a failover has replaced without a crash.
 func uncheckedCrashes(ctx context.Context, db *mysql.Server, r api.RecentTablesRequest, uptime time.Duration) (crashes []crash, _ error) {
-	failedOver := r.FailedAgoMS > 0
 	failedAgo := time.Duration(r.FailedAgoMS)*time.Millisecond + window // the server may have restarted before the failover began
-	newest, crashMissing := true, r.Crashed
+	restartMissing, crashMissing := r.FailedAgoMS > 0 && uptime < failedAgo, r.Crashed
 	err := mysql.EachStart(ctx, db, func(started int64, crashed bool, before []string) bool {
-		at, unchecked := time.Unix(started, 0), started >= r.After
-		mayHaveTruncated := failedOver && (time.Since(at) < failedAgo || newest && unchecked)
-		if mayHaveTruncated || crashed && (unchecked || crashMissing) {
-			crashes = append(crashes, crash{at, before})
+		if crashed && (started >= r.After || crashMissing || restartMissing) {
+			crashes = append(crashes, crash{time.Unix(started, 0), before})
 		}
-		newest, crashMissing = false, crashMissing && !crashed
+		restartMissing, crashMissing = false, crashMissing && !crashed
 		return true
 	})
 	if err != nil {
 		return nil, fmt.Errorf("search the binary logs for crashes: %w", err)
 	}
-	restartMissing := failedOver && uptime < failedAgo && len(crashes) == 0
 	if crashMissing || restartMissing {
 		return nil, errPurged
 	}

@@ -74,11 +74,9 @@ func TestTablesBeforeACrash(t *testing.T) {
 	expect(api.RecentTablesRequest{Crashed: true}, strings.Replace(first, "isam", "isam later", 1), nil)
 	expect(api.RecentTablesRequest{After: time.Now().Unix() + 1}, "", nil)
 
-	// After a failover, a log that ends with a Stop event counts too.
-	run("SET binlog_format=STATEMENT; INSERT INTO later VALUES (2); SHUTDOWN")
-	<-s.Exited()
-	must(s.Start(ctx))
-	expect(api.RecentTablesRequest{FailedAgoMS: 1}, "", errUnnamed)
+	run("SET binlog_format=STATEMENT; INSERT INTO later VALUES (2)")
+	crash()
+	expect(api.RecentTablesRequest{Crashed: true}, "", errUnnamed)
 	must(s.Exec(ctx, "RESET MASTER"))
 	expect(api.RecentTablesRequest{FailedAgoMS: time.Hour.Milliseconds()}, "", errPurged)
 }
