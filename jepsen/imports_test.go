@@ -78,6 +78,7 @@ var layers = []layer{
 	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup", "agent/internal/capacity", "agent/internal/child", "agent/internal/mysqld", "agent/internal/omitted"}, agentGround...)},
 	{dir: "agent/internal/mysqld", own: []string{"agent/internal/mysqld", "agent/internal/atrest", "agent/internal/child", "transport"}},
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
+	{dir: "agent/internal/recent", own: append([]string{"agent/backup/binlog"}, agentGround...)},
 	{dir: "agent/internal/shutdown", own: append([]string{"agent/backup/binlog", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
 	{dir: "agent/internal/replication", own: append([]string{"agent/internal/convert", "agent/internal/health"}, agentGround...)},
 	{dir: "agent/internal/backuplock", own: append([]string{"agent/internal/convert", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
