@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/backuplock"
+	"github.com/zerokeeper/zero/agent/internal/binlogcut"
 	"github.com/zerokeeper/zero/agent/internal/clients"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
 	"github.com/zerokeeper/zero/agent/internal/health"
@@ -65,6 +66,7 @@ type Agent struct {
 	rehearsal *rehearsal.Rehearsal
 	closedLog *shutdown.ClosedLog
 	aborted   *shutdown.AbortedStart
+	cutter    *binlogcut.Cutter
 
 	contact    *keepers.Contact
 	locator    keepers.Locator

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/clone"
+	"github.com/zerokeeper/zero/agent/internal/binlogcut"
 	"github.com/zerokeeper/zero/agent/internal/clients"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
 	"github.com/zerokeeper/zero/agent/internal/restarter"
@@ -94,6 +95,22 @@ var fileCases = map[*statefile.Row]fileCase{
 			}
 		}),
 		stored: `"had"`,
+	},
+	statefile.Waiting: {
+		damaged: func(r *rig) bool { return r.cutter.MayStart() == nil },
+		write:   goesOn((*rig).seeCommitsWait), stored: claimedGTID,
+		again: (*rig).seeCommitsWait,
+	},
+	statefile.Cut: {
+		damaged: func(r *rig) bool { return r.cutter.Journal.Saved(gtid.Set{}) == "" },
+		prepare: func(r *rig) {
+			r.put(statefile.Cut, `{"gtids":"`+claimedGTID+`","outcome":"started"}`)
+			r.cutter.Journal = binlogcut.OpenJournal(r.dir, r.log)
+		},
+		write: func(r *rig) error {
+			return r.cutter.Journal.Look(mysql.State{Started: 2000, GTIDSlavePos: claimedGTID})
+		},
+		stored: "failed",
 	},
 	statefile.Filters: {
 		damaged: func(r *rig) bool {
@@ -258,6 +275,11 @@ func busyPrimary() mysql.State {
 	s := writable()
 	s.Started, s.RedoFlushed, s.GTIDBinlogPos = 2000, 4000, "0-7-5"
 	return s
+}
+
+func (r *rig) seeCommitsWait() {
+	s := mysql.State{Flavor: mysql.MySQL, Started: 2000, GTIDBinlogPos: claimedGTID, SemiSync: mysql.SemiSync{SourceActive: true}.SourceOn()}
+	r.cutter.Record.Look(s, leading(), nil)
 }
 
 const claimedGTID = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1"

@@ -56,6 +56,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Log: a.log,
 		Won: func(m rolestate.Memory) { a.reconciler.WantWritable(m) },
 	})
+	a.wireBinlogCut()
 	a.wireRoleChanges()
 	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.Cancel(ErrSwitch) }, Log: a.log}
 	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.files.Run, a.reconciler.Run)
@@ -81,7 +82,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 func (a *Agent) wireHealth(pid int, now func() time.Time) {
 	a.server = health.New(health.Config{
 		Database: a.db, Heartbeats: a.contact, Lease: a.lease, Memory: a.memory, RoleLock: &a.roleLock, Alarms: a.alarms, Log: a.log,
-		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: func() { a.closedLog.Look(); a.reconciler.Wake() },
+		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: a.serverChecked,
 		RehearseEvery: a.cfg.RehearseEvery,
 	})
 	a.closedLog = shutdown.NewClosedLog(a.server, a.contact.Hurry, a.log)
@@ -152,7 +153,16 @@ func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
 	if a.released.Look(s, a.contact.Grants()) {
 		a.contact.Hurry()
 	}
+	a.lookForCut(s)
 	a.restarts.Look(ctx, s)
+}
+
+// serverChecked follows every check of the server, also a failed one.
+func (a *Agent) serverChecked() {
+	a.closedLog.Look()
+	a.reconciler.Wake()
+	a.cutter.Record.NoteShutdown(a.server.Status())
+	a.cutter.Wake()
 }
 
 func newIncarnation() string {

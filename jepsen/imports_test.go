@@ -80,6 +80,7 @@ var layers = []layer{
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
 	{dir: "agent/internal/recent", own: append([]string{"agent/backup/binlog"}, agentGround...)},
 	{dir: "agent/internal/shutdown", own: append([]string{"agent/backup/binlog", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
+	{dir: "agent/internal/binlogcut", own: append([]string{"agent/backup/binlog", "agent/internal/convert", "agent/internal/health", "agent/internal/shutdown"}, agentGround...)},
 	{dir: "agent/internal/replication", own: append([]string{"agent/internal/convert", "agent/internal/health"}, agentGround...)},
 	{dir: "agent/internal/backuplock", own: append([]string{"agent/internal/convert", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
 	{dir: "agent/internal/restarter", own: append([]string{"agent/internal/health", "agent/internal/tasks"}, agentGround...)},

@@ -130,6 +130,12 @@ func (f *Follower) saveErrant(ctx context.Context, s mysql.State, state string, 
 	if errors.Is(why, mysql.ErrPurged) && err == nil && theirs.Covers(convert.Executed(s)) {
 		return "", true, nil
 	}
+	if f.SavedByCut != nil && s.Flavor == mysql.MySQL {
+		if path := f.SavedByCut(convert.Executed(s).Minus(theirs)); path != "" { // R45: the binary log no longer has them
+			f.Alarms.SetWarning(finding.ErrantTransactions, "its errant transactions were saved in "+path)
+			return path, true, nil
+		}
+	}
 	path, err = f.Database.SaveErrant(ctx, state, statefile.Errant.In(f.Dir).Path())
 	if err != nil {
 		if f.Server.Ending(ctx, err) {

@@ -45,6 +45,9 @@ type Follower struct {
 	Dir       string             // the agent's data directory
 	CanClone  bool               // a clone may rebuild this server
 
+	// SavedByCut returns where a cut of the binary log has saved all these transactions, or "". It is optional.
+	SavedByCut func(errant gtid.Set) (path string)
+
 	claiming sync.Mutex // held while the claims and their file change; taken before mu
 
 	// The role lock guards these.

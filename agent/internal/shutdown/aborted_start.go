@@ -126,7 +126,7 @@ func needsRecovery(m rolestate.Memory) (bool, error) {
 	if _, err := os.Lstat(filepath.Join(m.DataDir, "multi-master.info")); err != nil {
 		return false, err
 	}
-	path, err := lastLog(m.BinlogIndex, m.DataDir)
+	path, err := LastLog(m.BinlogIndex, m.DataDir)
 	if err != nil {
 		return false, err
 	}

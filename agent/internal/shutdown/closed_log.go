@@ -155,7 +155,7 @@ func (c *ClosedLog) leftSocket(ctx context.Context) bool {
 // confirmed returns the set at the end of the last binary log. The set is empty after a crash, which confirms nothing.
 // stopping means that a shutdown had begun, so the log counts even if it is still open.
 func confirmed(ctx context.Context, index, dataDir, keyring string, stopping bool) (gtid.Set, error) {
-	path, err := lastLog(index, dataDir)
+	path, err := LastLog(index, dataDir)
 	if err != nil {
 		return gtid.Set{}, err
 	}
@@ -179,8 +179,8 @@ func confirmed(ctx context.Context, index, dataDir, keyring string, stopping boo
 	return sets.Before.Union(sets.Own), nil
 }
 
-// lastLog returns the path of the newest binary log. The index names the files relative to the data directory.
-func lastLog(index, dataDir string) (string, error) {
+// LastLog returns the path of the newest binary log. The index names the files relative to the data directory.
+func LastLog(index, dataDir string) (string, error) {
 	if index == "" {
 		return "", errors.New("the agent has never seen where the server keeps its binary logs")
 	}

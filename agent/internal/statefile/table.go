@@ -66,6 +66,16 @@ var (
 		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind},
 		Damage: Refuse, Consequence: "The agent does not start.",
 	})
+	Waiting = declare(Row{
+		Name: "waiting.json", Content: "since when a MySQL primary's commits have waited for a replica",
+		Storage: Synced, Failure: OwnerRepeats, ClearedBy: []Event{Clone, Rewind},
+		Damage: Discard, Consequence: "The commits so far are not cut from the binary log after a crash.",
+	})
+	Cut = declare(Row{
+		Name: "cut.json", Content: "the transactions that were last cut from MySQL's binary log, and whether InnoDB rolled them back",
+		Storage: Synced, Failure: FailsOperation, ClearedBy: []Event{Clone, Rewind},
+		Damage: Discard, Consequence: "The cut gets no further event. If it has left the server errant, `auto_clone` waits for a person.",
+	})
 	Filters = declare(Row{
 		Name: "filters.json", Content: "the replication filters that the replica has had",
 		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind, Rebuilt},
@@ -168,7 +178,7 @@ var (
 
 // Entries that are no state files. Those without a variable are made by code that also works in other directories.
 var (
-	Errant   = declare(Row{Name: "errant", Content: "copies of binary logs with errant transactions"})
+	Errant   = declare(Row{Name: "errant", Content: "copies of binary logs with errant or cut transactions"})
 	StartLog = declare(Row{Name: "clone-start.log", Content: "the output of the last `--clone-start-command`"})
 	StopLog  = declare(Row{Name: "clone-stop.log", Content: "the output of the last `--clone-stop-command`"})
 	Tunnel   = declare(Row{Name: "tunnel", Content: "the tunnel client's identity"})
