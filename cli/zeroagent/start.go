@@ -56,7 +56,8 @@ func (o *options) awaitStartCommand() *cobra.Command {
 primary crashes, await-start waits until the keepers have replaced or kept that primary.
 Only then does the --server-conf file say how the server must recover. Starting without
 the wait is safe, but the server may need a rebuild. A MySQL primary waits so that the
-proxies hold its reads before its recovery shows unacknowledged transactions.
+proxies hold its reads before its recovery shows unacknowledged transactions, and so that
+the agent can cut those from the binary log after a failover.
 
 After --wait, await-start reports the timeout and exits with 0, so that the server still
 starts. It reaches the agent at the --http address in the agent's settings file. If the
