@@ -88,7 +88,7 @@ func Assumptions() []Assumption {
 			Kinds: list("agent-not-listening", "peer-unreachable", "lend-refused"), Entries: list("failsafe", "failsafe-with-wrong-token"),
 		},
 		{
-			Rules: list("R19", "R20", "R37"), Text: "The primary confirms a commit only after a replica has received it.",
+			Rules: list("R19", "R20", "R37", "R44"), Text: "The primary confirms a commit only after a replica has received it.",
 			Kinds:   list("semi-sync-off", "group-degraded"),
 			Entries: list("semi-sync-times-out", "semi-sync-after-commit", "semi-sync-needs-no-replica", "semi-sync-turned-off"),
 			Note:    "The agent sets the variables of semi-sync back at its next look, and reports that semi-sync was off. If the primary dies first, only the proxies' positions show it (R39).",

@@ -307,7 +307,7 @@ func Rules() []Rule {
 				"A silent or older proxy delays no switch, and the switch records it as unchecked.",
 				"Lease renewals return the united position to every proxy, and a switch stores it once the proxies have stopped.",
 				"A position counts only in its era, which ends with a switch, a rewind, a thaw, a reopen or an accepted loss.",
-				"A restarted primary is exempt if it is the group's only server, or if the group is degraded.",
+				"A restarted primary is exempt if it is the group's only server, or if the group is degraded without write_alone.",
 			},
 			Without: "A client gets an OK for a write that no semi-sync replica has, the primary dies before its agent notices, and the failover says that no write is missing.",
 		},
@@ -359,6 +359,18 @@ func Rules() []Rule {
 				"A failover that an operator forces with the policy available may miss a running write of a direct client.",
 			},
 			Without: "A short gap in the network kills a healthy primary. Without its conditions, a replaced primary confirms a write.",
+		},
+		{
+			ID: "R44", Title: "A primary writes alone only while no replica can be promoted", Modelled: true, Mutants: aloneGuards,
+			Text: "Under write_alone, the keepers record that no lossless failover may promote a replica before the primary turns semi-sync off.",
+			Details: []string{
+				"The record is cleared when semi-sync is on again, and a member has a position that was read from the same server process after that.",
+				"A switchover needs the primary's fenced position. An operator's failover under policy available records the loss.",
+				"The restarted primary keeps its binary log. With sync_binlog=1 it waits for no silent replica, but needs all that replicas and proxies have reported.",
+				"A marker counts without an acknowledgement if the keepers say after the bar that the primary writes alone.",
+				"Restored keepers assume that the primary has written alone.",
+			},
+			Without: "The primary writes while its replica is down and then dies, and a failover promotes the replica without those writes.",
 		},
 	}
 	for i := range rules {

@@ -31,6 +31,7 @@ func SmallModels() []Small {
 		}},
 		{"R40", outcomeGuards, func(without string) (int, string, []string) { return explore(outcomeState{}, outcomeSteps(without)) }},
 		{"R43", pendingGuards, func(without string) (int, string, []string) { return explore(pendingState{}, pendingSteps(without)) }},
+		{"R44", aloneGuards, func(without string) (int, string, []string) { return explore(aloneState{}, aloneSteps(without)) }},
 	}
 }
 
