@@ -24,11 +24,15 @@ type Group struct {
 	Uncounted   []Silent           `json:"uncounted,omitempty" doc:"the proxies whose queries the figures lack"`
 	Protections []api.Protection   `json:"protections,omitempty" doc:"what the group has and lacks; absent without a leader"`
 
+	SingleLosses []api.SingleLoss  `json:"singleLosses,omitempty" doc:"the servers and hosts whose loss would stop writes; absent without a leader"`
 	Verification *api.Verification `json:"verification,omitempty" doc:"what the comparisons of rows have found"`
 }
 
 // Protected says in one line what the group has and lacks.
 func (g *Group) Protected() string { return view.ProtectionLine(g.Protections) }
+
+// Losses says which single loss would stop writes.
+func (g *Group) Losses() []string { return view.LossLines(g.SingleLosses) }
 
 // Readiness says whether an automatic failover would work now.
 type Readiness struct {
@@ -54,6 +58,7 @@ func loadGroup(r *request) (*Group, error) {
 	}
 	if r.Live {
 		p.Protections = view.Protections(*g, r.view.Members, r.findings)
+		p.SingleLosses = view.SingleLosses(*g, r.view, r.findings)
 	}
 	detailed, err := read[api.GroupListAnswer](r, api.GroupList, api.GroupListRequest{Name: g.Name}, g.Stamp, g.OpenSwitch)
 	if err == nil && (len(detailed.Groups) != 1 || detailed.Groups[0].Detail == nil) {

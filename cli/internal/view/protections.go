@@ -11,24 +11,29 @@ import (
 
 // Protections returns a group's protections. The leader counts the voters, and only the caller's findings say which of them are down.
 func Protections(g api.Group, members []api.Member, findings []api.Finding) []api.Protection {
+	voters, up := votersUp(members, findings)
+	list := slices.Clone(g.Protections)
+	for i, p := range list {
+		if phrase.IsSpareKeeper(p) && p.Has && len(up)-1 <= voters/2 {
+			list[i].Has, list[i].Why = false, Count(voters-len(up), "is down", "are down")
+		}
+	}
+	return list
+}
+
+// votersUp counts the voters, and lists those that no finding calls down.
+func votersUp(members []api.Member, findings []api.Finding) (voters int, up []api.Member) {
 	down := []finding.Kind{finding.KeeperUnreachable, finding.KeeperNotReady, finding.KeepersSplit}
-	voters, up := 0, 0
 	for _, m := range members {
 		if !m.Voter {
 			continue
 		}
 		voters++
 		if !slices.ContainsFunc(findings, func(f api.Finding) bool { return f.Subject == m.Name && slices.Contains(down, finding.Kind(f.Kind)) }) {
-			up++
+			up = append(up, m)
 		}
 	}
-	list := slices.Clone(g.Protections)
-	for i, p := range list {
-		if phrase.IsSpareKeeper(p) && p.Has && up-1 <= voters/2 {
-			list[i].Has, list[i].Why = false, Count(voters-up, "is down", "are down")
-		}
-	}
-	return list
+	return voters, up
 }
 
 // ProtectionLine says what a group has and lacks. It is empty if the keepers do not tell.

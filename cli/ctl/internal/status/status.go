@@ -101,6 +101,7 @@ func readStatus(ctx context.Context, a *app.App, group string) (*statusAnswer, e
 	s := &statusAnswer{Keepers: members, ClusterViewAnswer: &cluster, Findings: FleetFindings(&cluster, members)}
 	for i, g := range cluster.Groups {
 		cluster.Groups[i].Protections = view.Protections(g, cluster.Members, s.Findings)
+		cluster.Groups[i].SingleLosses = view.SingleLosses(g, &cluster, s.Findings)
 	}
 	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(keeperFindings(members))...)
 	if s.Healthy = view.Verdict(s.Findings) == view.Healthy; !s.Healthy {

@@ -83,17 +83,21 @@ func statusTables(t *text.Writer, s *statusAnswer, all bool) {
 		"level", levelText(s.ClusterViewAnswer))
 }
 
-// protectionLines shows what the groups have and lack. Groups that are alike share a line.
+// protectionLines shows what the groups have and lack, and which single loss would stop their writes. Groups that are alike
+// share a line.
 func protectionLines(t *text.Writer, groups []api.Group) {
+	var lines []string
 	names := map[string][]string{}
 	for _, g := range groups {
-		line := view.ProtectionLine(g.Protections)
-		names[line] = append(names[line], g.Name)
-	}
-	for _, g := range groups {
-		if line := view.ProtectionLine(g.Protections); line != "" && names[line][0] == g.Name {
-			t.Line("%s: %s", strings.Join(names[line], ", "), line)
+		for _, line := range append([]string{view.ProtectionLine(g.Protections)}, view.LossLines(g.SingleLosses)...) {
+			if line != "" && names[line] == nil {
+				lines = append(lines, line)
+			}
+			names[line] = append(names[line], g.Name)
 		}
+	}
+	for _, line := range lines {
+		t.Line("%s: %s", strings.Join(names[line], ", "), line)
 	}
 }
 

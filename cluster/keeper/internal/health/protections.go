@@ -23,6 +23,7 @@ func when(condition bool, why string) string {
 }
 
 // protections says which safeguards a group has now. Each needs evidence from the heartbeats, and no finding against it.
+// The first is automatic failover.
 func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Group, findings []api.Finding) []api.Protection {
 	found := func(kinds ...finding.Kind) string {
 		for _, f := range findings {

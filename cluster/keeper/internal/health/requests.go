@@ -36,7 +36,9 @@ func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (a
 	view.Trust, view.Findings = r.Trust.Summary(state), r.findings(state)
 	for i, g := range view.Groups {
 		if r.leading() {
-			view.Groups[i].Protections = r.protections(state, state.Group(g.Name), g, view.Findings)
+			protections := r.protections(state, state.Group(g.Name), g, view.Findings)
+			losses := r.singleLosses(state, state.Group(g.Name), protections[0])
+			view.Groups[i].Protections, view.Groups[i].SingleLosses = append(protections, spareServer(losses)), losses
 		}
 	}
 	view.Problems = finding.Lines(view.Findings)

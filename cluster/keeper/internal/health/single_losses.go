@@ -1,0 +1,49 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const thirdServer = "Add a replica, or let the survivor write alone with `write_alone: true` (`zeroctl setup --write-alone`)."
+
+// singleLosses lists the servers without which a group would take no writes now. failover is its protection by automatic failover.
+func (r *Reporter) singleLosses(state *fsm.State, g *fsm.HostGroup, failover api.Protection) (list []api.SingleLoss) {
+	add := func(address, why, remedy string) {
+		list = append(list, api.SingleLoss{Kind: api.LossOfServer, Name: address, Why: why, Remedy: remedy})
+	}
+	const noReplica = "no replica would be left to acknowledge commits"
+	primary := g.Datasources[g.Writable]
+	running := slices.DeleteFunc(slices.Clone(g.Datasources), func(address string) bool {
+		beat := r.Presence.Agent(address)
+		return address == primary || !beat.Answers() || beat.Unfit != "" || state.Apart(g, address) != "" && !state.Neighbour(g, address)
+	})
+	waits := !g.MayDegrade() && !g.AwaitsFirstReplica()
+	switch {
+	case len(g.Datasources) == 1:
+		add(primary, "it is the only server", "Add a replica.")
+	case g.Degraded.Alone:
+		add(primary, "it writes alone, so no replica may be promoted", "Bring a replica back, and let it catch up.")
+	case !g.Settings.AutoFailover || !g.Settings.EnableSwitch:
+		add(primary, "automatic failover is off", "Set `auto_failover` and `enable_switch` to true.")
+	case !failover.Has:
+		add(primary, "no automatic failover would follow ("+failover.Why+")", "Follow the findings.")
+	case waits && (len(running) < 2 || len(loneSuccessors(state, g, primary)) > 0):
+		add(primary, noReplica, thirdServer)
+	}
+	acknowledging := slices.DeleteFunc(running, func(address string) bool {
+		recorded := g.Replica(address)
+		return recorded == "" || recorded == fsm.ReplicaLeaving || !r.Presence.Agent(address).Receiving
+	})
+	if waits && len(acknowledging) == 1 {
+		add(acknowledging[0], noReplica, thirdServer)
+	}
+	return list
+}
+
+// spareServer is the protection of a group that goes on writing without any one of its servers.
+func spareServer(losses []api.SingleLoss) api.Protection {
+	return api.Protection{Name: "spare server", Has: len(losses) == 0, Why: when(len(losses) > 0, "one loss stops writes")}
+}
