@@ -50,6 +50,8 @@ func mayRestart(latest keepers.Answer, server health.Status, now time.Time) erro
 	heard := latest.Heard && latest.Answered.After(server.DiedAt) && now.Sub(latest.Answered) < keepers.MaxSilence
 	settled := len(latest.Grants) == 0 || m.Stamp.Step == api.StepIdle || m.Stamp.Generation == 0
 	known := min(now.Sub(server.DiedAt), now.Sub(latest.Since))
+	// R44: no automatic failover replaces a lossless primary that waits for no replica.
+	alone := len(latest.Grants) > 0 && latest.Grants[0].Degraded && latest.Grants[0].Policy == api.PolicyLossless
 	switch {
 	case m.Lost():
 		return nil
@@ -57,7 +59,7 @@ func mayRestart(latest keepers.Answer, server health.Status, now time.Time) erro
 		return errors.New("no keeper has answered since the server died: whether it is still the primary is not known")
 	case !settled:
 		return fmt.Errorf("a switch is open, and takes the role away or gives it back (stamp %s)", m.Stamp)
-	case known < startAfter:
+	case known < startAfter && !alone:
 		return fmt.Errorf("the keepers have known for %v that the server is dead, and may take another within %v", known.Round(time.Millisecond), startAfter)
 	}
 	return nil

@@ -154,6 +154,9 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("promoted", "stamp", o.Stamp)
+	if len(body.ReplicaSet) == 0 {
+		defer a.server.Recheck() // the reconcile loop follows, and turns semi-sync off if the grant says so
+	}
 	return a.answer(a.server.Acted(health.Promoted), nil), nil
 }
 

@@ -120,7 +120,7 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 		if !m.Acks {
 			_, err = ss.setReplicaSide(ctx, false, state, dead)
 		}
-	case !told || m.StoppedAt(stamp) || stamp.Step != api.StepRequested && stamp.Step != api.StepIdle:
+	case !told || m.StoppedAt(stamp) || ss.awaitsOrders(grants[0]):
 		return // only orders act now (R19)
 	case grants[0].Primary.Address == ss.Address:
 		if id := grants[0].Primary.ServerID; id != "" && id != state.Identity {
@@ -153,6 +153,14 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 			ss.Keepers.Hurry() // the keepers wait for this confirmation
 		}
 	}
+}
+
+// awaitsOrders reports whether a switch is working on the servers. A new primary without a replica need not wait for the
+// switch's end, because the commit has recorded its group as degraded.
+func (ss *SemiSync) awaitsOrders(grant api.Grant) bool {
+	step := grant.Stamp.Step
+	promotedAlone := step == api.StepPromoting && grant.Degraded && grant.Primary.Address == ss.Address
+	return step != api.StepRequested && step != api.StepIdle && !promotedAlone
 }
 
 // replicating hides replication from a source other than the grant's primary. The reconcile loop must fix the source first.

@@ -96,7 +96,7 @@ func (v view) commitsWouldWait(recipient string) bool {
 		s := v.servers[address]
 		return address != recipient && v.group.Replica(address) != "" && s.fresh && s.Receiving && s.SemiSync.Replica
 	}
-	return v.group.IsMySQL() && v.group.Settings.Policy != fsm.PolicyAvailable && v.servers[v.primary()].SemiSync.Source &&
+	return v.group.IsMySQL() && !v.group.MayDegrade() && v.servers[v.primary()].SemiSync.Source &&
 		!slices.ContainsFunc(v.group.Datasources, acknowledges)
 }
 

@@ -24,7 +24,7 @@ func (v view) closingFor(recipient string, holdWrites bool) view {
 		return address != recipient && (unseen || v.acknowledges(address))
 	})
 	allowed := holdWrites || v.group.Settings.CloneAlone && !v.acknowledges(recipient)
-	commitsWouldWait := !served && p.SemiSync.Source && v.group.Settings.Policy != fsm.PolicyAvailable
+	commitsWouldWait := !served && p.SemiSync.Source && !v.group.MayDegrade()
 	v.closing = allowed && commitsWouldWait && p.Tasks.CanRepair && !v.group.Rewind.Closed
 	return v
 }

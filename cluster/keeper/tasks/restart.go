@@ -217,7 +217,7 @@ func (r restartView) last(address string) string {
 	if !counts(address) || slices.ContainsFunc(r.group.Datasources, func(a string) bool { return a != address && counts(a) }) {
 		return ""
 	}
-	if r.group.Settings.Policy == fsm.PolicyAvailable {
+	if r.group.MayDegrade() {
 		return fmt.Sprintf("only %s acknowledges commits: during its restart, writes are on the primary alone", address)
 	}
 	return fmt.Sprintf("only %s acknowledges commits: during its restart, writes wait", address)

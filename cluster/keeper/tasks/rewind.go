@@ -58,7 +58,7 @@ func RewindBackup(env *feature.Env, state *fsm.State, g *fsm.HostGroup) (_ api.T
 
 // firstRebuild reports whether a rewind keeps writes closed until the next clone ends. g may be nil.
 func firstRebuild(g *fsm.HostGroup) bool {
-	return g != nil && g.Rewind.Closed && g.Settings.Policy != fsm.PolicyAvailable && len(g.History.Abandoned) >= len(g.Datasources)-1
+	return g != nil && g.Rewind.Closed && !g.MayDegrade() && len(g.History.Abandoned) >= len(g.Datasources)-1
 }
 
 func reason(err error) string {

@@ -63,6 +63,9 @@ func recordText(t *text.Writer, g api.Group) {
 		if d.Restoring {
 			what = "commits are about to wait for acknowledgements again"
 		}
+		if d.Alone {
+			what += ", and no failover is lossless until a replica has caught up"
+		}
 		t.Marked(text.Bad, "degraded since %s by %s: %s; %s", time.UnixMilli(d.SinceMS).UTC().Format(time.RFC3339), d.By, d.Why, what)
 	}
 }

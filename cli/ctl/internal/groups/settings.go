@@ -36,5 +36,6 @@ func settingsText(t *text.Writer, s api.GroupSettings) {
 		"safe_load", load, "safe_binlog_delay", binlog, "safe_lag", lag, "binlog_wait_time", length(s.BinlogWaitMS),
 		"drain_timeout", length(s.DrainTimeoutMS), "fence_timeout", length(s.FenceTimeoutMS),
 		"prefer", cmp.Or(strings.Join(s.Prefer, ", "), "none"), "never", cmp.Or(strings.Join(s.Never, ", "), "none"),
-		"observers", cmp.Or(strings.Join(s.Observers, ", "), "none"), "cross_zone_ack", fmt.Sprint(s.CrossZoneAck), "clone_alone", fmt.Sprint(s.CloneAlone))
+		"observers", cmp.Or(strings.Join(s.Observers, ", "), "none"), "cross_zone_ack", fmt.Sprint(s.CrossZoneAck), "clone_alone", fmt.Sprint(s.CloneAlone),
+		"write_alone", fmt.Sprint(s.WriteAlone))
 }

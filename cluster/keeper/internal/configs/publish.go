@@ -166,7 +166,7 @@ func settings(parsed *conf.Config, g *conf.HostGroup) fsm.Settings {
 		AckAfter: int64(s.AutoAckAfter), FailoversPerHour: s.FailoversPerHour, SafeLag: int64(s.SafeLag),
 		Failsafe:  s.Failsafe,
 		HungAfter: int64(s.HungAfter),
-		AutoClone: s.AutoClone, CloneAlone: s.CloneAlone,
+		AutoClone: s.AutoClone, CloneAlone: s.CloneAlone, WriteAlone: s.WriteAlone,
 		Observers: g.Observers, CrossZoneAck: s.CrossZoneAck, VerifyEvery: int64(s.VerifyEvery),
 		Edition: parsed.Edition,
 	}

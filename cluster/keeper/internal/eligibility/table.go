@@ -70,6 +70,7 @@ var table = []struct {
 	{primaryUnknown, effects{ignored, checked, bars, ignored, ignored}},
 	{primaryFilters, effects{ignored, ignored, bars, ignored, ignored}},
 	{primaryClosed, effects{ignored, ignored, ignored, ignored, bars}},
+	{LeftBehind, effects{bars, checked, ignored, ignored, bars}}, // R44
 	{degraded, effects{ignored, ignored, ignored, ignored, bars}},
 	{catchingUp, effects{ignored, checked, ignored, ignored, bars}},
 	{aheadOfPrimary, effects{ignored, checked, bars, ignored, ignored}},

@@ -72,6 +72,7 @@ var causes = map[*Condition]func(*Server){
 	primaryUnknown:    func(s *Server) { s.Primary.Fresh = false },
 	primaryFilters:    func(s *Server) { s.Primary.Clients.Filters["binlog_do_db"] = "secret" },
 	primaryClosed:     func(s *Server) { s.Primary.ReadOnly = true },
+	LeftBehind:        func(s *Server) { s.Group.Degraded = fsm.Degraded{Since: 1, Alone: true} },
 	degraded:          func(s *Server) { s.Group.Degraded.Since = 1 },
 	catchingUp:        func(s *Server) { s.PrimaryHad = "0-1-10" },
 	aheadOfPrimary:    func(s *Server) { s.Position = "0-2-10" },

@@ -15,7 +15,7 @@ func (s *Server) closedForClone(state *fsm.State, g *fsm.HostGroup) (proxies, se
 		return false, false
 	}
 	since := func(at int64) time.Duration { return s.env.Now().Sub(time.Unix(0, at)) }
-	relieved := g.Settings.Policy == fsm.PolicyAvailable || slices.ContainsFunc(g.ReplicaSet(), func(address string) bool {
+	relieved := g.MayDegrade() || slices.ContainsFunc(g.ReplicaSet(), func(address string) bool {
 		beat := s.fleet.Presence.Agent(address)
 		unheard := !beat.Heard && !beat.Silent // an election must not close a primary that this replica has opened
 		return address != clone.Key.Address && (unheard || beat.Fresh() && beat.Receiving && beat.SemiSync.Replica)

@@ -55,6 +55,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 				// A marker that a filter has left out would say that its transaction never committed.
 				if view := s.fleet.Presence.Agent(g.Datasources[g.Writable]).Clients; view == nil || markers.Filtered(view.Filters) == "" {
 					one.Confirmed.Lossless = g.Lossless(state)
+					one.Confirmed.Alone = g.Degraded.Alone && !g.Degraded.Restoring
 				}
 			}
 			one.OthersReplay = beat.KnowsReplay && slices.Contains(replaying, g.Name)

@@ -79,7 +79,7 @@ func (r *Reporter) checkZones(state *fsm.State, g *fsm.HostGroup, out *report) {
 // zoneUnacknowledged offers to relax the rule only if the rule holds back a neighbour that could acknowledge.
 func zoneUnacknowledged(g *fsm.HostGroup, zone string, neighbour bool) api.Finding {
 	result := "so writes wait"
-	if g.Settings.Policy == fsm.PolicyAvailable {
+	if g.MayDegrade() {
 		result = "so no write has a second copy for certain"
 	}
 	f := finding.ZoneUnacknowledged.About(g.Name, "host group %s: no replica outside the primary's zone %q can acknowledge, %s", g.Name, zone, result)
@@ -94,7 +94,7 @@ func zoneUnacknowledged(g *fsm.HostGroup, zone string, neighbour bool) api.Findi
 func checkSuccession(state *fsm.State, g *fsm.HostGroup, out *report) {
 	primary := g.Datasources[g.Writable]
 	alone := loneSuccessors(state, g, primary)
-	if len(alone) == 0 || len(g.Datasources) < 3 || g.Settings.Policy == fsm.PolicyAvailable {
+	if len(alone) == 0 || len(g.Datasources) < 3 || g.MayDegrade() {
 		return
 	}
 	f := finding.FailoverUnacknowledged.About(g.Name, "host group %s: after a failover to %s no other replica may acknowledge, so writes would wait for %s",

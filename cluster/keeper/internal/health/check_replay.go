@@ -40,7 +40,7 @@ func judgeReplay(g *fsm.HostGroup, old, filtered map[string]string) (list []api.
 	switch {
 	case g.Settings.Policy == fsm.PolicyAvailable:
 		add("its policy is available, under which a failover may lose writes", "Set `policy: lossless`.")
-	case !g.WaitsForReplica():
+	case !g.KeepsWrites():
 		add("its commits wait for no replica", "Add a replica, and let it catch up.")
 	}
 	if who, _ := display.Names(old); who != "" {

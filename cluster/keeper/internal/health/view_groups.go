@@ -18,10 +18,10 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 		Name: g.Name, Cluster: g.Cluster, Writable: g.Writable, Primary: g.Datasources[g.Writable], Datasources: []api.GroupMember{},
 		Stamp: fleet.StampOf(state, g), Committed: g.Committed, OpenSwitch: g.OpenSwitch, LastSwitch: g.LastSwitch,
 		Failsafe: g.Settings.Failsafe, Flavor: g.Flavor, Verify: verify.Summary(state, g),
-		Policy: cmp.Or(g.Settings.Policy, fsm.PolicyLossless),
+		Policy: cmp.Or(g.Settings.Policy, fsm.PolicyLossless), WriteAlone: g.MayWriteAlone(),
 	}
 	if d := g.Degraded; d.On() {
-		view.Degraded = &api.Degraded{SinceMS: d.Since / int64(time.Millisecond), Why: d.Why, By: d.By, Restoring: d.Restoring}
+		view.Degraded = &api.Degraded{SinceMS: d.Since / int64(time.Millisecond), Why: d.Why, By: d.By, Restoring: d.Restoring, Alone: d.Alone}
 	}
 	view.HungAfterMS = time.Duration(g.Settings.HungAfter).Milliseconds()
 	view.Frozen, view.Thawed = g.Frozen, g.Thawed
@@ -153,6 +153,6 @@ func viewSettings(s fsm.Settings) api.GroupSettings {
 		NeedLoadCheck: s.NeedLoadCheck, SafeLoad: float64(s.SafeLoad) / 1000, NeedBinlogCheck: s.NeedBinlogCheck, SafeBinlogDelay: s.SafeBinlogDelay,
 		BinlogWaitMS: ms(s.BinlogWait), FrequencyMS: ms(s.Cooldown), DrainTimeoutMS: ms(s.DrainTimeout), FenceTimeoutMS: ms(s.FenceTimeout),
 		AutoAckAfterMS: ms(s.AckAfter), SafeLagMS: ms(s.SafeLag), Prefer: s.Prefer, Never: s.Never, AutoClone: s.AutoClone,
-		Observers: s.Observers, CrossZoneAck: s.CrossZoneAck, CloneAlone: s.CloneAlone,
+		Observers: s.Observers, CrossZoneAck: s.CrossZoneAck, CloneAlone: s.CloneAlone, WriteAlone: s.WriteAlone,
 	}
 }

@@ -129,8 +129,9 @@ func LacksConfirmed(confirmed string, has gtid.Set) string {
 
 // owesClients reports whether a restarted primary must have the confirmed position. It need not where commits may wait for no
 // replica: no failover could bring them back, so holding the primary would only add an outage to the loss.
+// A primary that writes alone must have it, because its group gives up no commit without an operator (R44).
 func owesClients(g *fsm.HostGroup) bool {
-	return g.WaitsForReplica()
+	return g.KeepsWrites()
 }
 
 // proxiesSince looks for proxies that have not reported since the primary's previous process ended, which was at least so

@@ -16,19 +16,25 @@ func (v recordView) degraded() *fsm.SetDegraded {
 	if g.OpenSwitch != "" && g.Step != fsm.StepIdle {
 		return nil // R17: fixed during a switch
 	}
-	available, stuck := g.Settings.Policy == fsm.PolicyAvailable, v.stuck()
+	allowed, stuck, alone := g.MayDegrade(), v.stuck(), v.whyAlone()
 	d := g.Degraded
 	commitsWait := p.SemiSync.Source && (!d.On() || d.Restoring && v.acted(p, d.Index))
 	switch {
-	case commitsWait && available && stuck != "":
+	case commitsWait && allowed && stuck != "":
 		return &fsm.SetDegraded{To: fsm.SemiSyncOff, Why: stuck}
-	case d.On() && !d.Restoring && !available && !g.AwaitsFirstReplica():
+	case alone != "" && (!d.On() || d.Restoring):
+		return &fsm.SetDegraded{To: fsm.SemiSyncOff, Why: alone}
+	case d.On() && !d.Restoring && !allowed && !g.AwaitsFirstReplica():
 		return &fsm.SetDegraded{To: fsm.SemiSyncRestoring, Why: "the policy is " + fsm.PolicyLossless}
 	case d.On() && !d.Restoring:
-		if who := v.caughtUp(); who != "" {
+		if who := v.caughtUp(); who != "" && alone == "" {
 			return &fsm.SetDegraded{To: fsm.SemiSyncRestoring, Why: who + " is connected and has caught up"}
 		}
-	case d.Restoring && v.acted(p, d.Index) && p.SemiSync.Source && (p.SemiSync.Clients > 0 || !available): // R20: semi-sync is on
+	case d.Alone:
+		if who := v.hasLoneWrites(); who != "" {
+			return &fsm.SetDegraded{To: fsm.SemiSyncOn, Why: who + " acknowledges, and has all that the primary wrote alone"}
+		}
+	case d.Restoring && v.acted(p, d.Index) && p.SemiSync.Source && (p.SemiSync.Clients > 0 || !allowed): // R20: semi-sync is on
 		return &fsm.SetDegraded{To: fsm.SemiSyncOn, Why: "commits wait for an acknowledgement"}
 	}
 	return nil
@@ -52,7 +58,7 @@ func (v recordView) stuck() string {
 func (v recordView) caughtUp() string {
 	p := v.beats[v.primary]
 	want := position.Required(p.PositionBefore)
-	unwritten := v.group.AwaitsFirstReplica() && p.Answers() && p.Position == ""
+	unwritten := (v.group.AwaitsFirstReplica() || v.group.Degraded.Alone) && p.Answers() && p.Position == ""
 	for _, r := range v.group.Recorded {
 		b := v.beats[r.Address]
 		receives := b.Fresh() && b.Receiving && b.Source == v.primary

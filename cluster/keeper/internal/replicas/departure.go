@@ -55,18 +55,23 @@ func (r *Record) readDepartures(ctx context.Context, group string, departures ma
 		if was := departures[row.Address]; !v.mayUnderreport(row.Address) || !v.stopped(row) || was.reign == now.reign && was.leaving == now.leaving {
 			continue
 		}
-		var log api.Binlog
-		attempt, cancel := context.WithTimeout(ctx, restartAsking) // the other groups' records wait
-		err := r.Connections.OrderAgent(attempt, v.primary, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log)
-		cancel()
-		if err == nil {
-			err = position.Check(log.GTIDBinlogPos)
-		}
+		logged, err := r.loggedPosition(ctx, v.primary)
 		if err != nil {
 			r.Env.Log.Debug("a replica stays recorded until the primary gives its position", "group", v.group.Name, "datasource", row.Address, "error", err)
 			return
 		}
-		now.position = log.GTIDBinlogPos
+		now.position = logged
 		departures[row.Address] = now
 	}
+}
+
+// loggedPosition asks the primary for the position of its binary log.
+func (r *Record) loggedPosition(ctx context.Context, primary string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, restartAsking) // the other groups' records wait
+	defer cancel()
+	var log api.Binlog
+	if err := r.Connections.OrderAgent(ctx, primary, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log); err != nil {
+		return "", err
+	}
+	return log.GTIDBinlogPos, position.Check(log.GTIDBinlogPos)
 }

@@ -7,6 +7,7 @@
 //	departure.go           when a replica that is apart has left (R30)
 //	hands_off.go           an operator's hands-off and relax-zones
 //	degraded.go            when semi-sync goes off and on again (R20)
+//	alone.go               what write_alone adds to that (R44)
 //	high_water_marks.go    the most that each replica ever received (R27)
 //	strangers.go           servers outside the record that acknowledge (R28)
 //	restart*.go, reopen.go whether a restarted primary may open (R29)

@@ -119,10 +119,10 @@ func (r *Record) runOut(g *fsm.HostGroup) *fsm.SetHandsOff {
 
 // lastResort reports whether replicas join although they cannot receive: the primary is gone, and an operator has relaxed the
 // zone rule. A failover under PolicyAvailable can then promote one of the primary's neighbours. The same holds for the replicas of
-// an empty primary if none is a member.
+// an empty primary if none is a member, and for those of a primary that is gone after it wrote alone.
 func (v recordView) lastResort() bool {
 	p := v.beats[v.primary]
-	return v.group.ZonesRelaxed.On && (p.Silent || p.Dead) || v.orphaned()
+	return (v.group.ZonesRelaxed.On || v.group.Degraded.Alone) && (p.Silent || p.Dead) || v.orphaned()
 }
 
 // groupRelaxZones suspends a group's zone rule, or applies it again.

@@ -17,6 +17,8 @@ type recordView struct {
 	apart   map[string]string // why servers stay outside the record
 
 	departures map[string]departure // by address; nil outside Lead
+	target     target               // zero outside Lead
+	uncopied   bool                 // the restarted primary waits only for a replica to copy it; false outside Lead
 }
 
 func (r *Record) viewRecord(state *fsm.State, g *fsm.HostGroup) recordView {

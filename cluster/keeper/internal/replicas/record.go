@@ -87,6 +87,7 @@ func (r *Record) Lead(ctx context.Context, term uint64) {
 	tick := time.NewTicker(r.Times.HeartbeatInterval / 2)
 	defer tick.Stop()
 	departures, aged := map[string]departure{}, map[string]agedConfirmation{}
+	targets := map[string]target{}
 	for {
 		select {
 		case <-ctx.Done():
@@ -96,7 +97,8 @@ func (r *Record) Lead(ctx context.Context, term uint64) {
 		}
 		for _, g := range r.Env.Store.State().Groups() {
 			r.readDepartures(ctx, g.Name, departures)
-			r.keepGroup(ctx, term, g.Name, departures)
+			r.readTarget(ctx, g.Name, targets)
+			r.keepGroup(ctx, term, g.Name, departures, targets[g.Name])
 			r.endLostConfirmed(ctx, term, g.Name, aged)
 		}
 		wait.Sleep(ctx, recordGap)
@@ -104,14 +106,14 @@ func (r *Record) Lead(ctx context.Context, term uint64) {
 }
 
 // keepGroup changes one group's record step by step, and reads the state again after each change.
-func (r *Record) keepGroup(ctx context.Context, term uint64, name string, departures map[string]departure) {
+func (r *Record) keepGroup(ctx context.Context, term uint64, name string, departures map[string]departure, reach target) {
 	for range recordSteps {
 		state := r.Env.Store.State()
 		g := state.Group(name)
 		if g == nil || g.Removed || ctx.Err() != nil {
 			return
 		}
-		change := r.nextChange(state, g, departures)
+		change := r.nextChange(state, g, departures, reach)
 		if change == nil {
 			return
 		}
@@ -157,15 +159,18 @@ func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 }
 
 // nextChange returns the next change to a group's record, or nil.
-func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, departures map[string]departure) fsm.Command {
+func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, departures map[string]departure, reach target) fsm.Command {
 	if g.Rewind.Disturbs() || g.Rewind.Undecided() && g.Rewind.Holds() {
 		return nil // R17, as during a switch
 	}
 	last := r.highestPositions.last(g.Datasources[g.Writable]) // read before the heartbeats: compared with a newer mark, their position would seem to have fallen
 	v := r.viewRecord(state, g)
-	v.departures = departures
+	v.departures, v.target, v.uncopied = departures, reach, r.restarts.get(g).verdict.uncopied
 	if c := v.degraded(); c != nil {
 		c.Group, c.Version, c.By = g.Name, g.RecordVersion, "keeper "+r.Env.Name()
+		if c.To == fsm.SemiSyncOff && g.MayWriteAlone() { // R29: the next leader cannot ask an absent replica
+			c.Received = r.WithConfirmed(g, r.Marks(g))
+		}
 		return c
 	}
 	if g.OpenSwitch != "" {

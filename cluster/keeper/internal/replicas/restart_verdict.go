@@ -21,6 +21,8 @@ type restartFacts struct {
 	unbroken     bool     // the leader has watched this process all along, and only its agent is new
 	patient      bool     // the silent servers have had no time to answer yet
 	uncopied     bool     // MySQL's recovery may have committed transactions that no recorded replica has received yet (R34)
+	wroteAlone   bool     // no replica is promoted before it has all that the primary has (R44)
+	synced       bool     // the primary has sync_binlog=1
 
 	confirmed gtid.Set // what clients saw confirmed; owed and received include it if the primary must have it (R39)
 	due       []string // proxies whose next heartbeat may report more
@@ -37,6 +39,7 @@ type restartVerdict struct {
 	position gtid.Set // everything that replicas are known to have received
 	alone    bool     // see Hold
 	compared bool     // the positions were known
+	uncopied bool     // only R34 holds the primary, and the replicas have had time to connect
 }
 
 // judge admits a primary that has all that its replicas received. Only the position at the start counts against what was
@@ -63,10 +66,17 @@ func (f restartFacts) judge() restartVerdict {
 		v.admitted = true
 	case f.uncopied:
 		v.doubt = "its recovery may have committed unacknowledged transactions, and no recorded replica has all that it started with"
+		f.uncopied = false
+		v.uncopied = !f.patient && f.judge().admitted
 	case len(f.due) > 0 && f.patient:
 		v.doubt = "the keepers await the next heartbeat of " + strings.Join(f.due, ", ")
 	case silent == "":
 		v.admitted, v.skip = true, f.unsure
+		if f.wroteAlone && !f.synced && len(f.unchecked) > 0 {
+			v.risk = "it wrote alone without sync_binlog=1, and these proxies are unchecked: " + strings.Join(f.unchecked, ", ")
+		}
+	case f.wroteAlone && f.synced && f.stranger == "": // R44: a replica gets only what is on the primary's disk
+		v.admitted, v.skip = true, true
 	case f.patient:
 		v.doubt = "the keepers are asking " + silent
 	case f.lastSeen.Empty():

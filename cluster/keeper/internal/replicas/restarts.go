@@ -132,6 +132,7 @@ func (r *Record) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 	// R34: under policy available the wait ends, because only an open primary lets the group degrade.
 	copies := func(address string) bool { return !r.Presence.Agent(address).Empty } // only an open primary fills an empty replica
 	f.uncopied = g.IsMySQL() && slices.ContainsFunc(g.ReplicaSet(), copies) && !g.Degraded.On() && (f.patient || g.Settings.Policy != fsm.PolicyAvailable)
+	f.wroteAlone, f.synced = g.Degraded.Alone, beat.Restart.SyncBinlog
 	r.askReplicas(ctx, g, beat, &f)
 	due, unchecked := r.proxiesSince(g, max(time.Since(p.ended), time.Duration(beat.UptimeS-1)*time.Second))
 	f.unchecked, f.confirmed = unchecked, r.confirmed(g).position

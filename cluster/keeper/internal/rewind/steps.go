@@ -235,7 +235,7 @@ func (r round) committing(ctx context.Context) outcome {
 
 // needsReplica reports whether a group's commits wait for an acknowledgement in any case.
 func needsReplica(g *fsm.HostGroup) bool {
-	return len(g.Datasources) > 1 && g.Settings.Policy != fsm.PolicyAvailable
+	return len(g.Datasources) > 1 && !g.MayDegrade()
 }
 
 // rebuilding keeps the primary read-only, so that no commit waits for a replica and blocks that replica's clone.

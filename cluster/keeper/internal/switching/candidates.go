@@ -31,6 +31,7 @@ func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 		}
 		c.judge(state, v.describe(state, g, address))
 		c.verdict = c.verdict.Without(eligibility.NotMember)         // a joining replica is here only if it may be promoted
+		c.verdict = c.verdict.Without(eligibility.LeftBehind)        // checkDegraded decides, because it knows the failover's policy
 		c.excluded = c.verdict.Without(eligibility.OwnFilters).Bar() // see screenFiltered
 		c.noSource = cmp.Or(c.verdict.Broken().Text, c.noSource)
 		list = append(list, c)
@@ -126,6 +127,9 @@ func waivedBy(s *fsm.Switch) []*eligibility.Condition {
 	waived := []*eligibility.Condition{eligibility.NotMember} // promotable decides, because an operator may take a joining replica
 	if !s.Any {                                               // an operator has named the candidate
 		waived = append(waived, eligibility.InNever, eligibility.Stalled)
+	}
+	if s.Policy == fsm.PolicyAvailable {
+		waived = append(waived, eligibility.LeftBehind)
 	}
 	if !refusesFiltered(s) {
 		waived = append(waived, eligibility.OwnFilters)

@@ -105,9 +105,19 @@ func (c *cleanStop) step(ctx context.Context, beat fleet.AgentBeat) (ready bool,
 	case !stays(c.Presence.Agent(g.Datasources[g.Writable])) && len(c.others(state, g)) == 0:
 		return c.heardAll(g), "it stays in the semi-sync set, because no other server keeps running"
 	case !slices.ContainsFunc(c.others(state, g), func(address string) bool { return state.Apart(g, address) == "" }):
-		return c.heardAll(g), "it is the last replica, and stays in the semi-sync set: under policy lossless, writes wait for its return"
+		return c.lastReplica(g)
 	}
 	return false, "it leaves the semi-sync set once another replica acknowledges and has all its transactions"
+}
+
+// lastReplica is step for the only replica that acknowledges.
+func (c *cleanStop) lastReplica(g *fsm.HostGroup) (ready bool, text string) {
+	primary := c.Presence.Agent(g.Datasources[g.Writable])
+	if !g.MayWriteAlone() || !primary.SemiSync.Managed {
+		return c.heardAll(g), "it is the last replica, and stays in the semi-sync set: under policy lossless, writes wait for its return"
+	}
+	alone := g.Degraded.Alone && !g.Degraded.Restoring && !primary.SemiSync.Source
+	return alone || c.heardAll(g), "it is the last replica: the primary writes alone until it has returned and caught up"
 }
 
 // heardAll reports whether a server that was started just before this stop, or an agent that looks for a new leader,

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
@@ -33,6 +34,9 @@ func (v Survey) AwaitsPrimary(g *fsm.HostGroup) error {
 	primary := g.Datasources[g.Writable]
 	if v.Replicas.Shortfall(g) != "" || v.Presence.Agent(primary).Empty {
 		return nil // the primary is back, and cannot open
+	}
+	if g.Degraded.Alone { // R44
+		return api.Errorf(api.MayLoseWrites, "%s has written alone since %s, and no replica has caught up", primary, display.Time(g.Degraded.Since).Format(time.RFC3339))
 	}
 	if unsynced := v.unsynced(g); len(unsynced) > 0 && g.Settings.Policy != fsm.PolicyAvailable {
 		return api.Errorf(api.MayLoseWrites, "%s went down uncleanly without sync_relay_log=1, so the last acknowledged writes may be only on %s",

@@ -22,6 +22,7 @@ func (h History) Known() bool { return h.name != "" }
 type primaryHistory struct {
 	primary gate.Primary
 	History
+	alone bool // api.Confirmed.Alone of the last grant
 }
 
 // History returns the history to which a server belongs now. It is unknown unless that server is the primary. p may be nil.
@@ -48,13 +49,20 @@ func (p *Position) Prove(ctx context.Context, since History, server gate.Primary
 	return p.Kept(since, server) && p.heartbeats.await(ctx) && p.Kept(since, server)
 }
 
+// Alone reports whether the last grant lets the server write alone. After Prove, a lossless failover then needs all that the
+// server had before Prove.
+func (p *Position) Alone(server gate.Primary) bool {
+	h := p.history.Load()
+	return h != nil && h.primary.Same(server) && h.alone
+}
+
 // OpenHistory takes the history from the order that opens a primary. The order may be older or newer than the last grant, so
 // the history of a known primary is unknown while the two disagree.
 func (p *Position) OpenHistory(primary gate.Primary, name string) {
 	if h := p.history.Load(); h != nil && h.primary.Same(primary) && h.name != name {
 		name = ""
 	}
-	p.history.Store(&primaryHistory{primary, History{name}})
+	p.history.Store(&primaryHistory{primary, History{name}, false})
 }
 
 // AskWith sets the function that triggers a heartbeat. Call it before any session starts. A Position without one has no keepers

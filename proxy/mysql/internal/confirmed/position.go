@@ -36,7 +36,7 @@ type era struct {
 // Follow takes a grant. Another era ends the position. The proxy also keeps what the other proxies have confirmed, so that the
 // next leader learns it even if they are gone.
 func (p *Position) Follow(primary gate.Primary, all api.Confirmed) {
-	p.history.Store(&primaryHistory{primary, History{all.Lossless}})
+	p.history.Store(&primaryHistory{primary, History{all.Lossless}, all.Alone})
 	p.follow(primary, all)
 }
 

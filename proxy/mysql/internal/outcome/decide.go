@@ -95,7 +95,8 @@ func (e Examiner) decideOn(ctx context.Context, a *Attempt, primary gate.Primary
 		if b.MariaDB {
 			position = "@@last_gtid"
 		}
-		v, err := a.examine(b, position)
+		alone := e.Confirmed.Alone(primary)
+		v, err := a.examine(b, position, alone)
 		committed = v.committed
 		switch {
 		case codeOf(err) == codeLockWait: // the server may not have noticed the broken connection
@@ -104,6 +105,8 @@ func (e Examiner) decideOn(ctx context.Context, a *Attempt, primary gate.Primary
 			return err
 		case !e.Confirmed.Prove(ctx, a.history, primary): // R40: after the bar
 			return errNotProven
+		case alone && !e.Confirmed.Alone(primary): // R44
+			return errUnacknowledged
 		case b.MariaDB:
 			commit.Logged(v.position) // R39: the bar follows the commit in the binary log
 		default:

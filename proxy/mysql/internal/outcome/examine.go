@@ -20,24 +20,17 @@ type markerProof struct {
 
 // examine decides an attempt whose COMMIT was sent. b is a new connection to the primary, and position is an expression to read
 // there. After any error but errMissing, examine may be called again with another connection.
-func (a *Attempt) examine(b *backend.Conn, position string) (markerProof, error) {
+// alone means that the primary writes alone, so that no acknowledgement is needed.
+func (a *Attempt) examine(b *backend.Conn, position string, alone bool) (markerProof, error) {
 	if err := setUp(b); err != nil {
 		return markerProof{}, err
 	}
-	before, err := readAcknowledgements(b)
-	if err != nil {
-		return markerProof{}, err
+	bar := a.acknowledgedBar
+	if alone {
+		bar = a.bar
 	}
-	if err := a.bar(b); err != nil {
+	if err := bar(b); err != nil {
 		return markerProof{}, err
-	}
-	// R40: a server also answers OK when semi-sync times out, is turned off or shuts down.
-	after, err := readAcknowledgements(b)
-	if err != nil {
-		return markerProof{}, err
-	}
-	if after.yes <= before.yes || after.no != before.no {
-		return markerProof{}, errUnacknowledged
 	}
 	m := a.marker
 	database, name, _ := strings.Cut(m.stock.table, ".")
@@ -57,6 +50,26 @@ func (a *Attempt) examine(b *backend.Conn, position string) (markerProof, error)
 		return markerProof{}, errOlderCopy
 	}
 	return v, nil
+}
+
+// acknowledgedBar is bar, and fails unless a replica has acknowledged it.
+func (a *Attempt) acknowledgedBar(b *backend.Conn) error {
+	before, err := readAcknowledgements(b)
+	if err != nil {
+		return err
+	}
+	if err := a.bar(b); err != nil {
+		return err
+	}
+	// R40: a server also answers OK when semi-sync times out, is turned off or shuts down.
+	after, err := readAcknowledgements(b)
+	if err != nil {
+		return err
+	}
+	if after.yes <= before.yes || after.no != before.no {
+		return errUnacknowledged
+	}
+	return nil
 }
 
 // bar commits a change of the marker. The first attempt has held the row's lock since before its COMMIT was sent, so it has
