@@ -153,6 +153,16 @@ func TestValuesArriveAsTheyWereWritten(t *testing.T) {
 	}
 }
 
+func TestWriteAloneIsPassedOnlyIfSet(t *testing.T) {
+	for _, value := range []string{"null", "true", "false"} {
+		command := list(render(t, "zero", "--set=database.writeAlone="+value)["Job apply"], "spec template spec containers command")
+		passed := slices.ContainsFunc(command, func(arg any) bool { return strings.HasPrefix(arg.(string), "--write-alone") })
+		if passed != (value != "null") || passed && !slices.Contains(command, any("--write-alone="+value)) {
+			t.Errorf("%s: %v", value, command)
+		}
+	}
+}
+
 func TestAnUpgradeRestartsOnlyWhatHasChanged(t *testing.T) {
 	dir := t.TempDir()
 	output(t, "helm", "package", "zero", "--version=99.0.0", "--destination", dir)

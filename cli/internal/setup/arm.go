@@ -39,6 +39,11 @@ func (s Session) Arm(ctx context.Context, o Options) (Result, error) {
 			return Result{}, err
 		}
 	}
+	alone, err := h.aloneSteps(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	steps = append(steps, alone...)
 	if err := h.carryOut(ctx, "Do all applications of "+h.Group+" use the proxies?", steps); err != nil || h.DryRun {
 		return h.result, err
 	}

@@ -25,6 +25,7 @@ type Declared struct {
 	confedit.Group
 	Cluster       string
 	ProbePassword string
+	WriteAlone    *bool              // nil: the group keeps its value
 	Standing      []api.TokenRequest // the daemons' join secrets, which may be newer than those in the keepers' join file
 	Keepers       Keepers
 	Say           func(format string, args ...any)

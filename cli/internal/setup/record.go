@@ -53,6 +53,7 @@ type Options struct {
 	AdminPassword  string         `json:"adminPassword,omitempty"` // a reference
 	RestartPrimary bool           `json:"restartPrimary,omitempty"`
 	Restored       bool           `json:"restored,omitempty"` // the server has a frozen group's restored data
+	WriteAlone     *bool          `json:"-"`                  // nil: the group keeps its value
 
 	// Only for the first host.
 	Hosts    int    `json:"hosts,omitempty"`    // that the printed line admits
@@ -132,6 +133,7 @@ func (r *record) resume(o Options) error {
 		}
 	}
 	r.takeLogin(o)
+	r.WriteAlone = o.WriteAlone
 	if o.Snapshot != "" && r.Snapshot == "" {
 		return refuse("--snapshot needs a host that is in no fleet: run `zeroctl leave` first")
 	}

@@ -91,7 +91,11 @@ func (h *host) install(ctx context.Context, token *trust.Join) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if err := h.carryOut(ctx, goOn, append(h.installSteps(token), encrypt...)); err != nil || h.DryRun {
+	alone, err := h.aloneSteps(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), encrypt, alone)); err != nil || h.DryRun {
 		return h.result, err
 	}
 	err = h.conclude(ctx)
@@ -159,6 +163,7 @@ func (h *host) conclude(ctx context.Context) (err error) {
 			h.result.next("`zeroctl backup enable %s --storage DIRECTORY` turns on backups, to a shared directory or to S3.", h.Group)
 		}
 	}
+	h.offerAlone(v)
 	if h.Invitation.Token == "" {
 		return nil
 	}

@@ -73,6 +73,7 @@ in --dir, unless you give --identity.`,
 	f.StringSliceVar(&p.group.Servers, "servers", nil, "all servers of the group, as host:port; others are removed")
 	f.StringArrayVar(&p.backup, "backup", nil, "run backup enable with this `flag=value`; repeatable")
 	f.BoolVar(&p.replay, "replay", true, "turn replay on for the user; false leaves it as it is")
+	writeAloneFlag(cmd, &p.group.WriteAlone)
 	f.BoolVar(&p.onlyShrink, "only-shrink", false, "only remove servers")
 	f.DurationVar(&p.limit, "wait", 10*time.Minute, "how long to wait for the fleet")
 	return cmd
@@ -88,7 +89,10 @@ func (p *applier) run(ctx context.Context) (err error) {
 	}
 	stages := []applyStage{{func(ctx context.Context) error { return p.group.Shrink(ctx, p.switchover) }, time.Second}}
 	if !p.onlyShrink {
-		stages = []applyStage{{p.group.Grow, applyPause}, {p.group.Open, applyPause}, stages[0], {p.addUser, 2 * time.Second}, {p.enableBackups, 10 * time.Second}}
+		stages = []applyStage{
+			{p.group.Grow, applyPause}, {p.group.SetAlone, applyPause}, {p.group.Open, applyPause}, stages[0],
+			{p.addUser, 2 * time.Second}, {p.enableBackups, 10 * time.Second},
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.limit)
 	defer cancel()

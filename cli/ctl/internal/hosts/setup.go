@@ -58,6 +58,7 @@ hosts have joined and the applications use the proxies, --arm turns automatic fa
 	c.hostFlags(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&arm, "arm", false, "end an adoption: the applications use the proxies, so start the primary's agent and automatic failover")
+	writeAloneFlag(cmd, &c.options.WriteAlone)
 	f.IntVar(&c.options.Hosts, "hosts", 2, "how many hosts the printed line admits")
 	f.StringVar(&c.options.Snapshot, "snapshot", "", "rebuild a lost site from this `file` of its keepers; the server must have the restored data")
 	f.StringVar(&c.options.CAFile, "ca-file", "", "with --snapshot: the saved `file` zerokeeper.join")
@@ -158,6 +159,16 @@ func (c *hostCommand) hostFlags(cmd *cobra.Command) {
 	f.StringVar(&o.Socket, "socket", "", "the server's unix socket, if it is not found")
 	f.BoolVar(&o.RestartPrimary, "restart-primary", false, "restart an adopted primary, for settings such as log_bin or TLS")
 	c.loginFlags(cmd)
+}
+
+// writeAloneFlag leaves the choice nil unless the flag is given.
+func writeAloneFlag(cmd *cobra.Command, choice **bool) {
+	on := cmd.Flags().Bool("write-alone", false, "for two servers: the survivor goes on writing, with one copy of those writes; =false turns that off")
+	cmd.PreRun = func(cmd *cobra.Command, _ []string) {
+		if cmd.Flags().Changed("write-alone") {
+			*choice = on
+		}
+	}
 }
 
 func (c *hostCommand) loginFlags(cmd *cobra.Command) {

@@ -35,8 +35,11 @@ database:
   flavor: mariadb
   # Empty: mariadb:10.11 or mysql:8.4.
   image: ""
-  # Servers, including the primary. With 2, writes wait while either restarts.
+  # Servers, including the primary. With 2, writes wait while either restarts, unless writeAlone is true.
   replicas: 3
+  # true: the primary goes on while no replica acknowledges. Those writes are lost if its volume is lost.
+  # false turns that off again, and null keeps what the configuration says.
+  writeAlone: null
   # Text of my.cnf, which begins in the section [mysqld].
   config: ""
   storage:

@@ -19,6 +19,9 @@ backoffLimit: {{ ternary 0 6 $shrink }}
           - --wait=4m
           {{- else }}
           - --replay={{ $.Values.application.replay }}
+          {{- if kindIs "bool" $.Values.database.writeAlone }}
+          - --write-alone={{ $.Values.database.writeAlone }}
+          {{- end }}
           {{- end }}
           {{- $own := dict "storage" (or (and $backup.claim "/backups") $backup.s3.url) "s3-endpoint" $backup.s3.endpoint "s3-region" $backup.s3.region "key-file" (and $backup.keySecret "/etc/zero/backup/backup.key") }}
           {{- range $flag, $value := $own }}
