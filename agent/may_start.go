@@ -41,7 +41,10 @@ func (a *Agent) MayStart(ctx context.Context) error {
 	if err := a.aborted.Look(ctx); err != nil {
 		return fmt.Errorf("the options for the server's crash recovery cannot be checked: %w", err)
 	}
-	return mayRestart(a.contact.Last(), a.server.Status(), time.Now())
+	if err := mayRestart(a.contact.Last(), a.server.Status(), time.Now()); err != nil {
+		return err
+	}
+	return a.cutter.MayStart()
 }
 
 // mayRestart is MayStart's decision for a dead server.
