@@ -38,9 +38,9 @@ func (v view) broken() []string {
 	})
 }
 
-// automatic fails unless the operators allow automatic clones now.
-func (v view) automatic() error {
-	if !v.group.Settings.AutoClone {
+// automatic fails unless the operators allow an automatic clone of a server now.
+func (v view) automatic(address string) error {
+	if !v.group.Settings.AutoClone && !v.resumes(address) {
 		return refused("auto_clone is off")
 	}
 	return v.unheld()
@@ -63,6 +63,7 @@ func (v view) planAuto(address string) (string, error) {
 	switch s := v.servers[address]; {
 	case slices.ContainsFunc(v.history(address, fsm.TaskClone), (*fsm.Task).Running): // the back-off needs the recorded outcome
 		own = v.oneAtATime(address)
+	case v.resumes(address): // nothing is left to protect
 	case s.Tasks.Unsaved:
 		own = refused("the errant transactions of %s are not saved", address)
 	case !s.Empty && v.compared.Disputed(v.primary(), address): // a rewind does rebuild such a server, because it replaces the rows of all
@@ -70,7 +71,7 @@ func (v view) planAuto(address string) (string, error) {
 	default:
 		own = v.operatorsOwn(address)
 	}
-	if err := cmp.Or(v.automatic(), own, v.backOff(address)); err != nil {
+	if err := cmp.Or(v.automatic(address), own, v.backOff(address)); err != nil {
 		return "", err
 	}
 	for _, other := range v.group.Datasources { // a silent agent may still be copying
@@ -78,7 +79,7 @@ func (v view) planAuto(address string) (string, error) {
 			return "", refused("the outcome of the clone of %s is unknown", other)
 		}
 	}
-	v = v.closingFor(address, false)
+	v = v.closingAgain(address)
 	donor, err := v.plan(address, "")
 	if table := eligibility.DisputedTable(v.compared, v.primary(), donor); err == nil && table != "" {
 		return "", refused("the only possible donor, %s, differs from the primary in %s", donor, table)

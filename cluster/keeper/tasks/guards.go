@@ -97,7 +97,7 @@ func (v view) maySwap(address string, task *fsm.Task, switches []*fsm.Switch) er
 		}
 	}
 	if task.Auto {
-		return v.automatic()
+		return v.automatic(address)
 	}
 	return nil
 }

@@ -59,8 +59,12 @@ func (v view) findings() (list []api.Finding) {
 			add(finding.ServerEmpty.About(address, "server %s of host group %s is empty, and takes no part until it is cloned: %s", address, name, advice))
 			continue
 		}
-		add(finding.RebuildNeeded.About(address, "server %s of host group %s needs a rebuild: %s", address, name, v.advice(address)).
-			With(finding.Zeroctl("clone", "start", address, "--force")))
+		needed := finding.RebuildNeeded.About(address, "server %s of host group %s needs a rebuild: %s", address, name, v.advice(address))
+		if _, err := v.planAuto(address); err == nil {
+			add(needed.Advise("Wait for the clone."))
+			continue
+		}
+		add(needed.With(finding.Zeroctl("clone", "start", address, "--force")))
 	}
 	if t := v.failedBackup(); t != nil {
 		add(finding.BackupFailed.About(name, "the last full backup of host group %s did not succeed on %s: %s", name, t.Key.Address, t.Outcome.Error))
@@ -130,7 +134,7 @@ func (v view) logFilters() string {
 // advice names the command that rebuilds a broken server, and says why auto_clone has not run it.
 func (v view) advice(address string) string {
 	text := fmt.Sprintf("run `zeroctl clone start %s --force`", address)
-	if v.group.Settings.AutoClone {
+	if v.group.Settings.AutoClone || v.resumes(address) {
 		_, err := v.planAuto(address)
 		if err == nil {
 			return "auto_clone is starting"

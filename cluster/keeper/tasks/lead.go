@@ -91,7 +91,7 @@ func (f *Feature) autoClone(ctx context.Context, term uint64, v view) error {
 		if err != nil {
 			continue // Problems shows the reason
 		}
-		command := v.closingFor(address, false).startTask(fsm.TaskClone, address, donor, "auto_clone")
+		command := v.closingAgain(address).startTask(fsm.TaskClone, address, donor, "auto_clone")
 		command.Auto = true
 		if v.servers[address].Empty {
 			command.By = byFilling
@@ -116,7 +116,7 @@ func (f *Feature) launch(ctx context.Context, term uint64, v view, command *fsm.
 		err = f.primaryHasAll(ctx, v)
 	}
 	if err == nil {
-		err = f.order(ctx, task, true)
+		err = f.order(ctx, task, v.consentFor(command.Address, true, false))
 	}
 	if err == nil {
 		return nil

@@ -43,6 +43,9 @@ func (f *Feature) permit(ctx context.Context, c *rpc.Request[api.ClonePermitRequ
 	if err := f.primaryHasAll(ctx, v); err != nil {
 		return answer, err
 	}
+	if c.Body.Swap && c.Body.Deletes {
+		return answer, f.redundant(ctx, v, address, c.Body.Position)
+	}
 	if answer.Donor.Address != "" {
 		f.donations.note(address, donation{id: c.Body.ID, donor: answer.Donor.Address, at: v.now})
 	}

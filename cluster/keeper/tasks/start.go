@@ -24,10 +24,13 @@ func (f *Feature) cloneStart(ctx context.Context, c *rpc.Request[api.CloneStartR
 		return api.Task{}, err
 	}
 	v = v.closingFor(c.Body.Address, c.Body.HoldWrites)
-	return f.start(ctx, c.Raw, v, c.Body.Force, func() (*fsm.StartTask, error) {
+	return f.start(ctx, c.Raw, v, v.consentFor(c.Body.Address, c.Body.Force, c.Body.DeleteFirst), func() (*fsm.StartTask, error) {
 		donor, err := v.plan(c.Body.Address, c.Body.Donor)
 		if err != nil {
 			return nil, err
+		}
+		if c.Body.DeleteFirst && !v.servers[c.Body.Address].Tasks.CanDeleteFirst {
+			return nil, refused("the agent of %s is too old for --delete-first: upgrade it", c.Body.Address)
 		}
 		if !v.closing { // a primary whose commits wait may not answer, and the permit asks it again
 			err = f.primaryHasAll(ctx, v)
@@ -53,7 +56,7 @@ func (f *Feature) backupCreate(ctx context.Context, c *rpc.Request[api.BackupCre
 		return api.Task{}, err
 	}
 	v := viewOf(f.env, state, g)
-	return f.start(ctx, c.Raw, v, false, func() (*fsm.StartTask, error) {
+	return f.start(ctx, c.Raw, v, consent{}, func() (*fsm.StartTask, error) {
 		address, err := v.backupSource(c.Body.Address)
 		return v.startTask(fsm.TaskBackup, address, "", c.Caller.ID), err
 	})
@@ -64,7 +67,7 @@ func (v view) startTask(kind, address, donor, by string) *fsm.StartTask {
 }
 
 // start records an operator's task and orders it. An order that the agent refuses leaves no record.
-func (f *Feature) start(ctx context.Context, req *wire.Request, v view, force bool, decide func() (*fsm.StartTask, error)) (api.Task, error) {
+func (f *Feature) start(ctx context.Context, req *wire.Request, v view, may consent, decide func() (*fsm.StartTask, error)) (api.Task, error) {
 	result, err := f.proposeOnce(ctx, req, decide)
 	if err != nil {
 		return api.Task{}, err
@@ -76,7 +79,7 @@ func (f *Feature) start(ctx context.Context, req *wire.Request, v view, force bo
 	if task.Reported || !task.Running() {
 		return v.show(task), nil
 	}
-	refusal := f.order(ctx, task, force)
+	refusal := f.order(ctx, task, may)
 	if refusal != nil {
 		if _, err := feature.Refused(f.env.Store.Propose(ctx, fsm.Header{}, &fsm.WithdrawTask{Key: task.Key})); err != nil {
 			f.env.Log.Warn("cannot withdraw a refused task, which will count as lost", "id", task.Key.ID, "error", err)
@@ -113,7 +116,7 @@ func (f *Feature) started(v view, result fsm.Result) (*fsm.Task, error) {
 
 // order tells an agent to run a recorded task, and returns the agent's refusal.
 // An unknown outcome is no refusal (R9): the agent reports the task, or the task becomes lost.
-func (f *Feature) order(ctx context.Context, t *fsm.Task, force bool) error {
+func (f *Feature) order(ctx context.Context, t *fsm.Task, may consent) error {
 	if t.Closes {
 		if err := f.awaitClosed(ctx, t); err != nil {
 			return err
@@ -122,12 +125,12 @@ func (f *Feature) order(ctx context.Context, t *fsm.Task, force bool) error {
 	name, body := api.BackupDatasource, any(api.BackupDatasourceRequest{ID: t.Key.ID, HostGroup: t.Group})
 	if t.Key.Kind == fsm.TaskClone {
 		urgent := firstRebuild(f.env.Store.State().Group(t.Group))
-		name, body = api.CloneDatasource, api.CloneDatasourceRequest{ID: t.Key.ID, HostGroup: t.Group, Donor: f.peer(t.Donor), Force: force, Urgent: urgent}
+		name, body = api.CloneDatasource, api.CloneDatasourceRequest{ID: t.Key.ID, HostGroup: t.Group, Donor: f.peer(t.Donor), Force: may.force, DeleteFirst: may.deleteFirst, Urgent: urgent}
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	err := f.env.Agents.Order(ctx, t.Key.Address, name, body, nil)
-	f.env.Log.Info("task ordered", "kind", t.Key.Kind, "datasource", t.Key.Address, "id", t.Key.ID, "donor", t.Donor, "force", force, "by", t.By, "error", err)
+	f.env.Log.Info("task ordered", "kind", t.Key.Kind, "datasource", t.Key.Address, "id", t.Key.ID, "donor", t.Donor, "force", may.force, "by", t.By, "error", err)
 	code, msg := api.CodeOf(err)
 	switch code {
 	case api.OK, api.OutcomeUnknown, api.Deadline, api.Cancelled:
