@@ -68,7 +68,13 @@ func RefusesFailover(g *api.Group) []string {
 	say(g.Frozen != "", "it is frozen, "+g.Frozen)
 	say(g.Brake != nil, "automatic failover is paused, "+describe.Hold(g.Brake))
 	say(g.Maintenance != nil, "it is in maintenance, "+describe.Hold(g.Maintenance))
-	if a := g.AckPending; a != nil {
+	switch a := g.AckPending; {
+	case a == nil:
+	case !a.LimitedUntil.IsZero():
+		say(true, "it has reached failovers_per_hour, until "+text.Clock(a.LimitedUntil))
+	case a.ArmsItself:
+		say(true, fmt.Sprintf("it arms itself when all servers are back after %s, or at %s", a.Switch, text.Clock(a.Until)))
+	default:
 		say(true, fmt.Sprintf("%s is not acknowledged (zeroctl switch ack %s), until %s", a.Switch, a.Switch, text.Clock(a.Until)))
 	}
 	planned := g.Detail.Last != nil && g.Detail.Last.Kind == api.KindPlanned // its cooldown delays no failover

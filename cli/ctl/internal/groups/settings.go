@@ -28,6 +28,9 @@ func settingsText(t *text.Writer, s api.GroupSettings) {
 	if s.AutoAckAfterMS > 0 {
 		ack = "needed, or after " + length(s.AutoAckAfterMS)
 	}
+	if s.AutoAckAfterMS > 0 && s.FailoversPerHour > 0 {
+		ack = fmt.Sprintf("%s, or once all servers are back and nothing was lost (failovers_per_hour %d)", length(s.AutoAckAfterMS), s.FailoversPerHour)
+	}
 	if s.SafeLagMS > 0 {
 		lag = length(s.SafeLagMS)
 	}

@@ -46,7 +46,13 @@ func storyText(t *text.Writer, s *api.Switch) {
 	if len(failed) > 0 {
 		t.Marked(text.Bad, "! Hooks failed, so a notification may be missing: %s.", strings.Join(failed, ", "))
 	}
-	if s.AckPending != nil {
+	switch block := s.AckPending; {
+	case block == nil:
+	case !block.LimitedUntil.IsZero():
+		t.Marked(text.Bad, "! %s has reached failovers_per_hour, and gets no further automatic failover until %s.", s.HostGroup, text.Clock(block.LimitedUntil))
+	case block.ArmsItself:
+		t.Line("Automatic failover arms itself when all servers of %s are back.", s.HostGroup)
+	default:
 		t.Marked(text.Bad, "! To do: check the group, then run \"zeroctl switch ack %s --reason …\". Until then, or until %s, %s gets no further automatic failover.", s.ID, text.Clock(s.AckPending.Until), s.HostGroup)
 	}
 }

@@ -16,15 +16,7 @@ func (r *Reporter) checkHolds(state *fsm.State, g *fsm.HostGroup, out *report) {
 		out.add(finding.Maintenance.About(g.Name, "host group %s is in maintenance, %s", g.Name, g.Maintenance).
 			With(finding.Zeroctl("group", "maintenance", g.Name, "off")))
 	}
-	if id, until := g.AckPending(now); id != "" {
-		f := finding.FailoverUnreviewed.About(g.Name,
-			"failover %s of host group %s is not acknowledged: the next automatic failover waits for `zeroctl switch ack %s`, or until %s",
-			id, g.Name, id, display.Time(until).Format(time.RFC3339))
-		if s := state.Switch(id); s != nil && s.MayBeLost != "" {
-			f.Text += "; acknowledged writes may be lost: " + s.MayBeLost
-		}
-		out.add(f.With(finding.Zeroctl("switch", "show", id), finding.Zeroctl("switch", "ack", id, "--reason", "reviewed")))
-	}
+	r.checkBlock(state, g, out)
 }
 
 // checkFrozen reports a frozen group, and implausible stamps.

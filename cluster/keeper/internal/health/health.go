@@ -75,6 +75,7 @@ type Freezer interface {
 
 // Survey says what a switch would find: see [switching.Survey].
 type Survey interface {
+	NotBack(*fsm.State, *fsm.HostGroup) []string
 	Diagnose(state *fsm.State, g *fsm.HostGroup) switching.Diagnosis
 	Obstacles(state *fsm.State, g *fsm.HostGroup) []string
 	Outage(state *fsm.State, g *fsm.HostGroup) (_ switching.Outage, down bool)

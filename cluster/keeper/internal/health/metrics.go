@@ -5,6 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // The gauges that only the leader exports. docs/reference/metrics.md lists the values of their labels.
@@ -140,14 +141,15 @@ func (c *collector) writesBlocked(out samples, state *fsm.State, g *fsm.HostGrou
 func (c *collector) failoverRefused(out samples, state *fsm.State, g *fsm.HostGroup) {
 	now := c.r.Env.Now().UnixNano()
 	enabled := g.Settings.AutoFailover && g.Settings.EnableSwitch
-	pending, _ := g.AckPending(now)
+	block := blockKind(viewPending(g, c.r.Env.Now()))
 	last := state.Switch(g.LastSwitch)
 	for reason, on := range map[string]bool{
 		"disabled":       !enabled,
 		"frozen":         g.IsFrozen(),
 		"brake":          state.Brake().Active(now),
 		"maintenance":    g.Maintenance.Active(now),
-		"unacknowledged": pending != "",
+		"unacknowledged": block == finding.FailoverUnreviewed || block == finding.FailoverLimited,
+		"rearming":       block == finding.FailoverRearming,
 		"cooldown":       last != nil && last.Kind == fsm.KindFailover && g.CooldownLeft(now) > 0,
 		"obstacle":       enabled && len(c.r.Survey.Obstacles(state, g)) > 0,
 	} {

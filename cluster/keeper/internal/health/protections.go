@@ -55,7 +55,7 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 	unheard, alone := when(!primary.Fresh(), "unknown"), when(len(g.Datasources) == 1, "no replica")
 	return []api.Protection{
 		unless("automatic failover", when(!g.Settings.AutoFailover || !g.Settings.EnableSwitch, phrase.Off), alone, when(g.OpenSwitch != "", "a switch runs"),
-			found(finding.GroupFrozen, finding.Brake, finding.Maintenance, finding.FailoverRefused), when(view.AckPending != nil, string(finding.FailoverUnreviewed)),
+			found(finding.GroupFrozen, finding.Brake, finding.Maintenance, finding.FailoverRefused), string(blockKind(view.AckPending)),
 			when(g.Rewind.Holds(), "a rewind runs"), when(len(r.Survey.Obstacles(state, g)) > 0, string(finding.FailoverObstacle)),
 			when(allBroken(g.ReplicaSet(), view.Primary, findings), string(finding.ReplicationBroken))),
 		unless("lossless", when(view.Policy != api.PolicyLossless, phrase.Off), alone, unheard,

@@ -113,14 +113,6 @@ func viewHold(h fsm.Hold, now time.Time) *api.Hold {
 	return view
 }
 
-func viewPending(g *fsm.HostGroup, now time.Time) *api.PendingAck {
-	id, until := g.AckPending(now.UnixNano())
-	if id == "" {
-		return nil
-	}
-	return &api.PendingAck{Switch: id, Until: display.Time(until)}
-}
-
 // viewDetail returns everything about one group.
 func (r *Reporter) viewDetail(state *fsm.State, g *fsm.HostGroup) *api.GroupDetail {
 	view := &api.GroupDetail{Settings: viewSettings(g.Settings), Refused: r.Switches.LastRefusal(g.Name), Proxies: []api.Proxy{}, Agents: []api.Agent{}, Obstacles: r.Survey.Obstacles(state, g), Vetoes: r.Vetoes}
@@ -152,7 +144,7 @@ func viewSettings(s fsm.Settings) api.GroupSettings {
 		EnableSwitch: s.EnableSwitch, AutoFailover: s.AutoFailover, Policy: policy, NeedVote: s.NeedVote, VoteRatio: s.VoteRatio, Probes: s.Probes,
 		NeedLoadCheck: s.NeedLoadCheck, SafeLoad: float64(s.SafeLoad) / 1000, NeedBinlogCheck: s.NeedBinlogCheck, SafeBinlogDelay: s.SafeBinlogDelay,
 		BinlogWaitMS: ms(s.BinlogWait), FrequencyMS: ms(s.Cooldown), DrainTimeoutMS: ms(s.DrainTimeout), FenceTimeoutMS: ms(s.FenceTimeout),
-		AutoAckAfterMS: ms(s.AckAfter), SafeLagMS: ms(s.SafeLag), Prefer: s.Prefer, Never: s.Never, AutoClone: s.AutoClone,
+		AutoAckAfterMS: ms(s.AckAfter), FailoversPerHour: s.FailoversPerHour, SafeLagMS: ms(s.SafeLag), Prefer: s.Prefer, Never: s.Never, AutoClone: s.AutoClone,
 		Observers: s.Observers, CrossZoneAck: s.CrossZoneAck, CloneAlone: s.CloneAlone, WriteAlone: s.WriteAlone,
 	}
 }

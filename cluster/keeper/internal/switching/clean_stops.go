@@ -202,8 +202,7 @@ func (c *cleanStop) request(state *fsm.State, g *fsm.HostGroup, to string) *fsm.
 	}
 }
 
-// stopsCleanly reports whether a switch of g may carry CleanStop. The last heartbeat counts even if it is old, because a
-// reboot also stops the agent.
+// stopsCleanly reports whether a switch of g may carry CleanStop.
 func (v Survey) stopsCleanly(g *fsm.HostGroup) bool {
-	return g != nil && !g.Removed && v.Presence.Agent(g.Datasources[g.Writable]).Stopping != "" && propose.Supported(v.Env, &fsm.RequestSwitch{CleanStop: true})
+	return g != nil && !g.Removed && v.announcedStop(g) && propose.Supported(v.Env, &fsm.RequestSwitch{CleanStop: true})
 }

@@ -75,6 +75,7 @@ func (sw *Switches) Lead(ctx context.Context, term uint64) {
 	sw.drivers = all
 	all.running.Go(func() { sw.detect(ctx, term) })
 	all.running.Go(func() { sw.watchStops(ctx, term) })
+	all.running.Go(func() { sw.keepArmed(ctx, term) })
 	sw.mu.Unlock()
 
 	sw.driveOpenSwitches(ctx)
