@@ -280,7 +280,7 @@ func (d *demo) examine(ctx context.Context, r *report) error {
 	return nil
 }
 
-// settle waits until only the failover needs a look, so that the newcomer's first status shows nothing else. The agents
+// settle waits until nothing needs a look, so that the newcomer's first status is healthy. The agents
 // notice the returned server at their next rehearsal.
 func (d *demo) settle(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, verifyLimit)
@@ -291,13 +291,13 @@ func (d *demo) settle(ctx context.Context) {
 			return err
 		}
 		var status struct{ Trouble []string }
-		if err := json.Unmarshal([]byte(result.Stdout), &status); err != nil || len(status.Trouble) <= 1 {
+		if err := json.Unmarshal([]byte(result.Stdout), &status); err != nil || len(status.Trouble) == 0 {
 			return err
 		}
 		return errors.New(strings.Join(status.Trouble, "; "))
 	})
 	if err != nil {
-		d.say("more than the failover needs a look: %v", err)
+		d.say("something still needs a look: %v", err)
 	}
 }
 
