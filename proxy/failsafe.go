@@ -137,7 +137,7 @@ func (p *Proxy) askLender(ctx context.Context, g *group, peer api.Peer, life uin
 	if p.peers == nil {
 		return errNoLendToken
 	}
-	ctx, cancel := context.WithTimeout(ctx, times.Round)
+	ctx, cancel := context.WithTimeout(ctx, times.Round+g.loginTime(peer.Address))
 	defer cancel()
 	body := api.BorrowLeaseRequest{HostGroup: g.name, Stamp: g.snapshot().Stamp}
 	var answer api.BorrowLeaseAnswer

@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/distance"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -91,6 +92,9 @@ type group struct {
 
 	readOnly sync.Map // bool by address, from the latest probe
 	servers  sync.Map // *namedServer by address
+
+	distances distance.Table // to its servers, from the probes
+	beatTook  atomic.Int64   // a time.Duration: from the latest heartbeat to its grant
 
 	logged atomic.Pointer[requestOutcome] // of the last failover request that was logged
 
@@ -231,13 +235,13 @@ func (g *group) recoverWriting(stamp api.Stamp, req api.RecoverWritingProxyDatas
 	// remains, the next heartbeat opens the group instead. Held writes must not start only to be
 	// aborted.
 	g.poke()
-	if g.gate.Until().Sub(lease.Now()) < renewal {
+	if g.gate.Until().Sub(lease.Now()) < max(renewal, 2*time.Duration(g.beatTook.Load())) { // one heartbeat may be under way
 		return nil
 	}
 	return g.open(0)
 }
 
-// renewal is the time allowed for a heartbeat to renew the lease.
+// renewal is the least time allowed for a heartbeat to renew the lease.
 const renewal = 100 * time.Millisecond
 
 // open admits writes to the current target until the lease ends. Each group has its own lease: an

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -17,6 +18,8 @@ import (
 const (
 	// loginPause is the pause between probes of the replicas.
 	loginPause = 2 * time.Second
+	// absentPause is the least time between the starts of two probes of a replica that does not answer.
+	absentPause = 250 * time.Millisecond
 	// codeHostBlocked is the error of a server that blocks this host.
 	codeHostBlocked = 1129
 	// maxLoginError bounds each datasource's error in a heartbeat, in bytes.
@@ -26,25 +29,45 @@ const (
 // lookAround probes the group's replicas until ctx ends. The proxy votes only for a candidate that
 // accepts its login.
 func (pr *prober) lookAround(ctx context.Context) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	var watched sync.Map // by address
 	for {
-		current, _, _ := pr.group.gate.Current()
-		found := map[string]string{}
 		for _, address := range pr.group.addresses() {
-			if address == current.Address {
-				continue // run probes it
-			}
-			attempt, cancel := context.WithTimeout(ctx, probeFloor)
-			err := pr.probe(attempt, address)
-			cancel()
-			if ctx.Err() != nil {
-				return
-			}
-			if err != nil {
-				found[address] = because(err)
+			if _, running := watched.LoadOrStore(address, true); !running {
+				watching.Go(func() {
+					defer watched.Delete(address)
+					pr.watchReplica(ctx, address)
+				})
 			}
 		}
-		pr.noteLogins(found)
 		if !wait.Sleep(ctx, loginPause) {
+			return
+		}
+	}
+}
+
+// watchReplica probes one server for as long as it is a replica of the group, so that a silent one delays no other.
+func (pr *prober) watchReplica(ctx context.Context, address string) {
+	defer pr.noteLogin(address, nil)
+	for {
+		current, _, _ := pr.group.gate.Current()
+		if address == current.Address || !slices.Contains(pr.group.addresses(), address) {
+			return
+		}
+		sent := time.Now()
+		attempt, cancel := context.WithTimeout(ctx, probeFloor+pr.group.loginTime(address))
+		err := pr.probe(attempt, address)
+		cancel()
+		if ctx.Err() != nil {
+			return
+		}
+		pr.noteLogin(address, err)
+		pause := loginPause
+		if mayBeGap(err) {
+			pause = absentPause - time.Since(sent)
+		}
+		if !wait.Sleep(ctx, pause) {
 			return
 		}
 	}
@@ -87,16 +110,17 @@ func (g *group) recognise(address, serverID string) error {
 	return nil
 }
 
-// noteLogins records the failed logins, and logs each new failure once.
-func (pr *prober) noteLogins(found map[string]string) {
+// noteLogin records the result of a login to a replica, and logs a new failure once.
+func (pr *prober) noteLogin(address string, err error) {
 	pr.mu.Lock()
-	before := pr.others
-	pr.others = found
+	known := pr.others[address] != ""
+	delete(pr.others, address)
+	if err != nil {
+		pr.others[address] = because(err)
+	}
 	pr.mu.Unlock()
-	for _, address := range slices.Sorted(maps.Keys(found)) {
-		if before[address] == "" {
-			pr.group.log.Warn("no login to this datasource: this proxy votes for no failover to it", "datasource", address, "error", found[address])
-		}
+	if err != nil && !known {
+		pr.group.log.Warn("no login to this datasource: this proxy votes for no failover to it", "datasource", address, "error", because(err))
 	}
 }
 

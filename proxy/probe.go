@@ -37,6 +37,7 @@ type probeResult struct {
 type prober struct {
 	group *group
 	probe func(ctx context.Context, address string) error // logs in to the server at address
+	kept  *keptProbe                                      // replaces probe in run; optional
 	// request asks the keepers for a failover.
 	request func(ctx context.Context, found probeResult)
 	stop    context.CancelFunc
@@ -49,6 +50,7 @@ type prober struct {
 	interval time.Duration
 	needed   int // failures in a row for a vote
 	result   probeResult
+	silence  time.Time         // since when every probe has failed as in a gap; zero: the last one has not
 	refusal  string            // why the running primary refused the last login
 	others   map[string]string // login errors of the replicas, by address
 	users    *api.UserLogins   // logins as the configured users; nil: none was answered
@@ -67,6 +69,12 @@ func (pr *prober) record(address string, sent time.Time, err error) {
 	defer pr.mu.Unlock()
 	if pr.result.Address != address {
 		pr.result, pr.requests = probeResult{Address: address}, requests{}
+		pr.silence = time.Time{}
+	}
+	if !mayBeGap(err) {
+		pr.silence = time.Time{}
+	} else if pr.silence.IsZero() {
+		pr.silence = sent
 	}
 	pr.result.Error, pr.refusal = "", ""
 	if err != nil {
@@ -156,18 +164,24 @@ func (pr *prober) run(ctx context.Context) {
 	defer close(pr.done)
 	var asking sync.WaitGroup
 	defer asking.Wait()
+	probe := pr.probe
+	if pr.kept != nil {
+		probe = pr.kept.probe
+		defer pr.kept.close()
+	}
 	for {
 		sent := time.Now()
 		if current, _, known := pr.group.gate.Current(); known {
 			_, limit := pr.times()
-			attempt, cancel := context.WithTimeout(ctx, limit)
-			err := pr.probe(attempt, current.Address)
+			attempt, cancel := context.WithTimeout(ctx, limit+pr.group.loginTime(current.Address))
+			err := probe(attempt, current.Address)
 			cancel()
 			if ctx.Err() != nil {
 				return
 			}
+			_, wasDown := pr.evidence(current.Address)
 			pr.record(current.Address, sent, err)
-			if pr.justFailed() { // report the failure to the keepers at once
+			if pr.justFailed() || wasDown && answered(err) { // report the change to the keepers at once
 				pr.group.poke()
 			}
 			if found, ask := pr.failed(); ask {
@@ -211,15 +225,16 @@ func (p *Proxy) reprobe() {
 // newProber starts to probe a host group. mu is held.
 func (p *Proxy) newProber(name string, g *group) *prober {
 	ctx, cancel := context.WithCancel(p.run)
+	logIn := func(ctx context.Context, address string, keep func(*mysql.ProbeConn)) error {
+		if primary, _, _ := g.gate.Current(); address != primary.Address {
+			return p.probe(ctx, g, address, nil, nil) // a replica may run another version
+		}
+		defer g.probedOnce.Do(func() { close(g.probed) })
+		return p.probe(ctx, g, address, g.greeted, keep)
+	}
 	pr := &prober{
-		group: g, stop: cancel, done: make(chan struct{}), interval: probeFloor,
-		probe: func(ctx context.Context, address string) error {
-			if primary, _, _ := g.gate.Current(); address != primary.Address {
-				return p.probe(ctx, g, address, nil) // a replica may run another version
-			}
-			defer g.probedOnce.Do(func() { close(g.probed) })
-			return p.probe(ctx, g, address, g.greeted)
-		},
+		group: g, stop: cancel, done: make(chan struct{}), interval: probeFloor, others: map[string]string{}, kept: &keptProbe{group: g, logIn: logIn},
+		probe:   func(ctx context.Context, address string) error { return logIn(ctx, address, nil) },
 		request: func(ctx context.Context, found probeResult) { p.request(ctx, g, found) },
 	}
 	p.probers[name] = pr
@@ -264,14 +279,15 @@ func (p *Proxy) failing(g *group) bool {
 }
 
 // probe logs in to a datasource with the host group's account, and checks the server's identity.
-// greeted may be nil.
-func (p *Proxy) probe(ctx context.Context, g *group, address string, greeted func(mysql.ServerGreeting)) error {
+// greeted and keep may be nil.
+func (p *Proxy) probe(ctx context.Context, g *group, address string, greeted func(mysql.ServerGreeting), keep func(*mysql.ProbeConn)) error {
 	var (
 		is       mysql.Identity
 		route    resolve.Route
 		greeting *mysql.ServerGreeting
 	)
 	a, d := p.live.Load().accounts[g.name], p.dialer(g.name)
+	d.Distances, d.Keep = &g.distances, keep
 	d.Identified = func(who mysql.Identity) { is = who }
 	d.Vouch = func(_ context.Context, _ string, r resolve.Route) error { route = r; return nil } // the probe itself asks who answers
 	if greeted != nil {

@@ -50,7 +50,11 @@ func (g *group) keepReaders(grant api.Grant, until lease.Instant) {
 		g.fresh.Hear(until)
 	}
 	if g.reads.Load() != nil {
-		g.reads.Store(&mysql.ReadServers{Primary: g.state.Current.primary(), PrimaryID: grant.Primary.ServerID, Until: until, Servers: weighted(grant.Readers, g.read)})
+		servers := weighted(grant.Readers, g.read)
+		for i := range servers {
+			servers[i].RoundTripUS = g.distances.To(servers[i].Address).Microseconds()
+		}
+		g.reads.Store(&mysql.ReadServers{Primary: g.state.Current.primary(), PrimaryID: grant.Primary.ServerID, Until: until, Servers: servers})
 	}
 }
 

@@ -37,7 +37,7 @@ func lastGoodAddress(t *testing.T, programs testkit.Programs) {
 	ok(t, err)
 	greetings := 0
 	probe := func(ctx context.Context) error {
-		return r.probe(ctx, g, address, func(mysql.ServerGreeting) { greetings++ })
+		return r.probe(ctx, g, address, func(mysql.ServerGreeting) { greetings++ }, nil)
 	}
 	client := func(ctx context.Context) error {
 		return mysql.Dialer{Vouch: r.Vouch, Timeout: time.Minute}.Probe(ctx, address, "app", "app-password")

@@ -15,6 +15,9 @@ import (
 // serviceRound is the pause between two decisions of stop_service.
 const serviceRound = 3 * time.Second
 
+// longestGap is how long a silent primary may be a passing gap in the network. Leaving would cost the clients more than the gap.
+const longestGap = 15 * time.Second
+
 // outage is what stop_service decides on.
 type outage struct {
 	groups  int
@@ -68,12 +71,19 @@ func (p *Proxy) outage(rule conf.StopService) outage {
 		if r := pr.last(); r.Failures > 0 || r.LastSuccess.IsZero() {
 			o.failing++
 		}
-		if pr.refusals() >= rule.RejectedSwitches {
+		if pr.refusals() >= rule.RejectedSwitches && !pr.inGap() {
 			o.down = append(o.down, name)
 		}
 	}
 	slices.Sort(o.down)
 	return o
+}
+
+// inGap reports whether the primary is silent, and has been for less than longestGap.
+func (pr *prober) inGap() bool {
+	pr.mu.Lock()
+	defer pr.mu.Unlock()
+	return !pr.silence.IsZero() && time.Since(pr.silence) < longestGap
 }
 
 // refusals counts the requests in a row that brought no failover. A successful probe and another primary reset it.

@@ -258,7 +258,7 @@ func (l *live) observersOf(group string) []string {
 
 // tryUser makes one login. silent reports a server that proves nothing about any account at present.
 func (pr *prober) tryUser(ctx context.Context, d mysql.Dialer, l userLogin, u mysql.User, v mysql.Visit, before attempt) (_ attempt, silent bool) {
-	limited, cancel := context.WithTimeout(ctx, probeFloor)
+	limited, cancel := context.WithTimeout(ctx, probeFloor+2*pr.group.loginTime(l.address)) // it also reads privileges and markers
 	defer cancel()
 	now, reached := attempt{known: true, short: before.short}, false
 	d.Granted, d.Greeted = func(g mysql.Grants) { now.grants = g }, func(mysql.ServerGreeting) { reached = true }

@@ -119,7 +119,7 @@ func TestUntestableUsersLoseTheirResults(t *testing.T) {
 		tests, users, servers := newUserTests(time.Hour), []mysql.User{{Name: "u", Password: "p"}}, []string{"127.0.0.1:1"}
 		tests.visit = func(string) mysql.Visit { return mysql.Visit{} }
 		tests.login = func(ctx context.Context, l userLogin, u mysql.User, before attempt) (attempt, bool) {
-			return new(prober).tryUser(ctx, mysql.Dialer{ClientAddress: true, Dial: simnet.DialContext}, l, u, mysql.Visit{}, before)
+			return (&prober{group: new(group)}).tryUser(ctx, mysql.Dialer{ClientAddress: true, Dial: simnet.DialContext}, l, u, mysql.Visit{}, before)
 		}
 		tests.attempts = map[userLogin]attempt{loginsOf(servers, users)[0]: {at: time.Now().Add(-2 * time.Hour), known: true, refused: "1045"}}
 		needed, changed := tests.round(t.Context(), servers, users)

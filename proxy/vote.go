@@ -10,7 +10,8 @@ import (
 
 const (
 	voteProbe = 2 * time.Second // timeout for the probe of a candidate
-	// probesNow bounds all probes of the primary that one vote runs. A live host refuses a dead server's port at once.
+	// probesNow bounds all probes of the primary that one vote runs, beyond a round trip each.
+	// A live host refuses a dead server's port at once.
 	probesNow = 250 * time.Millisecond
 )
 
@@ -37,7 +38,7 @@ func (p *Proxy) ProxyVoteFetchProcessor(ctx context.Context, _ *wire.Request, bo
 	if pr != nil {
 		var found probeResult
 		if found, enough = pr.evidence(current); !enough && body.ProbeNow {
-			found, enough = pr.probeNow(ctx, found)
+			found, enough = pr.probeNow(ctx, found, g.distances.To(current))
 		}
 		vote.Failures, vote.Error = found.Failures, found.Error
 		if !found.LastSuccess.IsZero() {
@@ -47,7 +48,7 @@ func (p *Proxy) ProxyVoteFetchProcessor(ctx context.Context, _ *wire.Request, bo
 	}
 	ctx, cancel := context.WithTimeout(ctx, voteProbe)
 	defer cancel()
-	err = p.probe(ctx, g, candidate, nil)
+	err = p.probe(ctx, g, candidate, nil, nil)
 	vote.TargetReachable = err == nil
 	if err != nil {
 		vote.TargetError = because(err)
@@ -60,11 +61,11 @@ func (p *Proxy) ProxyVoteFetchProcessor(ctx context.Context, _ *wire.Request, bo
 // A probe that runs out of time counts for nothing, because its timeout is shorter than a timed probe's.
 //
 // The results count for one vote only. They never make this proxy request a failover or sever a transaction.
-func (pr *prober) probeNow(ctx context.Context, found probeResult) (_ probeResult, enough bool) {
+func (pr *prober) probeNow(ctx context.Context, found probeResult, roundTrip time.Duration) (_ probeResult, enough bool) {
 	pr.mu.Lock()
 	needed := max(pr.needed, 1)
 	pr.mu.Unlock()
-	deadline := time.Now().Add(probesNow)
+	deadline := time.Now().Add(probesNow + time.Duration(needed)*roundTrip)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	for found.Failures < needed {

@@ -170,7 +170,7 @@ func TestProbeNow(t *testing.T) {
 			}
 			return err
 		}}
-		found, enough := pr.probeNow(t.Context(), probeResult{Address: addrA, Failures: test.before})
+		found, enough := pr.probeNow(t.Context(), probeResult{Address: addrA, Failures: test.before}, 0)
 		if found.Failures != test.failures || enough != (test.failures == 3) || len(left) > 0 {
 			t.Errorf("%s: %+v, enough %v, %d probes not sent", name, found, enough, len(left))
 		}

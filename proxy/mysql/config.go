@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/transport/distance"
 	"github.com/zerokeeper/zero/transport/markers"
 	"github.com/zerokeeper/zero/transport/newcomers"
 	"github.com/zerokeeper/zero/transport/resolve"
@@ -70,6 +71,8 @@ type Group struct {
 	User, Password string
 	// Outage makes logins and pings fail once it has lasted. Nil: the primary takes connections, or nobody knows.
 	Outage *Outage
+	// Distances has the round-trip times to the group's servers. Nil: they are unknown.
+	Distances *distance.Table
 	// Pool shares the connections to the group's primary between sessions.
 	Pool PoolLimits
 	// ClientAddress tells the servers each client's address, with the PROXY protocol. They must be MariaDB.
@@ -114,6 +117,11 @@ type Dialer struct {
 	// Vouch, if set, may refuse a connection to a host name before its login. Only with Vouch does the name's last good
 	// address serve while DNS fails. It does not see the connections of Dial.
 	Vouch func(ctx context.Context, address string, route resolve.Route) error
+	// Distances, if set, measures each connection. With Vouch, an unanswered attempt to connect is then repeated sooner
+	// than the kernel would, which suits probes and not a crowd of sessions.
+	Distances *distance.Table
+	// Keep, if set, receives the connection of a successful probe, and must close it.
+	Keep func(*ProbeConn)
 }
 
 // DefaultMaxConnections is the default of Config.MaxConnections.

@@ -82,8 +82,8 @@ func (s *session) inspectWhenWoken() error {
 	return err
 }
 
-// askSilence is how long AskAhead waits without any answer. Clients are held meanwhile.
-const askSilence = 100 * time.Millisecond
+// AskAhead waits for askSilence and askTrips round trips without any answer. Clients are held meanwhile.
+const askSilence, askTrips = 100 * time.Millisecond, 10
 
 // AskAhead makes the idle sessions of a host group read their hidden state while their server still
 // answers. Call it after writes are held. AskAhead returns when all sessions are done, when the answers stop,
@@ -97,16 +97,21 @@ func (srv *Server) AskAhead(ctx context.Context, hostGroup string) {
 		}
 		s.ctl.mu.Unlock()
 	}
-	awaitAnswers(ctx, asked)
+	silence := askSilence
+	if g, ok := srv.cfg.Directory.LookupGroup(hostGroup); ok && g.Distances != nil {
+		primary, _, _ := g.Gate.Current()
+		silence += askTrips * g.Distances.To(primary.Address)
+	}
+	awaitAnswers(ctx, asked, silence)
 }
 
-// awaitAnswers waits until all channels are closed. It gives up when none is closed for askSilence.
-func awaitAnswers(ctx context.Context, asked []chan struct{}) {
+// awaitAnswers waits until all channels are closed. It gives up when none is closed for the time of silence.
+func awaitAnswers(ctx context.Context, asked []chan struct{}, silence time.Duration) {
 	for len(asked) > 0 {
 		select {
 		case <-asked[0]:
 			asked = asked[1:]
-		case <-time.After(askSilence):
+		case <-time.After(silence):
 			before := len(asked)
 			if asked = slices.DeleteFunc(asked, answered); len(asked) == before {
 				return

@@ -28,14 +28,11 @@ func (d Dialer) dial(ctx context.Context, address string, p backend.Login) (net.
 
 // connect opens a TCP connection that a login may be sent on.
 func (d Dialer) connect(ctx context.Context, network, address string) (net.Conn, error) {
-	if d.Dial != nil {
-		return d.Dial(ctx, network, address)
+	began := time.Now()
+	nc, route, err := d.dialTCP(ctx, network, address)
+	if err == nil && d.Distances != nil {
+		d.Distances.Measure(address, nc, time.Since(began))
 	}
-	tcp := net.Dialer{KeepAliveConfig: link.KeepAlive, Control: link.LimitUnacked}
-	if d.Vouch == nil {
-		return tcp.DialContext(ctx, network, address)
-	}
-	nc, route, err := resolve.Dialer{Net: tcp, Proves: true}.Dial(ctx, network, address)
 	if err != nil || route.Address == "" {
 		return nc, err
 	}
@@ -44,6 +41,26 @@ func (d Dialer) connect(ctx context.Context, network, address string) (net.Conn,
 		return nil, err
 	}
 	return nc, nil
+}
+
+// redial is how long a probe waits beyond a round trip until it repeats its attempt to connect.
+const redial = 100 * time.Millisecond
+
+// dialTCP gives a route only if Vouch must see it.
+func (d Dialer) dialTCP(ctx context.Context, network, address string) (nc net.Conn, route resolve.Route, err error) {
+	dialer := resolve.Dialer{Net: net.Dialer{KeepAliveConfig: link.KeepAlive, Control: link.LimitUnacked}, Proves: true}
+	if d.Distances != nil {
+		dialer.Again = redial + d.Distances.To(address)
+	}
+	switch {
+	case d.Dial != nil:
+		nc, err = d.Dial(ctx, network, address)
+	case d.Vouch == nil:
+		nc, err = dialer.Net.DialContext(ctx, network, address)
+	default:
+		nc, route, err = dialer.Dial(ctx, network, address)
+	}
+	return nc, route, err
 }
 
 // Probe logs in to a server and pings it, within the Dialer's timeout. It returns nil, a *MySQLError if the server
@@ -71,26 +88,17 @@ func (d Dialer) probe(ctx context.Context, address string, login backend.Login) 
 	if err != nil {
 		return fmt.Errorf("probe %s: %w", address, err)
 	}
-	defer func() { _ = nc.Close() }()
+	kept := false
+	defer func() {
+		if !kept {
+			_ = nc.Close()
+		}
+	}()
 	stop := context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	l := link.Link{Net: nc, WriteTimeout: time.Minute}
 	defer l.Drop()
-	if err := l.Write([]byte{1, 0, 0, 0, packet.ComPing}); err != nil {
-		return fmt.Errorf("probe %s: send ping: %w", address, err)
-	}
-	payload, _, err := l.ReadPayload(packet.MaxLoginPacket)
-	if err != nil {
-		return fmt.Errorf("probe %s: read answer to ping: %w", address, err)
-	}
-	if len(payload) > 0 && payload[0] == packet.HeadERR {
-		e, err := packet.ParseERR(payload)
-		if err != nil {
-			return fmt.Errorf("probe %s: %w", address, err)
-		}
-		return fmt.Errorf("probe %s: %w", address, e)
-	}
-	if _, err := packet.ParseOK(payload); err != nil {
+	if err := ping(&l); err != nil {
 		return fmt.Errorf("probe %s: %w", address, err)
 	}
 	if greeted != nil && backend.IsMySQL8(res.Greeting) { // MySQL's greeting has the flag on, whatever the default
@@ -119,8 +127,33 @@ func (d Dialer) probe(ctx context.Context, address string, login backend.Login) 
 		}
 		d.Markers(problem)
 	}
-	l.Quit()
+	kept = d.Keep != nil && stop()
+	if kept {
+		d.Keep(&ProbeConn{nc})
+	} else {
+		l.Quit()
+	}
 	return nil
+}
+
+// ping returns a *MySQLError if the server answers with one.
+func ping(l *link.Link) error {
+	if err := l.Write([]byte{1, 0, 0, 0, packet.ComPing}); err != nil {
+		return fmt.Errorf("send ping: %w", err)
+	}
+	payload, _, err := l.ReadPayload(packet.MaxLoginPacket)
+	if err != nil {
+		return fmt.Errorf("read answer to ping: %w", err)
+	}
+	if len(payload) > 0 && payload[0] == packet.HeadERR {
+		e, err := packet.ParseERR(payload)
+		if err != nil {
+			return err
+		}
+		return e
+	}
+	_, err = packet.ParseOK(payload)
+	return err
 }
 
 // Probe is Dialer.Probe with the defaults.

@@ -178,7 +178,7 @@ func TestSwitchWaitsWhileSessionsAnswer(t *testing.T) {
 			asked = append(asked, done)
 		}
 		began := time.Now()
-		awaitAnswers(t.Context(), asked)
+		awaitAnswers(t.Context(), asked, askSilence)
 		if got, want := time.Since(began), 600*time.Millisecond+askSilence; got != want {
 			t.Errorf("waited %v, want %v", got, want)
 		}

@@ -23,6 +23,7 @@ var readReasons = map[string]string{
 	"no-lease":    "the proxy had no lease, or a switch was underway",
 	"locked":      "a session had locked a table for writing",
 	"isolation":   "the isolation level needs the primary",
+	"far":         "the primary is nearer than the replicas",
 	"untried":     "the first transaction that began with this read",
 	"mixed":       "a transaction that began alike needed the primary's snapshot",
 	"conflict":    "a transaction could not move to the primary, and got error 1213",

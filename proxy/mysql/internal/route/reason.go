@@ -23,10 +23,11 @@ const (
 	Untried            // no transaction that began alike has ended yet, and others write
 	Mixed              // a transaction that began alike has needed the primary's snapshot
 	Conflict           // a transaction needed the primary's snapshot, which differed, and was rolled back
+	Far                // the primary is nearer than every replica that could serve the read
 	reasons
 )
 
 func (r Reason) String() string {
 	return [reasons]string{"", "transaction", "statement", "session", "view", "no-lease", "no-replica", "lag", "doubt", "refused", "busy", "lost", "error",
-		"locked", "isolation", "untried", "mixed", "conflict"}[r]
+		"locked", "isolation", "untried", "mixed", "conflict", "far"}[r]
 }

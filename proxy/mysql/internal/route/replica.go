@@ -15,6 +15,8 @@ const (
 	patience = 50 * time.Millisecond
 	// longestWait bounds a read's wait for a replica that answers slowly or not at all.
 	longestWait = 250 * time.Millisecond
+	// waitTrips round trips add to longestWait: a login, the question that is under way, and the read's own.
+	waitTrips = 10
 	// sampleLife is how long a replica's position counts without a new question.
 	sampleLife = 500 * time.Millisecond
 	// A replica in trouble is asked again after these pauses.
@@ -42,6 +44,8 @@ type replica struct {
 	filtered atomic.Int64            // a lease.Instant: when a filter was last seen; 0: never
 	probing  atomic.Bool
 
+	roundTripUS atomic.Int64 // as in the latest list
+
 	defaults      string       // as in the latest position; only answered uses it
 	defaultsSince atomic.Int64 // a lease.Instant: when that value was first seen
 }
@@ -61,7 +65,11 @@ func (g *generation) replica(s *api.ReadServer) *replica {
 		p.poller = poller{generation: g, address: s.Address, answered: p.answered}
 		found, _ = g.replicas.LoadOrStore(id, p)
 	}
-	return found.(*replica)
+	p := found.(*replica)
+	if s.RoundTripUS != 0 && s.RoundTripUS != p.roundTripUS.Load() {
+		p.roundTripUS.Store(s.RoundTripUS)
+	}
+	return p
 }
 
 func (p *replica) answered(q *question) {
@@ -137,7 +145,7 @@ func (p *replica) reach(want *position, since lease.Instant) Reason {
 	if why := p.known(want, since); why != Lag {
 		return why
 	}
-	timer := time.NewTimer(longestWait)
+	timer := time.NewTimer(longestWait + waitTrips*time.Duration(p.roundTripUS.Load())*time.Microsecond)
 	defer timer.Stop()
 	for {
 		q := p.poller.join(want, false)

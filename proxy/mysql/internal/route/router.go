@@ -121,22 +121,28 @@ type candidate struct {
 	*replica
 	weight int
 	lags   bool
+	tier   int
 }
 
 // candidates appends the read servers that are worth a question to the primary. The reason is why another one is not.
 func (g *generation) candidates(found []candidate, list *List, need Need) (_ []candidate, missing Reason) {
 	missing = NoReplica
+	furthest := list.primaryTier()
 	for i := range list.Servers {
 		s := &list.Servers[i]
 		if s.Weight == 0 || s.Unfit != "" {
 			continue
 		}
 		switch p := g.replica(s); {
+		case s.Tier > furthest:
+			if missing == NoReplica { // a near replica's trouble says more
+				missing = Far
+			}
 		case !s.Recorded && g.recordedReplica(list) == nil:
 			missing = Doubt
 		default:
 			if why := p.state(); why == None || why == Lag && need.Staleness > 0 {
-				found = append(found, candidate{p, s.Weight, why == Lag})
+				found = append(found, candidate{p, s.Weight, why == Lag, s.Tier})
 			} else {
 				missing = why
 			}
@@ -145,7 +151,7 @@ func (g *generation) candidates(found []candidate, list *List, need Need) (_ []c
 	return found, missing
 }
 
-// Choose returns a replica, drawn by weight, that has all the writes that a read needs.
+// Choose draws by weight among the nearest replicas that have all the writes that a read needs.
 func (r *Router) Choose(list *List, need Need) (Choice, Reason) {
 	g := r.current()
 	if why := g.admits(list); why != None {
@@ -169,7 +175,7 @@ func (r *Router) Choose(list *List, need Need) (Choice, Reason) {
 	if len(found) == 0 {
 		return Choice{}, Lag
 	}
-	p := draw(found)
+	p := draw(nearest(found))
 	return Choice{p, want.position}, p.reach(want.position, 0)
 }
 

@@ -1,0 +1,101 @@
+package proxy
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
+	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// lockable is a directory whose account can be locked. Open sessions go on.
+type lockable struct {
+	directory
+	locked atomic.Bool
+}
+
+func (d *lockable) LookupUser(name string) (mysql.User, bool) {
+	user, known := d.directory.LookupUser(name)
+	return user, known && !d.locked.Load()
+}
+
+// distant is a proxy that probes a primary and a replica across a network with that round-trip time. dark drops new connections.
+func distant(t *testing.T, roundTrip time.Duration, dark *atomic.Bool, primary, replica string) (*rig, *prober) {
+	t.Helper()
+	r := newRig(t)
+	simnet.SetDelay(roundTrip / 2)
+	r.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		for wait.Sleep(ctx, roundTrip) && dark.Load() {
+		}
+		return simnet.DialContext(ctx, network, address)
+	}
+	r.probing()
+	ok(t, r.push("1.0.0", document("", "orders "+primary+" "+replica)))
+	ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, primary, true)))
+	var pr *prober
+	eventually(t, "a probe succeeded", func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		pr = r.probers["orders"]
+		return pr != nil && !pr.last().LastSuccess.IsZero()
+	})
+	return r, pr
+}
+
+func TestProbesOfADistantPrimary(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		const roundTrip = 130 * time.Millisecond
+		var accounts lockable
+		var dark atomic.Bool
+		a, crash := datasource(t, func(c *mysql.Config) { c.Directory = &accounts })
+		b, _ := datasource(t)
+		_, pr := distant(t, roundTrip, &dark, a, b)
+		dark.Store(true)
+		first := pr.last().LastSuccess
+		eventually(t, "a probe needs no new connection", func() bool { return pr.last().LastSuccess.After(first) })
+		eventually(t, "a login fails", func() bool { return pr.last().Failures > 0 })
+		dark.Store(false)
+		eventually(t, "the shorter timeout after a failure is enough", func() bool { return pr.last().Failures == 0 })
+		accounts.locked.Store(true)
+		eventually(t, "the refusal shows", func() bool { return pr.noLogin()[a] != "" })
+		accounts.locked.Store(false)
+		eventually(t, "the refusal is over", func() bool { return pr.noLogin()[a] == "" })
+		crash()
+		crashed := time.Now()
+		eventually(t, "the crash shows", func() bool { return pr.last().Failures > 0 })
+		if took := time.Since(crashed); took > 3*roundTrip {
+			t.Errorf("the crash showed after %v", took)
+		}
+	})
+}
+
+func TestGapStopsNoService(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		var dark atomic.Bool
+		a, _ := datasource(t)
+		b, _ := datasource(t)
+		r, pr := distant(t, 2*time.Millisecond, &dark, a, b)
+		for _, gap := range []time.Duration{4 * time.Second, 7300 * time.Millisecond, 10 * time.Second, 20 * time.Second} {
+			dark.Store(true)
+			wait.Sleep(t.Context(), gap)
+			if pr.last().Failures == 0 || pr.noLogin()[b] == "" {
+				t.Fatalf("the probes have missed a gap of %v", gap)
+			}
+			pr.answeredWith(a, api.Errorf(api.TooFewVotes, "no"))
+			if down := r.outage(conf.StopService{RejectedSwitches: 1}).down; (len(down) > 0) != (gap > longestGap) {
+				t.Errorf("after %v stop_service counts %v as down", gap, down)
+			}
+			dark.Store(false)
+			wait.Sleep(t.Context(), 300*time.Millisecond)
+			if pr.last().Failures > 0 || len(pr.noLogin()) > 0 {
+				t.Errorf("300 ms after a gap of %v: %+v, %v", gap, pr.last(), pr.noLogin())
+			}
+		}
+	})
+}
