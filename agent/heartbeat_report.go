@@ -70,6 +70,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		beat.ReplicaSet, beat.ReplicaVersion = m.Set(), m.ReplicaVersion
 	}
 	a.reportSource(&beat, now)
+	beat.RoundTripsUS = a.roundTrips()
 	if s.Reachable {
 		beat.MySQL = api.MySQLStatus{Status: 1, Connected: int(s.Connections)}
 	}

@@ -18,6 +18,10 @@ func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 		Applied: s.GTIDSlavePos, HighWater: now.HighWater.String(), Forgot: now.Memory.MayLackReceived(), HostCrashed: now.Memory.Host.Crashed,
 		Flavor: string(now.Seen.Flavor), ServerUUID: now.Seen.UUID, GTIDPurged: s.GTIDPurged, Empty: now.Empty,
 	}
+	answer.Commits = &api.Commits{
+		NeedReplica: s.SemiSync.SourceEnabled && s.SemiSync.SourceActive,
+		Replicas:    s.SemiSync.Clients, Waiting: s.SemiSync.WaitSessions, Acknowledged: s.SemiSync.Acknowledged,
+	}
 	answer.Dead, answer.ClosedLog = a.death(now)
 	if r := s.Replication; r != nil {
 		answer.Receiving, answer.Received = r.IORunning != "No", r.GtidIOPos

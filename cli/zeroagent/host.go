@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/link"
 )
 
 // host collects the parts of the process. No part runs before all are open.
@@ -17,6 +18,7 @@ type host struct {
 	*daemon.Env
 	db      *mysql.Server
 	agent   *agent.Agent
+	agents  *link.Peers // nil without --listen
 	loops   []func(context.Context)
 	closers []io.Closer
 }

@@ -74,6 +74,7 @@ func (h *host) openPeers(ctx context.Context, o *options) error {
 	a, log := h.agent, h.Log.Named("peers")
 	peers := o.network.Peers(link.Caller{Hello: a.Hello(), MaxConns: maxReached, Logger: log}, o.sentPeerToken(log))
 	h.closers = append(h.closers, peers)
+	h.agents = peers
 	a.ReachPeers(peers.To)
 	port, err := o.network.Listen(ctx, o.listen, maxPeers, log)
 	if err != nil {

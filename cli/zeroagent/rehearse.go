@@ -68,8 +68,11 @@ func (h *host) tryPeer(ctx context.Context, o *options, peer api.Peer) error {
 	}
 	peers := o.network.Peers(link.Caller{Hello: h.agent.Hello()}, sent)
 	defer peers.Close()
-	if err := peers.Try(ctx, peer); !errors.Is(err, errTokenKept) {
+	switch err := peers.Try(ctx, peer); {
+	case errors.Is(err, errTokenKept):
+		return nil
+	case err != nil:
 		return err
 	}
-	return nil
+	return h.agents.Connect(ctx, peer) // ready for the first round of failsafe
 }

@@ -51,6 +51,16 @@ func (p *Peers) Try(ctx context.Context, agent api.Peer) error {
 	return err
 }
 
+// Connect opens the connection that To uses, unless it is open. To a distant agent, a login takes longer than a round of
+// failsafe may.
+func (p *Peers) Connect(ctx context.Context, agent api.Peer) error {
+	client, err := p.client(agent)
+	if err == nil {
+		_, err = client.Greet(ctx, agent.Listen)
+	}
+	return err
+}
+
 // Close closes all connections.
 func (p *Peers) Close() error {
 	p.mu.Lock()

@@ -61,7 +61,7 @@ func (o *Roles) SemiSyncReplica(ctx context.Context, on bool) error {
 		if err := c.Exec(ctx, "start io thread", o.sql.StartReceiver); err != nil {
 			return err
 		}
-		if r, err = c.AwaitConnected(ctx, o.s.Cfg.StatementTimeout); err != nil {
+		if r, err = c.AwaitConnected(ctx, o.s.ConnectTimeout(r.Source())); err != nil {
 			return err
 		}
 		if active, err = o.Acknowledges(ctx, c); err == nil && active != on {

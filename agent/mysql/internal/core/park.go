@@ -44,7 +44,7 @@ func (o *Roles) Park(ctx context.Context, src Source) (r *Replication, err error
 		if err := c.Exec(ctx, "start the receiver", o.sql.StartReceiver); err != nil {
 			return err
 		}
-		if r, err = c.AwaitConnected(ctx, o.s.Cfg.StatementTimeout); err == nil {
+		if r, err = c.AwaitConnected(ctx, o.s.ConnectTimeout(src.Address())); err == nil {
 			o.s.parked = o.s.operations
 		}
 		return err

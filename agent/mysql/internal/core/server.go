@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/hashicorp/go-hclog"
+	"github.com/zerokeeper/zero/transport/distance"
 )
 
 // Connections come from three pools, called lanes. The urgent lane serves only Fence. The fence lane serves only
@@ -48,6 +49,7 @@ type Server struct {
 
 	named       sync.Map // namedServer by address
 	sourceNames sourceNames
+	distances   distance.Table // to the servers that the agent has logged in to
 
 	forgetting      atomic.Bool // a promotion is about to drop the former source
 	underprivileged atomic.Bool // connections may have been opened while the account lacked a privilege

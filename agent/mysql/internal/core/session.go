@@ -14,6 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/transport/distance"
 	"github.com/zerokeeper/zero/transport/resolve"
 	"github.com/zerokeeper/zero/transport/series"
 )
@@ -25,6 +26,8 @@ const maxRows = 200_000
 var errTooManyRows = errors.New("answer has too many rows")
 
 type dialConfig struct {
+	distances *distance.Table // measures each connection; optional
+
 	address, socket, user string
 	password              func() (string, error)
 	tls                   *tls.Config
@@ -87,9 +90,13 @@ func (d dialConfig) connect(ctx context.Context, network, address string) (conn 
 
 // dial connects and reports the peer's PID and greeting.
 func (d dialConfig) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	began := time.Now()
 	conn, err := d.connect(ctx, network, address)
 	if err != nil {
 		return nil, err
+	}
+	if d.distances != nil {
+		d.distances.Measure(d.address, conn, time.Since(began))
 	}
 	if network == "unix" && d.peer != nil {
 		if pid, err := peerPID(conn); err == nil { // without the PID the server cannot be killed, which raises an alarm

@@ -74,7 +74,7 @@ func (s *Server) logInWithSourceTLS(ctx context.Context, host string, port uint1
 		return nil, err
 	}
 	d := dialConfig{address: Source{Host: host, Port: port}.Address(), user: user, password: password,
-		timeout: s.Cfg.StatementTimeout, log: s.Cfg.Logger, dialects: s.dialects, route: new(resolve.Route)}
+		timeout: s.Cfg.StatementTimeout, log: s.Cfg.Logger, dialects: s.dialects, route: new(resolve.Route), distances: &s.distances}
 	if t == nil {
 		return logIn(ctx, d, anyTLS())
 	}

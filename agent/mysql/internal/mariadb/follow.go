@@ -74,7 +74,7 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 		return err
 	}
 	s.Lifts.ForgetDelay()
-	f.Replication, err = c.AwaitConnected(ctx, s.Cfg.StatementTimeout)
+	f.Replication, err = c.AwaitConnected(ctx, s.ConnectTimeout(src.Address()))
 	if err == nil {
 		err = f.Replication.Err()
 	}

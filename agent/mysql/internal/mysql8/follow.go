@@ -64,7 +64,7 @@ func (t steps) Follow(ctx context.Context, c *core.Session, src core.Source, f *
 	if err != nil {
 		return err
 	}
-	return t.Explained(ctx, src, t.finishFollowing(ctx, c, f))
+	return t.Explained(ctx, src, t.finishFollowing(ctx, c, src, f))
 }
 
 func (s *Server) fenceUnlessFenced(ctx context.Context, c *core.Session) error {
@@ -229,8 +229,8 @@ func (s *Server) repoint(ctx context.Context, c *core.Session, src core.Source, 
 
 // finishFollowing does what can wait until the receiver acknowledges. The applier starts even if the source does not
 // answer, because the receiver keeps trying.
-func (s *Server) finishFollowing(ctx context.Context, c *core.Session, f *core.Following) error {
-	r, unconnected := c.AwaitConnected(ctx, s.Cfg.StatementTimeout)
+func (s *Server) finishFollowing(ctx context.Context, c *core.Session, src core.Source, f *core.Following) error {
+	r, unconnected := c.AwaitConnected(ctx, s.ConnectTimeout(src.Address()))
 	f.Replication = r
 	if r == nil {
 		return unconnected
