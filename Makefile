@@ -14,7 +14,7 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 TEST_MAIN := deps-main build unit-main e2e-main demo
 TEST_MORE := deps-main \
 	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,helm,clients,gotestsum,backup-peers,unit-build+build,control-build,package,compat,released,released-packages,jepsen-build,suites-build \
-	rules unit-more unit-norace e2e-more+suites hosts mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
+	rules unit-more unit-norace e2e-more+suites hosts availability-short mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
 
 # Each folder of jepsen/suites is a target.
 SUITE_DIRS := $(wildcard ./jepsen/suites/*)
@@ -219,6 +219,10 @@ lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs 
 availability: $(if $(RELEASE),released-packages,package) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## the same troubles on a fleet and on one plain server; SEED, COUNT (50), FLAVOR, ONLY=gap-all:3s,crash, RELEASE=677c246c; bin/availability.json
 	go build -o bin/zeroavailability ./jepsen/availability
 	bin/zeroavailability -seed $(SEED) $(if $(filter file,$(origin COUNT)),,-count $(COUNT)) -flavor '$(FLAVOR)' -only '$(ONLY)' -release '$(RELEASE)' $(ARGS)
+
+availability-short: package host-image ## a gap and a crash on MariaDB: no kill, no clone and no person, however slow the machine is
+	go build -o bin/zeroavailability ./jepsen/availability
+	bin/zeroavailability -flavor mariadb -only gap-all:3s,crash@primary -tables 20 -binlog 64 -allowance 30s
 
 kubernetes: $(if $(call on,$(LAB)),kubernetes-load,image kubernetes-programs) backup-peers ## the chart on a Kubernetes of three nodes, with rollouts and faults; ONLY picks, FLAVOR=mysql, LAB=1 uses the kept cluster
 	go test -c -o bin/kubernetes.test ./jepsen/kubernetes

@@ -38,7 +38,20 @@ func (d *side) install(ctx context.Context) error {
 	if err := d.loadData(ctx, "echo "+password+" | zeroctl user add app --database shop --password-stdin"); err != nil {
 		return err
 	}
+	if err := d.allowFailovers(ctx); err != nil {
+		return err
+	}
 	return each(d.hosts[1:], func(host string) error { return d.do(ctx, host, join+" --yes") })
+}
+
+// allowFailovers raises failovers_per_hour, because a run has the troubles of years. Released packages lack the key.
+func (d *side) allowFailovers(ctx context.Context) error {
+	if d.release != "" {
+		return nil
+	}
+	return d.do(ctx, d.hosts[0], `zeroctl config show >main.yaml
+		printf 'switch:\n  failovers_per_hour: 1000\n' >>main.yaml
+		zeroctl config push main.yaml --yes`)
 }
 
 // packagesScript installs a host. Large packets spare the cores, because the lab forwards each one in user space.

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// allowance is how much longer than the plain server the fleet may be without writes.
-	allowance = 2 * time.Second
+	// defaultAllowance is how much longer than the plain server the fleet may be without writes.
+	defaultAllowance = 2 * time.Second
 	// shortestOutage is the least time between two acknowledgements that counts as time without writes.
 	shortestOutage = 250 * time.Millisecond
 	// voidingStall is the stall of the machine from which a trouble proves nothing. It is well below a lease and the allowance.
@@ -67,7 +67,7 @@ type outcome struct {
 }
 
 // judge compares an outcome with the bounds of its kind. No stall excuses a lost row.
-func judge(k *kind, o outcome) (verdict, []string) {
+func judge(k *kind, o outcome, allowance time.Duration) (verdict, []string) {
 	switch {
 	case o.Fleet.Lost+o.Plain.Lost > 0:
 		return broken, []string{fmt.Sprintf("ACKNOWLEDGED ROWS ARE LOST: %d in the fleet, %d on the plain server", o.Fleet.Lost, o.Plain.Lost)}
@@ -80,13 +80,13 @@ func judge(k *kind, o outcome) (verdict, []string) {
 	case o.Unfinished:
 		return void, []string{"the run ended during this trouble"}
 	}
-	if reasons := breaches(k, o.Fleet, o.Plain); len(reasons) > 0 {
+	if reasons := breaches(k, o.Fleet, o.Plain, allowance); len(reasons) > 0 {
 		return broken, reasons
 	}
 	return passed, nil
 }
 
-func breaches(k *kind, fleet, plain cost) (reasons []string) {
+func breaches(k *kind, fleet, plain cost, allowance time.Duration) (reasons []string) {
 	longer := fleet.NoWrites - plain.NoWrites
 	if k.bound == afterReturn {
 		longer = fleet.NoWritesAfter - plain.NoWritesAfter

@@ -29,7 +29,7 @@ type options struct {
 	bin, release, flavor, only, report string
 	seed                               uint64
 	count, binlogMiB, tables           int
-	patience                           time.Duration
+	patience, allowance                time.Duration
 }
 
 func main() {
@@ -44,6 +44,7 @@ func main() {
 	flag.IntVar(&o.binlogMiB, "binlog", 128, "max_binlog_size in MiB, 64 to 1024")
 	flag.IntVar(&o.tables, "tables", 2000, "number of small tables")
 	flag.DurationVar(&o.patience, "patience", time.Minute, "time after a trouble until a person is called")
+	flag.DurationVar(&o.allowance, "allowance", defaultAllowance, "how much longer than the plain server the fleet may be without writes")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
 	reports, err := run(o)

@@ -20,7 +20,7 @@ func (s *site) playAll(ctx context.Context, troubles []trouble, r *report) error
 		for attempt := 1; ; attempt++ {
 			o, err := s.play(ctx, t)
 			o.Unfinished = err != nil
-			o.Verdict, o.Reasons = judge(t.kind, o)
+			o.Verdict, o.Reasons = judge(t.kind, o, s.allowance)
 			o.Repeated = o.Verdict == void && err == nil && attempt < attempts
 			r.add(o)
 			log.Printf("%d/%d %s", i+1, len(troubles), o.story())
