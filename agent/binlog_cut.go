@@ -13,11 +13,19 @@ func (a *Agent) wireBinlogCut() {
 	dir := a.cfg.DataDir
 	a.cutter = binlogcut.New(binlogcut.Config{
 		Dir: dir, Record: binlogcut.OpenRecord(dir, a.db.Address(), a.log), Journal: binlogcut.OpenJournal(dir, a.log),
-		Status: a.server.Status, Grants: a.contact.Grants, SourceState: a.db.SourceState, Report: a.ReportEvents, Log: a.log,
+		Status: a.server.Status, Grants: a.contact.Grants, SourceState: a.successorState, Report: a.ReportEvents, Log: a.log,
 	})
 	a.follower.SavedByCut = a.cutter.Journal.Saved
 	a.semiSync.Database = recordedSemiSync{a.semiSync.Database, a.cutter.Record}
 	a.loops = append(a.loops, a.cutter.Run)
+}
+
+// successorState reads the new primary's GTIDs while this agent's server is dead.
+func (a *Agent) successorState(ctx context.Context, source mysql.Source) (string, error) {
+	if db, own := a.cfg.Database.(*mysql.Server); own {
+		return mysql.SuccessorState(ctx, db, source)
+	}
+	return a.db.SourceState(ctx, source)
 }
 
 // lookForCut passes a running server's state to the cut's record and journal.

@@ -85,6 +85,13 @@ func (c *Cutter) MayStart() error {
 	return nil
 }
 
+// outwaited reports whether the dead server's start has waited for as long as it may.
+func (c *Cutter) outwaited(now health.Status) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.heldFor.Equal(now.DiedAt) && time.Since(c.heldAt) >= patience
+}
+
 // due reports whether the recorded primary is dead, and a committed switch has taken its role.
 func (c *Cutter) due(now health.Status) (waiting, bool) {
 	w, found := c.Record.get()
@@ -123,7 +130,11 @@ func (c *Cutter) attempt(ctx context.Context, now health.Status) error {
 	}
 	primary, err := c.ask(ctx, grant.Primary)
 	if err != nil {
-		return fmt.Errorf("read the GTIDs of the new primary: %w", err)
+		err = fmt.Errorf("read the GTIDs of the new primary: %w", err)
+		if c.outwaited(now) { // the server is starting
+			return c.finish(err)
+		}
+		return err
 	}
 	c.setCutting(true)
 	defer c.setCutting(false)

@@ -60,6 +60,9 @@ func TestStartWaitsOnlyForACut(t *testing.T) {
 				if got := cutter.Journal.get(); got != want {
 					t.Errorf("the journal has %+v, want %+v", got, want)
 				}
+				if err := cutter.attempt(t.Context(), now); c.asks && (err != nil || cutter.Journal.get().Outcome != refused) {
+					t.Errorf("no event says that the primary did not answer: %v", err)
+				}
 			})
 		})
 	}

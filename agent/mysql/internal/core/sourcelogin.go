@@ -103,7 +103,7 @@ func (s *Server) absolute(ctx context.Context, t ReplicationTLS) (ReplicationTLS
 	}
 	v, err := s.tlsVariables(ctx)
 	for _, p := range relative {
-		*p = filepath.Join(v["datadir"], *p)
+		*p = filepath.Join(v.DataDir, *p)
 	}
 	return t, err
 }

@@ -20,6 +20,16 @@ import (
 type tlsKnown struct {
 	Own   *api.ReplicationTLS `json:"own,omitempty"`   // when this server last was a replica
 	Group *api.ReplicationTLS `json:"group,omitempty"` // of another server of the group
+
+	Variables tlsVariables `json:"variables,omitzero"` // as last read, for a login while the server is dead
+}
+
+// tlsVariables are the server's own TLS files, and the directory that relative paths start from.
+type tlsVariables struct {
+	CA      string `json:"ca,omitempty"`
+	Cert    string `json:"cert,omitempty"`
+	Key     string `json:"key,omitempty"`
+	DataDir string `json:"dataDir"`
 }
 
 // tlsMemory keeps the TLS settings for a server that has no source. A promotion and a clone make the server forget its
@@ -58,6 +68,19 @@ func (m *tlsMemory) saw(r *Replication) {
 	}
 }
 
+// sawVariables records a reading, which the next call of saw stores.
+func (m *tlsMemory) sawVariables(v tlsVariables) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.known.Variables = v
+}
+
+func (m *tlsMemory) lastVariables() (_ tlsVariables, known bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.known.Variables, m.known.Variables != tlsVariables{}
+}
+
 // setIfOther keeps the pointer of an equal value, so that equal pointers mean that nothing has changed.
 func setIfOther(p **api.ReplicationTLS, t api.ReplicationTLS) {
 	if *p == nil || **p != t {
@@ -82,7 +105,7 @@ func (m *tlsMemory) load() {
 	m.damage = nil
 	if err == nil {
 		m.stored = file
-		m.known = tlsKnown{Own: cmp.Or(m.known.Own, file.Own), Group: cmp.Or(m.known.Group, file.Group)}
+		m.known = tlsKnown{Own: cmp.Or(m.known.Own, file.Own), Group: cmp.Or(m.known.Group, file.Group), Variables: cmp.Or(m.known.Variables, file.Variables)}
 	}
 }
 
@@ -173,6 +196,9 @@ func (s *Server) SourceTLS(ctx context.Context) (*ReplicationTLS, error) {
 	return new(s.Cfg.ReplicationTLS.over(had)), nil
 }
 
+// AssumeNoSource stands in for a reading of the replication of a dead server that was the primary.
+func (s *Server) AssumeNoSource() { s.tls.saw(nil) }
+
 // readSource reads the server's replication, and so updates the memory.
 func (s *Server) readSource(ctx context.Context) error {
 	c, err := s.WorkSession(ctx)
@@ -199,23 +225,32 @@ func (s *Server) withLocalFiles(ctx context.Context, t ReplicationTLS) (Replicat
 	if err != nil {
 		return t, err
 	}
-	if noCA && v["ssl_ca"] != "" {
-		t.CA = v["ssl_ca"]
+	if noCA && v.CA != "" {
+		t.CA = v.CA
 	}
-	if noCert && v["ssl_cert"] != "" {
-		t.Cert, t.Key = v["ssl_cert"], v["ssl_key"]
+	if noCert && v.Cert != "" {
+		t.Cert, t.Key = v.Cert, v.Key
 	}
 	return t, nil
 }
 
-// tlsVariables reads the server's own TLS files, and the directory that relative paths start from.
-func (s *Server) tlsVariables(ctx context.Context) (Record, error) {
+// tlsVariables reads the variables. For a server that does not answer, it returns the last reading if there is one.
+func (s *Server) tlsVariables(ctx context.Context) (tlsVariables, error) {
 	c, err := s.WorkSession(ctx)
 	if err != nil {
-		return nil, err
+		if last, known := s.tls.lastVariables(); known {
+			return last, nil
+		}
+		return tlsVariables{}, err
 	}
 	defer c.Close()
-	return c.Settings(ctx, "read TLS variables", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('ssl_ca','ssl_cert','ssl_key','datadir')")
+	r, err := c.Settings(ctx, "read TLS variables", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('ssl_ca','ssl_cert','ssl_key','datadir')")
+	if err != nil {
+		return tlsVariables{}, err
+	}
+	v := tlsVariables{CA: r["ssl_ca"], Cert: r["ssl_cert"], Key: r["ssl_key"], DataDir: r["datadir"]}
+	s.tls.sawVariables(v)
+	return v, nil
 }
 
 // ForgetTLS drops the remembered settings, so that the server's next source gets those of the group's other servers.
