@@ -43,6 +43,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, CanCompare: a.handlers[api.CompareDatasource] != nil, Reports: reports},
 	}
 	beat.Tasks.CanRepair = a.handlers[api.RepairDatasource] != nil
+	beat.Tasks.CanCompareRecent = a.handlers[api.RecentTablesFetch] != nil
 	beat.Tasks.CanDeleteFirst, beat.Tasks.Deleted = a.cfg.CanClone, now.Clone.Deleted
 	a.released.Report(&beat)
 	beat.Dead, beat.ClosedLog = a.death(now)
