@@ -28,7 +28,7 @@ func (a *absentFollowers) after(id raft.ServerID, req *raft.AppendEntriesRequest
 	case a == nil:
 	case err == nil:
 		a.failing.Delete(id)
-	case req.PrevLogEntry == 0 && len(req.Entries) == 0:
+	case isHeartbeat(req):
 		a.failing.Store(id, true)
 	default:
 		for a.has(id) && a.replicates(id, req.Term) {

@@ -18,6 +18,7 @@ type inbox struct {
 	applied  func() uint64     // a lower bound of the applied index
 	spawn    func(func()) bool // false when the node stops
 	dead     <-chan struct{}
+	rivals   rivals
 }
 
 // pass forwards requests until the node stops.
@@ -38,6 +39,11 @@ func (i *inbox) pass(arriving <-chan raft.RPC) {
 func (i *inbox) hand(rpc raft.RPC) {
 	if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
 		shorten(req, i.applied())
+	}
+	if req, ok := rpc.Command.(*raft.RequestPreVoteRequest); ok {
+		if _, state := i.state(); state == raft.Candidate {
+			i.rivals.note(req)
+		}
 	}
 	select {
 	case i.requests <- rpc:

@@ -69,15 +69,20 @@ func (n *Node) Leader() api.LeaderHint {
 
 // tenureLoop drains raft's notifications, which raft waits for.
 func (n *Node) tenureLoop() {
+	var led uint64 // the term of the latest tenure
 	for {
 		select {
 		case leading := <-n.notify:
 			term, still := n.leads()
 			if leading && still {
+				led = term
 				ctx, cancel := context.WithCancel(n.ctx)
 				n.tenures.set(&tenure{term: term, ctx: ctx, cancel: cancel})
 				n.log.Info("leading", "term", term)
 				continue
+			}
+			if _, member := find(n.configuration(), raft.ServerID(n.ID())); member && n.raft.CurrentTerm() == led && !still {
+				n.stream.withdraw() // neither removed nor deposed, so it has lost its majority
 			}
 			if n.tenures.set(nil) {
 				n.log.Info("no longer leading", "term", n.raft.CurrentTerm())

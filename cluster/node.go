@@ -17,7 +17,7 @@ import (
 
 const (
 	transportTimeout  = 3 * time.Second // of one Raft RPC; a snapshot gets this per 256 KiB
-	transportPool     = 3               // idle connections kept to each keeper
+	transportPool     = 3 + maxAsking   // idle connections kept to each keeper: for entries, heartbeats, commit notices and proofs
 	maxAppendEntries  = 128             // entries in one AppendEntries and one batch
 	transferTimeout   = 2 * time.Second // to transfer leadership when closing
 	closeTimeout      = 10 * time.Second
@@ -171,7 +171,9 @@ func (n *Node) startRaft() error {
 	in := &inbox{requests: make(chan raft.RPC), state: n.termAndState, applied: n.applier.reached.Load, spawn: n.futures.Go, dead: n.dead}
 	beats := &heartbeats{StableStore: votes{n.guard}, inbox: in}
 	absent := &absentFollowers{state: n.termAndState, members: n.configuration, dead: n.dead}
-	transport := raftTransport{n.trans, logs, n.behind, &n.progress, beats, absent}
+	in.rivals.pause = n.cfg.Timing.Election / 5
+	again := &repeater{timing: n.cfg.Timing, state: n.termAndState, dialling: n.stream.dialling, spawn: n.futures.Go}
+	transport := raftTransport{n.trans, logs, n.behind, &n.progress, beats, absent, again}
 	n.raft, err = replay(func() (*raft.Raft, error) {
 		return raft.NewRaft(n.raftConfig(), n.applier, logs, beats, watchedSnapshots{n.stores.snapshots, n.watch, n.snapshotMissed}, transport)
 	})

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"net"
 	"os"
 	"time"
 )
@@ -37,6 +38,7 @@ func (c *outbound) Write(p []byte) (int, error) {
 		}
 	}
 	c.begun = true
+	c.asking.Store(true)
 	if c.repeatable = c.repeatable && len(c.request)+len(p) <= maxRepeated; c.repeatable {
 		c.request = append(c.request, p...)
 	}
@@ -57,13 +59,15 @@ func (c *outbound) Read(p []byte) (int, error) {
 			n, err = c.trackedConn.Read(p)
 		}
 	}
+	c.asking.Store(false)
 	c.begun, c.repeatable, c.request = false, err == nil, c.request[:0]
 	return n, err
 }
 
 // stale reports whether err may mean that the connection ended while it was idle.
 func (c *outbound) stale(err error) bool {
-	return err != nil && c.begun && c.repeatable && !errors.Is(err, os.ErrDeadlineExceeded)
+	endedHere := errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, net.ErrClosed)
+	return err != nil && c.begun && c.repeatable && !endedHere
 }
 
 // repeat sends the request over a new connection. Raft tolerates a request that arrives twice.

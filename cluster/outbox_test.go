@@ -117,7 +117,7 @@ func newDuel(t *testing.T, answer answering) *duel {
 	beats := &heartbeats{StableStore: store, inbox: in}
 	d := &duel{log: &heldReading{LogStore: keep}, tries: make(chan sending, 1024), other: other, at: own.LocalAddr()}
 	var err error
-	d.raft, err = raft.NewRaft(c, new(raft.MockFSM), d.log, beats, snapshots, watchedTransport{raftTransport{own, keep, behind, new(progress), beats, nil}, d.tries})
+	d.raft, err = raft.NewRaft(c, new(raft.MockFSM), d.log, beats, snapshots, watchedTransport{raftTransport{own, keep, behind, new(progress), beats, nil, nil}, d.tries})
 	if err != nil {
 		t.Fatal(err)
 	}

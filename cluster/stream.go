@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -50,6 +51,7 @@ type stream struct {
 	open     context.Context // ends with Close
 	cancel   context.CancelFunc
 	owned    sync.WaitGroup
+	dials    sync.Map // has each *pendingDial as a key
 
 	mu      sync.Mutex
 	waiting []*trackedConn // connections that have yet to send their preamble, the oldest first
@@ -244,6 +246,9 @@ func (s *stream) connect(address raft.ServerAddress, timeout time.Duration) (*tr
 	}
 	ctx, cancel := context.WithTimeout(s.open, min(timeout, dialTimeout))
 	defer cancel()
+	pending := &pendingDial{raft.ServerID(id), cancel}
+	s.dials.Store(pending, nil)
+	defer s.dials.Delete(pending)
 	c, err := s.dial(ctx, hostport)
 	if err != nil {
 		return nil, fmt.Errorf("dial keeper %s: %w", hostport, err)
@@ -252,6 +257,7 @@ func (s *stream) connect(address raft.ServerAddress, timeout time.Duration) (*tr
 	if t == nil {
 		return nil, errors.Join(net.ErrClosed, c.Close())
 	}
+	t.asking.Store(true)
 	if err = s.fits(c, id); err == nil {
 		err = s.introduce(ctx, t, id)
 	}
@@ -311,7 +317,8 @@ func (s *stream) track(c net.Conn) *trackedConn {
 
 type trackedConn struct {
 	net.Conn
-	owner *stream
+	owner  *stream
+	asking atomic.Bool // a dialled connection waits for an answer
 }
 
 func (t *trackedConn) Close() error {

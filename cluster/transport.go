@@ -17,6 +17,7 @@ type raftTransport struct {
 	progress   *progress
 	heartbeats *heartbeats
 	absent     *absentFollowers // may be nil
+	repeater   *repeater        // may be nil
 }
 
 // AppendEntries sends entries or a heartbeat. It reports success only once this
@@ -61,9 +62,21 @@ func (t raftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress
 
 // send makes one RPC. Its failure may wait for the follower's return (absent_followers.go).
 func (t raftTransport) send(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+	var err error
+	if isHeartbeat(args) {
+		own := *args // an attempt may outlast this call
+		*resp, err = repeat(t.repeater, id, func(answer *raft.AppendEntriesResponse) error {
+			return t.NetworkTransport.AppendEntries(id, target, &own, answer)
+		})
+	} else {
+		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
+	}
 	t.absent.after(id, args, err)
 	return err
+}
+
+func isHeartbeat(req *raft.AppendEntriesRequest) bool {
+	return req.PrevLogEntry == 0 && len(req.Entries) == 0
 }
 
 // AppendEntriesPipeline refuses, so that raft sends one request at a time. A pipeline would bypass the checks of AppendEntries.

@@ -70,11 +70,24 @@ func (c *raftConn) Close() error {
 	if c.port != nil {
 		c.port.openConns.remove(c)
 	}
+	return c.socket().Close()
+}
+
+// SetLinger is that of net.TCPConn.
+func (c *raftConn) SetLinger(seconds int) error {
+	if tcp, ok := c.socket().(*net.TCPConn); ok {
+		return tcp.SetLinger(seconds)
+	}
+	return nil
+}
+
+// socket returns the connection below TLS.
+func (c *raftConn) socket() net.Conn {
 	inner, _ := transport.Unwrap(c.Conn)
 	if secured, ok := inner.(*tls.Conn); ok {
-		inner = secured.NetConn()
+		return secured.NetConn()
 	}
-	return inner.Close()
+	return inner
 }
 
 // Raft returns the listener for Raft. Call it before Serve. The cluster refuses a connection whose Keeper fails.

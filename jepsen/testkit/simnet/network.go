@@ -73,6 +73,11 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 	if !Simulated() {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
+	n := ownNetwork()
+	return dial(ctx, address, n, n)
+}
+
+func dial(ctx context.Context, address string, there, back Link) (net.Conn, error) {
 	at, err := parse(address)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
@@ -87,7 +92,7 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 	if l == nil || len(l.waiting) == backlog {
 		return nil, failure("dial", at, os.NewSyscallError("connect", syscall.ECONNREFUSED))
 	}
-	near, far := Pipe(net.TCPAddrFromAddrPort(n.freePort(loopback)), l.Addr(), n, n)
+	near, far := Pipe(net.TCPAddrFromAddrPort(n.freePort(loopback)), l.Addr(), there, back)
 	l.waiting <- far
 	return near, nil
 }
