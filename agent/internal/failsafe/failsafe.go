@@ -68,7 +68,8 @@ type Failsafe struct {
 
 	mu      sync.Mutex    // taken after the promises' lock, and before the lease's
 	heard   clock.Instant // send time of the last answered heartbeat; initially the start
-	leaseMS int64         // from the keepers; 0: unknown
+	answers answerTimes
+	leaseMS int64 // from the keepers; 0: unknown
 	group   string
 	stamp   api.Stamp     // the group's newest stamp, possibly ahead of the memory
 	opened  api.Stamp     // of the last promotion after which the server was seen writable
@@ -124,6 +125,7 @@ func (f *Failsafe) Refused() { f.refused.Store(true) }
 func (f *Failsafe) Answered(sent clock.Instant, answer api.HeartbeatAnswer) {
 	f.mu.Lock()
 	f.heard, f.told = max(f.heard, sent), false
+	f.answers.add(clock.Since(sent))
 	if answer.LeaseMS > 0 {
 		f.leaseMS = answer.LeaseMS
 	}

@@ -60,6 +60,9 @@ func (f *Failsafe) step(ctx context.Context) time.Duration {
 	if err == nil {
 		return max(times.Again-clock.Since(began), roundLook)
 	}
+	if !f.silent(times) { // a keeper has answered during the round
+		return roundLook
+	}
 	f.mu.Lock()
 	out, tell := clock.Until(f.until) <= times.Fence, !f.told && f.since.IsZero()
 	f.told = f.told || tell
@@ -78,7 +81,7 @@ func (f *Failsafe) step(ctx context.Context) time.Duration {
 func (f *Failsafe) silent(times clock.Times) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return clock.Since(f.heard) >= times.Silence()
+	return clock.Since(f.heard) >= times.Silence()+f.answers.allowance(times)
 }
 
 // mayAsk returns the stamp for rounds and lending. It fails unless the stored role is primary (R18a) and no switch is
