@@ -51,6 +51,9 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 			wait.Sleep(ctx, twinRetry) // no component may hurry a refused agent
 			continue
 		case err != nil:
+			if errors.Is(err, errNotConnected) {
+				retry.Reset() // nothing was sent, so no keeper needs a pause
+			}
 			pause = min(retry.Next(), pause)
 			if !told && time.Since(heard) >= keepers.MaxSilence {
 				told = true

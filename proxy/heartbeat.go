@@ -49,6 +49,9 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 				told = true
 				p.log.Warn("no keeper answers; keeping the last known state", "error", err)
 			}
+			if errors.Is(err, errNotConnected) {
+				retries.Reset() // nothing was sent, so no keeper needs a pause
+			}
 			pause = min(retries.Next(), interval)
 		} else {
 			if told {

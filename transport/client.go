@@ -57,6 +57,9 @@ type ClientConfig struct {
 
 	// DialPeer replaces Dial and TLS with connections whose peer may be proved. An [*api.Error] of DialPeer refuses that peer.
 	DialPeer func(ctx context.Context, address string) (Dialled, error)
+	// DialOver is DialPeer over the connections that relay makes, which a follower passes on to the leader at address.
+	// If it is nil, the client reaches the leader only directly.
+	DialOver func(ctx context.Context, address string, relay func(context.Context) (net.Conn, error)) (Dialled, error)
 	// PlainHello replaces Hello on a connection without TLS, for a role that older keepers do not serve. It may be nil.
 	PlainHello *api.HelloRequest
 	// Members returns the addresses of all keepers as the caller last learnt them, which the client tries besides Endpoints. It may be nil.
@@ -125,6 +128,7 @@ type Client struct {
 	pool  *pool
 	link  atomic.Pointer[link] // the command connection's state while Run runs, and otherwise nil
 
+	detour   atomic.Pointer[detour] // nil unless the latest command connection is relayed
 	refusals refusals
 	greeted  atomic.Pointer[api.HelloAnswer] // the latest answer to a Hello, with which recognise compares the next
 

@@ -16,17 +16,26 @@ import (
 // [wire.ConnectionTarget], which carries meta. The returned connection carries
 // raw bytes.
 func (c *Client) Stream(ctx context.Context, address, connectionType string, meta wire.Meta) (net.Conn, error) {
-	d, _, err := c.dial(ctx, address, meta.With(api.MetaConnectionType, connectionType))
+	d, _, err := c.dial(ctx, route{address: address}, greeting{meta: meta.With(api.MetaConnectionType, connectionType)})
 	return d.Conn, err
 }
 
-// connect dials address and returns a connection, which the caller must serve.
-func (c *Client) connect(ctx context.Context, address, connectionType string, cfg wire.Config) (connection, error) {
-	var meta wire.Meta
-	if connectionType != "" {
-		meta = meta.With(api.MetaConnectionType, connectionType)
-	}
-	d, answer, err := c.dial(ctx, address, meta)
+// greeting is what one connection adds to the client's Hello.
+type greeting struct {
+	meta     wire.Meta
+	overlaps bool // as in api.HelloRequest
+}
+
+// greeted is a connection whose Hello was accepted.
+type greeted struct {
+	Dialled
+	roundTrip time.Duration // of the Hello
+}
+
+// connect returns a new connection, which the caller must serve.
+func (c *Client) connect(ctx context.Context, r route, g greeting, cfg wire.Config) (connection, error) {
+	connectionType := g.meta.Get(api.MetaConnectionType)
+	d, answer, err := c.dial(ctx, r, g)
 	if err != nil {
 		return connection{}, err
 	}
@@ -39,29 +48,30 @@ func (c *Client) connect(ctx context.Context, address, connectionType string, cf
 		d.Conn.Close()
 		return connection{}, err
 	}
-	return connection{inv, answer, d.Outdated}, nil
+	return connection{inv, answer, d.Outdated, d.roundTrip}, nil
 }
 
-// dial connects to address and says Hello. Every error wraps ErrNotSent. A
+// dial connects and says Hello. Every error wraps ErrNotSent. A
 // refusal also wraps an *api.Error.
-func (c *Client) dial(ctx context.Context, address string, meta wire.Meta) (Dialled, api.HelloAnswer, error) {
+func (c *Client) dial(ctx context.Context, r route, g greeting) (greeted, api.HelloAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.DialTimeout)
 	defer cancel()
-	d, answer, err := c.open(ctx, address, meta)
+	d, answer, err := c.open(ctx, r, g)
 	if err != nil {
-		c.logRefusal(address, err)
-		return Dialled{}, answer, fmt.Errorf("connect to %s: %w: %w", address, wire.ErrNotSent, err)
+		c.logRefusal(r.address, err)
+		return greeted{}, answer, fmt.Errorf("connect to %s: %w: %w", r.address, wire.ErrNotSent, err)
 	}
 	return d, answer, nil
 }
 
-func (c *Client) open(ctx context.Context, address string, meta wire.Meta) (Dialled, api.HelloAnswer, error) {
-	d, err := c.reach(ctx, address)
+func (c *Client) open(ctx context.Context, r route, g greeting) (greeted, api.HelloAnswer, error) {
+	d, err := c.reach(ctx, r)
 	if err != nil {
-		return Dialled{}, api.HelloAnswer{}, err
+		return greeted{}, api.HelloAnswer{}, err
 	}
 	stop := context.AfterFunc(ctx, func() { d.Conn.Close() })
-	answer, err := c.introduce(ctx, d, meta)
+	began := time.Now()
+	answer, err := c.introduce(ctx, d, g)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -70,20 +80,29 @@ func (c *Client) open(ctx context.Context, address string, meta wire.Meta) (Dial
 	}
 	if err != nil {
 		d.Conn.Close()
-		return Dialled{}, answer, err
+		return greeted{}, answer, err
 	}
-	return d, answer, nil
+	return greeted{d, time.Since(began)}, answer, nil
 }
 
 // reach connects and does the TLS handshake, if any.
-func (c *Client) reach(ctx context.Context, address string) (Dialled, error) {
-	if c.cfg.DialPeer != nil {
-		d, err := c.cfg.DialPeer(ctx, address)
-		if _, refused := errors.AsType[*api.Error](err); refused {
-			err = distrust{err}
-		}
-		return d, err
+func (c *Client) reach(ctx context.Context, r route) (d Dialled, err error) {
+	switch {
+	case r.via != nil:
+		d, err = c.dialVia(ctx, r)
+	case c.cfg.DialPeer != nil:
+		d, err = c.cfg.DialPeer(ctx, r.address)
+	default:
+		return c.dialUnproved(ctx, r.address)
 	}
+	if _, refused := errors.AsType[*api.Error](err); refused {
+		err = distrust{err}
+	}
+	return d, err
+}
+
+// dialUnproved connects with Dial and TLS of the configuration.
+func (c *Client) dialUnproved(ctx context.Context, address string) (Dialled, error) {
 	conn, err := c.cfg.Dial(ctx, "tcp", address)
 	if err != nil || c.cfg.TLS == nil {
 		return Dialled{Conn: conn}, err
@@ -105,7 +124,7 @@ func (c *Client) reach(ctx context.Context, address string) (Dialled, error) {
 }
 
 // introduce says Hello within ctx's deadline.
-func (c *Client) introduce(ctx context.Context, d Dialled, meta wire.Meta) (answer api.HelloAnswer, err error) {
+func (c *Client) introduce(ctx context.Context, d Dialled, g greeting) (answer api.HelloAnswer, err error) {
 	deadline, _ := ctx.Deadline()
 	if err := d.Conn.SetDeadline(deadline); err != nil {
 		return answer, err
@@ -114,6 +133,8 @@ func (c *Client) introduce(ctx context.Context, d Dialled, meta wire.Meta) (answ
 	if c.cfg.PlainHello != nil && TLSState(d.Conn) == nil {
 		hello = *c.cfg.PlainHello
 	}
+	hello.Overlaps = g.overlaps
+	meta := g.meta
 	if d.Peer == nil && c.cfg.Token != nil {
 		token, err := c.cfg.Token()
 		if err != nil {

@@ -81,9 +81,16 @@ func sayHello(conn net.Conn, hello api.HelloRequest, meta wire.Meta) (api.HelloA
 // the connection.
 type HelloHandler func(ctx context.Context, caller wire.Principal, req *wire.Request) (wire.Principal, *wire.Response, error)
 
+// admission is the outcome of a Hello.
+type admission struct {
+	wire.Principal
+	leader net.Conn // set if the caller's bytes go on to the leader, even if the answer could not be sent
+	origin net.Addr // set if a follower relays the bytes of the caller at this address
+}
+
 // greet answers a connection's first message. ok reports an accepted Hello;
-// otherwise the caller closes the connection.
-func (s *Server) greet(ctx context.Context, conn net.Conn, payload []byte) (p wire.Principal, ok bool) {
+// otherwise the caller closes the connection. A connection that is relayed already gets no further relay.
+func (s *Server) greet(ctx context.Context, conn net.Conn, payload []byte, relayed bool) (p admission, ok bool) {
 	m, err := wire.DecodeMessage(payload)
 	if m.Kind != wire.KindRequest {
 		return p, false // only a request can be answered
@@ -92,11 +99,20 @@ func (s *Server) greet(ctx context.Context, conn net.Conn, payload []byte) (p wi
 	if err != nil {
 		err = api.Errorf(api.BadRequest, "%v", err)
 	} else {
-		p, resp, err = s.judge(ctx, conn, &m)
+		p.Principal, resp, err = s.judge(ctx, conn, &m)
 	}
 	answer := wire.Message{Kind: wire.KindResponse, ID: m.ID}
 	if resp != nil {
 		answer.Data, answer.Meta = resp.Data, resp.Meta
+	}
+	switch {
+	case err != nil:
+	case p.ConnectionType == connectionRelayed && relayed:
+		err = api.Errorf(api.BadRequest, "Hello: this connection is relayed already")
+	case p.ConnectionType == connectionRelayed:
+		p.origin, err = s.originOf(p.Principal, m.Meta)
+	case m.Meta.Get(metaRelay) != "" && !relayed:
+		p.leader, answer.Data = s.relayFor(ctx, p.Principal, answer.Data)
 	}
 	if err != nil {
 		answer.Code, answer.ErrMsg = api.CodeOf(err)
@@ -141,7 +157,7 @@ func (s *Server) judge(ctx context.Context, conn net.Conn, m *wire.Message) (p w
 		Hello: hello, Remote: conn.RemoteAddr(), TLS: TLSState(conn),
 	}
 	switch p.ConnectionType {
-	case "", wire.ConnectionCommand:
+	case "", wire.ConnectionCommand, connectionRelayed:
 	case wire.ConnectionListen, wire.ConnectionTarget:
 		if s.cfg.Stream == nil {
 			return p, nil, api.Errorf(api.BadRequest, "Hello: connections of type %s are not served here", p.ConnectionType)

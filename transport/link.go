@@ -16,11 +16,15 @@ import (
 // failure and resets the back-off.
 const steady = time.Second
 
-var errMoved = errors.New("the keeper does not lead any more")
+var (
+	errMoved      = errors.New("the keeper does not lead any more")
+	errOtherRoute = errors.New("the leader answers over another route")
+)
 
 // link is the one command connection of link mode.
 type link struct {
 	client *Client
+	search search
 
 	mu      sync.Mutex
 	inv     *wire.Invoker // nil while there is none
@@ -42,7 +46,7 @@ func (c *Client) Run(ctx context.Context) error {
 	defer cancel()
 	stop := context.AfterFunc(c.ctx, cancel)
 	defer stop()
-	l := &link{client: c, changed: make(chan struct{}), calls: make(map[*wire.Invoker]int)}
+	l := &link{client: c, search: search{client: c}, changed: make(chan struct{}), calls: make(map[*wire.Invoker]int)}
 	if !c.link.CompareAndSwap(nil, l) {
 		return errors.New("run client: already running")
 	}
@@ -65,8 +69,9 @@ func (c *Client) Run(ctx context.Context) error {
 			continue
 		}
 		hops = 0
-		wait.Sleep(ctx, pause.pause(time.Now()))
+		l.search.during(ctx, func(ctx context.Context) { wait.Sleep(ctx, pause.pause(time.Now())) })
 	}
+	l.search.stop()
 	c.link.Store(nil)
 	l.end()
 	if c.ctx.Err() != nil {
@@ -78,14 +83,15 @@ func (c *Client) Run(ctx context.Context) error {
 // command is a command connection.
 type command struct {
 	connection
-	address string
-	moved   chan bool // signals a NotLeader answer; true if the answer named the leader
+	route
+	leaderless chan struct{} // signals a NoLeader answer
+	moved      chan bool     // signals a NotLeader answer; true if the answer named the leader
 }
 
 // once makes one connection and holds it, and its successors, while they are usable. followed means that the keeper named a
 // leader, which the caller tries at once.
 func (l *link) once(ctx context.Context) (followed bool, err error) {
-	cmd, followed, err := l.seek(ctx, l.client.guide.pick(time.Now()))
+	cmd, followed, err := l.seek(ctx)
 	ctx, cancel := context.WithCancel(ctx)
 	var serving sync.WaitGroup
 	defer serving.Wait()
@@ -96,15 +102,21 @@ func (l *link) once(ctx context.Context) (followed bool, err error) {
 	return followed, err
 }
 
-// connect makes a command connection, if the keeper at address leads.
-func (l *link) connect(ctx context.Context, address string) (_ *command, followed bool, err error) {
-	c := l.client
-	moved := make(chan bool, 1)
+// connect makes a command connection, if the keeper leads. overlaps says that the present connection stays open for a while.
+func (l *link) connect(ctx context.Context, r route, overlaps bool) (_ *command, followed bool, err error) {
+	c, address := l.client, r.address
+	moved, leaderless := make(chan bool, 1), make(chan struct{}, 1)
 	cfg := c.cfg.Invoker
 	observe := cfg.OnError
 	cfg.OnError = func(inv *wire.Invoker, e *api.Error) {
 		if observe != nil {
 			observe(inv, e)
+		}
+		if e.Code == api.NoLeader {
+			select {
+			case leaderless <- struct{}{}:
+			default:
+			}
 		}
 		if e.Code == api.NotLeader {
 			// Retire before the refused call returns. A retry over the closing
@@ -117,7 +129,7 @@ func (l *link) connect(ctx context.Context, address string) (_ *command, followe
 			}
 		}
 	}
-	conn, err := c.connect(ctx, address, wire.ConnectionCommand, cfg)
+	conn, err := c.connect(ctx, r, greeting{wire.Meta{}.With(api.MetaConnectionType, wire.ConnectionCommand), overlaps}, cfg)
 	if err != nil {
 		if ctx.Err() == nil {
 			c.dialFailed(address, err)
@@ -133,7 +145,7 @@ func (l *link) connect(ctx context.Context, address string) (_ *command, followe
 		return nil, ok, fmt.Errorf("%s: %w", address, api.ErrNotLeader)
 	}
 	c.guide.leads(address, conn.hello.Leader)
-	return &command{conn, address, moved}, false, nil
+	return &command{conn, r, leaderless, moved}, false, nil
 }
 
 // hold uses the connection until it ends, moves, has a successor, or OnConnect gives it up. A replaced connection is phased out
@@ -143,9 +155,14 @@ func (l *link) hold(ctx context.Context, cmd *command, serving *sync.WaitGroup) 
 	var user sync.WaitGroup
 	defer user.Wait()
 	defer cancel()
-	successor := make(chan *command)
+	l.search.stop()
+	l.client.noteRoute(cmd.route)
+	successor, address := make(chan *command), cmd.address
+	if cmd.via != nil { // an endpoint may be another address of the leader, and the only one within reach
+		cmd.outdated = l.client.untilDirect(cmd.route, cmd.outdated, func(at string) { address = at }, append(l.client.Endpoints(), address)...)
+	}
 	serving.Go(func() {
-		reason := cmd.serve(ctx, func(context.Context) { l.replace(using, cmd.address, successor) })
+		reason := cmd.serve(ctx, func(context.Context) { l.replace(using, address, successor) })
 		l.client.cfg.Logger.Debug("command connection ended", "address", cmd.address, "reason", reason)
 	})
 	l.set(cmd.inv, cmd.address, nil)
@@ -157,32 +174,71 @@ func (l *link) hold(ctx context.Context, cmd *command, serving *sync.WaitGroup) 
 			}
 		})
 	}
-	select {
-	case next = <-successor:
+	next, followed, err = l.await(ctx, cmd, successor, gaveUp)
+	if next != nil {
 		serving.Go(func() { phaseOut(ctx, cmd.inv, func() bool { return l.count(cmd.inv, 0) > 0 }) })
 		return next, false, nil
-	case <-ctx.Done():
-		err = ctx.Err()
-	case <-cmd.inv.Done():
-		err = cmd.inv.Err()
-		l.client.connectionLost(cmd.address, err)
-	case followed = <-cmd.moved:
-		err = errMoved
-	case err = <-gaveUp:
-		select {
-		case followed = <-cmd.moved:
-		default:
-		}
 	}
 	l.set(nil, "", err)
 	cmd.inv.Stop(nil)
 	return nil, followed, fmt.Errorf("command connection to %s: %w", cmd.address, err)
 }
 
+// await returns a connection's successor, or why the connection must end. It searches for another route while the keeper is
+// silent, and after it has said that it knows no leader: that keeper may be cut off from the next one.
+func (l *link) await(ctx context.Context, cmd *command, successor <-chan *command, gaveUp <-chan error) (_ *command, followed bool, _ error) {
+	silent, leaderless := silence{inv: cmd.inv, roundTrip: cmd.roundTrip}, false
+	look := time.NewTimer(quiet)
+	defer look.Stop()
+	for {
+		select {
+		case next := <-successor:
+			return next, false, nil
+		case <-ctx.Done():
+			return nil, false, ctx.Err()
+		case <-cmd.inv.Done():
+			l.client.connectionLost(cmd.address, cmd.inv.Err())
+			return nil, false, cmd.inv.Err()
+		case followed = <-cmd.moved:
+			return nil, followed, errMoved
+		case err := <-gaveUp:
+			select {
+			case followed = <-cmd.moved:
+			default:
+			}
+			return nil, followed, err
+		case <-cmd.leaderless:
+			leaderless = true
+		case <-look.C:
+			look.Reset(silent.look())
+		case r := <-l.search.found:
+			if silent.lasts() || r.member != cmd.hello.MemberID {
+				offer(l.search.found, r)
+				return nil, true, errOtherRoute
+			}
+			r.discard()
+			leaderless = false
+		}
+		switch {
+		case silent.lasts():
+			l.search.start(0)
+		case leaderless:
+			l.search.start(slowDial)
+		default:
+			l.search.stop()
+		}
+	}
+}
+
 // replace makes the successor of an outdated connection, which serves until then.
 func (l *link) replace(ctx context.Context, address string, successor chan<- *command) {
 	for pause := (wait.Backoff{Min: l.client.cfg.BackoffMin, Max: overlap}); ; {
-		if next, _, err := l.connect(ctx, address); err == nil {
+		var next *command
+		err := l.client.anyRoute(ctx, address, func(ctx context.Context, r route) (err error) {
+			next, _, err = l.connect(ctx, r, true)
+			return err
+		})
+		if err == nil {
 			select {
 			case successor <- next:
 			case <-ctx.Done():

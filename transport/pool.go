@@ -125,7 +125,14 @@ func (p *pool) put(e *pooled) {
 // context, because several calls may wait for the same dial.
 func (p *pool) serve(address string, e *pooled) {
 	c := p.client
-	conn, err := c.connect(c.ctx, address, "", c.cfg.Invoker)
+	var conn connection
+	err := c.anyRoute(c.ctx, address, func(ctx context.Context, r route) (err error) {
+		conn, err = c.connect(ctx, r, greeting{}, c.cfg.Invoker)
+		if r.via != nil {
+			conn.outdated = c.untilDirect(r, conn.outdated, func(string) {}, address)
+		}
+		return err
+	})
 	inv, answer := conn.inv, conn.hello
 	if err == nil && answer.MemberID != "" {
 		if answer.Leader.ID == answer.MemberID {

@@ -84,9 +84,10 @@ func (c *Client) logRefusal(address string, err error) {
 
 // connection is an invoker after its Hello.
 type connection struct {
-	inv      *wire.Invoker
-	hello    api.HelloAnswer
-	outdated func(context.Context) error // Dialled.Outdated
+	inv       *wire.Invoker
+	hello     api.HelloAnswer
+	outdated  func(context.Context) error // Dialled.Outdated
+	roundTrip time.Duration               // of the Hello
 }
 
 // serve serves the connection until it ends. It calls replace if the connection becomes outdated.

@@ -42,7 +42,7 @@ func (s *Server) serveConn(ctx context.Context, c *serverConn, accepted time.Tim
 	case h.Op == wire.OpTraffic && s.cfg.Traffic != nil:
 		s.serveTraffic(ctx, c, conn, payload)
 	case h.Op == wire.OpInvoke && s.cfg.Hello != nil:
-		s.serveInvoke(ctx, c, conn, payload)
+		s.serveInvoke(ctx, c, conn, payload, false)
 	default:
 		s.refuseFrame(c, fmt.Errorf("op %d is not served here", h.Op))
 	}
@@ -80,14 +80,31 @@ func (s *Server) serveTraffic(ctx context.Context, c *serverConn, conn net.Conn,
 	s.cfg.Traffic(ctx, conn, req)
 }
 
-// serveInvoke takes the Hello and serves the connection as an invoker, or as a stream.
-func (s *Server) serveInvoke(ctx context.Context, c *serverConn, conn net.Conn, payload []byte) {
-	p, ok := s.greet(ctx, conn, payload)
+// serveInvoke takes the Hello and serves the connection as an invoker, a stream or a relay.
+func (s *Server) serveInvoke(ctx context.Context, c *serverConn, conn net.Conn, payload []byte, relayed bool) {
+	w, ok := s.greet(ctx, conn, payload, relayed)
+	if w.leader != nil {
+		defer s.endRelay(w.leader)
+	}
+	p := w.Principal
 	if !ok || conn.SetDeadline(time.Time{}) != nil {
 		return
 	}
 	if s.cfg.Stranger == nil || !s.cfg.Stranger(p) {
 		s.spoke(c)
+	}
+	if w.leader != nil {
+		s.splice(conn, w.leader)
+		return
+	}
+	if w.origin != nil {
+		inner, hello, err := s.unpack(carried{conn, w.origin})
+		if err != nil {
+			s.refuseFrame(c, err)
+			return
+		}
+		s.serveInvoke(ctx, c, inner, hello, true)
+		return
 	}
 	if p.ConnectionType == wire.ConnectionListen || p.ConnectionType == wire.ConnectionTarget {
 		if s.setBusy(c, true) {

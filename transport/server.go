@@ -31,6 +31,7 @@ type ServerConfig struct {
 	Traffic TrafficHandler // op 1
 	Hello   HelloHandler   // op 2, together with Invoker.Handler
 	Stream  StreamHandler  // op 2, connection types listen and target
+	Detours *Detours       // op 2 through a follower; nil: none
 
 	// Permit runs at the first op-0 frame of a connection. Its result judges that frame and each later one.
 	// Without Permit, every caller may use every section.
@@ -82,6 +83,7 @@ type Server struct {
 	Counters ServerCounters
 
 	greeted atomic.Uint64 // Hellos accepted, for Principal.Order
+	relays  chan struct{} // has a value for each connection that is relayed to the leader
 
 	mu        sync.Mutex
 	listeners map[net.Listener]struct{}
@@ -138,6 +140,7 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 	}
 	return &Server{
 		cfg:       cfg,
+		relays:    make(chan struct{}, cfg.MaxConns/relayShare),
 		listeners: make(map[net.Listener]struct{}),
 		conns:     make(map[*serverConn]struct{}),
 		stop:      make(chan struct{}),

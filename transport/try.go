@@ -12,7 +12,7 @@ import (
 func (c *Client) Try(ctx context.Context, address string) (api.HelloAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.DialTimeout)
 	defer cancel()
-	d, answer, err := c.open(ctx, address, nil)
+	d, answer, err := c.open(ctx, route{address: address}, greeting{})
 	if err != nil {
 		return answer, err
 	}

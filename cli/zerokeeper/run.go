@@ -100,7 +100,8 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	server, err := port.Frames(transport.ServerConfig{
 		MaxConns: min(files/2, 10_000),
 		Agent:    k.Sections(), Permit: k.SectionPermits(),
-		Hello: k.Hello, Invoker: wire.Config{Handler: env.Debuggable(api.RoleOperator, k.Handler())},
+		Detours: &transport.Detours{Leader: node.Leader, Peers: peers, TLS: o.network.Trust.ServerTLS()},
+		Hello:   k.Hello, Invoker: wire.Config{Handler: env.Debuggable(api.RoleOperator, k.Handler())},
 		OnConnect: k.Connected, OnClose: func(inv *wire.Invoker, _ error) { k.Closed(inv) }, Logger: env.Log.Named("server"),
 	})
 	if err != nil {

@@ -40,6 +40,9 @@ func (n Network) Keepers(c Caller) (*transport.Client, error) {
 		d, err := n.dialKeeper(ctx, address)
 		return n.whileNamed(address, d), err
 	}
+	if c.Hello.Role != api.RoleKeeper { // Raft is not relayed, so a keeper must see which others it cannot reach
+		cfg.DialOver = n.dialKeeperOver
+	}
 	return transport.NewClient(cfg)
 }
 
@@ -47,7 +50,7 @@ func (n Network) Keepers(c Caller) (*transport.Client, error) {
 // orders serves the leader's requests; nil serves none.
 func (n Network) Leader(c Caller, redialMost time.Duration, orders wire.Handler) (*transport.Client, error) {
 	cfg := n.config(c)
-	cfg.Handler, cfg.BackoffMax = orders, redialMost
+	cfg.Handler, cfg.BackoffMax, cfg.DialOver = orders, redialMost, n.dialKeeperOver
 	cfg.Invoker = wire.Config{PingInterval: pingInterval, PingTimeout: pingTimeout}
 	return transport.NewClient(cfg)
 }
@@ -58,6 +61,11 @@ func (n Network) config(c Caller) transport.ClientConfig {
 		Dial:    func(ctx context.Context, _, address string) (net.Conn, error) { return n.Dial(ctx, address) },
 		Members: func() []string { return n.members(c) },
 	}
+}
+
+func (n Network) dialKeeperOver(ctx context.Context, address string, relay func(context.Context) (net.Conn, error)) (transport.Dialled, error) {
+	n.relay = relay
+	return n.dialKeeper(ctx, address)
 }
 
 func (n Network) dialKeeper(ctx context.Context, address string) (transport.Dialled, error) {

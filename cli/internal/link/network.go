@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"maps"
 	"net"
+	"time"
 
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
@@ -16,6 +17,9 @@ import (
 
 // serviceALPN repeats ServiceALPN of proxy/ingress, which builds only for Linux.
 const serviceALPN = "zero-service"
+
+// dialAgain bounds how long a dial goes on after the network has stopped dropping packets, apart from its round trips.
+const dialAgain = 100 * time.Millisecond
 
 // Network is how one program reaches the others and lets them in. The zero value uses plain TCP.
 type Network struct {
@@ -28,6 +32,8 @@ type Network struct {
 
 	sources sources
 	member  *member
+	// relay replaces TCP with a connection that a follower passes on to the leader. It may be nil.
+	relay func(context.Context) (net.Conn, error)
 }
 
 // Dial connects to a keeper's or an agent's port with bare TCP. ctx bounds the attempt, and not the connection.
@@ -51,7 +57,11 @@ func (n Network) Itself(advertised string, port net.Addr) Network {
 
 // dialPlain connects with bare TCP. proves is that of resolve.Dialer.
 func (n Network) dialPlain(ctx context.Context, address string, proves bool) (transport.Dialled, error) {
-	conn, route, err := resolve.Dialer{Proves: proves}.Dial(ctx, "tcp", cmp.Or(n.Relays[address], address))
+	if n.relay != nil {
+		conn, err := n.relay(ctx)
+		return transport.Dialled{Conn: conn}, err
+	}
+	conn, route, err := resolve.Dialer{Proves: proves, Again: dialAgain}.Dial(ctx, "tcp", cmp.Or(n.Relays[address], address))
 	return transport.Dialled{Conn: conn, Remembered: route.Failure != nil}, err
 }
 

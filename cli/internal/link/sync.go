@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"errors"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -44,6 +45,15 @@ func (n Network) upkeep(ctx context.Context, c Caller, ownsKey bool) (stop func(
 			err = dialError{err}
 		}
 		return n.whileNamed(address, d), err
+	}
+	cfg.DialOver = func(ctx context.Context, address string, relay func(context.Context) (net.Conn, error)) (transport.Dialled, error) {
+		relayed := n
+		relayed.relay = relay
+		d, err := relayed.dialProved(ctx, address, api.RoleKeeper)
+		if err != nil {
+			err = dialError{err}
+		}
+		return d, err
 	}
 	keepers, err := transport.NewClient(cfg)
 	if err != nil {

@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
@@ -21,6 +22,9 @@ type Connections struct {
 
 	mu   sync.Mutex                        // no other lock is taken while it is held
 	open map[name]map[string]*wire.Invoker // by incarnation
+	// replaced are the connections that stay open beside a newer one. One of them carries the orders again if that one closes
+	// first, because the process may never have got the answer to its Hello.
+	replaced []*wire.Invoker
 }
 
 // ProxyKey identifies a proxy across clusters.
@@ -44,9 +48,14 @@ func (c *Connections) Connected(inv *wire.Invoker) {
 		older, inv = inv, older
 	}
 	processes[who.Hello.Incarnation] = inv
+	// A process with a new certificate or a better route closes its older connection itself, after the orders in flight.
+	replaces := older != nil && older != inv
+	overlaps := replaces && (keyOf(older) != keyOf(inv) || inv.Principal().Hello.Overlaps)
+	if overlaps {
+		c.replaced = append(c.replaced, older)
+	}
 	c.mu.Unlock()
-	// A process with a new certificate closes its older connection itself, after the orders in flight.
-	if older != nil && older != inv && keyOf(older) == keyOf(inv) {
+	if replaces && !overlaps {
 		c.log.Info("the newer of two connections takes over", "role", who.Role, "id", who.ID, "replaced", older.RemoteAddr())
 		older.Stop(errors.New("the same process connected again"))
 	}
@@ -65,11 +74,21 @@ func (c *Connections) Closed(inv *wire.Invoker) {
 	who := inv.Principal()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if processes := c.open[nameOf(who)]; processes[who.Hello.Incarnation] == inv {
-		delete(processes, who.Hello.Incarnation)
-		if len(processes) == 0 {
-			delete(c.open, nameOf(who))
+	c.replaced = slices.DeleteFunc(c.replaced, func(older *wire.Invoker) bool { return older == inv })
+	processes := c.open[nameOf(who)]
+	if processes[who.Hello.Incarnation] != inv {
+		return
+	}
+	for i, older := range slices.Backward(c.replaced) {
+		if p := older.Principal(); nameOf(p) == nameOf(who) && p.Hello.Incarnation == who.Hello.Incarnation {
+			processes[who.Hello.Incarnation] = older
+			c.replaced = slices.Delete(c.replaced, i, i+1)
+			return
 		}
+	}
+	delete(processes, who.Hello.Incarnation)
+	if len(processes) == 0 {
+		delete(c.open, nameOf(who))
 	}
 }
 
