@@ -44,13 +44,13 @@ func (r route) discard() {
 }
 
 // askRoute asks a keeper for a route to the leader of the newest known term: that keeper itself, or its relay.
-// The address is empty if it offers none.
-func (c *Client) askRoute(ctx context.Context, address string) (route, error) {
+// The address is empty if it offers none. wish is the value of metaRelay.
+func (c *Client) askRoute(ctx context.Context, address, wish string) (route, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*c.cfg.DialTimeout) // the follower dials too
 	defer cancel()
 	var meta wire.Meta
 	if c.cfg.DialOver != nil {
-		meta = meta.With(metaRelay, "leader")
+		meta = meta.With(metaRelay, wish)
 	}
 	d, answer, err := c.open(ctx, route{address: address}, greeting{meta: meta})
 	if err != nil {
@@ -76,7 +76,7 @@ func (c *Client) dialVia(ctx context.Context, r route) (Dialled, error) {
 			r.via.conn = nil
 			return conn, nil
 		}
-		again, err := c.askRoute(ctx, r.via.address)
+		again, err := c.askRoute(ctx, r.via.address, relayNow)
 		if err != nil {
 			return nil, err
 		}
@@ -109,7 +109,7 @@ func (c *Client) anyRoute(ctx context.Context, address string, connect func(cont
 			if asking.Err() != nil || !led && !leads() {
 				return
 			}
-			r, _ := c.askRoute(asking, other) // the direct dial's error is the one to report
+			r, _ := c.askRoute(asking, other, relayNow) // the direct dial's error is the one to report
 			if r.via == nil || r.address != address {
 				r.discard()
 				return

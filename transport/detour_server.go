@@ -19,14 +19,19 @@ import (
 const (
 	// metaRelay in a Hello asks a follower to relay the connection. An older keeper ignores it, and answers as usual.
 	metaRelay = "relay"
+	// With the value relayOrAwait, a keeper without a leader delays its answer until it has one, for at most electionWait.
+	// Callers that asked again and again would slow the election with their TLS handshakes.
+	relayNow     = "now"
+	relayOrAwait = "await"
+	electionWait = time.Second
 	// connectionRelayed is the type of a follower's connection that carries a caller's. metaOrigin is that caller's address.
 	connectionRelayed = "relayed"
 	metaOrigin        = "origin"
 
 	// relayShare: one in so many of a server's connections may be relayed to the leader.
 	relayShare = 4
-	// leaderLook is the pause between two checks that a dial still goes to the leader.
-	leaderLook = 20 * time.Millisecond
+	// leaderLook is the pause between two checks of who leads.
+	leaderLook = 10 * time.Millisecond
 )
 
 // Detours makes a keeper relay connections to the leader while it follows, and serve relayed connections.
@@ -63,26 +68,30 @@ func (s *Server) originOf(follower wire.Principal, meta wire.Meta) (net.Addr, er
 	return net.TCPAddrFromAddrPort(origin), nil
 }
 
-// relayFor connects to the leader for an accepted caller, and says so in the answer to its Hello. Without a connection the
-// caller gets the usual answer. endRelay must follow a connection.
-func (s *Server) relayFor(ctx context.Context, caller wire.Principal, usual []byte) (leader net.Conn, answer []byte) {
+// relayFor connects to the leader for an accepted caller, if it can, and revises the usual answer to the Hello. wish is the
+// value of metaRelay. endRelay must follow a connection.
+func (s *Server) relayFor(ctx context.Context, caller wire.Principal, wish string, usual []byte) (leader net.Conn, answer []byte, err error) {
 	var hello api.HelloAnswer
 	if !s.mayDetour(caller) || json.Unmarshal(usual, &hello) != nil {
-		return nil, usual
+		return nil, usual, nil
 	}
-	if hello.Leader.Address == "" || hello.Leader.ID == hello.MemberID {
-		return nil, usual
-	}
-	hello.Relays = true
-	answer, err := json.Marshal(hello)
-	if err == nil {
+	waiting, cancel := context.WithTimeout(ctx, electionWait)
+	defer cancel()
+	if hello.Leader.Address != "" && hello.Leader.ID != hello.MemberID {
 		leader, err = s.beginRelay(ctx, hello.Leader, caller.Remote)
+		if err != nil {
+			s.cfg.Logger.Debug("cannot relay a connection to the leader", "remote", caller.Remote, "error", err)
+		}
 	}
-	if err != nil {
-		s.cfg.Logger.Debug("cannot relay a connection to the leader", "remote", caller.Remote, "error", err)
-		return nil, usual
+	hello.Relays = leader != nil
+	for !hello.Relays && wish == relayOrAwait {
+		hello.Leader = s.cfg.Detours.Leader()
+		if hello.Leader.ID != "" || !wait.Sleep(waiting, leaderLook) {
+			break
+		}
 	}
-	return leader, answer
+	answer, err = json.Marshal(hello)
+	return leader, answer, err
 }
 
 // beginRelay dials the leader. It gives up when this keeper stops following it, so that the caller learns of an election.

@@ -275,7 +275,7 @@ func TestLinkLeavesKeeperWithoutLeader(t *testing.T) {
 		for i, leader := range []int32{-1, 1, 1} {
 			z.follows[i].Store(leader)
 		}
-		if got := z.beat(c, 3*time.Second); got > 500*time.Millisecond || relayedBy(c) != "k2" {
+		if got := z.beat(c, 3*time.Second); got > 600*time.Millisecond || relayedBy(c) != "k2" {
 			t.Errorf("no answer for %v, and %q relays", got, relayedBy(c))
 		}
 	})
@@ -294,6 +294,30 @@ func TestLinkSoonAfterGap(t *testing.T) {
 			if late := z.beat(c, d+2*time.Second) - d; late > 250*time.Millisecond {
 				t.Errorf("an answer came %v after a gap of %v", late, d)
 			}
+		}
+	})
+}
+
+func TestElectionIsAwaitedWithFewDials(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		z := newZones(t, 2*time.Millisecond, nil)
+		elect := func(leader int32) {
+			for i := range z.follows {
+				z.follows[i].Store(leader)
+			}
+		}
+		elect(-1)
+		c := z.link(z.caller())
+		wait.Sleep(t.Context(), 2*time.Second)
+		elect(2)
+		_, err := c.Call(within(t, 50*time.Millisecond), "Beat", nil, nil)
+		z.must(err)
+		dials := 0
+		for range z.dialled.Range {
+			dials++
+		}
+		if dials > 25 {
+			t.Errorf("%d dials", dials)
 		}
 	})
 }

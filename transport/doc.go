@@ -32,6 +32,10 @@
 // malformed or no Hello, and otherwise the [HelloHandler]'s code. The server calls back
 // only over a command connection (Hello metadata connection-type: command).
 //
+// With [Detours], a follower answers a Hello that has the metadata relay with "relays":
+// true, and then copies all bytes to the leader and back. Its own Hello there has the type
+// relayed, and the caller's address as origin.
+//
 // # Client
 //
 // When a request's outcome is unknown, [Client.Call] reports that and [Client.Query]

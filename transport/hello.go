@@ -112,7 +112,7 @@ func (s *Server) greet(ctx context.Context, conn net.Conn, payload []byte, relay
 	case p.ConnectionType == connectionRelayed:
 		p.origin, err = s.originOf(p.Principal, m.Meta)
 	case m.Meta.Get(metaRelay) != "" && !relayed:
-		p.leader, answer.Data = s.relayFor(ctx, p.Principal, answer.Data)
+		p.leader, answer.Data, err = s.relayFor(ctx, p.Principal, m.Meta.Get(metaRelay), answer.Data)
 	}
 	if err != nil {
 		answer.Code, answer.ErrMsg = api.CodeOf(err)

@@ -29,6 +29,7 @@ type search struct {
 	dialling atomic.Pointer[string] // the address that the link dials meanwhile; a new dial would only take longer
 
 	found  chan route // nil while no search runs
+	began  time.Time
 	cancel context.CancelFunc
 	asking sync.WaitGroup
 }
@@ -39,16 +40,15 @@ func (s *search) start(delay time.Duration) {
 		return
 	}
 	ctx, cancel := context.WithCancel(s.client.ctx)
-	s.found, s.cancel = make(chan route, 1), cancel
+	s.found, s.began, s.cancel = make(chan route, 1), time.Now(), cancel
 	for _, address := range s.client.Endpoints() {
 		s.asking.Go(func() { s.ask(ctx, address, delay) })
 	}
 }
 
 func (s *search) ask(ctx context.Context, address string, pause time.Duration) {
-	for began := time.Now(); wait.Sleep(ctx, pause); {
-		asked := time.Now()
-		r, err := s.client.askRoute(ctx, address)
+	for wait.Sleep(ctx, pause) {
+		r, err := s.client.askRoute(ctx, address, relayOrAwait)
 		dialling := s.dialling.Load()
 		underway := r.via == nil && dialling != nil && *dialling == r.address
 		if r.address != "" && !underway {
@@ -56,10 +56,10 @@ func (s *search) ask(ctx context.Context, address string, pause time.Duration) {
 			return
 		}
 		pause = slowDial
-		if _, refused := errors.AsType[*api.Error](err); refused || time.Since(began) > eagerSearch {
+		if _, refused := errors.AsType[*api.Error](err); refused || time.Since(s.began) > eagerSearch {
 			pause = calmSearch
 		}
-		pause = max(wait.Jitter(pause)-time.Since(asked), 0)
+		pause = wait.Jitter(pause)
 	}
 }
 
@@ -90,6 +90,15 @@ func (s *search) during(ctx context.Context, f func(context.Context)) {
 		}
 	})
 	f(ctx)
+}
+
+// rest is the link's pause between two dials of its own. They matter little while the search asks all keepers.
+func (s *search) rest(ctx context.Context, pause time.Duration) {
+	age := time.Since(s.began)
+	if s.found != nil && s.client.cfg.DialOver != nil && age > slowDial && age < eagerSearch {
+		pause = max(pause, 2*slowDial)
+	}
+	s.during(ctx, func(ctx context.Context) { wait.Sleep(ctx, pause) })
 }
 
 // take ends a search that has a route, and returns the route.

@@ -69,7 +69,7 @@ func (c *Client) Run(ctx context.Context) error {
 			continue
 		}
 		hops = 0
-		l.search.during(ctx, func(ctx context.Context) { wait.Sleep(ctx, pause.pause(time.Now())) })
+		l.search.rest(ctx, pause.pause(time.Now()))
 	}
 	l.search.stop()
 	c.link.Store(nil)

@@ -141,6 +141,9 @@ func (c *Client) do(ctx context.Context, r *request) (*wire.Response, error) {
 		if ctx.Err() == nil || last == nil {
 			last = err
 		}
+		if errors.Is(err, api.ErrNoLeader) && c.link.Load() != nil {
+			pause.Max = min(pause.Max, electing) // a heartbeat must not sleep through the end of the election
+		}
 		if ctx.Err() == nil {
 			wait.Sleep(ctx, wait.Jitter(pause.Next()))
 		}
