@@ -19,6 +19,8 @@ const (
 	directLook = time.Second
 	// directProofs is how many of them must pass in a row, so that a link that comes and goes is not used.
 	directProofs = 2
+	// otherKeeperLook is the pause after another keeper has answered. A balancer may lead to the wanted one later.
+	otherKeeperLook = 30 * time.Second
 )
 
 var errNoRelay = errors.New("it does not relay to that leader")
@@ -161,6 +163,9 @@ func (c *Client) awaitDirect(ctx context.Context, r route, addresses ...string) 
 				answer, err := c.Try(ctx, address)
 				if err != nil || answer.MemberID != r.member {
 					passed = 0
+				}
+				if err == nil && answer.MemberID != r.member {
+					wait.Sleep(ctx, otherKeeperLook)
 				}
 			}
 			offer(found, route{address: address})

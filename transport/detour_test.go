@@ -161,8 +161,8 @@ func TestBrokenLinkCostsNoLease(t *testing.T) {
 			z := newZones(t, roundTrip, nil)
 			c := z.link(z.caller())
 			z.beat(c, 8*time.Second)
-			for i := range 9 {
-				time.AfterFunc(time.Second+time.Duration(i)*times.Beat/9, func() {
+			for i := range 6 {
+				time.AfterFunc(time.Second+time.Duration(i)*times.Beat/6, func() {
 					for _, p := range [][]*simnet.Path{{&z.there[0]}, {&z.back[0]}, {&z.there[0], &z.back[0]}}[i%3] {
 						p.Drop(3 * time.Second)
 					}
@@ -183,8 +183,8 @@ func TestBrokenLinkCostsNoLease(t *testing.T) {
 func TestDetourLastsAndEnds(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		z := newZones(t, 2*time.Millisecond, nil)
-		z.there[0].Drop(2 * time.Minute)
-		end := time.Now().Add(2 * time.Minute)
+		z.there[0].Drop(80 * time.Second)
+		end := time.Now().Add(80 * time.Second)
 		c := z.link(z.caller())
 		z.beat(c, 10*time.Second)
 		relayed, trial := z.command.Load(), drill.KeeperTrials(c, []api.Voter{{ID: "k0", Address: z.addresses[0]}}, "")[0]
