@@ -38,9 +38,12 @@ func Rules() []Rule {
 			Without: "A lease on a slow clock outlasts the wait on a fast clock.",
 		},
 		{
-			ID: "R4", Title: "A lease renewal describes each host group", Modelled: true,
-			Text:    "A lease renewal states each group's fencing token, its primary, and whether writes are open or held.",
-			Details: []string{"A lease renewal for a held group admits no new write."},
+			ID: "R4", Title: "A lease renewal describes each host group", Modelled: true, Mutants: slices.Clone(delayedHoldGuards),
+			Text: "A lease renewal states each group's fencing token, its primary, and whether writes are open or held.",
+			Details: []string{
+				"A lease renewal for a held group admits no new write.",
+				"While the leader prepares a switchover's servers, it renews the proxies' leases as in the step before, with that step's token. It ends this before it orders any proxy to stop.",
+			},
 			Without: "A proxy that missed the stop order keeps writing to the old primary.",
 		},
 		{
