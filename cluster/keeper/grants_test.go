@@ -54,7 +54,7 @@ func TestGrantsDuringSwitch(t *testing.T) {
 			committed uint64
 		}{
 			{api.PreflightDatasource, true, true, api.StepRequested, old, 0},
-			{api.PrepareDatasource, false, true, api.StepStopping, old, 0},
+			{api.PrepareDatasource, true, true, api.StepStopping, old, 0},
 			{api.StopWritingProxyDatasource, false, true, api.StepStopping, old, 0},
 			{api.FenceDatasource, false, false, api.StepFencing, old, 0},
 			{api.WaitPosition, false, false, api.StepFencing, old, 0},
@@ -69,7 +69,11 @@ func TestGrantsDuringSwitch(t *testing.T) {
 				HostGroup: "orders", Stamp: api.Stamp{Generation: 1, Step: test.step}, Committed: test.committed,
 				Index: slices.Index([]string{db0, db1}, test.primary.Address), Primary: test.primary, Open: test.proxyOpen,
 			}
+			if test.at == api.PrepareDatasource { // the hold is delayed
+				want.Stamp.Step = api.StepRequested
+			}
 			wantGrant(t, test.at+": proxy", got.proxy, want)
+			want.Stamp.Step = test.step
 			want.Open, want.ReplicaSet = test.agentOpen, []string{db1, db2}
 			if test.committed > 0 { // R17: the old primary was fenced alive, and is recorded
 				want.ReplicaSet = []string{db2, db0}

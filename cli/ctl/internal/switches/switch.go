@@ -75,6 +75,9 @@ func switchTable(t *text.Writer, switches []api.Switch) {
 		blackout := ""
 		if s.BlackoutMS > 0 {
 			blackout = view.Millis(s.BlackoutMS)
+			if s.CommitsWaited {
+				blackout = "at least " + blackout
+			}
 			if s.OutageMS > 0 {
 				blackout = view.Outage(&s)
 			} else if s.Kind == api.KindFailover { // the record does not say when the primary failed

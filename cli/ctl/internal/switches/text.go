@@ -53,6 +53,9 @@ func Verdict(s *api.Switch) string {
 			text += " " + s.Progress + "."
 		}
 		return text
+	case s.State == StateDone && s.CommitsWaited && s.OutageMS == 0:
+		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; writes paused for at least %s, and then still waited for a replica.",
+			s.HostGroup, from, to, view.Millis(s.TotalMS), view.Millis(s.BlackoutMS))
 	case s.State == StateDone && s.OutageMS > 0:
 		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; the whole outage lasted %s.", s.HostGroup, from, to, view.Millis(s.TotalMS), view.Outage(s))
 	case s.State == StateDone && s.BlackoutMS > 0 && s.Kind == api.KindFailover:
@@ -104,6 +107,9 @@ func switchText(t *text.Writer, s *api.Switch) {
 	blackout := ""
 	if s.BlackoutMS > 0 {
 		blackout = view.Millis(s.BlackoutMS) + " without writes, from stopping to recovering"
+		if s.CommitsWaited {
+			blackout = "at least " + blackout
+		}
 		if s.OutageMS > 0 {
 			blackout += "; " + view.Outage(s) + " since the old primary last answered"
 		} else if s.Kind == api.KindFailover {

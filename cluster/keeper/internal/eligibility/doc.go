@@ -3,6 +3,7 @@
 //	table.go          one row for each condition, with its effect on each duty: start here
 //	conditions_*.go   when each condition holds, and the words for it
 //	verdict.go        [Judge] applies the table, and [Compare] ranks the candidates of every switch
+//	distance.go       which servers count as equally near
 //	server.go         the facts
 //	data.go, crash.go what heartbeats and the last comparison say about a replica's rows
 //

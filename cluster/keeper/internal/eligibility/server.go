@@ -43,6 +43,8 @@ type Server struct {
 	SetViews   []*api.ClientView // of the replicas in the semi-sync set; nil where unknown
 	Probes     func() []Probe    // a function, because the answer to each proxy's heartbeat must not look at all other proxies
 	StallLimit time.Duration     // how long commits may stand still before that counts
+	RoundTrip  time.Duration     // between it and the primary; 0: unknown
+	RoundTrips []time.Duration   // the same for each replica of the group
 
 	stopped *relayLog // see Stopped
 }

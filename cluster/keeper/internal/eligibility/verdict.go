@@ -53,13 +53,14 @@ type Verdict struct {
 	Duty    Duty
 	Prefer  int           // the server's index in the prefer list, or the list's length
 	Near    bool          // it is in the primary's zone
+	Tier    int           // of its distance from the primary; 0: no replica is nearer
 	Lag     time.Duration // as last known; negative when unknown
 	reasons []Reason      // those that bar or demote, in the table's order
 }
 
 // Judge applies the table's column of a duty to a server.
 func Judge(duty Duty, s *Server) Verdict {
-	v := Verdict{Duty: duty, Prefer: slices.Index(s.Settings.Prefer, s.Address), Near: s.Near, Lag: s.lastLag()}
+	v := Verdict{Duty: duty, Prefer: slices.Index(s.Settings.Prefer, s.Address), Near: s.Near, Tier: tier(s.RoundTrip, s.RoundTrips), Lag: s.lastLag()}
 	if v.Prefer < 0 {
 		v.Prefer = len(s.Settings.Prefer)
 	}
@@ -150,10 +151,10 @@ func CompareDrawbacks(a, b Verdict) int {
 	return slices.CompareFunc(a.Drawbacks(), b.Drawbacks(), func(x, y Reason) int { return y.row() - x.row() })
 }
 
-// Compare is the ranking of every switch, the best candidate first: by drawbacks, the prefer list and the primary's zone.
+// Compare is the ranking of every switch, the best candidate first: by drawbacks, the prefer list, the primary's zone and distance.
 // A switchover then takes the least lag. A failover has exact positions, by which its caller breaks a tie.
 func Compare(a, b Verdict) int {
-	order := cmp.Or(CompareDrawbacks(a, b), a.Prefer-b.Prefer, trueFirst(a.Near, b.Near))
+	order := cmp.Or(CompareDrawbacks(a, b), a.Prefer-b.Prefer, trueFirst(a.Near, b.Near), a.Tier-b.Tier)
 	if a.Duty == Failover {
 		return order
 	}

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"sync"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
@@ -30,8 +31,22 @@ func Describe(beats Heartbeats, times Timing, state *fsm.State, g *fsm.HostGroup
 	for _, replica := range g.ReplicaSet() {
 		s.SetViews = append(s.SetViews, beats.Agent(replica).Clients)
 	}
+	for _, other := range g.Datasources {
+		roundTrip := RoundTrip(beats, other, g.Datasources[g.Writable])
+		s.RoundTrips = append(s.RoundTrips, roundTrip)
+		if other == address {
+			s.RoundTrip = roundTrip
+		}
+	}
 	s.Probes = sync.OnceValue(func() []eligibility.Probe { return probes(beats, state, g) })
 	return s
+}
+
+// RoundTrip returns the round-trip time between two servers, as either one's agent last measured it, or 0. It is at most a
+// second, because timeouts grow with it.
+func RoundTrip(beats Heartbeats, a, b string) time.Duration {
+	us := cmp.Or(beats.Agent(a).RoundTripsUS[b], beats.Agent(b).RoundTripsUS[a])
+	return time.Duration(min(max(us, 0), time.Second.Microseconds())) * time.Microsecond
 }
 
 func probes(beats Heartbeats, state *fsm.State, g *fsm.HostGroup) (list []eligibility.Probe) {

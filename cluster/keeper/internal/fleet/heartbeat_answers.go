@@ -34,6 +34,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 	}
 	for _, g := range state.Groups() {
 		if g.Cluster == cluster && !g.IsFrozen() && (beat.KnowsFlavor || !g.IsMySQL()) { // R25: a frozen group gets no grant
+			g := s.fleet.Leases.forProxies(g)
 			one := baseGrant(state, g)
 			closed, _ := s.closedForClone(state, g)
 			one.Open = one.Open && listed && !closed && !s.fleet.Presence.Agent(one.Primary.Address).Empty // R42
@@ -43,8 +44,8 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			one.Failsafe, one.Peers = failsafe(state, g)
 			one.Members = Members(state, g)
 			one.Stopping = s.stopping(g)
-			if _, splits := beat.Reads[g.Name]; splits {
-				one.Readers = s.readServers(state, g)
+			if report, splits := beat.Reads[g.Name]; splits {
+				one.Readers = s.readServers(state, g, report)
 			}
 			if slices.Contains(beat.Feeds, g.Name) {
 				one.Feed = feedGrant(state, g)

@@ -26,7 +26,8 @@ type Leases struct {
 	mu      sync.Mutex
 	since   lease.Instant // when the term's barrier was applied; earlier leaders' grants are older
 	last    map[granted]lease.Instant
-	leaving map[process]int // the processes whose leases are not renewed
+	leaving map[process]int   // the processes whose leases are not renewed
+	delayed map[string]uint64 // by switch: the term in which its hold is delayed
 }
 
 // granted names a lease: a holder may write to a group.

@@ -10,10 +10,11 @@ import (
 
 // readServers judges each server of a group as a source of reads. The proxy measures the lag itself. It needs the
 // keepers for what a position does not show.
-func (s *Server) readServers(state *fsm.State, g *fsm.HostGroup) []api.ReadServer {
+func (s *Server) readServers(state *fsm.State, g *fsm.HostGroup, report api.ReadReport) []api.ReadServer {
+	tiers := eligibility.ReadTiers(report.Servers)
 	list := make([]api.ReadServer, len(g.Datasources))
 	for i, address := range g.Datasources {
-		list[i] = api.ReadServer{Address: address, ServerID: Datasource(state, address).ServerID, Unfit: "it is the primary"}
+		list[i] = api.ReadServer{Address: address, ServerID: Datasource(state, address).ServerID, Tier: tiers[address], Unfit: "it is the primary"}
 		if i != g.Writable {
 			list[i].Recorded = g.Replica(address) == fsm.ReplicaMember
 			list[i].Unfit = eligibility.Judge(eligibility.Reads, s.describe(state, g, address)).Bar().Text

@@ -81,7 +81,7 @@ func TestWhoMayServeReads(t *testing.T) {
 			}
 		}
 		r.silence(2 * timing.Lease)
-		if got := r.server.readServers(r.store.State(), g)[1].Unfit; got != "its agent is silent" {
+		if got := r.server.readServers(r.store.State(), g, api.ReadReport{})[1].Unfit; got != "its agent is silent" {
 			t.Errorf("without heartbeats the replica is unfit for %q", got)
 		}
 		if list := r.must(r.proxy("p1", up)).Grants[0].Readers; list != nil {

@@ -14,7 +14,7 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 	view := api.Switch{
 		ID: s.ID, HostGroup: s.Group, Cluster: s.Cluster, Kind: s.Kind, FromIndex: s.From, ToIndex: s.To, From: s.FromAddress, To: s.ToAddress,
 		Reason: s.Reason, RequestedBy: s.RequestedBy, State: s.State, Generation: s.Generation, VoteRule: s.VoteRule,
-		Open: s.IsOpen(), Code: api.Code(s.Code), Error: s.Error,
+		Open: s.IsOpen(), Code: api.Code(s.Code), Error: s.Error, CommitsWaited: s.Pause.CommitsWaited,
 	}
 	var stopped, recovered int64
 	for i, step := range s.Steps {
@@ -25,8 +25,8 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 		view.Steps = append(view.Steps, v)
 		switch step.State {
 		case fsm.StateStopping:
-			stopped = step.Time
-		case fsm.StateRepointing, fsm.StateRolledBack: // the proxies write again
+			stopped = max(step.Time, s.Pause.Began)
+		case fsm.StateRepointing, fsm.StateRolledBack: // clients commit again
 			recovered = step.Time
 		}
 	}
@@ -34,7 +34,7 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 		view.BlackoutMS = milliseconds(recovered - stopped)
 	}
 	if since, dated := switching.DownSince(state, s); !since.IsZero() && recovered != 0 && s.Committed() {
-		view.OutageMS, view.OutageAtLeast = max(milliseconds(recovered-since.UnixNano()), view.BlackoutMS), !dated
+		view.OutageMS, view.OutageAtLeast = max(milliseconds(recovered-since.UnixNano()), view.BlackoutMS), !dated || s.Pause.CommitsWaited
 	}
 	if s.Any {
 		view.Provisional, view.Choice = s.IsOpen() && !s.Committed(), switching.Choice(s)

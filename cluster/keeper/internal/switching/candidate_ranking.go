@@ -62,6 +62,9 @@ func (c contender) String() string {
 	if c.zone != "" {
 		facts = append(facts, "zone "+c.zone)
 	}
+	if c.verdict.Tier > 0 {
+		facts = append(facts, "further from the primary than another")
+	}
 	for _, drawback := range c.verdict.Drawbacks() {
 		facts = append(facts, drawback.Text)
 	}
@@ -110,6 +113,8 @@ func reason(list []contender, eligible, full []int, best int, hasAll bool) strin
 		why = has + ", and is preferred"
 	case chosen.Near && !rival(func(v eligibility.Verdict) bool { return v.Prefer == chosen.Prefer && v.Near }):
 		why = has + ", and is in the zone of the old primary"
+	case !rival(func(v eligibility.Verdict) bool { return eligibility.Compare(v, list[best].verdict) <= 0 }):
+		why = has + ", and is nearest to the old primary"
 	default:
 		why = has + ", and has applied most, or is the first of these"
 	}

@@ -50,8 +50,12 @@ type driver struct {
 	parking  *parking       // ParkDatasource at one replica; nil until started
 	early    []string       // replicas ordered to follow during the promotion
 	followed *pendingOrders // FollowDatasource at the early replicas; nil until started
+	rest     *pendingOrders // FollowDatasource at the others; nil until started
 	pointed  *pendingOrders // SwitchProxyDatasource at every proxy; nil until started
 	reached  *pendingWait   // WaitPosition at the candidate; nil until started
+	hold     func()         // ends a delay of the hold; nil: there is none
+	pause    fsm.Pause      // as far as this driver has seen it
+	promoted *api.Commits   // of the new primary; nil if another leader promoted it, or its agent is older
 	work     sync.WaitGroup // goroutines that outlive a step
 }
 
@@ -60,6 +64,15 @@ type pendingOrders struct {
 	done chan struct{} // closed when n and err are set
 	n    int           // how many obeyed
 	err  error
+}
+
+func (u *pendingOrders) running() bool {
+	select {
+	case <-u.done:
+		return false
+	default:
+		return true
+	}
 }
 
 // begin runs f concurrently with later steps. drive waits for f.
@@ -102,6 +115,7 @@ func (d *driver) drive(ctx context.Context) {
 	defer d.Hooks.Changed(d.id)
 	defer d.memory.accepted.Delete(d.id)
 	defer d.memory.closing.Delete(d.id)
+	defer d.beginHold()
 	for ctx.Err() == nil {
 		// Read record and stamp from one state. A deposed leader may apply its successor's entries, and must not put their stamp
 		// on its own orders.

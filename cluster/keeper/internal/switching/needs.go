@@ -59,10 +59,11 @@ type Voters interface {
 }
 
 // Leases says when a lease has certainly expired (R2): see [fleet.Leases]. A switch grants nothing.
-// The driver may ask only after the step that holds the group is applied.
+// The driver may ask only after the step that holds the group is applied, and a delayed hold has begun.
 type Leases interface {
 	AgentLeft(address, group string) time.Duration
 	ProxyLeft(p *fsm.Proxy, group string) time.Duration
+	DelayHold(switchID string, term uint64) (hold func())
 }
 
 // Proofs lets a switch's entries serve as proofs of leadership (R1): see [fleet.Proofs].

@@ -18,6 +18,7 @@ import (
 // propose writes a step's outcome, and the next step's if that is ready. The second entry is a compare-and-set on the
 // first (R7), so a refusal of the first stops both.
 func (d *driver) propose(ctx context.Context, s *fsm.Switch, out *outcome) error {
+	d.notePause(s, out)
 	d.survey.enlist(s, out)
 	d.survey.storeConfirmed(s, out)
 	row := []fsm.Command{out.command(s, s.State)}

@@ -57,7 +57,7 @@ func (d *driver) takeFromApart(ctx context.Context, s *fsm.Switch, g *stoppedRep
 // given position.
 func (d *driver) aheadApart(ctx context.Context, s *fsm.Switch, has string) (best contender, ahead bool) {
 	addresses := slices.DeleteFunc(slices.Clone(s.Members), func(address string) bool { return !d.survey.suppliesApart(s, address) })
-	ctx, cancel := context.WithTimeout(ctx, d.Waits.Point)
+	ctx, cancel := context.WithTimeout(ctx, d.Waits.Point+2*d.span(s))
 	defer cancel()
 	list := make([]contender, len(addresses))
 	var all sync.WaitGroup

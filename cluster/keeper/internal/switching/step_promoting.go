@@ -31,6 +31,7 @@ func (d *driver) promoting(ctx context.Context, s *fsm.Switch) outcome {
 	var told time.Time
 	err := d.retry(ctx, d.Waits.Role, func(error) bool { return false }, func(ctx context.Context) error {
 		promoted, err := d.orderAgent(ctx, s.ToAddress, api.PromoteDatasource, d.meta(), body)
+		d.promoted = promoted.Commits
 		if err == nil && promoted.ReadOnly {
 			err = api.Errorf(api.NotReady, "%s is still read-only", s.ToAddress)
 		}

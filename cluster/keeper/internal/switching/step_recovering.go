@@ -9,10 +9,18 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// recovering releases the held writes to the new primary.
+// recovering releases the held writes to the new primary. The step lasts until they can commit, so its end is that of the pause.
 func (d *driver) recovering(ctx context.Context, s *fsm.Switch) outcome {
 	n, err := d.recoverProxies(ctx, s, s.To, candidate(s))
-	return next(fsm.StateRepointing, noteOf(fmt.Sprintf("%d proxies write again", n), err))
+	note := noteOf(fmt.Sprintf("%d proxies write again", n), err)
+	if d.promoted != nil {
+		d.repointRest(ctx, s) // the first acknowledgement may have to come from one of them
+		d.pause.CommitsWaited = !d.awaitCommits(ctx, s)
+	}
+	if d.pause.CommitsWaited {
+		note += "; no replica is known to acknowledge their commits yet"
+	}
+	return next(fsm.StateRepointing, note)
 }
 
 // recoverProxies lets every proxy write to the primary. A proxy that missed an order is pointed first.

@@ -48,21 +48,10 @@ func (d *driver) repointing(ctx context.Context, s *fsm.Switch) outcome {
 	if d.followed == nil { // another leader promoted
 		d.early = d.firstFollowers(s)
 	}
+	d.repointRest(ctx, s)
 	meta := d.meta()
 	ctx, cancel := context.WithTimeout(ctx, d.Waits.Repoint)
 	defer cancel()
-	var late []string
-	for _, address := range followers(s) {
-		if !slices.Contains(d.early, address) {
-			late = append(late, address)
-		}
-	}
-	rest := d.begin(func() (int, error) {
-		if len(late) > 0 {
-			wait.Sleep(ctx, d.Waits.Release)
-		}
-		return d.repoint(ctx, s, late, meta, d.Waits.Repoint)
-	})
 	if d.followed != nil {
 		<-d.followed.done
 	}
@@ -70,8 +59,8 @@ func (d *driver) repointing(ctx context.Context, s *fsm.Switch) outcome {
 		d.followed = d.begin(func() (int, error) { return d.repoint(ctx, s, d.early, meta, d.Waits.Repoint) })
 		<-d.followed.done
 	}
-	<-rest.done
-	n, err := d.followed.n+rest.n, errors.Join(d.followed.err, rest.err)
+	<-d.rest.done
+	n, err := d.followed.n+d.rest.n, errors.Join(d.followed.err, d.rest.err)
 	if err != nil {
 		if ctx.Err() == nil {
 			d.Env.Log.Warn("not every replica follows the new primary", "switch", s.ID, "error", err)
@@ -79,6 +68,21 @@ func (d *driver) repointing(ctx context.Context, s *fsm.Switch) outcome {
 		return next(fsm.StateDone, fmt.Sprintf("%d replicas follow %s; not yet, their agents go on: %s", n, s.ToAddress, display.Line(err)))
 	}
 	return next(fsm.StateDone, fmt.Sprintf("%d replicas follow %s", n, s.ToAddress))
+}
+
+// repointRest starts to repoint the servers that did not follow during the promotion, once.
+func (d *driver) repointRest(ctx context.Context, s *fsm.Switch) {
+	if d.rest != nil {
+		return
+	}
+	meta := d.meta()
+	late := slices.DeleteFunc(followers(s), func(address string) bool { return slices.Contains(d.early, address) })
+	d.rest = d.begin(func() (int, error) {
+		if len(late) > 0 {
+			wait.Sleep(ctx, d.Waits.Release)
+		}
+		return d.repoint(ctx, s, late, meta, d.Waits.Repoint)
+	})
 }
 
 // repoint orders servers to follow the new primary. It does not wait for an absent or silent agent, except briefly after

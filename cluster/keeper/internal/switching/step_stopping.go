@@ -23,8 +23,9 @@ const recheck = 20 * time.Millisecond
 // candidate, and every proxy stopped or without a lease.
 func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 	drain := time.Duration(s.Settings.DrainTimeout)
-	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise+d.Waits.Point+triesTime(s))
+	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise+d.parkingTime(s)+triesTime(s))
 	defer cancel()
+	defer d.beginHold() // a rollback holds writes too
 	prepared, err := d.prepare(ctx, s)
 	switch {
 	case d.aborted() != nil:
@@ -33,6 +34,7 @@ func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 		return undo(fsm.StateRollingBack, err)
 	}
 	d.park(ctx, s)
+	d.beginHold() // R4: before any order to stop
 	stopped, err := d.drainProxies(ctx, s)
 	switch {
 	case d.aborted() != nil:
