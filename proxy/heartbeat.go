@@ -182,6 +182,7 @@ func (p *Proxy) take(sent lease.Instant, answer api.HeartbeatAnswer) error {
 
 // take passes a grant to the group's gate, read servers and feed.
 func (g *group) take(grant api.Grant, sent, until lease.Instant) error {
+	g.beatTook.Store(int64(lease.Since(sent)))
 	err := g.grant(grant, until)
 	if err == nil && g.snapshot().Stamp == grant.Stamp { // a stale grant was ignored
 		g.confirmed.Answered(sent)
