@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/markers"
 )
 
@@ -108,6 +109,22 @@ func (r outcomeRig) notCommitted() {
 
 func (r outcomeRig) acknowledgements() {
 	const secondTry = "innodb_lock_wait_timeout"
+	writeAlone := func(r outcomeRig) (undo func()) { // R44
+		g, _ := r.dir.LookupGroup("main")
+		primary, _, _ := r.gate.Current()
+		g.Confirmed.Follow(primary, api.Confirmed{Era: "1", Lossless: "whole", Alone: true})
+		r.a.exec(r.t, "SET GLOBAL rpl_semi_sync_master_enabled=0")
+		return r.admin("SET GLOBAL rpl_semi_sync_master_enabled=1")
+	}
+	r.run("a primary that writes alone needs no acknowledgement", func(t *testing.T, r outcomeRig) {
+		defer writeAlone(r)()
+		r.want(r.last(pay, lostOK), 0, 1, "1 0 0")
+	})
+	r.run("writing alone ends during the bar", func(t *testing.T, r outcomeRig) {
+		defer writeAlone(r)()
+		r.want(r.last(pay, lostOK, linkFault{barText, delayCommand, func() { r.historyIs("whole") }},
+			linkFault{secondTry, delayCommand, func() { r.historyIs("other") }}), packet.CodeOutcomeUnknown, 1, "0 0 1")
+	})
 	r.run("semi-sync is turned off during the bar", func(t *testing.T, r outcomeRig) {
 		defer r.admin("SET GLOBAL rpl_semi_sync_master_enabled=1")()
 		r.want(r.last(pay, lostOK, linkFault{barText, delayCommand, r.admin("SET GLOBAL rpl_semi_sync_master_enabled=0")},
