@@ -53,8 +53,7 @@ func mayRestart(latest keepers.Answer, server health.Status, now time.Time) erro
 	heard := latest.Heard && latest.Answered.After(server.DiedAt) && now.Sub(latest.Answered) < keepers.MaxSilence
 	settled := len(latest.Grants) == 0 || m.Stamp.Step == api.StepIdle || m.Stamp.Generation == 0
 	known := min(now.Sub(server.DiedAt), now.Sub(latest.Since))
-	// R44: no automatic failover replaces a lossless primary that waits for no replica.
-	alone := len(latest.Grants) > 0 && latest.Grants[0].Degraded && latest.Grants[0].Policy == api.PolicyLossless
+	alone := len(latest.Grants) > 0 && replication.PrimaryAlone(latest.Grants[0]) // no automatic failover follows
 	switch {
 	case m.Lost():
 		return nil

@@ -283,6 +283,9 @@ func (l *Loop) changeRole(ctx, yielding context.Context, p plan, grant api.Grant
 				l.Log.Debug("whether the source of before is the primary under another name is not known", "error", unseen)
 			}
 			result, err = l.Follower.Follow(ctx, source)
+			if unstored := l.Follower.StoreLostSource(ctx, grant, source, err); unstored != nil {
+				err = errors.Join(err, unstored)
+			}
 		}
 		now, wrong = l.Follower.Followed(result, source), "this server does not follow "+primary
 		if errors.Is(err, mysql.ErrWaitingForAck) {

@@ -30,6 +30,7 @@ func TestMySQLWriteAlone(t *testing.T) {
 }
 
 func writeAlone(t *testing.T, flavor string) {
+	testkit.Need(t, "nsenter")
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -57,6 +58,9 @@ func writeAlone(t *testing.T, flavor string) {
 	}
 }
 
+// firstServerHost follows the hosts of the keepers and the proxy.
+const firstServerHost = 4
+
 // twoServers is a site whose group has write_alone. Nobody stops a server for a clone, so a server that needs one fails the test.
 type twoServers struct {
 	*site
@@ -76,16 +80,18 @@ func (s *twoServers) crashes() {
 }
 
 func (s *twoServers) stopsAndGaps() {
-	const replicaHost, hosts = 5, 7
-	cut := map[fault.Pair]fault.Rule{}
-	for other := range hosts {
-		if other != replicaHost {
-			cut[fault.Pair{From: other, To: replicaHost}] = fault.Rule{Cut: true}
-			cut[fault.Pair{From: replicaHost, To: other}] = fault.Rule{Cut: true}
-		}
-	}
-	s.survives("the replica's gap", func() { s.must(s.Fleet.Net().Set(cut)) })
-	s.must(s.Fleet.Net().Set(nil))
+	const replicaHost = firstServerHost + 1
+	s.survives("the replica's gap", func() { s.isolate(replicaHost) })
+	s.isolate()
+	s.paired(0)
+	s.survives("the replica's gap during a slow election", func() { // R43
+		s.isolate(replicaHost, 0, 1)
+		s.await("the primary's lease ends", func(context.Context) error {
+			return expect(strings.Contains(s.Agents[0].LogTail(20), "read_only=1 is pending"), "its agent has not said so")
+		})
+		s.isolate(replicaHost, 0)
+	})
+	s.isolate()
 	s.paired(0)
 	s.survives("the replica's stop", func() { s.stop(1) })
 	s.must(s.RestartServer(s.Context(), 1))
@@ -108,11 +114,18 @@ func (s *twoServers) powerCuts() {
 	s.paired(1)
 }
 
-// loneWriterLost returns to a former primary, which is outside the semi-sync set.
+// loneWriterLost loses the survivor of a failover before the former primary is back: first for a while, then for good.
 func (s *twoServers) loneWriterLost() {
 	s.survives("the primary's crash", func() { s.must(s.Servers[0].Kill()) })
 	s.cutHost(1)
 	s.must(s.RestartServer(s.Context(), 0))
+	s.must(s.Fleet.AwaitDryRun(s.Context(), stage.Group, "--failover", "--policy", "available"))
+	s.powerOn(1)
+	s.paired(1)
+	s.survives("the next primary's crash", func() { s.must(s.Servers[1].Kill()) })
+	s.isolate(firstServerHost)
+	s.cutHost(0)
+	s.must(s.RestartServer(s.Context(), 1))
 	s.says(giveUp, "status")
 	s.must(s.Fleet.AwaitDryRun(s.Context(), stage.Group, "--failover", "--policy", "available"))
 	err := s.Zeroctl(s.Context(), nil, "switch", "start", "--group", stage.Group, "--failover", "--reason", "lost")
@@ -122,8 +135,19 @@ func (s *twoServers) loneWriterLost() {
 	s.write(1)
 }
 
-// survives causes a loss while a client writes. The client must see no error, and the survivor must then write alone.
+// survives causes a loss while a client writes. The survivor must then write alone.
 func (s *twoServers) survives(what string, loss func()) {
+	s.Helper()
+	s.write(5)
+	s.underLoad(what, func() {
+		s.says("spare server;", "status") // the end of what the group has
+		loss()
+	})
+	s.says("would stop writes, because it writes alone", "status")
+}
+
+// underLoad writes during an event and after it. The client must see no error.
+func (s *twoServers) underLoad(what string, event func()) {
 	s.Helper()
 	var (
 		client  sync.WaitGroup
@@ -131,7 +155,6 @@ func (s *twoServers) survives(what string, loss func()) {
 		longest time.Duration
 		err     error
 	)
-	s.write(5)
 	client.Go(func() {
 		for left, tick := 20, time.Tick(time.Millisecond); left > 0 && err == nil; <-tick {
 			ctx, cancel := context.WithTimeout(s.Context(), patience)
@@ -145,21 +168,19 @@ func (s *twoServers) survives(what string, loss func()) {
 			}
 		}
 	})
-	s.says("spare server;", "status") // the end of what the group has
-	loss()
-	ended.Store(true)
-	client.Wait()
+	stop := func() { ended.Store(true); client.Wait() }
+	defer stop()
+	event()
+	stop()
 	s.Logf("%s: the longest write took %v", what, longest)
 	s.must(err)
-	s.says("would stop writes, because it writes alone", "status")
 }
 
 // paired waits until a failover would be lossless again, and counts the rows on both servers.
 func (s *twoServers) paired(primary int) {
 	s.Helper()
-	s.says("has automatic failover, lossless", "status")
+	s.underLoad("the return", func() { s.says("has automatic failover, lossless", "status") })
 	s.must(expect(s.group().Writable == primary, "the primary is not %s", s.Servers[primary].Name()))
-	s.write(1)
 	s.must(s.CaughtUp(s.Context(), primary))
 	for i, server := range s.Servers {
 		n := s.count(i)
@@ -177,8 +198,7 @@ func (s *twoServers) group() api.Group {
 func (s *twoServers) stop(i int) {
 	bin, err := s.Fleet.BinDir(s.Context())
 	s.must(err)
-	r, err := s.Fleet.Run(s.Context(), filepath.Join(bin, "zeroagent"), "hand-over", "--data", filepath.Join(s.Agents[i].Dir(), "data"))
-	s.must(errors.Join(err, expect(r.Code == 0, "hand-over: %s", r.Stderr)))
+	s.beside(s.Agents[i], filepath.Join(bin, "zeroagent"), "hand-over", "--data", filepath.Join(s.Agents[i].Dir(), "data"))
 	s.must(s.Servers[i].Stop(s.Context()))
 }
 
@@ -186,13 +206,31 @@ func (s *twoServers) stop(i int) {
 func (s *twoServers) cutHost(i int) {
 	s.must(errors.Join(s.Agents[i].Kill(), s.Servers[i].Kill()))
 	if other := s.Agents[1-i]; other.Running() { // its mount namespace holds the volumes too
-		r, err := s.Fleet.Run(s.Context(), "nsenter", "--mount", "--target", strconv.Itoa(other.PID()),
-			"umount", s.Servers[i].DataDir(), filepath.Join(s.Agents[i].Dir(), "data"))
-		s.must(errors.Join(err, expect(r.Code == 0, "umount: %s", r.Stderr)))
+		s.beside(other, "umount", s.Servers[i].DataDir(), filepath.Join(s.Agents[i].Dir(), "data"))
 	}
 	for _, volume := range s.volumes[3*i+1 : 3*i+3] {
 		s.must(volume.PowerCut(false))
 		s.must(volume.Restore())
 	}
 	s.boot()
+}
+
+// beside runs a command with an agent's mounts and boot id.
+func (s *twoServers) beside(agent *fleet.Agent, command ...string) {
+	r, err := s.Fleet.Run(s.Context(), "nsenter", append([]string{"--mount", "--target", strconv.Itoa(agent.PID())}, command...)...)
+	s.must(errors.Join(err, expect(r.Code == 0, "%v: %s", command, r.Stderr)))
+}
+
+// isolate cuts all links of these hosts, and heals the others. The keepers have the first three hosts.
+func (s *twoServers) isolate(hosts ...int) {
+	cut := map[fault.Pair]fault.Rule{}
+	for _, host := range hosts {
+		for other := range len(s.Keepers) + len(s.Proxies) + len(s.Servers) {
+			if other != host {
+				cut[fault.Pair{From: other, To: host}] = fault.Rule{Cut: true}
+				cut[fault.Pair{From: host, To: other}] = fault.Rule{Cut: true}
+			}
+		}
+	}
+	s.must(s.Fleet.Net().Set(cut))
 }

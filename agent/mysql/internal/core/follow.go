@@ -34,6 +34,8 @@ type Source struct {
 	Known bool
 	// Unrecorded means that no failover needs the relay log. Follow then keeps a MASTER_DELAY (see keepUnserved).
 	Unrecorded bool
+	// Stopped makes a MySQL server without a source store this one, and start no thread. It needs no comparison.
+	Stopped bool
 	// Ready, if set, is called before Follow does more than stop replication. Its error fails Follow.
 	Ready func(context.Context) error
 }

@@ -31,6 +31,9 @@ func (t steps) Follow(ctx context.Context, c *core.Session, src core.Source, f *
 	if err != nil {
 		return err
 	}
+	if src.Stopped {
+		return t.storeSource(ctx, c, r, options, f)
+	}
 	same := r != nil && (src.Known || r.Source() == src.Address())
 	already, err := t.follows(ctx, c, r, src)
 	if err != nil {
@@ -65,6 +68,21 @@ func (t steps) Follow(ctx context.Context, c *core.Session, src core.Source, f *
 		return err
 	}
 	return t.Explained(ctx, src, t.finishFollowing(ctx, c, src, f))
+}
+
+// storeSource makes a former primary a replica whose threads are stopped. It leaves a replica alone, because the change would
+// delete its relay log.
+func (s *Server) storeSource(ctx context.Context, c *core.Session, r *core.Replication, options []string, f *core.Following) error {
+	if r != nil {
+		return nil
+	}
+	if err := noClientWaits(ctx, c); err != nil {
+		return err
+	}
+	if err := s.demote(ctx, c, f); err != nil {
+		return err
+	}
+	return c.Exec(ctx, "store the source", changeSource+strings.Join(append(options, "SOURCE_AUTO_POSITION=1"), ", "))
 }
 
 func (s *Server) fenceUnlessFenced(ctx context.Context, c *core.Session) error {

@@ -58,6 +58,9 @@ func (v Survey) screenErrants(g *fsm.HostGroup, list []contender) {
 	if g == nil || !g.IsMySQL() {
 		return
 	}
+	if g.Degraded.Alone && len(list) == 1 {
+		return // only a forced failover promotes it, and a former primary with unacknowledged commits may be all that is left
+	}
 	known := v.Replicas.PrimaryHad(g)
 	if !known.IsMySQL() {
 		return // only the agents can tell

@@ -76,7 +76,11 @@ func (d *driver) lostByJoining(s *fsm.Switch, address string) string {
 	if d.survey.membership(s.Group, address) == fsm.ReplicaMember {
 		return ""
 	}
-	if g := d.Env.Store.State().Group(s.Group); g != nil && g.ZonesRelaxed.On {
+	g := d.Env.Store.State().Group(s.Group)
+	if g != nil && g.Degraded.Alone {
+		return "what " + s.FromAddress + " has written alone"
+	}
+	if g != nil && g.ZonesRelaxed.On {
 		return fmt.Sprintf("what only %s and the replicas outside its zone have", s.FromAddress)
 	}
 	return fmt.Sprintf("%s was silent since the host group was thawed: what only that server has, or one that these keepers do not know", s.FromAddress)
