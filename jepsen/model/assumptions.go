@@ -192,6 +192,10 @@ func Assumptions() []Assumption {
 			Note: "Nothing can tell a lost host from one that was shut down and then lost.",
 		},
 		{
+			Rules: list("R45"), Text: "InnoDB stores a transaction's GTID with its commit, and creates its temporary tablespaces anew before each crash recovery.",
+			Note: "Nothing can check this on a running server.",
+		},
+		{
 			Rules: list("R24", "R33", "R34"), Text: "A group has one flavour, and each MySQL server has a `server_uuid` of its own and a set of bounded length.",
 			Kinds: list("flavor-differs", "too-old-for-mysql", "server-uuid-twice", "transactions-skipped", "gtid-set-long"),
 		},

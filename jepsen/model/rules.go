@@ -375,6 +375,19 @@ func Rules() []Rule {
 			},
 			Without: "The primary writes while its replica is down and then dies, and a failover promotes the replica without those writes.",
 		},
+		{
+			ID: "R45", Title: "Only commits that still waited are cut",
+			Text: "After a committed lossless failover, an agent cuts from its crashed MySQL primary's binary log only InnoDB transactions that waited for an acknowledgement, and that the new primary lacks.",
+			Details: []string{
+				"No semi-sync replica had received them when the failover stopped it, whatever later failovers have given up.",
+				"The agent has stored since when the process's commits waited. A degraded group, a lone writer, semi-sync off, an unmanaged replica that acknowledges and a shutdown each end that record.",
+				"One DDL, XA transaction, statement or write to another engine among them refuses the whole cut.",
+				"No server has started since the crash, and none can start during the cut, because a recovery commits without storing a GTID.",
+				"The transactions are saved first. One that InnoDB had committed stays in gtid_executed, so the server is errant (R33).",
+				"The server gets a new server_uuid unless the failover asked every other server, and nothing else read the binary log.",
+			},
+			Without: "An old primary rejoins with rows that no GTID names, or deletes the only copy of an acknowledged write.",
+		},
 	}
 	for i := range rules {
 		for _, m := range Mutants() {
