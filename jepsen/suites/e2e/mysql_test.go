@@ -49,7 +49,7 @@ func TestMySQLFleet(t *testing.T) {
 	if *long {
 		acts = append(acts, []act{
 			{"L1 a shutdown with the hook ends in a failover", func(t *testing.T, ctx context.Context) { s.shutDownUnderLoad(t, ctx, true) }},
-			{"P1 a crashed primary is failed over and rebuilt", s.crashedAndRebuilt},
+			{"P1 a crashed primary is failed over, and its binary log is cut", s.crashedAndCut},
 			{"P2 an errant replica stops acknowledging", s.errantReplica},
 			{"L4 a claimed GTID stays errant", s.claimedGTID},
 			{"a primary with an older image reopens only under a new UUID", s.reopensUnderNewUUID},
@@ -154,8 +154,8 @@ func (s *scene) namedChannel(t *testing.T, ctx context.Context) {
 	succeeds(t, server.Exec(ctx, "RESET REPLICA ALL FOR CHANNEL 'other'"))
 }
 
-// crashedAndRebuilt: recovery commits what no replica has, so the old primary returns by a clone.
-func (s *scene) crashedAndRebuilt(t *testing.T, ctx context.Context) {
+// crashedAndCut: recovery rolls back what no replica has, so the old primary returns without a clone, which would end its process.
+func (s *scene) crashedAndCut(t *testing.T, ctx context.Context) {
 	old, _ := s.others(t, ctx)
 	l := s.underLoad(t, ctx)
 	s.lockReplicasOut(t, ctx, old)
@@ -166,8 +166,8 @@ func (s *scene) crashedAndRebuilt(t *testing.T, ctx context.Context) {
 		t.Errorf("the old primary is %q, want %q", record.Fenced, api.FencedDead)
 	}
 	s.startServer(t, ctx, old)
-	s.expectClones(old)
-	s.savedAndRebuilt(t, ctx, old)
+	s.letReplicasIn(t, ctx, old)
+	s.allFollow(t, ctx)
 	l.endWhole(t, ctx)
 }
 

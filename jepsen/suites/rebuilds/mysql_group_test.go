@@ -3,7 +3,6 @@ package rebuilds
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -45,15 +44,17 @@ func (h *host) shows(query, want string) {
 	})
 }
 
+const insertStranded = "INSERT INTO app.t (v) VALUES ('stranded')"
+
 // strand leaves a commit waiting on the primary, which no replica receives until the returned function is called.
-func (s *scene) strand(primary *host, replicas ...*host) (release func()) {
+func (s *scene) strand(primary *host, transaction string, replicas ...*host) (release func()) {
 	for _, h := range replicas {
 		s.must(h.agent.Pause(s.Context())) // it would start the receiver again
 		h.sql("STOP REPLICA IO_THREAD")
 	}
 	var waiting sync.WaitGroup
 	ctx := s.Context()
-	waiting.Go(func() { _ = primary.db.Exec(ctx, "INSERT INTO app.t (v) VALUES ('stranded')") }) // the server may be killed
+	waiting.Go(func() { _ = primary.db.Exec(ctx, transaction) }) // the server may be killed
 	primary.shows("SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME='Rpl_semi_sync_source_wait_sessions'", "1")
 	return func() {
 		for _, h := range replicas {
@@ -85,22 +86,20 @@ func TestMySQLAutoClone(t *testing.T) {
 		s.settled(old)
 	})
 	s.run("H6 a candidate has purged what a replica lacks", func() { s.purgedCandidate(old, b, c) })
-	s.run("P1 the old primary has recovered an unacknowledged commit", func() {
+	s.run("P1 an unacknowledged commit is cut", func() { s.cutsAndRejoins(old, b, c) })
+	s.run("P1 the old primary has recovered an unacknowledged XA commit", func() {
 		old.sql("XA START 'x','y',7", "INSERT INTO app.t (v) VALUES ('prepared')", "XA END 'x','y',7", "XA PREPARE 'x','y',7") // its lock outlasts the crash
-		uuid, release := old.value("SELECT @@server_uuid"), s.strand(old, b, c)
+		uuid, release := old.value("SELECT @@server_uuid"), s.strand(old, "XA START 's';"+insertStranded+"; XA END 's'; XA COMMIT 's' ONE PHASE", b, c)
 		s.must(old.db.Kill())
 		release()
-		s.await(func() error { return s.switchover("--failover", "--to", b.index) })
-		b.shows("SELECT @@read_only", "0")
+		s.failOverTo(b)
 		stop := s.write(b)
 		b.sql("XA COMMIT 'x','y',7")
-		s.must(old.db.Start(s.Context()))
-		old.db.ExpectEnd()
+		old.restart()
 		old.ends("done")
 		s.settled(b)
 		stop()
-		s.sh(`cd db1/agent/errant/errant-*; PATH=%s:$PATH; eval "$(sed -n 's/^show them: //p' errant.txt)" | grep "'stranded'"`,
-			filepath.Dir(testkit.MySQLProgram("mysqlbinlog")))
+		old.savedStranded("errant-*")
 		s.must(expect(old.value("SELECT @@server_uuid") != uuid, "the errant GTID would name a second transaction"))
 		s.switchTo(old)
 		old.sql("INSERT INTO app.t (v) VALUES ('after the switch')")
