@@ -46,7 +46,7 @@ type aloneState struct {
 	Off, Dead        bool
 
 	Record           aloneRecord
-	Grants           [2]aloneRecord // on their way, and delivered any number of times
+	Late             aloneRecord // a grant on its way, which may be delivered any number of times
 	Acted            uint8
 	Target, TargetOf uint8 // TargetOf is a version of the record; 0: no position was read
 
@@ -76,8 +76,8 @@ func aloneSteps(without string) steps[aloneState] {
 		record(without != "ThawAssumesAlone", "the keepers are restored", catchesUp)
 		record(without == "ThawAssumesAlone", "the keepers are restored", paired)
 		step(runs && without == "RecordFirst", "the agent stops waiting", func(n *aloneState) { n.Off = true })
-		for i, grant := range s.Grants {
-			step(true, "a grant is sent", func(n *aloneState) { n.Grants[i] = s.Record })
+		step(true, "a grant is delayed", func(n *aloneState) { n.Late = s.Record })
+		for _, grant := range []aloneRecord{s.Record, s.Late} {
 			step(runs && (grant.Version >= s.Acted || without == "GrantsInOrder"), "the agent acts on a grant", func(n *aloneState) {
 				n.Acted, n.Off = grant.Version, grant.Mode == writesAlone
 			})
@@ -89,7 +89,7 @@ func aloneSteps(without string) steps[aloneState] {
 
 		answer := mode
 		if without == "KeepersSpeakLast" {
-			answer = s.Grants[0].Mode
+			answer = s.Late.Mode
 		}
 		step(runs, "a proxy reads a marker or the binary log", func(n *aloneState) { n.Read = s.Written })
 		step(answer == writesAlone || answer == catchesUp && without == "NotWhileRestoring", "the proxy passes it on", func(n *aloneState) {
