@@ -37,7 +37,7 @@ func TestJudge(t *testing.T) {
 		{"alter", outcome{Unfinished: true}, void},
 		{"alter", outcome{Unfinished: true, Fleet: cost{Calls: 4}}, broken},
 	} {
-		got, reasons := judge(drawn(t, 1, 1, tt.kind)[0].kind, tt.o)
+		got, reasons := judge(drawn(t, 1, 1, tt.kind)[0].kind, tt.o, defaultAllowance)
 		if got != tt.want || (got == passed) != (len(reasons) == 0) {
 			t.Errorf("%s with %+v: %s %q, want %s", tt.kind, tt.o, got, reasons, tt.want)
 		}
