@@ -61,7 +61,7 @@ func mayRestart(latest keepers.Answer, server health.Status, now time.Time) erro
 		return errors.New("no keeper has answered since the server died: whether it is still the primary is not known")
 	case !settled:
 		return fmt.Errorf("a switch is open, and takes the role away or gives it back (stamp %s)", m.Stamp)
-	case len(latest.Grants) > 0 && latest.Grants[0].NoFailover:
+	case latest.NoFailover:
 		return nil
 	case known < startAfter && !alone:
 		return fmt.Errorf("the keepers have known for %v that the server is dead, and may take another within %v", known.Round(time.Millisecond), startAfter)

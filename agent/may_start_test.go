@@ -35,7 +35,7 @@ func TestMayRestart(t *testing.T) {
 			{"none now", func(w *keepers.Answer, _ *health.Status) { w.Answered = now.Add(-2 * keepers.MaxSilence) }, "no keeper has answered"},
 			{"it died a moment ago", func(_ *keepers.Answer, s *health.Status) { s.DiedAt = now.Add(-time.Millisecond) }, "may take another"},
 			{"and no failover can follow", func(w *keepers.Answer, s *health.Status) {
-				s.DiedAt, w.Grants = now.Add(-time.Millisecond), []api.Grant{{NoFailover: true}}
+				s.DiedAt, w.NoFailover = now.Add(-time.Millisecond), true
 			}, ""},
 			{"keepers came back a moment ago", func(w *keepers.Answer, _ *health.Status) { w.Since = now }, "may take another"},
 			{"a switch is open", func(w *keepers.Answer, s *health.Status) {

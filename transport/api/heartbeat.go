@@ -97,6 +97,9 @@ type HeartbeatAnswer struct {
 	OldKeepers  []string      `json:"oldKeepers,omitempty"`  // to a proxy: the keepers that list no instances
 	Instance    bool          `json:"instance,omitempty"`    // to a proxy: the sender is listed as an instance, and not under its name
 	Others      *OtherProxies `json:"others,omitempty"`      // to a proxy that asks; nil: unknown
+
+	// NoFailover tells a dead primary's agent that automatic failover is blocked, so that the server's start need not wait for one.
+	NoFailover bool `json:"noFailover,omitempty"`
 }
 
 // OtherProxies counts the proxies of a cluster besides the one that asks.
@@ -186,8 +189,6 @@ type Grant struct {
 
 	Membership *Membership `json:"membership,omitempty"` // to a replica's agent; nil from an older keeper
 
-	// NoFailover tells a dead primary's agent that automatic failover is blocked, so that the server's start need not wait for one.
-	NoFailover bool `json:"noFailover,omitempty"`
 }
 
 // Membership says whether a host group could rely on a replica if another server stopped now.

@@ -48,6 +48,8 @@ type Answer struct {
 	Answered time.Time     // when the answer came; before the first, when the agent started
 	Since    time.Time     // start of the unbroken contact
 	Conflict string        // why the keepers refuse this agent; empty: they do not
+
+	NoFailover bool // see api.HeartbeatAnswer
 }
 
 // NewContact returns a contact without a link. timeout bounds each call of Ask.
@@ -71,7 +73,7 @@ func (c *Contact) Record(answer api.HeartbeatAnswer) {
 		c.last.Since = now
 	}
 	c.last.Heard, c.last.Answered, c.last.Grants, c.last.Moment = true, now, answer.Grants, answer.Moment
-	c.last.Conflict, c.last.Voters = "", answer.Voters
+	c.last.Conflict, c.last.Voters, c.last.NoFailover = "", answer.Voters, answer.NoFailover
 	if answer.IntervalMS > 0 {
 		c.last.Interval = max(time.Duration(min(answer.IntervalMS, MaxBeat.Milliseconds()))*time.Millisecond, MinBeat)
 	}

@@ -1,14 +1,13 @@
 package fleet
 
-import "github.com/zerokeeper/zero/fsm"
+import (
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
 
-// noFailoverFollows reports whether a group's primary is dead, and the last failover blocks the next for longer than the
-// server's start would wait for it. The block does not apply to a clean stop, or to a failover that supersedes a switch.
-func (s *Server) noFailoverFollows(g *fsm.HostGroup) bool {
-	beat := s.fleet.Presence.Agent(g.Datasources[g.Writable])
-	if !beat.Dead || beat.Stopping != "" || g.OpenSwitch != "" {
-		return false
-	}
+// noFailoverFollows reports whether a dead primary keeps its role for longer than its start would wait for a failover: it has
+// written alone (R44), or the last failover blocks the next. That block does not apply to a clean stop.
+func (s *Server) noFailoverFollows(g *fsm.HostGroup, primary api.AgentHeartbeatRequest) bool {
 	blocking, _ := g.AckPending(s.env.Now().Add(s.times.Lease).UnixNano())
-	return blocking != ""
+	return g.Degraded.Alone || blocking != "" && primary.Stopping == ""
 }

@@ -112,7 +112,6 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		if one.Primary.Address == address {
 			one.Lost = s.fleet.Presence.lostReplicas(state, g)
 			one.Events = s.eventsToWake(state, g)
-			one.NoFailover = s.noFailoverFollows(g)
 			_, one.ClosedForClone = s.closedForClone(state, g)
 		} else {
 			tellVerdict(&one, s.describe(state, g, address))

@@ -135,7 +135,7 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 	if g, i := s.env.Store.State().GroupOf(c.Body.Address); c.Body.Dead && g != nil && i == g.Writable && g.OpenSwitch == "" && !g.Rewind.Holds() {
 		// A dead server needs no lease. Ask again at once, because a failover needs several such reports in a row.
 		soon := max(s.times.HeartbeatInterval.Milliseconds()/16, 1)
-		return s.withVoters(api.HeartbeatAnswer{Seq: c.Body.Seq, Status: fsm.StatusUp, IntervalMS: soon, Grants: []api.Grant{}}, nil)
+		return s.withVoters(api.HeartbeatAnswer{Seq: c.Body.Seq, Status: fsm.StatusUp, IntervalMS: soon, Grants: []api.Grant{}, NoFailover: s.noFailoverFollows(g, c.Body)}, nil)
 	}
 	by := process{agentHolder(c.Body.Address), hello.Incarnation}
 	return s.withVoters(s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, _ bool) (api.HeartbeatAnswer, []string) {
