@@ -3,26 +3,31 @@ package agent
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// lookAtFence gathers what decides whether the server may outlive its lease (R43).
-func (a *Agent) lookAtFence(ctx context.Context, db *mysql.Server) (lease.Look, error) {
-	grants := a.contact.Grants()
-	if len(grants) == 0 || !db.ManagesSemiSync() {
+// fenceWitness tells the lease whether the server may outlive it (R43). It sends only one query of its own, because its first
+// answer must come before the kill. The rest is from the regular checks.
+type fenceWitness struct {
+	*Agent
+	own *mysql.Server
+}
+
+func (w fenceWitness) Known() (lease.Look, error) {
+	grants := w.contact.Grants()
+	if len(grants) == 0 || !w.own.ManagesSemiSync() {
 		return lease.Look{}, errors.New("no keeper is known to manage its semi-sync")
 	}
-	state, err := a.server.Probe(ctx)
-	if err != nil {
-		return lease.Look{}, err
-	}
-	look := lease.Look{SemiSync: state.SemiSync, Grant: grants[0], Newest: a.failsafe.Newest(grants[0].HostGroup)}
-	look.Stranger, err = a.strangers.Present(ctx, db, grants[0])
-	if err != nil {
-		return lease.Look{}, err
-	}
-	look.Pending, err = mysql.FencePending(ctx, db)
-	return look, err
+	now := w.server.Status()
+	look := lease.Look{SemiSync: now.LastSemiSync, Age: time.Since(now.ProbedAt), Grant: grants[0], Newest: w.failsafe.Newest(grants[0].HostGroup)}
+	look.Stranger = w.strangers.Suspected()
+	return look, nil
+}
+
+func (w fenceWitness) Pending(ctx context.Context) (bool, error) {
+	defer w.server.Recheck()
+	return mysql.FencePending(ctx, w.own)
 }

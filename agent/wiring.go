@@ -71,7 +71,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 			p, err := db.Attach(ctx, a.server.DataDir())
 			return err == nil && lease.Unreachable(p.PID)
 		}
-		fencer.Look = func(ctx context.Context) (lease.Look, error) { return a.lookAtFence(ctx, db) }
+		fencer.Witness = fenceWitness{a, db}
 		a.follower.Accounts = db
 		a.loops = append(a.loops, (&shutdown.Announcer{Dir: cfg.DataDir, Boot: boot, Status: a.server.Status, Contact: a.contact, Log: a.log}).Run)
 		a.loops = append(a.loops, (&shutdown.Watcher{Database: db, Server: a.server, Log: a.log}).Run)

@@ -72,13 +72,14 @@ type Server struct {
 	vanished bool      // the server answered the last check, but had no process
 	bypassAt time.Time // when the accounts were last checked
 
-	mu         sync.Mutex  // taken before the locks of the alarms, the lease and the memory
-	state      mysql.State // from the last probe or action
-	changes    uint64      // counts the actions that changed state
-	probed     bool        // state comes from a probe
-	probedAt   time.Time   // when the server last answered a probe
-	trouble    error       // why the last probe failed
-	identity   string      // as last seen
+	mu         sync.Mutex     // taken before the locks of the alarms, the lease and the memory
+	state      mysql.State    // from the last probe or action
+	changes    uint64         // counts the actions that changed state
+	probed     bool           // state comes from a probe
+	probedAt   time.Time      // when the server last answered a probe
+	semiSync   mysql.SemiSync // of that answer
+	trouble    error          // why the last probe failed
+	identity   string         // as last seen
 	seen       Description
 	empty      bool // as last seen
 	pid        int  // 0: not known
@@ -126,6 +127,7 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 		return state, convert.Error(err)
 	}
 	s.identity, s.empty, s.probedAt = state.Identity, state.Empty, time.Now()
+	s.semiSync = state.SemiSync
 	s.heardOf.look(state.Replication)
 	s.still.look(s.cfg.Now(), state.Commits)
 	s.raiseHighWater(state.Replication)

@@ -29,6 +29,8 @@ type Status struct {
 	Clone    Clone
 	Empty    bool // the server had mysql.EmptyMark when it last answered, or Clone.Deleted (R42)
 
+	LastSemiSync mysql.SemiSync // at ProbedAt
+
 	Hung           time.Duration // a live process has answered nothing for so long
 	Stalled        time.Duration // commits have made no progress for so long, and a failover would help
 	Unacknowledged time.Duration // commits have waited for so long without any acknowledgement
@@ -58,6 +60,7 @@ func (s *Server) Status() Status {
 		Unfit:      cmp.Or(a.raised[finding.ServerUnsupported].Text, a.unfit, a.raised[finding.ErrantTransactions].Text),
 		Unkillable: a.raised[finding.ServerUnkillable].Text, Unsupported: a.raised[finding.ServerUnsupported].Text != "",
 	}
+	now.LastSemiSync = s.semiSync
 	now.ProbedAt, now.Seen, now.ShutDown = s.probedAt, s.seen, s.dead && s.shutDown
 	if now.Empty = s.empty; now.Empty {
 		now.Unfit = IsEmpty

@@ -53,7 +53,7 @@ type Fencer struct {
 	Server     Server
 	EndBackups func()                              // their locks would block the fence
 	Starting   func(context.Context) bool          // optional: the server's process runs, and no client can reach it yet
-	Look       func(context.Context) (Look, error) // optional: without it no server outlives its lease
+	Witness Witness // optional: without it no server outlives its lease
 	Log        hclog.Logger
 }
 
@@ -90,8 +90,10 @@ func (f *Fencer) fence(ctx context.Context) {
 	go setReadOnly()
 	pending := &pendingFence{began: began, waited: began}
 	var watching sync.WaitGroup
-	if f.Look != nil {
-		watching.Go(func() { pending.watch(ctx, f.Look) })
+	if f.Witness != nil {
+		end, times := f.Lease.Term()
+		paused := end != 0 && began > end.Add(-times.Kill)
+		watching.Go(func() { pending.watch(ctx, f.Witness, paused) })
 	}
 	tellPostponed := sync.OnceFunc(func() {
 		f.Log.Warn("the lease is over and read_only=1 is pending: the server keeps running, because no write begins and none is confirmed without a replica")

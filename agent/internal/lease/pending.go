@@ -27,11 +27,19 @@ const (
 	longestStatement = 15 * time.Second
 )
 
+// Witness is the agent's knowledge of a server that is being fenced.
+type Witness interface {
+	// Known does no I/O.
+	Known() (Look, error)
+	// Pending reports whether the statement waits in the server, so that no new write begins.
+	Pending(ctx context.Context) (bool, error)
+}
+
 // Look is what decides whether a fence may stay pending.
 type Look struct {
-	Pending  bool // the statement waits in the server, so no new write begins
+	Age time.Duration // of SemiSync
 	SemiSync mysql.SemiSync
-	Stranger bool      // a server outside the semi-sync set acknowledges
+	Stranger bool      // a server outside the semi-sync set may acknowledge
 	Grant    api.Grant // the last one
 	Newest   api.Stamp // of any grant, order or other agent
 }
@@ -49,7 +57,7 @@ func (k Look) unsafe() error {
 	case !sound:
 		return errors.New(why)
 	case k.Stranger:
-		return errors.New("a server outside the semi-sync set acknowledges its commits")
+		return errors.New("a server outside the semi-sync set may acknowledge its commits")
 	case k.Newest.Epoch > k.Grant.Stamp.Epoch || k.Newest.Generation > k.Grant.Stamp.Generation:
 		return errSwitched
 	}
@@ -70,27 +78,33 @@ type pendingFence struct {
 	unknown error         // why the last look failed
 }
 
-// watch looks at the server until ctx ends. Most fences end before the first look.
-func (p *pendingFence) watch(ctx context.Context, look func(context.Context) (Look, error)) {
+// watch looks at the server until ctx ends. Most fences end before the first query.
+// paused means that the kill was due before the fence began. A host that resumes is slow to answer, and waiting is no worse
+// than a longer pause, so the statement then counts as seen.
+func (p *pendingFence) watch(ctx context.Context, w Witness, paused bool) {
+	known, err := w.Known()
+	known.Age = 0
+	p.note(p.began, known, paused, err)
 	for pause := fenceRetry; wait.Sleep(ctx, pause); pause = lookEvery {
 		asked := clock.Now()
-		found, err := look(ctx)
-		p.note(asked, found, err)
+		pending, unknown := w.Pending(ctx)
+		known, err := w.Known()
+		p.note(asked, known, pending, errors.Join(unknown, err))
 	}
 }
 
-func (p *pendingFence) note(asked clock.Instant, found Look, err error) {
+func (p *pendingFence) note(asked clock.Instant, known Look, pending bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.unknown = err
 	if err != nil {
 		return
 	}
-	p.unsafe = found.unsafe()
-	if found.Pending && asked > p.failed { // a statement that is not pending may just have succeeded
-		p.seen = asked
+	p.unsafe = known.unsafe()
+	if pending && asked > p.failed { // a statement that is not pending may just have succeeded
+		p.seen = max(p.seen, asked.Add(-known.Age))
 	}
-	if found.SemiSync.WaitSessions > 0 {
+	if known.SemiSync.WaitSessions > 0 {
 		p.waited = asked
 	}
 }

@@ -23,6 +23,7 @@ type cutOff struct {
 	mu   sync.Mutex
 	look Look
 	err  error
+unseen bool
 }
 
 func (c *cutOff) SetReadOnly(ctx context.Context) error {
@@ -34,10 +35,45 @@ func (c *cutOff) SetReadOnly(ctx context.Context) error {
 	}
 }
 
-func (c *cutOff) Look(context.Context) (Look, error) {
+func (c *cutOff) Pending(context.Context) (bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.look, c.err
+	return !c.unseen, c.err
+}
+
+func (c *cutOff) Known() (Look, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.look, nil
+}
+
+// newCutOff returns a primary with that much left of its lease.
+func newCutOff(t *testing.T, left time.Duration) *cutOff {
+times := clock.For(clock.Default)
+			l := open(t, config(t), rolestate.Memory{})
+			l.Grant(clock.Now(), times, first)
+			ok(t, l.Await(t.Context()))
+			l.Grant(clock.Now().Add(left-times.Lease), times, first)
+			return &cutOff{lease: l, fails: make(chan struct{}), look: Look{
+				SemiSync: mysql.SemiSync{SourceActive: true, WaitSessions: 1}.SourceOn(),
+				Grant: api.Grant{Policy: api.PolicyLossless, Stamp: first}, Newest: first,
+			}}
+}
+
+// A server that shows no pending statement is killed in time, unless its host was paused beyond that time anyway.
+func TestUnseenFence(t *testing.T) {
+	times := clock.For(clock.Default)
+	for left, want := range map[time.Duration]time.Duration{times.Fence: times.Fence - times.Kill, 0: lookCounts} {
+		simnet.Bubble(t, func(t *testing.T) {
+			server, began := newCutOff(t, left), time.Now()
+			server.unseen = true
+			f := Fencer{Lease: server.lease, Database: server, Server: server, EndBackups: func() {}, Witness: server, Log: server.lease.cfg.Log}
+			f.fence(t.Context())
+			if took := time.Since(began); server.kills != 1 || (took-want).Abs() > 2*fenceRetry {
+				t.Errorf("with %v left: %d kills after %v, want one after %v", left, server.kills, took, want)
+			}
+		})
+	}
 }
 
 // TestPendingFence (R43): a gap of a minute kills nothing, and each change ends that within its time.
@@ -61,25 +97,20 @@ func TestPendingFence(t *testing.T) {
 		"another primary":         {func(c *cutOff) { c.lease.Revoke() }, 1, 0},
 		"the agent's disk hangs":  {func(c *cutOff) { c.lease.file.blocks.Store(true) }, 1, 0},
 		"the server hangs":        {func(c *cutOff) { c.err = context.DeadlineExceeded }, 1, lookCounts},
-		"the statement is unseen": {func(c *cutOff) { c.look.Pending = false }, 1, lookCounts},
+		"the statement is unseen": {func(c *cutOff) { c.unseen = true }, 1, lookCounts},
+		"its state is old": {func(c *cutOff) { c.look.Age = time.Minute }, 1, lookCounts},
 		"no commit waits":         {func(c *cutOff) { c.look.SemiSync.WaitSessions = 0 }, 1, longestStatement},
 		"nothing":                 {func(*cutOff) {}, 1, longestWait - gap},
 	} {
 		simnet.Run(t, name, func(t *testing.T) {
-			l := open(t, config(t), rolestate.Memory{})
-			l.Grant(clock.Now(), times, first)
-			ok(t, l.Await(t.Context()))
-			l.Grant(clock.Now().Add(times.Fence-times.Lease), times, first)
-			server := &cutOff{lease: l, fails: make(chan struct{}), look: Look{
-				Pending: true, SemiSync: mysql.SemiSync{SourceActive: true, WaitSessions: 1}.SourceOn(),
-				Grant: api.Grant{Policy: api.PolicyLossless, Stamp: first}, Newest: first,
-			}}
+			server := newCutOff(t, times.Fence)
+			l := server.lease
 			time.AfterFunc(gap, func() {
 				server.mu.Lock()
 				defer server.mu.Unlock()
 				c.change(server)
 			})
-			f := Fencer{Lease: l, Database: server, Server: server, EndBackups: func() {}, Look: server.Look, Log: l.cfg.Log}
+			f := Fencer{Lease: l, Database: server, Server: server, EndBackups: func() {}, Witness: server, Log: l.cfg.Log}
 			began := time.Now()
 			f.fence(t.Context())
 			if after := time.Since(began) - gap; server.kills != c.kills || (after-c.after).Abs() > atOnce {

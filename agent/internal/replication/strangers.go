@@ -27,6 +27,7 @@ type Strangers struct {
 	latest   *api.Acknowledgers // nil: unknown
 	untold   *api.Acknowledgers // a sighting that no keeper has confirmed; it outlasts the stranger's session
 	sighting bool               // latest shows a stranger
+	cleared  bool               // the last reading that gave an answer showed none
 	lingers  time.Time          // since when only sessions that may have ended look like strangers; zero: none does
 }
 
@@ -51,6 +52,9 @@ func (s *Strangers) Look(ctx context.Context, read func(context.Context) (mysql.
 	} else if s.lingers = cmp.Or(s.lingers, time.Now()); time.Since(s.lingers) < dumpLingers {
 		found = nil
 	}
+	if found != nil {
+		s.cleared = !sighted(found)
+	}
 	appeared = sighted(found) && !s.sighting
 	if s.latest, s.sighting = found, sighted(found); s.sighting {
 		s.untold = found
@@ -58,10 +62,11 @@ func (s *Strangers) Look(ctx context.Context, read func(context.Context) (mysql.
 	return appeared, err
 }
 
-// Present reads the sessions now, and reports whether a stranger acknowledges, or did so unknown to the keepers.
-func (s *Strangers) Present(ctx context.Context, db SessionDatabase, grant api.Grant) (bool, error) {
-	_, err := s.Look(ctx, db.Readers, grant)
-	return sighted(s.Report()), err
+// Suspected reports whether a stranger acknowledges, did so unknown to the keepers, or was never looked for.
+func (s *Strangers) Suspected() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.cleared || s.untold != nil
 }
 
 // Report returns what the next heartbeat says, or nil.
@@ -88,6 +93,7 @@ func (s *Strangers) Forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.latest, s.untold, s.sighting, s.lingers = nil, nil, false, time.Time{}
+	s.cleared = false
 }
 
 func sighted(a *api.Acknowledgers) bool { return a != nil && a.Surplus > 0 && len(a.Unrecorded) > 0 }
