@@ -26,13 +26,13 @@ func (r *Recipient) mayMakeRoom(p plan) bool {
 // makeRoom deletes kept copies if that lets a copy of that size fit. Otherwise it deletes nothing, and returns the room
 // for which the server's own data must go too. The result is nil if the copy fits now.
 func (r *Recipient) makeRoom(ctx context.Context, p plan, size int64) (*room, error) {
-	m, err := r.measure(p.places, size)
+	m, err := r.measure(p.layout, p.places, size)
 	remains := r.deleted() && p.layout.Version.Flavor == mysql.MariaDB // of an interrupted deletion or swap
 	if err != nil || m.short() == nil && !remains {
 		return nil, err
 	}
 	switch free, before := m.withoutCopies(); {
-	case free+m.own < m.least:
+	case free+m.own < m.least && !r.deleted():
 		return nil, fmt.Errorf("the copy needs %d MiB, and %s would have %d MiB free even without the old data: %w", m.least>>20, m.dir, (free+m.own)>>20, unix.ENOSPC)
 	case !r.mayMakeRoom(p):
 		return nil, fmt.Errorf("%w: %s", m.short(), askOperator)

@@ -122,7 +122,7 @@ func (r *Recipient) canReceive(ctx context.Context, order api.RecipientInspectRe
 	if err := cmp.Or(mariabackup.Installed(), err); err != nil {
 		return err
 	}
-	m, err := r.measure(ps, size)
+	m, err := r.measure(layout, ps, size)
 	return cmp.Or(err, m.short())
 }
 

@@ -89,7 +89,7 @@ func (r *Recipient) placesBeside(p plan, size int64) (places, error) {
 	if size, err = sizeOr(size, p.layout); err != nil {
 		return nil, err
 	}
-	m, err := r.measure(ps, size)
+	m, err := r.measure(p.layout, ps, size)
 	return ps, cmp.Or(err, m.short())
 }
 

@@ -7,10 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -42,7 +44,7 @@ type keptCopy struct {
 }
 
 // measure returns the room for a copy of that size.
-func (r *Recipient) measure(ps places, size int64) (room, error) {
+func (r *Recipient) measure(l mysql.Layout, ps places, size int64) (room, error) {
 	disk, err := durable.VolumeOf(ps[0].Dir)
 	if err != nil {
 		return room{}, err
@@ -66,7 +68,9 @@ func (r *Recipient) measure(ps places, size int64) (room, error) {
 			if err != nil {
 				return m, err
 			}
-			m.own += used
+			if freed(l, e) {
+				m.own += used
+			}
 			if uncounted.MatchString(e.Name()) {
 				overhead += length
 			}
@@ -82,6 +86,14 @@ func (r *Recipient) measure(ps places, size int64) (room, error) {
 	grown := max(size, r.outgrown.Load())
 	m.least, m.need = size+overhead, grown+grown/10+overhead
 	return m, nil
+}
+
+// freed reports whether deleting first removes an entry of the server's data. MySQL's plugin drops only the databases and the
+// binary log, and checks its room afterwards. The system's tablespaces stay until the restart.
+func freed(l mysql.Layout, e fs.DirEntry) bool {
+	database := e.IsDir() && e.Name()[0] != '#' && !slices.Contains([]string{"mysql", "sys", "performance_schema"}, e.Name())
+	binlog := len(l.Logs) > 0 && numbered.ReplaceAllString(e.Name(), "") == filepath.Base(l.Logs[0])
+	return l.Version.Flavor != mysql.MySQL || database || binlog
 }
 
 // usage returns the allocated bytes and the length of the files below root that are on a volume.

@@ -126,6 +126,9 @@ func (v view) backOff(address string) error {
 		if done := slices.IndexFunc(recent, func(t *fsm.Task) bool { return t.Outcome.State == fsm.TaskDone }); done >= 0 {
 			recent = recent[:done]
 		}
+		if deleting := slices.IndexFunc(recent, func(t *fsm.Task) bool { return t.By != byFilling }); deleting >= 0 && v.resumes(address) {
+			recent = recent[:deleting+1] // earlier clones may have failed for the room that this one has made
+		}
 		return v.pauseAfter(recent[:min(len(recent), emptyFailures)], emptyPause)
 	}
 	return v.pauseAfter(slices.DeleteFunc(v.recent(address), func(t *fsm.Task) bool {

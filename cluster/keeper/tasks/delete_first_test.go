@@ -46,6 +46,7 @@ func TestCloneResumesAfterDeleting(t *testing.T) {
 	deleted := all(func(v *view) { v.group.Settings.AutoClone = false }, on("x", func(s *server) { s.Dead, s.Empty, s.Tasks.Deleted = true, true, true }))
 	decide(t, func(v view) (string, error) { return v.planAuto("x") }, []decision{
 		{"without auto_clone", all(deleted, had("x", fsm.TaskClone, fsm.TaskFailed, emptyPause)), "c"},
+		{"refused before", all(deleted, had("x", fsm.TaskClone, fsm.TaskFailed, emptyPause), had("x", fsm.TaskClone, fsm.TaskFailed, time.Minute)), "c"},
 		{"cancelled", all(deleted, had("x", fsm.TaskClone, fsm.TaskCancelled, time.Hour)), "the next starts"},
 		{"in maintenance", all(deleted, maintenance), "maintenance"},
 	})
