@@ -208,6 +208,8 @@ upgrade: released ## today's programs open what released programs stored
 
 security: ## a closed fleet shows nothing on the wire, and refuses bad certificates, tokens and keepers
 
+distance: ## fleets whose hosts are far apart; LONG=1 counts the round trips of a switchover
+
 hosts: package released-packages host-image ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills
 
 host-image: ## bin/_image: the Debian system of those hosts; needs root

@@ -61,6 +61,7 @@ var shown = map[string][]string{
 	"R41": {"proxy/mysql.TestFeed", "proxy/mysql.TestMySQLFeed", "jepsen/suites/e2e.TestChangeFeed", "jepsen/suites/e2e.TestMySQLChangeFeed", "jepsen/suites/rebuilds.TestRewindStopsReader"},
 	"R43": {"agent/internal/lease.TestPendingFence", "agent/guard.TestPostponedKill"},
 	"R42": {"agent.TestEmptyServerTakesNoPart", "agent.TestReplicaLeavesEmptySource", "cluster/keeper.TestEmptyPrimaryIsReplaced", "cluster/keeper.TestEmptyReplicaDoesNotVouch", "cluster/keeper.TestGroupCreation"},
+	"R45": {"agent/internal/binlogcut.TestMySQLCut", "agent/internal/binlogcut.TestRecord"},
 	"R44": {"fsm.TestLoneWriterIsReplacedOnlyWithItsWrites", "jepsen/suites/rebuilds.TestWriteAlone", "jepsen/suites/rebuilds.TestMySQLWriteAlone"},
 }
 

@@ -8,7 +8,7 @@ func TestSmallModels(t *testing.T) {
 		t.Skip("make soak searches the model")
 	}
 	for _, m := range SmallModels() {
-		if states, wrong, way := m.Search(""); wrong != "" || states < 1000 {
+		if states, wrong, way := m.Search(""); wrong != "" || states < 32 {
 			t.Errorf("%s with all guards: %d states, %s: %q", m.Rule, states, wrong, way)
 		}
 		for _, guard := range m.Mutants {

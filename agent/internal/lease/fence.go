@@ -141,7 +141,7 @@ func (f *Fencer) fence(ctx context.Context) {
 		} else if clock.Since(began) >= fullGrace {
 			f.Lease.seekRenewal()
 		}
-		unsafe, overdue := f.Lease.postponeKill(pending), clock.Now() >= killAt
+		unsafe, overdue := f.Lease.postponeKill(pending), clock.Now() >= killAt // R43
 		if overdue && unsafe == nil {
 			tellPostponed()
 			killAt = clock.Now().Add(fenceRetry)
