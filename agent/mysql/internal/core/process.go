@@ -124,7 +124,7 @@ func (s *Server) Dead(ctx context.Context, dataDir string) bool {
 	p.mu.Lock()
 	h := p.held
 	p.mu.Unlock()
-	if h != nil && !Closed(h.Gone) {
+	if h != nil && !h.ended() {
 		return false
 	}
 	if h == nil && (dataDir == "" || FindProcess(dataDir) != 0) {
@@ -234,6 +234,15 @@ func (h *heldProcess) signal(sig syscall.Signal) error {
 		return err
 	}
 	return sent
+}
+
+// ended asks the kernel, because the server's supervisor may learn of the end, and ask to start it again, before watch does.
+func (h *heldProcess) ended() (ended bool) {
+	raw, err := h.fd.SyscallConn()
+	if err == nil {
+		err = raw.Control(func(fd uintptr) { ended = pidfdEnded(fd) })
+	}
+	return err == nil && ended || Closed(h.Gone)
 }
 
 // watch closes gone when the process ends. Closing fd stops watch.
