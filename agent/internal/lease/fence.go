@@ -18,6 +18,8 @@ const (
 	clockTick = 50 * time.Millisecond
 	// fenceRetry is the pause after a fence that failed at once.
 	fenceRetry = 20 * time.Millisecond
+	// abandonedFor is how long a server may take to notice that the client of a waiting statement has gone.
+	abandonedFor = 1200 * time.Millisecond
 	// shortGrace is the least time that a server gets to become read-only as its lease ends.
 	shortGrace = 50 * time.Millisecond
 	// startGrace is that time for an agent that starts without a lease. It must first log in, often on a host that is busy booting,
@@ -51,20 +53,26 @@ type Fencer struct {
 	Lease      *Lease
 	Database   Database
 	Server     Server
-	EndBackups func()                              // their locks would block the fence
-	Starting   func(context.Context) bool          // optional: the server's process runs, and no client can reach it yet
-	Witness Witness // optional: without it no server outlives its lease
+	EndBackups func()                     // their locks would block the fence
+	Starting   func(context.Context) bool // optional: the server's process runs, and no client can reach it yet
+	Witness    Witness                    // optional: without it no server outlives its lease
 	Log        hclog.Logger
 }
 
 // Run fences whenever that is due, until ctx ends. It needs its own goroutine, so that no hung operation delays it.
 func (f *Fencer) Run(ctx context.Context) {
 	f.Lease.takeDeadlines()
+	var lingers clock.Instant // until when an abandoned statement may take effect
 	for ctx.Err() == nil {
 		due, pause := f.Lease.fenceDue()
 		if due {
-			f.fence(ctx)
 			pause = fenceRetry
+			if renewed := f.fence(ctx); renewed {
+				lingers = clock.Now().Add(abandonedFor)
+			}
+		}
+		if clock.Now() < lingers { // the reconcile loop undoes it after the next check
+			f.Server.Recheck()
 		}
 		select {
 		case <-ctx.Done():
@@ -76,7 +84,7 @@ func (f *Fencer) Run(ctx context.Context) {
 
 // fence makes the server read-only, Times.Fence before the lease ends or at a start without a lease. It returns when
 // the server is read-only or dead, or when a new lease arrives.
-func (f *Fencer) fence(ctx context.Context) {
+func (f *Fencer) fence(ctx context.Context) (renewed bool) {
 	began := clock.Now()
 	f.EndBackups()
 	var warning sync.WaitGroup
@@ -98,15 +106,12 @@ func (f *Fencer) fence(ctx context.Context) {
 	tellPostponed := sync.OnceFunc(func() {
 		f.Log.Warn("the lease is over and read_only=1 is pending: the server keeps running, because no write begins and none is confirmed without a replica")
 	})
-	running, renewed := true, false
+	running := true
 	defer func() {
 		cancel()
 		watching.Wait()
 		if running {
 			<-done
-		}
-		if renewed { // the reconcile loop undoes the statement if it still took effect
-			f.Server.Recheck()
 		}
 	}()
 	var failure error
@@ -114,7 +119,7 @@ func (f *Fencer) fence(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			return
+			return false
 		case failure = <-done:
 			running = false
 			if failure == nil {
@@ -123,7 +128,7 @@ func (f *Fencer) fence(ctx context.Context) {
 				f.Server.Acted(func(s *mysql.State) { s.ReadOnly = true })
 				f.Log.Info("read-only: no lease allows this server to be writable", "after", clock.Since(began))
 				f.Lease.Secure()
-				return
+				return false
 			}
 			pending.lapsed()
 		case <-time.After(min(max(clock.Until(killAt), fenceRetry/4), fenceRetry)):
@@ -133,8 +138,7 @@ func (f *Fencer) fence(ctx context.Context) {
 			break
 		}
 		if due, _ := f.Lease.fenceDue(); !due {
-			renewed = true
-			return
+			return true
 		}
 		if failure != nil {
 			f.excuseStarting(ctx)
@@ -158,6 +162,7 @@ func (f *Fencer) fence(ctx context.Context) {
 	}
 	confirm()
 	f.Lease.Secure()
+	return false
 }
 
 // warnOfWritableReplica gives the reconcile loop's warning, because that loop finds nothing wrong if the fence comes first.

@@ -37,7 +37,7 @@ type Witness interface {
 
 // Look is what decides whether a fence may stay pending.
 type Look struct {
-	Age time.Duration // of SemiSync
+	Age      time.Duration // of SemiSync
 	SemiSync mysql.SemiSync
 	Stranger bool      // a server outside the semi-sync set may acknowledge
 	Grant    api.Grant // the last one

@@ -20,10 +20,10 @@ type cutOff struct {
 	lease *Lease
 	fails chan struct{}
 
-	mu   sync.Mutex
-	look Look
-	err  error
-unseen bool
+	mu     sync.Mutex
+	look   Look
+	err    error
+	unseen bool
 }
 
 func (c *cutOff) SetReadOnly(ctx context.Context) error {
@@ -49,15 +49,15 @@ func (c *cutOff) Known() (Look, error) {
 
 // newCutOff returns a primary with that much left of its lease.
 func newCutOff(t *testing.T, left time.Duration) *cutOff {
-times := clock.For(clock.Default)
-			l := open(t, config(t), rolestate.Memory{})
-			l.Grant(clock.Now(), times, first)
-			ok(t, l.Await(t.Context()))
-			l.Grant(clock.Now().Add(left-times.Lease), times, first)
-			return &cutOff{lease: l, fails: make(chan struct{}), look: Look{
-				SemiSync: mysql.SemiSync{SourceActive: true, WaitSessions: 1}.SourceOn(),
-				Grant: api.Grant{Policy: api.PolicyLossless, Stamp: first}, Newest: first,
-			}}
+	times := clock.For(clock.Default)
+	l := open(t, config(t), rolestate.Memory{})
+	l.Grant(clock.Now(), times, first)
+	ok(t, l.Await(t.Context()))
+	l.Grant(clock.Now().Add(left-times.Lease), times, first)
+	return &cutOff{lease: l, fails: make(chan struct{}), look: Look{
+		SemiSync: mysql.SemiSync{SourceActive: true, WaitSessions: 1}.SourceOn(),
+		Grant:    api.Grant{Policy: api.PolicyLossless, Stamp: first}, Newest: first,
+	}}
 }
 
 // A server that shows no pending statement is killed in time, unless its host was paused beyond that time anyway.
@@ -98,7 +98,7 @@ func TestPendingFence(t *testing.T) {
 		"the agent's disk hangs":  {func(c *cutOff) { c.lease.file.blocks.Store(true) }, 1, 0},
 		"the server hangs":        {func(c *cutOff) { c.err = context.DeadlineExceeded }, 1, lookCounts},
 		"the statement is unseen": {func(c *cutOff) { c.unseen = true }, 1, lookCounts},
-		"its state is old": {func(c *cutOff) { c.look.Age = time.Minute }, 1, lookCounts},
+		"its state is old":        {func(c *cutOff) { c.look.Age = time.Minute }, 1, lookCounts},
 		"no commit waits":         {func(c *cutOff) { c.look.SemiSync.WaitSessions = 0 }, 1, longestStatement},
 		"nothing":                 {func(*cutOff) {}, 1, longestWait - gap},
 	} {

@@ -112,6 +112,9 @@ func (o *Roles) acknowledgeReceived(ctx context.Context, may Turn) (a Acknowledg
 	if a.Waiting = st.Uint(StatusWaitSessions); a.Waiting == 0 {
 		return a, nil
 	}
+	if soon, err := o.aboutToReceive(ctx, source.Session, r); soon || err != nil {
+		return a, err
+	}
 	if r.ReadSourcePos > math.MaxUint32 {
 		return a, fmt.Errorf("%w: position %d of %s is too large to be named", ErrNotReceived, r.ReadSourcePos, r.SourceFile)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/zerokeeper/zero/transport/resolve"
 )
 
-var dialer = resolve.Dialer{Net: net.Dialer{KeepAlive: 30 * time.Second}, Proves: true}
+var dialer = resolve.Dialer{Net: net.Dialer{KeepAlive: 30 * time.Second}, Proves: true, Again: dialAgain}
 
 // dialLocal connects to the agent's own server. While DNS fails, the last good address must still belong to this host.
 func dialLocal(ctx context.Context, network, address string) (net.Conn, error) {

@@ -2,9 +2,10 @@ package core
 
 import (
 	"context"
+	"errors"
 	"net"
+	"os"
 	"strconv"
-	"sync"
 	"time"
 )
 
@@ -12,7 +13,8 @@ import (
 // a second, and the receiver pauses for another. A lossless primary's commits wait that long. So the agent watches for the return.
 
 const (
-	knockEvery = 100 * time.Millisecond
+	// dialAgain exceeds the round trip to a distant server, which logs each needless connection.
+	dialAgain = 150 * time.Millisecond
 	// knockTimeout is how long a network may take to answer. A source that has answered nothing for that long is cut off.
 	knockTimeout = 500 * time.Millisecond
 )
@@ -24,7 +26,7 @@ func (o *Roles) hurryReceiver(ctx context.Context, h hearing, may Turn) error {
 		return nil
 	}
 	err := knock(ctx, net.JoinHostPort(h.SourceHost, strconv.Itoa(int(h.SourcePort))))
-	if err == context.DeadlineExceeded {
+	if errors.Is(err, context.DeadlineExceeded) || os.IsTimeout(err) {
 		w.cutOff = true
 		return nil
 	}
@@ -42,27 +44,30 @@ func (o *Roles) hurryReceiver(ctx context.Context, h hearing, may Turn) error {
 	})
 }
 
-// knock returns the result of the first of several overlapping connections, or context.DeadlineExceeded if none gets an answer.
+// knock opens a connection, and closes it.
 func knock(ctx context.Context, address string) error {
-	var dialing sync.WaitGroup
-	defer dialing.Wait()
-	dials, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithTimeout(ctx, knockTimeout)
 	defer cancel()
-	const tries = int(knockTimeout / knockEvery)
-	results := make(chan error, tries)
-	for range tries {
-		dialing.Go(func() {
-			conn, _, err := dialer.Dial(dials, "tcp", address)
-			if err == nil {
-				err = conn.Close()
-			}
-			results <- err
-		})
-		select {
-		case err := <-results:
-			return err
-		case <-time.After(knockEvery):
-		}
+	conn, _, err := dialer.Dial(ctx, "tcp", address)
+	if err != nil {
+		return err
 	}
-	return context.DeadlineExceeded
+	return conn.Close()
+}
+
+// aboutToReceive reports whether a receiver that has just reconnected will get further transactions, whose acknowledgement
+// ends every wait. A repeated acknowledgement would only make MariaDB search its binary log once more.
+// It says so once for each silence, because the receiver may be stuck.
+func (o *Roles) aboutToReceive(ctx context.Context, source *Session, r *Replication) (bool, error) {
+	h := o.source.last()
+	since := h.moved.UnixNano()
+	if r.SourceUUID != "" || h.silence() < NetTimeout*time.Second || o.source.awaited.Swap(since) == since {
+		return false, nil
+	}
+	text, err := o.steps.Logged(ctx, source)
+	if err != nil {
+		return false, err
+	}
+	logged, err := o.steps.ParsePosition(text)
+	return err == nil && errors.Is(RequireReceived(r, logged), ErrNotReceived), err
 }

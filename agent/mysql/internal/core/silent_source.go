@@ -8,6 +8,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -50,6 +51,8 @@ func (h hearing) patience() time.Duration {
 type sourceWatch struct {
 	mu  sync.Mutex
 	now hearing
+
+	awaited atomic.Int64 // see aboutToReceive
 
 	// Only TendReceiver uses these.
 	looked  time.Time
@@ -103,7 +106,7 @@ func (o *Roles) TendReceiver(ctx context.Context, may Turn) error {
 		return err
 	}
 	failure := o.tryLogin(ctx, before)
-	w.cutOff = errors.Is(failure, context.DeadlineExceeded)
+	w.cutOff = time.Since(w.looked) > knockTimeout
 	after, silent, err := o.stillSilent(ctx, before)
 	if !silent {
 		return err
