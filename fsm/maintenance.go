@@ -62,7 +62,8 @@ func (g *HostGroup) AckPending(now int64) (id string, until int64) {
 
 // CooldownLeft is how long the group has to wait for its next switch.
 func (g *HostGroup) CooldownLeft(now int64) time.Duration {
-	if g.LastEnd == 0 || g.Rearm.Whole && g.Rearm.Switch == g.LastSwitch {
+	rearmed := g.Rearm.Whole && g.Rearm.Switch == g.LastSwitch && g.LimitedUntil() <= now
+	if g.LastEnd == 0 || rearmed {
 		return 0
 	}
 	if g.LastEnd-now > g.Settings.Cooldown {

@@ -57,6 +57,7 @@ func TestRearmUpToTheLimit(t *testing.T) {
 	second := r.crashUpTo(StateDone, "")
 	r.do(CodeStaleGeneration, whole)
 	r.do(0, second)
+	r.do(CodeTooFrequent, r.nextCrash())
 	r.now = first + hour - 1
 	r.wantRefusal(CodeAckPending, "failovers_per_hour (2); the next automatic failover is allowed from "+utc(first+hour), r.nextCrash())
 	r.now++
