@@ -46,6 +46,7 @@ const (
 	typeRelaxZones        Type = 93
 	typeSetShutdown       Type = 94
 	typeSetLoss           Type = 95
+	typeWriteAlone        Type = 96
 
 	typePutService         Type = 100
 	typeDeleteService      Type = 101
@@ -170,7 +171,7 @@ func init() {
 	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))
 	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil), (*SetLoss)(nil))
 	enter(StandingLevel, (*SetStandingSecret)(nil), (*LapseKeys)(nil))
-	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil))
+	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil), (*WriteAlone)(nil))
 }
 
 // enter puts commands of one level into the table.

@@ -175,8 +175,6 @@ type SetDegraded struct {
 	Version uint64
 	Why     string
 	By      string
-	// Received holds the known positions when a primary begins to write alone, because its restart waits for no replica (R44).
-	Received []Received `level:"20"`
 }
 
 func (*SetDegraded) commandType() Type { return typeSetDegraded }
@@ -209,9 +207,6 @@ func (c *SetDegraded) apply(t *txn) ([]byte, *Refusal) {
 		g.Degraded.Restoring, g.Degraded.Index = true, t.index
 	case SemiSyncOff:
 		t.degrade(&g, clip(c.Why), clip(c.By))
-	}
-	if len(c.Received) > 0 {
-		g.Received = c.Received
 	}
 	g.RecordVersion = t.index
 	t.put(tableGroups, &g)

@@ -43,3 +43,23 @@ func (g *HostGroup) checkCaughtUp(s *Switch) *Refusal {
 	}
 	return refuse(CodeInvalidSwitch, "switch %s: %s has written alone, and %s has not caught up", s.ID, s.FromAddress, s.ToAddress)
 }
+
+// WriteAlone turns a pair's semi-sync off, and records the known positions in the same entry, because the primary's restart
+// then waits for no replica (R44).
+type WriteAlone struct {
+	Off      SetDegraded
+	Received []Received
+}
+
+func (*WriteAlone) commandType() Type { return typeWriteAlone }
+
+func (c *WriteAlone) apply(t *txn) ([]byte, *Refusal) {
+	_, refusal := c.Off.apply(t)
+	if refusal != nil || len(c.Received) == 0 {
+		return nil, refusal
+	}
+	g := *first[HostGroup](t.Txn, tableGroups, key(c.Off.Group))
+	g.Received = c.Received
+	t.put(tableGroups, &g)
+	return nil, nil
+}

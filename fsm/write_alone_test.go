@@ -11,7 +11,7 @@ func lonePair(name string) GroupSpec {
 // loneWriters is a chapter of level 20.
 func loneWriters(r *rig) {
 	r.do(0, &PublishConfig{Cluster: "lone", ConfigID: "1.0.0", Content: []byte("1"), Groups: []GroupSpec{lonePair("lone")}})
-	r.do(0, &SetDegraded{Group: "lone", To: SemiSyncOff, Why: "w", Received: []Received{{"lone:2", "0-1-5"}}})
+	r.do(0, &WriteAlone{Off: SetDegraded{Group: "lone", To: SemiSyncOff, Why: "w"}, Received: []Received{{"lone:2", "0-1-5"}}})
 }
 
 func loneRig(t *testing.T) *rig {

@@ -147,6 +147,8 @@ func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 	case *fsm.SetReplica:
 		r.Env.Log.Info("replica", "group", c.Group, "datasource", c.Address, "was", cmp.Or(c.From, "not recorded"), "is", cmp.Or(c.To, "not recorded"),
 			"why", c.Why)
+	case *fsm.WriteAlone:
+		r.logChange(g, &c.Off)
 	case *fsm.SetDegraded:
 		if c.To == fsm.SemiSyncOff {
 			r.Env.Log.Warn("the group is degraded: commits wait for no acknowledgement, and what is written may be lost with the primary",
@@ -169,7 +171,7 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, departures map[s
 	if c := v.degraded(); c != nil {
 		c.Group, c.Version, c.By = g.Name, g.RecordVersion, "keeper "+r.Env.Name()
 		if c.To == fsm.SemiSyncOff && g.MayWriteAlone() { // R29: the next leader cannot ask an absent replica
-			c.Received = r.WithConfirmed(g, r.Marks(g))
+			return &fsm.WriteAlone{Off: *c, Received: r.WithConfirmed(g, r.Marks(g))}
 		}
 		return c
 	}
