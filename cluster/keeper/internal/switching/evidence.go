@@ -21,6 +21,7 @@ type evidence struct {
 	proxies int           // proxies that are up and heard
 	failing int           // of these, proxies with enough failed probes
 	hearing []string      // replicas that still receive from the primary
+	async   int           // of these, replicas that acknowledge nothing
 	deaf    []string      // replicas that report receiving nothing from the primary
 	hung    time.Duration // how long the running server has not answered its agent; 0: it answers
 	patient time.Duration // hung_after; 0: no limit
@@ -76,12 +77,12 @@ func (e evidence) verdict() (bool, string) {
 	case e.abandoned():
 		return true, fmt.Sprintf("its agent is silent for %v, and %d of %d proxies find it read-only: only that agent could make it writable",
 			e.silent.Round(time.Millisecond), e.closed, e.proxies)
+	case e.isolated():
+		return true, fmt.Sprintf("its agent is silent for %v, and no replica of the semi-sync set hears it: it runs, but can confirm no commit", e.silent.Round(time.Millisecond))
 	case len(e.hearing) > 0:
 		return false, fmt.Sprintf("its agent is silent for %v, but it is heard by %s", e.silent.Round(time.Millisecond), strings.Join(e.hearing, ", "))
 	case e.unused:
 		return true, fmt.Sprintf("it was to be promoted, its agent is silent for %v, and no replica hears it", e.silent.Round(time.Millisecond))
-	case e.isolated():
-		return true, fmt.Sprintf("its agent is silent for %v, and no replica hears it: proxies reach it, but it can confirm no commit", e.silent.Round(time.Millisecond))
 	case e.failing*2 <= e.proxies && !e.tieBroken() || e.proxies == 0:
 		return false, fmt.Sprintf("its agent is silent for %v, but the probes of only %d of %d proxies fail",
 			e.silent.Round(time.Millisecond), e.failing, e.proxies)
@@ -132,11 +133,11 @@ func (e evidence) abandoned() bool {
 	return e.patient > 0 && e.silent >= max(e.patient, e.lease) && e.closed*2 > e.proxies
 }
 
-// isolated reports whether a primary that answers most proxies has lost the keepers and its replicas for hung_after. Its
-// read_only=1 stays pending behind the commits that wait (R43), so no probe shows that it takes no write.
+// isolated reports whether a primary that answers most proxies, or an asynchronous replica, has lost the keepers and its semi-sync
+// set for hung_after. Its read_only=1 stays pending behind the commits that wait (R43), so no probe shows that it takes no write.
 func (e evidence) isolated() bool {
-	unheard := len(e.hearing) == 0 && len(e.deaf) > 0
-	answers := e.proxies > 0 && e.failing*2 <= e.proxies
+	unheard := len(e.hearing) == e.async && len(e.deaf) > 0
+	answers := e.async > 0 || e.proxies > 0 && e.failing*2 <= e.proxies
 	return e.waits && unheard && answers && e.silent >= max(cmp.Or(e.patient, isolatedAfter), e.lease)
 }
 
@@ -194,6 +195,9 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 		// An idle connection proves nothing: TCP does not notice a vanished host.
 		if beat.Receiving && (beat.HeardMS < 0 || time.Duration(beat.HeardMS)*time.Millisecond+beat.Age <= v.Times.Lease) {
 			e.hearing = append(e.hearing, address)
+			if g.Replica(address) == "" && !beat.SemiSync.Replica {
+				e.async++
+			}
 		} else {
 			e.deaf = append(e.deaf, address)
 		}

@@ -36,6 +36,7 @@ func TestEvidence(t *testing.T) {
 		{"only proxies reach it, a moment too short", func(e *evidence) { e.isolate(); e.silent = 4 * time.Second }, false},
 		{"only proxies reach it, and its commits need no replica", func(e *evidence) { e.isolate(); e.waits = false }, false},
 		{"proxies and one replica reach it", func(e *evidence) { e.isolate(); e.hearing = []string{"c:1"} }, false},
+		{"only an observer reaches it", func(e *evidence) { e.isolate(); e.hearing, e.async, e.failing = []string{"c:1"}, 1, 3 }, true},
 		{"two of three say so", func(e *evidence) { e.failing = 2 }, true},
 		{"never opened, silent", func(e *evidence) { e.unused, e.failing = true, 0 }, true},
 		{"never opened, heard", func(e *evidence) { e.unused, e.silent = true, 0 }, false},
