@@ -100,7 +100,7 @@ func (f *Fencer) fence(ctx context.Context) (renewed bool) {
 	var watching sync.WaitGroup
 	if f.Witness != nil {
 		end, times := f.Lease.Term()
-		paused := end != 0 && began > end.Add(-times.Kill)
+		paused := end != 0 && began > end.Add(-(times.Fence+times.Kill)/2)
 		watching.Go(func() { pending.watch(ctx, f.Witness, paused) })
 	}
 	tellPostponed := sync.OnceFunc(func() {

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,18 +80,34 @@ type pendingFence struct {
 }
 
 // watch looks at the server until ctx ends. Most fences end before the first query.
-// paused means that the kill was due before the fence began. A host that resumes is slow to answer, and waiting is no worse
+// paused means that the fence began late. A host that resumes is slow to answer, and waiting is no worse
 // than a longer pause, so the statement then counts as seen.
 func (p *pendingFence) watch(ctx context.Context, w Witness, paused bool) {
 	known, err := w.Known()
 	known.Age = 0
+	p.judge(known, err)
 	p.note(p.began, known, paused, err)
+	var meanwhile sync.WaitGroup
+	defer meanwhile.Wait()
+	meanwhile.Go(func() { // a query that hangs must not hide a switch
+		for wait.Sleep(ctx, lookEvery) {
+			known, err := w.Known()
+			p.judge(known, err)
+		}
+	})
 	for pause := fenceRetry; wait.Sleep(ctx, pause); pause = lookEvery {
 		asked := clock.Now()
 		pending, unknown := w.Pending(ctx)
 		known, err := w.Known()
+		p.judge(known, err)
 		p.note(asked, known, pending, errors.Join(unknown, err))
 	}
+}
+
+func (p *pendingFence) judge(known Look, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.unsafe = cmp.Or(err, known.unsafe())
 }
 
 func (p *pendingFence) note(asked clock.Instant, known Look, pending bool, err error) {
@@ -100,7 +117,6 @@ func (p *pendingFence) note(asked clock.Instant, known Look, pending bool, err e
 	if err != nil {
 		return
 	}
-	p.unsafe = known.unsafe()
 	if pending && asked > p.failed { // a statement that is not pending may just have succeeded
 		p.seen = max(p.seen, asked.Add(-known.Age))
 	}

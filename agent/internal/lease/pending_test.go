@@ -97,6 +97,7 @@ func TestPendingFence(t *testing.T) {
 		"another primary":         {func(c *cutOff) { c.lease.Revoke() }, 1, 0},
 		"the agent's disk hangs":  {func(c *cutOff) { c.lease.file.blocks.Store(true) }, 1, 0},
 		"the server hangs":        {func(c *cutOff) { c.err = context.DeadlineExceeded }, 1, lookCounts},
+		"it hangs in a switch":    {func(c *cutOff) { c.err = context.DeadlineExceeded; c.look.Newest.Generation++ }, 1, 0},
 		"the statement is unseen": {func(c *cutOff) { c.unseen = true }, 1, lookCounts},
 		"its state is old":        {func(c *cutOff) { c.look.Age = time.Minute }, 1, lookCounts},
 		"no commit waits":         {func(c *cutOff) { c.look.SemiSync.WaitSessions = 0 }, 1, longestStatement},
