@@ -60,15 +60,27 @@ func (s *sampler) look(ctx context.Context, i int, h *DBHost) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	l := check.DBLook{Server: h.Name(), Asked: s.data.run.Timeline.Since()}
-	value, err := h.Value(ctx, "SELECT @@global.read_only")
+	fenced, err := isFenced(ctx, h)
 	if err != nil {
 		return // dead or paused; the history still shows any acknowledged write
 	}
-	l.Answered, l.ReadOnly = s.data.run.Timeline.Since(), value != "0"
+	l.Answered, l.ReadOnly = s.data.run.Timeline.Since(), fenced
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l.Guarded = h.Agent.Running() && l.Asked > s.unfit[i]
 	s.looks = append(s.looks, l)
+}
+
+// isFenced reports whether no write can begin, because read_only is on or pending (R43). The history shows whether a commit that
+// was under way is confirmed afterwards.
+func isFenced(ctx context.Context, h *DBHost) (bool, error) {
+	pending, err := h.Value(ctx, `SELECT COUNT(*) FROM information_schema.PROCESSLIST
+		WHERE INFO LIKE 'SET GLOBAL %read_only=1' AND STATE LIKE 'Waiting for % lock'`)
+	if err != nil {
+		return false, err
+	}
+	readOnly, err := h.Value(ctx, "SELECT @@global.read_only")
+	return pending != "0" || readOnly != "0", err
 }
 
 // excuse exempts host i from the read_only check for guardGrace. Call it when the agent stops and again when the agent returns.

@@ -107,7 +107,7 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R15", Title: "Fence before the lease ends", Modelled: true,
-			Text:    "The agent makes its server read-only, or kills the server, before the lease ends. R43 is the one exception.",
+			Text:    "The agent makes its server read-only, or kills the server, before the lease ends, except under R43.",
 			Without: "The old primary still takes writes when the leader promotes the candidate.",
 		},
 		{
