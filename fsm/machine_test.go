@@ -111,7 +111,6 @@ var chapters = []struct {
 	{"testdata/level20-recent.golden", recentTables},
 	{"testdata/level20-rearm.golden", rearmedFailovers},
 	{"testdata/level20-alone.golden", loneWriters},
-	{"testdata/level20-pauses.golden", pauses},
 	{"testdata/level20-stops.golden", announcedStops},
 }
 

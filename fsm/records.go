@@ -195,8 +195,6 @@ type Switch struct {
 	CleanStop         bool `level:"15"` // see RequestSwitch
 	AcceptDifferences bool `level:"15"`
 	CloseLockHolders  bool `level:"15"`
-
-	Pause Pause `level:"20"`
 }
 
 // Prepared is a candidate whose agent confirmed that it is prepared.

@@ -271,8 +271,6 @@ type AdvanceSwitch struct {
 	Joining bool `level:"4"`
 	// Enlist names replicas that join the record at the commit, because they are outside the new primary's zone.
 	Enlist []string `level:"9"`
-
-	Pause Pause `level:"20"`
 }
 
 func (*AdvanceSwitch) commandType() Type { return typeAdvanceSwitch }
@@ -355,7 +353,6 @@ func (c *AdvanceSwitch) choose(t *txn, s *Switch) *Refusal {
 
 // fill copies the transition's results into the record.
 func (c *AdvanceSwitch) fill(s *Switch) {
-	s.Pause.add(c.Pause)
 	if len(c.Checks) > 0 {
 		s.Checks = append(slices.Clone(s.Checks), c.Checks...)
 	}

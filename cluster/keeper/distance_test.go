@@ -61,7 +61,7 @@ func TestReportedPauseIsThatOfTheClients(t *testing.T) {
 	}{
 		"a replica acknowledges after 500 ms": {fsm.FeatureLevel(), 1, 500, 700},
 		"no replica connects":                 {fsm.FeatureLevel(), 0, 0, 200},
-		"a lower level counts the preparing":  {fsm.ChecksLevel, 1, 800, 1000},
+		"at a lower feature level":            {fsm.ChecksLevel, 1, 500, 700},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -14,7 +15,7 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 	view := api.Switch{
 		ID: s.ID, HostGroup: s.Group, Cluster: s.Cluster, Kind: s.Kind, FromIndex: s.From, ToIndex: s.To, From: s.FromAddress, To: s.ToAddress,
 		Reason: s.Reason, RequestedBy: s.RequestedBy, State: s.State, Generation: s.Generation, VoteRule: s.VoteRule,
-		Open: s.IsOpen(), Code: api.Code(s.Code), Error: s.Error, CommitsWaited: s.Pause.CommitsWaited,
+		Open: s.IsOpen(), Code: api.Code(s.Code), Error: s.Error,
 	}
 	var stopped, recovered int64
 	for i, step := range s.Steps {
@@ -25,7 +26,9 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 		view.Steps = append(view.Steps, v)
 		switch step.State {
 		case fsm.StateStopping:
-			stopped = max(step.Time, s.Pause.Began)
+			stopped = step.Time + int64(phrase.ParseWroteFor(step.Note))
+		case fsm.StateRecovering:
+			view.CommitsWaited = phrase.IsCommitsWaited(step.Note)
 		case fsm.StateRepointing, fsm.StateRolledBack: // clients commit again
 			recovered = step.Time
 		}
@@ -34,7 +37,7 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 		view.BlackoutMS = milliseconds(recovered - stopped)
 	}
 	if since, dated := switching.DownSince(state, s); !since.IsZero() && recovered != 0 && s.Committed() {
-		view.OutageMS, view.OutageAtLeast = max(milliseconds(recovered-since.UnixNano()), view.BlackoutMS), !dated || s.Pause.CommitsWaited
+		view.OutageMS, view.OutageAtLeast = max(milliseconds(recovered-since.UnixNano()), view.BlackoutMS), !dated || view.CommitsWaited
 	}
 	if s.Any {
 		view.Provisional, view.Choice = s.IsOpen() && !s.Committed(), switching.Choice(s)

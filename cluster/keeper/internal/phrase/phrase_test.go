@@ -37,6 +37,9 @@ func TestReleasedSpellings(t *testing.T) {
 		{"677c246", "down since 2026-03-04T05:06:07.89Z", DownSince(at.Add(time.Microsecond).In(time.FixedZone("", 3600)), true), down(true), "down since noon"},
 		{"677c246", "down since 2026-03-04T05:06:07.89Z or earlier", DownSince(at, false), down(false), "down since 2026-03-04T05:06:07.89Z"},
 		{"677c246", "unchecked: it is older", Unchecked("it is older"), unchecked, "it is older"},
+		{"0.5", "clients wrote for the first 1.5s; done", WroteFor(1500*time.Millisecond, "done"),
+			func(s string) bool { return ParseWroteFor(s) == 1500*time.Millisecond }, "1.5s; done"},
+		{"0.5", "no replica is known to acknowledge commits yet; done", CommitsWaited("done"), IsCommitsWaited, "done"},
 		{"677c246", "agent db1", CleanStop("db1"), IsCleanStop, "operator agent db1"},
 		{"677c246", "skipped, because it gave no answer: timeout", VetoSkipped("timeout"), IsVetoSkipped, "failed: skipped, because it gave no answer: timeout"},
 	} {

@@ -54,7 +54,7 @@ type driver struct {
 	pointed  *pendingOrders // SwitchProxyDatasource at every proxy; nil until started
 	reached  *pendingWait   // WaitPosition at the candidate; nil until started
 	hold     func()         // ends a delay of the hold; nil: there is none
-	pause    fsm.Pause      // as far as this driver has seen it
+	heldAt   time.Time      // when this driver began a delayed hold
 	promoted *api.Commits   // of the new primary; nil if another leader promoted it, or its agent is older
 	work     sync.WaitGroup // goroutines that outlive a step
 }

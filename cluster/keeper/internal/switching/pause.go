@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -11,17 +12,18 @@ import (
 
 // This file has both ends of the clients' pause: the hold of writes, and the first commit that can be acknowledged.
 
-// pauseLevel is the feature level from which a record has its fsm.Pause. A mere report is no reason to raise the level.
-var pauseLevel, _ = fsm.Needs(fsm.Header{}, &fsm.AdvanceSwitch{Pause: fsm.Pause{Began: 1}})
-
 // notePause prepares the entry of an outcome. If that entry begins the step stopping of a planned switch, clients write on
-// until beginHold.
+// until beginHold. The entry that ends that step says for how long.
 func (d *driver) notePause(s *fsm.Switch, out *outcome) {
 	if out.to == fsm.StateStopping && !failover(s) {
 		d.hold = d.Leases.DelayHold(s.ID, d.term)
 	}
-	if d.Env.Store.State().FeatureLevel() >= pauseLevel {
-		out.Pause = d.pause
+	if s.State != fsm.StateStopping || d.heldAt.IsZero() {
+		return
+	}
+	began := time.Unix(0, s.Steps[len(s.Steps)-1].Time)
+	if wrote := d.heldAt.Sub(began).Truncate(time.Millisecond); wrote > 0 {
+		out.Note = phrase.WroteFor(wrote, out.Note)
 	}
 }
 
@@ -30,7 +32,7 @@ func (d *driver) beginHold() {
 	if d.hold != nil {
 		d.hold()
 		d.hold = nil
-		d.pause.Began = d.Env.Now().UnixNano()
+		d.heldAt = d.Env.Now()
 	}
 }
 

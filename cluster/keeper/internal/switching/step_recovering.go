@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -15,10 +16,9 @@ func (d *driver) recovering(ctx context.Context, s *fsm.Switch) outcome {
 	note := noteOf(fmt.Sprintf("%d proxies write again", n), err)
 	if d.promoted != nil {
 		d.repointRest(ctx, s) // the first acknowledgement may have to come from one of them
-		d.pause.CommitsWaited = !d.awaitCommits(ctx, s)
-	}
-	if d.pause.CommitsWaited {
-		note += "; no replica is known to acknowledge their commits yet"
+		if !d.awaitCommits(ctx, s) {
+			note = phrase.CommitsWaited(note)
+		}
 	}
 	return next(fsm.StateRepointing, note)
 }

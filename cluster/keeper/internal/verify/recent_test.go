@@ -65,7 +65,7 @@ func TestRecentTablesGoFirstAfterEachCrash(t *testing.T) {
 		if r := s.demoted(10*time.Second, false).Run; r.ID != before.ID || r.Tables < before.Tables {
 			t.Errorf("the run was %+v, and is %+v", before, r)
 		}
-		if r := s.after(33*time.Minute).Run; r.ID == before.ID {
+		if r := s.after(33 * time.Minute).Run; r.ID == before.ID {
 			t.Error("no run over all tables has followed the last crash")
 		}
 	})
