@@ -38,7 +38,19 @@ func (g *trio) parking() {
 	g.has(g.c, "1")
 
 	g.holds(g.promote(g.b).Already, "the new primary has kept its source")
+	const connection = "SELECT MAX(ID) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'"
+	before, err := g.b.root.Value(g.ctx, connection)
+	g.ok(err)
+	yields, yield := context.WithCancel(g.ctx)
+	defer yield()
+	source := g.b.source()
+	source.Ready = func(context.Context) error { yield(); return yields.Err() }
+	for range 2 { // the second is cancelled from its start
+		g.fails("Follow that yields to an order", failure(g.c.Follow(yields, source)), context.Canceled)
+	}
 	g.follow(g.c, g.b)
+	after, err := g.b.root.Value(g.ctx, connection)
+	g.holds(err == nil && after == before, "the parked replica had connection %s, and has %s: %v", before, after, err)
 	g.caughtUp(g.b, g.c)
 	g.has(g.c, "1,2,3")
 }

@@ -37,8 +37,8 @@ func countRoundTrips(t *testing.T, flavor string) {
 			awaitWrites(t, l, 10)
 			pause := l.Gap(load.Span{From: asked, To: time.Now()})
 			t.Logf("at %v: clients paused for %v, and the record says %.0f ms", roundTrip, pause.Round(time.Millisecond), record.BlackoutMS)
-			for _, step := range record.Steps {
-				t.Logf("  %s: %.0f ms; %s", step.State, step.TookMS, step.Note)
+			if unreported := pause - time.Duration(record.BlackoutMS)*time.Millisecond; unreported > 8*far {
+				t.Errorf("the record leaves out %v: %+v", unreported, record.Steps)
 			}
 			pauses = append(pauses, pause)
 		}

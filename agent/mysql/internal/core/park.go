@@ -98,6 +98,11 @@ func (o *Roles) unpark(ctx context.Context, c *Session, src Source, f *Following
 	if !o.s.follows(o.s.parked) || src.Async {
 		return false, nil
 	}
+	defer func() {
+		if !done && ctx.Err() != nil { // the order that takes over finds the replica still parked
+			o.s.parked, err = o.s.operations, ctx.Err()
+		}
+	}()
 	r, err := c.Replica(ctx)
 	if err != nil || r.Source() != src.Address() || r.IORunning != "Yes" || r.SQLRunning != "No" {
 		return false, nil // Follow meets the same error

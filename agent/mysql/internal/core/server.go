@@ -151,6 +151,9 @@ func (s *Server) Ping(ctx context.Context) error {
 
 // Begin takes the change lock, which lets one operation at a time change the server. end releases it.
 func (s *Server) Begin(ctx context.Context, what string) (end func(), err error) {
+	if ctx.Err() != nil { // it would change nothing, but count as a change
+		return nil, fmt.Errorf("%s: %w", what, ctx.Err())
+	}
 	select {
 	case s.changing <- struct{}{}:
 		s.operations++
