@@ -100,6 +100,8 @@ func (ss *SemiSync) AcknowledgeAgain(ctx context.Context, grants []api.Grant, s 
 		ss.ackCheck.ended(done, ctx.Err() != nil)
 		switch {
 		case errors.Is(ctx.Err(), context.Canceled) || errors.Is(err, errNotMine):
+		case errors.Is(err, mysql.ErrNotReceived): // usual for a distant replica; the source's agent reports commits that stay
+			ss.Log.Debug("commits wait for what this replica has not received yet", "source", r.Source(), "error", err)
 		case err != nil && done.Waiting > 0:
 			ss.Log.Warn("commits wait at the source, and cannot be acknowledged from here now", "source", r.Source(), "error", err)
 		case err != nil: // the source's own trouble is seen elsewhere
