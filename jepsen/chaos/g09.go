@@ -86,7 +86,7 @@ var fencing = []string{
 	`\[ERROR\] zeroagent\.agent: this server needs a person: .*following of \S+ io thread: source not reachable`,
 	`\[ERROR\] zeroagent\.agent: this server needs a person: .*alarm="this server does not receive from \S+ io thread: source not reachable`,
 	`\[ERROR\] zeroagent\.agent: this server needs a person: .*alarm="commits wait for an acknowledgement: `,
-	`\[ERROR\] zeroagent\.agent: killing the database server: .*"it could not be made read-only before its lease ends, and `,
+	`\[ERROR\] zeroagent\.agent: killing the database server: .*"it could not be made read-only before its lease ends[,"]`,
 	`\[ERROR\] zeroagent\.guard: the agent did not renew its lease, and the server did not become read-only in time: killed it`,
 	`\[ERROR\] zeroagent\.agent: the database server is dead: its process is gone`,
 }
