@@ -48,7 +48,7 @@ func (r *Reporter) checkBlock(state *fsm.State, g *fsm.HostGroup, out *report) {
 		out.add(kind.About(g.Name, "host group %s has reached failovers_per_hour (%d) with failover %s: it gets no automatic failover until %s",
 			g.Name, g.Settings.FailoversPerHour, id, block.LimitedUntil.Format(time.RFC3339)))
 	case finding.FailoverRearming:
-		f := kind.About(g.Name, "failover %s of host group %s has lost nothing: automatic failover arms itself when all servers are back, or at %s", id, g.Name, until)
+		f := kind.About(g.Name, "after failover %s of host group %s, automatic failover arms itself when all servers are back, or at %s", id, g.Name, until)
 		if missing := r.Survey.NotBack(state, g); r.leading() && len(missing) > 0 {
 			f.Text += "; it waits for " + strings.Join(missing, ", ")
 		}
