@@ -62,7 +62,8 @@ type Fencer struct {
 // Run fences whenever that is due, until ctx ends. It needs its own goroutine, so that no hung operation delays it.
 func (f *Fencer) Run(ctx context.Context) {
 	f.Lease.takeDeadlines()
-	var lingers clock.Instant // until when an abandoned statement may take effect
+	var lingers clock.Instant   // until when an abandoned statement may take effect
+	var rechecked clock.Instant // each check wakes this loop, so the next must wait
 	for ctx.Err() == nil {
 		due, pause := f.Lease.fenceDue()
 		if due {
@@ -71,7 +72,8 @@ func (f *Fencer) Run(ctx context.Context) {
 				lingers = clock.Now().Add(abandonedFor)
 			}
 		}
-		if clock.Now() < lingers { // the reconcile loop undoes it after the next check
+		if clock.Now() < lingers && clock.Since(rechecked) >= lookEvery { // the reconcile loop undoes it after the next check
+			rechecked = clock.Now()
 			f.Server.Recheck()
 		}
 		select {
