@@ -105,10 +105,13 @@ func (s *scene) shutdownConfirms(t *testing.T, ctx context.Context) {
 	succeeds(t, s.Servers[primary].Stop(ctx))
 	t.Logf("the client's answer: %v", <-answer)
 	s.refuses(t, ctx, "in its shutdown, and no replica has that", failOver...)
+	// The keepers try the failover again and again. An attempt that meets the server's return rightly succeeds, with the row.
+	s.ctl(t, ctx, exitOK, "group", "maintenance", stage.Group, "on", "--reason", "no failover")
 	s.startServer(t, ctx, primary)
 	s.complains(t, ctx, "no recorded replica has all that it started with")
 	s.letReplicasIn(t, ctx, primary)
 	s.says(t, ctx, primary, "SELECT @@global.read_only", "0")
+	s.ctl(t, ctx, exitOK, "group", "maintenance", stage.Group, "off")
 	s.allFollow(t, ctx)
 	s.noted(t, ctx, "confirmed", 1)
 }
