@@ -1,0 +1,40 @@
+package hosts
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestOnCall plays what a DBA meets on call, on one fleet of setup.
+func TestOnCall(t *testing.T) { playOnCall(t, false) }
+
+func TestMySQLOnCall(t *testing.T) {
+	if !*long && *onlyEvents == "" {
+		t.Skip("takes minutes: run with -long")
+	}
+	playOnCall(t, true)
+}
+
+// onCallScenes play in this order. Each finds the fleet healthy, with any host as its primary, and leaves it so.
+var onCallScenes = []struct {
+	name string
+	play func(*year)
+}{}
+
+func playOnCall(t *testing.T, mysql bool) {
+	y := &year{hosts: []string{"db1", "db2", "db3"}, page: page(t, "start/install.md")}
+	y.operator = newSite(t, mysql, y.hosts...)
+	y.install()
+	y.clients.stop()
+	for _, scene := range onCallScenes {
+		if *onlyEvents == "" || slices.Contains(strings.Split(*onlyEvents, ","), scene.name) {
+			began := time.Now()
+			scene.play(y)
+			y.green()
+			y.Logf("the scene %s took %.0f s", scene.name, time.Since(began).Seconds())
+		}
+	}
+	y.whole(y.hosts...)
+}
