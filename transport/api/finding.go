@@ -31,6 +31,18 @@ type Finding struct {
 	// Since is when the finding began, as far as the leading keeper knows. It is zero if no leader has made the finding.
 	Since     time.Time `json:"since,omitzero"`
 	OrEarlier bool      `json:"orEarlier,omitempty"` // it may have begun before Since, under another leader
+
+	// Incident is an opaque key that a cause shares with its consequences. It stays the same while they come and go, and
+	// under another leader. Older keepers send none.
+	Incident string `json:"incident,omitempty"`
+	// Consequence is false for the one finding of an incident that is its cause now.
+	Consequence bool `json:"consequence,omitempty"`
+	// StopsWrites says that the application cannot write to Group, or to any host group if Group is empty.
+	StopsWrites bool `json:"stopsWrites,omitempty"`
+	// Deadline is set on the note of announced work, and on the findings that the work explains. Those are notes until then.
+	Deadline time.Time `json:"deadline,omitzero"`
+	// Unannounced is the severity that such a finding would have without the announcement.
+	Unannounced Severity `json:"unannounced,omitempty"`
 }
 
 // Advise returns the finding with a remedy of its own.
