@@ -43,6 +43,8 @@ type Agent struct {
 	Flavor        string `json:"flavor,omitempty"`
 	ServerVersion string `json:"serverVersion,omitempty"`
 	ServerUUID    string `json:"serverUuid,omitempty"`
+
+	Disks *Disks `json:"disks,omitempty"` // as last reported
 }
 
 // AgentListRequest lists agents.

@@ -24,6 +24,8 @@ type ClusterViewAnswer struct {
 	FeatureLevel uint32 `json:"featureLevel,omitempty"`
 	// Trust is nil in the answer of an older keeper.
 	Trust *TrustSummary `json:"trust,omitempty"`
+
+	KeeperDisks map[string]Disks `json:"keeperDisks,omitempty"` // by the keeper's name
 }
 
 // BrakeRequest sets or releases the brake, which stops automatic switches in the whole cluster.

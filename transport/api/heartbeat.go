@@ -189,6 +189,8 @@ type Grant struct {
 
 	Membership *Membership `json:"membership,omitempty"` // to a replica's agent; nil from an older keeper
 
+	// PurgeForSpace lets an agent purge binary logs before their time when their volume is short of space.
+	PurgeForSpace bool `json:"purgeForSpace,omitempty"`
 }
 
 // Membership says whether a host group could rely on a replica if another server stopped now.
@@ -333,4 +335,6 @@ type AgentHeartbeatRequest struct {
 	// end. A shutdown confirms commits that no replica has, so a lossless failover must cover the set. It is empty after
 	// a crash. It is "unknown" if the agent cannot read the log.
 	ClosedLog string `json:"closedLog,omitempty"`
+
+	Disks *Disks `json:"disks,omitempty"` // nil from an older agent
 }

@@ -33,6 +33,8 @@ type Rehearsal struct {
 	// Of a keeper, for comparison with the leader.
 	Hooks   []string `json:"hooks,omitempty"` // their names
 	LeaseMS int64    `json:"leaseMs,omitempty"`
+
+	Disks *Disks `json:"disks,omitempty"` // of a keeper
 }
 
 // What an agent or a proxy tries on a server's host.
