@@ -120,6 +120,8 @@ func (a *attempt) finish(req *wire.Request, err error) {
 		return
 	case a.progress == unrecorded && (code == api.NotLeader || code == api.NoLeader):
 		return // the caller asks the leader next
+	case a.progress == unrecorded && code == api.SessionGone:
+		return // the caller repeats the request in a new session
 	case a.progress == unrecorded && err != nil:
 		e.Cause.Kind, e.Outcome = fsm.EventRefusal, outcomeRefused
 	case a.progress == unrecorded:

@@ -238,3 +238,16 @@ func TestPagesAndCursors(t *testing.T) {
 		}
 	})
 }
+
+func TestARepeatedRequestIsNoRefusal(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t)
+		for _, code := range []api.Code{api.SessionGone, api.NotLeader, api.Forbidden} {
+			r.send(anna, api.BrakeSet, `{"on":false}`, func(context.Context) error { return api.Errorf(code, "no") })
+			r.after(2 * time.Minute)
+		}
+		if got := r.list(api.EventListRequest{By: "anna"}).Events; len(got) != 1 || got[0].Code != api.Forbidden {
+			t.Errorf("%+v", got)
+		}
+	})
+}
