@@ -78,7 +78,9 @@ func (s *surveyor) survey(ctx context.Context) survey {
 		add(kindAgent, a.Address, a.Address, judgeAgent(a))
 	}
 	for _, p := range view.Proxies {
-		add(kindProxy, p.Cluster+"-"+p.ID, p.Address, judgeProxy(p))
+		if p.InstanceOf == "" { // Zabbix would keep the host of a reload's process after that has ended
+			add(kindProxy, p.Cluster+"-"+p.ID, p.Address, judgeProxy(p))
+		}
 	}
 	return survey{subjects: subjects, complete: err == nil}
 }

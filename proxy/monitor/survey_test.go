@@ -36,7 +36,10 @@ func (k cannedKeepers) Query(context.Context, string, wire.Meta, []byte) (*wire.
 			{Address: "db2:3306", MySQL: api.MySQLStatus{Status: 1}, AgeMS: 60_000},
 			{Address: "db3:3306", Status: api.StatusUp, AgeMS: -1},
 		},
-		Proxies: []api.Proxy{{Cluster: "shop", ID: "p1", Status: api.StatusUp}, {Cluster: "shop", ID: "p2", Status: api.StatusLost}},
+		Proxies: []api.Proxy{
+			{Cluster: "shop", ID: "p1", Status: api.StatusUp}, {Cluster: "shop", ID: "p2", Status: api.StatusLost},
+			{Cluster: "shop", ID: "p1~1e9d4538", InstanceOf: "p1", Status: api.StatusUp},
+		},
 	})
 }
 
@@ -69,6 +72,7 @@ func TestSurvey(t *testing.T) {
 		}
 		same(t, name, got, want)
 	}
+	same(t, "hosts, without that of a reload", len(surveys[1].subjects), 10)
 	same(t, "by name", surveys[1].find("zero-keeper-k1").registration("h"),
 		zabbix.Registration{Host: "h", HostMetadata: "zero-keeper", IP: "0.0.0.0", DNS: "k1", Port: 7001, Flags: connectByName, TLSAccepted: unencrypted})
 	same(t, "by address", surveys[1].find("zero-keeper-k2").registration("h").IP, "::1")

@@ -31,6 +31,9 @@ type Proxy struct {
 	Connected   bool       `json:"connected"`
 	SystemInfo  SystemInfo `json:"systemInfo"`
 	AgeMS       int64      `json:"ageMs"` // since the last heartbeat; -1: this leader has received none
+
+	// InstanceOf names the proxy if this is one of its further processes during a reload.
+	InstanceOf string `json:"instanceOf,omitempty"`
 }
 
 // ProxyListRequest lists proxies.

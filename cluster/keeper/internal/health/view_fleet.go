@@ -14,10 +14,14 @@ func (r *Reporter) viewProxies(state *fsm.State) []api.Proxy {
 	for _, row := range state.Proxies("") {
 		beat := r.Presence.Proxy(row)
 		connected := r.Connections.HasProxy(row)
-		list = append(list, api.Proxy{
+		view := api.Proxy{
 			ID: row.ID, Cluster: row.Cluster, Address: row.Address, Status: row.Status, ConfVersion: row.ConfVersion, ConfError: row.ConfError,
 			Version: row.Version, Connected: connected, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact),
-		})
+		}
+		if row.IsInstance() {
+			view.InstanceOf = row.Name()
+		}
+		list = append(list, view)
 	}
 	return list
 }
