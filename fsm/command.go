@@ -47,6 +47,7 @@ const (
 	typeSetShutdown       Type = 94
 	typeSetLoss           Type = 95
 	typeWriteAlone        Type = 96
+	typeAllowAlone        Type = 97
 
 	typePutService         Type = 100
 	typeDeleteService      Type = 101
@@ -171,7 +172,7 @@ func init() {
 	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))
 	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil), (*SetLoss)(nil))
 	enter(StandingLevel, (*SetStandingSecret)(nil), (*LapseKeys)(nil))
-	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil), (*WriteAlone)(nil))
+	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil), (*WriteAlone)(nil), (*AllowAlone)(nil))
 }
 
 // enter puts commands of one level into the table.

@@ -150,6 +150,8 @@ func (t *txn) describe(c Command, id string) Event {
 			c.Held.Version, len(c.Revoked), row.Mode, sha256.Sum256(row.Authorities[len(row.Authorities)-1]))
 	case *SetDegraded:
 		return own("SemiSync", EventOK, c.Why, "hostGroup=%s to=%s", c.Group, c.To)
+	case *AllowAlone:
+		return own("GroupWriteAlone", EventOK, c.Reason, "hostGroup=%s on=%t", c.Group, c.For != 0)
 	case *WriteAlone:
 		return t.describe(&c.Off, id)
 	}

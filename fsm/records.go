@@ -113,6 +113,7 @@ type HostGroup struct {
 	LastGap       uint64     `level:"17"` // index of the last entry that may have given up writes; see Lossless
 	Rearm         Rearm      `level:"20"`
 	Stopping      string     `level:"20"` // the primary, while it has announced a clean stop
+	AloneAllowed  Hold       `level:"20"` // counts like Settings.WriteAlone, until an AllowAlone ends it
 }
 
 // Settings are a group's rules of switching, parsed by the leader.

@@ -2,7 +2,8 @@ package fsm
 
 // MayWriteAlone reports whether the keepers let a lossless primary go on when no replica acknowledges (R44).
 func (g *HostGroup) MayWriteAlone() bool {
-	return g.Settings.WriteAlone && g.Settings.Policy != PolicyAvailable && len(g.Datasources) > 1
+	allowed := g.Settings.WriteAlone || g.AloneAllowed.On
+	return allowed && g.Settings.Policy != PolicyAvailable && len(g.Datasources) > 1
 }
 
 // MayDegrade reports whether commits go on without a replica, by the policy or by write_alone.
@@ -60,6 +61,40 @@ func (c *WriteAlone) apply(t *txn) ([]byte, *Refusal) {
 	}
 	g := *first[HostGroup](t.Txn, tableGroups, key(c.Off.Group))
 	g.Received = c.Received
+	t.put(tableGroups, &g)
+	return nil, nil
+}
+
+// AllowAlone gives a group write_alone for a time, or takes that back. The leader proposes the end when the time is over, so
+// that no rule of R44 depends on a clock.
+type AllowAlone struct {
+	Group  string
+	For    int64 // 0 takes it back
+	By     string
+	Reason string
+	RunOut bool // take it back only if its time is over, because an operator may just have extended it
+}
+
+func (*AllowAlone) commandType() Type { return typeAllowAlone }
+
+func (c *AllowAlone) apply(t *txn) ([]byte, *Refusal) {
+	old := first[HostGroup](t.Txn, tableGroups, key(c.Group))
+	if old == nil || old.Removed {
+		return nil, refuse(CodeKeyMissing, "no host group %q", c.Group)
+	}
+	allowed, refusal := hold(c.For != 0, c.By, c.Reason, c.For, t.header.Time)
+	byConfiguration := old.Settings.WriteAlone || old.Settings.Policy == PolicyAvailable || len(old.Datasources) == 1
+	switch {
+	case refusal != nil:
+		return nil, refusal
+	case c.RunOut && old.AloneAllowed.Active(t.header.Time):
+		return nil, refuse(CodeStaleGeneration, "host group %s may write alone until %s", c.Group, utc(old.AloneAllowed.Until))
+	case byConfiguration && !c.RunOut:
+		return nil, refuse(CodeConflict, "host group %s always writes without replicas, because it has write_alone, the policy available or one server: only its configuration changes that", c.Group)
+	}
+	g := *old
+	g.AloneAllowed = allowed
+	g.configureAlone()
 	t.put(tableGroups, &g)
 	return nil, nil
 }

@@ -12,6 +12,8 @@ func lonePair(name string) GroupSpec {
 func loneWriters(r *rig) {
 	r.do(0, &PublishConfig{Cluster: "lone", ConfigID: "1.0.0", Content: []byte("1"), Groups: []GroupSpec{lonePair("lone")}})
 	r.do(0, &WriteAlone{Off: SetDegraded{Group: "lone", To: SemiSyncOff, Why: "w"}, Received: []Received{{"lone:2", "0-1-5"}}})
+	r.do(0, &PublishConfig{Cluster: "lone", ConfigID: "1.0.1", Content: []byte("2"), Groups: []GroupSpec{group("lone", "lone:1", "lone:2")}})
+	r.do(0, &AllowAlone{Group: "lone", For: hour, By: "ada", Reason: "rack"})
 }
 
 func loneRig(t *testing.T) *rig {
@@ -73,5 +75,21 @@ func TestAloneOutlastsTheKeyAndARestore(t *testing.T) {
 	r.publish(0, lonePair("g9"))
 	if d := r.rewound().Degraded; !d.Alone {
 		t.Errorf("with its former replica: %+v", d)
+	}
+}
+
+func TestAloneForATime(t *testing.T) {
+	r := loneRig(t)
+	allow := &AllowAlone{Group: "g9", For: hour, By: "ada", Reason: "rack"}
+	r.do(CodeConflict, allow)
+	r.publish(0, group("g9", "g9:1", "g9:2"))
+	r.degrade(CodeInvalidSwitch, "g9", SemiSyncOff)
+	r.do(0, allow)
+	r.do(CodeStaleGeneration, &AllowAlone{Group: "g9", By: "keeper", RunOut: true})
+	r.publish(0, group("g9", "g9:1", "g9:2", "g9:3"))
+	r.degrade(0, "g9", SemiSyncOff)
+	r.do(0, &AllowAlone{Group: "g9", By: "ada"})
+	if g := r.rewound(); g.MayDegrade() || !g.Degraded.Alone {
+		t.Errorf("commits must wait again, and no replica has the lone writes: %+v", g)
 	}
 }

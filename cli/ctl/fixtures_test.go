@@ -170,6 +170,7 @@ func healthy() *fake {
 			api.ConfigList:      say(api.ConfigListAnswer{Configs: []api.ConfigInfo{liveConfig, oldConfig}}),
 			api.ConfigShow:      say(api.ConfigShowAnswer{ConfigInfo: liveConfig, Content: "basic:\n  config_name: prod\n", Proxies: acks}),
 			api.GroupHandsOff:   say(struct{}{}),
+			api.GroupWriteAlone: say(struct{}{}),
 			api.GroupRelaxZones: say(struct{}{}),
 			api.GroupReopen:     say(api.GroupReopenAnswer{GivenUp: "what 10.0.0.2:3306 has received up to 0-1-9"}),
 			api.ReplicaDrop:     say(struct{}{}),

@@ -72,6 +72,7 @@ func TestWritesAreWrites(t *testing.T) {
 		{[]string{"member", "remove", "k2"}, api.MemberRemove, true, `{"member":"k2"}`},
 		{[]string{"leader", "transfer", "--to", "k2"}, api.LeaderTransfer, true, `{"to":"k2"}`},
 		{[]string{"group", "hands-off", "g", "a:1", "on", "--reason", "r", "--for", "1s"}, api.GroupHandsOff, true, `{"hostGroup":"g","address":"a:1","on":true,"reason":"r","forMs":1000}`},
+		{[]string{"group", "write-alone", "g", "--for", "2h", "--reason", "r"}, api.GroupWriteAlone, true, `{"hostGroup":"g","forMs":7200000,"reason":"r"}`},
 		{[]string{"group", "relax-zones", "g", "off"}, api.GroupRelaxZones, true, `{"hostGroup":"g","on":false}`},
 		{[]string{"group", "reopen", "g", "--reason", "restored"}, api.GroupReopen, true, `{"hostGroup":"g","reason":"restored","renewsUuid":true}`},
 		{[]string{"group", "drop-replica", "g", "a:1", "--reason", "gone"}, api.ReplicaDrop, true, `{"hostGroup":"g","address":"a:1","reason":"gone"}`},

@@ -103,6 +103,7 @@ var requestSpecs = map[string]requestSpec{
 	api.SwitchShow:      {roles: operator, body: `{"id":"s"}`},
 	api.SwitchAbort:     {roles: operator, body: `{"id":"s","reason":"r"}`},
 	api.GroupHandsOff:   {roles: operator, body: `{"hostGroup":"g","address":"a:1"}`},
+	api.GroupWriteAlone: {roles: operator, body: `{"hostGroup":"g"}`},
 	api.GroupRelaxZones: {roles: operator, body: `{"hostGroup":"g"}`},
 	api.GroupReopen:     {roles: operator, body: `{"hostGroup":"g","reason":"r"}`},
 	api.ReplicaDrop:     {roles: operator, body: `{"hostGroup":"g","address":"a:1","reason":"r"}`},

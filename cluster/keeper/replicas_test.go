@@ -252,3 +252,27 @@ func TestLosslessWaits(t *testing.T) {
 		}
 	})
 }
+
+// TestWritesAloneForATime: an operator is called before the end, at which commits wait again.
+func TestWritesAloneForATime(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, steady)
+		a0 := f.agents[0]
+		for _, a := range f.agents[1:] {
+			a.set(func(a *actor) { a.receiving = false })
+			a.beat()
+		}
+		a0.set(func(a *actor) { a.waiting = 5000 })
+		f.must(api.GroupWriteAlone, api.GroupWriteAloneRequest{HostGroup: "orders", ForMS: 4000, Reason: "rack"}, nil)
+		eventually(t, "the primary goes on", func() bool { return only(t, a0.beat()).Degraded })
+		warned := func() bool { a0.beat(); return strings.Contains(f.problems(), "writes will stop at that time") }
+		if warned() {
+			t.Error("the warning comes at once")
+		}
+		eventually(t, "the warning", warned)
+		eventually(t, "commits wait again", func() bool { return !only(t, a0.beat()).Degraded })
+		if g := f.state().Group("orders"); g.AloneAllowed.On || !g.Degraded.Alone {
+			t.Errorf("after the time: %+v, %+v", g.AloneAllowed, g.Degraded)
+		}
+	})
+}

@@ -15,7 +15,7 @@ var requests = []row{
 	{topic: "Fleet", roles: operator, reads: names{api.RewindPlan}, changes: names{
 		api.MemberRemove, api.LeaderTransfer, api.ProxyActivate, api.ProxyDrop, api.ConfigPush, api.ConfigRollback,
 		api.SwitchStart, api.SwitchAbort, api.SwitchAck, api.BrakeSet,
-		api.GroupMaintenance, api.GroupThaw, api.GroupHandsOff, api.GroupRelaxZones, api.GroupReopen, api.ReplicaDrop,
+		api.GroupMaintenance, api.GroupThaw, api.GroupHandsOff, api.GroupRelaxZones, api.GroupWriteAlone, api.GroupReopen, api.ReplicaDrop,
 		api.CloneStart, api.CloneCancel, api.BackupCreate, api.RestartStart, api.ServerRepair, api.RewindStart, api.RewindAbort,
 		api.VerifyStart, api.VerifyCancel,
 	}},

@@ -7,6 +7,7 @@ const (
 	GroupList        = "GroupList"
 	GroupThaw        = "GroupThaw"
 	GroupMaintenance = "GroupMaintenance"
+	GroupWriteAlone  = "GroupWriteAlone"
 )
 
 // Group is a host group as the keepers know it.
@@ -125,6 +126,13 @@ const (
 type Datasource struct {
 	Address  string `json:"address"`            // host:port, as in the configuration
 	ServerID string `json:"serverId,omitempty"` // its identity, once an agent reported it
+}
+
+// GroupWriteAloneRequest lets a group write without replicas for a time, by the rules of write_alone.
+type GroupWriteAloneRequest struct {
+	HostGroup string `json:"hostGroup"`
+	ForMS     int64  `json:"forMs,omitempty"` // 0 ends that time
+	Reason    string `json:"reason,omitempty"`
 }
 
 // GroupMaintenanceRequest starts or ends maintenance. Only an operator can switch a host group in

@@ -4,7 +4,8 @@ package finding
 var (
 	GroupFrozen        = critical("group-frozen", "Start the agents that the group waits for. If one is lost for good, thaw the group.")
 	GroupDegraded      = critical("group-degraded", "Bring back a replica and its agent. Semi-sync resumes when the replica has caught up.")
-	WritesWait         = critical("writes-wait", "Bring back a replica and its agent. `write_alone: true` writes without one, on a single copy.")
+	WritesWait         = critical("writes-wait", "Bring back a replica and its agent. `zeroctl group write-alone GROUP --for 2h` writes without one, on a single copy.")
+	WriteAloneEnds     = note("write-alone-ends", "Bring back a replica before that time, or repeat `zeroctl group write-alone`.")
 	PrimaryCutOff      = critical("primary-cut-off", "Fix the network between the proxies and the primary, or fail over.")
 	PrimaryRestarted   = critical("primary-restarted", "Wait until the keepers have asked the replicas.")
 	CommitsLost        = warning("commits-lost", "Recover those writes from the primary's earlier files or from the application. `zeroctl group reopen` then accepts the loss.")

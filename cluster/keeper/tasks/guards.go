@@ -65,7 +65,7 @@ func (v view) mayBegin(address string) error {
 	}
 	waits := !v.group.MayDegrade() && v.servers[v.primary()].SemiSync.Source
 	if waits && !v.closing && !v.closedFor(address) && v.acknowledges(address) && !slices.ContainsFunc(others, v.acknowledges) {
-		return refused("only %s acknowledges commits, so writes would stop during its clone: add or repair another replica, accept the pause with --hold-writes, or set `policy: available` meanwhile", address)
+		return refused("only %s acknowledges commits, so writes would stop during its clone: add or repair another replica, accept the pause with --hold-writes, or run `zeroctl group write-alone`", address)
 	}
 	return nil
 }

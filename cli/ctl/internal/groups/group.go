@@ -21,7 +21,7 @@ import (
 // Command is "zeroctl group".
 func Command(a *app.App, discover importer.Discover) *cobra.Command {
 	return command.Parent("group", "Host groups: a primary and its replicas", listCommand(a), showCommand(a), maintenanceCommand(a), importer.Command(a, discover), thawCommand(a), dropReplicaCommand(a), reopenCommand(a),
-		restartCommand(a), handsOffCommand(a), relaxZonesCommand(a), readsCommand(a), verifyCommand(a))
+		restartCommand(a), handsOffCommand(a), relaxZonesCommand(a), writeAloneCommand(a), readsCommand(a), verifyCommand(a))
 }
 
 func listCommand(a *app.App) *cobra.Command {

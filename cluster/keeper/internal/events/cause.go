@@ -44,6 +44,7 @@ var subjects = map[string]string{
 	api.GroupMaintenance:         "hostGroup on forMs reason",
 	api.GroupThaw:                "hostGroup primary reason",
 	api.GroupHandsOff:            "hostGroup address on forMs reason",
+	api.GroupWriteAlone:          "hostGroup forMs reason",
 	api.GroupRelaxZones:          "hostGroup on reason",
 	api.GroupReopen:              "hostGroup reason",
 	api.ReplicaDrop:              "hostGroup address reason",

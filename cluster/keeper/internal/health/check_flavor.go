@@ -74,7 +74,7 @@ func (r *Reporter) checkUnlogged(g *fsm.HostGroup, out *report) {
 	if heard && lacks.IsMySQL() {
 		out.add(finding.TransactionsSkipped.About(primary, "%s has %s, which neither its binary logs nor any replica has: "+
 			"a purge or SET GLOBAL gtid_purged does that, and so does a dump without --set-gtid-purged=OFF", datasource(g, primary), position.Text(lacks)).
-			Advise("Set `policy: available`, so that writes go on and the primary can be a donor. Rebuild the replicas, and then set the policy back."))
+			Advise("Run `zeroctl group write-alone %s --for 2h`, so that writes go on and the primary can be a donor. Then rebuild the replicas.", g.Name))
 	}
 }
 

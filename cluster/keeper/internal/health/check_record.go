@@ -18,6 +18,7 @@ func (r *Reporter) checkRecord(state *fsm.State, g *fsm.HostGroup, out *report) 
 		out.add(finding.GroupDegraded.About(g.Name, "host group %s is %s; what is written now may be lost with %s",
 			g.Name, replicas.Degradation(g), g.Datasources[g.Writable]))
 	}
+	checkWriteAlone(g, r.Env.Now(), out)
 	r.checkStranger(state, g, out)
 	r.checkRestart(g, out)
 	r.checkLoss(g, out)

@@ -5,10 +5,35 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
 )
 
 // Under write_alone a lossless group degrades too. No lossless failover accepts a degraded group, so the group must stay
 // degraded until a member has every commit that did not wait (R44).
+
+// longestAlone bounds one GroupWriteAlone.
+const longestAlone = 7 * 24 * time.Hour
+
+func (r *Record) groupWriteAlone(ctx context.Context, c *rpc.Request[api.GroupWriteAloneRequest]) (rpc.None, error) {
+	body := c.Body
+	if body.ForMS < 0 || body.ForMS > longestAlone.Milliseconds() {
+		return rpc.None{}, api.Errorf(api.BadRequest, "a group may write alone for up to 7 days: for longer, set write_alone in its configuration")
+	}
+	allow := &fsm.AllowAlone{Group: body.HostGroup, For: body.ForMS * int64(time.Millisecond), By: c.Caller.ID, Reason: body.Reason}
+	_, err := r.Env.Propose(ctx, c.Raw, allow)
+	return rpc.None{}, err
+}
+
+// aloneRunOut ends a GroupWriteAlone whose time is over, or returns nil.
+func (r *Record) aloneRunOut(g *fsm.HostGroup) *fsm.AllowAlone {
+	if !g.AloneAllowed.On || g.AloneAllowed.Active(r.Env.Now().UnixNano()) {
+		return nil
+	}
+	return &fsm.AllowAlone{Group: g.Name, By: "keeper " + r.Env.Name(), Reason: "its time is over", RunOut: true}
+}
 
 // whyAlone says why a primary should write alone although no commit is stuck yet, or returns "".
 func (v recordView) whyAlone() string {

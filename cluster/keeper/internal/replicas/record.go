@@ -78,6 +78,7 @@ func (r *Record) Handlers() wire.Handlers {
 		api.ReplicaDrop:     rpc.Handle(r.replicaDrop, []string{"hostGroup", "address", "reason"}),
 		api.GroupHandsOff:   rpc.Handle(r.groupHandsOff, []string{"hostGroup", "address"}),
 		api.GroupRelaxZones: rpc.Handle(r.groupRelaxZones, []string{"hostGroup"}),
+		api.GroupWriteAlone: rpc.Handle(r.groupWriteAlone, []string{"hostGroup"}),
 		api.GroupReopen:     rpc.Handle(r.groupReopen, []string{"hostGroup", "reason"}),
 	}
 }
@@ -147,6 +148,8 @@ func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 	case *fsm.SetReplica:
 		r.Env.Log.Info("replica", "group", c.Group, "datasource", c.Address, "was", cmp.Or(c.From, "not recorded"), "is", cmp.Or(c.To, "not recorded"),
 			"why", c.Why)
+	case *fsm.AllowAlone:
+		r.Env.Log.Info("the time of write-alone is over, so commits wait for a replica again", "group", c.Group)
 	case *fsm.WriteAlone:
 		r.logChange(g, &c.Off)
 	case *fsm.SetDegraded:
@@ -179,6 +182,9 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, departures map[s
 		return nil // R17: the record is fixed during a switch
 	}
 	if c := r.runOut(g); c != nil {
+		return c
+	}
+	if c := r.aloneRunOut(g); c != nil {
 		return c
 	}
 	if c := v.strangerCovered(); c != nil {
