@@ -55,7 +55,7 @@ func (h *host) proxyStep() step {
 		if err := h.writeProxy(); err != nil {
 			return err
 		}
-		if err := h.start(ctx, api.TokenRequest{Role: api.RoleProxy, Cluster: h.Cluster}); err != nil {
+		if err := h.start(ctx, api.TokenRequest{Role: api.RoleProxy, Cluster: h.Cluster, Node: h.Relay}); err != nil {
 			return err
 		}
 		return h.fleet.until(ctx, patience, func(v view) error {

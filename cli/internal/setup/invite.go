@@ -163,6 +163,9 @@ func (f *fleet) removalSteps(v view, lost lostHost) (steps []step) {
 	if slices.Contains(lost.roles, api.RoleProxy) {
 		steps = append(steps, step{api.RoleProxy, "Unregister its proxy.", func(ctx context.Context) error { return f.dropProxy(ctx, lost.name, reason) }})
 	}
+	if v.node(lost.name) != nil {
+		steps = append(steps, step{relayPort, "Forget its relay port.", func(ctx context.Context) error { return f.forgetNode(ctx, lost.name) }})
+	}
 	if v.keeper(lost.name).ID != "" {
 		steps = append(steps, step{api.RoleKeeper, "Remove its keeper.", func(ctx context.Context) error { return f.dropKeeper(ctx, lost.name) }})
 	}

@@ -163,6 +163,7 @@ func (h *host) leaveSteps() (steps []step) {
 		}
 		return h.fleet.edit(ctx, h.Cluster, "", reason, confedit.RemoveGroup(h.Group))
 	})
+	add(d.Fleet && h.Relay, "forget node", "Forget the relay port.", func(ctx context.Context) error { return h.fleet.forgetNode(ctx, h.Name) })
 	add(h.has(api.RoleKeeper), "stop keeper", "Remove and stop the keeper.", func(ctx context.Context) error {
 		if d.Fleet {
 			if err := h.fleet.dropKeeper(ctx, h.Name); err != nil {

@@ -29,7 +29,7 @@ const firstCluster = "main"
 
 var (
 	allRoles     = []string{api.RoleKeeper, api.RoleProxy, api.RoleAgent}
-	defaultPorts = map[string]int{"keeper": 7001, "keeper-http": 7101, "proxy": 6033, "proxy-http": 7201, "agent": 7302, "agent-http": 7301}
+	defaultPorts = map[string]int{"keeper": 7001, "keeper-http": 7101, "proxy": 6033, "proxy-http": 7201, "agent": 7302, "agent-http": 7301, relayPort: 4885}
 )
 
 func program(role string) string      { return "zero" + role }
@@ -52,6 +52,7 @@ type Options struct {
 	AdminUser      string         `json:"adminUser,omitempty"`
 	AdminPassword  string         `json:"adminPassword,omitempty"` // a reference
 	RestartPrimary bool           `json:"restartPrimary,omitempty"`
+	Relay          bool           `json:"relay,omitempty"`
 	Restored       bool           `json:"restored,omitempty"` // the server has a frozen group's restored data
 	WriteAlone     *bool          `json:"-"`                  // nil: the group keeps its value
 
@@ -120,6 +121,7 @@ func (r *record) resume(o Options) error {
 	if r.Leaving != nil {
 		return refuse("this host has begun to leave its fleet: finish that with `zeroctl leave`")
 	}
+	o.Ports = r.takeRelayPort(o.Ports)
 	fixed := [][3]string{{"--name", r.Name, o.Name}, {"--address", r.IP, o.IP}, {"--group", r.Group, o.Group}, {"--zone", r.Zone, o.Zone}}
 	if o.Roles != nil {
 		fixed = append(fixed, [3]string{"--roles", fmt.Sprint(r.Roles), fmt.Sprint(o.Roles)})
@@ -134,6 +136,7 @@ func (r *record) resume(o Options) error {
 	}
 	r.takeLogin(o)
 	r.WriteAlone = o.WriteAlone
+	r.Relay = r.Relay || o.Relay
 	if o.Snapshot != "" && r.Snapshot == "" {
 		return refuse("--snapshot needs a host that is in no fleet: run `zeroctl leave` first")
 	}

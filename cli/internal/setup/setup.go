@@ -91,11 +91,15 @@ func (h *host) install(ctx context.Context, token *trust.Join) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	relay, err := h.relaySteps(ctx)
+	if err != nil {
+		return Result{}, err
+	}
 	alone, err := h.aloneSteps(ctx)
 	if err != nil {
 		return Result{}, err
 	}
-	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), encrypt, alone)); err != nil || h.DryRun {
+	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), encrypt, relay, alone)); err != nil || h.DryRun {
 		return h.result, err
 	}
 	err = h.conclude(ctx)

@@ -21,7 +21,11 @@ func TestMySQLOnCall(t *testing.T) {
 var onCallScenes = []struct {
 	name string
 	play func(*year)
-}{}
+}{
+	{"relay", (*year).relayAdded},
+	{"zabbix", (*year).reloadInZabbix},
+	{"alone", (*year).withoutReplicas},
+}
 
 func playOnCall(t *testing.T, mysql bool) {
 	y := &year{hosts: []string{"db1", "db2", "db3"}, page: page(t, "start/install.md")}

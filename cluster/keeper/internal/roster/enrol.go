@@ -56,7 +56,7 @@ func (r *Registrar) enrol(ctx context.Context, c *rpc.Request[api.EnrolRequest])
 		r.env.Log.Info("enrolled", "role", c.Body.Claim.Role, "name", c.Body.Claim.Name, "from", c.Caller.Remote)
 	} else if !errors.Is(err, api.ErrNotLeader) && !errors.Is(err, api.ErrNoLeader) {
 		r.refusals.Log(api.TrustEnrol, c.Caller, err)
-		r.noteRefusal(c.Body.Claim, err)
+		r.noteRefusal(c.Body.Claim, err, false)
 	}
 	return answer, err
 }

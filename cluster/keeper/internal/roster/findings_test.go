@@ -46,9 +46,9 @@ func TestFindingsOfAnOldTerm(t *testing.T) {
 		// A refusal explains only the absence of a daemon, and only for a while.
 		term.confirmed["current"] = confirmation{version: 1, at: time.Now().Add(time.Hour)}
 		for _, name := range []string{"current", "away", "stranger"} {
-			r.noteRefusal(api.Identity{Role: api.RoleProxy, Name: name, Cluster: "shop"}, api.Errorf(api.Forbidden, "another name"))
+			r.noteRefusal(api.Identity{Role: api.RoleProxy, Name: name, Cluster: "shop"}, api.Errorf(api.Forbidden, "another name"), false)
 		}
-		r.noteRefusal(api.Identity{Role: api.RoleProxy, Name: "late", Cluster: "shop"}, api.ErrNotLeader)
+		r.noteRefusal(api.Identity{Role: api.RoleProxy, Name: "late", Cluster: "shop"}, api.ErrNotLeader, false)
 		want("trust-locked-out away", "trust-former-keeper k9", "trust-behind late", "trust-behind k2")
 		if len(term.refused) != 2 {
 			t.Errorf("the leader remembers %v", term.refused)

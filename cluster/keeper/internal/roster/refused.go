@@ -22,6 +22,7 @@ const (
 type refusal struct {
 	reason string
 	at     time.Time
+	asNode bool // a proxy has proved its name, and asked to be a node
 }
 
 // Refused notes a refused Hello.
@@ -30,11 +31,11 @@ func (r *Registrar) Refused(caller wire.Principal, err error) {
 	if caller.Identity != nil { // its settings may be what is wrong
 		claim = *caller.Identity
 	}
-	r.noteRefusal(claim, err)
+	r.noteRefusal(claim, err, caller.Identity != nil && claim.Role == api.RoleProxy && caller.Role == api.RoleNode)
 }
 
 // noteRefusal keeps only the names that have a valid key, so strangers cannot fill the memory.
-func (r *Registrar) noteRefusal(claim api.Identity, err error) {
+func (r *Registrar) noteRefusal(claim api.Identity, err error, asNode bool) {
 	code, reason := api.CodeOf(err)
 	if !slices.Contains([]api.Code{api.Forbidden, api.PlainRefused, api.ForeignIdentity, api.Revoked, api.IdentityExpired, api.BadJoinToken, api.Conflict}, code) {
 		return
@@ -49,7 +50,7 @@ func (r *Registrar) noteRefusal(claim api.Identity, err error) {
 			if t.refused == nil {
 				t.refused = map[name]refusal{}
 			}
-			t.refused[n] = refusal{text(clip.Head(reason, maxReason)), time.Now()}
+			t.refused[n] = refusal{text(clip.Head(reason, maxReason)), time.Now(), asNode}
 		}
 	})
 }
@@ -63,7 +64,12 @@ func (r *Registrar) turnedAway(v *view, daemons []daemon) (list []api.Finding) {
 		}
 		present := func(c *fsm.Credential) bool { return time.Since(t.confirmed[c.Key].at) < 2*pollTime }
 		for _, d := range daemons {
-			if last := t.refused[d.name]; time.Since(last.at) < refusalMemory && v.linked(d.name) && !slices.ContainsFunc(v.valid[d.name], present) {
+			switch last := t.refused[d.name]; {
+			case time.Since(last.at) >= refusalMemory || !v.linked(d.name):
+			case last.asNode && !slices.ContainsFunc(v.valid[d.name], func(c *fsm.Credential) bool { return c.Node }):
+				list = append(list, finding.TrustLockedOut.About(d.id, "the relay port of %s serves nobody, because its certificate does not make it a node", describe(d.identity)).
+					Advise("Run `zeroctl setup --relay` on its host, or give it a token of `zeroctl trust token proxy %s --node --replace`.", d.id))
+			case !last.asNode && !slices.ContainsFunc(v.valid[d.name], present):
 				list = append(list, finding.TrustLockedOut.About(d.id, "%s is away, and the keepers refuse a caller in its place: %s", describe(d.identity), last.reason).
 					Advise("If that host's log has the same refusal, follow its text."))
 			}
