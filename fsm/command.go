@@ -84,7 +84,10 @@ const (
 	typeClaimMonitorTasks   Type = 164
 	typeExpireMonitor       Type = 165
 
-	typeRecordNotices Type = 170
+	typeRecordNotices  Type = 170
+	typeRecordIncident Type = 171
+	typeForgetIncident Type = 172
+	typeSettleMessage  Type = 173
 
 	typeRecordEvents Type = 180
 
@@ -173,6 +176,7 @@ func init() {
 	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil), (*SetLoss)(nil))
 	enter(StandingLevel, (*SetStandingSecret)(nil), (*LapseKeys)(nil))
 	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil), (*WriteAlone)(nil), (*AllowAlone)(nil))
+	enter(20, (*RecordIncident)(nil), (*ForgetIncident)(nil), (*SettleMessage)(nil))
 }
 
 // enter puts commands of one level into the table.

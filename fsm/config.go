@@ -36,6 +36,8 @@ type PublishConfig struct {
 	Backup bool `level:"16"`
 	// Sessions does the same for the keys of level 17, such as replay.
 	Sessions bool `level:"17"`
+	// Notify does the same for the list notify.
+	Notify bool `level:"20"`
 }
 
 // GroupSpec is a host group as a configuration names it.

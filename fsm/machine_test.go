@@ -112,6 +112,7 @@ var chapters = []struct {
 	{"testdata/level20-rearm.golden", rearmedFailovers},
 	{"testdata/level20-alone.golden", loneWriters},
 	{"testdata/level20-stops.golden", announcedStops},
+	{"testdata/level20-incidents.golden", toldIncidents},
 }
 
 // story is a run through every command.

@@ -33,6 +33,9 @@ const (
 
 	tableVerifications = "verifications"
 
+	tableIncidents = "incidents"
+	tableMessages  = "messages"
+
 	tableTrust       = "trust"
 	tableCredentials = "credentials"
 	tableJoinTokens  = "join tokens"
@@ -95,6 +98,8 @@ var tables = []table{
 	{30, tableJoinTokens, func() any { return new(JoinToken) }, func(r any) []byte { return key(r.(*JoinToken).Digest) }},
 	{31, tableSecrets, func() any { return new(Secret) }, func(r any) []byte { return key(r.(*Secret).Name) }},
 	{32, tableVerifications, func() any { return new(Verification) }, func(r any) []byte { return key(r.(*Verification).Group) }},
+	{33, tableIncidents, func() any { return new(Incident) }, func(r any) []byte { return key(r.(*Incident).ID) }},
+	{34, tableMessages, func() any { return new(Message) }, func(r any) []byte { return number(r.(*Message).Number) }},
 }
 
 // Names of the secondary indexes.

@@ -22,6 +22,9 @@ var requests = []row{
 
 	{topic: "Fleet", roles: operator, changes: names{api.BackupCheck}},
 
+	{topic: "Messages", roles: operator, needs: certificate, changes: names{api.NotifyTest}},
+	{topic: "Messages", roles: keeper, needs: certificate, reads: names{api.NotifyReach, api.OutageShow}, reports: names{api.OutageReport}},
+
 	{topic: "Queries", roles: readers, reads: names{api.ProxyDigests, api.ProxySessions}},
 	{topic: "Queries", roles: operator, changes: names{api.ProxySessionKill}},
 

@@ -40,6 +40,8 @@ type Config struct {
 	UnpinAfterRoutines bool
 	// Edition has selected the [Defaults]. It is 0 if the document has none.
 	Edition int
+	// Notify lists the receivers of messages. It is nil without that key, which needs feature level 20.
+	Notify []Receiver
 
 	digest  string
 	routing bool // the document has a switch of feature level 13. Older programs cannot parse it even if it is false

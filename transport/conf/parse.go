@@ -80,6 +80,7 @@ func (p *reader) config(tree *ast.MappingNode) *Config {
 	checkCandidates(section, c.Switch, c.HostGroups, "any host group")
 	p.users(root, c)
 	p.checkReadLists(c)
+	c.Notify = p.receivers(root)
 	c.routing, c.newer = p.routing, p.newer
 	return c
 }

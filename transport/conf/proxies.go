@@ -13,7 +13,7 @@ import (
 )
 
 // keepersKeys are read only by keepers. Older proxies refuse them as unknown.
-var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ack", "failovers_per_hour", "observers", "verify_every", "write_alone"}
+var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ack", "failovers_per_hour", "notify", "observers", "verify_every", "write_alone"}
 
 // ForProxies returns a valid document in a form that older proxies accept: in the basic syntax, and without the keys
 // that only keepers read. Keys that only newer proxies know become comments, which [FromKeepers] restores.
@@ -23,6 +23,9 @@ func ForProxies(content []byte) []byte {
 	p := &reader{opts: Options{Dev: true}, findings: &findings{}}
 	_, root := p.read(content)
 	named := func(key string) bool {
+		if key == "notify" {
+			return bytes.Contains(content, []byte(key)) && hasReceivers(content)
+		}
 		return bytes.Contains(content, []byte(key)) && (key != "backup" || hasBackup(content))
 	}
 	marked := newerComment.Match(content) || editionComment.Match(content)
@@ -84,6 +87,7 @@ func proxiesView(content []byte) *Config {
 		s.WriteAlone = false
 	} // only keepers act on these
 	c.Warnings, c.digest, c.explicit = nil, "", nil
+	c.Notify = nil
 	forget(&c.Switch)
 	for i := range c.HostGroups {
 		forget(&c.HostGroups[i].Switch)

@@ -169,6 +169,11 @@ var schema = []Key{
 	boolean("users[].read_binlog", "false", "Let the user read the primary's binary log through the proxies. It gets a transaction once a semi-sync replica has applied it. Older proxies refuse every reader."),
 	text("users[].backend_user", "name", userRange, "Account that the user is mapped to on the backend. Needs backend_password."),
 	reference("users[].backend_password", "password", "Password of backend_user."),
+
+	{Path: "notify", Kind: KindList, Default: "none", Range: fmt.Sprintf("at most %d receivers", maxReceivers), Doc: "The receivers of messages. zeroctl notify add tests and writes them."},
+	text("notify[].name", "required", nameRange+", unique", "Name of the receiver."),
+	text("notify[].kind", "required", strings.Join(receiverKinds, ", "), "How the receiver is reached."),
+	text("notify[].address", "required", "${secret:notify.NAME}", "The keepers' secret with the receiver's address and login."),
 }
 
 const (

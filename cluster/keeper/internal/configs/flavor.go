@@ -32,6 +32,9 @@ func (pub *Publisher) checkFlavors(state *fsm.State, p *fsm.PublishConfig) error
 
 // untilUpgraded says how to write a configuration that older keepers accept, or returns "".
 func untilUpgraded(p *fsm.PublishConfig) string {
+	if p.Notify {
+		return "leave out the list notify"
+	}
 	if p.Groups[0].Settings.Edition > 0 {
 		return "leave the key edition out"
 	}

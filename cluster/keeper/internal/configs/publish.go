@@ -125,6 +125,7 @@ func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 		Backup:   e.parsed.HasBackup(),
 		Routing:  e.parsed.NeedsRouting(),
 		Sessions: e.parsed.HasSessionKeys(),
+		Notify:   e.parsed.Notify != nil,
 	}
 	version := conf.Version{}
 	if live := state.LiveConfig(p.Cluster); live != nil {

@@ -80,6 +80,7 @@ var subjects = map[string]string{
 	api.SecretCreate:  "name cluster",
 	api.SecretDelete:  "name",
 	api.SecretRecover: "",
+	api.NotifyTest:    "cluster name",
 	api.AccountChange: "hostGroup action user host database",
 
 	api.MonitorPut:     "proxies hosts items macros rules replace",
