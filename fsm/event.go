@@ -14,10 +14,25 @@ const (
 	EventRoutine  = "routine"  // by a daemon in its ordinary work
 	EventRefusal  = "refusal"  // attempts that changed nothing
 	EventSections = "sections" // counts of writes
+	EventFinding  = "finding"  // a finding was raised or has cleared
+	EventCrash    = "crash"    // of a database server
 )
 
+// findingEventLevel is the feature level from which findings and crashes have bounds of their own.
+const findingEventLevel = 20
+
 // keptEvents is how many events of each kind the state holds.
-var keptEvents = map[string]uint64{EventChange: 10000, EventRoutine: 2000, EventRefusal: 2000, EventSections: 1000}
+var keptEvents = map[string]uint64{EventChange: 10000, EventRoutine: 2000, EventRefusal: 2000, EventSections: 1000, EventFinding: 5000, EventCrash: 1000}
+
+// KeepsEvents reports whether the state's feature level has that kind of events.
+func (s *State) KeepsEvents(kind string) bool { return keepsEvents(s.meta(), kind) }
+
+func keepsEvents(m meta, kind string) bool {
+	if kind == EventFinding || kind == EventCrash {
+		return m.featureLevel() >= findingEventLevel
+	}
+	return keptEvents[kind] > 0
+}
 
 // Outcomes of events. A change that takes time also ends with the last state of its record, such as rolled-back.
 const (
@@ -74,7 +89,7 @@ func (c *RecordEvents) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeTooLarge, "%d events at once; at most %d", len(c.Events), MaxEventsAtOnce)
 	}
 	for _, e := range c.Events {
-		if keptEvents[e.Cause.Kind] == 0 {
+		if !keepsEvents(t.meta(), e.Cause.Kind) {
 			return nil, refuse(CodeBadRequest, "no event of kind %q", e.Cause.Kind)
 		}
 		t.record(e)
@@ -84,7 +99,7 @@ func (c *RecordEvents) apply(t *txn) ([]byte, *Refusal) {
 
 // record appends an event, and drops the oldest of its kind at the bound. An unknown kind counts as EventChange.
 func (t *txn) record(e Event) {
-	if keptEvents[e.Cause.Kind] == 0 {
+	if !keepsEvents(t.meta(), e.Cause.Kind) {
 		e.Cause.Kind = EventChange
 	}
 	c := &e.Cause

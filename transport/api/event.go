@@ -17,6 +17,8 @@ const (
 	EventRoutine  = "routine"  // by a daemon in its ordinary work
 	EventRefusal  = "refusal"  // attempts that changed nothing
 	EventSections = "sections" // counts of writes
+	EventFinding  = "finding"  // a finding was raised or has cleared
+	EventCrash    = "crash"    // of the server in From; ServerErrorLog has its error log
 )
 
 // Event is one line of the event log. Its texts may come from any caller.

@@ -38,6 +38,8 @@ type ProxyHeartbeatRequest struct {
 	InFlight map[string][]InFlight `json:"inFlight,omitempty"` // by host group: the oldest work that has been in flight for a second or more
 	Held     map[string]int        `json:"held,omitempty"`     // by host group: writes that wait in the proxy
 
+	Statements map[string]StatementCount `json:"statements,omitzero"` // by host group that has had one; nil: the proxy counts none
+
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"` // nil: the proxy is too old to rehearse
 
 	KnowsRewind bool `json:"knowsRewind,omitempty"` // the proxy ends its sessions when Grant.History shows a rewind
