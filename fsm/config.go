@@ -47,6 +47,7 @@ type GroupSpec struct {
 	ActiveWrite int // primary of a new or returning group; ignored for a live group
 	Settings    Settings
 	Flavor      string `level:"12"` // as in the configuration, so that the key alone demands the feature level
+	Authority   bool   `level:"20"` // it has the key tls_authority; the field only demands the feature level
 }
 
 func (*PublishConfig) commandType() Type { return typePublishConfig }

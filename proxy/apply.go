@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 
 	"github.com/zerokeeper/zero/proxy/gate"
@@ -42,6 +43,7 @@ func (l *live) configured(name string) (conf.User, bool) {
 type account struct {
 	user, password string
 	tls            *tls.Config // also for the users' connections; nil: no TLS
+	byAuthority    bool        // the group has tls_authority
 }
 
 // maxConfError bounds the reason that heartbeats carry, in bytes.
@@ -206,10 +208,18 @@ func (p *Proxy) dismiss(before, next *live) {
 
 // serversTLS returns the TLS configuration for a host group's servers, or nil without TLS.
 func serversTLS(g *conf.HostGroup) (*tls.Config, error) {
-	if !g.TLS {
+	if !g.TLS && g.TLSAuthority == "" {
 		return nil, nil
 	}
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
+	if g.TLSCA == "" && g.TLSAuthority != "" {
+		ca, err := g.Authority()
+		if err != nil {
+			return nil, fmt.Errorf("tls_authority of host group %s: %w", g.Name, err)
+		}
+		cfg.RootCAs = x509.NewCertPool()
+		cfg.RootCAs.AddCert(ca)
+	}
 	if g.TLSCA != "" {
 		pool, err := auth.ReadCA(g.TLSCA)
 		if err != nil {

@@ -112,6 +112,7 @@ func (p *Proxy) findings() map[string]api.Probe {
 		}
 		probe := api.Probe{Address: r.Address, Failures: r.Failures, LastSuccessMS: -1, Error: r.Error, NoLogin: pr.noLogin()}
 		probe.Users = p.live.Load().withUnread(name, pr.userLogins())
+		probe.Encrypted = p.live.Load().accounts[name].tls != nil
 		probe.ReadOnly = r.Failures == 0 && pr.group.isReadOnly(r.Address)
 		if !r.LastSuccess.IsZero() {
 			probe.LastSuccessMS = time.Since(r.LastSuccess).Milliseconds()

@@ -49,7 +49,7 @@ func (p *Proxy) readSecrets(c *conf.Config) secrets {
 		if err := errors.Join(err, tlsErr); err != nil {
 			s.unreadGroups[g.Name] = err
 		} else {
-			s.accounts[g.Name] = account{g.User, password, encrypted}
+			s.accounts[g.Name] = account{user: g.User, password: password, tls: encrypted, byAuthority: g.TLSAuthority != ""}
 		}
 	}
 	return s

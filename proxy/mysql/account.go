@@ -52,7 +52,12 @@ func (srv *Server) logInAs(ctx context.Context, server gate.Primary, user User, 
 	if err != nil {
 		return nil, err
 	}
-	return backend.NewConn(nc, res, server, srv.cfg.WriteTimeout), nil
+	b := backend.NewConn(nc, res, server, srv.cfg.WriteTimeout)
+	if err := srv.admitClear(ctx, b, params(user)); err != nil {
+		b.Leave()
+		return nil, err
+	}
+	return b, nil
 }
 
 func accessDenied(err error) bool {

@@ -87,6 +87,8 @@ type Group struct {
 	Fresh *Freshness
 	// Feed serves users with ReadBinlog. Nil: they are refused.
 	Feed *Feed
+	// EnforceRequireSSL refuses a client without TLS if its account or its server demands TLS.
+	EnforceRequireSSL bool
 }
 
 // Directory looks up users and host groups. Every login and statement consults the Directory, so

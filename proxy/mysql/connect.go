@@ -160,7 +160,14 @@ func (s *session) loginParams(user User) backend.Login {
 	p := s.srv.loginParams(user)
 	p.Caps, p.Extended, p.MaxPacket, p.Collation, p.ChangedTo = s.client.Caps, s.client.Extended, s.client.MaxPacket, s.client.Collation, s.client.ChangedTo
 	p.Database, p.Attrs, p.Track = s.state.LoginDatabase(), s.client.Attrs, true
+	p.ClearClient = p.TLS != nil && s.mustProveClear()
 	return p
+}
+
+// mustProveClear reports whether admitClear applies to the session.
+func (s *session) mustProveClear() bool {
+	g, _ := s.srv.cfg.Directory.LookupGroup(s.user.HostGroup) // s.group may be older than the login's TLS
+	return g.EnforceRequireSSL && !s.login.Encrypted() && !s.client.Local
 }
 
 // leaveBackend ends the use of a healthy server connection, which goes back to its pool if it has one.

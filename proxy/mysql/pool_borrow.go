@@ -99,6 +99,9 @@ func (br *borrower) tryBorrow(ctx context.Context, p *connPool, r borrowRequest,
 		if link.Quiet(b.Net) && !b.Severed(r.group.Gate) {
 			err = during(ctx, b, func() error { return b.Renew(login, b.Tracks() && !br.state.SetsTrackers(), br.srv.cfg.Dialer.Timeout) })
 		}
+		if err == nil {
+			err = br.srv.admitClear(ctx, b, login)
+		}
 		if b.Renewed = err == nil; b.Renewed {
 			return b, nil
 		}

@@ -34,6 +34,7 @@ type Server struct {
 
 	failed  login.Throttle
 	visits  visits
+	clear   clearAccounts
 	queries queryWatch
 	pools   pools
 	routers routers

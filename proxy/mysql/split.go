@@ -74,6 +74,7 @@ type replicaKey struct {
 	login     poolKey
 	collation int // of COM_CHANGE_USER, or -1
 	settings  string
+	clear     bool // see admitClear
 }
 
 // split routes a command of a host group in which some user has ReadSplit. A plain read tries a replica. All other commands, and
@@ -205,7 +206,7 @@ func (s *session) replicaSettings() *replicaSettings {
 	if s.client.ChangedTo != nil {
 		collation = int(*s.client.ChangedTo)
 	}
-	set.key = unique.Make(replicaKey{s.user.Name, keyOf(gate.Primary{}, s.replicaLogin(s.srv.account(s.user))), collation, set.Key})
+	set.key = unique.Make(replicaKey{s.user.Name, keyOf(gate.Primary{}, s.replicaLogin(s.srv.account(s.user))), collation, set.Key, s.mustProveClear()})
 	sp.settings = set
 	return set
 }

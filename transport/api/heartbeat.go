@@ -82,6 +82,8 @@ type Probe struct {
 	// unresolved name or the wrong server. The proxy votes against a failover to them.
 	NoLogin map[string]string `json:"noLogin,omitempty"`
 	Users   *UserLogins       `json:"users,omitempty"` // logins of the configured users; nil: not tried yet
+	// Encrypted means that the proxy's new connections to the group's servers use TLS. An older proxy does not say.
+	Encrypted bool `json:"encrypted,omitempty"`
 }
 
 // HeartbeatAnswer gives a proxy or an agent its lease and the current state of its host groups.

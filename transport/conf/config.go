@@ -90,6 +90,8 @@ type HostGroup struct {
 	// a datasource proves its certificate with the account's password.
 	TLS   bool
 	TLSCA string
+	// TLSAuthority is a CA's certificate in base64. Without TLS, it encrypts those connections too.
+	TLSAuthority string
 	// Switch has the group's rules, overrides applied.
 	Switch Switch
 	// Flavor is api.FlavorMariaDB or api.FlavorMySQL. It is empty if the document has none, which means MariaDB.

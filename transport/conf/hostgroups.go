@@ -92,6 +92,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 	if g.ClientAddress = m.boolean("client_address").or(false); g.ClientAddress && g.Flavor == api.FlavorMySQL {
 		m.fail("client_address", "needs MariaDB, because MySQL takes no PROXY header; limit each user with networks instead")
 	}
+	readAuthority(m, &g)
 	g.TLS = m.boolean("tls").or(false)
 	g.TLSCA, _ = m.text("tls_ca")
 	switch {

@@ -16,6 +16,13 @@ const newerMark = "#level17 "
 
 var newerComment = regexp.MustCompile(`(?m)^( *)` + newerMark)
 
+// level20Keys are hidden in the same way, from the proxies that know only newerMark too.
+var level20Keys = []string{authorityKey}
+
+const level20Mark = "#level20 "
+
+var level20Comment = regexp.MustCompile(`(?m)^( *)` + level20Mark)
+
 // editionMark hides the key edition in the same way. The edition's keys are written out beside it.
 const editionMark = "#level19 "
 
@@ -34,5 +41,6 @@ func FromKeepers(content []byte) []byte {
 		edition, _ := strconv.Atoi(string(editionComment.FindSubmatch(line)[1])) // nine digits fit
 		return fmt.Appendf(nil, "%s: %d", editionKey, min(edition, NewestEdition))
 	})
+	content = level20Comment.ReplaceAll(content, []byte("$1"))
 	return newerComment.ReplaceAll(content, []byte("$1"))
 }

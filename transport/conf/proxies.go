@@ -28,7 +28,7 @@ func ForProxies(content []byte) []byte {
 		}
 		return bytes.Contains(content, []byte(key)) && (key != "backup" || hasBackup(content))
 	}
-	marked := newerComment.Match(content) || editionComment.Match(content)
+	marked := newerComment.Match(content) || editionComment.Match(content) || level20Comment.Match(content) || slices.ContainsFunc(level20Keys, named)
 	if len(p.errors) > 0 || !p.extended() && !p.newer && !marked && !slices.ContainsFunc(keepersKeys, named) {
 		return content
 	}
@@ -64,6 +64,8 @@ func (f *findings) render(n ast.Node, indent string) string {
 			if key, value := v.Key.GetToken().Value, f.render(v.Value, indent+"  "); !slices.Contains(keepersKeys, key) && value != "" {
 				if slices.Contains(newerKeys, key) {
 					key = newerMark + key
+				} else if slices.Contains(level20Keys, key) {
+					key = level20Mark + key
 				} else if key == editionKey {
 					key = editionMark + key
 				}

@@ -130,6 +130,7 @@ var schema = []Key{
 	boolean("host_groups[].client_address", "false", "Proxies tell the servers each client's address (PROXY protocol), so that accounts with hosts work. Needs MariaDB with proxy_protocol_networks."),
 	boolean("host_groups[].tls", "false", "Proxies encrypt their connections to the group's servers and verify each certificate against tls_ca. Without tls_ca, the server must prove its certificate with the account's password (MariaDB 11.4 and later)."),
 	text("host_groups[].tls_ca", "none", "an absolute path", "PEM file on the proxies' hosts with the servers' CA certificates, or a server's own certificate. Needs tls."),
+	text("host_groups[].tls_authority", "none", "a certificate in base64", "Proxies encrypt their connections to the group's servers, verify them against this CA, and apply an account's REQUIRE SSL to its clients. zeroctl group encrypt writes it. tls_ca takes the place of this CA."),
 	section("host_groups[].switch", "the switch section", "Overrides of single keys of the switch section for this host group."),
 
 	section(backupPath, "only the agents' flags count", "The backup policy of all agents of the host group. zeroctl backup enable checks and writes it."),

@@ -64,6 +64,7 @@ var sample = map[string]string{
 	"host_groups[].password":       "${env:GP}",
 	"host_groups[].tls":            "true",
 	"host_groups[].tls_ca":         "/etc/zero/ca.pem",
+	"host_groups[].tls_authority":  testAuthority,
 	"users[].name":                 "someone",
 	"users[].password":             "${env:X}",
 	"users[].host_group":           "h",

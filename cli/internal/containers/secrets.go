@@ -25,6 +25,7 @@ const (
 	FleetSet         = "fleet"
 	OperatorIdentity = "operator.pem"
 	ProbePassword    = "probe.password"
+	ServersCA        = "replication.ca"
 	Flavor           = "flavor"
 
 	AppSet   = "app"
@@ -145,7 +146,7 @@ func (c Choices) generate() (map[string]Files, error) {
 	return map[string]Files{
 		FleetSet: {
 			"zerokeeper.join": join.Keeper, "zeroproxy.join": join.Proxy, "zeroagent.join": join.Agent,
-			OperatorIdentity: join.Operator, "viewer.pem": join.Viewer, "replication.ca": []byte(ca), Flavor: []byte(c.Flavor),
+			OperatorIdentity: join.Operator, "viewer.pem": join.Viewer, ServersCA: []byte(ca), Flavor: []byte(c.Flavor),
 			"agent.password": newPassword(), "replication.password": newPassword(), ProbePassword: newPassword(), "root.password": newPassword(),
 		},
 		AppSet: {"host": []byte(c.Host), "port": fmt.Append(nil, c.Port), Database: []byte(c.Database), Username: []byte(c.User), Password: newPassword()},

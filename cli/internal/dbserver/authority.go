@@ -82,6 +82,21 @@ func (a Authority) sign(template *x509.Certificate) (certificate, key []byte, er
 // Fingerprint tells this CA from others, and is no secret.
 func (a Authority) Fingerprint() string { return fmt.Sprintf("%x", sha256.Sum256(a.certificate.Raw)) }
 
+// Certificate returns the CA's certificate in base64, without its key.
+func (a Authority) Certificate() string { return base64.StdEncoding.EncodeToString(a.certificate.Raw) }
+
+// Verify judges the certificate of a server that offers TLS, as a proxy does.
+func (a Authority) Verify(p Peer) error {
+	host, _, err := net.SplitHostPort(p.Address)
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	roots.AddCert(a.certificate)
+	_, err = p.Certificate.Verify(x509.VerifyOptions{Roots: roots, DNSName: host})
+	return err
+}
+
 // issue returns the PEM files of the server at an IP address or a host name, by name.
 func (a Authority) issue(host string) (map[string][]byte, error) {
 	template := &x509.Certificate{

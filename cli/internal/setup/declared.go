@@ -26,6 +26,8 @@ type Declared struct {
 	Cluster       string
 	ProbePassword string
 	WriteAlone    *bool              // nil: the group keeps its value
+	Authority     string             // the certificate of the servers' CA; empty: unknown
+	Encrypt       *bool              // nil: a new group is encrypted, and another keeps its value
 	Standing      []api.TokenRequest // the daemons' join secrets, which may be newer than those in the keepers' join file
 	Keepers       Keepers
 	Say           func(format string, args ...any)
@@ -83,6 +85,9 @@ func (d Declared) Grow(ctx context.Context) error {
 			return err
 		}
 		edits = append(edits, confedit.AddGroup(group))
+		if d.Encrypt == nil && !v.hasOlderKeeper() {
+			edits = append(edits, setAuthority(d.Name, d.Authority))
+		}
 	}
 	for _, address := range d.Servers {
 		if serverOf(g, address).Address == "" {

@@ -2,12 +2,10 @@ package setup
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/cli/internal/secrets"
-	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -18,7 +16,7 @@ const baseEdition = 1
 // keys of baseEdition.
 func (v view) firstConfiguration(cluster string, g confedit.Group, edition int) (string, error) {
 	defaults := confedit.RaiseEdition(edition)
-	if slices.ContainsFunc(v.Members, func(m api.Member) bool { return m.Name != "" && m.FeatureLevel < fsm.FeatureLevel() }) {
+	if v.hasOlderKeeper() {
 		defaults = confedit.SpellOutEdition(baseEdition)
 	}
 	return defaults(bareConfiguration(cluster, g))

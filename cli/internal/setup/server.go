@@ -84,8 +84,14 @@ func (h *host) writeOptions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	verified, err := h.proxiesVerify(ctx, secrets.ca)
+	if err != nil {
+		return err
+	}
 	s := h.Server
 	switch {
+	case verified:
+		s.Protection = dbserver.Verified
 	case h.Origin.isReplica():
 		if s.Protection, _, err = h.groupProtection(ctx, secrets); err != nil {
 			return err
@@ -225,7 +231,11 @@ func (h *host) groupStep() step {
 		if err != nil {
 			return err
 		}
-		return h.fleet.edit(ctx, h.Cluster, first, comment, edits...)
+		encrypt, err := h.newGroupsEncryption(ctx, v)
+		if err != nil {
+			return err
+		}
+		return h.fleet.edit(ctx, h.Cluster, first, comment, append(edits, encrypt...)...)
 	}}
 }
 

@@ -66,18 +66,24 @@ func setWriteAlone(group string, on bool) confedit.Edit {
 
 // writesAlone reads a group's write_alone from the live configuration.
 func (f *fleet) writesAlone(ctx context.Context, cluster, group string) (bool, error) {
+	g, err := f.configured(ctx, cluster, group)
+	return g.Switch.WriteAlone, err
+}
+
+// configured reads a group from the live configuration.
+func (f *fleet) configured(ctx context.Context, cluster, group string) (conf.HostGroup, error) {
 	var live api.ConfigShowAnswer
 	if err := f.read(ctx, api.ConfigShow, api.ConfigShowRequest{Cluster: cluster}, &live); err != nil {
-		return false, err
+		return conf.HostGroup{}, err
 	}
 	c, err := conf.Parse([]byte(live.Content), conf.Options{Dev: true})
 	if err != nil {
-		return false, err
+		return conf.HostGroup{}, err
 	}
 	for _, g := range c.HostGroups {
 		if g.Name == group {
-			return g.Switch.WriteAlone, nil
+			return g, nil
 		}
 	}
-	return false, refuse("the configuration %s has no host group %s: `zeroctl group list` shows the groups", cluster, group)
+	return conf.HostGroup{}, refuse("the configuration %s has no host group %s: `zeroctl group list` shows the groups", cluster, group)
 }

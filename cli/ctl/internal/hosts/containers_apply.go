@@ -24,6 +24,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/ctl/internal/users"
 	"github.com/zerokeeper/zero/cli/internal/containers"
+	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/cli/internal/setup"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -74,6 +75,7 @@ in --dir, unless you give --identity.`,
 	f.StringArrayVar(&p.backup, "backup", nil, "run backup enable with this `flag=value`; repeatable")
 	f.BoolVar(&p.replay, "replay", true, "turn replay on for the user; false leaves it as it is")
 	writeAloneFlag(cmd, &p.group.WriteAlone)
+	choiceFlag(cmd, &p.group.Encrypt, "encrypt", "use TLS between the proxies and the servers, as a new group does; =false turns that off")
 	f.BoolVar(&p.onlyShrink, "only-shrink", false, "only remove servers")
 	f.DurationVar(&p.limit, "wait", 10*time.Minute, "how long to wait for the fleet")
 	return cmd
@@ -90,7 +92,7 @@ func (p *applier) run(ctx context.Context) (err error) {
 	stages := []applyStage{{func(ctx context.Context) error { return p.group.Shrink(ctx, p.switchover) }, time.Second}}
 	if !p.onlyShrink {
 		stages = []applyStage{
-			{p.group.Grow, applyPause}, {p.group.SetAlone, applyPause}, {p.group.Open, applyPause}, stages[0],
+			{p.group.Grow, applyPause}, {p.group.SetAlone, applyPause}, {p.group.SetEncryption, applyPause}, {p.group.Open, applyPause}, stages[0],
 			{p.addUser, 2 * time.Second}, {p.enableBackups, 10 * time.Second},
 		}
 	}
@@ -142,6 +144,13 @@ func (p *applier) read(ctx context.Context) error {
 	g := &p.group
 	g.Cluster, g.Name, g.Say = containers.Cluster, containers.HostGroup, p.a.Printer.Note
 	g.Flavor, g.ProbePassword = fleet.Text(containers.Flavor), fleet.Text(containers.ProbePassword)
+	if authority := fleet.Text(containers.ServersCA); authority != "" || g.Encrypt != nil && *g.Encrypt {
+		ca, err := dbserver.ParseAuthority(authority)
+		if err != nil {
+			return exit.BadInputf("--dir: %s: %w", containers.ServersCA, err)
+		}
+		g.Authority = ca.Certificate()
+	}
 	for role, cluster := range map[string]string{api.RoleAgent: "", api.RoleProxy: g.Cluster} {
 		join, err := trust.ParseJoin(fleet["zero"+role+".join"])
 		if err != nil {

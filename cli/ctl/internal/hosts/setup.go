@@ -162,11 +162,18 @@ func (c *hostCommand) hostFlags(cmd *cobra.Command) {
 	c.loginFlags(cmd)
 }
 
-// writeAloneFlag leaves the choice nil unless the flag is given.
 func writeAloneFlag(cmd *cobra.Command, choice **bool) {
-	on := cmd.Flags().Bool("write-alone", false, "for two servers: the survivor goes on writing, with one copy of those writes; =false turns that off")
-	cmd.PreRun = func(cmd *cobra.Command, _ []string) {
-		if cmd.Flags().Changed("write-alone") {
+	choiceFlag(cmd, choice, "write-alone", "for two servers: the survivor goes on writing, with one copy of those writes; =false turns that off")
+}
+
+// choiceFlag leaves the choice nil unless the flag is given.
+func choiceFlag(cmd *cobra.Command, choice **bool, name, usage string) {
+	on, earlier := cmd.Flags().Bool(name, false, usage), cmd.PreRun
+	cmd.PreRun = func(cmd *cobra.Command, args []string) {
+		if earlier != nil {
+			earlier(cmd, args)
+		}
+		if cmd.Flags().Changed(name) {
 			*choice = on
 		}
 	}

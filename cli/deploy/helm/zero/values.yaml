@@ -40,6 +40,8 @@ database:
   # true: the primary goes on while no replica acknowledges. Those writes are lost if its volume is lost.
   # false turns that off again, and null keeps what the configuration says.
   writeAlone: null
+  # TLS between the proxies and the servers. With null, a new installation has it, and an upgrade changes nothing.
+  encrypt: null
   # Text of my.cnf, which begins in the section [mysqld].
   config: ""
   storage:

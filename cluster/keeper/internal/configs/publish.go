@@ -150,7 +150,7 @@ func groupSpecs(parsed *conf.Config) []fsm.GroupSpec {
 	specs := make([]fsm.GroupSpec, 0, len(parsed.HostGroups))
 	for i := range parsed.HostGroups {
 		g := &parsed.HostGroups[i]
-		specs = append(specs, fsm.GroupSpec{Name: g.Name, Datasources: g.Addresses(), ActiveWrite: g.ActiveWrite, Settings: settings(parsed, g), Flavor: g.Flavor})
+		specs = append(specs, fsm.GroupSpec{Name: g.Name, Datasources: g.Addresses(), ActiveWrite: g.ActiveWrite, Settings: settings(parsed, g), Flavor: g.Flavor, Authority: g.TLSAuthority != ""})
 	}
 	return specs
 }

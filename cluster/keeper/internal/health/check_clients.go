@@ -20,7 +20,7 @@ func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
 		if who, why := display.Names(r.Survey.UnreachedBy(state, g, address)); who != "" {
 			f := finding.ProbeRefused.About(address, "%s: the probes of proxies cannot log in from %s: %s", datasource(g, address), who, why)
 			if strings.Contains(why, "require_secure_transport") { // error 3159 names the variable
-				f = f.Advise("Set `tls: true` for the host group, or turn require_secure_transport off on the server.")
+				f = f.Advise("Run `zeroctl group encrypt`, set `tls: true` for the host group, or turn require_secure_transport off on the server.")
 			}
 			out.add(f)
 			if address == g.Datasources[g.Writable] && r.Survey.CutOff(state, g) {

@@ -37,13 +37,16 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 		why := cmp.Or(reasons...)
 		return api.Protection{Name: name, Has: why == "", Why: why}
 	}
-	proxies, voters := 0, 0
+	proxies, encrypting, voters := 0, 0, 0
 	for _, p := range state.Proxies(g.Cluster) {
 		beat := r.Presence.Proxy(p)
 		up := p.Status == api.StatusUp && r.Connections.HasProxy(p) && !beat.Silent
 		servesGroup := !slices.Contains(beat.Leaseless, g.Name) && beat.Probes[g.Name].Failures == 0
 		if !p.IsInstance() && up && servesGroup {
 			proxies++
+			if beat.Probes[g.Name].Encrypted {
+				encrypting++
+			}
 		}
 	}
 	for _, m := range r.Env.Members() {
@@ -73,6 +76,7 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, phrase.Off), when(drills.ProvenMS == 0, "none yet"),
 			when(g.Rewind.Committed() && drills.EndedMS < time.Unix(0, g.Rewind.Started).UnixMilli(), "none since the rewind")),
 		unless("verified rows", alone, unverified(view.Verify, r.Env.Now()), found(finding.RowsUncompared, finding.CrashUncompared)),
+		unless("TLS to servers", when(proxies == 0, "unknown"), when(encrypting == 0, phrase.Off), when(encrypting < proxies, "not at every proxy")),
 	}
 }
 

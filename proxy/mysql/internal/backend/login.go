@@ -35,6 +35,7 @@ type Login struct {
 	Database       string
 	Attrs          []byte
 	TLS            *tls.Config // nil: the connection is not encrypted
+	ClearClient    bool        // the client has no TLS, so the caller must check that the account needs none
 	Track          bool        // ask for session tracking, even if the client did not
 
 	Key       string         // replaces Password for mysql_native_password; see RecoverKey

@@ -19,6 +19,9 @@ backoffLimit: {{ ternary 0 6 $shrink }}
           - --wait=4m
           {{- else }}
           - --replay={{ $.Values.application.replay }}
+          {{- if kindIs "bool" $.Values.database.encrypt }}
+          - --encrypt={{ $.Values.database.encrypt }}
+          {{- end }}
           {{- if kindIs "bool" $.Values.database.writeAlone }}
           - --write-alone={{ $.Values.database.writeAlone }}
           {{- end }}
@@ -46,7 +49,7 @@ backoffLimit: {{ ternary 0 6 $shrink }}
           - {name: key, mountPath: /etc/zero/backup, readOnly: true}
           {{- end }}
     volumes:
-      {{- include "zero.fleetVolume" (list $ "operator.pem" "probe.password" "flavor" "zeroagent.join" "zeroproxy.join") | nindent 6 }}
+      {{- include "zero.fleetVolume" (list $ "operator.pem" "probe.password" "flavor" "replication.ca" "zeroagent.join" "zeroproxy.join") | nindent 6 }}
       - {name: app, secret: {secretName: {{ $name }}-app, defaultMode: 288}}
       {{- with $backup.keySecret }}
       - {name: key, secret: {secretName: {{ quote . }}, defaultMode: 288, items: [{key: backup.key, path: backup.key}]}}
