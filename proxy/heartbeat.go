@@ -231,7 +231,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 		ClusterName: p.cfg.Cluster, Address: p.cfg.Address, Status: status, SystemInfo: host.SystemInfo(), ConfVersion: now.ConfigID,
 		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{}, Rehearsal: p.rehearsed(), KnowsRewind: p.knowsRewind(),
 		KnowsFlavor: true, Reads: p.readReports(now), Feeds: now.feeds, KnowsTries: true, KnowsReplay: true, Confirmed: confirmedIn(now.groups),
-		KnowsEdition: conf.NewestEdition,
+		KnowsEdition: conf.NewestEdition, Statements: p.statementCounts(),
 	}
 	beat.Beside, beat.Version, beat.AsksOthers = p.line.beside.Load(), p.cfg.Version, p.stopRule().Active
 	for name, g := range now.groups {

@@ -57,3 +57,14 @@ func (p *Proxy) SlowLogTime() time.Duration {
 	}
 	return time.Hour // nobody can log in yet
 }
+
+// statementCounts is for the heartbeat. A released Clients need not count.
+func (p *Proxy) statementCounts() map[string]api.StatementCount {
+	type counting interface {
+		StatementCounts() map[string]api.StatementCount
+	}
+	if clients, ok := p.clients.(counting); ok {
+		return clients.StatementCounts()
+	}
+	return nil
+}

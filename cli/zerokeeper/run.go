@@ -91,7 +91,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		Store: node, Group: node, Leadership: node, Peer: peers, Logger: env.Log.Named("keeper"), Version: daemon.Version, Dev: o.dev,
 		Lease: o.lease, LostAfter: o.lostAfter, RemoveAfter: o.removeAfter, SessionIdle: o.sessionIdle, Hooks: o.hooks,
 		Monitor: o.monitoring.config(o.data, o.diskReserve), DataDir: o.data, RehearseEvery: o.rehearse, StartEvents: true, Trust: o.network.Trust,
-		JoinCA: o.network.JoinCA,
+		JoinCA: o.network.JoinCA, Trends: o.monitoring.trends,
 	})
 	if err != nil {
 		return errors.Join(err, node.Close(ctx))

@@ -34,6 +34,8 @@ type Config struct {
 	DataDir    string        // where the periodic disk check writes; empty: no such check
 	// StartEvents lets a group that stores nothing yet start its event log, and raise its feature level for that.
 	StartEvents bool
+	// Trends keeps the past figures of host groups and servers, beside Monitor's history.
+	Trends bool
 
 	Lease             time.Duration // of a proxy or an agent, from the sending of its heartbeat; 2 s
 	HeartbeatInterval time.Duration // of proxies and agents; a fifth of a lease

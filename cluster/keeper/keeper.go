@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/events"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/trends"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
@@ -62,6 +63,7 @@ type Keeper struct {
 	components
 	monitor *monitor.Feature
 	events  *events.Log
+	trends  *trends.Store
 
 	saving sync.Mutex // held while a snapshot is sent to an operator
 }
@@ -89,7 +91,10 @@ func New(cfg Config) (*Keeper, error) {
 		return nil, err
 	}
 	k.health.Zabbix = k.monitor.Findings
-	for _, f := range slices.Concat(k.components.list(), features(k.env), []feature.Feature{k.monitor, k.events}) {
+	files := cfg.Monitor.History
+	k.trends = trends.New(trends.Needs{Env: k.env, Presence: k.fleet.Presence, On: cfg.Trends, Dir: files.Dir, KeepFree: files.KeepFree})
+	k.health.Watch, k.events.LastLed = k.events.WatchFindings, k.trends.LastLed
+	for _, f := range slices.Concat(k.components.list(), features(k.env), []feature.Feature{k.monitor, k.events, k.trends}) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err
@@ -132,6 +137,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	background.Go(func() { k.roster.Run(running) })
 	background.Go(func() { k.rotation.Run(running) })
 	background.Go(func() { k.events.Run(running) })
+	background.Go(func() { k.trends.Run(running) })
 	return k.cfg.Leadership.Lead(ctx, k.lead)
 }
 

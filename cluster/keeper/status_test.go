@@ -83,7 +83,7 @@ func TestFollowers(t *testing.T) {
 			if d.proved { // this fleet is open, and its operator has no certificate
 				continue
 			}
-			if d.roles != nil && !slices.Contains(d.roles, api.RoleOperator) || slices.Contains([]string{api.NodeStatus, api.ConfigPush, api.HistoryRead, api.HistoryStatus}, name) {
+			if d.roles != nil && !slices.Contains(d.roles, api.RoleOperator) || slices.Contains([]string{api.NodeStatus, api.ConfigPush, api.HistoryRead, api.HistoryStatus, api.TrendsRead}, name) {
 				continue
 			}
 			wantNotLeader(t, f, follower, name, d.body)

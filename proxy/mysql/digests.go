@@ -178,3 +178,15 @@ func figuresOf(f digest.Figures) api.QueryFigures {
 		Calls: f.Calls, Errors: f.Errors, Rows: f.Rows, Affected: f.Affected, TotalUS: uint64(f.Total.Microseconds()), MaxUS: uint64(f.Max.Microseconds()),
 	}
 }
+
+// StatementCounts returns how many statements each host group has had. It is nil if the Server counts none.
+func (srv *Server) StatementCounts() map[string]api.StatementCount {
+	if srv.queries.table == nil {
+		return nil
+	}
+	counts := map[string]api.StatementCount{}
+	for group, sum := range srv.queries.table.Totals() {
+		counts[group] = api.StatementCount{Calls: sum.Calls, Errors: sum.Errors}
+	}
+	return counts
+}

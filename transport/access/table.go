@@ -29,7 +29,7 @@ var requests = []row{
 	{topic: "Queries", roles: operator, changes: names{api.ProxySessionKill}},
 
 	{topic: "Snapshots and logs", roles: operator | agent, plain: operator, reads: names{api.SnapshotSave}},
-	{topic: "Snapshots and logs", roles: operator, reads: names{api.DebugFetch, api.DebugRelay}},
+	{topic: "Snapshots and logs", roles: operator, reads: names{api.DebugFetch, api.DebugRelay, api.ServerErrorLog, api.ServerVariables}},
 
 	{topic: "Proxies and agents", roles: proxy | operator, reads: names{api.ConfigFetch}, changes: names{api.ClusterDatasourcesSwitch}},
 	{topic: "Proxies and agents", roles: proxy, reports: names{api.ProxyHeartbeat}, changes: names{api.ProxyRegister, api.ProxyUnregister, api.ClientKill}},
@@ -59,7 +59,7 @@ var requests = []row{
 		changes: names{api.TunnelRegister, api.TunnelTokenSet},
 	},
 
-	{topic: "Monitoring", roles: readers, reads: names{api.MonitorList, api.HistoryRead, api.HistoryStatus}},
+	{topic: "Monitoring", roles: readers, reads: names{api.MonitorList, api.HistoryRead, api.HistoryStatus, api.TrendsRead}},
 	{topic: "Monitoring", roles: operator, changes: names{api.MonitorPut, api.MonitorRemove, api.MonitorTaskRun}},
 	{topic: "Monitoring", roles: operator | reporter, reports: names{api.MonitorUpstream}},
 
@@ -90,7 +90,7 @@ var requests = []row{
 			api.KeeperDiscover, api.KeeperStamps, api.KeeperRehearsal, api.TrustReport, api.MonitorIndex, api.MonitorContacts,
 			api.HistoryFetch, api.HistoryDigest, api.HistoryFind, api.HistoryMarks,
 		},
-		reports: names{api.SectionForward, api.MonitorReport, api.MonitorClaim, api.HistoryPut},
+		reports: names{api.SectionForward, api.MonitorReport, api.MonitorClaim, api.HistoryPut, api.TrendsReplica},
 		changes: names{api.KeeperJoin},
 	},
 
@@ -104,7 +104,7 @@ var orders = []row{
 		topic: "Orders to agents", roles: keeper,
 		reads: names{
 			api.LoadFetch, api.BinlogFetch, api.StateFetch, api.PreflightDatasource, api.WaitPosition, api.RewindInspect,
-			api.DonorInspect, api.RecipientInspect, api.CompareDatasource, api.RecentTablesFetch,
+			api.DonorInspect, api.RecipientInspect, api.CompareDatasource, api.RecentTablesFetch, api.ServerErrorLog, api.ServerVariables,
 		},
 		changes: names{
 			api.PrepareDatasource, api.FenceDatasource, api.PromoteDatasource, api.FollowDatasource, api.RestoreDatasource,

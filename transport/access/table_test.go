@@ -144,7 +144,7 @@ func TestPromises(t *testing.T) {
 		open := request == api.NodeStatus || request == api.TrustEnrol || request == api.HostJoin || request == api.TrustRenew // two need a token; the last renews the caller's own certificate
 		for broken, wrong := range map[string]bool{
 			"a viewer only reads":             may(api.RoleViewer) && !slices.Contains(r.reads, request),
-			"a viewer reads no secrets":       may(api.RoleViewer) && slices.Contains(names{api.SnapshotSave, api.DebugFetch, api.DebugRelay, api.DirectoryFetch, api.SecretGet}, request),
+			"a viewer reads no secrets":       may(api.RoleViewer) && slices.Contains(names{api.SnapshotSave, api.DebugFetch, api.DebugRelay, api.ServerErrorLog, api.ServerVariables, api.DirectoryFetch, api.SecretGet}, request),
 			"a client uses only sections":     may(api.RoleClient) && r.topic != "Sections",
 			"a node touches no host group":    may(api.RoleNode) && r.topic != "Services and tunnels" && r.topic != "Trust",
 			"an agent orders nothing":         may(api.RoleAgent) && Changes(request) && r.topic != "Trust" && request != api.AdoptGTIDs, // which changes no data

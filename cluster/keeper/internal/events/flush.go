@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -28,6 +27,9 @@ func (l *Log) Run(ctx context.Context) {
 			return
 		case <-tick.C:
 		case <-l.backlog.wake:
+		}
+		if leader := l.env.Leader().ID; leader != "" && leader != l.env.MemberID() {
+			l.noteLeader()
 		}
 		l.flush(ctx, time.Now())
 	}
@@ -77,8 +79,7 @@ func (l *Log) write(ctx context.Context, events []fsm.Event) error {
 	ctx, cancel := context.WithTimeout(ctx, flushTime)
 	defer cancel()
 	if l.term() != 0 {
-		_, err := feature.Refused(l.store.Propose(ctx, fsm.Header{}, &fsm.RecordEvents{Events: events}))
-		return err
+		return l.propose(ctx, events...)
 	}
 	leader := l.env.Leader()
 	if leader.Address == "" {

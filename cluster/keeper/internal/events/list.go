@@ -57,8 +57,8 @@ func page(state *fsm.State, r api.EventListRequest, stale bool) (api.EventListAn
 		return answer, err
 	}
 	for _, kind := range r.Kinds {
-		if _, known := paces[kind]; !known {
-			return answer, api.Errorf(api.BadRequest, "no events of kind %.32q: want change, routine, refusal or sections", kind)
+		if !slices.Contains(kinds, kind) {
+			return answer, api.Errorf(api.BadRequest, "no events of kind %.32q: want one of %s", kind, strings.Join(kinds, ", "))
 		}
 	}
 	events, dropped := state.EventsAfter(at.epoch, at.number)
@@ -113,7 +113,7 @@ func matches(e *fsm.Event, r api.EventListRequest) bool {
 	if time.Unix(0, e.Time).Before(r.Since) {
 		return false
 	}
-	kindFits := len(r.Kinds) == 0 || slices.Contains(r.Kinds, c.Kind)
+	kindFits := len(r.Kinds) == 0 || slices.Contains(r.Kinds, kindOf(e))
 	authorFits := r.By == "" || r.By == c.Role || r.By == c.Name
 	requestFits := r.Request == "" || strings.EqualFold(r.Request, c.Request)
 	outcomeFits := r.Outcome == "" || r.Outcome == e.Outcome
@@ -129,7 +129,7 @@ func jsonBound(e *fsm.Event) int {
 func shown(e *fsm.Event) api.Event {
 	c := &e.Cause
 	return api.Event{
-		Cursor: after(e).String(), Time: time.Unix(0, e.Time).UTC(), Kind: c.Kind, Role: c.Role, Name: c.Name, Proved: c.Proved, From: c.From,
+		Cursor: after(e).String(), Time: time.Unix(0, e.Time).UTC(), Kind: kindOf(e), Role: c.Role, Name: c.Name, Proved: c.Proved, From: c.From,
 		Request: c.Request, Subject: c.Subject, Outcome: e.Outcome, Code: api.Code(e.Code), Detail: c.Detail, Count: max(e.Count, 1),
 	}
 }

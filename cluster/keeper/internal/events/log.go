@@ -3,13 +3,16 @@ package events
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -22,6 +25,13 @@ type Log struct {
 
 	sectionWrites atomic.Uint64 // since the last round of Run
 	backlog       *backlog
+
+	// LastLed returns the last trace of a leader's work before a time, or the zero time.
+	LastLed func(ctx context.Context, before time.Time) (time.Time, error)
+
+	mu      sync.Mutex
+	led     time.Time // when this keeper last knew a leader, before its own term
+	crashes wait.Window
 }
 
 // New returns the log, and replaces env.Store with one that attaches events to proposals. Call New before anything copies the store.
@@ -44,15 +54,18 @@ func (l *Log) Handlers() wire.Handlers {
 // Lead implements [feature.Feature]. It records the election. The background work is in Run, because followers have some too.
 // The event is routine, so that a night of repeated elections cannot displace the operators' changes.
 func (l *Log) Lead(ctx context.Context, term uint64) {
+	context.AfterFunc(ctx, l.noteLeader)
 	if !l.started() {
 		return
 	}
-	elected := fsm.Event{Time: l.env.Now().UnixNano(), Outcome: fsm.EventOK, Count: 1, Cause: fsm.Cause{
+	now := l.env.Now()
+	elected := fsm.Event{Time: now.UnixNano(), Outcome: fsm.EventOK, Count: 1, Cause: fsm.Cause{
 		Kind: fsm.EventRoutine, Role: fsm.RoleZero, Proved: true, Request: "LeaderElected", Subject: fmt.Sprintf("%s term=%d", pair("member", l.env.Name()), term),
 	}}
 	if switching(l.store.State()) || l.write(ctx, []fsm.Event{elected}) != nil {
 		l.backlog.put(elected)
 	}
+	l.recordLeaderless(ctx, now)
 }
 
 func (l *Log) started() bool { return l.store.State().FeatureLevel() >= fsm.EventLevel }
@@ -72,7 +85,7 @@ func (l *Log) start(ctx context.Context, c *rpc.Request[struct{}]) (rpc.None, er
 }
 
 // report takes events from a follower or an agent. It believes of them only what the reporter can vouch for.
-func (l *Log) report(_ context.Context, c *rpc.Request[api.EventReportRequest]) (rpc.None, error) {
+func (l *Log) report(ctx context.Context, c *rpc.Request[api.EventReportRequest]) (rpc.None, error) {
 	if err := l.env.Leads(); err != nil {
 		return rpc.None{}, err
 	}
@@ -82,8 +95,11 @@ func (l *Log) report(_ context.Context, c *rpc.Request[api.EventReportRequest]) 
 	if n := len(c.Body.Events); n > fsm.MaxEventsAtOnce {
 		return rpc.None{}, api.Errorf(api.TooLarge, "%s: %d events, at most %d", c.Raw.Name, n, fsm.MaxEventsAtOnce)
 	}
+	if list := c.Body.Events; len(list) == 1 && list[0].Kind == api.EventCrash && c.Caller.Role == api.RoleAgent {
+		return rpc.None{}, l.crashed(ctx, c.Caller.Hello.Address, list[0])
+	}
 	for _, e := range c.Body.Events {
-		if _, known := paces[e.Kind]; !known {
+		if _, known := paces[kindOf(new(stored(e)))]; !known {
 			return rpc.None{}, api.Errorf(api.BadRequest, "%s: no event of kind %.32q", c.Raw.Name, e.Kind)
 		}
 	}

@@ -29,3 +29,8 @@ func (s *Server) debugRelay(ctx context.Context, c *rpc.Request[api.DebugRelayRe
 	err = s.fleet.Connections.OrderProxy(ctx, p, api.DebugFetch, nil, struct{}{}, &answer)
 	return rpc.Text(answer), err
 }
+
+// relayToAgent asks an agent what the operator has asked, and returns the answer unchanged.
+func (s *Server) relayToAgent(ctx context.Context, c *rpc.Request[api.AgentRef]) (rpc.Text, error) {
+	return s.askAgent(ctx, c.Body.Address, c.Raw.Name, struct{}{})
+}

@@ -74,6 +74,8 @@ func (s *Server) Handlers() wire.Handlers {
 		api.ProxyDrop:       rpc.Handle(s.proxyDrop, []string{"id"}),
 		api.AgentLoad:       rpc.Handle(s.agentLoad, []string{"address"}),
 		api.AgentBinlog:     rpc.Handle(s.agentBinlog, []string{"address"}),
+		api.ServerErrorLog:  rpc.Handle(s.relayToAgent, []string{"address"}),
+		api.ServerVariables: rpc.Handle(s.relayToAgent, []string{"address"}),
 		api.DebugRelay:      rpc.Handle(s.debugRelay, []string{"role", "name"}),
 		api.AgentStateFetch: rpc.Handle(s.agentState, []string{"address"}),
 

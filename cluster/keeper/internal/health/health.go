@@ -1,6 +1,8 @@
 package health
 
 import (
+	"context"
+
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
@@ -38,6 +40,8 @@ type Needs struct {
 	Listeners   func(*fsm.State) []api.Finding // about the ports of transfers
 
 	Verification func(*fsm.State, *fsm.HostGroup) *api.Verification
+	// Watch returns what takes the findings of one term, look after look.
+	Watch func() func(context.Context, []api.Finding)
 }
 
 // Presence has the last heartbeats: see [fleet.Presence].

@@ -10,7 +10,10 @@ import (
 )
 
 // lookEvery is how often the leader runs the checks while nobody asks, so that a finding has its start before anybody reads it.
-const lookEvery = 10 * time.Second
+const lookEvery = 2 * time.Second
+
+// newLeader is the time in which a leader still finds what began before its term.
+const newLeader = 20 * time.Second
 
 // onsets remembers when this leader first saw each finding.
 type onsets struct {
@@ -19,12 +22,13 @@ type onsets struct {
 	first map[identity]time.Time
 }
 
-// Lead implements feature.Feature. It dates the findings.
+// Lead implements feature.Feature. It dates the findings, and shows them to the event log.
 func (r *Reporter) Lead(ctx context.Context, _ uint64) {
 	r.onsets.reset(r.Env.Now())
 	defer r.onsets.reset(time.Time{})
+	watch := r.Watch()
 	for wait.Sleep(ctx, lookEvery) {
-		r.Findings()
+		watch(ctx, r.Findings())
 	}
 }
 
@@ -50,7 +54,7 @@ func (o *onsets) date(list []api.Finding, now time.Time) {
 		}
 		first[identityOf(f)] = at
 		if f.Since.IsZero() {
-			list[i].Since, list[i].OrEarlier = at.UTC().Truncate(time.Second), at.Sub(o.led) < 2*lookEvery
+			list[i].Since, list[i].OrEarlier = at.UTC().Truncate(time.Second), at.Sub(o.led) < newLeader
 		}
 	}
 	o.first = first

@@ -12,7 +12,7 @@ import (
 
 // catchUp maintains the local file. Each round applies retention and copies the blocks that only other keepers have.
 func (s *Store) catchUp(ctx context.Context) {
-	for warned, pause := false, time.Duration(0); ; pause = s.cfg.round { // reads may be partial until the first round ends
+	for warned, pause := false, time.Duration(0); ; pause = s.cfg.Round { // reads may be partial until the first round ends
 		err := s.replica.tidy(ctx)
 		created, reports := s.replica.usage.Load().Created, s.survey(ctx, marksRequest{})
 		s.clock.learn(reports)

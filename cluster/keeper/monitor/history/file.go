@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,7 +75,7 @@ func newFile(cfg *Config, c *clock, m *metrics) *file {
 	return f
 }
 
-func (f *file) path() string { return filepath.Join(f.cfg.Dir, fileName) }
+func (f *file) path() string { return filepath.Join(f.cfg.Dir, cmp.Or(f.cfg.File, fileName)) }
 
 // unused reports that nothing has needed the file yet.
 func (f *file) unused() bool {

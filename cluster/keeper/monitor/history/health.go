@@ -25,10 +25,10 @@ func (s *Store) probe(ctx context.Context) error {
 
 // watch keeps the answer of Accepting current.
 func (s *Store) watch(ctx context.Context) {
-	for pause := s.cfg.round; wait.Sleep(ctx, pause); {
+	for pause := s.cfg.Round; wait.Sleep(ctx, pause); {
 		err := s.probe(ctx)
 		s.refusal.Store(&err)
-		pause = s.cfg.round
+		pause = s.cfg.Round
 		if err != nil {
 			pause /= 4
 		}

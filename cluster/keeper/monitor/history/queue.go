@@ -66,7 +66,7 @@ func (s *Store) settled(ctx context.Context, after uint64) (uint64, error) {
 		if err != nil || m.Fence > after {
 			return m.Fence, err
 		}
-		if !wait.Sleep(ctx, s.cfg.round/2) || m.Newest > after {
+		if !wait.Sleep(ctx, s.cfg.Round/2) || m.Newest > after {
 			return m.Newest, ctx.Err()
 		}
 	}

@@ -46,7 +46,7 @@ func newNodes(t *testing.T, size int) (nodes []*node) {
 			Dir: t.TempDir(), MaxBytes: 2 * MinBytes, CallAt: n.client(api.RoleKeeper, name).CallAt,
 			Self: func() string { return name }, Members: func() []api.Member { return members },
 			now:  func() time.Time { return time.Now().Add(time.Duration(n.skew.Load())) },
-			free: func(uintptr) (int64, error) { return int64(oneIf(!n.full.Load())) << 40, nil }, round: 25 * time.Millisecond, closing: time.Minute,
+			free: func(uintptr) (int64, error) { return int64(oneIf(!n.full.Load())) << 40, nil }, Round: 25 * time.Millisecond, closing: time.Minute,
 		}
 		nodes, members = append(nodes, n), append(members, api.Member{ID: name, Name: name, Address: n.address, Voter: true})
 	}

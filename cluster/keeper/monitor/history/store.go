@@ -28,6 +28,10 @@ const (
 type Config struct {
 	// Dir holds the file. Without a directory the history ends with the process.
 	Dir string
+	// File is the file's name. Empty means history.db.
+	File string
+	// Round is the pause between two checks of the other keepers. Zero means a second.
+	Round time.Duration
 	// MaxAge counts from a value's arrival.
 	MaxAge time.Duration
 	// MaxBytes limits the file. The oldest values make room for new values.
@@ -47,7 +51,6 @@ type Config struct {
 	// Tests replace these.
 	now     func() time.Time
 	free    func(fd uintptr) (int64, error)
-	round   time.Duration // between two checks of the other keepers
 	closing time.Duration // how long Run waits for the file to close
 }
 
@@ -69,11 +72,12 @@ func New(cfg Config) *Store {
 	cfg.MaxAge = cmp.Or(cfg.MaxAge, DefaultMaxAge)
 	cfg.MaxBytes = max(MinBytes, cmp.Or(cfg.MaxBytes, DefaultMaxBytes))
 	cfg.KeepFree = cmp.Or(cfg.KeepFree, DefaultKeepFree)
+	cfg.Round = cmp.Or(cfg.Round, time.Second)
 	if cfg.Log == nil {
 		cfg.Log = hclog.NewNullLogger()
 	}
 	if cfg.now == nil {
-		cfg.now, cfg.free, cfg.round, cfg.closing = time.Now, freeBytes, time.Second, callTimeout
+		cfg.now, cfg.free, cfg.closing = time.Now, freeBytes, callTimeout
 	}
 	s := &Store{cfg: cfg, clock: &clock{own: cfg.now}, parts: make(chan part)}
 	s.metrics = newMetrics(s)
@@ -116,7 +120,7 @@ func (s *Store) run(ctx context.Context) {
 // awaitUse returns false if ctx ends before anything needs the file.
 func (s *Store) awaitUse(ctx context.Context) bool {
 	for s.replica.unused() {
-		if !wait.Sleep(ctx, s.cfg.round/4) {
+		if !wait.Sleep(ctx, s.cfg.Round/4) {
 			return false
 		}
 	}

@@ -31,6 +31,7 @@ var bounds = [...]time.Duration{
 type latencies [kinds]struct {
 	micros  atomic.Uint64 // nanoseconds would overflow within weeks on a proxy with 10,000 waiting clients
 	buckets [len(bounds) + 1]atomic.Uint64
+	failed  atomic.Uint64
 }
 
 func (l *latencies) observe(k Kind, took time.Duration) {
@@ -73,6 +74,23 @@ func (t *Table) Histograms() (all []Histogram) {
 			}
 			all = append(all, h)
 		}
+	}
+	return all
+}
+
+// Totals returns the calls and errors of each host group that has had a statement. It takes no lock.
+func (t *Table) Totals() map[string]Figures {
+	all := map[string]Figures{}
+	for group, value := range t.groups.Range {
+		var sum Figures
+		l := value.(*latencies)
+		for k := range kinds {
+			sum.Errors += l[k].failed.Load()
+			for i := range l[k].buckets {
+				sum.Calls += l[k].buckets[i].Load()
+			}
+		}
+		all[group.(string)] = sum
 	}
 	return all
 }

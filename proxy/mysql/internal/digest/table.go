@@ -150,6 +150,9 @@ func (s *set) find(hash uint64) *slot {
 // Record counts one execution of a statement that Find has returned.
 func (t *Table) Record(st *Statement, x *Sample) {
 	st.latency.observe(x.Kind, x.Took)
+	if x.Failed {
+		st.latency[x.Kind].failed.Add(1)
+	}
 	set := &t.sets[st.hash%sets]
 	if s := set.find(st.hash); s != nil && s.count(x) {
 		return
