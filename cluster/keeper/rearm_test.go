@@ -65,6 +65,9 @@ func TestFailoverArmsItself(t *testing.T) {
 		f.crashesOnce("orders-2")()
 		g := f.state().Group("orders")
 		wantOnly("failover-limited", "until "+time.Unix(0, g.Rearm.Ends[0]).Add(time.Hour).UTC().Format(time.RFC3339))
+		if testing.Short() {
+			return // the rest takes a minute under the race detector
+		}
 		third := f.killPresentPrimary()
 		eventually(t, "the third is refused", func() bool { return strings.Contains(f.findingText("failover-refused"), "failovers_per_hour") })
 		if !third.beat().NoFailover {

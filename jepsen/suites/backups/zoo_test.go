@@ -185,6 +185,7 @@ func (z *zoo) restoreTo(name string, want restorePoint) {
 
 // TestZoo backs up and clones a busy replica, restores drawn moments, and compares rows, definitions and answers with the primary's.
 func TestZoo(t *testing.T) {
+	fleet.Variant(t, "TestRestore")
 	seeds, moments := []uint64{1}, 1
 	if *long {
 		seeds, moments = []uint64{1, 11, 12, 12 + testkit.Seed()}, 2

@@ -17,6 +17,9 @@ import (
 
 var onlyEvents = flag.String("events", "", "after the installation, play only these events of the year, such as reboots,upgrade")
 
+// rareEvents wait for systemd's timeouts, so -short leaves them out.
+var rareEvents = []string{"journald", "watchdog", "unstartable"}
+
 // Times that -long asserts, with the machine to itself.
 const (
 	installWithin = 2 * time.Minute
@@ -63,7 +66,8 @@ func playYear(t *testing.T, mysql bool) {
 		{"replacement", y.replaceHost},
 		{"growth", y.addHost},
 	} {
-		if *onlyEvents == "" || slices.Contains(strings.Split(*onlyEvents, ","), event.name) {
+		usual := !testing.Short() || !slices.Contains(rareEvents, event.name)
+		if *onlyEvents == "" && usual || slices.Contains(strings.Split(*onlyEvents, ","), event.name) {
 			event.play()
 		}
 	}

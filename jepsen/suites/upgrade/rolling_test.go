@@ -26,6 +26,7 @@ func TestMySQLRollingUpgrade(t *testing.T) {
 func rollingUpgrade(t *testing.T, flavor string) {
 	for _, from := range slices.DeleteFunc(release.Names(), release.Early) {
 		t.Run(from, func(t *testing.T) {
+			skipMiddleRelease(t, from)
 			s := newSite(t, from, flavor, stage.Config{Servers: 2, Failsafe: true, Replay: release.HasSetup(from), Switch: []string{"policy: lossless"}})
 			s.runsRelease(from, true)
 			s.install(todaysPrograms(t))

@@ -16,7 +16,11 @@ func TestActiveProxy70(t *testing.T) {
 	acceptProxy(newLabOf(t, zabbix70(t)), false)
 }
 
-func TestPassiveProxy70(t *testing.T) { acceptProxy(newLabOf(t, zabbix70(t)), true) }
+func TestPassiveProxy70(t *testing.T) {
+	fleet.Variant(t, "TestActiveProxy")
+	acceptProxy(newLabOf(t, zabbix70(t)), true)
+}
+
 func TestActiveAgent70(t *testing.T) {
 	fleet.Variant(t, "TestActiveAgent270")
 	acceptAgent70(newLabOf(t, zabbix70(t)), (*lab).startWebAgent)
