@@ -61,6 +61,7 @@ type Agent struct {
 	ignoring  replication.Ignoring
 	semiSync  *replication.SemiSync
 	restarts  *replication.Restarts
+	locks     health.LockQueues
 	strangers replication.Strangers
 	released  replication.Released
 	rehearsal *rehearsal.Rehearsal

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/health"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/listeners"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/locks"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
@@ -43,6 +44,7 @@ type components struct {
 	secrets   *secrets.Store
 	backups   *backups.Policies
 	listeners *listeners.Registry
+	locks     *locks.Holders
 	health    *health.Reporter
 }
 
@@ -65,6 +67,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
 	r.rotation = rotation.New(env)
+	r.locks = locks.New(env, f.Connections)
 	r.verify = verify.New(env)
 	r.secrets = secrets.New(env)
 	r.roster.ReadSecret = r.secrets.Read
@@ -76,7 +79,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.Findings() })
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
-		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins,
+		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins, Locks: r.locks.Findings,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
 		Rewinds: r.rewinds, Policies: r.backups, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings, Verification: r.verify.View,
 	})
@@ -85,7 +88,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 
 // list returns the components, which answer requests and lead as features do.
 func (r components) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.backups, r.listeners, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.backups, r.listeners, r.locks, r.health}
 }
 
 // beginTerm makes the components forget what earlier terms heard and granted.

@@ -73,6 +73,7 @@ var requestSpecs = map[string]requestSpec{
 
 	api.ProxyDigests:     {roles: operator, body: `{"proxy":"p","from":1}`, optional: []string{"from"}},
 	api.ProxySessions:    {roles: operator, body: `{"proxy":"p","after":1}`, optional: []string{"after"}},
+	api.LockList:         {roles: operator, body: `{}`},
 	api.ProxySessionKill: {roles: operator, body: `{"proxy":"p","id":1,"user":"app"}`},
 
 	api.EventList:   {roles: operator, body: `{"after":"0-0","last":1,"kinds":["change"]}`, optional: []string{"after", "last", "kinds"}},

@@ -25,7 +25,7 @@ var requests = []row{
 	{topic: "Messages", roles: operator, needs: certificate, changes: names{api.NotifyTest}},
 	{topic: "Messages", roles: keeper, needs: certificate, reads: names{api.NotifyReach, api.OutageShow}, reports: names{api.OutageReport}},
 
-	{topic: "Queries", roles: readers, reads: names{api.ProxyDigests, api.ProxySessions}},
+	{topic: "Queries", roles: readers, reads: names{api.ProxyDigests, api.ProxySessions, api.LockList}},
 	{topic: "Queries", roles: operator, changes: names{api.ProxySessionKill}},
 
 	{topic: "Snapshots and logs", roles: operator | agent, plain: operator, reads: names{api.SnapshotSave}},

@@ -297,6 +297,8 @@ type AgentHeartbeatRequest struct {
 
 	// NoFollow are the group's other servers that this one could not replicate from, with the reason.
 	NoFollow map[string]string `json:"noFollow,omitempty"`
+	// Locks are the sessions of the server that others wait for; nil: none.
+	Locks *Locks `json:"locks,omitempty"`
 	// RoundTripsUS are the round-trip times from this host to the group's other servers, as last measured.
 	RoundTripsUS map[string]int64 `json:"roundTripsUs,omitempty"`
 	// ReplicationTLS is how the server replicates, or last did; nil: unknown.

@@ -45,7 +45,7 @@ func (s Servers) Of(address string) string { return cmp.Or(s[address], address) 
 func (s Servers) In(text string) string { return Replace(text, s.Of) }
 
 // addressInText has an address as its second group. The first and the third show that the address must stay.
-var addressInText = regexp.MustCompile("`[^`]*`|" + `(tcp[46]? |->|--[\w-]+ |[@/='"])?((?:\[[0-9A-Fa-f:.]+\]|\w[\w.-]*):\d+)(/|@|->|:\d|\w)?`)
+var addressInText = regexp.MustCompile("`[^`]*`|" + `"[\w.:\[\]-]+"|(tcp[46]? |->|--[\w-]+[ =]|[@/'])?((?:\[[0-9A-Fa-f:.]+\]|\w[\w.-]*):\d+)(/|@|->|:\d|\w)?`)
 
 // Replace gives each host:port in a text to nameOf, and puts the result in its place. It leaves what a program may read:
 // text in backticks, a quoted address, a flag's value, a path, a URL, an account and a network's error. It also leaves

@@ -18,11 +18,12 @@ type Roles struct {
 
 	ackReceiver ackReceiver
 	source      sourceWatch
+	queues      queueAges
 }
 
 // NewRoles does no I/O.
 func NewRoles(s *Server, steps Steps, sql Statements) *Roles {
-	return &Roles{s: s, steps: steps, sql: sql}
+	return &Roles{s: s, steps: steps, sql: sql, queues: queueAges{}}
 }
 
 // Statements holds the steps that differ only in their text.
@@ -45,6 +46,8 @@ type Statements struct {
 
 	// SleepingEvents lists the events that replication disabled, with the columns db, name, definer, cs and co.
 	SleepingEvents string
+
+	Locks LockStatements
 }
 
 // Steps is what Roles asks of a flavor.

@@ -20,7 +20,7 @@ import (
 // no more.
 const (
 	workConnections    = 4 + questions
-	questions          = 7 // queries that may hang: see Question
+	questions          = 8 // queries that may hang: see Question
 	urgentConnections  = 3
 	fenceConnections   = 2
 	connectionLifetime = 10 * time.Minute
@@ -58,7 +58,7 @@ type Server struct {
 	end    context.CancelFunc
 	asking sync.WaitGroup // questions in flight
 	// The recurring queries.
-	StateOf, BinlogEnd, Bypassing, Viewing, Filtering, Waking, Readying, OldestLog Question
+	StateOf, BinlogEnd, Bypassing, Viewing, Filtering, Waking, Readying, Queueing, OldestLog Question
 
 	disks []string // the kernel's statistics files; guarded by StateOf
 
@@ -86,7 +86,7 @@ func New(cfg Config, dialects Dialects) (*Server, error) {
 	cfg = cfg.withDefaults()
 	s := &Server{Cfg: cfg, dialects: dialects, Log: cfg.Logger.With("server", cfg.Address), changing: make(chan struct{}, 1), accountChange: make(chan struct{}, 1),
 		StateOf: NewQuestion(), BinlogEnd: NewQuestion(), Bypassing: NewQuestion(), Viewing: NewQuestion(), Waking: NewQuestion(),
-		Filtering: NewQuestion(), Readying: NewQuestion(), OldestLog: NewQuestion()}
+		Filtering: NewQuestion(), Readying: NewQuestion(), Queueing: NewQuestion(), OldestLog: NewQuestion()}
 	s.tls.path, s.tls.log = cfg.TLSMemory, s.Log
 	s.Lifts.path, s.Lifts.log = cfg.LiftedSettings, s.Log
 	s.sourceNames.path, s.sourceNames.log = cfg.SourceNames, s.Log

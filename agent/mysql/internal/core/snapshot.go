@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -120,6 +121,9 @@ func logVolumeFull(ctx context.Context, c *Session, p Process) bool {
 	return err == nil && free < least
 }
 
+// fromLiteral matches a statement from its first string or number on, because a literal may be a secret.
+var fromLiteral = regexp.MustCompile(`(?s)(['"]|\b\d).*`)
+
 // DescribeBlockers names sessions from rows with the columns ID, USER, HOST, SINCE, COMMAND and INFO.
 func DescribeBlockers(list []Record) string {
 	if len(list) == 0 {
@@ -129,8 +133,7 @@ func DescribeBlockers(list []Record) string {
 	for i, r := range list {
 		does := "idle"
 		if r["COMMAND"] != "Sleep" {
-			does, _, _ = strings.Cut(r["INFO"], "'") // a literal may be a secret
-			does, _, _ = strings.Cut(does, `"`)
+			does = fromLiteral.ReplaceAllString(r["INFO"], "")
 		}
 		names[i] = fmt.Sprintf("session %s of %s from %s, since %s: %s", r["ID"], r["USER"], r["HOST"], r["SINCE"], strings.Join(strings.Fields(does), " "))
 	}

@@ -20,6 +20,7 @@ var statements = core.Statements{
 	CommitWaits:   map[string]string{backupLock: core.WaitsForLock, "Waiting for someone to free space": core.WaitsForRoom},
 	Appliers:      "SELECT TID FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Slave_SQL','Slave_worker')",
 	Lockers:       lockersQuery,
+	Locks:         lockStatements,
 	PreparedXA:    "XA RECOVER FORMAT='SQL'",
 	History:       "@@global.gtid_binlog_state",
 	RedoEnd:       "Innodb_lsn_current",

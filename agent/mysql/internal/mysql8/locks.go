@@ -65,3 +65,12 @@ func (t steps) Holders(ctx context.Context, c *core.Session, b core.Blockade) []
 		return !slices.ContainsFunc(named, func(r core.Record) bool { return r.Uint("ID") == p.ID })
 	})
 }
+
+var lockStatements = core.LockStatements{
+	Select:   "SELECT /*+ MAX_EXECUTION_TIME(2000) SET_VAR(sql_big_selects=1) */ ",
+	RowWaits: `REQUESTING_ENGINE_LOCK_ID AS wanted, BLOCKING_ENGINE_TRANSACTION_ID AS holder FROM performance_schema.data_lock_waits
+ORDER BY BLOCKING_ENGINE_TRANSACTION_ID IN (SELECT trx_id FROM information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT')`,
+	Metadata: `t.PROCESSLIST_ID AS ID, l.OBJECT_TYPE AS type, l.OBJECT_SCHEMA AS db, l.OBJECT_NAME AS name, l.LOCK_TYPE AS mode,
+l.LOCK_STATUS = 'PENDING' AS pending FROM performance_schema.metadata_locks l LEFT JOIN performance_schema.threads t ON t.THREAD_ID = l.OWNER_THREAD_ID
+WHERE l.OBJECT_TYPE NOT IN ('USER LEVEL LOCK','LOCKING SERVICE') AND l.LOCK_STATUS IN ('GRANTED','PENDING')`,
+}

@@ -31,6 +31,7 @@ var statements = core.Statements{
 	CommitWaits: commitWaits,
 	Appliers:    threadsWhere + applierThreads,
 	Lockers:     lockersQuery,
+	Locks:       lockStatements,
 	PreparedXA:  "XA RECOVER CONVERT XID",
 	History:     "REPLACE(@@global.gtid_executed, CHAR(10), '')",
 	RedoEnd:     "Innodb_redo_log_current_lsn",

@@ -75,6 +75,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.add(r.withoutChosenStops(state, tasks.Findings(r.Env, state))...)
 	out.add(r.Trust.Findings(state)...)
 	out.add(r.Zabbix()...)
+	out.add(r.Locks()...)
 	for i, f := range out.list {
 		if g := state.Group(f.Group); g != nil && g.Flavor == api.FlavorMySQL {
 			out.list[i] = forMySQL(f)

@@ -36,6 +36,7 @@ type Needs struct {
 	Policies    Policies
 	Trust       Trust
 	Rotations   func(*fsm.State) []api.Finding // about keys and CAs
+	Locks       func() []api.Finding           // about queues behind locks
 	Zabbix      func() []api.Finding           // about Zabbix proxies and servers
 	Listeners   func(*fsm.State) []api.Finding // about the ports of transfers
 

@@ -1,0 +1,100 @@
+package lockgraph
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
+)
+
+// words are a statement's keywords, names and dots, in lower case.
+type words []string
+
+// wordsOf skips strings and comments. The statement may be cut anywhere.
+func wordsOf(statement string) (list words) {
+	executable := false
+	for rest := strings.ToLower(statement); rest != ""; {
+		size, broken := sqlquote.Comment(rest, &executable)
+		switch {
+		case broken:
+			return list
+		case size > 0:
+		case rest[0] == '.':
+			list = append(list, ".")
+		case strings.ContainsAny(rest[:1], "'\"`"):
+			size, _ = sqlquote.Quoted(rest, sqlquote.Mode{})
+			if size < 2 {
+				return list
+			}
+			if rest[0] == '`' {
+				list = append(list, strings.ReplaceAll(rest[1:size-1], "``", "`"))
+			}
+		default:
+			size = len(rest) - len(strings.TrimLeftFunc(rest, inName))
+			if size > 0 {
+				list = append(list, rest[:size])
+			}
+		}
+		rest = rest[max(size, 1):]
+	}
+	return list
+}
+
+func inName(r rune) bool {
+	return r >= 0x80 || r == '_' || r == '$' || 'a' <= r && r <= 'z' || '0' <= r && r <= '9'
+}
+
+// name reports whether the words name an object, in a session with that default database.
+func (w words) name(o Object, database string) bool {
+	if o.Name == "" {
+		return o.Database == "" || o.Database == database || slices.Contains(w, strings.ToLower(o.Database))
+	}
+	for i, word := range w {
+		in := database
+		if i >= 2 && w[i-1] == "." {
+			in = w[i-2]
+		}
+		if strings.EqualFold(word, o.Name) && strings.EqualFold(in, o.Database) {
+			return true
+		}
+	}
+	return false
+}
+
+// mode returns the mode in which the statement first asks for an object. Replication's row events have no words, and write.
+func (w words) mode(o Object) string {
+	has := func(word string) bool { return slices.Contains(w, word) }
+	verb := ""
+	if len(w) > 0 {
+		verb = w[0]
+	}
+	switch {
+	case o.Database == "" && (verb == "flush" || verb == "backup" || verb == "set"):
+		return shared
+	case o.Name == "" && o.Database != "" && (has("database") || has("schema")):
+		return exclusive
+	case o.Name == "":
+		return intention
+	}
+	switch verb {
+	case "select", "with", "show", "explain", "describe":
+		if !has("update") {
+			return read
+		}
+	case "lock":
+		if has("write") {
+			return noReadWrite
+		}
+		return readOnly
+	case "flush":
+		return noWrite
+	case "optimize", "repair":
+		return noReadWrite
+	case "alter", "create", "drop", "rename", "truncate":
+		if o.isTable() && (verb == "alter" || has("index")) {
+			return upgradable
+		}
+		return exclusive
+	}
+	return write
+}

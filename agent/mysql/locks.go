@@ -1,0 +1,14 @@
+package mysql
+
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// LockHolders returns the sessions that others wait for, the one with the most waiters first. It reads the server's tables
+// of locks only if a statement has waited for a second. Call it every few seconds: BlocksMS counts from the first call that
+// saw a holder.
+func LockHolders(ctx context.Context, s *Server) ([]api.LockHolder, error) {
+	return s.greeted().LockHolders(ctx)
+}
