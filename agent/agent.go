@@ -50,6 +50,7 @@ type Agent struct {
 
 	alarms    *health.Alarms
 	archive   atomic.Pointer[func() api.Archive] // nil: no backup storage
+	disks     func() *api.Disks                  // nil: nobody measures them
 	server    *health.Server
 	logins    *health.Logins   // nil: the database tests no logins
 	clients   *clients.Watcher // nil: the database has no client view

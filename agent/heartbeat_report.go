@@ -65,6 +65,9 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		}
 		beat.Tasks.CanBackup = beat.Tasks.CanBackup || underPolicy(beat.Archive)
 	}
+	if a.disks != nil {
+		beat.Disks = a.disks()
+	}
 	if a.clients != nil {
 		beat.Clients = a.clients.View()
 	}

@@ -23,7 +23,7 @@ var layers = []layer{
 	{dir: "fsm", own: []string{"fsm"}, libs: []string{memdb}, noStd: impure},
 	{dir: "transport", own: []string{"transport"}, libs: []string{hclog}},
 	{dir: "transport/conf", own: []string{"transport"}, libs: []string{yaml}},
-	{dir: "transport/api", own: []string{"transport/api", "transport/gtid"}, libs: []string{}},
+	{dir: "transport/api", own: []string{"transport/api", "transport/clip", "transport/gtid"}, libs: []string{}},
 	{dir: "transport/clip", own: []string{}, libs: []string{}},
 	{dir: "transport/gtid", own: []string{"transport/clip"}, libs: []string{}},
 	// Its tests run the SQL on real servers.

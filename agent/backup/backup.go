@@ -71,6 +71,7 @@ func (u *uploader) findBackup(ctx context.Context, id string) (*backupManifest, 
 func (j *job) backup(ctx context.Context, id string, to store.Store) error {
 	// Even after a failed backup, the operator expects that no file is purged without a copy.
 	j.saved.HadStorage = true
+	j.saved.Requested = j.Storage == nil
 	j.record(j.status())
 	group, err := j.group()
 	if err != nil {

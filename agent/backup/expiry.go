@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"os"
 	"time"
 
@@ -47,31 +46,11 @@ func (b *Binlogs) expire(ctx context.Context, limits mysql.BinlogExpiry) {
 		return // as above
 	}
 	if expiredFiles(paths, limits) > 0 {
-		_, err = b.await(ctx, Job{}, func(ctx context.Context, j *job) error { return j.purgeExpired(ctx, limits) })
+		_, err = b.await(ctx, Job{}, func(ctx context.Context, j *job) error {
+			return j.purgeFirst(ctx, false, func(paths []string) int { return expiredFiles(paths, limits) })
+		})
 	}
 	b.expiry.note(err)
-}
-
-// purgeExpired keeps a file only for the configured archive and for the group's other servers.
-func (j *job) purgeExpired(ctx context.Context, limits mysql.BinlogExpiry) error {
-	j.enter(phasePurge)
-	group, err := j.group()
-	if err != nil {
-		return err
-	}
-	var keep keeping
-	switch err := j.Unfiltered(ctx); {
-	case errors.Is(err, mysql.ErrFiltered): // no archive takes this server's logs
-	case err != nil:
-		return err
-	case j.Storage != nil:
-		keep.archive = j.uploader(j.Storage, group)
-	}
-	paths, err := j.settledFiles(ctx)
-	if err != nil {
-		return err
-	}
-	return j.purgeFiles(ctx, paths[:expiredFiles(paths, limits)+1], keep)
 }
 
 // expiredFiles counts the closed files at the start of paths that are too old, or that put the total above its limit.

@@ -32,6 +32,7 @@ type job struct {
 	continuous *continuous
 	work       func(context.Context, *job) error
 	verified   map[string]string // as in the saved state, but read back by this job
+	holder     string            // who has ended the purge, as in api.LogHold.By; empty for a server
 
 	done chan struct{}
 	err  error // set before done closes

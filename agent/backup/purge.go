@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -68,10 +69,12 @@ func (j *job) purgeFile(ctx context.Context, keep keeping, path, next string) (k
 	case f.id == "": // no transactions
 	case up != nil && j.verified[f.id] != up.name():
 		if _, err := j.secure(ctx, up, f, false); err != nil {
+			j.holder = api.HeldByArchive
 			return "", err
 		}
 		j.enter(phasePurge)
 	case up == nil && keep.uncopied && j.saved.Verified[f.id] == "":
+		j.holder = api.HeldByRequests
 		return "no backup has the file", nil
 	}
 	if kept := j.neededBy(ctx, f); kept != "" {
@@ -88,6 +91,7 @@ func (j *job) purgeFile(ctx context.Context, keep keeping, path, next string) (k
 		return "", err
 	}
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		j.holder = api.HeldByReader
 		return "the server still uses the file", err
 	}
 	return "", nil
@@ -101,17 +105,26 @@ func (j *job) neededBy(ctx context.Context, f *logFile) string {
 	if err != nil {
 		return "the positions of the other datasources are unknown: " + err.Error()
 	}
+	switch holders := lacking(needs, f); {
+	case len(holders) == 0:
+		return ""
+	case holders[0].Unknown != "":
+		return fmt.Sprintf("the position of %s is unknown: %s", holders[0].Address, holders[0].Unknown)
+	default:
+		return fmt.Sprintf("%s is at %q and still needs the file", holders[0].Address, holders[0].Position)
+	}
+}
+
+// lacking returns the datasources that are not known to have all of f.
+func lacking(needs []api.BinlogNeed, f *logFile) (holders []api.BinlogNeed) {
 	for _, n := range needs {
 		position, err := gtid.Parse(n.Position)
 		if err != nil {
 			n.Unknown = err.Error()
 		}
-		if n.Unknown != "" {
-			return fmt.Sprintf("the position of %s is unknown: %s", n.Address, n.Unknown)
-		}
-		if !position.Covers(f.final.Position()) {
-			return fmt.Sprintf("%s is at %q and still needs the file", n.Address, n.Position)
+		if n.Unknown != "" || !position.Covers(f.final.Position()) {
+			holders = append(holders, n)
 		}
 	}
-	return ""
+	return holders
 }

@@ -13,13 +13,15 @@ type savedState struct {
 
 	// HadStorage forbids the purge of files that are not archived, permanently. It does not stop the server's expiry.
 	HadStorage bool `json:"hadStorage"`
+	// Requested means that backups come only by requests that name a storage. Even a shortage of space waits for those.
+	Requested bool `json:"requested,omitempty"`
 	// Verified maps a closed file's identity to the archive in which the last backup found the file whole.
 	Verified map[string]string `json:"verified,omitempty"`
 	Job      Job               `json:"job"`
 }
 
 // AssumeWorst allows no purge without a new backup.
-func (s *savedState) AssumeWorst(error) { s.HadStorage = true }
+func (s *savedState) AssumeWorst(error) { s.HadStorage, s.Requested = true, true }
 
 // readSavedState never fails, because the agent must start.
 func readSavedState(dir string, log hclog.Logger) *savedState {

@@ -25,6 +25,7 @@ type policyFollower struct {
 	current atomic.Pointer[backupRun]
 	wake    chan struct{}
 	probes  chan struct{} // a token for each running probe
+	lostAt  time.Time     // when the stored policy was found unreadable
 
 	mu     sync.Mutex
 	wanted api.BackupOrder
@@ -36,6 +37,7 @@ func (h *host) openBackups(o *options) (*backup.Binlogs, error) {
 	var err error
 	if f.wanted, err = o.savedPolicy(); err != nil {
 		h.Log.Named("backup").Warn("the backup policy is unknown until a keeper sends it", "error", err)
+		f.lostAt = time.Now()
 	}
 	first, err := f.open(f.wanted)
 	if err != nil {
@@ -44,6 +46,7 @@ func (h *host) openBackups(o *options) (*backup.Binlogs, error) {
 	f.binlogs = first.binlogs
 	f.current.Store(first)
 	h.loops = append(h.loops, f.run)
+	h.openDisks(f)
 	h.agent.ReportArchive(func() api.Archive { return f.current.Load().report() })
 	agent.Serve(h.agent, api.FollowBackupPolicy, f.follow, "id")
 	agent.Answer(h.agent, api.ProbeBackupStorage, f.probe, "token", "step")

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/tunnel"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/disks"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/drill"
@@ -54,6 +55,8 @@ type options struct {
 
 	tunnel   tunnel.Options
 	enrolKey daemon.Secret
+
+	unwatched disks.Unwatched
 }
 
 func (o *options) app() daemon.App {
@@ -90,6 +93,7 @@ func (o *options) app() daemon.App {
 			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which other hosts reach --listen (default: --listen)"},
 			{Name: "peer-token-ref", Value: &o.peerToken, Arg: "reference", Usage: "token that authenticates a group's agents to each other: ${file:/path} or ${env:NAME}; --listen needs it or a join file"},
 			{Name: "lend-token-ref", Value: &o.lendToken, Arg: "reference", Usage: "token that proxies present to borrow leases: ${file:/path} or ${env:NAME}; --listen needs it or a join file"},
+			o.unwatched.Flag(),
 			{Name: "rehearse-every", Value: &o.rehearse, Usage: "interval of readiness checks"},
 			{Name: "dev", Value: &o.dev, Usage: "accept literal passwords"},
 		},
@@ -124,6 +128,9 @@ func (o *options) validate() (err error) {
 	}
 	if err := drill.ValidateEvery(o.rehearse); err != nil {
 		return fmt.Errorf("--rehearse-every: %w", err)
+	}
+	if err := o.unwatched.Validate(); err != nil {
+		return err
 	}
 	if err := o.validateListen(); err != nil {
 		return err

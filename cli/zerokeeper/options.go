@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/disks"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
@@ -50,6 +51,8 @@ type options struct {
 	skipVetoes bool
 
 	end processEnd
+
+	unwatched disks.Unwatched
 }
 
 func (o *options) app() daemon.App {
@@ -93,6 +96,7 @@ func (o *options) app() daemon.App {
 			{Name: "lost-after", Value: &o.lostAfter, Arg: "duration", Usage: "silence after which a proxy or agent counts as lost; the same on each keeper"},
 			{Name: "remove-after", Value: &o.removeAfter, Arg: "duration", Usage: "silence after which switches ignore a proxy or agent that is lost or not up yet; the same on each keeper"},
 			{Name: "session-idle", Value: &o.sessionIdle, Arg: "duration", Usage: "how long the keepers remember their answers to an idle client, to recognise retries; the same on each keeper"},
+			o.unwatched.Flag(),
 			{Name: "rehearse-every", Value: &o.rehearse, Arg: "duration", Usage: "interval of readiness checks of this keeper's disk and hooks; six times as long for a webhook"},
 			{Name: "skip-broken-vetoes", Value: &o.skipVetoes, Usage: "let a failover go on if a veto hook gives no answer; the same on each keeper"},
 			{Name: "hooks", Value: &o.hooksFile, Arg: "path", Usage: "YAML file of programs and webhooks that the leader notifies of switches; writable by its owner only; the same on each keeper"},
@@ -125,6 +129,9 @@ func (o *options) identify() (err error) {
 func (o *options) validate() error {
 	if err := drill.ValidateEvery(o.rehearse); err != nil {
 		return fmt.Errorf("--rehearse-every: %w", err)
+	}
+	if err := o.unwatched.Validate(); err != nil {
+		return err
 	}
 	if err := o.identify(); err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/disks"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
@@ -87,11 +88,12 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return errors.Join(err, node.Close(ctx))
 	}
 	defer stopTrust()
+	meter := disks.NewMeter(disks.Layout{}.With(api.VolumeKeeper, o.data), o.unwatched)
 	k, err := keeper.New(keeper.Config{
 		Store: node, Group: node, Leadership: node, Peer: peers, Logger: env.Log.Named("keeper"), Version: daemon.Version, Dev: o.dev,
 		Lease: o.lease, LostAfter: o.lostAfter, RemoveAfter: o.removeAfter, SessionIdle: o.sessionIdle, Hooks: o.hooks,
 		Monitor: o.monitoring.config(o.data, o.diskReserve), DataDir: o.data, RehearseEvery: o.rehearse, StartEvents: true, Trust: o.network.Trust,
-		JoinCA: o.network.JoinCA, Trends: o.monitoring.trends,
+		JoinCA: o.network.JoinCA, Disks: meter.Report, Trends: o.monitoring.trends,
 	})
 	if err != nil {
 		return errors.Join(err, node.Close(ctx))
@@ -112,6 +114,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	env.Registry.MustRegister(k.Collector())
 	env.Registry.MustRegister(k.Monitor().Collectors()...)
 	servers.Go(func() { k.Monitor().Serve(serving, zabbix) })
+	servers.Go(func() { meter.Run(serving) })
 	serve("frames", server.Run)
 	serve("duties", k.Run)
 

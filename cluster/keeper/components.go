@@ -65,7 +65,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	})
 	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs, Stops: r.switches.StopVerdict})
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
-	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
+	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery, OwnDisks: cfg.Disks})
 	r.rotation = rotation.New(env)
 	r.locks = locks.New(env, f.Connections)
 	r.verify = verify.New(env)

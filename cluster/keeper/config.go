@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/trust"
@@ -46,6 +47,9 @@ type Config struct {
 	PushTimeout       time.Duration // of one PushConfig; 20 s
 	VoteTimeout       time.Duration // of one ProxyVoteFetch; 8 s
 	RehearseEvery     time.Duration // between two checks of the disk and the hooks; 5 s
+
+	// Disks returns the volume of DataDir as last measured, and must not block. It may be nil.
+	Disks func() *api.Disks
 }
 
 func (c Config) withDefaults() Config {

@@ -137,7 +137,7 @@ func (p *Proc) launch(extra []string) (*run, error) {
 	}
 	cmd := exec.Command(p.cfg.Path, args...)
 	cmd.Dir = p.dir
-	cmd.Env = slices.Concat(os.Environ(), []string{noIdentity}, p.cfg.Env)
+	cmd.Env = slices.Concat(os.Environ(), []string{noIdentity, unwatchedDisks}, p.cfg.Env)
 	cmd.Stdout, cmd.Stderr = logFile, logFile
 	fmt.Fprintf(logFile, "--- %s %s %q\n", time.Now().Format(time.RFC3339Nano), p.cfg.Path, args)
 
@@ -264,3 +264,6 @@ func (p *Proc) SetProgram(path string) {
 	defer p.control.Unlock()
 	p.cfg.Path = path
 }
+
+// unwatchedDisks keeps a fleet's health from depending on how full this machine is. A test of volumes sets the flag.
+const unwatchedDisks = "ZERO_UNWATCHED_DISKS=all"

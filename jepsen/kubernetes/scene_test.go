@@ -124,6 +124,9 @@ func (s *scene) emptyNamespace() {
 
 func (s *scene) install() {
 	args := []string{"install", "zero", chart}
+	for _, pods := range []string{"keeper", "database"} { // their volumes are directories on this machine's disk
+		args = append(args, "--set="+pods+".env[0].name=ZERO_UNWATCHED_DISKS,"+pods+".env[0].value=all")
+	}
 	if *flavor != "mariadb" {
 		args = append(args, "--set=database.flavor="+*flavor)
 	}

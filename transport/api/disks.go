@@ -1,8 +1,18 @@
 package api
 
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/transport/clip"
+)
+
 // Disks are the volumes of a server or a keeper.
 type Disks struct {
 	Volumes []Volume `json:"volumes"` // that of the data first
+	Hold    *LogHold `json:"hold,omitempty"`
 }
 
 // The values of Volume.Holds.
@@ -57,4 +67,63 @@ type VolumeContents struct {
 	WorkFiles  int64 `json:"workFiles,omitempty"` // of running backups, restore tests, clones and ALTER TABLE
 	Keeper     int64 `json:"keeper,omitempty"`    // a keeper's data directory
 	Other      int64 `json:"other,omitempty"`
+}
+
+// VolumePart is one field of VolumeContents.
+type VolumePart struct {
+	Name  string
+	Bytes int64
+}
+
+// Parts returns the fields that are not 0, the largest first.
+func (c VolumeContents) Parts() []VolumePart {
+	parts := []VolumePart{
+		{"tables", c.Tables}, {"binary logs", c.BinaryLogs}, {"relay logs", c.RelayLogs}, {"other logs", c.OtherLogs},
+		{"old data", c.OldData}, {"work files", c.WorkFiles}, {"keeper data", c.Keeper}, {"other files", c.Other},
+	}
+	slices.SortStableFunc(parts, func(a, b VolumePart) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	return slices.DeleteFunc(parts, func(p VolumePart) bool { return p.Bytes <= 0 })
+}
+
+// String is a text such as "1.5 GiB of tables".
+func (p VolumePart) String() string { return clip.Size(uint64(p.Bytes)) + " of " + p.Name }
+
+// String lists the parts.
+func (c VolumeContents) String() string {
+	var list []string
+	for _, part := range c.Parts() {
+		list = append(list, part.String())
+	}
+	return strings.Join(list, ", ")
+}
+
+// FullIn is a text such as "about 5 h", or "" without steady growth.
+func (v Volume) FullIn() string {
+	switch minutes := float64(v.FullInS) / 60; {
+	case minutes <= 0:
+		return ""
+	case minutes < 90:
+		return fmt.Sprintf("about %.0f min", max(minutes, 1))
+	case minutes < 48*60:
+		return fmt.Sprintf("about %.0f h", minutes/60)
+	default:
+		return fmt.Sprintf("about %.0f days", minutes/60/24)
+	}
+}
+
+// The values of LogHold.By.
+const (
+	HeldByServers  = "servers"
+	HeldByArchive  = "archive"
+	HeldByRequests = "requests" // backups that name their own storage
+	HeldByReader   = "reader"
+	HeldByError    = "error"
+)
+
+// LogHold says who keeps binary logs on a volume that is short of space.
+type LogHold struct {
+	By      string       `json:"by"`
+	Bytes   int64        `json:"bytes,omitempty"` // 0: unknown
+	Servers []BinlogNeed `json:"servers,omitempty"`
+	Why     string       `json:"why,omitempty"`
 }

@@ -21,3 +21,18 @@ func VolumeOf(path string) (Volume, error) {
 
 // VolumeOfFile is VolumeOf for an open file, whose path may be gone or lead to another volume by now.
 func VolumeOfFile(fd uintptr) (Volume, error) { return statFile(fd) }
+
+// Usage is how full a file system is. Blocks that are reserved for root are neither used nor free, as in df.
+type Usage struct {
+	UsedBytes, FreeBytes   int64
+	UsedInodes, FreeInodes int64 // both 0 if the file system has no fixed number
+}
+
+// UsageOf measures the file system that holds path. It fails as VolumeOf does.
+func UsageOf(path string) (Usage, error) {
+	u, err := statUsage(path)
+	if err != nil {
+		return Usage{}, fmt.Errorf("measure the used space of %s: %w", path, err)
+	}
+	return u, nil
+}

@@ -40,3 +40,10 @@ func TestVolumeOfADeletedFile(t *testing.T) {
 		t.Errorf("by its descriptor: %+v, %v", v, err)
 	}
 }
+
+func TestReservedBlocksAreNeitherUsedNorFree(t *testing.T) {
+	got := usageFrom(&syscall.Statfs_t{Bsize: 512, Blocks: 10, Bfree: 4, Bavail: 2, Files: 9, Ffree: 3})
+	if want := (Usage{UsedBytes: 3072, FreeBytes: 1024, UsedInodes: 6, FreeInodes: 3}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -28,3 +28,17 @@ func volumeFrom(s *syscall.Statfs_t) Volume {
 	}
 	return v
 }
+
+func statUsage(path string) (Usage, error) {
+	var s syscall.Statfs_t
+	err := syscall.Statfs(path, &s)
+	return usageFrom(&s), err
+}
+
+func usageFrom(s *syscall.Statfs_t) Usage {
+	u := Usage{UsedBytes: int64(s.Blocks-s.Bfree) * int64(s.Bsize), FreeBytes: volumeFrom(s).Free}
+	if all, free := int64(s.Files), int64(s.Ffree); 0 <= free && free <= all { // network file systems invent these
+		u.UsedInodes, u.FreeInodes = all-free, free
+	}
+	return u
+}

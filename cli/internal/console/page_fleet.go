@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -19,6 +20,8 @@ type Fleet struct {
 	Keepers   []Keeper      `json:"keepers"`
 	Proxies   []api.Proxy   `json:"proxies"`
 	Up        Tallies       `json:"up" doc:"of the whole fleet, whatever the filter"`
+
+	Disks []view.Disk `json:"disks,omitempty" doc:"of the keepers; a server's page has its own"`
 }
 
 // Tallies count what is in order. Without live data only the keepers are counted.
@@ -49,6 +52,9 @@ func loadFleet(r *request) (*Fleet, error) {
 	f := &Fleet{
 		ClusterID: r.view.ClusterID, Brake: r.view.Brake, Groups: []GroupRow{},
 		Findings: append([]api.Finding{}, r.findings...), Keepers: append([]Keeper{}, r.keepers...), Proxies: append([]api.Proxy{}, r.view.Proxies...),
+	}
+	if r.Live {
+		f.Disks = view.Disks(nil, r.view.KeeperDisks)
 	}
 	rows := r.rows()
 	for i := range r.view.Groups {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -21,6 +22,8 @@ type ServerPage struct {
 	Findings []api.Finding    `json:"findings" doc:"about this server, and its group's primary-down"`
 	Switches List[api.Switch] `json:"switches" doc:"the newest from or to this server"`
 	Tasks    List[api.Task]   `json:"tasks" doc:"its newest clones and backups"`
+
+	Disks []view.Disk `json:"disks,omitempty"`
 }
 
 // server finds the server that the parameter "address" means, as its group and its place there.
@@ -45,6 +48,9 @@ func loadServer(r *request) (*ServerPage, error) {
 	rows, address := r.rows(), g.Datasources[at].Address
 	p := &ServerPage{Group: rows.group(g), Agent: rows.agents[address]}
 	p.Server = p.Group.Servers[at]
+	if p.Agent != nil && r.Live {
+		p.Disks = view.Disks([]api.Agent{*p.Agent}, nil)
+	}
 	p.Findings = keep(r.findings, func(f api.Finding) bool {
 		return f.Subject == address || f.Group == g.Name && (f.Kind == string(finding.PrimaryDown) || f.Kind == string(finding.PrimaryEmpty))
 	})

@@ -3,20 +3,12 @@ package view
 import (
 	"fmt"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // Size is a size in binary units.
-func Size(n uint64) string {
-	const units = "KMGTPE"
-	if n < 1024 {
-		return fmt.Sprintf("%d B", n)
-	}
-	value, unit := float64(n)/1024, 0
-	for value >= 1024 && unit < len(units)-1 {
-		value, unit = value/1024, unit+1
-	}
-	return fmt.Sprintf("%.1f %ciB", value, units[unit])
-}
+func Size(n uint64) string { return clip.Size(n) }
 
 // Millis formats milliseconds in a suitable unit.
 func Millis(ms float64) string {

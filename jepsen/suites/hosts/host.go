@@ -90,7 +90,9 @@ func (l *Lab) furnish(h *host) error {
 	}
 	etc, home := filepath.Join(h.files(), "etc"), filepath.Join(h.files(), "root")
 	return errors.Join(
-		os.MkdirAll(etc, 0o755),
+		os.MkdirAll(filepath.Join(etc, "systemd/system.conf.d"), 0o755),
+		// A host's root is on this machine's disk, which may be nearly full. The volumes that a test mounts are watched.
+		os.WriteFile(filepath.Join(etc, "systemd/system.conf.d/disks.conf"), []byte("[Manager]\nDefaultEnvironment=ZERO_UNWATCHED_DISKS=/,/tmp\n"), 0o644),
 		os.WriteFile(filepath.Join(etc, "hostname"), []byte(h.Name()+"\n"), 0o644),
 		os.WriteFile(filepath.Join(etc, "hosts"), []byte(names), 0o644),
 		os.Mkdir(home, 0o700),

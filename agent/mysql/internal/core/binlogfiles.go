@@ -65,6 +65,11 @@ func (f *BinlogFiles) Flush(ctx context.Context) error {
 	return f.exec(ctx, "flush binary logs", "FLUSH LOCAL BINARY LOGS")
 }
 
+// FlushRelay closes a replica's current relay log. The statement is not replicated.
+func (f *BinlogFiles) FlushRelay(ctx context.Context) error {
+	return f.exec(ctx, "flush relay logs", "FLUSH LOCAL RELAY LOGS")
+}
+
 // PurgeBefore removes all files before path. The server silently keeps a file that is in use.
 func (f *BinlogFiles) PurgeBefore(ctx context.Context, path string) error {
 	name, err := QuoteMax("binary log", filepath.Base(path), MaxPathLiteral)

@@ -57,6 +57,7 @@ func statusTables(t *text.Writer, s *statusAnswer, all bool) {
 		serverTable(t, s.ClusterViewAnswer)
 		groups.DifferenceTable(t, s.Groups)
 	}
+	diskTable(t, s.ClusterViewAnswer, all)
 	if len(s.Proxies) > 0 {
 		t.Title("PROXIES")
 		proxies.Table(t, s.Proxies)

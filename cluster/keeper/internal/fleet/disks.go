@@ -31,3 +31,6 @@ func (b AgentBeat) DiskFault() string {
 func (b AgentBeat) found(kind finding.Kind) bool {
 	return b.Rehearsal != nil && slices.ContainsFunc(b.Rehearsal.Findings, func(f api.Finding) bool { return finding.Kind(f.Kind) == kind })
 }
+
+// PurgesForSpaceEdition is the edition from which agents purge binary logs when their volume is short of space.
+const PurgesForSpaceEdition = 2

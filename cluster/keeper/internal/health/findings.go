@@ -69,6 +69,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 		}
 	}
 	out.group = ""
+	r.checkDisks(state, out)
 	checkHooks(state, out)
 	out.add(directory.Findings(state)...)
 	out.add(r.Listeners(state)...)

@@ -100,6 +100,7 @@ type Switches interface {
 // Rehearsal says what the keepers found when they tried their disks, hooks and routes.
 type Rehearsal interface {
 	Keepers() []rehearsal.Keeper
+	Disks() map[string]api.Disks
 	Findings() []api.Finding
 }
 

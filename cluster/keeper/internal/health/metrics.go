@@ -51,6 +51,7 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		metricPrimary, metricGeneration, metricFrozen, metricDegraded, metricMaintenance, metricReplicas, metricWritesBlocked, metricFailoverRefused,
 		metricAgentUp, metricRebuildNeeded, metricBackupFailed, metricProxies, metricProxiesOutdated, metricLag, metricArchiveAge, metricFinding,
+		metricVolumeUsed, metricVolumeFree, metricVolumeInodes, metricVolumeFullIn, metricVolumeContent,
 		metricProven, metricDrillFailed, metricDrillOverdue, metricArchiveGap, metricVerified, metricDiffers, metricDrifted,
 		metricSwitches, metricSwitchOpen, metricSwitchEnded, metricLastSwitch, metricLastDuration, metricLastBlackout, metricHookRuns, metricHookFailed,
 	} {
@@ -74,6 +75,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	}
 	c.history(out, state, records)
 	c.proxies(out, state)
+	c.disks(out, state)
 	for _, f := range c.r.findings(state) {
 		samples(out).gauge(metricFinding, 1, f.Group, f.Kind, string(f.Severity), f.Subject)
 	}

@@ -22,7 +22,7 @@ func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (a
 	}
 	view := api.ClusterViewAnswer{
 		ClusterID: state.ClusterID(), Epoch: state.Epoch(), Members: r.Env.Members(), FeatureLevel: state.FeatureLevel(),
-		Groups: []api.Group{}, Proxies: r.viewProxies(state), Agents: r.viewAgents(state),
+		Groups: []api.Group{}, Proxies: r.viewProxies(state), Agents: r.viewAgents(state), KeeperDisks: r.Rehearsal.Disks(),
 	}
 	for _, m := range view.Members {
 		if m.Leader {

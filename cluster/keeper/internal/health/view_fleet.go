@@ -36,7 +36,7 @@ func (r *Reporter) viewAgents(state *fsm.State) []api.Agent {
 			ID: row.ID, Address: row.Address, Status: row.Status, Version: row.Version, ServerID: row.ServerID, Role: beat.Role, ReadOnly: beat.ReadOnly,
 			Alarm: beat.Alarm, Zone: row.Zone, Connected: connected, MySQL: beat.MySQL, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact),
 			LagMS: lagOf(beat), Position: beat.Position, Received: beat.Received, Applied: beat.Applied, RehearsedMS: rehearsedOf(beat),
-			Flavor: beat.Flavor, ServerVersion: beat.ServerVersion, ServerUUID: cmp.Or(beat.ServerUUID, row.ServerUUID),
+			Flavor: beat.Flavor, ServerVersion: beat.ServerVersion, ServerUUID: cmp.Or(beat.ServerUUID, row.ServerUUID), Disks: beat.Disks,
 		})
 	}
 	return list

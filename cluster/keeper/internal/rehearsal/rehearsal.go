@@ -26,6 +26,8 @@ type Needs struct {
 	Dir   string      // its data directory; empty: it has none
 	Lease time.Duration
 	Every time.Duration // 0: drill.DefaultEvery
+
+	OwnDisks func() *api.Disks // may be nil
 }
 
 // Runner runs this keeper's checks and, on the leader, collects those of the others.
@@ -69,6 +71,9 @@ func (r *Runner) report() *api.Rehearsal {
 		report.Hooks = append(report.Hooks, spec.Name)
 	}
 	slices.Sort(report.Hooks)
+	if r.OwnDisks != nil {
+		report.Disks = r.OwnDisks()
+	}
 	return report
 }
 

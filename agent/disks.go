@@ -1,0 +1,15 @@
+package agent
+
+import "github.com/zerokeeper/zero/transport/api"
+
+// ReportDisks has each heartbeat carry the server's volumes. report must not block, or call the agent. Call it before Run.
+func ReportDisks(a *Agent, report func() *api.Disks) { a.disks = report }
+
+// MayPurgeForSpace reports whether the keepers' last grant allows a purge of binary logs before their time.
+func MayPurgeForSpace(a *Agent) bool { return a.locator.Place().Grant.PurgeForSpace }
+
+// ServerProcess returns the process id of the server, or 0, and whether the server answers.
+func ServerProcess(a *Agent) (pid int, answers bool) {
+	now := a.server.Status()
+	return now.PID, now.State.Reachable
+}
