@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/lease"
+	"github.com/zerokeeper/zero/agent/internal/passwords"
 	"github.com/zerokeeper/zero/agent/internal/reconcile"
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/agent/internal/replication"
@@ -73,6 +74,7 @@ type Agent struct {
 	contact    *keepers.Contact
 	locator    keepers.Locator
 	reconciler *reconcile.Loop
+	passwords  *passwords.Host // nil without ServePasswords
 	backups    *backuplock.Holders
 	suspender  *suspend.Suspender
 	reports    tasks.Reports

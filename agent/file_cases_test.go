@@ -226,6 +226,8 @@ var fileCases = map[*statefile.Row]fileCase{
 		damaged: func(r *rig) bool { return errors.Is(r.useArchive("", api.ErrNoLeader), api.ErrNoLeader) },
 		write:   goesOn(func(r *rig) { r.t.Log(r.useArchive("cluster-1", nil)) }), stored: "cluster-1",
 	},
+	statefile.Passwords:  withoutOwner(statefile.Passwords),
+	statefile.AdminLogin: withoutOwner(statefile.AdminLogin),
 	statefile.BackupPolicy: {
 		damaged: func(r *rig) bool {
 			order, err := Files(r.dir).ReadBackupPolicy()

@@ -46,6 +46,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	beat.Tasks.CanCompareRecent = a.handlers[api.RecentTablesFetch] != nil
 	beat.Tasks.CanDeleteFirst, beat.Tasks.Deleted = a.cfg.CanClone, now.Clone.Deleted
 	a.released.Report(&beat)
+	beat.Passwords = a.passwords.Report()
 	beat.Dead, beat.ClosedLog = a.death(now)
 	beat.CatchesUp, beat.Parks = a.catchesUp(s), a.parks(now)
 	beat.IgnoresSource = a.ignoring.Why(s) != ""

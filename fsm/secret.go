@@ -30,7 +30,7 @@ func SecretNamed(s *State, name string) *Secret {
 	return first[Secret](s.txn(), tableSecrets, key(name))
 }
 
-// PutSecret stores a secret whose name is free, or the same value under a new CA. Otherwise it changes nothing.
+// PutSecret stores a secret whose name is free, or replaces the one that Reseals identifies. Otherwise it changes nothing.
 type PutSecret struct {
 	Secret  Secret
 	Reseals []byte // the stored secret's Sealed; empty for a new one

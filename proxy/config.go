@@ -37,6 +37,8 @@ type Config struct {
 	// system's.
 	ReadSecretFile func(path string) ([]byte, error)
 	Getenv         func(name string) (string, bool)
+	// StoreSecret replaces the copy of a secret that the keepers carry; nil: the proxy refuses a rotation.
+	StoreSecret func(name, value string) error
 
 	CallTimeout   time.Duration // of one request to the keepers; 3 s
 	RetryRefused  time.Duration // the longest pause before a refused configuration is tried again; 1 min

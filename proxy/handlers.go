@@ -12,6 +12,7 @@ import (
 // handlerTable lists the orders that keepers send to a proxy.
 func (p *Proxy) handlerTable() wire.Handlers {
 	return wire.Handlers{
+		api.SetProbePassword:              handle(p.setProbePassword, "name"),
 		api.PushConfig:                    handle(p.PushConfigProcessor, "configId", "content"),
 		api.RollbackConfig:                handle(p.RollbackConfigProcessor),
 		api.UnregisterProxy:               handle(p.UnregisterProxyProcessor, "reason"),

@@ -1,6 +1,9 @@
 package mysql
 
-import "context"
+import (
+	"context"
+	"sync/atomic"
+)
 
 // Accounts are the operations on a server that depend on Config.StrictAccounts.
 type Accounts struct{ s *Server }
@@ -37,3 +40,7 @@ func (a Accounts) Replaced(ctx context.Context) (bool, error) {
 	}
 	return a.s.mariadb.AccountsReplaced(ctx)
 }
+
+// StaleSourceLogin returns the flag with which Follow stores the replication password again, even on a running replica.
+// Follow clears it once the replica has connected.
+func (a Accounts) StaleSourceLogin() *atomic.Bool { return &a.s.shared.StaleLogin }

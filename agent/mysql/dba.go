@@ -2,7 +2,9 @@ package mysql
 
 import (
 	"context"
+	"errors"
 
+	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -11,10 +13,39 @@ import (
 type DBA struct {
 	User     string
 	Password func() (string, error) // may return "", as for a login by the socket's user
+	// Inherited, if not nil, returns the login to try when that one fails, or the zero value.
+	Inherited func() (api.AdminLogin, error)
 }
 
 // Apply carries out a request, and returns the hosts of the user's accounts before it. Without an action it only reads.
 // A change returns ErrFencedMeanwhile if the server is read-only or may does not hold.
 func (d DBA) Apply(ctx context.Context, s *Server, may Permit, r api.AccountRequest) ([]string, error) {
 	return core.DBA(d).Apply(ctx, s.shared, may, r)
+}
+
+// InheritedAdmin reads the login that a clone has brought from an agent's data directory. It is zero while the agent's own works.
+func InheritedAdmin(agentDir string) (login api.AdminLogin, _ error) {
+	_, err := statefile.AdminLogin.In(agentDir).Read(&login)
+	return login, err
+}
+
+// Try logs in.
+func (d DBA) Try(ctx context.Context, s *Server) error {
+	admin, err := core.DBA(d).Open(ctx, s.shared)
+	if err == nil {
+		admin.End()
+	}
+	return err
+}
+
+// SetPasswords makes zero's accounts accept the order's passwords, on a primary or a replica, and outside the binary log.
+// The passwords in use stay valid unless the step is api.PasswordsDiscard. api.PasswordsCheck changes nothing.
+func (d DBA) SetPasswords(ctx context.Context, s *Server, order api.PasswordOrder) error {
+	if d.User == "" {
+		return errors.New("its agent changes no accounts, because it has no --dba-user")
+	}
+	if replaced, err := AccountsOf(s).Replaced(ctx); err == nil && replaced { // a change would hide that from the rehearsal
+		return errors.New("its grant tables were replaced: run `zeroctl repair accounts` first")
+	}
+	return core.DBA(d).SetPasswords(ctx, s.shared, order, s.mariadb, s.mysql8)
 }

@@ -105,7 +105,7 @@ func (o *options) openStorage() (store.Store, error) {
 func (o *options) canBackup() bool { return o.backup.storage.Location != "" }
 
 func (o *options) backupLogin() mariabackup.Login {
-	login := mariabackup.Login{Socket: o.socket, Address: o.mysql, User: o.user, Password: o.secret(o.password)}
+	login := mariabackup.Login{Socket: o.socket, Address: o.mysql, User: o.user, Password: o.agentPassword}
 	if o.backup.password != "" {
 		login.User, login.Password = o.backup.user, o.secret(o.backup.password)
 	}

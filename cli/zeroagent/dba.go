@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // dbaOptions name the account with which the agent carries out zeroctl user.
@@ -34,8 +35,10 @@ func (o *options) validateDBA() error {
 }
 
 func (o *options) dbaAccount() mysql.DBA {
+	dba := mysql.DBA{User: o.dba.user, Password: func() (string, error) { return "", nil }}
+	dba.Inherited = func() (api.AdminLogin, error) { return mysql.InheritedAdmin(o.data) }
 	if o.dba.password.Given() {
-		return mysql.DBA{User: o.dba.user, Password: o.token(&o.dba.password)}
+		dba.Password = o.token(&o.dba.password)
 	}
-	return mysql.DBA{User: o.dba.user, Password: func() (string, error) { return "", nil }}
+	return dba
 }

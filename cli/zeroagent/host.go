@@ -39,6 +39,7 @@ func (h *host) open(ctx context.Context, o *options) error {
 	h.rehearse(o, clones)
 	h.openRotation(o.rotate)
 	agent.ServeAccounts(h.agent, h.db, o.dbaAccount())
+	agent.ServePasswords(h.agent, h.db, o.dbaAccount(), o.ownPasswords())
 	if err := h.openPeers(ctx, o); err != nil {
 		return err
 	}

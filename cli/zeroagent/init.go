@@ -174,6 +174,9 @@ func (o *options) passwords(p *mysql.InitParams) (err error) {
 	if p.ReplicationPassword, err = o.initSecret("--replication-password-ref", o.replPass, o.replUser); err != nil {
 		return err
 	}
+	if own, replication := o.rotated(); own != "" {
+		p.AgentPassword, p.ReplicationPassword = own, replication
+	}
 	if o.backup.password != "" {
 		p.BackupUser = o.backup.user
 		p.BackupPassword, err = o.initSecret("--backup-password-ref", o.backup.password, o.backup.user)

@@ -155,8 +155,8 @@ func (o *options) secret(ref string) func() (string, error) {
 
 func (o *options) database() mysql.Config {
 	return agent.Files(o.data).WithPaths(mysql.Config{
-		Address: o.mysql, Socket: o.socket, User: o.user, Password: o.secret(o.password),
-		ReplicationUser: o.replUser, ReplicationPassword: o.secret(o.replPass),
+		Address: o.mysql, Socket: o.socket, User: o.user, Password: o.agentPassword,
+		ReplicationUser: o.replUser, ReplicationPassword: o.replicationPassword,
 		ReplicationTLS: o.replTLS.settings(),
 		AdminUsers:     o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events, StrictAccounts: o.strict,
 	})

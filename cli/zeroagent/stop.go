@@ -33,7 +33,7 @@ same flags here.`,
 				return errors.New("--data, --mysql, --socket and --password-ref are needed, as the agent has them")
 			}
 			log := commandLog(cmd, "stop", cmd.ErrOrStderr())
-			db, err := mysql.New(mysql.Config{Address: o.mysql, Socket: o.socket, User: o.user, Password: o.secret(o.password), Logger: log})
+			db, err := mysql.New(mysql.Config{Address: o.mysql, Socket: o.socket, User: o.user, Password: o.agentPassword, Logger: log})
 			if err != nil {
 				return err
 			}

@@ -61,7 +61,7 @@ The agent gets the settings of zeroctl setup, with --http :7301 and --listen :73
 			if err := o.describeAgent(cmd, &cfg); err != nil {
 				return fmt.Errorf("%w: %w", daemon.ErrNoRestart, err)
 			}
-			cfg.Database, err = mysql.New(mysql.Config{Address: o.mysql, Socket: o.socket, User: o.user, Password: o.secret(o.password), Logger: cfg.Log})
+			cfg.Database, err = mysql.New(mysql.Config{Address: o.mysql, Socket: o.socket, User: o.user, Password: o.agentPassword, Logger: cfg.Log})
 			if err != nil {
 				return err
 			}

@@ -43,7 +43,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	passwords := &secrets.Files{DataDir: o.data, Keepers: keepers.Query, ReadFile: daemon.ReadSecretFile, Log: env.Log.Named("secrets")}
 	p, err := proxy.Open(proxy.Config{
 		ID: o.name, Cluster: o.cluster, Address: o.advertise, DataDir: o.data, Version: daemon.Version, Dev: o.dev, Logger: env.Log.Named("proxy"),
-		ReadSecretFile: passwords.Read, RehearseEvery: o.rehearse, Locked: true, Successor: o.process.Succeeds(),
+		ReadSecretFile: passwords.Read, StoreSecret: passwords.Store, RehearseEvery: o.rehearse, Locked: true, Successor: o.process.Succeeds(),
 	})
 	if err != nil {
 		return final(err)

@@ -69,7 +69,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.rotation = rotation.New(env)
 	r.locks = locks.New(env, f.Connections)
 	r.verify = verify.New(env)
-	r.secrets = secrets.New(env)
+	r.secrets = secrets.New(env, f.Connections)
 	r.roster.ReadSecret = r.secrets.Read
 	r.backups = backups.New(env, r.secrets.Read)
 	ofKeys := func(state *fsm.State) []api.Finding {

@@ -187,6 +187,8 @@ var requestSpecs = map[string]requestSpec{
 	api.OutageShow:      {proved: true, roles: keepers, body: `{}`},
 	api.OutageReport:    {proved: true, roles: keepers, body: `{}`},
 	api.SecretDelete:    {proved: true, roles: operator, body: `{}`},
+	api.SecretRotate:    {proved: true, roles: operator, body: `{}`},
+	api.SecretRotation:  {proved: true, roles: operator, body: `{}`},
 	api.SecretRecover:   {proved: true, roles: operator, body: `{}`},
 	api.AccountShow:     {proved: true, roles: operator, body: `{}`},
 	api.AccountChange:   {proved: true, roles: operator, body: `{}`},

@@ -80,6 +80,7 @@ var requests = []row{
 	{topic: "Trust", roles: anyone, needs: encryption, changes: names{api.HostJoin}},
 	{topic: "Trust", roles: readers | proxy | node | agent, needs: certificate, reads: names{api.KeeperAddresses}},
 	{topic: "Hosts and secrets", roles: operator | proxy, needs: certificate, reads: names{api.SecretGet}},
+	{topic: "Hosts and secrets", roles: operator, needs: certificate, reads: names{api.SecretRotation}, changes: names{api.SecretRotate}},
 	{topic: "Hosts and secrets", roles: operator, needs: certificate, reads: names{api.SecretList, api.AccountShow}, changes: names{
 		api.HostInvite, api.SecretCreate, api.SecretDelete, api.SecretRecover, api.AccountChange,
 	}},
@@ -114,7 +115,8 @@ var orders = []row{
 		},
 	},
 	{topic: "Orders to agents", roles: keeper, changes: names{api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups}},
-	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange}},
+	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange, api.SetPasswords, api.FindAdminLogin}},
+	{topic: "Orders to proxies", roles: keeper, needs: certificate, changes: names{api.SetProbePassword}},
 	{
 		topic: "Orders to proxies", roles: keeper, reads: names{api.LockHoldersFetch, api.ProxyVoteFetch},
 		changes: names{

@@ -237,6 +237,8 @@ type AgentHeartbeatRequest struct {
 	// Empty means that the server's data directory was newly initialised, and has none of its group's data (R42).
 	Empty bool `json:"empty,omitempty"`
 
+	Passwords PasswordReport `json:"passwords,omitzero"`
+
 	// Twin means that the keepers refused this process, because another agent runs for the datasource.
 	Twin bool `json:"twin,omitempty"`
 

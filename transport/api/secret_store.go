@@ -2,8 +2,8 @@ package api
 
 import "time"
 
-// Requests about the secrets that the keepers carry. Each needs a certificate. A secret never changes, so a daemon may keep
-// its copy without asking again.
+// Requests about the secrets that the keepers carry. Each needs a certificate. A daemon may keep its copy without asking
+// again: only a rotation changes a secret, and the leader then sends the new value.
 const (
 	SecretCreate  = "SecretCreate"  // takes a Secret, and answers with the stored one, which may be older
 	SecretGet     = "SecretGet"     // takes a SecretRequest, and answers with a Secret

@@ -129,6 +129,7 @@ func (l *Loop) refine(ctx context.Context, p plan, primary api.Datasource, s mys
 		}
 	}
 	p = withAddress(p, primary, s.Replication)
+	p = withLogin(p, primary, s.Replication)
 	if p = l.withTLS(p, primary, s.Replication); p.do == renew {
 		return l.renewed(ctx, p, primary)
 	}

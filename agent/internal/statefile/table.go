@@ -159,6 +159,16 @@ var (
 		Storage: Synced, Failure: Repeated,
 		Damage: Discard, Consequence: "The copy stays until the next full backup.",
 	})
+	Passwords = declare(Row{
+		Name: "passwords.json", Content: "the last rotation of zero's passwords, and in a container the passwords themselves",
+		Storage: Synced, Failure: FailsOperation,
+		Damage: Discard, Consequence: "The agent uses its password files until the keepers send the passwords again.",
+	})
+	AdminLogin = declare(Row{
+		Name: "admin-login.json", Content: "the administrator's login that a clone has brought",
+		Storage: Synced, Failure: FailsOperation,
+		Damage: Discard, Consequence: "The keepers send it again.",
+	})
 	BackupCluster = declare(Row{
 		Name: "backup-cluster.json", Content: "the id of the cluster that owns the archive",
 		Storage: Synced, Failure: Repeated,

@@ -77,6 +77,16 @@ func (f *Files) Read(path string) ([]byte, error) {
 	return content, nil
 }
 
+// Store replaces the copy of a secret.
+func (f *Files) Store(name, value string) error {
+	if f.DataDir == "" {
+		return errors.New("the proxy has no --data to keep secrets in")
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return store(filepath.Join(f.DataDir, folder), name, []byte(value+"\n"))
+}
+
 func (f *Files) fetch(name string) ([]byte, error) {
 	if time.Since(f.failedAt) < failurePause {
 		return nil, f.failure

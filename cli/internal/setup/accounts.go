@@ -41,7 +41,7 @@ func (s Session) RestoreAccounts(ctx context.Context, o Options) (Result, error)
 }
 
 func (h *host) restoreSteps(ctx context.Context) (steps []step, _ error) {
-	admin, err := h.admin()
+	admin, err := h.admin(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("--dba-password-ref: %w", err)
 	}

@@ -76,7 +76,7 @@ func (d Declared) Grow(ctx context.Context) error {
 		if err := d.fleet().write(ctx, api.SecretCreate, api.Secret{Name: api.ProbeSecret, Cluster: d.Cluster, Value: d.ProbePassword}, &stored); err != nil {
 			return err
 		}
-		if stored.Value != d.ProbePassword {
+		if stored.Value != d.ProbePassword && !d.rotated(ctx) {
 			return refuse("the keepers' secret %s differs from the servers' probe password: give the files that this fleet was made with", api.ProbeSecret)
 		}
 		group := confedit.Group{Name: d.Name, Flavor: d.Flavor, Servers: []string{primary}}
@@ -101,6 +101,13 @@ func (d Declared) Grow(ctx context.Context) error {
 		d.Say("Added %s to host group %s.", strings.Join(added, ", "), d.Name)
 	}
 	return err
+}
+
+// rotated reports whether the keepers are known to have replaced the passwords of the fleet's files.
+func (d Declared) rotated(ctx context.Context) bool {
+	var r api.PasswordRotation
+	err := d.fleet().read(ctx, api.SecretRotation, struct{}{}, &r)
+	return err == nil && r.Generation > 0
 }
 
 // firstEdition is the newest only for empty servers. Others may belong to a fleet that has lost its keepers, and whose

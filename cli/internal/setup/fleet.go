@@ -206,7 +206,7 @@ type groupSecrets struct {
 }
 
 // The names of a group's secrets are its own name and these.
-const agentSecret, replicationSecret, tlsSecret = ".agent", ".replication", ".tls"
+const agentSecret, replicationSecret, tlsSecret = api.AgentSecretSuffix, api.ReplicationSecretSuffix, api.TLSSecretSuffix
 
 // IsGroupSecret reports whether a server needs the secret to join that host group.
 func IsGroupSecret(group, secret string) bool {

@@ -11,7 +11,6 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
-	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // Steps that other commands ask for.
@@ -125,13 +124,13 @@ func (h *host) writeManaged(ctx context.Context) error {
 
 // running waits until the server answers, because an interrupted run may have left it starting.
 func (h *host) running(ctx context.Context) (admin dbserver.Admin, now dbserver.Facts, err error) {
-	if admin, err = h.admin(); err != nil {
-		return admin, now, err
-	}
 	if err := systemctl(ctx, "start", h.Unit); err != nil {
 		return admin, now, fmt.Errorf("%w; zero's settings are in %s", err, h.Server.Process.OptionDir)
 	}
 	err = await(ctx, patience, func() (err error) {
+		if admin, err = h.admin(ctx); err != nil {
+			return final{err}
+		}
 		now, err = admin.Inspect(ctx)
 		return err
 	})
@@ -176,10 +175,8 @@ func (h *host) createAccounts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for file, password := range map[string]string{agentPasswordFile: secrets.Agent, replicationPasswordFile: secrets.Replication} {
-		if err := durable.Write(file, []byte(password+"\n"), 0o600); err != nil {
-			return err
-		}
+	if err := WritePasswords(secrets.Agent, secrets.Replication); err != nil {
+		return err
 	}
 	admin, _, err := h.running(ctx)
 	if err != nil {

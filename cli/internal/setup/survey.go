@@ -19,7 +19,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport/api"
@@ -143,21 +142,9 @@ func (h *host) surveyHost(ctx context.Context) error {
 	return nil
 }
 
-// admin returns the login to this host's server.
-func (r *record) admin() (dbserver.Admin, error) {
-	a := dbserver.Admin{Socket: r.Socket, User: r.AdminUser}
-	if r.AdminPassword != "" {
-		ref := daemon.NewSecret(r.AdminPassword)
-		password, err := ref.Resolve(false)
-		a.Password = password.Reveal()
-		return a, err
-	}
-	return a, nil
-}
-
 // inspect reads the server for a plan.
 func (r *record) inspect(ctx context.Context) (dbserver.Facts, error) {
-	admin, err := r.admin()
+	admin, err := r.admin(ctx)
 	if err != nil {
 		return dbserver.Facts{}, refuse("--dba-password-ref: %w", err)
 	}

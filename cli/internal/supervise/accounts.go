@@ -36,8 +36,12 @@ func (s *supervisor) afterStart(ctx context.Context, server *child) {
 // a dump of the database mysql was loaded, and with another fleet's backup. If root is refused too, the server must start again.
 func (s *supervisor) restoreAccounts(ctx context.Context, server *child) error {
 	managed, resumed := s.managed(""), s.resetOptions() != nil
-	agent := dbserver.Admin{Socket: s.Volume.socket(), User: dbserver.AgentUser, Password: s.Secrets.passwords.Agent}
+	agent := dbserver.Admin{Socket: s.Volume.socket(), User: dbserver.AgentUser, Password: s.passwords().Agent}
 	refusal := awaitLogin(ctx, server, agent)
+	if now := s.passwords().Agent; now != agent.Password { // the keepers have sent it meanwhile
+		agent.Password = now
+		refusal = awaitLogin(ctx, server, agent)
+	}
 	if !resumed {
 		if mysql.RefusalOf(refusal) != mysql.RefusedPassword {
 			return refusal
@@ -57,5 +61,5 @@ func (s *supervisor) restoreAccounts(ctx context.Context, server *child) error {
 		}
 	}
 	s.Log.Warn("the server has lost zero's accounts, and gets them again")
-	return errors.Join(managed.RestoreAccounts(context.WithoutCancel(ctx), s.root(), s.Secrets.passwords), managed.RemoveReset())
+	return errors.Join(managed.RestoreAccounts(context.WithoutCancel(ctx), s.root(), s.passwords()), managed.RemoveReset())
 }

@@ -97,7 +97,7 @@ func (s *supervisor) populate(ctx context.Context, server *child, root dbserver.
 	if err := awaitLogin(ctx, server, root); err != nil {
 		return err
 	}
-	if err := s.managed(s.record.ServerID).CreateAccounts(ctx, root, s.Secrets.passwords); err != nil {
+	if err := s.managed(s.record.ServerID).CreateAccounts(ctx, root, s.passwords()); err != nil {
 		return err
 	}
 	if err := s.loadTimeZones(ctx, root.Socket, output); err != nil {

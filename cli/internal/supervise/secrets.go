@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -40,3 +41,16 @@ func ReadSecrets(dir string) (s Secrets, err error) {
 }
 
 func (s Secrets) ref(name string) string { return "${file:" + filepath.Join(s.dir, name) + "}" }
+
+// passwords returns those with which the agent logs in. After a rotation the keepers correct the probe's, once the server runs.
+func (c Config) passwords() dbserver.Passwords {
+	p := c.Secrets.passwords
+	own, replication, err := agent.Files(c.Volume.agentDir()).RotatedPasswords()
+	if err != nil {
+		c.Log.Warn("the rotated passwords are unknown until a keeper sends them", "error", err)
+	}
+	if own != "" {
+		p.Agent, p.Replication = own, replication
+	}
+	return p
+}

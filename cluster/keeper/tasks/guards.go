@@ -110,11 +110,19 @@ func (v view) plan(address, donor string) (string, error) {
 		own = v.oneAtATime(address)
 	case !v.servers[address].Tasks.CanClone:
 		own = refused("the agent of %s is not set up for clones: see docs/ha/replicas.md", address)
+	case v.awaitsPasswords(address):
+		own = api.Errorf(api.NotReady, "the agent of %s does not have the group's rotated passwords yet: try again", address)
 	}
 	if err := cmp.Or(v.mayBegin(address), own); err != nil {
 		return "", err
 	}
 	return v.donor(address, donor)
+}
+
+// awaitsPasswords reports whether the leader is about to send the passwords without which a copy could not replicate.
+func (v view) awaitsPasswords(address string) bool {
+	s := v.servers[address]
+	return s.alive() && s.Passwords.Source.Managed() && s.Passwords.Generation < v.servers[v.primary()].Passwords.Generation
 }
 
 // mayCancel refuses to leave a server without data whose operator expects clones to keep the old data.

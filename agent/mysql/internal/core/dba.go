@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha1"
-	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,12 +21,6 @@ const (
 	numWeakPassword   = 1819 // validate_password, which is asked even if the account exists
 )
 
-// DBA is the account that manages the applications' accounts, which the agent's own account cannot.
-type DBA struct {
-	User     string
-	Password func() (string, error)
-}
-
 // Apply carries out a request, and returns the hosts of the user's accounts before it. Without an action it only reads.
 // read_only does not stop an administrator, so Apply itself checks it, and the permit, before each statement.
 func (d DBA) Apply(ctx context.Context, s *Server, may Permit, r api.AccountRequest) (hosts []string, err error) {
@@ -41,25 +34,17 @@ func (d DBA) Apply(ctx context.Context, s *Server, may Permit, r api.AccountRequ
 	case <-ctx.Done():
 		return nil, fmt.Errorf("wait for another change of an account on %s: %w", s.Cfg.Address, context.Cause(ctx))
 	}
-	connector, err := newConnector(dialConfig{
-		address: s.Cfg.Address, socket: s.Cfg.Socket, tls: s.Cfg.TLS, user: d.User, password: d.Password, timeout: s.Cfg.StatementTimeout, log: s.Log,
-	})
+	admin, user, err := d.open(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	db := sql.OpenDB(connector)
-	defer db.Close()
-	conn, err := db.Conn(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("the agent of %s cannot log in as %s; check its --dba-user and --dba-password-ref: %w", s.Cfg.Address, d.User, err)
-	}
-	c := accountChange{Session: &Session{Conn: conn, Timeout: s.Cfg.StatementTimeout, local: s}, AccountRequest: r, may: may}
-	defer c.Close()
+	defer admin.End()
+	c := accountChange{Session: admin.Session, AccountRequest: r, may: may}
 	if c.variables, err = c.Settings(ctx, "read the settings", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('aria_block_size', 'partial_revokes')"); err != nil {
 		return nil, err
 	}
 	if r.Action == api.AccountRestore {
-		return nil, c.restore(ctx, d.User)
+		return nil, c.restore(ctx, user)
 	}
 	rows, err := c.Query(ctx, "list the accounts",
 		"SELECT Host AS host, Super_priv AS super, Create_user_priv AS creates, Grant_priv AS grants FROM mysql.user WHERE User = ? AND Host <> ''", r.User)

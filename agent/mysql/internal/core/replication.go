@@ -19,6 +19,8 @@ type Replication struct {
 	TLSSettings ReplicationTLS `json:"-"`
 	// Readdress says that Follow would replace the source's name by its last good address, or that address by the name.
 	Readdress bool `json:"-"`
+	// StaleLogin says that Follow would replace the stored password.
+	StaleLogin bool `json:"-"`
 
 	IORunning  string `json:"ioRunning"`  // Yes, No, Connecting or Preparing
 	SQLRunning string `json:"sqlRunning"` // Yes or No
@@ -91,6 +93,9 @@ func (c *Session) Replication(ctx context.Context) (*Replication, int, error) {
 	if c.local != nil {
 		c.local.tls.saw(r)
 		c.local.nameSource(r)
+		if r != nil {
+			r.StaleLogin = c.local.StaleLogin.Load()
+		}
 	}
 	if c.local != nil && r != nil {
 		NoteOption(r, "USER", r.SourceUser == c.local.Cfg.ReplicationUser)

@@ -57,7 +57,12 @@ func (o *Roles) Follow(ctx context.Context, src Source) (Following, error) {
 		if done, err := o.unpark(ctx, c, src, &f); done || err != nil {
 			return err
 		}
-		return o.steps.Follow(ctx, c, src, &f)
+		renews := o.s.StaleLogin.Load() && !src.Stopped
+		err := o.steps.Follow(ctx, c, src, &f)
+		if err == nil && renews {
+			o.s.StaleLogin.Store(false)
+		}
+		return err
 	})
 	f.TotalMS = Milliseconds(time.Since(start))
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) { // the caller yielded to an order, or is stopping

@@ -16,7 +16,9 @@ import (
 func (o *Roles) State(ctx context.Context) (State, error) {
 	st, err := Ask(ctx, o.s, o.s.StateOf, func(ctx context.Context, c *Session) (State, error) {
 		forgetting, asked := o.s.forgetting.Load(), time.Now()
+		o.s.Unfencing.RLock()
 		st, err := c.dialect.State(ctx, c)
+		o.s.Unfencing.RUnlock()
 		if err != nil {
 			return st, err
 		}

@@ -83,7 +83,7 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 
 // follows reports whether everything is as Follow would make it.
 func (s *Server) follows(ctx context.Context, c *session, r *core.Replication, src core.Source) (bool, error) {
-	if r == nil || r.SourceHost != src.Host || r.SourcePort != src.Port || r.OtherOptions != "" || s.LacksTLS(r) || r.Readdress || !r.Running() {
+	if r == nil || r.SourceHost != src.Host || r.SourcePort != src.Port || r.OtherOptions != "" || s.LacksTLS(r) || r.Readdress || r.StaleLogin || !r.Running() {
 		return false, nil
 	}
 	v, err := c.Settings(ctx, "read semi-sync", `SHOW GLOBAL VARIABLES WHERE Variable_name IN

@@ -7,7 +7,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
 
-const storedLogin = `SELECT IF(JSON_VALUE(Priv, '$.plugin') = 'mysql_native_password' AND NOT JSON_EXISTS(Priv, '$.auth_or'),
+const storedLogin = `SELECT IF(JSON_VALUE(Priv, '$.plugin') = 'mysql_native_password' AND IFNULL(JSON_LENGTH(Priv, '$.auth_or'), 1) = 1,
 JSON_VALUE(Priv, '$.authentication_string'), NULL) AS hash FROM mysql.global_priv WHERE CONCAT(User, '@', LOWER(Host)) = CURRENT_USER()`
 
 // AccountsReplaced implements mysql.Accounts.Replaced.

@@ -94,7 +94,7 @@ func (s *Server) fenceUnlessFenced(ctx context.Context, c *core.Session) error {
 
 // follows reports whether everything is as Follow would make it.
 func (s *Server) follows(ctx context.Context, c *core.Session, r *core.Replication, src core.Source) (bool, error) {
-	if r == nil || r.Source() != src.Address() || r.OtherOptions != "" || r.UsingGTID != core.UsingSlavePos || s.LacksTLS(r) || r.Readdress || !r.Running() {
+	if r == nil || r.Source() != src.Address() || r.OtherOptions != "" || r.UsingGTID != core.UsingSlavePos || s.LacksTLS(r) || r.Readdress || r.StaleLogin || !r.Running() {
 		return false, nil
 	}
 	p, err := readPlugins(ctx, c)

@@ -76,7 +76,7 @@ and neither keeps nor trusts the former one.`,
 		RunE: func(cmd *cobra.Command, args []string) error { return recoverSecrets(cmd.Context(), a, name, args[0]) },
 	}
 	reseal.Flags().StringVar(&name, "name", "", "FILE is a copy of this `secret`, whose CA is lost, or which joins need and was deleted")
-	return command.Parent("secret", "Passwords that the keepers carry", list, show, remove, reseal)
+	return command.Parent("secret", "Passwords that the keepers carry", list, show, rotateCommand(a), remove, reseal)
 }
 
 func recoverSecrets(ctx context.Context, a *app.App, name, file string) error {

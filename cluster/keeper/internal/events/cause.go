@@ -79,6 +79,7 @@ var subjects = map[string]string{
 	api.HostJoin:      "name",
 	api.SecretCreate:  "name cluster",
 	api.SecretDelete:  "name",
+	api.SecretRotate:  "",
 	api.SecretRecover: "",
 	api.NotifyTest:    "cluster name",
 	api.AccountChange: "hostGroup action user host database",

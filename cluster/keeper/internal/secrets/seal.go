@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
@@ -116,7 +117,7 @@ func (s *Store) recoverCopy(ctx context.Context, state *fsm.State, r api.SecretR
 	}
 	stored, err := s.Read(state, r.Name)
 	if err == nil && stored.Value != r.Value {
-		err = api.Errorf(api.Conflict, "the secret %s is readable, and has another value: `zeroctl user password` changes a user's password", r.Name)
+		err = api.Errorf(api.Conflict, "the secret %s is readable, and has another value: `zeroctl secret rotate` changes the passwords of zero's own accounts, and `zeroctl user password` that of a user", r.Name)
 	}
 	return err
 }
@@ -126,8 +127,10 @@ func (s *Store) unreadable() []*fsm.Secret {
 	return slices.DeleteFunc(fsm.Secrets(s.env.Store.State()), func(row *fsm.Secret) bool { return keys[row.Authority] != nil })
 }
 
-// Findings reports the secrets that this keeper cannot open.
-func (s *Store) Findings() []api.Finding {
+// Findings reports the secrets that this keeper lacks, cannot open or cannot deliver.
+func (s *Store) Findings() []api.Finding { return append(s.passwordFindings(), s.sealFindings()...) }
+
+func (s *Store) sealFindings() []api.Finding {
 	rows := s.unreadable()
 	if len(rows) == 0 {
 		return nil
@@ -137,8 +140,12 @@ func (s *Store) Findings() []api.Finding {
 		len(rows), rows[0].Name, rows[0].Authority).With(finding.Zeroctl("secret", "list"))}
 }
 
-// Lead implements feature.Feature. It seals the secrets anew while the CA is replaced, and deletes the unused ones.
+// Lead implements feature.Feature. It delivers passwords, seals the secrets anew while the CA is replaced, and deletes the unused ones.
 func (s *Store) Lead(ctx context.Context, _ uint64) {
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	loops.Go(func() { s.drive(ctx) })
+	loops.Go(func() { s.shareAdmins(ctx) })
 	collected := time.Now()
 	for wait.Sleep(ctx, resealEvery) {
 		var failed error

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
@@ -22,21 +23,27 @@ const maxValue = 8 << 10
 var validName = regexp.MustCompile(`^[\w-][\w.-]{0,199}$`)
 
 // Store answers the requests about secrets and accounts.
-type Store struct{ env *feature.Env }
+type Store struct {
+	env     *feature.Env
+	proxies Proxies
+	waiting atomic.Pointer[waiting] // nil unless this keeper leads
+}
 
 // New returns the feature.
-func New(env *feature.Env) *Store { return &Store{env} }
+func New(env *feature.Env, proxies Proxies) *Store { return &Store{env: env, proxies: proxies} }
 
 // Handlers implements feature.Feature.
 func (s *Store) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.SecretCreate:  rpc.Handle(s.create, []string{"name"}),
-		api.SecretGet:     rpc.Handle(s.get, []string{"name"}),
-		api.SecretDelete:  rpc.Handle(s.delete, []string{"name"}),
-		api.SecretList:    rpc.Handle(s.list, nil),
-		api.SecretRecover: rpc.Handle(s.recover, nil),
-		api.AccountShow:   rpc.Handle(s.account, []string{"hostGroup", "user"}),
-		api.AccountChange: rpc.Handle(s.account, []string{"hostGroup", "user", "action"}),
+		api.SecretCreate:   rpc.Handle(s.create, []string{"name"}),
+		api.SecretGet:      rpc.Handle(s.get, []string{"name"}),
+		api.SecretDelete:   rpc.Handle(s.delete, []string{"name"}),
+		api.SecretList:     rpc.Handle(s.list, nil),
+		api.SecretRecover:  rpc.Handle(s.recover, nil),
+		api.SecretRotate:   rpc.Handle(s.rotate, nil),
+		api.SecretRotation: rpc.Handle(s.showRotation, nil),
+		api.AccountShow:    rpc.Handle(s.account, []string{"hostGroup", "user"}),
+		api.AccountChange:  rpc.Handle(s.account, []string{"hostGroup", "user", "action"}),
 	}
 }
 
@@ -128,6 +135,9 @@ func (s *Store) delete(ctx context.Context, c *rpc.Request[api.SecretRequest]) (
 		if live := state.LiveConfig(g.Cluster); live != nil && strings.Contains(string(live.Content), "${secret:"+c.Body.Name+"}") {
 			return rpc.None{}, api.Errorf(api.Conflict, "a backup policy of cluster %s refers to the secret %s: change that first", g.Cluster, c.Body.Name)
 		}
+	}
+	if err := s.mayDelete(state, fsm.SecretNamed(state, c.Body.Name)); err != nil {
+		return rpc.None{}, err
 	}
 	return rpc.None{}, propose.Report(ctx, s.env, &fsm.DeleteSecret{Name: c.Body.Name})
 }

@@ -1,0 +1,98 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/passwords"
+	"github.com/zerokeeper/zero/agent/internal/replication"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	reconnectWithin = 5 * time.Second
+	reconnectLook   = 20 * time.Millisecond
+)
+
+// OwnPasswords says where an agent has the passwords of zero's accounts.
+type OwnPasswords struct {
+	Source api.PasswordSource
+	// InUse returns the passwords with which the agent logs in now.
+	InUse func() (agent, replication string, err error)
+	// Replace rewrites their files. If it is nil, the data directory gets them: see Files.RotatedPasswords.
+	Replace func(agent, replication string) error
+}
+
+// ServePasswords lets the keepers rotate those passwords, and find the administrator's login of a cloned server. Call it before
+// the link to the keepers starts.
+func ServePasswords(a *Agent, db *mysql.Server, dba mysql.DBA, own OwnPasswords) {
+	h := &passwords.Host{
+		Dir: a.cfg.DataDir, Source: own.Source, InUse: own.InUse, Replace: own.Replace,
+		Alter:     func(ctx context.Context, order api.PasswordOrder) error { return dba.SetPasswords(ctx, db, order) },
+		Reconnect: func(ctx context.Context) error { return a.reconnect(ctx, mysql.AccountsOf(db)) },
+	}
+	if err := h.Open(); err != nil {
+		a.cfg.Logger.Warn("the rotated passwords are unknown until a keeper sends them", "error", err)
+	}
+	a.passwords = h
+	if !own.Source.Managed() {
+		return
+	}
+	Serve(a, api.SetPasswords, func(ctx context.Context, order api.PasswordOrder) error {
+		defer a.contact.Hurry()
+		return convert.Error(h.Obey(ctx, order))
+	}, "step")
+	Answer(a, api.FindAdminLogin, func(ctx context.Context, offered api.AdminLogins) (api.AdminLogin, error) {
+		ctx, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
+		defer cancel()
+		login, err := passwords.FindAdmin(ctx, a.cfg.DataDir, db, dba, offered.Logins)
+		return login, convert.Error(err)
+	})
+}
+
+// reconnect has the reconcile loop give a receiving replica the agent's replication password. Any other server gets it when
+// it follows, or when its source refuses it.
+func (a *Agent) reconnect(ctx context.Context, accounts mysql.Accounts) error {
+	s, err := a.server.Probe(ctx)
+	if err != nil {
+		return err
+	}
+	grants := a.contact.Last().Grants
+	unrecorded := slices.ContainsFunc(grants, func(g api.Grant) bool { return replication.Unrecorded(g, a.db.Address()) })
+	switch r := s.Replication; {
+	case r == nil || r.IORunning != "Yes":
+		return nil
+	case r.SQLDelay > 0 && !unrecorded: // it would have to apply its relay log early
+		return nil
+	case slices.ContainsFunc(grants, func(g api.Grant) bool { return g.Apart == api.ApartHandsOff }):
+		return errors.New("it is in server maintenance, and must connect to its source again: end the maintenance")
+	case r.SQLDelay == 0 && r.SecondsBehind > 1: // it would acknowledge nothing while it applies the rest
+		return errors.New("it lags, and connects to its source again once it has caught up")
+	}
+	pending := accounts.StaleSourceLogin()
+	pending.Store(true)
+	defer pending.Store(false)
+	if _, err := a.server.Probe(ctx); err != nil {
+		return err
+	}
+	a.reconciler.Wake()
+	ctx, cancel := context.WithTimeout(ctx, reconnectWithin)
+	defer cancel()
+	for pending.Load() {
+		if !wait.Sleep(ctx, reconnectLook) {
+			return errors.New("it has not connected to its source with the new password yet: see `zeroctl status`")
+		}
+	}
+	return nil
+}
+
+// RotatedPasswords returns the passwords that replace those of read-only files. Both are empty before the first rotation.
+func (f Files) RotatedPasswords() (agent, replication string, _ error) {
+	stored, err := passwords.Read(string(f))
+	return stored.Agent, stored.Replication, err
+}
