@@ -34,6 +34,8 @@ type Purger struct {
 	// Only Run uses these.
 	retryAt   time.Time
 	retryUsed int64
+	counted   time.Time
+	freed     int64     // since that count, which still has those logs
 	rotated   time.Time // the count that last caused a rotation of the relay log
 }
 
@@ -89,6 +91,10 @@ func (p *Purger) freeRelayLog(ctx context.Context) bool {
 
 func (p *Purger) freeBinaryLogs(ctx context.Context) bool {
 	v, began := p.Meter.holding(api.VolumeBinlog), time.Now()
+	if !v.count.at.Equal(p.counted) {
+		p.counted, p.freed = v.count.at, 0
+	}
+	v.count.used -= p.freed
 	part := func(share float64) int64 { return int64(share * size(v.Volume)) }
 	want := Shortage{Bytes: surplus(v.Volume, v.count), RotateAt: part(rotateShare)}
 	if want.Bytes == 0 {
@@ -108,6 +114,7 @@ func (p *Purger) freeBinaryLogs(ctx context.Context) bool {
 	})
 	freed, hold := p.Purge(ctx, want)
 	slow.Stop()
+	p.freed += freed
 	p.hold.Store(hold)
 	pause := retryAfter
 	if urgent {
