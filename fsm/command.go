@@ -25,6 +25,7 @@ const (
 	typeCastVote          Type = 52
 	typeAbortSwitch       Type = 53
 	typeSetStopping       Type = 54
+	typeSetAbsences       Type = 57
 	typeExpireSessions    Type = 60
 	typeRaiseClusterEpoch Type = 70
 	typeMarkState         Type = 71
@@ -175,7 +176,7 @@ func init() {
 	enter(15, (*PutSecret)(nil), (*DeleteSecret)(nil), (*InviteHosts)(nil), (*JoinHost)(nil))
 	enter(ChecksLevel, (*StartVerify)(nil), (*CancelVerify)(nil), (*RecordVerify)(nil), (*ForgetDrift)(nil), (*SetLoss)(nil))
 	enter(StandingLevel, (*SetStandingSecret)(nil), (*LapseKeys)(nil))
-	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil), (*WriteAlone)(nil), (*AllowAlone)(nil))
+	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil), (*SetAbsences)(nil), (*WriteAlone)(nil), (*AllowAlone)(nil))
 	enter(20, (*RecordIncident)(nil), (*ForgetIncident)(nil), (*SettleMessage)(nil))
 }
 

@@ -113,6 +113,7 @@ var chapters = []struct {
 	{"testdata/level20-alone.golden", loneWriters},
 	{"testdata/level20-stops.golden", announcedStops},
 	{"testdata/level20-incidents.golden", toldIncidents},
+	{"testdata/level20-absences.golden", announcedAbsences},
 }
 
 // story is a run through every command.

@@ -27,9 +27,10 @@ const (
 	tableTunnelIDs = "tunnelids"
 	tableTransfers = "transfers"
 
-	tableTasks   = "tasks"
-	tableNotices = "notices"
-	tableEvents  = "events"
+	tableAbsences = "absences"
+	tableTasks    = "tasks"
+	tableNotices  = "notices"
+	tableEvents   = "events"
 
 	tableVerifications = "verifications"
 
@@ -100,6 +101,7 @@ var tables = []table{
 	{32, tableVerifications, func() any { return new(Verification) }, func(r any) []byte { return key(r.(*Verification).Group) }},
 	{33, tableIncidents, func() any { return new(Incident) }, func(r any) []byte { return key(r.(*Incident).ID) }},
 	{34, tableMessages, func() any { return new(Message) }, func(r any) []byte { return number(r.(*Message).Number) }},
+	{35, tableAbsences, func() any { return new(absences) }, func(any) []byte { return []byte{0} }},
 }
 
 // Names of the secondary indexes.

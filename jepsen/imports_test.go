@@ -60,7 +60,7 @@ var layers = []layer{
 	component("rewind", components+"fleet", "cluster/keeper/tasks"),
 	component("verify"),
 	component("trends", components+"fleet", "cluster/keeper/monitor/history"),
-	component("health", components+"verify", components+"fleet", components+"rehearsal", components+"replicas", components+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
+	component("health", components+"incident", components+"verify", components+"fleet", components+"rehearsal", components+"replicas", components+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: envtest, own: []string{"cluster/keeper/feature", "cluster/keeper/hook", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},

@@ -76,7 +76,16 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 
 	h.serve("the link to the keepers", client.Run)
 	h.loops = append(h.loops, func(ctx context.Context) { a.Run(ctx, client) }, func(ctx context.Context) { o.runTunnel(ctx, env, a.Sole) })
-	h.run(ctx)
+	linked, unlink := context.WithCancel(context.WithoutCancel(ctx)) // the notice needs the link, and the lease goes on meanwhile
+	defer unlink()
+	h.loops = append(h.loops, func(context.Context) {
+		defer unlink()
+		<-ctx.Done()
+		if client.Connected() {
+			link.AnnounceStop(linked, client.Call, env.Log)
+		}
+	})
+	h.run(linked)
 	return nil
 }
 

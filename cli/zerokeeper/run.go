@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -128,6 +129,9 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 
 	select {
 	case <-ctx.Done():
+		if leader := node.Leader().Address; leader != "" {
+			link.AnnounceStop(ctx, rpc.To(peers.CallAt, leader), env.Log)
+		}
 	case err = <-node.Fatal():
 		err = fmt.Errorf("this keeper stops itself: %w", err)
 	case err = <-failed:

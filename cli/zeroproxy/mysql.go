@@ -77,6 +77,9 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 
 	env.Log.Info("stopping: running transactions may end", "at-most", o.drain)
 	ports.shut()
+	if err == nil && client.Connected() {
+		link.AnnounceStop(linked, client.Call, env.Log)
+	}
 	draining, cancel := context.WithTimeout(linked, o.drain)
 	defer cancel()
 	running.Go(func() {

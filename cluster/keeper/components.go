@@ -76,7 +76,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 		return append(r.rotation.Findings(state), r.secrets.Findings()...)
 	}
 	// A finding must last two leases before hooks get it. By then a new leader knows which agents are really silent.
-	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.Findings() })
+	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.HookFindings() })
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins, Locks: r.locks.Findings,

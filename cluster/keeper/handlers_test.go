@@ -78,6 +78,7 @@ var requestSpecs = map[string]requestSpec{
 
 	api.EventList:   {roles: operator, body: `{"after":"0-0","last":1,"kinds":["change"]}`, optional: []string{"after", "last", "kinds"}},
 	api.EventStart:  {roles: operator, body: `{}`},
+	api.StopNotice:  {roles: []string{api.RoleKeeper, api.RoleProxy, api.RoleAgent}, body: `{}`},
 	api.EventReport: {roles: []string{api.RoleKeeper, api.RoleAgent}, body: `{"events":[]}`},
 
 	api.RewindPlan:  {roles: operator, body: `{"hostGroup":"g","target":{"toGtid":"0-1-2"},"address":"a:1"}`, optional: []string{"address"}},

@@ -32,7 +32,7 @@ func (s status) has(kind finding.Kind) bool {
 
 // problems are the findings that need a person.
 func (s status) problems() []api.Finding {
-	return slices.DeleteFunc(slices.Clone(s.Findings), func(f api.Finding) bool { return f.Severity == api.SeverityNote })
+	return slices.DeleteFunc(finding.Unannounced(s.Findings), func(f api.Finding) bool { return f.Severity == api.SeverityNote })
 }
 
 func (s status) health() health {

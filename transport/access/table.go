@@ -33,6 +33,7 @@ var requests = []row{
 
 	{topic: "Proxies and agents", roles: proxy | operator, reads: names{api.ConfigFetch}, changes: names{api.ClusterDatasourcesSwitch}},
 	{topic: "Proxies and agents", roles: proxy, reports: names{api.ProxyHeartbeat}, changes: names{api.ProxyRegister, api.ProxyUnregister, api.ClientKill}},
+	{topic: "Proxies and agents", roles: keeper | proxy | agent, reports: names{api.StopNotice}},
 	{topic: "Proxies and agents", roles: agent, reads: names{api.BinlogNeeds, api.DonorPermit}, reports: names{api.AgentHeartbeat, api.ClonePermit},
 		changes: names{api.AdoptGTIDs}},
 

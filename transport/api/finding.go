@@ -9,7 +9,7 @@ import (
 // Severity says how soon a finding needs a person.
 type Severity string
 
-// A critical finding or a warning makes `zeroctl status` exit with 5. A note does not.
+// A critical finding or a warning makes `zeroctl status` exit with 5. A note does so only if it has a Deadline.
 const (
 	SeverityCritical Severity = "critical" // writes fail or are at risk now, or the next failover would not work
 	SeverityWarning  Severity = "warning"  // something needs a person soon
@@ -37,6 +37,8 @@ type Finding struct {
 	Incident string `json:"incident,omitempty"`
 	// Consequence is false for the one finding of an incident that is its cause now.
 	Consequence bool `json:"consequence,omitempty"`
+	// Peers are the subjects at the other end of a connection that fails. The note of announced work has the addresses of its keepers.
+	Peers []string `json:"peers,omitempty"`
 	// StopsWrites says that the application cannot write to Group, or to any host group if Group is empty.
 	StopsWrites bool `json:"stopsWrites,omitempty"`
 	// Deadline is set on the note of announced work, and on the findings that the work explains. Those are notes until then.

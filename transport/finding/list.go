@@ -64,9 +64,7 @@ var severities = []api.Severity{api.SeverityCritical, api.SeverityWarning, api.S
 
 // Sort puts the most severe findings first, and otherwise keeps their order.
 func Sort(list []api.Finding) {
-	slices.SortStableFunc(list, func(a, b api.Finding) int {
-		return slices.Index(severities, a.Severity) - slices.Index(severities, b.Severity)
-	})
+	slices.SortStableFunc(list, func(a, b api.Finding) int { return bySeverity(a.Severity, b.Severity) })
 }
 
 // Problems returns the text of each finding that is not a note.

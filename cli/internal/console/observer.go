@@ -162,7 +162,7 @@ func (o *observer) trouble() error {
 
 // State says how the fleet is, and how far the rest of an answer can be trusted.
 type State struct {
-	Verdict  string `json:"verdict" doc:"healthy exactly when zeroctl status exits with 0; else warning, critical, or unknown"`
+	Verdict  string `json:"verdict" doc:"healthy exactly when zeroctl status exits with 0; else announced, warning, critical, or unknown"`
 	Live     bool   `json:"live" doc:"a leader has answered within the last seconds; otherwise the data is what was last known"`
 	Critical int    `json:"critical" doc:"number of critical findings"`
 	Warnings int    `json:"warnings" doc:"number of warnings"`

@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // manyGroups is the number of groups above which those without a finding shrink to their names.
@@ -98,28 +99,35 @@ const (
 	foldedPerKind   = 30
 )
 
-// findingKind is the findings of one kind and severity, so that one cause in many groups reads as one.
+// findingKind is the incidents of one severity and kind of cause, so that one cause in many groups reads as one.
 type findingKind struct {
 	Kind, Anchor  string
 	Severity      api.Severity
-	Shown, Folded []api.Finding
+	Shown, Folded []finding.Incident
 	More          int // than are shown
 }
 
 func kindsOf(findings []api.Finding) (kinds []findingKind) {
-	for _, f := range findings {
-		i := slices.IndexFunc(kinds, func(k findingKind) bool { return k.Kind == f.Kind && k.Severity == f.Severity })
+	for _, in := range finding.Incidents(findings) {
+		i := slices.IndexFunc(kinds, func(k findingKind) bool { return k.Kind == in.Cause.Kind && k.Severity == in.Severity })
 		if i < 0 {
-			i, kinds = len(kinds), append(kinds, findingKind{Kind: f.Kind, Anchor: f.Anchor, Severity: f.Severity})
+			i, kinds = len(kinds), append(kinds, findingKind{Kind: in.Cause.Kind, Anchor: in.Cause.Anchor, Severity: in.Severity})
 		}
-		if k := &kinds[i]; len(k.Shown) < findingsPerKind {
-			if n := len(k.Shown); n > 0 && k.Shown[n-1].Remedy == f.Remedy && len(k.Shown[n-1].Commands) == 0 {
-				k.Shown[n-1].Remedy = "" // neighbours share it
+		for j, f := range in.Consequences {
+			if !view.OwnRemedy(f) {
+				in.Consequences[j].Remedy, in.Consequences[j].Commands = "", nil
 			}
-			k.Shown = append(k.Shown, f)
-		} else if k.More++; k.More <= foldedPerKind {
-			k.Folded = append(k.Folded, f)
 		}
+		k := &kinds[i]
+		if len(k.Shown) == findingsPerKind {
+			k.More++
+			k.Folded = append(k.Folded, in)[:min(k.More, foldedPerKind)]
+			continue
+		}
+		if n := len(k.Shown); n > 0 && view.ShareRemedy(k.Shown[n-1], in) {
+			k.Shown[n-1].Cause.Remedy = ""
+		}
+		k.Shown = append(k.Shown, in)
 	}
 	return kinds
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // Group is the page of one host group.
@@ -86,7 +87,7 @@ func (r *request) readiness(g *api.Group, findings []api.Finding) Readiness {
 	}
 	refusals, settings := r.cfg.Source.Refusals(g), g.Detail.Settings
 	var critical []string
-	for _, f := range findings {
+	for _, f := range finding.Unannounced(findings) {
 		if f.Severity == api.SeverityCritical && !slices.Contains(critical, f.Kind) {
 			critical = append(critical, f.Kind)
 		}

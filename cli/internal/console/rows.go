@@ -23,7 +23,7 @@ const (
 type GroupRow struct {
 	Name         string   `json:"name"`
 	Cluster      string   `json:"cluster"`
-	Tone         string   `json:"tone" doc:"ok: no finding that names the group needs a look; else warning, critical, busy (switching) or unknown"`
+	Tone         string   `json:"tone" doc:"ok: no finding that names the group needs a look; else warning, critical, busy (a switch or announced work) or unknown"`
 	Condition    string   `json:"condition" doc:"the tone in words"`
 	Primary      string   `json:"primary"`
 	Servers      []Server `json:"servers"`
@@ -52,7 +52,7 @@ type Server struct {
 	Primary      bool             `json:"primary" doc:"by the keepers' record"`
 	Zone         string           `json:"zone,omitempty"`
 	Up           bool             `json:"up" doc:"its agent has just said that it runs"`
-	Tone         string           `json:"tone" doc:"ok, warning, critical or unknown"`
+	Tone         string           `json:"tone" doc:"ok, busy (announced work), warning, critical or unknown"`
 	Condition    string           `json:"condition" doc:"the tone in words"`
 	Acknowledges bool             `json:"acknowledges" doc:"it is a running member of the record, and the primary's commits wait for a member"`
 	Replication  string           `json:"replication,omitempty" doc:"a replica's place in the record, in words"`
@@ -93,10 +93,14 @@ func (r *request) rows() *rowMaker {
 
 // toneOf is the tone of the worst finding.
 func toneOf(findings []api.Finding) string {
-	if verdict := view.Verdict(findings); verdict != view.Healthy {
+	switch verdict := view.Verdict(findings); verdict {
+	case view.Healthy:
+		return toneOK
+	case view.Announced:
+		return toneBusy
+	default:
 		return verdict
 	}
-	return toneOK
 }
 
 func (m *rowMaker) group(g *api.Group) GroupRow {
@@ -124,6 +128,8 @@ func (m *rowMaker) group(g *api.Group) GroupRow {
 		row.Tone, row.Condition = toneWarning, "Maintenance"
 	case row.Tone == toneWarning:
 		row.Condition = "Warning"
+	case row.Tone == toneBusy:
+		row.Condition = "Announced work"
 	default:
 		row.Condition = "OK"
 	}
@@ -143,6 +149,8 @@ func (m *rowMaker) server(g *api.Group, d api.GroupMember) Server {
 		s.Condition = "agent silent"
 	case a.MySQL.Unsupported:
 		s.Tone, s.Condition = toneCritical, "unsupported"
+	case a.MySQL.Status == 0 && toneOf(m.bySubject[d.Address]) == toneBusy:
+		s.Tone, s.Condition = toneBusy, "stopped"
 	case a.MySQL.Status == 0:
 		s.Tone, s.Condition = toneCritical, "down"
 	default:

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -156,7 +157,7 @@ func (f *fleet) settle(ctx context.Context) (left []api.Finding, _ error) {
 		if len(v.Members) < fullQuorum || len(v.Proxies) == 0 || len(v.Groups) == 0 || slices.ContainsFunc(v.Groups, incomplete) {
 			return nil
 		}
-		if left = slices.DeleteFunc(v.Findings, func(f api.Finding) bool { return f.Severity == api.SeverityNote }); len(left) > 0 {
+		if left = slices.DeleteFunc(finding.Unannounced(v.Findings), func(f api.Finding) bool { return f.Severity == api.SeverityNote }); len(left) > 0 {
 			return errUnsettled
 		}
 		return nil

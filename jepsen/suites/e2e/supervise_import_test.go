@@ -115,7 +115,7 @@ func (s *supervised) findings(ctx context.Context) ([]api.Finding, error) {
 	if json.Unmarshal([]byte(result.Stdout), &view) != nil || len(view.Groups) == 0 {
 		return nil, fmt.Errorf("status shows no group: %s%s", result.Stdout, result.Stderr)
 	}
-	return slices.DeleteFunc(view.Findings, func(f api.Finding) bool { return f.Severity == api.SeverityNote || f.Subject == finding.Cluster }), nil
+	return slices.DeleteFunc(finding.Unannounced(view.Findings), func(f api.Finding) bool { return f.Severity == api.SeverityNote || f.Subject == finding.Cluster }), nil
 }
 
 func (s *supervised) healthy(t *testing.T, ctx context.Context) {

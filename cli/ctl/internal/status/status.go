@@ -27,6 +27,7 @@ const manyGroups = 20
 // statusAnswer is the JSON of "zeroctl status".
 type statusAnswer struct {
 	Healthy  bool                `json:"healthy"`
+	Verdict  string              `json:"verdict"`  // healthy, announced, warning, critical or unknown
 	Trouble  []string            `json:"trouble"`  // the keepers' problems, then what zeroctl saw itself
 	Findings []api.Finding       `json:"findings"` // the same with types, and the notes; the most severe first
 	Keepers  []connection.Member `json:"keepers"`
@@ -39,6 +40,8 @@ type statusAnswer struct {
 type Options struct {
 	group      string
 	All, watch bool
+
+	allowAnnounced bool
 }
 
 // Command is "zeroctl status".
@@ -50,10 +53,13 @@ func Command(a *app.App) *cobra.Command {
 nodes and keepers. The exit code is 5 for a critical finding or a warning, and if keepers answer
 but have no leader. Notes leave it at 0. The exit code is 2 if no keeper answers.
 
+During announced work, such as a clean reboot, the exit code is 5 too, so that a script waits
+before it takes the next host. Give a check that pages somebody --allow-announced.
+
 --watch asks every second until it is interrupted, and then exits with 0. It redraws a terminal.
 A pipe gets the status whenever a finding, a role or a member changes; with -o json, as one line.`,
 		Example: "  zeroctl status\n  zeroctl status orders --watch\n  zeroctl status --consistency stale    # also without a leader\n" +
-			"  zeroctl status >/dev/null || page-somebody",
+			"  zeroctl status --allow-announced >/dev/null || page-somebody",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.watch {
 				return watchStatus(cmd.Context(), a, o)
@@ -63,8 +69,9 @@ A pipe gets the status whenever a finding, a role or a member changes; with -o j
 	})
 	cmd.Flags().StringVar(&o.group, "group", "", "only this host group and its findings")
 	cmd.Flags().BoolVar(&o.All, "all", false,
-		fmt.Sprintf("print more than %d findings of a kind, and the servers of more than %d host groups", findingsPerKind, manyGroups))
+		fmt.Sprintf("print every remedy, more than %d findings of a kind, and the servers of more than %d host groups", findingsPerKind, manyGroups))
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "keep the status current until interrupted")
+	cmd.Flags().BoolVar(&o.allowAnnounced, "allow-announced", false, "exit with 0 during announced work, if nothing else needs a look")
 	complete.Flag(a, cmd, "group", lookup.GroupNames)
 	return cmd
 }
@@ -74,6 +81,9 @@ func Show(ctx context.Context, a *app.App, o Options) error {
 	s, err := readStatus(ctx, a, o.group)
 	if err != nil {
 		return err
+	}
+	if o.allowAnnounced && s.Verdict == view.Announced {
+		s.problem = nil
 	}
 	return a.Printer.Answer(printer.Output{JSON: s, Err: s.problem, Text: func(t *text.Writer) {
 		statusHead(t, s, o.All)
@@ -103,9 +113,15 @@ func readStatus(ctx context.Context, a *app.App, group string) (*statusAnswer, e
 		cluster.Groups[i].Protections = view.Protections(g, cluster.Members, s.Findings)
 		cluster.Groups[i].SingleLosses = view.SingleLosses(g, &cluster, s.Findings)
 	}
-	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(keeperFindings(members))...)
-	if s.Healthy = view.Verdict(s.Findings) == view.Healthy; !s.Healthy {
-		critical, warnings := view.Tally(s.Findings)
+	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(adopt(keeperFindings(members), cluster.Findings, members))...)
+	s.Verdict = view.Verdict(s.Findings)
+	switch s.Verdict {
+	case view.Healthy:
+		s.Healthy = true
+	case view.Announced:
+		s.problem = exit.Unhealthyf("announced work is under way")
+	default:
+		critical, warnings := tally(s.Findings)
 		s.problem = exit.Unhealthyf("%s", view.Count(critical+warnings, "thing needs a look", "things need a look"))
 	}
 	return s, nil
@@ -158,7 +174,7 @@ func WithoutLeader(members []connection.Member, problem, noRoute error) *statusA
 		first = first.Advise("A keeper knows this identity as revoked, so ask from another host. If this host was replaced, run `zeroctl leave --local`.")
 	}
 	return &statusAnswer{
-		Keepers: members, problem: problem, Trouble: append([]string{problem.Error()}, finding.Lines(own)...),
+		Verdict: view.Unknown, Keepers: members, problem: problem, Trouble: append([]string{problem.Error()}, finding.Lines(own)...),
 		Findings: append([]api.Finding{first}, own...),
 	}
 }

@@ -21,13 +21,15 @@ import (
 
 // statusHead shows the verdict and the findings.
 func statusHead(t *text.Writer, s *statusAnswer, all bool) {
-	critical, warnings := view.Tally(s.Findings)
+	critical, warnings := tally(s.Findings)
 	switch look := view.Count(critical+warnings, "thing needs a look", "things need a look"); {
 	case s.Healthy:
 		t.Marked(text.Good, "healthy  nothing needs a look")
 	case s.ClusterViewAnswer == nil:
 		t.Marked(text.Bad, "UNKNOWN  the keepers give no view of the fleet")
-	case view.Verdict(s.Findings) == view.Critical:
+	case s.Verdict == view.Announced:
+		t.Marked(text.Plain, "ANNOUNCED  work is under way, and needs nobody")
+	case s.Verdict == view.Critical:
 		t.Marked(text.Bad, "CRITICAL  %s, %d critical", look, critical)
 	default:
 		t.Marked(text.Bad, "WARNING  %s", look)
@@ -135,7 +137,7 @@ func serverTable(t *text.Writer, cluster *api.ClusterViewAnswer) {
 		}
 	}
 	for _, g := range cluster.Agents {
-		if !listed[g.Address] {
+		if !listed[g.Address] && g.Status != api.StatusLost { // nobody expects a removed server back
 			rows = append(rows, []any{
 				"", "", g.ID, g.Address, g.Role, describe.ServerStatus(&g), describe.Access(g.Role, g.ReadOnly), describe.Behind(g.LagMS), "", describe.Agent(g.Status), text.Cell{Text: printer.PlainWords(g.Alarm), Style: text.Bad},
 			})

@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -125,7 +126,7 @@ func awaitHeartbeats(ctx context.Context, fr connection.Reader, group string) {
 	amiss := func(f api.Finding) bool { return f.Group == group && f.Severity != api.SeverityNote }
 	for {
 		var cluster api.ClusterViewAnswer
-		if fr.Read(ctx, api.ClusterView, struct{}{}, &cluster) != nil || !slices.ContainsFunc(cluster.Findings, amiss) || !wait.Sleep(ctx, command.PollEvery) {
+		if fr.Read(ctx, api.ClusterView, struct{}{}, &cluster) != nil || !slices.ContainsFunc(finding.Unannounced(cluster.Findings), amiss) || !wait.Sleep(ctx, command.PollEvery) {
 			return
 		}
 	}

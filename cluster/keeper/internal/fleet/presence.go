@@ -40,7 +40,8 @@ type agentEntry struct {
 	gap  Gap
 	dead int // consecutive heartbeats that reported the server dead
 
-	died time.Time // of the first of those heartbeats
+	returned time.Time // see AgentBeat
+	died     time.Time // of the first of those heartbeats
 
 	before, appliedBefore string    // GTID positions in the previous heartbeat
 	moved                 time.Time // when the received position last changed
@@ -89,6 +90,7 @@ type AgentBeat struct {
 	Contact
 	DeadBeats      int           // consecutive heartbeats that reported the server dead
 	Died           time.Time     // when the first of them came
+	Returned       time.Time     // when this leader saw a new process of the server answer; zero: never
 	PositionBefore string        // GTID position one heartbeat earlier
 	AppliedBefore  string        // applied position of that heartbeat
 	Unmoved        time.Duration // how long the server has received nothing new
@@ -138,7 +140,7 @@ func (p *Presence) Agent(address string) AgentBeat {
 	e, heard := p.agents[address]
 	return AgentBeat{
 		AgentHeartbeatRequest: e.beat, Contact: p.contact(e.at, e.gap, heard),
-		DeadBeats: e.dead, Died: e.died, PositionBefore: e.before, AppliedBefore: e.appliedBefore, Unmoved: time.Since(e.moved), shut: e.shut,
+		DeadBeats: e.dead, Died: e.died, Returned: e.returned, PositionBefore: e.before, AppliedBefore: e.appliedBefore, Unmoved: time.Since(e.moved), shut: e.shut,
 	}
 }
 
@@ -196,6 +198,10 @@ func (p *Presence) beatAgent(address string, beat api.AgentHeartbeatRequest) {
 	e := agentEntry{at: now(), beat: beat, before: last.beat.Position, appliedBefore: last.beat.Applied, moved: last.moved, confirmed: last.confirmed}
 	e.gap = p.nextGap(last.gap, last.at)
 	e.shut = beat.MySQL.Status == 1 && beat.ReadOnly && beat.Stamp.Compare(last.confirmed) >= 0
+	e.returned = last.returned
+	if !last.at.IsZero() && beat.MySQL.Status == 1 && (last.beat.Dead || beat.Started != last.beat.Started) {
+		e.returned = e.at
+	}
 	if beat.Dead {
 		e.dead, e.died = last.dead+1, cmp.Or(last.died, e.at)
 	}

@@ -17,8 +17,12 @@ func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
 		if beat := r.Presence.Agent(address); !beat.Answers() || pluginClones(beat) {
 			continue // already reported as a server or agent problem
 		}
-		if who, why := display.Names(r.Survey.UnreachedBy(state, g, address)); who != "" {
+		unreached := r.Survey.UnreachedBy(state, g, address)
+		if who, why := display.Names(unreached); who != "" && justReturned(r.Presence.Agent(address)) {
+			out.add(located(g, address, []api.Finding{notRetried(who)})...)
+		} else if who != "" {
 			f := finding.ProbeRefused.About(address, "%s: the probes of proxies cannot log in from %s: %s", datasource(g, address), who, why)
+			f.Peers = slices.Sorted(maps.Keys(unreached))
 			if strings.Contains(why, "require_secure_transport") { // error 3159 names the variable
 				f = f.Advise("Run `zeroctl group encrypt`, set `tls: true` for the host group, or turn require_secure_transport off on the server.")
 			}

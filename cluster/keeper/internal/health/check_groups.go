@@ -42,11 +42,12 @@ func (r *Reporter) checkFrozen(state *fsm.State, g *fsm.HostGroup, out *report) 
 }
 
 // checkSwitch reports an open switch.
-func (r *Reporter) checkSwitch(g *fsm.HostGroup, out *report) {
+func (r *Reporter) checkSwitch(state *fsm.State, g *fsm.HostGroup, out *report) {
 	if g.OpenSwitch == "" {
 		return
 	}
 	f := finding.SwitchOpen.About(g.Name, "switch %s of host group %s is open", g.OpenSwitch, g.Name)
+	f.StopsWrites = holdsTooLong(state.Switch(g.OpenSwitch), r.Env.Now())
 	if progress := r.Switches.Progress(g.OpenSwitch); progress != "" {
 		f.Text += ": " + progress
 	}

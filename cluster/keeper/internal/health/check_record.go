@@ -9,14 +9,19 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // checkRecord reports what endangers a group's acknowledged writes.
 func (r *Reporter) checkRecord(state *fsm.State, g *fsm.HostGroup, out *report) {
 	if g.Degraded.On() {
-		out.add(finding.GroupDegraded.About(g.Name, "host group %s is %s; what is written now may be lost with %s",
-			g.Name, replicas.Degradation(g), g.Datasources[g.Writable]))
+		f := finding.GroupDegraded.About(g.Name, "host group %s is %s; what is written now may be lost with %s",
+			g.Name, replicas.Degradation(g), g.Datasources[g.Writable])
+		if g.Degraded.Alone { // the operator has chosen that
+			f.Severity = api.SeverityWarning
+		}
+		out.add(f)
 	}
 	checkWriteAlone(g, r.Env.Now(), out)
 	r.checkStranger(state, g, out)

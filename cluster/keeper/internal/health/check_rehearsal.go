@@ -3,9 +3,11 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
@@ -122,13 +124,28 @@ func failedTrials(g *fsm.HostGroup, s liveServer, up []liveServer) (list []api.F
 				}
 			}
 		}
-		if who, why := display.Names(failed); who != "" {
+		if who, why := display.Names(failed); who != "" && justReturned(s.AgentBeat) {
+			return located(g, s.Address, []api.Finding{notRetried(who)})
+		} else if who != "" {
 			f := t.kind.New("%s %s: %s", t.failure, who, why)
 			f.Remedy, f.Commands = cmp.Or(cause.Remedy, f.Remedy), cause.Commands
+			f = finding.Bound([]api.Finding{f})[0]
+			f.Peers = slices.Sorted(maps.Keys(failed))
 			list = append(list, f)
 		}
 	}
-	return located(g, s.Address, finding.Bound(list))
+	return located(g, s.Address, list)
+}
+
+// justReturned reports whether a failed login may be older than the server's start. Proxies and agents repeat one within seconds.
+func justReturned(beat fleet.AgentBeat) bool {
+	young := beat.Started != 0 && time.Duration(beat.UptimeS)*time.Second < settling
+	return young || time.Since(beat.Returned) < settling
+}
+
+// notRetried stands in for such a login.
+func notRetried(who string) api.Finding {
+	return finding.RehearsalUnknown.New("it has just started, and has not been reached from %s since", who)
 }
 
 // differences compares s with the primary and with the servers that would follow s.

@@ -25,6 +25,7 @@ type caller struct {
 	name    string // as in "proxy p1"
 	address string // of a keeper
 	report  *api.Rehearsal
+	subject string // of its own findings
 }
 
 // checkRoutes reports what the proxies found when they rehearsed, and the keepers that a daemon could not follow.
@@ -32,14 +33,14 @@ func (r *Reporter) checkRoutes(state *fsm.State, out *report) {
 	keepers := r.Rehearsal.Keepers()
 	var callers []caller
 	for _, k := range keepers {
-		callers = append(callers, caller{"keeper " + k.Name, k.Address, k.Rehearsal})
+		callers = append(callers, caller{"keeper " + k.Name, k.Address, k.Rehearsal, k.Name})
 	}
 	lenders := map[string][]string{} // by cluster
 	for _, g := range state.Groups() {
 		for _, address := range g.Datasources {
 			beat := r.Presence.Agent(address)
 			if beat.Fresh() && g.OpenSwitch == "" { // no agent rehearses during a switch
-				callers = append(callers, caller{name: "the agent of " + address, report: beat.Rehearsal})
+				callers = append(callers, caller{name: "the agent of " + address, report: beat.Rehearsal, subject: address})
 			}
 			mayLead := !slices.Contains([]string{fsm.ApartObserver, fsm.ApartHandsOff}, state.Apart(g, address))
 			if beat.Fresh() && beat.Listen != "" && g.Settings.Failsafe && !g.IsFrozen() && mayLead {
@@ -49,7 +50,7 @@ func (r *Reporter) checkRoutes(state *fsm.State, out *report) {
 	}
 	for _, p := range state.Proxies("") {
 		if beat := r.Presence.Proxy(p); beat.Fresh() && p.Status == api.StatusUp {
-			callers = append(callers, caller{name: "proxy " + p.ID, report: beat.Rehearsal})
+			callers = append(callers, caller{name: "proxy " + p.ID, report: beat.Rehearsal, subject: p.ID})
 			out.add(judgeProxy(p.ID, beat.Rehearsal, lenders[p.Cluster])...)
 		}
 	}
@@ -62,6 +63,7 @@ func judgeRoutes(keepers []rehearsal.Keeper, callers []caller) (list []api.Findi
 	for i := range keepers {
 		failed[i], untried[i] = map[string]string{}, map[string]string{}
 	}
+	peers := make([][]string, len(keepers))
 	for _, c := range callers {
 		tried := outcomes(c.report, api.TrialKeeper)
 		for i, k := range keepers {
@@ -69,6 +71,7 @@ func judgeRoutes(keepers []rehearsal.Keeper, callers []caller) (list []api.Findi
 			case c.report == nil, c.address == k.Address, known && why == "":
 			case known && k.For >= settling:
 				failed[i][c.name] = why
+				peers[i] = append(peers[i], c.subject)
 			default:
 				untried[i][c.name] = ""
 			}
@@ -76,8 +79,10 @@ func judgeRoutes(keepers []rehearsal.Keeper, callers []caller) (list []api.Findi
 	}
 	for i, k := range keepers {
 		if who, why := some(failed[i]); who != "" {
-			list = append(list, finding.KeeperRouteBroken.About(k.Name,
-				"keeper %s (%s) cannot be reached from %s, so writes may stop when the leader changes: %.200s", k.Name, k.Address, who, why))
+			f := finding.KeeperRouteBroken.About(k.Name,
+				"keeper %s (%s) cannot be reached from %s, so writes may stop when the leader changes: %.200s", k.Name, k.Address, who, why)
+			f.Peers = peers[i][:min(len(peers[i]), namedAtMost)]
+			list = append(list, f)
 		}
 		if who, _ := some(untried[i]); who != "" {
 			list = append(list, finding.RehearsalUnknown.About(k.Name, "keeper %s has not been reached lately from %s", k.Name, who))
@@ -112,6 +117,9 @@ func judgeProxy(name string, report *api.Rehearsal, lenders []string) []api.Find
 	list = finding.Bound(list)
 	for i := range list {
 		list[i].Subject, list[i].Text = name, "proxy "+name+": "+list[i].Text
+		if list[i].Kind == string(finding.LendRefused) {
+			list[i].Peers = slices.Sorted(maps.Keys(failed))[:min(len(failed), namedAtMost)]
+		}
 	}
 	return list
 }

@@ -44,7 +44,7 @@ func TestJudgeRoutes(t *testing.T) {
 		"no trial":              {[]rehearsal.Keeper{a}, &api.Rehearsal{}, "rehearsal-unknown a", "proxy 0"},
 		"older daemons":         {[]rehearsal.Keeper{a, b}, nil, "", ""},
 	} {
-		callers := []caller{{"keeper a", "a:1", tried(api.TrialKeeper, map[string]string{"b:1": ""})}}
+		callers := []caller{{"keeper a", "a:1", tried(api.TrialKeeper, map[string]string{"b:1": ""}), "a"}}
 		for i := range 20 {
 			callers = append(callers, caller{name: fmt.Sprint("proxy ", i), report: test.report})
 		}

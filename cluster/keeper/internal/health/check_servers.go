@@ -48,7 +48,13 @@ func reported(g *fsm.HostGroup, address string, beat fleet.AgentBeat) []api.Find
 	if len(own) == 0 && beat.Alarm != "" {
 		own = finding.Bound([]api.Finding{finding.AgentAlarm.New("%s", beat.Alarm)})
 	}
-	return located(g, address, own)
+	list := located(g, address, own)
+	for i, f := range list {
+		if f.Kind == string(finding.ReplicationBroken) && !beat.Receiving {
+			list[i].Peers = []string{cmp.Or(beat.Source, g.Datasources[g.Writable])}
+		}
+	}
+	return list
 }
 
 // located makes the server at address the subject of findings that have none.

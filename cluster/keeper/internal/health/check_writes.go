@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -16,17 +17,24 @@ func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) 
 	if beat := r.Presence.Agent(primary); !beat.Answers() || beat.ReadOnly || g.OpenSwitch != "" || g.IsFrozen() {
 		return // other findings say why
 	}
-	if all := state.Proxies(g.Cluster); len(all) > 0 && !slices.ContainsFunc(all, func(p *fsm.Proxy) bool { return p.Status == fsm.StatusUp }) {
-		out.add(finding.ProxyLeaseless.About(g.Name, "host group %s: no client can write through zero, because no proxy of %s is up", g.Name, g.Cluster).
-			Advise("Start a proxy. If one runs, its log says why it does not serve."))
+	serves := func(p *fsm.Proxy) bool {
+		return p.Status == fsm.StatusUp && !isAway(out.absences, incident.ProxyStop, p.ID)
+	}
+	if all := state.Proxies(g.Cluster); len(all) > 0 && !slices.ContainsFunc(all, serves) {
+		f := finding.ProxyLeaseless.About(g.Name, "host group %s: no client can write through zero, because no proxy of %s is up", g.Name, g.Cluster).
+			Advise("Start a proxy. If one runs, its log says why it does not serve.")
+		f.StopsWrites, f.Peers = true, []string{all[0].ID}
+		out.add(f)
 		return
 	}
 	refused, leaseless := map[string]string{}, map[string]string{} // by user, and by proxy
+	serving := 0
 	for _, p := range r.Voters.Active(state, g.Cluster) {
 		beat := r.Presence.Proxy(p)
 		if !beat.Fresh() || p.Status != fsm.StatusUp {
 			continue
 		}
+		serving++
 		if users := beat.Probes[g.Name].Users; users != nil {
 			maps.Copy(refused, users.Refused[primary])
 		}
@@ -39,7 +47,9 @@ func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) 
 		out.add(finding.UserRefused.About(g.Name, "host group %s: its primary %s refuses the login of %s: %s", g.Name, primary, who, why))
 	}
 	if who, _ := display.Names(leaseless); who != "" {
-		out.add(finding.ProxyLeaseless.About(g.Name, "host group %s: no write passes %s, because no lease arrives there in time", g.Name, who))
+		f := finding.ProxyLeaseless.About(g.Name, "host group %s: no write passes %s, because no lease arrives there in time", g.Name, who)
+		f.StopsWrites, f.Peers = len(leaseless) == serving, slices.Sorted(maps.Keys(leaseless))
+		out.add(f)
 	}
 }
 

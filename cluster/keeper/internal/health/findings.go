@@ -8,7 +8,6 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // Findings returns the current findings, the most severe first.
@@ -17,6 +16,7 @@ func (r *Reporter) Findings() []api.Finding { return r.findings(r.Env.Store.Stat
 // findings runs every check. It reads only memory. Status, the metric, hooks and Zabbix all show its result.
 func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out := &report{}
+	out.absences, _ = r.followAbsences(state)
 	for _, g := range state.Groups() {
 		r.checkPrimary(state, g, out)
 	}
@@ -42,7 +42,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 		}
 		r.checkRecord(state, g, out)
 		r.checkApart(state, g, out)
-		r.checkSwitch(g, out)
+		r.checkSwitch(state, g, out)
 		r.checkServers(state, g, out)
 		if r.leading() { // only the leader has the heartbeats
 			r.checkPasswords(state, g, out)
@@ -83,10 +83,10 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 		}
 	}
 	out.withholdRebuilds()
+	out.leaveToClones(state)
 	out.list = weighApart(state, out.list)
-	finding.Sort(out.list)
 	r.onsets.date(out.list, r.Env.Now())
-	return out.list
+	return r.fold(state, out.absences, out.list)
 }
 
 // identity is the key by which findings are deduplicated.
@@ -99,6 +99,8 @@ type report struct {
 	group string // that is being checked
 	list  []api.Finding
 	index map[identity]int
+
+	absences []fsm.Absence // before the first check
 }
 
 // add notes findings. Two with one identity become one, so that each is one series of the metric.

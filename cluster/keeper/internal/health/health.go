@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
@@ -47,6 +48,7 @@ type Needs struct {
 
 // Presence has the last heartbeats: see [fleet.Presence].
 type Presence interface {
+	Age() time.Duration
 	Agent(address string) fleet.AgentBeat
 	Proxy(p *fsm.Proxy) fleet.ProxyBeat
 }
@@ -125,15 +127,19 @@ type Reporter struct {
 	Needs
 	proxied proxiedUsers
 	onsets  onsets
+	away    absences
 }
 
 // New returns a Reporter.
-func New(needs Needs) *Reporter { return &Reporter{Needs: needs} }
+func New(needs Needs) *Reporter {
+	return &Reporter{Needs: needs, away: absences{recording: make(chan struct{}, 1)}}
+}
 
 // Handlers implements feature.Feature.
 func (r *Reporter) Handlers() wire.Handlers {
 	return wire.Handlers{
 		api.ClusterView: rpc.Handle(r.clusterView, nil),
+		api.StopNotice:  rpc.Handle(r.stopNotice, nil),
 		api.GroupList:   rpc.Handle(r.groupList, nil),
 		api.ProxyList:   rpc.Handle(r.proxyList, nil),
 		api.AgentList:   rpc.Handle(r.agentList, nil),

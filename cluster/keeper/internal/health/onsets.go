@@ -23,7 +23,10 @@ type onsets struct {
 }
 
 // Lead implements feature.Feature. It dates the findings, and shows them to the event log.
-func (r *Reporter) Lead(ctx context.Context, _ uint64) {
+func (r *Reporter) Lead(ctx context.Context, term uint64) {
+	var recording sync.WaitGroup
+	defer recording.Wait()
+	recording.Go(func() { r.keepAbsences(ctx, term) })
 	r.onsets.reset(r.Env.Now())
 	defer r.onsets.reset(time.Time{})
 	watch := r.Watch()
