@@ -133,6 +133,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A proxy of {{ $labels.config_name }} does not use the live configuration."
+      - alert: ZeroServerDiskFull
+        expr: max by (job, host_group, subject) (zero_keeper_finding{kind="server-disk", severity="critical"})
+        for: 1m
+        keep_firing_for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A volume of {{ $labels.subject }} is nearly full, or takes no writes."
       # These two cover every finding of zeroctl status but the holds, which have ZeroHoldForgotten.
       - alert: ZeroCriticalFinding
         expr: |

@@ -26,6 +26,7 @@ var onCallScenes = []struct {
 	{"relay", (*year).relayAdded},
 	{"zabbix", (*year).reloadInZabbix},
 	{"alone", (*year).withoutReplicas},
+	{"disks", (*year).disks},
 }
 
 func playOnCall(t *testing.T, mysql bool) {

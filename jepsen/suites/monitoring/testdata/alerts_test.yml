@@ -87,6 +87,18 @@ tests:
           - {labels: '{alertname="ZeroKeeperDiskLow"}', value: 1}
       - {expr: *firing, eval_time: 20m, exp_samples: []}
 
+  - name: a server's volume fills
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zerokeeper", instance="k1"}', values: 1x60}
+      - {series: 'zero_keeper_finding{job="zerokeeper", instance="k1", host_group="orders", kind="server-disk", severity="critical", subject="db1"}', values: 1x3 stale}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="ZeroServerDiskFull"}', value: 1}
+      - {expr: *firing, eval_time: 10m, exp_samples: []}
+
   - name: an alert survives an election, and ends with its cause
     interval: 1m
     input_series:
