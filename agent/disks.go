@@ -6,7 +6,10 @@ import "github.com/zerokeeper/zero/transport/api"
 func ReportDisks(a *Agent, report func() *api.Disks) { a.disks = report }
 
 // MayPurgeForSpace reports whether the keepers' last grant allows a purge of binary logs before their time.
-func MayPurgeForSpace(a *Agent) bool { return a.locator.Place().Grant.PurgeForSpace }
+// A server whose GTIDs name other transactions than the group's keeps its logs, because no position shows who has those.
+func MayPurgeForSpace(a *Agent) bool {
+	return a.locator.Place().Grant.PurgeForSpace && a.follower.Ambiguous() == nil
+}
 
 // ServerProcess returns the process id of the server, or 0, and whether the server answers.
 func ServerProcess(a *Agent) (pid int, answers bool) {

@@ -105,6 +105,10 @@ func (h *host) replicated(ctx context.Context, logs serverLogs) (int, []api.Binl
 		if holders := lacking(needs, f); len(holders) > 0 {
 			return i, holders, nil
 		}
+		// A MySQL server that has purged all its transactions looks cloned, so its next start would not be checked for older data files.
+		if f.mySQL && f.final.Covers(f.facts.executed) {
+			return i, nil, nil
+		}
 	}
 	return len(logs) - 1, nil, nil
 }

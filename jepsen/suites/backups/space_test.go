@@ -56,7 +56,7 @@ func shortOfSpace(s *scene) {
 		s.statusSays("binary logs stay", "may need them", "zeroctl server remove")
 		s.must(expect(s.oldestLog(0) == first, "%s is gone", first))
 		s.must(s.agents[1].Start(s.Context()))
-		s.await(func() error { return expect(s.oldestLog(0) != first, "%s stays", first) })
+		s.purges(first)
 		undo()
 	})
 	s.step("the archive holds them", func(s *scene) {
@@ -68,11 +68,13 @@ func shortOfSpace(s *scene) {
 			s.logMegabyte()
 		}
 		file := s.currentLog(0)
+		s.sql(0, "FLUSH LOCAL BINARY LOGS")
+		s.note(0)
 		s.ballast(0)
 		s.statusSays("the archive lacks them", "zeroctl backup disable")
 		s.must(expect(s.oldestLog(0) <= file, "%s is gone", file))
 		s.must(unix.Mount("", dir, "", unix.MS_REMOUNT, ""))
-		s.await(func() error { return expect(s.oldestLog(0) > file, "%s stays", file) })
+		s.purges(file)
 		s.must(expect(s.binlogMetric(0, "stored_bytes_total") > 0, "nothing was archived"))
 	})
 }
@@ -145,6 +147,12 @@ func (s *scene) hasRoom() {
 		_, replica := s.logUsage(1)
 		return expect(max(primary, replica) < 0.90, "the volumes are %.2f and %.2f full", primary, replica)
 	})
+}
+
+// purges waits until the primary has purged a file. It writes, because MySQL keeps its last transaction.
+func (s *scene) purges(file string) {
+	s.note(0)
+	s.await(func() error { return expect(s.oldestLog(0) > file, "%s stays", file) })
 }
 
 // ballast fills a server's volume to 94 %.

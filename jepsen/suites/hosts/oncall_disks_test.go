@@ -20,6 +20,7 @@ func (y *year) disks() {
 		mount -t tmpfs -o size=$(( 2 * $(du -sm --apparent-size /mnt/former | cut -f1) + 200 ))M tmpfs /var/lib/mysql
 		cp -a /mnt/former/. /var/lib/mysql; systemctl start %[1]s`, server))
 	y.green()
+	y.on(primary, server+" -e 'DROP DATABASE IF EXISTS never_made'") // MySQL keeps the file of its last transaction
 	first := y.on(host, server+" -Ne 'SHOW BINARY LOGS' | awk 'NR == 1 { print $1 }'")
 	y.on(host, "fallocate -l $(( $(stat -f -c '(%a - %b * 6 / 100) * %S' /var/lib/mysql) )) /var/lib/mysql/ballast")
 	holds("a warning at 94 %", `grep -q '^WARNING' <<<"$seen"; grep -q 'server-disk' <<<"$seen"; grep -qE '`+host+` +data +9[0-9]%.*of other files' <<<"$seen"`)
