@@ -76,6 +76,7 @@ func Main(ctx context.Context, args []string, streams Streams, deps Dependencies
 	typos.WarnOfSpaces(func(path string) { p.app.Printer.Warn("%s: %s", path, typos.TrailingSpace) })
 	root.SetArgs(args)
 	ran, err := root.ExecuteContextC(ctx)
+	p.endNames(err)
 	err = p.app.Conn.Finish(ctx, err)
 	if err == nil {
 		return ExitOK
@@ -83,7 +84,8 @@ func Main(ctx context.Context, args []string, streams Streams, deps Dependencies
 	if _, known := errors.AsType[*exit.Error](err); !p.entered && !known {
 		err = exit.Usagef("%w", err)
 	}
-	printer.New(p.app.Streams, formatOf(p.app.Printer.Format, args)).Failure(err)
+	p.app.Printer.Format = formatOf(p.app.Printer.Format, args)
+	p.app.Printer.Failure(err)
 	if exit.Of(err) == ExitUsage {
 		howTo(streams.Err, ran)
 	}
@@ -145,6 +147,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 			if err := p.load(cmd); err != nil {
 				return err
 			}
+			p.showNames(cmd)
 			if p.settings.Source("keepers") != settings.FromFile {
 				return nil // a flag or a variable names exactly the keepers to ask
 			}

@@ -19,7 +19,7 @@ func edit(change func(*document, *conf.Config) error) Edit {
 		if err != nil {
 			return "", fmt.Errorf("this zeroctl cannot read the configuration, and may need an upgrade: %w", err)
 		}
-		lines := strings.Split(strings.TrimSuffix(strings.ReplaceAll(conf.TrimBOM(text), "\r\n", "\n"), "\n"), "\n")
+		lines := linesOf(text)
 		d := &document{lines: slices.Clone(lines)}
 		switch err := change(d, c); {
 		case err != nil:
@@ -29,15 +29,25 @@ func edit(change func(*document, *conf.Config) error) Edit {
 		case slices.Equal(d.lines, lines):
 			return text, nil
 		}
-		next := strings.Join(d.lines, "\n") + "\n"
-		if strings.Contains(text, "\r\n") {
-			next = strings.ReplaceAll(next, "\n", "\r\n")
-		}
+		next := d.text(text)
 		if _, err := conf.Parse([]byte(next), conf.Options{Dev: true}); err != nil {
 			return "", fmt.Errorf("the change would give an invalid configuration: %w", err)
 		}
 		return next, nil
 	}
+}
+
+func linesOf(text string) []string {
+	return strings.Split(strings.TrimSuffix(strings.ReplaceAll(conf.TrimBOM(text), "\r\n", "\n"), "\n"), "\n")
+}
+
+// text ends the lines as the original text does.
+func (d *document) text(original string) string {
+	end := "\n"
+	if strings.Contains(original, "\r\n") {
+		end = "\r\n"
+	}
+	return strings.Join(d.lines, end) + end
 }
 
 func groupAt(i int) path { return path{"host_groups"}.to(i) }

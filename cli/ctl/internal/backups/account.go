@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/input"
+	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -30,7 +31,10 @@ func (s *serverAccount) flags(flags *pflag.FlagSet, addressFlag string) {
 }
 
 // at returns a function that logs in at address for the time of one call.
-func (s serverAccount) at(a *app.App, addressFlag, address string) (func(context.Context, func(*sql.Conn) error) error, error) {
+func (s serverAccount) at(ctx context.Context, a *app.App, addressFlag, address string) (func(context.Context, func(*sql.Conn) error) error, error) {
+	if err := lookup.AddressOrName(ctx, a, &address); err != nil {
+		return nil, exit.BadInputf("--%s: %w", addressFlag, err)
+	}
 	server, err := conf.ParseDatasource(address)
 	if err != nil {
 		return nil, exit.BadInputf("--%s: %w", addressFlag, err)

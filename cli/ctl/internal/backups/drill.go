@@ -54,7 +54,7 @@ func liveChecksums(ctx context.Context, a *app.App, r restore.Request, primary s
 	case !t.Time.IsZero() || !t.AsOf.IsZero() || t.GTIDText()+t.BeforeText() != "":
 		return nil, exit.Usagef("--compare restores to the end of the archive, so it takes no target")
 	}
-	visit, err := account.at(a, "compare", primary)
+	visit, err := account.at(ctx, a, "compare", primary)
 	if err != nil {
 		return nil, err
 	}

@@ -61,7 +61,7 @@ A restore that still loads into that database fails.`,
 			if err != nil {
 				return exit.Usagef("--as %q: %w", as, err)
 			}
-			visit, err := load.account.at(a, "into", load.into)
+			visit, err := load.account.at(cmd.Context(), a, "into", load.into)
 			if err != nil {
 				return err
 			}

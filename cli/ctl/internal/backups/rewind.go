@@ -58,6 +58,7 @@ is interrupted. The old data stays on disk, and the old timeline in the archive.
 	flags.StringVar(&abort, "abort", "", "undo the running rewind for this `reason`, if it has not passed its commit point")
 	flags.StringVar(&request.KeyRef, "identity-ref", "", "`reference` to the key of an encrypted repository, which the primary's agent reads on its own host")
 	flags.StringVar(&request.Address, "on", "", "`server` to restore, if a rewound primary is lost before any replica is rebuilt")
+	complete.Server(a, cmd, "on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, group := cmd.Context(), args[0]
 		t, err := target()
@@ -128,7 +129,7 @@ func awaitPlan(ctx context.Context, a *app.App, request api.RewindStartRequest) 
 			return plan, err
 		}
 		if a.Printer.Format != printer.JSON {
-			fmt.Fprintln(a.Streams.Err, "planning:", text.Printable(plan.Pending, false))
+			fmt.Fprintln(a.Streams.Err, "planning:", a.Printer.Line(plan.Pending))
 		}
 	}
 }
@@ -203,7 +204,7 @@ func followRewind(ctx context.Context, a *app.App, rewind *api.Rewind) error {
 	}
 	for shown, heard := "", time.Now(); rewind.Open; {
 		line, phase := rewindProgress(*rewind)
-		line = text.Printable(line, false)
+		line = a.Printer.Line(line)
 		switch {
 		case a.Streams.ErrTTY && phase == shown:
 			fmt.Fprint(a.Streams.Err, erase, clip.Head(line, 79))

@@ -162,7 +162,7 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 		})
 	}
 	if t.loads() {
-		visit, err := t.account.at(t.App, "into", t.into)
+		visit, err := t.account.at(ctx, t.App, "into", t.into)
 		if err != nil {
 			return report, err
 		}

@@ -50,6 +50,7 @@ The keepers never replace a primary or the last copy of a received write, even w
 		},
 	}
 	cmd.Flags().StringVar(&request.Donor, "from", "", "`server` that gives the copy (default: a healthy replica, otherwise the primary)")
+	complete.Flag(a, cmd, "from", lookup.AgentAddresses)
 	cmd.Flags().BoolVar(&request.Force, "force", false, "replace a server that has data or does not answer")
 	cmd.Flags().BoolVar(&request.DeleteFirst, "delete-first", false, "if the volume has no room for both, delete the old data before the copy; implies --force")
 	cmd.Flags().BoolVar(&request.HoldWrites, "hold-writes", false, "if no other replica acknowledges, stop all writes until the clone ends")

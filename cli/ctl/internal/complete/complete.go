@@ -58,9 +58,26 @@ func Server(a *app.App, cmd *cobra.Command, flag string) {
 		} else if f != nil {
 			group = f.Value.String()
 		}
-		return Candidates(a, cmd, func(ctx context.Context, a *app.App) ([]string, error) {
-			list, err := lookup.Servers(ctx, a, group)
-			return lists.Map(list, func(s lookup.Server) string { return cmp.Or(s.Name, s.Address) + "\t" + s.Address }), err
-		})
+		return Candidates(a, cmd, serversOf(group))
 	})
+}
+
+// GroupAndServer lets a shell complete the arguments GROUP SERVER.
+func GroupAndServer(a *app.App, cmd *cobra.Command) {
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		switch len(args) {
+		case 0:
+			return Candidates(a, cmd, lookup.GroupNames)
+		case 1:
+			return Candidates(a, cmd, serversOf(args[0]))
+		}
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+func serversOf(group string) Source {
+	return func(ctx context.Context, a *app.App) ([]string, error) {
+		list, err := lookup.Servers(ctx, a, group)
+		return lists.Map(list, func(s lookup.Server) string { return cmp.Or(s.Name, s.Address) + "\t" + s.Address }), err
+	}
 }

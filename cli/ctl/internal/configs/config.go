@@ -24,7 +24,7 @@ type Flags struct {
 func Command(a *app.App) *cobra.Command {
 	var f Flags
 	cmd := command.Parent("config", "The configuration of a cluster and its versions",
-		validateCommand(a), pushCommand(a), listCommand(a, &f), showCommand(a, &f),
+		editCommand(a, &f), validateCommand(a), pushCommand(a), listCommand(a, &f), showCommand(a, &f),
 		diffCommand(a, &f), rollbackCommand(a, &f), editionCommand(a))
 	return cmd
 }

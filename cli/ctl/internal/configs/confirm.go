@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/input"
+	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -21,8 +22,8 @@ func YesFlag(cmd *cobra.Command, yes *bool) {
 	cmd.Flags().BoolVar(yes, "yes", false, "remove host groups, servers, users and passwords without asking")
 }
 
-// confirmPush asks before a push removes anything. It binds the request to the version that it has compared.
-func confirmPush(ctx context.Context, a *app.App, name string, next *conf.Config, request *api.ConfigPushRequest) error {
+// confirmPush asks before a push removes or undoes anything. On a terminal it binds the request to the version that it has compared.
+func confirmPush(ctx context.Context, a *app.App, name string, f pushFlags, next *conf.Config, request *api.ConfigPushRequest) error {
 	live, err := Version(ctx, a, api.ConfigShowRequest{Cluster: next.Name})
 	switch {
 	case err != nil && exit.APICode(err) == api.KeyMissing:
@@ -32,8 +33,15 @@ func confirmPush(ctx context.Context, a *app.App, name string, next *conf.Config
 	case request.Expect != "" && request.Expect != live.ConfigID:
 		return nil // the keepers refuse the push
 	}
+	lost, err := undoneBy(ctx, a, live, request.Content)
+	if err != nil {
+		return err
+	}
+	if !a.Streams.InTTY || f.yes {
+		return judgeUnasked(a, name, f, live, next, lost)
+	}
 	request.Expect = live.ConfigID
-	return confirmRemovals(ctx, a, name, live, next)
+	return confirmRemovals(ctx, a, name, live, next, lost...)
 }
 
 // aimRollback fills in the version before the live one. It refuses if the live version is a rollback itself, because
@@ -87,12 +95,12 @@ func parseStored(v *api.ConfigShowAnswer) (*conf.Config, error) {
 }
 
 // confirmRemovals lists on stderr what a change removes, and returns an error unless the operator agrees.
-func confirmRemovals(ctx context.Context, a *app.App, change string, live *api.ConfigShowAnswer, next *conf.Config) error {
+func confirmRemovals(ctx context.Context, a *app.App, change string, live *api.ConfigShowAnswer, next *conf.Config, lost ...undone) error {
 	parsed, err := parseStored(live)
 	if err != nil {
 		return err
 	}
-	removals := conf.Removals(parsed, next)
+	removals := append(lists.Map(lost, undone.String), conf.Removals(parsed, next)...)
 	if len(removals) == 0 {
 		return nil
 	}

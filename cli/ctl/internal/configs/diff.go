@@ -119,7 +119,14 @@ func contentOf(ctx context.Context, a *app.App, cluster, name string) ([]byte, e
 	if _, err := conf.ParseVersion(name); err == nil {
 		request.ConfigID = name
 	} else if name != liveName {
-		return input.File(a, name)
+		content, err := input.File(a, name)
+		if err != nil {
+			return nil, err
+		}
+		if stored, err := withAddresses(ctx, a, content); err == nil { // an invalid text is compared as it is
+			return stored, nil
+		}
+		return content, nil
 	}
 	shown, err := Version(ctx, a, request)
 	if err != nil {

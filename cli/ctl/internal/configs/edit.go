@@ -147,6 +147,9 @@ func ServerCommand(a *app.App) *cobra.Command {
 "zeroctl join" does this too, and also sets the host up.`,
 		Example: "  zeroctl server add 10.0.0.24:3306 --group orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := lookup.AddressOrName(cmd.Context(), a, &args[0]); err != nil {
+				return err
+			}
 			_, c, err := e.Live(cmd.Context())
 			if err == nil {
 				hostGroup, err = ChosenGroup(c, hostGroup)
@@ -168,6 +171,7 @@ away from a primary first. "zeroctl leave" on the host does this too, and also s
 		RunE:    func(cmd *cobra.Command, args []string) error { return e.removeServer(cmd.Context(), args[0]) },
 	}, &e.Flags)
 	YesFlag(remove, &e.Yes)
+	complete.Arg(a, remove, lookup.AgentAddresses)
 	return command.Parent("server", "Add and remove database servers", add, remove)
 }
 
@@ -200,6 +204,11 @@ is the primary. The servers need zero's accounts and agents.`,
 			g.Name = args[0]
 			if len(g.Servers) == 0 {
 				return exit.Usagef("--servers is missing")
+			}
+			for i := range g.Servers {
+				if err := lookup.AddressOrName(cmd.Context(), a, &g.Servers[i]); err != nil {
+					return err
+				}
 			}
 			return e.Run(cmd.Context(), "group add "+g.Name, confedit.AddGroup(g),
 				fmt.Sprintf("Host group %s is configured. Start its agents, and then run `zeroctl user add NAME --group %[1]s`.", g.Name))

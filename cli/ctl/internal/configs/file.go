@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"context"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -60,24 +61,24 @@ func validateCommand(a *app.App) *cobra.Command {
 	var dev bool
 	return devFlag(&cobra.Command{
 		Use: "validate FILE", Short: "Check a configuration file, without a keeper", Args: cobra.ExactArgs(1),
-		Long: `Checks the whole file and lists every error with its line. The command contacts no
-keeper. Only a push checks the file against the current primaries. FILE may be - for the
-standard input.`,
+		Long: `Checks the whole file and lists every error with its line. The command needs the
+keepers only for a server that the file gives by name. Only a push checks the file against
+the current primaries. FILE may be - for the standard input.`,
 		Example: "  zeroctl config validate zero.yaml",
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			content, err := input.File(a, args[0])
 			if err != nil {
 				return err
 			}
-			return validate(a, args[0], content, dev)
+			return validate(cmd.Context(), a, args[0], content, dev)
 		},
 	}, &dev)
 }
 
 // validate checks a file and shows the result.
-func validate(a *app.App, name string, content []byte, dev bool) error {
+func validate(ctx context.Context, a *app.App, name string, content []byte, dev bool) error {
 	v := validation{File: name, Errors: []configIssue{}, Warnings: []configIssue{}}
-	parsed, err := conf.Parse(content, conf.Options{Dev: dev})
+	_, parsed, err := parseFile(ctx, a, content, dev)
 	if err != nil {
 		wrong, ok := errors.AsType[*conf.Errors](err)
 		if !ok {

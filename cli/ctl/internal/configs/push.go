@@ -3,7 +3,6 @@ package configs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -46,7 +45,11 @@ a primary: use "zeroctl switchover".
 The file replaces the cluster's whole configuration. The command names every host group,
 server and user that the file lacks, and every password that it replaces, as a file from
 before "zeroctl user password" does. It also names what a lower or missing edition changes.
-If the standard input is a terminal, it asks first.`,
+If the standard input is a terminal, it asks first.
+
+The command also names the later versions that an old file would undo. Without a terminal it
+refuses to undo the change of a command such as "zeroctl user password", unless --yes or
+--expect is given.`,
 		Example: `  zeroctl config push zero.yaml --comment "two more replicas"
   zeroctl config show | sed s/1024/2048/ | zeroctl config push - --edit --expect 1.0.3`,
 		RunE: func(cmd *cobra.Command, args []string) error { return push(cmd.Context(), a, args[0], f) },
@@ -73,18 +76,13 @@ func push(ctx context.Context, a *app.App, name string, f pushFlags) error {
 	if err != nil {
 		return err
 	}
-	parsed, err := conf.Parse(content, conf.Options{Dev: f.dev})
+	content, parsed, err := parseFile(ctx, a, content, f.dev)
 	if err != nil {
-		if wrong, ok := errors.AsType[*conf.Errors](err); ok {
-			return input.InvalidFile(name, wrong)
-		}
-		return exit.BadInputf("%s: %w", name, err)
+		return invalidFile(name, err)
 	}
 	request := api.ConfigPushRequest{Content: string(content), Comment: f.comment, Edit: f.edit, Expect: f.expect, WaitMS: f.wait.Milliseconds(), Allow: f.allow.String()}
-	if a.Streams.InTTY && !f.yes {
-		if err := confirmPush(ctx, a, name, parsed, &request); err != nil {
-			return err
-		}
+	if err := confirmPush(ctx, a, name, f, parsed, &request); err != nil {
+		return err
 	}
 	done := a.Printer.Progress("pushing %s; waiting for the proxies", name)
 	defer done()

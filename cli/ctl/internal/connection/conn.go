@@ -61,6 +61,9 @@ func (c *Conn) Write(ctx context.Context, extra time.Duration, name string, in, 
 	return client.Write(ctx, name, in, out)
 }
 
+// Opened reports whether the command has needed the keepers.
+func (c *Conn) Opened() bool { return c.client != nil }
+
 // Connect makes the client when it is first needed.
 func (c *Conn) Connect() (Keepers, error) {
 	if c.client != nil {

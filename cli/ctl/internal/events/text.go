@@ -28,7 +28,7 @@ func (e *eventReader) show(page api.EventListAnswer) error {
 		}
 		return e.showLines(page.Events)
 	}
-	t := text.NewWriter(e.Streams.Out, e.Streams.Color(e.Streams.OutTTY))
+	t := e.Printer.Writer(e.Streams.Out, e.Streams.Color(e.Streams.OutTTY))
 	if lost != "" {
 		t.Marked(text.Bad, "%s", lost)
 	}

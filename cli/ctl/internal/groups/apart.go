@@ -55,7 +55,7 @@ After --for, or with "off", the server replicates from the current primary again
 	}
 	cmd.Flags().StringVar(&why, "reason", "", "reason, shown to other operators; required with on")
 	cmd.Flags().DurationVar(&length, "for", 0, "length of the maintenance (default: until turned off)")
-	complete.Arg(a, cmd, lookup.GroupNames)
+	complete.GroupAndServer(a, cmd)
 	return cmd
 }
 

@@ -124,7 +124,7 @@ func DifferenceTable(t *text.Writer, groups []api.Group) {
 	}
 	if len(rows) > 0 {
 		t.Title("DIFFERENT FOR CLIENTS")
-		t.Table([]string{"GROUP", "ADDRESS", "WHAT", "PRIMARY", "HERE", "PLANNED SWITCH", "EFFECT"}, rows)
+		t.Table([]string{"GROUP", "SERVER", "WHAT", "PRIMARY", "HERE", "PLANNED SWITCH", "EFFECT"}, rows)
 	}
 }
 

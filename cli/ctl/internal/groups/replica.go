@@ -52,7 +52,7 @@ returns and replicates from the primary rejoins the set automatically.`,
 	}
 	cmd.Flags().StringVar(&request.Reason, "reason", "", "reason to record")
 	command.Require(cmd, "reason")
-	complete.Arg(a, cmd, lookup.GroupNames)
+	complete.GroupAndServer(a, cmd)
 	return cmd
 }
 

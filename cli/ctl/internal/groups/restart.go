@@ -346,7 +346,7 @@ func (r *rollingRestart) poll(ctx context.Context, limit time.Duration, code api
 // say shows a step at once. JSON output has only the outcome.
 func (r *rollingRestart) say(format string, args ...any) {
 	if r.app.Printer.Format != printer.JSON {
-		fmt.Fprintln(r.app.Streams.Out, text.Printable(fmt.Sprintf(format, args...), false))
+		fmt.Fprintln(r.app.Streams.Out, r.app.Printer.Line(fmt.Sprintf(format, args...)))
 	}
 }
 

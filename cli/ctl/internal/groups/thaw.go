@@ -93,7 +93,7 @@ func thawText(t *text.Writer, request api.GroupThawRequest, answer api.GroupThaw
 			rows = append(rows, []any{w.Address, has, w.Says})
 		}
 		t.Title("WHAT THE AGENTS KNOW")
-		t.Table([]string{"ADDRESS", "ITS SERVER HAS", "SAYS"}, rows)
+		t.Table([]string{"SERVER", "HAS", "SAYS"}, rows)
 		common.Explain(t)
 	}
 	for i, w := range answer.Warnings {

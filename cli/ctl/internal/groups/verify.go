@@ -84,7 +84,7 @@ func followVerify(ctx context.Context, a *app.App, v api.Verification) (api.Veri
 	for v.Run != nil && v.Run.State == api.TaskRunning {
 		if line := verifyProgress(v.Run); line != shown && (a.Printer.Format != printer.JSON || a.Streams.ErrTTY) {
 			shown = line
-			fmt.Fprintln(a.Streams.Err, text.Printable(line, false))
+			fmt.Fprintln(a.Streams.Err, a.Printer.Line(line))
 		}
 		if !wait.Sleep(ctx, 2*command.PollEvery) {
 			return v, exit.Failedf(api.Cancelled, "interrupted; the comparison goes on: see it with --follow, or end it with --cancel")

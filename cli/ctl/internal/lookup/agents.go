@@ -6,6 +6,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/naming"
 )
 
 // Agents lists all agents.
@@ -17,12 +18,13 @@ func Agents(ctx context.Context, a *app.App) ([]api.Agent, error) {
 	})
 }
 
-// AgentAddresses lists candidates for shell completion.
+// AgentAddresses lists the servers for shell completion, by name where they have one.
 func AgentAddresses(ctx context.Context, a *app.App) ([]string, error) {
 	agents, err := Agents(ctx, a)
 	out := make([]string, len(agents))
+	names := naming.New(agents, nil)
 	for i, g := range agents {
-		out[i] = g.Address + "\t" + g.Role
+		out[i] = names.Of(g.Address) + "\t" + g.Role
 	}
 	return out, err
 }

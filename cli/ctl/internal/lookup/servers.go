@@ -1,6 +1,7 @@
 package lookup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -14,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/naming"
 )
 
 // ServerHelp is the text of "zeroctl help servers".
@@ -99,7 +101,7 @@ func FindServer(ctx context.Context, a *app.App, group, word string) (Server, er
 		}
 	}
 	if group == "" {
-		return Server{}, api.Errorf(api.KeyMissing, "no server is called %q: `zeroctl status` shows them", word)
+		return Server{}, api.Errorf(api.KeyMissing, "no server is called %q; `zeroctl status` shows %s", word, cmp.Or(serverList(list), "none"))
 	}
 	return Server{}, api.Errorf(api.KeyMissing, "host group %s has no server %q; it has %s", group, word, serverList(list))
 }
@@ -123,8 +125,39 @@ func ServerAddress(ctx context.Context, a *app.App, group string, word *string) 
 	s, err := FindServer(ctx, a, group, *word)
 	if err == nil {
 		*word = s.Address
+		return nil
+	}
+	if exit.APICode(err) == api.KeyMissing && findOutside(ctx, a, word) {
+		return nil
 	}
 	return err
+}
+
+// findOutside is ServerAddress for the name of an agent whose server is in no host group. It reports whether there is one.
+func findOutside(ctx context.Context, a *app.App, word *string) bool {
+	agents, errAgents := Agents(ctx, a)
+	configured, errServers := Servers(ctx, a, "")
+	if errAgents != nil || errServers != nil {
+		return false
+	}
+	for address, name := range naming.New(agents, nil) {
+		if name == *word && !slices.ContainsFunc(configured, func(s Server) bool { return s.Address == address }) {
+			*word = address
+			return true
+		}
+	}
+	return false
+}
+
+// AddressOrName is ServerAddress for a place that takes any host:port. It leaves a mistyped address to the caller.
+func AddressOrName(ctx context.Context, a *app.App, word *string) error {
+	if _, notIP := netip.ParseAddr(*word); notIP == nil || strings.Contains(*word, ":") {
+		return nil
+	}
+	if err := ServerAddress(ctx, a, "", word); err != nil {
+		return exit.BadInputf("want host:port or a server's name: %v", err)
+	}
+	return nil
 }
 
 // ServerIndex returns the index that the value of a flag means. The keepers judge a number.

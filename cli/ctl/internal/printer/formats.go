@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
-	"github.com/zerokeeper/zero/cli/ctl/internal/terminal"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 )
 
@@ -19,19 +18,18 @@ type renderer interface {
 	Failure(err error)
 }
 
-// newRenderer makes the printer for a format.
-func newRenderer(format string, s *terminal.Streams) renderer {
-	if format == JSON {
-		return &jsonRenderer{out: s.Out, err: s.Err}
+func (p *Printer) renderer() renderer {
+	if p.Format == JSON {
+		return &jsonRenderer{out: p.streams.Out, err: p.streams.Err}
 	}
-	return &tableRenderer{streams: s}
+	return &tableRenderer{p}
 }
 
 // tableRenderer writes for people: answers to stdout, errors to stderr.
-type tableRenderer struct{ streams *terminal.Streams }
+type tableRenderer struct{ *Printer }
 
 func (p *tableRenderer) Answer(v Output) error {
-	t := text.NewWriter(p.streams.Out, p.streams.Color(p.streams.OutTTY))
+	t := p.Writer(p.streams.Out, p.streams.Color(p.streams.OutTTY))
 	v.Text(t)
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("write the answer: %w", err)
@@ -39,11 +37,15 @@ func (p *tableRenderer) Answer(v Output) error {
 	return nil
 }
 
-func (p *tableRenderer) Failure(err error) { Complain(p.streams.Err, err) }
+func (p *tableRenderer) Failure(err error) {
+	complain(p.streams.Err, p.Named(PlainWords(err.Error())), err)
+}
 
 // Complain prints an error and its advice.
-func Complain(w io.Writer, err error) {
-	fmt.Fprintf(w, "zeroctl: %v\n", text.Printable(PlainWords(err.Error()), true))
+func Complain(w io.Writer, err error) { complain(w, PlainWords(err.Error()), err) }
+
+func complain(w io.Writer, message string, err error) {
+	fmt.Fprintf(w, "zeroctl: %v\n", text.Printable(message, true))
 	if hint := exit.Advice(err); hint != "" {
 		fmt.Fprintln(w, hint)
 	}

@@ -28,6 +28,7 @@ type Printer struct {
 
 	streams terminal.Streams
 	busy    bool // progress is shown
+	names   serverNames
 }
 
 // New returns a Printer for the format Table or JSON.
@@ -46,13 +47,13 @@ func (p *Printer) Stderr() io.Writer { return p.streams.Err }
 // Failure prints the error that ends a command, unless it is a ShownError.
 func (p *Printer) Failure(err error) {
 	if _, shown := errors.AsType[*ShownError](err); !shown {
-		newRenderer(p.Format, &p.streams).Failure(err)
+		p.renderer().Failure(err)
 	}
 }
 
 // Answer prints an output and returns its error.
 func (p *Printer) Answer(v Output) error {
-	if err := newRenderer(p.Format, &p.streams).Answer(v); err != nil {
+	if err := p.renderer().Answer(v); err != nil {
 		return err
 	}
 	if v.Err == nil {
@@ -66,13 +67,13 @@ func (p *Printer) Answer(v Output) error {
 
 // Warn prints a warning on stderr, in either output format.
 func (p *Printer) Warn(format string, args ...any) {
-	fmt.Fprintln(p.streams.Err, "zeroctl: warning:", text.Printable(fmt.Sprintf(format, args...), false))
+	fmt.Fprintln(p.streams.Err, "zeroctl: warning:", p.Line(fmt.Sprintf(format, args...)))
 }
 
 // Note prints a remark for people on stderr.
 func (p *Printer) Note(format string, args ...any) {
 	if p.Format != JSON {
-		fmt.Fprintln(p.streams.Err, text.Printable(fmt.Sprintf(format, args...), false))
+		fmt.Fprintln(p.streams.Err, p.Line(fmt.Sprintf(format, args...)))
 	}
 }
 

@@ -37,19 +37,27 @@ func sessionsCommand(a *app.App) *cobra.Command {
 		Use: "sessions", Short: "List the clients' sessions", Args: cobra.NoArgs,
 		Long: `Lists the sessions of the proxies, idle ones last. A session is in the state login, running,
 waiting (for a switch, a server or the pool), transaction (idle within one) or idle. If a
-proxy does not answer, the command names it and exits with 5.`,
+proxy does not answer, the command names it and exits with 5. While sessions wait for a lock,
+the state says for whom, and a second table shows the holders, also those that use no proxy.`,
 		Example: "  zeroctl proxy sessions --active --longer-than 5s",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list, silent, err := SessionsOf(cmd.Context(), a.Conn.Reader(), choice, match)
 			if err != nil {
 				return err
 			}
+			locks := locksOf(cmd.Context(), a, match.HostGroup)
 			list = slices.DeleteFunc(list, func(s Session) bool {
-				return active && s.State == "idle" || pinned && s.Pinned == "" || s.ForMS >= 0 && s.ForMS < longer.Milliseconds()
+				harmless := s.State == "idle" && view.SessionLock(locks.Holders, s.ClientSession) == ""
+				return active && harmless || pinned && s.Pinned == "" || s.ForMS >= 0 && s.ForMS < longer.Milliseconds()
 			})
-			return a.Printer.Answer(printer.Output{
-				JSON: map[string]any{"sessions": list, "unanswered": silent}, Text: func(t *text.Writer) { sessionTable(t, list, full) }, Err: incomplete(silent),
-			})
+			answer := map[string]any{"sessions": list, "unanswered": silent}
+			if len(locks.Holders) > 0 {
+				answer["locks"] = locks
+			}
+			return a.Printer.Answer(printer.Output{JSON: answer, Err: incomplete(silent), Text: func(t *text.Writer) {
+				sessionTable(t, list, locks.Holders, full)
+				lockTable(t, locks)
+			}})
 		},
 	}
 	choice.declare(cmd)
@@ -100,7 +108,7 @@ func SessionsOf(ctx context.Context, fr connection.Reader, choice Choice, match 
 	return list, silent, err
 }
 
-func sessionTable(t *text.Writer, list []Session, full bool) {
+func sessionTable(t *text.Writer, list []Session, holders []api.LockHolder, full bool) {
 	rows := make([][]any, len(list))
 	for i, s := range list {
 		var since, server string
@@ -110,7 +118,11 @@ func sessionTable(t *text.Writer, list []Session, full bool) {
 		if s.Server != "" {
 			server = fmt.Sprintf("%s #%d", s.Server, s.Thread)
 		}
-		rows[i] = []any{s.ID, s.Proxy, s.User, s.Client, s.Database, s.State, since, server, s.Pinned, shortened(s.Statement, full)}
+		state := text.Cell{Text: s.State}
+		if lock := view.SessionLock(holders, s.ClientSession); lock != "" {
+			state = text.Cell{Text: s.State + ", " + lock, Style: text.Bad}
+		}
+		rows[i] = []any{s.ID, s.Proxy, s.User, s.Client, s.Database, state, since, server, s.Pinned, shortened(s.Statement, full)}
 	}
 	t.Table([]string{"ID", "PROXY", "USER", "CLIENT", "DATABASE", "STATE", "FOR", "SERVER", "PINNED", "STATEMENT"}, rows)
 }

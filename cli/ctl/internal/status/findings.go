@@ -148,6 +148,6 @@ func remedyText(t *text.Writer, indent string, f api.Finding) {
 			t.Line("%s    # %s", indent, place)
 			where = place
 		}
-		t.Line("%s    %s", indent, line)
+		t.Command(indent + "    " + line)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/naming"
 )
 
 // manyGroups is the number of host groups above which status lists no servers without --all.
@@ -96,6 +97,7 @@ func readStatus(ctx context.Context, a *app.App, group string) (*statusAnswer, e
 	defer a.Printer.Progress("asking the keepers")()
 	var cluster api.ClusterViewAnswer
 	problem := a.Conn.ReadOrFailFast(ctx, api.ClusterView, &cluster)
+	a.Printer.KnowNames(naming.New(cluster.Agents, cluster.Groups))
 	members, err := a.Conn.Reader().AskMembers(ctx, cluster.Members)
 	if err != nil {
 		return nil, err

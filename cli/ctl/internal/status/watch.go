@@ -83,7 +83,7 @@ func showFrame(a *app.App, s *statusAnswer, all, redraw bool) error {
 	}
 	var head, tables bytes.Buffer
 	color := a.Streams.Color(a.Streams.OutTTY)
-	above, below := text.NewWriter(&head, color), text.NewWriter(&tables, color)
+	above, below := a.Printer.Writer(&head, color), a.Printer.Writer(&tables, color)
 	above.Marked(text.Weak, "%s UTC", a.Now().UTC().Format(time.DateTime))
 	statusHead(above, s, all)
 	statusTables(below, s, all)

@@ -271,7 +271,7 @@ func showSteps(a *app.App, record *api.Switch, shown int) (int, error) {
 		}
 		out, color = a.Streams.Err, a.Streams.Color(true)
 	}
-	t := text.NewWriter(out, color)
+	t := a.Printer.Writer(out, color)
 	if shown == 0 {
 		t.Line("switch %s of %s: %s → %s", record.ID, record.HostGroup, place(record.FromIndex, record.From), destination(record))
 	}

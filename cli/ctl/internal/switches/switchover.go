@@ -14,7 +14,6 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
-	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -108,7 +107,7 @@ func chooseSuccessor(ctx context.Context, a *app.App, request *api.SwitchStartRe
 		return nil, err
 	}
 	for _, objection := range choice.PassedOver {
-		fmt.Fprintln(a.Streams.Err, text.Printable("passed over "+printer.PlainWords(objection), false))
+		fmt.Fprintln(a.Streams.Err, a.Printer.Line("passed over "+printer.PlainWords(objection)))
 	}
 	request.ToIndex = choice.DryRun.ToIndex
 	return choice.DryRun, nil

@@ -86,12 +86,12 @@ func choiceText(t *text.Writer, s *api.Switch) {
 	}
 }
 
-// place is an index with its address.
+// place is a server's address, or its index if the record has none.
 func place(index int, address string) string {
 	if address == "" {
 		return fmt.Sprintf("index %d", index)
 	}
-	return fmt.Sprintf("%d (%s)", index, address)
+	return address
 }
 
 // switchText shows a switch record, summary first.

@@ -52,7 +52,7 @@ func Follow(ctx context.Context, a *app.App, task *api.Task) error {
 		defer fmt.Fprint(a.Streams.Err, erase)
 	}
 	for phase, heard := "", time.Now(); task.State == api.TaskRunning; {
-		switch line := text.Printable(ProgressText(*task), false); {
+		switch line := a.Printer.Line(ProgressText(*task)); {
 		case a.Streams.ErrTTY:
 			fmt.Fprint(a.Streams.Err, erase, line)
 		case task.Phase != phase && a.Printer.Format != printer.JSON:

@@ -33,13 +33,16 @@ type Cell struct {
 
 // Writer writes lines, fields and aligned tables. It escapes external strings, so they cannot control the terminal.
 type Writer struct {
+	// Named puts the servers' names into a text. Raw text and a column with the header ADDRESS do not pass through it.
+	Named func(string) string
+
 	w     *bufio.Writer
 	color bool
 }
 
 // NewWriter returns a Writer, which shows styles only with color.
 func NewWriter(w io.Writer, color bool) *Writer {
-	return &Writer{w: bufio.NewWriter(w), color: color}
+	return &Writer{w: bufio.NewWriter(w), color: color, Named: func(s string) string { return s }}
 }
 
 // Flush writes what is buffered, and returns the first write error.
@@ -47,16 +50,19 @@ func (t *Writer) Flush() error { return t.w.Flush() }
 
 // Line writes one line.
 func (t *Writer) Line(format string, args ...any) {
-	t.w.WriteString(Printable(fmt.Sprintf(format, args...), false) + "\n")
+	t.w.WriteString(Printable(t.Named(fmt.Sprintf(format, args...)), false) + "\n")
 }
 
 // Marked writes one line in a style.
 func (t *Writer) Marked(s Style, format string, args ...any) {
-	t.w.WriteString(t.paint(Cell{Printable(fmt.Sprintf(format, args...), false), s}) + "\n")
+	t.w.WriteString(t.paint(Cell{Printable(t.Named(fmt.Sprintf(format, args...)), false), s}) + "\n")
 }
 
 // Raw writes multi-line text unchanged, except that it escapes control characters.
 func (t *Writer) Raw(s string) { t.w.WriteString(Printable(s, true)) }
+
+// Command writes one line that an operator may paste.
+func (t *Writer) Command(line string) { t.w.WriteString(Printable(line, false) + "\n") }
 
 // Title starts a part.
 func (t *Writer) Title(s string) { t.w.WriteString("\n" + s + "\n") }
@@ -72,7 +78,7 @@ func (t *Writer) Fields(pairs ...string) {
 	}
 	for i := 0; i+1 < len(pairs); i += 2 {
 		if pairs[i+1] != "" {
-			t.w.WriteString(Pad(pairs[i], width) + Gap + Printable(pairs[i+1], false) + "\n")
+			t.w.WriteString(Pad(pairs[i], width) + Gap + Printable(t.Named(pairs[i+1]), false) + "\n")
 		}
 	}
 }
@@ -89,6 +95,9 @@ func (t *Writer) Table(header []string, rows [][]any) {
 		cells[r] = make([]Cell, len(header))
 		for i := range header {
 			c := cellOf(row[i])
+			if header[i] != "ADDRESS" {
+				c.Text = Printable(t.Named(c.Text), false)
+			}
 			cells[r][i] = c
 			widths[i] = max(widths[i], utf8.RuneCountInString(c.Text))
 		}
