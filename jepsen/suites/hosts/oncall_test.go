@@ -25,6 +25,7 @@ var onCallScenes = []struct {
 	{"encrypted", (*year).encryptedLink},
 	{"relay", (*year).relayAdded},
 	{"zabbix", (*year).reloadInZabbix},
+	{"announced", (*year).announcedWork},
 	{"alone", (*year).withoutReplicas},
 	{"disks", (*year).disks},
 }

@@ -21,7 +21,9 @@ func (y *year) stopsCleanly(what, host string, allowed cost, event func()) {
 	if y.primary() == host {
 		want = 1
 	}
-	if switches := y.during(what, allowed, event); len(switches) != want || y.primary() == host {
+	var switches []api.Switch
+	y.quietly(what, y.other(host), func() { switches = y.during(what, allowed, event) })
+	if len(switches) != want || y.primary() == host {
 		y.Errorf("%s: the primary is on %s after %d switches, want %d: %+v", what, y.primary(), len(switches), want, switches)
 	}
 }
@@ -84,7 +86,7 @@ func (y *year) upgrade() {
 	const next = sharedMount + "/zero_next.deb"
 	y.on(y.at(), `dpkg-deb --raw-extract zero_*.deb next; sed -i '/^Version:/s/$/+next/' next/DEBIAN/control
 		dpkg-deb -Znone --build next `+next+`; rm -r next`)
-	y.upgradeTo(next)
+	y.quietly("an upgrade of zero", y.at(), func() { y.upgradeTo(next) })
 }
 
 // upgradeTo installs a package under load, and restarts the daemons in the order of docs/operate/upgrades.md.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 func TestOwnWrites(t *testing.T) {
@@ -20,5 +21,15 @@ func TestOwnWrites(t *testing.T) {
 		if got := ownWrites(primary, replica); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
+	}
+}
+
+func TestNoAdviceToRebuildDuringAClone(t *testing.T) {
+	var out report
+	clone := finding.Zeroctl("clone", "start")
+	out.add(finding.ErrantTransactions.About("a", "").With(clone), finding.ErrantTransactions.About("b", "").With(clone), finding.RebuildRunning.About("a", ""))
+	out.leaveToClones(nil)
+	if cloned, other := out.list[0], out.list[1]; len(cloned.Commands) != 0 || len(other.Commands) != 1 || cloned.Remedy == other.Remedy {
+		t.Errorf("%+v", out.list)
 	}
 }
