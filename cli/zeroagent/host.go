@@ -38,6 +38,7 @@ func (h *host) open(ctx context.Context, o *options) error {
 	}
 	h.rehearse(o, clones)
 	h.openRotation(o.rotate)
+	agent.ServeDiagnosis(h.agent, h.db)
 	agent.ServeAccounts(h.agent, h.db, o.dbaAccount())
 	agent.ServePasswords(h.agent, h.db, o.dbaAccount(), o.ownPasswords())
 	if err := h.openPeers(ctx, o); err != nil {

@@ -34,7 +34,9 @@ var errNotEnrolled = errors.New("the empty server starts once its agent has enro
 func (s *supervisor) keepServer(ctx context.Context, orders <-chan order) error {
 	var upgrades sync.WaitGroup
 	defer upgrades.Wait()
+	defer s.watching.Wait()
 	defer s.stopServer(ctx)
+	s.recordLostContainer(ctx)
 	var (
 		ended  <-chan struct{} // nil while no server runs
 		due    = time.After(0) // nil while it runs, and after an order to stop
@@ -116,7 +118,7 @@ func (s *supervisor) startServer(ctx context.Context) (*child, error) {
 	if err := errors.Join(s.writeOptions(), removeSocket(s.Volume.socket())); err != nil {
 		return nil, err
 	}
-	server, err := s.children.start(s.Server.command(s.Server.path, s.Volume.serverOptions(), s.resetOptions()...)...)
+	server, err := s.startWatched(ctx, s.Server.command(s.Server.path, s.Volume.serverOptions(), s.resetOptions()...))
 	if err != nil {
 		return nil, fmt.Errorf("start the server: %w", err)
 	}

@@ -37,6 +37,7 @@ type supervisor struct {
 	children *reaper
 	record   record                // used only by keepServer, once that runs
 	server   atomic.Pointer[child] // the last one started
+	watching sync.WaitGroup        // its output and its end
 }
 
 // Run keeps the agent and the server running until ctx ends, or until the agent cannot run.

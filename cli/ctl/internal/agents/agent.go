@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +22,7 @@ import (
 
 // Command is "zeroctl agent".
 func Command(a *app.App) *cobra.Command {
-	return command.Parent("agent", "The agents, one per database", listCommand(a), loadCommand(a), binlogCommand(a))
+	return command.Parent("agent", "The agents, one per database", listCommand(a), loadCommand(a), logCommand(a), binlogCommand(a))
 }
 
 func listCommand(a *app.App) *cobra.Command {
@@ -38,11 +39,17 @@ func listCommand(a *app.App) *cobra.Command {
 }
 
 func loadCommand(a *app.App) *cobra.Command {
+	var since, until time.Time
 	cmd := &cobra.Command{
-		Use: "load SERVER", Short: "Show the load of a database's host", Args: cobra.ExactArgs(1),
-		Long:    "Asks the agent of a server for the current load of its host.",
-		Example: "  zeroctl agent load db2",
+		Use: "load SERVER", Short: "Show the load of a database's host, now or over the last 14 days", Args: cobra.ExactArgs(1),
+		Long: `Asks the agent of a server for the current load of its host. With --since it draws the
+server's lag, load, connections and disks, and its group's queries, as the keepers have stored
+them. Each column has the highest value of its time, and a dot is unknown.`,
+		Example: "  zeroctl agent load db2\n  zeroctl agent load db2 --since 12h",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if !since.IsZero() || !until.IsZero() {
+				return showTrends(cmd.Context(), a, args[0], since, until)
+			}
 			if err := lookup.ServerAddress(cmd.Context(), a, "", &args[0]); err != nil {
 				return err
 			}
@@ -56,6 +63,8 @@ func loadCommand(a *app.App) *cobra.Command {
 			return a.Printer.Answer(printer.Output{JSON: load, Text: func(t *text.Writer) { hostText(t, args[0], &load) }})
 		},
 	}
+	cmd.Flags().Func("since", "draw the figures from this `time` on, or from this long ago", command.TimeSetter(a, &since))
+	cmd.Flags().Func("until", "end `time`; written like --since", command.TimeSetter(a, &until))
 	complete.Arg(a, cmd, lookup.AgentAddresses)
 	return cmd
 }

@@ -220,6 +220,8 @@ func (c *collector) daemons(ctx context.Context, cluster api.ClusterViewAnswer, 
 	for _, agent := range cluster.Agents {
 		if dir := "agents/" + fileName(agent.Address); relay(dir, api.RoleAgent, agent.Address, agent.Connected) {
 			c.save(ctx, dir+"/replication.json", api.AgentStateFetch, api.AgentRef{Address: agent.Address})
+			c.save(ctx, dir+"/variables.json", api.ServerVariables, api.AgentRef{Address: agent.Address})
+			c.errorLogs(ctx, dir, agent.Address)
 		}
 	}
 	for _, n := range cluster.Nodes {

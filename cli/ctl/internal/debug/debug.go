@@ -38,9 +38,10 @@ func bundleCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "bundle [FILE]", Short: "Collect what a bug report needs in one archive", Args: cobra.MaximumNArgs(1),
 		Long: `Writes a .tar.gz with the status, configurations, groups, switch records, recent events and
-each server's replication state. Each daemon adds its version, metrics, goroutines and
-recent log lines. The archive has no key-value entry and no password, and of a URL only the host.
-Names and addresses stay, so read the archive before you publish it.
+each server's replication state, variables, error log and crashes. Each daemon adds its version,
+metrics, goroutines and recent log lines.
+The archive has no key-value entry and no password, and of a URL only the host.
+Names and addresses stay, and an error log can quote rows, so read the archive before you publish it.
 
 Without a leader the archive has what each keeper knows, but proxies and agents are out of
 reach; --http then adds their metrics. missing.txt lists what could not be collected. The

@@ -29,7 +29,9 @@ var (
 	argumentPattern = regexp.MustCompile(`((?:^|[\s"']|\\n)(?:-p|sshpass -p |(?:-u ?|--user[ =])(?:\\?["'])?[^\s:"]+:|--(?:password|token|secret) ))` +
 		`(\\"[^"]*"|"[^"]*"|'[^']*'|[^\s"]+)`)
 	// statementPattern finds where a server's error begins to quote a statement or a row.
-	statementPattern = regexp.MustCompile(`(?i)(Query: |Duplicate entry |IDENTIFIED (?:BY|VIA|WITH) |PASSWORD ?\().*`)
+	statementPattern = regexp.MustCompile(`(?i)(Query: |Duplicate entry |IDENTIFIED (?:BY|VIA|WITH) |PASSWORD ?\(|password is generated ).*`)
+	// crashedStatement finds the statement in a server's report of a fatal signal, which can have several lines.
+	crashedStatement = regexp.MustCompile(`(?s)(Query \(\w+\): ).*?(\nConnection ID \(|\nOptimizer switch: |$)`)
 )
 
 // redactor removes secrets from what goes into a debug bundle. Daemons log none themselves, but hooks, servers and operators

@@ -44,14 +44,16 @@ type eventReader struct {
 func Command(a *app.App) *cobra.Command {
 	e := &eventReader{App: a}
 	cmd := &cobra.Command{
-		Use: "events", Short: "Show who changed what, from where, when, and with which outcome", Args: cobra.NoArgs,
+		Use: "events", Short: "Show what happened: changes and who made them, findings and crashes", Args: cobra.NoArgs,
 		Long: `Prints the keepers' audit log, oldest first. The table shows the last 50 events unless a
 flag gives a range. A name with "?" is only claimed: no certificate has proved it.
+Below a crash, an operator also sees the last lines of the server's error log.
 
 With -o json each line is one event, from the start of the log, and errors go to stderr.
 A line of the kind "dropped" says that the log's bound has removed events of the range.
 --follow goes on until it is interrupted, and outlasts a change of leader or an outage.`,
 		Example: `  zeroctl events
+  zeroctl events --since 12h --kind finding,crash
   zeroctl events --by anna --since 24h
   zeroctl events --subject hostGroup=orders --kind change
   zeroctl events -o json --follow --cursor-file events.cursor >> events.log`,
@@ -75,7 +77,7 @@ A line of the kind "dropped" says that the log's bound has removed events of the
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&e.request.By, "by", "", "only events of this `name` or role; zero: the keepers' own decisions")
-	flags.StringSliceVar(&e.request.Kinds, "kind", nil, "only these `kinds`: change, routine, refusal, sections")
+	flags.StringSliceVar(&e.request.Kinds, "kind", nil, "only these `kinds`: change, finding, crash, routine, refusal, sections")
 	flags.StringVar(&e.request.Request, "request", "", "only this `request`, such as SwitchStart")
 	flags.StringVar(&e.request.Subject, "subject", "", "only subjects that contain this `text`")
 	flags.StringVar(&e.request.Outcome, "outcome", "", "only this `outcome`, such as refused")
@@ -125,7 +127,7 @@ func (e *eventReader) run(ctx context.Context) error {
 		case !page.Started:
 			return exit.Failedf(api.Conflict, "the keepers record no events yet, so that they can still go back to an older program: `zeroctl events start` starts the log")
 		default:
-			if err := e.show(page); err != nil {
+			if err := e.show(ctx, page); err != nil {
 				return fmt.Errorf("write the events: %w", err)
 			}
 			if err := e.saveCursor(page.Cursor); err != nil {

@@ -2,6 +2,7 @@ package events
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"unicode"
@@ -16,7 +17,7 @@ import (
 const eventColumns = "%-8s  %-23s  %-24s  %-21s  %-18s  %-11s  %s"
 
 // show prints one page, and first what the bound has removed before it.
-func (e *eventReader) show(page api.EventListAnswer) error {
+func (e *eventReader) show(ctx context.Context, page api.EventListAnswer) error {
 	lost := ""
 	if len(page.Dropped) > 0 {
 		lost = "the log's bound has dropped older events of this range, of the kinds: " + strings.Join(page.Dropped, ", ")
@@ -32,6 +33,7 @@ func (e *eventReader) show(page api.EventListAnswer) error {
 	if lost != "" {
 		t.Marked(text.Bad, "%s", lost)
 	}
+	asked := crashLogs{}
 	for _, event := range page.Events {
 		if !e.headed {
 			t.Marked(text.Weak, eventColumns, "CURSOR", "TIME", "BY", "FROM", "REQUEST", "OUTCOME", "SUBJECT")
@@ -39,6 +41,9 @@ func (e *eventReader) show(page api.EventListAnswer) error {
 		}
 		line := fmt.Sprintf(eventColumns, event.Cursor, text.Clock(event.Time), eventBy(event), word(event.From), word(event.Request), word(event.Outcome), eventAbout(event))
 		t.Line("%s", strings.TrimRight(line, " "))
+		if event.Kind == api.EventCrash {
+			e.showCrashLog(ctx, t, event, asked)
+		}
 	}
 	return t.Flush()
 }
