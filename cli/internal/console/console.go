@@ -34,7 +34,6 @@ type Console struct {
 	handler   http.Handler
 	observer  *observer
 	cache     *cache
-	samples   *samples
 	counter   *counter
 	archives  *archives
 	sessions  *sessions
@@ -50,10 +49,10 @@ func New(cfg Config) *Console {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	c := &Console{cfg: cfg, cache: newCache(cfg.Now), samples: newSamples(), sessions: newSessions(cfg.Logins, cfg.Left, cfg.Now), runs: newRuns()}
-	c.observer = newObserver(cfg, c.samples)
+	c := &Console{cfg: cfg, cache: newCache(cfg.Now), sessions: newSessions(cfg.Logins, cfg.Left, cfg.Now), runs: newRuns()}
+	c.observer = newObserver(cfg)
 	c.templates = newTemplates(c.observer.names)
-	c.counter = newCounter(cfg, c.observer, c.samples)
+	c.counter = newCounter(cfg, c.observer)
 	c.archives = newArchives(cfg, c.observer)
 	c.handler = c.guard(c.mux())
 	return c

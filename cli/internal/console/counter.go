@@ -51,19 +51,18 @@ type count struct {
 	err     error
 }
 
-// counter reads the proxies' counts of statements, for the charts and the page of queries.
+// counter reads the proxies' counts of statements, for the groups' current rates and the page of queries.
 type counter struct {
 	cfg      Config
 	observer *observer
-	samples  *samples
 	demand   demand
 
 	mu   sync.Mutex
 	last count
 }
 
-func newCounter(cfg Config, o *observer, s *samples) *counter {
-	return &counter{cfg: cfg, observer: o, samples: s, demand: demand{wakeup: newWakeup(), now: cfg.Now}}
+func newCounter(cfg Config, o *observer) *counter {
+	return &counter{cfg: cfg, observer: o, demand: demand{wakeup: newWakeup(), now: cfg.Now}}
 }
 
 func (c *counter) run(ctx context.Context) {
@@ -94,9 +93,6 @@ func (c *counter) read(ctx context.Context, previous time.Time) time.Time {
 			sum := n.byGroup[d.HostGroup]
 			sum.Calls, sum.Errors = sum.Calls+d.Calls, sum.Errors+d.Errors
 			n.byGroup[d.HostGroup] = sum
-		}
-		if n.window < 2*countIdle { // a mean over an outage would hide it
-			c.samples.addCounts(previous, n.at, n.byGroup)
 		}
 	}
 	c.mu.Lock()

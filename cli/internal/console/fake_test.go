@@ -133,6 +133,7 @@ func (f *fake) reply(name string, in, out any) error {
 
 // question has the members of all requests.
 type question struct {
+	Seconds                                  int64
 	Name, HostGroup, ConfigID, Kind, Address string
 	ID                                       any
 	ToIndex                                  int
@@ -179,6 +180,8 @@ func (f *fake) answer(name string, q question) (any, error) {
 		return api.ProxySessionsAnswer{Sessions: []api.ClientSession{clientSessions[0].ClientSession}}, nil
 	case api.TaskList:
 		return api.TaskListAnswer{Tasks: keep(tasksAt(f.now), func(t api.Task) bool { return q.Kind == "" || t.Kind == q.Kind })}, nil
+	case api.TrendsRead:
+		return trendsAt(f.now, q.Seconds, f.view.Groups[0]), nil
 	case api.HistoryRead:
 		return historyAt(f.now, q.Item), nil
 	}

@@ -40,7 +40,6 @@ type timedView struct {
 // observer keeps the newest of what the keepers have said.
 type observer struct {
 	cfg              Config
-	samples          *samples
 	viewNow, rollNow wakeup
 	started          time.Time
 
@@ -60,8 +59,8 @@ func (o *observer) names() names {
 	return o.named
 }
 
-func newObserver(cfg Config, s *samples) *observer {
-	return &observer{cfg: cfg, samples: s, viewNow: newWakeup(), rollNow: newWakeup(), started: cfg.Now()}
+func newObserver(cfg Config) *observer {
+	return &observer{cfg: cfg, viewNow: newWakeup(), rollNow: newWakeup(), started: cfg.Now()}
 }
 
 // follow reads the leader's view again and again.
@@ -92,7 +91,6 @@ func (o *observer) look(ctx context.Context) {
 		o.viewNow.signal() // the read has waited for an election, so its time is unknown
 		o.rollNow.signal()
 	}
-	o.samples.addView(asked, view)
 }
 
 // watch brings the next view forward when a primary moves. The views' own rhythm covers a watch that fails.

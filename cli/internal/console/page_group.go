@@ -105,17 +105,3 @@ func (r *request) readiness(g *api.Group, findings []api.Finding) Readiness {
 	}
 	return Readiness{Verdict: "works", Vetoes: g.Detail.Vetoes}
 }
-
-// Charts are a group's charts.
-type Charts struct {
-	Charts []Chart `json:"charts"`
-}
-
-func loadCharts(r *request) (Charts, error) {
-	g, err := r.group(r.query.Get("name"))
-	if err != nil {
-		return Charts{}, err
-	}
-	r.counter.demand.show()
-	return Charts{r.samples.charts(g.Name, r.cfg.Now(), r.observer.names())}, nil
-}

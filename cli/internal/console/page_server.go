@@ -62,14 +62,6 @@ func loadServer(r *request) (*ServerPage, error) {
 	return p, nil
 }
 
-func loadServerCharts(r *request) (Charts, error) {
-	g, at, err := r.server()
-	if err != nil {
-		return Charts{}, err
-	}
-	return Charts{r.samples.serverCharts(g.Name, g.Datasources[at].Address, r.cfg.Now())}, nil
-}
-
 // planHandsOff begins or ends a replica's server maintenance.
 func planHandsOff(r *request, params url.Values) (*plan, error) {
 	g, err := r.groupNow(params.Get("group"))

@@ -24,10 +24,6 @@ func TestServerPage(t *testing.T) {
 	b.get("server?address=db2").says("Lag 42 s", "time_zone", "list of tasks", "list of switches", "!server-down")
 	b.get("server?address=db3").says("db3 down", "server-down", "!Make it the primary", "!CPU")
 	b.get("server?address=10.1.1.3:3306").says("No agent has registered")
-	_, got := data[Charts](b.get("api/v1/server-charts?address=db3"))
-	if v := got.Charts[1].Series[0].Values; v[len(v)-1] != nil || valueOf(v[len(v)-2]) != 11 {
-		t.Errorf("the connections of a server that has just died: %v, then %v", valueOf(v[len(v)-2]), valueOf(v[len(v)-1]))
-	}
 }
 
 func TestServerMaintenance(t *testing.T) {

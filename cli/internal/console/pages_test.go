@@ -272,34 +272,6 @@ func BenchmarkFleetPage(b *testing.B) {
 	}
 }
 
-func TestCharts(t *testing.T) {
-	b := newBench(t, newFake(1))
-	b.with(func() { b.view.Groups[0].Held, b.view.Groups[0].Datasources[1].LagMS = 7, new(int64(2500)) })
-	b.pass(10 * time.Second) // the keepers were away
-	b.with(func() { b.move(2) })
-	b.tick()
-	_, got := data[Charts](b.get("api/v1/charts?name=orders"))
-	tail := func(s Series) (values []string) {
-		for _, v := range s.Values[len(s.Values)-2:] {
-			values = append(values, numeric(number)(v))
-		}
-		return values
-	}
-	lag, queries, held := got.Charts[0], got.Charts[1], got.Charts[2]
-	if have, want := slices.Concat(tail(lag.Series[1]), tail(queries.Series[0]), tail(held.Series[0])), []string{absent, "2.5", "874", "874", absent, "7"}; !slices.Equal(have, want) {
-		t.Errorf("the last values are %v, want %v", have, want)
-	}
-	if !slices.Equal(lag.Marks, []int64{b.now.Unix()}) {
-		t.Errorf("the switches are at %v", lag.Marks)
-	}
-	b.pass(chartSpan * time.Second)
-	b.tick()
-	_, got = data[Charts](b.get("api/v1/charts?name=orders"))
-	if values := got.Charts[2].Series[0].Values; len(values) != chartSpan || len(keep(values, func(v *float64) bool { return v != nil })) != 1 {
-		t.Errorf("old values have returned, or the chart has %d", len(values))
-	}
-}
-
 func TestOtherPages(t *testing.T) {
 	b := newBench(t, newFake(6))
 	b.get("switch?id=orders-2").says("No acknowledged write is missing", "37 ms at most", "pager switch/done ok")

@@ -61,10 +61,11 @@ var routes = []route{
 		params: []param{groupName}},
 	{name: "server", page: "server", section: "Fleet", summary: "One database server, with its maintenance, findings and history", loader: loads(loadServer),
 		params: []param{serverAddress}},
-	{name: "server-charts", summary: "A server's lag, connections and host load in the last 15 minutes", loader: loads(loadServerCharts),
-		params: []param{serverAddress}},
-	{name: "charts", summary: "A host group's lag, queries and held writes in the last 15 minutes", loader: loads(loadCharts),
-		params: []param{groupName}},
+	{name: "server-charts", summary: "A server's lag, connections, host load and disks: the highest value of each step", loader: loads(loadServerCharts),
+		params: []param{serverAddress, chartSpan}},
+	{name: "charts", summary: "A host group's lag, queries, held writes, connections, load and disks: the highest value of each step", loader: loads(loadCharts),
+		params: []param{groupName, chartSpan}},
+	{name: "log", page: "log", section: "Fleet", loader: loads(loadErrorLog), still: true, params: []param{serverAddress}},
 	{name: "move", page: "move", section: "Switches", summary: "The checks of a switch; it starts nothing", loader: loads(loadMove), still: true,
 		params: []param{
 			{"group", "the host group", true}, {"to", "address of the new primary; a failover can do without", false},
@@ -92,10 +93,10 @@ var routes = []route{
 		params: []param{{"name", "the host", true}, {"key", "the item; default: the first", false}, {"span", "1h (the default), 6h, 24h or 7d", false}}},
 	{name: "trust", page: "trust", section: "Trust", summary: "The mTLS mode, identities, join tokens and callers without a certificate", loader: loads(loadTrust),
 		params: []param{textFilter}},
-	{name: "events", page: "events", section: "Events", summary: "The audit log, newest first", loader: loads(loadEvents),
+	{name: "events", page: "events", section: "Events", summary: "Changes, findings and crashes, newest first", loader: loads(loadEvents),
 		params: []param{
 			{"subject", "only subjects that contain this text", false}, {"by", "only this name or role", false},
-			{"kind", "change, routine, refusal or sections; default: all", false}, {"last", "how many events, 1 to 1000; default: 100", false},
+			{"kind", "change, finding, crash, routine, refusal or sections; default: all", false}, {"last", "how many events, 1 to 1000; default: 100", false},
 		}},
 	{name: "act", page: "act", loader: loads(loadAction), still: true},
 }

@@ -33,8 +33,11 @@
     ctx.restore();
   }
 
+  // alone lists the values between two gaps, which no line would show.
+  const alone = values => values.flatMap((v, i) => v != null && values[i - 1] == null && values[i + 1] == null ? [i] : []);
+
   function create(element, chart) {
-    const unit = chart.unit === "s" ? " s" : "";
+    const unit = {"s": " s", "%": "%"}[chart.unit] ?? "";
     const axis = {stroke: colour("--muted"), font: `11px ${colour("--sans")()}`, ticks: {show: false}, grid: {stroke: colour("--line"), width: 1}};
     const item = chart.id === "item";
     return new uPlot({
@@ -47,17 +50,17 @@
       }}},
       axes: [
         {...axis, grid: {show: false}, size: 24, space: 80, values: (u, ticks, _, __, step) =>
-          ticks.map(t => step >= 86400 ? time(t).slice(5, 10) : time(t).slice(11, step < 60 ? 19 : 16))},
+          ticks.map(t => step >= 86400 || t % 86400 === 0 ? time(t).slice(5, 10) : time(t).slice(11, step < 60 ? 19 : 16))},
         {...axis, size: 48, values: (u, ticks) => ticks.map(v => ["held", "connections"].includes(chart.id) && v % 1 ? null : compact.format(v) + unit)},
       ],
       series: [
-        {value: (u, t) => t == null ? "" : time(t).slice(11, 19) + " UTC"},
+        {value: (u, t) => t == null ? "" : time(t).slice(5, 19).replace("T", " ") + " UTC"},
         ...chart.series.map((s, i) => ({
           label: s.label ?? s.name, stroke: colour(`--series-${i % 4 + 1}`), width: 1.6, dash: dashes[i % 4].map(d => d * devicePixelRatio),
-          points: {show: u => item && u.data[0].length < 30, size: 4},
-          // Without the pointer, the legend has the newest value of the last seconds.
+          points: {show: u => item && u.data[0].length < 30, size: 4, filter: (u, series, shown) => shown ? null : alone(u.data[series])},
+          // Without the pointer, the legend has the newest value of the last steps.
           value: (u, v, series, at) => {
-            if (at == null) v = u.data[series].slice(-6).findLast(n => n != null);
+            if (at == null) v = u.data[series].slice(item ? -6 : -3).findLast(n => n != null);
             return v == null ? "–" : exact(v) + unit;
           },
         })),
@@ -90,6 +93,8 @@
       // The page itself says when the console does not answer.
       const answer = await fetch(holder.dataset.charts, {signal: AbortSignal.timeout(10000)}).then(r => r.json()).catch(() => null);
       for (const chart of answer?.data?.charts ?? []) draw(holder.querySelector(`[data-chart="${chart.id}"]`), chart);
+      const note = document.querySelector("[data-charts-partial]"), why = answer?.data?.partial ?? answer?.error?.message;
+      if (note) note.textContent = why ? `Values may be missing: ${why}` : "";
     }
   }
 

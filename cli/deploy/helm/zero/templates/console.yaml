@@ -4,7 +4,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata: {{- include "zero.metadata" $own | nindent 2 }}
 spec:
-  {{- /* It keeps logins and charts in memory. */}}
+  {{- /* It keeps logins in memory. */}}
   replicas: 1
   selector:
     matchLabels: {{- include "zero.selector" $own | nindent 6 }}
