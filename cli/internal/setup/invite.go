@@ -140,7 +140,7 @@ func primaryServes(v view, g api.Group) error {
 }
 
 func ofHost(id api.Enrolment, name string) bool {
-	return id.Name == name && slices.Contains(allRoles, id.Role) || id.Role == api.RoleOperator && id.Name == operatorOf(name)
+	return id.Name == name && slices.Contains(allRoles, id.Role) || id.Role == api.RoleOperator && (id.Name == operatorOf(name) || id.Name == consoleOf(name))
 }
 
 // noteRemoval names the protections that the fleet loses with a host.

@@ -134,6 +134,7 @@ func (h *host) leaveSteps() (steps []step) {
 		}
 	}
 	stop := func(ctx context.Context, role string) error { return systemctl(ctx, "disable", "--now", program(role)) }
+	steps = h.stopConsoleSteps(d.Fleet)
 	add(d.Fleet && h.Server != nil && !d.Group, "remove server", "Remove the server from host group "+h.Group+", and wait until it acknowledges no write.",
 		func(ctx context.Context) error { return h.removeServer(ctx, reason) })
 	add(h.has(api.RoleProxy), "stop proxy", "Stop the proxy. Its clients must reconnect to another.", func(ctx context.Context) error {

@@ -55,6 +55,7 @@ type Options struct {
 	Relay          bool           `json:"relay,omitempty"`
 	Restored       bool           `json:"restored,omitempty"` // the server has a frozen group's restored data
 	WriteAlone     *bool          `json:"-"`                  // nil: the group keeps its value
+	Console        *int           `json:"-"`                  // its port; 0: none; nil: it stays as it is
 
 	// Only for the first host.
 	Hosts    int    `json:"hosts,omitempty"`    // that the printed line admits
@@ -85,6 +86,8 @@ type record struct {
 	Server *dbserver.Server `json:"server,omitempty"` // nil without an agent
 	Origin origin           `json:"origin,omitempty"`
 	Unit   string           `json:"unit,omitempty"` // the server's service
+
+	ConsolePort int `json:"consolePort,omitempty"` // 0: the host runs no console
 
 	Invitation api.TokenAnswer `json:"invitation,omitzero"`
 	Leaving    *departure      `json:"leaving,omitempty"`
@@ -135,7 +138,7 @@ func (r *record) resume(o Options) error {
 		}
 	}
 	r.takeLogin(o)
-	r.WriteAlone = o.WriteAlone
+	r.WriteAlone, r.Console = o.WriteAlone, o.Console
 	r.Relay = r.Relay || o.Relay
 	if o.Snapshot != "" && r.Snapshot == "" {
 		return refuse("--snapshot needs a host that is in no fleet: run `zeroctl leave` first")

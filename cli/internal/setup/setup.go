@@ -99,7 +99,11 @@ func (h *host) install(ctx context.Context, token *trust.Join) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), encrypt, relay, alone)); err != nil || h.DryRun {
+	console, err := h.consoleSteps()
+	if err != nil {
+		return Result{}, err
+	}
+	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), encrypt, relay, alone, console)); err != nil || h.DryRun {
 		return h.result, err
 	}
 	err = h.conclude(ctx)
@@ -168,6 +172,9 @@ func (h *host) conclude(ctx context.Context) (err error) {
 		}
 	}
 	h.offerAlone(v)
+	if err := h.tellOfConsole(); err != nil {
+		return err
+	}
 	if h.Invitation.Token == "" {
 		return nil
 	}

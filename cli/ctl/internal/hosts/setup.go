@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -49,6 +50,9 @@ hosts have joined and the applications use the proxies, --arm turns automatic fa
 	}, func(ctx context.Context, s setup.Session, _ []string) (setup.Result, error) {
 		if c.options.Hosts < 0 || c.options.Hosts > maxInvited {
 			return setup.Result{}, exit.Usagef("--hosts: want 0 to %d", maxInvited)
+		}
+		if arm && c.options.Console != nil {
+			return setup.Result{}, exit.Usagef("give --arm and --console in two calls")
 		}
 		if arm {
 			return s.Arm(ctx, c.options)
@@ -159,6 +163,15 @@ func (c *hostCommand) hostFlags(cmd *cobra.Command) {
 	f.BoolVar(&o.Relay, "relay", false, "give the proxy a port for services and tunnels, also on a host that is set up already")
 	f.StringVar(&o.Socket, "socket", "", "the server's unix socket, if it is not found")
 	f.BoolVar(&o.RestartPrimary, "restart-primary", false, "restart an adopted primary, for settings such as log_bin or TLS")
+	f.Func("console", "run the web console as a service on this `port`, with https and a login; =0 removes it", func(value string) error {
+		port, err := strconv.ParseUint(value, 10, 16)
+		if err != nil {
+			return errors.New("want a port from 1 to 65535, or 0")
+		}
+		o.Console = new(int(port))
+		return nil
+	})
+	f.Lookup("console").NoOptDefVal = "7400"
 	c.loginFlags(cmd)
 }
 
