@@ -28,6 +28,7 @@ var onCallScenes = []struct {
 	{"announced", (*year).announcedWork},
 	{"alone", (*year).withoutReplicas},
 	{"disks", (*year).disks},
+	{"passwords", (*year).ownPasswords},
 }
 
 func playOnCall(t *testing.T, mysql bool) {

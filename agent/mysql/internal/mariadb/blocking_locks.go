@@ -44,7 +44,7 @@ func (s *Server) reloaders(ctx context.Context, c *session, b core.Blockade) (us
 
 // lockStatements spells the modes as MySQL does. Of the backup lock's modes, those of a backup count as shared.
 var lockStatements = core.LockStatements{
-	Select:   "SET STATEMENT max_statement_time=2, sql_big_selects=1 FOR SELECT ",
+	Select: "SET STATEMENT max_statement_time=2, sql_big_selects=1 FOR SELECT ",
 	RowWaits: `DISTINCT requested_lock_id AS wanted, blocking_trx_id AS holder FROM information_schema.INNODB_LOCK_WAITS
 ORDER BY blocking_trx_id IN (SELECT trx_id FROM information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT')`,
 	Metadata: `THREAD_ID AS ID, LOCK_TYPE AS type, TABLE_SCHEMA AS db, TABLE_NAME AS name, 0 AS pending,

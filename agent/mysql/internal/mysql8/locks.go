@@ -67,7 +67,7 @@ func (t steps) Holders(ctx context.Context, c *core.Session, b core.Blockade) []
 }
 
 var lockStatements = core.LockStatements{
-	Select:   "SELECT /*+ MAX_EXECUTION_TIME(2000) SET_VAR(sql_big_selects=1) */ ",
+	Select: "SELECT /*+ MAX_EXECUTION_TIME(2000) SET_VAR(sql_big_selects=1) */ ",
 	RowWaits: `REQUESTING_ENGINE_LOCK_ID AS wanted, BLOCKING_ENGINE_TRANSACTION_ID AS holder FROM performance_schema.data_lock_waits
 ORDER BY BLOCKING_ENGINE_TRANSACTION_ID IN (SELECT trx_id FROM information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT')`,
 	Metadata: `t.PROCESSLIST_ID AS ID, l.OBJECT_TYPE AS type, l.OBJECT_SCHEMA AS db, l.OBJECT_NAME AS name, l.LOCK_TYPE AS mode,

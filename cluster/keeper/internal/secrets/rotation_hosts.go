@@ -46,7 +46,7 @@ func lifeOf(beat api.AgentHeartbeatRequest) string {
 	return fmt.Sprint(beat.Incarnation, " ", beat.Started, " ", beat.MySQL.Status)
 }
 
-// hosts lists who takes part in a step. A lost proxy does not, because it gets the password when it returns.
+// hosts lists who takes part in a step. A proxy that is away does not, because it gets the password when it returns.
 func (s *Store) hosts(state *fsm.State, r rotation) (hosts []host) {
 	cluster, groups := scope(state)
 	for _, g := range groups {
@@ -59,7 +59,7 @@ func (s *Store) hosts(state *fsm.State, r rotation) (hosts []host) {
 		return hosts
 	}
 	for _, p := range state.Proxies(cluster) {
-		if p.Status == fsm.StatusUp || s.proxies.HasProxy(p) && p.Status != fsm.StatusLost {
+		if p.Status == fsm.StatusUp || s.proxies.HasProxy(p) {
 			name := "proxy " + p.ID
 			hosts = append(hosts, host{name: name, queue: name, life: p.Incarnation, send: func(ctx context.Context) error { return s.orderProxy(ctx, state, r, p) }})
 		}

@@ -26,14 +26,16 @@ func must[T any](v T, err error) T {
 
 type rig struct {
 	*keepertest.Group
-	t     *testing.T
-	ca    *trust.Authority
-	ahead atomic.Int64 // of the keeper's clock
+	t      *testing.T
+	ca     *trust.Authority
+	holder *trust.Holder
+	ahead  atomic.Int64 // of the keeper's clock
 }
 
 func start(t *testing.T) *rig {
 	r := &rig{t: t, ca: must(trust.NewAuthority(""))}
-	r.Group = keepertest.StartTrusted(t, []*trust.Holder{must(r.ca.Issue(api.Identity{Role: api.RoleKeeper, Name: "k1"}))}, func(c *keeper.Config) {
+	r.holder = must(r.ca.Issue(api.Identity{Role: api.RoleKeeper, Name: "k1"}))
+	r.Group = keepertest.StartTrusted(t, []*trust.Holder{r.holder}, func(c *keeper.Config) {
 		c.Now = func() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
 	})
 	keepertest.Eventually(t, "trust begins", func() bool { return r.State().Trust() != nil })
