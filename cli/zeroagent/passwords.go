@@ -11,7 +11,7 @@ import (
 
 // rotated returns the passwords that replace those of a container's read-only files.
 func (o *options) rotated() (own, replication string) {
-	if o.data == "" {
+	if !supervise.InVolume(o.data, o.socket) { // elsewhere no login may wait for the disk of --data
 		return "", ""
 	}
 	// A fence must still try the reference. The agent's start and the next order report the error.

@@ -42,6 +42,12 @@ func ReadSecrets(dir string) (s Secrets, err error) {
 
 func (s Secrets) ref(name string) string { return "${file:" + filepath.Join(s.dir, name) + "}" }
 
+// InVolume reports, without I/O, whether an agent has the paths that a supervisor gives it.
+func InVolume(agentDir, socket string) bool {
+	v := Volume(filepath.Dir(agentDir))
+	return agentDir == v.agentDir() && socket == v.socket()
+}
+
 // passwords returns those with which the agent logs in. After a rotation the keepers correct the probe's, once the server runs.
 func (c Config) passwords() dbserver.Passwords {
 	p := c.Secrets.passwords

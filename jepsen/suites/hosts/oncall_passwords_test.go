@@ -57,6 +57,7 @@ func (y *year) rotates(event func()) {
 // restoresAfterRotation uses a backup that has the former passwords.
 func (y *year) restoresAfterRotation() {
 	y.green()
+	y.on(y.at(), "zeroctl backup drill orders")
 	drop := "DROP TABLE shop.rotated; SELECT @@last_gtid"
 	if y.serverName() == "mysql" {
 		drop = "SET @before = @@global.gtid_executed; DROP TABLE shop.rotated; SELECT GTID_SUBTRACT(@@global.gtid_executed, @before)"

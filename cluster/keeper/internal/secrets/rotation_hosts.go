@@ -83,6 +83,8 @@ func (s *Store) agent(state *fsm.State, r rotation, g *fsm.HostGroup, address st
 		h.obstacle = errTooOld
 	case !beat.Passwords.Source.Managed():
 		h.obstacle = errors.New("its password files are kept by hand: " + byHand)
+	case beat.Dead, h.down && beat.Passwords.Source == api.PasswordsBySupervisor: // the supervisor may be restoring the accounts
+		h.obstacle = errors.New("its server does not answer: see `zeroctl status`")
 	case g.OpenSwitch != "":
 		h.obstacle = fmt.Errorf("the switch %s runs", g.OpenSwitch)
 	case r.open():
