@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/lease"
+	"github.com/zerokeeper/zero/agent/internal/optionfiles"
 	"github.com/zerokeeper/zero/agent/internal/passwords"
 	"github.com/zerokeeper/zero/agent/internal/reconcile"
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
@@ -26,6 +27,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/internal/suspend"
 	"github.com/zerokeeper/zero/agent/internal/tasks"
+	"github.com/zerokeeper/zero/agent/internal/tuner"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -70,6 +72,8 @@ type Agent struct {
 	closedLog *shutdown.ClosedLog
 	aborted   *shutdown.AbortedStart
 	cutter    *binlogcut.Cutter
+	tuner     *tuner.Tuner // nil without ServeSettings
+	program   optionfiles.Program
 
 	contact    *keepers.Contact
 	locator    keepers.Locator

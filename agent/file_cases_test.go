@@ -228,6 +228,7 @@ var fileCases = map[*statefile.Row]fileCase{
 	},
 	statefile.Passwords:  withoutOwner(statefile.Passwords),
 	statefile.AdminLogin: withoutOwner(statefile.AdminLogin),
+	statefile.Settings:   withoutOwner(statefile.Settings),
 	statefile.BackupPolicy: {
 		damaged: func(r *rig) bool {
 			order, err := Files(r.dir).ReadBackupPolicy()

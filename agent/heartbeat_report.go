@@ -52,6 +52,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	beat.IgnoresSource = a.ignoring.Why(s) != ""
 	beat.KnowsApart, beat.KnowsRewind, beat.KnowsFlavor, beat.History = true, true, true, m.History()
 	beat.KnowsEdition = conf.NewestEdition
+	beat.Settings = a.tuner.Report()
 	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
 	if beat.Empty = now.Empty; beat.Empty { // R42
 		beat.Tasks.Rebuild, beat.Tasks.Unsaved, beat.Forgot = health.IsEmpty, false, true

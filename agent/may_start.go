@@ -22,6 +22,12 @@ const startAfter = clock.Default
 // MariaDB also truncates recently acknowledged transactions. So the start waits for the keepers' decision. Starting
 // earlier risks only a rebuild.
 func (a *Agent) MayStart(ctx context.Context) error {
+	err := a.mayStart(ctx)
+	a.tuner.Starting(ctx, err == nil)
+	return err
+}
+
+func (a *Agent) mayStart(ctx context.Context) error {
 	if a.server.Status().Clone.Suspended {
 		return nil // the clone starts the server
 	}

@@ -48,6 +48,9 @@ func (a *Agent) SetCloning(on bool) {
 // With check, Suspend first waits up to a minute until the server may stop. Only the recovery of an interrupted clone
 // omits the check.
 func (a *Agent) Suspend(ctx context.Context, id string, check bool) (resume func(), err error) {
+	if check {
+		a.tuner.Settle(ctx)
+	}
 	return a.suspender.Suspend(ctx, id, check)
 }
 
@@ -79,7 +82,7 @@ func (a *Agent) AdmitRewound(ctx context.Context) error {
 // A restart that the previous process left unfinished is done again, because its server may be down or still stopping.
 func (a *Agent) ServeRestarts(restart func(ctx context.Context, dataDir string) error) {
 	r := restarter.New(restarter.Config{
-		Address: a.db.Address(), Dir: a.cfg.DataDir, Restart: restart, Server: a.server, Suspender: a.suspender, Backups: a.backups,
+		Address: a.db.Address(), Dir: a.cfg.DataDir, Restart: a.restartServer, Server: a.server, Suspender: a.suspender, Backups: a.backups,
 		Reports: &a.reports, Hurry: a.contact.Hurry, Grants: a.contact.Grants, Log: a.log,
 	})
 	a.aborted.Restart = restart

@@ -38,6 +38,8 @@ type PublishConfig struct {
 	Sessions bool `level:"17"`
 	// Notify does the same for the list notify.
 	Notify bool `level:"20"`
+	// ServerSettings does the same for the section settings.
+	ServerSettings bool `level:"20"`
 }
 
 // GroupSpec is a host group as a configuration names it.

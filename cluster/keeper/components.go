@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/roster"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rotation"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/secrets"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/settings"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/verify"
 	"github.com/zerokeeper/zero/fsm"
@@ -43,6 +44,7 @@ type components struct {
 	roster    *roster.Registrar
 	secrets   *secrets.Store
 	backups   *backups.Policies
+	settings  *settings.Rollouts
 	listeners *listeners.Registry
 	locks     *locks.Holders
 	health    *health.Reporter
@@ -72,6 +74,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.secrets = secrets.New(env, f.Connections)
 	r.roster.ReadSecret = r.secrets.Read
 	r.backups = backups.New(env, r.secrets.Read)
+	r.settings = settings.New(env)
 	ofKeys := func(state *fsm.State) []api.Finding {
 		return append(r.rotation.Findings(state), r.secrets.Findings()...)
 	}
@@ -82,13 +85,14 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins, Locks: r.locks.Findings,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
 		Rewinds: r.rewinds, Policies: r.backups, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings, Verification: r.verify.View,
+		Settings: r.settings.Findings,
 	})
 	return r
 }
 
 // list returns the components, which answer requests and lead as features do.
 func (r components) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.backups, r.listeners, r.locks, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.backups, r.settings, r.listeners, r.locks, r.health}
 }
 
 // beginTerm makes the components forget what earlier terms heard and granted.

@@ -52,6 +52,8 @@ var requestSpecs = map[string]requestSpec{
 	api.CloneCancel:      {roles: operator, body: `{"address":"a:1"}`},
 	api.ServerRepair:     {roles: operator, body: `{"id":"i","address":"a:1","kind":"rebuilt"}`},
 	api.BackupCheck:      {roles: operator, body: `{"hostGroup":"g","storage":"/b"}`},
+	api.SettingsShow:     {roles: operator, body: `{"hostGroup":"g"}`},
+	api.SettingsTry:      {roles: operator, body: `{"hostGroup":"g"}`},
 	api.BackupCreate:     {roles: operator, body: `{"hostGroup":"g","address":"a:1"}`, optional: []string{"address"}},
 	api.TaskList:         {roles: operator, body: `{"kind":"clone"}`, optional: []string{"kind"}},
 	api.AdoptGTIDs:       {roles: []string{api.RoleAgent}, body: `{"gtids":"aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1"}`},

@@ -10,7 +10,7 @@ var requests = []row{
 	{topic: "Fleet", roles: readers | agent, plain: readers, reads: names{api.GroupList, api.ConfigShow}}, // an agent stores them with the snapshots
 	{topic: "Fleet", roles: readers, reads: names{
 		api.MemberList, api.ProxyList, api.AgentList, api.AgentLoad, api.AgentBinlog, api.AgentStateFetch, api.ConfigList,
-		api.SwitchList, api.SwitchShow, api.SwitchDryRun, api.TaskList, api.RestartPlan, api.RewindShow, api.VerifyShow,
+		api.SwitchList, api.SwitchShow, api.SwitchDryRun, api.TaskList, api.RestartPlan, api.RewindShow, api.VerifyShow, api.SettingsShow,
 	}},
 	{topic: "Fleet", roles: operator, reads: names{api.RewindPlan}, changes: names{
 		api.MemberRemove, api.LeaderTransfer, api.ProxyActivate, api.ProxyDrop, api.ConfigPush, api.ConfigRollback,
@@ -20,7 +20,7 @@ var requests = []row{
 		api.VerifyStart, api.VerifyCancel,
 	}},
 
-	{topic: "Fleet", roles: operator, changes: names{api.BackupCheck}},
+	{topic: "Fleet", roles: operator, changes: names{api.BackupCheck, api.SettingsTry}},
 
 	{topic: "Messages", roles: operator, needs: certificate, changes: names{api.NotifyTest}},
 	{topic: "Messages", roles: keeper, needs: certificate, reads: names{api.NotifyReach, api.OutageShow}, reports: names{api.OutageReport}},
@@ -115,7 +115,7 @@ var orders = []row{
 			api.RewindRestore, api.RewindArchive, api.RewindSwap, api.RewindCommit, api.RewindCancel,
 		},
 	},
-	{topic: "Orders to agents", roles: keeper, changes: names{api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups}},
+	{topic: "Orders to agents", roles: keeper, changes: names{api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups, api.FollowSettings, api.JudgeSettings}},
 	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange, api.SetPasswords, api.FindAdminLogin}},
 	{topic: "Orders to proxies", roles: keeper, needs: certificate, changes: names{api.SetProbePassword}},
 	{

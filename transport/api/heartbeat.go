@@ -244,6 +244,8 @@ type AgentHeartbeatRequest struct {
 
 	// Findings are what the agent found on its host. The keeper sets their subject, group and anchor.
 	Findings []Finding `json:"findings,omitempty"`
+	// Settings is nil if the agent is too old for its group's settings.
+	Settings *SettingsReport `json:"settings,omitempty"`
 	// Rehearsal is nil if the agent is too old to rehearse.
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`
 

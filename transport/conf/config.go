@@ -102,6 +102,8 @@ type HostGroup struct {
 	Pool bool
 	// Backup is zero without that section.
 	Backup api.BackupPolicy
+	// Settings are the servers' options, as package tuning names them. It is nil without that section.
+	Settings map[string]string
 
 	activeGiven, poolGiven bool
 }

@@ -73,6 +73,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 	}
 	readPool(m, &g)
 	g.Backup = readBackup(m, g.Name)
+	g.Settings = readSettings(m, g.Flavor)
 	if g.InitConn > g.MaxConn {
 		m.fail("init_conn", "is %d; must not be above max_conn %d", g.InitConn, g.MaxConn)
 	}

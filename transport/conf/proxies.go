@@ -13,7 +13,7 @@ import (
 )
 
 // keepersKeys are read only by keepers. Older proxies refuse them as unknown.
-var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ack", "failovers_per_hour", "notify", "observers", "verify_every", "write_alone"}
+var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ack", "failovers_per_hour", "notify", "observers", settingsKey, "verify_every", "write_alone"}
 
 // ForProxies returns a valid document in a form that older proxies accept: in the basic syntax, and without the keys
 // that only keepers read. Keys that only newer proxies know become comments, which [FromKeepers] restores.
@@ -21,8 +21,11 @@ var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ac
 // The document stays unchanged if the new text would mean anything else to a proxy.
 func ForProxies(content []byte) []byte {
 	p := &reader{opts: Options{Dev: true}, findings: &findings{}}
-	_, root := p.read(content)
+	parsed, root := p.read(content)
 	named := func(key string) bool {
+		if key == settingsKey {
+			return parsed != nil && parsed.HasSettings()
+		}
 		if key == "notify" {
 			return bytes.Contains(content, []byte(key)) && hasReceivers(content)
 		}
@@ -94,6 +97,7 @@ func proxiesView(content []byte) *Config {
 	for i := range c.HostGroups {
 		forget(&c.HostGroups[i].Switch)
 		c.HostGroups[i].Observers = nil
+		c.HostGroups[i].Settings = nil
 		c.HostGroups[i].Backup = api.BackupPolicy{}
 		c.HostGroups[i].Flavor = cmp.Or(c.HostGroups[i].Flavor, api.FlavorMariaDB)
 	}

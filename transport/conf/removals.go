@@ -19,6 +19,7 @@ func Removals(live, next *Config) []string {
 				lines = append(lines, fmt.Sprintf("removes the backup policy of host group %s: its agents stop backing up to %s", g.Name, g.Backup.Storage))
 			}
 			lines = append(lines, replacedSecrets(g, h)...)
+			lines = append(lines, removedSettings(g, h)...)
 			continue
 		}
 		effect := "the proxies stop serving it, and its primary becomes read-only"

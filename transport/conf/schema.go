@@ -133,6 +133,8 @@ var schema = []Key{
 	text("host_groups[].tls_authority", "none", "a certificate in base64", "Proxies encrypt their connections to the group's servers, verify them against this CA, and apply an account's REQUIRE SSL to its clients. zeroctl group encrypt writes it. tls_ca takes the place of this CA."),
 	section("host_groups[].switch", "the switch section", "Overrides of single keys of the switch section for this host group."),
 
+	section("host_groups[]."+settingsKey, "none", "Options of all servers of the host group, such as max_connections: 500. zeroctl group set checks and writes them."),
+
 	section(backupPath, "only the agents' flags count", "The backup policy of all agents of the host group. zeroctl backup enable checks and writes it."),
 	boolean(backupPath+".enabled", "true", "If false, the agents ignore the section, and zeroctl still finds the repository in it."),
 	text(backupPath+".storage", "required", "an absolute path, or s3://bucket/prefix", "The backup repository, shared by all hosts."),

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -22,11 +23,11 @@ const (
 
 // Check reports the option files of a running server.
 type Check struct {
-	Server interface{ Status() health.Status }
-	Alarms *health.Alarms
-	Log    hclog.Logger
+	Server  interface{ Status() health.Status }
+	Alarms  *health.Alarms
+	Log     hclog.Logger
+	Program *Program
 
-	builtIn builtIn
 	failing atomic.Bool // the last check had no result
 }
 
@@ -53,16 +54,16 @@ func (c *Check) look(ctx context.Context) (text string) {
 	}
 	bounded, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	program, options, err := nextStart(bounded, now.PID)
-	if refusesFiles(bounded, program, err) {
+	next, err := NextStart(bounded, now.PID)
+	if refusesFiles(bounded, next.Program, err) {
 		text = "my.cnf: the server would not start: " + err.Error()
 		c.Alarms.SetWarning(finding.OptionFilesUnsafe, text)
 		return text
 	}
 	if err == nil {
-		var known []string
-		known, err = c.builtIn.of(bounded, now.PID, program) // without them, the other checks still count
-		wrong := slices.Concat(misspelt(options, known, now.State.Flavor), judge(options, now.State.Parsed), unreachable(options, now.State.Address))
+		var wrong []string
+		wrong, err = c.fatal(bounded, next, now.State.Flavor) // without the program's word, the other checks still count
+		wrong = slices.Concat(wrong, judge(next.Options, now.State.Parsed), unreachable(next.Options, now.State.Address))
 		if len(wrong) > 0 {
 			text = "my.cnf: at its next start, the server would " + strings.Join(wrong, ", and ")
 		}
@@ -72,4 +73,17 @@ func (c *Check) look(ctx context.Context) (text string) {
 		c.Log.Warn("the server's option files cannot be checked", "error", err)
 	}
 	return text
+}
+
+// fatal says on which options a start would fail.
+func (c *Check) fatal(ctx context.Context, next Start, flavor mysql.Flavor) ([]string, error) {
+	plain, err := c.Program.Read(ctx, next.Program, nil)
+	if wrong := misspelt(next.Options, plain.names, flavor); err != nil || len(wrong) > 0 {
+		return wrong, err
+	}
+	refusal, err := c.Program.refusal(ctx, next.Program, flavor, next.Options)
+	if refusal == "" {
+		return nil, err
+	}
+	return []string{"fail (" + refusal + ")"}, nil
 }

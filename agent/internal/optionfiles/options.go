@@ -19,17 +19,25 @@ import (
 	"github.com/zerokeeper/zero/transport/series"
 )
 
-// nextStart returns a server's program, and the options that it would get now: those of its files, then those of its command line.
-func nextStart(ctx context.Context, pid int) (path string, options []string, err error) {
+// Start is how a server would start now.
+type Start struct {
+	Program string
+	Args    []string // of its command line
+	Options []string // those of its files, then Args
+}
+
+// NextStart returns the next start of the server with that process.
+func NextStart(ctx context.Context, pid int) (s Start, err error) {
 	proc := "/proc/" + strconv.Itoa(pid)
 	path, err1 := os.Readlink(proc + "/exe")
 	line, err2 := os.ReadFile(proc + "/cmdline")
 	if err := cmp.Or(err1, err2); err != nil {
-		return "", nil, fmt.Errorf("find the server's process: %w", err)
+		return s, fmt.Errorf("find the server's process: %w", err)
 	}
-	path = strings.TrimSuffix(path, " (deleted)") // an upgrade replaces the program
-	options, err = printDefaults(ctx, path, strings.Split(string(line), "\x00")[1:])
-	return path, options, err
+	s.Program = strings.TrimSuffix(path, " (deleted)") // an upgrade replaces the program
+	s.Args = strings.Split(string(line), "\x00")[1:]
+	s.Options, err = printDefaults(ctx, s.Program, s.Args)
+	return s, err
 }
 
 func printDefaults(ctx context.Context, path string, args []string) ([]string, error) {
@@ -62,6 +70,10 @@ func refusesFiles(ctx context.Context, path string, failure error) bool {
 
 // run returns what the server's program prints.
 func run(ctx context.Context, path string, args ...string) (string, error) {
+	return runWith(ctx, &child.Log{}, path, args)
+}
+
+func runWith(ctx context.Context, log *child.Log, path string, args []string) (string, error) {
 	program, err := os.Open(path)
 	if err != nil {
 		return "", err
@@ -78,7 +90,7 @@ func run(ctx context.Context, path string, args ...string) (string, error) {
 	var out strings.Builder // may hold a password
 	err = child.Command{
 		Name: filepath.Base(path), Path: "/proc/self/fd/3", Files: []*os.File{program}, Alias: path,
-		Args: args, Stdout: &out, Log: &child.Log{},
+		Args: args, Stdout: &out, Log: log,
 	}.Run(ctx)
 	return out.String(), err
 }

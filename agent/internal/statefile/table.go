@@ -142,6 +142,13 @@ var (
 	})
 )
 
+// Settings is the memory of package tuner.
+var Settings = declare(Row{
+	Name: "settings.json", Content: "the group's server settings, and those with which the server last started",
+	Storage: Synced, Failure: FailsOperation,
+	Damage: Discard, Consequence: "The keepers send the settings again.",
+})
+
 // Backups.
 var (
 	Binlogs = declare(Row{

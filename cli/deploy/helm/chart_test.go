@@ -171,7 +171,8 @@ func TestAnUpgradeRestartsOnlyWhatHasChanged(t *testing.T) {
 		"database.replicas=5,proxy.replicas=3,console.enabled=true,prometheus.rules=true":               "",
 		"backup.s3.url=s3://b,backup.s3.endpoint=https://s3.example.com,backup.s3.credentialsSecret=s3": "",
 		"database.config=max_connections=500":                                                           "StatefulSet db",
-		"keeper.imageTag=next":                                                                          "StatefulSet keeper",
+		"database.serverSettings.max_connections=500":                                                   "",
+		"keeper.imageTag=next": "StatefulSet keeper",
 	} {
 		after := render(t, filepath.Join(dir, "zero-99.0.0.tgz"), "--is-upgrade", "--set", values)
 		differs := func(name, path string) bool { return !reflect.DeepEqual(at(before[name], path), at(after[name], path)) }

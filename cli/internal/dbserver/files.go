@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/tuning"
 )
 
 // The files of TLS. They lie beside the option files, where AppArmor lets the server read, and which a clone does not replace.
@@ -31,6 +32,7 @@ type Server struct {
 	ServerID   string     `json:"serverId"`
 	Domain     string     `json:"domain,omitempty"` // the group's gtid_domain_id, on MariaDB
 	Protection Protection `json:"protection"`
+	Tuning     *Tuning    `json:"tuning,omitempty"` // only of a group's first server
 }
 
 // NewServerID draws an id that a group's history cannot contain, even at a former host's address.
@@ -58,9 +60,9 @@ func (s *Server) RecoveryFile() string {
 	return s.Found.pick(filepath.Join(filepath.Dir(s.Process.OptionDir), "zero.cnf"), "")
 }
 
-// Files lists all that WriteReplication and WriteManaged may write.
+// Files lists all that WriteReplication, WriteManaged and WriteTuning may write.
 func (s *Server) Files() []string {
-	files := []string{s.ReplicationFile(), s.ManagedFile(), s.CAFile(), s.file(certificateFile), s.file(keyFile)}
+	files := []string{s.ReplicationFile(), s.ManagedFile(), s.file(tuning.FileName), s.CAFile(), s.file(certificateFile), s.file(keyFile)}
 	if s.RecoveryFile() != "" {
 		files = append(files, s.RecoveryFile())
 	}

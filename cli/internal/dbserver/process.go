@@ -3,11 +3,12 @@ package dbserver
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/tuning"
 )
 
 // Process is the server's process on this host.
@@ -39,31 +40,6 @@ func FindProcess(f Facts) (p Process, err error) {
 	if _, err := fmt.Sscan(ids, &p.GID); err != nil {
 		return p, fmt.Errorf("read the group of process %d: %w", p.PID, err)
 	}
-	files := []string{"/etc/my.cnf", "/etc/mysql/my.cnf"}
-	for arg := range strings.SplitSeq(string(command), "\x00") {
-		if file, ok := strings.CutPrefix(arg, "--defaults-file="); ok {
-			files = []string{file}
-		}
-	}
-	p.OptionDir, err = lastIncluded(files)
+	p.OptionDir, err = tuning.OptionDir(strings.Split(string(command), "\x00"))
 	return p, err
-}
-
-// lastIncluded returns the last !includedir of the option files, because later settings win.
-func lastIncluded(files []string) (dir string, _ error) {
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return "", err
-		}
-		for line := range strings.Lines(string(text)) {
-			if rest, ok := strings.CutPrefix(strings.TrimSpace(line), "!includedir"); ok {
-				dir = filepath.Clean(strings.TrimSpace(rest))
-			}
-		}
-	}
-	if dir == "" {
-		return "", fmt.Errorf("%s names no directory for zero's option files: create one, and add `!includedir DIRECTORY` as the last line", strings.Join(files, " or "))
-	}
-	return dir, nil
 }

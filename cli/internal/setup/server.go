@@ -79,6 +79,9 @@ func (h *host) groupProtection(ctx context.Context, secrets groupSecrets) (_ dbs
 }
 
 func (h *host) writeOptions(ctx context.Context) error {
+	if err := h.takeTuning(ctx); err != nil {
+		return err
+	}
 	secrets, err := h.secrets(ctx)
 	if err != nil {
 		return err
@@ -212,11 +215,11 @@ func (h *host) groupStep() step {
 		}}
 	}
 	group := confedit.Group{Name: h.Group, Flavor: string(h.Server.Found.Flavor()), Servers: []string{address}}
-	edits := []confedit.Edit{confedit.AddGroup(group)}
+	edits := []confedit.Edit{confedit.AddGroup(group), h.giveTuning}
 	if h.Origin == adoptedPrimary {
 		edits = append(edits, automation(h.Group, false)...)
 	}
-	return step{name, "Create host group " + h.Group + ", with this server as its primary.", func(ctx context.Context) error {
+	return step{name, "Create host group " + h.Group + ", with this server as its primary, and with its tuning and SQL settings.", func(ctx context.Context) error {
 		v, err := h.fleet.view(ctx)
 		switch primary := v.group(h.Group).Primary; {
 		case err != nil || primary == address:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/tuning"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -112,8 +113,14 @@ func (s *supervisor) startServer(ctx context.Context) (*child, error) {
 	if err := s.prepareData(ctx); err != nil {
 		return nil, err
 	}
-	if exists(filepath.Join(s.Volume.dataDir(), mysql.EmptyMark)) && !s.Enrolled() {
-		return nil, errNotEnrolled
+	if exists(filepath.Join(s.Volume.dataDir(), mysql.EmptyMark)) {
+		if !s.Enrolled() {
+			return nil, errNotEnrolled
+		}
+		// The group's time_zone may need tables that only the clone brings. The agent judges the settings anew.
+		if err := os.RemoveAll(filepath.Join(s.Volume.groupOptions(), tuning.FileName)); err != nil {
+			return nil, err
+		}
 	}
 	if err := errors.Join(s.writeOptions(), removeSocket(s.Volume.socket())); err != nil {
 		return nil, err

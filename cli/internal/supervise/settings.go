@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/tuning"
 )
 
 const optionsHead = "# zeroagent supervise writes this file before each start of the server.\n"
@@ -48,7 +49,8 @@ func (c Config) AgentSettings(zeroagent string) (fixed, defaults map[string]stri
 	return fixed, defaults
 }
 
-// writeOptions writes the option files. Later lines win: defaults for a container, the operator's files, and then what zero needs.
+// writeOptions writes the option files. Later lines win: defaults for a container, the operator's files, what zero needs,
+// and the host group's settings, which the agent writes.
 func (s *supervisor) writeOptions() error {
 	v, server := s.Volume, s.managed(s.record.ServerID)
 	base := []string{
@@ -59,6 +61,13 @@ func (s *supervisor) writeOptions() error {
 	}
 	if s.Server.flavor() == mysql.MySQL {
 		base = append(base, "loose_mysqlx = 0")
+	}
+	if s.Memory > 0 {
+		pool, err := tuning.Resolve(string(s.Server.flavor()), tuning.BufferPool, tuning.Auto, s.Memory)
+		if err != nil {
+			return err
+		}
+		base = append(base, tuning.BufferPool+" = "+pool)
 	}
 	if exists(v.restoredOptions()) {
 		base = append(base, "!include "+v.restoredOptions())
@@ -79,7 +88,8 @@ func (s *supervisor) writeOptions() error {
 	}
 	err := errors.Join(
 		server.WriteReplication(issuer), server.WriteManaged(), writeLines(v.baseOptions(), base...),
-		writeLines(v.serverOptions(), "!include "+v.baseOptions(), "!include "+server.ReplicationFile(), "!include "+server.ManagedFile()),
+		writeLines(v.serverOptions(), "!include "+v.baseOptions(), "!include "+server.ReplicationFile(), "!include "+server.ManagedFile(),
+			"!includedir "+v.groupOptions()),
 		writeLines(v.clientOptions(), "[client]", "socket = "+v.socket(), "user = root", `password = "`+password+`"`))
 	if errors.Is(err, syscall.ENOSPC) && exists(v.recordFile()) { // an operator needs the running container to free space
 		s.Log.Error("the volume is full, so the server keeps its former option files", "error", err)

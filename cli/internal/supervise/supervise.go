@@ -22,6 +22,7 @@ type Config struct {
 	Secrets Secrets
 	Address string // of the server in its host group
 	Server  Program
+	Memory  int64 // bytes for the default size of the buffer pool; 0: the server's default
 
 	Agent    []string                    // the agent's command line
 	Alive    func(context.Context) error // asks the agent's /livez

@@ -30,6 +30,7 @@ func (v Volume) recordFile() string      { return v.path("volume.json") }
 func (v Volume) serverOptions() string   { return v.path("conf/my.cnf") }
 func (v Volume) baseOptions() string     { return v.path("conf/base.cnf") }
 func (v Volume) restoredOptions() string { return v.path("conf/restored.cnf") }
+func (v Volume) groupOptions() string    { return v.path("conf/group.d") }
 func (v Volume) clientOptions() string   { return v.path("client/my.cnf") }
 
 // record says whose data a volume holds. It is stored.
@@ -51,7 +52,7 @@ func (s *supervisor) openVolume() (io.Closer, error) {
 	if err := s.checkVolume(); err != nil {
 		return nil, err
 	}
-	for _, dir := range []string{"agent", "client", "conf/zero.d", "files", "run"} {
+	for _, dir := range []string{"agent", "client", "conf/zero.d", "conf/group.d", "files", "run"} {
 		if err := os.MkdirAll(s.Volume.path(dir), 0o700); err != nil {
 			return nil, refuse("%w: mount a volume there to which user %d may write", err, os.Geteuid())
 		}

@@ -230,6 +230,6 @@ and "zeroctl config rollback" brings the group back. Without a terminal, --yes i
 	}, &e.Flags)
 	YesFlag(remove, &e.Yes)
 	complete.Arg(a, remove, lookup.GroupNames)
-	parent.AddCommand(add, remove)
+	parent.AddCommand(add, remove, setCommand(a))
 	return parent
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/backups"
 	"github.com/zerokeeper/zero/cli/ctl/internal/command"
+	"github.com/zerokeeper/zero/cli/ctl/internal/configs"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
@@ -23,6 +24,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/switches"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/ctl/internal/users"
+	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/containers"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/cli/internal/setup"
@@ -39,7 +41,7 @@ const applyPause = 250 * time.Millisecond
 type applier struct {
 	a                  *app.App
 	dir                string
-	backup             []string
+	backup, settings   []string
 	limit              time.Duration
 	replay, onlyShrink bool
 
@@ -73,6 +75,7 @@ in --dir, unless you give --identity.`,
 	f.StringVar(&p.dir, "dir", "", "the `directory` of containers secrets")
 	f.StringSliceVar(&p.group.Servers, "servers", nil, "all servers of the group, as host:port; others are removed")
 	f.StringArrayVar(&p.backup, "backup", nil, "run backup enable with this `flag=value`; repeatable")
+	f.StringArrayVar(&p.settings, "set", nil, "run group set with this `name=value`, if it differs from the last run's; repeatable")
 	f.BoolVar(&p.replay, "replay", true, "turn replay on for the user; false leaves it as it is")
 	writeAloneFlag(cmd, &p.group.WriteAlone)
 	choiceFlag(cmd, &p.group.Encrypt, "encrypt", "use TLS between the proxies and the servers, as a new group does; =false turns that off")
@@ -93,7 +96,7 @@ func (p *applier) run(ctx context.Context) (err error) {
 	if !p.onlyShrink {
 		stages = []applyStage{
 			{p.group.Grow, applyPause}, {p.group.SetAlone, applyPause}, {p.group.SetEncryption, applyPause}, {p.group.Open, applyPause}, stages[0],
-			{p.addUser, 2 * time.Second}, {p.enableBackups, 10 * time.Second},
+			{p.setSettings, 2 * time.Second}, {p.addUser, 2 * time.Second}, {p.enableBackups, 10 * time.Second},
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.limit)
@@ -217,6 +220,22 @@ func (p *applier) switchover(ctx context.Context) error {
 	if err = switches.Start(ctx, p.quiet(), f, true, true); exit.Of(err) == exit.Failed {
 		return lastingError{err}
 	}
+	return err
+}
+
+// setSettings comes before the user, whose database takes the server's character set.
+func (p *applier) setSettings(ctx context.Context) error {
+	declared, err := configs.ParseSettings(p.settings)
+	if err != nil {
+		return err
+	}
+	e := &configs.Editor{App: p.quiet()}
+	e.Cluster = p.group.Cluster
+	err = e.ApplySettings(ctx, p.group.Name, setup.DeclaredReason, confedit.DeclareSettings(p.group.Name, declared), nil)
+	if err != nil || len(declared) == 0 {
+		return err
+	}
+	_, err = e.AwaitSettings(ctx, p.group.Name, nil, p.limit)
 	return err
 }
 

@@ -42,7 +42,10 @@ database:
   writeAlone: null
   # TLS between the proxies and the servers. With null, a new installation has it, and an upgrade changes nothing.
   encrypt: null
-  # Text of my.cnf, which begins in the section [mysqld].
+  # Settings of all servers, as for zeroctl group set, such as max_connections: 500. A change restarts no pod.
+  # Unless it is set, the buffer pool is sized by the memory of resources: the limit, or else the request.
+  serverSettings: {}
+  # Text of my.cnf for other options. It begins in the section [mysqld].
   config: ""
   storage:
     # A clone or a restore test needs room for a second copy of the data.

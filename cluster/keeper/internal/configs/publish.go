@@ -127,6 +127,7 @@ func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 		Sessions: e.parsed.HasSessionKeys(),
 		Notify:   e.parsed.Notify != nil,
 	}
+	p.ServerSettings = e.parsed.HasSettings()
 	version := conf.Version{}
 	if live := state.LiveConfig(p.Cluster); live != nil {
 		v, err := conf.ParseVersion(live.ConfigID)

@@ -53,6 +53,7 @@ var subjects = map[string]string{
 	api.ServerRepair:             "address kind",
 	api.AdoptGTIDs:               "gtids",
 	api.BackupCheck:              "hostGroup",
+	api.SettingsTry:              "hostGroup",
 	api.BackupCreate:             "hostGroup address",
 	api.RestartStart:             "address id allowLast",
 	api.RewindStart:              "hostGroup address",

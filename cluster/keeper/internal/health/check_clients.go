@@ -52,6 +52,7 @@ func (r *Reporter) checkFit(state *fsm.State, g *fsm.HostGroup, out *report) {
 			}
 			f := finding.ReplicaDiffers.About(address, "%s is not fit for clients, so no switchover goes to it: %s %s",
 				datasource(g, address), how, misfit)
+			f, differences = alignByGroup(f, g.Name, r.Presence.Agent(primary).Settings, r.Presence.Agent(address).Settings, differences)
 			out.add(align(f, address, differences))
 		}
 	}

@@ -62,6 +62,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkDelays(state, g, out)
 			r.checkArchive(g, out)
 			r.checkBackupPolicy(state, g, out)
+			r.checkSettings(state, g, out)
 			r.checkEncryption(g, out)
 			r.checkEvents(g, out)
 			r.checkRehearsals(state, g, out)

@@ -35,6 +35,7 @@ type Needs struct {
 	Rehearsal   Rehearsal
 	Rewinds     Rewinds
 	Policies    Policies
+	Settings    func(*fsm.State, *fsm.HostGroup) []api.Finding
 	Trust       Trust
 	Rotations   func(*fsm.State) []api.Finding // about keys and CAs
 	Locks       func() []api.Finding           // about queues behind locks

@@ -19,6 +19,9 @@ backoffLimit: {{ ternary 0 6 $shrink }}
           - --wait=4m
           {{- else }}
           - --replay={{ $.Values.application.replay }}
+          {{- range $setting, $value := $.Values.database.serverSettings }}
+          - {{ include "zero.literal" (printf "--set=%s=%s" $setting (ternary $value (toJson $value) (kindIs "string" $value))) }}
+          {{- end }}
           {{- if kindIs "bool" $.Values.database.encrypt }}
           - --encrypt={{ $.Values.database.encrypt }}
           {{- end }}

@@ -1,5 +1,7 @@
 {{- $name := include "zero.name" . }}{{ $values := .Values.database }}{{ $mysql := eq $values.flavor "mysql" -}}
 {{- $config := print "[mysqld]\n" (trim $values.config) "\n" -}}
+{{- $resources := $values.resources | default dict -}}
+{{- $memory := or (and ($resources.limits).memory "limits.memory") (and ($resources.requests).memory "requests.memory") -}}
 {{ include "zero.statefulSet" (list . "db" $values 3306) }}
   replicas: {{ int $values.replicas }}
   template:
@@ -25,6 +27,9 @@
             - /zero/bin/zeroagent
             - supervise
             - --mysql=$(ZERO_NAME).{{ $name }}-db:3306
+            {{- if $memory }}
+            - --memory=$(DB_MEMORY)
+            {{- end }}
             {{- with $values.settings }}{{ include "zero.flags" . | trim | nindent 12 }}{{ end }}
             - --
             - {{ ternary "mysqld" "mariadbd" $mysql }}
@@ -36,6 +41,9 @@
             - {name: ZERO_KEEPERS, value: {{ include "zero.keepers" . | quote }}}
             - {name: MYSQL_HOME, value: /var/lib/zero/client}
             - {name: HOME, value: /tmp}
+            {{- with $memory }}
+            - {name: DB_MEMORY, valueFrom: {resourceFieldRef: {resource: {{ . }}, divisor: "1"}}}
+            {{- end }}
             {{- with $values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - {name: mysql, containerPort: 3306}

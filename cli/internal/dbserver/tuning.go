@@ -1,0 +1,60 @@
+package dbserver
+
+import (
+	"context"
+	"maps"
+
+	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/tuning"
+)
+
+// Tuning is what a new host group takes over from its first server.
+type Tuning struct {
+	Values  map[string]string `json:"values"`
+	Memory  int64             `json:"memory"`  // bytes that the server may use
+	Ceiling int64             `json:"ceiling"` // for tuning.File
+}
+
+// ReadTuning reads the values that option files and SET GLOBAL have given the server. left says why a group cannot have some.
+func (s *Server) ReadTuning(ctx context.Context, a Admin) (t *Tuning, left []error, err error) {
+	flavor := string(s.Found.Flavor())
+	results, err := a.query(ctx, tuning.Query(flavor))
+	if err != nil {
+		return nil, nil, err
+	}
+	memory, err := tuning.Memory(s.Process.PID)
+	if err != nil {
+		return nil, nil, err
+	}
+	variables := tuning.VariablesOf(results[0])
+	t = &Tuning{Values: map[string]string{}, Memory: memory, Ceiling: variables.Ceiling(memory)}
+	for _, name := range tuning.Names(flavor) {
+		if !variables[name].Given {
+			continue
+		}
+		value := tuning.Short(name, variables[name].Value)
+		if _, err := tuning.Resolve(flavor, name, value, memory); err != nil {
+			left = append(left, err)
+		} else {
+			t.Values[name] = value
+		}
+	}
+	if s.Found.Empty() && !variables[tuning.BufferPool].Given {
+		t.Values[tuning.BufferPool] = tuning.Auto
+	}
+	return t, left, nil
+}
+
+// WriteTuning writes the group's option file as the agent will, so that the restart before the agent's start loses nothing.
+func (s *Server) WriteTuning() (err error) {
+	if s.Tuning == nil {
+		return nil
+	}
+	values := maps.Clone(s.Tuning.Values)
+	for name, value := range values {
+		if values[name], err = tuning.Resolve(string(s.Found.Flavor()), name, value, s.Tuning.Memory); err != nil {
+			return err
+		}
+	}
+	return durable.Write(s.file(tuning.FileName), tuning.File(values, s.Tuning.Ceiling), 0o644)
+}
