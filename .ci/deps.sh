@@ -32,6 +32,7 @@ readonly MORE=(
 	prometheus:promtool     # jepsen/suites/monitoring loads the alert rules
 	tzdata:/usr/share/zoneinfo/Asia/Tokyo # zeroagent supervise loads the zones
 	systemd:journalctl      # reads the journals of jepsen/suites/hosts
+	python3-aiosmtpd:/usr/lib/python3/dist-packages/aiosmtpd # takes the keepers' mail
 	# jepsen/suites/backups reads an archive without zero
 	age:age
 	zstd:zstd

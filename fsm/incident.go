@@ -1,12 +1,15 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // The bounds of the incidents and of their messages.
 const (
 	maxIncidents    = 1024
 	maxMessages     = 256 // a further one replaces the oldest
-	maxMessageBytes = 32 << 10
+	maxMessageBytes = 64 << 10
 	maxTold         = 1024
 )
 
@@ -23,6 +26,7 @@ type Incident struct {
 	Switch  uint64   // Number of the last failover that it covers
 	Flaps   bool     // it began soon after the last one with its key
 	Told    []string // receivers
+	Kinds   []string // of the findings that they know of
 }
 
 // Message waits until its receivers have taken it.
@@ -45,7 +49,7 @@ func (*RecordIncident) commandType() Type { return typeRecordIncident }
 
 func (c *RecordIncident) apply(t *txn) ([]byte, *Refusal) {
 	row := c.Incident
-	size := len(c.Content) + len(row.Key) + len(row.Group) + len(row.Subject) + len(row.Title)
+	size := len(c.Content) + len(row.Key) + len(row.Group) + len(row.Subject) + len(row.Title) + len(strings.Join(row.Kinds, " "))
 	switch {
 	case !validName(row.ID) || !validName(row.Told...) || !validName(c.To...):
 		return nil, refuse(CodeBadRequest, "an incident's id and its receivers have 1 to %d bytes each", maxName)

@@ -98,6 +98,7 @@ var layers = []layer{
 	ctlPackage("status", "groups", "keepers", "proxies", "tunnels"),
 	ctlPackage("debug", "status"),
 	ctlPackage("users", "configs"),
+	ctlPackage("receivers", "configs"),
 	ctlPackage("hosts", "backups", "configs", "switches", "users"),
 	ctlPackage("repairs", "groups", "hosts", "users"),
 	ctlPackage("vault", "configs", "users"),
@@ -164,6 +165,7 @@ var exclusive = map[string][]string{
 	"github.com/minio/minio-go":                    {"agent/backup", "jepsen"},
 	"github.com/spf13":                             {"cli"},
 	"filippo.io/age":                               {"agent/backup/crypt"},
+	"github.com/wneessen/go-mail":                  {components + "notify/receiver"},
 }
 
 // forTests are the modules that only tests, and jepsen, may import.

@@ -63,8 +63,11 @@ var ownSockets = map[string]string{
 	"transport/resolve":                   "the dialer of all the others",
 	"proxy/server_identity.go":            "database servers",
 	"cluster/keeper/hook/webhook.go":      "receivers of webhooks",
-	"transport/stream":                    "tunnels, with their own TLS and identities",
-	"transport/tunnel":                    "tunnels, with their own TLS and identities",
+
+	"cluster/keeper/internal/notify/receiver": "mail servers and other receivers of messages",
+
+	"transport/stream": "tunnels, with their own TLS and identities",
+	"transport/tunnel": "tunnels, with their own TLS and identities",
 }
 
 // qualified calls fn for each use of another package's name in the programs' code. lit is set for a composite literal's type.

@@ -29,6 +29,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/monitor"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/proxies"
+	"github.com/zerokeeper/zero/cli/ctl/internal/receivers"
 	"github.com/zerokeeper/zero/cli/ctl/internal/repairs"
 	"github.com/zerokeeper/zero/cli/ctl/internal/sections"
 	"github.com/zerokeeper/zero/cli/ctl/internal/status"
@@ -168,7 +169,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 	p.settings = set
 	a := p.app
 	addJob(root, "Add and remove hosts", append(hosts.Commands(a), hosts.ContainersCommand(a))...)
-	addJob(root, "See what happens", status.Command(a), web.Command(a), events.Command(a), events.WatchCommand(a))
+	addJob(root, "See what happens", status.Command(a), receivers.Command(a), web.Command(a), events.Command(a), events.WatchCommand(a))
 	addJob(root, "Move a primary", switches.SwitchoverCommand(a), switches.FailoverCommand(a), switches.Command(a), groups.BrakeCommand(a))
 	addJob(root, "Run the databases", configs.Command(a), configs.WithGroupEdits(a, hosts.WithEncrypt(a, groups.Command(a, p.discover.forImport))), configs.ServerCommand(a), users.Command(a), proxies.Command(a), agents.Command(a))
 	addJob(root, "Back up, restore and rebuild", backups.Command(a), clones.Command(a), repairs.Command(a))

@@ -16,6 +16,8 @@ overrides:
     depends:
       - ${PACKAGE_LIBC}
       - passwd
+    recommends:
+      - ca-certificates
 rpm:
   buildhost: zerokeeper.invalid
   requires:

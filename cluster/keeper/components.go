@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/listeners"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/locks"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/notify"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
@@ -35,6 +36,7 @@ type components struct {
 	freezer   *freeze.Freezer
 	hooks     *hooks.Delivery
 	notifier  *hooks.Notifier
+	messages  *notify.Messenger
 	configs   *configs.Publisher
 	switches  *switching.Switches
 	rewinds   *rewind.Driver
@@ -80,19 +82,21 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	}
 	// A finding must last two leases before hooks get it. By then a new leader knows which agents are really silent.
 	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.HookFindings() })
+	r.messages = notify.New(notify.Needs{Env: env, Unseal: r.secrets.Unseal, Dir: cfg.DataDir, CaughtUp: func() bool { return cfg.Group.Status().Recorded }})
 	r.health = health.New(health.Needs{
-		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
+		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(), Receivers: r.messages,
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins, Locks: r.locks.Findings,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
 		Rewinds: r.rewinds, Policies: r.backups, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings, Verification: r.verify.View,
 		Settings: r.settings.Findings,
 	})
+	r.messages.Health = r.health
 	return r
 }
 
 // list returns the components, which answer requests and lead as features do.
 func (r components) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.backups, r.settings, r.listeners, r.locks, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.messages, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.backups, r.settings, r.listeners, r.locks, r.health}
 }
 
 // beginTerm makes the components forget what earlier terms heard and granted.

@@ -137,6 +137,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	background.Go(func() { k.roster.Run(running) })
 	background.Go(func() { k.rotation.Run(running) })
 	background.Go(func() { k.events.Run(running) })
+	background.Go(func() { k.messages.Run(running) })
 	background.Go(func() { k.trends.Run(running) })
 	return k.cfg.Leadership.Lead(ctx, k.lead)
 }

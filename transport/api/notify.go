@@ -28,7 +28,7 @@ const ProtectionMessages = "messages"
 // Receiver says how messages reach somebody. All but Kind is secret.
 type Receiver struct {
 	Kind    string `json:"kind"`
-	Address string `json:"address"`          // a URL, mail addresses with commas between them, or PagerDuty's routing key
+	Address string `json:"address"`          // a URL, a mail address, or PagerDuty's routing key
 	Server  string `json:"server,omitempty"` // host:port of the mail server, or the URL of PagerDuty's Events API
 	CA      string `json:"ca,omitempty"`     // PEM; empty: the system's CAs
 	Proxy   string `json:"proxy,omitempty"`  // URL of an HTTP proxy; empty: the keeper's HTTPS_PROXY

@@ -22,6 +22,8 @@ type Dialer struct {
 	Proves bool
 	// Again is the pause after which an unanswered connection attempt gets another beside it; 0: the kernel repeats the SYN.
 	Again time.Duration
+	// Secret keeps the name out of [Failing].
+	Secret bool
 }
 
 // Route is how a name was reached. It is zero for an IP address or a Unix socket.
@@ -45,7 +47,11 @@ func (d Dialer) Dial(ctx context.Context, network, address string) (net.Conn, Ro
 	}
 	ctx, cancel := d.bound(ctx)
 	defer cancel()
-	answer, err := shared.lookup(ctx, host, d.Proves)
+	names := shared
+	if d.Secret {
+		names = unlisted
+	}
+	answer, err := names.lookup(ctx, host, d.Proves)
 	if err != nil {
 		return nil, Route{}, &net.OpError{Op: "dial", Net: network, Err: err}
 	}

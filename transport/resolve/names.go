@@ -56,6 +56,9 @@ var shared = &book{names: map[string]*entry{}, ask: func(ctx context.Context, ho
 	return list, err
 }}
 
+// unlisted has the names that no report may show.
+var unlisted = &book{names: map[string]*entry{}, ask: shared.ask}
+
 // Lookup resolves a name or an IP address, as a [Dialer] with Proves does.
 func Lookup(ctx context.Context, host string) (Answer, error) {
 	if ip, err := netip.ParseAddr(host); err == nil {

@@ -171,6 +171,9 @@ func (h *host) conclude(ctx context.Context) (err error) {
 			h.result.next("`zeroctl backup enable %s --storage DIRECTORY` turns on backups, to a shared directory or to S3.", h.Group)
 		}
 	}
+	if slices.ContainsFunc(g.Protections, func(p api.Protection) bool { return p.Name == api.ProtectionMessages && !p.Has }) {
+		h.result.next("Nobody is told of an incident until `zeroctl notify add` has a mail address, a chat's webhook or a pager.")
+	}
 	h.offerAlone(v)
 	if err := h.tellOfConsole(); err != nil {
 		return err

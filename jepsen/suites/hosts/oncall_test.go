@@ -22,6 +22,7 @@ var onCallScenes = []struct {
 	name string
 	play func(*year)
 }{
+	{"messages", (*year).messages},
 	{"encrypted", (*year).encryptedLink},
 	{"relay", (*year).relayAdded},
 	{"zabbix", (*year).reloadInZabbix},

@@ -72,6 +72,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.group = ""
 	r.checkDisks(state, out)
 	checkHooks(state, out)
+	out.add(r.Receivers.Findings(state)...)
 	out.add(directory.Findings(state)...)
 	out.add(r.Listeners(state)...)
 	out.add(r.withoutChosenStops(state, tasks.Findings(r.Env, state))...)

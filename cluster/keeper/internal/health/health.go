@@ -32,6 +32,7 @@ type Needs struct {
 	Survey      Survey
 	Switches    Switches
 	Notifier    Notifier
+	Receivers   Receivers
 	Rehearsal   Rehearsal
 	Rewinds     Rewinds
 	Policies    Policies

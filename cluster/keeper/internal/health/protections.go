@@ -76,6 +76,7 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, phrase.Off), when(drills.ProvenMS == 0, "none yet"),
 			when(g.Rewind.Committed() && drills.EndedMS < time.Unix(0, g.Rewind.Started).UnixMilli(), "none since the rewind")),
 		unless("verified rows", alone, unverified(view.Verify, r.Env.Now()), found(finding.RowsUncompared, finding.CrashUncompared)),
+		unless(api.ProtectionMessages, r.Receivers.Untold(state, g.Cluster)),
 		unless("TLS to servers", when(proxies == 0, "unknown"), when(encrypting == 0, phrase.Off), when(encrypting < proxies, "not at every proxy")),
 	}
 }

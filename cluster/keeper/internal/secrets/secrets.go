@@ -91,15 +91,20 @@ func (s *Store) Read(state *fsm.State, name string) (api.Secret, error) {
 	if row == nil {
 		return api.Secret{}, api.Errorf(api.KeyMissing, "the keepers have no secret %.200q: `zeroctl secret list` shows the names", name)
 	}
-	ca := s.keys()[row.Authority]
-	if ca == nil {
-		return api.Secret{}, api.Errorf(api.Conflict, "keeper %s lacks the key of the CA %.12s, which sealed the secret %s: run `zeroctl secret recover` with that CA's zerokeeper.join",
-			s.env.Name(), row.Authority, name)
-	}
 	secret := describe(row)
 	var err error
-	secret.Value, err = open(ca, row)
+	secret.Value, err = s.Unseal(row)
 	return secret, err
+}
+
+// Unseal returns a row's value. It needs no state, so it also works without a leader.
+func (s *Store) Unseal(row *fsm.Secret) (string, error) {
+	ca := s.keys()[row.Authority]
+	if ca == nil {
+		return "", api.Errorf(api.Conflict, "keeper %s lacks the key of the CA %.12s, which sealed the secret %s: run `zeroctl secret recover` with that CA's zerokeeper.join",
+			s.env.Name(), row.Authority, row.Name)
+	}
+	return open(ca, row)
 }
 
 func describe(row *fsm.Secret) api.Secret {
@@ -133,7 +138,7 @@ func (s *Store) delete(ctx context.Context, c *rpc.Request[api.SecretRequest]) (
 	}
 	for _, g := range state.Groups() {
 		if live := state.LiveConfig(g.Cluster); live != nil && strings.Contains(string(live.Content), "${secret:"+c.Body.Name+"}") {
-			return rpc.None{}, api.Errorf(api.Conflict, "a backup policy of cluster %s refers to the secret %s: change that first", g.Cluster, c.Body.Name)
+			return rpc.None{}, api.Errorf(api.Conflict, "a backup policy or a receiver of cluster %s refers to the secret %s: change that first", g.Cluster, c.Body.Name)
 		}
 	}
 	if err := s.mayDelete(state, fsm.SecretNamed(state, c.Body.Name)); err != nil {

@@ -1,0 +1,41 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Receivers says whether anybody hears of incidents.
+type Receivers interface {
+	Findings(*fsm.State) []api.Finding
+	Untold(state *fsm.State, cluster string) (why string)
+}
+
+// FailoverOf shows a failover, and returns the incident key of the findings about its old primary.
+func (r *Reporter) FailoverOf(state *fsm.State, s *fsm.Switch) (_ api.Switch, key string) {
+	return r.viewSwitch(state, s), incident.OfServer(state, s.FromAddress)
+}
+
+// Serving counts the proxies that have a lease, and whose last probe found the group's primary writable.
+// None serves unless the primary's agent says the same.
+func (r *Reporter) Serving(state *fsm.State, g *fsm.HostGroup) (serving, proxies int) {
+	primary := g.Datasources[g.Writable]
+	agent := r.Presence.Agent(primary)
+	writable := agent.Answers() && !agent.ReadOnly
+	for _, p := range state.Proxies(g.Cluster) {
+		if p.IsInstance() {
+			continue
+		}
+		proxies++
+		beat := r.Presence.Proxy(p)
+		probe := beat.Probes[g.Name]
+		reaches := probe.Address == primary && probe.Failures == 0 && !probe.ReadOnly
+		if writable && reaches && p.Status == fsm.StatusUp && beat.Fresh() && !slices.Contains(beat.Leaseless, g.Name) {
+			serving++
+		}
+	}
+	return serving, proxies
+}

@@ -1,0 +1,121 @@
+package notify
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/notify/receiver"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	pingEvery    = time.Minute
+	messageLife  = 24 * time.Hour
+	failingAfter = 3 // failures in a row
+)
+
+var retries = wait.Backoff{Min: time.Second, Max: time.Minute}
+
+// serve delivers a receiver's messages or pings.
+func (m *Messenger) serve(ctx context.Context, term uint64, to target) {
+	defer m.failing.Delete(to.Secret)
+	failures, idle := 0, lookEvery/2
+	if to.Kind == api.ReceiverPing {
+		idle = pingEvery
+	}
+	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
+		sent, err := m.deliver(ctx, term, to, failures)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err == nil:
+			failures, pause = 0, idle
+		default:
+			pause = retries.At(failures)
+			failures++
+		}
+		if failures == failingAfter {
+			m.Env.Log.Warn("a receiver fails, and is tried again", "receiver", to.Name, "error", err)
+		}
+		if failures >= failingAfter {
+			m.failing.Store(to.Secret, err)
+		} else if sent {
+			m.failing.Delete(to.Secret)
+		}
+	}
+}
+
+// deliver sends a ping, or a message if one waits. After a failure it turns to the next incident, so that none blocks the others.
+func (m *Messenger) deliver(ctx context.Context, term uint64, to target, failures int) (sent bool, _ error) {
+	state := m.Env.Store.State()
+	waiting, sealed := waitingFor(state, to), fsm.SecretNamed(state, to.Secret)
+	r, err := m.address(to, sealed)
+	if err != nil || to.Kind != api.ReceiverPing && len(waiting) == 0 {
+		return false, err
+	}
+	if _, err := m.Env.Store.Linearizable(ctx); err != nil {
+		return false, fmt.Errorf("the leader has no majority: %w", err)
+	}
+	var message receiver.Message
+	if to.Kind == api.ReceiverPing {
+		err := m.send(ctx, r, message)
+		return err == nil, err
+	}
+	next := waiting[failures%len(waiting)]
+	if err := json.Unmarshal(next.Content, &message); err != nil {
+		return false, fmt.Errorf("message %d cannot be read: %w", next.Number, err)
+	}
+	if err := m.send(ctx, r, message); err != nil {
+		return false, err
+	}
+	for { // only the record is repeated, until the term ends
+		err := propose.InTerm(ctx, m.Env, term, &fsm.SettleMessage{Number: next.Number, Receiver: to.id()})
+		if err == nil || !wait.Sleep(ctx, retries.Min) {
+			return true, err
+		}
+	}
+}
+
+// waitingFor returns the oldest message of each incident that a receiver lacks.
+func waitingFor(state *fsm.State, to target) (list []*fsm.Message) {
+	for _, message := range fsm.Messages(state) {
+		earlier := slices.ContainsFunc(list, func(e *fsm.Message) bool { return e.Incident == message.Incident })
+		if !earlier && slices.Contains(message.To, to.id()) {
+			list = append(list, message)
+		}
+	}
+	return list
+}
+
+// Findings reports the receivers that fail.
+func (m *Messenger) Findings(state *fsm.State) (list []api.Finding) {
+	for _, to := range m.targets(state) {
+		if err, fails := m.failing.Load(to.Secret); fails {
+			f := finding.ReceiverFailing.About(to.Name, "receiver %s gets no messages from keeper %s: %v", to.Name, m.Env.Name(), err)
+			list = append(list, f.With(finding.Zeroctl("notify", "test", to.Name, "--cluster", to.Cluster)))
+		}
+	}
+	return list
+}
+
+// Untold says why nobody would hear of a cluster's incidents, or returns "".
+func (m *Messenger) Untold(state *fsm.State, cluster string) string {
+	why := "no receiver"
+	for _, r := range m.configured.receivers(state.LiveConfig(cluster)) {
+		if r.Kind == api.ReceiverPing {
+			continue
+		}
+		if _, fails := m.failing.Load(r.Secret); !fails {
+			return ""
+		}
+		why = string(finding.ReceiverFailing)
+	}
+	return why
+}

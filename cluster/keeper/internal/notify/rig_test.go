@@ -1,0 +1,164 @@
+package notify
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/notify/receiver"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// rig is a fleet whose findings the test sets. Each receiver is named after its kind.
+type rig struct {
+	feature.Agents
+	t     *testing.T
+	env   *feature.Env
+	store *envtest.Store
+
+	mu       sync.Mutex
+	findings []api.Finding
+	silent   bool   // the agents
+	hung     string // a kind of receiver
+	got      map[string][]receiver.Message
+}
+
+func newRig(t *testing.T, kinds ...string) *rig {
+	r := &rig{t: t, got: map[string][]receiver.Message{}}
+	r.env, r.store = envtest.New(t)
+	r.env.Agents = r
+	r.store.Must(&fsm.RaiseFeatureLevel{Level: 20})
+	for i, address := range envtest.Servers {
+		r.store.Must(&fsm.RegisterAgent{Address: address, ID: fmt.Sprint("db", i+1), Incarnation: "i"})
+	}
+	r.configure(kinds...)
+	return r
+}
+
+func (r *rig) configure(kinds ...string) {
+	text := "basic: {config_name: shop, user: u, password: p}\nhost_groups: [{name: orders, write: '10.0.0.1:3306'}]\nnotify:\n"
+	for _, kind := range kinds {
+		text += fmt.Sprintf("- {name: %s, kind: %[1]s, address: '${secret:notify.%[1]s}'}\n", kind)
+		r.store.Must(&fsm.PutSecret{Secret: fsm.Secret{Name: "notify." + kind, Authority: "ca", Sealed: fmt.Appendf(nil, `{"kind":%q}`, kind)}})
+	}
+	live := r.store.State().LiveConfig("shop")
+	r.store.Must(&fsm.PublishConfig{
+		Cluster: "shop", ConfigID: fmt.Sprint("1.0.", live.Number), Previous: live.ConfigID, Content: []byte(text), Digest: fmt.Sprint(live.Number),
+		Groups: []fsm.GroupSpec{{Name: "orders", Datasources: envtest.Servers}},
+	})
+}
+
+func (r *rig) locked(do func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	do()
+}
+
+func (r *rig) Findings() (list []api.Finding) {
+	r.locked(func() { list = r.findings })
+	return list
+}
+
+func (r *rig) FailoverOf(_ *fsm.State, s *fsm.Switch) (api.Switch, string) {
+	return api.Switch{OutageMS: 500}, s.FromAddress
+}
+
+func (r *rig) Serving(*fsm.State, *fsm.HostGroup) (serving, proxies int) { return 2, 3 }
+
+func (r *rig) Beat(string) (beat api.AgentHeartbeatRequest, fresh bool) {
+	beat.MySQL.Status = 1
+	r.locked(func() { fresh = !r.silent })
+	return beat, fresh
+}
+
+func (r *rig) messenger(env *feature.Env) *Messenger {
+	m := New(Needs{Env: env, Health: r, Unseal: func(s *fsm.Secret) (string, error) { return string(s.Sealed), nil }})
+	m.reach = func(ctx context.Context, to api.Receiver) error {
+		var hung bool
+		r.locked(func() { hung = r.hung == to.Kind })
+		if !hung {
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(ctx, receiver.Timeout)
+		defer cancel()
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	m.send = func(ctx context.Context, to api.Receiver, message receiver.Message) error {
+		if err := m.reach(ctx, to); err != nil {
+			return err
+		}
+		r.locked(func() { r.got[to.Kind] = append(r.got[to.Kind], message) })
+		return nil
+	}
+	return m
+}
+
+func (r *rig) run(work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(r.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { work(ctx) })
+	stop = func() { cancel(); running.Wait() }
+	r.t.Cleanup(stop)
+	return stop
+}
+
+// lead starts a new leader.
+func (r *rig) lead() (_ *Messenger, stop func()) {
+	m := r.messenger(r.env)
+	return m, r.run(func(ctx context.Context) { m.Lead(ctx, envtest.Term) })
+}
+
+// show lets simulated time pass with these findings.
+func (r *rig) show(d time.Duration, findings ...api.Finding) {
+	r.locked(func() { r.findings = findings })
+	time.Sleep(d)
+}
+
+// want compares the events that a receiver has got so far, and looks for texts in the last message.
+func (r *rig) want(kind, events string, texts ...string) []receiver.Message {
+	r.t.Helper()
+	var got []receiver.Message
+	r.locked(func() { got = slices.Clone(r.got[kind]) })
+	var names []string
+	for _, m := range got {
+		names = append(names, m.Event)
+	}
+	if strings.Join(names, " ") != events {
+		r.t.Fatalf("%s got %q, want %q: %+v", kind, names, events, got)
+	}
+	for _, text := range texts {
+		if last := fmt.Sprint(got[len(got)-1]); !strings.Contains(last, text) {
+			r.t.Errorf("no %q in %s", text, last)
+		}
+	}
+	return got
+}
+
+// on is a finding about a server, in that server's incident.
+func on(server int, kind finding.Kind) api.Finding {
+	address := envtest.Servers[server]
+	f := kind.About(address, "server %s has %s", address, kind)
+	f.Group, f.Incident, f.StopsWrites = "orders", address, kind == finding.PrimaryDown
+	return f
+}
+
+// failOver records a completed failover from the first server to the second.
+func (r *rig) failOver() {
+	r.store.Must(&fsm.RequestSwitch{Group: "orders", Kind: fsm.KindFailover, From: 0, To: 1, ByOperator: true, Policy: fsm.PolicyAvailable})
+	for _, next := range []string{
+		fsm.StatePreflight, fsm.StateStopping, fsm.StateFencing, fsm.StateCatchingUp, fsm.StatePromoting, fsm.StateSwitching,
+		fsm.StateRecovering, fsm.StateRepointing, fsm.StateDone,
+	} {
+		s := r.store.State().Switches()[0]
+		r.store.Must(&fsm.AdvanceSwitch{ID: s.ID, Generation: s.Generation, From: s.State, To: next})
+	}
+}

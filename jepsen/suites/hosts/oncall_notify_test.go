@@ -1,0 +1,204 @@
+package hosts
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/mailbox"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// inbox is a mail server, a chat, a pager and a service for pings, on the applications' host.
+type inbox struct {
+	*year
+	mail *mailbox.Server
+	read int // mails
+
+	mu    sync.Mutex
+	posts map[string][]string // bodies by kind
+}
+
+// inboxToken is part of every address.
+const inboxToken = "t0ken"
+
+// ServeHTTP answers as each kind's service does. The plain webhook takes its test, and then hangs.
+func (in *inbox) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	body, err := io.ReadAll(req.Body)
+	kind, known := strings.CutPrefix(req.URL.Path, "/"+inboxToken+"/")
+	if err != nil || !known {
+		http.Error(w, req.URL.Path, http.StatusNotFound)
+		return
+	}
+	in.mu.Lock()
+	in.posts[kind] = append(in.posts[kind], string(body))
+	hangs := kind == "webhook" && len(in.posts[kind]) > 1
+	in.mu.Unlock()
+	if hangs {
+		<-req.Context().Done()
+	}
+}
+
+func (in *inbox) posted(kind, text string) int {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return len(slices.DeleteFunc(slices.Clone(in.posts[kind]), func(body string) bool { return !strings.Contains(body, text) }))
+}
+
+// next waits for one more mail, which must have these texts.
+func (in *inbox) next(texts ...string) {
+	in.Helper()
+	in.eventually(greenWithin, "a mail with "+texts[0], func(context.Context) error {
+		if len(in.mail.Mails()) == in.read {
+			return fmt.Errorf("%d mails", in.read)
+		}
+		return nil
+	})
+	m := in.mail.Mails()[in.read]
+	in.read++
+	whole := m.Headers["Subject"] + "\n" + m.Body
+	in.Log(whole)
+	for _, text := range texts {
+		if !strings.Contains(whole, text) {
+			in.Errorf("that mail lacks %q", text)
+		}
+	}
+}
+
+// count prints how many mails an event has sent.
+func (in *inbox) count(what string, want int, event func()) {
+	in.Helper()
+	before := in.read
+	event()
+	mails := in.mail.Mails()
+	in.read = len(mails)
+	in.Logf("%s: %d messages", what, in.read-before)
+	if in.read-before != want {
+		in.Errorf("%s: want %d messages, got %+v", what, want, mails[before:])
+	}
+}
+
+// first waits for the first mail of an incident. With -long it asserts the time.
+func (in *inbox) first(began time.Time, within time.Duration, texts ...string) {
+	in.Helper()
+	in.next(texts...)
+	took := time.Since(began)
+	in.Logf("the first message came after %.1f s", took.Seconds())
+	if *long && took > within {
+		in.Errorf("want it within %v", within)
+	}
+}
+
+func (y *year) messages() {
+	const here = "10.0.0.254"
+	in := &inbox{year: y, mail: mailbox.Start(y.T, here), posts: map[string][]string{}}
+	listener, err := net.Listen("tcp", here+":0")
+	y.must(err)
+	web := &httptest.Server{Listener: listener, Config: &http.Server{Handler: in}}
+	web.Start()
+	defer web.Close()
+	in.addReceivers(web.URL + "/" + inboxToken)
+	in.count("a crashed primary", 2, in.crash)
+	y.eventually(greenWithin, "the same at the chat and the pager, and a ping", func(context.Context) error {
+		got := []int{in.posted("slack", `"text"`), in.posted("pagerduty", `"critical"`), in.posted("pagerduty", `"resolve"`), min(in.posted("ping", ""), 2)}
+		if want := []int{3, 1, 2, 2}; !slices.Equal(got, want) {
+			return fmt.Errorf("got %v with the tests, want %v", got, want)
+		}
+		return nil
+	})
+	if *long {
+		in.count("a patch night", 0, func() {
+			y.patchNight()
+			host := y.primary()
+			y.stopsCleanly("a reboot of "+host, host, cost{down: []string{host}}, func() { y.must(y.lab.Reboot(y.ctx, host)) })
+		})
+		in.count("two of three hosts lost", 2, in.loseTwoHosts)
+		in.count("the primary lost with the keepers' leader", 2, in.loseLeadingHost)
+	}
+	in.noAddressShows()
+	y.on(y.at(), `for name in mail slack pagerduty ping; do zeroctl notify remove $name; done; ! zeroctl secret list | grep notify`)
+}
+
+func (in *inbox) addReceivers(url string) {
+	in.on(in.at(), fmt.Sprintf(`url=%s; echo '%s' >mail-ca.pem; export MAIL_PASSWORD=%s
+		refused() { if zeroctl notify add "${@:2}" 2>refusal; then exit 1; fi; cat refusal; grep -e "$1" refusal; ! grep %s refusal; }
+		{ zeroctl status -o json || true; } | grep 'no receiver'
+		refused 'status 404' slack $url-gone
+		refused 'KIND is missing' $url
+		refused 'one line' slack "$url"$'\nmore'
+		zeroctl notify list | grep Nobody
+		zeroctl notify add mail %[4]s@example.net --smtp %s --ca mail-ca.pem --smtp-user %s --smtp-password-ref '${env:MAIL_PASSWORD}' 2>warnings
+		echo $url/slack | zeroctl notify add slack - 2>>warnings
+		if grep 'could not send' warnings; then exit 1; fi
+		refused --replace slack $url/other
+		zeroctl notify add pagerduty %[4]s --endpoint $url/pagerduty
+		echo $url/ping >address; zeroctl notify add ping --file address
+		zeroctl notify add webhook $url/webhook
+		zeroctl notify test mail
+		rm address warnings refusal mail-ca.pem`, url, in.mail.CA, mailbox.Password, inboxToken, in.mail.StartTLS, mailbox.User))
+	in.next("Test")
+	in.next("Test")
+}
+
+// rearm ends the block that failovers_per_hour may put on the next failover.
+func (in *inbox) rearm() {
+	if failover := in.switches()[0]; failover.AckPending != nil && !failover.AckPending.LimitedUntil.IsZero() {
+		in.on(in.at(), "zeroctl switch ack "+failover.ID)
+	}
+}
+
+func (in *inbox) crash() {
+	host, began := in.primary(), time.Now()
+	in.on(host, "systemctl kill --kill-whom=main --signal=KILL "+in.serverName())
+	in.first(began, 10*time.Second, "URGENT", host, "Host group orders", "What to do")
+	in.on(host, "systemctl start "+in.serverName()+"; zeroctl notify remove webhook")
+	in.rearm()
+	in.next("Over", "took", "orders takes writes")
+}
+
+func (in *inbox) loseTwoHosts() {
+	survivor := in.primary()
+	lost := []string{in.other(survivor), in.other(in.other(survivor))}
+	began := time.Now()
+	in.must(in.lab.CutPower(lost...))
+	in.on(survivor, "systemctl kill --signal=KILL zerokeeper")
+	in.first(began, 30*time.Second, "URGENT", "no leader", lost[0], lost[1])
+	in.must(in.lab.PowerOn(in.ctx, lost...))
+	in.next("Over", "no leader", "orders takes writes")
+	in.settled()
+}
+
+func (in *inbox) loseLeadingHost() {
+	host := in.primary()
+	in.desk = in.other(host)
+	var list api.MemberListAnswer
+	in.must(json.Unmarshal([]byte(in.on(host, "zeroctl member list -o json")), &list))
+	if !slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Leader && m.Name == host }) {
+		in.on(host, "zeroctl leader transfer --to "+host)
+		in.green()
+	}
+	began := time.Now()
+	in.must(in.lab.CutPower(host))
+	in.first(began, 10*time.Second, "URGENT", host)
+	in.shows("zeroctl proxy list | grep lost")
+	in.must(in.lab.PowerOn(in.ctx, host))
+	in.rearm()
+	in.next("Over", "orders takes writes")
+	in.settled()
+}
+
+func (in *inbox) noAddressShows() {
+	secrets := fmt.Sprintf("-e %s -e %s", inboxToken, mailbox.Password)
+	in.on(in.at(), `{ zeroctl config show; zeroctl notify list; zeroctl events -o json; } >shown; ! grep `+secrets+` shown && rm shown`)
+	for _, host := range in.hosts {
+		in.on(host, `! grep -rsl -D skip `+secrets+` /var/lib/zero /etc/zero && ! journalctl -u 'zero*' | grep `+secrets)
+	}
+}
