@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -60,6 +61,10 @@ func planPush(r *request, params url.Values) (*plan, error) {
 	content := params.Get("content")
 	if !strings.Contains(live.Content, "\r\n") {
 		content = strings.ReplaceAll(content, "\r\n", "\n") // browsers send every line's end as CRLF
+	}
+	content, err = confedit.WithAddresses(content, func() ([]api.Agent, []api.Group, error) { return r.view.Agents, r.view.Groups, nil })
+	if err != nil {
+		return nil, api.Errorf(api.ConfigCheck, "%v", err)
 	}
 	if content == live.Content {
 		return nil, api.Errorf(api.BadRequest, "the text equals the live version %s", live.ConfigID)

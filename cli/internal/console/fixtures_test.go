@@ -143,6 +143,7 @@ var digests = []api.QueryDigest{
 
 var clientSessions = []Session{
 	{"prod", "p1", api.ClientSession{ID: 1893452811, User: "reports", Client: "10.2.0.7:51234", HostGroup: "orders", State: "running", ForMS: 93000,
+		Server: "10.1.0.1:3306", Thread: 42,
 		Digest: "d4", Statement: "SELECT customer, SUM(total) FROM orders GROUP BY customer"}},
 	{"prod", "p2", api.ClientSession{ID: 1893452990, User: "shop", Client: "10.2.0.3:40112", HostGroup: "billing", State: "idle", ForMS: 14, Statement: "COMMIT"}},
 }
@@ -235,6 +236,10 @@ func listsAt(now time.Time) map[string]any {
 				Unenrolled: []api.Identity{{Role: api.RoleProxy, Name: "p3"}}, Callers: []api.PlainCaller{{From: "10.0.0.9", Last: then}}, Silent: []string{"k2"},
 			},
 		},
+		api.LockList: api.Locks{Holders: []api.LockHolder{{
+			Thread: 41, User: "dba", Client: "10.2.0.9:40100", State: api.HolderIdle, Lock: api.LockMetadata, Object: "shop.<b>stock",
+			Waiting: 1, Waiters: []uint64{42}, Server: "10.1.0.1:3306", HostGroup: "orders",
+		}}},
 		api.EventList: api.EventListAnswer{Started: true, Events: []api.Event{
 			{Cursor: "1-1", Time: then, Role: "operator", Name: "anna", Proved: true, From: "10.0.0.9:40112", Request: api.SwitchStart,
 				Subject: "hostGroup=orders toIndex=0", Outcome: "started", Detail: "kernel update", Count: 1},

@@ -86,7 +86,7 @@ func (o *observer) look(ctx context.Context) {
 		return
 	}
 	o.led, o.stale = timedView{view, asked, Keeper{Name: view.Leader.Name, Address: view.Leader.Address}}, timedView{}
-	o.named = namesOf(view.Agents)
+	o.named = namesOf(view.Agents, view.Groups)
 	if since(o.cfg.Now(), asked) > viewLife || !slices.Equal(view.Members, o.rollOf) {
 		o.viewNow.signal() // the read has waited for an election, so its time is unknown
 		o.rollNow.signal()
@@ -146,7 +146,7 @@ func (o *observer) callRoll(ctx context.Context) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.trouble() != nil {
-		o.stale, o.named = s, namesOf(s.view.Agents)
+		o.stale, o.named = s, namesOf(s.view.Agents, s.view.Groups)
 	}
 }
 

@@ -24,7 +24,17 @@ type Queries struct {
 	Sessions List[Session]         `json:"sessions" doc:"idle ones last"`
 	Matching int                   `json:"matchingSessions"`
 	Silent   []Silent              `json:"unanswered" doc:"the proxies that are missing from digests or sessions"`
+	Locks    List[api.LockHolder]  `json:"locks" doc:"the sessions that others wait for"`
 }
+
+// Holder names the holder of a lock.
+func (*Queries) Holder(h api.LockHolder) string { return view.LockHolder(h) }
+
+// Waiters counts those who wait for a holder.
+func (*Queries) Waiters(h api.LockHolder) string { return view.LockWaiters(h) }
+
+// Lock says whom a session waits for, or how many it blocks.
+func (p *Queries) Lock(s Session) string { return view.SessionLock(p.Locks.Items, s.ClientSession) }
 
 func loadQueries(r *request) (*Queries, error) {
 	p := &Queries{Sort: cmp.Or(r.query.Get("sort"), "time"), Silent: []Silent{}}
@@ -69,5 +79,8 @@ func loadQueries(r *request) (*Queries, error) {
 			p.Silent = append(p.Silent, s)
 		}
 	}
+	locks, err := read[api.Locks](r, api.LockList, struct{}{})
+	holders := keep(locks.Holders, func(h api.LockHolder) bool { return group == "" || h.HostGroup == group })
+	p.Locks = listOf(holders, maxListSessions, locks.More > 0, err)
 	return p, nil
 }

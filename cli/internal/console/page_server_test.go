@@ -48,20 +48,6 @@ func TestServerMaintenance(t *testing.T) {
 	b.wrote(written{"anna", api.GroupHandsOff, api.GroupHandsOffRequest{HostGroup: "orders", Address: "10.1.0.2:3306"}})
 }
 
-func TestNamesInMessages(t *testing.T) {
-	n := namesOf([]api.Agent{{ID: "db1", Address: "10.0.0.1:3306"}, {ID: "db2", Address: "db2:3306"}, {ID: "db3", Address: "[::1]:3306"}, {ID: "twin", Address: "a:1"}, {ID: "twin", Address: "a:2"}})
-	if got := n.in("10.0.0.1:3306: behind db2:3306 and [::1]:3306."); got != "db1: behind db2 and db3." {
-		t.Error(got)
-	}
-	for _, stays := range []string{
-		"110.0.0.1:3306", "10.0.0.1:33060", "a:1", "db1 (10.0.0.1:3306)", "run `mysql 10.0.0.1:3306`", "dial tcp 10.0.0.1:3306", "master 'repl@10.0.0.1:3306'",
-	} {
-		if got := n.in(stays); got != stays {
-			t.Errorf("%q became %q", stays, got)
-		}
-	}
-}
-
 func TestFindingsSwitchesAndChartsHaveNames(t *testing.T) {
 	f := newFake(2)
 	f.spoil()

@@ -196,7 +196,7 @@ func TestNoVerdictFromOldData(t *testing.T) {
 
 func TestUnreadableIsNotEmpty(t *testing.T) {
 	for request, target := range map[string]string{
-		api.SwitchList: "switches", api.ProxyDigests: "queries", api.ProxySessions: "queries", api.TaskList: "backups", "storage": "backups",
+		api.SwitchList: "switches", api.ProxyDigests: "queries", api.ProxySessions: "queries", api.LockList: "queries", api.TaskList: "backups", "storage": "backups",
 		api.ConfigList: "config", api.TransferList: "tunnels", api.TunnelClientList: "tunnels", api.ServiceList: "tunnels",
 		api.ListenerList: "tunnels", api.MonitorList: "monitoring", api.HistoryRead: "host?name=db1", api.EventList: "events", api.TrustStatus: "trust",
 	} {

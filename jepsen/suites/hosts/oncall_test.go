@@ -28,6 +28,8 @@ var onCallScenes = []struct {
 	{"zabbix", (*year).reloadInZabbix},
 	{"announced", (*year).announcedWork},
 	{"alone", (*year).withoutReplicas},
+	{"names", (*year).serversByName},
+	{"locks", (*year).lockQueues},
 	{"disks", (*year).disks},
 	{"passwords", (*year).ownPasswords},
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -67,14 +68,15 @@ func page(state *fsm.State, r api.EventListRequest, stale bool) (api.EventListAn
 			return answer, api.Errorf(api.KeyMissing, "cursor %s is beyond the end of the event log: it belongs to other keepers, so start without it", at)
 		}
 	}
-	if start, ok := rangeStart(events, r); ok {
+	f := filterOf(state, r)
+	if start, ok := rangeStart(events, f); ok {
 		at = start
 		events, dropped = state.EventsAfter(at.epoch, at.number)
 	}
 	answer.Dropped = slices.DeleteFunc(dropped, func(kind string) bool { return len(r.Kinds) > 0 && !slices.Contains(r.Kinds, kind) })
 	size := 0
 	for _, e := range events {
-		if matches(e, r) {
+		if matches(e, f) {
 			if size += jsonBound(e); len(answer.Events) == limit || size > pageBytes {
 				answer.More = true
 				break
@@ -87,8 +89,25 @@ func page(state *fsm.State, r api.EventListRequest, stale bool) (api.EventListAn
 	return answer, nil
 }
 
+// filter picks the events of a request.
+type filter struct {
+	api.EventListRequest
+	server string // the address of the server that Subject names, because events store addresses
+}
+
+func filterOf(state *fsm.State, r api.EventListRequest) filter {
+	if r.Subject != "" {
+		for address, name := range display.Servers(state) {
+			if name == r.Subject {
+				return filter{r, address}
+			}
+		}
+	}
+	return filter{r, ""}
+}
+
 // rangeStart returns where the request's Last or Since lets the list begin, if that is within the events.
-func rangeStart(events []*fsm.Event, r api.EventListRequest) (position, bool) {
+func rangeStart(events []*fsm.Event, r filter) (position, bool) {
 	found := 0
 	for _, e := range slices.Backward(events) {
 		if !matches(e, r) {
@@ -108,7 +127,7 @@ func rangeStart(events []*fsm.Event, r api.EventListRequest) (position, bool) {
 	return after(events[older-1]), true
 }
 
-func matches(e *fsm.Event, r api.EventListRequest) bool {
+func matches(e *fsm.Event, r filter) bool {
 	c := &e.Cause
 	if time.Unix(0, e.Time).Before(r.Since) {
 		return false
@@ -117,7 +136,8 @@ func matches(e *fsm.Event, r api.EventListRequest) bool {
 	authorFits := r.By == "" || r.By == c.Role || r.By == c.Name
 	requestFits := r.Request == "" || strings.EqualFold(r.Request, c.Request)
 	outcomeFits := r.Outcome == "" || r.Outcome == e.Outcome
-	return kindFits && authorFits && requestFits && outcomeFits && strings.Contains(c.Subject, r.Subject)
+	subjectFits := strings.Contains(c.Subject, r.Subject) || r.server != "" && strings.Contains(c.Subject, r.server)
+	return kindFits && authorFits && requestFits && outcomeFits && subjectFits
 }
 
 // jsonBound is the most bytes that an event takes in JSON, which writes a control character as six.
