@@ -45,6 +45,7 @@ var ownSockets = map[string]string{
 	"cli/daemon/http.go":                  "health and metrics",
 	"cli/daemon/notify.go":                "systemd",
 	"cli/internal/reload/control.go":      "the socket for reloads, in the data directory",
+	"cli/internal/setup/console.go":       "checks of the console's port",
 	"cli/internal/supervise/control.go":   "the socket that starts and stops the server, in the volume",
 	"cli/zeroproxy/listen.go":             "MySQL clients",
 	"cli/zeroproxy/zabbix.go":             "a Zabbix server",

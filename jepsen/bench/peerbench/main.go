@@ -1,15 +1,17 @@
 // Command peerbench measures zero beside Galera on MariaDB, and beside Group Replication on MySQL.
 //
-//	peerbench [-bin DIR] [-report FILE] [-rounds N] [-duration D] [-events N] [-only mariadb|mysql]
+//	peerbench [-bin DIR] [-report FILE] [-rounds N] [-duration D] [-events N] [-only mariadb|mysql] [-trends]
 //
 // Each system has three servers and one proxy, and syncs its redo and binary log at each commit. The peers keep their default
 // failure timers, behind HAProxy. zero has three keepers, mTLS, and the hung_after of edition 1.
 // Both systems of a flavour run at once, and take turns under sysbench. Each then moves its primary, and loses it in three ways.
+// With -trends it measures only what the keepers' trends cost zero's writes.
 //
 // The exit code is 0 on success, 1 on failure or a lost write, and 64 for invalid flags.
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -30,6 +32,7 @@ type plan struct {
 	bin, report, only string
 	rounds, events    int
 	duration          time.Duration
+	trends            bool
 }
 
 func main() {
@@ -41,10 +44,11 @@ func main() {
 	f.IntVar(&p.rounds, "rounds", 5, "rounds of sysbench; 0: none")
 	f.IntVar(&p.events, "events", 1, "how often each event is played; 0: never")
 	f.DurationVar(&p.duration, "duration", 5*time.Second, "of one load, in whole seconds")
+	f.BoolVar(&p.trends, "trends", false, "compare zero with and without the keepers' trends, and run no peer")
 	if f.Parse(os.Args[1:]) != nil {
 		os.Exit(64)
 	}
-	if f.NArg() > 0 || p.rounds < 0 || p.events < 0 || p.duration < time.Second || p.only != "" && peers[p.only] == nil {
+	if f.NArg() > 0 || p.rounds < 0 || p.trends && p.rounds == 0 || p.events < 0 || p.duration < time.Second || p.only != "" && peers[p.only] == nil {
 		f.Usage()
 		os.Exit(64)
 	}
@@ -62,6 +66,9 @@ func (p plan) run() (err error) {
 	}
 	if p.bin, err = filepath.Abs(p.bin); err != nil {
 		return err
+	}
+	if p.trends {
+		return p.trendsCost(ctx, cmp.Or(p.only, testkit.FlavorMariaDB))
 	}
 	var report []comparison
 	for _, flavor := range []string{testkit.FlavorMariaDB, testkit.FlavorMySQL} {

@@ -25,6 +25,7 @@ import (
 
 const (
 	groupPage = "group?name=" + stage.Group
+	hasDisks  = `/data\W*[\d.]+%/.test(document.querySelector("[data-chart=disks]").innerText)`
 	works     = "An automatic failover would work now."
 )
 
@@ -138,6 +139,7 @@ func (s *scene) otherPages(p *tab) {
 	p.open("").shows("Fleet healthy", "3 of 3 up").judge("fleet")
 	p.open(groupPage).shows("Fleet healthy", works).until(`/all\W*[1-9]/.test(document.querySelector("[data-chart=queries]").innerText)`)
 	p.judge("group").photographTop("console-topology.png", "#topology").judgeDarkPhone("group")
+	p.click(`#history a[href*="14d"]`).has(`[data-charts*="14d"]`).until(hasDisks)
 }
 
 func (s *scene) serverMaintenance(p *tab) {
@@ -145,6 +147,7 @@ func (s *scene) serverMaintenance(p *tab) {
 	p.click("#hands-off").shows("zeroctl group hands-off orders " + s.Servers[0].Addr() + " on").confirm("new disks")
 	p.shows("Semi-sync in maintenance", "oncall began it", "new disks").judgeDarkPhone("server")
 	p.click("#hands-on").confirm("").shows("has ended.", "Semi-sync acknowledges", "Fleet healthy")
+	p.click(`a[href^="log"]`).shows("ready for connections").judge("log")
 }
 
 func (s *scene) killedPrimary(p *tab) {
@@ -189,7 +192,8 @@ func (s *scene) lostQuorum(p *tab) {
 	// A console that has never seen a leader has only the survivor's word.
 	fresh := startCtl(p.T, s.Fleet, "fresh", "console: ", "console", "--listen", "127.0.0.1:0", "--identity", s.Fleet.IdentityFile())
 	q := newTab(p.T, s.browser, regexp.MustCompile(`http://\S+`).FindString(fresh.LogTail(5))).open("")
-	q.shows("Read-only", "You see what keeper "+others[1].Name(), "orders Unknown").close()
+	q.shows("Read-only", "You see what keeper "+others[1].Name(), "orders Unknown")
+	q.open(groupPage + "&span=24h").shows("Values may be missing").until(hasDisks).close()
 
 	p.open("")
 	must(p.T, fleet.StartAll(p.Context(), leader, others[0]))

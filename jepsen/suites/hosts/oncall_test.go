@@ -30,6 +30,7 @@ var onCallScenes = []struct {
 	{"alone", (*year).withoutReplicas},
 	{"names", (*year).serversByName},
 	{"locks", (*year).lockQueues},
+	{"night", (*year).lastNight},
 	{"disks", (*year).disks},
 	{"passwords", (*year).ownPasswords},
 }
