@@ -40,6 +40,9 @@ type PublishConfig struct {
 	Notify bool `level:"20"`
 	// ServerSettings does the same for the section settings.
 	ServerSettings bool `level:"20"`
+	// MovedFrom and MovedTo say that one server has changed its address, and was not replaced by another.
+	MovedFrom string `level:"20"`
+	MovedTo   string `level:"20"`
 }
 
 // GroupSpec is a host group as a configuration names it.
@@ -69,6 +72,9 @@ func (c *PublishConfig) apply(t *txn) ([]byte, *Refusal) {
 	}
 	if seen != c.Previous {
 		return nil, refuse(CodeStaleGeneration, "the live version is %q, not %q: it was published meanwhile", seen, c.Previous)
+	}
+	if r := t.moveServer(c); r != nil {
+		return nil, r
 	}
 	if r := t.applyGroups(c); r != nil {
 		return nil, r

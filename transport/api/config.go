@@ -29,6 +29,9 @@ type ConfigPushRequest struct {
 	WaitMS  int64  `json:"waitMs,omitempty"` // 0 is 10 s
 	// Allow is the consent to an edition's defaults that admit accounts or delete data: words with commas between them.
 	Allow string `json:"allow,omitempty"`
+	// MovedFrom and MovedTo say that Content has one server at a new address. It keeps its role and its marks. Its agent must be stopped.
+	MovedFrom string `json:"movedFrom,omitempty"`
+	MovedTo   string `json:"movedTo,omitempty"`
 }
 
 // ConfigPushAnswer is the result of a push or a rollback.

@@ -27,6 +27,7 @@ type draft struct {
 	expect  string // refuse unless this is the live version; empty: any
 	allow   string // the request's Allow
 	undo    bool   // the keepers take back a version that a proxy refused
+	move    move
 }
 
 // draftOf makes a draft from an older version's content.
@@ -57,7 +58,7 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 		return "", nil, notBusy(result, replyErr)
 	}
 	if err == nil {
-		warnings, err = warningsOf(e.parsed, state)
+		warnings, err = warningsOf(e.parsed, state, e.move)
 	}
 	if again { // already published, so err is irrelevant
 		return string(result.Data), warnings, nil
@@ -70,6 +71,9 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 		return "", nil, err
 	}
 	if err := checkCluster(state, p); err != nil {
+		return "", nil, err
+	}
+	if err := pub.checkMove(e.move); err != nil {
 		return "", nil, err
 	}
 	if err := pub.checkFlavors(state, p); err != nil {
@@ -128,6 +132,7 @@ func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 		Notify:   e.parsed.Notify != nil,
 	}
 	p.ServerSettings = e.parsed.HasSettings()
+	p.MovedFrom, p.MovedTo = e.move.from, e.move.to
 	version := conf.Version{}
 	if live := state.LiveConfig(p.Cluster); live != nil {
 		v, err := conf.ParseVersion(live.ConfigID)
@@ -180,7 +185,7 @@ func commaList(list string) []string {
 
 // warningsOf returns a configuration's own warnings and its effects on the primaries. An error means that the current
 // state rules the configuration out.
-func warningsOf(parsed *conf.Config, state *fsm.State) ([]string, error) {
+func warningsOf(parsed *conf.Config, state *fsm.State, moved move) ([]string, error) {
 	var warnings []string
 	for _, w := range parsed.Warnings {
 		warnings = append(warnings, w.String())
@@ -191,7 +196,7 @@ func warningsOf(parsed *conf.Config, state *fsm.State) ([]string, error) {
 		if row == nil || row.Removed {
 			continue
 		}
-		_, more, err := conf.Remap(row.Datasources, row.Writable, row.OpenSwitch != "", g.Addresses(), g.GivenActive())
+		_, more, err := conf.Remap(moved.in(row.Datasources), row.Writable, row.OpenSwitch != "", g.Addresses(), g.GivenActive())
 		switch {
 		case errors.Is(err, conf.ErrSwitchInProgress):
 			return nil, api.Errorf(api.SwitchInProgress, "host group %s: %v", g.Name, err)

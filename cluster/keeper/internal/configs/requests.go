@@ -51,15 +51,16 @@ func (pub *Publisher) push(ctx context.Context, c *rpc.Request[api.ConfigPushReq
 	id, warnings, err := pub.publish(ctx, c.Raw, func(*fsm.State) (draft, error) {
 		return draft{
 			parsed: parsed, content: []byte(c.Body.Content), author: c.Caller.ID, comment: c.Body.Comment,
-			edit: c.Body.Edit, expect: c.Body.Expect, allow: c.Body.Allow,
+			edit: c.Body.Edit, expect: c.Body.Expect, allow: c.Body.Allow, move: move{c.Body.MovedFrom, c.Body.MovedTo},
 		}, nil
 	})
 	if err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
 	warnings = append(warnings, removalsOf(pub.Env.Store.State(), parsed.Name, id)...)
+	undo := !parsed.PushWhenFail && c.Body.MovedTo == "" // the former version would remove a moved server
 	answer, err := pub.carryOn(ctx, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
-		return pub.deliverOrUndo(ctx, term, parsed.Name, id, c.Caller.ID, c.Body.WaitMS, !parsed.PushWhenFail)
+		return pub.deliverOrUndo(ctx, term, parsed.Name, id, c.Caller.ID, c.Body.WaitMS, undo)
 	})
 	answer.Warnings = warnings
 	return answer, published(id, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -52,9 +53,27 @@ func (l *Leases) ProxyLeft(p *fsm.Proxy, group string) time.Duration {
 	return l.left(proxyHolder(p.Cluster, p.ID), group)
 }
 
-// AgentLeft is ProxyLeft for the agent of a datasource.
+// AgentLeft is ProxyLeft for the agent of a datasource. A lease of an address that has left the group counts too, because
+// the server may have moved from there.
 func (l *Leases) AgentLeft(address, group string) time.Duration {
-	return l.left(agentHolder(address), group)
+	left := l.left(agentHolder(address), group)
+	for _, holder := range l.formerAgents(group) {
+		left = max(left, l.left(holder, group))
+	}
+	return left
+}
+
+func (l *Leases) formerAgents(group string) (holders []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	g := l.env.Store.State().Group(group)
+	for key := range l.last {
+		address, isAgent := strings.CutPrefix(key.holder, agentHolder(""))
+		if isAgent && key.group == group && g != nil && !slices.Contains(g.Datasources, address) {
+			holders = append(holders, key.holder)
+		}
+	}
+	return holders
 }
 
 // left returns the time until the holder certainly has no lease for the group, or zero.
