@@ -21,6 +21,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cli/internal/journal"
+	"github.com/zerokeeper/zero/cli/internal/localnet"
 	"github.com/zerokeeper/zero/cli/internal/typos"
 )
 
@@ -60,10 +61,11 @@ type Env struct {
 	HTTPAddr string         // listen address; empty without an HTTP port
 	Registry *prometheus.Registry
 
-	health *health
-	ready  func(bool)
-	access *guard
-	values *settings.Set
+	health   *health
+	ready    func(bool)
+	access   *guard
+	networks localnet.Networks
+	values   *settings.Set
 
 	stops    chan string
 	handOver func(pid int)
@@ -164,12 +166,16 @@ type frame struct {
 	pprof    bool
 	shutdown time.Duration
 	level    hclog.Level
+
+	networksText []string
+	networks     localnet.Networks
 }
 
 // table returns the daemon's flags and the shared flags.
 func (f *frame) table() []settings.Flag {
 	port := settings.Flag{Name: "http", Value: &f.httpAddr, Arg: "host:port", Usage: "address for health checks and metrics; empty: off"}
 	return append(slices.Concat(f.app.Flags, []settings.Flag{port}, f.access.flags()),
+		settings.Flag{Name: "local-networks", Value: &f.networksText, Arg: "network,...", Usage: "a control, MySQL, relay or HTTP port without a host, such as :6033, answers only on loopback and at this host's addresses in these networks (default: at all)"},
 		settings.Flag{Name: "log-level", Value: &f.logLevel, Arg: "level", Usage: "trace, debug, info, warn or error; changes at run time with SIGUSR1, SIGUSR2 or PUT /loglevel?level="},
 		settings.Flag{Name: "log-json", Value: &f.logJSON, Usage: "log one JSON object per line"},
 		settings.Flag{Name: "pprof", Value: &f.pprof, Usage: "serve Go profiles at /debug/pprof/ of the HTTP port"},
@@ -186,7 +192,7 @@ func (f *frame) command() (*cobra.Command, error) {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			code, err := f.serve(cmd.Context())
 			f.code = code
-			return err
+			return explainBind(err)
 		},
 	}
 	root.SetOut(f.process.out)
@@ -229,6 +235,9 @@ func (f *frame) load(cmd *cobra.Command) error {
 	}
 	if err := f.access.validate(); err != nil {
 		return usageError{err}
+	}
+	if f.networks, err = localnet.Parse(f.networksText); err != nil {
+		return usageError{fmt.Errorf("--local-networks: %w", err)}
 	}
 	f.level = level
 	f.warnings = slices.Concat(f.settings.Warnings(), typos.Repeated(cmd.Flags(), f.process.args))

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/zerokeeper/zero/cli/internal/localnet"
 	"github.com/zerokeeper/zero/transport/newcomers"
 )
 
@@ -43,7 +44,7 @@ type httpServer struct {
 
 // openHTTP binds the address and serves the handler until close. An empty
 // address is no port.
-func (a App) openHTTP(ctx context.Context, address string, handler http.Handler, g *guard, log hclog.Logger) (*httpServer, error) {
+func (a App) openHTTP(ctx context.Context, address string, networks localnet.Networks, handler http.Handler, g *guard, log hclog.Logger) (*httpServer, error) {
 	if address == "" {
 		return nil, nil
 	}
@@ -54,6 +55,7 @@ func (a App) openHTTP(ctx context.Context, address string, handler http.Handler,
 	if err != nil {
 		return nil, fmt.Errorf("open the HTTP port (--http): %w", err)
 	}
+	ln = networks.Restrict(address, ln)
 	h := &httpServer{addr: ln.Addr().String(), port: ln, server: &http.Server{
 		Handler: g.protect(handler), ConnContext: withConn, MaxHeaderBytes: httpHeaderBytes, ReadHeaderTimeout: httpHeaderTime,
 		ReadTimeout: httpReadTime, WriteTimeout: httpWriteTime, IdleTimeout: httpIdleTime,

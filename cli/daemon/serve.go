@@ -35,12 +35,12 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 	mux := http.NewServeMux()
 	access := newGuard(f.access, log, f.process.getenv)
 	defer access.watchExpiry(registry)()
-	server, err := f.app.openHTTP(ctx, f.httpAddr, choose(mux, frameMux(log, state, registry, f.pprof)), access, log)
+	server, err := f.app.openHTTP(ctx, f.httpAddr, f.networks, choose(mux, frameMux(log, state, registry, f.pprof)), access, log)
 	if err != nil {
 		return ExitFailed, err
 	}
 	defer server.close()
-	env := &Env{Log: log, HTTP: mux, Registry: registry, health: state, recent: recent, access: access, values: f.settings}
+	env := &Env{Log: log, HTTP: mux, Registry: registry, health: state, recent: recent, access: access, values: f.settings, networks: f.networks}
 	if server != nil {
 		env.HTTPAddr = server.addr
 	}

@@ -101,7 +101,7 @@ func (o *options) app() daemon.App {
 		Run:      o.run,
 	}
 	app.Flags = slices.Concat(app.Flags, o.network.Flags("zeroagent"), o.dba.flags(), o.replTLS.flags(), o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
-	app.Commands = append(app.Commands, o.initCommand(), o.superviseCommand(), serverCommand(), installCommand(), apparmorCommand(), o.awaitStartCommand(), o.handOverCommand(), o.prepareStopCommand(), o.recordExitCommand(), o.guardCommand(), o.drillCommand(), o.resetCommand(), decryptCommand(), link.TrustCommand(&o.data))
+	app.Commands = append(app.Commands, o.initCommand(), o.superviseCommand(), serverCommand(), installCommand(), apparmorCommand(), o.awaitStartCommand(), o.handOverCommand(), o.prepareStopCommand(), o.recordExitCommand(), o.guardCommand(), o.drillCommand(), o.resetCommand(), o.movedCommand(), decryptCommand(), link.TrustCommand(&o.data))
 	return app
 }
 

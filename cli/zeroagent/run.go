@@ -27,6 +27,8 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if err := o.network.OpenTrust(o.data, api.Identity{Role: api.RoleAgent, Name: o.name, Datasource: o.mysql}, env.Log.Named("trust")); err != nil {
 		return final(err)
 	}
+	o.network.Restrict = env.Restrict
+	env.Advertises(o.advertise)
 	env.RestrictProfiles(func() bool { return o.network.Trust.Mode() == api.TrustClosed })
 	cfg := o.database()
 	cfg.Logger = env.Log.Named("mysql")

@@ -47,6 +47,8 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if err := o.network.OpenTrust(o.data, api.Identity{Role: api.RoleKeeper, Name: o.name}, env.Log.Named("trust")); err != nil {
 		return err
 	}
+	o.network.Restrict = env.Restrict
+	env.Advertises(o.advertise)
 	env.RestrictProfiles(func() bool { return o.network.Trust.Mode() == api.TrustClosed })
 	port, err := o.network.Listen(ctx, o.listen, min(files/4, 1024), env.Log.Named("mux"))
 	if err != nil {
@@ -179,7 +181,7 @@ func (o *options) openNode(ctx context.Context, env *daemon.Env, raftListener ne
 	}
 	cfg := cluster.DefaultConfig()
 	cfg.Name, cfg.DataDir, cfg.Dev = o.name, o.data, o.dev
-	cfg.Advertise, cfg.HTTPAdvertise, cfg.Version = o.advertise, env.HTTPAddr, daemon.Version
+	cfg.Advertise, cfg.HTTPAdvertise, cfg.Version = o.advertise, o.reachable(env.HTTPAddr), daemon.Version
 	cfg.BootstrapExpect, cfg.Join, cfg.Timing = o.expect, o.join, timing
 	cfg.Listener, cfg.Logger, cfg.Registry = raftListener, env.Log.Named("cluster"), env.Registry
 	cfg.Peers, cfg.Dial = cluster.PeersOver(peers), o.network.DialRaft
@@ -215,4 +217,14 @@ func countConnections(registry *prometheus.Registry, server *transport.Server) {
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "zero_transport_queries_total", Help: "Op-0 queries."},
 			func() float64 { return float64(server.Counters.Queries.Load()) }),
 	)
+}
+
+// reachable gives a port that is bound to all addresses the advertised host.
+func (o *options) reachable(bound string) string {
+	ip, port, _ := net.SplitHostPort(bound)
+	if !net.ParseIP(ip).IsUnspecified() {
+		return bound
+	}
+	host, _, _ := net.SplitHostPort(o.advertise)
+	return net.JoinHostPort(host, port)
 }

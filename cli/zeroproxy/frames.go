@@ -68,7 +68,7 @@ func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int)
 		if err != nil {
 			return nil, fmt.Errorf("--frame-listen: %w", err)
 		}
-		f.listeners, bound = append(f.listeners, ln), append(bound, ln.Addr().String())
+		f.listeners, bound = append(f.listeners, env.Restrict(address, ln)), append(bound, ln.Addr().String())
 	}
 	advertised, files := cmp.Or(o.frames.advertise, bound[0]), relay.NewFiles(relayFiles(maxFiles))
 	caller := link.Caller{Keepers: o.keepers, Hello: api.HelloRequest{Role: api.RoleNode, ID: o.name}, Logger: env.Log.Named("directory")}

@@ -24,6 +24,9 @@ func (o *options) listen(ctx context.Context) (listeners []net.Listener, err err
 	if err != nil {
 		return nil, fmt.Errorf("listen for MySQL clients: %w", err)
 	}
+	if o.restrict != nil {
+		ln = o.restrict(o.mysql, ln)
+	}
 	listeners = append(listeners, ln)
 	if o.socket == "" {
 		return listeners, nil

@@ -50,6 +50,8 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 		return err
 	}
 	p.Serves(server)
+	env.Advertises(o.advertise)
+	o.restrict = env.Restrict
 	listeners, err := o.listen(ctx)
 	if err != nil {
 		return err

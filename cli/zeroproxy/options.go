@@ -32,6 +32,7 @@ type options struct {
 	keepers   []string
 	mysql     string
 	advertise string
+	restrict  func(address string, ln net.Listener) net.Listener // applies --local-networks; optional
 	socket    string
 	balancers []string
 	drain     time.Duration

@@ -4,6 +4,7 @@ package finding
 var (
 	RehearsalUnknown = warning("rehearsal-unknown", "Wait a few seconds after a start. Otherwise fix the quoted error, or look for a disk that hangs.")
 	RehearsalMissing = note("rehearsal-missing", "Upgrade the program.")
+	AddressChanged   = critical("address-changed", "Run `zeroctl setup --address NEW` on that host, or give it its address back.")
 	DNSFailing       = warning("dns-failing", "Repair DNS or /etc/hosts on that host. Until then, restart no daemon and move no server.")
 )
 

@@ -20,7 +20,7 @@ const showVariables = `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 
 'skip_networking', 'server_id', 'server_uuid', 'read_only', 'super_read_only', 'log_bin', 'log_slave_updates', 'log_replica_updates', 'gtid_mode', 'gtid_domain_id',
 'gtid_slave_pos', 'performance_schema', 'have_ssl', 'ssl_cert', 'event_scheduler', 'wsrep_on', 'group_replication_group_name',
 'innodb_page_size', 'lower_case_table_names', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled', 'rpl_semi_sync_slave_enabled',
-'rpl_semi_sync_replica_enabled', 'binlog_storage_engine')`
+'rpl_semi_sync_replica_enabled', 'binlog_storage_engine', 'skip_name_resolve')`
 
 // Variables are a server's global variables.
 type Variables map[string]string

@@ -28,11 +28,15 @@ const (
 type Server struct {
 	Found      Facts      `json:"found"`
 	Process    Process    `json:"process"`
-	IP         string     `json:"ip"` // in a container, its host name
+	IP         string     `json:"ip"` // or a host name
 	ServerID   string     `json:"serverId"`
 	Domain     string     `json:"domain,omitempty"` // the group's gtid_domain_id, on MariaDB
 	Protection Protection `json:"protection"`
 	Tuning     *Tuning    `json:"tuning,omitempty"` // only of a group's first server
+
+	LocalIP   string `json:"localIp,omitempty"` // see Locate
+	Bind      string `json:"bind,omitempty"`
+	SkipNames bool   `json:"skipNames,omitempty"` // it gets skip_name_resolve
 }
 
 // NewServerID draws an id that a group's history cannot contain, even at a former host's address.
@@ -83,12 +87,11 @@ func (s *Server) WriteReplication(ca *Authority) error {
 	if s.Found.Empty() { // the default name changes with the host's name
 		lines = append(lines, "relay_log = relay")
 	}
-	if !s.Found.listensOn(s.IP) { // a single address would fail the start of a server that boots before its network
-		everywhere := "0.0.0.0"
-		if strings.Contains(s.IP, ":") {
-			everywhere = "::"
-		}
-		lines = append(lines, "skip_networking = 0", "bind_address = "+everywhere)
+	if bind := s.bindAddress(); bind != "" {
+		lines = append(lines, "skip_networking = 0", "bind_address = "+bind)
+	}
+	if s.SkipNames { // otherwise every login waits for DNS, and logs its failure
+		lines = append(lines, "skip_name_resolve = 1")
 	}
 	if ca != nil {
 		if err := s.writeCertificate(*ca); err != nil {
@@ -169,7 +172,7 @@ func (s *Server) RemoveManaged(readOnly bool) error {
 
 // InEffect checks that a restarted server runs with ReplicationFile, and if managed also with ManagedFile.
 func (s *Server) InEffect(now Facts, managed bool) error {
-	lacks := now.Lacks(s.IP)
+	lacks := now.Lacks(s.ListenIP())
 	if now.Variables["server_id"] != s.ServerID {
 		lacks = append(lacks, "server_id "+s.ServerID)
 	}

@@ -29,6 +29,8 @@ type Network struct {
 	Trust *trust.Holder
 	// Recalled are the addresses at which zeroctl remembers a keeper. That keeper may have been removed since.
 	Recalled []string
+	// Restrict, if not nil, limits a port to some of the host's addresses.
+	Restrict func(address string, ln net.Listener) net.Listener
 
 	sources sources
 	member  *member

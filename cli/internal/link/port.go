@@ -34,6 +34,9 @@ func (n Network) Listen(ctx context.Context, address string, maxUndecided int, l
 	if err != nil {
 		return nil, err
 	}
+	if n.Restrict != nil {
+		listener = n.Restrict(address, listener)
+	}
 	cfg := transport.MuxConfig{MaxSniffing: maxUndecided, Logger: log}
 	if n.Trust != nil {
 		cfg.TLS = n.Trust.ServerTLS()

@@ -25,6 +25,9 @@ func (s Session) Arm(ctx context.Context, o Options) (Result, error) {
 	if !r.did(stepLast) {
 		return Result{}, refuse("--arm comes last: first run `zeroctl setup` on the primary's host, and `zeroctl join` on the others")
 	}
+	if r.asked != "" && r.asked != r.IP {
+		return Result{}, refuse("--arm moves no host: give the new --address in a run of its own")
+	}
 	h := s.on(r)
 	defer h.fleet.close()
 	v, err := h.fleet.view(ctx)
@@ -181,7 +184,7 @@ func directClients(clients []dbserver.Client, v view) (direct []string) {
 
 // encryptionSteps turn TLS on for an adopted server, once every server of its group has restarted with a certificate.
 func (h *host) encryptionSteps(ctx context.Context) ([]step, error) {
-	if !h.did(stepLast) || !h.did(api.RoleAgent) || h.Server.Protection != dbserver.Clear {
+	if !h.did(stepLast) || h.Moving != nil || !h.did(api.RoleAgent) || h.Server.Protection != dbserver.Clear {
 		return nil, nil
 	}
 	secrets, err := h.fleet.secretsOf(ctx, h.Cluster, h.Group, false)

@@ -170,6 +170,11 @@ func (f *fleet) settle(ctx context.Context) (left []api.Finding, _ error) {
 
 // edit changes the live configuration, and starts again if another host has changed it meanwhile. A cluster without one begins with first.
 func (f *fleet) edit(ctx context.Context, cluster, first, comment string, edits ...confedit.Edit) error {
+	return f.pushEdits(ctx, cluster, first, api.ConfigPushRequest{Comment: comment}, edits...)
+}
+
+// pushEdits is edit with further fields of the request.
+func (f *fleet) pushEdits(ctx context.Context, cluster, first string, push api.ConfigPushRequest, edits ...confedit.Edit) error {
 	return await(ctx, patience, func() error {
 		var live api.ConfigShowAnswer
 		err := f.read(ctx, api.ConfigShow, api.ConfigShowRequest{Cluster: cluster}, &live)
@@ -186,7 +191,8 @@ func (f *fleet) edit(ctx context.Context, cluster, first, comment string, edits 
 			return nil
 		}
 		var pushed api.ConfigPushAnswer
-		err = f.write(ctx, api.ConfigPush, api.ConfigPushRequest{Content: text, Comment: comment, Expect: live.ConfigID, Edit: live.ConfigID != ""}, &pushed)
+		push.Content, push.Expect, push.Edit = text, live.ConfigID, live.ConfigID != ""
+		err = f.write(ctx, api.ConfigPush, push, &pushed)
 		if err == nil && pushed.RolledBack != "" {
 			refusal := find(pushed.Proxies, func(p api.ProxyAck) bool { return p.Error != "" })
 			err = fmt.Errorf("proxy %s refused the configuration, which was rolled back: %s", refusal.ID, refusal.Error)

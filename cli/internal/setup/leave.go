@@ -45,6 +45,9 @@ func (s Session) Leave(ctx context.Context, l Leaving, o Options) (Result, error
 		s.Say("Nothing to do: this host is in no fleet.")
 		return Result{Plan: []string{}}, nil
 	}
+	if r.Moving != nil && !l.Local {
+		return Result{}, refuse("this host has begun to move to %s: finish that with `zeroctl setup`, or add --local", r.IP)
+	}
 	r.takeLogin(o)
 	h := s.on(r)
 	defer h.fleet.close()

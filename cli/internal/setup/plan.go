@@ -40,6 +40,8 @@ type Session struct {
 	// Connect reaches keepers with an identity. Configured uses zeroctl's own settings, and its client is not closed here.
 	Connect    func(keepers []string, identity *trust.Holder) (Keepers, error)
 	Configured func() (Keepers, error)
+	// Endpoints are zeroctl's --keepers, and the members that this host has learnt of.
+	Endpoints []string
 }
 
 // Result is the outcome of a command, and its JSON.
@@ -112,6 +114,7 @@ type host struct {
 	*record
 	fleet  fleet
 	result Result
+	place  place // from this run's survey
 }
 
 func (s Session) on(r *record) *host {
@@ -121,9 +124,21 @@ func (s Session) on(r *record) *host {
 		if err != nil {
 			return nil, err
 		}
-		return s.Connect(r.Keepers, identity)
+		return s.Connect(h.knownKeepers(), identity)
 	}
 	return h
+}
+
+// knownKeepers adds the keepers that have come or moved since the installation.
+func (h *host) knownKeepers() []string {
+	if !h.did(stepLast) || h.Leaving != nil {
+		return h.Keepers
+	}
+	known := slices.Concat(h.Endpoints, h.Keepers)
+	if h.has(api.RoleKeeper) { // it may lead at an address that nobody knows yet
+		known = append(known, h.listen(api.RoleKeeper))
+	}
+	return slices.Compact(slices.Sorted(slices.Values(known)))
 }
 
 // carryOut proposes the steps that the record lacks, and records each one that ends.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
+	"github.com/zerokeeper/zero/cli/internal/localnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 )
@@ -43,7 +44,7 @@ func operatorOf(host string) string { return "root@" + host }
 // Options are the operator's choices for a host. An empty field is found or has a default.
 type Options struct {
 	Name           string         `json:"name"`
-	IP             string         `json:"ip"`
+	IP             string         `json:"ip"` // or a DNS name
 	Roles          []string       `json:"roles"`
 	Group          string         `json:"group,omitempty"`
 	Zone           string         `json:"zone,omitempty"`
@@ -93,6 +94,12 @@ type record struct {
 	Leaving    *departure      `json:"leaving,omitempty"`
 	Begun      string          `json:"begun,omitempty"` // the last step that was begun
 	Done       []string        `json:"done"`
+
+	Networks localnet.Networks `json:"networks,omitempty"` // the daemons' local-networks
+	Moving   *moving           `json:"moving,omitempty"`
+	Moves    int               `json:"moves,omitempty"`
+	guessed  bool              // the operator gave no address
+	asked    string            // --address of a repeated command
 }
 
 // readRecord returns nil on a host that was not set up.
@@ -110,14 +117,16 @@ func (r *record) has(role string) bool     { return slices.Contains(r.Roles, rol
 func (r *record) did(step string) bool     { return slices.Contains(r.Done, step) }
 func (r *record) reached(step string) bool { return r.did(step) || r.Begun == step }
 
-// listen returns the address of one of defaultPorts.
+// listen returns the address at which others reach one of defaultPorts.
 func (r *record) listen(port string) string {
 	host := r.IP
 	if port == "agent-http" { // the server's unit asks there, also before the network is up
 		host = "127.0.0.1"
 	}
-	return net.JoinHostPort(host, strconv.Itoa(cmp.Or(r.Ports[port], defaultPorts[port])))
+	return net.JoinHostPort(host, strconv.Itoa(r.port(port)))
 }
+
+func (r *record) port(name string) int { return cmp.Or(r.Ports[name], defaultPorts[name]) }
 
 // resume takes the options of a repeated command. It refuses those that the steps so far contradict.
 func (r *record) resume(o Options) error {
@@ -125,7 +134,10 @@ func (r *record) resume(o Options) error {
 		return refuse("this host has begun to leave its fleet: finish that with `zeroctl leave`")
 	}
 	o.Ports = r.takeRelayPort(o.Ports)
-	fixed := [][3]string{{"--name", r.Name, o.Name}, {"--address", r.IP, o.IP}, {"--group", r.Group, o.Group}, {"--zone", r.Zone, o.Zone}}
+	fixed := [][3]string{{"--name", r.Name, o.Name}, {"--group", r.Group, o.Group}, {"--zone", r.Zone, o.Zone}}
+	if !r.did(stepLast) { // later it moves the host
+		fixed = append(fixed, [3]string{"--address", r.IP, o.IP})
+	}
 	if o.Roles != nil {
 		fixed = append(fixed, [3]string{"--roles", fmt.Sprint(r.Roles), fmt.Sprint(o.Roles)})
 	}

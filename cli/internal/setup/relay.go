@@ -47,7 +47,7 @@ func (h *host) relaySteps(ctx context.Context) ([]step, error) {
 	where := "the address in " + settingsFile(api.RoleProxy)
 	if !relaySetting.Match(settings) {
 		where = h.listen(relayPort)
-		port, err := link.Network{}.Listen(ctx, where, 1, hclog.NewNullLogger())
+		port, err := link.Network{}.Listen(ctx, h.bind(relayPort), 1, hclog.NewNullLogger())
 		if err != nil {
 			return nil, refuse("the relay port needs %s: %w: stop the program that `ss -ltnp` shows there, or give --port relay=NUMBER", where, err)
 		}
@@ -99,7 +99,7 @@ func (r *record) writeRelay() error {
 	if err != nil || relaySetting.Match(settings) {
 		return err
 	}
-	return durable.Write(settingsFile(api.RoleProxy), fmt.Appendf(settings, "\nframe-listen: %q\n", r.listen(relayPort)), 0o644)
+	return durable.Write(settingsFile(api.RoleProxy), fmt.Appendf(settings, "\nframe-listen: %q\nframe-advertise: %q\n", r.bind(relayPort), r.listen(relayPort)), 0o644)
 }
 
 func (v view) node(name string) *api.Node {

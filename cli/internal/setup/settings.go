@@ -38,26 +38,29 @@ func writeSettings(role, head string, settings ...setting) error {
 const settingsHead = "# Written once by zeroctl setup or join. You may edit it.\n"
 
 func (r *record) writeDaemon(role string, own ...setting) error {
-	common := []setting{{"name", r.Name}, {"data", dataDir(role)}, {"http", r.listen(role + "-http")}}
+	common := []setting{{"name", r.Name}, {"data", dataDir(role)}, {"http", r.bind(role + "-http")}}
+	if len(r.Networks) > 0 {
+		common = append(common, setting{"advertise", r.listen(role)}, setting{"local-networks", r.Networks})
+	}
 	return writeSettings(role, settingsHead, append(common, own...)...)
 }
 
 // writeKeeper takes 1 for the start that founds the keepers' group, and otherwise 0.
 func (r *record) writeKeeper(expect int) error {
 	return r.writeDaemon(api.RoleKeeper, []setting{
-		{"listen", r.listen(api.RoleKeeper)}, {"join", r.Keepers}, {"bootstrap-expect", expect}, {"skip-broken-vetoes", true},
+		{"listen", r.bind(api.RoleKeeper)}, {"join", r.Keepers}, {"bootstrap-expect", expect}, {"skip-broken-vetoes", true},
 	}...)
 }
 
 func (r *record) writeProxy() error {
 	return r.writeDaemon(api.RoleProxy, []setting{
-		{"keepers", r.Keepers}, {"cluster", r.Cluster}, {"mysql", r.listen(api.RoleProxy)}, {"saved-services", false},
+		{"keepers", r.Keepers}, {"cluster", r.Cluster}, {"mysql", r.bind(api.RoleProxy)}, {"saved-services", false},
 	}...)
 }
 
 func (r *record) writeAgent() error {
 	own := []setting{
-		{"keepers", r.Keepers}, {"listen", r.listen(api.RoleAgent)}, {"zone", r.Zone},
+		{"keepers", r.Keepers}, {"listen", r.bind(api.RoleAgent)}, {"zone", r.Zone},
 		{"mysql", r.Server.Address()}, {"socket", r.Socket}, {"server-conf", r.Server.RecoveryFile()},
 		{"password-ref", "${file:" + agentPasswordFile + "}"}, {"replication-password-ref", "${file:" + replicationPasswordFile + "}"},
 		{"dba-user", r.AdminUser}, {"dba-password-ref", r.AdminPassword},

@@ -87,6 +87,9 @@ func (h *host) installSteps(token *trust.Join) (steps []step) {
 const stepLast = "renewal"
 
 func (h *host) install(ctx context.Context, token *trust.Join) (Result, error) {
+	if err := h.surveyMove(ctx, h.asked); err != nil {
+		return Result{}, err
+	}
 	encrypt, err := h.encryptionSteps(ctx)
 	if err != nil {
 		return Result{}, err
@@ -103,7 +106,7 @@ func (h *host) install(ctx context.Context, token *trust.Join) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), encrypt, relay, alone, console)); err != nil || h.DryRun {
+	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), h.moveSteps(), encrypt, relay, alone, console)); err != nil || h.DryRun {
 		return h.result, err
 	}
 	err = h.conclude(ctx)

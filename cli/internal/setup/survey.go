@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"os/user"
@@ -51,11 +50,10 @@ func (o *Options) normalise() error {
 		}
 	}
 	if o.IP != "" {
-		ip, err := netip.ParseAddr(o.IP)
-		if err != nil || !ip.IsGlobalUnicast() {
-			return refuse("--address %q: want the IP address at which the other hosts reach this one", o.IP)
+		var err error
+		if o.IP, err = spellAddress(o.IP); err != nil {
+			return err
 		}
-		o.IP = ip.Unmap().String()
 	}
 	if o.AdminPassword != "" && !strings.HasPrefix(o.AdminPassword, "${file:/") {
 		return refuse("--dba-password-ref: want ${file:/path}, which the agent reads too")
@@ -71,6 +69,7 @@ func begin(o Options) (r *record, stored bool, err error) {
 	if r, err = readRecord(); err != nil {
 		return nil, false, err
 	} else if r != nil {
+		r.asked = o.IP
 		return r, true, r.resume(o)
 	}
 	if o.Name == "" {
@@ -79,7 +78,7 @@ func begin(o Options) (r *record, stored bool, err error) {
 		}
 	}
 	o.AdminUser = cmp.Or(o.AdminUser, "root")
-	return &record{Options: o, Cluster: firstCluster}, false, checkName("--name", o.Name)
+	return &record{Options: o, Cluster: firstCluster, guessed: o.IP == ""}, false, checkName("--name", o.Name)
 }
 
 // chooseAddress checks the given address against the host's, or takes the only one. IPv4 comes before IPv6.
@@ -107,13 +106,11 @@ func chooseAddress(given string, addresses []net.Addr) (string, error) {
 
 // surveyHost refuses a host on which the daemons would not start, or which has an installation already.
 func (h *host) surveyHost(ctx context.Context) error {
-	addresses, err := net.InterfaceAddrs()
+	p, err := findPlace(ctx, h.IP)
 	if err != nil {
 		return err
 	}
-	if h.IP, err = chooseAddress(h.IP, addresses); err != nil {
-		return err
-	}
+	h.settleAt(p)
 	taken := []string{identityFile, settingsFile("ctl")}
 	for _, role := range h.Roles {
 		taken = append(taken, settingsFile(role))
@@ -132,7 +129,7 @@ func (h *host) surveyHost(ctx context.Context) error {
 	}
 	for _, role := range h.Roles {
 		for _, name := range []string{role, role + "-http"} {
-			port, err := link.Network{}.Listen(ctx, h.listen(name), 1, hclog.NewNullLogger())
+			port, err := link.Network{}.Listen(ctx, h.bind(name), 1, hclog.NewNullLogger())
 			if err != nil {
 				return refuse("%s needs %s: %w: stop the program that `ss -ltnp` shows there, or give --port %s=NUMBER", program(role), h.listen(name), err, name)
 			}
@@ -173,7 +170,8 @@ func (h *host) surveyServer(ctx context.Context) (err error) {
 	if name := series.Untested(f.Variables["version"]); name != "" {
 		h.result.note("This release of zero is not tested with %s. Try a switchover, a clone and a restore test before you rely on them.", name)
 	}
-	h.Server = &dbserver.Server{Found: f, Process: process, IP: h.IP, ServerID: f.Variables["server_id"], Domain: f.Variables["gtid_domain_id"]}
+	h.Server = &dbserver.Server{Found: f, Process: process, ServerID: f.Variables["server_id"], Domain: f.Variables["gtid_domain_id"]}
+	h.locateServer(ctx)
 	if f.Empty() || h.Restored && !drawnByRestore(f) { // an id that the group's history cannot contain, even at a former host's address
 		h.Server.ServerID = dbserver.NewServerID()
 	}
@@ -200,7 +198,7 @@ func drawnByRestore(f dbserver.Facts) bool {
 // asPrimary decides how the server becomes the first one of its group.
 func (h *host) asPrimary() error {
 	f := h.Server.Found
-	lacks := f.Lacks(h.IP)
+	lacks := f.Lacks(h.Server.ListenIP())
 	switch {
 	case len(f.Sources) > 0:
 		return refuse("this server replicates from %s: begin %s on the primary's host, and join here afterwards; on a former replica, run RESET REPLICA ALL",
@@ -212,6 +210,7 @@ func (h *host) asPrimary() error {
 		return nil
 	case f.Empty():
 		h.Origin = newPrimary
+		h.Server.SkipNames = true
 		return nil
 	case f.Replicas > 0 && slices.Contains(lacks, "gtid_mode"):
 		return refuse("this server's replicas use no GTIDs: turn gtid_mode on throughout, and give them SOURCE_AUTO_POSITION=1")
@@ -243,6 +242,10 @@ func (h *host) asReplica(ctx context.Context, g api.Group, probePassword string)
 	}
 	h.Server.Domain = primary.Variables["gtid_domain_id"]
 	if h.Server.Found.Empty() {
+		if donor, _, _ := net.SplitHostPort(g.Primary); h.cannotDonate(donor) {
+			return refuse("%s, as %s is: run `zeroctl setup --address NAME` on its host first", noCloneOverIPv6, g.Primary)
+		}
+		h.Server.SkipNames = primary.On("skip_name_resolve") // it gets the primary's accounts
 		h.Origin = clonedReplica
 		return nil
 	}

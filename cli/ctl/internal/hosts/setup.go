@@ -156,7 +156,7 @@ func (c *hostCommand) hostFlags(cmd *cobra.Command) {
 	f, o := cmd.Flags(), &c.options
 	f.StringVar(&o.Group, "group", "", "the server's host group")
 	f.StringSliceVar(&o.Roles, "roles", nil, "any of keeper, proxy and agent (default: all, but no fourth keeper)")
-	f.StringVar(&o.IP, "address", "", "the `IP` address at which the other hosts reach this one, if it has several")
+	f.StringVar(&o.IP, "address", "", "the IP address or DNS name at which the others reach this `host`; a new one moves an installed host")
 	f.StringVar(&o.Name, "name", "", "name of this host in the fleet (default: the hostname)")
 	f.StringVar(&o.Zone, "zone", "", "rack or datacenter of this host")
 	f.StringToIntVar(&o.Ports, "port", nil, "another port, as `name=number`, for keeper, proxy, agent, relay, keeper-http, proxy-http or agent-http")
@@ -224,7 +224,7 @@ func (c *hostCommand) session() setup.Session {
 		progress = a.Streams.Err
 	}
 	return setup.Session{
-		DryRun: c.dryRun, Confirm: c.confirm,
+		DryRun: c.dryRun, Confirm: c.confirm, Endpoints: a.Conn.Endpoints,
 		Say: func(format string, args ...any) {
 			fmt.Fprintln(progress, text.Printable(fmt.Sprintf(format, args...), false))
 		},

@@ -1,0 +1,68 @@
+package localnet
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// maxNetworks keeps the kernel's filter small.
+const maxNetworks = 32
+
+// Networks contain the host's own addresses at which a port answers, besides loopback. Without any, it answers at all.
+type Networks []netip.Prefix
+
+var loopback = Networks{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
+
+// Parse reads networks such as 10.0.0.0/8.
+func Parse(texts []string) (list Networks, _ error) {
+	if len(texts) > maxNetworks {
+		return nil, fmt.Errorf("want at most %d networks", maxNetworks)
+	}
+	for _, text := range texts {
+		network, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, fmt.Errorf("%q: want a network such as 10.0.0.0/8, or 192.0.2.7/32 for one address", text)
+		}
+		list = append(list, network.Masked())
+	}
+	return list, nil
+}
+
+// Contain reports whether one of the networks has the address.
+func (n Networks) Contain(ip netip.Addr) bool {
+	return slices.ContainsFunc(n, func(p netip.Prefix) bool { return p.Contains(ip.Unmap().WithZone("")) })
+}
+
+// Restrict limits the listener of an address without a host, such as :6033. The kernel then drops other connections
+// unanswered. If it takes no filter, the returned listener closes them unread.
+func (n Networks) Restrict(address string, ln net.Listener) net.Listener {
+	if len(n) == 0 || !strings.HasPrefix(address, ":") {
+		return ln
+	}
+	served := slices.Concat(loopback, n)
+	if attachFilter(ln, served) != nil {
+		return closing{ln, served}
+	}
+	return ln
+}
+
+type closing struct {
+	net.Listener
+	served Networks
+}
+
+func (l closing) Accept() (net.Conn, error) {
+	for {
+		conn, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if local, ok := conn.LocalAddr().(*net.TCPAddr); ok && l.served.Contain(local.AddrPort().Addr()) {
+			return conn, nil
+		}
+		_ = conn.Close() // nothing was read or written
+	}
+}
