@@ -22,6 +22,9 @@ const (
 
 	unreported = ".new"
 	reported   = ".json"
+
+	// spareFile holds the space of one record, because a full disk is a common cause of a crash.
+	spareFile = "spare"
 )
 
 // Dir is an agent's data directory.
@@ -44,7 +47,7 @@ func (d Dir) Record(ctx context.Context, unit, exit string) error {
 		return err
 	}
 	repeated, pruned := d.prune()
-	return errors.Join(unknown, pruned, durable.WriteJSON(d.path(fmt.Sprint(crash.Time.UnixNano(), unreported)), record{Crash: crash, Repeated: repeated}))
+	return errors.Join(unknown, pruned, os.RemoveAll(d.path(spareFile)), durable.WriteJSON(d.path(fmt.Sprint(crash.Time.UnixNano(), unreported)), record{Crash: crash, Repeated: repeated}))
 }
 
 // record is a crash with its file.

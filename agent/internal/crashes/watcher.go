@@ -21,7 +21,8 @@ type Watcher struct {
 	Report func(context.Context, []api.Event) error
 	Log    hclog.Logger
 
-	noted source
+	noted    source
+	notedPID int
 }
 
 // Run works until ctx ends.
@@ -42,13 +43,16 @@ func (w *Watcher) noteSource() error {
 		return nil
 	}
 	now, err := sourceOf(pid)
-	if err != nil || now == w.noted {
+	if err != nil || now == w.noted && pid == w.notedPID {
 		return err
 	}
 	if err := errors.Join(os.MkdirAll(w.Dir.path(""), 0o700), durable.WriteJSON(w.Dir.path(sourceFile), now)); err != nil {
 		return err
 	}
-	w.noted = now
+	if err := os.WriteFile(w.Dir.path(spareFile), make([]byte, 4*tailBytes), 0o600); err != nil {
+		return err
+	}
+	w.noted, w.notedPID = now, pid
 	return nil
 }
 
