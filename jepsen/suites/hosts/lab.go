@@ -53,6 +53,7 @@ type Lab struct {
 
 	mu    sync.Mutex
 	hosts map[string]*host
+	moved sync.Map // the addresses of Readdress, by host
 }
 
 // NewLab creates the network. Every host starts from the root file system at the absolute path image, and gets the Debian package deb.
@@ -125,7 +126,12 @@ func (l *Lab) Hosts() []string {
 }
 
 // Addr is a host's address.
-func (l *Lab) Addr(name string) string { return l.net.Addr(slices.Index(l.names, name)).String() }
+func (l *Lab) Addr(name string) string {
+	if ip, ok := l.moved.Load(name); ok {
+		return ip.(string)
+	}
+	return l.net.Addr(slices.Index(l.names, name)).String()
+}
 
 // Dir holds all that a host writes. A volume that is mounted there before Add becomes the host's disk; Wipe then fails.
 func (l *Lab) Dir(name string) string { return l.path("hosts", name) }

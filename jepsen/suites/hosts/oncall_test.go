@@ -33,6 +33,7 @@ var onCallScenes = []struct {
 	{"night", (*year).lastNight},
 	{"disks", (*year).disks},
 	{"passwords", (*year).ownPasswords},
+	{"address", (*year).changedAddress}, // last, because hosts keep their new addresses
 }
 
 func playOnCall(t *testing.T, mysql bool) {

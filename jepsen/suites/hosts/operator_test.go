@@ -95,7 +95,7 @@ func (o *operator) primary() string {
 	if err != nil {
 		o.Fatal(err)
 	}
-	i := slices.IndexFunc(o.lab.names, func(name string) bool { return o.lab.Addr(name)+":3306" == g.Primary })
+	i := slices.IndexFunc(o.lab.names, func(name string) bool { return o.lab.Addr(name)+":3306" == g.Primary || name+":3306" == g.Primary })
 	if i < 0 {
 		o.Fatalf("the primary %s is no host of the manual", g.Primary)
 	}
