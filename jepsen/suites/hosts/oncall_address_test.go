@@ -121,7 +121,7 @@ func TestMySQLOverIPv6(t *testing.T) {
 	y.on("db2", line+" --yes")
 	y.on("db3", line+" --yes --address db3")
 	y.green()
-	y.on("db2", "zeroctl switchover orders --to db3:3306 --yes")
+	y.shows("zeroctl switchover orders --to db3:3306 --reason test")
 	y.green()
 	if primary := y.primary(); primary != "db3" {
 		t.Errorf("the primary is %s", primary)
