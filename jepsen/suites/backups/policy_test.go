@@ -80,7 +80,7 @@ func followPolicy(s *scene) {
 		s.must(expect(!strings.Contains(left, "backup.") && !strings.Contains(left, "backup:"), "%s", left))
 	})
 	s.step("one command turns everything on", func(s *scene) {
-		s.enable(0, "done on "+s.dbs[1].Addr(), flags...)
+		s.enable(0, "done on agent2", flags...)
 		s.enable(0, `"changed": false`, append(flags, "-o", "json")...)
 		s.sql(0, "CREATE TABLE app.early (id INT PRIMARY KEY)", "FLUSH BINARY LOGS", "INSERT INTO app.early VALUES (1)")
 		s.await(func() error {
@@ -162,6 +162,6 @@ func TestPolicyChanges(t *testing.T) {
 		s.enable(0, "its own --backup-storage", "--force", "--retention", "30d")
 	})
 	s.step("the changed setting starts a backup of the server that has it", func(s *scene) {
-		s.comesToSay("backup status", s.dbs[0].Addr()+"  backup-outdated  done")
+		s.comesToSay("backup status", "agent1      backup-outdated  done")
 	})
 }

@@ -40,7 +40,7 @@ func (s *scene) replicaDiffers(t *testing.T, ctx context.Context) {
 	s.pushed(t, ctx, s.Config+fmt.Sprintf("  - name: web\n    password: ${file:%s}\n    host_group: %s\n", filepath.Join(s.Fleet.Dir(), "password"), stage.Group))
 	eventually(t, ctx, settled, "status names the differences", func(ctx context.Context) error {
 		result, err := s.Fleet.Zeroctl(ctx, "status")
-		if err == nil && !strings.Contains(result.Stdout, replica.Addr()+" of host group "+stage.Group+" is not fit for clients, so no switchover goes to it: it differs from the primary in login of web, sql_mode, time zone") {
+		if err == nil && !strings.Contains(result.Stdout, s.named(replica.Addr())+" of host group "+stage.Group+" is not fit for clients, so no switchover goes to it: it differs from the primary in login of web, sql_mode, time zone") {
 			err = fmt.Errorf("exit %d:\n%s", result.Code, result.Stdout)
 		}
 		return err

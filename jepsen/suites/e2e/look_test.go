@@ -202,7 +202,7 @@ func (s *scene) tools(t *testing.T, ctx context.Context) {
 	has(t, "help exit-codes", s.ctl(t, ctx, exitOK, "help", "exit-codes").Stdout, "64", "usage", "2004")
 	has(t, "completion", s.ctl(t, ctx, exitOK, "completion", "bash").Stdout, "__start_zeroctl")
 	has(t, "completion of a group", s.ctl(t, ctx, exitOK, "__complete", "group", "show", "").Stdout, stage.Group)
-	has(t, "group list", s.ctl(t, ctx, exitOK, "group", "list").Stdout, stage.Group, s.Servers[0].Addr())
+	has(t, "group list", s.ctl(t, ctx, exitOK, "group", "list").Stdout, stage.Group, s.Agents[0].Name())
 	has(t, "proxy list", s.ctl(t, ctx, exitOK, "proxy", "list").Stdout, s.Proxies[0].Name(), s.Proxies[1].Name(), "up", "1.0.0")
 }
 

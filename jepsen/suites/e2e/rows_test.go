@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
+	"github.com/zerokeeper/zero/transport/naming"
 )
 
 // TestAcknowledgedRows (R28, R29): a stranger acknowledges, and a primary returns with less than it had.
@@ -47,14 +48,23 @@ func TestLazyRedoLog(t *testing.T) {
 	s.crashedLazily(t, ctx)
 }
 
-// complains waits until status fails with all the parts, and returns its output.
+// named puts the servers' names into a text, as zeroctl does.
+func (s *scene) named(text string) string {
+	names := naming.Servers{}
+	for _, agent := range s.Agents {
+		names[agent.Maria.Addr()] = agent.Name()
+	}
+	return names.In(text)
+}
+
+// complains waits until status fails with all the parts, and returns its output. A server's address stands for its name.
 func (s *scene) complains(t *testing.T, ctx context.Context, parts ...string) (text string) {
 	t.Helper()
 	eventually(t, ctx, settled, "status complains", func(ctx context.Context) error {
 		result, err := s.Fleet.Zeroctl(ctx, "status")
 		text = result.Stdout
 		for _, part := range parts {
-			if err == nil && (result.Code == exitOK || !strings.Contains(text, part)) {
+			if err == nil && (result.Code == exitOK || !strings.Contains(text, s.named(part))) {
 				err = fmt.Errorf("exit %d without %q:\n%s", result.Code, part, text)
 			}
 		}

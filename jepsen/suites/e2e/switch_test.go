@@ -179,7 +179,7 @@ func (s *scene) identical(t *testing.T, ctx context.Context) {
 func (s *scene) readable(t *testing.T, ctx context.Context, record api.Switch) {
 	t.Helper()
 	text := s.ctl(t, ctx, exitOK, "switch", "show", record.ID).Stdout
-	has(t, "switch show", text, "Done: the primary of "+stage.Group+" moved from", record.From, record.To, "end-to-end test",
+	has(t, "switch show", text, "Done: the primary of "+stage.Group+" moved from", s.named(record.From), s.named(record.To), "end-to-end test",
 		"STEPS", "preflight", "stopping", "fencing", "catching-up", "promoting", "switching", "recovering", "repointing",
 		"RULES (", "every proxy is up", "skipped: operator", "WHERE THE OLD PRIMARY STOPPED", "gtid_binlog_pos")
 	for line := range strings.Lines(text) {
@@ -199,5 +199,5 @@ func (s *scene) readable(t *testing.T, ctx context.Context, record api.Switch) {
 			t.Errorf("step %s is before %s", step.State, shown.Steps[i].State)
 		}
 	}
-	has(t, "switch list", s.ctl(t, ctx, exitOK, "switch", "list", "--group", stage.Group).Stdout, record.ID, "0 → 1", "1 → 0", "done")
+	has(t, "switch list", s.ctl(t, ctx, exitOK, "switch", "list", "--group", stage.Group).Stdout, record.ID, "agent1 → agent2", "agent2 → agent1", "done")
 }

@@ -191,7 +191,7 @@ func (s driftScene) findAcrossASwitchover(db *sql.DB) {
 	}
 
 	first := s.Servers[0].Addr()
-	s.says(exitUnhealthy, "drifted: "+first, "group", "verify", stage.Group, "--only", "zero_demo.a")
+	s.says(exitUnhealthy, "drifted: "+s.named(first), "group", "verify", stage.Group, "--only", "zero_demo.a")
 	succeeds(t, s.Servers[0].Force(ctx, "SET sql_log_bin = 0", "DELETE FROM zero_demo.a", "SET sql_log_bin = 1"))
 	s.ctl(t, ctx, exitOK, "repair", "rebuilt", first)
 	s.until("the repair", func(_ api.Group, v *api.Verification) bool { return len(v.Differences) == driftedTables })

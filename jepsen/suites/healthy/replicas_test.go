@@ -112,7 +112,7 @@ var replicaEntries = []*entry{
 
 // lasting holds a lock on a replica until the replica lags.
 func lasting(name, lock string) *entry {
-	return &entry{name: name, kinds: kinds("replica-lag"), uses: outage, do: func(_ *site, r *server) effect {
+	return &entry{name: name, kinds: kinds("replica-lag", "lock-queue"), uses: outage, do: func(_ *site, r *server) effect {
 		return effect{undo: r.hold(lock)}
 	}}
 }

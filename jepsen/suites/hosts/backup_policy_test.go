@@ -26,7 +26,7 @@ func TestBackupPolicy(t *testing.T) {
 	i.changesNothing("db2", "zeroctl backup enable orders --storage /missing", 4, "does not exist")
 	i.changesNothing("db2", "zeroctl backup enable orders --storage /srv", 4, "/srv is not shared")
 	i.on("db2", "mv /usr/bin/mbstream /opt")
-	i.changesNothing("db2", "zeroctl backup enable orders --storage "+storageMount, 4, "10.0.0.22:3306: mbstream")
+	i.changesNothing("db2", "zeroctl backup enable orders --storage "+storageMount, 4, "db2: mbstream")
 	i.on("db2", "mv /opt/mbstream /usr/bin")
 	i.follow("start/install.md", "Backups")
 

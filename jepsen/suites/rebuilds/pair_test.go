@@ -47,7 +47,7 @@ func (s *scene) pair() {
 	s.group([]string{"auto_clone: true", "clone_alone: true", "hold_timeout: 90s"}, "--check-option-files", "--clone-beside")
 	a.sql("GRANT ALL ON app.* TO app")
 	s.sameRows(a, b)
-	s.statusSays("The loss of server " + b.db.Addr() + " would stop writes, because no replica would be left")
+	s.statusSays("The loss of server " + b.name + " would stop writes, because no replica would be left")
 	s.run("waiting commits get no OK, and do not block the rebuild", func() { s.rebuildsAlone(a, b) })
 	s.run("the old data is deleted on request", func() {
 		s.sh("ls db2/data.zero-clone/*/old/app/t.ibd")

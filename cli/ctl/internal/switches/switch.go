@@ -3,7 +3,6 @@ package switches
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -84,12 +83,16 @@ func switchTable(t *text.Writer, switches []api.Switch) {
 				blackout += " + detection"
 			}
 		}
+		to := place(s.ToIndex, s.To)
+		if s.Provisional {
+			to = "not chosen yet"
+		}
 		rows = append(rows, []any{
-			s.ID, s.HostGroup, s.Kind, fmt.Sprintf("%d → %d", s.FromIndex, s.ToIndex), StateCell(&s),
+			s.ID, s.HostGroup, s.Kind, place(s.FromIndex, s.From) + " → " + to, StateCell(&s),
 			text.Clock(StartOf(&s)), view.Millis(s.TotalMS), blackout, s.RequestedBy, cmp.Or(s.Error, s.Reason),
 		})
 	}
-	t.Table([]string{"ID", "GROUP", "KIND", "INDEX", "STATE", "STARTED (UTC)", "TOOK", "BLACKOUT", "BY", "ERROR OR REASON"}, rows)
+	t.Table([]string{"ID", "GROUP", "KIND", "PRIMARY", "STATE", "STARTED (UTC)", "TOOK", "BLACKOUT", "BY", "ERROR OR REASON"}, rows)
 }
 
 func showCommand(a *app.App) *cobra.Command {
