@@ -54,7 +54,7 @@ func (s *lockScene) waits(statements string) {
 	})
 	testkit.Eventually(s, statements, func() bool {
 		state, err := s.on.root.Value(s.ctx, fmt.Sprint("SELECT LOWER(STATE) FROM information_schema.PROCESSLIST WHERE ID = ", id))
-		return err == nil && (strings.HasPrefix(state, "waiting for table") || state == "updating")
+		return err == nil && (strings.HasPrefix(state, "waiting for") && strings.HasSuffix(state, " lock") || state == "updating")
 	})
 }
 
@@ -155,6 +155,10 @@ func (s *lockScene) rarerHolders() {
 	_, id := s.session("CREATE VIEW v AS SELECT * FROM closed;LOCK TABLES closed WRITE")
 	s.waits("SELECT * FROM v")
 	s.ends(s.shows(held(id, api.HolderIdle, api.LockMetadata, "app.closed", 1)))
+
+	_, id = s.session("FLUSH TABLES WITH READ LOCK")
+	s.waits("UPDATE closed SET n = 3")
+	s.ends(s.shows(held(id, api.HolderIdle, api.LockGlobal, "", 1)))
 
 	_, id = s.session("XA START 'x';UPDATE chain SET n = 0;XA END 'x';XA PREPARE 'x'")
 	s.ok(s.on.root.Exec(s.ctx, fmt.Sprint("KILL ", id)))

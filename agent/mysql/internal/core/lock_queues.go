@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -50,9 +51,11 @@ func (p Locker) lockKind() string {
 func (o *Roles) LockHolders(ctx context.Context) ([]api.LockHolder, error) {
 	return Ask(ctx, o.s, o.s.Queueing, func(ctx context.Context, c *Session) ([]api.LockHolder, error) {
 		waits, err := o.anyLockWait(ctx, c)
-		changing := len(o.s.changing) > 0 // a fence needs a fresh INNODB_TRX, which each reading postpones
-		if err != nil || !waits || changing {
+		if err != nil || !waits {
 			return nil, err
+		}
+		if len(o.s.changing) > 0 { // a fence needs a fresh INNODB_TRX, which each reading postpones
+			return nil, errors.New("the locks are not read while the agent changes the server")
 		}
 		seen, err := o.readLocks(ctx, c)
 		if err != nil {

@@ -73,6 +73,7 @@ var classes = []class{
 	{anchor: atEitherEnd, by: KeeperStop, span: whileSettling, kinds: kinds{finding.KeeperRouteBroken}},
 	{anchor: atEitherEnd, by: onServer | AgentStop, span: whileSettling, kinds: kinds{finding.PeerUnreachable, finding.DonorUnreachable, finding.LendRefused}},
 	{anchor: atSubject, by: onServer | AgentStop | Switchover, span: whileSettling, kinds: kinds{finding.RoleWrong}},
+	{anchor: atSubject, kinds: kinds{finding.LockQueue}},
 	{anchor: atSubject, by: onServer | AgentStop | Switchover, span: untilWhole, kinds: kinds{
 		finding.ReplicaLag, finding.ReplicaUnrecorded, finding.ApartNotFollowing, finding.ApartRecorded,
 	}},
