@@ -21,6 +21,8 @@ var (
 	helpLine = regexp.MustCompile(`(?m)^  (?:-., )?--([\w-]+)`)
 	// complaint matches what ends a start. Other errors may follow from the empty data directory, or from the options that are left out.
 	complaint = regexp.MustCompile(`(Error while setting value|unknown variable|Character set '|COLLATION '|Unknown collation|Unknown locale).*`)
+	// dashedName is the option in a complaint, which operators write with underscores.
+	dashedName = regexp.MustCompile(`to '[\w-]+'$`)
 	// ofServer matches the names that no plugin has, and whose values neither load code nor choose a user.
 	ofServer = regexp.MustCompile(`^(innodb|aria|myisam|max|binlog|slave|replica|expire|sync|table|thread|net|key|query_cache|optimizer|open_files|` +
 		`gtid|enforce_gtid|relay_log|log_slow|log_output|server_id|port|lower_case|character_set|performance_schema|event_scheduler)(_|$)`)
@@ -73,7 +75,8 @@ func (p *Program) ask(ctx context.Context, path string, args []string) (r Readin
 	defer os.RemoveAll(dir)
 	log := &child.Log{Watch: func(line string) {
 		if r.Refusal == "" && !strings.Contains(line, "[Warning]") { // an error of InnoDB's options leaves the exit status at 0
-			r.Refusal = fmt.Sprintf("%.200s", strings.TrimSuffix(complaint.FindString(line), "."))
+			said := strings.TrimSuffix(complaint.FindString(line), ".")
+			r.Refusal = fmt.Sprintf("%.300s", dashedName.ReplaceAllStringFunc(said, strings.NewReplacer("-", "_").Replace))
 		}
 	}}
 	help, err := runWith(ctx, log, path, append([]string{"--no-defaults", "--datadir=" + dir}, args...))

@@ -167,7 +167,7 @@ func (s *Server) RemoveManaged(readOnly bool) error {
 			return err
 		}
 	}
-	return errors.Join(os.RemoveAll(s.ManagedFile()), os.RemoveAll(s.RecoveryFile()))
+	return errors.Join(s.keepTuning(), os.RemoveAll(s.ManagedFile()), os.RemoveAll(s.RecoveryFile()))
 }
 
 // InEffect checks that a restarted server runs with ReplicationFile, and if managed also with ManagedFile.

@@ -2,7 +2,11 @@ package dbserver
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"maps"
+	"os"
+	"slices"
 
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/tuning"
@@ -57,4 +61,23 @@ func (s *Server) WriteTuning() (err error) {
 		}
 	}
 	return durable.Write(s.file(tuning.FileName), tuning.File(values, s.Tuning.Ceiling), 0o644)
+}
+
+// keepTuning moves the group's settings into ReplicationFile, so that a server behaves as before once it has left.
+func (s *Server) keepTuning() error {
+	text, err := os.ReadFile(s.file(tuning.FileName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	var lines []string
+	for name, value := range tuning.ParseFile(text) {
+		lines = append(lines, "loose-"+tuning.Option(name)+` = "`+value+`"`)
+	}
+	slices.Sort(lines)
+	if err := s.setOptions(lines...); err != nil {
+		return err
+	}
+	return os.Remove(s.file(tuning.FileName))
 }

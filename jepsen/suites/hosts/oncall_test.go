@@ -28,6 +28,7 @@ var onCallScenes = []struct {
 	{"zabbix", (*year).reloadInZabbix},
 	{"announced", (*year).announcedWork},
 	{"alone", (*year).withoutReplicas},
+	{"settings", (*year).groupSettings},
 	{"names", (*year).serversByName},
 	{"locks", (*year).lockQueues},
 	{"night", (*year).lastNight},

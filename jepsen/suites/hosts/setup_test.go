@@ -128,10 +128,14 @@ func singleServer(t *testing.T, mysql bool) {
 	i := newInstaller(t, mysql, threeServers...)
 	i.sql("db1", "CREATE DATABASE shop; CREATE USER app IDENTIFIED BY 'app-secret'; GRANT ALL ON shop.* TO app")
 	i.changesNothing("db1", "zeroctl setup --group orders --yes", 3, "bind_address", "--restart-primary")
+	const tune = "SET GLOBAL sql_mode = '', GLOBAL time_zone = '+02:00', GLOBAL max_connections = 500"
 	if mysql {
+		i.sql("db1", tune)
 		i.run("db1", "zeroctl setup --group orders --restart-primary --yes")
 	} else { // its owner restarts it, so it has no TLS
-		i.on("db1", `printf '[mysqld]\nbind_address = 0.0.0.0\nlog_bin = own\nlog_slave_updates\n' >/etc/mysql/mariadb.conf.d/60-own.cnf; systemctl restart mariadb`)
+		i.on("db1", `printf '[mysqld]\nbind_address = 0.0.0.0\nlog_bin = own\nlog_slave_updates\ninnodb_buffer_pool_size = 32M\n' >/etc/mysql/mariadb.conf.d/60-own.cnf
+			systemctl restart mariadb`)
+		i.sql("db1", tune)
 		i.follow("start/adopt.md", "The primary")
 	}
 	i.write("db1")
@@ -140,6 +144,9 @@ func singleServer(t *testing.T, mysql bool) {
 	i.app.saw(t, "the direct application", began, 0)
 	i.write("db2:6033", "db3:6033")
 	i.drill("the clones", 0, func() { i.interrupted("db1", "zeroctl setup --arm --yes") })
+	for _, host := range threeServers {
+		i.answers(host, "SELECT CONCAT_WS(',', @@sql_mode, @@time_zone, @@max_connections, @@innodb_buffer_pool_size)", ",+02:00,500,33554432")
+	}
 	if !mysql {
 		i.drill("TLS begins", 0, func() { i.follow("start/adopt.md", "Encrypted replication") })
 	}

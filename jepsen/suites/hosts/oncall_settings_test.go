@@ -1,0 +1,72 @@
+package hosts
+
+import (
+	"fmt"
+	"strings"
+)
+
+// groupSettings changes the group's settings, and restarts a replica with a fatal one.
+func (y *year) groupSettings() {
+	primary := y.primary()
+	replica := y.other(primary)
+	appliers := map[bool]string{false: "slave_parallel_threads", true: "replica_parallel_workers"}[y.mysql]
+	y.Log(y.on(y.at(), "zeroctl group set orders; zeroctl status"))
+	y.on(y.at(), "[[ $(zeroctl status -o json) != *setting-* ]]")
+	y.allRun("@@innodb_buffer_pool_size = 134217728", "0") // setup has sized the first server, or taken its size over
+
+	for setting, want := range map[string]string{
+		"max_conections=500": "did you mean max_connections", "sql_mode=NONSENSE": "would not start", `$'sql_mode=\ninit_file=/x'`: "without spaces",
+	} {
+		y.refusesWith("zeroctl group set orders "+setting, want)
+	}
+	y.Log(y.on(y.at(), "zeroctl group set orders max_connections=500 time_zone=+02:00 back_log=777 "+appliers+"=6; zeroctl status"))
+	y.allRun("@@max_connections, @@time_zone, @@"+appliers, "500 +02:00 6")
+	y.shows("[[ $(zeroctl status) = *back_log=777* ]]")
+	y.on(primary, "mysql -e 'SET GLOBAL max_connections = 1000'")
+
+	// The servers' programs refuse the fatal values that are easy to find, so the unit makes this one fatal.
+	dropIn := "/etc/systemd/system/" + y.serverName() + ".service.d/zz-fatal.conf"
+	makeFatal := `printf '[Service]\nExecStartPre=/bin/sh -c "! grep -rqs back_log.*777 /etc/mysql"\n' >` + dropIn + "; systemctl daemon-reload"
+	y.on(replica, makeFatal+"; systemctl restart "+y.serverName()+" || true")
+	y.names("did not start with back_log=777")
+	y.names("zeroctl group set orders max_connections=1000")
+	y.shows("[[ $(zeroctl group set orders) != *pending* ]]")
+	y.Log(y.on(y.at(), "zeroctl group set orders; zeroctl status || true"))
+	y.prints(replica, "mysql -Ne 'SELECT @@max_connections'", "500")
+	if *long {
+		y.on(y.other(replica), makeFatal)
+		y.rollSettings()
+		y.on(y.other(replica), "rm "+dropIn+"; systemctl daemon-reload")
+	}
+	y.on(replica, "rm "+dropIn+"; systemctl daemon-reload")
+	y.on(y.at(), "zeroctl group set orders {max_connections,time_zone,back_log,"+appliers+"}=default")
+	y.allRun("@@max_connections, @@time_zone, @@"+appliers, "151 SYSTEM 4")
+}
+
+// rollSettings plays a rolling restart that stops, one that ends, and a fatal value in a file of the operator's.
+func (y *year) rollSettings() {
+	y.on(y.at(), "zeroctl group set orders back_log=777 max_connections=500; zeroctl status --wait 1m")
+	y.refusesWith("zeroctl group restart orders", "last good settings")
+	y.on(y.at(), "zeroctl group set orders back_log=99; zeroctl status --wait 1m; zeroctl group restart orders")
+	y.allRun("@@max_connections, @@back_log", "500 99")
+	y.shows("[[ $(zeroctl status -o json) != *setting-* ]]")
+
+	file := fmt.Sprintf("/etc/mysql/%s.conf.d/90-tuning.cnf", y.serverName())
+	y.on("db1", `printf '[mysqld]\ninnodb_buffer_pool_size = 1.5G\n' >`+file)
+	y.names("'1.5G' to 'innodb_buffer_pool_size'")
+	y.on("db1", "rm "+file)
+}
+
+func (y *year) allRun(variables, want string) {
+	y.Helper()
+	for _, host := range y.hosts {
+		y.prints(host, "mysql -Ne 'SELECT "+variables+"' | xargs", want)
+	}
+}
+
+func (y *year) refusesWith(command, want string) {
+	y.Helper()
+	if said := y.on(y.at(), "! "+command+" 2>&1"); !strings.Contains(said, want) {
+		y.Errorf("%s: want %q in: %s", command, want, said)
+	}
+}
