@@ -41,7 +41,7 @@ var rows = []struct {
 		innodb_buffer_pool_dump_pct innodb_online_alter_log_max_size innodb_stats_persistent_sample_pages innodb_stats_transient_sample_pages
 		innodb_spin_wait_delay innodb_sync_spin_loops innodb_compression_level innodb_fill_factor innodb_max_undo_log_size innodb_log_file_size
 		innodb_ft_min_token_size innodb_ft_max_token_size innodb_ft_result_cache_limit ft_min_word_len ft_max_word_len
-		max_binlog_size binlog_expire_logs_seconds group_concat_max_len div_precision_increment default_week_format max_sp_recursion_depth
+		max_binlog_size group_concat_max_len div_precision_increment default_week_format max_sp_recursion_depth
 		max_sort_length max_error_count max_digest_length max_seeks_for_key eq_range_index_dive_limit optimizer_search_depth optimizer_prune_level
 		min_examined_row_limit stored_program_cache auto_increment_increment`},
 	{"", fraction, `long_query_time innodb_max_dirty_pages_pct innodb_max_dirty_pages_pct_lwm`},
@@ -77,7 +77,7 @@ var floors = map[string]struct {
 	"wait_timeout": {least: 10}, "net_read_timeout": {least: 5}, "net_write_timeout": {least: 5}, "lock_wait_timeout": {least: 5},
 	"thread_stack": {least: 192 << 10}, "sort_buffer_size": {least: 64 << 10}, BufferPool: {least: 16 << 20}, "max_binlog_size": {least: 1 << 20},
 	"max_error_count": {least: 10}, "replica_parallel_workers": {least: 1},
-	"max_statement_time": {5, true}, "max_execution_time": {1000, true}, "binlog_expire_logs_seconds": {3600, true},
+	"max_statement_time": {5, true}, "max_execution_time": {1000, true},
 }
 
 // aliases are other names of options.

@@ -12,6 +12,9 @@ import (
 	"github.com/zerokeeper/zero/transport/tuning"
 )
 
+// NewBinlogSize is a new server's max_binlog_size. A source searches its current log for a replica that reconnects, while commits wait.
+const NewBinlogSize = "128M"
+
 // Tuning is what a new host group takes over from its first server.
 type Tuning struct {
 	Values  map[string]string `json:"values"`
@@ -43,8 +46,10 @@ func (s *Server) ReadTuning(ctx context.Context, a Admin) (t *Tuning, left []err
 			t.Values[name] = value
 		}
 	}
-	if s.Found.Empty() && !variables[tuning.BufferPool].Given {
-		t.Values[tuning.BufferPool] = tuning.Auto
+	for name, value := range map[string]string{tuning.BufferPool: tuning.Auto, "max_binlog_size": NewBinlogSize} {
+		if s.Found.Empty() && !variables[name].Given {
+			t.Values[name] = value
+		}
 	}
 	return t, left, nil
 }

@@ -54,7 +54,7 @@ func (c Config) AgentSettings(zeroagent string) (fixed, defaults map[string]stri
 func (s *supervisor) writeOptions() error {
 	v, server := s.Volume, s.managed(s.record.ServerID)
 	base := []string{
-		"[mysqld]", "character_set_server = utf8mb4",
+		"[mysqld]", "character_set_server = utf8mb4", "max_binlog_size = " + dbserver.NewBinlogSize,
 		"skip_name_resolve = 1 # logins go on while DNS fails",
 		"binlog_expire_logs_seconds = 864000",
 		"secure_file_priv = " + v.path("files") + " # the server's user can read the agent's key",

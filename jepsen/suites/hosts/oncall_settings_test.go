@@ -41,6 +41,21 @@ func (y *year) groupSettings() {
 	y.on(replica, "rm "+dropIn+"; systemctl daemon-reload")
 	y.on(y.at(), "zeroctl group set orders {max_connections,time_zone,back_log,"+appliers+"}=default")
 	y.allRun("@@max_connections, @@time_zone, @@"+appliers, "151 SYSTEM 4")
+	if *long {
+		y.unusualSettings()
+	}
+}
+
+// unusualSettings checks that zero's own sessions depend on no default.
+func (y *year) unusualSettings() {
+	limit, value := "max_statement_time", "5"
+	if y.mysql {
+		limit, value = "max_execution_time", "1000"
+	}
+	y.on(y.at(), "zeroctl group set orders autocommit=OFF wait_timeout=10 sql_mode=ANSI_QUOTES,NO_BACKSLASH_ESCAPES transaction_isolation=SERIALIZABLE "+limit+"="+value)
+	y.on(y.at(), "zeroctl status --wait 1m; zeroctl group restart orders") // it ends the old sessions, and switches over
+	y.on(y.at(), "zeroctl user add unusual --database unusual; zeroctl status --wait 1m; zeroctl user remove unusual --yes")
+	y.on(y.at(), "zeroctl group set orders {autocommit,wait_timeout,sql_mode,transaction_isolation,"+limit+"}=default")
 }
 
 // rollSettings plays a rolling restart that stops, one that ends, and a fatal value in a file of the operator's.

@@ -55,7 +55,7 @@ func newConnector(d dialConfig) (driver.Connector, error) {
 	c.Collation = "utf8mb4_general_ci"
 	c.Params = map[string]string{ // a site's global limits must cut no list of sessions short, and end no wait
 		"sql_mode": "'NO_BACKSLASH_ESCAPES'", "autocommit": "1", "sql_big_selects": "1", "group_concat_max_len": "1048576",
-		"sql_select_limit": "18446744073709551615 /*!80000 , max_execution_time=0 */", // MariaDB skips this comment
+		"sql_select_limit": "18446744073709551615 /*!80000 , max_execution_time=0 */ /*M! , max_statement_time=0 */", // each flavor reads one comment
 	}
 	c.ConnectionAttributes = "program_name:zeroagent"
 	c.Logger = driverLog{d.log}
