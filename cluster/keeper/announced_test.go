@@ -93,3 +93,20 @@ func TestFailedProbeFromBeforeAStart(t *testing.T) {
 		}
 	})
 }
+
+func TestAnnouncedStopEndsWithACrash(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, silence := announcingWorld(t, 1)
+		a := f.agents[2]
+		a.announcesStop("2")
+		f.finds("announced-work", a.id, api.SeverityNote)
+		silence(a)
+		f.finds("agent-silent", db2, api.SeverityNote)
+		crash := api.EventReportRequest{Events: []api.Event{{Kind: api.EventCrash, Time: time.Now(), Detail: "SIGSEGV"}}}
+		if err := send(t, a.client, api.EventReport, nil, crash, nil); err != nil {
+			t.Fatal(err)
+		}
+		f.finds("agent-silent", db2, api.SeverityCritical)
+	})
+}

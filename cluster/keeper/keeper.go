@@ -90,7 +90,7 @@ func New(cfg Config) (*Keeper, error) {
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
 		return nil, err
 	}
-	k.health.Zabbix = k.monitor.Findings
+	k.health.Zabbix, k.events.OnCrash = k.monitor.Findings, k.health.Crashed
 	files := cfg.Monitor.History
 	k.trends = trends.New(trends.Needs{Env: k.env, Presence: k.fleet.Presence, On: cfg.Trends, Dir: files.Dir, KeepFree: files.KeepFree})
 	k.health.Watch, k.events.LastLed = k.events.WatchFindings, k.trends.LastLed

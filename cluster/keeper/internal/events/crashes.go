@@ -38,6 +38,9 @@ func (l *Log) crashed(ctx context.Context, address string, reported api.Event) e
 	if slices.ContainsFunc(past, func(o *fsm.Event) bool { return o.Time == e.Time && o.Cause.From == address }) {
 		return nil
 	}
+	if l.OnCrash != nil {
+		l.OnCrash(address)
+	}
 	return l.propose(ctx, e)
 }
 

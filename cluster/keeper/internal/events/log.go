@@ -26,6 +26,8 @@ type Log struct {
 	sectionWrites atomic.Uint64 // since the last round of Run
 	backlog       *backlog
 
+	// OnCrash, if set, learns the address of a server whose crash is recorded.
+	OnCrash func(address string)
 	// LastLed returns the last trace of a leader's work before a time, or the zero time.
 	LastLed func(ctx context.Context, before time.Time) (time.Time, error)
 

@@ -96,6 +96,15 @@ func (r *Reporter) stopNotice(ctx context.Context, c *rpc.Request[struct{}]) (rp
 	return rpc.None{}, r.recordAbsences(ctx)
 }
 
+// Crashed ends the announced stop of a server that has crashed, as at each start after a bad upgrade.
+func (r *Reporter) Crashed(address string) {
+	r.away.mu.Lock()
+	defer r.away.mu.Unlock()
+	if r.away.ledger != nil {
+		r.away.ledger.Fail(incident.ServerStop, address, r.Env.Now())
+	}
+}
+
 // daemon is a keeper, a proxy or an agent.
 type daemon struct {
 	expected    bool // it is listed, and serves a host group whose edition knows announced work

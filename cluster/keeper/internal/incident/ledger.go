@@ -81,6 +81,13 @@ func (l *Ledger) Begin(work Work, subject, incarnation string, now time.Time) {
 	l.entries = append(l.entries, entry{Absence: l.last.Dated(a, l.last.Earlier)})
 }
 
+// Fail makes such work overdue, if there is any.
+func (l *Ledger) Fail(work Work, subject string, now time.Time) {
+	if i := l.find(work, subject); i >= 0 {
+		l.entries[i].Deadline = min(l.entries[i].Deadline, now.UnixNano())
+	}
+}
+
 // Follow notes who is back, and forgets what is over. An overdue absence stays while its subject is away, so that it cannot begin again.
 func (l *Ledger) Follow(now time.Time, progress func(fsm.Absence) Progress) {
 	var kept []entry
