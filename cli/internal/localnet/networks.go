@@ -44,7 +44,7 @@ func (n Networks) Restrict(address string, ln net.Listener) net.Listener {
 	}
 	served := slices.Concat(loopback, n)
 	if attachFilter(ln, served) != nil {
-		return closing{ln, served}
+		return &closing{ln, served}
 	}
 	return ln
 }
