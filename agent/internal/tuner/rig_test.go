@@ -33,15 +33,17 @@ type rig struct {
 
 func newRig(t *testing.T, programs testkit.Programs) *rig {
 	dir := t.TempDir()
-	programs.Options = slices.DeleteFunc(slices.Clone(programs.Options), func(o string) bool { return strings.Contains(o, "buffer-pool-size") })
+	programs.Options = slices.DeleteFunc(slices.Clone(programs.Options), func(o string) bool {
+		return strings.Contains(o, "buffer-pool-size") || strings.Contains(o, "io-capacity")
+	})
 	r := &rig{t: t, path: filepath.Join(dir, tuning.FileName), started: time.Now().Unix(), fatal: "777"}
 	r.Server = testkit.StartServer(t, testkit.ServerConfig{Programs: programs, Settings: func(uint32, string, uint16) (string, error) {
 		return "[mysqld]\nmax_connections = 200\ninnodb_buffer_pool_size = 32M\n" +
 			"default_time_zone = '+01:00'\ninnodb_lock_wait_timeout = 40\n!includedir " + dir + "\n", nil
 	}})
 	statements, err := mysql.InitStatements(mysql.InitParams{
-		Flavor: mysql.Flavor(r.Flavor()), AgentUser: "agent", AgentPassword: "secret", ReplicationUser: "repl", ReplicationPassword: "secret",
-		ProbeUser: "probe", ProbePassword: "secret", ManageEvents: true, Strict: true,
+		Flavor: mysql.Flavor(r.Flavor()), AgentUser: "agent", AgentPassword: "secret", ReplicationUser: "repl", ReplicationPassword: "second",
+		ProbeUser: "probe", ProbePassword: "third", ManageEvents: true, Strict: true,
 	})
 	r.must(err)
 	r.must(r.Exec(t.Context(), statements...))

@@ -45,7 +45,7 @@ func (r *rig) dynamic() {
 			r.t.Errorf("the server's own values lack %s: %v", pair, first.Own)
 		}
 	}
-	const names = "max_connections max_allowed_packet time_zone collation_server slow_query_log"
+	const names = "max_connections max_allowed_packet time_zone collation_server slow_query_log+0"
 	before, err := r.Value(r.t.Context(), "SELECT CONCAT_WS(' ', @@global.max_allowed_packet, '+01:00', @@global.collation_server)")
 	r.must(err)
 	r.calm(r.order("max_connections=500 max_allowed_packet=10000000 time_zone=+02:00 character_set_server=latin2 collation_server=latin2_bin " +
