@@ -33,6 +33,7 @@ func supervise(t *testing.T, flavor string) {
 		}
 	}
 	step("accounts and options", s.prepared)
+	step("settings", s.groupSettings)
 	step("SIGTERM hands over", s.handsOver)
 	step("the primary returns empty", s.returnsEmpty)
 	step("a crashed replica restarts", s.serverRestarts)
