@@ -12,7 +12,7 @@ func lonePair(name string) GroupSpec {
 func loneWriters(r *rig) {
 	r.do(0, &PublishConfig{Cluster: "lone", ConfigID: "1.0.0", Content: []byte("1"), Groups: []GroupSpec{lonePair("lone")}})
 	r.do(0, &WriteAlone{Off: SetDegraded{Group: "lone", To: SemiSyncOff, Why: "w"}, Received: []Received{{"lone:2", "0-1-5"}}})
-	r.do(0, &PublishConfig{Cluster: "lone", ConfigID: "1.0.1", Content: []byte("2"), Groups: []GroupSpec{group("lone", "lone:1", "lone:2")}})
+	r.do(0, &PublishConfig{Cluster: "lone", Previous: "1.0.0", ConfigID: "1.0.1", Content: []byte("2"), Groups: []GroupSpec{group("lone", "lone:1", "lone:2")}})
 	r.do(0, &AllowAlone{Group: "lone", For: hour, By: "ada", Reason: "rack"})
 }
 
