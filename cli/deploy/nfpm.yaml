@@ -64,3 +64,6 @@ contents:
   - {dst: /usr/share/zero/grafana, type: dir, packager: rpm}
   - {dst: /usr/share/zero/prometheus, type: dir, packager: rpm}
   - {dst: /usr/share/zero/zabbix, type: dir, packager: rpm}
+
+deb:
+  compression: gzip:6 # level 9 takes many times as long
