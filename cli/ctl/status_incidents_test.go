@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -36,4 +37,13 @@ func TestStatusDuringAnnouncedWork(t *testing.T) {
 	r := finds(1, incidentOf(note, finding.Announced(finding.ServerDown.About("a:1", "down"), note.Deadline))...)
 	r.wantStatus(t, ExitUnhealthy, []string{"ANNOUNCED", "- it reboots", "+ expected meanwhile: server-down\n"})
 	r.wantStatus(t, 0, []string{`"healthy": false`, `"verdict": "announced"`, `"unannounced": "critical"`}, "--allow-announced", "-o", "json")
+}
+
+func TestStatusOmitsARemovedServer(t *testing.T) {
+	r := finds(0)
+	agents := []api.Agent{{ID: "removed", Address: "a:1", Status: api.StatusLost}, {ID: "waiting", Address: "b:1", Status: api.StatusUp}}
+	r.fake.handlers[api.ClusterView] = say(api.ClusterViewAnswer{ClusterID: "5f3c", Leader: members[0], Members: members, Agents: agents})
+	if out := r.wantStatus(t, 0, []string{"waiting"}); strings.Contains(out, "removed") {
+		t.Error(out)
+	}
 }

@@ -124,6 +124,9 @@ func (s *site) settle(hasty bool) status {
 		if err := st.covers(since); err != nil {
 			return fmt.Errorf("status does not settle: %w", err)
 		}
+		if slices.ContainsFunc(st.Findings, func(f api.Finding) bool { return strings.Contains(f.Text, "it has just started") }) {
+			return fmt.Errorf("status does not settle: %s", st)
+		}
 		before := gist
 		since, rounds, gist = time.Now(), rounds+1, st.gist()
 		return expect(gist == before || rounds > 2 && st.code != 0, "status does not settle in %d rounds: first %s, then %s", rounds, before, gist)

@@ -84,8 +84,7 @@ func (r *Reporter) agentList(ctx context.Context, c *rpc.Request[api.AgentListRe
 	if err != nil {
 		return api.AgentListAnswer{}, err
 	}
-	listed := slices.DeleteFunc(r.viewAgents(state), func(a api.Agent) bool { return a.Status == fsm.StatusLost && !expected(state, a.Address) })
-	agents, next, err := feature.Page(listed, c.Body.Page, func(a api.Agent) string { return a.Address })
+	agents, next, err := feature.Page(r.viewAgents(state), c.Body.Page, func(a api.Agent) string { return a.Address })
 	return api.AgentListAnswer{Agents: agents, Next: next}, err
 }
 
@@ -119,11 +118,4 @@ func (r *Reporter) switchShow(ctx context.Context, c *rpc.Request[api.SwitchRef]
 		return api.Switch{}, api.Errorf(api.KeyMissing, "no switch %q: `zeroctl switch list` shows them", c.Body.ID)
 	}
 	return r.viewSwitch(state, s), nil
-}
-
-// expected reports whether a server is in a host group, or still in a semi-sync set. The row of a removed server's agent stays for good.
-func expected(state *fsm.State, address string) bool {
-	return slices.ContainsFunc(state.Groups(), func(g *fsm.HostGroup) bool {
-		return slices.Contains(g.Datasources, address) || g.Replica(address) != ""
-	})
 }

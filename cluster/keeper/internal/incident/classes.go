@@ -64,6 +64,7 @@ var classes = []class{
 	{anchor: atSubject, gone: true, by: ProxyStop | Reload | Election, kinds: kinds{finding.ProxyMissing, finding.ProxyDown, finding.ProxyDisconnected}},
 
 	// The way back.
+	{anchor: inGroup, by: Switchover, kinds: kinds{finding.SwitchOpen}},
 	{anchor: atSubject, kinds: kinds{finding.DataRewound}},
 	{anchor: atSubject, by: filling, span: whileSettling, kinds: kinds{
 		finding.RebuildRunning, finding.ServerEmpty, finding.RebuildNeeded, finding.ErrantTransactions, finding.ReplicaUnfit,
@@ -82,7 +83,6 @@ var classes = []class{
 
 	// What follows for the host group.
 	{anchor: inGroup, stops: true, kinds: kinds{finding.WritesWait, finding.CommitsWait, finding.FailoverRefused}},
-	{anchor: inGroup, by: Switchover, kinds: kinds{finding.SwitchOpen}},
 	{anchor: inGroup, kinds: kinds{finding.StrangerWrites}},
 	{anchor: inGroup, by: onServer, span: untilWhole, kinds: kinds{finding.GroupDegraded, finding.ZoneUnacknowledged, finding.ReplayImpossible}},
 	{anchor: inGroup, by: anyWork &^ KeeperStop, span: untilWhole, kinds: kinds{finding.FailoverObstacle}},
