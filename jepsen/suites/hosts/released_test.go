@@ -69,6 +69,16 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 		t.Error("today's proxies write no markers into the release's table")
 	}
 	i.on("db4", "zeroctl backup verify orders; zeroctl backup restore orders --table shop.kept >kept.sql; grep 'after the full backup' kept.sql")
+	y.linkEncrypted(false)
+	i.on("db1", "zeroctl group encrypt orders --yes")
+	y.linkEncrypted(true)
+	if *long { // the release's settings bind the daemons to the address
+		y.moves("a host of the release boots with another address", "db4", func() {
+			y.must(y.lab.Readdress(y.ctx, "db3", y.lab.Spare(1)))
+			y.must(y.lab.Reboot(y.ctx, "db3"))
+			y.move("db3", y.lab.Spare(1))
+		})
+	}
 	y.whole(y.hosts...)
 }
 

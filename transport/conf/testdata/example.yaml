@@ -90,6 +90,7 @@ host_groups:
     read: ["[2001:db8::13]:3306@2"]  # (no effect without read_split)
     tls: true                        # connections to these servers are encrypted (default false)
     tls_ca: /etc/zero/db-ca.pem      # on the proxies' hosts; without it MariaDB 11.4 and later prove themselves by the password
+    # tls_authority: MIIB...         # in place of both: the CA's certificate, as zeroctl group encrypt writes it
     client_address: false            # MariaDB sees the clients' own addresses (default false)
     user: catalog_probe              # an account of its own
     password: ${env:ZERO_CATALOG_PASSWORD}

@@ -51,6 +51,7 @@ const (
 var classes = []class{
 	{anchor: atSubject, kinds: kinds{finding.AnnouncedWork}},
 	{anchor: alone, stops: true, kinds: kinds{finding.GroupFrozen, finding.RewindHolds}},
+	{anchor: atSubject, gone: true, kinds: kinds{finding.AddressChanged}},
 	{anchor: atPrimary, gone: true, stops: true, kinds: kinds{
 		finding.PrimaryDown, finding.PrimaryEmpty, finding.PrimaryAwaited, finding.PrimaryRestarted, finding.PrimaryCutOff,
 	}},
