@@ -122,6 +122,7 @@ func (y *year) messages() {
 		})
 		in.count("two of three hosts lost", 2, in.loseTwoHosts)
 		in.count("the primary lost with the keepers' leader", 2, in.loseLeadingHost)
+		in.count("a replica that is soon back from a crash", 2, in.crashReplica)
 	}
 	in.noAddressShows()
 	y.on(y.at(), `for name in mail slack pagerduty ping; do zeroctl notify remove $name; done; ! zeroctl secret list | grep notify`)
@@ -164,6 +165,14 @@ func (in *inbox) crash() {
 	in.next("Over", "took", "orders takes writes")
 }
 
+func (in *inbox) crashReplica() {
+	host := in.other(in.primary())
+	in.on(host, "systemctl kill --kill-whom=main --signal=KILL "+in.serverName())
+	in.shows("systemctl start " + in.serverName())
+	in.next(host, "orders takes writes")
+	in.next("Over")
+}
+
 func (in *inbox) loseTwoHosts() {
 	survivor := in.primary()
 	lost := []string{in.other(survivor), in.other(in.other(survivor))}
@@ -188,7 +197,7 @@ func (in *inbox) loseLeadingHost() {
 	began := time.Now()
 	in.must(in.lab.CutPower(host))
 	in.first(began, 10*time.Second, "URGENT", host)
-	in.shows("zeroctl proxy list | grep lost")
+	in.shows(`{ zeroctl proxy list -o json || true; } | grep '"lost"'`)
 	in.must(in.lab.PowerOn(in.ctx, host))
 	in.rearm()
 	in.next("Over", "orders takes writes")

@@ -14,9 +14,14 @@ type Receivers interface {
 	Untold(state *fsm.State, cluster string) (why string)
 }
 
-// FailoverOf shows a failover, and returns the incident key of the findings about its old primary.
-func (r *Reporter) FailoverOf(state *fsm.State, s *fsm.Switch) (_ api.Switch, key string) {
-	return r.viewSwitch(state, s), incident.OfServer(state, s.FromAddress)
+// ShowSwitch returns a switch as operators see it.
+func (r *Reporter) ShowSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
+	return r.viewSwitch(state, s)
+}
+
+// IncidentOf returns the incident key of the findings about a server.
+func (r *Reporter) IncidentOf(state *fsm.State, address string) string {
+	return incident.OfServer(state, address)
 }
 
 // Serving counts the proxies that have a lease, and whose last probe found the group's primary writable.

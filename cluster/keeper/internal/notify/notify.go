@@ -25,8 +25,9 @@ type Needs struct {
 // Health is the leader's view of the fleet.
 type Health interface {
 	Findings() []api.Finding
-	// FailoverOf shows a failover, and returns the incident key of the findings about its old primary.
-	FailoverOf(*fsm.State, *fsm.Switch) (_ api.Switch, key string)
+	ShowSwitch(*fsm.State, *fsm.Switch) api.Switch
+	// IncidentOf returns the incident key of the findings about a server.
+	IncidentOf(state *fsm.State, address string) string
 	// Serving counts the proxies through which a group's primary takes writes now.
 	Serving(*fsm.State, *fsm.HostGroup) (serving, proxies int)
 }

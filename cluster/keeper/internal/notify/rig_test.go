@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,6 +37,7 @@ func newRig(t *testing.T, kinds ...string) *rig {
 	r.env, r.store = envtest.New(t)
 	r.env.Agents = r
 	r.store.Must(&fsm.RaiseFeatureLevel{Level: 20})
+	r.store.Must(&fsm.BeginTrust{Fleet: "f", Mode: fsm.TrustClosed, Authorities: [][]byte{[]byte("ca")}})
 	for i, address := range envtest.Servers {
 		r.store.Must(&fsm.RegisterAgent{Address: address, ID: fmt.Sprint("db", i+1), Incarnation: "i"})
 	}
@@ -44,10 +46,11 @@ func newRig(t *testing.T, kinds ...string) *rig {
 }
 
 func (r *rig) configure(kinds ...string) {
+	ca := fmt.Sprintf("%x", sha256.Sum256([]byte("ca")))
 	text := "basic: {config_name: shop, user: u, password: p}\nhost_groups: [{name: orders, write: '10.0.0.1:3306'}]\nnotify:\n"
 	for _, kind := range kinds {
 		text += fmt.Sprintf("- {name: %s, kind: %[1]s, address: '${secret:notify.%[1]s}'}\n", kind)
-		r.store.Must(&fsm.PutSecret{Secret: fsm.Secret{Name: "notify." + kind, Authority: "ca", Sealed: fmt.Appendf(nil, `{"kind":%q}`, kind)}})
+		r.store.Must(&fsm.PutSecret{Secret: fsm.Secret{Name: "notify." + kind, Authority: ca, Sealed: fmt.Appendf(nil, `{"kind":%q}`, kind)}})
 	}
 	live := r.store.State().LiveConfig("shop")
 	r.store.Must(&fsm.PublishConfig{
@@ -67,9 +70,9 @@ func (r *rig) Findings() (list []api.Finding) {
 	return list
 }
 
-func (r *rig) FailoverOf(_ *fsm.State, s *fsm.Switch) (api.Switch, string) {
-	return api.Switch{OutageMS: 500}, s.FromAddress
-}
+func (r *rig) ShowSwitch(*fsm.State, *fsm.Switch) api.Switch { return api.Switch{OutageMS: 500} }
+
+func (r *rig) IncidentOf(_ *fsm.State, address string) string { return address }
 
 func (r *rig) Serving(*fsm.State, *fsm.HostGroup) (serving, proxies int) { return 2, 3 }
 
@@ -153,12 +156,21 @@ func on(server int, kind finding.Kind) api.Finding {
 
 // failOver records a completed failover from the first server to the second.
 func (r *rig) failOver() {
+	for _, to := range []string{fsm.ReplicaJoining, fsm.ReplicaMember} {
+		g, address := r.store.State().Group("orders"), envtest.Servers[1]
+		r.store.Must(&fsm.SetReplica{Group: g.Name, Address: address, From: g.Replica(address), To: to, Version: g.RecordVersion})
+	}
 	r.store.Must(&fsm.RequestSwitch{Group: "orders", Kind: fsm.KindFailover, From: 0, To: 1, ByOperator: true, Policy: fsm.PolicyAvailable})
 	for _, next := range []string{
-		fsm.StatePreflight, fsm.StateStopping, fsm.StateFencing, fsm.StateCatchingUp, fsm.StatePromoting, fsm.StateSwitching,
+		fsm.StatePreflight, fsm.StateVoting, fsm.StateStopping, fsm.StateFencing, fsm.StateCatchingUp, fsm.StatePromoting, fsm.StateSwitching,
 		fsm.StateRecovering, fsm.StateRepointing, fsm.StateDone,
 	} {
 		s := r.store.State().Switches()[0]
 		r.store.Must(&fsm.AdvanceSwitch{ID: s.ID, Generation: s.Generation, From: s.State, To: next})
 	}
+}
+
+func (r *rig) crash(server int) {
+	cause := fsm.Cause{Kind: fsm.EventCrash, From: envtest.Servers[server], Request: "ServerCrashed", Detail: "signal KILL"}
+	r.store.Must(&fsm.RecordEvents{Events: []fsm.Event{{Cause: cause, Outcome: "crashed"}}})
 }

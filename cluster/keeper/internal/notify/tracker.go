@@ -21,8 +21,8 @@ import (
 
 const (
 	confirmWithin = 2 * time.Second  // after a failover, for the heartbeats that show whether writes go on
-	failoverNews  = 10 * time.Minute // an older failover is not told
-	remembered    = 30 * time.Minute // after an incident's end; longer than failoverNews
+	newsFor       = 10 * time.Minute // an older failover or crash is not told
+	remembered    = 30 * time.Minute // after an incident's end; longer than newsFor
 	regroupWithin = time.Minute      // after a time without a leader, for the hosts that are still starting
 )
 
@@ -32,6 +32,7 @@ type tracker struct {
 	term     uint64
 	watched  time.Duration // in looks
 	troubles troubles
+	crashes  crashes
 	calm     map[string]calm // by the id of an open incident
 }
 
@@ -57,7 +58,7 @@ func (t *tracker) look(ctx context.Context, targets []target) error {
 	}
 	v.findings = t.Health.Findings()
 	t.troubles = t.troubles.after(v.findings, v.now)
-	return errors.Join(t.tellFailovers(ctx, v), t.tellTroubles(ctx, v), t.tellEnds(ctx, v), t.tidy(ctx, v))
+	return errors.Join(t.tellFailovers(ctx, v), t.tellTroubles(ctx, v), t.tellCrashes(ctx, v), t.tellEnds(ctx, v), t.tidy(ctx, v))
 }
 
 func incidentID(key string, since int64) string {
@@ -89,6 +90,14 @@ func (v view) audience(group string, l level) (list []target) {
 	return list
 }
 
+// witnesses is the audience without the receivers that were added after a time.
+func (v view) witnesses(group string, l level, at int64) []target {
+	return slices.DeleteFunc(v.audience(group, l), func(to target) bool {
+		secret := fsm.SecretNamed(v.state, to.Secret)
+		return secret != nil && secret.Created > at
+	})
+}
+
 // tellFailovers tells of each completed failover, unless the receivers know already that its primary took no writes.
 func (t *tracker) tellFailovers(ctx context.Context, v view) (failed error) {
 	for _, s := range v.state.Switches() {
@@ -103,13 +112,10 @@ func (t *tracker) tellFailovers(ctx context.Context, v view) (failed error) {
 		ended := s.Steps[i].Time
 		age := v.now.Sub(display.Time(ended))
 		covers := func(row *fsm.Incident) bool { return row.Group == s.Group && row.Switch >= s.Number }
-		if age > failoverNews || slices.ContainsFunc(t.stored(), covers) {
+		if age > newsFor || slices.ContainsFunc(t.stored(), covers) {
 			continue
 		}
-		audience := slices.DeleteFunc(v.audience(s.Group, urgent), func(to target) bool {
-			secret := fsm.SecretNamed(v.state, to.Secret)
-			return secret != nil && secret.Created > ended
-		})
+		audience := v.witnesses(s.Group, urgent, ended)
 		_, writes := v.writes(g)
 		if len(audience) > 0 && (writes || min(age, t.watched) >= confirmWithin) {
 			failed = errors.Join(failed, t.tellFailover(ctx, v, s, ended, audience))
@@ -119,7 +125,7 @@ func (t *tracker) tellFailovers(ctx context.Context, v view) (failed error) {
 }
 
 func (t *tracker) tellFailover(ctx context.Context, v view, s *fsm.Switch, ended int64, audience []target) error {
-	shown, key := t.Health.FailoverOf(v.state, s)
+	shown, key := t.Health.ShowSwitch(v.state, s), t.Health.IncidentOf(v.state, s.FromAddress)
 	row := t.incidentOf(key, display.Time(min(s.Steps[0].Time, ended-int64(shown.OutageMS*1e6))))
 	if row.Level == writesStopped && row.Group == s.Group && s.MayBeLost == "" {
 		audience = nil

@@ -17,6 +17,7 @@ func TestCrashedPrimaryIsTwoMessages(t *testing.T) {
 		simnet.Bubble(t, func(t *testing.T) {
 			r := newRig(t, "mail", "pagerduty")
 			_, stop := r.lead()
+			r.crash(0)
 			r.show(down, on(0, finding.PrimaryDown))
 			stop()
 			r.failOver()
@@ -40,6 +41,24 @@ func TestCrashedPrimaryIsTwoMessages(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBriefCrashIsAWarning(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, "mail", "pagerduty")
+		_, stop := r.lead()
+		r.show(time.Minute)
+		r.crash(2)
+		r.show(8*time.Second, on(2, finding.ServerDown))
+		r.show(2 * time.Second)
+		r.want("mail", "began", "db3 has crashed", "signal KILL")
+		r.show(2 * time.Minute)
+		stop()
+		r.lead()
+		r.show(2 * time.Minute)
+		r.want("mail", "began over")
+		r.want("pagerduty", "")
+	})
 }
 
 func TestOnlyAWorseIncidentIsSentAgain(t *testing.T) {
