@@ -56,8 +56,11 @@ func (m *Messenger) serve(ctx context.Context, term uint64, to target) {
 func (m *Messenger) deliver(ctx context.Context, term uint64, to target, failures int) (sent bool, _ error) {
 	state := m.Env.Store.State()
 	waiting, sealed := waitingFor(state, to), fsm.SecretNamed(state, to.Secret)
+	if sealed != nil && to.Kind != api.ReceiverPing && len(waiting) == 0 {
+		return false, nil
+	}
 	r, err := m.address(to, sealed)
-	if err != nil || to.Kind != api.ReceiverPing && len(waiting) == 0 {
+	if err != nil {
 		return false, err
 	}
 	if _, err := m.Env.Store.Linearizable(ctx); err != nil {
