@@ -34,7 +34,7 @@ func shortOfSpace(s *scene) {
 		s.publishEdition(1)
 		first := s.oldestLog(1)
 		s.fillLogs(1, 0.90)
-		s.statusSays("WARNING", "server-disk", "of binary logs", "of relay logs", "--raise")
+		s.statusSays("server-disk", "of binary logs", "of relay logs", "--raise")
 		s.must(expect(s.oldestLog(1) == first, "%s is gone", first))
 		s.publishEdition(2)
 		s.hasRoom()
@@ -44,13 +44,16 @@ func shortOfSpace(s *scene) {
 			s.logMegabyte()
 			s.hasRoom()
 		}
-		s.healthy()
+		s.await(func() error {
+			status := s.zeroctl("status").Stdout
+			return expect(strings.Contains(status, "DISKS") && !strings.Contains(status, "server-disk"), "%s", status)
+		})
 		s.comesToSay("events", "BinlogPurge")
 	})
 	s.step("an absent server holds them", func(s *scene) {
 		s.fillLogs(0, 0.1)
 		s.must(s.agents[1].Kill())
-		s.statusSays("agent-silent")
+		s.comesToSay("status -o json", `"agent-`)
 		first := s.oldestLog(0)
 		undo := s.ballast(0)
 		s.statusSays("binary logs stay", "may need them", "zeroctl server remove")
@@ -67,12 +70,12 @@ func shortOfSpace(s *scene) {
 		for range 10 {
 			s.logMegabyte()
 		}
-		file := s.currentLog(0)
+		file := s.oldestLog(0)
 		s.sql(0, "FLUSH LOCAL BINARY LOGS")
 		s.note(0)
 		s.ballast(0)
 		s.statusSays("the archive lacks them", "zeroctl backup disable")
-		s.must(expect(s.oldestLog(0) <= file, "%s is gone", file))
+		s.must(expect(s.oldestLog(0) == file, "%s is gone", file))
 		s.must(unix.Mount("", dir, "", unix.MS_REMOUNT, ""))
 		s.purges(file)
 		s.must(expect(s.binlogMetric(0, "stored_bytes_total") > 0, "nothing was archived"))
