@@ -16,8 +16,17 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-func TestLockHolders(t *testing.T)      { lockHolders(t, mysql.MariaDB) }
-func TestMySQLLockHolders(t *testing.T) { lockHolders(t, mysql.MySQL) }
+func TestLockHolders(t *testing.T) { lockHolders(t, mysql.MariaDB) }
+
+func TestMySQLLockHolders(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a server of its own: runs without -short")
+	}
+	lockHolders(t, mysql.MySQL)
+}
+
+// installLockInfo comes with the probe account, which the pools lack.
+const installLockInfo = "INSTALL SONAME 'metadata_lock_info'"
 
 // lockScene has the sessions of one server.
 type lockScene struct {
@@ -98,7 +107,15 @@ func (s *lockScene) ends(holders []api.LockHolder) {
 }
 
 func lockHolders(t *testing.T, flavor mysql.Flavor) {
-	g := newTrio(t, flavor)
+	lone := &testkit.Pool{Size: 1, Config: pools[flavor].Config, Prepare: pools[flavor].Prepare}
+	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
+	defer cancel()
+	g := &trio{T: t, ctx: ctx, flavor: flavor}
+	t.Cleanup(func() { g.ok(lone.Close()) })
+	g.a = g.open(lone.Take(t).Servers[0])
+	g.state(g.a)
+	g.ok(g.a.root.Exec(ctx, "SET GLOBAL read_only=0", g.a.root.SQL("SET GLOBAL rpl_semi_sync_master_enabled=0"), "CREATE DATABASE app", "CREATE TABLE app.t (id INT PRIMARY KEY)"))
+	g.ok(g.a.root.Exec(ctx, g.a.root.Pick(installLockInfo, "DO 0")))
 	const read, update, alter = "BEGIN;SELECT * FROM @", "UPDATE @ SET n = 7 WHERE id = 1", "ALTER TABLE @ COMMENT 't'"
 	scenes := []struct {
 		table, engine, lock, holds string
@@ -116,13 +133,8 @@ func lockHolders(t *testing.T, flavor mysql.Flavor) {
 		table := "app.`" + c.table + "`"
 		g.ok(g.a.root.Exec(g.ctx, "CREATE TABLE "+table+" (id INT PRIMARY KEY, n INT) ENGINE="+c.engine, "INSERT INTO "+table+" VALUES (1, 1), (2, 2)"))
 	}
-	g.caughtUp(g.a, g.b, g.c)
-	primary, reporting, locked := g.lockScene(g.a), g.lockScene(g.b), g.lockScene(g.c)
-	_, report := reporting.session("BEGIN;SELECT * FROM dropped")
-	_, dump := locked.session("LOCK TABLES t READ")
-	g.insert(g.a, 1)
-
-	primary.session("BEGIN;SELECT * FROM t LOCK IN SHARE MODE;SELECT * FROM frozen") // the oldest, and in nobody's way
+	primary := g.lockScene(g.a)
+	harmless, _ := primary.session("BEGIN;SELECT * FROM t LOCK IN SHARE MODE;SELECT * FROM frozen") // the oldest, and in nobody's way
 	var want []string
 	for _, c := range scenes {
 		named := strings.NewReplacer("@", "`"+c.table+"`").Replace
@@ -137,18 +149,36 @@ func lockHolders(t *testing.T, flavor mysql.Flavor) {
 	g.holds(first.User == "root" && first.ForMS >= 1000 && first.TransactionMS >= 1000 && !first.Applier, "the longest queue: %+v", first)
 	primary.ends(holders)
 	primary.shows()
+	g.ok(failure(harmless.ExecContext(ctx, "COMMIT")))
+	if !testing.Short() {
+		primary.rarerHolders()
+	}
+}
 
+func TestLockHoldersOfReplicas(t *testing.T)      { blockedAppliers(t, mysql.MariaDB) }
+func TestMySQLLockHoldersOfReplicas(t *testing.T) { blockedAppliers(t, mysql.MySQL) }
+
+func blockedAppliers(t *testing.T, flavor mysql.Flavor) {
+	g := newTrio(t, flavor)
+	for _, n := range []node{g.b, g.c} {
+		g.ok(n.root.Exec(g.ctx, n.root.Pick(installLockInfo, "DO 0")))
+		t.Cleanup(func() {
+			g.ok(n.root.Exec(context.Background(), n.root.Pick("UNINSTALL SONAME 'metadata_lock_info'", "DO 0")))
+		})
+	}
+	reporting, locked := g.lockScene(g.b), g.lockScene(g.c)
+	_, report := reporting.session("BEGIN;SELECT * FROM t")
+	_, dump := locked.session("LOCK TABLES t READ")
+	g.insert(g.a, 1)
+	g.ok(g.a.root.Exec(g.ctx, "DROP TABLE app.t"))
 	for replica, want := range map[*lockScene]string{
-		reporting: held(report, api.HolderIdle, api.LockMetadata, "app.dropped", 1), locked: held(dump, api.HolderIdle, api.LockMetadata, "app.t", 1),
+		reporting: held(report, api.HolderIdle, api.LockMetadata, "app.t", 1), locked: held(dump, api.HolderIdle, api.LockMetadata, "app.t", 1),
 	} {
-		holders = replica.shows(want)
+		holders := replica.shows(want)
 		g.holds(holders[0].Applier, "replication does not wait: %+v", holders)
 		replica.ends(holders)
 	}
 	g.caughtUp(g.a, g.b, g.c)
-	if !testing.Short() {
-		primary.rarerHolders()
-	}
 }
 
 func (s *lockScene) rarerHolders() {
@@ -168,11 +198,9 @@ func (s *lockScene) rarerHolders() {
 	s.waiting.Wait()
 
 	if s.flavor == mysql.MariaDB {
-		s = s.lockScene(s.b)
 		s.ok(s.on.root.Exec(s.ctx, "UNINSTALL SONAME 'metadata_lock_info'"))
 		_, id = s.session("BEGIN;SELECT * FROM t")
 		s.waits("LOCK TABLES t WRITE")
 		s.ends(s.shows(held(id, api.HolderIdle+"?", api.LockMetadata, "", 1)))
-		s.ok(s.on.root.Exec(s.ctx, "INSTALL SONAME 'metadata_lock_info'"))
 	}
 }
