@@ -101,6 +101,7 @@ func TestConfigEdit(t *testing.T) {
 }
 
 func TestAnOldFileUndoesNothingSilently(t *testing.T) {
+	const edition = "edition: 2\n"
 	old, rotated := configWith("@2", "@3"), configWith("APP_PW", "NEW_PW")
 	for name, test := range map[string]struct {
 		later, file, flags       string
@@ -109,7 +110,6 @@ func TestAnOldFileUndoesNothingSilently(t *testing.T) {
 	}{
 		"a password":             {rotated, old, "", true, false, true, ExitRefused},
 		"a password, --edit":     {rotated, old, " --edit", true, false, true, ExitRefused},
-		"an edition":             {"edition: 1\n" + validConfig, old, "", true, false, true, ExitRefused},
 		"a setting":              {configWith("users:", "    settings:\n      max_connections: 500\nusers:"), old, "", true, false, true, ExitRefused},
 		"a terminal":             {configWith("user: zero", "user: probe"), old, "", false, true, true, ExitFailed},
 		"--yes":                  {rotated, old, " --yes", true, false, true, ExitOK},
@@ -120,11 +120,23 @@ func TestAnOldFileUndoesNothingSilently(t *testing.T) {
 		"the same line again":    {old, configWith("@2", "@4"), "", true, false, false, ExitOK},
 	} {
 		p := newPublishing()
-		p.publish(test.later, test.command)
+		p.versions[0].Content += edition
+		p.publish(test.later+edition, test.command)
 		later := p.last.String()
-		got, written := typing(t.Context(), p.fake, strings.NewReader("n\n"), test.terminal, "config push "+writeFile(t, test.file)+test.flags)
+		got, written := typing(t.Context(), p.fake, strings.NewReader("n\n"), test.terminal, "config push "+writeFile(t, test.file+edition)+test.flags)
 		if got.code != test.code || strings.Contains(got.err, "undoes version "+later) != test.names || (written != "") != (test.code == ExitOK) {
 			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestOnlyTheNewEditionRefusesAnOldFile(t *testing.T) {
+	for edition, want := range map[string]int{"edition: 1\n": ExitOK, "edition: 2\n": ExitRefused} {
+		p := newPublishing()
+		p.publish(edition+validConfig, true)
+		got := run{fake: p.fake, stdin: validConfig}.do("config", "push", "-")
+		if got.code != want || !strings.Contains(got.err, "undoes version 1.0.1") {
+			t.Errorf("%s%+v", edition, got)
 		}
 	}
 }

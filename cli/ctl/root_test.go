@@ -143,7 +143,7 @@ func TestCompletion(t *testing.T) {
 		{"group name", []string{"group", "show", ""}, "orders"},
 		{"keeper", []string{"leader", "transfer", "--to", ""}, "k2"},
 		{"proxy", []string{"proxy", "activate", ""}, "p2\t10.0.2.2:3306 lost"},
-		{"agent", []string{"agent", "load", ""}, "10.0.1.2:3306"},
+		{"agent", []string{"agent", "load", ""}, "a2\treplica"},
 		{"switch", []string{"switch", "show", ""}, "sw-8\torders rolled-back"},
 		{"version", []string{"config", "show", ""}, "1.0.3\tmore connections"},
 		{"version or file", []string{"config", "diff", ""}, "1.0.2"},

@@ -24,7 +24,7 @@ func TestFailoverAnnouncesNoGuessAndTellsItsOutage(t *testing.T) {
 		},
 	}}
 	got := run{fake: f}.do("failover", "orders", "--from", "0")
-	if strings.Contains(got.out, "db1") || !strings.Contains(got.out, "chose 2 (db3:3306): it alone has received most") || !strings.Contains(got.out, "lasted about 20") {
+	if strings.Contains(got.out, "db1") || !strings.Contains(got.out, "chose db3:3306: it alone has received most") || !strings.Contains(got.out, "lasted about 20") {
 		t.Errorf("%+v", got)
 	}
 	if got := (run{fake: f}).do("switch", "list"); !strings.Contains(got.out, "about 20") || strings.Contains(got.out, "detection") {

@@ -47,7 +47,7 @@ func TestSwitchoverChoosesForOldKeepers(t *testing.T) {
 			g.Detail.Settings.Never, g.Detail.Settings.Observers = []string{"b.example:3306"}, []string{"c.example:3306"}
 		}, nil, 3, ""},
 		{"not hands-off", func(g *api.Group) { g.Datasources[1].HandsOff = new(api.Hold) }, nil, 2, ""},
-		{"the next that passes", nil, []int{1}, 2, "passed over b.example:3306: server 1 is unfit"},
+		{"the next that passes", nil, []int{1}, 2, "passed over db2: server 1 is unfit"},
 		{"none passes", nil, []int{1, 2, 3}, none, "server 3 is unfit\nzeroctl: the switch would be refused: server 1 is unfit"},
 		{"no replica", func(g *api.Group) { g.Datasources = g.Datasources[:1] }, nil, none, "no replica"},
 	} {
@@ -77,7 +77,7 @@ func TestSwitchoverTakesDoubtedRowsLast(t *testing.T) {
 			return found, err
 		}
 		got := run{fake: f}.do("switchover", "shop")
-		body, said := f.sent(api.SwitchStart), strings.Contains(got.err, "passed over c.example:3306: it has crashed")
+		body, said := f.sent(api.SwitchStart), strings.Contains(got.err, "passed over db3: it has crashed")
 		if got.code != ExitOK || !strings.Contains(body, fmt.Sprintf(`"toIndex":%d,`, want)) || said != (want == 3) {
 			t.Errorf("doubts of %v: %+v, sent %s", doubted, got, body)
 		}
@@ -108,9 +108,9 @@ func TestSwitchoverFollowsTheKeepers(t *testing.T) {
 		dryRuns    handler
 		sent, says string
 	}{
-		{refusingDryRuns(), `"toIndex":3`, "passed over c.example:3306: it has crashed"},
+		{refusingDryRuns(), `"toIndex":3`, "passed over db3: it has crashed"},
 		{refusingDryRuns(3), `"toIndex":2`, "passed over d.example:3306: server 3 is unfit"},
-		{refusingDryRuns(3, 2), "", "passed over b.example:3306: it is being stopped"},
+		{refusingDryRuns(3, 2), "", "passed over db2: it is being stopped"},
 		{cooldownEnds, "", "allowed in 1ms"},
 	} {
 		f := twoGroups(nil)

@@ -38,6 +38,7 @@ var defaults = []Default{
 	{1, "basic.unpin_after_routines", "false", "true", "", "A session is pooled and split again after routines that have left nothing behind."},
 	{2, "switch.failovers_per_hour", "0", "5", "", "Failover arms itself again once all servers are back and nothing was lost, for up to 5 failovers an hour."},
 	{2, "", "planned work is critical", "planned work is a note", "", "The findings of a clean stop, a reboot, a switchover or a new server's clone are notes until a deadline, unless writes stop."},
+	{2, "", "an old file warns", "an old file is refused", "", "Without a terminal, config push needs --yes or --expect to undo what a command such as user password has changed."},
 	{2, "", "a clone needs room", "a clone makes room", deleteData, "A replica without room for a second copy deletes the old data that earlier clones have kept. If that is not enough, it deletes its own data, once it has left the semi-sync set and two other servers have all its writes."},
 	{2, "", "binary logs go by age", "binary logs also go for space", deleteData, "When their volume is 80 % full, the oldest binary logs are purged that every server of the group and the archive have."},
 }

@@ -24,6 +24,7 @@ basic.reads_without_lease forever 30s
 basic.unpin_after_routines false true`, 2: `
 switch.failovers_per_hour 0 5
 planned work is critical planned work is a note
+an old file warns an old file is refused
 a clone needs room a clone makes room delete-data
 binary logs go by age binary logs also go for space delete-data`} {
 		got := ""

@@ -17,6 +17,9 @@ import (
 // lookBack is how many versions in a row may be no nearer to a file before the search for its origin ends.
 const lookBack = 30
 
+// refusingEdition is the first in which an old file can be refused. Released scripts expect only a warning.
+const refusingEdition = 2
+
 // lineCounts counts a document's lines, without their indentation. It leaves out comments and empty lines.
 type lineCounts map[string]int
 
@@ -108,12 +111,12 @@ func undoneBy(ctx context.Context, a *app.App, live *api.ConfigShowAnswer, conte
 // to an earlier value. It needs --yes or --expect to take back what a command has changed.
 func judgeUnasked(a *app.App, name string, f pushFlags, live *api.ConfigShowAnswer, next *conf.Config, lost []undone) error {
 	refused := !f.yes && f.expect == "" && slices.ContainsFunc(lost, func(u undone) bool { return u.edit })
-	if refused && f.edit {
+	if refused {
 		was, err := parseStored(live)
 		if err != nil {
 			return err
 		}
-		refused = len(conf.Removals(was, next)) > 0
+		refused = was.Edition >= refusingEdition && (!f.edit || len(conf.Removals(was, next)) > 0)
 	}
 	var lines strings.Builder
 	for _, u := range lost {
