@@ -19,27 +19,22 @@ func (y *year) groupSettings() {
 	} {
 		y.refusesWith("zeroctl group set orders "+setting, want)
 	}
-	y.Log(y.on(y.at(), "zeroctl group set orders max_connections=500 time_zone=+02:00 back_log=777 "+appliers+"=6; zeroctl status"))
+	y.Log(y.on(y.at(), "zeroctl group set orders max_connections=500 time_zone=+02:00 thread_stack=900T "+appliers+"=6; zeroctl status"))
 	y.allRun("@@max_connections, @@time_zone, @@"+appliers, "500 +02:00 6")
-	y.shows("[[ $(zeroctl status) = *back_log=777* ]]")
+	y.shows("[[ $(zeroctl status) = *thread_stack=* ]]")
 	y.on(primary, "mysql -e 'SET GLOBAL max_connections = 1000'")
 
-	// The servers' programs refuse the fatal values that are easy to find, so the unit makes this one fatal.
-	dropIn := "/etc/systemd/system/" + y.serverName() + ".service.d/zz-fatal.conf"
-	makeFatal := `printf '[Service]\nExecStartPre=/bin/sh -c "! grep -rqs back_log.*777 /etc/mysql"\n' >` + dropIn + "; systemctl daemon-reload"
-	y.on(replica, makeFatal+"; systemctl restart "+y.serverName()+" || true")
-	y.names("did not start with back_log=777")
+	// The server's program accepts that stack, but no thread can get it.
+	y.on(replica, "systemctl restart "+y.serverName()+" || true")
+	y.names("did not start with thread_stack=900T")
 	y.names("zeroctl group set orders max_connections=1000")
 	y.shows("[[ $(zeroctl group set orders) != *pending* ]]")
 	y.Log(y.on(y.at(), "zeroctl group set orders; zeroctl status || true"))
 	y.prints(replica, "mysql -Ne 'SELECT @@max_connections'", "500")
 	if *long {
-		y.on(y.other(replica), makeFatal)
 		y.rollSettings()
-		y.on(y.other(replica), "rm "+dropIn+"; systemctl daemon-reload")
 	}
-	y.on(replica, "rm "+dropIn+"; systemctl daemon-reload")
-	y.on(y.at(), "zeroctl group set orders {max_connections,time_zone,back_log,"+appliers+"}=default")
+	y.on(y.at(), "zeroctl group set orders {max_connections,time_zone,thread_stack,back_log,"+appliers+"}=default")
 	y.allRun("@@max_connections, @@time_zone, @@"+appliers, "151 SYSTEM 4")
 	if *long {
 		y.unusualSettings()
@@ -60,9 +55,9 @@ func (y *year) unusualSettings() {
 
 // rollSettings plays a rolling restart that stops, one that ends, and a fatal value in a file of the operator's.
 func (y *year) rollSettings() {
-	y.on(y.at(), "zeroctl group set orders back_log=777 max_connections=500; zeroctl status --wait 1m")
+	y.on(y.at(), "zeroctl group set orders thread_stack=900T max_connections=500; zeroctl status --wait 1m")
 	y.refusesWith("zeroctl group restart orders", "last good settings")
-	y.on(y.at(), "zeroctl group set orders back_log=99; zeroctl status --wait 1m; zeroctl group restart orders")
+	y.on(y.at(), "zeroctl group set orders back_log=99 thread_stack=default; zeroctl status --wait 1m; zeroctl group restart orders")
 	y.allRun("@@max_connections, @@back_log", "500 99")
 	y.shows("[[ $(zeroctl status -o json) != *setting-* ]]")
 
