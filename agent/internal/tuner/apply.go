@@ -61,6 +61,7 @@ func (m *memory) note(h *host, started int64) {
 			m.Good, m.Applied = maps.Clone(h.file), maps.Clone(h.file)
 		}
 		maps.DeleteFunc(m.Applied, func(name, _ string) bool { return h.variables[name].Persisted })
+		delete(m.Applied, "query_cache_type") // MariaDB's start turns OFF into ON if an option gives the cache a size
 	}
 	for name, v := range h.variables {
 		if !v.Set {

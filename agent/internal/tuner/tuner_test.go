@@ -1,6 +1,7 @@
 package tuner
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,6 +29,7 @@ func (r *rig) play() {
 	r.dynamic()
 	r.refusals()
 	r.setGlobal()
+	r.appliers()
 	if !testing.Short() || r.Flavor() != api.FlavorMySQL {
 		r.unattendedStart()
 	}
@@ -76,6 +78,18 @@ func (r *rig) setGlobal() {
 	r.must(err)
 	r.calm(r.look())
 	r.runs("max_connections", "300")
+}
+
+// appliers wants no stop of the applier while the receiver has no source.
+func (r *rig) appliers() {
+	name := r.Pick("slave_parallel_threads", "replica_parallel_workers")
+	source := r.Pick("CHANGE MASTER TO MASTER_HOST='%s', MASTER_PORT=%d, MASTER_USER='nobody'", "CHANGE REPLICATION SOURCE TO SOURCE_HOST='%s', SOURCE_PORT=%d, SOURCE_USER='nobody'")
+	r.must(r.Exec(r.t.Context(), fmt.Sprintf(source, testkit.Loopback, r.Port()), "START REPLICA SQL_THREAD"))
+	report := r.order("max_connections=300 " + name + "=6")
+	r.is(fmt.Sprint("pending, beside the refusals ", report.Refused), report.Pending, name+"=6")
+	r.must(r.Exec(r.t.Context(), "STOP REPLICA", "RESET REPLICA ALL"))
+	r.calm(r.look())
+	r.runs(name, "6")
 }
 
 func (r *rig) unattendedStart() {
