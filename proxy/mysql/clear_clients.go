@@ -77,6 +77,11 @@ var (
 // demandOfTLS names what makes the connection's account need TLS, or returns "". The statements need no privilege.
 func demandOfTLS(b *backend.Conn, timeout time.Duration) (string, error) {
 	row, err := b.QueryRow("SHOW CREATE USER CURRENT_USER()", 1, timeout)
+	if err == nil && !b.MariaDB { // without autocommit, MySQL has begun a transaction
+		status := b.Status
+		err = b.Exec("COMMIT AND NO CHAIN NO RELEASE", timeout)
+		b.Status = status
+	}
 	if err != nil {
 		return "", err
 	}

@@ -2,8 +2,11 @@ package mysql
 
 import (
 	"crypto/tls"
+	"errors"
 	"testing"
+	"time"
 
+	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 )
 
@@ -37,8 +40,28 @@ func requireSSLAppliesToClients(t *testing.T) {
 			t.Errorf("pool %d, an account that needs no TLS: %v", pool, err)
 		}
 	}
+	checkLeavesNoTransaction(t, a)
 	a.exec(t, "SET GLOBAL require_secure_transport=1")
 	if err := start(0)(lax, nil); !accessDenied(err) {
 		t.Errorf("under require_secure_transport: %v", err)
+	}
+}
+
+// checkLeavesNoTransaction asks under the settings that a group's defaults may give a new session.
+func checkLeavesNoTransaction(t *testing.T, server *mariadb) {
+	login := accountOf(User{Name: "careful", Password: "pw"})
+	login.TLS = &tls.Config{RootCAs: serverCA}
+	nc, res, err := Dialer{Timeout: time.Minute}.dial(t.Context(), server.addr, login)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := backend.NewConn(nc, res, gate.Primary{}, time.Minute)
+	defer b.Leave()
+	set := errors.Join(b.Exec("SET autocommit=0, sql_select_limit=0, sql_mode='ANSI_QUOTES,NO_BACKSLASH_ESCAPES'", time.Minute),
+		b.Exec("SET SESSION TRANSACTION READ ONLY", time.Minute))
+	demand, err := demandOfTLS(b, time.Minute)
+	outside := b.Exec("SET TRANSACTION ISOLATION LEVEL READ COMMITTED", time.Minute) // fails in a transaction
+	if err := errors.Join(set, err, outside); err != nil || demand != "REQUIRE SSL" {
+		t.Errorf("%q, %v", demand, err)
 	}
 }
