@@ -8,9 +8,6 @@ import (
 	"strings"
 )
 
-// maxNetworks keeps the kernel's filter small.
-const maxNetworks = 32
-
 // Networks contain the host's own addresses at which a port answers, besides loopback. Without any, it answers at all.
 type Networks []netip.Prefix
 
@@ -18,9 +15,6 @@ var loopback = Networks{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePre
 
 // Parse reads networks such as 10.0.0.0/8.
 func Parse(texts []string) (list Networks, _ error) {
-	if len(texts) > maxNetworks {
-		return nil, fmt.Errorf("want at most %d networks", maxNetworks)
-	}
 	for _, text := range texts {
 		network, err := netip.ParsePrefix(text)
 		if err != nil {
@@ -36,17 +30,13 @@ func (n Networks) Contain(ip netip.Addr) bool {
 	return slices.ContainsFunc(n, func(p netip.Prefix) bool { return p.Contains(ip.Unmap().WithZone("")) })
 }
 
-// Restrict limits the listener of an address without a host, such as :6033. The kernel then drops other connections
-// unanswered. If it takes no filter, the returned listener closes them unread.
+// Restrict limits the listener of an address without a host, such as :6033. It closes other connections before a byte
+// is read or written. A socket filter could drop them unanswered, but newer kernels demand a privilege for that.
 func (n Networks) Restrict(address string, ln net.Listener) net.Listener {
 	if len(n) == 0 || !strings.HasPrefix(address, ":") {
 		return ln
 	}
-	served := slices.Concat(loopback, n)
-	if attachFilter(ln, served) != nil {
-		return &closing{ln, served}
-	}
-	return ln
+	return &closing{ln, slices.Concat(loopback, n)}
 }
 
 type closing struct {

@@ -1,15 +1,12 @@
 package localnet
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
-	"os"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestAround(t *testing.T) {
@@ -33,46 +30,25 @@ func TestAround(t *testing.T) {
 }
 
 func TestOnlyServedAddressesAnswer(t *testing.T) {
-	for _, inKernel := range []bool{false, true} {
-		for network, want := range map[string]bool{"127.0.0.0/31": true, "0.0.0.0/0": true, "127.0.0.2/31": false, "::/0": false} {
-			t.Run(fmt.Sprint(network, " ", inKernel), func(t *testing.T) {
-				ln, err := net.Listen("tcp", "127.0.0.1:0")
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer ln.Close()
-				served := Networks{netip.MustParsePrefix("::1/128"), netip.MustParsePrefix(network)}
-				if !inKernel {
-					ln = closing{ln, served}
-				} else if err := attachFilter(ln, served); errors.Is(err, errors.ErrUnsupported) || errors.Is(err, os.ErrPermission) {
-					t.Skip(err)
-				} else if err != nil {
-					t.Fatal(err)
-				}
-				if got := greets(ln, want); got != want {
-					t.Errorf("the port answers: %v", got)
-				}
-			})
+	for network, want := range map[string]string{"127.0.0.0/31": "hello", "127.0.0.2/31": "", "::/0": ""} {
+		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-}
-
-func greets(ln net.Listener, expected bool) bool {
-	go func() {
-		if conn, err := ln.Accept(); err == nil {
-			fmt.Fprint(conn, "hello")
-			conn.Close()
+		t.Cleanup(func() { ln.Close() })
+		go func() {
+			if conn, err := (&closing{ln, Networks{netip.MustParsePrefix(network)}}).Accept(); err == nil {
+				fmt.Fprint(conn, "hello")
+				conn.Close()
+			}
+		}()
+		conn, err := net.Dial("tcp", ln.Addr().String())
+		if err != nil {
+			t.Fatal(err)
 		}
-	}()
-	patience := 100 * time.Millisecond // a dropped packet has no other sign
-	if expected {
-		patience = time.Minute
+		if said, err := io.ReadAll(conn); err != nil || string(said) != want {
+			t.Errorf("%s: %q, %v", network, said, err)
+		}
+		conn.Close()
 	}
-	conn, err := net.DialTimeout("tcp", ln.Addr().String(), patience)
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	said, _ := io.ReadAll(conn)
-	return len(said) > 0
 }

@@ -224,11 +224,3 @@ func (d *deferredListener) Accept() (net.Conn, error) {
 }
 
 func (d *deferredListener) Close() error { return d.close() }
-
-// SyscallConn lets the caller set options of the socket.
-func (d *deferredListener) SyscallConn() (syscall.RawConn, error) {
-	if socket, ok := d.Listener.(syscall.Conn); ok {
-		return socket.SyscallConn()
-	}
-	return nil, errors.ErrUnsupported
-}
