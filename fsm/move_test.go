@@ -40,7 +40,7 @@ func TestMovedServerKeepsItsPlaceAndMarks(t *testing.T) {
 	}
 
 	r.moveServer(0, "a:1", "primary:1", "primary:1", "b:1", "new:1")
-	if moved := r.rewound(); moved.Datasources[moved.Writable] != "primary:1" || moved.Lossless(r.m.State()) != g.Lossless(now) {
+	if moved := r.rewound(); moved.Datasources[moved.Writable] != "primary:1" || g.PrimaryMoved || !moved.PrimaryMoved || moved.Lossless(r.m.State()) != g.Lossless(now) {
 		t.Errorf("the moved primary: %+v", moved)
 	}
 	r.do(0, &RequestSwitch{Group: "g9", Kind: KindPlanned, To: 1, ByOperator: true})

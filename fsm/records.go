@@ -114,6 +114,7 @@ type HostGroup struct {
 	Rearm         Rearm      `level:"20"`
 	Stopping      string     `level:"20"` // the primary, while it has announced a clean stop
 	AloneAllowed  Hold       `level:"20"` // counts like Settings.WriteAlone, until an AllowAlone ends it
+	PrimaryMoved  bool       `level:"20"` // a primary has changed its address
 }
 
 // Settings are a group's rules of switching, parsed by the leader.

@@ -195,6 +195,8 @@ type Grant struct {
 
 	// PurgeForSpace lets an agent purge binary logs before their time when their volume is short of space.
 	PurgeForSpace bool `json:"purgeForSpace,omitempty"`
+	// PrimaryMoved means that a replica's source may be a former address of the primary, even in a group that has never switched.
+	PrimaryMoved bool `json:"primaryMoved,omitempty"`
 }
 
 // Membership says whether a host group could rely on a replica if another server stopped now.

@@ -79,6 +79,7 @@ func asAbandoned(grant api.Grant, s mysql.State) plan {
 func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	r := s.Replication
 	primary := grant.Primary.Address
+	firstPrimary := grant.Committed == 0 && !grant.PrimaryMoved // no other source can be one that zero has set
 	switch {
 	case !s.ReadOnly:
 		return plan{do: setReadOnly, quiet: true}
@@ -112,7 +113,7 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	case r == nil && (grant.Committed == 0 || !hadGroupData(m, s)):
 		return plan{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: "+
 			"clone it, or set replication up", primary)}
-	case r != nil && r.Source() != primary && r.Source() != m.Detour && !m.IsParked(r) && grant.Committed == 0:
+	case r != nil && r.Source() != primary && r.Source() != m.Detour && !m.IsParked(r) && firstPrimary:
 		return plan{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
 	}
 	return plan{do: follow}

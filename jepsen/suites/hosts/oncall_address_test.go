@@ -7,31 +7,34 @@ import (
 	"time"
 )
 
-// changedAddress moves a replica's host. With -long every host moves in every way. No server may need a clone.
+// changedAddress moves the primary's host. With -long every host moves in every way. No server may need a clone.
 func (y *year) changedAddress() {
 	const clones = "zeroctl clone status -o json | grep -c '\"id\"'"
 	before, primary := y.on("db1", clones), y.primary()
 	replica := y.other(primary)
 	y.servedAddresses(replica)
-	y.moves("a replica loses its address", primary, func() {
-		y.must(y.lab.Readdress(y.ctx, replica, y.lab.Spare(1)))
-		if *long {
-			y.must(y.lab.Reboot(y.ctx, replica))
-			y.on(replica, "systemctl is-system-running --wait; systemctl is-active zerokeeper zeroagent zeroproxy "+y.serverName())
-			y.names("zeroctl setup --address " + y.lab.Spare(1))
-		}
-		y.move(replica, y.lab.Spare(1))
-	})
-	y.on(replica, "zeroctl setup --yes -o json --address "+y.lab.Spare(1)+` | grep '"changed": false'`)
 	if *long {
-		y.furtherMoves(primary, replica)
+		y.everyMove(primary, replica)
+	} else {
+		y.moves("the primary loses its address, and takes a name", replica, func() {
+			y.must(y.lab.Readdress(y.ctx, primary, y.lab.Spare(1)))
+			y.resolve(primary, y.lab.Spare(1))
+			y.move(primary, primary)
+		})
 	}
 	if after := y.on("db1", clones); after != before {
 		y.Errorf("%s clones before the moves, and %s after them", before, after)
 	}
 }
 
-func (y *year) furtherMoves(primary, replica string) {
+func (y *year) everyMove(primary, replica string) {
+	y.moves("a replica boots with another address", primary, func() {
+		y.must(y.lab.Readdress(y.ctx, replica, y.lab.Spare(1)))
+		y.must(y.lab.Reboot(y.ctx, replica))
+		y.on(replica, "systemctl is-system-running --wait; systemctl is-active zerokeeper zeroagent zeroproxy "+y.serverName())
+		y.names("zeroctl setup --address " + y.lab.Spare(1))
+		y.move(replica, y.lab.Spare(1))
+	})
 	y.moves("the primary loses its address", replica, func() {
 		y.must(y.lab.Readdress(y.ctx, primary, y.lab.Spare(2)))
 		y.move(primary, y.lab.Spare(2))
@@ -74,7 +77,10 @@ func (y *year) resolve(name, ip string) {
 
 func (y *year) move(host, address string) {
 	y.Helper()
-	y.Log(y.on(host, "zeroctl setup --yes --address "+address))
+	if said := y.on(host, "zeroctl setup --yes --address "+address); strings.Contains(said, "is not healthy") {
+		y.Log(said)
+	}
+	y.on(host, "zeroctl setup --dry-run --address "+address+" | grep 'Nothing to do'")
 }
 
 // moves runs an event while clients write at one proxy, if any. Then every proxy must serve.
@@ -102,7 +108,7 @@ func (y *year) servedAddresses(host string) {
 	y.must(y.lab.inNetwork(y.ctx, host, fmt.Sprintf(`ip addr add %[1]s/32 dev eth0; ip addr add %[2]s/32 dev eth0
 for ip in 127.0.0.1 %[1]s; do head -c 1 </dev/tcp/$ip/6033 >/dev/null; done
 for port in 6033 7001 7101 7201 7302; do
-	if timeout 0.1 bash -c "</dev/tcp/%[2]s/$port"; then echo "$port is open"; exit 1; fi
+	said=$(timeout 4 head -c 1 </dev/tcp/%[2]s/$port) && [ -z "$said" ] || { echo "$port is served"; exit 1; }
 done
 ip addr del %[1]s/32 dev eth0; ip addr del %[2]s/32 dev eth0`, floating, public)))
 }

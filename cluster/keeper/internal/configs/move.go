@@ -3,6 +3,7 @@ package configs
 import (
 	"slices"
 
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -18,10 +19,22 @@ func (m move) in(addresses []string) []string {
 	return addresses
 }
 
-// checkMove keeps a copy of a running host from taking that host's place.
-func (pub *Publisher) checkMove(m move) error {
-	if m.from != "" && !pub.Presence.Agent(m.from).Silent {
+// followsMoves is the edition that came with the agents which follow a moved primary.
+const followsMoves = 2
+
+// checkMove keeps a copy of a running host from taking that host's place, and a primary from losing its replicas.
+func (pub *Publisher) checkMove(state *fsm.State, m move) error {
+	g, _ := state.GroupOf(m.from)
+	if g == nil {
+		return nil
+	}
+	if !pub.Presence.Agent(m.from).Silent {
 		return api.Errorf(api.NotReady, "%s cannot move to %s while an agent reports on it: if this host is a copy, turn it or the original off", m.from, m.to)
+	}
+	for _, address := range g.Datasources {
+		if beat := pub.Presence.Agent(address); g.Datasources[g.Writable] == m.from && beat.Fresh() && beat.KnowsEdition < followsMoves {
+			return api.Errorf(api.Conflict, "the agent of %s is too old to follow a primary that moves: upgrade it first", address)
+		}
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 	if err := checkCluster(state, p); err != nil {
 		return "", nil, err
 	}
-	if err := pub.checkMove(e.move); err != nil {
+	if err := pub.checkMove(state, e.move); err != nil {
 		return "", nil, err
 	}
 	if err := pub.checkFlavors(state, p); err != nil {

@@ -158,11 +158,11 @@ func baseGrant(state *fsm.State, g *fsm.HostGroup) api.Grant {
 	grant := api.Grant{
 		HostGroup: g.Name,
 		Stamp:     StampOf(state, g),
-		Committed: g.Committed,
-		Index:     g.Writable,
-		Primary:   Datasource(state, g.Datasources[g.Writable]),
-		Open:      g.Open(),
-		Flavor:    g.Flavor,
+		Committed: g.Committed, PrimaryMoved: g.PrimaryMoved,
+		Index:   g.Writable,
+		Primary: Datasource(state, g.Datasources[g.Writable]),
+		Open:    g.Open(),
+		Flavor:  g.Flavor,
 	}
 	if g.History.Rewound != 0 {
 		grant.History = new(api.History(g.History))
