@@ -60,6 +60,11 @@ func (y *year) lastNight() {
 		y.green()
 	}
 	y.Log(said, "\n", y.on(primary, events+"; zeroctl agent load "+host+" --since 3m || [ $? = 5 ]"))
+	y.on(host, "zeroctl setup --console=7001 --yes && exit 1; [ ! -e /var/lib/zero/console ]")
+	if *long {
+		y.on(primary, `pid() { systemctl show --value -p MainPID zeroconsole; }
+			old=$(pid); /var/lib/dpkg/info/zero.postinst configure 0.4.0; [ $(pid) != $old ]; [ $(pid) != 0 ]`)
+	}
 	y.on(primary, `zeroctl setup --console=0 --yes; [ ! -e /var/lib/zero/console ]; [ "$(systemctl is-active zeroconsole)" = inactive ]`)
 }
 

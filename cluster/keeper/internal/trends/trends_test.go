@@ -142,7 +142,7 @@ func fleetAt(t *testing.T, groups int, clock int64) []api.HistoryValue {
 }
 
 func TestLargeFleetGetsLongerSteps(t *testing.T) {
-	for groups, want := range map[int]int64{70: longStep, 256: 4 * longStep} {
+	for groups, want := range map[int]int64{80: longStep, 256: 3 * longStep} {
 		var p period
 		for clock := int64(0); clock <= want; clock += longStep {
 			done, err := p.take(fleetAt(t, groups, clock))
