@@ -26,7 +26,7 @@ func (y *year) lastNight() {
 	y.on(host, "systemctl kill --kill-who=main --signal=SEGV "+server)
 	said := y.on(primary, "zeroctl setup --console --yes")
 	recorded(`ServerCrashed +crashed .*"(SIGSEGV|exit code)`)
-	recorded(`^    \| .`)
+	recorded(`^    \| .*` + lastWords)
 	y.on(primary, fmt.Sprintf(`cd $(mktemp -d); set -x
 		zeroctl agent log %[1]s --crash 1 | grep '%[2]s'
 		[ -z "$(grep -rl '%[2]s' /var/lib/zero/keeper)" ]
@@ -51,8 +51,11 @@ func (y *year) lastNight() {
 		recorded(`FindingCleared +cleared +finding=server-down .*"lasted [0-9]+s`)
 	}
 	if *long {
+		y.must(y.clients.start(y.operator, primary+":6033"))
+		y.writing()
 		y.on(primary, server+" -e 'FLUSH TABLES WITH READ LOCK; DO SLEEP(18)'")
-		recorded(`FindingCleared .*finding=[a-z-]*(stalled|lock)`)
+		recorded(`FindingCleared .*finding=commits-stalled`)
+		y.clients.stop()
 		y.everywhere("systemctl stop zerokeeper")
 		y.on(primary, "sleep 15")
 		y.everywhere("systemctl start --no-block zerokeeper")

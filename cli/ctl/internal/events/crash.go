@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -43,7 +44,7 @@ func (e *eventReader) showCrashLog(ctx context.Context, t *text.Writer, event ap
 	case answer.Crashes[i].Log.Problem != "":
 		t.Marked(text.Weak, "    the error log could not be read: %s", answer.Crashes[i].Log.Problem)
 	default:
-		lines := strings.Split(strings.TrimSpace(answer.Crashes[i].Log.Text), "\n")
+		lines := phrase.UpToFatalSignal(strings.Split(strings.TrimSpace(answer.Crashes[i].Log.Text), "\n"))
 		for _, line := range lines[max(len(lines)-crashLines, 0):] {
 			t.Raw("    | " + line + "\n")
 		}

@@ -39,7 +39,11 @@ func (e *eventReader) show(ctx context.Context, page api.EventListAnswer) error 
 			t.Marked(text.Weak, eventColumns, "CURSOR", "TIME", "BY", "FROM", "REQUEST", "OUTCOME", "SUBJECT")
 			e.headed = true
 		}
-		line := fmt.Sprintf(eventColumns, event.Cursor, text.Clock(event.Time), eventBy(event), word(event.From), word(event.Request), word(event.Outcome), eventAbout(event))
+		from := event.From
+		if event.Kind == api.EventCrash { // the subject names the server
+			from = ""
+		}
+		line := fmt.Sprintf(eventColumns, event.Cursor, text.Clock(event.Time), eventBy(event), word(from), word(event.Request), word(event.Outcome), eventAbout(event))
 		t.Line("%s", strings.TrimRight(line, " "))
 		if event.Kind == api.EventCrash {
 			e.showCrashLog(ctx, t, event, asked)
