@@ -22,7 +22,7 @@ func (y *year) serversByName() {
 	replica := y.other(primary)
 	address := y.lab.Addr(replica) + ":3306"
 	never := func(name string) string {
-		return `export EDITOR="sed -i 's/^\( *\)auto_failover:.*/&\n\1never: ` + name + `/'"; `
+		return `export EDITOR="sed -i 's/^host_groups:/switch:\n  never: ` + name + `\n&/'"; `
 	}
 	y.on(primary, "zeroctl config show >saved.yaml")
 	y.finds(y.on(primary, never("db9")+"zeroctl config edit --yes 2>&1 && exit 1; grep db9 /tmp/zero-*.yaml; rm /tmp/zero-*.yaml"), "one of db1, db2, db3", "kept in")
@@ -32,6 +32,7 @@ func (y *year) serversByName() {
 	y.on(primary, "zeroctl config push saved.yaml --yes")
 
 	y.switchTo(replica)
+	y.green()
 	y.finds(y.on(primary, "zeroctl switch list"), primary+" .*"+replica)
 	y.finds(y.on(primary, "zeroctl switch list -o json"), address)
 	y.finds(y.on(primary, "zeroctl __complete group hands-off orders ''"), "(?m)^"+replica+`\s`)
@@ -48,7 +49,7 @@ func (y *year) serversByName() {
 
 	y.on(replica, `echo old-secret | zeroctl user add rotated --database shop --password-stdin; zeroctl config show >saved.yaml
 		echo new-secret | zeroctl user password rotated --password-stdin; zeroctl user password rotated --finish
-		sed -i 's/^\( *\)auto_failover:.*/&\n\1hung_after: 7s/' saved.yaml`)
+		sed -i 's/^host_groups:/switch:\n  hung_after: 7s\n&/' saved.yaml`)
 	y.finds(y.on(replica, "zeroctl config push saved.yaml 2>&1 && exit 1; [ $? = 4 ]"), "undoes version .*user password")
 	y.on(replica, y.serverName()+" -h db1 -P 6033 -urotated -pnew-secret -e 'DO 1'; zeroctl user remove rotated --drop-account --yes")
 }
