@@ -82,6 +82,9 @@ var sample = map[string]string{
 	"host_groups[].client_address": "true",
 	"users[].backend_user":         "mapped",
 	"users[].backend_password":     "${env:BP}",
+	"notify[].name":                "dba",
+	"notify[].kind":                "slack",
+	"notify[].address":             "${secret:notify.b}",
 }
 
 // needs are keys that only stand together with another.
@@ -102,6 +105,7 @@ func schemaDoc(values map[string]string, groupSwitch string) string {
 		"stop_service.offline_swh_rejected_num": "3", "switch.vote_approve_ratio": "50",
 		"host_groups[].name": "g", "host_groups[].write": "10.0.0.1:3306,10.0.0.2:3306",
 		"users[].name": "app", "users[].password": "${env:A}", "users[].host_group": "{g}",
+		"notify[].name": "mail", "notify[].kind": "mail", "notify[].address": "${secret:notify.a}",
 	}
 	for path, value := range values {
 		base[path] = value
@@ -133,6 +137,10 @@ func schemaDoc(values map[string]string, groupSwitch string) string {
 		write(backupPath, "      ")
 	}
 	b.WriteString(groupSwitch)
+	if values["notify[].name"]+values["notify[].kind"]+values["notify[].address"] != "" {
+		b.WriteString("notify:\n  -\n")
+		write("notify[]", "    ")
+	}
 	b.WriteString("users:\n  -\n")
 	write("users[]", "    ")
 	return b.String()

@@ -134,3 +134,9 @@ users:
     # second_password: ${file:/etc/zero/reporting.next} # accepted too, during a rotation
     # password_hashed: true          # the files hold hashes of mysql_native_password (default false)
     # names: [shop1, shop2]          # instead of name; the password files are then tables
+
+# zeroctl notify add writes this list, and stores each address as a secret.
+# notify:
+#   - name: dba
+#     kind: mail
+#     address: ${secret:notify.dba}
