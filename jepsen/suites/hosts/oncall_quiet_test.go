@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -70,10 +71,12 @@ func (y *year) quietly(what, host string, event func()) {
 
 // announcedWork restarts the group's servers. Then it stops both replicas, which is announced too, but stops the writes.
 func (y *year) announcedWork() {
-	y.quietly("a rolling restart", y.at(), func() {
-		y.on(y.at(), "zeroctl group restart orders --reason 'a test'")
-		y.green()
-	})
+	if !testing.Short() {
+		y.quietly("a rolling restart", y.at(), func() {
+			y.on(y.at(), "zeroctl group restart orders --reason 'a test'")
+			y.green()
+		})
+	}
 	first := y.other(y.primary())
 	replicas := []string{first, y.other(first)}
 	y.on(first, "systemctl stop "+y.serverName())

@@ -57,7 +57,6 @@ var classes = []class{
 	}},
 
 	// Who is gone.
-	{anchor: atSubject, gone: true, kinds: kinds{finding.AddressChanged}},
 	{anchor: atSubject, gone: true, by: onServer | AgentStop | Election, kinds: kinds{finding.AgentSilent}},
 	{anchor: atSubject, gone: true, by: Join, kinds: kinds{finding.AgentMissing}},
 	{anchor: atSubject, gone: true, by: onServer, kinds: kinds{finding.ServerDown, finding.ServerHangs}},
