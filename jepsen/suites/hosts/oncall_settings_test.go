@@ -10,8 +10,7 @@ func (y *year) groupSettings() {
 	primary := y.primary()
 	replica := y.other(primary)
 	appliers := map[bool]string{false: "slave_parallel_threads", true: "replica_parallel_workers"}[y.mysql]
-	y.Log(y.on(y.at(), "zeroctl group set orders; zeroctl status"))
-	y.on(y.at(), "[[ $(zeroctl status -o json) != *setting-* ]]")
+	y.shows("said=$(zeroctl status); ! grep -A3 setting- <<<$said")
 	y.allRun("@@innodb_buffer_pool_size = 134217728", "0") // setup has sized the first server, or taken its size over
 
 	for setting, want := range map[string]string{
@@ -19,7 +18,7 @@ func (y *year) groupSettings() {
 	} {
 		y.refusesWith("zeroctl group set orders "+setting, want)
 	}
-	y.Log(y.on(y.at(), "zeroctl group set orders max_connections=500 time_zone=+02:00 thread_stack=900T "+appliers+"=6; zeroctl status"))
+	y.on(y.at(), "zeroctl group set orders max_connections=500 time_zone=+02:00 thread_stack=900T "+appliers+"=6; zeroctl status")
 	y.allRun("@@max_connections, @@time_zone, @@"+appliers, "500 +02:00 6")
 	y.shows("[[ $(zeroctl status) = *thread_stack=* ]]")
 	y.on(primary, "mysql -e 'SET GLOBAL max_connections = 1000'")
@@ -29,7 +28,6 @@ func (y *year) groupSettings() {
 	y.names("did not start with thread_stack=900T")
 	y.names("zeroctl group set orders max_connections=1000")
 	y.shows("[[ $(zeroctl group set orders) != *pending* ]]")
-	y.Log(y.on(y.at(), "zeroctl group set orders; zeroctl status || true"))
 	y.prints(replica, "mysql -Ne 'SELECT @@max_connections'", "500")
 	if *long {
 		y.rollSettings()
@@ -48,18 +46,24 @@ func (y *year) unusualSettings() {
 		limit, value = "max_execution_time", "1000"
 	}
 	y.on(y.at(), "zeroctl group set orders autocommit=OFF wait_timeout=10 sql_mode=ANSI_QUOTES,NO_BACKSLASH_ESCAPES transaction_isolation=SERIALIZABLE "+limit+"="+value)
-	y.on(y.at(), "zeroctl status --wait 1m; zeroctl group restart orders") // it ends the old sessions, and switches over
-	y.on(y.at(), "zeroctl user add unusual --database unusual; zeroctl status --wait 1m; zeroctl user remove unusual --yes")
+	y.green()
+	y.on(y.at(), "zeroctl group restart orders") // it ends the old sessions, and switches over
+	y.on(y.at(), "zeroctl user add unusual --database unusual")
+	y.green()
+	y.on(y.at(), "zeroctl user remove unusual --yes")
 	y.on(y.at(), "zeroctl group set orders {autocommit,wait_timeout,sql_mode,transaction_isolation,"+limit+"}=default")
 }
 
 // rollSettings plays a rolling restart that stops, one that ends, and a fatal value in a file of the operator's.
 func (y *year) rollSettings() {
-	y.on(y.at(), "zeroctl group set orders thread_stack=900T max_connections=500; zeroctl status --wait 1m")
+	y.on(y.at(), "zeroctl group set orders thread_stack=900T max_connections=500")
+	y.green()
 	y.refusesWith("zeroctl group restart orders", "last good settings")
-	y.on(y.at(), "zeroctl group set orders back_log=99 thread_stack=default; zeroctl status --wait 1m; zeroctl group restart orders")
+	y.on(y.at(), "zeroctl group set orders back_log=99 thread_stack=default")
+	y.green()
+	y.on(y.at(), "zeroctl group restart orders")
 	y.allRun("@@max_connections, @@back_log", "500 99")
-	y.shows("[[ $(zeroctl status -o json) != *setting-* ]]")
+	y.shows("said=$(zeroctl status); ! grep -A3 setting- <<<$said")
 
 	file := fmt.Sprintf("/etc/mysql/%s.conf.d/90-tuning.cnf", y.serverName())
 	y.on("db1", `printf '[mysqld]\ninnodb_buffer_pool_size = 1.5G\n' >`+file)
