@@ -144,8 +144,10 @@ func (s *scene) fillLogs(db int, to float64) {
 	}
 }
 
+// hasRoom writes while it waits, because MySQL keeps the binary log and the relay log of its last transaction.
 func (s *scene) hasRoom() {
 	s.await(func() error {
+		s.note(0)
 		_, primary := s.logUsage(0)
 		_, replica := s.logUsage(1)
 		return expect(max(primary, replica) < 0.90, "the volumes are %.2f and %.2f full", primary, replica)

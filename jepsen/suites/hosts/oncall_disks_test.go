@@ -22,8 +22,11 @@ func (y *year) disks() {
 	y.green()
 	y.on(primary, server+" -e 'DROP DATABASE IF EXISTS never_made'") // MySQL keeps the file of its last transaction
 	first := y.on(host, server+" -Ne 'SHOW BINARY LOGS' | awk 'NR == 1 { print $1 }'")
-	y.on(host, "fallocate -l $(( $(stat -f -c '(%a - %b * 6 / 100) * %S' /var/lib/mysql) )) /var/lib/mysql/ballast")
-	holds("a warning at 94 %", `grep -q '^WARNING' <<<"$seen"; grep -q 'server-disk' <<<"$seen"; grep -qE '`+host+` +data +9[0-9]%.*of other files' <<<"$seen"`)
+	// Each look fills the volume again, because the purge frees the logs of earlier scenes.
+	const fill = `lacking=$(( $(stat -f -c '(%a - %b * 6 / 100) * %S' /var/lib/mysql) ))
+		[ $lacking -le 0 ] || head -c $lacking /dev/zero >>/var/lib/mysql/ballast
+		`
+	holds("a warning at 94 %", fill+`grep -q '^WARNING' <<<"$seen"; grep -q 'server-disk' <<<"$seen"; grep -qE '`+host+` +data +9[0-9]%.*of other files' <<<"$seen"`)
 	holds("a recorded purge", `grep -q BinlogPurge <<<"$seen"; [ ! -e /var/lib/mysql/`+first+` ]`)
 	y.Log(y.on(host, "zeroctl status || true; zeroctl events | grep BinlogPurge"))
 	y.on(host, "rm /var/lib/mysql/ballast")
