@@ -88,7 +88,28 @@ func (a *Agent) reconnect(ctx context.Context, accounts mysql.Accounts) error {
 			return errors.New("it has not connected to its source with the new password yet: see `zeroctl status`")
 		}
 	}
+	a.awaitEvents(ctx)
 	return nil
+}
+
+// awaitEvents returns once the source sends transactions or is idle, or when ctx ends. A source first searches its binary log
+// for a replica that has connected, and meanwhile the other replicas must acknowledge.
+func (a *Agent) awaitEvents(ctx context.Context) {
+	var last *mysql.Replication
+	for wait.Sleep(ctx, reconnectLook) {
+		s, err := a.server.Probe(ctx)
+		now := s.Replication
+		if err != nil || now == nil {
+			continue
+		}
+		if last != nil {
+			idle := now.Heartbeats > last.Heartbeats && now.ReadSourcePos == last.ReadSourcePos
+			if idle || now.GtidIOPos != last.GtidIOPos {
+				return
+			}
+		}
+		last = now
+	}
 }
 
 // RotatedPasswords returns the passwords that replace those of read-only files. Both are empty before the first rotation.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // ownPasswords rotates zero's passwords under load.
@@ -11,14 +12,18 @@ func (y *year) ownPasswords() {
 	if *long {
 		y.on(y.at(), "zeroctl backup enable orders --storage "+storageMount)
 	}
-	y.during("a rotation of passwords, and a switchover", cost{}, func() {
+	y.during("a rotation of passwords", cost{brief: true}, func() {
+		began := time.Now()
 		y.rotates(func() {
 			y.Log(y.on(y.at(), `zeroctl secret rotate --wait 1m 2>&1 & rotation=$!
-				while kill -0 $rotation 2>/dev/null; do zeroctl status -o json || true; done >polls.json
+				while kill -0 $rotation 2>/dev/null; do zeroctl status -o json || true; sleep 0.5; done >polls.json
 				wait $rotation; ! grep -B3 -A6 '"severity": "critical"' polls.json`))
 		})
-		y.switchTo(y.other(y.primary()))
+		for _, c := range y.clients.writing { // unlike a write's wait, a gap has no backlog of a slow machine in it
+			y.Log("between two acknowledged writes:", c.since(began))
+		}
 	})
+	y.during("a switchover with the new passwords", cost{}, func() { y.switchTo(y.other(y.primary())) })
 	if !*long {
 		return
 	}

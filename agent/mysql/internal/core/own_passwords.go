@@ -70,7 +70,7 @@ func (d DBA) SetPasswords(ctx context.Context, s *Server, order api.PasswordOrde
 		flavor = mariaDB
 	}
 	statements, err := s.passwordStatements(ctx, admin.Session, flavor, order)
-	if err != nil || len(statements) == 0 || order.Step == api.PasswordsCheck {
+	if err != nil || len(statements) == 0 {
 		return err
 	}
 	if err := admin.Exec(ctx, "leave the binary log out", "SET SESSION sql_log_bin=0, SESSION lock_wait_timeout=1"); err != nil {
@@ -111,6 +111,9 @@ func (s *Server) passwordStatements(ctx context.Context, c *Session, flavor Pass
 		}
 		if len(accounts) == 0 && user != CloneUser && user != VerifyUser {
 			return nil, fmt.Errorf("the server has no account %s: `zeroctl status` says how to restore it", user)
+		}
+		if order.Step == api.PasswordsCheck {
+			continue
 		}
 		for host, hashes := range accounts {
 			account := Account(user, strings.ReplaceAll(host, "'", "''"))
