@@ -119,6 +119,7 @@ func (y *year) joinsAfterRotation() {
 	y.switchTo(told)
 	y.green()
 	y.on("db4", "zeroctl leave --yes")
+	former = strings.Replace(former, "_password' REQUIRE", "_password' BY '' REQUIRE", 1) // MySQL would expire an unnamed password
 	y.on(told, client+" -padopted <<'SQL'\n"+strings.Replace(former, "CREATE", "ALTER", 1)+"\nSQL")
 	y.switchTo(y.other(told))
 	y.on(told, "sed -i /^dba-password-ref/d /etc/zero/zeroagent.yaml; systemctl restart zeroagent")
