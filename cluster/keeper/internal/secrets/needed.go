@@ -28,7 +28,7 @@ func (s *Store) neededBy(g *fsm.HostGroup) (names []string) {
 	return names
 }
 
-// mayDelete refuses a readable secret that is needed, and of which no host has a copy.
+// mayDelete refuses a readable secret that an open rotation needs.
 func (s *Store) mayDelete(state *fsm.State, row *fsm.Secret) error {
 	if s.keys()[row.Authority] == nil {
 		return nil
@@ -36,11 +36,6 @@ func (s *Store) mayDelete(state *fsm.State, row *fsm.Secret) error {
 	ofRotation := row.Name == rotationSecret || strings.HasPrefix(row.Name, nextPrefix)
 	if r, err := s.rotation(state); err == nil && r.open() && ofRotation {
 		return api.Errorf(api.Conflict, "the open change of zero's passwords needs the secret %s: `zeroctl secret rotate` says what it waits for", row.Name)
-	}
-	for _, g := range state.Groups() {
-		if row.Name == g.Name+api.TLSSecretSuffix && slices.Contains(s.neededBy(g), row.Name) {
-			return api.Errorf(api.Conflict, "every new server of host group %s needs the secret %s, and no host has a copy: it can go once the group is removed", g.Name, row.Name)
-		}
 	}
 	return nil
 }

@@ -79,7 +79,6 @@ func TestRestoredKeepersRotateByThemselves(t *testing.T) {
 func TestDeletionIsNoticed(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		s := newSite(t)
-		keepertest.WantCode(t, "deleting the group's CA", s.MayDelete("g.tls"), api.Conflict)
 		s.operator(api.OK, api.SecretDelete, api.SecretRequest{Name: "g.replication"})
 		if found := s.Findings(); len(found) != 1 || !strings.Contains(found[0].Text, "g.replication") {
 			t.Errorf("findings: %+v", found)
