@@ -12,7 +12,10 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-func TestRotatedContainers(t *testing.T) { rotatedContainers(t, testkit.FlavorMariaDB) }
+func TestRotatedContainers(t *testing.T) {
+	fleet.Variant(t, "TestOnCall")
+	rotatedContainers(t, testkit.FlavorMariaDB)
+}
 
 func TestMySQLRotatedContainers(t *testing.T) {
 	testkit.NeedMySQL(t)

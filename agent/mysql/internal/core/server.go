@@ -62,9 +62,8 @@ type Server struct {
 
 	disks []string // the kernel's statistics files; guarded by StateOf
 
-	// Unfencing is held while the agent has lifted super_read_only for one statement. State waits for its end, because it would
-	// report a replica as writable.
-	Unfencing  sync.RWMutex
+	// Unfencing is odd while the agent has lifted super_read_only for one statement of its own, and counts those times.
+	Unfencing  atomic.Uint64
 	StaleLogin atomic.Bool // Follow must store the replication password again, and then clears this
 
 	accountChange chan struct{} // holds one token during a DBA.Apply

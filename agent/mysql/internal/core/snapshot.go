@@ -16,11 +16,14 @@ import (
 func (o *Roles) State(ctx context.Context) (State, error) {
 	st, err := Ask(ctx, o.s, o.s.StateOf, func(ctx context.Context, c *Session) (State, error) {
 		forgetting, asked := o.s.forgetting.Load(), time.Now()
-		o.s.Unfencing.RLock()
+		unfencing := o.s.Unfencing.Load()
 		st, err := c.dialect.State(ctx, c)
-		o.s.Unfencing.RUnlock()
 		if err != nil {
 			return st, err
+		}
+		// read_only has stayed on, and a switch's fence waits for that statement.
+		if lifted := unfencing%2 == 1 || o.s.Unfencing.Load() != unfencing; lifted && st.HalfOpen {
+			st.ReadOnly, st.HalfOpen = true, false
 		}
 		if forgetting || o.s.forgetting.Load() { // the promotion has answered that the server is no replica
 			st.Replication = nil

@@ -91,6 +91,12 @@ const slowAppliers = `SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE 
 AND UPPER(INFO) REGEXP '(ALTER|CREATE|OPTIMIZE|REPAIR)[[:space:]]'
 OR ID IN (SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE trx_rows_modified > 1000 OR trx_state = 'LOCK WAIT'))`
 
+// ApplierBusy reports whether a stop of the applier, or a global read lock, would wait long for it.
+func ApplierBusy(ctx context.Context, c *Session) (bool, error) {
+	slow, err := c.Value(ctx, "look at the applier", slowAppliers)
+	return slow != "0", err
+}
+
 // SetAppliers changes the number of the applier's threads, for which it stops the applier. It returns ErrNotNow in place of a slow
 // stop, behind which a failover would wait, and while the receiver is stopped, because MariaDB would then drop its relay log.
 func (s *Server) SetAppliers(ctx context.Context, name, value string) error {
@@ -102,11 +108,11 @@ func (s *Server) SetAppliers(ctx context.Context, name, value string) error {
 		if r == nil || r.SQLRunning == "No" {
 			return c.setGlobal(ctx, name, value)
 		}
-		slow, err := c.Value(ctx, "look at the applier", slowAppliers)
+		slow, err := ApplierBusy(ctx, c)
 		if err != nil {
 			return err
 		}
-		if slow != "0" || r.IORunning != "Yes" {
+		if slow || r.IORunning != "Yes" {
 			return ErrNotNow
 		}
 		if err := c.Exec(ctx, "stop applying", "STOP REPLICA SQL_THREAD"); err != nil {

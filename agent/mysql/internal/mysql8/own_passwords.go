@@ -78,8 +78,15 @@ func (s *Server) Unfenced(ctx context.Context, c *core.Session, write func() err
 	if scheduler == "ON" && !s.Cfg.ManageEvents {
 		return errors.New("events could write while super_read_only is lifted for the change: set event_scheduler=OFF on this server")
 	}
-	s.Unfencing.Lock()
-	defer s.Unfencing.Unlock()
+	busy, err := core.ApplierBusy(ctx, c)
+	if err != nil {
+		return err
+	}
+	if busy { // super_read_only could not be set again, because that needs the global read lock
+		return errors.New("it applies a long transaction, and changes its passwords afterwards")
+	}
+	s.Unfencing.Add(1)
+	defer s.Unfencing.Add(1)
 	err = c.Exec(ctx, "lift super_read_only", "SET GLOBAL super_read_only=0")
 	if err == nil {
 		err = write()
