@@ -13,7 +13,6 @@ import (
 )
 
 func TestRotatedContainers(t *testing.T) {
-	fleet.Variant(t, "TestOnCall")
 	rotatedContainers(t, testkit.FlavorMariaDB)
 }
 
