@@ -20,7 +20,22 @@ const ZombieSeconds = 3
 // Commits keep waiting for their acknowledgement even without any dump thread (rpl_semi_sync_master_wait_no_slave=1,
 // R22).
 func (c *Session) KillDumps(ctx context.Context, age int) (int, error) {
-	list, err := c.Query(ctx, "list dump threads", "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND TIME >= "+strconv.Itoa(age))
+	return c.killDumpsWhere(ctx, "COMMAND LIKE 'Binlog Dump%' AND TIME >= "+strconv.Itoa(age))
+}
+
+// EndReplacedDumps ends the former dump threads of replicas that have connected again. MariaDB marks such a thread as killed,
+// and lets the new one wait for its end. A write to a full socket ends only with net_write_timeout, or with KILL CONNECTION.
+func (s *Server) EndReplacedDumps(ctx context.Context) (killed int, err error) {
+	c, err := s.WorkSession(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	return c.killDumpsWhere(ctx, "COMMAND = 'Killed' AND STATE = 'Writing to net' AND USER = ?", s.Cfg.ReplicationUser)
+}
+
+func (c *Session) killDumpsWhere(ctx context.Context, condition string, args ...any) (int, error) {
+	list, err := c.Query(ctx, "list dump threads", "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE "+condition, args...)
 	if err != nil {
 		return 0, err
 	}

@@ -123,3 +123,27 @@ func TestKilledDumpThreadsReleaseNobody(t *testing.T) {
 	}
 	caughtUp(t, a, b, c)
 }
+
+// TestReplacedDumpThreadEnds: b's dump thread writes to a full socket, and c connects with b's server_id.
+func TestReplacedDumpThreadEnds(t *testing.T) {
+	t.Parallel()
+	a, b, c := servers(t)
+	own, replaced := c.value(t, "SELECT @@server_id"), b.value(t, "SELECT @@server_id")
+	b.exec(t, "STOP SLAVE; SET GLOBAL rpl_semi_sync_slave_enabled=0; START SLAVE")
+	a.exec(t, "CREATE TABLE app.large (v LONGBLOB)")
+	caughtUp(t, a, b, c)
+	defer silence(t, b)()
+	for range 5 {
+		a.exec(t, "INSERT INTO app.large VALUES (REPEAT('x', 8000000))")
+	}
+	caughtUp(t, a, c)
+	c.exec(t, "STOP SLAVE; SET GLOBAL server_id="+replaced+"; START SLAVE")
+	defer c.exec(t, "STOP SLAVE; SET GLOBAL server_id="+own)
+	const stuck = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND = 'Killed' AND STATE = 'Writing to net'"
+	eventually(t, "the old thread is marked", func() bool { return a.value(t, stuck) == "1" })
+	if killed := must[int](t)(a.server(t).EndReplacedDumps(t.Context())); killed != 1 {
+		t.Errorf("%d threads were killed", killed)
+	}
+	eventually(t, "the old thread is gone", func() bool { return a.value(t, stuck) == "0" })
+	a.exec(t, "DROP TABLE app.large")
+}
