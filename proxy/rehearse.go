@@ -84,7 +84,7 @@ var _ limiter = (*mysql.Server)(nil)
 // tryLimits reports the limits at which clients are refused.
 func tryLimits(clients limiter) (list []api.Finding) {
 	if reached := clients.LimitsReached(); len(reached) > 0 {
-		list = append(list, finding.ProxyFull.New("it refuses new connections at %s", strings.Join(reached, ", and at ")))
+		list = append(list, finding.ProxyFull.New("it has lately refused new connections at %s", strings.Join(reached, ", and at ")))
 	}
 	var full []string
 	for _, pool := range clients.Pools() {

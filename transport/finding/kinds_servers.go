@@ -3,7 +3,7 @@ package finding
 // Kinds that the keepers find about a server or its agent. The subject is the server's address.
 var (
 	AgentMissing      = critical("agent-missing", "Start zeroagent on that host. Its --mysql must equal the address in the configuration.")
-	AgentSilent       = critical("agent-silent", "Start the agent. If it runs, its log says why it reaches no keeper, or who refuses whom.")
+	AgentSilent       = critical("agent-silent", "Start the agent, or its host. If it runs, its log says why it reaches no keeper, or who refuses whom.")
 	AgentAlarm        = critical("agent-alarm", "Fix what the text names. The agent's log has the details.")
 	AgentOutdated     = warning("agent-outdated", "Upgrade zeroagent on that host.")
 	AgentNotListening = warning("agent-not-listening", "Give the agent --listen, and a join file or both tokens.")

@@ -25,11 +25,12 @@ func (r *Reporter) IncidentOf(state *fsm.State, address string) string {
 }
 
 // Serving counts the proxies that have a lease, and whose last probe found the group's primary writable.
-// None serves unless the primary's agent says the same.
+// None serves unless the primary's agent says the same, and its commits can be acknowledged.
 func (r *Reporter) Serving(state *fsm.State, g *fsm.HostGroup) (serving, proxies int) {
 	primary := g.Datasources[g.Writable]
 	agent := r.Presence.Agent(primary)
-	writable := agent.Answers() && !agent.ReadOnly
+	unacknowledged := agent.SemiSync.Source && agent.SemiSync.Clients == 0
+	writable := agent.Answers() && !agent.ReadOnly && !unacknowledged
 	for _, p := range state.Proxies(g.Cluster) {
 		if p.IsInstance() {
 			continue

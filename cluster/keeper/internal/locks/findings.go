@@ -14,6 +14,9 @@ import (
 // lastingMS is how long one holder must block others before that is a finding.
 const lastingMS = 10_000
 
+// longQueue is the number of waiting sessions from which an application is likely to run out of connections.
+const longQueue = 10
+
 // Findings returns one finding for each server with a lasting queue. It leaves a global lock and a commit that waits to
 // the findings about commits.
 func (h *Holders) Findings() (list []api.Finding) {
@@ -25,11 +28,15 @@ func (h *Holders) Findings() (list []api.Finding) {
 		if i < 0 {
 			f := finding.LockQueue.About(holder.Server, "server %s of host group %s: %s", holder.Server, holder.HostGroup, describe(holder))
 			f.Group = holder.HostGroup
-			list = append(list, advise(f, holder).With(ending(holder)...))
-			continue
+			i = len(list)
+			list = append(list, advise(f, holder))
+		} else {
+			list[i].Text += "; " + describe(holder)
 		}
 		list[i] = list[i].With(ending(holder)...)
-		list[i].Text += "; " + describe(holder)
+		if holder.Waiting >= longQueue && !holder.Applier {
+			list[i].Severity = api.SeverityCritical
+		}
 	}
 	return list
 }

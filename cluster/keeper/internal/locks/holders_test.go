@@ -42,6 +42,7 @@ func TestFindings(t *testing.T) {
 		"through a proxy": {func(*api.LockHolder) {}, `3 sessions wait for a row lock on "a.\x60b\n", held by session 99 of "web" from 10.9.0.1:5 through proxy p1, ` +
 			"idle for 12s in a transaction that is 1m0s old", "zeroctl proxy sessions kill 99 --proxy p1 --reason 'holds a lock'"},
 		"direct":   {func(h *api.LockHolder) { h.Thread = 8 }, `connection 8 of "app" from localhost`, "KILL CONNECTION 8"},
+		"long":     {func(h *api.LockHolder) { h.Thread, h.Waiting = 8, 10 }, "critical server", "KILL CONNECTION 8"},
 		"a guess":  {func(h *api.LockHolder) { h.Guess = true }, "perhaps held", ""},
 		"killed":   {func(h *api.LockHolder) { h.State = api.HolderEnding }, "ending for", ""},
 		"brief":    {func(h *api.LockHolder) { h.BlocksMS = 9000 }, "", ""},
@@ -62,7 +63,7 @@ func TestFindings(t *testing.T) {
 			wait.Sleep(t.Context(), 2*time.Second)
 			var text, command string
 			for _, f := range h.Findings() {
-				text += f.Text
+				text += string(f.Severity) + " " + f.Text
 				for _, c := range f.Commands {
 					command += c.Shell + c.SQL
 				}

@@ -34,9 +34,26 @@ func (v view) writes(g *fsm.HostGroup) (_ string, confirmed bool) {
 	primary := display.Servers(v.state).Of(g.Datasources[g.Writable])
 	serving, proxies := v.Health.Serving(v.state, g)
 	if serving == 0 {
-		return fmt.Sprintf("Host group %s may take no writes: no proxy is known to reach a writable %s.", g.Name, primary), false
+		return fmt.Sprintf("Host group %s may take no writes: no proxy is known to reach a writable %s, or no replica acknowledges its commits.", g.Name, primary), false
 	}
-	return fmt.Sprintf("Host group %s takes writes: its primary %s is writable, and %d of %d proxies reach it.", g.Name, primary, serving, proxies), true
+	line := fmt.Sprintf("Host group %s takes writes: its primary %s is writable, and %d of %d proxies reach it.", g.Name, primary, serving, proxies)
+	if v.about(finding.LockQueue, g.Datasources[g.Writable]) != "" {
+		line += " But some statements WAIT for a lock."
+	}
+	if slices.ContainsFunc(v.state.Proxies(g.Cluster), func(p *fsm.Proxy) bool { return v.about(finding.ProxyFull, p.ID) != "" }) {
+		line += " A proxy has REFUSED clients lately."
+	}
+	return line, true
+}
+
+// about returns the text of a subject's finding of one kind, or "".
+func (v view) about(kind finding.Kind, subject string) string {
+	for _, f := range v.findings {
+		if f.Kind == string(kind) && f.Subject == subject {
+			return f.Text
+		}
+	}
+	return ""
 }
 
 // application describes one group, or all with the affected ones first.
@@ -111,7 +128,10 @@ func (v view) ofFailover(s *fsm.Switch, shown api.Switch) receiver.Message {
 			fmt.Sprintf("`zeroctl agent log %s` shows why it stopped, and `zeroctl switch show %s` shows the failover.", from, s.ID),
 		},
 	}
-	if shown.OutageMS > 0 {
+	if disk := v.about(finding.ServerDisk, s.FromAddress); disk != "" {
+		m.Happened = append(m.Happened, "also: "+names.In(disk))
+	}
+	if _, resumed := v.writes(v.state.Group(s.Group)); resumed && shown.OutageMS > 0 {
 		about := "about"
 		if shown.OutageAtLeast {
 			about = "at least"
