@@ -53,7 +53,7 @@ func judgeAddress(ip netip.Addr, addresses []net.Addr) []api.Finding {
 	}
 	f := finding.AddressChanged.New("its host no longer has the IP address %s, at which the other hosts look for it", ip)
 	if len(others) == 1 {
-		f = f.Advise("Run `zeroctl setup --address " + others[0] + "` on that host, or give it its address back.")
+		f = f.Advise("Run `zeroctl setup --address %s` on that host, or give it its address back.", others[0])
 	}
 	return []api.Finding{f}
 }

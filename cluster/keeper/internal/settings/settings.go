@@ -2,6 +2,7 @@ package settings
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -168,7 +169,10 @@ func (f *Rollouts) try(ctx context.Context, c *rpc.Request[api.SettingsRequest])
 			continue
 		}
 		calls.Go(func() {
-			if err := f.env.Agents.Order(ctx, s.Address, api.JudgeSettings, c.Body, &s.SettingsReport); err != nil {
+			switch err := f.env.Agents.Order(ctx, s.Address, api.JudgeSettings, c.Body, &s.SettingsReport); {
+			case errors.Is(err, wire.ErrNotConnected): // it judges the values when it returns
+				s.Away = "its agent is not connected"
+			case err != nil:
 				s.Problem = err.Error()
 			}
 		})
