@@ -87,6 +87,8 @@ var fencing = []string{
 	`\[ERROR\] zeroagent\.agent: this server needs a person: .*alarm="this server does not receive from \S+ io thread: source not reachable`,
 	`\[ERROR\] zeroagent\.agent: this server needs a person: .*alarm="commits wait for an acknowledgement: `,
 	`\[ERROR\] zeroagent\.agent: killing the database server: .*"it could not be made read-only before its lease ends[,"]`,
+	// R43: the links return after a failover has begun, while read_only=1 is still pending.
+	`\[ERROR\] zeroagent\.agent: killing the database server: .*"it has to be fenced for a failover and was not in time"`,
 	`\[ERROR\] zeroagent\.guard: the agent did not renew its lease, and the server did not become read-only in time: killed it`,
 	`\[ERROR\] zeroagent\.agent: the database server is dead: its process is gone`,
 }
