@@ -112,7 +112,7 @@ func (fl Fleet) announce(list []api.Finding) []api.Finding {
 	return append(list, fl.notes(used)...)
 }
 
-// notes describes the hosts with an absence that is still away, or is used to explain a finding.
+// notes returns one note for each host that is still away, or whose absence explains a finding.
 func (fl Fleet) notes(used map[int]bool) (list []api.Finding) {
 	byHost, shown := map[string][]fsm.Absence{}, map[string]bool{}
 	for i, a := range fl.Absences {
