@@ -3,7 +3,7 @@ package conf
 import "slices"
 
 // NewestEdition is the highest edition that this program knows. A document without the key has edition 0.
-const NewestEdition = 2
+const NewestEdition = 3
 
 // Default is a default that an edition changes.
 type Default struct {
