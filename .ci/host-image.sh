@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes bin/_image, the root file system of the hosts of jepsen/suites/hosts: a small Debian with systemd and sshd.
-# The hosts have no route out, so the image has a package archive of its own, with the database servers.
+# The hosts have no route out, so the image has a package archive of its own, with the database servers and keepalived.
 # Does nothing, quickly and without a network, when the image is up to date. The underscore hides it from `go build ./...`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -35,7 +35,7 @@ archive() {
 		Dir::Etc::SourceParts "-";
 		Acquire::Languages "none";
 	END
-	APT_CONFIG=$WORK/apt.conf .ci/debian-fetch.sh --yes --no-install-recommends --download-only install mariadb-server mariadb-backup
+	APT_CONFIG=$WORK/apt.conf .ci/debian-fetch.sh --yes --no-install-recommends --download-only install mariadb-server mariadb-backup keepalived
 	for deb in "$WORK"/archives/*.deb; do dpkg-deb --raw-extract "$deb" "$WORK/trees/$(dpkg-deb --field "$deb" Package)"; done
 	for tree in "$STAND_INS"/*; do
 		cp -r "$tree" "$WORK/trees"
