@@ -34,7 +34,7 @@ func systemctl(ctx context.Context, args ...string) error { return command(ctx, 
 // checkSystem refuses a host on which no step could work.
 func checkSystem() error {
 	if !exists("/run/systemd/system") {
-		return refuse("this command needs Linux with systemd: see docs/start/install-by-hand.md for other hosts")
+		return refuse("this command needs Linux with systemd: see docs/by-hand/install.md for other hosts")
 	}
 	if os.Geteuid() != 0 {
 		return refuse("this command writes %s and starts services: run it as root", settingsDir)

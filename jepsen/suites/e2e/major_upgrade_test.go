@@ -17,7 +17,7 @@ var upgradeTo = flag.String("upgrade-to", "", "directory of a server of the next
 func TestMajorUpgrade(t *testing.T)      { majorUpgrade(t, testkit.FlavorMariaDB) }
 func TestMySQLMajorUpgrade(t *testing.T) { majorUpgrade(t, testkit.FlavorMySQL) }
 
-// majorUpgrade follows docs/operate/major-upgrades.md and the steps that status names, under load.
+// majorUpgrade follows docs/operate/upgrades.md and the steps that status names, under load.
 func majorUpgrade(t *testing.T, flavor string) {
 	if *upgradeTo == "" {
 		t.Skip("needs -upgrade-to: the part major-upgrades of `make soak` runs it")

@@ -43,12 +43,12 @@ func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...strin
 	}
 }
 
-// TestManual installs the package as docs/start/install-by-hand.md says, injects faults, and follows docs/operate/by-hand.md and docs/runbook.md.
+// TestManual installs the package as docs/by-hand/install.md says, injects faults, and follows docs/by-hand/hosts.md and docs/runbook.md.
 // An application writes throughout and must lose nothing, except what one of the nights gives up.
 func TestManual(t *testing.T) {
 	fleet.Variant(t, "TestYear")
 	ctx := limit(t, 20*time.Minute)
-	install, operating := page(t, "start/install-by-hand.md"), page(t, "operate/by-hand.md")
+	install, operating := page(t, "by-hand/install.md"), page(t, "by-hand/hosts.md")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")
 	o := &operator{T: t, ctx: ctx, lab: l}
 	typed(t, ctx, l, install, "Package")

@@ -18,7 +18,7 @@ var ErrPage = errors.New("this page cannot be followed")
 type Page struct {
 	Name   string
 	Blocks []*Block
-	// Variant is another flavour's page. Its sections replace those of install-by-hand.md that a block's first line names. It may be nil.
+	// Variant is another flavour's page. Its sections replace those of install.md that a block's first line names. It may be nil.
 	Variant *Page
 	dir     string
 }
@@ -30,7 +30,7 @@ type Block struct {
 	Section string // the heading above it
 	Hosts   []string
 	InTurn  bool     // run on one host at a time, in order; otherwise concurrently
-	After   []string // headings of install-by-hand.md whose commands for hosts of this kind come first
+	After   []string // headings of install.md whose commands for hosts of this kind come first
 	AfterOn []string // where those commands run: Hosts, unless the first line names others
 	Script  string
 	Typed   bool
@@ -50,10 +50,10 @@ func (b *Block) turns() [][]string {
 // inTurn is how a block says that the order among its hosts matters.
 const inTurn = "one after the other"
 
-// where matches a block's first line: "# on k1, k2 and k3". Either inTurn or a list of headings in install-by-hand.md may follow,
-// the latter with hosts of its own: "# on ops: after Package of install-by-hand.md on k4".
+// where matches a block's first line: "# on k1, k2 and k3". Either inTurn or a list of headings in install.md may follow,
+// the latter with hosts of its own: "# on ops: after Package of install.md on k4".
 var (
-	where    = regexp.MustCompile(`^# on ([a-z0-9, ]+)(?:: (` + inTurn + `|after ([A-Za-z, ]+) of install-by-hand\.md(?: on ([a-z0-9, ]+))?))?$`)
+	where    = regexp.MustCompile(`^# on ([a-z0-9, ]+)(?:: (` + inTurn + `|after ([A-Za-z, ]+) of install\.md(?: on ([a-z0-9, ]+))?))?$`)
 	hostName = regexp.MustCompile(`^[a-z]+[0-9]*$`)
 )
 
@@ -189,12 +189,12 @@ func (b *Block) For(host string) *Block {
 	return &other
 }
 
-// before returns the blocks of install-by-hand.md that must run before the block.
+// before returns the blocks of install.md that must run before the block.
 func (p *Page) before(b *Block) ([]*Block, error) {
 	if b.After == nil {
 		return nil, nil
 	}
-	install, err := ReadPage(filepath.Join(p.dir, "../start/install-by-hand.md"))
+	install, err := ReadPage(filepath.Join(p.dir, "../by-hand/install.md"))
 	if err != nil {
 		return nil, err
 	}

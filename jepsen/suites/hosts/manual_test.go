@@ -8,7 +8,7 @@ import (
 )
 
 func TestParsePage(t *testing.T) {
-	p, err := parsePage("x.md", "# Title\n\n## One\n```sh\n# on k1, k2 and k3: one after the other\necho a\n# a comment\n```\n```text\n# not a heading\n```\n## Two\n```sh\n# on ops: after One, Two of install-by-hand.md\nb\n```\n")
+	p, err := parsePage("x.md", "# Title\n\n## One\n```sh\n# on k1, k2 and k3: one after the other\necho a\n# a comment\n```\n```text\n# not a heading\n```\n## Two\n```sh\n# on ops: after One, Two of install.md\nb\n```\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,10 +54,10 @@ func TestPagesThatCannotBeFollowed(t *testing.T) {
 }
 
 func TestWhereInstallStepsRun(t *testing.T) {
-	p := page(t, "start/install-by-hand.md")
+	p := page(t, "by-hand/install.md")
 	for line, want := range map[string][]string{
-		"# on k4: after Package of install-by-hand.md":               {"k4"},
-		"# on ops: after Package of install-by-hand.md on k4 and p3": {"k4", "p3"},
+		"# on k4: after Package of install.md":               {"k4"},
+		"# on ops: after Package of install.md on k4 and p3": {"k4", "p3"},
 	} {
 		var b Block
 		if err := b.begin(line); err != nil {

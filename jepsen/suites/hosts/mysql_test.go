@@ -7,7 +7,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-// TestMySQLManual follows docs/start/install-mysql.md on a MySQL fleet that serves an application, and then loses two primaries and the site.
+// TestMySQLManual follows docs/by-hand/mysql.md on a MySQL fleet that serves an application, and then loses two primaries and the site.
 // With -night=site it loses only the site.
 func TestMySQLManual(t *testing.T) {
 	if !*long {
@@ -15,7 +15,7 @@ func TestMySQLManual(t *testing.T) {
 	}
 	testkit.NeedMySQL(t)
 	ctx := limit(t, 15*time.Minute)
-	install, own := page(t, "start/install-by-hand.md"), page(t, "start/install-mysql.md")
+	install, own := page(t, "by-hand/install.md"), page(t, "by-hand/mysql.md")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")
 	o := &operator{T: t, ctx: ctx, lab: l, mysql: true}
 	typed(t, ctx, l, install, "Package", "Identities", "Keepers", "Passwords")

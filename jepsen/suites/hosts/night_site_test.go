@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// siteNight loses every host, and rebuilds the site from the storage as docs/backup/disaster-recovery.md says.
+// siteNight loses every host, and rebuilds the site from the storage as docs/by-hand/lost-site.md says.
 func (o *operator) siteNight() {
 	const remark = "# pushed just before the fire"
-	p := page(o.T, "backup/disaster-recovery.md#an-installation-by-hand")
+	p := page(o.T, "by-hand/lost-site.md")
 	client, executed, servers, others := "mariadb", "@@gtid_binlog_pos", "Database servers", "Database servers on MySQL"
 	if o.mysql {
-		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, page(o.T, "start/install-mysql.md")
+		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, page(o.T, "by-hand/mysql.md")
 	}
 	rows := client + " -N -e 'CHECKSUM TABLE shop.writes'"
 	// The push makes an agent store a snapshot, which has the section too.

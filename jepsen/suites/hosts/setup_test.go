@@ -25,10 +25,10 @@ func TestMySQLAdoption(t *testing.T) {
 func adoption(t *testing.T, mysql bool) {
 	i := newInstaller(t, mysql, threeServers...)
 	if mysql {
-		i.follow("start/install-mysql.md", "New database servers")
+		i.follow("by-hand/mysql.md", "New database servers")
 		i.sql("db1", "SET PERSIST read_only = 0")
 	} else {
-		i.follow("start/install-by-hand.md", "New database servers")
+		i.follow("by-hand/install.md", "New database servers")
 		for _, host := range []string{"db2", "db3"} {
 			i.sql(host, "SET GLOBAL rpl_semi_sync_slave_enabled = 1; STOP SLAVE; START SLAVE")
 		}
@@ -69,7 +69,7 @@ func adoption(t *testing.T, mysql bool) {
 
 	i.write("db1")
 	began = time.Now()
-	i.follow("operate/maintenance.md#hosts", "Leaving")
+	i.follow("operate/hosts.md", "Leaving")
 	i.isPlain("db3", "0")
 	i.changesNothing("db3", joinFirst, 4, "zeroctl invite")
 	i.run("db2", "zeroctl invite")
@@ -192,7 +192,7 @@ func TestOtherLayouts(t *testing.T) {
 	i.on("db3", addApp)
 	i.write("db3:7033")
 	began := time.Now()
-	i.follow("operate/maintenance.md#hosts", "A second host group")
+	i.follow("operate/hosts.md", "A second host group")
 	i.on("db4", `PASSWORD=secret zeroctl user add invoices --group billing --database bills --password-ref '${env:PASSWORD}'`)
 	i.prints("db1", "mariadb -N -h db3 -P 7033 -u invoices -psecret bills -e 'SELECT @@hostname'", "db4")
 	i.on("db4", "zeroctl leave --yes")

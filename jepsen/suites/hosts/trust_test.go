@@ -68,7 +68,7 @@ func (o *operator) sharedHost(host string) {
 	// The proxy's files belong to the user and group zero, as in an installation that was upgraded.
 	o.on(host, `umask 077; echo probe-secret > /etc/zero/probe.password; echo app-secret > /etc/zero/app.password
 		mkdir /var/lib/zero/proxy; chown zero:zero /etc/zero/*.password /var/lib/zero/proxy`)
-	blocks, err := page(o.T, "start/install-by-hand.md").Section("Proxies")
+	blocks, err := page(o.T, "by-hand/install.md").Section("Proxies")
 	if err != nil {
 		o.Fatal(err)
 	}
