@@ -32,12 +32,16 @@ func (o *operator) guide(name string, byHand *strings.Replacer) *Page {
 		return p
 	}
 	for _, b := range p.Blocks {
-		b.Script = byHand.Replace(b.Script)
-		for i, host := range b.Hosts {
-			b.Hosts[i] = byHand.Replace(host)
-		}
+		b.adapt(byHand)
 	}
 	return p
+}
+
+func (b *Block) adapt(own *strings.Replacer) {
+	b.Script = own.Replace(b.Script)
+	for i, host := range b.Hosts {
+		b.Hosts[i] = own.Replace(host)
+	}
 }
 
 // TestGuides types the guides as they stand, on the fleet that they describe.

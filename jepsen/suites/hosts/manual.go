@@ -57,7 +57,7 @@ var (
 	hostName = regexp.MustCompile(`^[a-z]+[0-9]*$`)
 )
 
-// ReadPage reads a page. Every "sh" block must name its hosts.
+// ReadPage reads a page. Every "sh" block must name its hosts, or begin with "# example", which leaves it out.
 // With "page.md#anchor" it reads only that heading and the headings below it. More anchors may follow, each with its "#".
 func ReadPage(path string) (*Page, error) {
 	parts := strings.Split(path, "#")
@@ -126,6 +126,8 @@ func parsePage(name, text string) (*Page, error) {
 			} else if fence == "" {
 				return nil, fmt.Errorf("%s:%d: %w: a block without a language: want sh for commands, text for all else", name, i+1, ErrPage)
 			}
+		case block != nil && block.Hosts == nil && strings.HasPrefix(line, "# example"):
+			block = nil
 		case block != nil && block.Hosts == nil:
 			if err := block.begin(line); err != nil {
 				return nil, fmt.Errorf("%s:%d: %w", name, i+1, err)

@@ -8,7 +8,7 @@ import (
 )
 
 func TestParsePage(t *testing.T) {
-	p, err := parsePage("x.md", "# Title\n\n## One\n```sh\n# on k1, k2 and k3: one after the other\necho a\n# a comment\n```\n```text\n# not a heading\n```\n## Two\n```sh\n# on ops: after One, Two of install.md\nb\n```\n")
+	p, err := parsePage("x.md", "# Title\n\n## One\n```sh\n# on k1, k2 and k3: one after the other\necho a\n# a comment\n```\n```text\n# not a heading\n```\n## Two\n```sh\n# example\nc\n```\n```sh\n# on ops: after One, Two of install.md\nb\n```\n")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -100,29 +100,53 @@ var (
 	printedPassword = regexp.MustCompile(`(?m)^password +(\S+)$`)
 )
 
-// follow types a section of the page. Like a reader, it copies the join line and the password from what the commands print.
+// follow types a section of the installation guide.
 func (y *year) follow(heading string) {
 	y.Helper()
-	blocks, err := y.page.Section(heading)
-	y.must(err)
-	for _, b := range blocks {
-		script, outputs := joinOfThePage.ReplaceAllLiteralString(b.Script, y.printed), make([]string, len(b.Hosts))
-		run := func(host string) (err error) {
-			outputs[slices.Index(b.Hosts, host)], err = y.lab.Run(y.ctx, host, script)
-			return err
-		}
-		for _, hosts := range b.turns() {
-			if err := each(hosts, run); err != nil {
-				y.Fatalf("%s: %v", b, err)
-			}
-		}
-		if line := printedJoin.FindString(outputs[0]); line != "" {
-			y.printed = line
-		}
-		if found := printedPassword.FindStringSubmatch(outputs[0]); found != nil {
-			y.password = found[1]
+	y.types("start/install.md", heading)
+}
+
+// types types sections of a page, and returns what they print.
+func (y *year) types(name string, headings ...string) string {
+	y.Helper()
+	return y.typesWith(strings.NewReplacer(), name, headings...)
+}
+
+// typesWith is types for a reader who has other values than the page, such as a GTID or a host.
+func (y *year) typesWith(own *strings.Replacer, name string, headings ...string) (printed string) {
+	y.Helper()
+	for _, heading := range headings {
+		blocks, err := page(y.T, name).Section(heading)
+		y.must(err)
+		for _, b := range blocks {
+			b.adapt(own)
+			printed += y.typeBlock(b)
 		}
 	}
+	return printed
+}
+
+// typeBlock copies the join line and the password of app from what earlier commands have printed, like a reader.
+func (y *year) typeBlock(b *Block) string {
+	y.Helper()
+	script, outputs := joinOfThePage.ReplaceAllLiteralString(b.Script, y.printed), make([]string, len(b.Hosts))
+	script = strings.NewReplacer("mariadb", y.serverName(), "app-secret", y.password).Replace(script)
+	run := func(host string) (err error) {
+		outputs[slices.Index(b.Hosts, host)], err = y.lab.Run(y.ctx, host, script)
+		return err
+	}
+	for _, hosts := range b.turns() {
+		if err := each(hosts, run); err != nil {
+			y.Fatalf("%s: %v", b, err)
+		}
+	}
+	if line := printedJoin.FindString(outputs[0]); line != "" {
+		y.printed = line
+	}
+	if found := printedPassword.FindStringSubmatch(outputs[0]); found != nil && strings.Contains(script, " app") {
+		y.password = found[1]
+	}
+	return strings.Join(outputs, "")
 }
 
 // cost is what an event may cost. The zero value allows no failover and no error.
