@@ -149,6 +149,8 @@ type Settings struct {
 
 	FailoversPerHour int  `level:"20"` // up to which failover arms itself; 0: it never does
 	WriteAlone       bool `level:"20"` // see MayWriteAlone
+
+	ServiceAddress string `level:"21"` // of the cluster, IP:port
 }
 
 // Switch is the record of one switch.

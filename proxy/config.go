@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -43,6 +44,11 @@ type Config struct {
 	CallTimeout   time.Duration // of one request to the keepers; 3 s
 	RetryRefused  time.Duration // the longest pause before a refused configuration is tried again; 1 min
 	RehearseEvery time.Duration // pause between rehearsals, which try what only a failover needs; 5 s
+
+	// Behind is the host:port of a load balancer or Service in front of the proxy, if any.
+	Behind string
+	// Addresses takes the orders about service addresses, or nil if they stay, and returns the latest reports. It must not wait.
+	Addresses func([]api.AddressOrder) []api.AddressReport
 }
 
 // validID also ensures that a name is safe as a file name.

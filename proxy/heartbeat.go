@@ -60,6 +60,7 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 			told, heard = false, time.Now()
 			retries.Reset()
 			p.told(answer.Voters)
+			p.addresses(answer.Addresses)
 			p.answered.Store(int64(time.Since(p.started)))
 			if answer.IntervalMS > 0 {
 				interval = min(max(time.Duration(min(answer.IntervalMS, maxBeat.Milliseconds()))*time.Millisecond, minBeat), maxBeat)
@@ -234,6 +235,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 		KnowsEdition: conf.NewestEdition, Statements: p.statementCounts(),
 	}
 	beat.Beside, beat.Version, beat.AsksOthers = p.line.beside.Load(), p.cfg.Version, p.stopRule().Active
+	beat.Addresses, beat.Behind = p.addresses(nil), p.cfg.Behind
 	for name, g := range now.groups {
 		beat.Stamps[name] = g.snapshot().Stamp
 		if g.gate.Until() <= lease.Now() {

@@ -94,6 +94,7 @@ var requestSpecs = map[string]requestSpec{
 
 	api.GroupList:       {roles: operator, body: `{"name":"g","limit":1}`, optional: []string{"name", "limit"}},
 	api.ProxyList:       {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},
+	api.AddressTry:      {roles: operator, body: `{"cluster":"c","address":"10.0.0.100:6033"}`},
 	api.ProxyActivate:   {roles: operator, body: `{"id":"p","reason":"r"}`, optional: []string{"reason"}},
 	api.ProxyDrop:       {roles: operator, body: `{"id":"p","reason":"r","force":true}`, optional: []string{"reason", "force"}},
 	api.AgentList:       {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},

@@ -12,7 +12,7 @@ var requests = []row{
 		api.MemberList, api.ProxyList, api.AgentList, api.AgentLoad, api.AgentBinlog, api.AgentStateFetch, api.ConfigList,
 		api.SwitchList, api.SwitchShow, api.SwitchDryRun, api.TaskList, api.RestartPlan, api.RewindShow, api.VerifyShow, api.SettingsShow,
 	}},
-	{topic: "Fleet", roles: operator, reads: names{api.RewindPlan}, changes: names{
+	{topic: "Fleet", roles: operator, reads: names{api.RewindPlan, api.AddressTry}, changes: names{
 		api.MemberRemove, api.LeaderTransfer, api.ProxyActivate, api.ProxyDrop, api.ConfigPush, api.ConfigRollback,
 		api.SwitchStart, api.SwitchAbort, api.SwitchAck, api.BrakeSet,
 		api.GroupMaintenance, api.GroupThaw, api.GroupHandsOff, api.GroupRelaxZones, api.GroupWriteAlone, api.GroupReopen, api.ReplicaDrop,

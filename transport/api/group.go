@@ -51,6 +51,8 @@ type Group struct {
 	WriteAlone bool `json:"writeAlone,omitempty"` // the primary goes on when no replica acknowledges
 
 	Verify *VerifySummary `json:"verify,omitempty"` // nil: its data was never compared, and it has no schedule for that
+
+	ServiceAddress string `json:"serviceAddress,omitempty"` // of its cluster, IP:port
 }
 
 // GroupMember is one datasource of a group.

@@ -62,6 +62,9 @@ type ProxyHeartbeatRequest struct {
 
 	Replaying   []string `json:"replaying,omitempty"`   // host groups in which sessions have lost transactions to replay
 	ClientsWait bool     `json:"clientsWait,omitempty"` // sessions wait for the answer, so the leader does not gather more heartbeats first
+
+	Addresses []AddressReport `json:"addresses,omitempty"`
+	Behind    string          `json:"behind,omitempty"` // see Proxy.Behind
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
@@ -104,6 +107,8 @@ type HeartbeatAnswer struct {
 
 	// NoFailover tells a dead primary's agent that automatic failover is blocked, so that the server's start need not wait for one.
 	NoFailover bool `json:"noFailover,omitempty"`
+
+	Addresses []AddressOrder `json:"addresses,omitzero"` // to a proxy; nil: its orders stay
 }
 
 // OtherProxies counts the proxies of a cluster besides the one that asks.

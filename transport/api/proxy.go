@@ -34,6 +34,9 @@ type Proxy struct {
 
 	// InstanceOf names the proxy if this is one of its further processes during a reload.
 	InstanceOf string `json:"instanceOf,omitempty"`
+
+	ServiceAddress *AddressReport `json:"serviceAddress,omitempty"`
+	Behind         string         `json:"behind,omitempty"` // host:port of a load balancer or Service in front of the proxy
 }
 
 // ProxyListRequest lists proxies.

@@ -42,6 +42,8 @@ type Config struct {
 	Edition int
 	// Notify lists the receivers of messages. It is nil without that key, which needs feature level 20.
 	Notify []Receiver
+	// ServiceAddress is the IP:port that one proxy holds, or "". It needs feature level 21.
+	ServiceAddress string
 
 	digest  string
 	routing bool // the document has a switch of feature level 13. Older programs cannot parse it even if it is false

@@ -65,6 +65,7 @@ func (p *reader) config(tree *ast.MappingNode) *Config {
 		c.Name = basic.name("config_name")
 		c.SlowLogTime = basic.duration("slow_log_time").or(presetTime("basic.slow_log_time"))
 		c.PushWhenFail = basic.boolean("push_when_fail").or(false)
+		c.ServiceAddress = readServiceAddress(basic)
 		c.ReadsWithoutLease = p.readsWithoutLease(basic)
 		c.UnpinAfterRoutines = basic.boolean("unpin_after_routines").or(false)
 		account = p.account(basic)

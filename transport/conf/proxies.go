@@ -13,7 +13,7 @@ import (
 )
 
 // keepersKeys are read only by keepers. Older proxies refuse them as unknown.
-var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ack", "failovers_per_hour", "notify", "observers", settingsKey, "verify_every", "write_alone"}
+var keepersKeys = []string{"auto_clone", "backup", "clone_alone", "cross_zone_ack", "failovers_per_hour", "notify", "observers", serviceAddressKey, settingsKey, "verify_every", "write_alone"}
 
 // ForProxies returns a valid document in a form that older proxies accept: in the basic syntax, and without the keys
 // that only keepers read. Keys that only newer proxies know become comments, which [FromKeepers] restores.
@@ -92,7 +92,7 @@ func proxiesView(content []byte) *Config {
 		s.WriteAlone = false
 	} // only keepers act on these
 	c.Warnings, c.digest, c.explicit = nil, "", nil
-	c.Notify = nil
+	c.Notify, c.ServiceAddress = nil, ""
 	forget(&c.Switch)
 	for i := range c.HostGroups {
 		forget(&c.HostGroups[i].Switch)

@@ -29,6 +29,7 @@ func Removals(live, next *Config) []string {
 		lines = append(lines, fmt.Sprintf("removes host group %s (%s): %s", g.Name, strings.Join(g.Addresses(), ", "), effect))
 	}
 	lines = append(lines, receiverRemovals(live, next)...)
+	lines = append(lines, serviceAddressRemovals(live, next)...)
 	return append(lines, userRemovals(live, next)...)
 }
 

@@ -56,6 +56,7 @@ var schema = []Key{
 	text("basic.config_name", "required", nameRange, "Name of the cluster. A push with another name configures another cluster."),
 	text("basic.user", "none", userRange, "Default backend account of the host groups. Proxies probe the servers with this account. Needs basic.password."),
 	reference("basic.password", "none", "Password of basic.user."),
+	text("basic.service_address", "none", "IP:port", "The address that one ready proxy holds. zeroctl setup --service-address checks the hosts, and writes it."),
 	duration("basic.slow_log_time", time.Second, time.Millisecond, time.Hour, "A proxy that runs with --slow-log logs statements that take at least this long."),
 	boolean("basic.push_when_fail", "false", "Keep a pushed version live even if a proxy refuses it. By default the keepers roll the push back."),
 	{

@@ -15,6 +15,7 @@ var sample = map[string]string{
 	"basic.config_name":                     "other",
 	"basic.user":                            "someone",
 	"basic.password":                        "${file:/p}",
+	"basic.service_address":                 "10.0.0.100:6033",
 	"basic.slow_log_time":                   "250ms",
 	"basic.push_when_fail":                  "true",
 	"basic.reads_without_lease":             "10s",

@@ -32,6 +32,9 @@ func (pub *Publisher) checkFlavors(state *fsm.State, p *fsm.PublishConfig) error
 
 // untilUpgraded says how to write a configuration that older keepers accept, or returns "".
 func untilUpgraded(p *fsm.PublishConfig) string {
+	if p.Groups[0].Settings.ServiceAddress != "" {
+		return "leave the key service_address out"
+	}
 	if p.Notify {
 		return "leave out the list notify"
 	}

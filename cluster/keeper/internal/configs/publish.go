@@ -175,7 +175,7 @@ func settings(parsed *conf.Config, g *conf.HostGroup) fsm.Settings {
 		HungAfter: int64(s.HungAfter),
 		AutoClone: s.AutoClone, CloneAlone: s.CloneAlone, WriteAlone: s.WriteAlone,
 		Observers: g.Observers, CrossZoneAck: s.CrossZoneAck, VerifyEvery: int64(s.VerifyEvery),
-		Edition: parsed.Edition,
+		Edition: parsed.Edition, ServiceAddress: parsed.ServiceAddress,
 	}
 }
 

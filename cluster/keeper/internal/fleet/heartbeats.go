@@ -36,6 +36,7 @@ func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHea
 		return s.proxyAnswer(state, c.Caller, c.Body, leaving)
 	})
 	answer.KnowsReload, answer.OldKeepers = true, s.keepersWithoutReload()
+	answer.Addresses = s.addressOrders(c.Caller.Hello.Cluster, c.Body)
 	if c.Body.AsksOthers {
 		answer.Others = s.others(c.Caller)
 	}

@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
@@ -18,6 +19,8 @@ type Server struct {
 	times Timing
 	term  func() uint64
 	Observers
+
+	trial atomic.Pointer[addressTrial]
 }
 
 // Observers are the components that act on heartbeats. They need the fleet themselves, so the fleet cannot import them.
@@ -72,6 +75,7 @@ func (s *Server) Handlers() wire.Handlers {
 		api.AgentHeartbeat:  rpc.Handle(s.AgentHeartbeat, []string{"address"}),
 		api.ProxyActivate:   rpc.Handle(s.proxyActivate, []string{"id"}),
 		api.ProxyDrop:       rpc.Handle(s.proxyDrop, []string{"id"}),
+		api.AddressTry:      rpc.Handle(s.addressTry, []string{"cluster", "address"}),
 		api.AgentLoad:       rpc.Handle(s.agentLoad, []string{"address"}),
 		api.AgentBinlog:     rpc.Handle(s.agentBinlog, []string{"address"}),
 		api.ServerErrorLog:  rpc.Handle(s.relayToAgent, []string{"address"}),

@@ -27,6 +27,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.add(r.Rotations(state)...)
 	r.checkEmpty(state, out)
 	r.checkProxies(state, out)
+	r.checkServiceAddresses(state, out)
 	r.checkTwins(out)
 	if r.leading() {
 		r.checkRoutes(state, out)

@@ -130,6 +130,8 @@ type Reporter struct {
 	proxied proxiedUsers
 	onsets  onsets
 	away    absences
+
+	addresses addressTrouble
 }
 
 // New returns a Reporter.

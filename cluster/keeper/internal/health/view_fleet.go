@@ -17,6 +17,7 @@ func (r *Reporter) viewProxies(state *fsm.State) []api.Proxy {
 		view := api.Proxy{
 			ID: row.ID, Cluster: row.Cluster, Address: row.Address, Status: row.Status, ConfVersion: row.ConfVersion, ConfError: row.ConfError,
 			Version: row.Version, Connected: connected, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact),
+			ServiceAddress: beat.About(fleet.ServiceAddress(state, row.Cluster)), Behind: beat.Behind,
 		}
 		if row.IsInstance() {
 			view.InstanceOf = row.Name()

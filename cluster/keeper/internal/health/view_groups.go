@@ -18,7 +18,7 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 		Name: g.Name, Cluster: g.Cluster, Writable: g.Writable, Primary: g.Datasources[g.Writable], Datasources: []api.GroupMember{},
 		Stamp: fleet.StampOf(state, g), Committed: g.Committed, OpenSwitch: g.OpenSwitch, LastSwitch: g.LastSwitch,
 		Failsafe: g.Settings.Failsafe, Flavor: g.Flavor, Verify: verify.Summary(state, g),
-		Policy: cmp.Or(g.Settings.Policy, fsm.PolicyLossless), WriteAlone: g.MayWriteAlone(),
+		Policy: cmp.Or(g.Settings.Policy, fsm.PolicyLossless), WriteAlone: g.MayWriteAlone(), ServiceAddress: g.Settings.ServiceAddress,
 	}
 	if d := g.Degraded; d.On() {
 		view.Degraded = &api.Degraded{SinceMS: d.Since / int64(time.Millisecond), Why: d.Why, By: d.By, Restoring: d.Restoring, Alone: d.Alone}

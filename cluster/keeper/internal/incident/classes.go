@@ -84,6 +84,8 @@ var classes = []class{
 	// What follows for the host group.
 	{anchor: inGroup, stops: true, kinds: kinds{finding.WritesWait, finding.CommitsWait, finding.FailoverRefused}},
 	{anchor: inGroup, kinds: kinds{finding.StrangerWrites}},
+	{anchor: inGroup, stops: true, kinds: kinds{finding.ServiceAddressUnheld}},
+	{anchor: inGroup, by: ProxyStop | Reload, span: whileSettling, kinds: kinds{finding.ServiceAddressNoSpare}},
 	{anchor: inGroup, by: onServer, span: untilWhole, kinds: kinds{finding.GroupDegraded, finding.ZoneUnacknowledged, finding.ReplayImpossible}},
 	{anchor: inGroup, by: anyWork &^ KeeperStop, span: untilWhole, kinds: kinds{finding.FailoverObstacle}},
 	{anchor: atOldPrimary, kinds: kinds{finding.FailoverUnreviewed, finding.FailoverLimited, finding.FailoverRearming}},
