@@ -387,7 +387,7 @@ deps-demo: ## install only what the demo needs: MariaDB
 	@echo "demo: compiling; the first time takes some minutes"
 
 fmt: ## format the sources
-	gofmt -w agent cli cluster fsm jepsen proxy transport
+	gofmt -w agent cli cluster fsm internal jepsen proxy transport
 
 soak: deps build tools ## new seeds, matrices, the model and other servers, in rounds for DURATION (1h); PARTS="model e2e" picks
 	.ci/soak.sh $(DURATION) $(PARTS)

@@ -38,6 +38,8 @@ var layers = []layer{
 	{dir: "transport/durable", own: []string{}, libs: []string{"golang.org/x/sys/windows"}},
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},
 	{dir: "transport/zabbix", own: []string{}, libs: []string{}},
+	// What several layers share, and no other module may import.
+	{dir: "internal/accounts", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},
 	// The keeper's duties see the node through interfaces of their own; a test may bring both together.
 	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest, envtest}, tests: []string{"cluster"}},
@@ -63,10 +65,10 @@ var layers = []layer{
 	component("health", components+"incident", components+"verify", components+"fleet", components+"rehearsal", components+"replicas", components+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: envtest, own: []string{"cluster/keeper/feature", "cluster/keeper/hook", "fsm", "transport", testkit}},
-	{dir: "proxy", own: []string{"proxy", "transport"}},
+	{dir: "proxy", own: []string{"proxy", "internal", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
 	{dir: "proxy/mysql/sqltext", own: []string{"transport/clip", "transport/sqlquote"}, libs: []string{}},
-	{dir: "agent", own: []string{"agent", "transport"}},
+	{dir: "agent", own: []string{"agent", "internal", "transport"}},
 	// The agent's components import only those below them, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
 	{dir: "agent/internal/atrest", own: []string{"agent/internal/atrest", "agent/internal/fileowner", "transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
@@ -89,7 +91,7 @@ var layers = []layer{
 	{dir: "agent/internal/tuner", own: append([]string{"agent/internal/health", "agent/internal/optionfiles"}, agentGround...)},
 	{dir: "agent/internal/suspend", own: append([]string{"agent/internal/backuplock", "agent/internal/clients", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "agent/internal/reconcile", own: append([]string{"agent/internal/convert", "agent/internal/failsafe", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
-	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
+	{dir: "cli", own: []string{"fsm", "internal", "cluster", "transport", "proxy", "agent", "cli"}},
 	// A package of zeroctl imports a family of commands only if its row names that family.
 	ctlPackage("*"),
 	ctlPackage("backups", "configs"),
@@ -103,7 +105,7 @@ var layers = []layer{
 	ctlPackage("repairs", "groups", "hosts", "users"),
 	ctlPackage("vault", "configs", "users"),
 	ctlPackage("web", "backups", "groups", "proxies", "status"),
-	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
+	{dir: "jepsen", own: []string{"fsm", "internal", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
 	// The kit imports nothing of zero, so the tests of every layer may import it.
 	{dir: testkit + "/simnet", own: []string{"transport/lease"}},
 	{dir: testkit, own: []string{}, libs: []string{"github.com/go-sql-driver/mysql"}},

@@ -1,0 +1,176 @@
+package accounts
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Cause is why an account cannot pass a proxy.
+type Cause int
+
+// A server would refuse a direct client too for the first four causes. The others are zero's own.
+const (
+	NoAccount Cause = iota + 1
+	Locked
+	Expired
+	ClientWithoutTLS
+
+	Internal // zero's or the server's own account
+	Anonymous
+	Local
+	Administrator
+	OtherPlugin
+	Certificate
+	ProxyWithoutTLS
+	NotFromProxy // no account of the user covers the proxy's address
+	Differs      // the proxy's address selects other rights
+)
+
+// Refusal says why an account cannot pass a proxy. Why continues a sentence that begins with the account. Neither text ends
+// with a full stop.
+type Refusal struct {
+	Account     *Account
+	Cause       Cause
+	Why, Remedy string
+}
+
+func (r *Refusal) Error() string { return fmt.Sprintf("%s %s; %s", r.Account, r.Why, r.Remedy) }
+
+// Login is a client's way to a server.
+type Login struct {
+	User          string
+	Client, Proxy Origin // the same if the server is told the client's address
+	ClientTLS     bool
+	Socket        bool // the client uses the proxy's Unix socket
+	ProxyTLS      bool // between the proxy and the server
+}
+
+// Verdict admits a login, once the client has proved its password.
+type Verdict struct {
+	// Server has the accounts that CURRENT_USER() may be.
+	Server []*Account
+	// Unchecked has the client's accounts if the server may choose another. The server then does not check their passwords.
+	Unchecked []*Account
+}
+
+// Judge decides a login, apart from its password.
+func (l *List) Judge(in Login) (Verdict, *Refusal) {
+	own := l.Select(in.User, in.Client)
+	if len(own) == 0 {
+		return Verdict{}, &Refusal{&Account{User: in.User, Host: in.Client.Addr.String()}, NoAccount, "matches no account", "create one on the primary"}
+	}
+	for _, a := range own {
+		if r := l.refuseClient(a, in); r != nil {
+			return Verdict{}, r
+		}
+	}
+	if l.alike(in.User, in.Client, in.Proxy) {
+		return Verdict{Server: own}, nil
+	}
+	v := Verdict{Server: l.Select(in.User, in.Proxy)}
+	for _, a := range own {
+		if r := l.refuseStandIns(a, v.Server, in.Proxy); r != nil {
+			return Verdict{}, r
+		}
+	}
+	mine, known := l.grantsAt(in.User, in.Client)
+	theirs, alsoKnown := l.grantsAt(in.User, in.Proxy)
+	if !known || !alsoKnown || !slices.Equal(mine, theirs) {
+		return Verdict{}, l.differs(own[0], v.Server[0], in.Proxy, "which has other grants there")
+	}
+	if len(own) > 1 || !slices.Equal(own, v.Server) {
+		v.Unchecked = own
+	}
+	return v, nil
+}
+
+func (l *List) refuseClient(a *Account, in Login) *Refusal {
+	switch {
+	case a.locked:
+		return &Refusal{a, Locked, "is locked", "unlock it with ALTER USER"}
+	case !in.ClientTLS && a.needsTLS:
+		return &Refusal{a, ClientWithoutTLS, "has a REQUIRE clause", "connect with TLS"}
+	case !in.ClientTLS && l.needsTLS && !in.Socket:
+		return &Refusal{a, ClientWithoutTLS, "is on a server with require_secure_transport", "connect with TLS"}
+	}
+	return l.refuseAccount(a, in.ProxyTLS)
+}
+
+const listIt = "list it with its password: `zeroctl user add NAME --existing --password-stdin`"
+
+// Uncheckable returns why a proxy does not even check the account's password, or nil.
+func (a *Account) Uncheckable() *Refusal {
+	switch {
+	case strings.HasPrefix(a.User, ownPrefix) || strings.HasPrefix(a.User, "mysql.") || a.User == "mariadb.sys":
+		return &Refusal{a, Internal, "belongs to zero or to the server", "use another account"}
+	case a.User == "":
+		return &Refusal{a, Anonymous, "is anonymous, and a server may prefer it to a named account", "drop it with DROP USER"}
+	case slices.Contains(localHosts, a.Host):
+		return &Refusal{a, Local, "is only for the server's own host", "give it a host that covers the clients and the proxies, with RENAME USER"}
+	case a.Plugin == "ed25519":
+		return &Refusal{a, OtherPlugin, "uses ed25519, whose login a proxy cannot repeat", listIt}
+	case a.Plugin != Native && a.Plugin != SHA2:
+		return &Refusal{a, OtherPlugin, "logs in with " + a.Plugin, "give it " + Native + " or " + SHA2}
+	}
+	return nil
+}
+
+// refuseAccount has the causes that depend on no address.
+func (l *List) refuseAccount(a *Account, proxyTLS bool) *Refusal {
+	switch r := a.Uncheckable(); {
+	case r != nil:
+		return r
+	case a.admin:
+		privilege := "CONNECTION_ADMIN"
+		if l.MariaDB {
+			privilege = "READ_ONLY ADMIN"
+		}
+		return &Refusal{a, Administrator, "bypasses read_only, so it could write to a replica", "revoke SUPER and " + privilege + " from it and its roles, or connect to a server directly"}
+	case a.needsCertificate:
+		return &Refusal{a, Certificate, "requires a client certificate or a cipher, which a proxy cannot pass on", "change that to REQUIRE SSL, or list the user with a backend_user"}
+	case !proxyTLS && (a.needsTLS || l.needsTLS):
+		return &Refusal{a, ProxyWithoutTLS, "requires TLS, and the proxies reach the servers without it", "run `zeroctl group encrypt`"}
+	}
+	return nil
+}
+
+// refuseStandIns compares a client's account with those that the server may choose for the proxy.
+func (l *List) refuseStandIns(a *Account, standIns []*Account, proxy Origin) *Refusal {
+	if len(standIns) == 0 {
+		return &Refusal{a, NotFromProxy, "does not cover the proxy at " + proxy.Addr.String(),
+			"widen its host with RENAME USER, or create the user for the proxies' hosts too, with the same password and grants" + l.orClientAddress()}
+	}
+	for _, b := range standIns {
+		switch {
+		case a == b:
+		case a.Expired:
+			return &Refusal{a, Expired, "has an expired password", "set a new one with ALTER USER"}
+		case b.User == "":
+			return b.Uncheckable()
+		case !slices.Equal(a.rights, b.rights):
+			return l.differs(a, b, proxy, "which has other privileges or roles")
+		case b.locked || b.Expired:
+			return l.differs(a, b, proxy, "which is locked or expired")
+		case a.Plugin != b.Plugin || a.EmptyPassword != b.EmptyPassword || b.needsCertificate:
+			return l.differs(a, b, proxy, "which logs in differently")
+		case a.hourly || a.MaxConnections != 0 || a.CountsFailures || b.CountsFailures:
+			r := l.differs(a, b, proxy, "whose resource limits and failed logins are counted apart")
+			r.Remedy = "keep one account whose host covers the clients and the proxies" + l.orClientAddress()
+			return r
+		}
+	}
+	return nil
+}
+
+func (l *List) differs(a, b *Account, proxy Origin, how string) *Refusal {
+	return &Refusal{a, Differs, fmt.Sprintf("would become %s through the proxy at %s, %s", b, proxy.Addr, how),
+		"make the user's accounts equal, or give each a name of its own" + l.orClientAddress()}
+}
+
+func (l *List) orClientAddress() string {
+	if l.MariaDB {
+		return ", or set client_address for the host group"
+	}
+	return ""
+}

@@ -1,0 +1,64 @@
+package accounts
+
+import (
+	"fmt"
+	"strings"
+)
+
+// The procedures through which proxies read the grant tables. A server keeps an existing one, so a changed body needs a new name.
+const (
+	listProcedure   = "zero_checks.zero_login_accounts"
+	nativeProcedure = "zero_checks.zero_login_native"
+	sha2Procedure   = "zero_checks.zero_login_sha2"
+)
+
+// CallList lists the accounts that concern one user name, for Parse.
+func CallList(user string) string { return fmt.Sprintf("CALL %s(X'%x')", listProcedure, user) }
+
+// CallNative has a row if response answers the challenge of mysql_native_password for the account. Its one column is
+// the mask that the client has laid over the SHA-1 of the password. An administrator's mask is empty.
+func CallNative(a *Account, challenge, response []byte) string {
+	return fmt.Sprintf("CALL %s(X'%x', X'%x', X'%x', X'%x')", nativeProcedure, a.User, a.Host, challenge, response)
+}
+
+// CallSHA2 has a row of one column if digest is the SHA-256 of challenge and one of the account's hashes. The hash itself
+// thus reaches no query log.
+func CallSHA2(a *Account, challenge, digest []byte) string {
+	return fmt.Sprintf("CALL %s(X'%x', X'%x', X'%x', X'%x')", sha2Procedure, a.User, a.Host, challenge, digest)
+}
+
+// Procedures returns the statements that create the missing procedures. Each has one line, and no semicolon. definer is a
+// quoted account that reads the grant tables. The procedures answer only the user probe, because applications too have
+// EXECUTE on their database.
+func Procedures(mariaDB bool, definer, probe string) []string {
+	table, admin, hashes := "mysql.user", mysqlAdmin, []string{mysqlHash, mysqlOldHash}
+	if mariaDB {
+		table, admin, hashes = "mysql.global_priv", mariaDBAdmin, []string{mariaDBHash}
+	}
+	// A client of an anonymous account chooses the name in USER().
+	allowed := fmt.Sprintf("%s = CONCAT(X'%x', '@', %s) AND NOT EXISTS (SELECT 1 FROM %s WHERE User = '' AND Host = CONVERT(%s USING ascii))",
+		binary("USER()"), probe, binary(callerHost), table, callerHost)
+	var stored, unmasked []string
+	for _, hash := range hashes {
+		stored = append(stored, fmt.Sprintf("SELECT %s AS kept, %s AS mighty FROM %s WHERE User = of_user AND Host = of_host"+
+			" AND LEFT(User, %d) <> '%s' AND Host NOT IN ('%s') AND %s", binary(hash), admin, table, len(ownPrefix), ownPrefix, strings.Join(localHosts, "', '"), allowed))
+	}
+	from := " FROM (" + strings.Join(stored, " UNION ALL ") + ") hashes WHERE "
+	const mask = "SHA1(CONCAT(challenge, UNHEX(SUBSTRING(kept, 2))))"
+	for at := 1; at < 40; at += 10 { // MariaDB has XOR only for numbers
+		part := func(hex string) string {
+			return fmt.Sprintf("CAST(CONV(SUBSTRING(%s, %d, 10), 16, 10) AS UNSIGNED)", hex, at)
+		}
+		unmasked = append(unmasked, "LPAD(HEX("+part(mask)+" ^ "+part("HEX(response)")+"), 10, '0')")
+	}
+	create := func(name, parameters, body string) string {
+		return "CREATE DEFINER=" + definer + " PROCEDURE IF NOT EXISTS " + name + "(of_user VARBINARY(512)" + parameters + ") READS SQL DATA SQL SECURITY DEFINER " + body
+	}
+	const proof = ", of_host VARBINARY(1024), challenge VARBINARY(32), response VARBINARY(32)"
+	return []string{
+		create(nativeProcedure, proof, "SELECT IF(mighty, '', UNHEX("+mask+"))"+from+
+			"LENGTH(kept) = 41 AND UNHEX(SHA1(UNHEX(CONCAT("+strings.Join(unmasked, ", ")+")))) = UNHEX(SUBSTRING(kept, 2))"),
+		create(sha2Procedure, proof, "SELECT ''"+from+"LEFT(kept, 3) = '$A$' AND UNHEX(SHA2(CONCAT(challenge, kept), 256)) = response"),
+		create(listProcedure, "", listing(mariaDB, "User = of_user", allowed)), // last, so that its answer shows that all exist
+	}
+}
