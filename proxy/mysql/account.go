@@ -53,7 +53,9 @@ func (srv *Server) logInAs(ctx context.Context, server gate.Primary, user User, 
 		return nil, err
 	}
 	b := backend.NewConn(nc, res, server, srv.cfg.WriteTimeout)
-	if err := srv.admitClear(ctx, b, params(user)); err != nil {
+	login := params(user)
+	check := func(batch *backend.Batch) { srv.checkLogin(batch, login) }
+	if err := during(ctx, b, func() error { return b.Begin(login, check, srv.cfg.Dialer.Timeout) }); err != nil {
 		b.Leave()
 		return nil, err
 	}

@@ -1,8 +1,7 @@
 package mysql
 
 import (
-	"context"
-	"errors"
+	"cmp"
 	"net/netip"
 	"regexp"
 	"sync"
@@ -43,27 +42,22 @@ func (c *clearAccounts) add(a serverAccount) {
 }
 
 // admitClear refuses a client without TLS whom the server has let in only because the proxy's own connection has TLS.
-func (srv *Server) admitClear(ctx context.Context, b *backend.Conn, login backend.Login) error {
-	account := serverAccount{b.Primary.Address, login.User, login.Origin.Addr()}
+func (srv *Server) admitClear(batch *backend.Batch, login backend.Login) {
+	account := serverAccount{batch.Conn.Primary.Address, login.User, login.Origin.Addr()}
 	if !login.ClearClient || srv.clear.has(account) {
-		return nil
+		return
 	}
-	var demand string
-	err := during(ctx, b, func() (err error) {
-		demand, err = demandOfTLS(b, srv.cfg.Dialer.Timeout)
-		return err
+	askDemandOfTLS(batch, func(demand string, refusal error) error {
+		switch {
+		case demand != "":
+			return packet.Errorf(packet.CodeAccessDenied, "28000", "Access denied for user '%s': this user must connect with TLS (%s)", login.User, demand)
+		case codeOf(refusal) == codeMustChangePassword: // the session can do nothing else
+			return nil
+		case refusal == nil:
+			srv.clear.add(account)
+		}
+		return refusal
 	})
-	e, said := errors.AsType[*packet.Error](err)
-	switch {
-	case said && e.Code == codeMustChangePassword: // the session can do nothing else
-		return nil
-	case err != nil:
-		return err
-	case demand != "":
-		return packet.Errorf(packet.CodeAccessDenied, "28000", "Access denied for user '%s': this user must connect with TLS (%s)", login.User, demand)
-	}
-	srv.clear.add(account)
-	return nil
 }
 
 // codeMustChangePassword is ER_MUST_CHANGE_PASSWORD.
@@ -74,23 +68,30 @@ var (
 	requireClause = regexp.MustCompile(`\bREQUIRE (?:SSL|CIPHER)\b`) // the others need a client certificate, which a proxy lacks
 )
 
-// demandOfTLS names what makes the connection's account need TLS, or returns "". The statements need no privilege.
-func demandOfTLS(b *backend.Conn, timeout time.Duration) (string, error) {
-	row, err := b.QueryRow("SHOW CREATE USER CURRENT_USER()", 1, timeout)
-	if err == nil && !b.MariaDB { // without autocommit, MySQL has begun a transaction
-		status := b.Status
-		err = b.Exec("COMMIT AND NO CHAIN NO RELEASE", timeout)
-		b.Status = status
+// askDemandOfTLS tells answered what makes the connection's account need TLS, or "", and the first refusal of a question.
+// The statements need no privilege.
+func askDemandOfTLS(batch *backend.Batch, answered func(demand string, refusal error) error) {
+	var demand string
+	var first error
+	batch.Query("SHOW CREATE USER CURRENT_USER()", 1, func(rows [][][]byte, refusal error) error {
+		row, refusal := backend.OnlyRow(rows, refusal)
+		if refusal == nil {
+			demand = string(requireClause.Find(quotedText.ReplaceAll(row[0], nil)))
+		}
+		first = refusal
+		return nil
+	})
+	if !batch.Conn.MariaDB { // without autocommit, MySQL has begun a transaction
+		batch.Exec("COMMIT AND NO CHAIN NO RELEASE", func(refusal error) error {
+			first = cmp.Or(first, refusal)
+			return nil
+		})
 	}
-	if err != nil {
-		return "", err
-	}
-	if clause := requireClause.Find(quotedText.ReplaceAll(row[0], nil)); clause != nil {
-		return string(clause), nil
-	}
-	row, err = b.QueryRow("SELECT @@global.require_secure_transport+0 LIMIT 1", 1, timeout)
-	if err != nil || string(row[0]) == "0" {
-		return "", err
-	}
-	return "require_secure_transport", nil
+	batch.Query("SELECT @@global.require_secure_transport+0 LIMIT 1", 1, func(rows [][][]byte, refusal error) error {
+		row, refusal := backend.OnlyRow(rows, refusal)
+		if refusal == nil && string(row[0]) != "0" {
+			demand = cmp.Or(demand, "require_secure_transport")
+		}
+		return answered(demand, cmp.Or(first, refusal))
+	})
 }

@@ -59,7 +59,13 @@ func checkLeavesNoTransaction(t *testing.T, server *mariadb) {
 	defer b.Leave()
 	set := errors.Join(b.Exec("SET autocommit=0, sql_select_limit=0, sql_mode='ANSI_QUOTES,NO_BACKSLASH_ESCAPES'", time.Minute),
 		b.Exec("SET SESSION TRANSACTION READ ONLY", time.Minute))
-	demand, err := demandOfTLS(b, time.Minute)
+	var demand string
+	batch := b.NewBatch()
+	askDemandOfTLS(batch, func(found string, refusal error) error {
+		demand = found
+		return refusal
+	})
+	err = batch.Run(time.Minute)
 	outside := b.Exec("SET TRANSACTION ISOLATION LEVEL READ COMMITTED", time.Minute) // fails in a transaction
 	if err := errors.Join(set, err, outside); err != nil || demand != "REQUIRE SSL" {
 		t.Errorf("%q, %v", demand, err)

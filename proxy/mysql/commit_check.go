@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
@@ -49,6 +50,7 @@ type commitChecker struct {
 	next   *question // not yet sent; nil: nobody waits for one
 	asking bool      // a goroutine runs answer, and owns the fields below
 	used   time.Time
+	sound  bool // the latest question has succeeded, and its connection was kept
 
 	conn     *backend.Conn // nil: none open
 	since    time.Time     // the mysqld process behind conn has run at least since then
@@ -93,6 +95,15 @@ func (w *commitChecker) join(user User, committed bool) *question {
 	return w.next
 }
 
+// connected reports whether the checker has a connection that the server has not closed, and keeps it for another checkerLinger.
+func (w *commitChecker) connected() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.used = time.Now()
+	w.sound = w.sound && (w.asking || link.Quiet(w.conn.Net))
+	return w.sound
+}
+
 // answer sends one question after the other, until nobody waits.
 func (w *commitChecker) answer() {
 	for {
@@ -106,6 +117,9 @@ func (w *commitChecker) answer() {
 		w.executed = gtid.Unknown(errNoRow)
 		q.err = w.ask(q)
 		q.since, q.executed = w.since, w.executed
+		w.mu.Lock()
+		w.sound = q.err == nil
+		w.mu.Unlock()
 		close(q.done)
 	}
 }
@@ -210,6 +224,7 @@ func (srv *Server) closeIdleCheckers(needed map[string]bool, linger time.Duratio
 		w.mu.Lock()
 		if !w.asking && !needed[w.address] && time.Since(w.used) >= linger {
 			w.hangUp()
+			w.sound = false
 		}
 		w.mu.Unlock()
 	}
@@ -222,7 +237,11 @@ func (srv *Server) startCommitChecks(ctx context.Context, b *backend.Conn, user 
 	if b.Expired {
 		return nil // this account can ask nothing yet
 	}
-	q := srv.commitCheckerOf(b.Primary.Address).join(user, false)
+	checker := srv.commitCheckerOf(b.Primary.Address)
+	if checker.connected() {
+		return nil
+	}
+	q := checker.join(user, false)
 	select {
 	case <-q.done:
 		return q.err

@@ -115,7 +115,15 @@ func (s *session) prewarm(ctx context.Context, primary gate.Primary) {
 // open connects to a server, logs in and gives the connection the session's state.
 // A connection that is opened ahead of its need leaves half of a pool to others.
 func (s *session) open(ctx context.Context, primary gate.Primary, ahead bool) (b *backend.Conn, err error) {
-	want := borrowRequest{group: &s.group, server: primary, user: &s.user, params: s.loginParams, wait: s.backendWait()}
+	if s.group.Pool.Max > 0 || s.user.ReadSplit {
+		s.state.Defaults = &s.srv.pools.defaults
+	}
+	params := func(user User) backend.Login {
+		p := s.loginParams(user)
+		p.SetUp = state.FirstQuestions(&s.state, s.user.Replay) // a marked write must know the client's trackers beforehand
+		return p
+	}
+	want := borrowRequest{group: &s.group, server: primary, user: &s.user, params: params, wait: s.backendWait()}
 	switch limit := s.group.Pool.Max; {
 	case limit == 0:
 		var release func()
@@ -127,7 +135,7 @@ func (s *session) open(ctx context.Context, primary gate.Primary, ahead bool) (b
 		if s.accepted {
 			need = reserve.Move
 		}
-		b, err = s.srv.openAs(ctx, primary, s.user, need, s.loginParams)
+		b, err = s.srv.openAs(ctx, primary, s.user, need, params)
 	case !ahead:
 		b, err = s.borrower.borrow(ctx, want)
 	case limit > 1:
@@ -141,9 +149,6 @@ func (s *session) open(ctx context.Context, primary gate.Primary, ahead bool) (b
 	}
 	s.accepted = true
 	s.state.Unpins = s.user.UnpinAfterRoutines || s.user.Replay
-	if s.group.Pool.Max > 0 || s.user.ReadSplit {
-		s.state.Defaults = &s.srv.pools.defaults
-	}
 	noAutocommit := s.group.Greeting != nil && s.group.Greeting.NoAutocommit
 	if err = s.state.Restorer(b).Restore(ctx, noAutocommit); err == nil && s.group.Flavor == api.FlavorMySQL && !b.MariaDB && !b.ChecksCommits {
 		err = s.srv.startCommitChecks(ctx, b, s.user)

@@ -97,12 +97,11 @@ func (br *borrower) tryBorrow(ctx context.Context, p *connPool, r borrowRequest,
 		b.Slot, b.Unused, slot.Conn = slot, false, nil
 		err := errServerGone
 		if link.Quiet(b.Net) && !b.Severed(r.group.Gate) {
-			err = during(ctx, b, func() error { return b.Renew(login, b.Tracks() && !br.state.SetsTrackers(), br.srv.cfg.Dialer.Timeout) })
+			track := b.Tracks() && !br.state.SetsTrackers()
+			check := func(batch *backend.Batch) { br.srv.checkLogin(batch, login) }
+			err = during(ctx, b, func() error { return b.Renew(login, track, check, br.srv.cfg.Dialer.Timeout) })
 		}
 		if err == nil {
-			err = br.srv.admitClear(ctx, b, login)
-		}
-		if b.Renewed = err == nil; b.Renewed {
 			return b, nil
 		}
 		br.srv.cfg.Logger.Debug("cannot reuse a connection", "address", r.server.Address, "error", err)

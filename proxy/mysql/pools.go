@@ -3,7 +3,6 @@ package mysql
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"net/netip"
 	"slices"
@@ -251,19 +250,16 @@ func (u User) needsClient(group Group) bool {
 
 // openInto opens the connection of an empty slot. After a failure the slot is free.
 func (srv *Server) openInto(ctx context.Context, slot *backend.Slot, server gate.Primary, user User, params func(User) backend.Login) (*backend.Conn, error) {
-	b, err := srv.openAs(ctx, server, user, reserve.New, params)
+	b, err := srv.openAs(ctx, server, user, reserve.New, func(u User) backend.Login {
+		p := params(u)
+		p.Pooled = true
+		return p
+	})
 	if err != nil {
 		slot.Free()
 		return nil, err
 	}
 	b.Slot = slot
-	if err := during(ctx, b, func() error { return b.Survey(srv.cfg.Dialer.Timeout) }); err != nil {
-		if _, refused := errors.AsType[*packet.Error](err); !refused {
-			b.Close()
-			return nil, err
-		}
-		b.Private = true // as with an expired password; the session's next statement gets the server's answer
-	}
 	return b, nil
 }
 

@@ -38,6 +38,9 @@ type Conn struct {
 	Values     []string         // sequences and variables that are known to have a value on this connection
 	Stmts      map[uint32]*Stmt // the prepared statements that the server knows, by the proxy's id
 
+	LoginStatus uint16 // SessionFlags before init_connect, or after Renew
+	StatusKnown bool   // Begin or Renew has made Status current
+
 	ChangedRows bool // the open transaction has changed rows, so its commit should bring a GTID
 
 	// Recounted: a statement of the proxy's own may have replaced FOUND_ROWS(). Package state clears the flag.
@@ -49,7 +52,6 @@ type Conn struct {
 	Slot    *Slot // in a pool, while the connection has an owner; nil: none
 	Private bool  // no other session may get the connection; guarded by the session's mutex
 	Unused  bool  // it was opened beforehand, and has had no owner
-	Renewed bool  // Renew has made Status current
 	reuse   reuse
 
 	LoginSettings string // restores sql_mode and character sets as after the login; read only for a session with prepared statements
@@ -73,6 +75,8 @@ func NewConn(nc net.Conn, res LoginResult, primary gate.Primary, writeTimeout ti
 		Status:   res.Status & SessionFlags,
 		Welcome:  res.Welcome,
 		reuse:    reuse{auth: res.auth},
+
+		LoginStatus: res.Status & SessionFlags,
 	}
 }
 

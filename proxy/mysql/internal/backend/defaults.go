@@ -1,11 +1,6 @@
 package backend
 
-import (
-	"errors"
-	"time"
-
-	"github.com/zerokeeper/zero/proxy/mysql/packet"
-)
+import "time"
 
 // ClearWarnings uses a table, because MariaDB keeps warnings and errors until a statement does.
 const ClearWarnings = "DO (SELECT 1 FROM (SELECT 1) t)"
@@ -13,40 +8,49 @@ const ClearWarnings = "DO (SELECT 1 FROM (SELECT 1) t)"
 // ReadDefaults returns the one value of a query for session variables, and leaves the counts and warnings as after a login.
 // From then on Renew sends the query with its other statements, so that the next owner's first call needs no round trip.
 func (b *Conn) ReadDefaults(query string, timeout time.Duration) (string, error) {
-	if value := b.reuse.defaults; value != "" {
-		b.reuse.defaults = ""
-		return value, nil
-	}
-	if err := b.ReadWithin(timeout); err != nil {
-		return "", err
-	}
-	noChange := "DO 0" // sets ROW_COUNT() to 0
-	if b.MySQL8 {
-		noChange = mendAutocommit // there, DO finds one row
-	}
-	var out []byte
-	for _, text := range []string{query, ClearWarnings, noRowsQuery, noChange} {
-		out = packet.AppendQuery(out, b.Caps, text)
-	}
-	if err := b.Write(out); err != nil {
-		return "", err
-	}
-	value, refusal := b.readValue()
-	if _, refused := errors.AsType[*packet.Error](refusal); refusal != nil && !refused {
-		return "", brokenAnswer(refusal)
-	}
-	readOK := func() error { _, err := b.readAll([]string{""}, nil); return err }
-	readRows := func() error { _, _, err := b.ReadRows(1); return err }
-	for _, read := range []func() error{readOK, readRows, readOK} {
-		err := read()
-		if _, refused := errors.AsType[*packet.Error](err); refused {
-			refusal = err
-		} else if err != nil {
+	r := &b.reuse
+	if r.defaults == "" {
+		t := b.NewBatch()
+		t.AskDefaults(query)
+		if err := t.Run(timeout); err != nil {
 			return "", brokenAnswer(err)
 		}
+		if r.defaultsRefusal != nil {
+			return "", r.defaultsRefusal
+		}
 	}
-	b.reuse.defaultsQuery = query
-	return value, refusal
+	value := r.defaults
+	r.defaults = ""
+	return value, nil
+}
+
+// HasDefaults reports whether the next ReadDefaults needs no round trip.
+func (b *Conn) HasDefaults() bool { return b.reuse.defaults != "" }
+
+// AskDefaults fetches the answer for the next ReadDefaults, which asks again after a refusal.
+func (t *Batch) AskDefaults(query string) {
+	r := &t.Conn.reuse
+	r.defaultsQuery, r.defaultsRefusal = query, nil
+	note := func(refusal error) error {
+		if refusal != nil {
+			r.defaults, r.defaultsRefusal = "", refusal
+		}
+		return nil
+	}
+	t.Query(query, 1, func(rows [][][]byte, refusal error) error {
+		row, refusal := OnlyRow(rows, refusal)
+		if refusal == nil {
+			r.defaults = string(row[0])
+		}
+		return note(refusal)
+	})
+	t.Exec(ClearWarnings, note)
+	t.Query(noRowsQuery, 1, func(_ [][][]byte, refusal error) error { return note(refusal) })
+	noChange := "DO 0" // sets ROW_COUNT() to 0
+	if t.Conn.MySQL8 {
+		noChange = mendAutocommit // there, DO finds one row
+	}
+	t.Exec(noChange, note)
 }
 
 // readValue reads an answer of one row and one column.

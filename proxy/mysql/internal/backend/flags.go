@@ -21,6 +21,10 @@ func (b *Conn) Ping() (packet.OK, []byte, error) {
 	if err := b.Write([]byte{1, 0, 0, 0, packet.ComPing}); err != nil {
 		return packet.OK{}, nil, err
 	}
+	return b.readPing()
+}
+
+func (b *Conn) readPing() (packet.OK, []byte, error) {
 	payload, _, err := b.ReadPayload(packet.MaxLoginPacket)
 	if err != nil {
 		return packet.OK{}, nil, err
@@ -36,17 +40,24 @@ func (b *Conn) Ping() (packet.OK, []byte, error) {
 // AwaitInitConnect reads the status of a new connection. A server runs init_connect after the OK of
 // the login, so only the next answer describes the session.
 func (b *Conn) AwaitInitConnect() error {
-	ok, payload, err := b.Ping()
-	if err != nil {
-		return fmt.Errorf("first command after the login: %w", err)
-	}
-	b.Status = ok.Status & SessionFlags // a transaction of init_connect must not spare the first write its ticket
-	changes, err := changesOf(payload)
-	b.Welcome.Changes = append(b.Welcome.Changes, changes...)
-	if err != nil {
+	t := b.NewBatch()
+	t.awaitInitConnect()
+	t.mendAutocommitFlag()
+	return t.run()
+}
+
+func (t *Batch) awaitInitConnect() {
+	b := t.Conn
+	t.add([]byte{1, 0, 0, 0, packet.ComPing}, func() error {
+		ok, payload, err := b.readPing()
+		if err != nil {
+			return fmt.Errorf("first command after the login: %w", err)
+		}
+		b.Status = ok.Status & SessionFlags // a transaction of init_connect must not spare the first write its ticket
+		changes, err := changesOf(payload)
+		b.Welcome.Changes = append(b.Welcome.Changes, changes...)
 		return err
-	}
-	return b.MendAutocommitFlag()
+	})
 }
 
 const codePasswordExpired = 1820 // ER_MUST_CHANGE_PASSWORD
@@ -55,10 +66,19 @@ const mendAutocommit = "SET autocommit=1,autocommit=@@autocommit" // the server 
 
 // MendAutocommitFlag makes b.Status true. MySQL begins each session with the flag on, whatever its default, until the variable changes.
 func (b *Conn) MendAutocommitFlag() error {
-	if !b.MySQL8 {
-		return nil
+	t := b.NewBatch()
+	t.mendAutocommitFlag()
+	return t.run()
+}
+
+func (t *Batch) mendAutocommitFlag() {
+	if t.Conn.MySQL8 {
+		t.Exec(mendAutocommit, t.Conn.noteExpiry)
 	}
-	_, err := b.RunAll([]string{mendAutocommit})
+}
+
+// noteExpiry takes the answer to mendAutocommit.
+func (b *Conn) noteExpiry(err error) error {
 	if e, refused := errors.AsType[*packet.Error](err); refused && e.Code == codePasswordExpired {
 		b.Expired = true // the client may log in to change it
 	} else if err != nil {

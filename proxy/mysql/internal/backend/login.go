@@ -41,6 +41,10 @@ type Login struct {
 	Key       string         // replaces Password for mysql_native_password; see RecoverKey
 	Origin    netip.AddrPort // the client's address, sent in a PROXY header if it is valid
 	OwnOrigin bool           // send a PROXY header with this connection's own address
+
+	// These are for Conn.Begin.
+	Pooled bool         // prepare the connection for Renew
+	SetUp  func(*Batch) // adds a session's first statements; nil: Status stays that of the login
 }
 
 // LoginResult is what a server has said during a login.

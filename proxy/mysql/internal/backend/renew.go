@@ -37,29 +37,38 @@ type reuse struct {
 	initConnect string // the server's
 	initialized bool   // the server ran initConnect, from which a privilege exempts
 
-	defaultsQuery string // see ReadDefaults
-	defaults      string // its answer at the latest Renew, until that is used or outdated
+	defaultsQuery   string // see ReadDefaults
+	defaults        string // its latest answer, until that is used or outdated
+	defaultsRefusal error  // of the latest AskDefaults
 }
 
-// Survey prepares a connection for Renew. It must come before any other statement.
-func (b *Conn) Survey(timeout time.Duration) error {
-	row, err := b.QueryRow(initConnectQuery, 2, timeout)
-	if err != nil {
-		return fmt.Errorf("read init_connect: %w", err)
-	}
-	if !b.Tracks() {
-		b.Private = true // the proxy does not know what such a server keeps
-	}
-	b.reuse.tracksGTID = b.MariaDB && string(row[1]) == "1"
-	if r := &b.reuse; len(row[0]) > 0 {
-		r.unusual, r.initConnect = true, string(row[0])
-		if row, err = b.QueryRow(questionsQuery, 2, timeout); err != nil {
-			return fmt.Errorf("ask whether init_connect ran: %w", err)
+// survey prepares a connection for Renew. It must come before any other statement. After a refusal, as for an expired
+// password, no other session gets the connection.
+func (t *Batch) survey() {
+	b, r := t.Conn, &t.Conn.reuse
+	b.Private = !b.Tracks() // the proxy does not know what such a server keeps
+	t.Query(initConnectQuery, 2, func(rows [][][]byte, refusal error) error {
+		if row, refusal := OnlyRow(rows, refusal); refusal != nil {
+			b.Private = true
+		} else {
+			r.unusual, r.initConnect, r.tracksGTID = len(row[0]) > 0, string(row[0]), b.MariaDB && string(row[1]) == "1"
 		}
-		r.initialized = string(row[1]) != "2" // these two statements
-	}
-	_, err = b.Query(noRowsQuery, 1, timeout)
-	return err
+		return nil
+	})
+	t.Query(questionsQuery, 2, func(rows [][][]byte, refusal error) error {
+		switch row, refusal := OnlyRow(rows, refusal); {
+		case r.initConnect == "":
+		case refusal != nil:
+			b.Private = true
+		default:
+			r.initialized = string(row[1]) != "2" // these two statements
+		}
+		return nil
+	})
+	t.Query(noRowsQuery, 1, func(_ [][][]byte, refusal error) error {
+		b.Private = b.Private || refusal != nil
+		return nil
+	})
 }
 
 // Reset makes the server end the session's transaction, locks, temporary tables and prepared statements.
@@ -72,14 +81,15 @@ func (b *Conn) Reset(timeout time.Duration) error {
 }
 
 // Renew logs in again, with the password of the first login, and leaves the connection like a new one. b.Status is
-// then current. With track, Renew may turn the usual trackers on. After an error the connection is unusable.
-func (b *Conn) Renew(p Login, track bool, timeout time.Duration) error {
+// then current. With track, Renew may turn the usual trackers on. check is that of Begin. After an error the connection is unusable.
+func (b *Conn) Renew(p Login, track bool, check func(*Batch), timeout time.Duration) error {
+	defer func() { b.LoginStatus, b.StatusKnown = b.Status, true }()
 	if err := b.ReadWithin(timeout); err != nil {
 		return err
 	}
 	b.Tracking, b.Values, b.Stmts, b.LoginSettings = Tracking{}, nil, nil, ""
 	if !b.reuse.unusual {
-		if done, err := b.renewUsual(p, track); done || err != nil {
+		if done, err := b.renewUsual(p, track, check); done || err != nil {
 			return err
 		}
 		b.reuse.unusual, b.reuse.defaults = true, ""
@@ -88,6 +98,11 @@ func (b *Conn) Renew(p Login, track bool, timeout time.Duration) error {
 		return fmt.Errorf("clear the role: %w", err)
 	}
 	if err := b.changeUser(p, nil); err != nil {
+		return err
+	}
+	checks := b.NewBatch()
+	check(checks)
+	if err := checks.run(); err != nil {
 		return err
 	}
 	row, err := b.QueryRow(initConnectQuery, 2, timeout)
@@ -112,7 +127,7 @@ func (b *Conn) Renew(p Login, track bool, timeout time.Duration) error {
 }
 
 // renewUsual is Renew in few round trips. It reports false if the connection turns out to need more.
-func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
+func (b *Conn) renewUsual(p Login, track bool, check func(*Batch)) (done bool, _ error) {
 	query, first := unusualQuery, b.capabilitySettings()
 	var settings []string
 	trackers, own := "SET session_track_state_change=ON", packet.Trackers(0)
@@ -130,7 +145,9 @@ func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
 		settings = append(settings, trackers)
 		b.Tracking = Tracking{Proxy: b.UsualTrackers(), Client: own}
 	}
-	var out []byte
+	checks := b.NewBatch()
+	check(checks)
+	out := checks.out
 	for _, text := range first {
 		out = packet.AppendQuery(out, b.Caps, text)
 	}
@@ -142,6 +159,9 @@ func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
 		out = packet.AppendQuery(out, b.Caps, text)
 	}
 	if err := b.changeUser(p, out); err != nil {
+		return false, err
+	}
+	if err := inTurn(checks.reads); err != nil {
 		return false, err
 	}
 	_, err := b.readAll(first, nil)
@@ -157,6 +177,8 @@ func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
 	}
 	if len(rows) > 0 {
 		b.Tracking = Tracking{}
+	} else if err == nil {
+		err = inTurn(checks.then)
 	}
 	return len(rows) == 0, err
 }

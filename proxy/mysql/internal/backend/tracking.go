@@ -31,10 +31,24 @@ const (
 // SendTrackers changes the proxy's trackers to want. The command follows at once, and ReadTrackers
 // then reads the answers.
 func (b *Conn) SendTrackers(want packet.Trackers) error {
-	t := b.Tracking
-	if want == t.Proxy {
+	if want == b.Tracking.Proxy {
 		return nil
 	}
+	return b.Write(b.trackerChange(want))
+}
+
+// Track turns the usual trackers on, on a connection that has none of the proxy's.
+func (t *Batch) Track() {
+	want := t.Conn.UsualTrackers()
+	t.add(t.Conn.trackerChange(want), func() error {
+		defer t.Conn.Settle()
+		return t.Conn.ReadTrackers(want)
+	})
+}
+
+// trackerChange returns the packets of SendTrackers.
+func (b *Conn) trackerChange(want packet.Trackers) []byte {
+	t := b.Tracking
 	var out []byte
 	if t.Proxy == 0 {
 		out = packet.AppendQuery(out, b.Caps, trackersQuery)
@@ -63,7 +77,7 @@ func (b *Conn) SendTrackers(want packet.Trackers) error {
 	case t.Client&packet.TrackLastGTID == 0:
 		set += removeGTID
 	}
-	return b.Write(packet.AppendQuery(out, b.Caps, set))
+	return packet.AppendQuery(out, b.Caps, set)
 }
 
 // UsualTrackers returns the trackers that the proxy needs for an ordinary statement.

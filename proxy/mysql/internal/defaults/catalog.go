@@ -46,6 +46,15 @@ func (c *Catalog) Read(b *backend.Conn, timeout time.Duration) (Values, error) {
 	return Values{Server: b.Primary.Address, layout: l, text: unique.Make(text)}, nil
 }
 
+// Ask spares the next Read its round trip. It reports false for the first connection to a server of that version.
+func (c *Catalog) Ask(batch *backend.Batch) bool {
+	l, known := c.versions.Load(batch.Conn.Version)
+	if known {
+		batch.AskDefaults(l.(*layout).query)
+	}
+	return known
+}
+
 // layoutOf tries each variable once for each version. SHOW VARIABLES would not do, because it obeys sql_select_limit and
 // also lists variables that are only global.
 func (c *Catalog) layoutOf(b *backend.Conn, timeout time.Duration) (*layout, error) {

@@ -53,7 +53,7 @@ func (rs Restorer) readFlags() error {
 			return fmt.Errorf("repeat the session's reset: %w", err)
 		}
 		b.Tracking = backend.Tracking{}
-	} else if b.Renewed {
+	} else if b.StatusKnown {
 		return nil
 	}
 	return b.AwaitInitConnect()
@@ -62,7 +62,7 @@ func (rs Restorer) readFlags() error {
 // restoreFlags gives a new connection the flags that the session started with.
 func (rs Restorer) restoreFlags(noAutocommit bool) error {
 	s := rs.state
-	atLogin := rs.conn.Status
+	atLogin := rs.conn.LoginStatus
 	if err := rs.readFlags(); err != nil {
 		return err
 	}

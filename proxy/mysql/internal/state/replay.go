@@ -25,6 +25,24 @@ type Restorer struct {
 // Restorer returns the restorer for b.
 func (s *State) Restorer(b *backend.Conn) Restorer { return Restorer{s, b} }
 
+// FirstQuestions returns a backend.Login.SetUp that asks what Restore needs to know. With track it also starts the trackers.
+func FirstQuestions(s *State, track bool) func(*backend.Batch) {
+	if s.wasReset { // Restore repeats the reset, which would outdate the answers
+		return nil
+	}
+	return func(batch *backend.Batch) {
+		if !batch.Conn.Tracks() {
+			return
+		}
+		if track && !s.SetsTrackers() {
+			batch.Track()
+		}
+		if s.Defaults != nil {
+			s.Defaults.Ask(batch)
+		}
+	}
+}
+
 // Restore gives a new connection the session's state, unless ctx ends first. noAutocommit says that the server's default is
 // autocommit=0. If the server refuses a part of the state, the error is that of ErrUnmovable.
 func (rs Restorer) Restore(ctx context.Context, noAutocommit bool) error {
