@@ -172,7 +172,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 	addJob(root, "See what happens", status.Command(a), receivers.Command(a), web.Command(a), events.Command(a), events.WatchCommand(a))
 	addJob(root, "Move a primary", switches.SwitchoverCommand(a), switches.FailoverCommand(a), switches.Command(a), groups.BrakeCommand(a))
 	addJob(root, "Run the databases", configs.Command(a), configs.WithGroupEdits(a, hosts.WithEncrypt(a, groups.Command(a, p.discover.forImport))), configs.ServerCommand(a), users.Command(a), proxies.Command(a), agents.Command(a))
-	addJob(root, "Back up, restore and rebuild", backups.Command(a), clones.Command(a), repairs.Command(a))
+	addJob(root, "Back up, restore and rebuild", backups.Command(a), hosts.LoadCommand(a), clones.Command(a), repairs.Command(a))
 	addJob(root, "Run the keepers", keepers.MemberCommand(a), keepers.LeaderCommand(a), keepers.SnapshotCommand(a), identities.Command(a), vault.Command(a))
 	addJob(root, "Relay other traffic", tunnels.ServiceCommand(a), tunnels.TunnelCommand(a), tunnels.NodeCommand(a), tunnels.ClientCommand(a), tunnels.TransferCommand(a))
 	addJob(root, "Store other data", monitor.Command(a), sections.Command(a))
