@@ -9,43 +9,10 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/needs"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
-
-// setting is a variable that a failover depends on. The agent sets those of semi-sync itself.
-type setting struct {
-	name    string
-	good    []string // the first is the remedy
-	restart bool     // the server must be restarted for a change
-	kind    finding.Kind
-	effect  string
-}
-
-var settings = []setting{
-	{"log_bin", []string{"ON"}, true, finding.SettingUnsafe, "no server can follow this one"},
-	{"log_slave_updates", []string{"ON"}, true, finding.SettingUnsafe, "after a failover to this server, the others miss what they had not received"},
-	{"gtid_strict_mode", []string{"ON"}, false, finding.SettingUnsafe, "errant transactions hide, and positions cannot be compared"},
-	{"innodb_read_only", []string{"OFF"}, true, finding.SettingUnsafe, "this server can write nothing"},
-	{"innodb_force_recovery", []string{"0"}, true, finding.SettingUnsafe, "this server may refuse writes"},
-	{"tx_read_only", []string{"OFF"}, false, finding.SettingUnsafe, "new sessions cannot write, even on a primary"},
-	{"slave_skip_errors", []string{"OFF", ""}, true, finding.SettingUnsafe, "replication skips what fails, so tables can differ unnoticed"},
-	{"slave_exec_mode", []string{"STRICT"}, false, finding.SettingUnsafe, "replication skips missing and duplicate rows, so tables can differ unnoticed"},
-	{"sql_slave_skip_counter", []string{"0"}, false, finding.SettingUnsafe, "the next start of replication skips transactions"},
-	{"binlog_format", []string{"ROW", "MIXED"}, false, finding.SettingRisky, "a statement can change other rows on a replica than on the primary"},
-	{"sync_binlog", []string{"1"}, false, finding.SettingRisky, "a power loss cuts the binary log short, and the server then needs a rebuild"},
-	{"innodb_flush_log_at_trx_commit", []string{"1", "3"}, false, finding.SettingRisky, "a crash loses committed rows here, and the server then needs a rebuild"},
-	{"relay_log_recovery", []string{"OFF"}, false, finding.SettingRisky, "a restart deletes the relay log, with writes that this server acknowledged"},
-	{"slave_max_allowed_packet", []string{"1073741824"}, false, finding.SettingRisky, "a larger row stops replication, and writes may then wait"},
-	{"slave_run_triggers_for_rbr", []string{"NO"}, false, finding.SettingRisky, "triggers can write rows here that the primary does not have"},
-}
-
-func settingsOf(flavor mysql.Flavor) []setting {
-	if flavor == mysql.MySQL {
-		return mysqlSettings
-	}
-	return settings
-}
 
 // ofAnyReplica are the settings that also count on an observer, which never becomes the primary. The second line is MySQL's.
 var ofAnyReplica = []string{
@@ -69,8 +36,8 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	if now.flavor() == mysql.MySQL {
 		names = append(names, logsPurge)
 	}
-	for _, s := range settingsOf(now.flavor()) {
-		names = append(names, s.name)
+	for _, s := range needs.Of(string(now.flavor())) {
+		names = append(names, s.Name)
 	}
 	observer := now.Grant.Apart == api.ApartObserver
 	if observer {
@@ -135,17 +102,17 @@ func wrongSettings(kind finding.Kind, ready mysql.Readiness) []api.Finding {
 	var texts, lines []string
 	var commands []api.RemedyCommand
 	then := "and with SET GLOBAL"
-	for _, s := range settingsOf(ready.Version.Flavor) {
-		value, known := ready.Variables[s.name]
-		if s.kind != kind || !known || slices.Contains(s.good, value) {
+	for _, s := range needs.Of(string(ready.Version.Flavor)) {
+		value, known := ready.Variables[s.Name]
+		if s.Kind != kind || !known || slices.Contains(s.Good, value) {
 			continue
 		}
-		line := s.name + "=" + s.good[0]
-		if s.name == "log_bin" {
-			line = s.name // its value would name the files
+		line := s.Name + "=" + s.Good[0]
+		if s.Name == "log_bin" {
+			line = s.Name // its value would name the files
 		}
-		texts, lines = append(texts, s.name+" is "+value+": "+s.effect), append(lines, line)
-		if s.restart {
+		texts, lines = append(texts, s.Name+" is "+value+": "+s.Effect), append(lines, line)
+		if s.Restart {
 			then = "and restart the server"
 		} else {
 			commands = append(commands, finding.SQL("", setGlobal(ready.Version.Flavor, line)))
