@@ -88,6 +88,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.withholdRebuilds()
 	out.leaveToClones(state)
 	out.list = weighApart(state, out.list)
+	out.list = r.weighAdoptions(state, out.list)
 	r.onsets.date(out.list, r.Env.Now())
 	return r.fold(state, out.absences, out.list)
 }

@@ -1,0 +1,83 @@
+package health
+
+import (
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// adoptionPatience is how long an unfinished adoption alerts nobody.
+const adoptionPatience = 14 * 24 * time.Hour
+
+// What the steps that an adoption still lacks will end.
+var (
+	untilArmed = []finding.Kind{
+		finding.FailoverObstacle, finding.NoReplica, finding.ReplicaUnrecorded, finding.ReplayUnprepared, finding.ReplayImpossible,
+	}
+	untilCloned = []finding.Kind{
+		finding.ServerEmpty, finding.RebuildNeeded, finding.ReplicaUnfit, finding.RoleWrong, finding.ReplicationBroken, finding.ReplicaDiffers,
+	}
+)
+
+// adoption is a host group that `zeroctl setup` has adopted, and not yet armed.
+type adoption struct {
+	group, primary string
+	since          time.Time
+	lone           bool     // no replica has joined
+	unguarded      bool     // the primary has no agent
+	onlyGroup      bool     // of the fleet
+	empty          []string // the servers that await their clones
+}
+
+// weighAdoptions puts one finding with the next step in place of those that every adoption has.
+func (r *Reporter) weighAdoptions(state *fsm.State, list []api.Finding) []api.Finding {
+	for _, g := range state.Groups() {
+		mark := fsm.SecretNamed(state, g.Name+api.AdoptionSecretSuffix)
+		if mark == nil || g.Settings.AutoFailover {
+			continue
+		}
+		primary := g.Datasources[g.Writable]
+		a := adoption{
+			group: g.Name, primary: primary, since: time.Unix(0, mark.Created),
+			lone: len(g.Datasources) == 1, unguarded: state.Agent(primary) == nil, onlyGroup: len(state.Groups()) == 1,
+		}
+		for _, address := range g.Datasources {
+			if address != primary && r.Presence.Agent(address).Source == "" && g.Replica(address) == "" {
+				a.empty = append(a.empty, address)
+			}
+		}
+		list = append(slices.DeleteFunc(list, a.explains), a.finding(r.Env.Now()))
+	}
+	return list
+}
+
+func (a adoption) explains(f api.Finding) bool {
+	switch kind := finding.Kind(f.Kind); {
+	case kind == finding.FewKeepers, kind == finding.ServiceAddressNoSpare:
+		return a.onlyGroup && a.unguarded
+	case f.Group != a.group:
+		return false
+	case kind == finding.AgentMissing:
+		return f.Subject == a.primary
+	default:
+		return slices.Contains(untilArmed, kind) || slices.Contains(a.empty, f.Subject) && slices.Contains(untilCloned, kind)
+	}
+}
+
+func (a adoption) finding(now time.Time) api.Finding {
+	f := finding.AdoptionUnfinished.About(a.group, "host group %s is being adopted, and does not fail over yet", a.group)
+	f.Group = a.group
+	if a.lone {
+		f = f.Advise("Next, run `zeroctl join` on the other hosts. `zeroctl invite` prints the line.")
+	} else if a.unguarded {
+		f = f.Advise("Once all hosts have joined, point the applications at the proxies. Then run `zeroctl setup --arm` on the host of %s.", a.primary)
+	}
+	if deadline := a.since.Add(adoptionPatience); now.Before(deadline) {
+		f = finding.Announced(f, deadline)
+		f.Incident = "adoption/" + a.group
+	}
+	return f
+}
