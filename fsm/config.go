@@ -43,6 +43,8 @@ type PublishConfig struct {
 	// MovedFrom and MovedTo say that one server has changed its address, and was not replaced by another.
 	MovedFrom string `level:"20"`
 	MovedTo   string `level:"20"`
+	// TrustSetting demands the feature level for the setting log_bin_trust_function_creators.
+	TrustSetting bool `level:"21"`
 }
 
 // GroupSpec is a host group as a configuration names it.

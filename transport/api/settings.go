@@ -40,6 +40,9 @@ type SettingsReport struct {
 	Failed  map[string]string `json:"failed,omitempty"`  // the group's values with which the server did not start
 	Changed map[string]string `json:"changed,omitempty"` // the values of SET GLOBAL that a restart would undo
 	Own     map[string]string `json:"own,omitzero"`      // lasting values that are neither the group's nor the defaults; nil: unknown
+
+	// MayTrust says that the server can safely take log_bin_trust_function_creators=ON from its group.
+	MayTrust bool `json:"mayTrust,omitempty"`
 }
 
 // SettingsAnswer has a host group's settings and its servers.

@@ -14,6 +14,9 @@ import (
 // BufferPool is the option that also takes Auto.
 const BufferPool = "innodb_buffer_pool_size"
 
+// TrustCreators is the option without which only SUPER creates triggers and functions on a server with a binary log.
+const TrustCreators = "log_bin_trust_function_creators"
+
 type kind int
 
 const (
@@ -48,7 +51,7 @@ var rows = []struct {
 	{"", boolean, `autocommit explicit_defaults_for_timestamp slow_query_log log_queries_not_using_indexes log_slow_admin_statements
 		innodb_adaptive_hash_index innodb_adaptive_flushing innodb_random_read_ahead innodb_strict_mode innodb_file_per_table innodb_print_all_deadlocks
 		innodb_rollback_on_timeout innodb_stats_persistent innodb_stats_auto_recalc innodb_stats_on_metadata innodb_undo_log_truncate
-		innodb_buffer_pool_dump_at_shutdown innodb_buffer_pool_load_at_startup innodb_ft_enable_stopword`},
+		innodb_buffer_pool_dump_at_shutdown innodb_buffer_pool_load_at_startup innodb_ft_enable_stopword log_bin_trust_function_creators`},
 	{"", words, `sql_mode time_zone character_set_server collation_server transaction_isolation lc_time_names optimizer_switch
 		innodb_default_row_format innodb_stats_method`},
 

@@ -2,6 +2,7 @@ package tuner
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -10,6 +11,7 @@ import (
 
 // describe adds the running values to a report.
 func (m *memory) describe(ctx context.Context, h *host, report *api.SettingsReport) error {
+	report.MayTrust = h.mayTrust()
 	for _, name := range tuning.Names(h.flavor) {
 		v, known := h.variables[name]
 		_, ofGroup := m.values()[name]
@@ -34,6 +36,15 @@ func (m *memory) describe(ctx context.Context, h *host, report *api.SettingsRepo
 		}
 	}
 	return nil
+}
+
+// mayTrust demands ROW, because a replica runs a logged statement's functions with all privileges. It yields to the operator's OFF.
+func (h *host) mayTrust() bool {
+	v := h.variables[tuning.TrustCreators]
+	chosen := v.Persisted || slices.ContainsFunc(h.own, func(option string) bool {
+		return strings.Contains(strings.ReplaceAll(option, "-", "_"), tuning.TrustCreators)
+	})
+	return h.noPath == nil && h.variables["binlog_format"].Value == "ROW" && (!chosen || v.Value == "ON")
 }
 
 // changed reports whether a restart would undo an operator's SET GLOBAL.

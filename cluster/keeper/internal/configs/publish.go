@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/tuning"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -132,6 +133,9 @@ func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 		Notify:   e.parsed.Notify != nil,
 	}
 	p.ServerSettings = e.parsed.HasSettings()
+	for _, g := range e.parsed.HostGroups {
+		p.TrustSetting = p.TrustSetting || g.Settings[tuning.TrustCreators] != ""
+	}
 	p.MovedFrom, p.MovedTo = e.move.from, e.move.to
 	version := conf.Version{}
 	if live := state.LiveConfig(p.Cluster); live != nil {

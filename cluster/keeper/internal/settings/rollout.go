@@ -51,6 +51,23 @@ type rollout struct {
 	values  map[string]string
 	servers []server
 	primary int
+	trusts  bool // the orders have tuning.TrustCreators, although values lacks it
+}
+
+// trustEdition is the first edition in which applications create triggers and functions.
+const trustEdition = 3
+
+// withDefaults turns tuning.TrustCreators on once every server can take it, because a replica without it stops at some
+// CREATE FUNCTION. It then stays on, also while a server is away.
+func (r rollout) withDefaults(edition int) rollout {
+	if _, set := r.values[tuning.TrustCreators]; set || edition < trustEdition {
+		return r
+	}
+	r.trusts = true
+	id := r.order(r.values).ID
+	has := func(s server) bool { return s.ID == id || s.MayTrust && s.Running[tuning.TrustCreators] == "ON" }
+	r.trusts = slices.ContainsFunc(r.servers, has) || !slices.ContainsFunc(r.servers, func(s server) bool { return !s.MayTrust })
+	return r
 }
 
 // failed returns the group's present values with which a server did not start.
@@ -68,6 +85,10 @@ func (r rollout) order(values map[string]string) api.SettingsOrder {
 	held := map[string]string{}
 	for _, s := range r.servers {
 		maps.Copy(held, r.failed(s))
+	}
+	if r.trusts {
+		values = maps.Collect(maps.All(values))
+		values[tuning.TrustCreators] = "ON"
 	}
 	order := api.SettingsOrder{Values: values, Held: slices.Sorted(maps.Keys(held))}
 	if len(values)+len(held) > 0 {

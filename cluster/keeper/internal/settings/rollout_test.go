@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/tuning"
 )
 
 type set = map[string]string
@@ -68,4 +69,24 @@ func TestWhatASwitchWouldUndoIsNoted(t *testing.T) {
 	if list := r.findings(""); len(list) != 1 || list[0].Commands[0].Shell != "zeroctl group set g max_connections=900 sql_mode=" {
 		t.Error(list)
 	}
+}
+
+func TestFunctionCreatorsAreTrustedEverywhereOrNowhere(t *testing.T) {
+	r := three(nil)
+	expect := func(when string, edition int, want string) {
+		t.Helper()
+		if got := r.withDefaults(edition).order(r.values).Values[tuning.TrustCreators]; got != want {
+			t.Errorf("%s: got %q, want %q", when, got, want)
+		}
+	}
+	r.servers[0].MayTrust, r.servers[1].MayTrust = true, true
+	expect("one server cannot", 3, "")
+	r.servers[2].MayTrust = true
+	expect("an earlier edition", 2, "")
+	expect("all can", 3, "ON")
+	waves(r.withDefaults(3))
+	r.servers[2] = serverOf("c", api.AgentHeartbeatRequest{}, false)
+	expect("one is away", 3, "ON")
+	r.values = set{tuning.TrustCreators: "OFF"}
+	expect("the operator's choice", 3, "OFF")
 }

@@ -70,6 +70,7 @@ func (f *Rollouts) of(state *fsm.State, g *fsm.HostGroup) (r rollout, known bool
 		beat, fresh := f.env.Agents.Beat(address)
 		r.servers = append(r.servers, serverOf(address, beat, fresh))
 	}
+	r = r.withDefaults(int(g.Settings.Edition))
 	for i, s := range r.servers {
 		if why, failed := f.undelivered.Load(s.Address); failed && s.ID != r.order(r.values).ID {
 			r.servers[i].Problem = why.(string)
