@@ -271,6 +271,11 @@ func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 	if err := b.SendTrackers(trackers); err != nil {
 		return err
 	}
+	if x.marked != nil {
+		if err := x.marked.Open(b); err != nil { // hideMarker reads the answers
+			return err
+		}
+	}
 	if err := s.sendBytes(b, x); err != nil {
 		return err
 	}

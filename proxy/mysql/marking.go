@@ -35,7 +35,9 @@ func (s *session) tryWithMarker(ctx context.Context, b *backend.Conn, x *exchang
 		return err
 	}
 	// A write that has returned an error was rolled back. A COMMIT that has done so leaves the marker's count unknown.
-	if x.Err == nil {
+	if why := x.marked.Unmarked; why != nil {
+		s.countUnmarked(why)
+	} else if x.Err == nil {
 		s.commits.Committed(x.marked)
 		s.srv.stats.outcomes.marked.Add(1)
 	}
@@ -89,12 +91,21 @@ func (s *session) performMarked(ctx context.Context, b *backend.Conn, x *exchang
 		return errFenceEnded
 	case refused && e.Code == packet.CodeQueryInterrupted:
 		return errQueryKilled
-	case refused && (readOnly(e) || e.Code == codeReadOnlyTransaction), errors.Is(unmarked.Err, outcome.ErrUnsuited):
+	}
+	s.countUnmarked(unmarked.Err)
+	return s.performSparingCommits(ctx, b, x)
+}
+
+// countUnmarked counts a commit without a marker, and logs a reason that an administrator can remove.
+func (s *session) countUnmarked(why error) {
+	switch e, refused := errors.AsType[*packet.Error](why); {
+	case refused && e.Code == packet.CodeQueryInterrupted: // nothing has committed
+		return
+	case refused && (readOnly(e) || e.Code == codeReadOnlyTransaction), errors.Is(why, outcome.ErrUnsuited):
 	default:
-		s.srv.warn("committing without a marker, so a failure would give \"outcome unknown\"", "user", s.user.Name, "error", unmarked.Err)
+		s.srv.warn("committing without a marker, so a failure would give \"outcome unknown\"", "user", s.user.Name, "error", why)
 	}
 	s.srv.stats.outcomes.unmarked.Add(1)
-	return s.performSparingCommits(ctx, b, x)
 }
 
 // changeMarker changes a marker if the command commits a write, and sets x.marked.
@@ -121,7 +132,15 @@ func (s *session) changeMarker(ctx context.Context, b *backend.Conn, x *exchange
 	if err := s.commits.Change(&s.state, b, attempt, s.srv.cfg.AnswerTimeout); err != nil {
 		return err
 	}
-	if s.ctl.kills.take() && attempt.Wrapped { // the server has forgotten a KILL QUERY that came before the write
+	if attempt.Wrapped && s.state.NeedsCounts(&x.Statement) { // the opening must not come between those counts and the write
+		if err := attempt.Open(b); err != nil {
+			return err
+		}
+		if err := attempt.AwaitOpening(b); err != nil {
+			return err
+		}
+	}
+	if s.ctl.kills.take() && attempt.Wrapped || attempt.Killed { // the server has forgotten a KILL QUERY that came before the write
 		return errQueryKilled
 	}
 	return nil
@@ -188,13 +207,19 @@ func (s *session) hideMarker(b *backend.Conn, x *exchange) error {
 		return err
 	}
 	s.ctl.awaiting.Store(!s.client.Pipelined(x.Cmd))
-	err := m.Answer.Read(b, &s.client.Link)
+	err := s.awaitOpening(b, m)
+	if err == nil {
+		err = m.Answer.Read(b, &s.client.Link)
+	}
 	s.ctl.awaiting.Store(false)
 	if m.Answer.Streamed {
 		x.began, x.seq, x.answer = true, m.Answer.Seq, answerRows
 	}
 	if err == nil {
 		err = m.Conclude(&s.state, b, x.Info, s.ctl.maySend) // R12b
+		if err != nil && m.Fenced() && x.Cmd.Complete {
+			x.sent = false // the fence has also closed the connection
+		}
 	}
 	if err != nil {
 		return err
@@ -205,5 +230,22 @@ func (s *session) hideMarker(b *backend.Conn, x *exchange) error {
 	s.commits.Keep(&m.Answer)
 	x.CountSaved, x.Check = true, m.Check
 	b.PutBack(m.Answer.Packets())
+	return nil
+}
+
+// awaitOpening reads the answers that precede a wrapped write's. A KILL QUERY that has come meanwhile has ended at most one of those
+// statements. It was meant for the write, which may now wait for the same lock, so the proxy repeats it.
+func (s *session) awaitOpening(b *backend.Conn, m *outcome.Attempt) error {
+	if err := m.AwaitOpening(b); err != nil {
+		return err
+	}
+	m.Killed = s.ctl.kills.take() || m.Killed
+	if !m.Killed {
+		return nil
+	}
+	thread := serverThread{address: b.Primary.Address, id: b.ThreadID, mariaDB: b.MariaDB, kills: &s.ctl.kills}
+	if e := s.srv.killThread(s.srv.ctx, s.loginParams(s.srv.account(s.user)), thread, true); e != nil {
+		s.log.Debug("cannot repeat a KILL QUERY, so the write is rolled back when it ends", "address", thread.address, "error", e)
+	}
 	return nil
 }

@@ -36,6 +36,8 @@ func (s *session) afterMarkedFailure(ctx context.Context, b *backend.Conn, x *ex
 		}
 	case m.Wrapped && !m.Answer.InDoubt:
 		x.uncommitted = true
+	case m.Unmarked != nil: // R40: the marker would deny a commit that has happened
+		s.forbidReplay(b, replay.ErrCommit)
 	default:
 		b.PassTo(nil) // drops the part of the answer that the relay has read
 		x.tap.Forget()

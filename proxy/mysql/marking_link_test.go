@@ -3,6 +3,7 @@ package mysql
 import (
 	"bytes"
 	"net"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,11 +22,14 @@ type linkFault struct {
 type linkFaultKind int
 
 const (
-	dropCommand  linkFaultKind = iota // do runs, and the connection breaks before the server has the command
-	dropAnswer                        // the server answers, do runs, and the connection breaks
-	lateCommand                       // the proxy's side breaks, do runs, and then the server gets the command
-	delayCommand                      // do runs, and the server gets the command
+	dropCommand   linkFaultKind = iota // do runs, and the connection breaks before the server has the command
+	dropAnswer                         // the server answers, do runs, and the connection breaks
+	lateCommand                        // the proxy's side breaks, do runs, and then the server gets the command
+	delayCommand                       // do runs, and the server gets the command
+	refuseCommand                      // the server gets a statement that fails in its place
 )
+
+var pipelined = regexp.MustCompile(regexp.QuoteMeta(checkText) + "|SET autocommit=0$|START TRANSACTION$|NO RELEASE$|" + markText)
 
 // faultyLink is a relay in front of a server, which plays a list of faults in order.
 type faultyLink struct {
@@ -115,6 +119,9 @@ func (l *faultyLink) serve(in net.Conn, target string) {
 			return
 		}
 		f := l.faultFor(command)
+		if f.kind == refuseCommand {
+			command, f.kind = append(command, " no SQL, NO RELEASE"...), delayCommand
+		}
 		if f.kind != delayCommand {
 			muted.Store(true)
 			_ = in.(*net.TCPConn).SetLinger(0) // a broken link is no orderly close
@@ -128,8 +135,8 @@ func (l *faultyLink) serve(in net.Conn, target string) {
 		if f.kind == dropCommand {
 			return
 		}
-		// The proxy sends its next command directly behind a state.Check, and that command's fault must spare this answer.
-		check := bytes.Contains(command, []byte(checkText))
+		// The proxy sends its next command directly behind these, and that command's fault must spare this answer.
+		check := pipelined.Match(command)
 		checking.Store(check)
 		if _, err := out.Write(packet.AppendPacket(nil, seq, command)); err != nil {
 			return

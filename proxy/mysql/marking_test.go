@@ -128,6 +128,7 @@ func TestOutcome(t *testing.T) {
 	r := outcomeRig{t: t, a: a, b: b}
 	r.committed()
 	r.notCommitted()
+	t.Run("opening", func(t *testing.T) { outcomeRig{t: t, a: a, b: b}.opening() })
 	t.Run("values", func(t *testing.T) { outcomeRig{t: t, a: a, b: b}.values() })
 	r.acknowledgements()
 	r.unknown()

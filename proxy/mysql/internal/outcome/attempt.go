@@ -37,6 +37,10 @@ type Attempt struct {
 	Answer  Answer       // to that write
 	Check   *state.Check // precedes the commit; may be nil
 
+	Unmarked error // why the marker has not changed with the wrapped write, and proves nothing; nil: it has
+	Killed   bool  // a KILL QUERY has come before the wrapped write, which Conclude then rolls back
+
+	opening opening
 	history confirmed.History
 	marker  *Marker
 	begins  bool // the command also opens a transaction
@@ -70,11 +74,13 @@ func (a *Attempt) update() string {
 func (a *Attempt) mark(st *state.State, b *backend.Conn, began time.Time) error {
 	a.known = false
 	a.planCheck(st, false)
-	send := a.runChecked
+	var r reply
+	var err error // R40: COMMIT waits for this answer, because it would run even if the update failed
 	if b.MariaDB && !a.marker.freed.Before(began) {
-		send = a.runPastSnapshot
+		r, err = a.runPastSnapshot(b, a.update())
+	} else {
+		r, err = a.runChecked(b, a.update())
 	}
-	r, err := send(b, a.update()) // R40: COMMIT waits for this answer, because it would run even if the update failed
 	st.Recorder(b).RecordCheck(a.Check)
 	if codeOf(err) != 0 {
 		status, _, pingErr := b.Ping()

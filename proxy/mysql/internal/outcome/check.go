@@ -3,7 +3,6 @@ package outcome
 import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
-	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
@@ -21,15 +20,16 @@ func (a *Attempt) planCheck(st *state.State, newID bool) {
 	a.Check = state.NewCheck(st, id && (stock.wantsID.Load() || stock.unwantedIDs.Add(1) <= maxUnwantedIDs))
 }
 
-// runChecked is run, with the attempt's check ahead of the statement in the same write.
-func (a *Attempt) runChecked(b *backend.Conn, text string) (reply, error) {
-	if a.Check == nil {
-		return run(b, text)
+// runChecked sends statements behind the attempt's check, in one write. It returns the answer to the first of them.
+func (a *Attempt) runChecked(b *backend.Conn, texts ...string) (reply, error) {
+	if a.Check != nil {
+		texts = append([]string{a.Check.Query}, texts...)
 	}
-	if err := b.Write(packet.AppendQuery(packet.AppendQuery(nil, b.Caps, a.Check.Query), b.Caps, text)); err != nil {
-		return reply{}, err
+	err := send(b, texts...)
+	if err == nil && a.Check != nil {
+		err = a.Check.Read(b)
 	}
-	if err := a.Check.Read(b); err != nil {
+	if err != nil {
 		return reply{}, err
 	}
 	return readReply(b)

@@ -5,7 +5,7 @@
 //
 //   - session.go and text.go say which statements get a marker.
 //   - attempt.go changes the marker.
-//   - wrap.go runs a write with autocommit as a transaction, and builds the answer that the write alone would have had.
+//   - opening.go runs a write with autocommit as a transaction, and wrap.go builds the answer that the write alone would have had.
 //   - leftovers.go and diagnostics.go supply the ROW_COUNT() and the warnings that those statements overwrite.
 //   - examine.go bars the first attempt after a failure, and reads the marker. decide.go repeats that until it has a verdict.
 //   - older_copy.go notices that a dump has replaced the table meanwhile.

@@ -71,10 +71,19 @@ type reply struct {
 
 // run sends a statement that returns no rows, and reads its answer under the connection's present deadline.
 func run(b *backend.Conn, text string) (reply, error) {
-	if err := b.Write(packet.AppendQuery(nil, b.Caps, text)); err != nil {
+	if err := send(b, text); err != nil {
 		return reply{}, err
 	}
 	return readReply(b)
+}
+
+// send writes statements without waiting for their answers.
+func send(b *backend.Conn, texts ...string) error {
+	out := make([]byte, 0, 256)
+	for _, text := range texts {
+		out = packet.AppendQuery(out, b.Caps, text)
+	}
+	return b.Write(out)
 }
 
 func readReply(b *backend.Conn) (r reply, err error) {

@@ -65,5 +65,5 @@ func (t Text) wrappable(info *sqltext.Analysis) bool {
 	oneWrite := info.Class == sqltext.ClassDML && info.Count == 1
 	seesMarker := info.SeesTrackers || info.Reads&(sqltext.LeftCounts|sqltext.LeftWarnings) != 0
 	return oneWrite && !seesMarker && t.begins("INSERT", "UPDATE", "DELETE", "REPLACE", "WITH") &&
-		!t.has("DELAYED", "@@in_transaction", "@@session.in_transaction")
+		!t.has("DELAYED", "@@in_transaction", "@@session.in_transaction", "@@local.in_transaction", "@@autocommit", "@@session.autocommit", "@@local.autocommit")
 }

@@ -2,8 +2,8 @@ package outcome
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
@@ -14,44 +14,6 @@ import (
 
 // maxHeld bounds the rows of RETURNING that wait for the commit, in bytes. Further rows go to the client at once.
 const maxHeld = 256 << 10
-
-// wrap opens a transaction for one write, and changes the marker in it. The marker comes first, because its update would clear
-// the write's warnings. The write must wait for wrap, because it would commit alone if the transaction had failed to open.
-func (a *Attempt) wrap(b *backend.Conn) error {
-	if b.Tracking.Proxy == 0 { // this also reads the client's own trackers
-		if err := b.SetTrackers(b.UsualTrackers()); err != nil {
-			return err
-		}
-	}
-	if b.Tracking.Client&backend.TrackTransactions != 0 { // the client would see the transaction
-		return &UnmarkedError{ErrUnsuited}
-	}
-	a.known = false
-	if err := b.Write(packet.AppendQuery(packet.AppendQuery(nil, b.Caps, begin), b.Caps, a.update())); err != nil {
-		return err
-	}
-	_, refusal := readReply(b)
-	if refusal != nil && codeOf(refusal) == 0 {
-		return refusal
-	}
-	r, err := readReply(b)
-	if err = a.judge(b, r, err); refusal != nil && err == nil {
-		return &UnmarkedError{refusal} // the update has committed alone
-	}
-	if _, unmarked := errors.AsType[*UnmarkedError](err); unmarked && refusal == nil {
-		if _, err := run(b, rollback); err != nil {
-			return err
-		}
-	}
-	return err
-}
-
-// RollBack ends the transaction of wrap.
-func (a *Attempt) RollBack(b *backend.Conn) error {
-	_, err := run(b, rollback)
-	a.known = err == nil
-	return err
-}
 
 // Answer is the answer to a wrapped write, which waits for the commit.
 type Answer struct {
@@ -71,6 +33,12 @@ func (w *Answer) Packets() []byte { return packet.AppendPacket(w.held, w.endSeq,
 
 // failed reports whether the answer ends in an error.
 func (w *Answer) failed() bool { return w.end[0] == packet.HeadERR }
+
+// Fenced reports whether a read-only server has refused both the marker and the write, so that nothing has run.
+func (a *Attempt) Fenced() bool {
+	w := &a.Answer
+	return codeOf(a.Unmarked) == packet.CodeReadOnly && !w.InDoubt && w.failed() && codeOf(backend.ServerError(w.end)) == packet.CodeReadOnly
+}
 
 // Read reads the answer to the write.
 func (w *Answer) Read(b *backend.Conn, client *link.Link) error {
@@ -98,7 +66,7 @@ func (w *Answer) Read(b *backend.Conn, client *link.Link) error {
 			}
 			definitions = b.Definitions(int(uint16(columns)))
 		case i == definitions && h.Size == eofSize:
-			binary.LittleEndian.PutUint16(h.Data[3:], binary.LittleEndian.Uint16(h.Data[3:])&^packet.StatusInTrans)
+			binary.LittleEndian.PutUint16(h.Data[3:], asAlone(binary.LittleEndian.Uint16(h.Data[3:])))
 		}
 		if err := w.hold(b, h, client); err != nil {
 			return err
@@ -125,7 +93,7 @@ func (w *Answer) hold(b *backend.Conn, h link.Head, client *link.Link) (err erro
 	return err
 }
 
-// Conclude ends the transaction of wrap as the server would have ended the write alone, and makes a.Answer that write's answer.
+// Conclude ends the transaction of Open as the server would have ended the write alone, and makes a.Answer that write's answer.
 // beforeCommit may forbid COMMIT. After an *UnmarkedError the write has not run, and needs to run without a transaction.
 func (a *Attempt) Conclude(st *state.State, b *backend.Conn, info *sqltext.Analysis, beforeCommit func() error) (err error) {
 	w := &a.Answer
@@ -138,8 +106,10 @@ func (a *Attempt) Conclude(st *state.State, b *backend.Conn, info *sqltext.Analy
 		return err
 	}
 	if end.Status&packet.StatusInTrans == 0 {
-		a.stray = true
-		return nil // no known write ends its transaction, but then the answer is final
+		a.mayCommitAlone()
+	} else if a.Killed {
+		w.end = packet.AppendERR(nil, errInterrupted)
+		return a.concludeFailed(b, w)
 	}
 	if w.end[0] == packet.HeadOK {
 		w.left.rowCount = int64(end.Affected)
@@ -149,7 +119,12 @@ func (a *Attempt) Conclude(st *state.State, b *backend.Conn, info *sqltext.Analy
 			return err
 		}
 	}
-	end.Status &^= packet.StatusInTrans
+	if a.opening.noRow {
+		if err := a.judgeUpdate(b, reply{}, nil); err != nil {
+			return err
+		}
+	}
+	end.Status = asAlone(end.Status)
 	end.addChanges(endPacket{})
 	w.end = end.payload()
 	a.planCheck(st, end.InsertID != 0 || info.Leaves&sqltext.LeftInsertID != 0)
@@ -157,8 +132,9 @@ func (a *Attempt) Conclude(st *state.State, b *backend.Conn, info *sqltext.Analy
 		return err
 	}
 	w.InDoubt = true
-	r, err := a.runChecked(b, commit)
-	if failure := Interruption(err); failure != nil {
+	r, err := a.commitWrapped(b)
+	fencedAlone := a.Unmarked != nil && codeOf(err) == packet.CodeReadOnly // no marker could tell more than this error
+	if failure := Interruption(err); failure != nil && !fencedAlone {
 		return failure
 	}
 	if err != nil { // the write alone would have failed at its commit too
@@ -180,6 +156,9 @@ func (a *Attempt) Conclude(st *state.State, b *backend.Conn, info *sqltext.Analy
 
 // concludeFailed rolls back after a write that has failed.
 func (a *Attempt) concludeFailed(b *backend.Conn, w *Answer) (err error) {
+	if a.opening.refused { // as above MAX_QUERIES_PER_HOUR, where a ROLLBACK would fail too
+		return nil
+	}
 	if w.left.diagnostics, err = readDiagnostics(b, 0); err != nil {
 		return fmt.Errorf("%w: %v", ErrDismissed, err)
 	}
@@ -191,10 +170,12 @@ func (a *Attempt) concludeFailed(b *backend.Conn, w *Answer) (err error) {
 	if w.left.diagnostics.failure, err = packet.ParseERR(w.end); err != nil {
 		return err
 	}
-	if !b.MariaDB && w.left.diagnostics.failure.Code == codeMixedEngines { // MySQL checks this before it changes a row
-		return &UnmarkedError{ErrUnsuited}
+	d := w.left.diagnostics
+	if len(d.rows) == 0 && w.InDoubt { // on MySQL, the SET behind COMMIT has cleared its error
+		d.rows = [][][]byte{{[]byte("Error"), []byte(strconv.Itoa(int(d.failure.Code))), []byte(d.failure.Message)}}
+		d.warnings, d.errors = 1, 1
 	}
-	switch d := w.left.diagnostics; {
+	switch {
 	case r.Warnings > 0: // the write alone also warns of changes that cannot be rolled back
 		more, err := readDiagnostics(b, 0)
 		if err != nil {
@@ -203,6 +184,15 @@ func (a *Attempt) concludeFailed(b *backend.Conn, w *Answer) (err error) {
 		d.rows, d.warnings = append(d.rows, more.rows...), d.warnings+more.warnings
 	case b.MariaDB:
 		w.left.diagnostics = nil // the server still has them
+	}
+	if err := restoreAutocommit(b); err != nil {
+		return err
+	}
+	if !b.MariaDB && d.failure.Code == codeMixedEngines { // MySQL checks this before it changes a row
+		if a.Killed {
+			return &UnmarkedError{errInterrupted}
+		}
+		return &UnmarkedError{ErrUnsuited}
 	}
 	return nil
 }
