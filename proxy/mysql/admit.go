@@ -113,6 +113,7 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, err
 	if !known {
 		return nil, errNoPrimary
 	}
+	s.borrower.useUnchecked(x)
 	if s.needsNoPeek(x, primary) {
 		return s.ctl.backend, nil
 	}

@@ -18,7 +18,7 @@ import (
 // mustBeOpen it also gives up when the gate is held. An unsent command must not keep a switch, or
 // its own client, waiting for a dead server.
 func (s *session) connectionWhile(ctx context.Context, primary gate.Primary, mustBeOpen bool) (*backend.Conn, error) {
-	if b := s.ctl.backend; b != nil && s.next == nil && b.Primary.Same(primary) && link.Quiet(b.Net) {
+	if b := s.ctl.backend; b != nil && b != s.borrower.kept && s.next == nil && b.Primary.Same(primary) && link.Quiet(b.Net) {
 		return b, nil
 	}
 	if mustBeOpen {
@@ -45,7 +45,7 @@ func (s *session) connection(ctx context.Context, primary gate.Primary) (*backen
 		s.dropNext()
 	}
 	if b := s.ctl.backend; b != nil && b.Primary.Same(primary) {
-		if link.Quiet(b.Net) {
+		if link.Quiet(b.Net) && s.borrower.answers(ctx, b) {
 			return b, nil
 		}
 		s.loseBackend() // closed by the server while the session was idle
@@ -190,6 +190,7 @@ func (s *session) detachBackend(dispose func(*backend.Conn)) {
 	}
 	s.noteLoss(s.ctl.backend)
 	address := s.ctl.backend.Primary.Address
+	s.borrower.kept = nil
 	dispose(s.ctl.takeBackend())
 	if s.group.Pool.Max == 0 {
 		s.srv.reserveOf(s.group.Name, address).Left()

@@ -25,6 +25,7 @@ type borrower struct {
 	group  *groupPools // nil until the session first borrows
 	recall func()      // wakes the idle session; kept here so that a query does not allocate it
 
+	kept            *backend.Conn // unused since the session saved its state; see pool_keep.go
 	optionSetOn     *backend.Conn // the connection on which the client has run COM_SET_OPTION
 	idReadOn        *backend.Conn // the connection whose CONNECTION_ID() the client has read
 	giveBackFailure state.Pin     // why giveBack has failed; valid until the next answer
@@ -121,6 +122,9 @@ func (br *borrower) tryBorrow(ctx context.Context, p *connPool, r borrowRequest,
 	defer release()
 	b, err := br.srv.openInto(ctx, slot, r.server, *r.user, r.params)
 	if e, _ := errors.AsType[*packet.Error](err); atServerLimit(err) {
+		if p.RecallKept() { // the next try finds them idle
+			p.yielded.Store(new(time.Now()))
+		}
 		p.Drop(func(k any, _ *backend.Conn) bool {
 			counts := e.Code == packet.CodeConCount || k.(poolKey).user == key.user
 			if counts {

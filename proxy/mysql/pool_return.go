@@ -3,6 +3,7 @@ package mysql
 import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/pool"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -13,7 +14,7 @@ import (
 // connection back at three points, each of which calls giveBack:
 //
 //  1. It is idle, and the pool recalls the connection (offer, endOffer). The pool does so when another client needs
-//     one, or after a second without a command. A client that may still ask for warnings or counts gets longer
+//     one, or after a long pause (pool_keep.go). A client that may still ask for warnings or counts gets a grace
 //     (pool_grace.go).
 //  2. It has claimed that grace while other clients wait, and its next statement asks for no such value (yieldsBefore).
 //  3. A switch is about to hold its write, and more than half of the pool is taken (yieldsWhileHeld).
@@ -72,7 +73,11 @@ func (br *borrower) offer(limits PoolLimits) *backend.Slot {
 			br.ctl.wake()
 		}
 	}
-	slot.Rest(br.claimGrace(slot), br.recall)
+	if br.kept == br.ctl.backend {
+		slot.Rest(pool.Kept, br.recall)
+	} else {
+		slot.Rest(br.claimGrace(slot), br.recall)
+	}
 	return slot
 }
 
@@ -83,7 +88,11 @@ func (s *session) endOffer(slot *backend.Slot, silent bool) error {
 		return nil
 	}
 	if silent && slot.Recalled() {
-		if err := s.giveBack(); err != nil || s.ctl.backend == nil {
+		answer := s.giveBack
+		if slot.Unneeded() {
+			answer = s.saveState
+		}
+		if err := answer(); err != nil || s.ctl.backend == nil {
 			return err
 		}
 	}
@@ -101,6 +110,21 @@ func (br *borrower) yieldsWhileHeld() bool {
 // giveBack reads what only the server knows about the session, and returns the connection to its pool. The next command
 // borrows one and replays the state. If some state cannot be replayed, the session keeps the connection.
 func (s *session) giveBack() error {
+	br := &s.borrower
+	if br.kept != s.ctl.backend || s.state.Obstacle().Text != "" {
+		if err := s.saveState(); err != nil || br.kept == nil {
+			return err
+		}
+	}
+	br.wrote = false // saveState has found no lock of a trigger, so that needs no reset
+	s.leaveBackend()
+	return nil
+}
+
+// saveState reads what only the server knows about the session. It sets borrower.kept if the session still has its connection,
+// and could now do without it.
+func (s *session) saveState() error {
+	s.borrower.kept = nil
 	if s.inspector().MayUnpin() {
 		if err := s.unpin(); err != nil || s.ctl.backend == nil || s.state.RanHiddenCode() {
 			return err
@@ -128,8 +152,7 @@ func (s *session) giveBack() error {
 		return err
 	}
 	if br.giveBackFailure = s.state.Obstacle(); br.giveBackFailure.Text == "" && s.ctl.backend != nil {
-		s.leaveBackend()
-		br.counting, br.wrote, br.grace = false, false, grace{}
+		br.kept, br.counting, br.grace = b, false, grace{}
 	}
 	return nil
 }

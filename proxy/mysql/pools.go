@@ -153,16 +153,19 @@ func (srv *Server) sweepPools(needed map[string]bool) {
 	draining := srv.isDraining()
 	for name, p := range srv.pools.all() {
 		group, _ := srv.cfg.Directory.LookupGroup(name.group)
-		keep := 0
+		keep, current := 0, false
 		if group.Pool.Max > 0 {
 			p.SetLimit(group.Pool.Max)
 			if primary, _, _ := group.Gate.Current(); primary.Address == name.address {
-				keep = group.Pool.Init
+				keep, current = group.Pool.Init, true
 			}
 		} else {
 			p.SetLimit(srv.cfg.MaxConnections) // the pool was turned off, so its waiting clients may all connect
 		}
 		p.Drop(func(_ any, b *backend.Conn) bool { return draining || !reusable(group, b) || !link.Quiet(b.Net) })
+		if !current {
+			p.RecallKept()
+		}
 		p.Sweep(keep)
 		open := p.Stats().Open
 		needed[name.address] = needed[name.address] || open > 0

@@ -2,7 +2,8 @@
 // connection of its [Slot].
 //
 // A slot is in use, resting or idle. A resting slot still belongs to its owner, who pays nothing to use it again. The
-// pool recalls a resting slot when another caller needs it, or when it has rested for long. The owner then puts it back.
+// pool recalls a resting slot when another caller needs it, or when it has rested for long. The owner then puts it back,
+// or lets it rest as [Kept] if nobody needs it.
 //
 // # Invariants
 //

@@ -45,6 +45,7 @@ type kind struct {
 	slots   int
 	idle    list.List
 	resting list.List // only Plain ones
+	kept    list.List
 }
 
 // waiter is a caller of Get.
@@ -91,9 +92,12 @@ func (p *Pool[C]) Stats() Stats {
 	p.mu.Lock()
 	defer p.unlock()
 	s := p.stats
-	s.Limit, s.Open, s.Idle, s.Waiting = p.limit, p.open, p.idle.Len(), p.queue.Len()
+	s.Limit, s.Open, s.Idle, s.Waiting = p.limit, p.open, p.spare(), p.queue.Len()
 	return s
 }
+
+// spare counts the slots that nobody needs now. The caller holds mu.
+func (p *Pool[C]) spare() int { return p.idle.Len() + p.resting[Kept].Len() }
 
 // Get returns a slot for a comparable key. The error is ErrQueueFull, ErrTimeout or ctx's cause.
 func (p *Pool[C]) Get(ctx context.Context, key any, timeout time.Duration) (*Slot[C], error) {

@@ -11,6 +11,8 @@ const (
 	Plain Rest = iota
 	// WithGrace: the owner's next statement may read values that only this connection has.
 	WithGrace
+	// Kept: the owner has saved all that it needs, and has the connection only until any other caller needs one.
+	Kept
 	rests
 )
 
@@ -25,10 +27,12 @@ const (
 	leastGrace = 20 * time.Millisecond
 	// idleLife is how long an idle connection stays open.
 	idleLife = 30 * time.Second
+	// maxKept bounds the Kept slots, so that a pool shrinks after a burst. Other proxies need the server's connections too.
+	maxKept = 16
 )
 
-// maxIdleBeforeRecall is how long an idle owner keeps a connection that nobody else needs.
-var maxIdleBeforeRecall = [rests]time.Duration{Plain: time.Second, WithGrace: 5 * time.Second}
+// maxIdleBeforeRecall is how long a slot rests until its owner must save its state. The slot is then Unneeded.
+var maxIdleBeforeRecall = [Kept]time.Duration{Plain: time.Second, WithGrace: 5 * time.Second}
 
 // Rest lets the pool recall the slot. recall must not block. It may run in any goroutine, during this call, and even
 // after Resume.
@@ -40,8 +44,12 @@ func (s *Slot[C]) Rest(how Rest, recall func()) {
 	s.unlist()
 	s.since, s.recall = now, recall
 	s.enlist(0, &p.resting[how])
-	if how == Plain {
+	switch how {
+	case Plain:
 		s.enlist(1, &s.kind.resting)
+	case Kept:
+		s.enlist(1, &s.kind.kept)
+	case WithGrace, rests:
 	}
 	p.dispatch()
 }
@@ -51,6 +59,13 @@ func (s *Slot[C]) Recalled() bool {
 	s.pool.mu.Lock()
 	defer s.pool.unlock()
 	return s.recalled
+}
+
+// Unneeded reports whether the slot was recalled only for the length of its rest, so that it may rest again as Kept.
+func (s *Slot[C]) Unneeded() bool {
+	s.pool.mu.Lock()
+	defer s.pool.unlock()
+	return s.unneeded
 }
 
 // Wanted reports whether the pool is full and a caller waits.
@@ -84,6 +99,10 @@ func (p *Pool[C]) call(s *Slot[C], w *waiter[C]) {
 // recallLike recalls a slot of the waiter's key, if that is better than another connection.
 func (p *Pool[C]) recallLike(w *waiter[C]) bool {
 	k := p.kinds[w.key]
+	if k != nil && k.kept.Len() > 0 {
+		p.call(k.kept.Front().Value.(*Slot[C]), w)
+		return true
+	}
 	if p.open < recallFromOpen || k == nil || k.resting.Len() == 0 {
 		return false
 	}
@@ -99,7 +118,10 @@ func (p *Pool[C]) recallLike(w *waiter[C]) bool {
 // waiter does not wait a Grace for each turn.
 func (p *Pool[C]) recallAny(w *waiter[C]) bool {
 	grace := min(max(Grace*time.Duration(p.limit)/time.Duration(p.queue.Len()), leastGrace), Grace)
-	s := p.rested(Plain, 0)
+	s := p.rested(Kept, 0)
+	if s == nil {
+		s = p.rested(Plain, 0)
+	}
 	if s == nil {
 		s = p.rested(WithGrace, grace)
 	}
@@ -140,10 +162,18 @@ func (p *Pool[C]) Sweep(keep int) {
 	p.mu.Lock()
 	defer p.unlock()
 	p.dispatch()
-	for how := range rests {
+	for how := range Kept {
 		for s := p.rested(how, maxIdleBeforeRecall[how]); s != nil; s = p.rested(how, maxIdleBeforeRecall[how]) {
 			p.call(s, nil)
+			s.unneeded = true
 		}
+	}
+	for kept := &p.resting[Kept]; kept.Len() > keep; {
+		s := kept.Front().Value.(*Slot[C])
+		if kept.Len() <= maxKept && p.now().Sub(s.since) < idleLife && p.open <= p.limit {
+			break
+		}
+		p.call(s, nil)
 	}
 	for e := p.idle.Front(); e != nil && p.open > keep; e = p.idle.Front() {
 		s := e.Value.(*Slot[C])
@@ -152,4 +182,16 @@ func (p *Pool[C]) Sweep(keep int) {
 		}
 		p.evict(s)
 	}
+}
+
+// RecallKept recalls all Kept slots, and reports whether there were any.
+func (p *Pool[C]) RecallKept() bool {
+	p.mu.Lock()
+	defer p.unlock()
+	kept := &p.resting[Kept]
+	found := kept.Len() > 0
+	for kept.Len() > 0 {
+		p.call(kept.Front().Value.(*Slot[C]), nil)
+	}
+	return found
 }

@@ -17,6 +17,7 @@ type Slot[C Conn] struct {
 	places   [2]place  // in the pool's list, and in the kind's
 	recall   func()
 	recalled bool
+	unneeded bool       // see Unneeded
 	wanted   *waiter[C] // for whom it was recalled
 }
 
@@ -55,12 +56,12 @@ func (s *Slot[C]) Free() {
 	}
 }
 
-// Crowded reports whether more than half of the pool's limit is in use or resting.
+// Crowded reports whether more than half of the pool's limit is in use or resting, and not just Kept.
 func (s *Slot[C]) Crowded() bool {
 	p := s.pool
 	p.mu.Lock()
 	defer p.unlock()
-	return 2*(p.open-p.idle.Len()) > p.limit
+	return 2*(p.open-p.spare()) > p.limit
 }
 
 func (s *Slot[C]) enter(key any) {
@@ -95,5 +96,5 @@ func (s *Slot[C]) unlist() {
 	if s.wanted != nil {
 		s.wanted.awaits = false
 	}
-	s.recall, s.recalled, s.wanted = nil, false, nil
+	s.recall, s.recalled, s.unneeded, s.wanted = nil, false, false, nil
 }
