@@ -27,6 +27,7 @@ type splitting struct {
 	began   lease.Instant // the user's first command; an older connection may have privileges that were revoked
 	wrote   bool          // the session may have written since its last read on a replica
 	since   lease.Instant // the session's own writes ended before this moment
+	reads   int           // that have tried a replica, up to firstReads
 	knowsID bool          // the client has read CONNECTION_ID(), and may KILL by that id
 
 	settings *replicaSettings // as last computed

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/route"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -105,7 +106,7 @@ func (s *session) endLostRead(x *exchange, hold *route.Hold) error {
 // runOnReplica runs a read, and leaves the end of its answer in hold.
 func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hold *route.Hold, read sqltext.Read, by route.Reader, need route.Need) route.Reason {
 	router := s.splitting.router
-	choice, why := router.Choose((*route.List)(s.group.Reads), need)
+	choice, why := s.chooseReplica(ctx, need, by, read.Tables)
 	if why != route.None {
 		return why
 	}
@@ -156,10 +157,24 @@ func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hol
 	return route.None
 }
 
+// firstReads is how many reads of a session reckon with a login. By then it has probably met each replica.
+const firstReads = 16
+
+func (s *session) chooseReplica(ctx context.Context, need route.Need, by route.Reader, tables []string) (route.Choice, route.Reason) {
+	sp, list := &s.splitting, (*route.List)(s.group.Reads)
+	if sp.reads == firstReads {
+		return sp.router.Choose(list, need)
+	}
+	sp.reads++
+	return sp.router.ChooseAndConnect(ctx, list, route.FirstRead{Need: need, By: by, Tables: tables, Order: s.replicaOrder})
+}
+
 // replicaOrder describes the connection that a session needs to a replica.
 func (s *session) replicaOrder(ctx context.Context, choice route.Choice) route.Order {
 	order := route.Order{Address: choice.Address(), Key: s.replicaSettings().key, Since: s.splitting.began, Limit: replicaLimit,
-		Open: func() (*backend.Conn, route.Reason) { return s.openReplica(ctx, choice) }}
+		Open: func(first *route.FirstQuestions) (*backend.Conn, route.Reason) {
+			return s.openReplica(ctx, choice, first)
+		}}
 	if s.group.Pool.Max > 0 { // clients share connections
 		order.Since, order.Limit = order.Since.Add(-route.SharedLogin), s.group.Pool.Max
 	}
@@ -198,19 +213,38 @@ func (ctl *control) endReading(r *reading, conns *route.ConnPool) (killed bool) 
 }
 
 // openReplica logs in to a replica, and gives the connection the session's settings.
-func (s *session) openReplica(ctx context.Context, choice route.Choice) (*backend.Conn, route.Reason) {
+func (s *session) openReplica(ctx context.Context, choice route.Choice, first *route.FirstQuestions) (*backend.Conn, route.Reason) {
 	server := gate.Primary{Address: choice.Address()}
 	release, err := s.srv.dialSlot(ctx, server.Address, s.srv.cfg.Dialer.Timeout)
 	if err != nil {
 		return nil, route.Busy
 	}
 	defer release()
-	b, err := s.srv.openAs(ctx, server, s.user, reserve.New, s.replicaLogin)
+	setUp := state.NewReplicaSetUp(&s.state, s.replicaSettings().Settings)
+	b, err := s.srv.openAs(ctx, server, s.user, reserve.New, func(user User) backend.Login {
+		p := s.replicaLogin(user)
+		p.SetUp = func(batch *backend.Batch) {
+			if setUp.Begin(batch) {
+				first.Ask(batch)
+			}
+		}
+		return p
+	})
 	if err == nil {
-		if err = during(ctx, b, func() error { return s.state.Restorer(b).SetUpReplica(s.replicaSettings().Settings) }); err == nil {
+		err = during(ctx, b, func() error {
+			presumed, err := setUp.Finish(b)
+			if !presumed {
+				first.Forget()
+			}
+			return err
+		})
+		if err == nil {
 			return b, route.None
 		}
 		b.Leave()
+	}
+	if ctx.Err() != nil { // that says nothing about the replica
+		return nil, route.Lost
 	}
 	if _, refused := errors.AsType[*packet.Error](err); !refused && !errors.Is(err, backend.ErrUnsupported) {
 		choice.Lose(err)

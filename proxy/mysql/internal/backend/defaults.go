@@ -24,9 +24,6 @@ func (b *Conn) ReadDefaults(query string, timeout time.Duration) (string, error)
 	return value, nil
 }
 
-// HasDefaults reports whether the next ReadDefaults needs no round trip.
-func (b *Conn) HasDefaults() bool { return b.reuse.defaults != "" }
-
 // AskDefaults fetches the answer for the next ReadDefaults, which asks again after a refusal.
 func (t *Batch) AskDefaults(query string) {
 	r := &t.Conn.reuse

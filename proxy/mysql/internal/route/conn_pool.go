@@ -50,10 +50,14 @@ type Conn struct {
 	lastID    uint32
 }
 
+func isolationQuery(mariaDB bool) string {
+	return "SELECT CAST(@@session." + IsolationVariable(mariaDB) + " AS BINARY) LIMIT 1"
+}
+
 // ReadsUncommitted reports whether the session's settings or init_connect have given the connection that level.
 func (c *Conn) ReadsUncommitted() (bool, error) {
 	if c.isolation == "" {
-		row, err := c.QueryRow("SELECT CAST(@@session."+IsolationVariable(c.MariaDB)+" AS BINARY) LIMIT 1", 1, questionTimeout)
+		row, err := c.QueryRow(isolationQuery(c.MariaDB), 1, questionTimeout)
 		if err != nil {
 			return false, err
 		}
@@ -105,7 +109,9 @@ type Order struct {
 	Since   lease.Instant // the connection must have logged in after this moment
 	Limit   int           // of connections to the server
 	// Open logs in and sets the connection up.
-	Open func() (*backend.Conn, Reason)
+	Open func(*FirstQuestions) (*backend.Conn, Reason)
+
+	more func(*backend.Batch) // adds to the FirstQuestions; may be nil
 }
 
 // Take returns an unused connection, or opens one. It never waits for another read. The caller must call Put or Drop.
@@ -127,6 +133,17 @@ func (p *ConnPool) Take(o Order) (*Conn, Reason) {
 	}
 }
 
+// hasSpare reports whether Take would now find a connection.
+func (p *ConnPool) hasSpare(o Order) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r, since := p.servers[o.Address], o.oldest()
+	return r != nil && slices.ContainsFunc(r.spare, func(c *Conn) bool { return c.Opened >= since && c.key == o.Key })
+}
+
+// oldest returns the earliest login that serves.
+func (o Order) oldest() lease.Instant { return max(o.Since, lease.Now().Add(-maxAge)) }
+
 // take returns a spare connection, or else books a place for a new one. That place may be taken from replaced.
 func (p *ConnPool) take(o Order) (c, replaced *Conn, _ Reason) {
 	p.mu.Lock()
@@ -139,7 +156,7 @@ func (p *ConnPool) take(o Order) (c, replaced *Conn, _ Reason) {
 		r = &serverConns{refused: map[Key]lease.Instant{}}
 		p.servers[o.Address] = r
 	}
-	since, victim := max(o.Since, lease.Now().Add(-maxAge)), -1
+	since, victim := o.oldest(), -1
 	for i, c := range slices.Backward(r.spare) {
 		if c.key != o.Key {
 			continue
@@ -171,9 +188,10 @@ func (p *ConnPool) take(o Order) (c, replaced *Conn, _ Reason) {
 
 // open fills a booked place.
 func (p *ConnPool) open(o Order) (*Conn, Reason) {
-	b, why := o.Open()
+	first := FirstQuestions{more: o.more}
+	b, why := o.Open(&first)
 	if why == None {
-		return &Conn{Conn: b, key: o.Key}, None
+		return &Conn{Conn: b, key: o.Key, isolation: first.isolation}, None
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -162,14 +162,9 @@ func (r *Router) Choose(list *List, need Need) (Choice, Reason) {
 	if len(found) == 0 {
 		return Choice{}, missing
 	}
-	want, why := g.target(need)
-	switch {
-	case why != None:
+	want, why := g.wanted(list, need)
+	if why != None {
 		return Choice{}, why
-	case want.serverID != list.PrimaryID: // R24
-		return Choice{}, Doubt
-	case want.defaults == ReadUncommitted && !need.OwnIsolation:
-		return Choice{}, Isolation
 	}
 	found = slices.DeleteFunc(found, func(c candidate) bool { return c.lags && c.known(want.position, 0) != None })
 	if len(found) == 0 {
@@ -177,6 +172,20 @@ func (r *Router) Choose(list *List, need Need) (Choice, Reason) {
 	}
 	p := draw(nearest(found))
 	return Choice{p, want.position}, p.reach(want.position, 0)
+}
+
+// wanted is target, unless the primary's answer rules replicas out.
+func (g *generation) wanted(list *List, need Need) (*sample, Reason) {
+	want, why := g.target(need)
+	switch {
+	case why != None:
+		return nil, why
+	case want.serverID != list.PrimaryID: // R24
+		return nil, Doubt
+	case want.defaults == ReadUncommitted && !need.OwnIsolation:
+		return nil, Isolation
+	}
+	return want, None
 }
 
 func draw(found []candidate) *replica {

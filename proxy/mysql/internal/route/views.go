@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -20,6 +21,8 @@ const (
 	maxLookUp = 64 // names that one read may ask its replica about
 
 	codeNoSuchTable = 1146
+
+	engineQuery = "SELECT CAST(ENGINE AS BINARY) FROM information_schema.TABLES"
 )
 
 // Views remembers which names of tables are safe to read on a replica. A view can hide GET_LOCK, a stored function or
@@ -158,6 +161,27 @@ func (v *Views) one(c *Conn, by Reader, table string, depth int, budget *int) (f
 	return f, nil
 }
 
+// lookAhead asks for the engines of the unknown tables. keep remembers those of InnoDB, and leaves the others to lookUp.
+func (v *Views) lookAhead(batch *backend.Batch, by Reader, tables []string) (keep func()) {
+	at, found := lease.Now(), map[string]uint64{}
+	for _, table := range tables[:min(len(tables), maxLookUp)] {
+		_, known, changes := v.find(by, table)
+		if where, ok := tableCondition(table); ok && !known {
+			batch.Query(engineQuery+" WHERE "+where+" LIMIT 2", 1, func(rows [][][]byte, refusal error) error {
+				if refusal == nil && len(rows) == 1 && string(rows[0][0]) == "InnoDB" {
+					found[table] = changes
+				}
+				return nil
+			})
+		}
+	}
+	return func() {
+		for table, changes := range found {
+			v.remember(name{by.User, by.Database, table}, finding{plain: true, at: at, base: table}, changes)
+		}
+	}
+}
+
 // lookUp asks for a table's engine, or for a view's definition. These columns of information_schema open no table.
 // SHOW CREATE VIEW does, and a restarted replica logs an errant transaction when it first opens a MEMORY table.
 func (v *Views) lookUp(c *Conn, by Reader, table string, depth int, budget *int) (finding, error) {
@@ -166,7 +190,7 @@ func (v *Views) lookUp(c *Conn, by Reader, table string, depth int, budget *int)
 		return finding{}, nil
 	}
 	where = " WHERE " + where + " LIMIT 2"
-	rows, err := c.Query("SELECT CAST(ENGINE AS BINARY) FROM information_schema.TABLES"+where, 1, questionTimeout)
+	rows, err := c.Query(engineQuery+where, 1, questionTimeout)
 	switch {
 	case err != nil || len(rows) > 1:
 		return finding{}, connectionError(err)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/defaults"
@@ -83,35 +84,84 @@ func bindsReads(key, text string) bool {
 	return false
 }
 
-// SetUpReplica gives a new connection to a replica the session's settings. It also makes the connection read-only, so that no
+// ReplicaSetUp gives a new connection to a replica the session's settings. It also makes the connection read-only, so that no
 // hidden write succeeds: neither after a promotion, nor for an account that bypasses read_only.
-func (rs Restorer) SetUpReplica(set Settings) error {
-	b := rs.conn
-	if err := b.ReadWithin(rs.state.cfg.SetupTimeout); err != nil {
-		return err
-	}
-	if err := rs.readFlags(); err != nil {
-		return err
-	}
-	if err := rs.setDefaults(defaults.Replica, nil); err != nil {
-		return err
-	}
-	if err := rs.setFlags(backend.ModeFlags, rs.state.start.flags); err != nil {
-		return err
-	}
-	texts := slices.Concat(set.texts, []string{setAutocommit(true), "SET SESSION TRANSACTION READ ONLY"})
+type ReplicaSetUp struct {
+	state *State
+	set   Settings
+
+	sent    bool   // with the login's batch
+	refused bool   // one of those statements
+	atLogin uint16 // the flags before them
+}
+
+// NewReplicaSetUp returns the set-up of one connection.
+func NewReplicaSetUp(s *State, set Settings) *ReplicaSetUp { return &ReplicaSetUp{state: s, set: set} }
+
+func (u *ReplicaSetUp) statements(b *backend.Conn) []string {
+	texts := slices.Concat(u.set.texts, []string{setAutocommit(true), "SET SESSION TRANSACTION READ ONLY"})
 	// The primary runs a read again that has waited in vain, because the table may be locked only here.
 	texts = append(texts, "SET SESSION lock_wait_timeout=1")
 	if b.MariaDB { // the cache can keep an old result after the position has passed a commit
 		texts = append(texts, "SET SESSION query_cache_type=OFF")
 	}
-	if _, err := b.RunAll(texts); err != nil {
-		return err
+	return texts
+}
+
+// dependsOnScope reports whether sql_mode or the character set may decide where a text's strings end, or what they hold.
+func dependsOnScope(text string) bool {
+	return strings.ContainsFunc(text, func(r rune) bool { return r == '\\' || r == '"' || r >= utf8.RuneSelf })
+}
+
+// Begin adds the settings to the login's batch, presuming that the replica has the defaults of the session's login. It reports
+// false if they must wait for that answer.
+func (u *ReplicaSetUp) Begin(batch *backend.Batch) bool {
+	s := u.state
+	if s.wasReset || s.login.values.Known() && !s.Defaults.Ask(batch) || slices.ContainsFunc(u.set.texts, dependsOnScope) {
+		return false
+	}
+	u.sent = true
+	batch.Status(&u.atLogin)
+	for _, text := range u.statements(batch.Conn) {
+		batch.Exec(text, func(refusal error) error {
+			u.refused = u.refused || refusal != nil // Finish tries again, and reports it
+			return nil
+		})
+	}
+	return true
+}
+
+// Finish follows the login's batch. presumed reports that it had nothing to correct, so that later answers of that batch hold.
+func (u *ReplicaSetUp) Finish(b *backend.Conn) (presumed bool, _ error) {
+	s, rs := u.state, u.state.Restorer(b)
+	if err := b.ReadWithin(s.cfg.SetupTimeout); err != nil {
+		return false, err
+	}
+	written := b.Written
+	if err := rs.readFlags(); err != nil {
+		return false, err
+	}
+	if err := rs.setDefaults(defaults.Replica, nil); err != nil {
+		return false, err
+	}
+	sameDefaults := b.Written == written
+	presumed = u.sent && !u.refused && sameDefaults && (u.atLogin^s.start.flags)&backend.ModeFlags == 0
+	if !presumed { // the settings are assignments of literals, so they can run again
+		mask := backend.ModeFlags
+		if _, own := s.records["sql_mode"]; own && u.sent { // that mode is in force, and may imply a flag
+			mask = 0
+		}
+		if err := rs.setFlags(mask, s.start.flags); err != nil {
+			return false, err
+		}
+		if _, err := b.RunAll(u.statements(b)); err != nil {
+			return false, err
+		}
 	}
 	if (b.Status^rs.state.status)&backend.ModeFlags != 0 {
-		return fmt.Errorf("%w: the replica reads quotes otherwise than the primary", backend.ErrUnsupported)
+		return false, fmt.Errorf("%w: the replica reads quotes otherwise than the primary", backend.ErrUnsupported)
 	}
-	return nil
+	return presumed, nil
 }
 
 // Checkpoint holds what the answer to a plain read can change in a State.
