@@ -25,9 +25,10 @@ var replayPoints = []point{{"write_only_16", "oltp_write_only", 16, false}, {"in
 type replayCost struct {
 	Name    string     `json:"name"`
 	Server  string     `json:"server_version"`
-	Commits [2]float64 `json:"commits"` // a second
-	CPUs    [2]float64 `json:"cpu_us"`  // the proxy's processor time for each query
-	Ratio   float64    `json:"ratio"`   // of commits a second, with the key to without
+	Commits [2]float64 `json:"commits"`               // a second
+	CPUs    [2]float64 `json:"cpu_us"`                // the proxy's processor time for each query
+	Ratio   float64    `json:"ratio"`                 // of commits a second, with the key to without
+	Other   float64    `json:"ratio_other,omitempty"` // of commits a second with the key, this build to that of -with
 }
 
 // replay measures on a fleet of its own. The primary syncs each commit and waits for a replica, because only such a group has markers.
@@ -54,21 +55,32 @@ func (p *plan) replay(ctx context.Context) (list []replayCost, err error) {
 	if _, err := s.sysbench(ctx, through, point{script: "oltp_read_write", threads: 1}, 0, "prepare"); err != nil {
 		return nil, err
 	}
+	ways := []way{through, through} // only the first is without the key
+	if p.with != "" {
+		proxy, err := f.StartProxy(ctx, fleet.ProxyConfig{Name: other, Cluster: stage.Cluster, Process: fleet.Process{Path: p.with}})
+		if err != nil {
+			return nil, err
+		}
+		ways = append(ways, way{name: other, addr: proxy.MySQL(), pid: proxy.PID()})
+	}
 	for _, pt := range replayPoints {
-		rounds := make([][2]seen, p.rounds)
+		rounds := make([][3]seen, p.rounds)
 		for n := range rounds {
-			for i := range 2 {
-				on := (n + i) % 2
-				if rounds[n][on], err = s.replayLoad(ctx, through, pt, on == 1, p.duration); err != nil {
-					return nil, fmt.Errorf("round %d, %s, replay %v: %w", n+1, pt.name, on == 1, err)
+			for i := range ways {
+				on := (n + i) % len(ways)
+				if rounds[n][on], err = s.replayLoad(ctx, ways[on], pt, on > 0, p.duration); err != nil {
+					return nil, fmt.Errorf("round %d, %s, replay %v: %w", n+1, pt.name, on > 0, err)
 				}
 			}
 			fmt.Fprintf(os.Stderr, "round %d, %s: %.0f commits without replay, %.0f with it\n", n+1, pt.name, rounds[n][0].commits, rounds[n][1].commits)
 		}
-		c := replayCost{Name: pt.name, Server: version, Ratio: gauge.Median(rounds, func(r [2]seen) float64 { return r[1].commits / r[0].commits })}
+		c := replayCost{Name: pt.name, Server: version, Ratio: gauge.Median(rounds, func(r [3]seen) float64 { return r[1].commits / r[0].commits })}
 		for on := range 2 {
-			c.Commits[on] = gauge.Median(rounds, func(r [2]seen) float64 { return r[on].commits / p.duration.Seconds() })
-			c.CPUs[on] = gauge.Median(rounds, func(r [2]seen) float64 { return r[on].cpu })
+			c.Commits[on] = gauge.Median(rounds, func(r [3]seen) float64 { return r[on].commits / p.duration.Seconds() })
+			c.CPUs[on] = gauge.Median(rounds, func(r [3]seen) float64 { return r[on].cpu })
+		}
+		if p.with != "" {
+			c.Other = gauge.Median(rounds, func(r [3]seen) float64 { return r[1].commits / r[2].commits })
 		}
 		list = append(list, c)
 	}
@@ -122,4 +134,7 @@ func (s *scene) checkMarkers(ctx context.Context, on bool, write func() (commits
 func (c replayCost) print(w io.Writer) {
 	fmt.Fprintf(w, "%s on %s, replay on: %.0f commits a second instead of %.0f, which is %.2f; the proxy spends %.1f µs on a query instead of %.1f; each commit changed a marker\n",
 		c.Name, c.Server, c.Commits[1], c.Commits[0], c.Ratio, c.CPUs[1], c.CPUs[0])
+	if c.Other != 0 {
+		fmt.Fprintf(w, "%s, replay on: %.2f of the other build's commits a second\n", c.Name, c.Other)
+	}
 }
