@@ -148,12 +148,12 @@ life() {
 	for file in "${kept[@]}"; do echo kept >"$root/$file"; done
 
 	"${install[@]}" "$2"
-	called upgrade 'daemon-reload;start --no-block --job-mode=ignore-dependencies zero-stop-order.target;try-restart zeroconsole;is-active zeroproxy;reload zeroproxy'
+	called upgrade 'daemon-reload;start --no-block --job-mode=ignore-dependencies zero-stop-order.target;try-restart zeroconsole;is-active zeroproxy;start zeroaddress.socket;reload zeroproxy'
 	"${verify[@]}" zero >"$WORK/changed"
 	equal "changed files" "$(cat "$WORK/changed")" ''
 
 	"${remove[@]}" zero
-	called removal 'disable --now zeroctl-renew.timer zeroconsole zeroproxy zeroagent zerokeeper zero-stop-order.target;daemon-reload'
+	called removal 'disable --now zeroctl-renew.timer zeroconsole zeroproxy zeroaddress.socket zeroagent zerokeeper zero-stop-order.target;daemon-reload'
 	equal "left in /usr" "$(find "$WORK/$1/upper/usr" -name '*zero*')" ''
 	for file in "${kept[@]}"; do equal "/$file" "$(cat "$root/$file")" kept; done
 	chroot "$root" id zero >/dev/null

@@ -44,6 +44,7 @@ var ownSockets = map[string]string{
 	"cli/ctl/internal/tunnels/connect.go": "the local port for an operator's program",
 	"cli/daemon/http.go":                  "health and metrics",
 	"cli/daemon/notify.go":                "systemd",
+	"cli/internal/floating":               "the service address: its MySQL clients, VRRP, and the socket of zeroaddress",
 	"cli/internal/reload/control.go":      "the socket for reloads, in the data directory",
 	"cli/internal/setup/console.go":       "checks of the console's port",
 	"cli/internal/supervise/control.go":   "the socket that starts and stops the server, in the volume",

@@ -24,6 +24,7 @@ rpm:
     post: [/bin/sh, shadow-utils]
 suggests:
   - mariadb-backup
+  - keepalived
 scripts:
   postinstall: cli/deploy/scripts/postinst
   preremove: cli/deploy/scripts/prerm
@@ -34,6 +35,7 @@ contents:
   - {src: "${PACKAGE_PROGRAMS}/*", expand: true, dst: /usr/bin/, file_info: {mode: 0755}}
   - {src: cli/deploy/systemd/*.service, dst: /usr/lib/systemd/system/, file_info: &text {mode: 0644}}
   - {src: cli/deploy/systemd/*.target, dst: /usr/lib/systemd/system/, file_info: *text}
+  - {src: cli/deploy/systemd/*.socket, dst: /usr/lib/systemd/system/, file_info: *text}
   - {src: cli/deploy/systemd/*.timer, dst: /usr/lib/systemd/system/, file_info: *text}
   - {src: cli/deploy/systemd/no-socket-activation.conf, dst: /usr/lib/systemd/system/mariadb.socket.d/zero.conf, file_info: *text}
   - {src: cli/deploy/systemd/no-socket-activation.conf, dst: /usr/lib/systemd/system/mariadb-extra.socket.d/zero.conf, file_info: *text}

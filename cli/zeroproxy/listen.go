@@ -20,10 +20,12 @@ func (o *options) listen(ctx context.Context) (listeners []net.Listener, err err
 		}
 	}()
 	tcp := net.ListenConfig{KeepAlive: -1} // mysql.Server sets its own keep-alive on each connection
+	tcp.SetMultipathTCP(false)             // it cannot delay new clients while the service address moves
 	ln, err := o.process.Listen("mysql "+o.mysql, func() (net.Listener, error) { return tcp.Listen(ctx, "tcp", o.mysql) })
 	if err != nil {
 		return nil, fmt.Errorf("listen for MySQL clients: %w", err)
 	}
+	ln = o.address.Watch(ln)
 	if o.restrict != nil {
 		ln = o.restrict(o.mysql, ln)
 	}

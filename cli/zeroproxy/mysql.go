@@ -73,11 +73,13 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 	})
 	running.Go(func() { p.Run(linked, client) })
 	ports := &clientPorts{log: env.Log, proxy: p, server: server, revoked: o.network.Revoked, listen: o.listen, listeners: listeners}
+	o.process.Add(o.addressPart(linked, ports))
 	o.process.Add(ports.part(linked, o.process.Succeeds()))
 	env.Log.Info("serving", "name", o.name, "cluster", o.cluster, "mysql", listeners[0].Addr(), "http", env.HTTPAddr, "max-clients", clients)
 	err = o.serve(ctx, env)
 
 	env.Log.Info("stopping: running transactions may end", "at-most", o.drain)
+	o.address.Leave()
 	ports.shut()
 	if err == nil && client.Connected() {
 		link.AnnounceStop(linked, client.Call, env.Log)

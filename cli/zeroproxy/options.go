@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/floating"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cli/internal/reload"
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -49,6 +50,9 @@ type options struct {
 	digests     bool
 	slowLog     string
 	slowLogSize settings.Size
+
+	behind  string
+	address floating.Client
 }
 
 func (o *options) app() daemon.App {
@@ -75,6 +79,7 @@ func (o *options) app() daemon.App {
 			{Name: "mysql-socket", Value: &o.socket, Arg: "path", Usage: "additional unix socket for MySQL clients on this host"},
 			{Name: "proxy-protocol", Value: &o.balancers, Arg: "network,…", Usage: "networks of load balancers that send the client's address (PROXY protocol 1 or 2)"},
 			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "address that clients connect to, as shown to operators (default: --mysql)"},
+			{Name: "behind", Value: &o.behind, Arg: "host:port", Usage: "address of a load balancer or Service in front of the proxies, which zeroctl user add prints"},
 			{Name: "tls", Value: &o.tls, Usage: "offer TLS to MySQL clients"},
 			{Name: "tls-cert", Value: &o.tlsCert, Arg: "file", Usage: "PEM certificate chain for MySQL clients, reloaded on change (default: self-signed, kept in --data)"},
 			{Name: "tls-key", Value: &o.tlsKey, Arg: "file", Usage: "key of --tls-cert, PEM (default: in the same file)"},
@@ -92,7 +97,7 @@ func (o *options) app() daemon.App {
 		Validate:   func() error { return o.process.Report(o.validate()) },
 		Run:        func(ctx context.Context, env *daemon.Env) error { return o.process.Report(o.run(ctx, env)) },
 		ListenHTTP: o.listenHTTP,
-		Commands:   []*cobra.Command{o.reloadCommand(), o.resetCommand(), link.TrustCommand(&o.data)},
+		Commands:   []*cobra.Command{o.reloadCommand(), o.resetCommand(), addressCommand(), link.TrustCommand(&o.data)},
 	}
 }
 
@@ -102,6 +107,9 @@ func (o *options) validate() (err error) {
 	}
 	if o.name, err = o.network.Name(o.name, o.data); err != nil {
 		return err
+	}
+	if _, _, err := net.SplitHostPort(o.behind); err != nil && o.behind != "" {
+		return fmt.Errorf("--behind: %q: want host:port", o.behind)
 	}
 	if o.advertise == "" {
 		o.advertise = o.mysql

@@ -44,13 +44,19 @@ type closing struct {
 	served Networks
 }
 
+// serves lets the listener add an address of its own.
+func (l closing) serves(ip netip.Addr) bool {
+	own, ok := l.Listener.(interface{ Serves(netip.Addr) bool })
+	return l.served.Contain(ip) || ok && own.Serves(ip)
+}
+
 func (l closing) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		if local, ok := conn.LocalAddr().(*net.TCPAddr); ok && l.served.Contain(local.AddrPort().Addr()) {
+		if local, ok := conn.LocalAddr().(*net.TCPAddr); ok && l.serves(local.AddrPort().Addr()) {
 			return conn, nil
 		}
 		_ = conn.Close() // nothing was read or written

@@ -191,6 +191,13 @@ func (p *Process) ListenAs(name string, open func() (net.Listener, error), adopt
 	return ln, nil
 }
 
+// Forget keeps a port from successors. Call it before closing the port for good.
+func (p *Process) Forget(name string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.ports, name)
+}
+
 // ownPaths decides whether closing a unix socket removes its file. Only the process that has the ports may do that.
 func (p *Process) ownPaths(own bool) {
 	p.mu.Lock()

@@ -145,6 +145,9 @@ func (h *host) surveyJoin(ctx context.Context, address string, token *trust.Join
 	if err != nil {
 		return err
 	}
+	if err := h.surveyServiceAddress(offer.Groups); err != nil {
+		return err
+	}
 	if err := h.surveyHost(ctx); err != nil || !h.has(api.RoleAgent) {
 		return err
 	}

@@ -141,7 +141,10 @@ func (h *host) leaveSteps() (steps []step) {
 	add(d.Fleet && h.Server != nil && !d.Group, "remove server", "Remove the server from host group "+h.Group+", and wait until it acknowledges no write.",
 		func(ctx context.Context) error { return h.removeServer(ctx, reason) })
 	add(h.has(api.RoleProxy), "stop proxy", "Stop the proxy. Its clients must reconnect to another.", func(ctx context.Context) error {
-		if err := stop(ctx, api.RoleProxy); err != nil || !d.Fleet {
+		if err := stop(ctx, api.RoleProxy); err != nil {
+			return err
+		}
+		if err := systemctl(ctx, "stop", "zeroaddress.socket", "zeroaddress.service"); err != nil || !d.Fleet {
 			return err
 		}
 		return h.fleet.dropProxy(ctx, h.Name, reason)

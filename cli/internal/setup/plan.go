@@ -143,7 +143,7 @@ func (h *host) knownKeepers() []string {
 
 // carryOut proposes the steps that the record lacks, and records each one that ends.
 func (h *host) carryOut(ctx context.Context, question string, steps []step) error {
-	steps = slices.DeleteFunc(steps, func(s step) bool { return h.did(s.name) && s.name != stepWriteAlone })
+	steps = slices.DeleteFunc(steps, func(s step) bool { return h.did(s.name) && s.name != stepWriteAlone && s.name != stepServiceAddress })
 	if agreed, err := h.propose(ctx, &h.result, h.title(), question, steps); !agreed {
 		return err
 	}

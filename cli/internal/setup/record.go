@@ -57,6 +57,7 @@ type Options struct {
 	Restored       bool           `json:"restored,omitempty"` // the server has a frozen group's restored data
 	WriteAlone     *bool          `json:"-"`                  // nil: the group keeps its value
 	Console        *int           `json:"-"`                  // its port; 0: none; nil: it stays as it is
+	ServiceAddress string         `json:"-"`                  // an IP address, or none; empty: it stays as it is
 
 	// Only for the first host.
 	Hosts    int    `json:"hosts,omitempty"`    // that the printed line admits
@@ -150,7 +151,7 @@ func (r *record) resume(o Options) error {
 		}
 	}
 	r.takeLogin(o)
-	r.WriteAlone, r.Console = o.WriteAlone, o.Console
+	r.WriteAlone, r.Console, r.ServiceAddress = o.WriteAlone, o.Console, o.ServiceAddress
 	r.Relay = r.Relay || o.Relay
 	if o.Snapshot != "" && r.Snapshot == "" {
 		return refuse("--snapshot needs a host that is in no fleet: run `zeroctl leave` first")

@@ -102,11 +102,15 @@ func (h *host) install(ctx context.Context, token *trust.Join) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	service, err := h.serviceAddressSteps(ctx)
+	if err != nil {
+		return Result{}, err
+	}
 	console, err := h.consoleSteps()
 	if err != nil {
 		return Result{}, err
 	}
-	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), h.moveSteps(), encrypt, relay, alone, console)); err != nil || h.DryRun {
+	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), h.moveSteps(), encrypt, relay, alone, service, console)); err != nil || h.DryRun {
 		return h.result, err
 	}
 	err = h.conclude(ctx)

@@ -58,7 +58,7 @@ func (o *Options) normalise() error {
 	if o.AdminPassword != "" && !strings.HasPrefix(o.AdminPassword, "${file:/") {
 		return refuse("--dba-password-ref: want ${file:/path}, which the agent reads too")
 	}
-	return cmp.Or(checkName("--name", o.Name), checkName("--group", o.Group), checkName("--zone", o.Zone))
+	return cmp.Or(checkName("--name", o.Name), checkName("--group", o.Group), checkName("--zone", o.Zone), o.spellServiceAddress())
 }
 
 // begin checks the options and the system. It returns the stored record, or a new one.

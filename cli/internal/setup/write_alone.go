@@ -9,7 +9,7 @@ import (
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
-// stepWriteAlone is the only step that can be due again after it was done.
+// stepWriteAlone can be due again after it was done.
 const stepWriteAlone = "write-alone"
 
 const aloneRisk = "What a primary writes alone has one copy. If it fails too, writes wait for its return, and if its disk is lost, so are those writes."

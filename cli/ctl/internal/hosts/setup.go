@@ -54,6 +54,9 @@ hosts have joined and the applications use the proxies, --arm turns automatic fa
 		if arm && c.options.Console != nil {
 			return setup.Result{}, exit.Usagef("give --arm and --console in two calls")
 		}
+		if arm && c.options.ServiceAddress != "" {
+			return setup.Result{}, exit.Usagef("give --arm and --service-address in two calls")
+		}
 		if arm {
 			return s.Arm(ctx, c.options)
 		}
@@ -63,6 +66,7 @@ hosts have joined and the applications use the proxies, --arm turns automatic fa
 	f := cmd.Flags()
 	f.BoolVar(&arm, "arm", false, "end an adoption: the applications use the proxies, so start the primary's agent and automatic failover")
 	writeAloneFlag(cmd, &c.options.WriteAlone)
+	f.StringVar(&c.options.ServiceAddress, "service-address", "", "a free `IP` address for the applications, which one ready proxy holds; also later, on any host; none removes it")
 	f.IntVar(&c.options.Hosts, "hosts", 2, "how many hosts the printed line admits")
 	f.StringVar(&c.options.Snapshot, "snapshot", "", "rebuild a lost site from this `file` of its keepers; the server must have the restored data")
 	f.StringVar(&c.options.CAFile, "ca-file", "", "with --snapshot: the saved `file` zerokeeper.join")

@@ -63,6 +63,9 @@ func statusTables(t *text.Writer, s *statusAnswer, all bool) {
 	if len(s.Proxies) > 0 {
 		t.Title("PROXIES")
 		proxies.Table(t, s.Proxies)
+		for _, line := range view.ServiceAddresses(s.Groups, s.Proxies) {
+			t.Line("%s", line)
+		}
 	}
 	if len(s.Nodes) > 0 {
 		t.Title("NODES")

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -33,6 +32,8 @@ type userResult struct {
 	Database  string       `json:"database,omitempty"`
 	Password  string       `json:"password,omitempty"` // unless the operator gave it
 	Proxies   []proxyLogin `json:"proxies"`
+
+	Connect *connectionStrings `json:"connect,omitempty"`
 
 	client string // the flavour's program
 	err    error
@@ -67,6 +68,7 @@ func (u *editor) logIn(ctx context.Context, c *conf.Config, user *conf.User, pas
 	if err != nil {
 		return r
 	}
+	r.Connect = connectTo(entrances(c.ServiceAddress, proxies), r.client, r.User, r.Database)
 	defer u.App.Printer.Progress("logging in through the proxies")()
 	r.Proxies = lists.Map(proxies, func(p api.Proxy) proxyLogin { return proxyLogin{ID: p.ID, Address: p.Address} })
 	var trying sync.WaitGroup
@@ -148,8 +150,6 @@ func (u *editor) try(ctx context.Context, l *proxyLogin, password string) {
 	}
 }
 
-var bareWord = regexp.MustCompile(`^[\w.:=-]+$`)
-
 func (u *editor) show(r userResult, state string) error {
 	return u.App.Printer.Answer(printer.Output{JSON: r, Err: r.err, Text: func(t *text.Writer) {
 		t.Line("%s", state)
@@ -162,18 +162,8 @@ func (u *editor) show(r userResult, state string) error {
 			}
 			return []any{l.ID, l.Address, l.Error}
 		}))
-		if i := r.works(); i >= 0 {
-			host, port, _ := net.SplitHostPort(r.Proxies[i].Address) // it was dialled
-			words := []string{"--host=" + host, "--port=" + port, "--user=" + r.User, "--password"}
-			if r.Database != "" {
-				words = append(words, "--database="+r.Database)
-			}
-			t.Line("Connect to any proxy: %s %s", r.client, strings.Join(lists.Map(words, func(word string) string {
-				if bareWord.MatchString(word) {
-					return word
-				}
-				return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-			}), " "))
+		if r.Connect != nil && !r.refused() {
+			r.Connect.show(t)
 		}
 	}})
 }

@@ -30,6 +30,11 @@ echo 0 >"$cgroup/cgroup.procs"
 while :; do
 	rm -rf "$dir/work"
 	mkdir -p "$dir"/{work,root} "$cgroup/boot"
+	# The network namespace outlives a power cut, so forget what keepalived has added.
+	for floating in $(ip -o -4 addr show dev eth0 | grep -o '[0-9.]*/32'); do
+		ip addr del "$floating" dev eth0
+		ip route flush table local "$floating"
+	done
 	ip link set eth0 up
 	code=0
 	(boot "$@") || code=$?

@@ -44,6 +44,7 @@ spec:
             - {name: ZERO_MYSQL, value: ":3306"}
             {{- /* The brackets suit IPv4 and IPv6. */}}
             - {name: ZERO_ADVERTISE, value: "[$(POD_IP)]:3306"}
+            - {name: ZERO_BEHIND, value: "{{ include "zero.name" . }}.{{ .Release.Namespace }}.svc:3306"}
             - {name: ZERO_HTTP, value: ":7201"}
             - {name: ZERO_KEEPERS, value: {{ include "zero.keepers" . | quote }}}
             - {name: ZERO_SAVED_SERVICES, value: "false"}

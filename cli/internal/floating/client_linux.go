@@ -1,0 +1,294 @@
+package floating
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"net"
+	"net/netip"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/cli/internal/reload"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	socketPath = "/run/zeroaddress.sock"
+	// ordersFile lets a proxy that starts without keepers hold the address.
+	ordersFile = "service-address.json"
+
+	// Before a stop, sessions get requestTime to end by themselves, and then commitTime to end their transactions.
+	// New clients wait meanwhile, and their second try must find the next holder.
+	requestTime = 1500 * time.Millisecond
+	commitTime  = 750 * time.Millisecond
+	releaseTime = time.Second
+	look        = 20 * time.Millisecond
+)
+
+// Proxy is what a Client needs of its process.
+type Proxy struct {
+	Log       hclog.Logger
+	DataDir   string
+	Advertise string
+	Bound     net.Addr // of the port for MySQL clients
+	Process   *reload.Process
+	Fitness   func() int         // 0: it takes no clients
+	Serve     func(net.Listener) // returns when the listener is closed
+	Dismiss   func()             // closes each session after its transaction
+}
+
+// Client is a proxy's part in a service address. Its zero value takes orders, and acts on them once its Part has started.
+type Client struct {
+	proxy Proxy
+	door  door
+
+	mu      sync.Mutex
+	orders  []api.AddressOrder // nil before the first
+	reports []api.AddressReport
+
+	// One goroutine at a time has these.
+	last      answer
+	port      net.Listener // at the service address, unless the proxy's own port serves there
+	portAt    netip.AddrPort
+	accepting sync.WaitGroup
+
+	stopCalls, stopWatch func()
+}
+
+// Exchange is proxy.Config.Addresses.
+func (c *Client) Exchange(orders []api.AddressOrder) []api.AddressReport {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if orders != nil {
+		c.orders = orders
+	}
+	reports := reportsOf(c.orders, api.AddressChecking, "")
+	for i := range reports {
+		if j := slices.IndexFunc(c.reports, func(r api.AddressReport) bool { return r.Address == reports[i].Address }); j >= 0 {
+			reports[i] = c.reports[j]
+		}
+	}
+	return reports
+}
+
+func reportsOf(orders []api.AddressOrder, state api.AddressState, fault string) (reports []api.AddressReport) {
+	for _, order := range orders {
+		reports = append(reports, api.AddressReport{Address: order.Address, State: state, Fault: fault})
+	}
+	return reports
+}
+
+// ordered returns all orders, and the one that is no trial.
+func (c *Client) ordered() (all []api.AddressOrder, live api.AddressOrder) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.IndexFunc(c.orders, func(o api.AddressOrder) bool { return !o.Trial }); i >= 0 {
+		live = c.orders[i]
+	}
+	return c.orders, live
+}
+
+// Watch must wrap the port for MySQL clients.
+func (c *Client) Watch(ln net.Listener) net.Listener { return c.door.watch(ln) }
+
+// Part is the client's share of a start and a reload. Add it before the port's own, and call Leave at the end.
+func (c *Client) Part(p Proxy) reload.Part {
+	c.proxy, c.stopCalls, c.stopWatch = p, func() {}, func() {}
+	stopStoring := func() {}
+	return reload.Part{
+		Start: func() error {
+			stopStoring = repeat(c.restore())
+			_ = c.follow() // takes the predecessor's port; the first call reports a failure
+			stopCalls := repeat(func() { c.call(c.last.Outranked) })
+			c.stopCalls, c.stopWatch = func() { stopCalls(); stopStoring() }, repeat(c.cutOrphans)
+			return nil
+		},
+		Release: func() { stopStoring() },
+		Retire: func() {
+			c.stopCalls()
+			c.delay(false)
+			c.closePort()
+			c.last = answer{}
+		},
+	}
+}
+
+// repeat calls do in each round until stop.
+func repeat(do func()) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for again := true; again; again = wait.Sleep(ctx, tick) {
+			do()
+		}
+	})
+	return func() { cancel(); running.Wait() }
+}
+
+// restore reads the stored order, and returns what stores its changes. A slow disk must not delay the calls.
+func (c *Client) restore() (store func()) {
+	var stored api.AddressOrder
+	file := filepath.Join(c.proxy.DataDir, ordersFile)
+	if _, err := durable.ReadJSON(file, &stored); err != nil {
+		c.proxy.Log.Warn("the service address waits for a keeper", "error", err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.orders == nil && stored.Address != "" {
+		c.orders = []api.AddressOrder{stored}
+	}
+	failed := false
+	return func() {
+		_, live := c.ordered()
+		if reflect.DeepEqual(live, stored) {
+			return
+		}
+		err := durable.WriteJSON(file, live)
+		if err == nil {
+			stored = live
+		} else if !failed {
+			c.proxy.Log.Warn("cannot store the service address for a start without keepers", "error", err)
+		}
+		failed = err != nil
+	}
+}
+
+// cutOrphans frees the locks of sessions whose address has left this host.
+func (c *Client) cutOrphans() {
+	if c.door.open() == 0 {
+		return
+	}
+	if local, err := localIPs(); err == nil {
+		c.door.cut(local...)
+	}
+}
+
+// follow makes the proxy serve at the ordered address.
+func (c *Client) follow() error {
+	_, live := c.ordered()
+	at, _ := netip.ParseAddrPort(live.Address) // zero without an order
+	c.door.moveTo(at.Addr())
+	c.door.cut(at.Addr())
+	bound, _ := netip.ParseAddrPort(c.proxy.Bound.String()) // that of a TCP port
+	served := bound.Addr().IsUnspecified() && bound.Port() == at.Port()
+	if !at.IsValid() || served || bound.Addr().IsLoopback() || c.proxy.Fitness() == 0 {
+		c.closePort()
+		return nil
+	}
+	if at == c.portAt {
+		return nil
+	}
+	c.closePort()
+	ln, err := c.proxy.Process.Listen(portName(at), func() (net.Listener, error) { return listenAhead(at) })
+	if err != nil {
+		return fmt.Errorf("its proxy cannot open the port: %w", err)
+	}
+	ln = c.Watch(ln)
+	c.port, c.portAt = ln, at
+	c.accepting.Go(func() { c.proxy.Serve(ln) })
+	return nil
+}
+
+func portName(at netip.AddrPort) string { return "service " + at.String() }
+
+func (c *Client) closePort() {
+	if c.port != nil {
+		c.proxy.Process.Forget(portName(c.portAt))
+		_ = c.port.Close() // a listener has nothing to flush
+		c.accepting.Wait()
+		c.port, c.portAt = nil, netip.AddrPort{}
+	}
+}
+
+func (c *Client) delay(on bool) {
+	if err := c.door.delay(on); err != nil && on {
+		c.proxy.Log.Warn("new clients may fail while the service address moves", "error", err)
+	}
+}
+
+// call is one round. With release, it ends the address's sessions and gives the address up.
+func (c *Client) call(release bool) {
+	orders, _ := c.ordered()
+	unserved := c.follow()
+	c.delay(release)
+	if len(orders)+len(c.last.Reports) == 0 {
+		return
+	}
+	w := c.wish(orders)
+	if release || unserved != nil || w.Fitness == 0 && c.last.Passable {
+		c.door.cut()
+		w.Fitness = 0
+	}
+	var a answer
+	var err error
+	if ipOf(c.proxy.Bound).IsLoopback() {
+		a.Reports = reportsOf(orders, api.AddressOutside, "its proxy listens only on loopback")
+	} else {
+		a, err = exchange(w)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		err = errors.New("zeroaddress.socket of zero's package does not run: start it with systemctl")
+	}
+	if fault := errors.Join(unserved, err); fault != nil {
+		a.Reports = reportsOf(orders, api.AddressUnfit, fault.Error())
+	}
+	c.last = a
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reports = a.Reports
+}
+
+func (c *Client) wish(orders []api.AddressOrder) wish {
+	own, _ := netip.ParseAddrPort(c.proxy.Advertise) // zero for a name
+	return wish{Orders: orders, Own: own.Addr(), Fitness: byte(min(c.proxy.Fitness(), math.MaxUint8))}
+}
+
+func exchange(w wish) (a answer, _ error) {
+	conn, err := net.DialTimeout("unix", socketPath, callTimeout)
+	if err != nil {
+		return a, err
+	}
+	defer conn.Close()
+	if err := errors.Join(conn.SetDeadline(time.Now().Add(2*callTimeout)), json.NewEncoder(conn).Encode(w)); err != nil {
+		return a, err
+	}
+	err = json.NewDecoder(io.LimitReader(conn, maxMessage)).Decode(&a)
+	return a, err
+}
+
+// Leave passes the address on before the proxy stops. If no other host could take it, it stays, and its sessions drain like all others.
+func (c *Client) Leave() {
+	c.stopCalls()
+	defer c.stopWatch()
+	defer c.closePort()
+	if c.last.Passable {
+		c.proxy.Log.Info("passing the service address to another host", "sessions", c.door.open())
+		c.delay(true)
+		c.awaitSessions(requestTime)
+		c.proxy.Dismiss()
+		c.awaitSessions(commitTime)
+		for end := time.Now().Add(releaseTime); c.last.Passable && time.Now().Before(end); time.Sleep(look) {
+			c.call(true)
+		}
+	} else if orders, _ := c.ordered(); len(c.last.Reports) > 0 && !ipOf(c.proxy.Bound).IsLoopback() {
+		_, _ = exchange(wish{Orders: orders}) // otherwise the silence says so
+	}
+}
+
+func (c *Client) awaitSessions(limit time.Duration) {
+	for end, open := time.Now().Add(limit), true; open && time.Now().Before(end); open = c.door.open() > 0 {
+		time.Sleep(look)
+	}
+}
