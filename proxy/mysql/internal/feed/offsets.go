@@ -3,6 +3,7 @@ package feed
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"net"
 	"regexp"
 	"slices"
@@ -13,13 +14,14 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
 const (
-	maxSpans    = 1024        // of each kind that a group remembers
-	listedFor   = time.Minute // after SHOW BINARY LOGS, in which its user may start with any file
-	maxShow     = 256         // bytes of a statement that names files
-	answerStart = 2048        // bytes of SHOW MASTER STATUS's answer that include the file and the offset
+	maxSpans  = 1024        // of each kind that a group remembers
+	listedFor = time.Minute // after SHOW BINARY LOGS, in which its user may start with any file
+	maxShow   = 256         // bytes of a statement that names files
+	rowStart  = 512         // bytes of a row that include the file and the offset
 )
 
 // place is a file and an offset.
@@ -57,7 +59,7 @@ func (o *offsets) add(list *[]*span, s *span) {
 	}
 }
 
-// extend notes how far a dump has come.
+// extend notes how far a dump or a list of files has come.
 func (o *offsets) extend(s *span, to place) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -71,7 +73,8 @@ func (o *offsets) extend(s *span, to place) {
 func (o *offsets) ours(now source, user string, q request) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if slices.ContainsFunc(o.told, func(s *span) bool { return s.source == now && s.user == user && s.from == q.from }) {
+	endsThere := func(s *span) bool { return s.source == now && s.user == user && s.to == q.from }
+	if slices.ContainsFunc(o.told, endsThere) || slices.ContainsFunc(o.listed, endsThere) {
 		return true
 	}
 	for _, s := range slices.Backward(o.read) {
@@ -108,33 +111,56 @@ func (g *Group) Overhear(text []byte, user string, client *link.Link, from func(
 	if match[1] != nil {
 		list = &g.offsets.listed
 	}
+	var known *span
 	return &link.Link{Net: &answer{Conn: client.Net, client: client, heard: func(p place) {
-		if now := g.latest().source; now.primary.Same(from()) {
-			g.offsets.add(list, &span{source: now, user: user, from: p, at: time.Now()})
+		switch now := g.latest().source; {
+		case !now.primary.Same(from()):
+		case known != nil && known.source == now:
+			g.offsets.extend(known, p)
+		default:
+			known = &span{source: now, user: user, from: p, to: p, at: time.Now()}
+			g.offsets.add(list, known)
 		}
 	}}}
 }
 
-// answer finds the first row of a result before the client has it.
+// answer finds the file and the offset in each row of a result, before the client has that row.
 type answer struct {
 	net.Conn
 	client *link.Link
-	start  []byte
-	heard  func(place) // nil once it was called
+	heard  func(place)
+	start  []byte // of the current packet, with its header
+	passed int    // bytes of that packet
 }
 
-func (a *answer) Write(b []byte) (int, error) {
-	a.start = append(a.start, b[:min(len(b), answerStart-len(a.start))]...)
-	for packets := (cursor{rest: a.start}); !packets.bad && a.heard != nil; {
-		size := packets.number(4) & 0xffffff
-		row := cursor{rest: packets.rest[:min(size, uint64(len(packets.rest)))]}
+// scan takes the next bytes of the result.
+func (a *answer) scan(b []byte) {
+	for len(b) > 0 {
+		n := min(len(b), a.packetSize()-a.passed)
+		a.start = append(a.start, b[:min(n, rowStart-len(a.start))]...)
+		a.passed, b = a.passed+n, b[n:]
+		if a.passed < a.packetSize() {
+			continue
+		}
+		row := cursor{rest: a.start[packet.HeaderSize:]}
 		file := row.take(row.number(1))
 		if offset, err := strconv.ParseUint(string(row.take(row.number(1))), 10, 64); err == nil && bytes.ContainsRune(file, '.') {
 			a.heard(place{string(file), offset})
-			a.heard = nil
 		}
-		packets.take(size)
+		a.start, a.passed = a.start[:0], 0
 	}
+}
+
+// packetSize is that of a header until the header is complete.
+func (a *answer) packetSize() int {
+	if len(a.start) < packet.HeaderSize {
+		return packet.HeaderSize
+	}
+	return packet.HeaderSize + int(binary.LittleEndian.Uint32(a.start)&packet.MaxPayload)
+}
+
+func (a *answer) Write(b []byte) (int, error) {
+	a.scan(b)
 	if err := a.client.Write(b); err != nil {
 		return 0, err
 	}
