@@ -47,11 +47,18 @@ func Objects(account string) []string {
 func Grants(account string, hosts ...string) []string {
 	list := definerStatements()
 	for _, host := range hosts {
-		// Without CREATE, a server refuses a grant on a table that does not exist yet.
+		// Without CREATE, a server refuses a grant on a table that does not exist yet. A dump that bypasses the proxy needs
+		// LOCK TABLES, which covers only the tables that the account may read.
 		to := " TO " + quoted(account) + "@" + quoted(host)
-		list = append(list, "GRANT SELECT, INSERT, UPDATE, CREATE ON "+Table(account)+to, "GRANT EXECUTE ON "+Database+".*"+to)
+		list = append(list, "GRANT SELECT, INSERT, UPDATE, CREATE ON "+Table(account)+to, "GRANT EXECUTE, LOCK TABLES ON "+Database+".*"+to)
 	}
 	return list
+}
+
+// ReaderGrant returns the grant for an account that reads the binary log, and thus has the markers' rows anyway. Such readers
+// look the columns of each logged table up, and stop at one that they cannot see. The database need not exist yet.
+func ReaderGrant(account, host string) string {
+	return "GRANT SELECT ON " + Database + ".* TO " + quoted(account) + "@" + quoted(host)
 }
 
 // Drop returns the statements that drop an account's table. Its commits in doubt stay unknown.

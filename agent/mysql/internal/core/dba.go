@@ -107,7 +107,8 @@ func (c accountChange) run(ctx context.Context, hosts []string) (err error) {
 		case api.AccountGrant:
 			err = c.grantChecks(ctx, account, host)
 		case api.AccountBinlog:
-			err = c.write(ctx, "let "+account+" read the binary log", "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "+account)
+			err = c.writeAll(ctx, "let "+account+" read the binary log",
+				[]string{"GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO " + account, markers.ReaderGrant(c.User, host)})
 		case api.AccountPassword:
 			err = c.setPassword(ctx, account)
 		case api.AccountDrop:

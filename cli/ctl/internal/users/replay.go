@@ -42,7 +42,7 @@ then add --existing.`,
 				return err
 			}
 			if printSQL {
-				return u.printMarkers(users, hosts)
+				return u.printMarkers(cmd.Context(), users, hosts)
 			}
 			return u.setReplay(cmd.Context(), users, !off)
 		},
@@ -107,7 +107,28 @@ func (u *editor) createMarkers(ctx context.Context, user conf.User) error {
 		return fmt.Errorf("create the markers of user %s: %w; without the agent, run the output of `zeroctl user replay %[1]s --print-sql` "+
 			"on the primary, and then `zeroctl user replay %[1]s --existing`", user.Name, err)
 	}
-	return nil
+	readers, err := u.binlogReaders(ctx, user.HostGroup)
+	for _, reader := range readers {
+		request.Action, request.User = api.AccountBinlog, reader
+		if err := u.App.Conn.Write(ctx, configs.PushWait, api.AccountChange, request, new(api.AccountAnswer)); err != nil {
+			u.App.Printer.Warn("the change feed of account %s may stop at the markers: grant it SELECT on %s.*, because the agent could not (%v)", reader, markers.Database, err)
+		}
+	}
+	return err
+}
+
+// binlogReaders returns the accounts of a host group's users with the key read_binlog.
+func (u *editor) binlogReaders(ctx context.Context, group string) (accounts []string, _ error) {
+	_, c, err := u.Live(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, user := range c.Users {
+		if user.ReadBinlog && user.HostGroup == group {
+			accounts = append(accounts, user.BackendUser)
+		}
+	}
+	return accounts, nil
 }
 
 // addReplay is the last step of user add. With --existing the primary may have no agent yet.
@@ -122,13 +143,26 @@ func (u *editor) addReplay(ctx context.Context, user conf.User) error {
 	return err
 }
 
-func (u *editor) printMarkers(users []conf.User, hosts []string) error {
+func (u *editor) printMarkers(ctx context.Context, users []conf.User, hosts []string) error {
 	var statements []string
 	for _, user := range users {
 		if user.HostGroup != users[0].HostGroup {
 			return exit.Usagef("the users belong to the host groups %s and %s: name those of one primary", users[0].HostGroup, user.HostGroup)
 		}
 		statements = slices.Concat(markers.Grants(user.BackendUser, hosts...), statements, markers.Objects(user.BackendUser))
+	}
+	readers, err := u.binlogReaders(ctx, users[0].HostGroup)
+	if err != nil {
+		return err
+	}
+	// These come last, because a reader's account may have other hosts. A replica that filters databases may lack it.
+	if len(readers) > 0 {
+		statements = append(statements, "USE mysql")
+	}
+	for _, reader := range readers {
+		for _, host := range hosts {
+			statements = append(statements, markers.ReaderGrant(reader, host))
+		}
 	}
 	return u.App.Printer.Answer(printer.Output{JSON: map[string]any{"statements": statements}, Text: func(t *text.Writer) {
 		for _, statement := range statements {
