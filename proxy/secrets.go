@@ -20,9 +20,10 @@ const secretsEvery = 2 * time.Second
 
 // secrets are the passwords and certificates that a configuration refers to.
 type secrets struct {
-	users         map[string]mysql.User // those who may log in
-	accounts      map[string]account    // of probes, by host group
-	clientAddress map[string]bool       // by host group
+	users             map[string]mysql.User // those who may log in
+	accounts          map[string]account    // of probes, by host group
+	clientAddress     map[string]bool       // by host group
+	refusalAsDeadlock bool
 	// unreadUsers and unreadGroups say why the latest reading failed, by name. A user who is not also
 	// in users is locked out.
 	unreadUsers, unreadGroups map[string]error
@@ -32,6 +33,7 @@ type secrets struct {
 func (p *Proxy) readSecrets(c *conf.Config) secrets {
 	s := secrets{users: map[string]mysql.User{}, accounts: map[string]account{}, unreadUsers: map[string]error{}, unreadGroups: map[string]error{}}
 	s.clientAddress = map[string]bool{}
+	s.refusalAsDeadlock = c.Edition >= 3
 	read := passwords{&p.cfg, map[conf.Ref]passwordTable{}}
 	for i := range c.Users {
 		if user, err := p.readUser(&c.Users[i], read); err != nil {

@@ -83,6 +83,8 @@ type Group struct {
 	Confirmed *Confirmed
 	// Replays is nil if new work waits for no other proxy.
 	Replays *Replays
+	// RefusalAsDeadlock lets a session outlive a refused replay, with error 1213, if its transaction has left nothing behind.
+	RefusalAsDeadlock bool
 	// Fresh bounds and counts the reads while the proxy is cut off from the keepers. Nil: they go on uncounted.
 	Fresh *Freshness
 	// Feed serves users with ReadBinlog. Nil: they are refused.

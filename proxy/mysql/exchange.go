@@ -95,6 +95,9 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 	s.followWriteTimeout()
 	if s.user.Replay {
 		defer s.commits.Answered(&x.Statement, s.commits.Outlast(&s.state, &x.Statement, s.group.Flavor != api.FlavorMySQL))
+		if answered, err := s.tellDeadlock(x); answered {
+			return err
+		}
 	}
 	if x.Info.Effects != nil || x.Info.Dynamic {
 		s.announceTableLocks(x)
@@ -120,6 +123,9 @@ func (s *session) followWriteTimeout() {
 func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 	defer s.permitWrites(x)
 	for {
+		if answered, err := s.tellDeadlock(x); answered {
+			return err
+		}
 		open := s.user.Replay && s.state.InTransaction()
 		b, err := s.admit(ctx, x)
 		if err != nil {
@@ -129,7 +135,6 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 			return s.refuse(x, err)
 		}
 		if s.user.Replay {
-			x.InTx, x.Supplied = s.state.InTransaction(), s.commits.Supplies(&s.state, &x.Statement)
 			err = s.beginTry(ctx, b, x)
 		}
 		if err == nil {
@@ -249,7 +254,7 @@ func (s *session) sendCommand(b *backend.Conn, x *exchange) error {
 	return err
 }
 
-// sendTracked sends the command, directly behind any change of trackers that it needs.
+// sendTracked sends the command, directly behind any change of trackers or of the clock that it needs.
 func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 	if x.Stmt != nil {
 		if err := s.prepareExecution(b, x); err != nil {
@@ -261,6 +266,9 @@ func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 		return err
 	}
 	if s.state.NeedsCounts(&x.Statement) {
+		if err := b.RunClock(); err != nil { // first, because that SET changes ROW_COUNT()
+			return err
+		}
 		if err := s.state.Restorer(b).RestoreCounts(&x.Statement, trackers); err != nil {
 			return err
 		}
@@ -271,6 +279,10 @@ func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 	if err := b.SendTrackers(trackers); err != nil {
 		return err
 	}
+	clock := s.state.Restorer(b).ClockFor(&x.Statement, trackers)
+	if err := b.SendClock(clock); err != nil {
+		return err
+	}
 	if x.marked != nil {
 		if err := x.marked.Open(b); err != nil { // hideMarker reads the answers
 			return err
@@ -279,7 +291,14 @@ func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 	if err := s.sendBytes(b, x); err != nil {
 		return err
 	}
-	return b.ReadTrackers(trackers)
+	if err := b.ReadTrackers(trackers); err != nil {
+		return err
+	}
+	at, err := b.ReadClock(clock)
+	if err == nil {
+		x.Time = at
+	}
+	return err
 }
 
 // sendBytes writes the command itself.
@@ -287,6 +306,8 @@ func (s *session) sendBytes(b *backend.Conn, x *exchange) error {
 	switch {
 	case x.body != nil:
 		return s.send(b, x, x.body)
+	case x.listsDatabases():
+		return s.send(b, x, packet.AppendPackets(nil, slices.Concat(x.Cmd.Data, []byte(withoutMarkers))))
 	case x.Cmd.Complete && x.Cmd.Raw != nil:
 		return s.send(b, x, x.Cmd.Raw)
 	case x.Cmd.Complete: // after ReadWhole

@@ -96,5 +96,5 @@ func (s *session) sendError(seq byte, e *packet.Error) error {
 // sendOK answers the client with a plain OK.
 func (s *session) sendOK(seq byte) error {
 	s.login.ForgetGreeting()
-	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendOK(nil, s.state.Status())))
+	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendOK(nil, s.statusForClient())))
 }

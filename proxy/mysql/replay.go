@@ -19,8 +19,13 @@ type Replays = replay.Peers
 
 // beginTry precedes each try of a client's command on the primary.
 func (s *session) beginTry(ctx context.Context, b *backend.Conn, x *exchange) error {
+	x.InTx = s.state.InTransaction()
 	tap, afterReplay := s.recovery.BeginTry(&x.Statement, s.group.Confirmed.History(b.Primary), s.ctl.ticket != nil, cmp.Or(x.sink, &s.client.Link))
 	x.tap = tap
+	if err := s.commits.SaveFromClock(&s.state, b, &x.Statement, s.srv.cfg.ReadTimeout); err != nil {
+		return err
+	}
+	x.Supplied = s.commits.Supplies(&s.state, &x.Statement)
 	if afterReplay { // the replayed writes have put in doubt again what exchange had checked and read back
 		if err := s.inspector().CheckBefore(&x.Statement); err != nil {
 			return err
@@ -91,7 +96,7 @@ func (x *exchange) resumes(err error) bool {
 	return x.tap != nil && x.Results == 0 && !errors.Is(err, replay.ErrChanged) && !errors.Is(err, errReadWrites) && !errors.Is(err, packet.ErrMalformed)
 }
 
-// recoverLoss follows the loss of the connection, and reports whether the session goes on as if nothing had happened. x is the
+// recoverLoss follows the loss of the connection, and reports whether the session goes on, perhaps with tellDeadlock. x is the
 // command that then needs another try, or nil. After a refused replay, the session has neither a connection nor a ticket.
 func (s *session) recoverLoss(x *exchange, cause error) bool {
 	if !s.recovery.Lost() {
@@ -112,7 +117,9 @@ func (s *session) recoverLoss(x *exchange, cause error) bool {
 	if why != nil {
 		s.log.Warn("a transaction has lost its server, and is not replayed", "host_group", s.group.Name, "user", s.user.Name,
 			"connection", s.client.ID, "client", s.client.Remote, "reason", string(why.Reason), "why", why.Why)
-		return false
+		if !s.group.RefusalAsDeadlock || !s.recovery.AsDeadlock(pending) {
+			return false
+		}
 	}
 	if x != nil {
 		x.tries++

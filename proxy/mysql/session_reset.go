@@ -86,6 +86,7 @@ func (s *session) resetConnection(ctx context.Context, cmd *frontend.Command) er
 
 // startOver leaves the server, for a session whose state the caller resets next.
 func (s *session) startOver() {
+	s.recovery.ForgetDeadlock()
 	s.leaveBackend()
 	s.ctl.releaseTicket()
 	s.dropNext()

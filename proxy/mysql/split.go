@@ -98,7 +98,7 @@ func (s *session) split(ctx context.Context, x *exchange) error {
 	case sp.router != nil && x.Info.Class == sqltext.ClassWrite && mayChangeViews(text):
 		defer sp.router.Views.Changing()()
 	case splits && x.Info.Class == sqltext.ClassRead:
-		if !s.state.InTransaction() && s.state.Autocommit() {
+		if !s.state.InTransaction() && s.state.Autocommit() && !s.recovery.DeadlockDue() {
 			var err error
 			if why, err = s.tryReplica(ctx, x, text); why == route.None {
 				return err

@@ -106,7 +106,7 @@ func (s *session) repeatRead(ctx context.Context, y *exchange, last lastRead) er
 			return s.errLost(errServerGone.Error())
 		}
 		y.tries++
-		if y.tries == maxTries || y.losses.Refusal() != nil {
+		if y.tries == maxTries || y.losses.Refusal() != nil || s.recovery.DeadlockDue() {
 			s.state.LoseReplicaRead() // as after any other loss of the primary's connection
 			return nil
 		}

@@ -21,6 +21,7 @@ type Changes struct {
 	Variables       []string // names of system variables
 	Characteristics string   // statements that set up the current or the next transaction
 	LastGTID        string   // MariaDB's @@last_gtid, which is not in Variables
+	Timestamp       string   // the value of timestamp, if that is in Variables
 }
 
 // CutChanges reads a whole OK packet that has StatusStateChanged. It also returns the payload that
@@ -53,6 +54,9 @@ func CutChanges(p []byte, hidden Trackers) (Changes, []byte, error) {
 				changes.LastGTID, from = string(data.bytes("value")), from|TrackLastGTID
 			} else {
 				changes.Variables = append(changes.Variables, string(name))
+				if string(name) == "timestamp" {
+					changes.Timestamp = string(data.bytes("value"))
+				}
 			}
 		case TrackCharacteristics:
 			changes.Characteristics = string(data.bytes("characteristics"))

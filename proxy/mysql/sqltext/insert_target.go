@@ -2,7 +2,7 @@ package sqltext
 
 import "slices"
 
-// InsertTarget returns the table of an INSERT as it is spelled, without quotes. database is "" if the text names none. ok is
+// InsertTarget returns the table of an INSERT or REPLACE as it is spelled, without quotes. database is "" if the text names none. ok is
 // false for any other text, and if an executable comment leaves the table in doubt.
 func (m Mode) InsertTarget(text []byte) (database, table string, ok bool) {
 	l := lexer{text: text, mode: m}
@@ -19,10 +19,10 @@ func (m Mode) InsertTarget(text []byte) (database, table string, ok bool) {
 		advance()
 		return unquote(word)
 	}
-	if !is("insert") {
+	if !is("insert", "replace") {
 		return "", "", false
 	}
-	for is("insert", "low_priority", "high_priority", "delayed", "ignore", "into") {
+	for is("insert", "replace", "low_priority", "high_priority", "delayed", "ignore", "into") {
 		advance()
 	}
 	table = name()

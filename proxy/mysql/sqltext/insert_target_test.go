@@ -12,7 +12,7 @@ func TestInsertTarget(t *testing.T) {
 		"INSERT INTO 1a.b VALUES ()":                     "",
 		"INSERT INTO /*!99999 a */ b VALUES ()":          "",
 		"INSERT INTO a /*!99999 VALUES */ .b VALUES ()":  "",
-		"REPLACE INTO t VALUES ()":                       "", "INSERT INTO": "", "": "",
+		"REPLACE INTO t VALUES ()":                       "|t", "UPDATE t SET a=1": "", "INSERT INTO": "", "": "",
 	} {
 		database, table, ok := Mode{ANSIQuotes: true}.InsertTarget([]byte(text))
 		if ok != (want != "") || ok && database+"|"+table != want {

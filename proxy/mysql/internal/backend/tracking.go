@@ -12,6 +12,7 @@ import (
 type Tracking struct {
 	Proxy  packet.Trackers // turned on by the proxy
 	Client packet.Trackers // on without the proxy; valid while proxy is not empty
+	Clock  Clock           // a reset of the connection ends a stamp, as it ends the trackers
 }
 
 const (

@@ -131,6 +131,13 @@ func (st *Stmt) Bind(b *backend.Conn, client *frontend.Conn, cmd *frontend.Comma
 	return replacement, nil
 }
 
+// NoteTypes keeps the parameter types of an execution that no server gets, because the client need not send them again.
+func (st *Stmt) NoteTypes(cmd *frontend.Command) {
+	if layout, ok := packet.ParseExecute(cmd.Data, st.Params, cmd.Caps); ok && layout.Bound {
+		st.types, st.typesOn = slices.Clone(layout.Types), nil
+	}
+}
+
 // Unbind records that the server no longer has the parameter types and the long data, so the next Bind sends both.
 func (st *Stmt) Unbind() { st.longOn, st.typesOn = nil, nil }
 

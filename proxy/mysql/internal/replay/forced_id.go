@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/proxy/gate"
@@ -13,28 +12,51 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
-// The new primary may have given the id of a lost INSERT to another row. So a replay forces that id only if a key would refuse
-// the second row. PRIMARY KEY (id, created_at) would not.
+// SET insert_id gives a lost INSERT its former id. Three things could make that a twin, or change another's row:
+//
+//   - The new primary has given the id to another row, and no key refuses the second, as with PRIMARY KEY (id, created_at).
+//     Such a table gets no id set (id_key.go).
+//   - REPLACE, IGNORE or ON DUPLICATE KEY UPDATE hides that conflict, and even the counts of its answer may be the same. So
+//     another connection looks for such rows, before the statement and again while it holds their locks.
+//   - A trigger or a function uses the id for another table. So such a statement first runs without one, which shows whether it
+//     generates its id. A forced run counts only if the table's counter was already past the id, which thus came from the SET.
 
-// idKey is the unique key that consists of a table's AUTO_INCREMENT column alone.
-type idKey uint8
+// maxIDRestarts bounds the attempts that end in errIDRestart. Later attempts force no id.
+const maxIDRestarts = 64
 
-const (
-	noKey        idKey = iota // or the account does not see the table
-	secondaryKey              // InnoDB may skip it under unique_checks=0
-	primaryKey
-)
+// errIDRestart needs a new connection, because MySQL cannot take a SET insert_id back, and a trigger may have changed the session.
+var errIDRestart = errors.New("a statement needs another try for its id")
 
-type table struct {
-	server         gate.Primary
-	database, name string
+// idUse says how a statement treats SET insert_id. Judge finds it out.
+type idUse struct {
+	possible bool
+	upsert   bool // a conflict gives no error
+	shared   bool // a trigger or a function may take the id
 }
 
-// formerID returns the id to force on step i, which is the next to run, or 0.
-func (r *Run) formerID(ctx context.Context, i int) (uint64, error) {
-	step := &r.Journal.Steps[i]
-	if !step.ForcesID || r.supplied[i] || len(r.supplied) >= maxSupplied || r.State.SetsInsertID() {
-		return 0, nil
+// idTries is what earlier attempts have shown about the ids of steps.
+type idTries struct {
+	restarts int
+	unforced map[*Step]bool
+	counter  map[stepOn]uint64 // an id that the table's counter has passed
+}
+
+type stepOn struct {
+	step   *Step
+	server gate.Primary
+}
+
+// idPlan is for one run of a step. The zero value leaves the id to the server.
+type idPlan struct {
+	force uint64
+	trial bool   // the statement runs without an id, and may get one in the next attempt
+	rows  string // of an upsert: the query that finds a row with one of its ids
+}
+
+// planID decides on the id of the step that runs next.
+func (r *Run) planID(ctx context.Context, step *Step) (idPlan, error) {
+	if !step.id.possible || r.ids.unforced[step] || r.ids.restarts >= maxIDRestarts || r.State.SetsInsertID() {
+		return idPlan{}, nil
 	}
 	current := r.State.Database()
 	if step.Stmt != nil {
@@ -43,71 +65,92 @@ func (r *Run) formerID(ctx context.Context, i int) (uint64, error) {
 	database, name, ok := step.mode.InsertTarget(step.Text())
 	t := table{r.conn.Primary, cmp.Or(database, current), name}
 	if !ok || !utf8.ValidString(t.database) || !utf8.ValidString(t.name) {
-		return 0, nil
+		return idPlan{}, nil
 	}
 	key, err := r.idKeyOf(ctx, t)
-	guarded := key == primaryKey
-	if key == secondaryKey {
-		guarded, err = r.State.Inspector(r.conn, r.Loss.round.gate).ChecksUniqueKeys()
+	guarded := key.primary
+	if key.column != "" && !key.primary {
+		guarded, err = r.inspector().ChecksUniqueKeys()
 	}
-	if !guarded {
-		return 0, err
-	}
-	return step.Answer.ID, nil
-}
-
-// idKeyOf asks on another connection, because a query would replace the session's counts and warnings.
-func (r *Run) idKeyOf(ctx context.Context, t table) (key idKey, _ error) {
-	err := r.Host.Wait(ctx, func(ctx context.Context) (err error) {
-		key, err = r.Loss.round.idKey(ctx, t, func() (read idKey, err error) {
-			err = r.Host.Aside(ctx, t.server, func(c *backend.Conn) (err error) {
-				read, err = readIDKey(c, t, r.Timeout)
-				return err
-			})
-			return read, err
-		})
-		return err
-	})
-	if why, refused := errors.AsType[*Refusal](err); refused {
-		return noKey, why
-	}
-	if err != nil {
-		return noKey, fmt.Errorf("read the keys of a table: %v", err) // not wrapped: the session's own connection has not failed
-	}
-	return key, nil
-}
-
-// idKey reads a table's key once for all sessions that share a catalog.
-func (r *Round) idKey(ctx context.Context, t table, read func() (idKey, error)) (idKey, error) {
-	select {
-	case r.reading <- struct{}{}:
-		defer func() { <-r.reading }()
-	case <-ctx.Done():
-		return noKey, context.Cause(ctx)
-	}
-	if key, known := r.idKeys[t]; known {
-		return key, nil
-	}
-	key, err := read()
-	if key != noKey { // another account may see more
-		r.idKeys[t] = key
-	}
-	return key, err
-}
-
-func readIDKey(c *backend.Conn, t table, timeout time.Duration) (idKey, error) {
-	where := fmt.Sprintf(" WHERE TABLE_SCHEMA = _utf8mb4 X'%x' AND TABLE_NAME = _utf8mb4 X'%x'", t.database, t.name)
-	rows, err := c.Query("SELECT INDEX_NAME = 'PRIMARY' FROM information_schema.STATISTICS"+where+" AND NON_UNIQUE = 0 GROUP BY INDEX_NAME"+
-		" HAVING COUNT(*) = 1 AND CAST(MIN(COLUMN_NAME) AS BINARY) = (SELECT CAST(COLUMN_NAME AS BINARY) FROM information_schema.COLUMNS"+where+
-		" AND EXTRA LIKE '%auto_increment%') ORDER BY 1 DESC LIMIT 1", 1, timeout)
-	e, refused := errors.AsType[*packet.Error](err)
 	switch {
-	case refused && e.Code != packet.CodeServerShutdown && e.Code != packet.CodeConnectionKilled:
-		return noKey, Refuse(NoCatalog, fmt.Sprintf("information_schema refuses to show the keys of a table: %v", e))
-	case err != nil, len(rows) == 0:
-		return noKey, err
-	case string(rows[0][0]) == "1":
-		return primaryKey, nil
+	case !guarded:
+		return idPlan{}, err
+	case step.id.shared && r.ids.counter[stepOn{step, t.server}] == 0:
+		return idPlan{trial: true}, nil
+	case step.id.upsert:
+		return r.planUpsert(ctx, step.Answer, t, key)
 	}
-	return secondaryKey, nil
+	return idPlan{force: step.Answer.ID}, nil
+}
+
+// planUpsert forces no id that a row has. That row may be the one that the statement has updated, also one of this transaction.
+func (r *Run) planUpsert(ctx context.Context, former Answer, t table, key idKey) (idPlan, error) {
+	last := former.ID
+	if former.records > 1 {
+		increment, err := r.inspector().IDIncrement()
+		if err != nil {
+			return idPlan{}, err
+		}
+		last += (former.records - 1) * increment
+	}
+	rows := t.rowsBetween(key, former.ID, last)
+	free, err := r.findsNoRow(ctx, rows, "READ UNCOMMITTED")
+	if !free || last < former.ID {
+		return idPlan{}, err
+	}
+	return idPlan{force: former.ID, rows: rows}, nil
+}
+
+// findsNoRow reports false also if the account may not read the table.
+func (r *Run) findsNoRow(ctx context.Context, query, isolation string) (none bool, _ error) {
+	err := r.Host.Wait(ctx, func(ctx context.Context) error {
+		return r.Host.Aside(ctx, r.conn.Primary, func(c *backend.Conn) error {
+			if _, err := c.RunAll([]string{"SET NAMES utf8mb4", "ROLLBACK AND NO CHAIN NO RELEASE", "SET SESSION TRANSACTION ISOLATION LEVEL " + isolation}); err != nil {
+				return err
+			}
+			rows, err := c.Query(query, 1, r.Timeout)
+			if e, refused := errors.AsType[*packet.Error](err); refused && e.State == "42000" {
+				return nil
+			}
+			none = err == nil && len(rows) == 0
+			return err
+		})
+	})
+	return none && err == nil, asideError("look for the rows of an id", err)
+}
+
+// checkID follows a step, whose answer was got. It returns errIDRestart if another attempt must give the step another plan.
+func (r *Run) checkID(ctx context.Context, step *Step, plan idPlan, got Answer) error {
+	same, here := got.Same(step.Answer), stepOn{step, r.conn.Primary}
+	switch {
+	case plan.trial && !same && got.ID != 0 && got.ID != step.Answer.ID:
+		generated, err := r.inspector().Generated(got.ID)
+		if !generated {
+			return err
+		}
+		r.ids.counter[here] = got.ID
+	case plan.force == 0, !same:
+		return nil
+	case step.id.shared && r.ids.counter[here] < plan.force:
+		r.ids.counter[here] = plan.force
+	default:
+		sound, err := r.inspector().UsedInsertID()
+		if sound && plan.rows != "" {
+			sound, err = r.findsNoRow(ctx, plan.rows, "READ COMMITTED")
+		}
+		if sound || err != nil {
+			return err
+		}
+		r.ids.unforced[step] = true
+	}
+	r.ids.restarts++
+	return errIDRestart
+}
+
+// asideError does not wrap the failure of another connection, because the session's own has not failed.
+func asideError(what string, err error) error {
+	if _, refused := errors.AsType[*Refusal](err); refused || err == nil {
+		return err
+	}
+	return fmt.Errorf("%s: %v", what, err)
 }

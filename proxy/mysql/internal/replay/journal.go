@@ -25,11 +25,14 @@ type Step struct {
 	Answer Answer
 	// Implied: the client has not sent this START TRANSACTION, so there is no answer to compare.
 	Implied bool
-	// ForcesID: SET insert_id can give the statement its former id, if the table's keys permit. Judge sets it.
-	ForcesID bool
 	// Losses has the replays whose connection has failed under this command.
 	Losses resend.Record
 
+	// Judge sets these two from the catalog.
+	id        idUse
+	onlyReads bool // the command neither writes nor locks a row
+
+	time     string // see state.Statement.Time
 	data     []byte
 	bindings prepared.Bindings
 	mode     sqltext.Mode
@@ -39,6 +42,7 @@ type Step struct {
 // Statement returns the command for one run, which may overwrite the statement id in it.
 func (s *Step) Statement() state.Statement {
 	x := state.Statement{Info: s.Info, Cmd: &frontend.Command{Size: len(s.data), Data: s.data, Caps: s.caps, Complete: true}}
+	x.Replayed, x.KeepsTime, x.Time = true, s.time != "", s.time
 	x.KeepsWarnings = s.data[0] == packet.ComInitDB
 	if s.Stmt != nil {
 		x.Stmt = s.Stmt.With(s.bindings)
@@ -181,7 +185,7 @@ func (j *Journal) add(x *state.Statement, size int64) {
 }
 
 func (j *Journal) stepOf(x *state.Statement) Step {
-	return Step{Info: x.Info, Stmt: x.Stmt, data: x.Cmd.Data, mode: j.mode, caps: x.Cmd.Caps}
+	return Step{Info: x.Info, Stmt: x.Stmt, time: x.Time, data: x.Cmd.Data, mode: j.mode, caps: x.Cmd.Caps}
 }
 
 // Chains reports whether an answered command has ended a transaction, so that an open one is new.

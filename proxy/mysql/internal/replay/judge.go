@@ -64,6 +64,7 @@ func (scan *effectScan) step(s *Step) *Refusal {
 	}
 	switch s.data[0] {
 	case packet.ComInitDB, packet.ComStmtPrepare, packet.ComStmtFetch, packet.ComStmtReset, packet.ComFieldList:
+		s.onlyReads = true
 		return nil
 	case packet.ComStmtExecute, packet.ComStmtBulkExecute:
 		scan.use(s.Stmt.Scope.Database)
@@ -104,11 +105,13 @@ func (scan *effectScan) step(s *Step) *Refusal {
 		}
 		hasView := scan.catalog.find(words, scan.databases, view) != ""
 		scan.views = scan.views || hasView
-		// If another row has taken the id, the statement must fail. A trigger or a function could use the id for another table.
-		plainInsertWithID := s.Answer.ID != 0 && len(statements) == 1 && words[0] == "insert" && firstOf(words, "duplicate", "ignore") == ""
-		mayCallFunction := s.Info.Unseen != "" || hasView
+		s.onlyReads = len(statements) == 1 && s.Info.Class < sqltext.ClassDML && !hasView && s.Info.Unseen == "" && firstOf(words, "update", "share") == ""
 		seesPreviousStatement := s.Info.Reads&sqltext.LeftWarnings != 0 || s.Info.Counts.ReadsRowCount // which would be SET insert_id
-		s.ForcesID = plainInsertWithID && !mayCallFunction && !seesPreviousStatement && scan.catalog.find(words, scan.databases, triggered) == ""
+		s.id = idUse{
+			possible: s.Answer.ID != 0 && len(statements) == 1 && !seesPreviousStatement,
+			upsert:   words[0] == "replace" || firstOf(words, "duplicate", "ignore") != "",
+			shared:   s.Info.Unseen != "" || hasView || scan.catalog.find(words, scan.databases, triggered) != "",
+		}
 	}
 	return nil
 }

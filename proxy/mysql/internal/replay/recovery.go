@@ -25,6 +25,10 @@ type Recovery struct {
 	journal    *Journal      // nil before the first try
 	answeredAt lease.Instant // the server connection was alive then
 	aborted    *packet.Error // answers the next command, because no command was there to get it
+
+	variablesInDoubt bool    // at the latest loss, a trigger may have changed a user variable
+	remains          remains // after the latest Run
+	deadlock         deadlock
 }
 
 // NewRecovery returns the Recovery of the session whose state is st. The session must Close it.
@@ -36,6 +40,10 @@ func (r *Recovery) BeginTry(x *state.Statement, history confirmed.History, hasTi
 	afterReplay = r.try(hasTicket)
 	r.openJournal(x, history)
 	r.journal.Tap.Begin(x.Cmd.Code(), x.Info.Returning, client)
+	x.KeepsTime = r.journal.Started
+	if _, told := r.journal.Tap.Told(); !told { // else the rest of the answer must have the time of its start
+		x.Time = ""
+	}
 	return &r.journal.Tap, afterReplay
 }
 
@@ -47,13 +55,15 @@ func (r *Recovery) openJournal(x *state.Statement, history confirmed.History) {
 }
 
 // Yields reports whether the try that has just begun waits for the replays of other sessions. A transaction that has kept its
-// connection goes on, and so does a COMMIT, because a replay may wait for their locks.
+// connection goes on, and so does a ROLLBACK, because a replay may wait for their locks. The COMMIT of a replayed transaction
+// waits, because it would change what the others have read.
 func (r *Recovery) Yields(x *state.Statement, peers *Peers, afterReplay bool) bool {
 	if !r.shared.Busy() && !peers.Waiting() {
 		return false
 	}
 	keptConnection := r.state.InTransaction() && !afterReplay
-	return r.phase == inFlight && !keptConnection && !x.Info.Ends(0)
+	changesNothing := x.Info.Ends(0) && (x.Info.NeverCommits || !r.state.InTransaction())
+	return r.phase == inFlight && !keptConnection && !changesNothing
 }
 
 // Answered records a command whose try has its complete answer.
@@ -133,6 +143,7 @@ func (r *Recovery) Close() {
 // NoteLoss precedes the end of the session's connection b. If that ends a transaction or a command in flight, the session is Lost.
 func (r *Recovery) NoteLoss(host Host, g *gate.Gate, peers *Peers, b *backend.Conn) {
 	if r.journal != nil && r.atStake(r.state.InTransaction()) {
+		r.variablesInDoubt = r.state.VariablesInDoubt()
 		r.lose(r.shared.NewLoss(g, peers, b, host.Signs(nil)))
 	}
 }
@@ -169,6 +180,7 @@ func (r *Recovery) Recover(ctx context.Context, host Host, position *confirmed.P
 	defer r.rest()
 	run := Run{Host: host, Journal: r.journal, Loss: r.loss, State: r.state, Confirmed: position, Pending: pending, Timeout: timeout}
 	why := run.Recover(ctx, cause)
+	r.remains = run.remains(why)
 	r.conclude(why)
 	return why
 }
@@ -199,8 +211,8 @@ func (r *Recovery) Abort(e *packet.Error) { r.aborted = e }
 // Aborted returns the error of Abort, or nil.
 func (r *Recovery) Aborted() *packet.Error { return r.aborted }
 
-// Pardon takes each command after Abort. If the command is the lost transaction's ROLLBACK, Pardon withdraws the error and
-// reports true: the session then goes on.
+// Pardon takes each command after Abort. If the command is the lost transaction's ROLLBACK, or the COMMIT of plain reads,
+// Pardon withdraws the error and reports true: the session then goes on.
 func (r *Recovery) Pardon(cmd *frontend.Command, classify func(*frontend.Command, []byte) *sqltext.Analysis) bool {
 	switch cmd.Code() { // these have no answer, so the session drops them
 	case packet.ComStmtClose:
@@ -211,7 +223,7 @@ func (r *Recovery) Pardon(cmd *frontend.Command, classify func(*frontend.Command
 	if !r.Refused() || r.refusal.Reason == Ended || cmd.Code() != packet.ComQuery {
 		return false
 	}
-	if text, ok := cmd.QueryText(); !ok || !r.journal.OnlyRollsBack(r.state, classify(cmd, text)) {
+	if text, ok := cmd.QueryText(); !ok || !r.journal.needless(r.state, classify(cmd, text), r.remains) {
 		return false
 	}
 	r.aborted = nil

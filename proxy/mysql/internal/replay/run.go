@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
@@ -23,8 +24,6 @@ const (
 	// CodeDeadlock is ER_LOCK_DEADLOCK.
 	CodeDeadlock = 1213
 
-	// maxSupplied bounds the attempts that end in errIDSupplied. Later attempts force no id.
-	maxSupplied = 8
 	// historyPatience is how long an open primary's history may be unknown. An order and a grant can disagree until the next heartbeat.
 	historyPatience = 3 * time.Second
 )
@@ -35,8 +34,6 @@ var pauses = wait.Backoff{Min: 20 * time.Millisecond, Max: 500 * time.Millisecon
 var (
 	errDeadlock  = errors.New("a deadlock")
 	errNoHistory = errors.New("the primary's history is not known yet")
-	// errIDSupplied needs a new connection, because MySQL cannot take a SET insert_id back.
-	errIDSupplied = errors.New("a statement has supplied its id itself")
 )
 
 // Host is the session for which a Run works. A *Refusal from it ends the run, and any other error only an attempt.
@@ -87,7 +84,8 @@ type Run struct {
 	blank      bool             // no statement has touched data
 	finished   bool             // only the COMMIT of reads is left, so no step needs to run
 	doubted    time.Time        // since when the primary's history is unknown
-	supplied   map[int]bool     // the steps whose id the server has not generated
+	judged     bool             // the catalog shows that nothing has lasted
+	ids        idTries
 }
 
 // Recover returns nil if the session can go on, with another try of any pending command. cause is the connection's failure.
@@ -102,8 +100,21 @@ func (r *Run) Recover(ctx context.Context, cause error) *Refusal {
 		why = r.replay(ctx)
 	}
 	r.Journal.shared.count(why)
+	if why != nil && r.Pending != nil && r.Journal.needless(r.State, r.Pending.Info, r.remains(why)) && r.judged {
+		return nil
+	}
 	return why
 }
+
+// remains describes the transaction after a refusal. An answer is compared only after the judgement, perhaps that of an earlier Run.
+func (r *Run) remains(why *Refusal) remains {
+	j := r.Journal
+	rolledBack := why != nil && j.Started && (why.Reason == Changed || why == errLate && r.judged)
+	onlyRead := r.judged && r.unanswered == nil && !slices.ContainsFunc(j.Steps, func(s Step) bool { return !s.onlyReads })
+	return remains{rolledBack: rolledBack, onlyRead: rolledBack && onlyRead}
+}
+
+func (r *Run) inspector() state.Inspector { return r.State.Inspector(r.conn, r.Loss.round.gate) }
 
 // objection returns why the session or its command cannot go on, whatever the transaction was.
 func (r *Run) objection() *Refusal {
@@ -137,7 +148,8 @@ func (r *Run) replay(ctx context.Context) *Refusal {
 	if x := r.Pending; x != nil && x.Sent && (!x.Uncommitted || !x.InTx) { // a COMMIT that has not committed leaves nothing
 		r.unanswered, r.finished = x.Statement, j.commitsOnlyReads(x.Statement) && known.Unmovable() == ""
 	}
-	r.blank, r.supplied = j.blank() && r.unanswered == nil, map[int]bool{}
+	r.blank = j.blank() && r.unanswered == nil
+	r.ids = idTries{unforced: map[*Step]bool{}, counter: map[stepOn]uint64{}}
 	if why := j.Judge(r.unanswered, known.Database(), nil); why != nil {
 		return why
 	}
@@ -187,7 +199,7 @@ func (r *Run) persist(ctx context.Context) *Refusal {
 		if why, _ := errors.AsType[*Refusal](err); why != nil || r.Loss.Final != nil {
 			return cmp.Or(why, r.Loss.Final)
 		}
-		if errors.Is(err, errIDSupplied) {
+		if errors.Is(err, errIDRestart) {
 			continue
 		}
 		if why := r.Host.Pause(ctx, pause/2+rand.N(pause)); why != nil { // at random, so that a deadlock does not repeat
@@ -259,6 +271,7 @@ func (r *Run) examine(ctx context.Context) (err error) {
 	if why := r.Journal.Judge(r.unanswered, r.State.Database(), catalog); why != nil {
 		return why
 	}
+	r.judged = true
 	return nil
 }
 
@@ -278,27 +291,26 @@ func (r *Run) steps(ctx context.Context) (err error) {
 // step runs one command, and compares its answer.
 func (r *Run) step(ctx context.Context, i int) error {
 	step := &r.Journal.Steps[i]
-	id, err := r.formerID(ctx, i)
+	plan, err := r.planID(ctx, step)
 	if err != nil {
 		return err
 	}
 	var tap Tap
 	tap.Begin(step.data[0], step.Info.Returning, nil)
-	switch failure, err := r.Host.Send(r.conn, step, &tap, id); {
+	switch failure, err := r.Host.Send(r.conn, step, &tap, plan.force); {
 	case step.Losses.Refusal() != nil:
 		return notResent(step.Losses.Refusal())
 	case err != nil:
 		return err
 	case failure != nil && failure.Code == CodeDeadlock:
 		return errDeadlock
-	case !step.Implied && !tap.Answer().Same(step.Answer), !r.State.InTransaction(): // the next step would commit by itself
+	}
+	if err := r.checkID(ctx, step, plan, tap.Answer()); err != nil {
+		return err
+	}
+	differs := !step.Implied && !tap.Answer().Same(step.Answer)
+	if differs || !r.State.InTransaction() { // the next step would commit by itself
 		return Refuse(Changed, fmt.Sprintf("%v, at statement %d of %d", ErrChanged, i+1, len(r.Journal.Steps)))
-	case id == 0:
-		return nil
 	}
-	used, err := r.State.Inspector(r.conn, r.Loss.round.gate).UsedInsertID()
-	if err == nil && !used {
-		r.supplied[i], err = true, errIDSupplied
-	}
-	return err
+	return nil
 }

@@ -41,6 +41,8 @@ type Answer struct {
 	digest uint64
 	// ID is the insert id, or the AUTO_INCREMENT column in the first row of RETURNING.
 	ID uint64
+	// records is the number of rows that an INSERT has tried, or 0 for a single one.
+	records uint64
 }
 
 // Same reports whether a client could have got either answer.
@@ -58,7 +60,7 @@ type Tap struct {
 	returning       bool
 	idColumn        int // counted from 1; 0: none, or already read
 	idType          byte
-	id              uint64
+	id, records     uint64
 
 	client  *link.Link // nil: the answer goes elsewhere
 	told    int        // packets that the client has from earlier tries
@@ -73,6 +75,7 @@ func (t *Tap) Begin(command byte, returning bool, client *link.Link) {
 	}
 	t.hash.SetSeed(seed)
 	t.command, t.returning, t.client, t.packets, t.id, t.idColumn = command, returning, client, 0, 0, 0
+	t.records = 0
 	switch command {
 	case packet.ComStmtFetch, packet.ComFieldList:
 		t.next = atRow
@@ -90,7 +93,7 @@ func (t *Tap) Forget() { t.client, t.packets, t.told, t.upload = nil, 0, 0, fals
 func (t *Tap) Told() (seq byte, some bool) { return t.seq, t.client != nil && t.packets+t.told > 0 }
 
 // Answer describes the packets of this try.
-func (t *Tap) Answer() Answer { return Answer{t.hash.Sum64(), t.id} }
+func (t *Tap) Answer() Answer { return Answer{t.hash.Sum64(), t.id, t.records} }
 
 // Pass digests the packet h and passes it on, as SkipPacket does. It drops the packets that the client already has, and returns
 // ErrChanged if they differ.
@@ -131,6 +134,7 @@ func (t *Tap) lastSeq() byte {
 func (t *Tap) passLong(b *backend.Conn, h link.Head) (seq byte, err error) {
 	const piece = 32 << 10
 	b.Split, t.idColumn = true, 0
+	t.records++
 	for {
 		for left := packet.HeaderSize + h.Size; left > 0; left -= piece {
 			n := min(left, piece)
@@ -174,7 +178,9 @@ func (t *Tap) digest(p []byte, noEOF bool) {
 	case t.next == atResult && p[0] == packet.HeadOK, t.next == atRow && p[0] == packet.HeadEOF && noEOF:
 		ok, _ := packet.ParseOK(p)
 		t.end(ok)
-		for _, c := range []byte(packet.OKSays(p)) { // the counts of "Rows matched", in any language
+		said := packet.OKSays(p)
+		t.records = firstNumber(said)
+		for _, c := range []byte(said) { // the counts of "Rows matched", in any language
 			if c >= '0' && c <= '9' || c == ':' {
 				_ = t.hash.WriteByte(c) // never fails
 			}
@@ -184,6 +190,7 @@ func (t *Tap) digest(p []byte, noEOF bool) {
 		t.end(ok)
 	case t.next == atRow:
 		t.write(p)
+		t.records++
 		if t.idColumn > 0 {
 			t.id, t.idColumn = t.returnedID(p), 0
 		}
@@ -207,6 +214,19 @@ func (t *Tap) digest(p []byte, noEOF bool) {
 		t.number(uint64(ok.Status & packet.StatusCursorExists))
 		t.next = atRow
 	}
+}
+
+// firstNumber reads the 3 of "Records: 3  Duplicates: 0".
+func firstNumber(text string) (n uint64) {
+	found := false
+	for _, c := range []byte(text) {
+		if c >= '0' && c <= '9' {
+			n, found = n*10+uint64(c-'0'), true
+		} else if found {
+			break
+		}
+	}
+	return n
 }
 
 // end adds the packet that ends a result.

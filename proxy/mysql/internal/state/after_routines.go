@@ -174,6 +174,9 @@ func (in Inspector) recordHidden(account GroupAccount) (kept keptReason, savepoi
 		return notKept, true, err
 	}
 	s.left.lose(sqltext.LeftWarnings)
+	if err := in.runClock(); err != nil {
+		return notKept, true, err
+	}
 	traces, err := routines.ReadTraces(b, in.questionTimeout())
 	if err != nil {
 		return notKept, true, err

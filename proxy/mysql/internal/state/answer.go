@@ -31,6 +31,11 @@ func (rec Recorder) RecordResult(x *Statement, ok packet.OK, isOK bool) {
 	}
 	s.noteStatus(ok.Status, x.Info)
 	s.changedRows = ok.Affected > 0
+	if !isOK {
+		s.rowCount = -1
+	} else if !x.Info.Counts.KeepsRowCount {
+		s.rowCount = int64(ok.Affected)
+	}
 	if x.Info.Ends(x.Results) && !x.Info.Opaque {
 		s.noteEnd()
 	}
@@ -52,6 +57,7 @@ func (rec Recorder) RecordResult(x *Statement, ok packet.OK, isOK bool) {
 func (rec Recorder) RecordError(x *Statement) (statusUnknown bool) {
 	rec.expectReport(x)
 	rec.noteFailedPrepare(x)
+	rec.state.rowCount = -1
 	return x.InTx || !rec.state.Autocommit() || !x.Info.Settled() || rec.state.reportDue
 }
 
@@ -71,6 +77,7 @@ func (rec Recorder) RecordAnswer(x *Statement) {
 		}
 	}
 	if x.Info.Unseen != "" { // whether it succeeded or not
+		s.clockUnknown = x.Info.Opaque || rec.conn.Tracking.Clock.Taken || s.clockUnknown && s.unseen != ""
 		s.unseen = x.Info.Unseen
 	}
 	rec.noteReports(x)

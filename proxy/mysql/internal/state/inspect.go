@@ -98,6 +98,9 @@ func (in Inspector) Inspect(account GroupAccount) error {
 	if s.unseen == "" || s.InTransaction() || !in.usable() {
 		return nil
 	}
+	if err := in.runClock(); err != nil {
+		return err
+	}
 	return in.inspectUnseen(account)
 }
 

@@ -2,9 +2,7 @@ package state
 
 import (
 	"errors"
-	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
@@ -13,6 +11,9 @@ import (
 const maxRoutineCount = 1 << 16
 
 const countsQuery = "SELECT CAST(FOUND_ROWS() AS BINARY),CAST(ROW_COUNT() AS BINARY) LIMIT 1"
+
+// countOneRow leaves a ROW_COUNT() of 1.
+const countOneRow = "SELECT NULL LIMIT 1 INTO @zero_row_count"
 
 // countingBlocks set both counts on MariaDB, where a block's ROW_COUNT() is the sum of its statements' counts.
 // The second has the syntax of sql_mode=ORACLE.
@@ -77,13 +78,13 @@ func (rs Restorer) setCounts(found uint64, changed int64) error {
 	switch query := CountingQuery(found); {
 	case changed > 0 && b.MariaDB:
 		for _, block := range countingBlocks {
-			_, err = b.RunAll([]string{fmt.Sprintf(block, changed-int64(min(found, 1)), strings.Replace(query, " FROM ", " INTO i FROM ", 1))})
+			_, err = b.RunAll([]string{countingBlock(block, found, changed)})
 			if e, refused := errors.AsType[*packet.Error](err); !refused || e.State != "42000" { // not a syntax error
 				break
 			}
 		}
 	case changed == 1: // MySQL leaves FOUND_ROWS() undefined after a write
-		_, err = b.RunAll([]string{"SELECT NULL LIMIT 1 INTO @zero_row_count"})
+		_, err = b.RunAll([]string{countOneRow})
 	default:
 		if _, err = b.Query(query, 1, rs.state.cfg.ReadTimeout); err == nil && changed >= 0 {
 			_, err = b.RunAll([]string{"DO 0"})

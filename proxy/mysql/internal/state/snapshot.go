@@ -65,6 +65,33 @@ func (in Inspector) ChecksUniqueKeys() (bool, error) {
 	return in.isTrue("@@unique_checks=1")
 }
 
+// Generated asks whether id is LAST_INSERT_ID(), which an id that a statement or its trigger has supplied is not.
+func (in Inspector) Generated(id uint64) (bool, error) {
+	if !VerifiesUnnoticed(in.conn) {
+		in.state.left.lose(sqltext.LeftCounts | sqltext.LeftWarnings)
+	}
+	return in.isTrue("@@last_insert_id=" + strconv.FormatUint(id, 10))
+}
+
+// IDIncrement asks for auto_increment_increment. That overwrites the counts and warnings.
+func (in Inspector) IDIncrement() (uint64, error) {
+	if err := in.state.fetchReport(in.conn); err != nil {
+		return 0, err
+	}
+	in.state.left.lose(sqltext.LeftCounts | sqltext.LeftWarnings)
+	values, err := in.conn.SelectValues([]string{"@@auto_increment_increment"}, in.questionTimeout())
+	if err != nil {
+		return 0, err
+	}
+	return values[0], nil
+}
+
+// VariablesInDoubt reports whether a trigger may have changed a user variable since its record. Detach forgets that.
+func (s *State) VariablesInDoubt() bool { return s.unchecked }
+
+// RecordRollback records that the client knows of the end of its lost transaction.
+func (s *State) RecordRollback() { s.noteEnd() }
+
 // ForceInsertID sets the next id that the server generates. The caller closes the connection unless UsedInsertID reports true.
 func (rs Restorer) ForceInsertID(id uint64) error {
 	if err := rs.state.fetchReport(rs.conn); err != nil {

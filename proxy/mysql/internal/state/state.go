@@ -42,8 +42,9 @@ type State struct {
 	start     startFlags // the flags before the first statement
 	connected bool       // the session has had a server connection since its login, or since Reset
 
-	changedRows bool // ROW_COUNT() is positive
-	warned      bool // on MySQL, the latest statement has left warnings, which any query of the proxy's would clear
+	rowCount    int64 // ROW_COUNT() after the latest answer
+	changedRows bool  // ROW_COUNT() is positive
+	warned      bool  // on MySQL, the latest statement has left warnings, which any query of the proxy's would clear
 
 	resettable
 }
@@ -68,6 +69,7 @@ type resettable struct {
 	changedUnseen bool     // on MySQL, that routine or statement has changed the session, or ran without the tracker
 	reportDue     bool     // MySQL may still report a change by an earlier statement
 	scopeUnknown  bool     // sql_mode or a character set may differ from the records
+	clockUnknown  bool     // that routine or statement may have set timestamp without a report; valid with unseen
 	after         afterRoutines
 
 	// What no statement can set on another connection.

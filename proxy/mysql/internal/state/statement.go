@@ -32,6 +32,10 @@ type Statement struct {
 	Supplied      sqltext.Leftover // the ROW_COUNT() or the warnings that package outcome gives the command
 	Check         *Check           // that the proxy has sent between the command and its own COMMIT, or nil
 
+	KeepsTime bool   // the command may be replayed, so it gets a stamp if it can use the time
+	Time      string // the value of timestamp with which it has run, and runs again; "" is none
+	Replayed  bool   // it is a step of a replay
+
 	hasCount bool     // SupplyCount has replaced the query
 	watched  bool     // the tracker watches whether the command uses up a SET TRANSACTION
 	captures []string // variables whose values are to be read from the server

@@ -91,6 +91,7 @@ func (rec Recorder) TakeChanges(x *Statement, h link.Head) (link.Head, error) {
 		return h, err
 	}
 	x.LastGTID = changes.LastGTID
+	rec.noteTime(changes.Timestamp)
 	rec.noteChanges(x, changes)
 	if hidden == 0 {
 		return h, nil
