@@ -17,6 +17,9 @@ import (
 // sessionTimeout bounds one session of the administrator.
 const sessionTimeout = time.Minute
 
+// dictionaryTimeout bounds a query that reads the definitions of all tables.
+const dictionaryTimeout = 30 * time.Minute
+
 // Admin runs SQL on the local server as its administrator.
 type Admin struct{ Socket, User, Password string }
 
@@ -73,10 +76,14 @@ func connect(ctx context.Context, cfg *driver.Config, timeout time.Duration, use
 	return use(ctx, session{conn})
 }
 
-func (a Admin) connect(ctx context.Context, use func(context.Context, session) error) error {
+func (a Admin) config() *driver.Config {
 	cfg := driver.NewConfig()
 	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd, cfg.MultiStatements = "unix", a.Socket, a.User, a.Password, true
-	return connect(ctx, cfg, sessionTimeout, use)
+	return cfg
+}
+
+func (a Admin) connect(ctx context.Context, use func(context.Context, session) error) error {
+	return connect(ctx, a.config(), sessionTimeout, use)
 }
 
 // Exec runs statements in one session.
@@ -113,15 +120,38 @@ func (a Admin) query(ctx context.Context, statements ...string) (results [][]row
 	return results, err
 }
 
+// table returns the rows of a query that may take long, by position.
+func (a Admin) table(ctx context.Context, statement string) (rows [][]string, _ error) {
+	err := connect(ctx, a.config(), dictionaryTimeout, func(ctx context.Context, s session) error {
+		_, err := s.conn.ExecContext(ctx, "SET sql_mode = '', sql_big_selects = 1 /*M! , max_statement_time = 0 */ /*!80000 , max_execution_time = 0 */")
+		if err == nil {
+			_, rows, err = s.table(ctx, statement)
+		}
+		return err
+	})
+	return rows, err
+}
+
 func (s session) query(ctx context.Context, statement string) (result []row, _ error) {
+	columns, rows, err := s.table(ctx, statement)
+	for _, values := range rows {
+		r := row{}
+		for i, column := range columns {
+			r[formerNames.Replace(column)] = values[i]
+		}
+		result = append(result, r)
+	}
+	return result, err
+}
+
+func (s session) table(ctx context.Context, statement string) (columns []string, result [][]string, _ error) {
 	rows, err := s.conn.QueryContext(ctx, statement)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer rows.Close()
-	columns, err := rows.Columns()
-	if err != nil {
-		return nil, err
+	if columns, err = rows.Columns(); err != nil {
+		return nil, nil, err
 	}
 	values, targets := make([]sql.NullString, len(columns)), make([]any, len(columns))
 	for i := range values {
@@ -129,13 +159,13 @@ func (s session) query(ctx context.Context, statement string) (result []row, _ e
 	}
 	for rows.Next() {
 		if err := rows.Scan(targets...); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		r := row{}
-		for i, column := range columns {
-			r[formerNames.Replace(column)] = values[i].String
+		texts := make([]string, len(values))
+		for i, value := range values {
+			texts[i] = value.String
 		}
-		result = append(result, r)
+		result = append(result, texts)
 	}
-	return result, rows.Err()
+	return columns, result, rows.Err()
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/zerokeeper/zero/transport/series"
 )
 
+const showAllVariables = "SHOW GLOBAL VARIABLES"
+
 // showVariables asks for the variables that this package reads. Each flavour lacks some of them.
 const showVariables = `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'pid_file', 'datadir', 'bind_address',
 'skip_networking', 'server_id', 'server_uuid', 'read_only', 'super_read_only', 'log_bin', 'log_slave_updates', 'log_replica_updates', 'gtid_mode', 'gtid_domain_id',
@@ -73,7 +75,8 @@ func (v Variables) release() []int {
 
 func (v Variables) oldest() string { return v.pick("10.6.0", "8.0.33") }
 
-func (v Variables) tooOld() bool {
+// TooOld reports whether zero cannot manage the version. Inspect then reads only variables.
+func (v Variables) TooOld() bool {
 	return slices.Compare(v.release(), Variables{"version": v.oldest()}.release()) < 0
 }
 
@@ -85,6 +88,7 @@ type Facts struct {
 	Sources   []Source `json:"sources,omitempty"`
 	Replicas  int      `json:"replicas,omitempty"` // sessions that read the binary log
 	Clients   []Client `json:"-"`
+	Readers   []Client `json:"-"`                // of the binary log
 	Events    int      `json:"events,omitempty"` // enabled scheduled events
 }
 
@@ -94,7 +98,9 @@ type Source struct {
 	ServerID string `json:"serverId"`
 	Named    bool   `json:"named,omitempty"`
 	GTID     bool   `json:"gtid,omitempty"`
-	Running  bool   `json:"running,omitempty"` // both threads
+	Running  bool   `json:"running,omitempty"` // both threads; the receiver may wait for its next attempt, as after the source's restart
+	TLS      bool   `json:"-"`
+	Verifies bool   `json:"-"`                 // the source's certificate
 	Partial  bool   `json:"partial,omitempty"` // delayed or filtered
 }
 
@@ -109,7 +115,7 @@ func (a Admin) Inspect(ctx context.Context) (Facts, error) {
 		return f, err
 	}
 	f.Variables = variablesOf(results[0])
-	if f.tooOld() { // it may not know the statements below, and Supported refuses it
+	if f.TooOld() { // it may not know the statements below, and Supported refuses it
 		return f, nil
 	}
 	results, err = a.query(ctx,
@@ -141,6 +147,7 @@ AND (SCHEMA_NAME <> 'test' OR EXISTS (SELECT 1 FROM information_schema.TABLES WH
 		}
 		if strings.HasPrefix(r["command"], "Binlog Dump") {
 			f.Replicas++
+			f.Readers = append(f.Readers, c)
 		} else if !slices.Contains(f.Clients, c) {
 			f.Clients = append(f.Clients, c)
 		}
@@ -149,10 +156,12 @@ AND (SCHEMA_NAME <> 'test' OR EXISTS (SELECT 1 FROM information_schema.TABLES WH
 }
 
 func sourceOf(r row) Source {
+	reconnects := r["Slave_IO_Running"] == "Connecting" && r["Master_Server_Id"] != "0"
 	s := Source{
 		Address: net.JoinHostPort(r["Master_Host"], r["Master_Port"]), ServerID: r["Master_Server_Id"],
 		Named: r["Connection_name"]+r["Channel_Name"] != "", GTID: cmp.Or(r["Using_Gtid"], "No") != "No" || r["Auto_Position"] == "1",
-		Running: r["Slave_IO_Running"] == "Yes" && r["Slave_SQL_Running"] == "Yes", Partial: r["SQL_Delay"] != "0",
+		TLS: r["Master_SSL_Allowed"] == "Yes", Verifies: r["Master_SSL_Verify_Server_Cert"] == "Yes" || r["Master_SSL_CA_File"]+r["Master_SSL_CA_Path"] != "",
+		Running: (r["Slave_IO_Running"] == "Yes" || reconnects) && r["Slave_SQL_Running"] == "Yes", Partial: r["SQL_Delay"] != "0",
 	}
 	for column, value := range r {
 		s.Partial = s.Partial || strings.HasPrefix(column, "Replicate_") && value != ""
@@ -165,17 +174,17 @@ var ErrUnsupported = errors.New("zero cannot manage this server")
 
 // Supported refuses the versions and the kinds of replication that zero does not drive.
 func (f Facts) Supported() error {
-	switch {
-	case f.tooOld():
-		return fmt.Errorf("%w: it has version %s: upgrade it to %s or newer", ErrUnsupported, f.Variables["version"], f.oldest())
-	case f.On("wsrep_on") || f.Variables["group_replication_group_name"] != "":
-		return fmt.Errorf("%w: it is a member of Galera or Group Replication: take it out of that cluster first", ErrUnsupported)
-	case series.LogsInInnoDB(f.Variables["binlog_storage_engine"]):
-		return fmt.Errorf("%w: it keeps its binary log in InnoDB: remove binlog_storage_engine from its option files, and restart it", ErrUnsupported)
-	case slices.ContainsFunc(f.Sources, func(s Source) bool { return s.Named }):
-		return fmt.Errorf("%w: it has a named replication connection: keep only the default connection", ErrUnsupported)
+	var all []error
+	refuse := func(is bool, why string) {
+		if is {
+			all = append(all, fmt.Errorf("%w: %s", ErrUnsupported, why))
+		}
 	}
-	return nil
+	refuse(f.TooOld(), "it has version "+f.Variables["version"]+": upgrade it to "+f.oldest()+" or newer")
+	refuse(f.On("wsrep_on") || f.Variables["group_replication_group_name"] != "", "it is a member of Galera or Group Replication: take it out of that cluster first")
+	refuse(series.LogsInInnoDB(f.Variables["binlog_storage_engine"]), "it keeps its binary log in InnoDB: remove binlog_storage_engine from its option files, and restart it")
+	refuse(slices.ContainsFunc(f.Sources, func(s Source) bool { return s.Named }), "it has a named replication connection: keep only the default connection")
+	return errors.Join(all...)
 }
 
 // Empty reports whether the server has no database of its own and takes no part in replication.

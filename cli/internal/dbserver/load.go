@@ -7,8 +7,6 @@ import (
 	"io"
 	"time"
 
-	driver "github.com/go-sql-driver/mysql"
-
 	"github.com/zerokeeper/zero/cli/internal/sqlload"
 )
 
@@ -24,8 +22,9 @@ func (a Admin) Load(ctx context.Context, in io.Reader, o sqlload.Options) (repor
 	if len(f.Sources) > 0 {
 		return report, fmt.Errorf("%w: run the command on the host or in the container of %s", sqlload.ErrReadOnly, f.Sources[0].Address)
 	}
-	cfg := driver.NewConfig() // without multiple statements, because the loader judges each one
-	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd, cfg.MaxAllowedPacket = "unix", a.Socket, a.User, a.Password, 0
+	cfg := a.config()
+	cfg.MultiStatements = false // the loader judges each one
+	cfg.MaxAllowedPacket = 0    // the server's
 	err = connect(ctx, cfg, loadTimeout, func(ctx context.Context, s session) (err error) {
 		report, err = sqlload.Load(ctx, s.conn, in, o)
 		return err

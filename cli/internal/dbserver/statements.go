@@ -91,7 +91,20 @@ func (a Admin) PreparePrimary(ctx context.Context) error {
 // ForgetReadOnly removes MySQL's persisted read_only values, which would override zero's option file and start the server writable.
 // Other failover tools leave them behind.
 func (a Admin) ForgetReadOnly(ctx context.Context) error {
-	return a.Exec(ctx, "RESET PERSIST IF EXISTS read_only", "RESET PERSIST IF EXISTS super_read_only")
+	return a.Exec(ctx, forgetReadOnly...)
+}
+
+var forgetReadOnly = []string{"RESET PERSIST IF EXISTS read_only", "RESET PERSIST IF EXISTS super_read_only"}
+
+// PrepareAppliers gives a primary that is not restarted the apply threads of ManagedFile, which it needs after its first switch.
+func (s *Server) PrepareAppliers(ctx context.Context, a Admin) error {
+	const name = "slave_parallel_threads"
+	managed, err := s.Found.managedOptions()
+	ofGroup := s.Tuning != nil && s.Tuning.Values[name] != ""
+	if err != nil || managed[name] == "" || ofGroup {
+		return err
+	}
+	return a.Exec(ctx, "SET GLOBAL "+name+" = "+managed[name])
 }
 
 // Release is what Admin.Release does beside dropping zero's accounts.

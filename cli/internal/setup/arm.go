@@ -16,7 +16,8 @@ import (
 
 const stepManage = "read-only start"
 
-// Arm ends an adoption: the primary gets its agent, empty servers get their clones, and failover becomes automatic.
+// Arm ends an adoption: the primary gets its agent, empty servers get their clones, and failover becomes automatic
+// once the rows are equal.
 func (s Session) Arm(ctx context.Context, o Options) (Result, error) {
 	r, _, err := begin(o)
 	if err != nil {
@@ -28,6 +29,7 @@ func (s Session) Arm(ctx context.Context, o Options) (Result, error) {
 	if r.asked != "" && r.asked != r.IP {
 		return Result{}, refuse("--arm moves no host: give the new --address in a run of its own")
 	}
+	r.AcceptUncompared = o.AcceptUncompared
 	h := s.on(r)
 	defer h.fleet.close()
 	v, err := h.fleet.view(ctx)
@@ -39,7 +41,7 @@ func (s Session) Arm(ctx context.Context, o Options) (Result, error) {
 		return Result{}, refuse("--arm starts the primary's agent: run it on the host of %s", g.Primary)
 	} else if h.Origin == adoptedPrimary && !h.did(stepFailover) {
 		if steps, err = h.armSteps(ctx, v); err != nil {
-			return Result{}, err
+			return h.result, err
 		}
 	}
 	alone, err := h.aloneSteps(ctx)
@@ -59,18 +61,7 @@ func (s Session) Arm(ctx context.Context, o Options) (Result, error) {
 
 func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 	g := v.group(h.Group)
-	switch {
-	case !slices.ContainsFunc(g.Datasources, func(m api.GroupMember) bool { return m.Address != g.Primary && m.Apart == "" }):
-		return nil, refuse("%s has no replica to fail over to: run `zeroctl join` on the other hosts first", h.Group)
-	case !slices.ContainsFunc(v.Proxies, func(p api.Proxy) bool { return p.Status == api.StatusUp }):
-		return nil, refuse("no proxy is up, so the applications cannot use one: join a host with the role proxy")
-	}
-	if !h.reached(api.RoleAgent) { // later a server may be down for its clone
-		if err := h.noErrantReplica(ctx); err != nil {
-			return nil, refuse("%w", err)
-		}
-	}
-	now, err := h.inspect(ctx)
+	now, err := h.surveyArming(ctx, v)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +84,10 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 			if err := h.preparePrimary(ctx); err != nil { // it may have restarted since setup
 				return err
 			}
-			return h.writeManaged(ctx)
+			if err := h.writeManaged(ctx); err != nil {
+				return err
+			}
+			return h.Server.PrepareAppliers(ctx, h.login)
 		}},
 		h.agentStep(),
 	}
@@ -108,12 +102,43 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 		steps = append(steps, step{"replica " + m.Address, text, func(ctx context.Context) error { return h.replicate(ctx, m.Address, empty) }})
 	}
 	steps = append(steps, step{"grants", "Grant the group's users EXECUTE on zero_checks, with which the proxies check their sessions. Users with replay get their markers.", h.grantChecks})
+	steps = append(steps, step{"comparison", "Compare the rows of all servers. Failover stays off unless they are equal.", h.compareRows})
 	return append(steps, step{stepFailover, "Turn auto_failover and auto_clone on.", func(ctx context.Context) error {
 		if err := h.noErrantReplica(ctx); err != nil {
 			return err
 		}
-		return h.fleet.edit(ctx, h.Cluster, "", "the applications of "+h.Group+" use the proxies", automation(h.Group, true)...)
+		if err := h.fleet.edit(ctx, h.Cluster, "", "the applications of "+h.Group+" use the proxies", automation(h.Group, true)...); err != nil {
+			return err
+		}
+		return h.markAdoption(ctx, false)
 	}}), nil
+}
+
+// markAdoption tells the keepers whether the group is being adopted. A former group of that name may have left its mark.
+func (h *host) markAdoption(ctx context.Context, begins bool) error {
+	name := h.Group + api.AdoptionSecretSuffix
+	if err := h.fleet.write(ctx, api.SecretDelete, api.SecretRequest{Name: name}, nil); err != nil || !begins {
+		return err
+	}
+	return h.fleet.write(ctx, api.SecretCreate, api.Secret{Name: name}, new(api.Secret))
+}
+
+// surveyArming finds what the fleet still lacks, and the obstacles that have come since setup.
+func (h *host) surveyArming(ctx context.Context, v view) (dbserver.Facts, error) {
+	g := v.group(h.Group)
+	if !slices.ContainsFunc(g.Datasources, func(m api.GroupMember) bool { return m.Address != g.Primary && m.Apart == "" }) {
+		h.result.Stop(dbserver.OfReplication, "%s has no replica to fail over to: run `zeroctl join` on the other hosts first", h.Group)
+	}
+	if !slices.ContainsFunc(v.Proxies, func(p api.Proxy) bool { return p.Status == api.StatusUp }) {
+		h.result.Stop(dbserver.OfHost, "no proxy is up, so the applications cannot use one: join a host with the role proxy")
+	}
+	now, ok := h.logIn(ctx)
+	if ok && !h.reached(api.RoleAgent) { // later a server may be down for its clone
+		h.obstacle(dbserver.OfReplication, h.noErrantReplica(ctx))
+		h.examine(ctx, now)
+		h.result.Advice = nil // setup has given it
+	}
+	return now, h.endSurvey()
 }
 
 // grantChecks completes the users that were added while the primary had no agent. A refused grant does not delay the failover's arming.
@@ -161,12 +186,11 @@ func (h *host) noErrantReplica(ctx context.Context) error {
 	if len(silent) > 0 {
 		return fmt.Errorf("a replica cannot be checked for errant transactions: %w: start it, or take it out with `zeroctl server remove`", errors.Join(silent...))
 	}
+	var errant []error
 	for _, replica := range replicas {
-		if err := primary.Contains(replica.Address, replica.Executed); err != nil {
-			return fmt.Errorf("%w (`zeroctl leave` on its host keeps the data)", err)
-		}
+		errant = append(errant, primary.Contains(replica.Address, replica.Executed))
 	}
-	return nil
+	return errors.Join(errant...)
 }
 
 // directClients lists the sessions that come from no proxy's host. The server may show a host by its name.

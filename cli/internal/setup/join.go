@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -73,7 +74,7 @@ func (s Session) Join(ctx context.Context, address string, tokenText []byte, o O
 		err = sameFleet(token)
 	}
 	if err != nil {
-		return Result{}, err
+		return h.result, err
 	}
 	return h.install(ctx, token)
 }
@@ -145,22 +146,22 @@ func (h *host) surveyJoin(ctx context.Context, address string, token *trust.Join
 	if err != nil {
 		return err
 	}
-	if err := h.surveyServiceAddress(offer.Groups); err != nil {
+	h.obstacle(dbserver.OfHost, h.surveyServiceAddress(offer.Groups))
+	if err := h.surveyHost(ctx); err != nil {
 		return err
 	}
-	if err := h.surveyHost(ctx); err != nil || !h.has(api.RoleAgent) {
-		return err
-	}
-	if err := h.surveyServer(ctx); err != nil {
-		return err
+	if !h.has(api.RoleAgent) || !h.surveyServer(ctx) {
+		return h.endSurvey()
 	}
 	if g.Name == "" && len(offer.Groups) > 0 {
 		h.result.note("Host group %s is new, so this server gets none of the fleet's data. For a replica, give an existing group, as in --group %s.", h.Group, offer.Groups[0].Name)
 	}
 	if g.Name == "" || h.Restored {
-		return h.asPrimary()
+		h.asPrimary(ctx)
+	} else {
+		h.asReplica(ctx, g, offer.ProbePassword)
 	}
-	return h.asReplica(ctx, g, offer.ProbePassword)
+	return h.endSurvey()
 }
 
 // chooseGroup settles the host's group and cluster. It returns the zero value for a group that does not exist yet.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/trust"
@@ -46,6 +47,7 @@ type Session struct {
 
 // Result is the outcome of a command, and its JSON.
 type Result struct {
+	dbserver.Survey
 	Plan     []string      `json:"plan"` // the steps that were left to do
 	Notes    []string      `json:"notes,omitempty"`
 	Changed  bool          `json:"changed"`
@@ -114,7 +116,8 @@ type host struct {
 	*record
 	fleet  fleet
 	result Result
-	place  place // from this run's survey
+	place  place          // from this run's survey
+	login  dbserver.Admin // with which that survey reads the server
 }
 
 func (s Session) on(r *record) *host {

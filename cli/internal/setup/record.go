@@ -59,6 +59,8 @@ type Options struct {
 	Console        *int           `json:"-"`                  // its port; 0: none; nil: it stays as it is
 	ServiceAddress string         `json:"-"`                  // an IP address, or none; empty: it stays as it is
 
+	AcceptUncompared bool `json:"-"` // Arm goes on although some tables cannot be compared
+
 	// Only for the first host.
 	Hosts    int    `json:"hosts,omitempty"`    // that the printed line admits
 	Snapshot string `json:"snapshot,omitempty"` // of a lost site's keepers

@@ -227,6 +227,9 @@ func (h *host) groupStep() step {
 		case primary != "":
 			return fmt.Errorf("%s has become the primary of %s meanwhile: run `zeroctl leave`, and join again", primary, h.Group)
 		}
+		if err := h.markAdoption(ctx, h.Origin == adoptedPrimary); err != nil {
+			return err
+		}
 		first, err := v.firstConfiguration(h.Cluster, group, conf.NewestEdition)
 		if err != nil {
 			return err

@@ -20,7 +20,11 @@ func (s Session) Setup(ctx context.Context, o Options) (Result, error) {
 	defer h.fleet.close()
 	if !stored {
 		if err := h.surveyFirst(ctx); err != nil {
-			return Result{}, err
+			return h.result, err
+		}
+		if h.Group == "" { // a dry run
+			h.Say("The survey of %s has found no obstacle. Nothing was changed.", h.title())
+			return h.result, nil
 		}
 	} else if !h.First && !h.did(stepIdentity) {
 		return Result{}, refuse("this host has begun to join a fleet: repeat `zeroctl join`, or run `zeroctl leave`")
@@ -34,7 +38,7 @@ func (h *host) surveyFirst(ctx context.Context) error {
 		h.Roles = slices.Sorted(slices.Values(allRoles))
 	}
 	switch {
-	case h.Group == "":
+	case h.Group == "" && (!h.DryRun || h.Restored):
 		return refuse("a new fleet needs the name of its first host group: give --group, or use `zeroctl join` for a fleet that exists")
 	case !h.has(api.RoleKeeper):
 		return refuse("the first host needs a keeper: add it to --roles, or begin on another host")
@@ -46,13 +50,10 @@ func (h *host) surveyFirst(ctx context.Context) error {
 		return err
 	}
 	h.Keepers = []string{h.listen(api.RoleKeeper)}
-	if !h.has(api.RoleAgent) {
-		return nil
+	if h.has(api.RoleAgent) && h.surveyServer(ctx) {
+		h.asPrimary(ctx)
 	}
-	if err := h.surveyServer(ctx); err != nil {
-		return err
-	}
-	return h.asPrimary()
+	return h.endSurvey()
 }
 
 // installSteps is the whole plan of setup or join. Only a joining host that lacks its identity needs the token.
@@ -168,8 +169,8 @@ func (h *host) conclude(ctx context.Context) (err error) {
 	g := v.group(h.Group)
 	switch {
 	case awaitsArming(g):
-		h.result.next("Once all hosts have joined, add the applications' accounts with `zeroctl user add NAME --existing`, and point the applications at the proxies.")
-		h.result.next("Then run `zeroctl setup --arm` on the host of %s. Until then nothing fails over, and `zeroctl status` misses that server's agent.", g.Primary)
+		h.result.next("Once all hosts have joined, point the applications at the proxies. They keep their accounts; before edition 3, add each with `zeroctl user add NAME --existing`.")
+		h.result.next("Then run `zeroctl setup --arm` on the host of %s. Until then nothing fails over.", g.Primary)
 	case len(v.Members) < fullQuorum:
 		h.result.next("The fleet survives the loss of a host once it has %d keepers. It has %d.", fullQuorum, len(v.Members))
 	case h.Origin == clonedReplica:

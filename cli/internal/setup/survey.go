@@ -104,13 +104,15 @@ func chooseAddress(given string, addresses []net.Addr) (string, error) {
 	return "", refuse("this host has the addresses %v: give the one that the other hosts reach as --address", all)
 }
 
-// surveyHost refuses a host on which the daemons would not start, or which has an installation already.
+// surveyHost finds what would keep the daemons from starting. It returns an error only for a host that has an installation already.
 func (h *host) surveyHost(ctx context.Context) error {
 	p, err := findPlace(ctx, h.IP)
 	if err != nil {
-		return err
+		h.obstacle(dbserver.OfHost, err)
+		h.IP = ""
+	} else {
+		h.settleAt(p)
 	}
-	h.settleAt(p)
 	taken := []string{identityFile, settingsFile("ctl")}
 	for _, role := range h.Roles {
 		taken = append(taken, settingsFile(role))
@@ -125,13 +127,14 @@ func (h *host) surveyHost(ctx context.Context) error {
 		return refuse("%s exists, so zero was installed here by hand: go on by hand, or take the host out of its fleet and move that away", path)
 	}
 	if _, err := user.LookupGroup(program(api.RoleKeeper)); err != nil {
-		return refuse("%w: install zero's package, which has the user, the groups and the units", err)
+		h.result.Stop(dbserver.OfHost, "%v: install zero's package, which has the user, the groups and the units", err)
 	}
 	for _, role := range h.Roles {
 		for _, name := range []string{role, role + "-http"} {
 			port, err := link.Network{}.Listen(ctx, h.bind(name), 1, hclog.NewNullLogger())
 			if err != nil {
-				return refuse("%s needs %s: %w: stop the program that `ss -ltnp` shows there, or give --port %s=NUMBER", program(role), h.listen(name), err, name)
+				h.result.Stop(dbserver.OfHost, "%s needs %s: %v: stop the program that `ss -ltnp` shows there, or give --port %s=NUMBER", program(role), h.listen(name), err, name)
+				continue
 			}
 			defer port.Close() // held, so that two equal ports are found too
 		}
@@ -152,41 +155,72 @@ func (r *record) inspect(ctx context.Context) (dbserver.Facts, error) {
 	return f, nil
 }
 
-// surveyServer finds the server, its files and its unit.
-func (h *host) surveyServer(ctx context.Context) (err error) {
-	if h.Socket == "" {
-		if h.Socket, err = dbserver.FindSocket(); err != nil {
-			return refuse("%w: install and start one, name it with --socket, or leave the agent out of --roles", err)
+// logIn reads the server. If that takes the login of ~/.my.cnf, the missing flag is only one of the obstacles.
+func (h *host) logIn(ctx context.Context) (_ dbserver.Facts, ok bool) {
+	f, err := h.inspect(ctx)
+	if err == nil {
+		h.login, err = h.admin(ctx)
+	}
+	if err == nil {
+		return f, true
+	}
+	file := filepath.Join(cmp.Or(os.Getenv("HOME"), "/root"), ".my.cnf")
+	if client, unread := dbserver.ClientLogin(file); unread == nil && h.AdminPassword == "" {
+		client.Socket = h.Socket
+		if f, refused := client.Inspect(ctx); refused == nil {
+			h.login = client
+			h.result.Stop(dbserver.OfAccounts, "the agent cannot use the login of %s: put its password into a file of mode 600, "+
+				"and add --dba-user %s --dba-password-ref '${file:/path}'", file, client.User)
+			return f, true
 		}
 	}
-	f, err := h.inspect(ctx)
-	if err != nil {
-		return err
+	h.obstacle(dbserver.OfAccounts, err)
+	return f, false
+}
+
+// surveyServer finds the server, its files and its unit. It reports whether the survey can go on with that server.
+func (h *host) surveyServer(ctx context.Context) bool {
+	if h.Socket == "" {
+		var err error
+		if h.Socket, err = dbserver.FindSocket(); err != nil {
+			h.result.Stop(dbserver.OfServer, "%v: install and start one, name it with --socket, or leave the agent out of --roles", err)
+			return false
+		}
 	}
+	f, ok := h.logIn(ctx)
+	if !ok {
+		return false
+	}
+	h.obstacle(dbserver.OfServer, f.Supported())
 	process, err := dbserver.FindProcess(f)
-	if err = cmp.Or(f.Supported(), err); err != nil {
-		return refuse("%w", err)
-	}
+	h.obstacle(dbserver.OfServer, err)
 	if name := series.Untested(f.Variables["version"]); name != "" {
 		h.result.note("This release of zero is not tested with %s. Try a switchover, a clone and a restore test before you rely on them.", name)
 	}
 	h.Server = &dbserver.Server{Found: f, Process: process, ServerID: f.Variables["server_id"], Domain: f.Variables["gtid_domain_id"]}
-	h.locateServer(ctx)
+	switch bound := f.Variables["bind_address"]; {
+	case h.IP != "":
+		h.locateServer(ctx)
+	case net.ParseIP(bound).IsGlobalUnicast(): // --address is an obstacle already, and will probably be this one
+		h.Server.IP = bound
+	default:
+		h.Server.IP = "the host's address"
+	}
 	if f.Empty() || h.Restored && !drawnByRestore(f) { // an id that the group's history cannot contain, even at a former host's address
 		h.Server.ServerID = dbserver.NewServerID()
 	}
-	if h.Unit = unitOf(fmt.Sprint("/proc/", process.PID)); h.Unit == "" || h.Unit == unitOf("/proc/self") {
-		return refuse("the server's process %d has no service of its own, so the agent could not restart it: start it with systemctl", process.PID)
+	if h.Unit = unitOf(fmt.Sprint("/proc/", process.PID)); process.PID != 0 && (h.Unit == "" || h.Unit == unitOf("/proc/self")) {
+		h.result.Stop(dbserver.OfHost, "the server's process %d has no service of its own, so the agent could not restart it: start it with systemctl", process.PID)
 	}
 	for _, packaged := range h.dropIns() {
 		if !exists(packaged) {
-			return refuse("%s is missing: install zero's package", packaged)
+			h.result.Stop(dbserver.OfHost, "%s is missing: install zero's package", packaged)
 		}
 	}
 	if _, err := exec.LookPath("mariadb-backup"); err != nil && f.Flavor() == mysql.MariaDB {
-		return refuse("clones need mariadb-backup, which is missing: install the package of that name with apt-get or dnf (MariaDB-backup among MariaDB's own RPMs)")
+		h.result.Stop(dbserver.OfHost, "clones need mariadb-backup, which is missing: install the package of that name with apt-get or dnf (MariaDB-backup among MariaDB's own RPMs)")
 	}
-	return nil
+	return !f.TooOld()
 }
 
 // drawnByRestore reports whether the server runs with the new server_id of its restore, whose option file may be read last.
@@ -196,26 +230,40 @@ func drawnByRestore(f dbserver.Facts) bool {
 }
 
 // asPrimary decides how the server becomes the first one of its group.
-func (h *host) asPrimary() error {
-	f := h.Server.Found
-	lacks := f.Lacks(h.Server.ListenIP())
-	switch {
+func (h *host) asPrimary(ctx context.Context) {
+	switch f := h.Server.Found; {
+	case len(f.Sources) > 0 && h.Group == "":
+		h.result.next("This server is a replica of %s. Run `zeroctl setup` on the primary's host, and then its line here.", f.Sources[0].Address)
+		h.surveyReplica(ctx)
 	case len(f.Sources) > 0:
-		return refuse("this server replicates from %s: begin %s on the primary's host, and join here afterwards; on a former replica, run RESET REPLICA ALL",
+		h.result.Stop(dbserver.OfReplication, "this server replicates from %s: begin %s on the primary's host, and join here afterwards; on a former replica, run RESET REPLICA ALL",
 			f.Sources[0].Address, h.Group)
+		h.surveyReplica(ctx)
 	case h.Restored && f.Empty():
-		return refuse("this server has no database: fill its data directory with `zeroctl backup restore %s` first", h.Group)
+		h.result.Stop(dbserver.OfServer, "this server has no database: fill its data directory with `zeroctl backup restore %s` first", h.Group)
 	case h.Restored:
 		h.Origin = restoredPrimary
-		return nil
 	case f.Empty():
 		h.Origin = newPrimary
 		h.Server.SkipNames = true
-		return nil
-	case f.Replicas > 0 && slices.Contains(lacks, "gtid_mode"):
-		return refuse("this server's replicas use no GTIDs: turn gtid_mode on throughout, and give them SOURCE_AUTO_POSITION=1")
-	case len(lacks) > 0 && !h.RestartPrimary:
-		return refuse("this server has data, and needs a restart to get %s: add --restart-primary when its clients can bear that", strings.Join(lacks, ", "))
+	default:
+		h.asAdopted()
+	}
+	h.examine(ctx, h.Server.Found)
+}
+
+func (h *host) asAdopted() {
+	f := h.Server.Found
+	lacks := f.Lacks(h.Server.ListenIP())
+	if i := slices.Index(lacks, "gtid_mode"); i >= 0 && f.Replicas > 0 {
+		h.result.Stop(dbserver.OfReplication, "this server's replicas use no GTIDs: turn gtid_mode on throughout, and give them SOURCE_AUTO_POSITION=1")
+		lacks = slices.Delete(lacks, i, i+1)
+	}
+	if len(lacks) > 0 && !h.RestartPrimary {
+		h.result.Stop(dbserver.OfServer, "this server has data, and needs a restart to get %s: add --restart-primary when its clients can bear that", strings.Join(lacks, ", "))
+	}
+	for _, replica := range f.Readers {
+		h.result.Advise(dbserver.OfReplication, "%s replicates from this server, and has a survey of its own: run `zeroctl setup --dry-run` there first", replica.Host)
 	}
 	h.Origin = adoptedPrimary
 	h.result.note("The server keeps its data and its clients. It gets its agent, and the group automatic failover, with `zeroctl setup --arm`.")
@@ -225,33 +273,35 @@ func (h *host) asPrimary() error {
 	if !f.OffersTLS() && !h.RestartPrimary {
 		h.result.note("Replication stays unencrypted, because the server can offer TLS only after a restart. --restart-primary does that now.")
 	}
-	return nil
 }
 
 // asReplica decides how the server follows its group's primary.
-func (h *host) asReplica(ctx context.Context, g api.Group, probePassword string) error {
+func (h *host) asReplica(ctx context.Context, g api.Group, probePassword string) {
+	f := h.Server.Found
+	h.Origin = adoptedReplica
+	if f.Empty() {
+		h.Origin = clonedReplica
+	}
+	h.examine(ctx, f)
 	if serverOf(g, h.Server.Address()).Address != "" {
-		return refuse("%s is a server of %s already: if its host was lost, run `zeroctl invite --replace NAME` on another host, and use that line", h.Server.Address(), g.Name)
+		h.result.Stop(dbserver.OfHost, "%s is a server of %s already: if its host was lost, run `zeroctl invite --replace NAME` on another host, and use that line", h.Server.Address(), g.Name)
+		return
 	}
 	primary, replicas, silent, err := visit(ctx, g, probePassword)
-	if err == nil {
-		err = h.Server.Found.Fits(primary, replicas)
-	}
 	if err != nil {
-		return refuse("%w", err)
+		h.obstacle(dbserver.OfReplication, err)
+		return
 	}
+	h.compareWith(ctx, primary, replicas)
 	h.Server.Domain = primary.Variables["gtid_domain_id"]
-	if h.Server.Found.Empty() {
+	if f.Empty() {
 		if donor, _, _ := net.SplitHostPort(g.Primary); h.cannotDonate(donor) {
-			return refuse("%s, as %s is: run `zeroctl setup --address NAME` on its host first", noCloneOverIPv6, g.Primary)
+			h.result.Stop(dbserver.OfReplication, "%s, as %s is: run `zeroctl setup --address NAME` on its host first", noCloneOverIPv6, g.Primary)
 		}
 		h.Server.SkipNames = primary.On("skip_name_resolve") // it gets the primary's accounts
-		h.Origin = clonedReplica
-		return nil
+		return
 	}
-	h.Origin = adoptedReplica
 	for _, err := range silent {
 		h.result.note("A replica's server_id could not be compared: %v.", err)
 	}
-	return nil
 }

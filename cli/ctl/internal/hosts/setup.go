@@ -45,8 +45,12 @@ func (c *hostCommand) setup() *cobra.Command {
 the passwords and starts the daemons. A second run does only what is left.
 
 A server with data is adopted: it keeps its clients, and is not restarted. When the other
-hosts have joined and the applications use the proxies, --arm turns automatic failover on.`,
-		Example: "  zeroctl setup --group orders\n  zeroctl setup --arm",
+hosts have joined and the applications use the proxies, --arm compares the rows and turns
+automatic failover on.
+
+Each run begins with a survey of the host, the server, its accounts and its tables. --dry-run
+without --group is that survey alone, also on a replica's host.`,
+		Example: "  zeroctl setup --dry-run\n  zeroctl setup --group orders\n  zeroctl setup --arm",
 	}, func(ctx context.Context, s setup.Session, _ []string) (setup.Result, error) {
 		if c.options.Hosts < 0 || c.options.Hosts > maxInvited {
 			return setup.Result{}, exit.Usagef("--hosts: want 0 to %d", maxInvited)
@@ -57,6 +61,9 @@ hosts have joined and the applications use the proxies, --arm turns automatic fa
 		if arm && c.options.ServiceAddress != "" {
 			return setup.Result{}, exit.Usagef("give --arm and --service-address in two calls")
 		}
+		if !arm && c.options.AcceptUncompared {
+			return setup.Result{}, exit.Usagef("--accept-uncompared needs --arm")
+		}
 		if arm {
 			return s.Arm(ctx, c.options)
 		}
@@ -65,6 +72,7 @@ hosts have joined and the applications use the proxies, --arm turns automatic fa
 	c.hostFlags(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&arm, "arm", false, "end an adoption: the applications use the proxies, so start the primary's agent and automatic failover")
+	f.BoolVar(&c.options.AcceptUncompared, "accept-uncompared", false, "with --arm: go on although some tables cannot be compared")
 	writeAloneFlag(cmd, &c.options.WriteAlone)
 	f.StringVar(&c.options.ServiceAddress, "service-address", "", "a free `IP` address for the applications, which one ready proxy holds; also later, on any host; none removes it")
 	f.IntVar(&c.options.Hosts, "hosts", 2, "how many hosts the printed line admits")
@@ -211,6 +219,8 @@ func (c *hostCommand) planned(cmd *cobra.Command, run func(context.Context, setu
 		switch {
 		case err == nil:
 			return c.app.Printer.Answer(printer.Output{JSON: result, Text: func(t *text.Writer) { hostResultText(t, result) }})
+		case len(result.Obstacles) > 0: // the session has shown them to people
+			return c.app.Printer.Answer(printer.Output{JSON: result, Text: func(*text.Writer) {}, Err: exit.BadInputf("%w", err)})
 		case refused && exit.Of(err) == exit.Failed:
 			return exit.BadInputf("%w", err)
 		case !refused && result.Changed: // the other exit codes promise that nothing was changed
