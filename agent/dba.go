@@ -20,6 +20,9 @@ func ServeAccounts(a *Agent, db *mysql.Server, dba mysql.DBA) {
 		hosts, err := dba.Apply(ctx, db, a.lease, r)
 		return api.AccountAnswer{Hosts: hosts}, convert.Error(err)
 	}
+	if dba.User != "" && mysql.AccountsOf(db).Strict() {
+		a.loops = append(a.loops, func(ctx context.Context) { a.keepLoginProcedures(ctx, db, dba) })
+	}
 	Answer(a, api.AccountChange, apply, "user", "action")
 	Answer(a, api.AccountShow, func(ctx context.Context, r api.AccountRequest) (api.AccountAnswer, error) {
 		r.Action = ""

@@ -151,6 +151,9 @@ type Settings struct {
 	WriteAlone       bool `level:"20"` // see MayWriteAlone
 
 	ServiceAddress string `level:"21"` // of the cluster, IP:port
+
+	ServerAccounts bool `level:"21"`
+	AccountsKey    bool `level:"21"` // the document has the key server_accounts, which older keepers cannot parse
 }
 
 // Switch is the record of one switch.

@@ -38,6 +38,22 @@ func (d DBA) Try(ctx context.Context, s *Server) error {
 	return err
 }
 
+// AddLoginProcedures creates the missing procedures with which proxies check the logins of the server's accounts, outside the
+// binary log. It needs strict accounts, and leaves replaced grant tables alone.
+func (d DBA) AddLoginProcedures(ctx context.Context, s *Server, flavor Flavor) error {
+	statements, err := s.shared.MissingLoginProcedures(ctx, flavor)
+	if err != nil || len(statements) == 0 {
+		return err
+	}
+	if replaced, err := AccountsOf(s).Replaced(ctx); err != nil || replaced {
+		return err
+	}
+	if flavor == MySQL {
+		return core.DBA(d).AddLoginProcedures(ctx, s.shared, s.mysql8, statements)
+	}
+	return core.DBA(d).AddLoginProcedures(ctx, s.shared, s.mariadb, statements)
+}
+
 // SetPasswords makes zero's accounts accept the order's passwords, on a primary or a replica, and outside the binary log.
 // The passwords in use stay valid unless the step is api.PasswordsDiscard. api.PasswordsCheck changes nothing.
 func (d DBA) SetPasswords(ctx context.Context, s *Server, order api.PasswordOrder) error {

@@ -154,7 +154,7 @@ func (l *List) refuseStandIns(a *Account, standIns []*Account, proxy Origin) *Re
 			return l.differs(a, b, proxy, "which is locked or expired")
 		case a.Plugin != b.Plugin || a.EmptyPassword != b.EmptyPassword || b.needsCertificate:
 			return l.differs(a, b, proxy, "which logs in differently")
-		case a.hourly || a.MaxConnections != 0 || a.CountsFailures || b.CountsFailures:
+		case a.Limited() || b.CountsFailures:
 			r := l.differs(a, b, proxy, "whose resource limits and failed logins are counted apart")
 			r.Remedy = "keep one account whose host covers the clients and the proxies" + l.orClientAddress()
 			return r

@@ -43,7 +43,6 @@ type Account struct {
 	admin                              bool // it bypasses read_only, or one of its roles does
 	hourly                             bool // it has a limit per hour
 	role, everyones                    bool
-	proxies                            bool     // it has a PROXY grant
 	rights                             []string // all that does not depend on the client's address, sorted
 	grantees                           []*Account
 }
@@ -123,7 +122,6 @@ func (l *List) addRight(byName map[string]*Account, r []string) {
 	case kind == rowGlobal:
 		a.rights = append(a.rights, object+" "+value)
 		a.admin = a.admin || object == "CONNECTION_ADMIN"
-		a.proxies = a.proxies || object == "PROXY"
 	case kind == rowRole:
 		a.rights = append(a.rights, object+" "+value)
 		if role := byName[object]; role != nil {
@@ -188,8 +186,5 @@ func (l *List) rivals(user string) []*Account {
 	return slices.Concat(l.accounts[user], l.accounts[""])
 }
 
-// Sole reports whether a login with this name can have only one CURRENT_USER(). A server converts a name outside ASCII.
-func (l *List) Sole(user string) bool {
-	all := l.rivals(user)
-	return len(all) == 1 && !all[0].proxies && !strings.ContainsFunc(user, func(r rune) bool { return r > '~' })
-}
+// Limited reports whether a login changes something that the server counts for the account.
+func (a *Account) Limited() bool { return a.hourly || a.MaxConnections != 0 || a.CountsFailures }

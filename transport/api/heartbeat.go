@@ -200,6 +200,8 @@ type Grant struct {
 
 	// PurgeForSpace lets an agent purge binary logs before their time when their volume is short of space.
 	PurgeForSpace bool `json:"purgeForSpace,omitempty"`
+	// ServerAccounts lets an agent create the procedures with which proxies check the logins of the server's accounts.
+	ServerAccounts bool `json:"serverAccounts,omitempty"`
 	// PrimaryMoved means that a replica's source may be a former address of the primary, even in a group that has never switched.
 	PrimaryMoved bool `json:"primaryMoved,omitempty"`
 }

@@ -106,8 +106,10 @@ type HostGroup struct {
 	Backup api.BackupPolicy
 	// Settings are the servers' options, as package tuning names them. It is nil without that section.
 	Settings map[string]string
+	// ServerAccounts lets the ordinary accounts of the servers log in without a configured password.
+	ServerAccounts bool
 
-	activeGiven, poolGiven bool
+	activeGiven, poolGiven, accountsGiven bool
 }
 
 // User is an account that clients log in with.
@@ -142,6 +144,8 @@ type User struct {
 	Replay bool
 	// ReadBinlog lets the user read the primary's binary log through a proxy.
 	ReadBinlog bool
+	// ServerOwned: the entry has no password, and only sets keys for an account of HostGroup.ServerAccounts.
+	ServerOwned bool
 }
 
 // HostGroup is the host group of that name.

@@ -72,6 +72,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 		}
 	}
 	readPool(m, &g)
+	g.ServerAccounts, g.accountsGiven = m.boolean(serverAccountsKey).or(false), m.has(serverAccountsKey)
 	g.Backup = readBackup(m, g.Name)
 	g.Settings = readSettings(m, g.Flavor)
 	if g.InitConn > g.MaxConn {

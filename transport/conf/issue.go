@@ -63,6 +63,8 @@ type position struct{ line, column int }
 
 // findings collects errors and warnings of one document.
 type findings struct {
+	serverOwned map[ast.Node]bool // the values of host_group in the entries of users without a password
+
 	errors   []Issue
 	dropped  int
 	warnings []Issue

@@ -37,6 +37,7 @@ func (c *Config) HasSessionKeys() bool { return c.newer }
 // FromKeepers restores the keys that [ForProxies] has hidden from older proxies. An edition that this program does
 // not know becomes [NewestEdition], because a proxy that refused it would serve nobody.
 func FromKeepers(content []byte) []byte {
+	content = accountsComment.ReplaceAll(content, nil)
 	content = editionComment.ReplaceAllFunc(content, func(line []byte) []byte {
 		edition, _ := strconv.Atoi(string(editionComment.FindSubmatch(line)[1])) // nine digits fit
 		return fmt.Appendf(nil, "%s: %d", editionKey, min(edition, NewestEdition))

@@ -137,7 +137,7 @@ func (p *reader) account(m *mapping) account {
 
 func (p *reader) users(root *mapping, c *Config) {
 	entries := root.list("users", MaxUsers)
-	if !root.has("users") {
+	if !root.has("users") && !slices.ContainsFunc(c.HostGroups, func(g HostGroup) bool { return g.ServerAccounts }) {
 		p.warnf(root.at, "users", "there are none: no client can log in")
 	}
 	names := map[string]int{}
@@ -173,9 +173,6 @@ func (p *reader) user(m *mapping, c *Config) User {
 		p.require(m, "name")
 	}
 	p.require(m, "host_group")
-	if !p.opts.Dev {
-		p.require(m, "password")
-	}
 	u := User{
 		Name:           m.account("name"),
 		MaxConnections: int(m.integer("max_connections").or(preset("users[].max_connections"))),
@@ -183,6 +180,7 @@ func (p *reader) user(m *mapping, c *Config) User {
 		RequireTLS:     m.boolean("require_tls").or(false),
 		Mapped:         m.has("backend_user"),
 	}
+	p.readOwner(m, c, &u)
 	u.Password, _ = m.password("password", p.opts.Dev)
 	p.access(m, &u)
 	if u.HostGroup != "" {

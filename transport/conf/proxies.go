@@ -32,6 +32,7 @@ func ForProxies(content []byte) []byte {
 		return bytes.Contains(content, []byte(key)) && (key != "backup" || hasBackup(content))
 	}
 	marked := newerComment.Match(content) || editionComment.Match(content) || level20Comment.Match(content) || slices.ContainsFunc(level20Keys, named)
+	marked = marked || accountsComment.Match(content) || named(serverAccountsKey)
 	if len(p.errors) > 0 || !p.extended() && !p.newer && !marked && !slices.ContainsFunc(keepersKeys, named) {
 		return content
 	}
@@ -56,7 +57,11 @@ func (f *findings) render(n ast.Node, indent string) string {
 	switch n := n.(type) {
 	case *ast.SequenceNode:
 		for _, entry := range n.Values {
-			b.WriteString("\n" + indent + "-" + f.render(entry, indent+"  "))
+			lines := "\n" + indent + "-" + f.render(entry, indent+"  ")
+			if f.onlyServerOwned(entry) {
+				lines = hideAccounts(lines)
+			}
+			b.WriteString(lines)
 		}
 		return cmp.Or(b.String(), " []")
 	case *ast.MappingNode:
@@ -72,7 +77,11 @@ func (f *findings) render(n ast.Node, indent string) string {
 				} else if key == editionKey {
 					key = editionMark + key
 				}
-				b.WriteString("\n" + indent + key + ":" + value)
+				line := "\n" + indent + key + ":"
+				if key == serverAccountsKey || f.onlyServerOwned(v.Value) {
+					line = hideAccounts(line)
+				}
+				b.WriteString(line + value)
 			}
 		}
 		return b.String()

@@ -18,6 +18,9 @@ func Removals(live, next *Config) []string {
 			if g.Backup.Enabled && h.Backup.Storage == "" {
 				lines = append(lines, fmt.Sprintf("removes the backup policy of host group %s: its agents stop backing up to %s", g.Name, g.Backup.Storage))
 			}
+			if g.ServerAccounts && !h.ServerAccounts {
+				lines = append(lines, fmt.Sprintf("turns server_accounts off in host group %s: only its users with a password can still log in", g.Name))
+			}
 			lines = append(lines, replacedSecrets(g, h)...)
 			lines = append(lines, removedSettings(g, h)...)
 			continue
@@ -44,7 +47,9 @@ func userRemovals(live, next *Config) []string {
 	}
 	var removed, replaced []string
 	for _, u := range live.Users {
-		if kept[u.Name] == nil {
+		if kept[u.Name] == nil && next.serverAccountsIn(u.HostGroup) {
+			removed = append(removed, fmt.Sprintf("removes user %s of host group %s: its sessions end, and an account of that name then logs in without the entry's keys", u.Name, u.HostGroup))
+		} else if kept[u.Name] == nil {
 			removed = append(removed, fmt.Sprintf("removes user %s of host group %s: its clients can no longer log in", u.Name, u.HostGroup))
 		} else if line := replacedPassword(&u, kept[u.Name]); line != "" {
 			replaced = append(replaced, line)

@@ -31,6 +31,11 @@ func replacedPassword(live, next *User) string {
 	accepted := []Ref{next.Password, next.SecondPassword}
 	finishes := next.Password == live.SecondPassword
 	switch {
+	case live.ServerOwned && next.ServerOwned:
+	case live.ServerOwned:
+		return fmt.Sprintf("gives user %s a password: the proxies no longer follow its account's password and hosts", live.Name)
+	case next.ServerOwned:
+		return fmt.Sprintf("removes the password of user %s: its clients then need the password and a host of its account", live.Name)
 	case !slices.Contains(accepted, live.Password) && !finishes:
 		return fmt.Sprintf("replaces the password of user %s with %s, which may undo a rotation: no account changes, so its clients can no longer log in "+
 			"unless they and the account have that password", live.Name, next.Password)

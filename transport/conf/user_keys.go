@@ -71,7 +71,7 @@ func (p *reader) access(m *mapping, u *User) {
 	u.Listed, u.PasswordHashed = m.has("names"), m.boolean("password_hashed").or(false)
 	p.routing = p.routing || m.has("password_hashed")
 	u.SecondPassword, _ = m.password("second_password", p.opts.Dev)
-	if u.Listed && (u.Password.Literal() || u.SecondPassword != "" && u.SecondPassword.Literal()) {
+	if u.Listed && !u.ServerOwned && (u.Password.Literal() || u.SecondPassword != "" && u.SecondPassword.Literal()) {
 		m.fail("names", "needs references to tables of passwords, such as ${file:/etc/zero/users}")
 	}
 	var networks []string

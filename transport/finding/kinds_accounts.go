@@ -10,5 +10,7 @@ var (
 	// The subject is a server's address.
 	AccountsReplaced = critical("accounts-replaced", "Restart no server, and run no FLUSH PRIVILEGES. When the load has ended, write the accounts back.")
 	// The subject is a proxy's name.
-	FiltersUnreadable = note("filters-unreadable", "Run the SQL of `zeroagent init --flavor mysql --print-sql` again on those servers.")
+	FiltersUnreadable  = note("filters-unreadable", "Run the SQL of `zeroagent init --flavor mysql --print-sql` again on those servers.")
+	AccountsUnreadable = critical("accounts-unreadable", "An agent with --dba-user and --strict-accounts creates the procedures, or logs why it cannot. "+
+		"Otherwise run the SQL of `zeroagent init --strict-accounts --print-sql` on that server.")
 )

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/internal/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -188,5 +189,6 @@ func (c accountChange) restoreChecks(ctx context.Context) error {
 		return fmt.Errorf("find the definer of the procedure in %s: %w", ChecksDatabase, err)
 	}
 	prepare, create := ChecksSQL(InitParams{AgentUser: agent.User, AgentHosts: []string{agent.Host}})
-	return c.writeAll(ctx, "restore "+ChecksDatabase, append(prepare, "USE "+ChecksDatabase, create)) // filters judge DDL by the current database
+	statements := append(prepare, "USE "+ChecksDatabase, create) // filters judge DDL by the current database
+	return c.writeAll(ctx, "restore "+ChecksDatabase, append(statements, accounts.Procedures(true, Account(agent.User, agent.Host), c.User)...))
 }

@@ -73,26 +73,31 @@ func (d DBA) SetPasswords(ctx context.Context, s *Server, order api.PasswordOrde
 	if err != nil || len(statements) == 0 {
 		return err
 	}
+	return s.writeUnlogged(ctx, admin.Session, flavor, "change a password of zero", statements)
+}
+
+// writeUnlogged runs an administrator's statements on this server alone, also if it is read-only.
+func (s *Server) writeUnlogged(ctx context.Context, admin *Session, flavor PasswordFlavor, what string, statements []string) error {
 	if err := admin.Exec(ctx, "leave the binary log out", "SET SESSION sql_log_bin=0, SESSION lock_wait_timeout=1"); err != nil {
 		return err
 	}
 	for _, statement := range statements {
-		if err := s.writePassword(ctx, admin.Session, flavor, statement); err != nil {
+		if err := s.writeUnfenced(ctx, admin, flavor, what, statement); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// writePassword is an operation of its own, so that a switch waits for one statement at most.
-func (s *Server) writePassword(ctx context.Context, c *Session, flavor PasswordFlavor, statement string) error {
-	end, err := s.Begin(ctx, "change of a password")
+// writeUnfenced is an operation of its own, so that a switch waits for one statement at most.
+func (s *Server) writeUnfenced(ctx context.Context, c *Session, flavor PasswordFlavor, what, statement string) error {
+	end, err := s.Begin(ctx, "change of zero's accounts")
 	if err != nil {
 		return err
 	}
 	defer end()
 	ctx = context.WithoutCancel(ctx) // each statement has its timeout, and a lifted fence must return
-	return flavor.Unfenced(ctx, c, func() error { return c.Exec(ctx, "change a password of zero", statement) })
+	return flavor.Unfenced(ctx, c, func() error { return c.Exec(ctx, what, statement) })
 }
 
 func (s *Server) passwordStatements(ctx context.Context, c *Session, flavor PasswordFlavor, order api.PasswordOrder) (statements []string, _ error) {

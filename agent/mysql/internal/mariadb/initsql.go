@@ -104,6 +104,10 @@ func writeChecks(b *strings.Builder, p core.InitParams) {
 	b.WriteString("-- Proxies call this procedure in a client's session, to see that it has no temporary table. PUBLIC exists from 10.11 on.\n")
 	fmt.Fprintf(b, "%s;\nEXECUTE IMMEDIATE '%s';\n", strings.Join(prepare, ";\n"), strings.ReplaceAll(create, "'", "''"))
 	fmt.Fprintf(b, "EXECUTE IMMEDIATE IF(VERSION() REGEXP '^10[.]([0-9]|10)[.]', 'DO 0', '%s');\n", core.GrantChecks(publicRole))
+	b.WriteString("-- Proxies check the logins of the server's accounts with these. They return no hash.\n")
+	for _, statement := range core.LoginProcedures(core.MariaDB, p) {
+		b.WriteString(statement + ";\n")
+	}
 }
 
 // VerifySQL returns the script of mysql.VerifySQL.

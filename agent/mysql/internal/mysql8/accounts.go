@@ -205,6 +205,8 @@ func (s *script) checks(p core.InitParams) {
 	s.comment("Proxies call this procedure in a client's session, to see that it has no temporary table.")
 	s.run(prepare...)
 	s.WriteString("DELIMITER //\n" + create + "//\nDELIMITER ;\n")
+	s.comment("Proxies check the logins of the server's accounts with these. They return no hash.")
+	s.run(core.LoginProcedures(core.MySQL, p)...)
 }
 
 // account creates an account, or gives an existing one the password.

@@ -1,10 +1,10 @@
 package mysql8
 
 import (
-	"bytes"
 	"crypto/rand"
-	"crypto/sha256"
 	"fmt"
+
+	"github.com/zerokeeper/zero/internal/accounts"
 )
 
 const (
@@ -17,59 +17,5 @@ const (
 func passwordHash(password string) string { return saltedHash(password, rand.Text()[:saltLength]) }
 
 func saltedHash(password, salt string) string {
-	return fmt.Sprintf("$A$%03X$%s%s", hashRounds/1000, salt, cryptText(shaCrypt([]byte(password), []byte(salt))))
-}
-
-// shaCrypt is the SHA-256 scheme of crypt(3), without its limit on the salt's length.
-func shaCrypt(password, salt []byte) []byte {
-	sum := func(parts ...[]byte) []byte {
-		digest := sha256.Sum256(bytes.Join(parts, nil))
-		return digest[:]
-	}
-	stretch := func(digest []byte, n int) []byte { return bytes.Repeat(digest, n/len(digest)+1)[:n] }
-
-	alternate := sum(password, salt, password)
-	parts := [][]byte{password, salt, stretch(alternate, len(password))}
-	for bits := len(password); bits > 0; bits >>= 1 {
-		if bits&1 == 1 {
-			parts = append(parts, alternate)
-		} else {
-			parts = append(parts, password)
-		}
-	}
-	digest := sum(parts...)
-	p := stretch(sum(bytes.Repeat(password, len(password))), len(password))
-	s := stretch(sum(bytes.Repeat(salt, 16+int(digest[0]))), len(salt))
-	for round := range hashRounds {
-		first, last := digest, p
-		if round%2 == 1 {
-			first, last = p, digest
-		}
-		parts = append(parts[:0], first)
-		if round%3 != 0 {
-			parts = append(parts, s)
-		}
-		if round%7 != 0 {
-			parts = append(parts, p)
-		}
-		digest = sum(append(parts, last)...)
-	}
-	return digest
-}
-
-// cryptText encodes a digest as crypt(3) does: shuffled groups of three bytes, each with its low bits first.
-func cryptText(digest []byte) []byte {
-	const alphabet = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-	var text []byte
-	put := func(high, middle, low byte, letters int) {
-		for bits := uint(high)<<16 | uint(middle)<<8 | uint(low); letters > 0; bits, letters = bits>>6, letters-1 {
-			text = append(text, alphabet[bits&63])
-		}
-	}
-	for group := range 10 {
-		at := group * 21
-		put(digest[at%30], digest[(at+10)%30], digest[(at+20)%30], 4)
-	}
-	put(0, digest[31], digest[30], 3)
-	return text
+	return accounts.HashSHA2(password, fmt.Sprintf("$A$%03X$%s", hashRounds/1000, salt))
 }

@@ -35,6 +35,9 @@ func untilUpgraded(p *fsm.PublishConfig) string {
 	if p.Groups[0].Settings.ServiceAddress != "" {
 		return "leave the key service_address out"
 	}
+	if s := p.Groups[0].Settings; s.AccountsKey && s.Edition < 3 { // from that edition on, every document has the key
+		return "leave the key server_accounts out"
+	}
 	if p.Notify {
 		return "leave out the list notify"
 	}

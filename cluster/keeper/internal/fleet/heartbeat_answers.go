@@ -108,6 +108,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 			one.Apart = fsm.ApartHandsOff // R31: an older agent would make its server follow
 		}
 		one.PurgeForSpace = g.Settings.Edition >= PurgesForSpaceEdition && one.Apart != fsm.ApartHandsOff
+		one.ServerAccounts = g.Settings.ServerAccounts && one.Apart != fsm.ApartHandsOff && g.OpenSwitch == ""
 		one.Acknowledge = replica == fsm.ReplicaJoining || replica == fsm.ReplicaMember    // R20
 		one.Degraded = g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1 // only a single server waits for no replica; an absent replica still counts
 		if one.Primary.Address == address {

@@ -36,7 +36,7 @@ func (p *proxiedUsers) of(live *fsm.Config) usersOfConfig {
 		}
 		for _, u := range parsed.Users {
 			users.replaying[u.HostGroup] = users.replaying[u.HostGroup] || u.Replay
-			if !passed[u.HostGroup] && u.BackendUser == u.Name {
+			if !passed[u.HostGroup] && u.BackendUser == u.Name && !u.ServerOwned {
 				users.groups[u.Name] = u.HostGroup
 			}
 		}
