@@ -210,10 +210,13 @@ security: ## a closed fleet shows nothing on the wire, and refuses bad certifica
 
 distance: ## fleets whose hosts are far apart; LONG=1 counts the round trips of a switchover
 
-hosts: package released-packages host-image ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills
+hosts: package released-packages host-image $(if $(call on,$(LONG)),wordpress) ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills
 
 host-image: ## bin/_image: the Debian system of those hosts; needs root
 	.ci/host-image.sh
+
+wordpress: host-image ## bin/_wordpress: the packages that the long tests of the hosts install
+	.ci/wordpress.sh
 
 lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs commands on them, reboots them and cuts their power
 	cd jepsen/suites/hosts && ZERO_BIN=$(CURDIR)/bin go test -v -timeout 0 -run '^TestKeep$$' -keep $(CURDIR)/bin/lab

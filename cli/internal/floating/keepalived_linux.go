@@ -174,6 +174,18 @@ func (k *keepalived) close() error {
 	return errors.Join(syscall.Close(k.states), sweep(k.ip))
 }
 
+// preferOwnSource removes the kernel's route to the address, which comes before that of the settings.
+func preferOwnSource(ip, own netip.Addr) error {
+	if !ip.Is4() {
+		return nil
+	}
+	ours, err := ipCommand("route", "show", "table", "local", ip.String(), "src", own.String())
+	if len(ours) > 0 {
+		_, err = ipCommand("route", "flush", "table", "local", ip.String(), "proto", "kernel")
+	}
+	return err
+}
+
 // sweep removes the address and the route that a killed keepalived leaves, and then its files.
 func sweep(ip netip.Addr) error {
 	if _, err := ipCommand("address", "flush", "to", ip.String()); err != nil {

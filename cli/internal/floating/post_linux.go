@@ -146,6 +146,11 @@ func (p *post) tend(fitness byte, hasAddress bool) error {
 	default:
 		p.role, p.held = off, 0
 	}
+	if p.held == tick && k.stopping == nil {
+		if err := preferOwnSource(p.ip, p.own); err != nil {
+			return err
+		}
+	}
 	if k.state == "" || k.stopping != nil { // it would miss a reload
 		return nil
 	}

@@ -131,11 +131,11 @@ func (s *service) round(w wish, local []netip.Addr) {
 		if p == nil {
 			p = &post{ip: ip, peers: peers{}}
 		}
-		before := p.report(order)
+		before, faulty := p.report(order), p.fault != nil
 		p.round(order, w, local)
 		report := p.report(order)
-		if report.State != before.State {
-			s.log.Info("service address", "address", ip, "state", report.State, "trial", order.Trial, "fault", report.Fault)
+		if report.State != before.State || p.fault != nil && !faulty {
+			s.log.Info("service address", "address", ip, "state", report.State, "trial", order.Trial, "fault", p.fault)
 		}
 		ordered[ip], a.Reports = p, append(a.Reports, report)
 		if p.role == holds {

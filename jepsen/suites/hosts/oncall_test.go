@@ -34,6 +34,7 @@ var onCallScenes = []struct {
 	{"night", (*year).lastNight},
 	{"disks", (*year).disks},
 	{"passwords", (*year).ownPasswords},
+	{"service", (*year).serviceAddress},
 	{"address", (*year).changedAddress}, // last, because hosts keep their new addresses
 }
 

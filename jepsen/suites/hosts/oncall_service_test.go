@@ -1,0 +1,212 @@
+package hosts
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	serviceIP  = "10.0.0.100"
+	setService = "zeroctl setup --yes --service-address "
+)
+
+// serviceAddress gives the fleet one address. Clients that connect for each request, as PHP does, see no error when it moves.
+func (y *year) serviceAddress() {
+	if *long {
+		y.refusesAddress(serviceIP, "on db1 keepalived is missing.*on db3 keepalived is missing")
+	}
+	y.types("proxy/addresses.md", "The service address")
+	holder := y.holder()
+	y.on("db3", "zeroctl user add app --database shop | grep -x 'PDO   mysql:host="+serviceIP+";port=6033;dbname=shop'")
+	y.on(holder, "for to in "+serviceIP+" 10.0.0.254; do ip route get $to | grep 'src "+y.lab.Addr(holder)+" '; done")
+	y.atAddress("a reload", stays, func(holder string) { y.on(holder, "systemctl reload zeroproxy") })
+	y.atAddress("a restart", passes, func(holder string) { y.on(holder, "systemctl restart zeroproxy") })
+	if *long {
+		y.addressTroubles()
+	}
+	y.on("db1", setService+"none")
+	y.nobodyHas(serviceIP)
+}
+
+func (y *year) addressTroubles() {
+	y.refusesAddress("10.0.0.254", "is in use")
+	y.refusesAddress("10.0.1.100", "outside the hosts")
+	y.on("db1", setService+serviceIP+" | grep 'Nothing to do'")
+	y.atAddress("a site's own keepalived, an upgrade and a switchover", stays, func(holder string) {
+		y.on(holder, `printf 'vrrp_instance web {\ninterface eth0\nvirtual_router_id 51\nvirtual_ipaddress {\n10.0.0.180\n}\n}\n' >/etc/keepalived/keepalived.conf
+			systemctl start keepalived; apt-get install --yes --reinstall ./zero_*.deb`)
+		y.switchTo(y.other(y.primary()))
+		y.on(holder, "until ip address | grep 10.0.0.180; do sleep 0.2; done; systemctl stop keepalived; rm /etc/keepalived/keepalived.conf")
+	})
+	y.atAddress("spares without keepalived", stays, func(holder string) {
+		spares := slices.DeleteFunc(slices.Clone(y.hosts), func(host string) bool { return host == holder })
+		y.onEach(spares, "mv /usr/sbin/keepalived .; kill $(cat /run/zeroaddress/*/keepalived.pid)")
+		y.names("no other host could take")
+		y.onEach(spares, "mv keepalived /usr/sbin")
+	})
+	y.atAddress("lost keepers", outlasts, func(string) {
+		y.onEach(y.hosts, "systemctl stop zerokeeper; sleep 9; systemctl start zerokeeper") // longer than a lease and the holder's patience
+	})
+	y.atAddress("an unregistered proxy", breaks, func(holder string) {
+		y.on(holder, "zeroctl proxy unregister "+holder+" --reason test; "+untilReleased+"; zeroctl proxy activate "+holder)
+	})
+	y.atAddress("a killed zeroaddress", breaks, func(holder string) {
+		y.on(holder, "systemctl kill --signal=KILL zeroaddress; "+untilReleased)
+	})
+	y.atAddress("proxies that bind one address, as a release has set them up", passes, func(holder string) {
+		for _, host := range y.hosts {
+			if host != holder {
+				y.on(host, `sed -i.wide 's/^mysql:.*/mysql: `+y.lab.Addr(host)+`:6033/' /etc/zero/zeroproxy.yaml; systemctl restart zeroproxy`)
+			}
+		}
+		y.holder()
+		y.on(holder, "systemctl restart zeroproxy")
+		y.on(y.holder(), "systemctl reload zeroproxy")
+	})
+
+	for i, host := range y.hosts {
+		y.must(y.lab.inNetwork(y.ctx, host, fmt.Sprintf("echo 0 >/proc/sys/net/ipv6/conf/all/disable_ipv6; ip addr add fd00::%d/64 dev eth0 nodad", i+1)))
+	}
+	y.on("db3", setService+"fd00::100")
+	y.nobodyHas(serviceIP)
+	for _, host := range y.hosts {
+		y.standing(`\[fd00::100]`, "db.")
+		y.on(host, "head -c 1 </dev/tcp/fd00::100/6033; cd /etc/zero; [ ! -e zeroproxy.yaml.wide ] || mv zeroproxy.yaml{.wide,}; systemctl restart zeroproxy")
+	}
+	y.onEach(y.hosts, "ip -6 address flush dev eth0 scope global")
+}
+
+const untilReleased = "timeout 30 sh -c 'while ip address | grep " + serviceIP + "/; do sleep 0.1; done'"
+
+func (y *year) onEach(hosts []string, script string) {
+	y.Helper()
+	y.must(y.lab.Type(y.ctx, []*Block{{Section: "the service address", Hosts: hosts, Script: script}}))
+}
+
+func (y *year) refusesAddress(ip, why string) {
+	y.Helper()
+	y.Log(y.on("db2", "{ "+setService+ip+" 2>&1 || true; } | xargs -d '\\n' | tee /dev/stderr | grep 'nothing was changed.*"+why+"'"))
+}
+
+// having asks the hosts' kernels who has an address.
+func (y *year) having(ip string) []string {
+	return slices.DeleteFunc(slices.Clone(y.hosts), func(host string) bool { return y.on(host, "ip -o address show to "+ip) == "" })
+}
+
+func (y *year) nobodyHas(ip string) {
+	y.Helper()
+	y.eventually(failoverWithin, "the end of "+ip, func(context.Context) error {
+		if hosts := y.having(ip); len(hosts) > 0 {
+			return fmt.Errorf("%v have it", hosts)
+		}
+		return nil
+	})
+}
+
+// standing waits until status shows a holder that matches, and two spares. It returns the holder.
+func (y *year) standing(ip, holder string) (found string) {
+	y.Helper()
+	y.eventually(failoverWithin, "a holder and two spares", func(context.Context) (err error) {
+		found, err = y.lab.Run(y.ctx, y.at(), `zeroctl status >status || true
+			grep -oP 'service address `+ip+`:6033: held by \K`+holder+`(?=; standing by: db., db.)' status || { cat status; journalctl -n 30 -u zeroaddress; exit 1; }`)
+		return err
+	})
+	return strings.TrimSpace(found)
+}
+
+// holder returns the only host that has the address, once status names it.
+func (y *year) holder() string {
+	y.Helper()
+	var hosts []string
+	y.eventually(failoverWithin, "one holder", func(context.Context) error {
+		if hosts = y.having(serviceIP); len(hosts) != 1 {
+			return fmt.Errorf("%v have the address", hosts)
+		}
+		return nil
+	})
+	return y.standing(serviceIP, hosts[0])
+}
+
+// addressFate is what an event may do to the address and its clients.
+type addressFate struct{ moves, fails bool }
+
+var stays, outlasts, passes, breaks = addressFate{}, addressFate{fails: true}, addressFate{moves: true}, addressFate{moves: true, fails: true}
+
+func (y *year) atAddress(what string, want addressFate, event func(holder string)) {
+	y.Helper()
+	cfg := mysql.NewConfig()
+	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName = "app", y.password, "tcp", serviceIP+":6033", "shop"
+	connector, err := mysql.NewConnector(cfg)
+	y.must(err)
+	db := sql.OpenDB(connector)
+	defer db.Close()
+	db.SetMaxIdleConns(0)
+	request := func(ctx context.Context) error {
+		_, err := db.ExecContext(ctx, "DO SLEEP(0.05)")
+		return err
+	}
+	before, after := y.holder(), ""
+	saw := y.visited(100*time.Millisecond, request, func() {
+		event(before)
+		after = y.holder()
+	})
+	report := y.Logf
+	if want.moves != (before != after) || !want.fails && len(saw.failures) > 0 {
+		report = y.Errorf
+	}
+	report("%s: the address was on %s, and is on %s; %s", what, before, after, saw)
+}
+
+// visits are requests that begin at a steady rate.
+type visits struct {
+	served   [][2]time.Time // start and end, by end
+	failures []error
+	slowest  time.Duration
+}
+
+func (v visits) String() string {
+	return fmt.Sprintf("%d requests were served, the slowest in %.1f s, and %d failed %v", len(v.served), v.slowest.Seconds(), len(v.failures), v.failures[:min(len(v.failures), 3)])
+}
+
+// visited makes requests during an event. One more must succeed after it.
+func (y *year) visited(every time.Duration, request func(context.Context) error, event func()) (v visits) {
+	y.Helper()
+	var mu sync.Mutex
+	var running sync.WaitGroup
+	visiting, stop := context.WithCancel(y.ctx)
+	defer running.Wait()
+	defer stop()
+	visit := func() error {
+		ctx, cancel := context.WithTimeout(y.ctx, 15*time.Second)
+		defer cancel()
+		began := time.Now()
+		err := request(ctx)
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			v.failures = append(v.failures, err)
+		} else {
+			v.served, v.slowest = append(v.served, [2]time.Time{began, time.Now()}), max(v.slowest, time.Since(began))
+		}
+		return err
+	}
+	running.Go(func() {
+		for wait.Sleep(visiting, every) {
+			running.Go(func() { _ = visit() }) // it is counted
+		}
+	})
+	event()
+	y.must(visit())
+	stop()
+	running.Wait()
+	return v
+}
