@@ -151,7 +151,7 @@ func (h *host) surveyJoin(ctx context.Context, address string, token *trust.Join
 		return err
 	}
 	if !h.has(api.RoleAgent) || !h.surveyServer(ctx) {
-		return h.endSurvey()
+		return h.endHostSurvey(ctx)
 	}
 	if g.Name == "" && len(offer.Groups) > 0 {
 		h.result.note("Host group %s is new, so this server gets none of the fleet's data. For a replica, give an existing group, as in --group %s.", h.Group, offer.Groups[0].Name)
@@ -161,7 +161,7 @@ func (h *host) surveyJoin(ctx context.Context, address string, token *trust.Join
 	} else {
 		h.asReplica(ctx, g, offer.ProbePassword)
 	}
-	return h.endSurvey()
+	return h.endHostSurvey(ctx)
 }
 
 // chooseGroup settles the host's group and cluster. It returns the zero value for a group that does not exist yet.

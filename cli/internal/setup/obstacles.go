@@ -2,6 +2,7 @@ package setup
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
@@ -26,6 +27,16 @@ func (h *host) obstacle(area dbserver.Area, err error) {
 	default:
 		h.result.Stop(area, "%v", err)
 	}
+}
+
+// endHostSurvey is endSurvey with the obstacles to a host's optional parts.
+func (h *host) endHostSurvey(ctx context.Context) error {
+	trial := h.on(new(*h.record)) // the plan makes their steps and notes
+	_, relay := trial.relaySteps(ctx)
+	_, address := trial.serviceAddressSteps(ctx)
+	_, console := trial.consoleSteps()
+	h.obstacle(dbserver.OfHost, errors.Join(relay, address, console))
+	return h.endSurvey()
 }
 
 // endSurvey shows all that was found, and refuses if there is an obstacle.

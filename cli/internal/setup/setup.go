@@ -53,7 +53,7 @@ func (h *host) surveyFirst(ctx context.Context) error {
 	if h.has(api.RoleAgent) && h.surveyServer(ctx) {
 		h.asPrimary(ctx)
 	}
-	return h.endSurvey()
+	return h.endHostSurvey(ctx)
 }
 
 // installSteps is the whole plan of setup or join. Only a joining host that lacks its identity needs the token.

@@ -29,6 +29,7 @@ var onCallScenes = []struct {
 	{"announced", (*year).announcedWork},
 	{"alone", (*year).withoutReplicas},
 	{"settings", (*year).groupSettings},
+	{"load", (*year).migrationsAndDump},
 	{"names", (*year).serversByName},
 	{"locks", (*year).lockQueues},
 	{"night", (*year).lastNight},

@@ -37,6 +37,9 @@ func adoption(t *testing.T, mysql bool) {
 	i.write("db1")
 	began, process := time.Now(), i.run("db1", "systemctl show -p MainPID mariadb")
 
+	i.sql("db1", "CREATE TABLE shop.drift (n INT)")
+	i.manyObstacles()
+	i.follow("start/adopt.md", "The survey")
 	i.changesNothing("db2", "zeroctl setup --group orders --yes", 3, "replicates from 10.0.0.21:3306", "primary's host")
 	i.changesNothing("db1", "zeroctl setup --group orders --dry-run", 0, "Create host group orders", "--arm")
 	i.changesNothing("db1", "zeroctl setup --group orders", 64, "--yes")
@@ -44,8 +47,12 @@ func adoption(t *testing.T, mysql bool) {
 	i.changesNothing("db1", "zeroctl setup --group orders --yes", 0, "Nothing to do", i.token)
 	i.changesNothing("db1", "zeroctl setup --group other --yes", 3, `--group "orders"`)
 	i.changesNothing("db1", "zeroctl setup --arm --yes", 3, "no replica")
+	i.awaitsNextStep("zeroctl join")
 	i.badJoins()
+	i.sql("db3", "SET sql_log_bin = 0; INSERT INTO shop.drift VALUES (1)")
 	i.follow("start/adopt.md", "The replicas", "The applications")
+	i.on("db1", addApp+" --existing")
+	i.awaitsNextStep("zeroctl setup --arm")
 	i.changesNothing("db2", joinFirst, 0, "Nothing to do")
 	i.changesNothing("db2", "zeroctl setup --arm --yes", 3, "host of 10.0.0.21:3306")
 	i.changesNothing("db1", "zeroctl setup --arm --dry-run", 0, "without a proxy: app@")
@@ -53,7 +60,10 @@ func adoption(t *testing.T, mysql bool) {
 	i.app.saw(t, "the direct application", began, 0)
 
 	i.write("db1:6033", "db2:6033")
-	i.drill("failover is armed", 0, func() { i.follow("start/adopt.md", "Automatic failover") })
+	i.drill("failover is armed", 0, func() {
+		i.driftDelaysArming()
+		i.follow("start/adopt.md", "Automatic failover")
+	})
 	i.on("db3", `zeroctl group show orders -o json >group; grep '"autoFailover": true' group; grep '"autoClone": true' group`)
 	i.changesNothing("db1", "zeroctl setup --arm --yes", 0, "Nothing to do")
 	i.changesNothing("db1", "zeroctl leave --yes", 3, "zeroctl switchover orders")
@@ -115,7 +125,8 @@ func (i *installer) badJoins() {
 	}
 	i.sql("db3", "SET GLOBAL server_id = 23")
 	i.sql("db3", write+"CREATE DATABASE errant")
-	i.changesNothing("db3", joinFirst, 3, "errant transactions", "save what you need")
+	i.changesNothing("db3", joinFirst, 3, "errant transactions", "save what you need", "does not run")
+	i.changesNothing("db3", "zeroctl setup --dry-run", 3, "errant transactions", "does not run")
 	i.sql("db3", "DROP DATABASE errant; "+forget+"; START REPLICA")
 }
 
@@ -142,12 +153,15 @@ func singleServer(t *testing.T, mysql bool) {
 	began := time.Now()
 	i.follow("start/adopt.md", "The replicas", "The applications")
 	i.app.saw(t, "the direct application", began, 0)
+	i.awaitsNextStep("zeroctl setup --arm")
 	i.write("db2:6033", "db3:6033")
 	i.drill("the clones", 0, func() { i.interrupted("db1", "zeroctl setup --arm --yes") })
 	for _, host := range threeServers {
 		i.answers(host, "SELECT CONCAT_WS(',', @@sql_mode, @@time_zone, @@max_connections, @@innodb_buffer_pool_size)", ",+02:00,500,33554432")
 	}
 	if !mysql {
+		i.answers("db1", "SELECT @@slave_parallel_threads", "4")
+		i.on("db1", "said=$(zeroctl status); ! grep -A3 setting- <<<$said")
 		i.drill("TLS begins", 0, func() { i.follow("start/adopt.md", "Encrypted replication") })
 	}
 	i.replicatesOverTLS(!mysql, threeServers...)

@@ -1,0 +1,38 @@
+package hosts
+
+import (
+	"context"
+	"strings"
+)
+
+// manyObstacles requires one run to name them all, also in JSON.
+func (i *installer) manyObstacles() {
+	mode := map[bool]string{false: "slave_exec_mode", true: "replica_exec_mode"}[i.mysql]
+	i.sql("db1", "SET GLOBAL "+mode+" = IDEMPOTENT; CREATE TABLE shop.old (n INT) ENGINE=MyISAM")
+	const command = "zeroctl setup --group orders --port proxy=3306 --console=3306 --yes"
+	i.changesNothing("db1", command, 3, "--port proxy=", "--console=PORT", mode+"=STRICT", "shop.old", "ENGINE=InnoDB", "--dry-run` there")
+	i.changesNothing("db1", command+" -o json", 3, `"obstacles"`, `"area": "tables"`, `"error"`)
+	i.sql("db1", "SET GLOBAL "+mode+" = STRICT; DROP TABLE shop.old")
+}
+
+// awaitsNextStep requires a status that alerts nobody, and names the next command.
+func (i *installer) awaitsNextStep(command string) {
+	i.Helper()
+	i.eventually(greenWithin/2, "a quiet status", func(ctx context.Context) error {
+		said, err := i.lab.Run(ctx, "db1", "zeroctl status --allow-announced")
+		if err == nil && (!strings.Contains(said, command) || !strings.Contains(said, "ANNOUNCED")) {
+			i.Errorf("the status does not lead to %s:\n%s", command, said)
+		}
+		return err
+	})
+}
+
+// driftDelaysArming follows the advice of --arm about the row that only db3 has.
+func (i *installer) driftDelaysArming() {
+	const rebuild = "zeroctl clone start 10.0.0.23:3306 --from 10.0.0.21:3306 --force"
+	said := i.on("db1", "! zeroctl setup --arm --yes 2>&1")
+	if !strings.Contains(said, "shop.drift") || !strings.Contains(said, "in turn: `"+rebuild+"`") {
+		i.Fatalf("--arm over a drifted replica says:\n%s", said)
+	}
+	i.on("db1", `zeroctl group show orders -o json | grep '"autoFailover": false'; `+rebuild)
+}
