@@ -183,7 +183,7 @@ func (p *Proxy) commit(next *live) {
 	p.dismiss(before, next)
 	if clients, ok := p.clients.(visited); ok {
 		if n := clients.CloseStrangers(); n > 0 {
-			p.log.Info("sessions from outside their users' networks are closed", "sessions", n)
+			p.log.Info("sessions that the configuration no longer admits are closed", "sessions", n)
 		}
 	}
 	p.logLockouts(before, next)

@@ -16,7 +16,7 @@ func poolsOf(c *conf.Config) (pools map[string]mysql.PoolLimits, warm []string) 
 			continue
 		}
 		pools[g.Name] = mysql.PoolLimits{Max: g.MaxConn, Init: g.InitConn}
-		if first := slices.IndexFunc(c.Users, func(u conf.User) bool { return u.HostGroup == g.Name }); first >= 0 && g.InitConn > 0 {
+		if first := slices.IndexFunc(c.Users, func(u conf.User) bool { return u.HostGroup == g.Name && !u.ServerOwned }); first >= 0 && g.InitConn > 0 {
 			warm = append(warm, c.Users[first].Name)
 		}
 	}

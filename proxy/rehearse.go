@@ -33,6 +33,7 @@ func (p *Proxy) checks() []drill.Check {
 	p.mu.Unlock()
 	list := append(drill.Routes(link, voters), drill.Check{Name: "its disk", Try: p.tryDisk})
 	list = append(list, drill.OwnUnit()...)
+	list = append(list, p.accountChecks()...)
 	if limited {
 		list = append(list, drill.Check{Name: "its limits", Try: func(context.Context) ([]api.Finding, error) { return tryLimits(clients), nil }})
 	}

@@ -36,6 +36,9 @@ func (p *Proxy) readSecrets(c *conf.Config) secrets {
 	s.refusalAsDeadlock = c.Edition >= 3
 	read := passwords{&p.cfg, map[conf.Ref]passwordTable{}}
 	for i := range c.Users {
+		if c.Users[i].ServerOwned {
+			continue
+		}
 		if user, err := p.readUser(&c.Users[i], read); err != nil {
 			s.unreadUsers[user.Name] = err
 		} else {
@@ -58,8 +61,7 @@ func (p *Proxy) readSecrets(c *conf.Config) secrets {
 }
 
 func (p *Proxy) readUser(u *conf.User, read passwords) (user mysql.User, err error) {
-	user = mysql.User{Name: u.Name, HostGroup: u.HostGroup, MaxConnections: u.MaxConnections, RequireTLS: u.RequireTLS,
-		ReadSplit: u.ReadSplit, MaxStaleness: u.MaxStaleness, SplitTransactions: u.SplitTransactions, Replay: u.Replay, ReadBinlog: u.ReadBinlog}
+	user = keysOf(u)
 	err = read.fill(&user, u)
 	if err == nil && u.Mapped {
 		user.BackendUser = u.BackendUser

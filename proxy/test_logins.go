@@ -229,7 +229,7 @@ func (pr *prober) tryUsers(ctx context.Context, p *Proxy) {
 	var last []userLogin
 	var primary string
 	for {
-		needed, made := t.round(ctx, pr.group.addresses(), p.usersOf(name))
+		needed, made := t.round(ctx, pr.group.addresses(), append(p.usersOf(name), p.provenUsers(name)...))
 		if ctx.Err() != nil {
 			return
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cli/internal/reload"
 	"github.com/zerokeeper/zero/proxy"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport"
@@ -75,6 +76,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 	ports := &clientPorts{log: env.Log, proxy: p, server: server, revoked: o.network.Revoked, listen: o.listen, listeners: listeners}
 	o.process.Add(o.addressPart(linked, ports))
 	o.process.Add(ports.part(linked, o.process.Succeeds()))
+	o.process.Add(reload.Part{Export: server.ExportPasswords, Import: server.ImportPassword})
 	env.Log.Info("serving", "name", o.name, "cluster", o.cluster, "mysql", listeners[0].Addr(), "http", env.HTTPAddr, "max-clients", clients)
 	err = o.serve(ctx, env)
 

@@ -19,7 +19,7 @@ const rotationWait = 5 * time.Second
 // ones, and then that of the session's login. A user whom the Directory does not know at present has only the last.
 func (srv *Server) accounts(user User) []User {
 	now, ok := srv.cfg.Directory.LookupUser(user.Name)
-	if !ok || now.HostGroup != user.HostGroup {
+	if !ok || user.pass != nil || now.HostGroup != user.HostGroup {
 		return []User{user}
 	}
 	now.from = user.from
@@ -43,6 +43,9 @@ func (srv *Server) logInAs(ctx context.Context, server gate.Primary, user User, 
 		res backend.LoginResult
 		err error
 	)
+	if err := user.pass.Before(ctx, server.Address); err != nil {
+		return nil, err
+	}
 	for _, user = range srv.accounts(user) {
 		if nc, res, err = srv.cfg.Dialer.dial(ctx, server.Address, params(user)); !accessDenied(err) {
 			break
@@ -50,7 +53,7 @@ func (srv *Server) logInAs(ctx context.Context, server gate.Primary, user User, 
 	}
 	srv.visits.answered(user, err)
 	if err != nil {
-		return nil, err
+		return nil, user.pass.Explain(err)
 	}
 	b := backend.NewConn(nc, res, server, srv.cfg.WriteTimeout)
 	login := params(user)
@@ -70,6 +73,9 @@ func accessDenied(err error) bool {
 // loginParams returns a user's login to a server, without the options that a client negotiates.
 func (srv *Server) loginParams(user User) backend.Login {
 	p := accountOf(user)
+	if user.pass != nil {
+		p.Check, user.from = user.pass.Check, user.pass.Origin
+	}
 	if g, ok := srv.cfg.Directory.LookupGroup(user.HostGroup); ok {
 		p.TLS = g.TLS
 		if g.ClientAddress {

@@ -63,7 +63,7 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error)
 			since = time.Now()
 		}
 		switch {
-		case accessDenied(err) && s.accepted: // the account has worked, so its password may be changing
+		case accessDenied(err) && s.accepted && s.user.pass == nil: // the account has worked, so its password may be changing
 			if denied.IsZero() {
 				denied = time.Now()
 			}

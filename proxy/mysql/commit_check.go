@@ -189,10 +189,14 @@ func (w *commitChecker) connect(q *question) error {
 
 func (w *commitChecker) logIn(q *question) (*backend.Conn, error) {
 	srv, server := w.srv, gate.Primary{Address: w.address}
-	if q.committed {
-		return srv.logInAs(srv.ctx, server, q.user, srv.loginParams)
+	user := q.user
+	if user.pass != nil { // its password may have changed, and its limits are the client's
+		user = srv.probeUser(user.HostGroup)
 	}
-	return srv.openAs(srv.ctx, server, q.user, reserve.Commit, srv.loginParams)
+	if q.committed {
+		return srv.logInAs(srv.ctx, server, user, srv.loginParams)
+	}
+	return srv.openAs(srv.ctx, server, user, reserve.Commit, srv.loginParams)
 }
 
 // query returns the first row of an answer, or nil. It ends with the Server.

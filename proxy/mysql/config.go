@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/owned"
 	"github.com/zerokeeper/zero/transport/distance"
 	"github.com/zerokeeper/zero/transport/markers"
 	"github.com/zerokeeper/zero/transport/newcomers"
@@ -54,6 +55,7 @@ type User struct {
 	// Of one client's login.
 	key  string         // of Password, if Hashed
 	from netip.AddrPort // not valid for the unix socket
+	pass *owned.Pass    // nil unless the servers own the account
 }
 
 // Group is a host group.

@@ -172,7 +172,7 @@ func (s *session) loginParams(user User) backend.Login {
 // mustProveClear reports whether admitClear applies to the session.
 func (s *session) mustProveClear() bool {
 	g, _ := s.srv.cfg.Directory.LookupGroup(s.user.HostGroup) // s.group may be older than the login's TLS
-	return g.EnforceRequireSSL && !s.login.Encrypted() && !s.client.Local
+	return g.EnforceRequireSSL && s.user.pass == nil && !s.login.Encrypted() && !s.client.Local
 }
 
 // leaveBackend ends the use of a healthy server connection, which goes back to its pool if it has one.

@@ -123,6 +123,9 @@ func (v Visit) choices(u User) (list []User) {
 // ProbeUser is Probe with the account of a configured user, as that user's latest client would log in. It returns ErrUntested
 // if that takes the client's key or address, and v has none.
 func (d Dialer) ProbeUser(ctx context.Context, address string, u User, v Visit) error {
+	if u.pass != nil {
+		return d.probeOwned(ctx, address, u)
+	}
 	err := ErrUntested
 	if d.ClientAddress && !v.seen {
 		return err

@@ -21,7 +21,7 @@ type Feed = feed.Group
 func (s *session) serveReader(ctx context.Context, cmd *frontend.Command) error {
 	srv, user, shared := s.srv, s.user, s.group.Feed
 	permitted := func() bool {
-		now, _ := srv.cfg.Directory.LookupUser(user.Name)
+		now, _ := srv.entryOf(&user)
 		group, _ := srv.cfg.Directory.LookupGroup(now.HostGroup)
 		return now.ReadBinlog && shared != nil && group.Feed == shared
 	}

@@ -56,9 +56,12 @@ func (s *session) kill(ctx context.Context, cmd *frontend.Command, id uint32, qu
 // killSession kills a session or its current statement on behalf of by. The session may be on
 // another proxy.
 func (srv *Server) killSession(ctx context.Context, by *session, id uint32, query bool) *packet.Error {
+	if !by.user.pass.Certain() {
+		return packet.Errorf(packet.CodeNotOwner, packet.StateGeneral, "KILL was not sent: the primary has not checked this login yet; log in again")
+	}
 	found, err := srv.killFor(ctx, by.user, by.loginParams(srv.account(by.user)), id, query)
 	if elsewhere := srv.cfg.KillElsewhere; !found && elsewhere != nil {
-		found, err = elsewhere(ctx, by.user.Name, id, query)
+		found, err = elsewhere(ctx, by.user.killName(), id, query)
 	}
 	switch {
 	case err != nil:
@@ -74,12 +77,10 @@ func (srv *Server) killSession(ctx context.Context, by *session, id uint32, quer
 func (srv *Server) KillFor(ctx context.Context, user string, id uint32, query bool) (found bool, err error) {
 	by, ok := srv.cfg.Directory.LookupUser(user)
 	if !ok {
-		return false, nil
+		return srv.killAsOwner(ctx, user, id, query)
 	}
 	if target := srv.session(id); target != nil {
-		target.ctl.mu.Lock()
-		owner := target.user
-		target.ctl.mu.Unlock()
+		owner := target.owner()
 		if g, _ := srv.cfg.Directory.LookupGroup(by.HostGroup); owner.Name == by.Name {
 			by = owner // with its address and its key
 		} else if g.ClientAddress {
@@ -94,6 +95,9 @@ func (srv *Server) killFor(ctx context.Context, by User, login backend.Login, id
 	target := srv.session(id)
 	if target == nil {
 		return false, nil
+	}
+	if by.pass != nil && target.owner().HostGroup != by.HostGroup { // another group may have an account of the same name
+		return true, packet.Errorf(packet.CodeNotOwner, packet.StateGeneral, "You are not owner of thread %d", id)
 	}
 	if found, err := srv.killRead(ctx, target, by, login, query); found {
 		return true, err
@@ -152,6 +156,7 @@ func (srv *Server) killThread(ctx context.Context, p backend.Login, t serverThre
 		return killError(err)
 	}
 	l := &backend.Conn{Link: link.Link{Net: nc, WriteTimeout: srv.cfg.WriteTimeout}, Caps: res.Caps, MariaDB: t.mariaDB}
+	l.Primary.Address = t.address
 	defer l.Close()
 	if isProxyID(uint64(res.ThreadID)) {
 		return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral, "KILL was not sent: after %d connections to %s its ids are like "+
@@ -159,6 +164,13 @@ func (srv *Server) killThread(ctx context.Context, p backend.Login, t serverThre
 	}
 	defer l.Quit()
 	timeout := srv.cfg.Dialer.withDefaults().Timeout
+	if p.Check != nil {
+		batch := l.NewBatch()
+		p.Check(batch, p)
+		if err := batch.Run(timeout); err != nil {
+			return killError(err)
+		}
+	}
 	if _, err := awaitKillable(ctx, l, t.id, timeout); err != nil {
 		return killError(err)
 	}

@@ -40,7 +40,11 @@ func (srv *Server) LimitsReached() (list []string) {
 		}
 	}
 	for name, u := range users {
-		if user, ok := srv.cfg.Directory.LookupUser(name); ok && reached(u.refused, u.open, user.MaxConnections) {
+		user, ok := srv.cfg.Directory.LookupUser(name)
+		if entries := srv.ownedUsers(name); len(entries) > 0 {
+			user, ok = entries[0], true
+		}
+		if ok && reached(u.refused, u.open, user.MaxConnections) {
 			list = append(list, fmt.Sprintf("max_connections of user %s (%d)", name, user.MaxConnections))
 		}
 	}

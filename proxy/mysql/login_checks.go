@@ -6,4 +6,7 @@ import "github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 // each login, and each renewal of a pooled connection.
 func (srv *Server) checkLogin(batch *backend.Batch, login backend.Login) {
 	srv.admitClear(batch, login)
+	if login.Check != nil {
+		login.Check(batch, login)
+	}
 }

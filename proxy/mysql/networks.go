@@ -36,11 +36,12 @@ func (u User) admits(from netip.AddrPort) bool {
 	return false
 }
 
-// CloseStrangers ends every session whose address its user's networks do not admit any more, and returns their number. Call it
-// after the Directory has changed.
+// CloseStrangers ends every session whose address its user's networks do not admit any more, or whose account of the servers
+// may no longer log in. It returns their number. Call it after the Directory has changed.
 func (srv *Server) CloseStrangers() int {
 	return srv.endWhere(stopRemoved, func(s *session) bool {
-		now, ok := srv.cfg.Directory.LookupUser(s.user.Name)
-		return ok && !now.admits(s.user.from)
+		now, ok := srv.entryOf(&s.user)
+		dismissed := s.user.pass != nil && now.HostGroup != s.user.HostGroup
+		return dismissed || ok && !now.admits(s.user.from)
 	})
 }

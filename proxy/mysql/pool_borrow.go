@@ -100,7 +100,10 @@ func (br *borrower) tryBorrow(ctx context.Context, p *connPool, r borrowRequest,
 		if link.Quiet(b.Net) && !b.Severed(r.group.Gate) {
 			track := b.Tracks() && !br.state.SetsTrackers()
 			check := func(batch *backend.Batch) { br.srv.checkLogin(batch, login) }
-			err = during(ctx, b, func() error { return b.Renew(login, track, check, br.srv.cfg.Dialer.Timeout) })
+			err = r.user.pass.Before(ctx, r.server.Address)
+			if err == nil {
+				err = during(ctx, b, func() error { return b.Renew(login, track, check, br.srv.cfg.Dialer.Timeout) })
+			}
 		}
 		if err == nil {
 			return b, nil

@@ -178,13 +178,28 @@ func (srv *Server) sweepPools(needed map[string]bool) {
 	if srv.cfg.WarmUsers == nil || draining {
 		return
 	}
-	for _, name := range srv.cfg.WarmUsers() {
-		if user, ok := srv.cfg.Directory.LookupUser(name); ok {
-			if g := srv.pools.of(user.HostGroup); !g.warming.Swap(true) {
-				srv.wg.Go(func() { srv.warm(g, user) })
-			}
+	for _, user := range srv.warmUsers() {
+		if g := srv.pools.of(user.HostGroup); !g.warming.Swap(true) {
+			srv.wg.Go(func() { srv.warm(g, user) })
 		}
 	}
+}
+
+// warmUsers are those of Config.WarmUsers, and each group's latest client if the servers own its account.
+func (srv *Server) warmUsers() (list []User) {
+	for _, name := range srv.cfg.WarmUsers() {
+		if user, ok := srv.cfg.Directory.LookupUser(name); ok {
+			list = append(list, user)
+		}
+	}
+	srv.pools.mu.Lock()
+	defer srv.pools.mu.Unlock()
+	for _, g := range srv.pools.groups {
+		if latest := g.latest.Load(); latest != nil && latest.user.pass.Reusable() {
+			list = append(list, latest.user)
+		}
+	}
+	return list
 }
 
 func (srv *Server) isDraining() bool {
@@ -213,7 +228,7 @@ func (srv *Server) warm(g *groupPools, first User) {
 			m.login.Extended = group.Greeting.Extended & login.ExtendedCaps
 		}
 		if latest := g.latest.Load(); latest != nil {
-			if user, ok := srv.cfg.Directory.LookupUser(latest.user.Name); ok && user.HostGroup == group.Name {
+			if user, ok := srv.entryOf(&latest.user); ok && user.HostGroup == group.Name && (latest.user.pass == nil || latest.user.pass.Reusable()) {
 				m = warmLogin{latest.user, latest.login} // with its address and its key
 			}
 		}

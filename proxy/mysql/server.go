@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/owned"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/replay"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
@@ -34,6 +35,7 @@ type Server struct {
 
 	failed  login.Throttle
 	visits  visits
+	book    *owned.Book
 	clear   clearAccounts
 	queries queryWatch
 	pools   pools
@@ -89,6 +91,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	srv.ctx, srv.cancel = context.WithCancel(context.Background())
+	srv.book = srv.newBook()
 	return srv, nil
 }
 
@@ -279,6 +282,7 @@ func (srv *Server) Shutdown(ctx context.Context) error {
 	srv.queries.close()
 	srv.closeIdleCheckers(nil, 0)
 	srv.closePools()
+	srv.book.Close()
 	srv.sweepRouters(true)
 	if len(cut) > 0 {
 		return fmt.Errorf("mysql: shutdown cut off %d sessions: %w", len(cut), context.Cause(ctx))

@@ -66,20 +66,16 @@ func (s *session) handshake(ctx context.Context) error {
 // client's last packet. On a refusal, authenticate sends the error to the client.
 func (s *session) authenticate(ctx context.Context, r packet.HandshakeResponse, seq byte) (byte, error) {
 	configured, known := s.srv.cfg.Directory.LookupUser(r.User)
-	if !known {
-		configured.Password = "no such user" // an unknown user takes as long as a wrong password
-	}
-	attempt, seq, err := s.login.Verify(r, seq, login.Passwords{First: configured.Password, Second: configured.SecondPassword, Hashed: configured.Hashed})
+	user, attempt, seq, err := s.verify(ctx, configured, known, r, seq)
 	if err != nil {
 		return seq, err
 	}
-	user, right := configured, attempt.Right
-	user.Password, user.key = attempt.Password, attempt.Key
-	if user.from = s.client.Origin(); right && known && !user.admits(user.from) {
+	right := attempt.Right
+	if user.from = s.client.Origin(); right && !user.admits(user.from) {
 		right = false // the client must not learn that it has the password
 		s.srv.warn("refused a login from outside the user's networks", "user", user.Name, "client", s.client.Host())
 	}
-	if !right || !known {
+	if !right {
 		with := "YES"
 		if !attempt.UsedPassword() {
 			with = "NO"
@@ -106,16 +102,31 @@ func (s *session) authenticate(ctx context.Context, r packet.HandshakeResponse, 
 	s.ctl.mu.Lock()
 	s.user, s.ctl.userName = user, user.Name
 	s.ctl.mu.Unlock()
-	if now, ok := s.srv.cfg.Directory.LookupUser(user.Name); !ok || now.HostGroup != user.HostGroup || !now.admits(user.from) {
+	if now, ok := s.srv.entryOf(&user); !ok || now.HostGroup != user.HostGroup || !now.admits(user.from) {
 		// The user was removed during the login, and CloseUser may have missed this session.
 		return seq, errors.Join(errStopped, s.sendError(seq, errUserRemoved()))
 	}
 	s.group = Group{Name: user.HostGroup}
 	s.client.Attrs = r.Attrs
-	s.srv.visits.begin(configured, user)
+	if known {
+		s.srv.visits.begin(configured, user)
+	}
 	s.activity.statement.Store(nil)
 	s.activity.since.Store(int64(s.srv.queries.now()))
 	return seq, nil
+}
+
+// verify checks the client's password, against the configured user if that is known. A wrong password is no error.
+func (s *session) verify(ctx context.Context, user User, known bool, r packet.HandshakeResponse, seq byte) (User, login.Attempt, byte, error) {
+	if !known {
+		if entries := s.srv.ownedUsers(r.User); len(entries) > 0 {
+			return s.verifyOwned(ctx, entries, r, seq)
+		}
+		user.Password = "no such user" // an unknown user takes as long as a wrong password
+	}
+	attempt, seq, err := s.login.Verify(r, seq, login.Passwords{First: user.Password, Second: user.SecondPassword, Hashed: user.Hashed})
+	user.Password, user.key, attempt.Right = attempt.Password, attempt.Key, attempt.Right && known
+	return user, attempt, seq, err
 }
 
 // penaltyShares divides the connection slots. Refusals wait only while one such share, a quarter, is free.

@@ -129,8 +129,8 @@ func (s *session) followSplit() bool {
 	if !s.state.Bound() {
 		s.group = group
 	}
-	sp.user, _ = directory.LookupUser(s.user.Name)
-	return sp.user.ReadSplit && sp.user.HostGroup == s.user.HostGroup
+	sp.user, _ = s.srv.entryOf(&s.user)
+	return sp.user.ReadSplit && s.user.pass.Certain() && sp.user.HostGroup == s.user.HostGroup
 }
 
 // awaitCurrentPrimary delays a read that would go to a primary which this proxy has not yet seen replaced. Other proxies may

@@ -29,6 +29,7 @@ func (srv *Server) sweep() {
 		}
 		srv.sweepPools(needed)
 		srv.sweepRouters(false)
+		srv.book.Sweep()
 		srv.closeIdleCheckers(needed, checkerLinger)
 	}
 }

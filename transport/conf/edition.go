@@ -41,6 +41,7 @@ var defaults = []Default{
 	{2, "", "an old file warns", "an old file is refused", "", "Without a terminal, config push needs --yes or --expect to undo what a command such as user password has changed."},
 	{2, "", "a clone needs room", "a clone makes room", deleteData, "A replica without room for a second copy deletes the old data that earlier clones have kept. If that is not enough, it deletes its own data, once it has left the semi-sync set and two other servers have all its writes."},
 	{2, "", "binary logs go by age", "binary logs also go for space", deleteData, "When their volume is 80 % full, the oldest binary logs are purged that every server of the group and the archive have."},
+	{3, "host_groups[].server_accounts", "false", "true", admitAccounts, "Every ordinary account of the servers logs in through the proxies, from the hosts that the servers allow it."},
 	{3, "", "triggers and functions need SUPER", "applications create triggers and functions", "", "A host group whose servers all log rows gets log_bin_trust_function_creators=ON, unless its settings or their option files say otherwise."},
 	{3, "", "a refused replay disconnects", "a refused replay is a deadlock", "", "A transaction whose replay gets another answer ends with error 1213, and its session goes on."},
 }

@@ -6,6 +6,7 @@
 //	  "reload"       →      Part.Check, Part.Pause
 //	                        starts the program       →      opens everything, writes nothing, accepts nobody
 //	                                                 ←      "ready" after Part.Ready, or "failed"
+//	                        Part.Export, "record"    →      Part.Import
 //	                        Part.Check, Part.Release
 //	                        MAINPID, "go"            →      Part.Start
 //	                        Part.Retire              ←      "serving"

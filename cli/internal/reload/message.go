@@ -20,6 +20,7 @@ const (
 	sayFailed = "failed"
 
 	sayReady   = "ready"
+	sayRecord  = "record" // before sayGo, to a successor whose sayReady has Imports
 	sayGo      = "go"
 	sayServing = "serving"
 	saySettled = "settled"
@@ -35,6 +36,8 @@ type message struct {
 	Say  string `json:"say"`
 	Text string `json:"text,omitempty"`
 	PID  int    `json:"pid,omitempty"`
+	// Imports: the successor knows sayRecord. An earlier release would take any word for sayGo.
+	Imports bool `json:"imports,omitempty"`
 }
 
 // peer is a connection to another process.

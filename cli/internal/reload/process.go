@@ -39,6 +39,9 @@ type Part struct {
 	Writable func() []string
 	// Pause stops what must not change while a successor starts. resume follows a failure.
 	Pause func() (resume func() error)
+	// Export returns what the successor must know and no disk may hold, in records of up to 8 KiB. Import takes one there.
+	Export func() []string
+	Import func(record string) error
 	// Release ends all writes to the data directory.
 	Release func()
 	// Retire closes the ports that are still open. The successor accepts by then.

@@ -82,7 +82,7 @@ func (p *Process) awaitTurn(ctx context.Context, log hclog.Logger) error {
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		defer turn()
-		if m, err := p.predecessor.receive(0); m.Say != sayGo && waiting.Err() == nil {
+		if m, err := p.importRecords(log); m.Say != sayGo && waiting.Err() == nil {
 			log.Warn("the old process has ended during the reload: taking over", "error", err)
 		}
 	})
@@ -103,7 +103,7 @@ func (p *Process) awaitTurn(ctx context.Context, log hclog.Logger) error {
 		case waiting.Err() != nil:
 			return nil
 		case err == nil:
-			_ = p.predecessor.send(message{Say: sayReady}) // the reader notices a predecessor's end
+			_ = p.predecessor.send(message{Say: sayReady, Imports: true}) // the reader notices a predecessor's end
 			<-waiting.Done()
 			return nil
 		case errors.Is(err, ErrHopeless):
@@ -254,7 +254,7 @@ func (p *Process) prepare(ctx context.Context) (_ *successor, err error) {
 	}
 	keep := context.AfterFunc(ctx, s.terminate)
 	if err = s.expect(sayReady, readyTimeout); err == nil {
-		err = p.check()
+		err = errors.Join(p.exportRecords(s), p.check())
 	}
 	if !keep() {
 		err = errors.New("the running process was told to stop")

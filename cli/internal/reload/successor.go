@@ -14,7 +14,8 @@ import (
 // successor is a process that this one has started.
 type successor struct {
 	*os.Process
-	peer *peer
+	peer    *peer
+	imports bool // see message.Imports
 }
 
 // spawn starts the program again, with this process's arguments and environment.
@@ -97,6 +98,8 @@ func (s *successor) expect(word string, limit time.Duration) error {
 		return errors.New("the new process has ended: the daemon's log says why")
 	case m.Say != word:
 		return fmt.Errorf("the new process: %s", m.Text)
+	case m.Imports:
+		s.imports = true
 	}
 	return nil
 }

@@ -180,6 +180,7 @@ func settings(parsed *conf.Config, g *conf.HostGroup) fsm.Settings {
 		AutoClone: s.AutoClone, CloneAlone: s.CloneAlone, WriteAlone: s.WriteAlone,
 		Observers: g.Observers, CrossZoneAck: s.CrossZoneAck, VerifyEvery: int64(s.VerifyEvery),
 		Edition: parsed.Edition, ServiceAddress: parsed.ServiceAddress,
+		ServerAccounts: g.ServerAccounts, AccountsKey: parsed.HasServerAccountsKey(),
 	}
 }
 

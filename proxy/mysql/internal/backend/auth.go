@@ -46,7 +46,7 @@ func (a *Authentication) response() ([]byte, error) {
 		if a.Plugin != packet.PluginNative {
 			return nil, fmt.Errorf("%w: the account uses plugin %s, and a user with password_hashed needs %s", ErrUnsupported, a.Plugin, packet.PluginNative)
 		}
-		return keyResponse(a.salt, a.key), nil
+		return KeyResponse(a.salt, a.key), nil
 	}
 	switch a.Plugin {
 	case packet.PluginNative:

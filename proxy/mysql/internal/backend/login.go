@@ -43,8 +43,9 @@ type Login struct {
 	OwnOrigin bool           // send a PROXY header with this connection's own address
 
 	// These are for Conn.Begin.
-	Pooled bool         // prepare the connection for Renew
-	SetUp  func(*Batch) // adds a session's first statements; nil: Status stays that of the login
+	Pooled bool                // prepare the connection for Renew
+	SetUp  func(*Batch)        // adds a session's first statements; nil: Status stays that of the login
+	Check  func(*Batch, Login) // adds a question that may refuse the login; may be nil
 }
 
 // LoginResult is what a server has said during a login.

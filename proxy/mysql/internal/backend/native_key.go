@@ -25,8 +25,8 @@ func RecoverKey(salt, response []byte, hash string) (key string, ok bool) {
 	return string(found), true
 }
 
-// keyResponse answers a challenge with a key.
-func keyResponse(salt []byte, key string) []byte {
+// KeyResponse answers a challenge with a key.
+func KeyResponse(salt []byte, key string) []byte {
 	stored := sha1.Sum([]byte(key))
 	return masked([]byte(key), salt, stored[:])
 }

@@ -20,6 +20,7 @@ type Attempt struct {
 	Key      string // for a hashed password: what logs in to a server in its place
 
 	hashed   bool
+	full     bool // the client has sent the password itself
 	plugin   string
 	response []byte
 }
@@ -74,15 +75,14 @@ func (h *Handshake) challenge(plugin string, seq byte) (response []byte, _ byte,
 // computes the proof by which a client without a CA checks the proxy's certificate.
 func (h *Handshake) Accept(a Attempt, seq byte) (byte, error) {
 	switch {
-	case !h.Encrypted() || a.plugin != packet.PluginNative || a.Password == "":
+	case !h.Encrypted() || a.plugin != packet.PluginNative || a.Password+a.Key == "":
 		h.certificateProof = ""
 	case a.hashed:
 		h.certificateProof = backend.KeyProof(a.Key, h.Salt, h.fingerprint)
 	default:
 		h.certificateProof = packet.CertificateProof(a.Password, h.Salt, h.fingerprint)
 	}
-	if a.plugin == packet.PluginCachingSHA2 && len(a.response) > 1 {
-		// The proxy knows the password, so it never asks for it.
+	if a.plugin == packet.PluginCachingSHA2 && len(a.response) > 1 && !a.full {
 		seq++
 		if err := h.client.Write(packet.AppendPacket(nil, seq, []byte{packet.HeadAuthMore, packet.SHA2FastDone})); err != nil {
 			return seq, fmt.Errorf("send the end of %s: %w", a.plugin, err)
