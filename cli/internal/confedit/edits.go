@@ -228,7 +228,9 @@ func (d *document) usersWith(key, value string) (found []path) {
 // AddUser adds a user whose password is a reference. One that exists in that host group stays as it is.
 func AddUser(name, group, password string) Edit {
 	return edit(func(d *document, c *conf.Config) error {
-		if old, exists := c.User(name); !exists {
+		if old, exists := c.User(name); !exists && password == "" { // the servers own the account
+			d.add(path{"users"}, "- name: "+quote(name), "  host_group: "+quote(group))
+		} else if !exists {
 			d.add(path{"users"}, "- name: "+quote(name), "  password: "+quote(password), "  host_group: "+quote(group))
 		} else if old.HostGroup != group {
 			return fmt.Errorf("user %s belongs to host group %s: choose another name, because the name decides a client's group", name, old.HostGroup)

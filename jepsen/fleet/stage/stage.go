@@ -138,6 +138,9 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 			}
 		}
 	}
+	if err := s.addLoginProcedures(ctx, cfg); err != nil {
+		return nil, err
+	}
 	if cfg.Application == nil {
 		cfg.Application = (*Stage).application
 	}

@@ -29,8 +29,11 @@ each proxy. The keepers carry the password to the proxies, also to later ones.
 
 An account that exists is adopted: the command asks for its password, and changes neither
 that nor its rights on your data. A second run prints the same again. With --database,
-it also creates the account anew if the primary has lost it.`,
-		Example: "  zeroctl user add app --database shop\n  zeroctl user add legacy --existing --password-ref '${file:/etc/zero/legacy.password}'",
+it also creates the account anew if the primary has lost it.
+
+With server_accounts, an existing account logs in without this command. --existing then needs
+no password, and adds an entry for keys such as replay.`,
+		Example: "  zeroctl user add app --database shop\n  zeroctl user add legacy --existing --replay",
 	})
 	cmd.Flags().StringVar(&u.database, "database", "", "database of the application; it is created with a new account")
 	cmd.Flags().StringVar(&u.host, "host", "%", "host of a new account, which must match the proxies' addresses")
@@ -50,6 +53,9 @@ func (u *editor) add(ctx context.Context, c *conf.Config) (err error) {
 	given, err := u.given(ctx, false)
 	if err != nil {
 		return err
+	}
+	if u.serverOwned(c, given) {
+		return u.addServerOwned(ctx, c, given)
 	}
 	origin, err := u.configure(ctx, &given)
 	if err != nil {
@@ -92,7 +98,7 @@ func (u *editor) add(ctx context.Context, c *conf.Config) (err error) {
 	}
 	if origin != userCreated && password != "" && !user.Mapped && result.err == nil {
 		if _, err := u.change(ctx, api.AccountRequest{Action: api.AccountGrant}); err != nil {
-			u.App.Printer.Warn("the account may lack EXECUTE on zero_checks, with which proxies check its sessions: `zeroctl setup --arm` grants it, or this command when the primary has its agent (%v)", err)
+			u.App.Printer.Warn(lacksChecks, err)
 		}
 	}
 	if given == "" {
@@ -102,15 +108,22 @@ func (u *editor) add(ctx context.Context, c *conf.Config) (err error) {
 	if origin == userCreated && u.database == "" && !u.readBinlog {
 		state += " The account has no privileges yet: GRANT them on the primary."
 	}
+	return u.addKeys(ctx, *user, result, state)
+}
+
+const lacksChecks = "the account may lack EXECUTE on zero_checks, with which proxies check its sessions: `zeroctl setup --arm` grants it, or this command when the primary has its agent (%v)"
+
+// addKeys carries out --replay and --read-binlog, and prints the result.
+func (u *editor) addKeys(ctx context.Context, user conf.User, result userResult, state string) error {
 	if u.replay {
-		if err := u.addReplay(ctx, *user); err != nil {
+		if err := u.addReplay(ctx, user); err != nil {
 			result.err = errors.Join(result.err, err) // the operator still needs the password
 		} else {
 			state += " Replay is on."
 		}
 	}
 	if u.readBinlog {
-		if err := u.addReadBinlog(ctx, *user); err != nil {
+		if err := u.addReadBinlog(ctx, user); err != nil {
 			result.err = errors.Join(result.err, err)
 		} else {
 			state += " It may read the binary log."

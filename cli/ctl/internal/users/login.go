@@ -74,6 +74,8 @@ func (u *editor) logIn(ctx context.Context, c *conf.Config, user *conf.User, pas
 	var trying sync.WaitGroup
 	for i, p := range proxies {
 		switch l := &r.Proxies[i]; {
+		case user.ServerOwned:
+			l.Error = "not tried: only the clients have the password"
 		case password == "":
 			l.Error = "not tried: only the proxies have the password"
 		case !p.Connected:

@@ -33,6 +33,8 @@ func (u *editor) changePassword(ctx context.Context, c *conf.Config) error {
 	switch {
 	case !ok:
 		return exit.BadInputf("cluster %s has no user %q: `zeroctl user list` shows them", c.Name, u.name)
+	case user.ServerOwned:
+		return exit.BadInputf("the servers own the password of user %s: change it with ALTER USER on the primary", u.name)
 	case user.Listed || user.PasswordHashed:
 		return exit.BadInputf("user %s has names or password_hashed: change its password in the proxies' files", u.name)
 	case u.finish && (u.now || u.stdin || u.passwordRef != ""):

@@ -62,7 +62,7 @@ func (u *editor) replayUsers(ctx context.Context, names []string) ([]conf.User, 
 	}
 	for _, name := range names {
 		if _, known := c.User(name); !known {
-			return nil, exit.Failedf(api.KeyMissing, "the proxies have no user %s: `zeroctl user add --replay` adds one", name)
+			return nil, exit.Failedf(api.KeyMissing, "the proxies have no user %s: `zeroctl user add --replay` adds one, with --existing for an account of the servers", name)
 		}
 	}
 	users := slices.DeleteFunc(slices.Clone(c.Users), func(o conf.User) bool {

@@ -176,7 +176,7 @@ func (u *editor) sole(c *conf.Config) error {
 func (u *editor) remove(ctx context.Context, c *conf.Config) (err error) {
 	if !u.dropAccount {
 		return u.Run(ctx, "user remove "+u.name, confedit.RemoveUser(u.name),
-			fmt.Sprintf("The proxies have no user %s. An account of that name stays on the servers; --drop-account drops it.", u.name))
+			fmt.Sprintf("The proxies have no user %s. An account of that name stays on the servers; --drop-account drops it.%s", u.name, unlistedNote(c)))
 	}
 	if u.group, err = configs.ChosenGroup(c, u.group); err == nil {
 		err = u.sole(c)
@@ -224,7 +224,10 @@ func (u *editor) list(ctx context.Context) error {
 	}
 	return u.App.Printer.Answer(printer.Output{JSON: map[string]any{"users": rows}, Text: func(t *text.Writer) {
 		t.Table([]string{"USER", "GROUP", "PASSWORD", "SECOND PASSWORD", "REPLAY"}, lists.Map(rows, func(r row) []any {
-			return []any{r.Name, r.HostGroup, where(r.Password), where(r.SecondPassword), text.YesNo(r.Replay)}
+			return []any{r.Name, r.HostGroup, cmp.Or(where(r.Password), "on the servers"), where(r.SecondPassword), text.YesNo(r.Replay)}
 		}))
+		if note := unlistedNote(c); note != "" {
+			t.Line("%s", strings.TrimSpace(note))
+		}
 	}})
 }
