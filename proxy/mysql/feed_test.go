@@ -305,6 +305,14 @@ func (r *feedRig) checksOffsets(t *testing.T) {
 	c.ends("EOF")
 	r.reader(t).at(file, offset).ends(foreign)
 	r.reader(t, "SHOW BINARY LOGS").at(file, "4").ends(foreign)
+
+	r.a.exec(t, "FLUSH BINARY LOGS")
+	c = r.reader(t)
+	logs := c.must("SHOW BINARY LOGS").rows
+	last := packet.SplitRow(logs[len(logs)-1])
+	c.at(string(last[0]), string(last[1]))
+	r.a.note(t, "from the listed end")
+	c.gets("from the listed end")
 }
 
 func (r *feedRig) refusesLost(t *testing.T) {

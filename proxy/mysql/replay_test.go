@@ -36,7 +36,8 @@ func TestReplay(t *testing.T) {
 		run  func(*testing.T, *replayRig)
 	}{
 		{"goes on", replayGoesOn}, {"refusals", replayRefusals}, {"changed", replayOfChangedData}, {"ids", replayKeepsIDs},
-		{"no twin", replayMakesNoTwin},
+		{"no twin", replayMakesNoTwin}, {"hidden ids", replayKeepsHiddenIDs}, {"late twin", replayMeetsLateTwin},
+		{"time", replayKeepsTime}, {"as deadlock", replayRefusedAsDeadlock},
 		{"second failover", replayThroughSecondFailover}, {"deadlock", replayAfterDeadlock}, {"new work", replayBesideNewWork},
 		{"ended", replayOfEndedSessions}, {"long answers", replayOfLongAnswers}, {"bounds", replayBounds},
 		{"ids under load", replayBesideInserts}, {"timeout", replayRunsOutOfTime}, {"procedures", replayRepeatsNoProcedure},

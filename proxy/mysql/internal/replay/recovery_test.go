@@ -247,7 +247,8 @@ func TestWhichTriesYield(t *testing.T) {
 		{text: "SELECT 1"},
 		{text: write, hasTicket: true, inTransaction: true},
 		{text: write, hasTicket: true, inTransaction: true, afterReplay: true, want: true},
-		{text: "COMMIT", hasTicket: true, inTransaction: true, afterReplay: true},
+		{text: "COMMIT", hasTicket: true, inTransaction: true, afterReplay: true, want: true},
+		{text: "ROLLBACK", hasTicket: true, inTransaction: true, afterReplay: true},
 	} {
 		s := newFakeSession(t)
 		if tt.inTransaction {
