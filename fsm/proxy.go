@@ -40,6 +40,8 @@ type RegisterProxy struct {
 	Address     string
 	Version     string
 	Incarnation string
+
+	Accounts string `level:"21"` // of a local proxy
 }
 
 func (*RegisterProxy) commandType() Type { return typeRegisterProxy }
@@ -53,6 +55,7 @@ func (c *RegisterProxy) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeRateLimited, "%d proxies are registered: no more can be", maxProxies)
 	}
 	p := &Proxy{ID: c.ID, Cluster: c.Cluster, Address: c.Address, Status: StatusReady, Version: c.Version, Incarnation: c.Incarnation, Since: t.header.Time}
+	p.Accounts = c.Accounts
 	if old != nil && old.Incarnation == c.Incarnation {
 		p.ConfVersion, p.ConfError = old.ConfVersion, old.ConfError
 	}
@@ -86,7 +89,7 @@ func (c *SetProxyStatus) apply(t *txn) ([]byte, *Refusal) {
 	switch c.To {
 	case StatusReady, StatusUp, StatusLost:
 	case StatusUnreg:
-		if !c.Force && old.Status == StatusUp && t.proxiesUp(c.Cluster) <= 1 {
+		if !c.Force && !old.IsLocal() && old.Status == StatusUp && t.proxiesUp(c.Cluster) <= 1 {
 			return nil, refuse(CodeLastProxy, "proxy %s is the last one of cluster %s that is up: unregistering it would leave clients without a way; force it if that is meant", c.ID, c.Cluster)
 		}
 	default:
@@ -101,7 +104,7 @@ func (c *SetProxyStatus) apply(t *txn) ([]byte, *Refusal) {
 func (t *txn) proxiesUp(cluster string) int {
 	up := 0
 	each(t.Txn, tableProxies, key(cluster), func(p *Proxy) bool {
-		if p.Status == StatusUp {
+		if p.Status == StatusUp && !p.IsLocal() {
 			up++
 		}
 		return true

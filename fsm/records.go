@@ -44,6 +44,8 @@ type Proxy struct {
 	ConfError   string // why it refused a later configuration
 	Since       int64  // of the status
 	Reason      string
+
+	Accounts string `level:"21"` // of a local proxy, as in its Credential
 }
 
 // Agent is a zeroagent; its key is its datasource's address.

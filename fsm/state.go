@@ -40,8 +40,8 @@ func (s *State) Members() []*Member { return all[Member](s.txn(), tableMembers, 
 // Member is one keeper, nil when unknown.
 func (s *State) Member(id string) *Member { return first[Member](s.txn(), tableMembers, key(id)) }
 
-// Proxies are the proxies of a cluster, of all clusters when it is empty.
-func (s *State) Proxies(cluster string) []*Proxy {
+// AllProxies is Proxies with the local proxies: all that may hold a lease.
+func (s *State) AllProxies(cluster string) []*Proxy {
 	if cluster == "" {
 		return all[Proxy](s.txn(), tableProxies, nil)
 	}

@@ -47,6 +47,8 @@ type Credential struct {
 	By string // the operator who issued the certificate or its token; empty: not known
 
 	Lapses bool `level:"18"` // a standing secret enrolled this proxy, and the row goes when the proxy is gone
+
+	Accounts string `level:"21"` // a local proxy serves only these, with commas between them
 }
 
 // Valid reports whether the key is neither revoked nor expired at that time.
@@ -59,7 +61,7 @@ func (c *Credential) sameName(o *Credential) bool {
 }
 
 func (c *Credential) sameIdentity(o *Credential) bool {
-	return c.sameName(o) && c.Datasource == o.Datasource && slices.Equal(c.Prefixes, o.Prefixes)
+	return c.sameName(o) && c.Datasource == o.Datasource && c.Accounts == o.Accounts && slices.Equal(c.Prefixes, o.Prefixes)
 }
 
 // rivals reports whether two keys could speak for one name or one datasource.

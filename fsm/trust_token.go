@@ -25,6 +25,8 @@ type JoinToken struct {
 
 	Hosts    uint32 `level:"15"` // how many more hosts an invitation admits
 	Standing bool   `level:"18"` // it has no name, and does not expire
+
+	Accounts string `level:"21"` // of an invitation for local proxies
 }
 
 // Usable reports whether the token can enrol a key at that time.
@@ -149,6 +151,9 @@ func (c *Enrol) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refusal
 	}
 	j := t.token(c.Digest)
+	if j != nil && j.Accounts != "" {
+		return t.enrolLocal(j, claim)
+	}
 	if refusal := j.grants(&claim); refusal != nil {
 		return nil, refusal
 	}

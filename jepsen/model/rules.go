@@ -388,6 +388,17 @@ func Rules() []Rule {
 			},
 			Without: "An old primary rejoins with rows that no GTID names, or deletes the only copy of an acknowledged write.",
 		},
+		{
+			ID: "R46", Title: "A local proxy holds a lease, and has no vote",
+			Text: "A switch stops a local proxy or waits out its lease, as for every proxy. Of its reports, only the confirmed position (R39) can refuse a switch.",
+			Details: []string{
+				"Its certificate says that it is local. Its probes, fencing tokens and refusals cause, refuse and freeze nothing.",
+				"If it fails a switchover's drain, it gets no further drain lease, and the order to abort its work in flight. The model has these as a lost renewal and a severing.",
+				"It is asked for no vote, and cannot request a switch.",
+				"A push, a rotation of passwords and the retirement of a CA wait for it only for a bounded time.",
+			},
+			Without: "Dead web hosts outvote the proxies that see a dead primary, or a frozen one wakes up and confirms a write of the old primary.",
+		},
 	}
 	for i := range rules {
 		for _, m := range Mutants() {

@@ -11,6 +11,7 @@ import "github.com/zerokeeper/zero/transport/api"
 func Claims(id api.Identity, hello api.HelloRequest) error {
 	may := roleOf(id.Role) &^ stranger
 	switch {
+	case id.Accounts != "": // a local proxy has no second role
 	case may == operator:
 		may |= viewer | client
 	case may == proxy && id.Node:

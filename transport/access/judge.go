@@ -30,10 +30,14 @@ func (t table) judge(caller wire.Principal, request string) error {
 	switch {
 	case caller.Identity == nil && r.plain != 0:
 		allowed = r.plain
+	case caller.Identity != nil && caller.Identity.Accounts != "":
+		role = local
 	case caller.Identity != nil && role == viewer && roleOf(caller.Identity.Role)&readers == 0:
 		role = reporter
 	}
 	switch {
+	case role == local && allowed&role == 0:
+		return api.Errorf(api.Forbidden, "%s: not for a local proxy, which only serves its accounts", request)
 	case role == reporter && allowed&role == 0:
 		return api.Errorf(api.Forbidden, "%s: not for a viewer with a daemon's certificate; use an identity of: %v", request, allowed)
 	case allowed&role == 0:

@@ -41,6 +41,7 @@ const (
 	viewer
 	client
 	reporter // a viewer with the certificate of a proxy or a node, which must not read the other clusters' data
+	local    // a proxy whose certificate names accounts
 	stranger // any other role that a Hello names
 
 	readers = operator | viewer

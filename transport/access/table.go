@@ -31,9 +31,10 @@ var requests = []row{
 	{topic: "Snapshots and logs", roles: operator | agent, plain: operator, reads: names{api.SnapshotSave}},
 	{topic: "Snapshots and logs", roles: operator, reads: names{api.DebugFetch, api.DebugRelay, api.ServerErrorLog, api.ServerVariables}},
 
-	{topic: "Proxies and agents", roles: proxy | operator, reads: names{api.ConfigFetch}, changes: names{api.ClusterDatasourcesSwitch}},
-	{topic: "Proxies and agents", roles: proxy, reports: names{api.ProxyHeartbeat}, changes: names{api.ProxyRegister, api.ProxyUnregister, api.ClientKill}},
-	{topic: "Proxies and agents", roles: keeper | proxy | agent, reports: names{api.StopNotice}},
+	{topic: "Proxies and agents", roles: proxy | local | operator, reads: names{api.ConfigFetch}},
+	{topic: "Proxies and agents", roles: proxy | operator, changes: names{api.ClusterDatasourcesSwitch}},
+	{topic: "Proxies and agents", roles: proxy | local, reports: names{api.ProxyHeartbeat}, changes: names{api.ProxyRegister, api.ProxyUnregister, api.ClientKill}},
+	{topic: "Proxies and agents", roles: keeper | proxy | local | agent, reports: names{api.StopNotice}},
 	{topic: "Proxies and agents", roles: agent, reads: names{api.BinlogNeeds, api.DonorPermit}, reports: names{api.AgentHeartbeat, api.ClonePermit},
 		changes: names{api.AdoptGTIDs}},
 
@@ -68,7 +69,7 @@ var requests = []row{
 	{topic: "Events", roles: operator, changes: names{api.EventStart}},
 	{topic: "Events", roles: keeper | agent, reports: names{api.EventReport}},
 	{topic: "Trust", roles: anyone, needs: encryption, changes: names{api.TrustEnrol}},
-	{topic: "Trust", roles: keeper | proxy | node | agent | operator, needs: certificate, reports: names{api.TrustSync}},
+	{topic: "Trust", roles: keeper | proxy | local | node | agent | operator, needs: certificate, reports: names{api.TrustSync}},
 	{topic: "Trust", roles: anyone, needs: certificate, reports: names{api.TrustRenew}},
 	{topic: "Trust", roles: keeper, needs: certificate, reads: names{api.TrustAuthorityFetch}},
 	{topic: "Trust", roles: readers, needs: certificate, reads: names{api.TrustRotation}},
@@ -79,8 +80,9 @@ var requests = []row{
 	}},
 
 	{topic: "Trust", roles: anyone, needs: encryption, changes: names{api.HostJoin}},
-	{topic: "Trust", roles: readers | proxy | node | agent, needs: certificate, reads: names{api.KeeperAddresses}},
-	{topic: "Hosts and secrets", roles: operator | proxy, needs: certificate, reads: names{api.SecretGet}},
+	{topic: "Trust", roles: readers | proxy | local | node | agent, needs: certificate, reads: names{api.KeeperAddresses}},
+	{topic: "Hosts and secrets", roles: proxy | local, needs: certificate, changes: names{api.HostLeave}},
+	{topic: "Hosts and secrets", roles: operator | proxy | local, needs: certificate, reads: names{api.SecretGet}},
 	{topic: "Hosts and secrets", roles: operator, needs: certificate, reads: names{api.SecretRotation}, changes: names{api.SecretRotate}},
 	{topic: "Hosts and secrets", roles: operator, needs: certificate, reads: names{api.SecretList, api.AccountShow}, changes: names{
 		api.HostInvite, api.SecretCreate, api.SecretDelete, api.SecretRecover, api.AccountChange,
@@ -97,7 +99,7 @@ var requests = []row{
 	},
 
 	{topic: "The agents' port", roles: agent, needs: proof, reports: names{api.PromiseFailsafe}},
-	{topic: "The agents' port", roles: proxy, needs: proof, reports: names{api.BorrowLease}},
+	{topic: "The agents' port", roles: proxy | local, needs: proof, reports: names{api.BorrowLease}},
 }
 
 // orders are what a keeper sends over the link of an agent or a proxy.

@@ -26,6 +26,8 @@ type ClusterViewAnswer struct {
 	Trust *TrustSummary `json:"trust,omitempty"`
 
 	KeeperDisks map[string]Disks `json:"keeperDisks,omitempty"` // by the keeper's name
+
+	LocalProxies []Proxy `json:"localProxies,omitempty"` // Proxies leaves them out
 }
 
 // BrakeRequest sets or releases the brake, which stops automatic switches in the whole cluster.

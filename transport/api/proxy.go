@@ -37,6 +37,8 @@ type Proxy struct {
 
 	ServiceAddress *AddressReport `json:"serviceAddress,omitempty"`
 	Behind         string         `json:"behind,omitempty"` // host:port of a load balancer or Service in front of the proxy
+
+	Accounts string `json:"accounts,omitempty"` // of a local proxy: see Identity
 }
 
 // ProxyListRequest lists proxies.

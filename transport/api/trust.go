@@ -29,6 +29,9 @@ type Identity struct {
 	Prefixes   []string `json:"prefixes,omitempty"`   // of a client: its sections' ids begin with one of these
 	Key        string   `json:"key,omitempty"`        // SHA-256 of the first public key, in hex; rotation keeps it
 	Lapses     bool     `json:"lapses,omitempty"`     // of a proxy with a standing secret: keepers accept the key only while they list it
+
+	// Accounts makes a proxy a local proxy, which serves only these accounts, with commas between them, and has no vote.
+	Accounts string `json:"accounts,omitempty"`
 }
 
 // Roster is what each program must know to judge a peer without the keepers. It holds no secret.

@@ -97,7 +97,7 @@ func readCertificate(c *x509.Certificate) (certificate, error) {
 	out.identity = api.Identity{
 		Fleet: uri.Host, Role: role, Name: name, Key: out.digest,
 		Cluster: query.Get("cluster"), Datasource: query.Get("datasource"), Node: query.Get("node") == "true", Prefixes: query["prefix"],
-		Lapses: query.Get("lapses") == "true",
+		Lapses: query.Get("lapses") == "true", Accounts: query.Get("accounts"),
 	}
 	if query.Has("generation") {
 		out.identity.Key = query.Get("first")
@@ -122,6 +122,9 @@ func uriOf(id api.Identity, generation uint64) *url.URL {
 	}
 	if id.Node {
 		query.Set("node", "true")
+	}
+	if id.Accounts != "" {
+		query.Set("accounts", id.Accounts)
 	}
 	if id.Lapses {
 		query.Set("lapses", "true")

@@ -42,6 +42,7 @@ func (pub *Publisher) deliver(ctx context.Context, term uint64, cluster, id, of 
 	list := make([]delivery, len(rows))
 	slots := make(chan struct{}, maxDeliveries)
 	var all sync.WaitGroup
+	all.Go(func() { pub.deliverToLocals(ctx, term, cluster, id, of) })
 	for i, row := range rows {
 		slots <- struct{}{} // each ends with ctx
 		all.Go(func() {
@@ -117,6 +118,9 @@ func (pub *Publisher) pushTo(ctx context.Context, term uint64, row *fsm.Proxy, i
 // giveConfig pushes a version. A rollback tries RollbackConfig first. A proxy that has not kept the older version answers
 // NothingToUndo and gets PushConfig.
 func (pub *Publisher) giveConfig(ctx context.Context, row *fsm.Proxy, version *fsm.Config, of string) error {
+	if err := pub.mayHave(row.IsLocal(), version); err != nil {
+		return err
+	}
 	if of != "" {
 		body := api.RollbackConfigRequest{ConfigID: of, NewConfigID: version.ConfigID}
 		if err := pub.Connections.OrderProxy(ctx, row, api.RollbackConfig, nil, body, nil); err == nil || !fleet.Refused(err) {

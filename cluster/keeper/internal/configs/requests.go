@@ -31,6 +31,9 @@ func (pub *Publisher) Fetch(ctx context.Context, c *rpc.Request[api.ConfigFetchR
 	if live == nil {
 		return "", api.Errorf(api.KeyMissing, "no configuration was published for cluster %q: use `zeroctl config push`", cluster)
 	}
+	if err := pub.mayHave(scope.IsLocal(c.Caller), live); err != nil {
+		return "", err
+	}
 	c.AnswerMeta = c.AnswerMeta.With(api.MetaConfigID, live.ConfigID)
 	if c.Caller.Hello.Role == api.RoleProxy {
 		return rpc.Text(conf.ForProxies(live.Content)), nil

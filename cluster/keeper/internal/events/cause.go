@@ -77,6 +77,7 @@ var subjects = map[string]string{
 	api.TransferDelete:     "id",
 
 	api.HostInvite:    "hosts replace",
+	api.HostLeave:     "",
 	api.HostJoin:      "name",
 	api.SecretCreate:  "name cluster",
 	api.SecretDelete:  "name",

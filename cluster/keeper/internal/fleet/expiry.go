@@ -62,7 +62,7 @@ func (v *Voters) expire(ctx context.Context, term uint64, e expiry) {
 func (v *Voters) expired(state *fsm.State) []expiry {
 	var list []expiry
 	crowded := v.forgotten(state)
-	for _, row := range state.Proxies("") {
+	for _, row := range state.AllProxies("") {
 		silent := func() time.Duration { return v.presence.Proxy(row).Age }
 		age := silent()
 		out := v.leases.proxyLeftAnywhere(state, row) == 0 // R5
@@ -78,7 +78,7 @@ func (v *Voters) expired(state *fsm.State) []expiry {
 			v.env.Log.Warn("proxy removed", "cluster", row.Cluster, "proxy", row.ID, "was", row.Status, "silent", age.Round(time.Millisecond))
 			list = append(list, expiry{&fsm.RemoveProxy{Cluster: row.Cluster, ID: row.ID, From: row.Status}, silent, v.times.RemoveAfter})
 		case out && age > v.times.Lease && (row.Status == fsm.StatusUnreg || age >= v.times.LostAfter) && replaceable(state, row):
-			v.env.Log.Info("proxy removed: it had a standing secret, and is gone", "cluster", row.Cluster, "proxy", row.ID, "silent", age.Round(time.Millisecond))
+			v.env.Log.Info("proxy removed: it is gone, and not expected back", "cluster", row.Cluster, "proxy", row.ID, "silent", age.Round(time.Millisecond))
 			list = append(list, expiry{&fsm.RemoveProxy{Cluster: row.Cluster, ID: row.ID, From: row.Status}, silent, v.times.Lease})
 		case slices.Contains(crowded, row):
 			v.env.Log.Warn("missing proxy removed: there are too many", "cluster", row.Cluster, "proxy", row.ID, "silent", age.Round(time.Millisecond))
@@ -95,7 +95,8 @@ func (v *Voters) expired(state *fsm.State) []expiry {
 	return list
 }
 
-// replaceable reports whether a proxy's newest key comes from a standing secret, so that nobody expects that name back.
+// replaceable reports whether a proxy's newest key comes from a standing secret, or is a local proxy's and revoked.
+// Then nobody expects that name back.
 func replaceable(state *fsm.State, row *fsm.Proxy) bool {
 	var newest fsm.Credential
 	for _, c := range state.Credentials() {
@@ -103,7 +104,7 @@ func replaceable(state *fsm.State, row *fsm.Proxy) bool {
 			newest = *c
 		}
 	}
-	return newest.Lapses
+	return newest.Lapses || row.IsLocal() && newest.Revoked != 0
 }
 
 // Resume proves leadership after a pause of this keeper, and restarts all silence timers. Call Resume before acting on

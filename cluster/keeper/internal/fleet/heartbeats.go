@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -20,6 +21,9 @@ func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHea
 	}
 	if known := []string{api.StatusReady, api.StatusUp, api.StatusLost, api.StatusUnreg}; !slices.Contains(known, c.Body.Status) {
 		return api.HeartbeatAnswer{}, api.Errorf(api.BadRequest, "%s: no status %q: one of %v", c.Raw.Name, c.Body.Status, known)
+	}
+	if scope.IsLocal(c.Caller) {
+		c.Body.Stamps = nil // R46: a high one would freeze its group
 	}
 	s.noteConfirmed(c.Caller, c.Body.Confirmed) // before the proxy counts as heard
 	take := s.beatNamed
@@ -36,7 +40,9 @@ func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHea
 		return s.proxyAnswer(state, c.Caller, c.Body, leaving)
 	})
 	answer.KnowsReload, answer.OldKeepers = true, s.keepersWithoutReload()
-	answer.Addresses = s.addressOrders(c.Caller.Hello.Cluster, c.Body)
+	if !scope.IsLocal(c.Caller) {
+		answer.Addresses = s.addressOrders(c.Caller.Hello.Cluster, c.Body)
+	}
 	if c.Body.AsksOthers {
 		answer.Others = s.others(c.Caller)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -35,7 +36,7 @@ func callersRows(state *fsm.State, who wire.Principal) (named, instance *fsm.Pro
 
 // instancesOf lists the instances of a proxy's name.
 func instancesOf(state *fsm.State, cluster, id string) []*fsm.Proxy {
-	return slices.DeleteFunc(state.Proxies(cluster), func(p *fsm.Proxy) bool { return !p.IsInstance() || p.Name() != id })
+	return slices.DeleteFunc(state.AllProxies(cluster), func(p *fsm.Proxy) bool { return !p.IsInstance() || p.Name() != id })
 }
 
 // Named is Active without instances. A proxy has one vote, however many processes it has.
@@ -106,7 +107,9 @@ func (s *Server) inherit(ctx context.Context, state *fsm.State, who wire.Princip
 	if !s.fleet.Names.take(c, from) {
 		return false
 	}
-	register := &fsm.RegisterProxy{Cluster: c.cluster, ID: c.id, Address: who.Hello.Address, Version: version, Incarnation: c.incarnation}
+	register := &fsm.RegisterProxy{
+		Cluster: c.cluster, ID: c.id, Address: who.Hello.Address, Version: version, Incarnation: c.incarnation, Accounts: scope.Accounts(who),
+	}
 	if err := propose.InTerm(ctx, s.env, s.term(), register); err != nil {
 		s.env.Log.Debug("a proxy's name did not pass; the next heartbeat tries again", "cluster", c.cluster, "proxy", c.id, "error", err)
 		return false
@@ -155,7 +158,9 @@ func (s *Server) listInstance(ctx context.Context, who wire.Principal, beat api.
 	case named == nil && len(instancesOf(state, hello.Cluster, who.ID)) >= maxInstances:
 		return api.Errorf(api.Conflict, "proxy %s has %d old processes already: wait for their sessions, or stop one", who.ID, maxInstances)
 	}
-	err := propose.Report(ctx, s.env, &fsm.RegisterProxy{Cluster: hello.Cluster, ID: id, Address: hello.Address, Version: beat.Version, Incarnation: hello.Incarnation})
+	err := propose.Report(ctx, s.env, &fsm.RegisterProxy{
+		Cluster: hello.Cluster, ID: id, Address: hello.Address, Version: beat.Version, Incarnation: hello.Incarnation, Accounts: scope.Accounts(who),
+	})
 	if err == nil {
 		s.env.Log.Info("proxy registered", "cluster", hello.Cluster, "proxy", id, "address", hello.Address)
 	}

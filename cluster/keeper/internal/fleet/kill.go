@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
@@ -13,11 +14,14 @@ func (s *Server) clientKill(ctx context.Context, c *rpc.Request[api.ClientKillRe
 	if err := s.env.Leads(); err != nil {
 		return api.ClientKillAnswer{}, err
 	}
+	if !scope.Serves(c.Caller, c.Body.User) {
+		return api.ClientKillAnswer{}, api.Errorf(api.Forbidden, "the local proxy %s does not serve the user %.64q", c.Caller.ID, c.Body.User)
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.times.CallTimeout)
 	defer cancel()
 	asked := 0
 	answers := make(chan api.ClientKillAnswer)
-	for _, p := range s.env.Store.State().Proxies(c.Caller.Hello.Cluster) {
+	for _, p := range s.env.Store.State().AllProxies(c.Caller.Hello.Cluster) {
 		if !s.fleet.Connections.HasProxy(p) || p.Name() == c.Caller.ID && p.Incarnation == c.Caller.Hello.Incarnation {
 			continue
 		}

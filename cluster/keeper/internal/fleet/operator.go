@@ -16,7 +16,7 @@ import (
 // proxyNamed finds a proxy by id or by cluster/id.
 func (s *Server) proxyNamed(name string) (*fsm.Proxy, error) {
 	var found []*fsm.Proxy
-	for _, p := range s.env.Store.State().Proxies("") {
+	for _, p := range s.env.Store.State().AllProxies("") {
 		if p.ID == name || ProxyKey(p.Cluster, p.ID) == name {
 			found = append(found, p)
 		}

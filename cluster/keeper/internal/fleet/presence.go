@@ -227,7 +227,7 @@ func (p *Presence) forget(state *fsm.State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	listed := map[string]bool{}
-	for _, row := range state.Proxies("") {
+	for _, row := range state.AllProxies("") {
 		listed[ProxyKey(row.Cluster, row.ID)] = true
 	}
 	maps.DeleteFunc(p.proxies, func(key string, _ proxyEntry) bool { return !listed[key] })

@@ -37,7 +37,7 @@ func feedGrant(state *fsm.State, g *fsm.HostGroup) *api.FeedGrant {
 
 // InUse reports whether a proxy has a read-only transaction on a replica, or has not yet heard that it must begin no more.
 func InUse(beatOf func(*fsm.Proxy) ProxyBeat, state *fsm.State, g *fsm.HostGroup, address string) bool {
-	for _, row := range state.Proxies(g.Cluster) {
+	for _, row := range state.AllProxies(g.Cluster) {
 		beat := beatOf(row)
 		if beat.Fresh() && slices.ContainsFunc(beat.Reads[g.Name].Servers, func(s api.ReadServer) bool { return s.Address == address && s.InUse }) {
 			return true

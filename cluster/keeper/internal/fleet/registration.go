@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -41,7 +42,9 @@ func (s *Server) register(ctx context.Context, req *wire.Request, who wire.Princ
 		}
 		defer back()
 	}
-	_, err := s.env.Propose(ctx, req, &fsm.RegisterProxy{Cluster: hello.Cluster, ID: who.ID, Address: address, Version: version, Incarnation: hello.Incarnation})
+	_, err := s.env.Propose(ctx, req, &fsm.RegisterProxy{
+		Cluster: hello.Cluster, ID: who.ID, Address: address, Version: version, Incarnation: hello.Incarnation, Accounts: scope.Accounts(who),
+	})
 	if err == nil {
 		s.env.Log.Info("proxy registered", "cluster", hello.Cluster, "proxy", who.ID, "address", address)
 	}
@@ -95,7 +98,7 @@ func (s *Server) unregister(ctx context.Context, req *wire.Request, cluster, id,
 
 // lastProxy refuses to take the last proxy that is up off the list.
 func (s *Server) lastProxy(p *fsm.Proxy, force bool) error {
-	if p.Status == fsm.StatusUp && !force && !p.IsInstance() && s.proxiesUp(p.Cluster) <= 1 {
+	if p.Status == fsm.StatusUp && !force && !p.IsInstance() && !p.IsLocal() && s.proxiesUp(p.Cluster) <= 1 {
 		return api.Errorf(api.LastProxy, "proxy %s is the last one of cluster %s that is up: unregistering it would leave clients without a way; force it if that is meant",
 			p.ID, p.Cluster)
 	}

@@ -21,9 +21,14 @@ type Voters struct {
 // maxMissing limits the missing proxies on the list, because containers get a new name at each start. The oldest entry goes first.
 const maxMissing = 100
 
-// Active lists the proxies that take part in a cluster's switches: all except unregistered and missing proxies.
+// Active is Holders without the local proxies, whose reports decide nothing (R46).
 func (v *Voters) Active(state *fsm.State, cluster string) []*fsm.Proxy {
-	return slices.DeleteFunc(state.Proxies(cluster), func(p *fsm.Proxy) bool { return p.Status == fsm.StatusUnreg || v.Missing(p) })
+	return slices.DeleteFunc(v.Holders(state, cluster), (*fsm.Proxy).IsLocal)
+}
+
+// Holders lists the proxies that a cluster's switches must stop: all except unregistered and missing proxies.
+func (v *Voters) Holders(state *fsm.State, cluster string) []*fsm.Proxy {
+	return slices.DeleteFunc(state.AllProxies(cluster), func(p *fsm.Proxy) bool { return p.Status == fsm.StatusUnreg || v.Missing(p) })
 }
 
 // Missing reports whether a proxy has been away so long that switches ignore it. The proxy stays listed until an operator
@@ -42,8 +47,11 @@ func (v *Voters) Missing(p *fsm.Proxy) bool {
 
 // forgotten lists the oldest missing proxies beyond maxMissing.
 func (v *Voters) forgotten(state *fsm.State) []*fsm.Proxy {
-	list := slices.DeleteFunc(state.Proxies(""), func(p *fsm.Proxy) bool { return !v.Missing(p) })
+	list := slices.DeleteFunc(state.AllProxies(""), func(p *fsm.Proxy) bool { return !v.Missing(p) })
 	slices.SortFunc(list, func(a, b *fsm.Proxy) int {
+		if a.IsLocal() != b.IsLocal() { // those go first, because no operator waits for them
+			return cmp.Compare(b.Accounts, a.Accounts)
+		}
 		return cmp.Compare(a.Since, b.Since)
 	})
 	return list[:max(0, len(list)-maxMissing)]

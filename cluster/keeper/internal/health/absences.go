@@ -124,7 +124,7 @@ func (r *Reporter) daemonOf(state *fsm.State, work incident.Work, subject string
 		}
 	case incident.ProxyStop:
 		for _, g := range state.Groups() {
-			if p := state.Proxy(g.Cluster, subject); p != nil && announces(g) {
+			if p := state.Proxy(g.Cluster, subject); p != nil && !p.IsLocal() && announces(g) {
 				return daemon{true, p.Incarnation, p.Status == fsm.StatusUp && r.Connections.HasProxy(p)}
 			}
 		}

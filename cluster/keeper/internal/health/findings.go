@@ -31,6 +31,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	r.checkTwins(out)
 	if r.leading() {
 		r.checkRoutes(state, out)
+		r.checkLocalProxies(state, out)
 	}
 	for _, g := range state.Groups() {
 		out.group = g.Name

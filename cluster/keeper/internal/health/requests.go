@@ -22,8 +22,9 @@ func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (a
 	}
 	view := api.ClusterViewAnswer{
 		ClusterID: state.ClusterID(), Epoch: state.Epoch(), Members: r.Env.Members(), FeatureLevel: state.FeatureLevel(),
-		Groups: []api.Group{}, Proxies: r.viewProxies(state), Agents: r.viewAgents(state), KeeperDisks: r.Rehearsal.Disks(),
+		Groups: []api.Group{}, Agents: r.viewAgents(state), KeeperDisks: r.Rehearsal.Disks(),
 	}
+	view.Proxies, view.LocalProxies = splitLocal(r.viewProxies(state))
 	for _, m := range view.Members {
 		if m.Leader {
 			view.Leader = m

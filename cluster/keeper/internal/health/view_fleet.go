@@ -11,12 +11,12 @@ import (
 // viewProxies joins the stored proxies with their last heartbeats.
 func (r *Reporter) viewProxies(state *fsm.State) []api.Proxy {
 	list := []api.Proxy{}
-	for _, row := range state.Proxies("") {
+	for _, row := range state.AllProxies("") {
 		beat := r.Presence.Proxy(row)
 		connected := r.Connections.HasProxy(row)
 		view := api.Proxy{
 			ID: row.ID, Cluster: row.Cluster, Address: row.Address, Status: row.Status, ConfVersion: row.ConfVersion, ConfError: row.ConfError,
-			Version: row.Version, Connected: connected, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact),
+			Version: row.Version, Connected: connected, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact), Accounts: row.Accounts,
 			ServiceAddress: beat.About(fleet.ServiceAddress(state, row.Cluster)), Behind: beat.Behind,
 		}
 		if row.IsInstance() {

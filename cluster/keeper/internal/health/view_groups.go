@@ -124,7 +124,8 @@ func (r *Reporter) viewDetail(state *fsm.State, g *fsm.HostGroup) *api.GroupDeta
 			*into = &one
 		}
 	}
-	for _, p := range r.viewProxies(state) {
+	proxies, _ := splitLocal(r.viewProxies(state))
+	for _, p := range proxies {
 		if p.Cluster == g.Cluster {
 			view.Proxies = append(view.Proxies, p)
 		}

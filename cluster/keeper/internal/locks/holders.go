@@ -142,7 +142,7 @@ func (h *Holders) clientsOf(ctx context.Context, holders []api.LockHolder) map[t
 		if !groups[g.Name] {
 			continue
 		}
-		for _, p := range state.Proxies(g.Cluster) {
+		for _, p := range state.AllProxies(g.Cluster) {
 			asking.Go(func() {
 				h.eachSession(ctx, p, g.Name, func(s api.ClientSession) {
 					if t := (thread{s.Server, uint64(s.Thread)}); wanted[t] {

@@ -138,7 +138,7 @@ func owesClients(g *fsm.HostGroup) bool {
 // long ago. due are those whose next heartbeat is not late yet. unchecked are the others, and those with an unusable report.
 func (r *Record) proxiesSince(g *fsm.HostGroup, ago time.Duration) (due, unchecked []string) {
 	state := r.Env.Store.State()
-	for _, p := range state.Proxies(g.Cluster) {
+	for _, p := range state.AllProxies(g.Cluster) {
 		beat := r.Presence.Proxy(p)
 		report, reports := beat.Confirmed[g.Name]
 		switch outdated := !beat.Heard || beat.Age > ago; {

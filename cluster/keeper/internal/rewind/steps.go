@@ -155,7 +155,7 @@ func (r round) stopping(ctx context.Context) outcome {
 	body := api.StopWritingProxyDatasourceRequest{
 		HostGroup: r.group.Name, Index: r.group.Writable, Primary: fleet.Datasource(r.state, r.primary()), Sever: true, HoldReads: true,
 	}
-	proxies := r.Voters.Active(r.state, r.group.Cluster)
+	proxies := r.Voters.Holders(r.state, r.group.Cluster)
 	errs := make([]error, len(proxies))
 	var all sync.WaitGroup
 	for i, p := range proxies {

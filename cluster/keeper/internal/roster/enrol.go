@@ -141,7 +141,7 @@ func (r *Registrar) token(ctx context.Context, c *rpc.Request[api.TokenRequest])
 	case req.ValidMs < 0 || req.ValidMs > longestTokenLife.Milliseconds():
 		return api.TokenAnswer{}, api.Errorf(api.BadRequest, "a join token is valid for at most 30 days")
 	}
-	if err := checkName(req.Name); err != nil {
+	if err := cmp.Or(checkName(req.Name), r.notLocal(req)); err != nil {
 		return api.TokenAnswer{}, err
 	}
 	_, ca, err := r.signer(ctx)

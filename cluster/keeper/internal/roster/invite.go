@@ -30,14 +30,18 @@ func (r *Registrar) invite(ctx context.Context, c *rpc.Request[api.InviteRequest
 	case req.ValidMs < 0 || req.ValidMs > longestTokenLife.Milliseconds():
 		return api.TokenAnswer{}, api.Errorf(api.BadRequest, "a join token is valid for at most 30 days")
 	}
-	_, ca, err := r.signer(ctx)
+	state, ca, err := r.signer(ctx)
 	if err != nil {
 		return api.TokenAnswer{}, err
 	}
-	join := trust.NewToken(ca.Hash(), api.RoleOperator)
+	role, err := invitedRole(state, req)
+	if err != nil {
+		return api.TokenAnswer{}, err
+	}
+	join := trust.NewToken(ca.Hash(), role)
 	expires := r.env.Now().Add(cmp.Or(time.Duration(req.ValidMs)*time.Millisecond, defaultTokenLife))
 	err = r.propose(ctx, &fsm.InviteHosts{Token: fsm.JoinToken{
-		Digest: join.Digest(), Role: api.RoleOperator,
+		Digest: join.Digest(), Role: role, Cluster: req.Cluster, Accounts: req.Accounts,
 		Hosts: uint32(max(req.Hosts, 1)), Expires: expires.UnixNano(), By: c.Caller.Identity.Name,
 	}})
 	if err != nil {
@@ -49,8 +53,11 @@ func (r *Registrar) invite(ctx context.Context, c *rpc.Request[api.InviteRequest
 func (r *Registrar) joinHost(ctx context.Context, c *rpc.Request[api.HostJoinRequest]) (api.HostJoinAnswer, error) {
 	answer, err := r.admitHost(ctx, c.Body)
 	if err == nil {
-		answer.Roster, answer.Keepers = r.refresh().roster, r.addresses()
-		answer.Groups, _ = r.env.Fleet()
+		answer.Keepers = r.addresses()
+		if answer.Accounts == "" {
+			answer.Roster = r.refresh().roster
+			answer.Groups, _ = r.env.Fleet()
+		}
 		return answer, nil
 	}
 	if !errors.Is(err, api.ErrNotLeader) && !errors.Is(err, api.ErrNoLeader) {
@@ -72,6 +79,9 @@ func (r *Registrar) admitHost(ctx context.Context, req api.HostJoinRequest) (ans
 	state, ca, err := r.signer(ctx)
 	if err != nil {
 		return answer, err
+	}
+	if j := state.JoinToken(trust.Digest(req.Secret)); j != nil && j.Accounts != "" && public == nil {
+		return r.offerLocal(state, j, req.Name)
 	}
 	until := r.env.Now().Add(trust.Lifetime).Truncate(time.Second)
 	command := &fsm.JoinHost{Digest: trust.Digest(req.Secret), Credential: propose.Credential(id)}

@@ -185,7 +185,7 @@ func (r *Registrar) neededProxy(state *fsm.State, c fsm.Credential) string {
 		return p.ID != c.Name && !p.IsInstance() && p.Status == fsm.StatusUp && (v.row.Mode != fsm.TrustClosed || len(v.valid[name{api.RoleProxy, p.Cluster, p.ID}]) > 0)
 	}
 	own := state.Proxy(c.Cluster, c.Name)
-	if own == nil || own.Status == fsm.StatusUnreg || slices.ContainsFunc(state.Proxies(c.Cluster), takesOver) {
+	if own == nil || own.IsLocal() || own.Status == fsm.StatusUnreg || slices.ContainsFunc(state.Proxies(c.Cluster), takesOver) {
 		return ""
 	}
 	return fmt.Sprintf("is the last proxy of cluster %s, whose clients could not write any more: start another one first", c.Cluster)

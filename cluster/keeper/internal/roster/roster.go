@@ -65,6 +65,7 @@ func (r *Registrar) Handlers() wire.Handlers {
 		api.TrustAllow:  rpc.Handle(r.allow, nil),
 
 		api.HostInvite:      rpc.Handle(r.invite, nil),
+		api.HostLeave:       rpc.Handle(r.leaveHost, nil),
 		api.HostJoin:        rpc.Handle(r.joinHost, []string{"secret", "name"}),
 		api.KeeperAddresses: rpc.Handle(r.keeperAddresses, nil),
 	}

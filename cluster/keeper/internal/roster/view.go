@@ -164,7 +164,7 @@ func storedRule(rule api.PlainRule) fsm.PlainRule {
 func identityOf(fleet string, c *fsm.Credential) api.Identity {
 	return api.Identity{
 		Fleet: fleet, Key: c.Key, Role: c.Role, Name: c.Name, Cluster: c.Cluster, Datasource: c.Datasource, Node: c.Node, Prefixes: c.Prefixes,
-		Lapses: c.Lapses,
+		Lapses: c.Lapses, Accounts: c.Accounts,
 	}
 }
 

@@ -30,14 +30,14 @@ func (r *Rotator) Findings(state *fsm.State) (list []api.Finding) {
 	}
 	if behind := r.withOldCA(state); len(behind) > 0 {
 		f := finding.TrustCAWaits.About(finding.Cluster, "the old CA stays trusted until these have confirmed the new one: %s", names(behind))
-		if now.Sub(time.Unix(0, row.Replacing)).Abs() < patience {
+		if now.Sub(time.Unix(0, row.Replacing)).Abs() < patience || onlyLocal(behind) {
 			f.Severity = api.SeverityNote
 		}
 		list = append(list, f.With(finding.Zeroctl("trust", "rotation")))
 	}
 	credentials := state.Credentials()
 	for _, c := range credentials {
-		if !c.Valid(now.UnixNano()) {
+		if !c.Valid(now.UnixNano()) || c.Accounts != "" {
 			continue
 		}
 		since, problem := time.Unix(0, c.Due), r.problem(c.Key)

@@ -56,6 +56,7 @@ func (r *Rotator) Lead(ctx context.Context, term uint64) {
 	defer r.dates.end()
 	var seen uint64
 	var looked time.Time
+	var locals lateLocals
 	for wait.Sleep(ctx, leadEvery) {
 		state := r.env.Store.State()
 		row := state.Trust()
@@ -63,7 +64,7 @@ func (r *Rotator) Lead(ctx context.Context, term uint64) {
 			continue
 		}
 		seen, looked = row.Index, time.Now()
-		command := r.next(state)
+		command := cmp.Or(locals.overdue(r.withOldCA(state)), r.next(state))
 		if command == nil {
 			continue
 		}
@@ -130,7 +131,7 @@ func (r *Rotator) stragglers(state *fsm.State, behind func(*fsm.Credential) bool
 	now := r.env.Now().UnixNano()
 	for _, c := range state.Credentials() {
 		if c.Valid(now) && behind(c) {
-			id := api.Identity{Fleet: state.Trust().Fleet, Role: c.Role, Name: c.Name, Cluster: c.Cluster, Datasource: c.Datasource, Key: c.Key}
+			id := api.Identity{Fleet: state.Trust().Fleet, Role: c.Role, Name: c.Name, Cluster: c.Cluster, Datasource: c.Datasource, Key: c.Key, Accounts: c.Accounts}
 			list = append(list, api.Straggler{Identity: id, Problem: r.problem(c.Key)})
 		}
 	}

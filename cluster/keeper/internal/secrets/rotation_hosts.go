@@ -12,7 +12,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-const orderTimeout = 12 * time.Second
+const orderTimeout, optionalTimeout = 12 * time.Second, time.Second
 
 var errTooOld = errors.New("its release of zero is too old to change passwords: upgrade it")
 
@@ -29,11 +29,16 @@ type host struct {
 	life     string // changes when the host may have lost what it did, as by a clone or a restore
 	obstacle error  // why it gets no order now
 	down     bool   // its server does not answer, perhaps only because it refuses the agent
+	optional bool   // a local proxy, whose failure holds no step back (R46)
 	send     func(context.Context) error
 }
 
 func (h host) order(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	timeout := orderTimeout
+	if h.optional {
+		timeout = optionalTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := h.send(ctx)
 	if errors.Is(err, api.ErrUnknownRequest) {
@@ -58,10 +63,16 @@ func (s *Store) hosts(state *fsm.State, r rotation) (hosts []host) {
 	if cluster == "" || unconfirmed {
 		return hosts
 	}
-	for _, p := range state.Proxies(cluster) {
+	for _, p := range state.AllProxies(cluster) {
+		if p.IsLocal() && (p.Status == fsm.StatusLost || r.Step == api.PasswordsCheck) {
+			continue
+		}
 		if p.Status == fsm.StatusUp || s.proxies.HasProxy(p) {
 			name := "proxy " + p.ID
-			hosts = append(hosts, host{name: name, queue: name, life: p.Incarnation, send: func(ctx context.Context) error { return s.orderProxy(ctx, state, r, p) }})
+			hosts = append(hosts, host{
+				name: name, queue: name, life: p.Incarnation, optional: p.IsLocal(),
+				send: func(ctx context.Context) error { return s.orderProxy(ctx, state, r, p) },
+			})
 		}
 	}
 	return hosts

@@ -86,6 +86,9 @@ func (d *driver) round(ctx context.Context) (reasons []string, _ error) {
 	}
 	complete := true
 	for _, h := range d.hosts(state, r) {
+		if h.optional {
+			continue
+		}
 		last, tried := d.last(h)
 		if h.obstacle != nil {
 			last.err = h.obstacle

@@ -82,6 +82,9 @@ func (s *Store) get(ctx context.Context, c *rpc.Request[api.SecretRequest]) (api
 	if who.Role != api.RoleOperator && (row == nil || row.Cluster == "" || row.Cluster != who.Cluster) {
 		return api.Secret{}, api.Errorf(api.KeyMissing, "the keepers have no secret %.200q for the proxies of cluster %s", c.Body.Name, who.Cluster)
 	}
+	if err := mayRead(state, c.Caller, c.Body.Name); err != nil {
+		return api.Secret{}, err
+	}
 	return s.Read(state, c.Body.Name)
 }
 

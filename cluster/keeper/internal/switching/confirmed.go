@@ -54,7 +54,7 @@ func (v Survey) checkReported(s *fsm.Switch, stopped []fsm.Stopped) fsm.Check {
 			unchecked = append(unchecked, p.Proxy+" (silent)")
 		}
 	}
-	for _, p := range v.Env.Store.State().Proxies(s.Cluster) { // a switch does not ask a proxy that has long been missing
+	for _, p := range v.Env.Store.State().AllProxies(s.Cluster) { // a switch does not ask a proxy that has long been missing
 		if p.Status == fsm.StatusLost && !slices.ContainsFunc(stopped, func(o fsm.Stopped) bool { return o.Proxy == p.ID }) {
 			unchecked = append(unchecked, p.ID+" (silent)")
 		}

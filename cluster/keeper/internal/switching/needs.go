@@ -55,6 +55,7 @@ type Voters interface {
 	Named(state *fsm.State, cluster string) []*fsm.Proxy
 	Passing(state *fsm.State, p *fsm.Proxy) bool
 	Active(state *fsm.State, cluster string) []*fsm.Proxy
+	Holders(state *fsm.State, cluster string) []*fsm.Proxy
 	Lapsed(p *fsm.Proxy) bool
 }
 
@@ -63,6 +64,7 @@ type Voters interface {
 type Leases interface {
 	AgentLeft(address, group string) time.Duration
 	ProxyLeft(p *fsm.Proxy, group string) time.Duration
+	EndDrain(p *fsm.Proxy, s *fsm.Switch)
 	DelayHold(switchID string, term uint64) (hold func())
 }
 

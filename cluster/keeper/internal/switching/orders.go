@@ -71,7 +71,7 @@ func (d *driver) everyProxy(ctx context.Context, s *fsm.Switch, wait time.Durati
 		errs []error
 		done int
 	)
-	for _, p := range d.Voters.Active(d.Env.Store.State(), s.Cluster) {
+	for _, p := range d.Voters.Holders(d.Env.Store.State(), s.Cluster) {
 		all.Go(func() {
 			ctx, cancel := d.heardProxy(ctx, p)
 			defer cancel()

@@ -92,7 +92,7 @@ const leastInterval = 750 * time.Millisecond
 
 func (last proxyReadings) next(state *fsm.State, presence Presence) proxyReadings {
 	all := proxyReadings{}
-	for _, p := range state.Proxies("") {
+	for _, p := range state.AllProxies("") {
 		beat := presence.Proxy(p)
 		if !beat.Fresh() {
 			continue
