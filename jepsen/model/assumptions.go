@@ -192,6 +192,10 @@ func Assumptions() []Assumption {
 			Note: "Nothing can tell a lost host from one that was shut down and then lost.",
 		},
 		{
+			Rules: list("R46"), Text: "The grant tables hold what the server enforces, and proxies and servers find the same name for a client's address.",
+			Note: "Nothing can check this: follow an edit of those tables with FLUSH PRIVILEGES.",
+		},
+		{
 			Rules: list("R45"), Text: "InnoDB stores a transaction's GTID with its commit, and creates its temporary tablespaces anew before each crash recovery.",
 			Note: "Nothing can check this on a running server.",
 		},

@@ -7,7 +7,7 @@ import (
 
 // Rule is a safety rule of the switch. A comment like "// R12c: …" marks the code that enforces it.
 type Rule struct {
-	ID       string // R1 to R45
+	ID       string // R1 to R46
 	Title    string
 	Clauses  string   // the letters of its clauses, such as "abcd"
 	Text     string   // the rule in one sentence
@@ -17,7 +17,7 @@ type Rule struct {
 	Mutants  []string // the mutants that remove the rule or a clause
 }
 
-// Rules returns R1 to R45 in order. The caller owns the slices.
+// Rules returns R1 to R46 in order. The caller owns the slices.
 // After a change, regenerate docs/internals/rules.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
@@ -398,6 +398,15 @@ func Rules() []Rule {
 				"A push, a rotation of passwords and the retirement of a CA wait for it only for a bounded time.",
 			},
 			Without: "Dead web hosts outvote the proxies that see a dead primary, or a frozen one wakes up and confirms a write of the old primary.",
+		},
+		{
+			ID: "R46", Title: "A proxy gives no more than the server would",
+			Text: "Without a configured password, nobody gets in through a proxy, or gets a right, that the server would refuse to a direct client from the same address.",
+			Details: []string{
+				"Hosts, locks, expiry and REQUIRE count, as they were at most 2 s ago.",
+				"After each server login, CURRENT_USER() must be the account that the client's address selects, or have equal grants.",
+			},
+			Without: "A client gets the account and the grants of the proxy's address, although its own account is locked, needs TLS or may only read.",
 		},
 	}
 	for i := range rules {

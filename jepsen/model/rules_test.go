@@ -9,8 +9,8 @@ import (
 
 func TestRules(t *testing.T) {
 	rules := Rules()
-	if len(rules) != 45 {
-		t.Fatalf("%d rules, want 45", len(rules))
+	if len(rules) != 46 {
+		t.Fatalf("%d rules, want 46", len(rules))
 	}
 	for i, r := range rules {
 		if want := fmt.Sprintf("R%d", i+1); r.ID != want {

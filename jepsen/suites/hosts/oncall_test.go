@@ -35,6 +35,7 @@ var onCallScenes = []struct {
 	{"night", (*year).lastNight},
 	{"disks", (*year).disks},
 	{"passwords", (*year).ownPasswords},
+	{"accounts", (*year).existingAccounts},
 	{"service", (*year).serviceAddress},
 	{"address", (*year).changedAddress}, // last, because hosts keep their new addresses
 }

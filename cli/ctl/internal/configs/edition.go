@@ -30,7 +30,7 @@ func editionCommand(a *app.App) *cobra.Command {
 what its explicit keys keep. --raise publishes the same text with the newest edition, and
 asks first on a terminal. The keepers refuse that until every keeper, proxy and agent knows
 the edition. A change that admits accounts or deletes data also needs --allow.`,
-		Example: "  zeroctl config edition\n  zeroctl config edition --raise --allow delete-data",
+		Example: "  zeroctl config edition\n  zeroctl config edition --raise --allow delete-data,admit-accounts",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !raise && len(allow) > 0 {
 				return exit.Usagef("--allow needs --raise")
