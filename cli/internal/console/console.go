@@ -30,15 +30,16 @@ type Config struct {
 
 // Console is the handler of all pages, and the loops that feed them.
 type Console struct {
-	cfg       Config
-	handler   http.Handler
-	observer  *observer
-	cache     *cache
-	counter   *counter
-	archives  *archives
-	sessions  *sessions
-	runs      *runs
-	templates templates
+	cfg        Config
+	handler    http.Handler
+	observer   *observer
+	cache      *cache
+	counter    *counter
+	archives   *archives
+	navigation *navigation
+	sessions   *sessions
+	runs       *runs
+	templates  templates
 }
 
 // New makes a console. It asks the keepers nothing before Serve.
@@ -54,6 +55,7 @@ func New(cfg Config) *Console {
 	c.templates = newTemplates(c.observer.names)
 	c.counter = newCounter(cfg, c.observer)
 	c.archives = newArchives(cfg, c.observer)
+	c.navigation = &navigation{cfg: cfg, observer: c.observer, unused: map[string]bool{}}
 	c.handler = c.guard(c.mux())
 	return c
 }
@@ -72,7 +74,7 @@ func (c *Console) Serve(ctx context.Context, l net.Listener) error {
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
 		WriteTimeout: time.Minute + actionWait + 3*c.cfg.Timeout,
 	}
-	for _, loop := range []func(context.Context){c.observer.follow, c.observer.watch, c.observer.callRolls, c.counter.run, c.archives.run} {
+	for _, loop := range []func(context.Context){c.observer.follow, c.observer.watch, c.observer.callRolls, c.counter.run, c.archives.run, c.navigation.run} {
 		loops.Go(func() { loop(ctx) })
 	}
 	loops.Go(func() {

@@ -15,6 +15,8 @@ import (
 
 // fake is a fleet in memory. Its clock stands still until a test moves it.
 type fake struct {
+	empty []string // requests whose answers have no rows
+
 	mu       sync.Mutex
 	now      time.Time
 	view     api.ClusterViewAnswer
@@ -116,6 +118,9 @@ func (f *fake) ReadStale(_ context.Context, _, name string, in, out any) (time.D
 func (f *fake) reply(name string, in, out any) error {
 	if err := f.broken[name]; err != nil {
 		return err
+	}
+	if slices.Contains(f.empty, name) {
+		return nil
 	}
 	var q question
 	if err := convert(in, &q, ""); err != nil {

@@ -47,6 +47,7 @@ type page struct {
 	Still          bool // only the state refreshes itself
 	Data           any
 
+	Tabs     []tab
 	State    State
 	Now      time.Time
 	Self     string
@@ -101,6 +102,7 @@ func (r *request) render(w http.ResponseWriter, status int, name string, p page)
 	p.State = r.currentState()
 	if part == "layout" {
 		p.Alarm = p.State.Alarm()
+		p.Tabs = r.navigation.shown(p.Section)
 	}
 	var body bytes.Buffer
 	if err := r.templates[name]().ExecuteTemplate(&body, part, p); err != nil {
