@@ -7,8 +7,9 @@ program=$1 name=${1##*/}
 
 # page prints the help of a command and of those below it. The flags that all share appear only at the top.
 page() {
-	local next
-	"$program" "$@" --help | sed -e 's/\\/\\e/g' -e 's/-/\\-/g' -e "s/'/\\\\(aq/g" | awk '
+	local next help=("$@" --help)
+	[ "$name $#" != "zeroctl 0" ] || help=(help all)
+	"$program" "${help[@]}" | sed -e 's/\\/\\e/g' -e 's/-/\\-/g' -e "s/'/\\\\(aq/g" | awk '
 		/^Global Flags:|^Use ".*for more information/ { over = 1 }
 		over { next }
 		/^$/ { print ".PP"; next }
@@ -17,7 +18,7 @@ page() {
 		{ sub(/^ +/, "") }
 		!literal && match($0, /  +/) { print ".TP\n\\fB" substr($0, 1, RSTART - 1) "\\fR\n\\&" substr($0, RSTART + RLENGTH); next }
 		{ print ".RS 2\n\\&" $0 "\n.RE" }'
-	for next in $("$program" __completeNoDesc help "$@" '' 2>/dev/null | grep -vxE ':.*|help|completion'); do
+	for next in $("$program" __completeNoDesc help "$@" '' 2>/dev/null | grep -vxE ':.*|help|completion|all'); do
 		echo ".SS \"$name ${*:+$* }$next\""
 		page "$@" "$next"
 	done

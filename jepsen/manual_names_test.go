@@ -66,6 +66,7 @@ var foreignNames = []string{
 
 var (
 	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][\w-]*) `)
+	helpHidden  = regexp.MustCompile(`(?m)^  (?:(\w+) )?(\w+) +replaced by `)
 	helpHeading = regexp.MustCompile(`^[A-Z].*:\n`)
 	helpFlag    = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)( \S)?`)
 	makeName    = regexp.MustCompile(`(?m)^([\w-]+)(?::| *[?:]?=)|\$\(([A-Z]+)\)|\b([A-Z]+)=`)
@@ -94,7 +95,11 @@ type commandHelp struct {
 // readHelp reads a command and its subcommands from the program's --help.
 func readHelp(t *testing.T, program string, args ...string) *commandHelp {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), program, slices.Concat(args, []string{"--help"})...).CombinedOutput()
+	ask := slices.Concat(args, []string{"--help"})
+	if len(args) == 0 && strings.HasSuffix(program, "zeroctl") {
+		ask = []string{"help", "all"}
+	}
+	out, err := exec.CommandContext(t.Context(), program, ask...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s %v --help: %v\n%s", program, args, err, out)
 	}
@@ -112,6 +117,13 @@ func readHelp(t *testing.T, program string, args ...string) *commandHelp {
 		for _, m := range helpCommand.FindAllStringSubmatch(list, -1) {
 			c.subs[m[1]] = readHelp(t, program, slices.Concat(args, m[1:2])...)
 		}
+	}
+	for _, m := range helpHidden.FindAllStringSubmatch(string(out), -1) {
+		parent := c
+		if m[1] != "" {
+			parent = c.subs[m[1]]
+		}
+		parent.subs[m[2]] = readHelp(t, program, strings.Fields(m[1]+" "+m[2])...)
 	}
 	return c
 }

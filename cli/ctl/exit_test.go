@@ -61,7 +61,7 @@ func TestRunsExit(t *testing.T) {
 		{"no command", "", nil, nil, 0, ""},
 		{"unknown command", "nonsense", nil, nil, 64, "unknown command"},
 		{"unknown command below", "switch nonsense", nil, nil, 64, "unknown command"},
-		{"no command below", "switch", nil, nil, 64, "switch needs a command: start, list, show, abort"},
+		{"no command below", "switch", nil, nil, 64, "switch needs a command: list, show, abort"},
 		{"unknown flag", "status --nonsense", nil, nil, 64, "unknown flag"},
 		{"missing argument", "group show", nil, nil, 64, "GROUP is missing"},
 		{"missing flag", "switch start --group g --to 1", nil, nil, 64, "--reason is empty"},

@@ -78,7 +78,7 @@ func TestNoCommandLineShowsGo(t *testing.T) {
 }
 
 func TestHelpListsEveryCommandUnderAJob(t *testing.T) {
-	help := run{}.do("--help").out
+	help := run{}.do("help", "all").out
 	if strings.Contains(help, "Additional Commands") || !strings.Contains(help, "Move a primary:\n  brake") {
 		t.Errorf("add each command with addJob:\n%s", help)
 	}

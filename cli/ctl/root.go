@@ -136,13 +136,12 @@ func (p *program) command() (*cobra.Command, error) {
 		Long: `zeroctl connects to any keeper and finds the leader automatically.
 
 It prints tables for people and, with -o json, one object for programs. Its exit
-codes are stable: "zeroctl help exit-codes" lists them. Every flag below "Global
-Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
-/etc/zero/zeroctl.yaml.`,
-		Example: `  export ZERO_KEEPERS=k1:7001,k2:7001,k3:7001
-  zeroctl status
+codes are stable: "zeroctl help exit-codes" lists them. Each flag below works with
+every command, and is also an environment variable (--keepers is ZERO_KEEPERS)
+and a key of /etc/zero/zeroctl.yaml.`,
+		Example: `  zeroctl status
   zeroctl switchover orders --to db2 --reason "kernel update"
-  zeroctl config push zero.yaml --comment "more connections"`,
+  zeroctl group set orders max_connections=500`,
 		Version: daemon.ThisBuild().String(), Args: cobra.NoArgs, SilenceUsage: true, SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if err := p.load(cmd); err != nil {
@@ -183,6 +182,9 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 		&cobra.Command{Use: "exit-codes", Short: "Exit codes of zeroctl", Long: exit.Help()},
 		&cobra.Command{Use: "servers", Short: "How to name a database server", Long: lookup.ServerHelp},
 	)
+	if err := shortenHelp(root); err != nil {
+		return nil, err
+	}
 	command.AcceptArguments(a, root)
 	settings.ExtendCommands(root)
 	if err := root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{printer.Table, printer.JSON}, cobra.ShellCompDirectiveNoFileComp)); err != nil {

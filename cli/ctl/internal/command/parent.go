@@ -12,8 +12,9 @@ import (
 // Parent makes a parent command. An unknown subcommand is an error, not a help page.
 func Parent(use, short string, below ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
-		later := slices.DeleteFunc(Names(cmd.Commands()), func(name string) bool { return slices.Contains(Names(below), name) })
-		return exit.Usagef("%s needs a command: %s", cmd.CommandPath(), strings.Join(append(Names(below), later...), ", "))
+		later := slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool { return slices.Contains(below, c) })
+		shown := slices.DeleteFunc(slices.Concat(below, later), func(c *cobra.Command) bool { return c.Hidden })
+		return exit.Usagef("%s needs a command: %s", cmd.CommandPath(), strings.Join(Names(shown), ", "))
 	}}
 	cmd.AddCommand(below...)
 	return cmd

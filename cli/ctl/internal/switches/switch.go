@@ -23,7 +23,7 @@ const StateDone = "done"
 
 // Command is "zeroctl switch".
 func Command(a *app.App) *cobra.Command {
-	return command.Parent("switch", "Start, list, show, abort and acknowledge switches", startCommand(a), listCommand(a), showCommand(a), abortCommand(a), ackCommand(a))
+	return command.Parent("switch", "List, show, abort and acknowledge switches", startCommand(a), listCommand(a), showCommand(a), abortCommand(a), ackCommand(a))
 }
 
 func listCommand(a *app.App) *cobra.Command {
