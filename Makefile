@@ -233,6 +233,12 @@ kubernetes: $(if $(call on,$(LAB)),kubernetes-load,image kubernetes-programs) ba
 	go test -c -o bin/kubernetes.test ./jepsen/kubernetes
 	$(if $(call on,$(LAB)),bin/kube,.ci/kubernetes.sh) bin/kubernetes.test -test.v -test.timeout 3h -test.run '$(ONLY)' -flavor $(or $(FLAVOR),mariadb) $(ARGS)
 
+compose: deploy-linters kubernetes-programs ## builds the image of compose.yaml, and plays the quick start on its services without Docker; needs root
+	@.ci/deps.sh buildah:buildah jq:jq curl:curl
+	.ci/debian-unpack.sh $(CURDIR)/bin/_compose/golang bookworm base-files bash ca-certificates:alone coreutils dash findutils grep gzip make mawk sed
+	go mod download
+	.ci/compose.sh
+
 kubernetes-lab: image kubernetes-programs ## keeps such a cluster up until Ctrl-C; bin/kube runs kubectl, helm or any command beside it
 	.ci/kubernetes.sh --keep
 
@@ -307,7 +313,11 @@ mysql-server: ## bin/mysql: a MySQL server, unless ZERO_MYSQL_DIR names one; pri
 	.ci/servers.sh
 
 helm: ## bin/helm: Helm, for the tests of the chart
-	@.ci/helm.sh
+	@.ci/program.sh helm kubernetes-helm=4.2.0
+
+deploy-linters: ## bin/docker-compose and bin/actionlint, which check compose.yaml and the workflow
+	@.ci/program.sh docker-compose docker-compose=5.5.1
+	@.ci/program.sh actionlint actionlint=1.7.12
 
 released: ## bin/released: the programs of each release, built from git history
 	go build -o bin/zerojepsen ./jepsen/zerojepsen
@@ -333,7 +343,7 @@ verify: lint lint-more cross ## all static checks
 lint: tools ## gofmt, vet, staticcheck, switches over enums, go.mod and shell syntax
 	@.ci/lint.sh
 
-lint-more: ## the static checks of the builds with tags and the other modules
+lint-more: deploy-linters ## the static checks of the builds with tags, the other modules, compose.yaml and the workflow
 	@.ci/lint.sh more
 
 cross: ## zeroctl compiles for macOS and Windows

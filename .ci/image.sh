@@ -21,7 +21,7 @@ else
 fi
 
 "${buildah[@]}" build --quiet --isolation chroot --cni-config-dir "$work/cni" --format docker --file cli/deploy/Containerfile --platform "linux/$arch" \
-	--build-arg "BASE=$base" --build-arg "VERSION=$version" ${SOURCE_DATE_EPOCH:+--timestamp "$SOURCE_DATE_EPOCH"} \
+	--build-arg PROGRAMS=prebuilt --build-arg "BASE=$base" --build-arg "VERSION=$version" ${SOURCE_DATE_EPOCH:+--timestamp "$SOURCE_DATE_EPOCH"} \
 	--tag "docker-archive:$work/image.tar:$name" bin/static >/dev/null
 mv "$work/image.tar" "$file"
 echo "image: $file has $name for linux/$arch"

@@ -2,7 +2,7 @@
 # The checks that run nothing of zero: form, vet, staticcheck, switches over enums, actions hidden in conditions, module files, shell syntax. All are run, even after a failure.
 #
 #	.ci/lint.sh          the ordinary build and the main module
-#	.ci/lint.sh more     the builds with tags, and the modules of tools and peers
+#	.ci/lint.sh more     the builds with tags, the modules of tools and peers, compose.yaml and the workflow
 #	.ci/lint.sh cross    zeroctl for other systems
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
@@ -53,6 +53,8 @@ elif [ "${1:-}" = more ]; then
 	check 'go mod tidy (s3)' module_tidy jepsen/peers/s3
 	check 'go mod tidy (probe)' module_tidy jepsen/peers/probe
 	check 'go mod tidy (feed)' module_tidy jepsen/peers/feed
+	check compose.yaml bin/docker-compose config --quiet
+	check actionlint bin/actionlint .github/workflows/*
 else
 	check gofmt formatted
 	check 'go vet' go vet ./...

@@ -18,7 +18,7 @@ m) limit=$((BASH_REMATCH[1] * 60)) ;;
 *) limit=${BASH_REMATCH[1]} ;;
 esac
 shift
-[ $# -gt 0 ] || set -- model unit stall sim demo demo-control kills kills-mysql availability go-install lintian dist-check cross fuzz $(ls jepsen/suites) mirror-settings feeds applications mysql-test mysql-test-replay sequences comparisons jepsen major-upgrades kubernetes kubernetes-mysql \
+[ $# -gt 0 ] || set -- model unit stall sim demo demo-control kills kills-mysql availability go-install lintian dist-check cross fuzz $(ls jepsen/suites) mirror-settings feeds applications mysql-test mysql-test-replay sequences comparisons jepsen major-upgrades compose kubernetes kubernetes-mysql \
 	mysql-{8.4,8.0,9}:{packages,fleets,long,clients,healthy,partitions,endings,matrix-{1..6}} mariadb-11.8:{packages,fleets,healthy,partitions,matrix-{1..6}}
 
 export CI=true ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1 ZERO_SEED=${ZERO_SEED:-random}

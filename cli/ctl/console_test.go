@@ -41,6 +41,7 @@ func TestConsoleRefusesToStart(t *testing.T) {
 		"--listen :7400":                                           "only on loopback",
 		"--listen 192.0.2.1:7400 --login":                          "https address",
 		"--listen 192.0.2.1:7400 --login --url http://ops.example": "https address",
+		"--listen :7400 --url http://localhost:7400":               "only on loopback",
 		"--listen 7400":                                            "want host:port",
 		"--url ops.example/zero":                                   "want an address",
 		"--url https://ops.example/a/../b":                         "want an address",

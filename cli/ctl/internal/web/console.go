@@ -43,7 +43,7 @@ With the storage flags, which need Linux, the page of backups shows what a resto
   zeroctl console --logins logins.yaml --url https://ops.example.com/zero/`,
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.listen, "listen", "127.0.0.1:7400", "`host:port` to serve on; beyond loopback it needs a login and an https --url")
+	flags.StringVar(&f.listen, "listen", "127.0.0.1:7400", "`host:port` to serve on; beyond loopback it needs a login, and a --url with https or localhost")
 	flags.BoolVar(&f.login, "login", false, "print a login link with a new token")
 	flags.StringVar(&f.logins, "logins", "", "YAML `file` of the people who may log in")
 	flags.StringVar(&f.url, "url", "", "`address` that browsers use, with any path prefix")
@@ -73,6 +73,7 @@ func (f *consoleFlags) check() (public *url.URL, err error) {
 	case console.Loopback(host):
 	case !f.login && f.logins == "":
 		return nil, exit.Usagef("--listen %s: without --login or --logins the console listens only on loopback", f.listen)
+	case public != nil && console.Loopback(public.Hostname()): // a container's port that is published on its machine's loopback
 	case public == nil || public.Scheme != "https":
 		return nil, exit.Usagef("--listen %s: give the https address that browsers use as --url, and serve it with --tls-cert or a reverse proxy", f.listen)
 	}
