@@ -1,9 +1,6 @@
 package ctl
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/spf13/cobra"
 )
 
@@ -49,14 +46,8 @@ var replaced = []struct{ command, by string }{
 }
 
 // shortenHelp hides the replaced commands, and moves the root's own help to the topic "all".
-func shortenHelp(root *cobra.Command) error {
-	for _, r := range replaced {
-		cmd, rest, err := root.Find(strings.Fields(r.command))
-		if err != nil || len(rest) > 0 {
-			return fmt.Errorf("cannot hide %q, which is no command", r.command)
-		}
-		cmd.Hidden = true
-	}
+func shortenHelp(root *cobra.Command) {
+	hideReplaced(root)
 	all := &cobra.Command{Use: "all", Short: "This list"}
 	root.AddCommand(all)
 	generated := root.HelpFunc()
@@ -76,5 +67,15 @@ func shortenHelp(root *cobra.Command) error {
 			generated(cmd, args)
 		}
 	})
-	return nil
+}
+
+func hideReplaced(cmd *cobra.Command) {
+	for _, r := range replaced {
+		if cmd.CommandPath() == "zeroctl "+r.command {
+			cmd.Hidden = true
+		}
+	}
+	for _, below := range cmd.Commands() {
+		hideReplaced(below)
+	}
 }

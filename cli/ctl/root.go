@@ -182,9 +182,7 @@ and a key of /etc/zero/zeroctl.yaml.`,
 		&cobra.Command{Use: "exit-codes", Short: "Exit codes of zeroctl", Long: exit.Help()},
 		&cobra.Command{Use: "servers", Short: "How to name a database server", Long: lookup.ServerHelp},
 	)
-	if err := shortenHelp(root); err != nil {
-		return nil, err
-	}
+	shortenHelp(root)
 	command.AcceptArguments(a, root)
 	settings.ExtendCommands(root)
 	if err := root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{printer.Table, printer.JSON}, cobra.ShellCompDirectiveNoFileComp)); err != nil {
