@@ -34,6 +34,7 @@ x-proxy: &proxy
     ZERO_CLUSTER: main
     ZERO_DATA: /var/lib/zero/proxy
     ZERO_MYSQL: ":6033"
+    ZERO_BEHIND: 127.0.0.1:6033
     ZERO_JOIN_FILE: /secrets/fleet/zeroproxy.join
   depends_on: [k1, k2, k3]
 
@@ -54,7 +55,7 @@ services:
     build:
       context: .
       dockerfile: cli/deploy/Containerfile
-      args: {BASE: "docker.io/library/mariadb:10.11"}
+      args: {BASE: "mariadb:10.11", PROGRAMS: build}
     command: zeroctl containers secrets --dir /var/lib/zero --port 6033
     volumes: ["secrets:/var/lib/zero"]
 

@@ -46,8 +46,8 @@ build() {
 		arguments=("--volume=$(go env $name):/mnt/$name" "${arguments[@]}")
 	done
 	buildah config --env PATH=/mnt/GOROOT/bin:/usr/bin:/bin --env "GOFLAGS=$(go env GOFLAGS)" "$base"
-	buildah commit --quiet --rm "$base" "$(grep -o 'docker.io/library/golang:[^ ]*' cli/deploy/Containerfile)"
-	buildah build --pull-never --isolation chroot --cni-config-dir "$WORK/cni" --format docker --tag trial "${arguments[@]}"
+	buildah commit --quiet --rm "$base" "$(grep -o 'golang:[^ ]*' cli/deploy/Containerfile)"
+	buildah build --pull-never --isolation chroot --cni-config-dir "$WORK/cni" --platform "linux/$(go env GOARCH)" --format docker --tag trial "${arguments[@]}"
 	image=$(buildah mount "$(buildah from --pull-never trial)")
 	config=$(buildah inspect --type image trial)
 	user=$(jq -r .Docker.config.User <<<"$config")
