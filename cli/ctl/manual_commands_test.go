@@ -105,11 +105,11 @@ var topics = map[string]string{
 	"zeroctl switch start":       "../ha/switchover.md",
 	"zeroctl switchover":         "../ha/switchover.md",
 	"zeroctl failover":           "../ha/failover.md#failover",
-	"zeroctl trust allow":        "../operate/security.md#plain-op-0-and-zabbix",
-	"zeroctl trust close":        "../operate/security.md#requiring-mtls-in-a-running-fleet",
+	"zeroctl trust allow":        "../by-hand/certificates.md#plain-op-0-and-zabbix",
+	"zeroctl trust close":        "../by-hand/certificates.md#requiring-mtls-in-a-running-fleet",
 	"zeroctl trust init":         "../operate/security.md#a-new-fleet",
 	"zeroctl trust issue":        "../operate/security.md#operators-viewers-and-clients",
-	"zeroctl trust token":        "../operate/security.md#later-hosts",
+	"zeroctl trust token":        "../by-hand/certificates.md#enrolling-one-daemon",
 }
 
 // explained are the commands whose long help has a risk, a format or an exit code that no other page gives.

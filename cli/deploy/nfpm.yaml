@@ -54,6 +54,7 @@ contents:
   - {src: cli/deploy/prometheus/*, dst: /usr/share/zero/prometheus/, file_info: *text}
   - {src: cli/deploy/grafana/*, dst: /usr/share/zero/grafana/, file_info: *text}
   - {src: cli/deploy/zabbix/*, dst: /usr/share/zero/zabbix/, file_info: *text}
+  - {src: cli/deploy/undo-delete.sql, dst: /usr/share/zero/undo-delete.sql, file_info: *text}
   - {src: bin/package/_manual, dst: /usr/share/doc/zero, type: tree}
   - {src: bin/package/man/*, dst: /usr/share/man/man1/, file_info: *text}
   - {src: bin/package/doc/*, dst: /usr/share/doc/zero/, file_info: *text}

@@ -2,7 +2,7 @@ package access
 
 import "github.com/zerokeeper/zero/transport/api"
 
-// requests are what the keepers' port and the agents' port serve. docs/reference/roles.md is generated from this table.
+// requests are what the keepers' port and the agents' port serve. DESIGN.md is generated from this table.
 var requests = []row{
 	{topic: "Liveness", roles: anyone, reads: names{api.NodeStatus}},
 

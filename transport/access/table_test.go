@@ -22,7 +22,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-var update = flag.Bool("update", false, "rewrite the table in docs/reference/roles.md")
+var update = flag.Bool("update", false, "rewrite the table in DESIGN.md")
 
 func (r row) all() names { return slices.Concat(r.reads, r.reports, r.changes) }
 
@@ -88,7 +88,7 @@ func accepted(t *testing.T, judge func(wire.Principal, string) error, request st
 
 // The page's table is made from the verdicts for every role and every request. A change of rights thus shows in a review.
 func TestRolesPage(t *testing.T) {
-	const path, begin = "../../docs/reference/roles.md", "| Topic | Roles | Requests |\n"
+	const path, begin = "DESIGN.md", "| Topic | Roles | Requests |\n"
 	table := begin + "|---|---|---|\n"
 	for _, part := range []struct {
 		rows  []row
@@ -131,7 +131,7 @@ func TestRolesPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if string(page) != head+table {
-		t.Error("docs/reference/roles.md differs from the table: run `go test ./transport/access -update`, and review the difference")
+		t.Error("DESIGN.md differs from the table: run `go test ./transport/access -update`, and review the difference")
 	}
 }
 

@@ -5,12 +5,11 @@ import (
 	"strings"
 )
 
-// undoDelete runs the script of "Undo a DELETE" in docs/backup/pitr.md.
+// undoDelete runs the script that the package ships.
 func (b bench) undoDelete(client func(string, ...string) (string, error)) {
-	page, err := os.ReadFile("../../../docs/backup/pitr.md")
+	script, err := os.ReadFile("../../../cli/deploy/undo-delete.sql")
 	b.must(err)
-	_, recipe, _ := strings.Cut(string(page), "<<'SQL'\n")
-	recipe, _, _ = strings.Cut(recipe, "\nSQL\n")
+	recipe := string(script)
 	query := func(text string) string {
 		b.Helper()
 		out, err := client("CREATE DATABASE IF NOT EXISTS books; USE books; " + text)

@@ -28,7 +28,7 @@ func TestBackupPolicy(t *testing.T) {
 	i.on("db2", "mv /usr/bin/mbstream /opt")
 	i.changesNothing("db2", "zeroctl backup enable orders --storage "+storageMount, 4, "db2: mbstream")
 	i.on("db2", "mv /opt/mbstream /usr/bin")
-	i.follow("start/install.md", "Backups")
+	i.follow("backup/setup.md", "Setup")
 
 	i.on("db3", "mount -t tmpfs none "+storageMount)
 	i.run("db3", joinFirst)
@@ -58,7 +58,7 @@ func TestLostSiteWithPolicy(t *testing.T) {
 	i.run("db1", "cp /mnt/shared/zerokeeper.join .; export ZERO_BACKUP_IDENTITY_REF='${file:/mnt/shared/backup.key}'\n"+blocks[0].Script)
 	i.answers("db1", "SELECT id FROM shop.kept", "7")
 	i.changesNothing("db1", "zeroctl backup enable orders", 4, "zeroctl backup adopt")
-	i.on("db1", "zeroctl backup adopt orders --yes")
+	i.follow("backup/disaster-recovery.md", "Resume the backups")
 	i.comesToPass("db1", `tasks=$(zeroctl backup status orders); [[ $tasks != *running* ]]`) // the snapshot may date from the first backup
 	i.on("db1", "zeroctl backup create orders; zeroctl backup verify orders")
 }

@@ -70,7 +70,7 @@ func TestGuides(t *testing.T) {
 	})
 	i.backup()
 
-	i.follow("start/install.md", "Backups")
+	i.follow("backup/setup.md", "Setup")
 	i.tableNight()
 	i.groupNight()
 	i.green()

@@ -77,7 +77,8 @@ func (y *year) resolve(name, ip string) {
 
 func (y *year) move(host, address string) {
 	y.Helper()
-	if said := y.on(host, "zeroctl setup --yes --address "+address); strings.Contains(said, "is not healthy") {
+	said := y.typesWith(strings.NewReplacer("db3", host, "10.0.0.33", address), "operate/hosts.md", "A new address")
+	if strings.Contains(said, "is not healthy") {
 		y.Log(said)
 	}
 	y.on(host, "zeroctl setup --dry-run --address "+address+" | grep 'Nothing to do'")

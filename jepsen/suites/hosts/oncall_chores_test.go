@@ -12,7 +12,8 @@ func (y *year) relayAdded() {
 	if events := y.on("db1", "zeroctl events --last 0 --request ConfigPush"); strings.Contains(events, "code=2113") {
 		y.Errorf("successful commands have logged a refused push:\n%s", events)
 	}
-	y.on("db2", "zeroctl setup --relay --yes; zeroctl node list | grep 'db2.*online'; zeroctl setup --relay --yes 2>&1 | grep 'Nothing to do'")
+	y.types("extras/services.md", "A first service")
+	y.on("db2", "zeroctl node list | grep 'db2.*online'; zeroctl setup --relay --yes 2>&1 | grep 'Nothing to do'")
 	if !*long {
 		return
 	}
@@ -65,7 +66,7 @@ func (y *year) withoutReplicas() {
 	y.during("writes without replicas", cost{}, func() {
 		onReplicas("systemctl kill --signal STOP " + y.serverName())
 		y.names("zeroctl group write-alone")
-		y.on(primary, "zeroctl group write-alone orders --for 1h")
+		y.types("troubleshooting.md", "Both replicas are down")
 		y.writing()
 		onReplicas("systemctl kill --signal CONT " + y.serverName())
 	})

@@ -26,17 +26,19 @@ func (y *year) serversByName() {
 	}
 	y.on(primary, "zeroctl config show >saved.yaml")
 	y.finds(y.on(primary, never("db9")+"zeroctl config edit --yes 2>&1 && exit 1; grep db9 /tmp/zero-*.yaml; rm /tmp/zero-*.yaml"), "one of db1, db2, db3", "kept in")
-	y.finds(y.on(primary, never(replica)+"echo y | script -qec 'zeroctl config edit' /dev/null"), `\+ +never: `+address, `\[y/N\]`, "is live")
+	onTerminal := strings.NewReplacer("zeroctl config edit", never(replica)+"echo y | script -qec 'zeroctl config edit' /dev/null")
+	y.finds(y.typesWith(onTerminal, "operate/settings.md", "zero's own settings"), `\+ +never: `+address, `\[y/N\]`, "is live")
 	y.finds(y.on(primary, "zeroctl group show orders"), "never.* "+replica)
 	y.finds(y.on(primary, "zeroctl config push saved.yaml 2>&1 && exit 1; [ $? = 4 ]"), "undoes version .*config edit")
 	y.on(primary, "zeroctl config push saved.yaml --yes")
 
-	y.switchTo(replica)
+	y.shows("zeroctl switchover orders --dry-run --to " + replica)
+	y.typesWith(strings.NewReplacer("db2", replica), "operate/maintenance.md", "Move the primary")
 	y.green()
 	y.finds(y.on(primary, "zeroctl switch list"), primary+" .*"+replica)
 	y.finds(y.on(primary, "zeroctl switch list -o json"), address)
 	y.finds(y.on(primary, "zeroctl __complete group hands-off orders ''"), "(?m)^"+replica+`\s`)
-	y.on(primary, "zeroctl group hands-off orders "+primary+" on --reason disks; zeroctl group hands-off orders "+primary+" off")
+	y.typesWith(strings.NewReplacer("db3", primary), "operate/maintenance.md", "Work on a replica")
 	y.finds(y.on(primary, "zeroctl events --request GroupHandsOff --subject "+primary), "="+primary)
 	if !*long {
 		return

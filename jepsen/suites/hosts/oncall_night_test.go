@@ -24,7 +24,7 @@ func (y *year) lastNight() {
 	}
 	const lastWords = "got signal 11"
 	y.on(host, "systemctl kill --kill-who=main --signal=SEGV "+server)
-	said := y.on(primary, "zeroctl setup --console --yes")
+	said := y.typesWith(strings.NewReplacer("db2", primary), "operate/console.md", "Web console")
 	recorded(`ServerCrashed +crashed .*"(SIGSEGV|exit code)`)
 	recorded(`^    \| .*` + lastWords)
 	y.on(primary, fmt.Sprintf(`cd $(mktemp -d); set -x
@@ -45,6 +45,7 @@ func (y *year) lastNight() {
 	visit("events?kind=crash", nil, "ServerCrashed")
 	visit("log?address="+host, nil, lastWords)
 	y.shows("zeroctl agent load " + host + " --since 10m | grep 'disk data'")
+	y.finds(y.typesWith(strings.NewReplacer("db2", primary), "troubleshooting.md", "What happened last night"), "ServerCrashed")
 	visit("api/v1/charts?name=orders&span=14d", nil, host+" data")
 	y.green()
 	if !y.mysql { // MySQL's unit restarts the server sooner than a finding is recorded

@@ -129,22 +129,26 @@ func (y *year) messages() {
 }
 
 func (in *inbox) addReceivers(url string) {
-	in.on(in.at(), fmt.Sprintf(`url=%s; echo '%s' >mail-ca.pem; export MAIL_PASSWORD=%s
+	prelude := fmt.Sprintf(`url=%s
 		refused() { if zeroctl notify add "${@:2}" 2>refusal; then exit 1; fi; cat refusal; grep -e "$1" refusal; ! grep %s refusal; }
+		`, url, inboxToken)
+	in.on("db2", prelude+fmt.Sprintf(`echo '%s' >mail-ca.pem; umask 077; echo %s >/etc/zero/smtp.password; echo $url/ping >address
 		{ zeroctl status -o json || true; } | grep 'no receiver'
 		refused 'status 404' slack $url-gone
 		refused 'KIND is missing' $url
 		refused 'one line' slack "$url"$'\nmore'
-		zeroctl notify list | grep Nobody
-		zeroctl notify add mail %[4]s@example.net --smtp %s --ca mail-ca.pem --smtp-user %s --smtp-password-ref '${env:MAIL_PASSWORD}' 2>warnings
-		echo $url/slack | zeroctl notify add slack - 2>>warnings
-		if grep 'could not send' warnings; then exit 1; fi
-		refused --replace slack $url/other
-		zeroctl notify add pagerduty %[4]s --endpoint $url/pagerduty
-		echo $url/ping >address; zeroctl notify add ping --file address
-		zeroctl notify add webhook $url/webhook
-		zeroctl notify test mail
-		rm address warnings refusal mail-ca.pem`, url, in.mail.CA, mailbox.Password, inboxToken, in.mail.StartTLS, mailbox.User))
+		zeroctl notify list | grep Nobody`, in.mail.CA, mailbox.Password))
+	own := strings.NewReplacer("zeroctl", "2>&1 zeroctl", "dba@", inboxToken+"@", "mail.example.net:587", in.mail.StartTLS+" --ca mail-ca.pem",
+		"--smtp-user zero", "--smtp-user "+mailbox.User, "https://chat.example.net/hook", url+"/slack",
+		"INTEGRATION-KEY", inboxToken+" --endpoint "+url+"/pagerduty", "https://watch.example.net/ping/orders", "--file address")
+	said := in.typesWith(own, "operate/notifications.md", "Mail", "A chat or a pager", "An outside check")
+	if strings.Contains(said, "could not send") {
+		in.Errorf("a keeper does not reach a receiver: %s", said)
+	}
+	in.on("db2", prelude+`refused --replace slack $url/other
+		echo $url/webhook | zeroctl notify add webhook -
+		rm address refusal mail-ca.pem /etc/zero/smtp.password`)
+	in.types("operate/notifications.md", "Test a receiver")
 	in.next("Test")
 	in.next("Test")
 }

@@ -73,7 +73,7 @@ func (y *year) quietly(what, host string, event func()) {
 func (y *year) announcedWork() {
 	if !testing.Short() {
 		y.quietly("a rolling restart", y.at(), func() {
-			y.on(y.at(), "zeroctl group restart orders --reason 'a test'")
+			y.types("operate/maintenance.md", "Rolling restart")
 			y.green()
 		})
 	}

@@ -18,7 +18,8 @@ func (y *year) groupSettings() {
 	} {
 		y.refusesWith("zeroctl group set orders "+setting, want)
 	}
-	y.on(y.at(), "zeroctl group set orders max_connections=500 time_zone=+02:00 thread_stack=900T "+appliers+"=6; zeroctl status")
+	y.finds(y.types("operate/settings.md", "Change a setting"), "max_connections +500")
+	y.on(y.at(), "zeroctl group set orders time_zone=+02:00 thread_stack=900T "+appliers+"=6; zeroctl status")
 	y.allRun("@@max_connections, @@time_zone, @@"+appliers, "500 +02:00 6")
 	y.shows("[[ $(zeroctl status) = *thread_stack=* ]]")
 	y.on(primary, "mysql -e 'SET GLOBAL max_connections = 1000'")

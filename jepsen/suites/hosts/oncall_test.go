@@ -34,6 +34,8 @@ var onCallScenes = []struct {
 	{"locks", (*year).lockQueues},
 	{"night", (*year).lastNight},
 	{"disks", (*year).disks},
+	{"pages", (*year).firstPages},
+	{"guides", (*year).otherGuides},
 	{"passwords", (*year).ownPasswords},
 	{"accounts", (*year).existingAccounts},
 	{"service", (*year).serviceAddress},

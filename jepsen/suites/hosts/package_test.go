@@ -90,7 +90,7 @@ func (o *operator) purge(host string) {
 
 // backup backs up a keeper. The long run also restores the keepers.
 func (o *operator) backup() {
-	operating, runbook := o.guide("operate/maintenance.md#back-up-the-keepers", onKeepers), o.guide("runbook.md#restore-the-keepers", onKeepers)
+	operating, runbook := o.guide("operate/hosts.md#back-up-the-keepers", onKeepers), o.guide("runbook.md#restore-the-keepers", onKeepers)
 	o.drill("a backup", 0, func() { typed(o.T, o.ctx, o.lab, operating, "Back up the keepers") })
 	if !*long {
 		return

@@ -3,8 +3,8 @@ package hosts
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +36,10 @@ func (y *year) other(host string) string {
 // reboots reboots every host in turn. In a second round, in reverse order, each stays off for slowFirmware.
 func (y *year) reboots() {
 	for _, host := range y.hosts {
-		y.stopsCleanly("a reboot of "+host, host, cost{down: []string{host}, brief: true}, func() { y.must(y.lab.Reboot(y.ctx, host)) })
+		y.stopsCleanly("a reboot of "+host, host, cost{down: []string{host}, brief: true}, func() {
+			y.must(y.lab.Reboot(y.ctx, host))
+			y.typesWith(strings.NewReplacer("db1", host), "operate/maintenance.md", "Reboot a host")
+		})
 	}
 	if !*long {
 		return
@@ -56,11 +59,14 @@ func (y *year) reboots() {
 
 // patchNight reinstalls the server's package on each host. Its scripts stop and start the server, as in an unattended upgrade.
 func (y *year) patchNight() {
-	flavor := y.serverName()
+	run := "systemctl show --value -p InvocationID " + y.serverName()
 	for _, host := range y.hosts {
 		y.stopsCleanly("a patch of "+host, host, cost{brief: true}, func() {
-			y.on(host, fmt.Sprintf(`run() { systemctl show --value -p InvocationID %[1]s; }
-				before=$(run); apt-get install --yes --reinstall %[1]s-server; [ "$(run)" != "$before" ]`, flavor))
+			before := y.on(host, run)
+			y.typesWith(strings.NewReplacer("db1", host, "mariadb-backup", "--reinstall"), "operate/maintenance.md", "Patch the servers")
+			if y.on(host, run) == before {
+				y.Errorf("the package has not restarted the server of %s", host)
+			}
 		})
 	}
 }
@@ -89,7 +95,7 @@ func (y *year) upgrade() {
 	y.quietly("an upgrade of zero", y.at(), func() { y.upgradeTo(next) })
 }
 
-// upgradeTo installs a package under load, and restarts the daemons in the order of docs/operate/upgrades.md.
+// upgradeTo installs a package under load, and restarts the daemons in the order of docs/operate/maintenance.md.
 func (y *year) upgradeTo(next string) {
 	var list api.MemberListAnswer
 	y.must(json.Unmarshal([]byte(y.on(y.at(), "zeroctl member list -o json")), &list))
@@ -97,15 +103,13 @@ func (y *year) upgradeTo(next string) {
 		for _, leader := range []bool{false, true} {
 			for _, keeper := range list.Members {
 				if keeper.Leader == leader {
-					y.on(keeper.Name, "apt-get install --yes "+next+"; systemctl is-active zero-stop-order.target; systemctl restart zerokeeper")
+					own := strings.NewReplacer("db1", keeper.Name, "./zero_*.deb", next+"; systemctl is-active zero-stop-order.target")
+					y.typesWith(own, "operate/maintenance.md", "First the keepers")
 					y.green()
 				}
 			}
 		}
-		for _, host := range y.hosts {
-			y.on(host, "systemctl restart zeroagent")
-			y.green()
-		}
+		y.types("operate/maintenance.md", "Then the agents")
 	})
 	if len(switches) > 0 {
 		y.Errorf("the upgrade moved the primary: %+v", switches)
@@ -139,7 +143,7 @@ func (y *year) replaceHost() {
 		y.writing("db3")
 		y.must(y.lab.Wipe(y.ctx, "db3"))
 		y.installPackages("db3")
-		y.follow("A replaced host")
+		y.types("start/install.md", "A replaced host")
 		if failover := y.switches()[0]; failover.AckPending != nil { // stands in for the hour of auto_ack_after
 			y.on(y.at(), "zeroctl switch ack "+failover.ID)
 		}
@@ -152,7 +156,7 @@ func (y *year) addHost() {
 	}
 	y.must(y.lab.Add(y.ctx, "db4"))
 	y.installPackages("db4")
-	y.during("db4 joins", cost{}, func() { y.follow("Later hosts") })
+	y.during("db4 joins", cost{}, func() { y.types("start/install.md", "Later hosts") })
 	y.hosts = append(y.hosts, "db4")
 	y.during("db4 becomes the primary", cost{}, func() { y.switchTo("db4") })
 }

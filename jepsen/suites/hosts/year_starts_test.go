@@ -8,8 +8,8 @@ import (
 )
 
 // serverName is the name of the server's unit and of its client.
-func (y *year) serverName() string {
-	if y.mysql {
+func (o *operator) serverName() string {
+	if o.mysql {
 		return "mysql"
 	}
 	return "mariadb"

@@ -81,6 +81,7 @@ func playYear(t *testing.T, mysql bool) {
 func (y *year) install() {
 	began := time.Now()
 	y.follow("A new fleet")
+	y.types("start/application.md", "Create its account")
 	y.green()
 	y.must(y.clients.start(y.operator, "db1:6033"))
 	y.writing()

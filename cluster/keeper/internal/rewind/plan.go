@@ -92,7 +92,7 @@ func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string) er
 		return err
 	}
 	if beat := d.Presence.Agent(address); len(others) > 0 && (!beat.Tasks.CanDonate || beat.Listen == "") {
-		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/ha/replicas.md", address)
+		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/by-hand/features.md", address)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (d *Driver) agentsReady(g *fsm.HostGroup, restored string) error {
 		case beat.Fresh() && running(beat.AgentHeartbeatRequest, api.TaskClone):
 			return api.Errorf(api.TaskInProgress, "a clone of %s is running: wait for it, or cancel it", address)
 		case address == restored && !beat.Tasks.CanRewind:
-			return refused("the agent of %s needs a backup storage, and the set-up for clones: see docs/backup/pitr.md", address)
+			return refused("the agent of %s needs a backup storage, and the set-up for clones: see docs/by-hand/features.md", address)
 		}
 	}
 	return nil
