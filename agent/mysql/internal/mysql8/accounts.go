@@ -8,7 +8,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
 
-// The least privileges of zero's accounts. docs/ha/mysql.md explains each.
+// The least privileges of zero's accounts. DESIGN.md explains each.
 var (
 	agentGrants = []string{
 		"BACKUP_ADMIN", "BINLOG_ADMIN", "CLONE_ADMIN", "CONNECTION_ADMIN", "EVENT", "PROCESS", "RELOAD", "REPLICATION CLIENT", "REPLICATION SLAVE",
