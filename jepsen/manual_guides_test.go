@@ -89,7 +89,7 @@ func (b fencedBlock) needsTest() bool {
 	if len(b.lines) == 0 || strings.HasPrefix(b.lines[0], "# example") {
 		return false
 	}
-	return b.language == "sh" || slices.ContainsFunc(b.lines, shellCommand.MatchString)
+	return b.language == "sh" || shellCommand.MatchString(b.lines[0])
 }
 
 // namedWithPages returns, for each page below docs/, the strings of the test files that name it.
