@@ -124,6 +124,7 @@ func (v version) parse(cfg *Config) (*conf.Config, error) {
 	if parsed.Name != cfg.Cluster {
 		return nil, api.Errorf(api.ConfigCheck, "the configuration is of cluster %q, this proxy of %q", parsed.Name, cfg.Cluster)
 	}
+	cfg.narrow(parsed)
 	return parsed, nil
 }
 

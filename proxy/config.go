@@ -49,6 +49,9 @@ type Config struct {
 	Behind string
 	// Addresses takes the orders about service addresses, or nil if they stay, and returns the latest reports. It must not wait.
 	Addresses func([]api.AddressOrder) []api.AddressReport
+
+	// Accounts returns those of the proxy's certificate: see api.Identity. It may be nil.
+	Accounts func() string
 }
 
 // validID also ensures that a name is safe as a file name.

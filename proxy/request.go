@@ -44,7 +44,7 @@ func (p *Proxy) request(ctx context.Context, g *group, found probeResult) {
 	link, pr := p.link, p.probers[g.name]
 	p.mu.Unlock()
 	from := g.requestable(found.Address)
-	if link == nil || from < 0 || !p.serving.Load() {
+	if link == nil || from < 0 || !p.serving.Load() || p.cfg.isLocal() {
 		return
 	}
 	wait := false

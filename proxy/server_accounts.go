@@ -17,7 +17,7 @@ import (
 func (p *Proxy) OwnedUsers(name string) (list []mysql.User) {
 	now := p.live.Load()
 	entry, configured := now.configured(name)
-	if now.conf == nil || configured && !entry.ServerOwned {
+	if now.conf == nil || !p.cfg.serves(name) || configured && !entry.ServerOwned {
 		return nil
 	}
 	for i := range now.conf.HostGroups {

@@ -57,6 +57,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 	if err != nil {
 		return err
 	}
+	o.serveLocalStatus(env, p)
 	registerMetrics(env.Registry, p, server)
 	env.Registry.MustRegister(server.QueryMetrics())
 	env.AddCheck(daemon.Check{Name: "proxy", Run: func(context.Context) error { return cmp.Or(o.network.Revoked(), p.Ready()) }})

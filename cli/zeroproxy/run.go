@@ -44,7 +44,8 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	p, err := proxy.Open(proxy.Config{
 		ID: o.name, Cluster: o.cluster, Address: o.advertise, DataDir: o.data, Version: daemon.Version, Dev: o.dev, Logger: env.Log.Named("proxy"),
 		ReadSecretFile: passwords.Read, StoreSecret: passwords.Store, RehearseEvery: o.rehearse, Locked: true, Successor: o.process.Succeeds(),
-		Behind: o.behind, Addresses: o.address.Exchange,
+		Accounts: o.localAccounts,
+		Behind:   o.behind, Addresses: o.address.Exchange,
 	})
 	if err != nil {
 		return final(err)

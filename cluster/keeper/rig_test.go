@@ -107,7 +107,7 @@ func startMember(t *testing.T, log hclog.Logger, name string, listener net.Liste
 	server, err := transport.NewServer(transport.ServerConfig{
 		Agent: plainOps{m},
 		Hello: func(ctx context.Context, p wire.Principal, req *wire.Request) (wire.Principal, *wire.Response, error) {
-			return m.keeper.Load().Hello(ctx, p, req)
+			return m.keeper.Load().Hello(ctx, certifyLocal(p), req)
 		},
 		Invoker: wire.Config{Handler: func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 			return m.keeper.Load().Handler()(ctx, req)

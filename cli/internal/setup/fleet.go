@@ -104,7 +104,7 @@ func (v view) keeper(name string) api.Member {
 }
 
 func (v view) proxy(name string) api.Proxy {
-	return find(v.Proxies, func(p api.Proxy) bool { return p.ID == name })
+	return find(slices.Concat(v.Proxies, v.LocalProxies), func(p api.Proxy) bool { return p.ID == name })
 }
 
 func (v view) agent(address string) api.Agent {

@@ -22,6 +22,8 @@ type Invitation struct {
 	Valid   time.Duration
 	Group   string
 	Replace string // the name of a lost host, which is removed first
+
+	accounts []string // of local proxies
 }
 
 // Invite makes the line for further hosts. It needs only an operator's identity.
@@ -52,8 +54,12 @@ func (s Session) Invite(ctx context.Context, in Invitation) (Result, error) {
 		steps, in.Group = f.removalSteps(v, lost), cmp.Or(in.Group, v.groupOf(lost.server).Name)
 		noteRemoval(&result, v, lost.name, lost.server)
 	}
+	request, err := f.inviteRequest(ctx, v, in, lost, &result)
+	if err != nil {
+		return result, err
+	}
 	create := func(ctx context.Context) error {
-		return f.write(ctx, api.HostInvite, api.InviteRequest{Hosts: in.Hosts, ValidMs: in.Valid.Milliseconds()}, &token)
+		return f.write(ctx, api.HostInvite, request, &token)
 	}
 	if in.Replace == "" && !s.DryRun {
 		result.Changed, err = true, create(ctx)
@@ -66,6 +72,10 @@ func (s Session) Invite(ctx context.Context, in Invitation) (Result, error) {
 	}
 	if err != nil {
 		return result, err
+	}
+	if request.Accounts != "" {
+		result.invite(v, v.Leader.Address, "", token)
+		return result, nil
 	}
 	result.invite(v, v.Leader.Address, in.Group, token)
 	// By default a host gets every role, or none of a keeper in a fleet that has enough of them.
@@ -97,6 +107,8 @@ func (r *Result) invite(v view, keeper, group string, token api.TokenAnswer) {
 type lostHost struct {
 	name, server string
 	roles        []string
+
+	proxy api.Enrolment // its proxy's newest identity
 }
 
 // findLost refuses a host that still works, and one whose server may have the only copy of a write.
@@ -108,6 +120,9 @@ func (f *fleet) findLost(ctx context.Context, v view, name string) (lostHost, er
 	}
 	known := false
 	for _, id := range roster.Identities { // revoked ones too, which an interrupted run leaves
+		if id.Name == name && id.Role == api.RoleProxy && !id.Since.Before(lost.proxy.Since) {
+			lost.proxy = id
+		}
 		known = known || ofHost(id, name)
 		if id.Name == name && slices.Contains(allRoles, id.Role) && !slices.Contains(lost.roles, id.Role) {
 			lost.roles = append(lost.roles, id.Role)

@@ -43,7 +43,7 @@ func parseToken(text []byte) (*trust.Join, error) {
 	if err != nil {
 		return nil, refuse("the token is incomplete or was changed: %s", useInvite)
 	}
-	if token.Role() != api.RoleOperator {
+	if token.Role() != api.RoleOperator && token.Role() != api.RoleProxy {
 		return nil, refuse("this token is the join file of one %s, and not for a whole host: %s", token.Role(), useInvite)
 	}
 	return token, nil
@@ -66,6 +66,9 @@ func (s Session) Join(ctx context.Context, address string, tokenText []byte, o O
 	h := s.on(r)
 	defer h.fleet.close()
 	switch {
+	case h.Local != nil || token.Role() == api.RoleProxy:
+		err = h.joinLocal(ctx, address, token, stored)
+		return h.result, err
 	case !stored:
 		err = h.surveyJoin(ctx, address, token)
 	case h.First:
@@ -109,6 +112,9 @@ func reach(ctx context.Context, address string, token *trust.Join) (string, erro
 // present shows the token to the keepers. Only a certificate request spends it.
 func (h *host) present(ctx context.Context, keepers []string, token *trust.Join, request []byte) (answer api.HostJoinAnswer, _ error) {
 	name := operatorOf(h.Name)
+	if token.Role() == api.RoleProxy {
+		name = h.Name
+	}
 	client, err := link.Network{}.Newcomer(link.Caller{Keepers: keepers, Hello: api.HelloRequest{Role: api.RoleOperator, ID: name}}, token)
 	if err != nil {
 		return answer, err

@@ -69,6 +69,10 @@ func (s Session) Leave(ctx context.Context, l Leaving, o Options) (Result, error
 
 func (h *host) surveyLeave(ctx context.Context, l Leaving) (*departure, error) {
 	d := &departure{Attic: dataRoot + "/left-" + time.Now().UTC().Format("20060102T150405Z")}
+	if h.Local != nil {
+		d.Fleet = true
+		return d, nil
+	}
 	if h.reached(stepOptions) {
 		now, err := h.inspect(ctx)
 		if err != nil {
@@ -130,6 +134,9 @@ func (h *host) mayLeave(v view, d *departure) error {
 }
 
 func (h *host) leaveSteps() (steps []step) {
+	if h.Local != nil {
+		return h.leaveLocalSteps()
+	}
 	d, reason := h.Leaving, "host "+h.Name+" leaves"
 	add := func(when bool, name, text string, do func(context.Context) error) {
 		if when {

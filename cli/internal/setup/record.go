@@ -103,6 +103,8 @@ type record struct {
 	Moves    int               `json:"moves,omitempty"`
 	guessed  bool              // the operator gave no address
 	asked    string            // --address of a repeated command
+
+	Local *local `json:"local,omitempty"` // nil unless the host has only a local proxy
 }
 
 // readRecord returns nil on a host that was not set up.

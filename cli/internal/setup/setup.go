@@ -26,6 +26,8 @@ func (s Session) Setup(ctx context.Context, o Options) (Result, error) {
 			h.Say("The survey of %s has found no obstacle. Nothing was changed.", h.title())
 			return h.result, nil
 		}
+	} else if h.Local != nil {
+		return Result{}, refuse("this host has only a local proxy: run the command on a database host, or run `zeroctl leave` first")
 	} else if !h.First && !h.did(stepIdentity) {
 		return Result{}, refuse("this host has begun to join a fleet: repeat `zeroctl join`, or run `zeroctl leave`")
 	}

@@ -36,6 +36,7 @@ var onCallScenes = []struct {
 	{"disks", (*year).disks},
 	{"pages", (*year).firstPages},
 	{"guides", (*year).otherGuides},
+	{"local", (*year).localProxy},
 	{"passwords", (*year).ownPasswords},
 	{"accounts", (*year).existingAccounts},
 	{"service", (*year).serviceAddress},

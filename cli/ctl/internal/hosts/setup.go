@@ -132,8 +132,11 @@ func (c *hostCommand) invite() *cobra.Command {
 	cmd := c.planned(&cobra.Command{
 		Use: "invite", Short: "Print the line with which a further host joins", Args: cobra.NoArgs,
 		Long: `The line's token makes its holder an operator, so treat it like a password.
-With --replace, a lost host's keeper, proxy, server and identities are removed first.`,
-		Example: "  zeroctl invite\n  zeroctl invite --replace db3\n  zeroctl invite --group billing --hosts 3",
+With --replace, a lost host's keeper, proxy, server and identities are removed first.
+
+With --application the line is for an application's host, and gives no operator's right. That
+host gets a local proxy: on loopback and a Unix socket, for only those accounts, without a vote.`,
+		Example: "  zeroctl invite\n  zeroctl invite --replace db3\n  zeroctl invite --group billing --hosts 3\n  zeroctl invite --application app --hosts 10",
 	}, func(ctx context.Context, s setup.Session, _ []string) (setup.Result, error) {
 		if in.Hosts < 1 || in.Hosts > maxInvited || in.Valid < time.Second {
 			return setup.Result{}, exit.Usagef("want 1 to %d for --hosts, and a second or more for --valid", maxInvited)
@@ -144,6 +147,7 @@ With --replace, a lost host's keeper, proxy, server and identities are removed f
 	f.IntVar(&in.Hosts, "hosts", 1, "how many hosts the line admits")
 	f.DurationVar(&in.Valid, "valid", setup.TokenLife, "how long the line works")
 	f.StringVar(&in.Group, "group", "", "the hosts' group, which may be a new one (default: the only one)")
+	f.Func("application", "invite applications' hosts, whose proxies serve only these `accounts`, with commas between them", in.AddAccounts)
 	f.StringVar(&in.Replace, "replace", "", "first remove the lost host of this `name`")
 	return cmd
 }

@@ -218,6 +218,8 @@ func rotatedText(e api.Enrolment) string {
 // scopeText says what an identity is confined to.
 func scopeText(id api.Identity) string {
 	switch {
+	case id.Accounts != "":
+		return "cluster " + id.Cluster + ", local for " + id.Accounts
 	case id.Cluster != "" && id.Node:
 		return "cluster " + id.Cluster + ", node"
 	case id.Cluster != "":

@@ -108,6 +108,9 @@ func Table(t *text.Writer, proxies []api.Proxy) {
 		if p.Status != api.StatusUp {
 			status.Style = text.Bad
 		}
+		if p.Accounts != "" {
+			p.Address = "local, for " + p.Accounts
+		}
 		rows = append(rows, []any{
 			p.ID, p.Cluster, p.Address, status, text.YesNo(p.Connected), text.Age(p.AgeMS), p.ConfVersion,
 			describe.Load(p.AgeMS, p.SystemInfo), p.Version, text.Cell{Text: p.ConfError, Style: text.Bad},

@@ -62,6 +62,9 @@ A pipe gets the status whenever a finding, a role or a member changes; with -o j
 		Example: "  zeroctl status\n  zeroctl status orders --watch\n  zeroctl status --consistency stale    # also without a leader\n" +
 			"  zeroctl status --allow-announced >/dev/null || page-somebody",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if address := localProxy(a); address != "" {
+				return showLocal(cmd.Context(), a, address, o.watch)
+			}
 			if o.watch {
 				return watchStatus(cmd.Context(), a, o)
 			}

@@ -67,6 +67,7 @@ func statusTables(t *text.Writer, s *statusAnswer, all bool) {
 			t.Line("%s", line)
 		}
 	}
+	localProxyLines(t, s.LocalProxies, all)
 	if len(s.Nodes) > 0 {
 		t.Title("NODES")
 		tunnels.NodeTable(t, s.Nodes, false)

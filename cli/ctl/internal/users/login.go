@@ -115,7 +115,9 @@ func (u *editor) awaitProxies(ctx context.Context) (proxies []api.Proxy, version
 			err := u.App.Conn.Read(ctx, api.ProxyList, api.ProxyListRequest{Page: page}, &answer)
 			return answer.Proxies, answer.Next, err
 		})
-		proxies = slices.DeleteFunc(proxies, func(p api.Proxy) bool { return p.Cluster != u.Cluster || p.Status == api.StatusUnreg })
+		proxies = slices.DeleteFunc(proxies, func(p api.Proxy) bool {
+			return p.Cluster != u.Cluster || p.Status == api.StatusUnreg || p.Accounts != ""
+		})
 		behind := slices.ContainsFunc(proxies, func(p api.Proxy) bool { return p.Connected && p.ConfVersion != live.ConfigID })
 		if err != nil || !behind || !wait.Sleep(waiting, command.PollEvery) {
 			return proxies, live.ConfigID, err

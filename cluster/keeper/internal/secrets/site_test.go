@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -47,6 +48,8 @@ type site struct {
 	probe    string // of the proxy
 	oldProxy bool
 	level    uint32
+
+	localOrders atomic.Int32
 }
 
 func newSite(t *testing.T) *site {
@@ -125,7 +128,11 @@ func (h *server) obey(o api.PasswordOrder) {
 
 func (*site) HasProxy(*fsm.Proxy) bool { return true }
 
-func (s *site) OrderProxy(_ context.Context, _ *fsm.Proxy, _ string, _ wire.Meta, body, _ any) error {
+func (s *site) OrderProxy(_ context.Context, p *fsm.Proxy, _ string, _ wire.Meta, body, _ any) error {
+	if p.IsLocal() {
+		s.localOrders.Add(1)
+		return errors.New("its disk is full")
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.oldProxy {

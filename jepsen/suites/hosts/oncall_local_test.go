@@ -1,0 +1,87 @@
+package hosts
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+)
+
+const webHost = "web1"
+
+// localProxy gives a web host its own proxy. Its clients run as nobody, and name only localhost.
+func (y *year) localProxy() {
+	y.must(y.lab.Add(y.ctx, webHost))
+	y.on(webHost, "apt-get install --yes --no-install-recommends php-cli php-mysql")
+	y.Log(y.types("proxy/addresses.md", "A proxy on the application's host"))
+	y.on(webHost, `test "$(ls /etc/zero | grep -c 'operator\|\.join')" = 0; test "$(ss -Hltnp | grep zeroproxy | grep -vc 127.0.0.1:)" = 0`)
+	y.on(webHost, y.webQuery("localhost", "app", "CREATE TABLE web (id INT PRIMARY KEY)"))
+	y.on(webHost, "systemctl reload zeroproxy")
+	y.whileWebWrites("a switchover", func() { y.switchTo(y.other(y.primary())) })
+	if *long {
+		y.localProxyInTrouble()
+	}
+	y.on(webHost, y.webQuery("127.0.0.1", "app", "DROP TABLE web"))
+	y.on(webHost, "zeroctl leave --yes; test ! -L /run/mysqld/mysqld.sock")
+	y.soon(y.at(), `list=$(zeroctl proxy list); [[ $list != *web1* ]]`)
+	y.must(y.lab.CutPower(webHost))
+}
+
+func (y *year) localProxyInTrouble() {
+	y.green()
+	y.on(y.primary(), fmt.Sprintf(`%s -e "CREATE USER owned IDENTIFIED BY '%s'; GRANT SELECT ON shop.* TO owned"`, y.serverName(), y.password))
+	owned := y.webQuery("localhost", "owned", "SELECT 1")
+	y.whileWebWrites("rotations", func() { y.on(y.at(), "zeroctl trust rotate-keys; zeroctl secret rotate") })
+	y.on(webHost, "{ "+owned+" 2>&1 || true; } | grep 'Access denied'")
+	y.on(webHost, "apt-get install --yes --reinstall ./zero_*.deb")
+	y.on(y.at(), "zeroctl proxy list | grep 'local, for app'")
+
+	desk, lost := y.desk, y.primary()
+	y.desk = y.other(lost)
+	y.whileWebWrites("a power cut of the primary", func() { y.lose(func(string) { y.must(y.lab.CutPower(lost)) }) })
+	y.must(y.lab.PowerOn(y.ctx, lost))
+	y.green()
+	y.desk = desk
+
+	y.must(y.lab.CutPower(webHost))
+	y.soon(y.at(), "zeroctl status -o json >status; grep local-proxy-trouble status")
+	line := printedJoin.FindString(y.on(y.at(), "zeroctl invite --replace web1 --application app,owned --yes"))
+	y.must(y.lab.PowerOn(y.ctx, webHost))
+	y.soon(webHost, "{ zeroctl status || true; } | grep revoked")
+	y.on(webHost, "zeroctl leave --yes; touch /usr/libexec/mysqld; "+line+" --dry-run >plan; rm /usr/libexec/mysqld; grep 127.0.0.1:6033 plan; ! grep Link plan")
+	y.on(webHost, line+" --yes; "+owned)
+	y.must(y.lab.Reboot(y.ctx, webHost))
+	y.soon(webHost, "zeroctl status; "+owned)
+}
+
+func (y *year) soon(host, script string) {
+	y.Helper()
+	y.eventually(time.Minute, script, func(ctx context.Context) error {
+		_, err := y.lab.Run(ctx, host, script)
+		return err
+	})
+}
+
+// webPHP is a command that runs code with the connection $db. An error of mysqli ends it.
+func (y *year) webPHP(host, user, code string) string {
+	return fmt.Sprintf(`setpriv --reuid nobody --regid nogroup --clear-groups php -r '$db = new mysqli(%q, %q, %q, "shop"); %s'`, host, user, y.password, code)
+}
+
+func (y *year) webQuery(host, user, statement string) string {
+	return y.webPHP(host, user, fmt.Sprintf("$db->query(%q);", statement))
+}
+
+// whileWebWrites requires that one connection inserts rows throughout an event, without an error or a lost row.
+func (y *year) whileWebWrites(what string, event func()) {
+	y.Helper()
+	writer := y.webPHP("localhost", "app", `$db->query("DELETE FROM web"); $n = 0;
+	do { $last = file_exists("/tmp/web.stop"); $n++; $db->query("INSERT INTO web VALUES ($n)"); echo "."; usleep(20000); } while (!$last);
+	echo "missing: ", $n - $db->query("SELECT COUNT(*) FROM web")->fetch_row()[0], " of $n\n";`)
+	y.on(webHost, "rm -f /tmp/web.*; { "+writer+" || true; echo ended; } >/tmp/web.log 2>&1 </dev/null &")
+	y.soon(webHost, "test -s /tmp/web.log")
+	event()
+	y.soon(webHost, "touch /tmp/web.stop; grep ended /tmp/web.log")
+	if said := y.on(webHost, "cat /tmp/web.log"); !strings.Contains(said, "missing: 0 of") {
+		y.Errorf("the web host's client during %s: %s", what, said)
+	}
+}
