@@ -7,15 +7,14 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-
-	"github.com/zerokeeper/zero/transport/tuning"
 )
 
 // Process is the server's process on this host.
 type Process struct {
 	PID       int    `json:"pid"`
 	GID       int    `json:"gid"`
-	OptionDir string `json:"optionDir"` // the last directory of option files that it reads
+	OptionDir string `json:"optionDir"`          // the last directory of option files that it reads
+	Includer  string `json:"includer,omitempty"` // the option file that gets the !includedir, if none had one
 }
 
 // FindProcess follows the server's pid_file.
@@ -40,6 +39,6 @@ func FindProcess(f Facts) (p Process, err error) {
 	if _, err := fmt.Sscan(ids, &p.GID); err != nil {
 		return p, fmt.Errorf("read the group of process %d: %w", p.PID, err)
 	}
-	p.OptionDir, err = tuning.OptionDir(strings.Split(string(command), "\x00"))
+	err = p.findOptionDir(strings.Split(string(command), "\x00"))
 	return p, err
 }

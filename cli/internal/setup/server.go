@@ -24,6 +24,9 @@ const (
 // roleSteps follow the host's identity and its keeper.
 func (h *host) roleSteps() (steps []step) {
 	if s := h.Server; s != nil {
+		if p := s.Process; p.Includer != "" {
+			steps = append(steps, step{"includedir", "Add `!includedir " + p.OptionDir + "` to " + p.Includer + ".", func(context.Context) error { return p.Include() }})
+		}
 		files := s.ReplicationFile()
 		if h.Origin != adoptedPrimary {
 			files += " and " + s.ManagedFile()
