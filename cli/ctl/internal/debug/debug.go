@@ -45,7 +45,7 @@ Names and addresses stay, and an error log can quote rows, so read the archive b
 
 Without a leader the archive has what each keeper knows, but proxies and agents are out of
 reach; --http then adds their metrics. missing.txt lists what could not be collected. The
-exit code is 0 whenever the archive was written.`,
+exit code is 0 whenever the archive was written. The FILE - is standard output.`,
 		Example: "  zeroctl debug bundle\n  zeroctl debug bundle outage.tar.gz --http p1:7201,db1:7301",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			now := a.Now().UTC()
@@ -54,8 +54,11 @@ exit code is 0 whenever the archive was written.`,
 			if len(args) == 1 {
 				file = args[0]
 			}
-			if _, err := os.Lstat(file); err == nil || file == "" {
+			if _, err := os.Lstat(file); err == nil && file != "-" || file == "" {
 				return exit.BadInputf("%q exists or is empty; give another name", file)
+			}
+			if file == "-" && a.Streams.OutTTY {
+				return exit.Usagef("standard output is a terminal: redirect it to a file, and run kubectl exec without -t")
 			}
 			if err := ports.open(a.Streams.LookupEnv); err != nil {
 				return err
@@ -69,6 +72,10 @@ exit code is 0 whenever the archive was written.`,
 			data, err := b.archive(root, now)
 			if err != nil {
 				return fmt.Errorf("pack the archive: %w", err)
+			}
+			if file == "-" {
+				_, err := a.Streams.Out.Write(data)
+				return err
 			}
 			if err := files.Save(file, data, false); err != nil {
 				return err
