@@ -71,6 +71,7 @@ The agent gets the settings of zeroctl setup, with --http :7301 and --listen :73
 	}
 	volumeFlag(cmd, &cfg.Volume)
 	cmd.Flags().Int64Var(&cfg.Memory, "memory", 0, "`bytes` of memory by which the buffer pool is sized, unless an option file or the host group sets it")
+	cmd.Flags().StringVar(&cfg.Scripts, "scripts", "/docker-entrypoint-initdb.d", "`directory` of SQL scripts for the first server of a new group; see zeroctl containers seed")
 	cmd.Flags().StringVar(&secrets, "secrets", "/etc/zero", "`directory` with the files of zeroctl containers secrets")
 	return cmd
 }

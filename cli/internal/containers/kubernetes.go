@@ -21,6 +21,7 @@ const (
 	// AccountParent holds the directory "serviceaccount" of a pod.
 	AccountParent Directory = "/var/run/secrets/kubernetes.io"
 
+	core           = "api/v1"
 	requestTimeout = 15 * time.Second
 	// maxAnswer bounds an answer of the API server, in bytes.
 	maxAnswer = 8 << 20
@@ -32,8 +33,9 @@ var objectName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
 // Kubernetes keeps the sets in the Secrets NAME-fleet and NAME-app of a pod's namespace.
 type Kubernetes struct {
-	name, base, token string
-	client            *http.Client
+	name, server, namespace string
+	account                 Directory
+	client                  *http.Client
 }
 
 // InPod uses the service account below parent, and the API server that the environment names.
@@ -55,8 +57,8 @@ func InPod(ctx context.Context, name string, parent Directory, lookupEnv func(st
 		return nil, errors.New("the pod's service account has no certificate in ca.crt")
 	}
 	return &Kubernetes{
-		name: name, token: account.Text("token"),
-		base: "https://" + net.JoinHostPort(host, port) + "/api/v1/namespaces/" + url.PathEscape(account.Text("namespace")),
+		name: name, account: parent,
+		server: "https://" + net.JoinHostPort(host, port), namespace: url.PathEscape(account.Text("namespace")),
 		client: &http.Client{
 			Timeout:       requestTimeout,
 			Transport:     &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, DisableKeepAlives: true},
@@ -80,7 +82,7 @@ func (k *Kubernetes) Place(set string) string { return "Secret " + k.name + "-" 
 // Read implements Store.
 func (k *Kubernetes) Read(ctx context.Context, set string) (Files, error) {
 	var secret object
-	err := k.call(ctx, http.MethodGet, "/secrets/"+k.name+"-"+set, nil, &secret)
+	err := k.call(ctx, http.MethodGet, k.in(core, "secrets/"+k.name+"-"+set), nil, &secret)
 	return secret.Data, err
 }
 
@@ -92,13 +94,13 @@ func (k *Kubernetes) Create(ctx context.Context, set string, files Files) error 
 	if err != nil {
 		return err
 	}
-	return k.call(ctx, http.MethodPost, "/secrets", body, new(object))
+	return k.call(ctx, http.MethodPost, k.in(core, "secrets"), body, new(object))
 }
 
 // Volumes implements Store. A claim that somebody has prepared for the first start lacks the label.
 func (k *Kubernetes) Volumes(ctx context.Context) (names []string, _ error) {
 	var claims struct{ Items []object }
-	if err := k.call(ctx, http.MethodGet, "/persistentvolumeclaims?labelSelector="+url.QueryEscape(fleetLabel+"="+k.name), nil, &claims); err != nil {
+	if err := k.call(ctx, http.MethodGet, k.in(core, "persistentvolumeclaims?labelSelector="+url.QueryEscape(fleetLabel+"="+k.name)), nil, &claims); err != nil {
 		return nil, fmt.Errorf("look for the volume claims of %s: %w", k.name, err)
 	}
 	for _, claim := range claims.Items {
@@ -107,12 +109,24 @@ func (k *Kubernetes) Volumes(ctx context.Context) (names []string, _ error) {
 	return names, nil
 }
 
+// in returns the path of a resource of the namespace.
+func (k *Kubernetes) in(group, resource string) string {
+	return "/" + group + "/namespaces/" + k.namespace + "/" + resource
+}
+
 func (k *Kubernetes) call(ctx context.Context, method, path string, body []byte, out any) error {
-	request, err := http.NewRequestWithContext(ctx, method, k.base+path, bytes.NewReader(body))
+	account, err := k.account.Need(ctx, "serviceaccount", "token") // kubelet replaces it every hour
+	if err != nil {
+		return errors.New(err.Error()) // a missing file must not pass for a missing object
+	}
+	request, err := http.NewRequestWithContext(ctx, method, k.server+path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	request.Header = http.Header{"Authorization": {"Bearer " + k.token}, "Content-Type": {"application/json"}, "Accept": {"application/json"}}
+	request.Header = http.Header{"Authorization": {"Bearer " + account.Text("token")}, "Content-Type": {"application/json"}, "Accept": {"application/json"}}
+	if method == http.MethodPatch {
+		request.Header.Set("Content-Type", "application/merge-patch+json")
+	}
 	response, err := k.client.Do(request)
 	if err != nil {
 		return err

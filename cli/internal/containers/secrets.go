@@ -56,6 +56,7 @@ type Store interface {
 type Choices struct {
 	Flavor, Host, User, Database string
 	Port                         uint16
+	OnlyFleet                    bool // the application has a secret of its own
 }
 
 // Outcome says what became of a set.
@@ -70,7 +71,11 @@ func Ensure(ctx context.Context, s Store, c Choices) (outcomes []Outcome, _ erro
 	if err != nil {
 		return nil, err
 	}
-	for _, set := range []string{FleetSet, AppSet} { // every refusal comes before the first change
+	sets := []string{FleetSet, AppSet}
+	if c.OnlyFleet {
+		sets = sets[:1]
+	}
+	for _, set := range sets { // every refusal comes before the first change
 		err := check(ctx, s, set, fresh[set])
 		missing := errors.Is(err, fs.ErrNotExist)
 		if missing {
@@ -81,7 +86,7 @@ func Ensure(ctx context.Context, s Store, c Choices) (outcomes []Outcome, _ erro
 		}
 		outcomes = append(outcomes, Outcome{s.Place(set), missing})
 	}
-	for i, set := range []string{FleetSet, AppSet} {
+	for i, set := range sets {
 		if !outcomes[i].Created {
 			continue
 		}

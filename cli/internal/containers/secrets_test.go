@@ -64,6 +64,10 @@ func (s *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func inPod(t *testing.T, api *apiServer) Store {
 	api.secrets = map[string]object{}
+	return podOf(t, api)
+}
+
+func podOf(t *testing.T, api http.Handler) *Kubernetes {
 	server := httptest.NewTLSServer(api)
 	t.Cleanup(server.Close)
 	parent, ca := Directory(t.TempDir()), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})

@@ -25,6 +25,7 @@ type Declared struct {
 	confedit.Group
 	Cluster       string
 	ProbePassword string
+	Restored      bool               // the data of the first server is a backup
 	WriteAlone    *bool              // nil: the group keeps its value
 	Authority     string             // the certificate of the servers' CA; empty: unknown
 	Encrypt       *bool              // nil: a new group is encrypted, and another keeps its value
@@ -47,6 +48,8 @@ func (d Declared) look(ctx context.Context) (view, api.Group, error) {
 		err = refuse("host group %s runs %s, and cannot change to %s", g.Name, flavor, d.Flavor)
 	case !slices.ContainsFunc(g.Datasources, d.stays):
 		err = refuse("host group %s would keep none of its servers, such as %s: check --servers", g.Name, g.Primary)
+	case len(d.Servers) == 1 && len(g.Datasources) > 1:
+		err = refuse("host group %s has replicas, and with one server no write would have a second copy: keep at least two", g.Name)
 	}
 	return v, g, err
 }
@@ -110,10 +113,13 @@ func (d Declared) rotated(ctx context.Context) bool {
 	return err == nil && r.Generation > 0
 }
 
-// firstEdition is the newest only for empty servers. Others may belong to a fleet that has lost its keepers, and whose
+// firstEdition is the newest only for empty or restored servers. Others may belong to a fleet that has lost its keepers, and whose
 // operator has agreed to no later edition.
 func (d Declared) firstEdition(v view) int {
-	for _, address := range d.Servers {
+	for i, address := range d.Servers {
+		if i == 0 && d.Restored {
+			continue
+		}
 		if a := v.agent(address); cmp.Or(a.Position, a.Applied) != "" {
 			return baseEdition
 		}
@@ -127,9 +133,9 @@ func (d Declared) firstEdition(v view) int {
 func (d Declared) firstPrimary(v view) (string, error) {
 	var empty, sources, filled []string
 	for _, address := range d.Servers {
-		a := v.agent(address)
-		if !a.Connected || !heard(a.AgeMS) || a.MySQL.Status != 1 {
-			return "", fmt.Errorf("no agent reports a running server at %s", address)
+		a, err := v.running(address)
+		if err != nil {
+			return "", err
 		}
 		position := cmp.Or(a.Position, a.Applied)
 		if position == "" {
@@ -165,14 +171,14 @@ func (d Declared) Open(ctx context.Context) error {
 	return cmp.Or(d.fleet().send(ctx, Keepers.Write, api.ServerRepair, create, nil), missing) // it changes nothing in a group that has run
 }
 
-// protected returns nil if the primary is writable, and a replica that stays acknowledges.
+// protected returns nil if the primary is writable, and a replica that stays acknowledges. A single server needs none.
 func (d Declared) protected(v view, g api.Group) error {
 	acknowledges := func(m api.GroupMember) bool {
 		a := v.agent(m.Address)
 		return d.stays(m) && m.Address != g.Primary && m.Replica == api.ReplicaMember && heard(a.AgeMS) && a.MySQL.Status == 1
 	}
 	switch a := v.agent(g.Primary); {
-	case g.Degraded != nil || !slices.ContainsFunc(g.Datasources, acknowledges):
+	case len(d.Servers) > 1 && (g.Degraded != nil || !slices.ContainsFunc(g.Datasources, acknowledges)):
 		return fmt.Errorf("no replica among the given servers acknowledges the writes of %s", g.Primary)
 	case g.OpenSwitch != "" || !heard(a.AgeMS) || a.MySQL.Status != 1 || a.ReadOnly:
 		return fmt.Errorf("the primary %s is not writable", g.Primary)

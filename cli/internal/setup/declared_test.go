@@ -94,6 +94,8 @@ func TestDeclared(t *testing.T) {
 		}},
 		"and their primary":  {false, grow, "abc", "bac", "<nil>", func(k *podKeepers) { k.Agents[0].Applied, k.Agents[0].Role = "0-1-4", roleReplica }},
 		"a further server":   {true, grow, "abcd", "abcd", "<nil>", nil},
+		"a single server":    {false, grow, "a", "a", "<nil>", nil},
+		"down to one":        {true, shrink, "a", "abc", "at least two", nil},
 		"other names":        {true, grow, "de", "abc", "none of its servers", nil},
 		"another flavour":    {true, grow, "abcd", "abc", "cannot change", func(k *podKeepers) { k.Groups[0].Flavor = api.FlavorMySQL }},
 		"open":               {true, open, "ab", "abc", "<nil>", nil},

@@ -61,7 +61,7 @@ func (s *supervisor) initialise(ctx context.Context, output *os.File) error {
 	ctx, cancel := context.WithTimeout(ctx, initialiseLimit)
 	defer cancel()
 	v, p := s.Volume, s.Server
-	staging, root := v.path("mysql.new"), dbserver.Admin{Socket: v.path("run/initialise.sock"), User: "root"}
+	staging, root := v.stagingDir(), dbserver.Admin{Socket: v.path("run/initialise.sock"), User: "root"}
 	if err := errors.Join(v.markIfEmpty(), os.RemoveAll(staging), os.Mkdir(staging, 0o700), removeSocket(root.Socket)); err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (s *supervisor) initialise(ctx context.Context, output *os.File) error {
 	return move(staging, v.dataDir())
 }
 
-// populate gives a new server its accounts and time zones.
+// populate gives a new server its accounts and time zones, and runs the first SQL scripts.
 func (s *supervisor) populate(ctx context.Context, server *child, root dbserver.Admin, output *os.File) error {
 	if err := awaitLogin(ctx, server, root); err != nil {
 		return err
@@ -103,6 +103,9 @@ func (s *supervisor) populate(ctx context.Context, server *child, root dbserver.
 	if err := s.loadTimeZones(ctx, root.Socket, output); err != nil {
 		s.Log.Warn("the time zone tables are not loaded, so CONVERT_TZ with a zone's name may give NULL", "error", err, "output", output.Name())
 	}
+	if err := s.runScripts(ctx, root, output); err != nil {
+		return err
+	}
 	return root.SecureRoot(ctx, s.Secrets.root)
 }
 
@@ -111,11 +114,11 @@ func (s *supervisor) loadTimeZones(ctx context.Context, socket string, output *o
 	const script = `trap 'rm -rf "$1" "$1.sql"' EXIT; rm -rf "$1"; mkdir "$1"
 for zone in /usr/share/zoneinfo/[A-Z]*; do cp -RL "$zone" "$1"; done
 "$2" "$1" >"$1.sql"; "$3" --no-defaults --socket="$4" --user=root mysql <"$1.sql"`
-	convert, client := "mariadb-tzinfo-to-sql", "mariadb"
+	convert := "mariadb-tzinfo-to-sql"
 	if s.Server.flavor() == mysql.MySQL {
-		convert, client = "mysql_tzinfo_to_sql", "mysql"
+		convert = "mysql_tzinfo_to_sql"
 	}
-	return s.children.run(ctx, output, "/bin/sh", "-ec", script, "sh", s.Volume.path("run/zoneinfo"), s.Server.tool(convert), s.Server.tool(client), socket)
+	return s.children.run(ctx, output, "/bin/sh", "-ec", script, "sh", s.Volume.path("run/zoneinfo"), s.Server.tool(convert), s.Server.client(), socket)
 }
 
 func (c Config) root() dbserver.Admin {

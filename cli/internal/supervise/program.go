@@ -98,6 +98,13 @@ func (p Program) command(program, optionFile string, more ...string) []string {
 	return slices.Concat([]string{program, "--defaults-file=" + optionFile}, p.options, more)
 }
 
+func (p Program) client() string {
+	if p.flavor() == mysql.MySQL {
+		return p.tool("mysql")
+	}
+	return p.tool("mariadb")
+}
+
 // tool prefers a program of the server's own installation to one in the PATH.
 func (p Program) tool(name string) string {
 	for _, dir := range []string{".", "../bin", "../scripts"} {

@@ -113,6 +113,9 @@ func (s *supervisor) startServer(ctx context.Context) (*child, error) {
 	if err := s.prepareData(ctx); err != nil {
 		return nil, err
 	}
+	if err := os.RemoveAll(s.Volume.firstMark()); err != nil {
+		return nil, err
+	}
 	if exists(filepath.Join(s.Volume.dataDir(), mysql.EmptyMark)) {
 		if !s.Enrolled() {
 			return nil, errNotEnrolled

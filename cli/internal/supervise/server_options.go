@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -75,5 +76,24 @@ func (s *supervisor) warnOfOverrides(ctx context.Context) {
 		s.Log.Warn("the server's options were not compared with your option files", "error", err)
 	} else if list := s.Server.wanted.overridden(inEffect); len(list) > 0 {
 		s.Log.Warn("zero needs other values than your option files have, so the server runs with these: remove them from your files", "options", strings.Join(list, " "))
+	}
+}
+
+// imageOptions are the files that users of the vendors' images mount. A server with --defaults-file does not read them.
+const imageOptions = "/etc/mysql/conf.d/*.cnf"
+
+// warnOfUnread names the options of such files that the server does not get. It must run before the reaper starts.
+func (s *supervisor) warnOfUnread(ctx context.Context, pattern string) {
+	files, _ := filepath.Glob(pattern) // the pattern is valid
+	unread, err := s.Server.readOptions(ctx, files...)
+	maps.DeleteFunc(unread, func(name, _ string) bool {
+		_, given := s.Server.wanted[name]
+		return given
+	})
+	if err != nil {
+		s.Log.Warn("the image's option files were not checked", "error", err)
+	} else if len(unread) > 0 {
+		s.Log.Warn("the server does not read these files: move their options to its --defaults-file, which in the chart is database.config",
+			"files", pattern, "options", strings.Join(slices.Sorted(maps.Keys(unread)), " "))
 	}
 }

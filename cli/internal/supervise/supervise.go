@@ -22,7 +22,8 @@ type Config struct {
 	Secrets Secrets
 	Address string // of the server in its host group
 	Server  Program
-	Memory  int64 // bytes for the default size of the buffer pool; 0: the server's default
+	Scripts string // the directory of the first SQL scripts
+	Memory  int64  // bytes for the default size of the buffer pool; 0: the server's default
 
 	Agent    []string                    // the agent's command line
 	Alive    func(context.Context) error // asks the agent's /livez
@@ -50,6 +51,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	s.warnOfOverrides(ctx)
+	s.warnOfUnread(ctx, imageOptions)
 	children, stopReaper, err := startReaper()
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/cli/internal/containers"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/durable"
 )
@@ -23,10 +24,12 @@ var plainPath = regexp.MustCompile(`^/[\w./+-]{1,80}$`)
 
 func (v Volume) path(name string) string { return filepath.Join(string(v), name) }
 func (v Volume) agentDir() string        { return v.path("agent") }
-func (v Volume) dataDir() string         { return v.path("mysql") }
+func (v Volume) dataDir() string         { return v.path(containers.VolumeData) }
+func (v Volume) stagingDir() string      { return v.path(containers.VolumeStaging) }
+func (v Volume) firstMark() string       { return v.path(containers.VolumeFirst) }
 func (v Volume) socket() string          { return v.path("run/mysqld.sock") }
 func (v Volume) controlSocket() string   { return v.path("run/supervise.sock") }
-func (v Volume) recordFile() string      { return v.path("volume.json") }
+func (v Volume) recordFile() string      { return v.path(containers.VolumeRecord) }
 func (v Volume) serverOptions() string   { return v.path("conf/my.cnf") }
 func (v Volume) baseOptions() string     { return v.path("conf/base.cnf") }
 func (v Volume) restoredOptions() string { return v.path("conf/restored.cnf") }

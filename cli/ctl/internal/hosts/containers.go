@@ -17,7 +17,8 @@ import (
 
 // ContainersCommand is "zeroctl containers".
 func ContainersCommand(a *app.App) *cobra.Command {
-	return command.Parent("containers", "Set up a fleet whose daemons run in containers", containerSecretsCommand(a), containerApplyCommand(a))
+	return command.Parent("containers", "Set up a fleet whose daemons run in containers",
+		containerSecretsCommand(a), containerApplyCommand(a), containerSeedCommand(a), containerRolloutCommand(a))
 }
 
 func containerSecretsCommand(a *app.App) *cobra.Command {
@@ -72,5 +73,6 @@ and never changes a set that exists.`,
 	f.Uint16Var(&c.Port, "port", 3306, "`port` of that host")
 	f.StringVar(&c.User, "user", "app", "the application's account")
 	f.StringVar(&c.Database, "database", "app", "the application's database")
+	f.BoolVar(&c.OnlyFleet, "only-fleet", false, `leave out the set "app", because you provide it`)
 	return cmd
 }

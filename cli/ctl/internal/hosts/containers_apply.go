@@ -79,6 +79,7 @@ in --dir, unless you give --identity.`,
 	f.BoolVar(&p.replay, "replay", true, "turn replay on for the user; false leaves it as it is")
 	writeAloneFlag(cmd, &p.group.WriteAlone)
 	choiceFlag(cmd, &p.group.Encrypt, "encrypt", "use TLS between the proxies and the servers, as a new group does; =false turns that off")
+	f.BoolVar(&p.group.Restored, "restored", false, "the first server starts from a backup, so a new group gets its settings and the newest edition")
 	f.BoolVar(&p.onlyShrink, "only-shrink", false, "only remove servers")
 	f.DurationVar(&p.limit, "wait", 10*time.Minute, "how long to wait for the fleet")
 	return cmd
@@ -96,7 +97,7 @@ func (p *applier) run(ctx context.Context) (err error) {
 	if !p.onlyShrink {
 		stages = []applyStage{
 			{p.group.Grow, applyPause}, {p.group.SetAlone, applyPause}, {p.group.SetEncryption, applyPause}, {p.group.Open, applyPause}, stages[0],
-			{p.setSettings, 2 * time.Second}, {p.addUser, 2 * time.Second}, {p.enableBackups, 10 * time.Second},
+			{p.setSettings, 2 * time.Second}, {p.shareSettings, 2 * time.Second}, {p.addUser, 2 * time.Second}, {p.enableBackups, 10 * time.Second},
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.limit)
@@ -126,8 +127,8 @@ func (p *applier) check() error {
 	switch {
 	case p.dir == "":
 		return exit.Usagef("--dir is missing: `zeroctl containers secrets` makes that directory")
-	case len(servers) < 2:
-		return exit.Usagef("--servers: want at least two, because a replica must acknowledge each write")
+	case len(servers) == 0:
+		return exit.Usagef("--servers is missing: name all servers of the group")
 	case p.limit <= 0:
 		return exit.Usagef("--wait must be above 0")
 	}
@@ -251,12 +252,17 @@ func (p *applier) addUser(ctx context.Context) error {
 	return err
 }
 
+// storageCommand returns a command of "zeroctl backup", with flags that lack their dashes.
+func storageCommand(a *app.App, name string, flags []string) (*cobra.Command, error) {
+	commands := backups.StorageCommands(a)
+	cmd := commands[slices.Index(command.Names(commands), name)]
+	return cmd, cmd.ParseFlags(lists.Map(flags, func(flag string) string { return "--" + flag }))
+}
+
 // backupCommand returns "backup enable" with the flags of --backup.
 func (p *applier) backupCommand() (*cobra.Command, error) {
-	commands := backups.StorageCommands(p.quiet())
-	enable := commands[slices.Index(command.Names(commands), "enable")]
-	flags := lists.Map(append([]string{"no-wait"}, p.backup...), func(flag string) string { return "--" + flag })
-	if err := enable.ParseFlags(flags); err != nil {
+	enable, err := storageCommand(p.quiet(), "enable", append([]string{"no-wait"}, p.backup...))
+	if err != nil {
 		return nil, exit.Usagef("--backup takes the flags of `zeroctl backup enable`, as in storage=/backups: %w", err)
 	}
 	return enable, nil

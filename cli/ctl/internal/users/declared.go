@@ -3,11 +3,13 @@ package users
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/configs"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // Declared is the application's user, as the secrets of a fleet of containers give it.
@@ -42,7 +44,25 @@ func (d Declared) Apply(ctx context.Context, a *app.App) (applied bool, err erro
 			return false, nil
 		}
 		u.replay = d.Replay && !user.Replay
+	} else if err := u.takeOver(ctx, d.Password); err != nil {
+		return false, err
 	}
 	err = u.add(ctx, c)
 	return err == nil, err
+}
+
+// takeOver gives the declared password to an account that came with the data, as from another fleet's backup.
+func (u *editor) takeOver(ctx context.Context, password string) error {
+	var account api.AccountAnswer
+	err := u.App.Conn.Read(ctx, api.AccountShow, api.AccountRequest{HostGroup: u.group, User: u.name}, &account)
+	if err != nil || len(account.Hosts) == 0 {
+		return err
+	}
+	if _, err := u.change(ctx, api.AccountRequest{Action: api.AccountPassword, Password: password}); err != nil {
+		return err
+	}
+	if !slices.Contains(account.Hosts, u.host) { // it is bound to the former site's addresses
+		_, err = u.change(ctx, api.AccountRequest{Action: api.AccountCreate, Host: u.host, Database: u.database, Password: password})
+	}
+	return err
 }
