@@ -248,6 +248,7 @@ kubernetes-load: image ## gives the nodes of that cluster a new build of the ima
 kubernetes-programs: helm ## bin/_kubernetes: Kubernetes, containerd, CoreDNS and stand-ins for the database images
 	@.ci/deps.sh procps:pgrep libseccomp2:dpkg
 	.ci/kubernetes-programs.sh
+	git archive --prefix=released/ a3b332ba cli/deploy/helm/zero cli/deploy/prometheus | tar -xC bin/_kubernetes
 
 console: ## the console in Chromium, against a real fleet; LONG=1 checks the stated times, PICTURES=1 takes the manual's screenshots
 console: SUITE_FLAGS = $(if $(call on,$(PICTURES)),-pictures $(CURDIR)/docs/images)

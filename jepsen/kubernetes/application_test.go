@@ -16,7 +16,7 @@ import (
 
 // open connects with the application's Secret. An empty host is the Secret's.
 func (s *scene) open(host string) *sql.DB {
-	app, cfg := s.secret("zero-app"), mysql.NewConfig()
+	app, cfg := s.secret(s.account), mysql.NewConfig()
 	if host == "" {
 		host = string(app["host"]) + ".cluster.local" // a pod's resolver adds that
 	}

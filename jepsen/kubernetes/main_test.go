@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	chart = "cli/deploy/helm/zero"
+	chart         = "cli/deploy/helm/zero"
+	releasedChart = "bin/_kubernetes/released/" + chart
 	// patience bounds each wait. It allows for a rollout, and for kubelet's pauses between the restarts of a container.
 	patience = 5 * time.Minute
 )

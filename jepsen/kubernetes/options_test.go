@@ -41,20 +41,32 @@ func (s *scene) awaitPage(url, want string) {
 	})
 }
 
+// startS3 returns the directory of a bucket, and a function that gives the namespace the Secrets of repository.
+func (s *scene) startS3() (bucket string, giveSecrets func()) {
+	objects, key, password := s.TempDir(), filepath.Join(s.TempDir(), "backup.key"), rand.Text()
+	s.must(os.Mkdir(filepath.Join(objects, "backups"), 0o700))
+	s.background("bin/peers/versitygw", "--access=zero", "--secret="+password, "--quiet", "--port="+s3Address, "posix", objects)
+	s.text(run("bin/static/"+runtime.GOARCH+"/zeroctl", "backup", "keygen", key))
+	return filepath.Join(objects, "backups"), func() {
+		s.text(s.kubectl("create", "secret", "generic", "key", "--from-file="+key))
+		s.text(s.kubectl("create", "secret", "generic", "s3", "--from-literal=AWS_ACCESS_KEY_ID=zero", "--from-literal=AWS_SECRET_ACCESS_KEY="+password))
+	}
+}
+
+// repository returns the values of the section backup or restore.
+func repository(section, prefix string) string {
+	return fmt.Sprintf("%s.s3.url=s3://backups/%s,%[1]s.s3.credentialsSecret=s3,%[1]s.keySecret=key,%[1]s.s3.endpoint=http://%[3]s", section, prefix, s3Address)
+}
+
 // TestOptions installs a release with encrypted backups, the console and Prometheus's annotations.
 func TestOptions(t *testing.T) {
 	s := newScene(t, *namespace+"-options")
 	s.must(removeNamespace(*namespace)) // two fleets can starve a small machine
 	s.emptyNamespace()
-	objects, key, password := t.TempDir(), filepath.Join(t.TempDir(), "backup.key"), rand.Text()
-	s.must(os.Mkdir(filepath.Join(objects, "backups"), 0o700))
-	s.background("bin/peers/versitygw", "--access=zero", "--secret="+password, "--quiet", "--port="+s3Address, "posix", objects)
-	s.text(run("bin/static/"+runtime.GOARCH+"/zeroctl", "backup", "keygen", key))
-	s.text(s.kubectl("create", "secret", "generic", "key", "--from-file="+key))
-	s.text(s.kubectl("create", "secret", "generic", "s3", "--from-literal=AWS_ACCESS_KEY_ID=zero", "--from-literal=AWS_SECRET_ACCESS_KEY="+password))
+	_, giveSecrets := s.startS3()
+	giveSecrets()
 	s.text(s.helm("install", "zero", chart, "--wait", "--wait-for-jobs", "--set=database.flavor="+*flavor,
-		"--set=console.enabled=true,prometheus.annotations=true,backup.keySecret=key",
-		"--set=backup.s3.url=s3://backups/zero,backup.s3.credentialsSecret=s3,backup.s3.endpoint=http://"+s3Address))
+		"--set=console.enabled=true,prometheus.annotations=true", "--set="+repository("backup", "zero")))
 	s.awaitHealth()
 
 	for _, p := range s.pods("keeper,db,proxy") {
@@ -69,8 +81,7 @@ func TestOptions(t *testing.T) {
 		return err
 	})
 	a.finishUndisturbed()
-	private, err := os.ReadFile(key)
-	s.must(err)
+	private, password := s.secret("key")["backup.key"], string(s.secret("s3")["AWS_SECRET_ACCESS_KEY"])
 	rows := s.text(s.kubectl("exec", s.replica(), "--", "env", "KEY="+string(private), "SECRET="+password,
 		"/zero/bin/zeroctl", "backup", "restore", "db", "--table=app.writes", "--scratch=/var/lib/zero", "--identity-ref=${env:KEY}",
 		"--storage=s3://backups/zero", "--s3-endpoint=http://"+s3Address, "--s3-access-key-id=zero", "--s3-secret-key-ref=${env:SECRET}"))

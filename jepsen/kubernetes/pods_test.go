@@ -79,8 +79,11 @@ func (s *scene) evict(name string) error {
 func (s *scene) restart(workloads ...string) {
 	s.text(s.kubectl(append([]string{"rollout", "restart"}, workloads...)...))
 	for _, w := range workloads {
-		s.text(s.kubectl("rollout", "status", w, "--timeout="+patience.String()))
+		if strings.HasPrefix(w, "deployment/") {
+			s.text(s.kubectl("rollout", "status", w, "--timeout="+patience.String()))
+		}
 	}
+	s.awaitRollout()
 }
 
 // awaitLog returns the first match in a pod's log.

@@ -20,14 +20,15 @@ import (
 type scene struct {
 	*testing.T
 	namespace        string
-	servers, proxies int // how many a healthy fleet has
+	account          string // the application's Secret
+	servers, proxies int    // how many a healthy fleet has
 }
 
 func newScene(t *testing.T, namespace string) *scene {
 	if labDir == "" {
 		t.Skip("make kubernetes runs this test")
 	}
-	s := &scene{T: t, namespace: namespace, servers: 3, proxies: 2}
+	s := &scene{T: t, namespace: namespace, account: "zero-app", servers: 3, proxies: 2}
 	t.Cleanup(func() {
 		if t.Failed() {
 			s.keepEvidence()
@@ -123,14 +124,21 @@ func (s *scene) emptyNamespace() {
 }
 
 func (s *scene) install() {
-	args := []string{"install", "zero", chart}
+	s.text(s.helm(append([]string{"install", "zero", chart}, labValues()...)...))
+}
+
+// labValues returns helm's flags for some values, and for those that every release here needs.
+func labValues(values ...string) (args []string) {
+	for _, value := range values {
+		args = append(args, "--set="+value)
+	}
 	for _, pods := range []string{"keeper", "database"} { // their volumes are directories on this machine's disk
 		args = append(args, "--set="+pods+".env[0].name=ZERO_UNWATCHED_DISKS,"+pods+".env[0].value=all")
 	}
 	if *flavor != "mariadb" {
 		args = append(args, "--set=database.flavor="+*flavor)
 	}
-	s.text(s.helm(args...))
+	return args
 }
 
 // upgrade changes some values, and waits for the rollouts.
@@ -238,6 +246,6 @@ func (s *scene) keepEvidence() {
 	s.Log(s.zeroctl("status"))
 	file := filepath.Join(labDir, "logs", s.namespace+"-"+strings.ReplaceAll(s.Name(), "/", "-")+".log")
 	s.must(os.WriteFile(file, []byte(fmt.Sprintln(s.kubectl("events"))+fmt.Sprintln(s.zeroctl("switch", "list"))+
-		fmt.Sprintln(s.kubectl("logs", "-l", component, "--prefix", "--tail=2000", "--ignore-errors"))), 0o644))
+		fmt.Sprintln(s.kubectl("logs", "-l", component, "--prefix", "--all-containers", "--tail=2000", "--ignore-errors"))), 0o644))
 	s.Logf("the logs are in %s, and in bin/results/kubernetes once the cluster has ended", file)
 }

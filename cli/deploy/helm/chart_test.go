@@ -16,7 +16,7 @@ func TestChart(t *testing.T) {
 	secrets := t.TempDir()
 	output(t, "zeroctl", "containers", "secrets", "--dir", secrets)
 	known := helpTexts{}
-	for values, want := range map[string]int{"--set-json={}": 5, allOptions: 6, otherOptions: 6} {
+	for values, want := range map[string]int{"--set-json={}": 6, allOptions: 7, otherOptions: 7} {
 		output(t, "helm", "lint", "--strict", "zero", oldestKubernetes, values)
 		workloads := 0
 		for name, o := range render(t, "zero", values) {
@@ -49,7 +49,7 @@ func expect(t *testing.T, v any, wanted map[string]any) {
 
 func checkRestricted(t *testing.T, name string, o any) {
 	expect(t, at(o, "spec template spec"), map[string]any{
-		"automountServiceAccountToken": name == "Job secrets", "enableServiceLinks": false, "securityContext runAsNonRoot": true,
+		"automountServiceAccountToken": name == "Job secrets" || name == "Deployment rollout", "enableServiceLinks": false, "securityContext runAsNonRoot": true,
 		"securityContext seccompProfile type": "RuntimeDefault", "securityContext fsGroupChangePolicy": "OnRootMismatch",
 	})
 	for _, c := range containersOf(o) {
@@ -113,6 +113,9 @@ func (h helpTexts) check(t *testing.T, container any) {
 			need(settings+h.of(t, command...), word)
 			if flag, ok := strings.CutPrefix(word, "--backup="); ok {
 				need(h.of(t, "zeroctl", "backup", "enable"), "--"+flag)
+			}
+			if flag, ok := strings.CutPrefix(word, "--restore="); ok {
+				need(h.of(t, "zeroctl", "backup", "restore"), "--"+flag)
 			}
 		default:
 			command = append(command, word)
@@ -190,7 +193,11 @@ func TestAnUpgradeRestartsOnlyWhatHasChanged(t *testing.T) {
 func TestBadValuesAreRefused(t *testing.T) {
 	for values, want := range map[string]string{
 		"database.replica=3":                          "'replica' not allowed",
-		"database.replicas=1":                         "/database/replicas",
+		"restore.claim=a,backup.claim=a":              "the source's backups",
+		"restore.group=orders":                        "no repository",
+		"restore.s3.url=s3://b":                       "restore.s3.endpoint",
+		"database.initScripts.run=ls":                 "'run' does not match",
+		"database.replicas=0":                         "/database/replicas",
 		"database.flavor=postgres":                    "/database/flavor",
 		"database.storage.size=10GB":                  "/database/storage/size",
 		"database.image=example.com/mysql:8.4":        "make them agree",

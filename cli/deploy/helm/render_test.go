@@ -18,7 +18,7 @@ import (
 const (
 	oldestKubernetes = "--kube-version=1.30.0"
 	allOptions       = "--values=testdata/all.yaml"
-	otherOptions     = "--set=backup.claim=backups,console.enabled=true"
+	otherOptions     = "--set=backup.claim=backups,console.enabled=true,database.initConfigMap=sql"
 )
 
 // run runs a program of bin. Its error has the standard error.

@@ -18,6 +18,7 @@ podSecurityContext:
   fsGroup: 1000
 
 # preferred: pods of one kind share a node only if they must. required: database pods never do, nor keepers.
+# The affinity of each section is added to this rule.
 spread: preferred
 
 # The pause between two keepers or database pods in a rollout. It must outlast the DNS caches, which have the pod's old address.
@@ -27,6 +28,9 @@ minReadySeconds: 30
 application:
   username: app
   database: app
+  # A Secret of yours with the password, in place of the generated NAME-app.
+  existingSecret: ""
+  passwordKey: password
   # Turn on the replay of this user's transactions after a failover. false leaves the user's setting as it is.
   replay: true
 
@@ -36,6 +40,7 @@ database:
   # Empty: mariadb:10.11 or mysql:8.4.
   image: ""
   # Servers, including the primary. With 2, writes wait while either restarts, unless writeAlone is true.
+  # 1 is for development. It can grow later, but a group never shrinks to 1.
   replicas: 3
   # true: the primary goes on while no replica acknowledges. Those writes are lost if its volume is lost.
   # false turns that off again, and null keeps what the configuration says.
@@ -47,6 +52,10 @@ database:
   serverSettings: {}
   # Text of my.cnf for other options. It begins in the section [mysqld].
   config: ""
+  # SQL for a new release, as {01-schema.sql: TEXT}, and a ConfigMap with further .sql and .sql.gz files.
+  # They run once, in the order of their names, as root in application.database. A release with restore skips them.
+  initScripts: {}
+  initConfigMap: ""
   storage:
     # A clone or a restore test needs room for a second copy of the data.
     size: 10Gi
@@ -59,6 +68,7 @@ database:
   resources:
     requests: {cpu: 250m, memory: 512Mi}
   nodeSelector: {}
+  affinity: {}
   tolerations: []
   priorityClassName: ""
   podAnnotations: {}
@@ -68,6 +78,8 @@ database:
   env: []
   volumes: []
   volumeMounts: []
+  # Further containers. One that is not ready makes its pod count as absent.
+  sidecars: []
 
 keeper:
   # Empty: image.tag. With it an upgrade reaches the keepers first.
@@ -78,6 +90,7 @@ keeper:
   resources:
     requests: {cpu: 100m, memory: 128Mi}
   nodeSelector: {}
+  affinity: {}
   tolerations: []
   priorityClassName: ""
   podAnnotations: {}
@@ -87,6 +100,8 @@ keeper:
   env: []
   volumes: []
   volumeMounts: []
+  # Further containers. One that is not ready makes its pod count as absent.
+  sidecars: []
 
 proxy:
   replicas: 2
@@ -95,9 +110,11 @@ proxy:
   service:
     type: ClusterIP
     annotations: {}
+    loadBalancerSourceRanges: []
   resources:
     requests: {cpu: 100m, memory: 128Mi}
   nodeSelector: {}
+  affinity: {}
   tolerations: []
   priorityClassName: ""
   podAnnotations: {}
@@ -107,6 +124,8 @@ proxy:
   env: []
   volumes: []
   volumeMounts: []
+  # Further containers. One that is not ready makes its pod count as absent.
+  sidecars: []
 
 # Either claim or s3.url turns backups on. Only "zeroctl backup disable db" turns them off.
 backup:
@@ -124,6 +143,30 @@ backup:
   # Further flags of "zeroctl backup enable", such as retention: 30d.
   settings: {}
 
+# Either claim or s3.url starts a new release from a backup. The keys are those of backup. The repository is only read.
+restore:
+  claim: ""
+  s3:
+    url: ""
+    endpoint: ""
+    region: ""
+    credentialsSecret: ""
+  keySecret: ""
+  # The host group that made the backup. Empty: db, as in every release of this chart.
+  group: ""
+  # Further flags of "zeroctl backup restore", such as to-time: "2026-03-01T14:30:00Z".
+  settings: {}
+
+# Limits incoming connections to the release's own pods and these peers, which are written as in a NetworkPolicy's "from".
+networkPolicy:
+  enabled: false
+  # Port 3306 of the proxies, which also admits loadBalancerSourceRanges. Empty: the pods of this namespace.
+  clients: []
+  # Ports 7101, 7201 and 7301.
+  metrics: []
+  # Port 7400.
+  console: []
+
 console:
   # On its own, this gives a read-only console for kubectl port-forward.
   enabled: false
@@ -134,6 +177,7 @@ console:
   resources:
     requests: {cpu: 10m, memory: 64Mi}
   nodeSelector: {}
+  affinity: {}
   tolerations: []
   priorityClassName: ""
   podAnnotations: {}
@@ -148,13 +192,14 @@ prometheus:
   # The labels by which your Prometheus selects those two.
   labels: {}
 
-# The pods that create the Secrets and configure the fleet.
+# The pods that create the Secrets, configure the fleet and carry out rollouts.
 jobs:
-  # false leaves a new fleet without a host group, so that you can first restore a backup into it.
+  # false leaves a new fleet without a host group.
   apply: true
   resources:
     requests: {cpu: 10m, memory: 64Mi}
   nodeSelector: {}
+  affinity: {}
   tolerations: []
   priorityClassName: ""
   podAnnotations: {}

@@ -36,3 +36,27 @@ labels: {{- include "zero.labels" . | nindent 2 }}
 {{- define "zero.image" -}}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
+
+{{- define "zero.databaseImage" -}}
+{{ .Values.database.image | default (ternary "mysql:8.4" "mariadb:10.11" (eq .Values.database.flavor "mysql")) }}
+{{- end }}
+
+{{/* Tells the objects of one set of values from those of another. */}}
+{{- define "zero.stamp" -}}
+{{ list .Values .Chart.Version .Chart.AppVersion | toJson | sha256sum | trunc 10 }}
+{{- end }}
+
+{{/* Not empty under helm template, where lookup does not even find an empty list. No Helm deletes the Jobs there. */}}
+{{- define "zero.rendered" -}}
+{{ if not (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}true{{ end }}
+{{- end }}
+
+{{/* The repository from which the release starts, or nothing. An upgrade with --reuse-values may lack the section. */}}
+{{- define "zero.source" -}}
+{{ or (and (.Values.restore).claim "/source") ((.Values.restore).s3).url "" }}
+{{- end }}
+
+{{/* The newer image, while an upgrade has reached only the keepers. */}}
+{{- define "zero.keeperImage" -}}
+{{ with .Values.keeper.imageTag }}{{ $.Values.image.repository }}:{{ . }}{{ end }}
+{{- end }}

@@ -16,7 +16,7 @@ annotations: {{- toYaml . | nindent 2 }}
 {{/* (list ROOT COMPONENT VALUES) */}}
 {{- define "zero.pod" -}}
 {{- $ := first . -}}
-automountServiceAccountToken: {{ eq (index . 1) "secrets" }}
+automountServiceAccountToken: {{ has (index . 1) (list "secrets" "rollout") }}
 {{- /* A Service named zero would give every pod ZERO_* variables, which the programs read as settings. */}}
 enableServiceLinks: false
 securityContext:
@@ -37,24 +37,37 @@ imagePullSecrets: {{- toYaml . | nindent 2 }}
 {{ $key }}: {{ toJson $value }}
 {{- end }}
 {{- end }}
+{{- include "zero.affinity" . }}
 {{- end }}
 
-{{/* (list ROOT COMPONENT). The rule is never strict for proxies, because their rollout needs a place for one more. */}}
+{{/* (list ROOT COMPONENT VALUES). Adds the rule of spread, which is never strict for proxies, because their rollout needs a place for one more. */}}
+{{- define "zero.affinity" -}}
+{{- $component := index . 1 }}{{ $affinity := deepCopy ((last .).affinity | default dict) }}
+{{- if has $component (list "keeper" "db" "proxy") }}
+{{- $kind := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $rule := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "zero.selector" (slice . 0 2) | fromYaml)) }}
+{{- if or (ne (first .).Values.spread "required") (eq $component "proxy") }}
+{{- $kind = "preferredDuringSchedulingIgnoredDuringExecution" }}{{ $rule = dict "weight" 100 "podAffinityTerm" $rule }}
+{{- end }}
+{{- $anti := $affinity.podAntiAffinity | default dict }}
+{{- $_ := set $affinity "podAntiAffinity" (set $anti $kind (append (get $anti $kind | default list) $rule)) }}
+{{- end }}
+{{- with $affinity }}
+affinity: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* Takes VALUES. As init containers that keep running, sidecars outlast the hand-over. They are restricted unless they say otherwise. */}}
+{{- define "zero.sidecars" -}}
+{{- range .sidecars }}
+{{- $restricted := dict "allowPrivilegeEscalation" false "capabilities" (dict "drop" (list "ALL")) }}
+- {{ merge (dict "restartPolicy" "Always" "securityContext" (.securityContext | default $restricted)) (omit . "securityContext") | toJson }}
+{{- end }}
+{{- end }}
+
+{{/* (list ROOT COMPONENT) */}}
 {{- define "zero.spread" -}}
 {{- $own := dict "matchLabels" (include "zero.selector" . | fromYaml) | toJson -}}
-affinity:
-  podAntiAffinity:
-    {{- if and (eq (first .).Values.spread "required") (ne (last .) "proxy") }}
-    requiredDuringSchedulingIgnoredDuringExecution:
-      - topologyKey: kubernetes.io/hostname
-        labelSelector: {{ $own }}
-    {{- else }}
-    preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
-          topologyKey: kubernetes.io/hostname
-          labelSelector: {{ $own }}
-    {{- end }}
 topologySpreadConstraints:
   - topologyKey: topology.kubernetes.io/zone
     maxSkew: 1
@@ -141,10 +154,13 @@ kind: StatefulSet
 metadata: {{- include "zero.metadata" $own | nindent 2 }}
   annotations:
     zero-storage: {{ toJson $storage | quote }}
+    zero-stamp: {{ include "zero.stamp" (first .) | quote }}
 spec:
   serviceName: {{ $name }}-{{ last $own }}
-  {{- /* No pod is ready alone, so all start at once. A rollout still takes one at a time. */}}
+  {{- /* No pod is ready alone, so all start at once. */}}
   podManagementPolicy: Parallel
+  {{- /* rollout.yaml replaces the pods. null removes what Kubernetes has added under an earlier chart. */}}
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   minReadySeconds: {{ int (first .).Values.minReadySeconds }}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -167,6 +183,10 @@ spec:
 
 {{/* The start of a Job's spec. zeroctl's exit codes 3 and 64 mean wrong input, which a second pod would have too. */}}
 {{- define "zero.job" -}}
+{{- $application := (first .).Values.application }}
+{{- if include "zero.rendered" (first .) -}}
+ttlSecondsAfterFinished: 120
+{{ end -}}
 podFailurePolicy:
   rules:
     - action: Ignore
@@ -174,7 +194,7 @@ podFailurePolicy:
     - action: FailJob
       onExitCodes: {operator: In, values: [3, 64]}
 template:
-  metadata: {{- include "zero.podMetadata" (concat . (list (first .).Values.jobs dict)) | nindent 4 }}
+  metadata: {{- include "zero.podMetadata" (concat . (list (first .).Values.jobs (dict "zero-username" $application.username "zero-database" $application.database))) | nindent 4 }}
   spec:
     restartPolicy: Never
     {{- include "zero.pod" (append . (first .).Values.jobs) | nindent 4 }}

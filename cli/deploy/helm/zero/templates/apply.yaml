@@ -18,7 +18,11 @@ backoffLimit: {{ ternary 0 6 $shrink }}
           - --only-shrink
           - --wait=4m
           {{- else }}
-          - --replay={{ $.Values.application.replay }}
+          {{- if include "zero.source" $ }}
+          - --restored
+          - --wait=24h
+          {{- end }}
+          - --replay={{ and $.Values.application.replay (gt (int $.Values.database.replicas) 1) }}
           {{- range $setting, $value := $.Values.database.serverSettings }}
           - {{ include "zero.literal" (printf "--set=%s=%s" $setting (ternary $value (toJson $value) (kindIs "string" $value))) }}
           {{- end }}
@@ -53,7 +57,19 @@ backoffLimit: {{ ternary 0 6 $shrink }}
           {{- end }}
     volumes:
       {{- include "zero.fleetVolume" (list $ "operator.pem" "probe.password" "flavor" "replication.ca" "zeroagent.join" "zeroproxy.join") | nindent 6 }}
+      {{- with $.Values.application.existingSecret }}
+      - name: app
+        projected:
+          defaultMode: 288
+          sources:
+            - secret: {name: {{ quote . }}, items: [{key: {{ $.Values.application.passwordKey | default "password" | quote }}, path: password}]}
+            - downwardAPI:
+                items:
+                  - {path: username, fieldRef: {fieldPath: "metadata.annotations['zero-username']"}}
+                  - {path: database, fieldRef: {fieldPath: "metadata.annotations['zero-database']"}}
+      {{- else }}
       - {name: app, secret: {secretName: {{ $name }}-app, defaultMode: 288}}
+      {{- end }}
       {{- with $backup.keySecret }}
       - {name: key, secret: {secretName: {{ quote . }}, defaultMode: 288, items: [{key: backup.key, path: backup.key}]}}
       {{- end }}
@@ -68,9 +84,14 @@ A Job cannot change, so its name has the revision, and a hash for helm template,
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-apply-{{ .Release.Revision }}-{{ sha256sum $spec | trunc 6 }}
+  name: {{ $name }}-apply-{{ .Release.Revision }}-{{ print $spec (include "zero.stamp" .) | sha256sum | trunc 6 }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{- include "zero.labels" (list . "apply") | nindent 4 }}
+    zero-fleet: {{ quote $name }}
+    zero-stamp: {{ include "zero.stamp" . | quote }}
+  annotations:
+    argocd.argoproj.io/hook: Sync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation
 spec: {{- $spec | nindent 2 }}
 {{- end }}
 

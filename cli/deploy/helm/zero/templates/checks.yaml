@@ -21,26 +21,37 @@
 {{- fail (printf "database.image is %s, but database.flavor is %s: make them agree" $image .Values.database.flavor) }}
 {{- end }}
 
-{{- range $section := list "database" "keeper" "proxy" "backup" }}
-{{- range $flag, $_ := (get $.Values $section).settings }}
+{{- range $section := list "database" "keeper" "proxy" "backup" "restore" }}
+{{- range $flag, $_ := (get $.Values $section | default dict).settings }}
 {{- if has $flag (splitList " " "name data volume secrets listen advertise http mysql keepers cluster join join-file bootstrap-expect dev storage key-file") }}
 {{- fail (printf "%s.settings.%s is set by the chart: remove it" $section $flag) }}
 {{- end }}
 {{- end }}
 {{- end }}
 
-{{- with .Values.backup }}
-{{- if and .claim .s3.url }}
-{{- fail "backup.claim and backup.s3.url name two repositories: set one" }}
-{{- else if and (not .s3.url) (or .s3.endpoint .s3.region .s3.credentialsSecret) }}
-{{- fail "backup.s3.url is missing: set it to s3://BUCKET/PREFIX" }}
-{{- else if and (not .claim) (not .s3.url) (or .keySecret .settings) }}
-{{- fail "the backups have no repository: set backup.claim or backup.s3.url" }}
-{{- else if and .s3.url (not .s3.endpoint) }}
-{{- fail "backup.s3.endpoint is missing: set it to the service's address, as https://host:port" }}
-{{- else if and .s3.url (eq (empty .s3.credentialsSecret) (empty (get (.settings | default dict) "s3-credentials"))) }}
-{{- fail "S3 needs either backup.s3.credentialsSecret or backup.settings.s3-credentials: set one" }}
+{{- range $section, $_ := pick .Values "backup" "restore" }}
+{{- $s3 := .s3 | default dict }}{{ $fault := "" }}
+{{- if and .claim $s3.url }}
+{{- $fault = "@.claim and @.s3.url name two repositories: set one" }}
+{{- else if and (not $s3.url) (or $s3.endpoint $s3.region $s3.credentialsSecret) }}
+{{- $fault = "@.s3.url is missing: set it to s3://BUCKET/PREFIX" }}
+{{- else if and (not .claim) (not $s3.url) (or .keySecret .settings .group) }}
+{{- $fault = "the section @ has no repository: set @.claim or @.s3.url" }}
+{{- else if and $s3.url (not $s3.endpoint) }}
+{{- $fault = "@.s3.endpoint is missing: set it to the service's address, as https://host:port" }}
+{{- else if and $s3.url (eq (empty $s3.credentialsSecret) (empty (get (.settings | default dict) "s3-credentials"))) }}
+{{- $fault = "S3 needs either @.s3.credentialsSecret or @.settings.s3-credentials: set one" }}
 {{- end }}
+{{- with $fault }}{{ fail (replace "@" $section .) }}{{ end }}
+{{- end }}
+{{- with or (.Values.restore).claim ((.Values.restore).s3).url }}
+{{- if eq (clean .) (clean (or $.Values.backup.claim $.Values.backup.s3.url "")) }}
+{{- fail (printf "backup and restore both name %s, where this release's retention would delete the source's backups: give backup another claim or prefix" .) }}
+{{- end }}
+{{- end }}
+
+{{- if and .Values.proxy.service.loadBalancerSourceRanges (ne .Values.proxy.service.type "LoadBalancer") }}
+{{- fail "proxy.service.loadBalancerSourceRanges needs the type LoadBalancer" }}
 {{- end }}
 
 {{- if ne (empty .Values.console.url) (empty .Values.console.loginsSecret) }}

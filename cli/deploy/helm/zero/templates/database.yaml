@@ -2,6 +2,7 @@
 {{- $config := print "[mysqld]\n" (trim $values.config) "\n" -}}
 {{- $resources := $values.resources | default dict -}}
 {{- $memory := or (and ($resources.limits).memory "limits.memory") (and ($resources.requests).memory "requests.memory") -}}
+{{- $seeded := or (include "zero.source" .) (include "zero.hasScripts" .) -}}
 {{ include "zero.statefulSet" (list . "db" $values 3306) }}
   replicas: {{ int $values.replicas }}
   template:
@@ -20,9 +21,11 @@
           command: [/usr/bin/zeroagent, install, /zero/bin]
           volumeMounts:
             - {name: programs, mountPath: /zero/bin}
+        {{- with include "zero.sidecars" $values }}{{ trim . | nindent 8 }}{{ end }}
+        {{- if $seeded }}{{ include "zero.seedContainer" . | nindent 8 }}{{ end }}
       containers:
         - name: db
-          {{- include "zero.container" (list . $values ($values.image | default (ternary "mysql:8.4" "mariadb:10.11" $mysql))) | nindent 10 }}
+          {{- include "zero.container" (list . $values (include "zero.databaseImage" .)) | nindent 10 }}
           command:
             - /zero/bin/zeroagent
             - supervise
@@ -60,6 +63,9 @@
             {{- if .Values.backup.claim }}
             - {name: backups, mountPath: /backups}
             {{- end }}
+            {{- if include "zero.hasScripts" . }}
+            - {name: scripts, mountPath: /docker-entrypoint-initdb.d, readOnly: true}
+            {{- end }}
             {{- with $values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         {{- include "zero.fleetVolume" (list . "zeroagent.join" "agent.password" "replication.password" "probe.password" "root.password" "replication.ca") | nindent 8 }}
@@ -71,4 +77,5 @@
         {{- with .Values.backup.claim }}
         - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
         {{- end }}
+        {{- if $seeded }}{{ include "zero.seedVolumes" . | nindent 8 }}{{ end }}
         {{- with $values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}

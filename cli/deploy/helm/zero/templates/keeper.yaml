@@ -7,9 +7,12 @@
       {{- include "zero.pod" (list . "keeper" $values) | nindent 6 }}
       {{- include "zero.spread" (list . "keeper") | nindent 6 }}
       terminationGracePeriodSeconds: 45
+      {{- with include "zero.sidecars" $values }}
+      initContainers: {{- trim . | nindent 8 }}
+      {{- end }}
       containers:
         - name: keeper
-          {{- include "zero.container" (list . $values (and $values.imageTag (print .Values.image.repository ":" $values.imageTag))) | nindent 10 }}
+          {{- include "zero.container" (list . $values (include "zero.keeperImage" .)) | nindent 10 }}
           command:
             - /usr/bin/zerokeeper
             {{- with $values.settings }}{{ include "zero.flags" . | trim | nindent 12 }}{{ end }}

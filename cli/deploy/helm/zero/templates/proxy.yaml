@@ -10,6 +10,9 @@ metadata:
   {{- end }}
 spec:
   type: {{ $values.service.type }}
+  {{- with $values.service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector: {{- include "zero.selector" $own | nindent 4 }}
   ports:
     - {name: mysql, port: 3306, targetPort: mysql}
@@ -30,6 +33,9 @@ spec:
       {{- include "zero.spread" $own | nindent 6 }}
       {{- /* The proxy ends by itself within --shutdown-timeout. This leaves room for a longer one. */}}
       terminationGracePeriodSeconds: {{ add $values.stopDelaySeconds 300 }}
+      {{- with include "zero.sidecars" $values }}
+      initContainers: {{- trim . | nindent 8 }}
+      {{- end }}
       containers:
         - name: proxy
           {{- include "zero.container" (list . $values "") | nindent 10 }}
