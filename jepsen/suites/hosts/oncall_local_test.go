@@ -12,7 +12,7 @@ const webHost = "web1"
 // localProxy gives a web host its own proxy. Its clients run as nobody, and name only localhost.
 func (y *year) localProxy() {
 	y.must(y.lab.Add(y.ctx, webHost))
-	y.on(webHost, "apt-get install --yes --no-install-recommends php-cli php-mysql")
+	y.on(webHost, "apt-get install --yes --no-install-recommends mariadb-client-core")
 	y.Log(y.types("proxy/addresses.md", "A proxy on the application's host"))
 	y.on(webHost, `test "$(ls /etc/zero | grep -c 'operator\|\.join')" = 0; test "$(ss -Hltnp | grep zeroproxy | grep -vc 127.0.0.1:)" = 0`)
 	y.on(webHost, y.webQuery("localhost", "app", "CREATE TABLE web (id INT PRIMARY KEY)"))
@@ -62,22 +62,22 @@ func (y *year) soon(host, script string) {
 	})
 }
 
-// webPHP is a command that runs code with the connection $db. An error of mysqli ends it.
-func (y *year) webPHP(host, user, code string) string {
-	return fmt.Sprintf(`setpriv --reuid nobody --regid nogroup --clear-groups php -r '$db = new mysqli(%q, %q, %q, "shop"); %s'`, host, user, y.password, code)
+// webClient is a command that runs its input on one connection, and ends at the first error.
+func (y *year) webClient(host, user string) string {
+	return fmt.Sprintf("setpriv --reuid nobody --regid nogroup --clear-groups mariadb --no-defaults --skip-reconnect -nN -h %s -u %s -p'%s' shop", host, user, y.password)
 }
 
 func (y *year) webQuery(host, user, statement string) string {
-	return y.webPHP(host, user, fmt.Sprintf("$db->query(%q);", statement))
+	return y.webClient(host, user) + " -e '" + statement + "'"
 }
 
 // whileWebWrites requires that one connection inserts rows throughout an event, without an error or a lost row.
 func (y *year) whileWebWrites(what string, event func()) {
 	y.Helper()
-	writer := y.webPHP("localhost", "app", `$db->query("DELETE FROM web"); $n = 0;
-	do { $last = file_exists("/tmp/web.stop"); $n++; $db->query("INSERT INTO web VALUES ($n)"); echo "."; usleep(20000); } while (!$last);
-	echo "missing: ", $n - $db->query("SELECT COUNT(*) FROM web")->fetch_row()[0], " of $n\n";`)
-	y.on(webHost, "rm -f /tmp/web.*; { "+writer+" || true; echo ended; } >/tmp/web.log 2>&1 </dev/null &")
+	const statements = `echo "DELETE FROM web; SELECT 'begun';"; n=1
+	until [ -e /tmp/web.stop ]; do echo "INSERT INTO web VALUES ($((n++)));"; sleep 0.05; done
+	echo "INSERT INTO web VALUES ($n); SELECT CONCAT('missing: ', $n - COUNT(*), ' of $n') FROM web;"`
+	y.on(webHost, "rm -f /tmp/web.*; { { "+statements+"; } | "+y.webClient("localhost", "app")+" || true; echo ended; } >/tmp/web.log 2>&1 </dev/null &")
 	y.soon(webHost, "test -s /tmp/web.log")
 	event()
 	y.soon(webHost, "touch /tmp/web.stop; grep ended /tmp/web.log")
