@@ -192,7 +192,7 @@ func Assumptions() []Assumption {
 			Note: "Nothing can tell a lost host from one that was shut down and then lost.",
 		},
 		{
-			Rules: list("R46"), Text: "The grant tables hold what the server enforces, and proxies and servers find the same name for a client's address.",
+			Rules: list("R47"), Text: "The grant tables hold what the server enforces, and proxies and servers find the same name for a client's address.",
 			Note: "Nothing can check this: follow an edit of those tables with FLUSH PRIVILEGES.",
 		},
 		{

@@ -7,7 +7,7 @@ import (
 
 // Rule is a safety rule of the switch. A comment like "// R12c: …" marks the code that enforces it.
 type Rule struct {
-	ID       string // R1 to R46
+	ID       string // R1 to R47
 	Title    string
 	Clauses  string   // the letters of its clauses, such as "abcd"
 	Text     string   // the rule in one sentence
@@ -17,7 +17,7 @@ type Rule struct {
 	Mutants  []string // the mutants that remove the rule or a clause
 }
 
-// Rules returns R1 to R46 in order. The caller owns the slices.
+// Rules returns R1 to R47 in order. The caller owns the slices.
 // After a change, regenerate docs/internals/rules.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
@@ -400,7 +400,7 @@ func Rules() []Rule {
 			Without: "Dead web hosts outvote the proxies that see a dead primary, or a frozen one wakes up and confirms a write of the old primary.",
 		},
 		{
-			ID: "R46", Title: "A proxy gives no more than the server would",
+			ID: "R47", Title: "A proxy gives no more than the server would",
 			Text: "Without a configured password, nobody gets in through a proxy, or gets a right, that the server would refuse to a direct client from the same address.",
 			Details: []string{
 				"Hosts, locks, expiry and REQUIRE count, as they were at most 2 s ago.",

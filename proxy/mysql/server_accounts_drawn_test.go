@@ -75,7 +75,7 @@ func rightsAt(t *testing.T, address, from string, login backend.Login) (account,
 func TestDrawnAccounts(t *testing.T)      { compareDrawnAccounts(t) }
 func TestMySQLDrawnAccounts(t *testing.T) { compareDrawnAccounts(t) }
 
-// compareDrawnAccounts holds each login through a proxy against a direct one from the same address (R46).
+// compareDrawnAccounts holds each login through a proxy against a direct one from the same address (R47).
 func compareDrawnAccounts(t *testing.T) {
 	t.Parallel()
 	cert, file := testkit.Issue(t, testkit.CertificateConfig{}), filepath.Join(t.TempDir(), "server.pem")

@@ -183,10 +183,14 @@ func (s *scene) servers() (servers []*fleet.Maria) {
 
 // configure pushes the group with more lines of the switch section.
 func (s *scene) configure(settings ...string) {
-	s.must(s.fleet.Push(s.Context(), fleet.Configuration{
+	s.must(s.fleet.Push(s.Context(), s.configuration(settings...)))
+}
+
+func (s *scene) configuration(settings ...string) fleet.Configuration {
+	return fleet.Configuration{
 		Cluster: "shop", Group: "orders", Servers: s.servers(), ProbeUser: "app", User: "app", PasswordRef: s.ref("app", "app"),
 		Switch: append([]string{"frequency: 1s"}, settings...),
-	}))
+	}
 }
 
 // settled waits until every other server acknowledges the primary's writes, and the keepers know that.

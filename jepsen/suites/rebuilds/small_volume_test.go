@@ -3,6 +3,7 @@ package rebuilds
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -52,8 +53,12 @@ func (v smallVolume) clone(flags ...string) error {
 	return v.accepted(func() error { return v.zeroctl(append([]string{"clone", "start", v.h.db.Addr()}, flags...)...) })
 }
 
+// raiseEdition stops at edition 2, because these servers lack the procedures for server_accounts.
 func (v smallVolume) raiseEdition() {
-	v.must(v.zeroctl("config", "edition", "--raise", "--yes", "--allow", "delete-data"))
+	c, file := v.configuration("auto_clone: false", "verify_every: 0"), filepath.Join(v.fleet.Dir(), "edition.yaml")
+	c.Edition = 2
+	v.must(os.WriteFile(file, []byte(c.YAML()), 0o600))
+	v.must(v.zeroctl("config", "push", file, "--yes", "--allow", "delete-data"))
 }
 
 // serves checks that the third server has all rows and could be promoted, and counts the copies that clones have kept.

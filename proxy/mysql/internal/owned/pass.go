@@ -130,7 +130,7 @@ func (p *Pass) Explain(err error) error {
 }
 
 // Check adds to the commands that follow a server login. They then fail unless the connection has the rights that this
-// server would give the client (R46). The accounts are read meanwhile, so that the check adds no round trip.
+// server would give the client. The accounts are read meanwhile, so that the check adds no round trip.
 func (p *Pass) Check(batch *backend.Batch, login backend.Login) {
 	q := question{address: batch.Conn.Primary.Address, tls: login.TLS != nil, told: login.Origin.IsValid(), since: recently()}
 	ruled := make(chan ruling, 1)
@@ -164,9 +164,11 @@ func (p *Pass) admit(r ruling, address, current string) error {
 	if current == "" && len(r.Unchecked) == 0 {
 		return nil // the session can only set the password of its own account
 	}
-	if !slices.ContainsFunc(r.Server, func(a *accounts.Account) bool {
+	// R47: the server has chosen by the proxy's address.
+	isCurrent := func(a *accounts.Account) bool {
 		return a.User+"@"+a.Host == current || a.Host == "" && a.User+"@%" == current
-	}) {
+	}
+	if !slices.ContainsFunc(r.Server, isCurrent) {
 		return denied(p.client.User, "the server gives the proxy the account %q in place of %s; keep one account whose host covers the clients and the proxies", current, p.Account)
 	}
 	if p.verdict.Swap(&r.Verdict) == nil {
