@@ -128,9 +128,9 @@ up() { for service in $(jq -r '.services | keys[]' "$WORK/model.json"); do start
 ctl() (become console zeroctl "$@")
 published() { echo "${address[$1]}:$(words_of "$1" '.ports[0].target')"; }
 
-# primary and orders read the last line of the load.
-primary() { tail -n 1 "$LOGS/load.log" | grep -o 'db[1-3]$'; }
-orders() { tail -n 1 "$LOGS/load.log" | grep -oP '^\d+(?= orders)'; }
+# primary and orders read the load's last report.
+primary() { grep -o 'db[1-3]$' "$LOGS/load.log" | tail -n 1; }
+orders() { grep -oP '^\d+(?= orders)' "$LOGS/load.log" | tail -n 1; }
 left() { primary | grep -v "$1"; }
 exceeds() { [ "$(orders)" -gt "$1" ]; }
 
