@@ -67,7 +67,7 @@ create() {
 	mkdir -p "$dir"/{upper,work,root}
 	ln -sfn "$dir/root" "$WORK/$1"
 	mount -t overlay image -o "lowerdir=$image,upperdir=$dir/upper,workdir=$dir/work" "$dir/root"
-	mkdir -p "$dir"/root/{dev,proc}
+	mkdir -p "$dir/root"/{dev,proc}
 	touch "$dir/root/etc/hosts"
 	mount --bind "$WORK/hosts" "$dir/root/etc/hosts"
 	mount --bind /dev "$dir/root/dev"

@@ -15,6 +15,8 @@ import (
 const (
 	firstPages = 10
 	firstWords = 10000
+	// quickStart needs a Docker engine. `make compose` plays its steps without one.
+	quickStart = "start/quickstart.md"
 )
 
 var (
@@ -122,7 +124,7 @@ func untypedCommands(t *tree) (bad []string) {
 	named := namedWithPages(t)
 	for _, name := range t.files {
 		page, ok := strings.CutPrefix(name, "docs/")
-		if !ok || path.Ext(page) != ".md" || slices.Contains([]string{"by-hand", "internals", "reference"}, path.Dir(page)) {
+		if !ok || path.Ext(page) != ".md" || slices.Contains([]string{"by-hand", "internals", "reference"}, path.Dir(page)) || page == quickStart {
 			continue
 		}
 		text, err := fs.ReadFile(t.fsys, name)

@@ -48,14 +48,16 @@ var foreignNames = []string{
 	"offline_mode", "performance_schema", "plugin_load_add", "replica_max_allowed_packet", "replica_preserve_commit_order", "replica_skip_errors",
 	"replica_net_timeout", "server_uuid", "super_read_only", "transaction_read_only",
 	"rpl_semi_sync_master_timeout", "rpl_semi_sync_source_enabled",
-	"init_connect", "max_execution_time", "max_statement_time", "optimizer_switch", "optimizer_trace", "sql_log_bin",
+	"init_connect", "max_execution_time", "max_statement_time", "optimizer_switch", "optimizer_trace", "secure_timestamp", "sql_log_bin",
 	"default_week_format", "group_concat_max_len", "lc_time_names", "sql_select_limit",
 	// Fields of gRPC requests.
 	"backup_id", "no_wait",
 	// Values of metric labels.
 	"no_ack", "not_done", "too_large", "unknown_host",
 	// Other programs and their flags.
-	"--raw", "--web", "zabbix_sender",
+	"--compact", "--events", "--get-server-public-key", "--raw", "--routines", "--set-gtid-purged", "--web", "zabbix_sender",
+	// A table in an example.
+	"invoices_before",
 	// Settings and programs of the tools that people move from.
 	"auto_rejoin", "candidate_master", "enforce_read_only_slaves", "enforce_simple_topology", "master_ip_failover_script", "master_ip_online_change_script",
 	"masterha_stop", "monitor_interval", "must_not", "mysql_servers", "mysql_users", "no_master", "ping_interval", "report_script",
