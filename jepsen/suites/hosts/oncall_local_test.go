@@ -48,7 +48,7 @@ func (y *year) localProxyInTrouble() {
 	line := printedJoin.FindString(y.on(y.at(), "zeroctl invite --replace web1 --application app,owned --yes"))
 	y.must(y.lab.PowerOn(y.ctx, webHost))
 	y.soon(webHost, "{ zeroctl status || true; } | grep revoked")
-	y.on(webHost, "zeroctl leave --yes; touch /usr/libexec/mysqld; "+line+" --dry-run >plan; rm /usr/libexec/mysqld; grep 127.0.0.1:6033 plan; ! grep Link plan")
+	y.on(webHost, "zeroctl leave --yes; touch /usr/libexec/mysqld; "+line+" --dry-run >plan; rm /usr/libexec/mysqld; grep 127.0.0.1:6033 plan; test $(grep -c Link plan) = 0")
 	y.on(webHost, line+" --yes; "+owned)
 	y.must(y.lab.Reboot(y.ctx, webHost))
 	y.soon(webHost, "zeroctl status; "+owned)
