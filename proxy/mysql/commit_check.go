@@ -52,9 +52,10 @@ type commitChecker struct {
 	used   time.Time
 	sound  bool // the latest question has succeeded, and its connection was kept
 
-	conn     *backend.Conn // nil: none open
-	since    time.Time     // the mysqld process behind conn has run at least since then
-	executed gtid.Set      // from the latest answer
+	conn         *backend.Conn // nil: none open
+	since        time.Time     // the mysqld process behind conn has run at least since then
+	executed     gtid.Set      // from the latest answer
+	enabledQuery string        // set while the status is off, so that one round trip asks both
 }
 
 // question is one run of semiSyncQuery. Its answer serves all sessions whose commit had finished before it was sent.
@@ -138,18 +139,32 @@ func (w *commitChecker) ask(q *question) error {
 
 // gaveUp reports whether semi-sync is enabled and yet off. A shutdown causes that, and so does a timeout.
 func (w *commitChecker) gaveUp() (bool, error) {
-	status, err := w.query(w.conn, semiSyncQuery, 3)
-	if status != nil {
-		w.executed = readExecuted(string(status[2]))
+	var status, enabled [][]byte
+	batch, asked := w.conn.NewBatch(), w.enabledQuery
+	batch.Query(semiSyncQuery, 3, func(rows [][][]byte, refusal error) error {
+		if len(rows) > 0 {
+			status, w.executed = rows[0], readExecuted(string(rows[0][2]))
+		}
+		return refusal
+	})
+	if asked != "" {
+		batch.Query(asked, 1, func(rows [][][]byte, refusal error) (err error) {
+			enabled, err = backend.OnlyRow(rows, refusal)
+			return err
+		})
 	}
+	w.enabledQuery = ""
+	err := during(w.srv.ctx, w.conn, func() error { return batch.Run(w.srv.cfg.ReadTimeout) })
 	if err != nil || status == nil || string(status[1]) == "ON" {
 		return false, err // a server without the plugin has no row
 	}
-	variable := "rpl_semi_sync_source_enabled"
+	w.enabledQuery = "SELECT @@global.rpl_semi_sync_source_enabled LIMIT 1"
 	if strings.Contains(string(status[0]), "master") {
-		variable = "rpl_semi_sync_master_enabled"
+		w.enabledQuery = "SELECT @@global.rpl_semi_sync_master_enabled LIMIT 1"
 	}
-	enabled, err := w.query(w.conn, "SELECT @@global."+variable+" LIMIT 1", 1)
+	if asked != w.enabledQuery {
+		enabled, err = w.query(w.conn, w.enabledQuery, 1)
+	}
 	return enabled == nil || string(enabled[0]) != "0", err
 }
 

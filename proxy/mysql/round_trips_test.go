@@ -91,7 +91,7 @@ func (c tripCase) check(t *testing.T, a, b *mariadb, encrypted *tls.Config) {
 
 	// The least count is the true one: the first sessions also open what all share, and a busy machine adds rounds.
 	least := int64(math.MaxInt64)
-	for end := time.Now().Add(30 * time.Second); least > want && time.Now().Before(end); {
+	for end := time.Now().Add(10 * time.Second); least > want && time.Now().Before(end); {
 		p.clear.mu.Lock()
 		p.clear.known, p.clear.since = nil, time.Time{}
 		p.clear.mu.Unlock()
