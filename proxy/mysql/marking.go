@@ -16,6 +16,8 @@ import (
 // claimWait bounds how long a commit waits for new markers. It then runs without one.
 const claimWait = 10 * time.Second
 
+const codeUserLimit = 1226 // ER_USER_LIMIT_REACHED
+
 // This file connects a session of a user with Replay to package outcome (R40). marking_doubt.go handles the failures.
 
 // tryWithMarker replaces performSparingCommits in onPrimary. If it leaves x.marked set, afterMarkedFailure must follow.
@@ -31,7 +33,11 @@ func (s *session) tryWithMarker(ctx context.Context, b *backend.Conn, x *exchang
 	if text != nil {
 		defer x.replaceText(text)()
 	}
-	if err := s.performMarked(ctx, b, x); err != nil || x.marked == nil {
+	err = s.performMarked(ctx, b, x)
+	if x.Err != nil && x.Err.Code == codeUserLimit { // the limit's hour may end between an opening and its write
+		s.srv.markers.Of(s.group.Name, accountOf(s.user).User).DoubtOpenings()
+	}
+	if err != nil || x.marked == nil {
 		return err
 	}
 	// A write that has returned an error was rolled back. A COMMIT that has done so leaves the marker's count unknown.
@@ -132,7 +138,8 @@ func (s *session) changeMarker(ctx context.Context, b *backend.Conn, x *exchange
 	if err := s.commits.Change(&s.state, b, attempt, s.srv.cfg.AnswerTimeout); err != nil {
 		return err
 	}
-	if attempt.Wrapped && s.state.NeedsCounts(&x.Statement) { // the opening must not come between those counts and the write
+	// An opening must not come between restored counts and the write.
+	if attempt.Wrapped && (!attempt.Opens(b) || s.state.NeedsCounts(&x.Statement)) {
 		if err := attempt.Open(b); err != nil {
 			return err
 		}

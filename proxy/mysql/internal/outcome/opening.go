@@ -28,6 +28,8 @@ var (
 // opening is the progress of the statements before a wrapped write.
 type opening struct {
 	sent, answered bool
+	guarded        bool // the server has confirmed that the write cannot commit alone
+	faltered       bool // it has refused one of the first two statements
 	refused        bool // the connection has autocommit, and no transaction
 	noRow          bool // the update has changed nothing, for a reason that is still to be asked
 }
@@ -43,6 +45,24 @@ func admitsOpening(b *backend.Conn) error {
 		return &UnmarkedError{ErrUnsuited}
 	}
 	return nil
+}
+
+// Opens reports whether the server has accepted the account's latest opening. Otherwise the write must wait for AwaitOpening,
+// because a firewall or a limit of the account may refuse the opening and admit the write.
+func (a *Attempt) Opens(b *backend.Conn) bool {
+	on := a.marker.stock.opensOn.Load()
+	return on != nil && on.Same(b.Primary)
+}
+
+// DoubtOpenings makes Attempt.Opens false until an opening has succeeded again.
+func (s *Stock) DoubtOpenings() { s.opensOn.Store(nil) }
+
+// Lost follows the loss of a wrapped write's connection. killed says that a KILL was aimed at it. Unless the server has
+// confirmed the transaction, any sign of a failed opening puts the write in doubt.
+func (a *Attempt) Lost(killed bool) {
+	if !a.opening.guarded && (killed || a.opening.faltered) {
+		a.mayCommitAlone()
+	}
 }
 
 // Open sends the statements that open a wrapped write's transaction and change its marker, unless they were sent. The marker
@@ -70,9 +90,17 @@ func (a *Attempt) AwaitOpening(b *backend.Conn) error {
 			return failure
 		}
 		refusals[i], a.Killed = err, a.Killed || codeOf(err) == packet.CodeQueryInterrupted
-		if i > 0 && err != nil && refusals[0] != nil {
-			a.mayCommitAlone()
+		a.opening.guarded = refusals[0] == nil || i == 2 && refusals[1] == nil && err == nil
+		if i < 2 && err != nil {
+			a.opening.faltered = true
+			a.marker.stock.DoubtOpenings()
 		}
+	}
+	if !a.opening.guarded {
+		a.mayCommitAlone()
+	}
+	if refusals[0] == nil && refusals[1] == nil && !a.Opens(b) {
+		a.marker.stock.opensOn.Store(new(b.Primary))
 	}
 	a.opening.refused = refusals[0] != nil && refusals[1] != nil
 	if refusals[2] == nil && r.Affected != 1 {
