@@ -229,8 +229,15 @@ func tooFewConnections(g *fsm.HostGroup, s, primary liveServer) []api.Finding {
 // A server that does not replicate or needs a rebuild, or a position that is unreadable, has a finding of its own.
 func behind(s liveServer, reach string) bool {
 	needed, err := gtid.Parse(reach)
-	applied, err2 := gtid.Parse(s.Applied)
-	return s.Source != "" && s.Tasks.Rebuild == "" && err == nil && err2 == nil && !applied.Covers(needed)
+	if err != nil || s.Source == "" || s.Tasks.Rebuild != "" {
+		return false
+	}
+	lacks := func(position string) bool {
+		has, err := gtid.Parse(position)
+		return err == nil && !has.Covers(needed)
+	}
+	// An old primary's first report with a source can still have the gtid_slave_pos from before its own writes.
+	return lacks(s.Applied) && lacks(s.Position)
 }
 
 // rehearsedOf returns the age of the oldest attempt behind an agent's findings, or nil.

@@ -72,6 +72,9 @@ func TestJudgeRehearsals(t *testing.T) {
 		"room for the primary's sessions": {func(_ *fsm.HostGroup, s []liveServer) { connections(&s[a], 97, 500); connections(&s[b], 5, 100) }, ""},
 		"no room for them": {func(_ *fsm.HostGroup, s []liveServer) { connections(&s[a], 98, 500); connections(&s[b], 5, 100) },
 			"connections-full b:1 SET GLOBAL max_connections=500 on b:1"},
+		"an old primary begins to replicate": {func(_ *fsm.HostGroup, s []liveServer) {
+			s[b].Rehearsal.LogsAfter, s[c].Applied, s[c].Position = "0-1-1", "", "0-1-50"
+		}, ""},
 		"a purge too many": {func(_ *fsm.HostGroup, s []liveServer) { s[b].Rehearsal.LogsAfter = "0-1-51" }, "binlogs-purged b:1"},
 	} {
 		g, servers := rehearsed()
