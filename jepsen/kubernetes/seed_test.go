@@ -45,7 +45,6 @@ func TestFirstData(t *testing.T) {
 	var first string
 	s.must(s.open("").QueryRowContext(t.Context(), rows).Scan(&first))
 	s.awaitValue("", "SELECT CONCAT(COUNT(*), COLLATION(MAX(v))) FROM first", "1utf8mb4_bin")
-	t.Log(s.zeroctl("status"))
 	before := s.containers("db")["zero-db-0"]
 	s.servers = 2
 	s.upgrade("database.replicas=2")
@@ -66,6 +65,7 @@ func TestFirstData(t *testing.T) {
 	s.text(s.helm(append([]string{"install", "zero", chart, "--wait", "--wait-for-jobs"},
 		labValues("proxy.replicas=1", repository("restore", "source"), repository("backup", "copy"))...)...))
 	s.awaitHealth()
+	s.awaitValue(s.pod("zero-db-2").Status.PodIP, "SELECT @@GLOBAL.collation_server", "utf8mb4_bin")
 	s.exec("INSERT first (v) VALUES ('new')")
 
 	t.Log("the first server loses its volume")

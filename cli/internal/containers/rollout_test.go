@@ -37,13 +37,17 @@ func podStates(states string, evicted chan<- string) http.HandlerFunc {
 }
 
 func TestARolloutStopsNoPodWhileAnotherIsAbsent(t *testing.T) {
+	mux := http.NewServeMux()
+	k := podOf(t, mux)
 	for states, want := range map[string]string{
 		"rrr": "2", "rrR": "1", "rRR": "0", "RRR": "",
 		"Prr": "", "Urr": "", "trr": "", "-rr": "", "Lrr": "", "UrR": "", "rrU": "", "rrY": "", "uur": "", "rrrt": "",
 		"prr": "0", "urr": "0", "Ppr": "1",
 	} {
 		evicted := make(chan string, len(states))
-		k := podOf(t, podStates(states, evicted))
+		k.namespace = states
+		mux.Handle(k.in(core, ""), podStates(states, evicted))
+		mux.Handle(k.in("apis/apps/v1", ""), podStates(states, evicted))
 		probe := func(_ context.Context, ip string) error { return map[string]error{"l": context.DeadlineExceeded}[ip] }
 		if _, err := (Rollout{k, "zero-db", "earlier", probe}).Step(t.Context()); !errors.Is(err, errOtherStamp) {
 			t.Errorf("%s: the pod of an earlier revision got %v", states, err)
