@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Puts Debian's WordPress into bin/_wordpress, with the packages that it needs on a host of .ci/host-image.sh.
+# Puts Debian's WordPress into bin/_wordpress/files.tar, with the packages that it needs on a host of .ci/host-image.sh.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -18,4 +18,8 @@ Dir::Etc::SourceParts "-";
 Acquire::Languages "none";
 END
 APT_CONFIG=$DIR/apt.conf .ci/debian-fetch.sh --yes --no-install-recommends --download-only install wordpress apache2 libapache2-mod-php
+# Installing them would take each test most of a minute.
+for deb in "$DIR"/archives/*.deb; do dpkg-deb --extract "$deb" "$DIR/tree"; done
+tar -C "$DIR/tree" --exclude='./usr/bin/maria*' --exclude=./usr/share/{doc,man,locale} -cf "$DIR/files.tar" .
+rm -r "$DIR"/{tree,archives,lists}
 cp "$IMAGE/complete" "$DIR"

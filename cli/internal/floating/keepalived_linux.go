@@ -36,7 +36,7 @@ func settings(ip netip.Addr, s seat, others []netip.Addr) string {
 	address, route := fmt.Sprintf("%s/128 dev %s preferred_lft 0", ip, s.device), ""
 	if ip.Is4() { // the route gives the holder's own clients a source that stays
 		address = fmt.Sprintf("%s/32 dev %s", ip, s.device)
-		route = fmt.Sprintf("  virtual_routes {\n    local %s table 255 scope host src %s no_track\n  }\n", address, s.own)
+		route = fmt.Sprintf("  virtual_routes {\n    local %s table 255 protocol 4 scope host src %s no_track\n  }\n", address, s.own)
 	}
 	return fmt.Sprintf(`global_defs {
   router_id zero
@@ -174,14 +174,15 @@ func (k *keepalived) close() error {
 	return errors.Join(syscall.Close(k.states), sweep(k.ip))
 }
 
-// preferOwnSource removes the kernel's route to the address, which comes before that of the settings.
-func preferOwnSource(ip, own netip.Addr) error {
-	if !ip.Is4() {
-		return nil
-	}
-	ours, err := ipCommand("route", "show", "table", "local", ip.String(), "src", own.String())
-	if len(ours) > 0 {
-		_, err = ipCommand("route", "flush", "table", "local", ip.String(), "proto", "kernel")
+// setRoute puts the settings' route in the place of the kernel's, which keepalived only does in a reload. Without a seat it removes
+// the route, as keepalived has done unless it was killed, or has lost the address at that moment.
+func setRoute(ip netip.Addr, s seat) (err error) {
+	switch {
+	case !ip.Is4():
+	case s.own.IsValid():
+		_, err = ipCommand("route", "replace", "local", ip.String(), "dev", s.device, "table", "local", "protocol", "static", "src", s.own.String())
+	default:
+		_, err = ipCommand("route", "flush", "table", "local", ip.String(), "protocol", "static")
 	}
 	return err
 }
@@ -191,10 +192,8 @@ func sweep(ip netip.Addr) error {
 	if _, err := ipCommand("address", "flush", "to", ip.String()); err != nil {
 		return err
 	}
-	if ip.Is4() {
-		if _, err := ipCommand("route", "flush", "table", "local", ip.String()); err != nil {
-			return err
-		}
+	if err := setRoute(ip, seat{}); err != nil {
+		return err
 	}
 	return os.RemoveAll(dirOf(ip))
 }

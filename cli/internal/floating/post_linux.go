@@ -138,6 +138,13 @@ func (p *post) tend(fitness byte, hasAddress bool) error {
 	if fitness == 0 && (!hasAddress || p.peers.any(peer.isSpare)) {
 		k.stop()
 	}
+	var err error
+	switch {
+	case hasAddress && p.role != holds:
+		err = setRoute(p.ip, p.seat)
+	case !hasAddress && p.role == holds:
+		err = setRoute(p.ip, seat{})
+	}
 	switch {
 	case hasAddress:
 		p.role, p.held = holds, p.held+tick
@@ -146,13 +153,8 @@ func (p *post) tend(fitness byte, hasAddress bool) error {
 	default:
 		p.role, p.held = off, 0
 	}
-	if p.held == tick && k.stopping == nil {
-		if err := preferOwnSource(p.ip, p.own); err != nil {
-			return err
-		}
-	}
-	if k.state == "" || k.stopping != nil { // it would miss a reload
-		return nil
+	if err != nil || k.state == "" || k.stopping != nil { // a keepalived that starts would miss a reload
+		return err
 	}
 	if err := k.configure(p.settings(), p.peers.priority(p.own, fitness, p.held)); err != nil || k.standsBy() {
 		return err

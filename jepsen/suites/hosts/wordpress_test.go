@@ -25,7 +25,23 @@ func TestWordPress(t *testing.T)      { playWordPress(t, false) }
 func TestMySQLWordPress(t *testing.T) { playWordPress(t, true) }
 
 // installWordPress adds a page that stores a post, as a visitor's form would.
-const installWordPress = `apt-get install --yes ` + sharedMount + `/wordpress/*.deb
+const installWordPress = `tar -C / --keep-directory-symlink -xf ` + sharedMount + `/wordpress.tar
+printf '%s\n' zend_extension=opcache extension={mysqlnd,mysqli,ctype} >/etc/php/8.2/apache2/php.ini
+cat >/etc/apache2/apache2.conf <<'END'
+Include mods-available/mpm_prefork.load
+Include mods-available/authz_core.load
+Include mods-available/php8.2.load
+SetHandler application/x-httpd-php
+ServerName ops
+Listen 80
+User www-data
+Group www-data
+StartServers 30
+MaxSpareServers 30
+DocumentRoot /var/www/html
+PidFile ${APACHE_PID_FILE}
+ErrorLog syslog
+END
 cat >/etc/wordpress/config-default.php <<'END'
 <?php
 define('DB_NAME', 'blog');
@@ -48,7 +64,7 @@ END
 cat >/var/www/html/post.php <<'END'
 <?php
 require '/usr/share/wordpress/wp-load.php';
-echo wp_insert_post(['post_title' => $_GET['title'], 'post_status' => 'publish']) && !$EZSQL_ERROR ? 'done' : json_encode($EZSQL_ERROR);
+echo wp_insert_post(['post_title' => $_GET['title'], 'post_status' => 'publish']) && empty($EZSQL_ERROR) ? 'done' : json_encode($EZSQL_ERROR);
 END
 systemctl restart apache2`
 
@@ -88,9 +104,11 @@ func playWordPress(t *testing.T, mysql bool) {
 	onlyLong(t)
 	i := &installer{operator: newBareSite(t, mysql, "db1", "db2", "db3", "ops")}
 	y, b := &year{operator: i.operator, hosts: threeServers}, new(blog)
-	if err := os.CopyFS(i.lab.path(sharedMount, "wordpress"), os.DirFS(filepath.Join(image(t), "../../_wordpress/archives"))); err != nil {
+	files, err := os.ReadFile(filepath.Join(image(t), "../../_wordpress/files.tar"))
+	if err != nil {
 		testkit.Missing(t, "the packages of make wordpress", err)
 	}
+	i.must(os.WriteFile(i.lab.path(sharedMount, "wordpress.tar"), files, 0o644))
 	i.on("ops", installWordPress)
 	i.installPackages(threeServers...)
 	y.onEach(threeServers, "apt-get install --yes keepalived")
