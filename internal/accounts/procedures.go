@@ -33,7 +33,7 @@ func CallSHA2(a *Account, challenge, digest []byte) string {
 func Procedures(mariaDB bool, definer, probe string) []string {
 	table, admin, hashes := "mysql.user", mysqlAdmin, []string{mysqlHash, mysqlOldHash}
 	if mariaDB {
-		table, admin, hashes = "mysql.global_priv", mariaDBAdmin, []string{mariaDBHash}
+		table, admin, hashes = "mysql.global_priv", mariaDBAdmin, []string{mariaDBHash, mariaDBOtherHash(0), mariaDBOtherHash(1)}
 	}
 	// A client of an anonymous account chooses the name in USER().
 	allowed := fmt.Sprintf("%s = CONCAT(X'%x', '@', %s) AND NOT EXISTS (SELECT 1 FROM %s WHERE User = '' AND Host = CONVERT(%s USING ascii))",

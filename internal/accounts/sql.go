@@ -63,6 +63,11 @@ const (
 	mysqlOldHash = "JSON_UNQUOTE(JSON_EXTRACT(User_attributes, '$.additional_password'))"
 )
 
+// mariaDBOtherHash is a further password of IDENTIFIED VIA mysql_native_password OR mysql_native_password.
+func mariaDBOtherHash(i int) string {
+	return fmt.Sprintf("IF(JSON_VALUE(Priv, '$.auth_or[%[1]d].plugin') = '%[2]s', JSON_VALUE(Priv, '$.auth_or[%[1]d].authentication_string'), NULL)", i, Native)
+}
+
 func privileges(names string) string { return strings.ReplaceAll(names, " ", "_priv, ") + "_priv" }
 
 // row casts each column, because the grant tables have several collations.
@@ -89,7 +94,9 @@ func mariaDBRows() []string {
 	number := func(key string) string { return "(" + text(key, "0") + " + 0)" }
 	changed := "(" + text("password_last_changed", "UNIX_TIMESTAMP()") + " + 0)"
 	days := "IF(" + text("password_lifetime", "-1") + " < 0, @@global.default_password_lifetime, " + number("password_lifetime") + ")"
-	state := fields(text("plugin", "''"), number("ssl_type")+" > 0", number("ssl_type")+" > 1", text("account_locked", "0")+" IN ('1', 'true')",
+	// A server asks for an account's first plugin first.
+	plugin := "IF(" + text("auth_or[0].plugin", "''") + " = 'ed25519', 'ed25519', " + text("plugin", "''") + ")"
+	state := fields(plugin, number("ssl_type")+" > 0", number("ssl_type")+" > 1", text("account_locked", "0")+" IN ('1', 'true')",
 		changed+" = 0 OR "+days+" > 0 AND UNIX_TIMESTAMP() >= "+changed+" + 86400 * "+days,
 		mariaDBAdmin, "@@global.max_password_errors < 4294967295",
 		number("max_questions")+" + "+number("max_updates")+" + "+number("max_connections")+" > 0",

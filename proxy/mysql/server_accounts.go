@@ -67,6 +67,7 @@ func (srv *Server) ownedGroup(name string) owned.Group {
 	}
 	primary, _, known := g.Gate.Current()
 	o := owned.Group{Name: name, Servers: d.Servers(name), MySQL: g.Flavor == api.FlavorMySQL, TLS: g.TLS != nil, ClientAddress: g.ClientAddress}
+	o.Down = g.outage() != nil
 	if known && (g.Outage == nil || g.Outage.Address != primary.Address) {
 		o.Primary = primary.Address
 		o.WhilePrimary = func(ctx context.Context) (context.Context, func()) { return whilePrimary(ctx, g.Gate, primary, false) }

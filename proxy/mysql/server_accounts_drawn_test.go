@@ -48,7 +48,8 @@ func drawAccounts(r *rand.Rand, s *testkit.Server, user string, plugins []string
 			statements = append(statements, "SET DEFAULT ROLE reader "+s.Pick("FOR ", "TO ")+account)
 		}
 		if password == "first" && r.IntN(5) == 0 {
-			statements = append(statements, s.Pick("DO 0", "ALTER USER "+account+" IDENTIFIED BY 'second' RETAIN CURRENT PASSWORD"))
+			statements = append(statements, "ALTER USER "+account+" IDENTIFIED "+s.Pick(
+				"VIA mysql_native_password USING PASSWORD('first') OR mysql_native_password USING PASSWORD('second')", "BY 'second' RETAIN CURRENT PASSWORD"))
 		}
 		plain = len(hosts) == 1 && grant != "deputy"
 	}
@@ -115,9 +116,9 @@ func compareDrawnAccounts(t *testing.T) {
 		for _, from := range drawnClients {
 			for _, password := range []string{"first", []string{"second", "", "wrong"}[r.IntN(3)]} {
 				login := backend.Login{User: user, Password: password, TLS: []*tls.Config{nil, encrypted}[r.IntN(2)]}
-				patiently(t, "the last session has ended", func() bool { return p.Stats().Connections == 0 })
 				_, got, refusal := rightsAt(t, p.addr, from, login)
 				account, want, direct := rightsAt(t, a.addr, from, login)
+				p.waitSessions(t.Context())
 				terse, fault := refusal != nil && strings.Contains(refusal.Error(), "(using password"), ""
 				switch {
 				case refusal == nil && (direct != nil || got != want):

@@ -48,7 +48,7 @@ func ownedBy(t *testing.T, servers ...*mariadb) func(*Config) {
 	var addresses []string
 	for _, s := range servers {
 		addresses = append(addresses, s.addr)
-		s.exec(t, "SET sql_log_bin=0; CREATE DATABASE zero_checks; CREATE USER zero_probe IDENTIFIED BY 'probe'; GRANT EXECUTE ON zero_checks.* TO zero_probe;"+
+		s.exec(t, s.proc.Pick("", "SET GLOBAL super_read_only=0;")+"SET sql_log_bin=0; CREATE DATABASE zero_checks; CREATE USER zero_probe IDENTIFIED BY 'probe'; GRANT EXECUTE ON zero_checks.* TO zero_probe;"+
 			strings.Join(accounts.Procedures(!onMySQL(t), "CURRENT_USER", "zero_probe"), ";")+"; SET sql_log_bin=1")
 	}
 	return func(c *Config) {

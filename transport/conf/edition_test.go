@@ -95,7 +95,7 @@ func TestEditionSuitsEveryDocument(t *testing.T) {
 			}
 		}
 		sent := ForProxies([]byte(raised))
-		older := proxiesView(newerComment.ReplaceAll(level20Comment.ReplaceAll(sent, []byte("$1")), []byte("$1")))
+		older := proxiesView(newerComment.ReplaceAll(level20Comment.ReplaceAll(accountsComment.ReplaceAll(sent, nil), []byte("$1")), []byte("$1")))
 		if older.Edition != 0 || !reflect.DeepEqual(older, behaviour(proxiesView([]byte(raised)))) || proxiesView(FromKeepers(sent)).Edition != NewestEdition {
 			t.Fatalf("proxies get\n%s", sent)
 		}

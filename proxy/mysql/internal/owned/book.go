@@ -35,6 +35,7 @@ type Group struct {
 	Name               string
 	Primary            string // empty: unknown, or it takes no connections
 	Servers            []string
+	Down               bool // the outage has lasted, so no login waits for a server
 	MySQL              bool
 	TLS, ClientAddress bool // of the proxy's connections to the servers
 	// WhilePrimary returns a context that ends when Primary is replaced.

@@ -55,7 +55,7 @@ func consult[T any](ctx context.Context, q *inquiry, remembered answer[T], ask f
 		case !q.silent:
 			return a
 		case remembered.yes:
-		case !q.patient || Lasting(a.err) || !wait.Sleep(ctx, retryPause):
+		case !q.patient || q.Down || Lasting(a.err) || !wait.Sleep(ctx, retryPause):
 			return a
 		default:
 			q.Group = q.book.Group(q.Name)

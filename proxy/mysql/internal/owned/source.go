@@ -100,8 +100,8 @@ func (s *source) list(ctx context.Context, user string, since time.Time) (l list
 
 // accepts reports whether an account had a secret at some time after since.
 func (s *source) accepts(ctx context.Context, a *accounts.Account, secret Secret, since time.Time) (bool, error) {
-	if secret == (Secret{}) || a.EmptyPassword {
-		return secret == Secret{} && a.EmptyPassword, nil
+	if secret == (Secret{}) {
+		return a.EmptyPassword, nil
 	}
 	c := credential{a.User, a.Host, secret}
 	last := load(&s.mu, s.proofs, c)
