@@ -92,7 +92,7 @@ host_groups:
     tls_ca: /etc/zero/db-ca.pem      # on the proxies' hosts; without it MariaDB 11.4 and later prove themselves by the password
     # tls_authority: MIIB...         # in place of both: the CA's certificate, as zeroctl group encrypt writes it
     client_address: false            # MariaDB sees the clients' own addresses (default false)
-    server_accounts: false           # the servers' own accounts log in without an entry (default false)
+    # server_accounts: true          # the servers' own accounts log in without an entry (default false)
     user: catalog_probe              # an account of its own
     password: ${env:ZERO_CATALOG_PASSWORD}
     # backup:                     # zeroctl backup enable checks and writes this section
