@@ -94,7 +94,13 @@ func (l *List) refuseClient(a *Account, in Login) *Refusal {
 	case !in.ClientTLS && l.needsTLS && !in.Socket:
 		return &Refusal{a, ClientWithoutTLS, "is on a server with require_secure_transport", "connect with TLS"}
 	}
-	return l.refuseAccount(a, in.ProxyTLS)
+	r := l.refuseAccount(a, in.ProxyTLS)
+	for _, other := range l.accounts[in.User] {
+		if r == nil && l.MariaDB && other.adminRole && l.match(other.Host, in.Client) != no {
+			r = &Refusal{a, Administrator, "may take a role of " + other.String() + " that bypasses read_only", "revoke that role, or give each account a name of its own"}
+		}
+	}
+	return r
 }
 
 const listIt = "list it with its password: `zeroctl user add NAME --existing --password-stdin`"

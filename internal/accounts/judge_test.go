@@ -65,6 +65,31 @@ func TestObstacles(t *testing.T) {
 	}
 }
 
+func TestRolesOfAnotherHost(t *testing.T) {
+	for _, c := range []struct {
+		flavor, host, admin string
+		want                Cause
+	}{{"mariadb", "%", "1", Administrator}, {"mariadb", "%.1", "0", Differs}, {"mariadb", "10.9.%", "1", 0}, {"mysql", "%", "1", 0}} {
+		l, err := Parse([][]string{
+			{rowServer, "", "10.0.0.1", c.flavor, "10"},
+			{rowAccount, "app", "10.0.0.0/255.255.0.0", ordinary, ""},
+			{rowAccount, "app", c.host, ordinary, ""},
+			{rowAccount, "chief", "", ",0,0,0,0," + c.admin + ",0,0,1,0,0,,none", ""},
+			{rowRole, "app", c.host, "chief@", "N"},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got Cause
+		if _, r := l.Judge(Login{User: "app", Client: Origin{Addr: netip.MustParseAddr("10.0.1.5")}, Proxy: proxy}); r != nil {
+			got = r.Cause
+		}
+		if got != c.want {
+			t.Errorf("%+v: cause %d", c, got)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add("server|||mysql|00\naccount|a|1_.%|" + ordinary + "|\nrole|a|1_.%|a@1_.%|N\ngrant|a|10.0.0.0/8|db|Y")
 	f.Fuzz(func(_ *testing.T, text string) {

@@ -41,6 +41,7 @@ type Account struct {
 
 	needsTLS, needsCertificate, locked bool
 	admin                              bool // it bypasses read_only, or one of its roles does
+	adminRole                          bool // one of its roles does
 	hourly                             bool // it has a limit per hour
 	role, everyones                    bool
 	rights                             []string // all that does not depend on the client's address, sorted
@@ -114,20 +115,27 @@ func (l *List) addRight(byName map[string]*Account, r []string) {
 	a := byName[user+"@"+host]
 	switch {
 	case kind == rowGrant && (a == nil || !a.role):
-		if l.grants[user] == nil {
-			l.grants[user] = map[string][]string{}
-		}
-		l.grants[user][host] = append(l.grants[user][host], object+" "+value)
+		l.addGrant(user, host, object+" "+value)
 	case a == nil:
 	case kind == rowGlobal:
 		a.rights = append(a.rights, object+" "+value)
 		a.admin = a.admin || object == "CONNECTION_ADMIN"
 	case kind == rowRole:
 		a.rights = append(a.rights, object+" "+value)
+		if l.MariaDB && !a.role { // its SET ROLE takes the roles of all the user's accounts that match the connection
+			l.addGrant(user, host, rowRole+" "+object+" "+value)
+		}
 		if role := byName[object]; role != nil {
 			role.grantees = append(role.grantees, a)
 		}
 	}
+}
+
+func (l *List) addGrant(user, host, grant string) {
+	if l.grants[user] == nil {
+		l.grants[user] = map[string][]string{}
+	}
+	l.grants[user][host] = append(l.grants[user][host], grant)
 }
 
 // passOnAdmin marks all who can take an administrator's role. It need not be their default, because SET ROLE turns it on.
@@ -141,6 +149,7 @@ func (a *Account) passOnAdmin(all map[string]*Account) {
 		}
 	}
 	for _, grantee := range a.grantees {
+		grantee.adminRole = true
 		if !grantee.admin {
 			grantee.admin = true
 			grantee.passOnAdmin(all)
