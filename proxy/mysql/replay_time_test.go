@@ -9,9 +9,9 @@ import (
 )
 
 func replayKeepsTime(t *testing.T, r *replayRig) {
-	r.server.exec(t, `CREATE TABLE shop.timed (id SERIAL, made DATETIME(6) DEFAULT NOW(6) ON UPDATE NOW(6), given DATETIME(6), noted DATETIME(6), n INT);
-		CREATE TRIGGER shop.notes BEFORE UPDATE ON shop.timed FOR EACH ROW SET NEW.noted=NOW(6)`)
-	const all = "SELECT GROUP_CONCAT(CONCAT_WS('|',id,made,given,noted,n) ORDER BY id) FROM shop.timed"
+	r.server.exec(t, `CREATE TABLE shop.timed (id SERIAL, made DATETIME(6) DEFAULT NOW(6) ON UPDATE NOW(6), given DATETIME(6), touched DATETIME(6), n INT);
+		CREATE TRIGGER shop.notes BEFORE UPDATE ON shop.timed FOR EACH ROW SET NEW.touched=NOW(6)`)
+	const all = "SELECT GROUP_CONCAT(CONCAT_WS('|',id,made,given,touched,n) ORDER BY id) FROM shop.timed"
 	for _, start := range []string{"BEGIN|SET @t=NOW(6)|SELECT @t", "SET timestamp=1000|SET timestamp=DEFAULT|SET autocommit=0"} {
 		c := r.client(t, start+"|INSERT INTO timed (given) VALUES (NOW(6))|UPDATE timed SET n=id|UPDATE accounts SET n=ROW_COUNT()|SAVEPOINT s|SELECT NOW(6)")
 		id, _, _ := c.prepare("INSERT INTO timed (given) VALUES (UTC_TIMESTAMP(6))")

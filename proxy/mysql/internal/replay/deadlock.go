@@ -2,12 +2,13 @@ package replay
 
 import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
 // A refused replay can look like a deadlock: the transaction is gone, the client gets an error, and the session goes on. A client
-// that missed that error would commit the rest of its transaction alone. Connectors do ignore the errors of a ping, a SET or a
-// preparation, which never deadlock on a server. So the error stays due until a statement that can deadlock has got it.
+// that missed that error would commit the rest of its transaction alone. Connectors do ignore the errors of a ping, a SET, a preparation
+// or RELEASE SAVEPOINT, which never deadlock on a server. So the error stays due until a statement that can deadlock has got it.
 
 // Verdict says what becomes of a command while a deadlock is due.
 type Verdict uint8
@@ -47,12 +48,11 @@ func (r *Recovery) ForgetDeadlock() { r.deadlock = deadlock{} }
 // JudgeCommand takes each command for a server while a deadlock is due. pipelined says that the client has sent another behind it.
 func (r *Recovery) JudgeCommand(x *state.Statement, pipelined bool) (Verdict, *Refusal) {
 	d, info := r.deadlock, x.Info
-	usesRows := info != sqltext.InfoRead && info.Class != sqltext.ClassSession && info.Class != sqltext.ClassBegin && info.Reads&sqltext.LeftWarnings == 0
 	switch {
 	case r.journal.needless(r.state, info, r.remains):
 		r.ForgetDeadlock()
 		return Serve, nil
-	case (usesRows || onlyEnds(info)) && !pipelined:
+	case (r.usesRows(x) || onlyEnds(info)) && !pipelined:
 		r.ForgetDeadlock()
 		r.state.RecordRollback()
 	case d.told:
@@ -61,6 +61,15 @@ func (r *Recovery) JudgeCommand(x *state.Statement, pipelined bool) (Verdict, *R
 		r.deadlock.told = true
 	}
 	return Fail, d.why
+}
+
+// usesRows reports whether a command is a statement that reads or writes a table.
+func (r *Recovery) usesRows(x *state.Statement) bool {
+	statements, _ := r.state.Mode().Words(x.Text())
+	if len(statements) == 0 || statements[0][0] == "show" {
+		return x.Cmd.Code() == packet.ComStmtBulkExecute
+	}
+	return firstOf(statements[0], "from", "insert", "update", "replace", "call") != ""
 }
 
 // remains is what a refused Run has found out about its transaction.

@@ -87,6 +87,10 @@ func (rec Recorder) TakeChanges(x *Statement, h link.Head) (link.Head, error) {
 		return h, err
 	}
 	changes, payload, err := packet.CutChanges(h.Data, hidden)
+	if t.Clock.Stamped && changes.Timestamp != "" && len(changes.Variables) == 1 { // only the proxy tracks that variable
+		hidden |= packet.TrackVariables
+		changes, payload, err = packet.CutChanges(h.Data, hidden)
+	}
 	if err != nil {
 		return h, err
 	}
