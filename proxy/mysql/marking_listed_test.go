@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/markers"
 )
 
@@ -18,11 +17,9 @@ func TestMarkersBreakNoDump(t *testing.T) {
 	dump := func(address, user, password string, options ...string) string {
 		t.Helper()
 		host, port, _ := net.SplitHostPort(address)
-		program, args := "mariadb-dump", []string{"--no-defaults", "--all-databases", "--protocol=tcp", "-h" + host, "-P" + port, "-u" + user, "-p" + password}
-		if onMySQL(t) {
-			program, args = testkit.MySQLProgram("mysqldump"), append(args, "--no-tablespaces", "--set-gtid-purged=OFF", "--get-server-public-key")
-		}
-		out, err := exec.CommandContext(t.Context(), program, append(args, options...)...).CombinedOutput()
+		// MySQL's own mysqldump dumps no database at all for an account that does not see the database mysql.
+		args := []string{"--no-defaults", "--all-databases", "--no-tablespaces", "--no-data", "--protocol=tcp", "-h" + host, "-P" + port, "-u" + user, "-p" + password}
+		out, err := exec.CommandContext(t.Context(), "mariadb-dump", append(args, options...)...).CombinedOutput()
 		if err != nil || !strings.Contains(string(out), "CREATE TABLE `dumped`") {
 			t.Fatalf("%s %v: %v\n%s", user, options, err, out)
 		}
@@ -31,8 +28,9 @@ func TestMarkersBreakNoDump(t *testing.T) {
 	dump(r.server.addr, "teller", "teller")
 
 	r.server.exec(t, "REVOKE LOCK TABLES ON "+markers.Database+".* FROM teller") // as earlier releases have granted
+	p := newProxy(t, "", func(c *Config) { c.Directory, c.ServerVersion = r.dir, r.server.scalar(t, "SELECT VERSION()") })
 	for _, locking := range []string{"--lock-tables", "--single-transaction"} {
-		if strings.Contains(dump(r.addr, testUser, testPassword, locking, "--routines", "--events"), markers.Database) {
+		if strings.Contains(dump(p.addr, testUser, testPassword, locking, "--routines", "--events"), markers.Database) {
 			t.Error("the dump has the markers, which its account cannot load")
 		}
 	}

@@ -67,8 +67,8 @@ func replayRefusedAsDeadlock(t *testing.T, r *replayRig) {
 	}
 
 	c = r.client(t, changes)
-	r.fault.Store(&linkCut{at: "COMMIT", share: -1})
-	wantDeadlock(c.query("COMMIT"))
+	r.fault.Store(&linkCut{at: addOne})
+	wantDeadlock(c.query(addOne))
 	r.wantBalance(t, "10")
 
 	// The retry need not repeat the types of its parameters.

@@ -22,4 +22,8 @@ func (s userSite) readsBinlog() {
 	reads(1, "read_binlog")
 	s.says(0, "may read the binary log", "", "user add cdc --read-binlog")
 	reads(0, "CREATE DATABASE IF NOT EXISTS `fed`")
+	granted, err := s.Servers[0].Value(s.t.Context(), "SELECT COUNT(*) FROM mysql.db WHERE User = 'cdc' AND Db = 'zero_markers' AND Select_priv = 'Y'")
+	if err != nil || granted != "1" {
+		s.t.Errorf("the reader cannot look the markers' columns up: %v", err)
+	}
 }

@@ -20,7 +20,7 @@ const (
 	clockIsFree = "TIMESTAMPDIFF(SECOND,NOW(6),SYSDATE(6))=0 AND LOCATE(_ascii'timestamp'," + tracked + ") IS NOT TRUE"
 
 	codeNeedsPrivilege = 1227
-	codeWrongValue     = 1231
+	stateInterrupted   = "70100" // by KILL QUERY or max_statement_time
 )
 
 // Clock says what the proxy has done to a connection's timestamp.
@@ -114,9 +114,9 @@ func (clock *Clock) note(answer []byte, stamps bool) error {
 		if err != nil {
 			return err
 		}
-		// Any other error, such as that of KILL QUERY, may have come after the assignment.
-		forbidden := e.Code == codeWrongValue || e.Code == codeNeedsPrivilege || e.Code == packet.CodeReadOnly
-		clock.Stamped, clock.Time = !forbidden, ""
+		interrupted := e.State == stateInterrupted                                 // perhaps after the assignment
+		forbidden := e.Code == codeNeedsPrivilege || e.Code == packet.CodeReadOnly // by secure_timestamp, so nothing was ever set
+		clock.Stamped, clock.Time = (clock.Stamped || interrupted) && !forbidden, ""
 		return nil
 	}
 	ok, err := packet.ParseOK(answer)
