@@ -4,11 +4,12 @@ import (
 	"net"
 	"strings"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // readsBinlog: --read-binlog lets a user read a new transaction through a proxy, with the replica that the keepers name (R41).
-func (s userSite) readsBinlog() {
+func (s userSite) readsBinlog(primary *fleet.Maria) {
 	host, port, err := net.SplitHostPort(s.Proxies[0].MySQL())
 	must(s.t, err)
 	password := s.password("user add cdc --database fed")
@@ -22,7 +23,7 @@ func (s userSite) readsBinlog() {
 	reads(1, "read_binlog")
 	s.says(0, "may read the binary log", "", "user add cdc --read-binlog")
 	reads(0, "CREATE DATABASE IF NOT EXISTS `fed`")
-	granted, err := s.Servers[0].Value(s.t.Context(), "SELECT COUNT(*) FROM mysql.db WHERE User = 'cdc' AND Db = 'zero_markers' AND Select_priv = 'Y'")
+	granted, err := primary.Value(s.t.Context(), "SELECT COUNT(*) FROM mysql.db WHERE User = 'cdc' AND Db = 'zero_markers' AND Select_priv = 'Y'")
 	if err != nil || granted != "1" {
 		s.t.Errorf("the reader cannot look the markers' columns up: %v", err)
 	}

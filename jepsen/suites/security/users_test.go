@@ -164,7 +164,7 @@ func users(t *testing.T, flavor string) {
 	s.says(0, "secret demo.user.web.", "", "user list")
 	must(t, s.Healthy(ctx))
 	s.hides(first, second)
-	s.readsBinlog()
+	s.readsBinlog(primary)
 
 	ports, err := s.Fleet.FreePorts(1)
 	must(t, err)

@@ -68,18 +68,22 @@ func (s *Shared) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// headStart bounds how long new work waits for the replays of its host group.
-const headStart = time.Second
+const (
+	// headStart bounds how long new work waits for replays of its host group of which none ends, because they may wait for its locks.
+	headStart = time.Second
+	// longestHeadStart bounds the wait while they end one after the other.
+	longestHeadStart = 3 * time.Second
+)
 
 // Round is the time in which sessions of a host group have lost transactions to replay. The old server's locks kept others
 // from their rows and ids. On the new server, new work waits for the round instead.
 type Round struct {
-	shared  *Shared
-	gate    *gate.Gate
-	members int       // guarded by shared.mu
-	until   time.Time // the end of the head start on the server opened; both are guarded by shared.mu
-	opened  gate.Primary
-	over    chan struct{}
+	shared          *Shared
+	gate            *gate.Gate
+	members         int       // guarded by shared.mu
+	began, advanced time.Time // the head start on the server opened; all three are guarded by shared.mu
+	opened          gate.Primary
+	over            chan struct{}
 
 	reading chan struct{} // a lock for the fields below
 	catalog *Catalog
@@ -107,6 +111,7 @@ func (r *Round) Leave() {
 	s := r.shared
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	r.advanced = time.Now()
 	if r.members--; r.members == 0 {
 		delete(s.rounds, r.gate)
 		s.active.Add(-1)
@@ -121,22 +126,29 @@ func (s *Shared) Busy() bool { return s.active.Load() > 0 }
 // begins the head start.
 func (s *Shared) Yield(ctx context.Context, g *gate.Gate, server gate.Primary) {
 	s.mu.Lock()
-	r, left := s.rounds[g], headStart
-	if r != nil {
-		if !r.opened.Same(server) {
-			r.opened, r.until = server, time.Now().Add(headStart)
-		}
-		left = time.Until(r.until)
+	r := s.rounds[g]
+	if r != nil && !r.opened.Same(server) {
+		r.opened, r.began, r.advanced = server, time.Now(), time.Now()
 	}
 	s.mu.Unlock()
 	if r == nil {
 		return
 	}
-	select {
-	case <-r.over:
-	case <-time.After(left):
-	case <-ctx.Done():
+	for left := r.headStartLeft(); left > 0; left = r.headStartLeft() {
+		select {
+		case <-time.After(left):
+		case <-r.over:
+			return
+		case <-ctx.Done():
+			return
+		}
 	}
+}
+
+func (r *Round) headStartLeft() time.Duration {
+	r.shared.mu.Lock()
+	defer r.shared.mu.Unlock()
+	return min(headStart-time.Since(r.advanced), longestHeadStart-time.Since(r.began))
 }
 
 // Catalog returns a server's catalog from after a loss. One read serves all sessions that lost their connection before it.
