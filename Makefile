@@ -293,6 +293,11 @@ feeds: build mysql-server ## go-mysql, mysqlbinlog and the schema tools through 
 applications: build application-programs ## MediaWiki and ActiveRecord's migrations through 20 planned switches; Django and Rails through 20 kills
 	ZERO_BIN=$(CURDIR)/bin go test -v -count=1 -timeout 40m -run '^TestApplications' ./jepsen/suites/mirror -long
 
+orms: build ## a store in seven libraries, and WordPress, through 20 kills; reports the requests that survive
+	.ci/orms.sh
+	cd jepsen/peers/gorm && go build -o $(CURDIR)/bin/peers/ .
+	ZERO_BIN=$(CURDIR)/bin go test -v -count=1 -timeout 40m -run '^TestORMs' ./jepsen/suites/mirror -orm-kills 20
+
 application-programs: ## bin/mediawiki: Debian's MediaWiki, unpacked; installs Debian's Django and ActiveRecord
 	.ci/applications.sh
 

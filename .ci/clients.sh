@@ -3,6 +3,7 @@
 # quickly and without a network, when all is there.
 #
 #	.ci/clients.sh         what `make test-more` plays with: MariaDB's and MySQL's connectors for Node.js
+#	.ci/clients.sh orm     the ORMs for Node.js, too
 #	.ci/clients.sh all     what only `make soak` plays with, too: ORMs, Oracle's Connector/Python, clients and servers of MariaDB 11.8 and MySQL 9
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -24,8 +25,8 @@ packages() {
 }
 
 packages node
+[ -z "${1:-}" ] || packages orm
 if [ "${1:-}" = all ]; then
-	packages orm
 	.ci/debian-unpack.sh "$CACHE/trixie" trixie mariadb-client-core mariadb-server-core
 	.ci/debian-unpack.sh "$CACHE/sid" sid python3-mysql.connector mysql-client-core mysql-server-core
 fi
