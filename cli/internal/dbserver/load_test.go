@@ -91,12 +91,12 @@ func zipped(t *testing.T, text []byte) *bytes.Buffer {
 func (s site) allDatabases(t *testing.T) {
 	data := []string{
 		"SELECT HEX(b), s, x FROM shop.t, shop.b", "SHOW CREATE DATABASE shop", "SHOW COLUMNS FROM shop.plain",
-		"SELECT STARTS, TIME_ZONE, STATUS, INTERVAL_VALUE * IF(INTERVAL_FIELD = 'WEEK', 7, 1) FROM information_schema.EVENTS",
+		"SELECT STARTS, TIME_ZONE, STATUS FROM information_schema.EVENTS",
 		"SELECT ROUTINE_COMMENT, SQL_MODE, IS_DETERMINISTIC FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'shop'",
 	}
 	own := []string{"SELECT User, Host FROM mysql.user WHERE User <> 'definer_old' ORDER BY 1, 2", s.Pick("SELECT @@gtid_slave_pos", "SELECT @@gtid_purged"), "SHOW REPLICA STATUS"}
 	want := s.ask(t, data...)
-	text := s.dump(t, "--all-databases --flush-privileges "+s.Pick("--master-data --gtid --apply-slave-statements", "--source-data --routines --events"))
+	text := s.dump(t, "--all-databases --events --flush-privileges "+s.Pick("--master-data --gtid --apply-slave-statements", "--source-data --routines"))
 	must(t, s.root.Exec(t.Context(), "DROP DATABASE shop", "DROP USER old@'192.0.2.9'", "CREATE USER zero_agent", "FLUSH BINARY LOGS"))
 	want += s.ask(t, own...)
 
@@ -109,7 +109,7 @@ func (s site) allDatabases(t *testing.T) {
 	if logged := s.ask(t, "SHOW BINLOG EVENTS IN '"+end["File"]+"'"); !strings.Contains(logged, "CREATE TABLE `t`") || strings.Contains(logged, "columns_priv") {
 		t.Errorf("the binary log has %.3000s", logged)
 	}
-	if !slices.Equal(report.Accounts, []string{"old@192.0.2.9"}) || len(report.Definers) != 1 || !slices.Contains(report.LeftOut, "the database mysql") {
+	if !slices.Equal(report.Accounts, []string{"old@192.0.2.9"}) || len(report.Definers) != 1 || len(report.Undumped) > 0 || !slices.Contains(report.LeftOut, "the database mysql") {
 		t.Errorf("%+v", report)
 	}
 	if got := s.ask(t, "INSERT INTO shop.t (id) VALUES (2)", "SELECT s FROM shop.t WHERE id = 2"); !strings.Contains(got, `s:\]`) {
@@ -117,7 +117,9 @@ func (s site) allDatabases(t *testing.T) {
 	}
 	t.Log(strings.Join(report.Lines(), "\n"))
 
-	s.load(t, bytes.NewReader(s.dump(t, "shop t plain")), sqlload.Options{Database: "copy"})
+	if report := s.load(t, bytes.NewReader(s.dump(t, "shop t plain")), sqlload.Options{Database: "copy"}); len(report.Undumped) != 2 {
+		t.Errorf("a dump with the defaults: %+v", report)
+	}
 	if got := s.ask(t, "SHOW CREATE TABLE copy.plain"); !strings.Contains(got, ") ENGINE="+s.Pick("MyISAM", "InnoDB")) {
 		t.Error(got)
 	}

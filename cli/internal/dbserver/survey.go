@@ -119,7 +119,7 @@ func (s *Survey) settings(ctx context.Context, a Admin, f Facts, p Prospect) err
 	}
 	for _, need := range needs.Of(string(v.Flavor())) {
 		value, known := v[need.Name]
-		text, then := need.Name+" is "+value+", so "+need.Effect, "with SET GLOBAL"
+		text, then := need.Name+" is "+value+" ("+need.Effect+")", "with SET GLOBAL"
 		if need.Restart {
 			then = "restart the server"
 		}

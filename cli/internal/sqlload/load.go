@@ -110,11 +110,18 @@ func (l *loader) run(ctx context.Context, in io.Reader) error {
 var (
 	opening = regexp.MustCompile(`^-- (MySQL|MariaDB) dump \d`)
 	heading = regexp.MustCompile(`^-- Host: .*?    Database: ([^\r\n]+)`)
+	section = regexp.MustCompile(`^-- Dumping (events|routines) for`)
 	closing = regexp.MustCompile(`^-- Dump completed`)
 )
 
 func (l *loader) readComment(text []byte) {
 	l.inDump = opening.Match(text) || l.inDump && !closing.Match(text)
+	if opening.Match(text) {
+		l.report.Undumped = []string{"routines", "events"}
+	}
+	if match := section.FindSubmatch(text); match != nil {
+		l.report.noteDumped(string(match[1]))
+	}
 	if match := heading.FindSubmatch(text); match != nil {
 		l.current = cmp.Or(l.Database, string(match[1]))
 	}
@@ -131,7 +138,12 @@ func (l *loader) end(ctx context.Context, size int64) error {
 	if err := l.committed(ctx); err != nil {
 		return err
 	}
-	return l.createPrograms(ctx, func(p program) bool { return slices.Contains(l.report.Databases, p.database) })
+	for _, l.current = range l.report.Databases { // those that came before mysql
+		if err := l.createPrograms(ctx, l.current); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // take runs one statement, changes it first, or leaves it out.
@@ -186,8 +198,7 @@ func (l *loader) use(ctx context.Context, database string) error {
 	if err := l.enter(ctx); err != nil {
 		return err
 	}
-	// Views may call the routines. Events wait for the end, because they begin to run.
-	return l.createPrograms(ctx, func(p program) bool { return p.database == database && p.kind != event })
+	return l.createPrograms(ctx, database) // its views may call them
 }
 
 // admit judges a database before its first change.
@@ -295,7 +306,11 @@ func (l *loader) set(ctx context.Context, s *tokens) error {
 	case ofMode && l.mysql: // MySQL 8 refuses this default of 5.7
 		text = withoutAutoCreate.Replace(text)
 	}
-	if err := l.exec(ctx, text); err != nil || !ofMode {
+	err := l.exec(ctx, text)
+	if l.trial { // it may lack a user variable, and the load itself reports any error
+		err = nil
+	}
+	if err != nil || !ofMode {
 		return err
 	}
 	return l.check(ctx)

@@ -13,6 +13,7 @@ type Report struct {
 	LeftOut          []string  `json:"leftOut,omitempty"`
 	Accounts         []string  `json:"accounts,omitempty"`  // of the dump; they were not created
 	TimeZones        bool      `json:"timeZones,omitempty"` // the dump's were left out
+	Undumped         []string  `json:"undumped,omitempty"`  // routines or events, if the dump was made without them
 	Definers         []Definer `json:"definers,omitempty"`
 	Converted        []string  `json:"converted,omitempty"` // tables that are InnoDB's now
 	Nontransactional []string  `json:"nontransactional,omitempty"`
@@ -38,6 +39,10 @@ func (r *Report) noteAccount(user, host string) {
 	}
 }
 
+func (r *Report) noteDumped(kind string) {
+	r.Undumped = slices.DeleteFunc(r.Undumped, func(other string) bool { return other == kind })
+}
+
 // Lines tells an operator how the result differs from the dump, and what to do.
 func (r Report) Lines() (lines []string) {
 	say := func(format string, names []string) {
@@ -57,6 +62,9 @@ func (r Report) Lines() (lines []string) {
 	}
 	say("These tables are InnoDB now, because MySQL's clones and backups copy no other engine: %s.", r.Converted)
 	say("A crash can lose rows of these tables, until you run ALTER TABLE ... ENGINE=InnoDB: %s.", r.Nontransactional)
+	for _, kind := range r.Undumped {
+		lines = append(lines, "The dump was made without --"+kind+", so it has none that the old server may have.")
+	}
 	if r.TimeZones {
 		lines = append(lines, "The old server had time zone tables. If this one lacks them, fill them with mariadb-tzinfo-to-sql or mysql_tzinfo_to_sql.")
 	}

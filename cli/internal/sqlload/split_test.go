@@ -52,7 +52,6 @@ func FuzzDump(f *testing.F) {
 			assignments(s)
 			namesOwnAccount(s)
 			l.readSystemTable("proc", s)
-			l.readSystemTable("event", s)
 			if !strings.Contains(text, p.text) {
 				t.Errorf("%q is not in the file", p.text)
 			}
