@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"context"
+	"fmt"
 	"strings"
 )
 
@@ -20,8 +21,10 @@ func (i *installer) awaitsNextStep(command string) {
 	i.Helper()
 	i.eventually(greenWithin/2, "a quiet status", func(ctx context.Context) error {
 		said, err := i.lab.Run(ctx, "db1", "zeroctl status --allow-announced")
-		if err == nil && (!strings.Contains(said, command) || !strings.Contains(said, "ANNOUNCED")) {
-			i.Errorf("the status does not lead to %s:\n%s", command, said)
+		alertsLater := strings.Contains(said, "expected meanwhile") // when the deadline of a join has passed
+		leads := strings.Contains(said, command) && strings.Contains(said, "ANNOUNCED") && !strings.Contains(said, "start a zeroagent")
+		if err == nil && (alertsLater || !leads) {
+			return fmt.Errorf("want only the step %s:\n%s", command, said)
 		}
 		return err
 	})

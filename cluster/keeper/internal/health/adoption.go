@@ -15,7 +15,7 @@ const adoptionPatience = 14 * 24 * time.Hour
 // What the steps that an adoption still lacks will end.
 var (
 	untilArmed = []finding.Kind{
-		finding.FailoverObstacle, finding.NoReplica, finding.ReplicaUnrecorded, finding.ReplayUnprepared, finding.ReplayImpossible,
+		finding.FailoverObstacle, finding.NoReplica, finding.GroupDegraded, finding.ReplicaUnrecorded, finding.ReplayUnprepared, finding.ReplayImpossible,
 	}
 	untilCloned = []finding.Kind{
 		finding.ServerEmpty, finding.RebuildNeeded, finding.ReplicaUnfit, finding.RoleWrong, finding.ReplicationBroken, finding.ReplicaDiffers,
@@ -32,11 +32,19 @@ type adoption struct {
 	empty          []string // the servers that await their clones
 }
 
+// adoptionMark returns nil unless the group is being adopted.
+func adoptionMark(state *fsm.State, g *fsm.HostGroup) *fsm.Secret {
+	if g.Settings.AutoFailover {
+		return nil
+	}
+	return fsm.SecretNamed(state, g.Name+api.AdoptionSecretSuffix)
+}
+
 // weighAdoptions puts one finding with the next step in place of those that every adoption has.
 func (r *Reporter) weighAdoptions(state *fsm.State, list []api.Finding) []api.Finding {
 	for _, g := range state.Groups() {
-		mark := fsm.SecretNamed(state, g.Name+api.AdoptionSecretSuffix)
-		if mark == nil || g.Settings.AutoFailover {
+		mark := adoptionMark(state, g)
+		if mark == nil {
 			continue
 		}
 		primary := g.Datasources[g.Writable]
@@ -45,13 +53,17 @@ func (r *Reporter) weighAdoptions(state *fsm.State, list []api.Finding) []api.Fi
 			lone: len(g.Datasources) == 1, unguarded: state.Agent(primary) == nil, onlyGroup: len(state.Groups()) == 1,
 		}
 		for _, address := range g.Datasources {
-			if address != primary && r.Presence.Agent(address).Source == "" && g.Replica(address) == "" {
+			if r.awaitsClone(g, address) {
 				a.empty = append(a.empty, address)
 			}
 		}
 		list = append(slices.DeleteFunc(list, a.explains), a.finding(r.Env.Now()))
 	}
 	return list
+}
+
+func (r *Reporter) awaitsClone(g *fsm.HostGroup, address string) bool {
+	return address != g.Datasources[g.Writable] && r.Presence.Agent(address).Source == "" && g.Replica(address) == ""
 }
 
 func (a adoption) explains(f api.Finding) bool {

@@ -26,6 +26,8 @@ func (r *Reporter) singleLosses(state *fsm.State, g *fsm.HostGroup, failover api
 		add(primary, "it is the only server", "Add a replica.")
 	case g.Degraded.Alone:
 		add(primary, "it writes alone, so no replica may be promoted", "Bring a replica back, and let it catch up.")
+	case adoptionMark(state, g) != nil:
+		add(primary, "the adoption is unfinished", "`zeroctl setup --arm` ends it.")
 	case !g.Settings.AutoFailover || !g.Settings.EnableSwitch:
 		add(primary, "automatic failover is off", "Set `auto_failover` and `enable_switch` to true.")
 	case !failover.Has:

@@ -48,8 +48,11 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 				member.BackupPolicy = beat.Archive.Policy
 			}
 		}
-		if i == g.Writable && member.Agent == "none" {
+		if i == g.Writable && member.Agent == "none" && adoptionMark(state, g) == nil {
 			member.Alarm = switching.Unfenceable
+		}
+		if member.Agent == fsm.StatusUp && member.Role == "none" && r.awaitsClone(g, address) && adoptionMark(state, g) != nil {
+			member.Alarm = "it gets its data with `zeroctl setup --arm`"
 		}
 		if i != g.Writable && g.OpenSwitch == "" {
 			member.Differences = r.Survey.Differences(state, g, address)
