@@ -31,7 +31,7 @@ func Assumptions() []Assumption {
 			Kinds: list("keeper-settings-differ"), Entries: list("keeper-with-other-lease"),
 		},
 		{
-			Rules: list("R3", "R10", "R13", "R18"), Text: "The rate of every clock is correct within 0.5 %.",
+			Rules: list("R3", "R10", "R13", "R18", "R46"), Text: "The rate of every clock is correct within 0.5 %.",
 			Note: "Nothing can check this, because a guest whose clocks stop cannot notice that. Wall clocks do not matter.",
 		},
 		{
