@@ -5,7 +5,8 @@ import "strings"
 // firstPages types what the other scenes leave of the manual's first ten pages.
 func (y *year) firstPages() {
 	y.finds(y.types("start/application.md", "Connect"), y.primary())
-	y.finds(y.types("troubleshooting.md", "Queries are slow"), "@@hostname")
+	all := strings.NewReplacer("proxy top", "proxy top --limit 200") // earlier scenes have left more than 20 slower statements
+	y.finds(y.typesWith(all, "troubleshooting.md", "Queries are slow"), "@@hostname")
 	y.types("troubleshooting.md", "The primary is down", "Reporting a bug")
 	y.on("db2", "tar tf outage.tar.gz | grep status; rm outage.tar.gz")
 	former := y.password
