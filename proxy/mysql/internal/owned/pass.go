@@ -31,7 +31,7 @@ type Pass struct {
 	book     *Book
 	client   Client
 	list     listing
-	standIn  *accounts.Account                // which the proxy's address selects in place of Account; may be nil
+	standIn  *accounts.Account                // which the proxy's address may select in place of Account; may be nil
 	doubtful bool                             // the primary has not checked the login
 	verdict  atomic.Pointer[accounts.Verdict] // under which a server has last accepted the session
 	outdated atomic.Bool
@@ -43,8 +43,10 @@ func newPass(q *inquiry, c Client, secret Secret, v accounts.Verdict) *Pass {
 	if !c.besideProxy(q.list) {
 		p.Origin = c.From
 	}
-	if !slices.Contains(v.Server, p.Account) {
-		p.standIn = v.Server[0]
+	for _, a := range v.Server {
+		if a != p.Account && len(v.Unchecked) > 0 {
+			p.standIn = a
+		}
 	}
 	return p
 }
@@ -126,7 +128,7 @@ func (p *Pass) Explain(err error) error {
 	if p == nil || p.standIn == nil || p.verdict.Load() != nil || !said || e.Code != packet.CodeAccessDenied {
 		return err
 	}
-	return denied(p.client.User, "%s becomes %s through the proxy, which refuses this login; give both the same password and REQUIRE clause", p.Account, p.standIn)
+	return denied(p.client.User, "%s becomes another account through the proxy, such as %s, which refuses this login; give them the same password and REQUIRE clause", p.Account, p.standIn)
 }
 
 // Check adds to the commands that follow a server login. They then fail unless the connection has the rights that this

@@ -1,0 +1,64 @@
+package mysql_test
+
+import (
+	"database/sql"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/accounts"
+	"github.com/zerokeeper/zero/jepsen/testkit"
+)
+
+func TestAddLoginProcedures(t *testing.T) {
+	addLoginProcedures(t, testkit.ServerConfig{Args: []string{"--log-bin=binlog"}})
+}
+
+func TestMySQLAddLoginProcedures(t *testing.T) {
+	addLoginProcedures(t, testkit.ServerConfig{Programs: testkit.MySQL(), Args: []string{"--gtid-mode=ON", "--enforce-gtid-consistency"}})
+}
+
+// addLoginProcedures begins with a fenced server that has the accounts of an earlier release.
+func addLoginProcedures(t *testing.T, cfg testkit.ServerConfig) {
+	t.Parallel()
+	ok := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, server := t.Context(), testkit.StartServer(t, cfg)
+	flavor, fence := mysql.Flavor(server.Flavor()), server.Pick("read_only", "super_read_only")
+	statements, err := mysql.InitStatements(mysql.InitParams{Flavor: flavor, Strict: true, ManageEvents: true, AgentUser: "zero_agent", AgentPassword: "a",
+		ReplicationUser: "zero_repl", ReplicationPassword: "r", ProbeUser: "zero_probe", ProbePassword: "p"})
+	ok(err)
+	statements = slices.DeleteFunc(statements, func(s string) bool {
+		return strings.Contains(s, "zero_login_") || s == mysql.GrantChecks("'zero_probe'@'%'")
+	})
+	ok(server.Exec(ctx, strings.Join(statements, ";")+"; SET GLOBAL "+fence+"=1"))
+	state := func() (text string) {
+		ok(server.DB().QueryRowContext(ctx, "SELECT CONCAT(@@"+fence+", @@global."+server.Pick("gtid_binlog_pos", "gtid_executed")+")").Scan(&text))
+		return text
+	}
+	before := state()
+	db, err := mysql.New(mysql.Config{Address: server.Addr(), Socket: server.Socket(), User: "zero_agent", Password: func() (string, error) { return "a", nil },
+		StrictAccounts: true, ManageEvents: true, StatementTimeout: time.Minute})
+	ok(err)
+	defer db.Close()
+	for _, admin := range []string{"root", "nobody"} { // the second run must find nothing to do
+		ok(mysql.DBA{User: admin, Password: func() (string, error) { return "", nil }}.AddLoginProcedures(ctx, db, flavor))
+	}
+	if after := state(); after != before {
+		t.Errorf("the fence and the GTIDs were %s, and are %s", before, after)
+	}
+	probe, err := sql.Open("mysql", "zero_probe:p@unix("+server.Socket()+")/")
+	ok(err)
+	defer probe.Close()
+	var column string
+	ok(probe.QueryRowContext(ctx, accounts.CallList("root")).Scan(&column, &column, &column, &column, &column))
+	if _, err := probe.ExecContext(ctx, "SELECT authentication_string FROM mysql.user"); err == nil {
+		t.Error("the probe reads hashes")
+	}
+}
