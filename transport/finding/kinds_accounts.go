@@ -12,5 +12,5 @@ var (
 	// The subject is a proxy's name.
 	FiltersUnreadable  = note("filters-unreadable", "Run the SQL of `zeroagent init --flavor mysql --print-sql` again on those servers.")
 	AccountsUnreadable = critical("accounts-unreadable", "An agent with --dba-user and --strict-accounts creates the procedures, or logs why it cannot. "+
-		"Otherwise run the SQL of `zeroagent init --strict-accounts --print-sql` on that server.")
+		"Otherwise run the SQL of `zeroagent init --strict-accounts --print-sql` on that server; MySQL also needs --flavor mysql.")
 )

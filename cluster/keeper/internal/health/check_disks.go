@@ -73,7 +73,7 @@ func serverVolume(g *fsm.HostGroup, v api.Volume, hold *api.LogHold) api.Finding
 	}
 	switch {
 	case g.Settings.Edition < fleet.PurgesForSpaceEdition:
-		return f.Advise(enlarge + " After `zeroctl config edition --raise --allow delete-data`, zero purges the binary logs that all servers and the archive have.")
+		return f.Advise(enlarge + " `zeroctl config edition` prints a command with --raise, after which zero purges the binary logs that all servers and the archive have.")
 	case hold == nil:
 		return f
 	}
