@@ -13,7 +13,7 @@ const webHost = "web1"
 func (y *year) localProxy() {
 	y.must(y.lab.Add(y.ctx, webHost))
 	y.on(webHost, "apt-get install --yes --no-install-recommends mariadb-client-core")
-	y.Log(y.types("proxy/addresses.md", "A proxy on the application's host"))
+	y.types("proxy/addresses.md", "A proxy on the application's host")
 	y.on(webHost, `test "$(ls /etc/zero | grep -c 'operator\|\.join')" = 0; test "$(ss -Hltnp | grep zeroproxy | grep -vc 127.0.0.1:)" = 0`)
 	y.on(webHost, y.webQuery("localhost", "app", "CREATE TABLE web (id INT PRIMARY KEY)"))
 	y.on(webHost, "systemctl reload zeroproxy")
@@ -77,11 +77,14 @@ func (y *year) whileWebWrites(what string, event func()) {
 	const statements = `echo "DELETE FROM web; SELECT 'begun';"; n=1
 	until [ -e /tmp/web.stop ]; do echo "INSERT INTO web VALUES ($((n++)));"; sleep 0.05; done
 	echo "INSERT INTO web VALUES ($n); SELECT CONCAT('missing: ', $n - COUNT(*), ' of $n') FROM web;"`
-	y.on(webHost, "rm -f /tmp/web.*; { { "+statements+"; } | "+y.webClient("localhost", "app")+" || true; echo ended; } >/tmp/web.log 2>&1 </dev/null &")
+	script := "exec >/tmp/web.log 2>&1; { " + statements + "; } | " + y.webClient("localhost", "app") + "; echo ended"
+	y.on(webHost, "rm -f /tmp/web.*; cat >/tmp/web.sh <<'END'\n"+script+"\nEND\nsystemd-run --collect bash /tmp/web.sh")
 	y.soon(webHost, "test -s /tmp/web.log")
 	event()
 	y.soon(webHost, "touch /tmp/web.stop; grep ended /tmp/web.log")
-	if said := y.on(webHost, "cat /tmp/web.log"); !strings.Contains(said, "missing: 0 of") {
-		y.Errorf("the web host's client during %s: %s", what, said)
+	said := y.on(webHost, "cat /tmp/web.log")
+	y.Logf("the web host's client during %s: %q", what, said)
+	if !strings.Contains(said, "missing: 0 of") {
+		y.Error("it saw an error, or lost a row")
 	}
 }
