@@ -135,7 +135,7 @@ func login(ctx context.Context, l *link.Link, p Login) (LoginResult, error) {
 		if err := l.Write(packet.AppendPacket(header, seq+1, packet.AppendTLSRequest(nil, r))); err != nil {
 			return res, fmt.Errorf("ask for TLS: %w", err)
 		}
-		if a.certificate, err = encryptTo(ctx, l, p.TLS); err != nil {
+		if a.certificate, err = encryptTo(ctx, l, p.TLS, g.Version); err != nil {
 			return res, err
 		}
 		a.trusted = p.TLS.RootCAs != nil
