@@ -222,7 +222,7 @@ func TestUnpin(t *testing.T) {
 			for _, c := range []sequenceClient{harmless, holder} {
 				patiently(t, "the idle session is examined", func() (done bool) {
 					return p.whenIdle(c.address(), func(s *session) {
-						done = !s.inspector().MayUnpin() && (c.id == holder.id || !pooled || s.ctl.backend == nil)
+						done = !s.inspector().MayUnpin() && (c.id == holder.id || !pooled || s.ctl.backend == s.borrower.kept)
 					}) == nil && done
 				})
 			}
