@@ -230,7 +230,7 @@ func serverAccounts(t *testing.T) {
 		}
 		create(a, "humble", "x")
 		a.exec(t, a.proc.Pick("GRANT SUPER ON *.* TO PUBLIC", "CREATE ROLE boss; GRANT SUPER ON *.* TO boss; SET GLOBAL mandatory_roles='none1, `boss`@`%`'"))
-		defer a.exec(t, a.proc.Pick("REVOKE SUPER ON *.* FROM PUBLIC", "SET GLOBAL mandatory_roles=''"))
+		defer a.exec(t, a.proc.Pick("REVOKE SUPER ON *.* FROM PUBLIC; DELETE FROM mysql.global_priv WHERE User='PUBLIC'; FLUSH PRIVILEGES", "SET GLOBAL mandatory_roles=''"))
 		says(t, tryLogin(t, proxy(t).addr, "humble", "x"), "bypasses read_only")
 	})
 	t.Run("unreadable", func(t *testing.T) {
