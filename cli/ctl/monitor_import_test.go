@@ -14,7 +14,8 @@ func importText(f *fake, command, content string) outcome {
 }
 
 func TestImportOfTheManualsExample(t *testing.T) {
-	_, example, _ := strings.Cut(fileText(t, "../../docs/extras/zabbix.md"), "```yaml\n")
+	_, example, _ := strings.Cut(fileText(t, "../../docs/extras/zabbix.md"), "### Import files\n")
+	_, example, _ = strings.Cut(example, "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
 	for _, content := range []string{
 		example, strings.TrimSpace(example), "\ufeff" + strings.ReplaceAll(example, "\n", "\r\n"),

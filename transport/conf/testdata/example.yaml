@@ -20,6 +20,7 @@ basic:
   push_when_fail: false              # keep a push live even if a proxy refuses it (default false)
   # reads_without_lease: 10s         # how long a cut-off proxy serves reads (default: forever)
   # unpin_after_routines: true       # pool and split again after a harmless CALL (default false)
+  # service_address: 10.0.0.100:6033 # which keepalived moves to a ready proxy (default: none)
 
 # When a proxy takes itself out of service.
 stop_service:
