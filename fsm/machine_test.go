@@ -114,6 +114,7 @@ var chapters = []struct {
 	{"testdata/level20-stops.golden", announcedStops},
 	{"testdata/level20-incidents.golden", toldIncidents},
 	{"testdata/level20-absences.golden", announcedAbsences},
+	{"testdata/level21-local.golden", localProxies},
 }
 
 // story is a run through every command.
