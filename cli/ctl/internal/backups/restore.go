@@ -28,6 +28,7 @@ import (
 
 func restoreCommand(a *app.App) *cobra.Command {
 	var dir, owner, keyring string
+	var onlyRead bool
 	var table *tableRestore
 	cmd := restoring(a, &cobra.Command{
 		Use: "restore GROUP", Short: "Build a data directory, or bring back one table, at a point in time",
@@ -41,6 +42,9 @@ Neither overwrites anything.`,
   zeroctl backup restore orders --storage /mnt/backups --dir /srv/restored --to-gtid 0-1-4711
   zeroctl backup restore orders --storage /mnt/backups --table shop.invoices --before-gtid 0-1-4712 > invoices.sql`,
 	}, func(ctx context.Context, r restore.Request) (restore.Report, error) {
+		if onlyRead {
+			r.Archive.Store = readOnly{r.Archive.Store}
+		}
 		if table.asked() {
 			return table.run(ctx, r)
 		}
@@ -64,6 +68,7 @@ Neither overwrites anything.`,
 		return showRestore(a, report)
 	})
 	table = newTableRestore(a, cmd)
+	cmd.Flags().BoolVar(&onlyRead, "read-only", false, "write no hold into the repository, so its retention may delete the backup meanwhile")
 	cmd.Flags().StringVar(&dir, "dir", "", "empty or new `directory` for the data")
 	cmd.Flags().StringVar(&keyring, "keyring", "", "`file` of component_keyring_file that gets the master keys of encrypted MySQL data; stop its server first")
 	cmd.Flags().StringVar(&owner, "owner", "", "`user` that gets the files when root restores; by default mysql")

@@ -96,8 +96,9 @@ func (p *applier) run(ctx context.Context) (err error) {
 	stages := []applyStage{{func(ctx context.Context) error { return p.group.Shrink(ctx, p.switchover) }, time.Second}}
 	if !p.onlyShrink {
 		stages = []applyStage{
-			{p.group.Grow, applyPause}, {p.group.SetAlone, applyPause}, {p.group.SetEncryption, applyPause}, {p.group.Open, applyPause}, stages[0],
-			{p.setSettings, 2 * time.Second}, {p.shareSettings, 2 * time.Second}, {p.addUser, 2 * time.Second}, {p.enableBackups, 10 * time.Second},
+			{p.group.Grow, applyPause}, {p.group.SetAlone, applyPause}, {p.group.SetEncryption, applyPause}, {p.shareSettings, time.Second},
+			{p.group.Open, applyPause}, stages[0],
+			{p.setSettings, 2 * time.Second}, {p.addUser, 2 * time.Second}, {p.enableBackups, 10 * time.Second},
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.limit)

@@ -68,7 +68,7 @@ func (s *seeder) seed(ctx context.Context) error {
 		return durable.Write(s.path(containers.VolumeFirst), []byte(s.database), 0o600)
 	}
 	staging := s.path(containers.VolumeStaging)
-	restore, err := storageCommand(s.a, "restore", slices.Concat(s.restore, []string{"dir=" + staging}))
+	restore, err := storageCommand(s.a, "restore", slices.Concat(s.restore, []string{"read-only", "dir=" + staging}))
 	if err != nil {
 		return exit.Usagef("--restore takes the flags of `zeroctl backup restore`, as in storage=/backups: %w", err)
 	}
@@ -109,7 +109,8 @@ func (s *seeder) due(ctx context.Context) (due bool, err error) {
 }
 
 // shareSettings gives the group the settings that a backup has brought to its first server, because no clone carries them.
-// It does so only until the application has its user, so that a later run undoes nobody's change.
+// It cannot wait for a replica, because MySQL refuses a clone between servers that differ in collation_server.
+// It acts only until the application has its user, so that a later run undoes nobody's change.
 func (p *applier) shareSettings(ctx context.Context) error {
 	if !p.group.Restored || len(p.group.Servers) == 1 {
 		return nil
@@ -146,7 +147,7 @@ func (p *applier) shareSettings(ctx context.Context) error {
 		return nil
 	}
 	if err := e.ApplySettings(ctx, p.group.Name, setup.DeclaredReason, confedit.SetSettings(p.group.Name, first), nil); err != nil {
-		return fmt.Errorf("give all servers the backup's settings, unless --set names others: %w", err)
+		return fmt.Errorf("give all servers the backup's settings: %w", err)
 	}
 	return nil
 }
