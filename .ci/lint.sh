@@ -53,6 +53,7 @@ elif [ "${1:-}" = more ]; then
 	check 'go mod tidy (s3)' module_tidy jepsen/peers/s3
 	check 'go mod tidy (probe)' module_tidy jepsen/peers/probe
 	check 'go mod tidy (feed)' module_tidy jepsen/peers/feed
+	check 'go mod tidy (gorm)' module_tidy jepsen/peers/gorm
 	check compose.yaml bin/docker-compose config --quiet
 	check actionlint bin/actionlint .github/workflows/*
 else

@@ -18,7 +18,7 @@ m) limit=$((BASH_REMATCH[1] * 60)) ;;
 *) limit=${BASH_REMATCH[1]} ;;
 esac
 shift
-[ $# -gt 0 ] || set -- model unit stall sim demo demo-control kills kills-mysql availability go-install lintian dist-check cross fuzz $(ls jepsen/suites) mirror-settings feeds applications mysql-test mysql-test-replay sequences comparisons jepsen major-upgrades compose kubernetes kubernetes-mysql \
+[ $# -gt 0 ] || set -- model unit stall sim demo demo-control kills kills-mysql availability go-install lintian dist-check cross fuzz $(ls jepsen/suites) mirror-settings feeds applications orms orms-mysql mysql-test mysql-test-replay sequences comparisons jepsen major-upgrades compose kubernetes kubernetes-mysql \
 	mysql-{8.4,8.0,9}:{packages,fleets,long,clients,healthy,partitions,endings,matrix-{1..6}} mariadb-11.8:{packages,fleets,healthy,partitions,matrix-{1..6}}
 
 export CI=true ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1 ZERO_SEED=${ZERO_SEED:-random}
@@ -78,6 +78,7 @@ part() {
 	relays) make relays LONG=1 ARGS="-churn ${churn}s" ;;
 	healthy) make -k healthy-control healthy ARGS='-draw 40' ;;
 	mirror) .ci/deps.sh --soak && make mirror FULL=1 ;;
+	orms-mysql) make mysql-server && ZERO_FLAVOR=mysql make orms ;;
 	kills-mysql) make kills FLAVOR=mysql ;;
 	kubernetes-mysql) make kubernetes FLAVOR=mysql ;;
 	mirror-settings) make mirror-settings RUNS=5 ;;
