@@ -68,8 +68,8 @@ func TestORMsThroughKills(t *testing.T) {
 	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Core})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(5+*ormKills)*time.Minute)
 	defer cancel()
-	st, err := stage.Set(ctx, f, stage.Config{Keepers: 1, Proxies: 1, Replay: true, Clones: true, Edition: conf.NewestEdition,
-		Switch: slices.Concat(stage.Unattended, []string{"verify_every: 0s", "failovers_per_hour: 0"})})
+	st, err := stage.Set(ctx, f, stage.Config{Proxies: 1, Replay: true, Clones: true, Edition: conf.NewestEdition,
+		ServerArgs: []string{"--binlog-format=ROW"}, Switch: slices.Concat(stage.Unattended, []string{"verify_every: 0s", "failovers_per_hour: 0"})})
 	must(err)
 	m, stop := mall{st}, st.StartSupervisor()
 	defer func() { must(stop()) }()
@@ -86,7 +86,7 @@ func TestORMsThroughKills(t *testing.T) {
 		})
 	}
 	must(m.trade(ctx))
-	must(m.run(ctx, client{name: "zongji", command: []string{"node", script("store/feed.js")}}))
+	must(m.run(ctx, client{name: "zongji", command: []string{"timeout", "60", "node", script("store/feed.js")}}))
 
 	primary := 0
 	var kills []int64
@@ -138,7 +138,7 @@ func (m mall) furnish(ctx context.Context) error {
 	if err := os.WriteFile(m.file("mall.yaml"), []byte(m.Config+user), 0o600); err != nil {
 		return err
 	}
-	_, err := m.Fleet.Ctl(ctx, "config", "push", m.file("mall.yaml"))
+	_, err := m.Fleet.Ctl(ctx, "config", "push", "--yes", m.file("mall.yaml"))
 	return err
 }
 
