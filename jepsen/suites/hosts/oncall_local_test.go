@@ -36,12 +36,14 @@ func (y *year) localProxyInTrouble() {
 	y.on(webHost, "apt-get install --yes --reinstall ./zero_*.deb")
 	y.on(y.at(), "zeroctl proxy list | grep 'local, for app'")
 
+	y.on(y.at(), "zeroctl user replay app") // or the write in flight gets error 1180, as at every proxy
 	desk, lost := y.desk, y.primary()
 	y.desk = y.other(lost)
 	y.whileWebWrites("a power cut of the primary", func() { y.lose(func(string) { y.must(y.lab.CutPower(lost)) }) })
 	y.must(y.lab.PowerOn(y.ctx, lost))
 	y.green()
 	y.desk = desk
+	y.on(y.at(), "zeroctl user replay app --off")
 
 	y.must(y.lab.CutPower(webHost))
 	y.soon(y.at(), "zeroctl status -o json >status; grep local-proxy-trouble status")
@@ -75,7 +77,7 @@ func (y *year) webQuery(host, user, statement string) string {
 func (y *year) whileWebWrites(what string, event func()) {
 	y.Helper()
 	const statements = `echo "DELETE FROM web; SELECT 'begun';"; n=1
-	until [ -e /tmp/web.stop ]; do echo "INSERT INTO web VALUES ($((n++)));"; sleep 0.05; done
+	until [ -e /tmp/web.stop ]; do echo "INSERT INTO web VALUES ($((n++)));" || exit; sleep 0.05; done
 	echo "INSERT INTO web VALUES ($n); SELECT CONCAT('missing: ', $n - COUNT(*), ' of $n') FROM web;"`
 	script := "exec >/tmp/web.log 2>&1; { " + statements + "; } | " + y.webClient("localhost", "app") + "; echo ended"
 	y.on(webHost, "rm -f /tmp/web.*; cat >/tmp/web.sh <<'END'\n"+script+"\nEND\nsystemd-run --collect bash /tmp/web.sh")
