@@ -62,7 +62,7 @@ var shown = map[string][]string{
 	"R43": {"agent/internal/lease.TestPendingFence", "agent/guard.TestPostponedKill"},
 	"R42": {"agent.TestEmptyServerTakesNoPart", "agent.TestReplicaLeavesEmptySource", "cluster/keeper.TestEmptyPrimaryIsReplaced", "cluster/keeper.TestEmptyReplicaDoesNotVouch", "cluster/keeper.TestGroupCreation"},
 	"R45": {"agent/internal/binlogcut.TestMySQLCut", "agent/internal/binlogcut.TestRecord"},
-	"R46": {"cluster/keeper.TestLocalProxiesHaveNoVote", "cluster/keeper.TestLocalProxyCannotRefuseASwitchover"},
+	"R46": {"cluster/keeper.TestLocalProxiesHaveNoVote", "cluster/keeper.TestLocalProxyInASwitchover"},
 	"R47": {"proxy/mysql.TestDrawnAccounts", "proxy/mysql.TestMySQLDrawnAccounts", "proxy/mysql.TestServerAccounts"},
 	"R44": {"fsm.TestLoneWriterIsReplacedOnlyWithItsWrites", "jepsen/suites/rebuilds.TestWriteAlone", "jepsen/suites/rebuilds.TestMySQLWriteAlone"},
 }

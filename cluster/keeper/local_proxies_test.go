@@ -1,7 +1,6 @@
 package keeper
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -55,42 +54,30 @@ func TestLocalProxiesHaveNoVote(t *testing.T) {
 	}
 }
 
-// R46, R13: the fence follows the answer to a severing, or the end of the last lease.
-func TestLocalProxyCannotRefuseASwitchover(t *testing.T) {
-	severs := func(_ context.Context, g given) (any, error) {
-		if bodyOf[api.StopWritingProxyDatasourceRequest](t, g).Sever {
-			return nil, nil
+// R46, R13: a client's long work is not aborted, and the fence waits for the lease of a frozen host.
+func TestLocalProxyInASwitchover(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, tuning{config: short.config})
+		p := f.localProxies(1)[0]
+		silence := f.beating()
+		p.on(api.StopWritingProxyDatasource, refuses(api.DrainTimeout, "a dump runs"))
+		if s := f.ended(f.startSwitch(1)); s.State != fsm.StateRolledBack {
+			t.Errorf("beside a dump, the switchover is %s", s.State)
 		}
-		return nil, api.Errorf(api.DrainTimeout, "a long transaction")
-	}
-	for name, stop := range map[string]answer{
-		"severs": severs, "refuses": refuses(api.DrainTimeout, "no"), "stalls": refuses(api.DrainStalled, "no"), "hangs": silent,
-	} {
-		t.Run(name, func(t *testing.T) {
-			simnet.Bubble(t, func(t *testing.T) {
-				f := world(t, 1, plainDocument, tuning{config: short.config})
-				p := f.localProxies(1)[0]
-				p.on(api.StopWritingProxyDatasource, stop)
-				p.on(api.LetWritesThrough, refuses(api.DrainTimeout, "no"))
-				for _, each := range f.proxies {
-					each.set(func(a *actor) { a.tries = true })
-					each.beat()
-				}
-				f.beating()
-				fenced, goOn := f.agents[0].block(api.FenceDatasource)
-				id := f.startSwitch(1)
-				arrived(t, fenced)
-				if left := f.leader().keeper.Load().fleet.Leases.ProxyLeft(f.state().Proxy("shop", p.id), "orders"); (left > 0) != (name == "severs") {
-					t.Errorf("at the fence its lease has %v left", left)
-				}
-				goOn()
-				wantStates(t, f.ended(id), wayDone...)
-				if g := only(t, p.beat()); !g.Open || g.Primary.Address != db1 {
-					t.Errorf("afterwards it is told %+v", g)
-				}
-			})
-		})
-	}
+
+		f.settled()
+		p.on(api.StopWritingProxyDatasource, silent)
+		silence(p)
+		p.beat()
+		fenced, goOn := f.agents[0].block(api.FenceDatasource)
+		id := f.startSwitch(1)
+		arrived(t, fenced)
+		if left := f.leader().keeper.Load().fleet.Leases.ProxyLeft(f.state().Proxy("shop", p.id), "orders"); left > 0 {
+			t.Errorf("at the fence its lease has %v left", left)
+		}
+		goOn()
+		wantStates(t, f.ended(id), wayDone...)
+	})
 }
 
 func TestLocalProxyFreezesNothingAndUndoesNoPush(t *testing.T) {

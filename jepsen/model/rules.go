@@ -390,10 +390,10 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R46", Title: "A local proxy holds a lease, and has no vote",
-			Text: "A switch stops a local proxy or waits out its lease, as for every proxy. Of its reports, only the confirmed position (R39) can refuse a switch.",
+			Text: "A switch stops a local proxy or waits out its lease, as for every proxy. Of its reports, only the confirmed position (R39) can refuse a failover.",
 			Details: []string{
-				"Its certificate says that it is local. Its probes, fencing tokens and refusals cause, refuse and freeze nothing.",
-				"If it fails a switchover's drain, it gets no further drain lease, and the order to abort its work in flight. The model has these as a lost renewal and a severing.",
+				"Its certificate says that it is local. Its probes and fencing tokens cause, refuse and freeze nothing.",
+				"A switchover waits for its clients' work, and rolls back if that outlasts the drain.",
 				"It is asked for no vote, and cannot request a switch.",
 				"A push, a rotation of passwords and the retirement of a CA wait for it only for a bounded time.",
 			},

@@ -60,7 +60,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 				}
 			}
 			one.OthersReplay = beat.KnowsReplay && slices.Contains(replaying, g.Name)
-			one.Drain = listed && draining(state, g) && !s.fleet.Leases.drainEnded(who.ID, g)
+			one.Drain = listed && draining(state, g)
 			answer.Grants = append(answer.Grants, one)
 			if one.Open || one.Drain { // R2, R4: a drain lease counts too
 				counts = append(counts, g.Name)

@@ -29,8 +29,6 @@ type Leases struct {
 	last    map[granted]lease.Instant
 	leaving map[process]int   // the processes whose leases are not renewed
 	delayed map[string]uint64 // by switch: the term in which its hold is delayed
-
-	undrained map[granted]string // the switch in which a proxy's name gets no more drain leases
 }
 
 // granted names a lease: a holder may write to a group.
@@ -46,7 +44,7 @@ func agentHolder(address string) string     { return "agent " + address }
 func (l *Leases) reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.since, l.undrained = lease.Now(), nil
+	l.since = lease.Now()
 	l.last, l.leaving = map[granted]lease.Instant{}, map[process]int{}
 }
 

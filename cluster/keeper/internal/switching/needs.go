@@ -64,7 +64,6 @@ type Voters interface {
 type Leases interface {
 	AgentLeft(address, group string) time.Duration
 	ProxyLeft(p *fsm.Proxy, group string) time.Duration
-	EndDrain(p *fsm.Proxy, s *fsm.Switch)
 	DelayHold(switchID string, term uint64) (hold func())
 }
 

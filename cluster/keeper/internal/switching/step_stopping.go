@@ -17,6 +17,9 @@ import (
 	"github.com/zerokeeper/zero/transport/clip"
 )
 
+// maxReason bounds a proxy's own words in a switch's record, in bytes.
+const maxReason = 400
+
 // recheck is the polling interval while a step waits for a lease to expire.
 const recheck = 20 * time.Millisecond
 
@@ -24,7 +27,7 @@ const recheck = 20 * time.Millisecond
 // candidate, and every proxy stopped or without a lease.
 func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 	drain := time.Duration(s.Settings.DrainTimeout)
-	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise+d.parkingTime(s)+triesTime(s)+d.severingTime(s))
+	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise+d.parkingTime(s)+triesTime(s))
 	defer cancel()
 	defer d.beginHold() // a rollback holds writes too
 	prepared, err := d.prepare(ctx, s)
@@ -148,7 +151,7 @@ func (d *driver) stopWriting(ctx context.Context, s *fsm.Switch, wait, patience 
 	// All other proxies have no lease (R5).
 	for _, p := range d.Voters.Holders(d.Env.Store.State(), s.Cluster) {
 		all.Go(func() {
-			how, err := d.stopOrSever(ctx, s, p, wait, patience)
+			how, err := d.stopProxy(ctx, s, p, wait, patience)
 			if err != nil && fleet.Refused(err) {
 				giveUp(fmt.Errorf("proxy %s: %w", p.ID, err))
 			}
@@ -171,12 +174,12 @@ func (d *driver) stopWriting(ctx context.Context, s *fsm.Switch, wait, patience 
 }
 
 // stopProxy returns when the proxy has drained or its lease has expired (R2). In a planned switch a live proxy gets the
-// drain timeout, and may refuse. With sever, as in a failover, it aborts its work in flight, and only its lease is waited for.
-func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wait, patience time.Duration, sever bool) (fsm.Stopped, error) {
+// drain timeout, and may refuse. A failover waits only for the lease, because a transaction on a dead primary never ends.
+func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wait, patience time.Duration) (fsm.Stopped, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(wait, d.Times.Wait+d.Waits.Grace))
 	defer cancel()
 	meta := d.meta()
-	body := api.StopWritingProxyDatasourceRequest{HostGroup: s.Group, Index: s.From, Primary: source(s), Sever: sever}
+	body := api.StopWritingProxyDatasourceRequest{HostGroup: s.Group, Index: s.From, Primary: source(s), Sever: failover(s)}
 	if !failover(s) && d.Presence.Agent(s.ToAddress).LagMS == 0 { // a session keeps the privileges that it logged in with
 		body.Candidate = s.ToAddress
 	}
@@ -209,15 +212,15 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped}, nil
 			case errors.Is(err, api.ErrNoSuchGroup): // the proxy cannot write to an unknown group
 				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: "it does not have the host group"}, nil
-			case ctx.Err() != nil || !sever:
-				if how, ok := d.proxyOut(s, p, display.Line(err), sever); ok && !fleet.Refused(err) {
+			case ctx.Err() != nil || !failover(s):
+				if how, ok := d.proxyOut(s, p, display.Line(err)); ok && !fleet.Refused(err) {
 					return how, nil
 				}
 				return fsm.Stopped{}, err
 			}
 			reason, answered = clip.Head(display.Line(err), maxReason), nil // there is no second answer
 		case <-tick.C:
-			if how, ok := d.proxyOut(s, p, reason, sever); ok {
+			if how, ok := d.proxyOut(s, p, reason); ok {
 				return how, nil
 			}
 		case <-ended:
@@ -230,12 +233,12 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 }
 
 // proxyOut reports whether a proxy's lease for the group has expired, or was given back.
-func (d *driver) proxyOut(s *fsm.Switch, p *fsm.Proxy, reason string, sever bool) (fsm.Stopped, bool) {
+func (d *driver) proxyOut(s *fsm.Switch, p *fsm.Proxy, reason string) (fsm.Stopped, bool) {
 	if now := d.Env.Store.State().Proxy(p.Cluster, p.ID); now != nil && now.Incarnation == p.Incarnation && now.Status == fsm.StatusUnreg {
 		return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: "it has unregistered"}, true // R5: it has no lease
 	}
 	beat := d.Presence.Proxy(p)
-	if !sever && d.Connections.HasProxy(p) && beat.Age < d.Times.Lease {
+	if !failover(s) && d.Connections.HasProxy(p) && beat.Age < d.Times.Lease {
 		return fsm.Stopped{}, false // the proxy is alive and draining
 	}
 	if d.Leases.ProxyLeft(p, s.Group) > 0 {

@@ -98,9 +98,7 @@ func (d *driver) letThrough(ctx context.Context, s *fsm.Switch, let string, leng
 		switch code, _ := api.CodeOf(err); code {
 		case api.OK:
 		case api.DrainTimeout:
-			if !proxies[i].IsLocal() { // the next order to stop severs a local proxy's work
-				return fmt.Errorf("proxy %s: %w", proxies[i].ID, err)
-			}
+			return fmt.Errorf("proxy %s: %w", proxies[i].ID, err)
 		case api.DrainStalled:
 			result = err
 		default:
@@ -137,16 +135,16 @@ func describeFlight(f api.InFlight, p *fsm.Proxy) string {
 func (d *driver) foreseeLockHolders(ctx context.Context, s *fsm.Switch) []string {
 	ctx, cancel := context.WithTimeout(ctx, d.Waits.Inform)
 	defer cancel()
+	outcome := "rolls back"
+	if d.closesLockHolders() {
+		outcome = "closes the session"
+	}
 	proxies := d.Voters.Holders(d.Env.Store.State(), s.Cluster)
 	warnings := make([][]string, len(proxies))
 	var all sync.WaitGroup
 	for i, p := range proxies {
 		if beat := d.Presence.Proxy(p); !beat.Fresh() || !beat.KnowsTries {
 			continue // checkProxies reports a silent proxy
-		}
-		outcome := "rolls back"
-		if d.closesLockHolders() || p.IsLocal() {
-			outcome = "closes the session"
 		}
 		all.Go(func() {
 			var answer api.LockHoldersAnswer
