@@ -136,7 +136,8 @@ func (l *List) refuseAccount(a *Account, proxyTLS bool) *Refusal {
 	case a.needsCertificate:
 		return &Refusal{a, Certificate, "requires a client certificate or a cipher, which a proxy cannot pass on", "change that to REQUIRE SSL, or list the user with a backend_user"}
 	case !proxyTLS && (a.needsTLS || l.needsTLS):
-		return &Refusal{a, ProxyWithoutTLS, "requires TLS, and the proxies reach the servers without it", "run `zeroctl group encrypt`"}
+		return &Refusal{a, ProxyWithoutTLS, "requires TLS, and the proxies reach the servers without it",
+			"run `zeroctl group encrypt`, or for certificates of your own set the group's tls and tls_ca"}
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func (s site) survey(t *testing.T) {
-	must(t, s.root.Exec(t.Context(), "CREATE TABLE shop.legacy (id INT PRIMARY KEY) ENGINE=MyISAM", "SET GLOBAL sync_binlog = 0",
+	must(t, s.root.Exec(t.Context(), "CREATE TABLE shop.legacy (id INT PRIMARY KEY) ENGINE=MyISAM", "SET GLOBAL sync_binlog = 0, GLOBAL init_connect = 'DO 1'",
 		s.Pick("SET GLOBAL slave_exec_mode = IDEMPOTENT", "SET GLOBAL replica_exec_mode = IDEMPOTENT, PERSIST read_only = 0, PERSIST innodb_flush_log_at_trx_commit = 2")))
 	f, err := s.root.Inspect(t.Context())
 	must(t, err)
@@ -18,7 +18,7 @@ func (s site) survey(t *testing.T) {
 	t.Log(obstacles, advice)
 	for _, c := range [][2]string{
 		{obstacles, "exec_mode=STRICT"}, {obstacles, "binlog_ignore_db"}, {obstacles, s.Pick("", "RESET PERSIST innodb_flush")},
-		{s.Pick(advice, obstacles), "shop.legacy"}, {advice, "no primary key in shop.plain,"}, {advice, "192.0.2.9"},
+		{s.Pick(advice, obstacles), "shop.legacy"}, {advice, "no primary key in shop.plain,"}, {advice, "192.0.2.9"}, {advice, "inherits init_connect"},
 	} {
 		if !strings.Contains(c[0], c[1]) {
 			t.Errorf("%q is not in its list", c[1])

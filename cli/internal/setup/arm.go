@@ -65,7 +65,7 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.result.note("The server is read-only for about a second while its agent starts. The proxies hold writes meanwhile, and a direct client gets error 1290.")
+	h.result.note("The server is read-only for about a second while its agent starts. The proxies hold new writes meanwhile. An open transaction or a direct client can get error 1290.")
 	if direct := directClients(now.Clients, v); len(direct) > 0 {
 		h.result.note("These clients seem to be connected without a proxy: %.500s.", strings.Join(direct, ", "))
 	}
