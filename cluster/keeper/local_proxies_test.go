@@ -59,13 +59,16 @@ func TestLocalProxyInASwitchover(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		f := world(t, 1, plainDocument, tuning{config: short.config})
 		p := f.localProxies(1)[0]
-		silence := f.beating()
+		f.beating()
 		p.on(api.StopWritingProxyDatasource, refuses(api.DrainTimeout, "a dump runs"))
 		if s := f.ended(f.startSwitch(1)); s.State != fsm.StateRolledBack {
 			t.Errorf("beside a dump, the switchover is %s", s.State)
 		}
-
-		f.settled()
+	})
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, tuning{config: short.config})
+		p := f.localProxies(1)[0]
+		silence := f.beating()
 		p.on(api.StopWritingProxyDatasource, silent)
 		silence(p)
 		p.beat()
