@@ -16,6 +16,7 @@ const shortHelp = `Usage: zeroctl COMMAND [flags]
   group set       Show or change the database servers' settings
   config edit     Change zero's configuration in an editor
   notify add      Send incidents by mail, to a chat or to a pager
+  load            Load a dump
   backup          Turn backups on, or restore a table to a point in time
 
   switchover      Move the primary to a replica
