@@ -73,6 +73,10 @@ func (s *Server) Files() []string {
 	return files
 }
 
+// KeepAlive makes MariaDB probe an idle connection after 20 s, and not after the kernel's two hours. A proxy gives a connection up
+// after 30 s without an answer, and its transaction keeps its locks until the server notices. MySQL has no such options.
+var KeepAlive = []string{"tcp_keepalive_time = 20", "tcp_keepalive_interval = 5", "tcp_keepalive_probes = 8"}
+
 // WriteReplication writes ReplicationFile. With a CA, the server also gets a certificate.
 func (s *Server) WriteReplication(ca *Authority) error {
 	lines := []string{"server_id = " + s.ServerID, "sync_binlog = 1", "innodb_flush_log_at_trx_commit = 1", "loose_binlog_format = ROW"}
@@ -80,6 +84,7 @@ func (s *Server) WriteReplication(ca *Authority) error {
 		lines = append(lines, "log_replica_updates = ON", "gtid_mode = ON", "enforce_gtid_consistency = ON", "performance_schema = ON")
 	} else {
 		lines = append(lines, "log_slave_updates = 1", "gtid_domain_id = "+s.Domain)
+		lines = append(lines, KeepAlive...)
 	}
 	if !s.Found.On("log_bin") {
 		lines = append(lines, "log_bin = binlog")

@@ -61,6 +61,8 @@ func (s *supervisor) writeOptions() error {
 	}
 	if s.Server.flavor() == mysql.MySQL {
 		base = append(base, "loose_mysqlx = 0")
+	} else {
+		base = append(base, dbserver.KeepAlive...)
 	}
 	if s.Memory > 0 {
 		pool, err := tuning.Resolve(string(s.Server.flavor()), tuning.BufferPool, tuning.Auto, s.Memory)

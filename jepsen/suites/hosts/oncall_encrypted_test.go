@@ -9,6 +9,8 @@ import (
 // encryptedLink finds TLS between the proxies and the primary, and turns it off and on under load.
 func (y *year) encryptedLink() {
 	y.linkEncrypted(true)
+	// MariaDB probes its idle clients within seconds, and not hours.
+	y.on("db1", `! pgrep -x mariadbd || until ss -Hnot 'sport = 3306' | grep -E 'keepalive,[0-9.]+sec'; do [ $SECONDS -lt 20 ] || exit 1; done`)
 	y.on("db1", `! grep -rq 'orders\.tls' /var/lib/zero/proxy`)
 	y.during("TLS to the servers goes off and on", cost{}, func() {
 		y.on("db2", "zeroctl group encrypt orders --off --yes")
