@@ -26,7 +26,10 @@ func (y *year) migrationsAndDump() {
 	}
 	y.shows(`for h in db1 ` + second + `; do [ $(mysql -Ne "SELECT n + blog.f$h() FROM blog.v$h") = 14 ]; done`)
 	y.on(second, `[ $(mysql -Ne "SELECT COUNT(*) FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'blog' AND STATUS = 'ENABLED'") = 2 ]`)
+	for _, kind := range []string{"TRIGGER", "EVENT"} {
+		y.shows(`[ $(mysql -Ne "SELECT COUNT(*) FROM information_schema.` + kind + `S WHERE ` + kind + `_SCHEMA = 'blog'") = 2 ]`)
+	}
 	y.green()
-	y.on(y.at(), "zeroctl group verify orders --only blog --unthrottled; zeroctl user remove blog --yes")
+	y.on(y.at(), "zeroctl user remove blog --yes")
 	y.on(second, "mysql -e 'DROP DATABASE blog'")
 }
