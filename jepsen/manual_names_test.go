@@ -63,7 +63,7 @@ var foreignNames = []string{
 	"masterha_stop", "monitor_interval", "must_not", "mysql_servers", "mysql_users", "no_master", "ping_interval", "report_script",
 	"shutdown_script", "switchover_on_low_disk_space",
 	// Directories.
-	"/proc", "/tmp", "/usr",
+	"/mnt", "/proc", "/tmp", "/usr",
 }
 
 var (

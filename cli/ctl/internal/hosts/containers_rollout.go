@@ -21,7 +21,7 @@ func containerRolloutCommand(a *app.App) *cobra.Command {
 		prepare, prune bool
 	)
 	cmd := &cobra.Command{
-		Use: "rollout", Short: "Replace the chart's outdated pods, each only while the others are ready", Args: cobra.NoArgs, Hidden: true,
+		Use: "rollout", Short: "Replace the chart's outdated pods, each only while the others are ready", Args: cobra.NoArgs,
 		Long:    "Runs in the chart's Deployment NAME-rollout, which sets ROLLOUT_NAME and ROLLOUT_STAMP.",
 		Example: "  zeroctl containers rollout --wait 30m",
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -34,7 +34,7 @@ type seeder struct {
 func containerSeedCommand(a *app.App) *cobra.Command {
 	s := &seeder{applier: applier{a: a}}
 	cmd := &cobra.Command{
-		Use: "seed", Short: "Start a new host group from a backup or from SQL scripts", Args: cobra.NoArgs, Hidden: true,
+		Use: "seed", Short: "Start a new host group from a backup or from SQL scripts", Args: cobra.NoArgs,
 		Long: `Runs in a database container before "zeroagent supervise". It acts only for the first of
 --servers, on an unused volume, while the keepers have no host group and all other servers
 are empty. It then restores a backup, or lets supervise run the first SQL scripts.`,
