@@ -27,7 +27,8 @@ func (y *year) migrationsAndDump() {
 	y.shows(`for h in db1 ` + second + `; do [ $(mysql -Ne "SELECT n + blog.f$h() FROM blog.v$h") = 14 ]; done`)
 	y.on(second, `[ $(mysql -Ne "SELECT COUNT(*) FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'blog' AND STATUS = 'ENABLED'") = 2 ]`)
 	for _, kind := range []string{"TRIGGER", "EVENT"} {
-		y.shows(`[ $(mysql -Ne "SELECT COUNT(*) FROM information_schema.` + kind + `S WHERE ` + kind + `_SCHEMA = 'blog'") = 2 ]`)
+		y.everywhere(`until [ $(mysql -Ne "SELECT COUNT(*) FROM information_schema.` + kind + `S WHERE ` + kind + `_SCHEMA = 'blog'") = 2 ]
+			do [ $SECONDS -lt 60 ] || exit 1; done`)
 	}
 	y.green()
 	y.on(y.at(), "zeroctl user remove blog --yes")
