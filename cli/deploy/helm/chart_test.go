@@ -84,7 +84,11 @@ type helpTexts map[string]string
 func (h helpTexts) of(t *testing.T, command ...string) string {
 	key := strings.Join(command, " ")
 	if h[key] == "" {
-		h[key] = output(t, command[0], slices.Concat(command[1:], []string{"--help"})...)
+		ask := slices.Concat(command[1:], []string{"--help"})
+		if key == "zeroctl" { // its short help has no flags
+			ask = []string{"help", "all"}
+		}
+		h[key] = output(t, command[0], ask...)
 		if !strings.Contains(h[key], "  "+key+" ") {
 			t.Errorf("there is no command %s", key)
 		}
