@@ -180,7 +180,7 @@ var requestSpecs = map[string]requestSpec{
 	api.TrustReopen: {proved: true, roles: operator, body: `{}`},
 	api.TrustAllow:  {proved: true, roles: operator, body: `{}`},
 
-	api.HostLeave:       {proved: true, body: `{}`},
+	api.HostLeave:       {proved: true, roles: []string{api.RoleProxy}, body: `{}`},
 	api.HostJoin:        {proved: true, body: `{}`},
 	api.HostInvite:      {proved: true, roles: operator, body: `{}`},
 	api.KeeperAddresses: {proved: true, roles: []string{api.RoleProxy, api.RoleNode, api.RoleAgent, api.RoleOperator}, body: `{}`},
