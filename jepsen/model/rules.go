@@ -390,7 +390,7 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R46", Title: "A local proxy holds a lease, and has no vote",
-			Text: "A switch stops a local proxy or waits out its lease, as for every proxy. Of its reports, only the confirmed position (R39) can refuse a failover.",
+			Text: "A switch stops a local proxy or waits out its lease, as for every proxy, and of its reports only the confirmed position (R39) can refuse a failover.",
 			Details: []string{
 				"Its certificate says that it is local. Its probes and fencing tokens cause, refuse and freeze nothing.",
 				"A switchover waits for its clients' work, and rolls back if that outlasts the drain.",
