@@ -3,8 +3,12 @@ package testkit
 import (
 	"cmp"
 	"context"
+	"database/sql/driver"
 	"errors"
+	"fmt"
 	"strings"
+
+	"github.com/go-sql-driver/mysql"
 )
 
 // Flavor is FlavorMariaDB or FlavorMySQL.
@@ -95,8 +99,30 @@ func (m *Instance) Force(ctx context.Context, statements ...string) error {
 	if fenced == "0" {
 		return m.Exec(ctx, statements...)
 	}
-	err = m.Exec(ctx, append([]string{"SET GLOBAL super_read_only=0"}, statements...)...)
+	err = m.execLifted(ctx, statements)
 	return errors.Join(err, m.Exec(ctx, "SET GLOBAL super_read_only=1"))
+}
+
+// execLifted lifts super_read_only again if the server's agent has set it before a statement, as an agent must.
+func (m *Instance) execLifted(ctx context.Context, statements []string) error {
+	const lift = "SET GLOBAL super_read_only=0"
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	conn, err := m.db.Conn(ctx)
+	if err != nil {
+		return fmt.Errorf("%s: %w", m.cfg.Name, err)
+	}
+	defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }() // discards the connection with its session
+	for _, s := range append([]string{lift}, statements...) {
+		_, err := conn.ExecContext(ctx, s)
+		if errors.Is(err, &mysql.MySQLError{Number: 1290}) {
+			_, err = conn.ExecContext(ctx, lift+"; "+s)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %s: %w", m.cfg.Name, s, err)
+		}
+	}
+	return nil
 }
 
 // covers reports whether a position or set of the server's flavour has reached another one. For MariaDB, want is one GTID.
