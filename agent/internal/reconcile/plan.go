@@ -99,7 +99,7 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	case r != nil && r.Source() == primary && r.IORunning == "Yes" && replication.OtherSource(r, grant.Primary): // R24
 		return plan{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: "+
 			"fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
-	case r != nil && r.Source() == primary && r.IORunning != "No" && r.SQLRunning == "Yes":
+	case r != nil && r.Source() == primary && r.IORunning != "No" && r.SQLRunning == "Yes" && !positionRefused(r):
 		if err := r.Err(); err != nil { // the server keeps retrying
 			p := plan{alarm: fmt.Sprintf("this server does not receive from %s: %v%s", primary, err, replication.Remedy(err))}
 			if errors.Is(err, mysql.ErrReplicationLogin) || errors.Is(err, mysql.ErrSourceUnreachable) && r.ConnectRetry > 1 {
@@ -117,6 +117,12 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 		return plan{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
 	}
 	return plan{do: follow}
+}
+
+// positionRefused reports an error that ends replication. The server shows it a moment before the thread has stopped. Only
+// Follow can tell whether this server needs a rebuild, or has the only copy of what the primary has lost (R29).
+func positionRefused(r *mysql.Replication) bool {
+	return errors.Is(r.Err(), mysql.ErrErrant) || errors.Is(r.Err(), mysql.ErrPurged)
 }
 
 // refine settles the plans that need a query or a test login: rename and renew.

@@ -71,6 +71,12 @@ func TestCompareWith(t *testing.T) {
 			source(primary, "Connecting", "Yes")(s)
 			s.Replication.IOErrno, s.Replication.IOError = 2003, "refused"
 		}), alarm: "does not receive from " + primary},
+		{name: "a replica ahead of the primary, whose receiver has yet to stop", grant: idle(3, primary), state: with(replica(), func(s *mysql.State) {
+			s.Replication.IOErrno, s.Replication.IOError = 1236, "GTID 0-1-8, which is not in the master's binlog"
+		}), do: follow},
+		{name: "the same, behind purged logs", grant: idle(3, primary), state: with(replica(), func(s *mysql.State) {
+			s.Replication.IOErrno, s.Replication.IOError = 1236, "required binlog files have been purged"
+		}), do: follow},
 		{name: "no replica of a new group", grant: idle(0, primary), state: fenced(), alarm: "does not replicate from " + primary},
 		{name: "a replica of another in a new group", grant: idle(0, primary), state: with(replica(), source(other, "Yes", "Yes")), do: rename, alarm: "replicates from " + other},
 		{name: "another server under the primary's name", grant: known, state: with(replica(), func(s *mysql.State) { s.Replication.SourceServerID = 9 }), alarm: "has the server_id 9"},
