@@ -280,13 +280,9 @@ func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 		return err
 	}
 	clock := s.state.Restorer(b).ClockFor(&x.Statement, trackers)
-	if err := b.SendClock(clock); err != nil {
-		return err
-	}
+	b.QueueClock(clock)
 	if x.marked != nil {
-		if err := x.marked.Open(b); err != nil { // hideMarker reads the answers
-			return err
-		}
+		x.marked.Open(b) // hideMarker reads the answers
 	}
 	if err := s.sendBytes(b, x); err != nil {
 		return err
@@ -330,9 +326,9 @@ func (s *session) sendBytes(b *backend.Conn, x *exchange) error {
 	return err
 }
 
-// send writes to the server and records whether any byte was sent.
+// send writes to the server and records whether any byte of p was sent.
 func (s *session) send(b *backend.Conn, x *exchange, p []byte) error {
-	before := b.Written
+	before := b.Written + uint64(b.Queued())
 	for {
 		n := min(len(p), packet.HeaderSize+packet.MaxPayload)
 		err := b.Write(p[:n])

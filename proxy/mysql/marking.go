@@ -140,9 +140,7 @@ func (s *session) changeMarker(ctx context.Context, b *backend.Conn, x *exchange
 	}
 	// An opening must not come between restored counts and the write.
 	if attempt.Wrapped && (!attempt.Opens(b) || s.state.NeedsCounts(&x.Statement)) {
-		if err := attempt.Open(b); err != nil {
-			return err
-		}
+		attempt.Open(b)
 		if err := attempt.AwaitOpening(b); err != nil {
 			return err
 		}

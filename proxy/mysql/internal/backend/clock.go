@@ -72,22 +72,22 @@ func (b *Conn) Unstamp() ClockChange {
 	return ClockChange{texts: []string{runClock + "," + untrackTime}}
 }
 
-// SendClock sends a change. The command follows at once, and ReadClock then reads the answers.
-func (b *Conn) SendClock(c ClockChange) error {
+// QueueClock puts a change ahead of the command, which follows at once. ReadClock then reads the answers.
+func (b *Conn) QueueClock(c ClockChange) {
 	if c.Empty() {
-		return nil
+		return
 	}
-	var out []byte
+	out := make([]byte, 0, 512)
 	for _, text := range c.texts {
 		out = packet.AppendQuery(out, b.Caps, text)
 	}
 	if c.Then != "" {
 		out = packet.AppendQuery(out, b.Caps, c.Then)
 	}
-	return b.Write(out)
+	b.Queue(out)
 }
 
-// ReadClock consumes the answers to SendClock. It returns the command's time, or "" if that is unknown.
+// ReadClock consumes the answers to QueueClock. It returns the command's time, or "" if that is unknown.
 func (b *Conn) ReadClock(c ClockChange) (at string, err error) {
 	if c.Empty() {
 		return "", nil
@@ -138,9 +138,7 @@ func (clock *Clock) note(answer []byte, stamps bool) error {
 // RunClock undoes Stamp between two commands, under the connection's deadline.
 func (b *Conn) RunClock() error {
 	c := b.Unstamp()
-	if err := b.SendClock(c); err != nil {
-		return err
-	}
+	b.QueueClock(c)
 	_, err := b.ReadClock(c)
 	return err
 }

@@ -39,6 +39,7 @@ type Link struct {
 	ReadBy       time.Time     // deadline set on Net for reading
 	WriteBy      time.Time     // the same for writing
 	Written      uint64        // bytes written
+	queued       []byte
 }
 
 // New returns a link that keeps a buffer of idle bytes between commands.
@@ -65,8 +66,28 @@ func (l *Link) ReadWithin(d time.Duration) error {
 	return nil
 }
 
-// Write writes b without buffering.
+// Queue sends whole packets together with the next Write, or else before the next packet is awaited. A write of their own would
+// wake the server once more. The link keeps packets.
+func (l *Link) Queue(packets []byte) {
+	if l.queued != nil {
+		packets = append(l.queued, packets...)
+	}
+	l.queued = packets
+}
+
+// Queued returns the number of bytes that wait for the next Write.
+func (l *Link) Queued() int { return len(l.queued) }
+
+// Write writes what is queued, and b.
 func (l *Link) Write(b []byte) error {
+	if l.queued != nil && len(b) > workBufferSize { // not worth a copy
+		if err := l.Write(nil); err != nil {
+			return err
+		}
+	}
+	if l.queued != nil {
+		b, l.queued = append(l.queued, b...), nil
+	}
 	if l.WriteTimeout > 0 {
 		if left := time.Until(l.WriteBy); left < l.WriteTimeout || left > 2*l.WriteTimeout {
 			l.WriteBy = time.Now().Add(2 * l.WriteTimeout)
@@ -103,6 +124,11 @@ func (l *Link) Fill(n int) error {
 }
 
 func (l *Link) fillSlow(n int) error {
+	if l.queued != nil {
+		if err := l.Write(nil); err != nil {
+			return err
+		}
+	}
 	if err := l.Pass(); err != nil { // also keeps the other side busy while this read blocks
 		return err
 	}

@@ -167,3 +167,20 @@ func TestLinkErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestQueuedPacketsGoFirst(t *testing.T) {
+	for size, writes := range map[int]int{1: 1, workBufferSize + 1: 2} {
+		c, command := &scriptConn{}, bytes.Repeat([]byte("c"), size)
+		l := New(c, 16)
+		l.Queue([]byte("a"))
+		l.Queue([]byte("b"))
+		if err := l.Write(command); err != nil || c.out.String() != "ab"+string(command) || c.writes != writes || l.Written != uint64(size+2) {
+			t.Errorf("%d bytes: %d in %d writes, %v", size, l.Written, c.writes, err)
+		}
+		c.out.Reset()
+		l.Queue([]byte("d"))
+		if _, err := l.Peek(0); !errors.Is(err, io.EOF) || c.out.String() != "d" {
+			t.Errorf("before a read, %q went out: %v", &c.out, err)
+		}
+	}
+}

@@ -65,14 +65,14 @@ func (a *Attempt) Lost(killed bool) {
 	}
 }
 
-// Open sends the statements that open a wrapped write's transaction and change its marker, unless they were sent. The marker
+// Open queues the statements that open a wrapped write's transaction and change its marker, unless they were sent. The marker
 // precedes the write, because its update would clear the write's warnings.
-func (a *Attempt) Open(b *backend.Conn) error {
+func (a *Attempt) Open(b *backend.Conn) {
 	if !a.Wrapped || a.opening.sent {
-		return nil
+		return
 	}
 	a.opening.sent, a.known = true, false
-	return send(b, autocommitOff, begin, a.update())
+	b.Queue(queries(b, autocommitOff, begin, a.update()))
 }
 
 // AwaitOpening reads the answers to Open, unless they were read. After an error the connection is unusable.

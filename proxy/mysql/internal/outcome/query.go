@@ -78,12 +78,14 @@ func run(b *backend.Conn, text string) (reply, error) {
 }
 
 // send writes statements without waiting for their answers.
-func send(b *backend.Conn, texts ...string) error {
-	out := make([]byte, 0, 256)
+func send(b *backend.Conn, texts ...string) error { return b.Write(queries(b, texts...)) }
+
+func queries(b *backend.Conn, texts ...string) []byte {
+	out := make([]byte, 0, 512)
 	for _, text := range texts {
 		out = packet.AppendQuery(out, b.Caps, text)
 	}
-	return b.Write(out)
+	return out
 }
 
 func readReply(b *backend.Conn) (r reply, err error) {
