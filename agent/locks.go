@@ -2,17 +2,45 @@ package agent
 
 import (
 	"context"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // watchLocks makes the heartbeats name the sessions that others wait for.
 func (a *Agent) watchLocks(db *mysql.Server) {
-	answers := func() bool {
-		now := a.server.Status()
-		return now.State.Reachable && !now.Dead && !now.Unsupported && !now.Clone.Suspended
-	}
 	look := func(ctx context.Context) ([]api.LockHolder, error) { return mysql.LockHolders(ctx, db) }
-	a.loops = append(a.loops, func(ctx context.Context) { a.locks.Watch(ctx, answers, look, a.log) })
+	a.loops = append(a.loops, func(ctx context.Context) { a.locks.Watch(ctx, a.serverAnswers, look, a.log) })
+}
+
+func (a *Agent) serverAnswers() bool {
+	now := a.server.Status()
+	return now.State.Reachable && !now.Dead && !now.Unsupported && !now.Clone.Suspended
+}
+
+const (
+	// orphanLook is the pause between two looks for the sessions of lost proxies.
+	orphanLook = 500 * time.Millisecond
+	// orphanFailures is how many looks in a row fail before the log says so.
+	orphanFailures = 60
+)
+
+// watchOrphans ends the sessions that a proxy's lost host has left on the server.
+func (a *Agent) watchOrphans(db *mysql.Server) {
+	a.loops = append(a.loops, func(ctx context.Context) {
+		for failures := 0; wait.Sleep(ctx, orphanLook); {
+			if !a.serverAnswers() {
+				continue
+			}
+			failures++
+			switch err := mysql.EndOrphans(ctx, db); {
+			case err == nil:
+				failures = 0
+			case failures == orphanFailures:
+				a.log.Warn("cannot end the sessions of lost proxies", "error", err)
+			}
+		}
+	})
 }

@@ -66,6 +66,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	if db, own := cfg.Database.(*mysql.Server); own {
 		a.wireAdoption(db)
 		a.watchLocks(db)
+		a.watchOrphans(db)
 		a.watchDumpThreads(db)
 		a.loops = append(a.loops, a.firstWriter(db).Run)
 		a.wireSocketUnits(db.Socket())

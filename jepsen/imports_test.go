@@ -39,6 +39,7 @@ var layers = []layer{
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},
 	{dir: "transport/zabbix", own: []string{}, libs: []string{}},
 	// What several layers share, and no other module may import.
+	{dir: "internal/pulse", own: []string{"transport/resolve"}, libs: []string{"golang.org/x/sys/unix"}},
 	{dir: "internal/needs", own: []string{"transport/api", "transport/finding"}, libs: []string{}},
 	{dir: "internal/accounts", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},

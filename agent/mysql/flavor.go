@@ -52,6 +52,7 @@ type follower interface {
 	Drain(ctx context.Context, timeout time.Duration) (Received, error)
 	Follow(ctx context.Context, src Source) (Following, error)
 	LockHolders(ctx context.Context) ([]api.LockHolder, error)
+	EndOrphans(ctx context.Context) error
 	TendReceiver(ctx context.Context, may Turn) error
 	FencePending(ctx context.Context) (bool, error)
 	EndParking(ctx context.Context, now bool) (parked, promoted bool, err error)

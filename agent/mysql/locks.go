@@ -12,3 +12,7 @@ import (
 func LockHolders(ctx context.Context, s *Server) ([]api.LockHolder, error) {
 	return s.greeted().LockHolders(ctx)
 }
+
+// EndOrphans kills and logs the sessions of proxies whose hosts have fallen silent: after 3 s those that block a live
+// client, and after 40 s the others. Call it twice a second, in the server's network namespace.
+func EndOrphans(ctx context.Context, s *Server) error { return s.greeted().EndOrphans(ctx) }

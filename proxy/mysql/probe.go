@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/internal/pulse"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
@@ -48,7 +49,8 @@ const redial = 100 * time.Millisecond
 
 // dialTCP gives a route only if Vouch must see it.
 func (d Dialer) dialTCP(ctx context.Context, network, address string) (nc net.Conn, route resolve.Route, err error) {
-	dialer := resolve.Dialer{Net: net.Dialer{KeepAliveConfig: link.KeepAlive, Control: link.LimitUnacked}, Proves: true}
+	dialer := pulse.Dialer()
+	dialer.Proves = true
 	if d.Distances != nil {
 		dialer.Again = redial + d.Distances.To(address)
 	}

@@ -73,8 +73,8 @@ func (s *Server) Files() []string {
 	return files
 }
 
-// KeepAlive makes MariaDB probe an idle connection after 20 s, and not after the kernel's two hours. A proxy gives a connection up
-// after 30 s without an answer, and its transaction keeps its locks until the server notices. MySQL has no such options.
+// KeepAlive makes MariaDB probe an idle connection after 20 s, and not after the kernel's two hours. That ends a lost proxy's sessions
+// in a group with client_address, where the process list does not tell the agent which connection a session has.
 var KeepAlive = []string{"tcp_keepalive_time = 20", "tcp_keepalive_interval = 5", "tcp_keepalive_probes = 8"}
 
 // WriteReplication writes ReplicationFile. With a CA, the server also gets a certificate.

@@ -32,6 +32,7 @@ var onCallScenes = []struct {
 	{"load", (*year).migrationsAndDump},
 	{"names", (*year).serversByName},
 	{"locks", (*year).lockQueues},
+	{"orphans", (*year).lostProxy},
 	{"night", (*year).lastNight},
 	{"disks", (*year).disks},
 	{"pages", (*year).firstPages},

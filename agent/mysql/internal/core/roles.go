@@ -19,6 +19,7 @@ type Roles struct {
 	ackReceiver ackReceiver
 	source      sourceWatch
 	queues      queueAges
+	orphans     orphanWatch
 }
 
 // NewRoles does no I/O.

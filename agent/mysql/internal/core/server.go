@@ -58,7 +58,7 @@ type Server struct {
 	end    context.CancelFunc
 	asking sync.WaitGroup // questions in flight
 	// The recurring queries.
-	StateOf, BinlogEnd, Bypassing, Viewing, Filtering, Waking, Readying, Queueing, OldestLog Question
+	StateOf, BinlogEnd, Bypassing, Viewing, Filtering, Waking, Readying, Queueing, Orphans, OldestLog Question
 
 	disks []string // the kernel's statistics files; guarded by StateOf
 
@@ -90,7 +90,7 @@ func New(cfg Config, dialects Dialects) (*Server, error) {
 	cfg = cfg.withDefaults()
 	s := &Server{Cfg: cfg, dialects: dialects, Log: cfg.Logger.With("server", cfg.Address), changing: make(chan struct{}, 1), accountChange: make(chan struct{}, 1),
 		StateOf: NewQuestion(), BinlogEnd: NewQuestion(), Bypassing: NewQuestion(), Viewing: NewQuestion(), Waking: NewQuestion(),
-		Filtering: NewQuestion(), Readying: NewQuestion(), Queueing: NewQuestion(), OldestLog: NewQuestion()}
+		Filtering: NewQuestion(), Readying: NewQuestion(), Queueing: NewQuestion(), Orphans: NewQuestion(), OldestLog: NewQuestion()}
 	s.tls.path, s.tls.log = cfg.TLSMemory, s.Log
 	s.Lifts.path, s.Lifts.log = cfg.LiftedSettings, s.Log
 	s.sourceNames.path, s.sourceNames.log = cfg.SourceNames, s.Log

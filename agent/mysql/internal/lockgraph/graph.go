@@ -41,8 +41,10 @@ type graph struct {
 }
 
 // Queues returns a snapshot's queues, the longest first.
-func Queues(s Snapshot) []Queue {
-	g := graph{
+func Queues(s Snapshot) []Queue { return newGraph(s).queues() }
+
+func newGraph(s Snapshot) *graph {
+	g := &graph{
 		Snapshot: s, sessions: map[uint64]Session{}, granted: map[Object][]Lock{}, locksOf: map[uint64][]Lock{},
 		ahead: map[Object][]Lock{}, edges: map[uint64][]edge{},
 	}
@@ -65,7 +67,7 @@ func Queues(s Snapshot) []Queue {
 			g.linkTransactions(p)
 		}
 	}
-	return g.queues()
+	return g
 }
 
 func (g *graph) link(waiter, holder uint64, c Claim) {

@@ -3,26 +3,10 @@ package link
 import (
 	"net"
 	"syscall"
-	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
-
-// tcpUserTimeout is TCP_USER_TIMEOUT, which package syscall does not name.
-const tcpUserTimeout = 0x12
-
-// LimitUnacked fails a connection whose data stays unacknowledged for unackedTimeout. The kernel
-// sends no keep-alive probes while data is in flight, and would retransmit for 15 minutes.
-func LimitUnacked(_, _ string, c syscall.RawConn) error {
-	var err error
-	if cerr := c.Control(func(fd uintptr) {
-		err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, int(unackedTimeout/time.Millisecond))
-	}); cerr != nil {
-		return cerr
-	}
-	return err
-}
 
 // Quiet reports whether an idle connection is open and has no unread bytes, such as a server's
 // final error.

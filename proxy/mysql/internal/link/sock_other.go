@@ -2,15 +2,10 @@
 
 package link
 
-import (
-	"net"
-	"syscall"
-)
+import "net"
 
 // Outside Linux, a dead idle connection is detected only at its next use, and a dead client only
 // after its statement.
-
-func LimitUnacked(_, _ string, _ syscall.RawConn) error { return nil }
 
 func CloseWrite(net.Conn) {}
 

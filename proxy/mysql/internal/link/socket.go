@@ -6,10 +6,8 @@ import (
 	"time"
 )
 
-// KeepAlive detects a vanished peer within about 30 s.
+// KeepAlive detects a vanished client within about 30 s.
 var KeepAlive = net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 4}
-
-const unackedTimeout = 30 * time.Second
 
 // socketOf returns the socket below TLS and compression.
 func socketOf(nc net.Conn) (_ net.Conn, encrypted bool) {

@@ -1,0 +1,35 @@
+package core
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"testing"
+
+	"github.com/zerokeeper/zero/agent/mysql/internal/silence"
+)
+
+func TestLinksOfSessions(t *testing.T) {
+	links := map[netip.AddrPort]silence.Link{}
+	for _, peer := range []string{"10.0.0.1:1", "[fd00::1]:2", "10.0.0.1:3", "10.0.0.1:4"} {
+		links[netip.MustParseAddrPort(peer)] = silence.Link{}
+	}
+	var clients []Client
+	for id, host := range []string{"10.0.0.1:1", "fd00::1:2", "::ffff:10.0.0.1:3", "10.0.0.1:4", "10.0.0.1:4", "10.0.0.2:1", "10.0.0.1:5", "localhost", ""} {
+		clients = append(clients, Client{ID: uint64(id), Host: host})
+	}
+	if got := slices.Sorted(maps.Keys(linksOf(t.Context(), clients, links))); !slices.Equal(got, []uint64{0, 1, 2}) {
+		t.Errorf("the sessions %v have links", got)
+	}
+}
+
+func TestOrphansThatMayCommit(t *testing.T) {
+	for statement, state := range map[string]string{
+		"COMMIT": "starting", "UPDATE t SET n = 1": "Updating", "SELECT writes()": AckState, "CALL p()": "User sleep",
+		"INSERT INTO t SELECT 1": "Sending data", "/*! INSERT INTO t */ SELECT 1": "executing", "/*M! INSERT INTO t */ SELECT 1": "Sending data",
+	} {
+		if cannotCommit(Record{"COMMAND": "Query", "TIME": "9", "STATE": state, "INFO": statement}, silence.Link{}) != "" {
+			t.Errorf("%s would be killed in the state %s", statement, state)
+		}
+	}
+}
