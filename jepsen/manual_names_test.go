@@ -48,7 +48,7 @@ var foreignNames = []string{
 	"offline_mode", "performance_schema", "plugin_load_add", "replica_max_allowed_packet", "replica_preserve_commit_order", "replica_skip_errors",
 	"replica_net_timeout", "server_uuid", "super_read_only", "transaction_read_only",
 	"rpl_semi_sync_master_timeout", "rpl_semi_sync_source_enabled",
-	"init_connect", "max_execution_time", "max_statement_time", "optimizer_switch", "optimizer_trace", "secure_timestamp", "sql_log_bin",
+	"init_connect", "local_infile", "mandatory_roles", "max_execution_time", "max_statement_time", "optimizer_switch", "optimizer_trace", "secure_timestamp", "sql_log_bin",
 	"default_week_format", "group_concat_max_len", "lc_time_names", "sql_select_limit",
 	// Fields of gRPC requests.
 	"backup_id", "no_wait",

@@ -44,12 +44,13 @@ type site struct {
 }
 
 func existingServer(t *testing.T, programs testkit.Programs, options ...string) {
-	server := testkit.StartServer(t, testkit.ServerConfig{Programs: programs, Args: append(options, "--log-bin=binlog", "--binlog-ignore-db=scratch")})
+	server := testkit.StartServer(t, testkit.ServerConfig{Programs: programs, Args: append(options, "--log-bin=binlog", "--binlog-ignore-db=scratch", "--max-connect-errors=500")})
 	s := site{server, Admin{Socket: server.Socket(), User: "root"}}
 	s.load(t, strings.NewReader(oldSite), sqlload.Options{Script: true})
 	t.Run("survey", s.survey)
 	t.Run("all databases", s.allDatabases)
 	t.Run("bad files", s.badFiles)
+	t.Run("inherits", s.inherits) // last, because it changes the options
 }
 
 func must(t *testing.T, err error) {

@@ -40,12 +40,10 @@ func visitAs(ctx context.Context, address, user, password string, needTLS bool) 
 		p.Certificate = s.PeerCertificates[0] // Authority.Protection judges it
 		return nil
 	}}
-	err := connect(ctx, cfg, visitTimeout, func(ctx context.Context, s session) error {
-		rows, err := s.query(ctx, showAllVariables)
-		if err != nil {
+	err := connect(ctx, cfg, visitTimeout, func(ctx context.Context, s session) (err error) {
+		if p.Variables, err = s.readVariables(ctx); err != nil {
 			return err
 		}
-		p.Variables = variablesOf(rows)
 		return s.conn.QueryRowContext(ctx, p.selectExecuted()).Scan(&p.Executed)
 	})
 	return p, err

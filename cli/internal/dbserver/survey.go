@@ -13,7 +13,6 @@ import (
 	"github.com/zerokeeper/zero/internal/accounts"
 	"github.com/zerokeeper/zero/internal/needs"
 	"github.com/zerokeeper/zero/transport/finding"
-	"github.com/zerokeeper/zero/transport/tuning"
 )
 
 // Area is the part of an installation that a Remark is about.
@@ -94,12 +93,12 @@ func (s *Survey) unsafe(f Facts, format string, args ...any) {
 }
 
 // AllVariables reads the global variables that Facts lacks too.
-func (a Admin) AllVariables(ctx context.Context) (Variables, error) {
-	results, err := a.query(ctx, showAllVariables)
-	if err != nil {
-		return nil, err
-	}
-	return variablesOf(results[0]), nil
+func (a Admin) AllVariables(ctx context.Context) (v Variables, err error) {
+	err = a.connect(ctx, func(ctx context.Context, s session) error {
+		v, err = s.readVariables(ctx)
+		return err
+	})
+	return v, err
 }
 
 // managedOptions returns the options of ManagedFile.
@@ -155,28 +154,7 @@ func (s *Survey) settings(ctx context.Context, a Admin, f Facts, p Prospect) err
 	if len(f.Sources) > 0 {
 		return nil
 	}
-	return s.ownOptions(ctx, a, f)
-}
-
-// ownToEachServer are options that clients notice, and that a host group does not carry to its other servers.
-var ownToEachServer = strings.Fields(`init_connect local_infile secure_file_priv require_secure_transport skip_name_resolve max_user_connections
-	max_password_errors default_password_lifetime mandatory_roles activate_all_roles_on_login partial_revokes default_storage_engine
-	ft_stopword_file innodb_ft_server_stopword_table sql_safe_updates max_join_size max_binlog_cache_size`)
-
-// ownOptions names those of ownToEachServer that somebody has set.
-func (s *Survey) ownOptions(ctx context.Context, a Admin, f Facts) error {
-	origins := "SELECT VARIABLE_NAME AS name, GLOBAL_VALUE_ORIGIN AS origin FROM information_schema.SYSTEM_VARIABLES"
-	if f.Flavor() == mysql.MySQL {
-		origins = "SELECT VARIABLE_NAME AS name, VARIABLE_SOURCE AS origin FROM performance_schema.variables_info WHERE VARIABLE_SOURCE <> 'COMPILED'"
-	}
-	results, err := a.query(ctx, origins)
-	if err != nil {
-		return err
-	}
-	variables := tuning.VariablesOf(results[0])
-	given := slices.DeleteFunc(slices.Clone(ownToEachServer), func(name string) bool { return !variables[name].Given })
-	s.Advice = append(s.Advice, about(OfServer, given, "no other server inherits %s, so a switch would undo that: copy those lines to each host's option file before it joins")...)
-	return nil
+	return s.bequest(ctx, a, v)
 }
 
 // asAgent runs the agent's own checks with the administrator's login.

@@ -18,7 +18,7 @@ func (s site) survey(t *testing.T) {
 	t.Log(obstacles, advice)
 	for _, c := range [][2]string{
 		{obstacles, "exec_mode=STRICT"}, {obstacles, "binlog_ignore_db"}, {obstacles, s.Pick("", "RESET PERSIST innodb_flush")},
-		{s.Pick(advice, obstacles), "shop.legacy"}, {advice, "no primary key in shop.plain,"}, {advice, "192.0.2.9"}, {advice, "inherits init_connect"},
+		{s.Pick(advice, obstacles), "shop.legacy"}, {advice, "no primary key in shop.plain,"}, {advice, "192.0.2.9"}, {advice, "not inherit init_connect"},
 	} {
 		if !strings.Contains(c[0], c[1]) {
 			t.Errorf("%q is not in its list", c[1])

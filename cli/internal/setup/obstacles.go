@@ -109,8 +109,9 @@ func (h *host) compareWith(ctx context.Context, primary dbserver.Peer, replicas 
 		h.obstacle(dbserver.OfServer, err)
 		return
 	}
+	named := h.surveyInheritance(ctx, primary)
 	for _, d := range fit.Refusing(fit.Compare(&api.ClientView{Settings: primary.Variables}, &api.ClientView{Settings: own})) {
-		if _, ofGroup := tuning.Name(d.Name); !ofGroup && d.Primary != d.Candidate {
+		if _, ofGroup := tuning.Name(d.Name); !ofGroup && d.Primary != d.Candidate && !slices.Contains(named, d.Name) {
 			h.result.Advise(dbserver.OfServer, "%s, which refuses a switchover to this server: give both one value in their option files", fit.Text(d))
 		}
 	}

@@ -106,6 +106,9 @@ func (h *host) writeOptions(ctx context.Context) error {
 	case h.restarts():
 		s.Protection = dbserver.Verified
 	}
+	if err := h.inherit(ctx, secrets); err != nil {
+		return err
+	}
 	var ca *dbserver.Authority
 	if s.Protection == dbserver.Verified || !s.Found.OffersTLS() {
 		ca = &secrets.ca

@@ -149,6 +149,8 @@ func singleServer(t *testing.T, mysql bool) {
 		i.sql("db1", tune)
 		i.follow("start/adopt.md", "The primary")
 	}
+	i.run("db1", `printf '[mysqld]\ninit_connect = "SET @site = 7"\nlocal_infile = 1\n' >/etc/mysql/conf.d/site.cnf`)
+	i.sql("db1", "SET GLOBAL init_connect = 'SET @site = 7', GLOBAL local_infile = 1")
 	i.write("db1")
 	began := time.Now()
 	i.follow("start/adopt.md", "The replicas", "The applications")
@@ -158,6 +160,7 @@ func singleServer(t *testing.T, mysql bool) {
 	i.drill("the clones", 0, func() { i.interrupted("db1", "zeroctl setup --arm --yes") })
 	for _, host := range threeServers {
 		i.answers(host, "SELECT CONCAT_WS(',', @@sql_mode, @@time_zone, @@max_connections, @@innodb_buffer_pool_size)", ",+02:00,500,33554432")
+		i.answers(host, "SELECT CONCAT_WS(',', @@init_connect, @@local_infile)", "SET @site = 7,1")
 	}
 	if !mysql {
 		i.answers("db1", "SELECT @@slave_parallel_threads", "4")
