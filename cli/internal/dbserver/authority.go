@@ -97,8 +97,8 @@ func (a Authority) Verify(p Peer) error {
 	return err
 }
 
-// issue returns the PEM files of the server at an IP address or a host name, by name.
-func (a Authority) issue(host string) (map[string][]byte, error) {
+// serverTemplate describes the server at an IP address or a host name.
+func serverTemplate(host string) *x509.Certificate {
 	template := &x509.Certificate{
 		Subject:  pkix.Name{CommonName: fmt.Sprintf("%.64s", host)}, // X.509's limit
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
@@ -108,13 +108,21 @@ func (a Authority) issue(host string) (map[string][]byte, error) {
 	} else {
 		template.DNSNames = []string{host}
 	}
-	certificate, key, err := a.sign(template)
+	return template
+}
+
+func encodePEM(kind string, der []byte) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
+}
+
+// issue returns the PEM files of a server, by name.
+func (a Authority) issue(host string) (map[string][]byte, error) {
+	certificate, key, err := a.sign(serverTemplate(host))
 	if err != nil {
 		return nil, fmt.Errorf("make the certificate of %s: %w", host, err)
 	}
-	encode := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
 	return map[string][]byte{
-		caFile: encode("CERTIFICATE", a.certificate.Raw), certificateFile: encode("CERTIFICATE", certificate), keyFile: encode("EC PRIVATE KEY", key),
+		caFile: encodePEM("CERTIFICATE", a.certificate.Raw), certificateFile: encodePEM("CERTIFICATE", certificate), keyFile: encodePEM("EC PRIVATE KEY", key),
 	}, nil
 }
 

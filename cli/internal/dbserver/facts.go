@@ -20,7 +20,7 @@ const showAllVariables = "SHOW GLOBAL VARIABLES"
 // showVariables asks for the variables that this package reads. Each flavour lacks some of them.
 const showVariables = `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'pid_file', 'datadir', 'bind_address',
 'skip_networking', 'server_id', 'server_uuid', 'read_only', 'super_read_only', 'log_bin', 'log_slave_updates', 'log_replica_updates', 'gtid_mode', 'gtid_domain_id',
-'gtid_slave_pos', 'performance_schema', 'have_ssl', 'ssl_cert', 'event_scheduler', 'wsrep_on', 'group_replication_group_name',
+'gtid_slave_pos', 'performance_schema', 'have_ssl', 'ssl_cert', 'ssl_key', 'ssl_ca', 'event_scheduler', 'wsrep_on', 'group_replication_group_name',
 'innodb_page_size', 'lower_case_table_names', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled', 'rpl_semi_sync_slave_enabled',
 'rpl_semi_sync_replica_enabled', 'binlog_storage_engine', 'skip_name_resolve')`
 

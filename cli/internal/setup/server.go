@@ -94,8 +94,9 @@ func (h *host) writeOptions(ctx context.Context) error {
 		return err
 	}
 	s := h.Server
+	recertifies := s.Found.CanRecertify()
 	switch {
-	case verified:
+	case verified, recertifies && h.Origin == adoptedPrimary:
 		s.Protection = dbserver.Verified
 	case h.Origin.isReplica():
 		if s.Protection, _, err = h.groupProtection(ctx, secrets); err != nil {
@@ -109,14 +110,36 @@ func (h *host) writeOptions(ctx context.Context) error {
 	if err := h.inherit(ctx, secrets); err != nil {
 		return err
 	}
-	var ca *dbserver.Authority
-	if s.Protection == dbserver.Verified || !s.Found.OffersTLS() {
-		ca = &secrets.ca
-	}
-	if err := s.WriteReplication(ca); err != nil || h.Origin == adoptedPrimary {
+	if err := h.writeReplication(ctx, secrets.ca, recertifies); err != nil || h.Origin == adoptedPrimary {
 		return err
 	}
 	return h.writeManaged(ctx)
+}
+
+// writeReplication also gives the server the certificate that its Protection needs.
+func (h *host) writeReplication(ctx context.Context, ca dbserver.Authority, recertifies bool) error {
+	s := h.Server
+	if recertifies && s.Protection == dbserver.Verified {
+		admin, _, err := h.running(ctx)
+		if err != nil {
+			return err
+		}
+		switch err := s.Recertify(ctx, admin, ca); {
+		case err == nil:
+			return s.WriteReplication(nil)
+		case ctx.Err() != nil:
+			return err
+		case h.Origin == adoptedPrimary: // as when ca.pem has expired
+			s.Protection = dbserver.Encrypted
+			h.result.next("The server keeps its certificate (%v), so the proxies reach it without TLS: %s.", err, ownCertificates)
+		default:
+			h.result.next("Direct clients that verify this server need %s in place of ca.pem (%v).", s.CAFile(), err)
+		}
+	}
+	if s.Protection == dbserver.Verified || !s.Found.OffersTLS() {
+		return s.WriteReplication(&ca)
+	}
+	return s.WriteReplication(nil)
 }
 
 // writeManaged makes the server start read-only from now on.

@@ -270,6 +270,9 @@ func (h *host) asAdopted() {
 	if f.WaitsForReplicas() {
 		h.result.note("Semi-sync is turned off until then, because commits would wait for the replicas while they join.")
 	}
+	if f.CanRecertify() {
+		h.result.note("The server gets a certificate that the proxies can verify. Clients that trust MySQL's ca.pem accept it, and one that trusts only server-cert.pem does not.")
+	}
 	if !f.OffersTLS() && !h.RestartPrimary {
 		h.result.note("Replication stays unencrypted, because the server can offer TLS only after a restart. --restart-primary does that now.")
 	}

@@ -26,7 +26,7 @@ func adoption(t *testing.T, mysql bool) {
 	i := newInstaller(t, mysql, threeServers...)
 	if mysql {
 		i.follow("by-hand/mysql.md", "New database servers")
-		i.sql("db1", "SET PERSIST read_only = 0")
+		i.sql("db1", "SET PERSIST read_only = 0; CREATE USER careful IDENTIFIED BY 'x' REQUIRE SSL")
 	} else {
 		i.follow("by-hand/install.md", "New database servers")
 		for _, host := range []string{"db2", "db3"} {
@@ -73,7 +73,11 @@ func adoption(t *testing.T, mysql bool) {
 	}
 	if mysql {
 		i.answers("db1", "SELECT COUNT(*) FROM performance_schema.persisted_variables", "0")
-		i.replicatesOverTLS(false, threeServers...)
+		i.replicatesOverTLS(true, threeServers...)
+		for _, host := range threeServers {
+			i.on(host, "set -- mysql -h "+host+` -ucareful -px -e 'DO 1'
+				"$@" --ssl-mode=VERIFY_CA --ssl-ca=/var/lib/mysql/ca.pem; "$@" -P 6033; ! "$@" -P 6033 --ssl-mode=DISABLED`)
+		}
 	}
 	i.whole(threeServers...)
 
@@ -167,7 +171,7 @@ func singleServer(t *testing.T, mysql bool) {
 		i.on("db1", "said=$(zeroctl status); ! grep -A3 setting- <<<$said")
 		i.drill("TLS begins", 0, func() { i.follow("start/adopt.md", "Encrypted replication") })
 	}
-	i.replicatesOverTLS(!mysql, threeServers...)
+	i.replicatesOverTLS(true, threeServers...)
 	i.whole(threeServers...)
 }
 
