@@ -8,13 +8,18 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
-const stepManage = "read-only start"
+const (
+	stepManage = "read-only start"
+	// longWrite is the age from which a transaction counts as a job. Younger ones never all end on a busy server.
+	longWrite = 2 * time.Second
+)
 
 // Arm ends an adoption: the primary gets its agent, empty servers get their clones, and failover becomes automatic
 // once the rows are equal.
@@ -65,7 +70,7 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.result.note("The server is read-only for about a second while its agent starts. The proxies hold new writes meanwhile. An open transaction or a direct client can get error 1290.")
+	h.result.note("The server is read-only for about a second while its agent starts. The proxies hold new writes meanwhile. A transaction that is open just then or a direct client can get error 1290.")
 	if direct := directClients(now.Clients, v); len(direct) > 0 {
 		h.result.note("These clients seem to be connected without a proxy: %.500s.", strings.Join(direct, ", "))
 	}
@@ -80,6 +85,7 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 		h.result.note("The agent turns event_scheduler on, so the server's enabled events (%d) begin to run.", now.Events)
 	}
 	steps := []step{
+		{"long writes", "Wait until no long write transaction is open.", h.awaitLongWrites},
 		{stepManage, "Write " + h.Server.ManagedFile() + ". The server is not restarted.", func(ctx context.Context) error {
 			if err := h.preparePrimary(ctx); err != nil { // it may have restarted since setup
 				return err
@@ -112,6 +118,17 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 		}
 		return h.markAdoption(ctx, false)
 	}}), nil
+}
+
+// awaitLongWrites keeps the agent's first read_only=1 from failing a job, or from waiting behind it while all other writes queue.
+func (h *host) awaitLongWrites(ctx context.Context) error {
+	return await(ctx, patience, func() error {
+		sessions, err := h.login.LongWrites(ctx, longWrite)
+		if len(sessions) > 0 {
+			return fmt.Errorf("the agent's start would interrupt the writes of session %.300s: let them end, and repeat the command", strings.Join(sessions, ", "))
+		}
+		return err
+	})
 }
 
 // markAdoption tells the keepers whether the group is being adopted. A former group of that name may have left its mark.

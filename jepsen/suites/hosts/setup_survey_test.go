@@ -33,7 +33,11 @@ func (i *installer) awaitsNextStep(command string) {
 // driftDelaysArming follows the advice of --arm about the row that only db3 has.
 func (i *installer) driftDelaysArming() {
 	const rebuild = "zeroctl clone start 10.0.0.23:3306 --from 10.0.0.21:3306 --force"
-	said := i.on("db1", "! zeroctl setup --arm --yes 2>&1")
+	// A job's transaction is open when the command begins, and must commit.
+	said := i.run("db1", `mariadb -h db2 -P 6033 -u app -papp-secret shop -e 'CREATE TABLE job (id SERIAL);
+			BEGIN; INSERT INTO job VALUES (); DO SLEEP(3); DO GET_LOCK("job", 0); DO SLEEP(6); INSERT INTO job VALUES (); COMMIT' &
+		until [ $(mariadb -Ne 'SELECT IS_FREE_LOCK("job")') = 0 ]; do kill -0 $!; sleep 0.1; done
+		zeroctl setup --arm --yes 2>&1 && exit 1; wait $!`)
 	if !strings.Contains(said, "shop.drift") || !strings.Contains(said, "in turn: `"+rebuild+"`") {
 		i.Fatalf("--arm over a drifted replica says:\n%s", said)
 	}
