@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -85,6 +86,41 @@ func (y *year) addressTroubles() {
 	y.onEach(y.hosts, "ip -6 address flush dev eth0 scope global")
 }
 
+// TestLeaveWithServiceAddress lets the holder leave under load, and then the other hosts.
+func TestLeaveWithServiceAddress(t *testing.T) {
+	onlyLong(t)
+	i := newInstaller(t, false, threeServers...)
+	y := &year{operator: i.operator, hosts: threeServers, page: page(t, "start/install.md")}
+	y.install()
+	y.clients.stop()
+	y.types("proxy/addresses.md", "The service address")
+	holder := y.holder()
+	if holder == y.primary() {
+		y.switchTo(y.other(holder))
+	}
+	primary := y.primary()
+	leave := func(host string) {
+		y.on(host, "zeroctl leave --yes")
+		i.isPlain(host, "0")
+		y.prints(host, "ip -o address show to "+serviceIP+"; pgrep -l keepalived || :; systemctl --failed --no-legend list-units 'zero*'", "")
+	}
+	db := y.atServiceAddress()
+	defer db.Close()
+	saw := y.visited(100*time.Millisecond, db.PingContext, func() { leave(holder) })
+	t.Log(saw)
+	if len(saw.failures) > 0 {
+		t.Error("the holder's leave has failed requests")
+	}
+	i.comesToPass(primary, `zeroctl status >status || :; cat status; grep -E 'held by db.; standing by: db.$' status; ! grep `+holder+` status`)
+	for _, host := range threeServers {
+		if host != holder && host != primary {
+			leave(host)
+		}
+	}
+	y.must(db.PingContext(y.ctx))
+	leave(primary)
+}
+
 const untilReleased = "timeout 30 sh -c 'while ip address | grep " + serviceIP + "/; do sleep 0.1; done'"
 
 func (y *year) onEach(hosts []string, script string) {
@@ -141,15 +177,21 @@ type addressFate struct{ moves, fails bool }
 
 var stays, outlasts, passes, breaks = addressFate{}, addressFate{fails: true}, addressFate{moves: true}, addressFate{moves: true, fails: true}
 
-func (y *year) atAddress(what string, want addressFate, event func(holder string)) {
-	y.Helper()
+// atServiceAddress returns a client that connects for each request.
+func (y *year) atServiceAddress() *sql.DB {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName = "app", y.password, "tcp", serviceIP+":6033", "shop"
 	connector, err := mysql.NewConnector(cfg)
 	y.must(err)
 	db := sql.OpenDB(connector)
-	defer db.Close()
 	db.SetMaxIdleConns(0)
+	return db
+}
+
+func (y *year) atAddress(what string, want addressFate, event func(holder string)) {
+	y.Helper()
+	db := y.atServiceAddress()
+	defer db.Close()
 	request := func(ctx context.Context) error {
 		_, err := db.ExecContext(ctx, "DO SLEEP(0.05)")
 		return err

@@ -72,6 +72,9 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 	y.linkEncrypted(false)
 	i.on("db1", "zeroctl group encrypt orders --yes")
 	y.linkEncrypted(true)
+	if *long {
+		i.raisesEdition(y)
+	}
 	if *long { // the release's settings bind the daemons to the address
 		y.moves("a host of the release boots with another address", "db4", func() {
 			y.must(y.lab.Readdress(y.ctx, "db3", y.lab.Spare(1)))
@@ -80,6 +83,20 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 		})
 	}
 	y.whole(y.hosts...)
+}
+
+// raisesEdition gives the used fleet the newest defaults under load, on the release's servers and on the new one.
+func (i *installer) raisesEdition(y *year) {
+	i.sql(i.primary(), "CREATE USER legacy IDENTIFIED BY 'x'; GRANT ALL ON shop.* TO legacy")
+	legacy := i.spell("mariadb -h db2 -P 6033 -u legacy -px shop -e ")
+	i.on("db3", "! "+legacy+"'DO 1'")
+	y.during("the edition is raised", cost{}, func() {
+		i.Log(i.on("db1", "zeroctl config edition --raise --allow delete-data,admit-accounts --yes"))
+		i.comesToPass("db3", legacy+"'CREATE TRIGGER noted BEFORE INSERT ON kept FOR EACH ROW SET NEW.note = 1'")
+		y.switchTo("db1")
+		i.on("db3", legacy+"'DROP TRIGGER noted'")
+		y.switchTo("db4")
+	})
 }
 
 // offerRelease gives hosts a release's package in the place of today's.
