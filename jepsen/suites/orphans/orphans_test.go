@@ -185,7 +185,7 @@ func lostProxy(t *testing.T, flavor mysql.Flavor) {
 	s := newSite(t, flavor)
 	update := func(row int) string { return fmt.Sprint("UPDATE t SET n = n + 1 WHERE id = ", row) }
 	queue := func(host, row int) *session { return s.proxy(host, "BEGIN").waits(update(row), "updating") }
-	blocked, harmless, spared := map[string]*session{}, map[string]*session{}, map[string]*session{}
+	blocked, later, spared := map[string]*session{}, map[string]*session{}, map[string]*session{}
 
 	s.proxy(lost, "BEGIN", update(1))
 	for range 30 {
@@ -196,12 +196,11 @@ func lostProxy(t *testing.T, flavor mysql.Flavor) {
 	s.proxy(lost, "BEGIN", "SELECT * FROM report")
 	s.proxy(lost).waits("/* report */ SELECT SLEEP(600) FROM report", "user sleep")
 	blocked["a metadata lock"] = s.connect(net.Dialer{}, alive).waits("LOCK TABLES report WRITE", "metadata lock")
-	s.proxy(lost, "DO GET_LOCK('job', 0)")
-	s.proxy(lost).waits("DO GET_LOCK('job', 600)", "user lock")
-	blocked["GET_LOCK"] = s.proxy(alive).waits("DO GET_LOCK('job', 600)", "user lock")
 
-	harmless["a holder with only lost waiters"] = s.proxy(lost, "BEGIN", update(3), "DO GET_LOCK('other', 0)")
-	harmless["its waiter"] = queue(lost, 3)
+	later["a holder of GET_LOCK"] = s.proxy(lost, "DO GET_LOCK('job', 0)")
+	s.proxy(alive).waits("DO GET_LOCK('job', 600)", "user lock")
+	later["a holder with only lost waiters"] = s.proxy(lost, "BEGIN", update(3))
+	later["its waiter"] = queue(lost, 3)
 	spared["a live proxy's idle holder"] = s.proxy(alive, "BEGIN", update(4))
 	spared["a silent direct client at the lost address"] = s.connect(net.Dialer{KeepAlive: -1}, lost, "BEGIN", update(5))
 	prepared := s.proxy(lost, "XA START 'x'", update(6), "XA END 'x'", "XA PREPARE 'x'")
@@ -234,10 +233,10 @@ func lostProxy(t *testing.T, flavor mysql.Flavor) {
 	s.until("the commit's wait", cut, func() bool { return strings.Contains(commits.state(), "semi-sync") })
 	s.ok(mysql.EndOrphans(s.ctx, s.agent))
 	if time.Since(cut) < pulse.GiveUp {
-		s.remain(harmless)
+		s.remain(later)
 	}
 	if !testing.Short() {
-		for what, c := range harmless {
+		for what, c := range later {
 			s.until(what, cut, func() bool { return c.state() == "gone" })
 		}
 	}

@@ -16,7 +16,6 @@ type LockStatements struct {
 	Select   string // begins a query that the server ends after two seconds
 	RowWaits string // has the columns wanted (a trx_requested_lock_id) and holder (a trx_id), with the granted locks first
 	Metadata string // has the columns ID, type, db, name, mode and pending, and leaves out the locks of GET_LOCK
-	Named    string // has the columns ID, name and pending, for the locks of GET_LOCK
 
 	// KillIf is a whole statement that kills the session %[1]d if its row of the process list meets the condition %[2]s.
 	// It is empty if the flavor has none.

@@ -129,7 +129,8 @@ func linksOf(ctx context.Context, clients []Client, links map[netip.AddrPort]sil
 	return found
 }
 
-// lostBlockers returns the lost sessions that a live client or the applier waits for.
+// lostBlockers returns the lost sessions that a live client or the applier waits for. A wait in GET_LOCK does not count, because
+// that lock guards work which no rollback undoes, and the holder's client goes on with it during a network gap.
 func (o *Roles) lostBlockers(ctx context.Context, c *Session, clients []Client, links map[uint64]silence.Link) ([]uint64, error) {
 	live := func(id uint64) bool { return links[id].Verdict == silence.Live }
 	lost := func(id uint64) bool { return links[id].Verdict >= silence.Lost }
@@ -137,7 +138,7 @@ func (o *Roles) lostBlockers(ctx context.Context, c *Session, clients []Client, 
 	if changing || !slices.ContainsFunc(clients, func(p Client) bool { return lost(p.ID) }) {
 		return nil, nil
 	}
-	if !slices.ContainsFunc(clients, func(p Client) bool { return p.State == lockgraph.NamedWait || Locker{Client: p}.lockKind() != "" }) {
+	if !slices.ContainsFunc(clients, func(p Client) bool { return Locker{Client: p}.lockKind() != "" }) {
 		if waits, err := anyRowWait(ctx, c); err != nil || !waits {
 			return nil, err
 		}
@@ -145,13 +146,6 @@ func (o *Roles) lostBlockers(ctx context.Context, c *Session, clients []Client, 
 	seen, err := o.readLocks(ctx, c)
 	if err != nil {
 		return nil, err
-	}
-	named, err := c.Query(ctx, "list the locks of GET_LOCK", o.sql.Locks.Select+o.sql.Locks.Named+maxLockRows)
-	if err != nil && ErrNumber(err) != numUnknownTable {
-		return nil, err
-	}
-	for _, r := range named {
-		seen.Named = append(seen.Named, lockgraph.Lock{Session: r.Uint("ID"), Object: lockgraph.Object{Name: r["name"]}, Pending: r.On("pending")})
 	}
 	return lockgraph.Blockers(seen.Snapshot, live, lost), nil
 }
@@ -196,7 +190,7 @@ var (
 	selects = regexp.MustCompile(`(?i)^(\s|\(|/\*[^!*]*\*/)*SELECT\b`)
 	// readStates are where a SELECT spends its time. The commit of a stored function's writes has other states.
 	readStates = []string{
-		"Sending data", "executing", "Creating sort index", "Copying to tmp table", "User sleep", lockgraph.NamedWait, "Waiting for table metadata lock",
+		"Sending data", "executing", "Creating sort index", "Copying to tmp table", "User sleep", "User lock", "Waiting for table metadata lock",
 	}
 	// networkStates are those of a statement that cannot go on without its client.
 	networkStates = []string{"Writing to net", "Reading from net", "Sending to client", "Receiving from client"}

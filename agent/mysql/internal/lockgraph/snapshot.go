@@ -11,7 +11,6 @@ type Snapshot struct {
 	Sessions []Session
 	RowWaits []RowWait
 	Metadata []Lock // empty if the server does not list them
-	Named    []Lock // the locks of GET_LOCK, which only Blockers reads
 }
 
 // Session is a connection. The ID 0 stands for the prepared XA transactions that have none.

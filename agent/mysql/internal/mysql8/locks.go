@@ -73,6 +73,4 @@ ORDER BY BLOCKING_ENGINE_TRANSACTION_ID IN (SELECT trx_id FROM information_schem
 	Metadata: `t.PROCESSLIST_ID AS ID, l.OBJECT_TYPE AS type, l.OBJECT_SCHEMA AS db, l.OBJECT_NAME AS name, l.LOCK_TYPE AS mode,
 l.LOCK_STATUS = 'PENDING' AS pending FROM performance_schema.metadata_locks l LEFT JOIN performance_schema.threads t ON t.THREAD_ID = l.OWNER_THREAD_ID
 WHERE l.OBJECT_TYPE NOT IN ('USER LEVEL LOCK','LOCKING SERVICE') AND l.LOCK_STATUS IN ('GRANTED','PENDING')`,
-	Named: `t.PROCESSLIST_ID AS ID, l.OBJECT_NAME AS name, l.LOCK_STATUS = 'PENDING' AS pending FROM performance_schema.metadata_locks l
-JOIN performance_schema.threads t ON t.THREAD_ID = l.OWNER_THREAD_ID WHERE l.OBJECT_TYPE = 'USER LEVEL LOCK'`,
 }
