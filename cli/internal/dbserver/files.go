@@ -64,9 +64,12 @@ func (s *Server) RecoveryFile() string {
 	return s.Found.pick(filepath.Join(filepath.Dir(s.Process.OptionDir), "zero.cnf"), "")
 }
 
-// Files lists all that WriteReplication, WriteManaged and WriteTuning may write.
+// Files lists all that the Write methods and Recertify may write.
 func (s *Server) Files() []string {
-	files := []string{s.ReplicationFile(), s.ManagedFile(), s.file(tuning.FileName), s.CAFile(), s.file(certificateFile), s.file(keyFile)}
+	files := []string{
+		s.ReplicationFile(), s.ManagedFile(), s.InheritedFile(), s.file(tuning.FileName),
+		s.CAFile(), s.file(clientsCAFile), s.file(certificateFile), s.file(keyFile),
+	}
 	if s.RecoveryFile() != "" {
 		files = append(files, s.RecoveryFile())
 	}
