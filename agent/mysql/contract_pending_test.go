@@ -1,6 +1,8 @@
 package mysql_test
 
 import (
+	"context"
+
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -31,4 +33,42 @@ func (g *trio) pendingFence() {
 	g.ok(<-fenced)
 	<-queued // MariaDB's root writes despite read_only
 	g.holds(!pending(before), "a fence is pending after its end")
+}
+
+// cancelledFence: the agent's and the guard's statements wait behind a write that waits for a row. Each ends only with its own caller.
+func (g *trio) cancelledFence() {
+	await := func(want int, statement string) {
+		g.Helper()
+		g.until(g.a, statement, func(mysql.State) bool {
+			var count int
+			g.ok(g.a.root.DB().QueryRowContext(g.ctx, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE '"+statement+"'").Scan(&count))
+			return count == want
+		})
+	}
+	holder, err := g.a.root.DB().BeginTx(g.ctx, nil)
+	g.ok(err)
+	g.ok(failure(holder.ExecContext(g.ctx, "INSERT INTO app.t VALUES (1)")))
+	waiter, fenced := make(chan error, 1), make(chan error, 2)
+	go func() { waiter <- g.a.root.Exec(g.ctx, "REPLACE INTO app.t VALUES (1)") }()
+	g.until(g.a, "a wait for the row", func(mysql.State) bool {
+		var name, waits string
+		g.ok(g.a.root.DB().QueryRowContext(g.ctx, "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'").Scan(&name, &waits))
+		return waits == "1"
+	})
+	var cancels []context.CancelFunc
+	for i := range 2 {
+		ctx, cancel := context.WithCancel(g.ctx)
+		cancels = append(cancels, cancel)
+		go func() { fenced <- g.a.SetReadOnly(ctx) }()
+		await(i+1, "SET GLOBAL %read_only=1%")
+	}
+	for i, cancel := range cancels {
+		cancel()
+		g.fails("a cancelled SetReadOnly", <-fenced, mysql.ErrUnknown)
+		await(1-i, "SET GLOBAL %read_only=1%")
+	}
+	g.ok(failure(holder.ExecContext(g.ctx, "INSERT INTO app.t VALUES (2)")))
+	g.ok(holder.Commit())
+	g.ok(<-waiter)
+	g.holds(g.state(g.a).Open(), "the server is read-only")
 }

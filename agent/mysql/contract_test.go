@@ -32,6 +32,7 @@ var contract = []struct {
 	{"semi-sync follows the record", (*trio).semiSync},
 	{"no operation confirms a waiting commit", (*trio).waitingCommits},
 	{"pending fence", (*trio).pendingFence},
+	{"a cancelled fence blocks no write", (*trio).cancelledFence},
 	{"an errant server is refused and saved", (*trio).errant},
 	{"a primary is refused what only a replica can do", (*trio).notReplica},
 	{"a server of another flavor is not changed", (*trio).otherFlavor},

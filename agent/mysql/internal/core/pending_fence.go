@@ -2,9 +2,60 @@ package core
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
+
+// A cancelled statement is looked for several times, because the server may not have read it yet.
+const withdrawLooks, withdrawPause = 10, 50 * time.Millisecond
+
+// execFence runs the statement of SetReadOnly. MariaDB drops it within a second of its client's end. MySQL lets it wait on,
+// and all writes queue behind it, including that of a row's holder whose waiter the statement waits for.
+func (o *Roles) execFence(ctx context.Context, c *Session) error {
+	if o.s.Flavor() != MySQL {
+		_, err := c.Conn.ExecContext(ctx, o.sql.Fence)
+		return err
+	}
+	statement := o.sql.Fence + " /* " + rand.Text() + " */" // the guard's statement, or a later one, must stay
+	_, err := c.Conn.ExecContext(ctx, statement)
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		o.s.asking.Go(func() { // the caller must be free for the next lease's end
+			if err := o.withdrawFence(o.s.life, statement); err != nil && !errors.Is(err, ErrUnreachable) && o.s.life.Err() == nil {
+				o.s.Log.Warn("a cancelled super_read_only=1 may still block writes", "error", err)
+			}
+		})
+	}
+	return err
+}
+
+// withdrawFence kills that statement, if it still runs.
+func (o *Roles) withdrawFence(ctx context.Context, statement string) error {
+	c, err := o.s.WorkSession(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for range withdrawLooks {
+		found, err := c.Query(ctx, "look for the cancelled read_only",
+			"SELECT ID FROM information_schema.PROCESSLIST WHERE USER = ? AND INFO = ?", o.s.Cfg.User, statement)
+		if len(found) > 0 {
+			err = c.Exec(ctx, "cancel read_only", fmt.Sprint("KILL QUERY ", found[0].Uint("ID")))
+		}
+		if err != nil && ErrNumber(err) != NumUnknownThread {
+			return err
+		}
+		if len(found) > 0 || !wait.Sleep(ctx, withdrawPause) {
+			break
+		}
+	}
+	return nil
+}
 
 // FencePending reports whether the statement of SetReadOnly waits in the server for its lock. New writes then queue behind it.
 func (o *Roles) FencePending(ctx context.Context) (bool, error) {
@@ -14,7 +65,7 @@ func (o *Roles) FencePending(ctx context.Context) (bool, error) {
 	}
 	defer c.Close()
 	fences, err := c.Query(ctx, "look for the pending read_only",
-		"SELECT STATE FROM information_schema.PROCESSLIST WHERE USER = ? AND INFO = ?", o.s.Cfg.User, o.sql.Fence)
+		"SELECT STATE FROM information_schema.PROCESSLIST WHERE USER = ? AND LOCATE(?, INFO) = 1", o.s.Cfg.User, o.sql.Fence)
 	return slices.ContainsFunc(fences, func(r Record) bool { return waitsForLock(r["STATE"]) }), err
 }
 

@@ -162,7 +162,7 @@ func (o *Roles) SetReadOnly(ctx context.Context) error {
 	if err := o.s.Unsupported(); err != nil {
 		return fmt.Errorf("set %s read-only: %w", o.s.Cfg.Address, err)
 	}
-	if _, err := c.Conn.ExecContext(ctx, o.sql.Fence); ErrNumber(err) == numUnknownVariable { // a caller must not kill such a server
+	if err := o.execFence(ctx, c); ErrNumber(err) == numUnknownVariable { // a caller must not kill such a server
 		return fmt.Errorf("set %s read-only: %w: it is not what its version says: %w", o.s.Cfg.Address, ErrUnsupported, err)
 	} else if err != nil {
 		return fmt.Errorf("set %s read-only: %w", o.s.Cfg.Address, ExecError("set read_only", err))
