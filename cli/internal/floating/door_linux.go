@@ -13,7 +13,7 @@ import (
 // ipv6MinHopCount is IPV6_MINHOPCOUNT.
 const ipv6MinHopCount = 73
 
-// door keeps the connections that arrive at the service address. Once the address has left, no packet can tell their clients.
+// door keeps the connections that arrive at the service address. Once the address has left, the proxy cannot tell their clients.
 type door struct {
 	mu       sync.Mutex
 	ip       netip.Addr

@@ -101,12 +101,14 @@ func HostAddresses() ([]net.Addr, error) {
 	}), err
 }
 
-func ipCommand(args ...string) ([]byte, error) {
+func ipCommand(args ...string) ([]byte, error) { return command("ip", args...) }
+
+func command(program string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "ip", args...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, program, args...).CombinedOutput()
 	if err != nil {
-		return nil, fmt.Errorf("ip %v: %w: %.200s", args, err, bytes.TrimSpace(out))
+		return nil, fmt.Errorf("%s %v: %w: %.200s", program, args, err, bytes.TrimSpace(out))
 	}
 	return out, nil
 }

@@ -16,6 +16,8 @@ const (
 	knownFor = time.Hour
 	// patience is how long another proxy must be fitter than the holder's. Leases end and return at slightly different times.
 	patience = 5 * time.Second
+	// rejoined is how long after a gap two holders may take to hear each other's keepalived.
+	rejoined = 2 * time.Second
 	maxPeers = 64
 )
 
@@ -99,13 +101,22 @@ func (ps peers) that(match func(peer) bool) []netip.Addr {
 
 func (ps peers) any(match func(peer) bool) bool { return len(ps.that(match)) > 0 }
 
-// priority decides who takes a free address, and which of two holders keeps it: the one whose proxy can write, then the
-// established one. The host's place among its peers keeps two from taking it at the same moment.
-func (ps peers) priority(own netip.Addr, fitness byte, held time.Duration) int {
+// priority decides who takes a free address: a host whose proxy can write. Its place among its peers keeps two from taking it
+// at the same moment.
+//
+// It also decides which of two holders keeps the address after a gap: the one that the clients have been using. That is the one
+// that has kept hearing a peer, then the established one. Fitness comes last, because a gap at the primary lowers everyone else's.
+func (ps peers) priority(own netip.Addr, fitness byte, held, inTouch time.Duration) int {
 	place, _ := slices.BinarySearchFunc(ps.that(peer.isKnown), own, netip.Addr.Compare)
-	priority := 10 + 80*int(min(fitness, 2)) + 10*max(3-place, 0)
-	if held >= patience {
-		priority += 40
+	fit, early, claim := int(min(fitness, 2)), max(3-place, 0), 0
+	if held > 0 && inTouch >= rejoined {
+		claim += 2
 	}
-	return priority
+	if held >= patience {
+		claim++
+	}
+	if claim == 0 {
+		return 10 + 80*fit + 10*early
+	}
+	return 200 + 12*claim + 4*fit + early
 }

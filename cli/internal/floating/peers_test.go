@@ -45,12 +45,17 @@ func TestHolderYieldsOnlyToALastinglyFitterSpare(t *testing.T) {
 func TestPriorities(t *testing.T) {
 	ps, below := peers{}, 0
 	ps.know(first)
-	for fitness := range byte(3) {
-		for _, held := range []time.Duration{0, time.Hour} {
+	for _, c := range []struct{ held, inTouch time.Duration }{
+		{time.Second, tick}, // a spare that took the address during its own gap
+		{time.Hour, tick},   // a holder that was cut off, or whose only peer was
+		{tick, time.Hour},   // its successor
+		{time.Hour, time.Hour},
+	} {
+		for fitness := range byte(3) {
 			for _, own := range []netip.Addr{second, first} {
-				got := ps.priority(own, fitness, held)
+				got := ps.priority(own, fitness, c.held, c.inTouch)
 				if got <= below || got > 253 {
-					t.Errorf("%s with fitness %d after %v: %d, after %d", own, fitness, held, got, below)
+					t.Errorf("%s with fitness %d after %v: %d, after %d", own, fitness, c, got, below)
 				}
 				below = got
 			}

@@ -31,6 +31,11 @@ type post struct {
 	rest   time.Duration // until the next attempt
 	passed bool          // the trial
 	fault  error
+
+	inTouch   time.Duration // since this host last heard no peer
+	stranded  stranded
+	noted     bool // stranded has the connections from before the address left
+	heardPeer bool // in the last round
 }
 
 // round does the work of one tick. local has the host's addresses.
@@ -42,6 +47,10 @@ func (p *post) round(order api.AddressOrder, w wish, local []netip.Addr) {
 		p.listen(order.Peers)
 	}
 	p.peers.age(w.Fitness)
+	p.inTouch += tick
+	if !p.peers.any(peer.isHeard) {
+		p.inTouch = 0
+	}
 	p.rest = max(p.rest-tick, 0)
 	switch {
 	case p.k != nil:
@@ -57,6 +66,20 @@ func (p *post) round(order api.AddressOrder, w wish, local []netip.Addr) {
 	for ip := range p.peers {
 		_ = send(p.conn, ip, greeting{w.Fitness, p.role}.encode(p.ip)) // the peer reports whom it does not hear
 	}
+}
+
+// resetStranded follows each round. It notes the connections when the address has left, which may have been before this
+// process began. A holder also notes them when it is cut off, because its kernel forgets them during a long gap.
+func (p *post) resetStranded(hasAddress bool) (err error) {
+	left, cutOff := !hasAddress && !p.noted, hasAddress && p.heardPeer && p.inTouch == 0
+	p.noted, p.heardPeer = !hasAddress, p.inTouch > 0
+	if left || cutOff {
+		err = p.stranded.note(p.ip)
+	}
+	if p.peers.any(peer.isHolder) || hasAddress && p.heardPeer {
+		err = errors.Join(err, p.stranded.prompt(p.ip))
+	}
+	return err
 }
 
 // listen learns of peers from the keepers, and from the greetings that have arrived.
@@ -104,7 +127,7 @@ func (p *post) enter(trial bool, w wish) (err error) {
 		return checkRouterID(p.ip)
 	}
 	p.passed, p.asked = false, 0
-	p.k, err = startKeepalived(p.ip, p.settings(), p.peers.priority(p.own, w.Fitness, 0))
+	p.k, err = startKeepalived(p.ip, p.settings(), p.peers.priority(p.own, w.Fitness, 0, 0))
 	return err
 }
 
@@ -156,7 +179,7 @@ func (p *post) tend(fitness byte, hasAddress bool) error {
 	if err != nil || k.state == "" || k.stopping != nil { // a keepalived that starts would miss a reload
 		return err
 	}
-	if err := k.configure(p.settings(), p.peers.priority(p.own, fitness, p.held)); err != nil || k.standsBy() {
+	if err := k.configure(p.settings(), p.peers.priority(p.own, fitness, p.held, p.inTouch)); err != nil || k.standsBy() {
 		return err
 	}
 	return fmt.Errorf("keepalived is in the state %s: check the link of %s", k.state, p.device)
@@ -190,6 +213,6 @@ func (p *post) close() (err error) {
 	if p.conn != nil {
 		err = errors.Join(err, p.conn.Close())
 	}
-	*p = post{ip: p.ip, peers: p.peers}
+	*p = post{ip: p.ip, peers: p.peers, stranded: p.stranded}
 	return err
 }

@@ -129,10 +129,13 @@ func (s *service) round(w wish, local []netip.Addr) {
 		}
 		p := s.posts[ip]
 		if p == nil {
-			p = &post{ip: ip, peers: peers{}}
+			p = &post{ip: ip, peers: peers{}, stranded: stranded{}}
 		}
 		before, faulty := p.report(order), p.fault != nil
 		p.round(order, w, local)
+		if err := p.resetStranded(slices.Contains(local, ip)); err != nil {
+			s.log.Warn("clients may not learn that the service address has moved", "address", ip, "error", err)
+		}
 		report := p.report(order)
 		if report.State != before.State || p.fault != nil && !faulty {
 			s.log.Info("service address", "address", ip, "state", report.State, "trial", order.Trial, "fault", p.fault)

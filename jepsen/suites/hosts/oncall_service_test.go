@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -181,6 +182,9 @@ var stays, outlasts, passes, breaks = addressFate{}, addressFate{fails: true}, a
 func (y *year) atServiceAddress() *sql.DB {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName = "app", y.password, "tcp", serviceIP+":6033", "shop"
+	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		return (&net.Dialer{KeepAlive: time.Hour}).DialContext(ctx, network, address)
+	}
 	connector, err := mysql.NewConnector(cfg)
 	y.must(err)
 	db := sql.OpenDB(connector)

@@ -41,6 +41,7 @@ var onCallScenes = []struct {
 	{"passwords", (*year).ownPasswords},
 	{"accounts", (*year).existingAccounts},
 	{"service", (*year).serviceAddress},
+	{"gaps", (*year).addressInGaps},
 	{"address", (*year).changedAddress}, // last, because hosts keep their new addresses
 }
 
