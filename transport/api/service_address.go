@@ -37,4 +37,5 @@ type AddressReport struct {
 	Own     string       `json:"own,omitempty"`    // the host's IP address in that network
 	Hears   []string     `json:"hears,omitempty"`  // the hosts whose VRRP packets arrive
 	Holder  string       `json:"holder,omitempty"` // one of them that has the address
+	Direct  string       `json:"direct,omitempty"` // the IP address of a recent client of port 3306, which bypasses the proxy
 }

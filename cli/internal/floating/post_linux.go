@@ -32,6 +32,7 @@ type post struct {
 	passed bool          // the trial
 	fault  error
 
+	bypass    bypass
 	inTouch   time.Duration // since this host last heard no peer
 	stranded  stranded
 	noted     bool // stranded has the connections from before the address left
@@ -188,6 +189,7 @@ func (p *post) tend(fitness byte, hasAddress bool) error {
 func (p *post) report(order api.AddressOrder) api.AddressReport {
 	r := api.AddressReport{
 		Address: order.Address, State: api.AddressChecking, Hears: texts(p.peers.that(peer.isHeard)), Holder: cmp.Or(texts(p.peers.that(peer.isHolder))...),
+		Direct: p.bypass.client,
 	}
 	if p.conn != nil {
 		r.Own = p.own.String()

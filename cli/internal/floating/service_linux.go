@@ -136,6 +136,9 @@ func (s *service) round(w wish, local []netip.Addr) {
 		if err := p.resetStranded(slices.Contains(local, ip)); err != nil {
 			s.log.Warn("clients may not learn that the service address has moved", "address", ip, "error", err)
 		}
+		if err := p.bypass.watch(at, p.role == holds); err != nil {
+			s.log.Warn("cannot look for clients that bypass the proxy", "address", ip, "error", err)
+		}
 		report := p.report(order)
 		if report.State != before.State || p.fault != nil && !faulty {
 			s.log.Info("service address", "address", ip, "state", report.State, "trial", order.Trial, "fault", p.fault)

@@ -28,7 +28,16 @@ func (s stranded) note(ip netip.Addr) error {
 	if ip.Is6() {
 		filter = "[" + filter + "]"
 	}
-	out, err := command("ss", "-Htn", "state", "connected", "exclude", "time-wait", "exclude", "fin-wait-2", "src", filter)
+	found, err := connections("exclude", "time-wait", "exclude", "fin-wait-2", "src", filter)
+	for _, c := range found[:min(len(found), maxStranded-len(s))] {
+		s[c] = 0
+	}
+	return err
+}
+
+// connections lists those that match a filter of ss(8).
+func connections(filter ...string) (found []connection, _ error) {
+	out, err := command("ss", append([]string{"-Htn", "state", "connected"}, filter...)...)
 	for line := range strings.Lines(string(out)) {
 		var ends []netip.AddrPort
 		for word := range strings.FieldsSeq(line) {
@@ -36,11 +45,11 @@ func (s stranded) note(ip netip.Addr) error {
 				ends = append(ends, netip.AddrPortFrom(end.Addr().Unmap(), end.Port()))
 			}
 		}
-		if len(ends) == 2 && len(s) < maxStranded {
-			s[connection{ends[0], ends[1]}] = 0
+		if len(ends) == 2 {
+			found = append(found, connection{ends[0], ends[1]})
 		}
 	}
-	return err
+	return found, err
 }
 
 // prompt sends each client an ACK outside its window. The client's kernel answers to the address, and a holder that

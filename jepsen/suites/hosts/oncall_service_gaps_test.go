@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 )
 
@@ -39,8 +40,18 @@ func (y *year) addressInGaps() {
 	y.resetsClient("a killed zeroaddress", func(holder string) {
 		y.on(holder, "systemctl kill --signal=KILL zeroaddress; "+untilReleased)
 	})
+	y.wrongPort()
 	y.on("db1", setService+"none")
 	y.nobodyHas(serviceIP)
+}
+
+// wrongPort plays an application that has changed only its host name.
+func (y *year) wrongPort() {
+	y.holder()
+	conn, err := (&net.Dialer{Timeout: failoverWithin}).DialContext(y.ctx, "tcp", serviceIP+":3306")
+	y.must(err)
+	defer conn.Close()
+	y.names("uses port 3306 instead of")
 }
 
 // resetsClient requires that a waiting client learns of a move. Like many connectors, it sends no keepalive in that time.

@@ -32,7 +32,7 @@ func (r *Reporter) checkServiceAddresses(state *fsm.State, out *report) {
 				reports[p.ID] = *cmp.Or(beat.About(address), &api.AddressReport{State: api.AddressUnfit, Fault: "its proxy says nothing of the address: upgrade it"})
 			}
 		}
-		for _, f := range judgeServiceAddress(address, reports) {
+		for _, f := range append(judgeServiceAddress(address, reports), judgeWrongPort(address, reports)...) {
 			f.Group = g.Name // so that it joins the incident of a lost proxy's host
 			found = append(found, f)
 		}
@@ -75,6 +75,17 @@ func judgeServiceAddress(address string, reports map[string]api.AddressReport) [
 		return nil
 	}
 	return []api.Finding{f}
+}
+
+// judgeWrongPort warns also while the holder is the primary, because nothing else shows the mistake before a switch.
+func judgeWrongPort(address string, reports map[string]api.AddressReport) []api.Finding {
+	for _, name := range slices.Sorted(maps.Keys(reports)) {
+		if client := reports[name].Direct; client != "" {
+			return []api.Finding{finding.ServiceAddressWrongPort.About(address,
+				"a client at %s uses port 3306 instead of %s, so it bypasses the proxy, and its writes fail whenever the holder is not the primary", client, address)}
+		}
+	}
+	return nil
 }
 
 // deafTo names a host that would take the address from the sender, because it does not hear it.
