@@ -8,25 +8,34 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// dumpLook is the pause between two looks at the dump threads.
-const dumpLook = 500 * time.Millisecond
+const (
+	// dumpLook is the shortest pause between two looks at the dump threads.
+	dumpLook = 500 * time.Millisecond
+	// quietDumpLook is the pause while commits pass and no replica comes or goes. A look lists all of the server's threads.
+	quietDumpLook = 5 * time.Second
+)
 
-// watchDumpThreads lets a replica's new connection in while commits wait for it.
+// watchDumpThreads ends replaced dump threads. They count as acknowledging, and on MariaDB the new connection waits for them.
 func (a *Agent) watchDumpThreads(db *mysql.Server) {
 	a.loops = append(a.loops, func(ctx context.Context) {
-		var before string
+		var before mysql.State
+		var looked time.Time
 		for wait.Sleep(ctx, dumpLook) {
 			s := a.server.Status().State
-			stands := s.SemiSync.WaitSessions > 0 && s.GTIDBinlogPos == before
-			before = s.GTIDBinlogPos
-			if !stands || !s.Reachable || s.Flavor == mysql.MySQL {
+			stands := s.SemiSync.WaitSessions > 0 && s.GTIDBinlogPos == before.GTIDBinlogPos
+			changed := s.SemiSync.Clients != before.SemiSync.Clients || s.ReplicaLogins != before.ReplicaLogins
+			overdue := s.SemiSync.Clients > 0 && time.Since(looked) >= quietDumpLook
+			due := stands || changed || overdue
+			before = s
+			if !due || !s.Reachable {
 				continue
 			}
+			looked = time.Now()
 			switch killed, err := mysql.EndReplacedDumps(ctx, db); {
 			case err != nil:
 				a.log.Debug("cannot look for replaced dump threads", "error", err)
 			case killed > 0:
-				a.log.Info("killed the dump threads that replicas' new connections waited for", "threads", killed)
+				a.log.Info("killed the former dump threads of replicas that have connected again", "threads", killed)
 			}
 		}
 	})

@@ -25,6 +25,7 @@ var contract = []struct {
 	{"parking needs two servers that have caught up", (*trio).parkingKeeps},
 	{"a replica follows the last good address while DNS fails", (*trio).withoutDNS},
 	{"a replica waits for a source that searches, and leaves a lost one", (*trio).slowSearch},
+	{"a replaced dump thread is no stranger, and ends", (*trio).replacedDump},
 	{"only a permit opens a server", (*trio).permits},
 	{"a stopped replica resumes", (*trio).stopAndResume},
 	{"a relay log is drained before a promotion", (*trio).drain},

@@ -16,6 +16,10 @@ type Dialect interface {
 	ClientView(ctx context.Context, c *Session) (*api.ClientView, error)
 	// Replicas lists the registered replicas, with the columns Server_id, Host and Port.
 	Replicas(ctx context.Context, c *Session) ([]Record, error)
+	// DumpThreads lists the dump threads whose replicas have given a server_uuid, the newest first.
+	DumpThreads(ctx context.Context, c *Session) ([]DumpThread, error)
+	// StuckDumps lists the threads that the server shows as told to end, and that a full socket keeps.
+	StuckDumps(ctx context.Context, c *Session) ([]Killed, error)
 	// Findings judges the settings that every member of a group needs.
 	Findings(st State) []Finding
 	// Hazards judges what State does not hold.

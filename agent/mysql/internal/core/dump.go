@@ -20,30 +20,24 @@ const ZombieSeconds = 3
 // Commits keep waiting for their acknowledgement even without any dump thread (rpl_semi_sync_master_wait_no_slave=1,
 // R22).
 func (c *Session) KillDumps(ctx context.Context, age int) (int, error) {
-	return c.killDumpsWhere(ctx, "COMMAND LIKE 'Binlog Dump%' AND TIME >= "+strconv.Itoa(age))
-}
-
-// EndReplacedDumps ends the former dump threads of replicas that have connected again. MariaDB marks such a thread as killed,
-// and lets the new one wait for its end. A write to a full socket ends only with net_write_timeout, or with KILL CONNECTION.
-func (s *Server) EndReplacedDumps(ctx context.Context) (killed int, err error) {
-	c, err := s.WorkSession(ctx)
+	dumps, err := c.DumpsWhere(ctx, "COMMAND LIKE 'Binlog Dump%' AND TIME >= "+strconv.Itoa(age))
 	if err != nil {
 		return 0, err
 	}
-	defer c.Close()
-	return c.killDumpsWhere(ctx, "COMMAND = 'Killed' AND STATE = 'Writing to net' AND USER = ?", s.Cfg.ReplicationUser)
+	return len(dumps), c.Kill(ctx, dumps)
 }
 
-func (c *Session) killDumpsWhere(ctx context.Context, condition string, args ...any) (int, error) {
-	list, err := c.Query(ctx, "list dump threads", "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE "+condition, args...)
+// DumpsWhere lists the dump threads that a condition on the process list selects.
+func (c *Session) DumpsWhere(ctx context.Context, condition string) ([]Killed, error) {
+	list, err := c.Query(ctx, "list dump threads", "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE "+condition)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	dumps := make([]Killed, len(list))
 	for i, r := range list {
 		dumps[i] = Killed{ID: r.Uint("ID"), User: r["USER"], Host: r["HOST"]}
 	}
-	return len(dumps), c.Kill(ctx, dumps)
+	return dumps, nil
 }
 
 // EndDumps is killDumps with errors only logged: the caller's operation matters more than a replica's delay.

@@ -3,7 +3,6 @@ package core
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 )
 
@@ -35,15 +34,27 @@ func (o *Roles) replicationSessions(ctx context.Context, c *Session) (r Readers,
 		return r, err
 	}
 	for _, row := range registered {
-		r.Sessions = append(r.Sessions, Reader{ServerID: row["Server_id"], Host: net.JoinHostPort(row["Host"], row["Port"])})
+		r.Sessions = append(r.Sessions, registeredReader(row))
 	}
-	if r.Acknowledging <= len(registered) {
-		return r, nil // the process list is expensive on a server with many clients
-	}
-	dumps, err := c.Query(ctx, "list dump threads", "SELECT USER, HOST, TIME FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' ORDER BY ID DESC")
+	replaced, err := o.s.replacedDumpsIfChanged(ctx, c, r.Acknowledging, registered)
 	if err != nil {
 		return r, err
 	}
+	for _, d := range replaced {
+		if d.Acknowledges { // any other would hide a stranger in the count
+			r.Sessions = append(r.Sessions, d.replica)
+		}
+	}
+	if r.Acknowledging <= len(r.Sessions) {
+		return r, nil // the process list is expensive on a server with many clients
+	}
+	dumps, err := c.Query(ctx, "list dump threads", "SELECT ID, USER, HOST, TIME FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' ORDER BY ID DESC")
+	if err != nil {
+		return r, err
+	}
+	dumps = slices.DeleteFunc(dumps, func(d Record) bool {
+		return slices.ContainsFunc(replaced, func(old replacedDump) bool { return old.Session.ID == d.Uint("ID") })
+	})
 	unregistered := len(dumps) - len(registered)
 	dumps = slices.DeleteFunc(dumps, func(d Record) bool {
 		own := unregistered > 0 && d["USER"] == o.s.Cfg.ReplicationUser && d.Uint("TIME") <= OwnDumpSeconds

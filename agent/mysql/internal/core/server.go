@@ -80,6 +80,8 @@ type Server struct {
 	standingBy uint64 // the last operation that made the candidate stand by
 
 	Lifts Lifts
+
+	dumpOwners dumpOwners
 }
 
 // New checks cfg. It does no I/O.

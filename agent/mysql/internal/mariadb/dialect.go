@@ -83,3 +83,13 @@ func (Dialect) Committed(ctx context.Context, c *core.Session) (core.CommittedEn
 
 // Hazards finds nothing, because MariaDB's rules need only the state.
 func (Dialect) Hazards(context.Context, *core.Session) ([]core.Finding, error) { return nil, nil }
+
+// DumpThreads lists nothing, because MariaDB has no server_uuid and keeps a replaced thread registered.
+func (Dialect) DumpThreads(context.Context, *core.Session) ([]core.DumpThread, error) {
+	return nil, nil
+}
+
+// StuckDumps lists the threads that are marked as killed and still write to their sockets.
+func (Dialect) StuckDumps(ctx context.Context, c *core.Session) ([]core.Killed, error) {
+	return c.DumpsWhere(ctx, "COMMAND = 'Killed' AND STATE = 'Writing to net'")
+}
