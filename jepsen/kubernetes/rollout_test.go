@@ -36,9 +36,13 @@ func TestAbsentPod(t *testing.T) {
 	s.emptyNamespace()
 	s.text(s.helm(append([]string{"install", "zero", releasedChart}, labValues("minReadySeconds=0", "image.tag="+*earlierTag)...)...))
 	s.awaitHealth()
-	a := s.startApplication()
 	release := s.keepAway("zero-db-0")
-	before := s.containers("db")
+	before, proxies := s.containers("db"), s.pods("proxy")
+	s.text(s.helm("upgrade", "zero", chart, "--reuse-values", "--set=database.config=max_conections=500,keeper.imageTag="+s.appVersion()))
+	for _, p := range proxies { // the upgrade replaces them, which closes their sessions
+		s.text(s.kubectl("wait", "--for=delete", "pod/"+p.Metadata.Name, "--timeout="+patience.String()))
+	}
+	a := s.startApplication()
 	othersStay := func() {
 		a.awaitWrites(6 * time.Second)
 		for _, name := range []string{"zero-db-1", "zero-db-2"} {
@@ -47,7 +51,6 @@ func TestAbsentPod(t *testing.T) {
 			}
 		}
 	}
-	s.text(s.helm("upgrade", "zero", chart, "--reuse-values", "--set=database.config=max_conections=500,keeper.imageTag="+s.appVersion()))
 	s.awaitLog("deployment/zero-rollout", "zero-db waits: zero-db-0 is not ready")
 	othersStay()
 	release()
