@@ -10,7 +10,7 @@ import (
 const (
 	// recent is how long a connection counts as alive after a segment.
 	recent = 2 * pulse.Every
-	// lostAfter is the silence after which a session may no longer block live clients.
+	// lostAfter is the silence after which a session is ended if it blocks a live client.
 	lostAfter = 3 * pulse.Every
 	// abandonedAfter adds a margin to the proxy's limit, which begins anew with a statement that is sent during a gap.
 	abandonedAfter = pulse.GiveUp + 10*time.Second
