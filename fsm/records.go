@@ -117,6 +117,8 @@ type HostGroup struct {
 	Stopping      string     `level:"20"` // the primary, while it has announced a clean stop
 	AloneAllowed  Hold       `level:"20"` // counts like Settings.WriteAlone, until an AllowAlone ends it
 	PrimaryMoved  bool       `level:"20"` // a primary has changed its address
+
+	Site Site `level:"22"`
 }
 
 // Settings are a group's rules of switching, parsed by the leader.
@@ -204,6 +206,8 @@ type Switch struct {
 	CleanStop         bool `level:"15"` // see RequestSwitch
 	AcceptDifferences bool `level:"15"`
 	CloseLockHolders  bool `level:"15"`
+
+	Site SiteChange `level:"22"`
 }
 
 // Prepared is a candidate whose agent confirmed that it is prepared.

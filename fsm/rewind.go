@@ -47,6 +47,10 @@ type RewindTarget struct {
 	BeforeGTID string
 	Backup     string
 	AsOf       string
+
+	// Copy makes the rewind a standby's first copy of its source: by clone, backup or dump. Storage is that backup's.
+	Copy    string `level:"22"`
+	Storage string `level:"22"`
 }
 
 // Rewind is the record of a host group's last rewind. The zero value means none.

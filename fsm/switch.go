@@ -95,6 +95,8 @@ type RequestSwitch struct {
 	// The operator's choices are in the record, so that a new leader keeps them.
 	AcceptDifferences bool `level:"15"`
 	CloseLockHolders  bool `level:"15"`
+
+	Site SiteChange `level:"22"` // of KindDemote and KindPromote
 }
 
 func (*RequestSwitch) commandType() Type { return typeRequestSwitch }

@@ -155,6 +155,8 @@ type AgentState struct {
 	ServerUUID string `json:"serverUuid,omitempty"`
 	GTIDPurged string `json:"gtidPurged,omitempty"`
 	ClosedLog  string `json:"closedLog,omitempty"`
+
+	Following bool `json:"following,omitempty"` // as in SiteReport
 }
 
 // Commits shows whether the commits of a primary can end.

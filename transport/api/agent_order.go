@@ -64,6 +64,9 @@ type FenceDatasourceRequest struct {
 	// Kill is set in a failover: the agent kills a server that is not read-only within BoundMS. A planned
 	// switch rolls back instead.
 	Kill bool `json:"kill,omitempty"`
+
+	// Drain makes a standby's primary apply the whole relay log of its source before the position is read.
+	Drain bool `json:"drain,omitempty"`
 }
 
 // WaitPositionRequest waits until the server has applied GTID.
@@ -85,6 +88,8 @@ type PromoteDatasourceRequest struct {
 
 	ReplicaVersion uint64 `json:"replicaVersion,omitempty"`
 	Reign          uint64 `json:"reign,omitempty"` // that begins with the commit (R27)
+
+	Site SiteRole `json:"site,omitzero"` // as committed
 }
 
 // FollowDatasourceRequest makes the server a replica of Primary.

@@ -53,6 +53,8 @@ type Group struct {
 	Verify *VerifySummary `json:"verify,omitempty"` // nil: its data was never compared, and it has no schedule for that
 
 	ServiceAddress string `json:"serviceAddress,omitempty"` // of its cluster, IP:port
+
+	Site *Site `json:"site,omitempty"` // nil: the group has neither a source nor a second site
 }
 
 // GroupMember is one datasource of a group.

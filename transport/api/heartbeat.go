@@ -65,6 +65,8 @@ type ProxyHeartbeatRequest struct {
 
 	Addresses []AddressReport `json:"addresses,omitempty"`
 	Behind    string          `json:"behind,omitempty"` // see Proxy.Behind
+
+	KnowsSites bool `json:"knowsSites,omitempty"` // the proxy obeys Grant.Site
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
@@ -204,6 +206,9 @@ type Grant struct {
 	ServerAccounts bool `json:"serverAccounts,omitempty"`
 	// PrimaryMoved means that a replica's source may be a former address of the primary, even in a group that has never switched.
 	PrimaryMoved bool `json:"primaryMoved,omitempty"`
+
+	// Site is the group's role. Open keeps its meaning at a standby, whose primary then follows the source instead of opening.
+	Site SiteRole `json:"site,omitzero"`
 }
 
 // Membership says whether a host group could rely on a replica if another server stopped now.
@@ -356,4 +361,6 @@ type AgentHeartbeatRequest struct {
 	ClosedLog string `json:"closedLog,omitempty"`
 
 	Disks *Disks `json:"disks,omitempty"` // nil from an older agent
+
+	Site *SiteReport `json:"site,omitempty"` // nil from an older agent, which gets no grant for a group that does not write
 }

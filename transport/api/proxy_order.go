@@ -126,4 +126,6 @@ type RecoverWritingProxyDatasourceRequest struct {
 	Lossless string `json:"lossless,omitempty"`
 	// OthersReplay is as in [Grant].
 	OthersReplay bool `json:"othersReplay,omitempty"`
+
+	Site SiteRole `json:"site,omitzero"` // as in [Grant]
 }

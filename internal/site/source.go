@@ -1,0 +1,49 @@
+package site
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+)
+
+// Channel names the replication channel, on MariaDB the connection, from a standby's primary to its source.
+const Channel = "zero_source"
+
+// User is the account with which each of two sites reads the other's change feed.
+const User = "zero_site"
+
+// PasswordSecret names the keepers' secret with User's password, which is the same at both sites.
+func PasswordSecret(group string) string { return group + ".site-password" }
+
+// Source is where a standby's primary replicates from, always over TLS.
+type Source struct {
+	Addresses []string `json:"addresses"` // the other site's proxies, or the outside server
+	User      string   `json:"user"`
+	Password  string   `json:"password"`
+	CA        string   `json:"ca,omitempty"` // PEM; empty: the certificate is not verified
+	Outside   bool     `json:"outside,omitempty"`
+	// Revision rises with each change, so that Digest can leave out the password.
+	Revision uint64 `json:"revision,omitempty"`
+}
+
+// Digest identifies the settings. It is empty for no source.
+func (s Source) Digest() string {
+	if len(s.Addresses) == 0 {
+		return ""
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %v %d", s.Addresses, s.User, s.CA, s.Outside, s.Revision))
+	return hex.EncodeToString(sum[:8])
+}
+
+// Ways of making the first copy.
+const (
+	ByClone  = "clone"
+	ByBackup = "backup"
+	ByDump   = "dump"
+)
+
+// Copy says how a standby gets its first copy.
+type Copy struct {
+	By      string `json:"by,omitempty"`      // empty: ByClone from a fleet, and ByDump from an outside source
+	Storage string `json:"storage,omitempty"` // of ByBackup; empty: that of the other site's backup policy
+}
