@@ -104,8 +104,11 @@ func (t *txn) describe(c Command, id string) Event {
 		}
 		return e
 	case *StartRewind:
-		to := strings.TrimSpace(strings.Join([]string{c.Target.ToTime, c.Target.ToGTID, c.Target.BeforeGTID, c.Target.Backup}, " "))
-		return own("RewindStart", EventStarted, "target "+to, "hostGroup=%s id=%s address=%s", c.Group, id, c.Address)
+		detail := "target " + strings.TrimSpace(strings.Join([]string{c.Target.ToTime, c.Target.ToGTID, c.Target.BeforeGTID, c.Target.Backup}, " "))
+		if c.Target.IsCopy() {
+			detail = "by " + c.Target.Copy
+		}
+		return own(c.Target.event("Start"), EventStarted, detail, "hostGroup=%s id=%s address=%s", c.Group, id, c.Address)
 	case *StartVerify:
 		return verifyEvent(c.Run, own("VerifyStart", EventStarted, "", "hostGroup=%s id=%s", c.Group, id))
 	case *StartMonitorTask:
@@ -194,9 +197,9 @@ func (t *txn) noteEnd(row any) {
 		switch old := first[HostGroup](t.base.db.Txn(false), tableGroups, key(r.Name)); {
 		case old == nil || !old.Rewind.IsOpen():
 		case old.Rewind.ID != r.Rewind.ID:
-			t.record(own("RewindEnd", StateSuperseded, "superseded by "+r.Rewind.ID, "hostGroup=%s id=%s", r.Name, old.Rewind.ID))
+			t.record(own(old.Rewind.Target.event("End"), StateSuperseded, "superseded by "+r.Rewind.ID, "hostGroup=%s id=%s", r.Name, old.Rewind.ID))
 		case !r.Rewind.IsOpen():
-			t.record(own("RewindEnd", r.Rewind.State, r.Rewind.Error, "hostGroup=%s id=%s", r.Name, r.Rewind.ID))
+			t.record(own(r.Rewind.Target.event("End"), r.Rewind.State, r.Rewind.Error, "hostGroup=%s id=%s", r.Name, r.Rewind.ID))
 		}
 	}
 }

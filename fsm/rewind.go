@@ -53,6 +53,37 @@ type RewindTarget struct {
 	Storage string `level:"22"`
 }
 
+// IsCopy reports whether the data comes from a standby's source.
+func (t RewindTarget) IsCopy() bool { return t.Copy != "" }
+
+// Noun is what messages call the rewind.
+func (t RewindTarget) Noun() string {
+	if t.IsCopy() {
+		return "copy"
+	}
+	return "rewind"
+}
+
+// event names the rewind's event for "Start" or "End".
+func (t RewindTarget) event(moment string) string {
+	if t.IsCopy() {
+		return "Copy" + moment
+	}
+	return "Rewind" + moment
+}
+
+// RoleBarsRewind says why the group's role among sites does not allow a rewind to that target, or returns "" (R49).
+func (g *HostGroup) RoleBarsRewind(target RewindTarget) string {
+	switch {
+	case target.IsCopy() && g.Site.Role != SiteStandby:
+		return fmt.Sprintf("host group %s is no standby, so no copy replaces its data", g.Name)
+	case !target.IsCopy() && !g.Site.Writes():
+		return fmt.Sprintf("host group %s has the role %s, and takes its data from the main site: rewind it there, "+
+			"or restore to a directory with `zeroctl backup restore`", g.Name, g.Site.Role)
+	}
+	return ""
+}
+
 // Rewind is the record of a host group's last rewind. The zero value means none.
 type Rewind struct {
 	ID         string
@@ -143,6 +174,8 @@ func (c *StartRewind) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refusal
 	case old.IsFrozen():
 		return nil, refuse(CodeGroupFrozen, "host group %s is frozen", c.Group)
+	case old.RoleBarsRewind(c.Target) != "":
+		return nil, refuse(CodeInvalidSwitch, "%s", old.RoleBarsRewind(c.Target))
 	case old.Rewind.Undecided():
 		return nil, errRewinding(old)
 	case old.OpenSwitch != "" || old.Generation != c.Generation:
@@ -173,7 +206,8 @@ func (g *HostGroup) Alone() bool {
 }
 
 func errRewinding(g *HostGroup) *Refusal {
-	return refuse(CodeTaskInProgress, "rewind %s of host group %s is %s: see `zeroctl backup rewind %s --status`", g.Rewind.ID, g.Name, g.Rewind.State, g.Name)
+	return refuse(CodeTaskInProgress, "%s %s of host group %s is %s: see `zeroctl backup rewind %s --status`",
+		g.Rewind.Target.Noun(), g.Rewind.ID, g.Name, g.Rewind.State, g.Name)
 }
 
 // AdvanceRewind moves a rewind to its next state. It is compare-and-set on the id, the state and the header's term (R7).
@@ -206,6 +240,8 @@ func (c *AdvanceRewind) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeInvalidSwitch, "rewind %s: no way from %s to %s", c.ID, c.From, c.To)
 	case c.To == RewindStopping && old.OpenSwitch != "":
 		return nil, refuse(CodeSwitchInProgress, "switch %s of host group %s is open", old.OpenSwitch, c.Group)
+	case c.To == RewindCommitting && old.RoleBarsRewind(old.Rewind.Target) != "":
+		return nil, refuse(CodeInvalidSwitch, "%s", old.RoleBarsRewind(old.Rewind.Target))
 	case c.To == RewindCommitting && old.Rewind.Abort != "":
 		return nil, refuse(CodeStaleGeneration, "rewind %s was aborted: %s", c.ID, old.Rewind.Abort)
 	}
@@ -245,7 +281,7 @@ func (t *txn) commitRewind(g *HostGroup) {
 	g.begin(t.index, []Received{{Address: primary, Position: g.Rewind.Position}})
 	t.noteGap(g)
 	if g.MayDegrade() && len(g.Datasources) > 1 {
-		t.degrade(g, "no replica is rebuilt yet", "rewind "+g.Rewind.ID)
+		t.degrade(g, "no replica is rebuilt yet", g.Rewind.Target.Noun()+" "+g.Rewind.ID)
 	}
 }
 
@@ -279,6 +315,8 @@ func (c *AbortRewind) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeBadRequest, "an abort needs a reason")
 	case !old.Rewind.IsOpen():
 		return nil, refuse(CodeInvalidSwitch, "host group %s has no open rewind", c.Group)
+	case old.Rewind.Committed() && old.Rewind.Closed && old.Rewind.Target.IsCopy():
+		return nil, refuse(CodeInvalidSwitch, "copy %s has already replaced the data, and ends once a replica is rebuilt", old.Rewind.ID)
 	case old.Rewind.Committed() && old.Rewind.Closed:
 		return nil, refuse(CodeInvalidSwitch, "rewind %s has passed its commit point: only another rewind, with --to-gtid %s, brings the old history back",
 			old.Rewind.ID, old.Rewind.WayBack())

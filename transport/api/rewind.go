@@ -74,6 +74,8 @@ type Rewind struct {
 	StartedMS  int64        `json:"startedMs"` // unix milliseconds
 	SinceMS    int64        `json:"sinceMs"`   // of the state
 
+	Copy string `json:"copy,omitempty"` // clone, backup or dump, if the rewind copies a standby's source and has no Target
+
 	Position  string `json:"position,omitempty"`  // of the restored data
 	Abandoned string `json:"abandoned,omitempty"` // the last position of the abandoned history
 	OldData   string `json:"oldData,omitempty"`   // the directory on the host of Address

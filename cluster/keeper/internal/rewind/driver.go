@@ -23,6 +23,7 @@ type Needs struct {
 	Connections *fleet.Connections
 	Voters      *fleet.Voters
 	Leases      *fleet.Leases
+	Sites       Sites
 }
 
 // Driver serves the requests about rewinds, and drives them.
@@ -64,7 +65,7 @@ func (d *Driver) pause() time.Duration { return max(d.Times.HeartbeatInterval/4,
 func (d *Driver) drive(ctx context.Context, term uint64, group string) {
 	defer d.waits.Delete(group)
 	var last fsm.Rewind
-	var seen refusal
+	var seen memory
 	var phase string
 	for entered := time.Now(); ctx.Err() == nil; {
 		state := d.Env.Store.State()
@@ -77,14 +78,14 @@ func (d *Driver) drive(ctx context.Context, term uint64, group string) {
 			return
 		}
 		if g.Rewind.ID != last.ID || g.Rewind.State != last.State {
-			last, entered, seen = g.Rewind, time.Now(), refusal{}
+			last, entered, seen = g.Rewind, time.Now(), memory{}
 			d.waits.Delete(group)
 			faultpoint.Reach("keeper/rewind/" + last.State)
 		}
 		if now := d.report(g.Rewind).Phase; last.State == fsm.RewindArchiving && now != "" && now != phase {
 			phase, entered = now, time.Now() // the agent's upload advances
 		}
-		out := round{Driver: d, state: state, group: g, rewind: g.Rewind, age: time.Since(entered), refusal: &seen}.run(ctx)
+		out := round{Driver: d, state: state, group: g, rewind: g.Rewind, age: time.Since(entered), memory: &seen}.run(ctx)
 		if out.To != "" {
 			err := d.advance(ctx, term, g, out.AdvanceRewind)
 			if err == nil {
@@ -105,9 +106,9 @@ func (d *Driver) advance(ctx context.Context, term uint64, g *fsm.HostGroup, ste
 		return err
 	}
 	if log := d.Env.Log.With("group", g.Name, "rewind", step.ID, "from", step.From, "to", step.To); step.Error != "" {
-		log.Warn("a rewind is undone", "reason", step.Error)
+		log.Warn("a "+g.Rewind.Target.Noun()+" is undone", "reason", step.Error)
 	} else {
-		log.Info("rewind step")
+		log.Info(g.Rewind.Target.Noun() + " step")
 	}
 	return nil
 }

@@ -42,30 +42,38 @@ func check(request api.RewindStartRequest) error {
 
 // admit returns the server to restore, or the reason why the rewind cannot start.
 func (d *Driver) admit(ctx context.Context, state *fsm.State, g *fsm.HostGroup, request api.RewindStartRequest) (string, error) {
-	primary := g.Datasources[g.Writable]
-	address := cmp.Or(request.Address, primary)
 	if err := check(request); err != nil {
 		return "", err
 	}
+	address, target := cmp.Or(request.Address, g.Datasources[g.Writable]), storedTarget(request.Target)
+	if why := g.RoleBarsRewind(target); why != "" {
+		return "", refused("%s", why)
+	}
+	return address, d.canStart(ctx, state, g, address, target)
+}
+
+// canStart says why a server's data cannot be replaced now.
+func (d *Driver) canStart(ctx context.Context, state *fsm.State, g *fsm.HostGroup, address string, target fsm.RewindTarget) error {
+	primary := g.Datasources[g.Writable]
 	beat := d.Presence.Agent(address)
 	switch {
-	case !propose.Supported(d.Env, &fsm.StartRewind{}):
-		return "", api.Errorf(api.UpgradeFirst, "a keeper is too old for a rewind: upgrade all keepers first")
+	case !propose.Supported(d.Env, &fsm.StartRewind{Target: target}):
+		return api.Errorf(api.UpgradeFirst, "a keeper is too old for a %s: upgrade all keepers first", target.Noun())
 	case !slices.Contains(g.Datasources, address):
-		return "", api.Errorf(api.KeyMissing, "host group %s has no datasource %q, only %s", g.Name, address, strings.Join(g.Datasources, ", "))
+		return api.Errorf(api.KeyMissing, "host group %s has no datasource %q, only %s", g.Name, address, strings.Join(g.Datasources, ", "))
 	case g.Rewind.Undecided():
-		return "", api.Errorf(api.TaskInProgress, "rewind %s of host group %s is %s: wait for it, or abort it", g.Rewind.ID, g.Name, g.Rewind.State)
+		return api.Errorf(api.TaskInProgress, "%s %s of host group %s is %s: wait for it, or abort it", g.Rewind.Target.Noun(), g.Rewind.ID, g.Name, g.Rewind.State)
 	case beat.Fresh() && running(beat.AgentHeartbeatRequest, api.TaskRewind):
-		return "", api.Errorf(api.TaskInProgress, "the agent of %s is still ending an earlier rewind: try again afterwards", address)
+		return api.Errorf(api.TaskInProgress, "the agent of %s is still ending an earlier %s: try again afterwards", address, g.Rewind.Target.Noun())
 	case address != primary && !(g.Alone() && g.History.Abandons(address)):
-		return "", refused("%s is not the primary: switch or fail over to it first", address)
+		return refused("%s is not the primary: switch or fail over to it first", address)
 	case address != primary && g.Settings.Failsafe && (!g.Rewind.Closed || g.Rewind.State == fsm.RewindReopening): // R18
-		return "", refused("failsafe may keep %s writable: make sure that its server is off, and set `failsafe: false` meanwhile", primary)
+		return refused("failsafe may keep %s writable: make sure that its server is off, and set `failsafe: false` meanwhile", primary)
 	}
-	if err := d.obstacle(state, g, address); err != nil {
-		return "", err
+	if err := d.obstacle(state, g, address, target); err != nil {
+		return err
 	}
-	return address, d.inspectRebuilds(ctx, state, g, address, 0, false).closed
+	return d.inspectRebuilds(ctx, state, g, address, 0, false).closed
 }
 
 func running(beat api.AgentHeartbeatRequest, kind string) bool {
@@ -73,7 +81,7 @@ func running(beat api.AgentHeartbeatRequest, kind string) bool {
 }
 
 // obstacle says why writes must not stop for a rewind of that server now.
-func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string) error {
+func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string, target fsm.RewindTarget) error {
 	switch primary := g.Datasources[g.Writable]; {
 	case g.IsFrozen():
 		return api.Errorf(api.GroupFrozen, "host group %s is frozen, so its primary is not known: see `zeroctl group show %s`", g.Name, g.Name)
@@ -84,7 +92,7 @@ func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string) er
 	case address != primary && !g.Rewind.Closed && d.Presence.Agent(primary).Answers(): // only a rewind of the primary archives its last writes
 		return refused("the primary %s serves: rewind it instead of %s", primary, address)
 	}
-	if err := cmp.Or(d.agentsReady(g, address), d.proxiesReady(state, g)); err != nil {
+	if err := cmp.Or(d.agentsReady(g, address, target), d.proxiesReady(state, g)); err != nil {
 		return err
 	}
 	others := tasks.RewindPlan(d.Env, state, g, address)
@@ -107,7 +115,7 @@ func unable(servers []api.RewindServer) string {
 
 // agentsReady checks that the group's agents can take part in a rewind. It ignores a silent replica, because the record keeps that
 // server out when it returns (R31).
-func (d *Driver) agentsReady(g *fsm.HostGroup, restored string) error {
+func (d *Driver) agentsReady(g *fsm.HostGroup, restored string, target fsm.RewindTarget) error {
 	for _, address := range g.Datasources {
 		switch beat := d.Presence.Agent(address); {
 		case !beat.Heard && !beat.Silent:
@@ -116,7 +124,10 @@ func (d *Driver) agentsReady(g *fsm.HostGroup, restored string) error {
 			return api.Errorf(api.UpgradeFirst, "the agent of %s (version %s) is too old for a rewind: upgrade it", address, beat.Version)
 		case beat.Fresh() && running(beat.AgentHeartbeatRequest, api.TaskClone):
 			return api.Errorf(api.TaskInProgress, "a clone of %s is running: wait for it, or cancel it", address)
-		case address == restored && !beat.Tasks.CanRewind:
+		case address != restored:
+		case target.IsCopy() && !beat.Tasks.CanClone:
+			return refused("the agent of %s needs the set-up for clones: see docs/by-hand/features.md", address)
+		case !target.IsCopy() && !beat.Tasks.CanRewind:
 			return refused("the agent of %s needs a backup storage, and the set-up for clones: see docs/by-hand/features.md", address)
 		}
 	}

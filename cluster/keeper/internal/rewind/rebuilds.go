@@ -143,7 +143,7 @@ func (r round) confirm(ctx context.Context, step outcome) outcome {
 	if step.To != fsm.RewindStopping && step.To != fsm.RewindCommitting {
 		return step
 	}
-	seen := r.refusal
+	seen := &r.memory.refusal
 	if time.Since(seen.last) > 4*r.Times.HeartbeatInterval { // each inspection lists data directories
 		unheard := slices.ContainsFunc(r.group.Datasources, func(address string) bool { // by a new leader
 			beat := r.Presence.Agent(address)

@@ -51,8 +51,16 @@ func (d *Driver) start(ctx context.Context, c *rpc.Request[api.RewindStartReques
 		return api.Rewind{}, err
 	}
 	return d.change(ctx, c.Raw, g.Name, &fsm.StartRewind{
-		Group: g.Name, Generation: g.Generation, Address: address, Target: fsm.RewindTarget(c.Body.Target), KeyRef: c.Body.KeyRef, By: c.Caller.ID,
+		Group: g.Name, Generation: g.Generation, Address: address, Target: storedTarget(c.Body.Target), KeyRef: c.Body.KeyRef, By: c.Caller.ID,
 	})
+}
+
+func storedTarget(t api.RewindTarget) fsm.RewindTarget {
+	return fsm.RewindTarget{ToTime: t.ToTime, ToGTID: t.ToGTID, BeforeGTID: t.BeforeGTID, Backup: t.Backup, AsOf: t.AsOf}
+}
+
+func shownTarget(t fsm.RewindTarget) api.RewindTarget {
+	return api.RewindTarget{ToTime: t.ToTime, ToGTID: t.ToGTID, BeforeGTID: t.BeforeGTID, Backup: t.Backup, AsOf: t.AsOf}
 }
 
 func (d *Driver) abort(ctx context.Context, c *rpc.Request[api.RewindRef]) (api.Rewind, error) {
@@ -88,7 +96,7 @@ func (d *Driver) show(ctx context.Context, c *rpc.Request[api.RewindRef]) (api.R
 func (d *Driver) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 	w := g.Rewind
 	view := api.Rewind{
-		ID: w.ID, HostGroup: g.Name, Address: w.Address, Target: api.RewindTarget(w.Target), By: w.By, State: w.State,
+		ID: w.ID, HostGroup: g.Name, Address: w.Address, Target: shownTarget(w.Target), Copy: w.Target.Copy, By: w.By, State: w.State,
 		Open: w.IsOpen(), Committed: w.Committed(), WritesOpen: g.Open(), Generation: w.Generation,
 		StartedMS: time.Unix(0, w.Started).UnixMilli(), SinceMS: time.Unix(0, w.Since).UnixMilli(),
 		Position: w.Position, Abandoned: w.WayBack(), OldData: w.OldData, Notes: w.Notes, Error: w.Error,

@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -46,7 +47,13 @@ type round struct {
 	rewind fsm.Rewind
 	age    time.Duration // of the state or of its last progress, under this leader
 
-	refusal *refusal // outlives the round
+	memory *memory
+}
+
+// memory is what the rounds of one state share. The next leader does without it.
+type memory struct {
+	refusal refusal
+	order   *site.CopyOrder
 }
 
 var steps = map[string]func(round, context.Context) outcome{
@@ -67,6 +74,8 @@ func (r round) run(ctx context.Context) outcome {
 	switch {
 	case undoable && r.rewind.Abort != "":
 		return r.undo("aborted: %s", r.rewind.Abort)
+	case undoable && r.group.RoleBarsRewind(r.rewind.Target) != "":
+		return r.undo("%s", r.group.RoleBarsRewind(r.rewind.Target))
 	case undoable && r.rewind.State != fsm.RewindRestoring && agent.Silent && agent.Age > r.Silence:
 		return r.undo("the agent of %s has been silent for %s", r.rewind.Address, agent.Age.Round(time.Second))
 	}
@@ -113,11 +122,8 @@ func (d *Driver) report(rewind fsm.Rewind) api.TaskReport {
 // await repeats an order until the agent reports the phase. Without that report it returns the round's outcome.
 func (r round) await(ctx context.Context, phase, order string, body any) (_ api.TaskReport, _ outcome, reached bool) {
 	address, report := r.rewind.Address, r.report(r.rewind)
-	switch {
-	case report.State == api.TaskRunning && report.Phase == phase:
-		return report, outcome{}, true
-	case report.State != "" && report.State != api.TaskRunning:
-		return report, r.undo("the agent of %s reports the rewind as %s: %s", address, report.State, report.Error), false
+	if out, reached := r.judge(report, phase); reached || out.To != "" {
+		return report, out, reached
 	}
 	switch err := r.Connections.OrderAgent(ctx, address, order, nil, body, nil); {
 	case err == nil:
@@ -129,18 +135,34 @@ func (r round) await(ctx context.Context, phase, order string, body any) (_ api.
 	}
 }
 
+// judge says whether the agent has reached a phase, or else has failed.
+func (r round) judge(report api.TaskReport, phase string) (_ outcome, reached bool) {
+	if report.State != "" && report.State != api.TaskRunning {
+		return r.undo("the agent of %s reports the %s as %s: %s", r.rewind.Address, r.rewind.Target.Noun(), report.State, report.Error), false
+	}
+	return outcome{waits: report.Error}, report.State == api.TaskRunning && report.Phase == phase
+}
+
+// awaitData has the new data built beside the server.
+func (r round) awaitData(ctx context.Context) (_ api.TaskReport, _ outcome, reached bool) {
+	if r.rewind.Target.IsCopy() {
+		return r.awaitCopy(ctx)
+	}
+	order := api.RewindRestoreRequest{ID: r.rewind.ID, HostGroup: r.group.Name, Target: shownTarget(r.rewind.Target), KeyRef: r.rewind.KeyRef}
+	return r.await(ctx, api.RewindRestored, api.RewindRestore, order)
+}
+
 func (r round) restoring(ctx context.Context) outcome {
 	// An agent that has not heard of the last commit would try to archive its abandoned server.
 	if known := r.Presence.Agent(r.rewind.Address).History; r.group.History.Abandons(r.rewind.Address) &&
 		(known == nil || known.Rewound < r.group.History.Rewound) {
 		return waiting("the agent of %s has not heard of the last rewind yet", r.rewind.Address)
 	}
-	order := api.RewindRestoreRequest{ID: r.rewind.ID, HostGroup: r.group.Name, Target: api.RewindTarget(r.rewind.Target), KeyRef: r.rewind.KeyRef}
-	report, out, reached := r.await(ctx, api.RewindRestored, api.RewindRestore, order)
+	report, out, reached := r.awaitData(ctx)
 	if !reached {
 		return out
 	}
-	if err := r.obstacle(r.state, r.group, r.rewind.Address); err != nil { // the restore may have taken hours
+	if err := r.obstacle(r.state, r.group, r.rewind.Address, r.rewind.Target); err != nil { // the restore may have taken hours
 		return waiting("the restored data is ready, but %s", display.Line(err))
 	}
 	out = next(fsm.RewindStopping)

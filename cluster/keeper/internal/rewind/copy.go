@@ -1,0 +1,96 @@
+package rewind
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Sites tells where a standby's copy comes from. An error that fleet.Refused accepts ends the copy, and others are retried.
+type Sites struct {
+	// Source returns the group's source, also while the agents get none.
+	Source func(*fsm.State, *fsm.HostGroup) (site.Source, error)
+	// Donor has the other site permit the clone of the group's open rewind.
+	Donor func(context.Context, *fsm.HostGroup) (site.Donor, error)
+	// Backup returns the other site's backup policy, with its secrets.
+	Backup func(context.Context, *fsm.HostGroup) (api.BackupOrder, error)
+}
+
+// CheckCopy says why a group could not take a copy of a source now. It changes nothing, and ignores the group's role.
+func (d *Driver) CheckCopy(ctx context.Context, state *fsm.State, g *fsm.HostGroup, how site.Copy) error {
+	switch {
+	case how.By != site.ByClone && how.By != site.ByBackup && how.By != site.ByDump:
+		return api.Errorf(api.BadRequest, "a copy is made by clone, backup or dump, not by %.32q", how.By)
+	case how.Storage != "" && how.By != site.ByBackup:
+		return api.Errorf(api.BadRequest, "only a copy by backup reads a repository")
+	case len(how.Storage) > maxText:
+		return api.Errorf(api.BadRequest, "the repository's name has more than %d bytes", maxText)
+	}
+	return d.canStart(ctx, state, g, g.Datasources[g.Writable], copyTarget(how))
+}
+
+func copyTarget(how site.Copy) fsm.RewindTarget {
+	return fsm.RewindTarget{Copy: how.By, Storage: how.Storage}
+}
+
+// StartCopy begins to replace a standby's data with a copy of its source, and returns the rewind's id.
+func (d *Driver) StartCopy(ctx context.Context, term uint64, group string, how site.Copy, by string) (id string, _ error) {
+	state, g, err := d.current(ctx, group)
+	if err != nil {
+		return "", err
+	}
+	if err := d.CheckCopy(ctx, state, g, how); err != nil {
+		return "", err
+	}
+	start := &fsm.StartRewind{Group: group, Generation: g.Generation, Address: g.Datasources[g.Writable], Target: copyTarget(how), By: by}
+	if err := propose.InTerm(ctx, d.Env, term, start); err != nil {
+		return "", err
+	}
+	return d.Env.Store.State().Group(group).Rewind.ID, nil
+}
+
+// awaitCopy is await for the staged copy. Once the agent has the order, the other site is asked no more.
+func (r round) awaitCopy(ctx context.Context) (_ api.TaskReport, _ outcome, reached bool) {
+	if report := r.report(r.rewind); report.State != "" {
+		out, reached := r.judge(report, api.RewindRestored)
+		return report, out, reached
+	}
+	if r.memory.order == nil {
+		switch order, err := r.copyOrder(ctx); {
+		case err == nil:
+			r.memory.order = &order
+		case fleet.Refused(err):
+			return api.TaskReport{}, r.undo("%s", display.Line(err)), false
+		default:
+			return api.TaskReport{}, waiting("the source is not ready for the copy: %s", display.Line(err)), false
+		}
+	}
+	return r.await(ctx, api.RewindRestored, site.StageCopy, r.memory.order)
+}
+
+func (r round) copyOrder(ctx context.Context) (order site.CopyOrder, err error) {
+	order = site.CopyOrder{ID: r.rewind.ID, HostGroup: r.group.Name, By: r.rewind.Target.Copy}
+	if order.Source, err = r.Sites.Source(r.state, r.group); err != nil {
+		return order, err
+	}
+	switch {
+	case order.By == site.ByDump:
+	case order.Source.Outside:
+		err = refused("an outside source gives only SQL: copy it by dump")
+	case order.By == site.ByClone:
+		order.Donor, err = r.Sites.Donor(ctx, r.group)
+	default:
+		order.Backup, err = r.Sites.Backup(ctx, r.group)
+		order.Backup.Policy.Storage = cmp.Or(r.rewind.Target.Storage, order.Backup.Policy.Storage)
+		if err == nil && order.Backup.Policy.Storage == "" {
+			err = refused("the other site has no backup policy: name its repository, or copy by clone")
+		}
+	}
+	return order, err
+}

@@ -1,0 +1,17 @@
+package site
+
+import "github.com/zerokeeper/zero/transport/api"
+
+// StageCopy takes the place of api.RewindRestore in a rewind that copies a standby's source. It takes a CopyOrder.
+const StageCopy = "SiteStageCopy"
+
+// CopyOrder has a primary's agent build a copy of the source beside its server. The agent stores none of its secrets.
+type CopyOrder struct {
+	ID        string `json:"id"` // of the rewind
+	HostGroup string `json:"hostGroup"`
+	By        string `json:"by"`
+	Source    Source `json:"source"`
+
+	Donor  Donor           `json:"donor,omitzero"`  // of ByClone
+	Backup api.BackupOrder `json:"backup,omitzero"` // of ByBackup: the other site's policy
+}
