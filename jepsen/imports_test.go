@@ -84,6 +84,7 @@ var layers = []layer{
 	{dir: "agent/internal/mysqld", own: []string{"agent/internal/mysqld", "agent/internal/atrest", "agent/internal/child", "transport"}},
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
 	{dir: "agent/internal/recent", own: append([]string{"agent/backup/binlog"}, agentGround...)},
+	{dir: "agent/internal/upstream", own: append([]string{"agent/backup/binlog", "agent/internal/child", "internal/needs", "internal/site"}, agentGround...)},
 	{dir: "agent/internal/shutdown", own: append([]string{"agent/backup/binlog", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
 	{dir: "agent/internal/binlogcut", own: append([]string{"agent/backup/binlog", "agent/internal/convert", "agent/internal/health", "agent/internal/shutdown"}, agentGround...)},
 	{dir: "agent/internal/replication", own: append([]string{"agent/internal/convert", "agent/internal/health"}, agentGround...)},

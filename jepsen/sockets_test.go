@@ -38,6 +38,7 @@ var (
 var ownSockets = map[string]string{
 	"agent/backup/store":                  "object storage",
 	"agent/clone/link.go":                 "the default of Config.Dial",
+	"agent/internal/upstream/dial.go":     "the source of a standby, which is a database server or a proxy",
 	"agent/mysql":                         "database servers",
 	"agent/rpc":                           "the gRPC port, for other software and with its own TLS",
 	"agent/tunnel":                        "tunnels, with their own TLS and identities",

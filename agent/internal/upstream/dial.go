@@ -1,0 +1,98 @@
+package upstream
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/resolve"
+)
+
+// loginTimeout bounds the login at one address.
+const loginTimeout = 4 * time.Second
+
+var errCertificate = errors.New("its certificate is not trusted")
+
+// Conn is one session at a source, with utf8mb4 and otherwise the source's defaults. Give each statement a deadline.
+type Conn struct {
+	*sql.Conn
+	Address string // that has answered
+	db      *sql.DB
+}
+
+// End closes the connection.
+func (c *Conn) End() {
+	_, _ = c.Close(), c.db.Close() // nothing was written
+}
+
+// Dial logs in over TLS at the first of the source's addresses that lets it.
+func Dial(ctx context.Context, source site.Source) (*Conn, error) {
+	if len(source.Addresses) == 0 {
+		return nil, errors.New("the source has no address")
+	}
+	var failures []error
+	for _, address := range source.Addresses {
+		c, err := dialAt(ctx, source, address)
+		if err == nil {
+			return c, nil
+		}
+		failures = append(failures, fmt.Errorf("log in to %s as %s: %w", address, source.User, err))
+	}
+	return nil, errors.Join(failures...)
+}
+
+func dialAt(ctx context.Context, source site.Source, address string) (*Conn, error) {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	cfg := driver.NewConfig()
+	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd = "tcp", address, source.User, source.Password
+	cfg.DialFunc = resolve.Dialer{}.DialContext
+	cfg.InterpolateParams = true
+	cfg.ConnectionAttributes = "program_name:zeroagent"
+	cfg.Logger = &driver.NopLogger{} // the caller gets the errors
+	cfg.TLS = &tls.Config{
+		ServerName: host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
+		VerifyConnection: func(state tls.ConnectionState) error { return verify(source, state.PeerCertificates) },
+	}
+	connector, err := driver.NewConnector(cfg)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
+	db := sql.OpenDB(connector)
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		_ = db.Close() // nothing is open
+		return nil, err
+	}
+	return &Conn{Conn: conn, Address: address, db: db}, nil
+}
+
+// verify checks that the source's CA, if it has one, has signed the chain.
+func verify(source site.Source, chain []*x509.Certificate) error {
+	if source.CA == "" {
+		return nil
+	}
+	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
+	if !options.Roots.AppendCertsFromPEM([]byte(source.CA)) {
+		return fmt.Errorf("%w: the CA has no certificate in PEM format", errCertificate)
+	}
+	for _, certificate := range chain[1:] { // a client's handshake fails without a certificate
+		options.Intermediates.AddCert(certificate)
+	}
+	if _, err := chain[0].Verify(options); err != nil {
+		return fmt.Errorf("%w: %w", errCertificate, err)
+	}
+	return nil
+}
