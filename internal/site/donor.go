@@ -1,6 +1,14 @@
 package site
 
+// PermitClone has an agent give one clone to the other site. It has no body, and is answered with a Donor's Token.
+const PermitClone = "SitePermitClone"
+
+// ClonePrefix begins the connection from an agent of the other site to a Donor.
+const ClonePrefix = "ZCLS"
+
 // Donor is a server of the other site that may give one clone to this site.
 type Donor struct {
 	Address string `json:"address"`
+	Listen  string `json:"listen"` // of its agent
+	Token   string `json:"token"`  // a secret that opens one connection, within minutes
 }
