@@ -16,8 +16,8 @@ type staging struct {
 	progress func(restore.Progress)
 }
 
-// staged describes a complete copy.
-type staged struct {
+// filled describes a complete copy.
+type filled struct {
 	position string // the source's GTID position, on MySQL its set, that the data has exactly
 	state    string // MariaDB's gtid_binlog_state at that position, if it is known
 	warnings []string
@@ -26,7 +26,7 @@ type staged struct {
 // filler leaves a whole data directory, on which no server runs and which needs no prepare. On MySQL, its gtid_executed is the
 // position, and restore.OptionFile has the options that it needs to start. The Rewinder sees to zero's accounts, channels,
 // events, identity and file owners, and deletes the directory after a failure.
-type filler func(*Recipient, context.Context, staging) (staged, error)
+type filler func(*Recipient, context.Context, staging) (filled, error)
 
 // fillers has the ways of copying from a running source.
 var fillers = map[string]filler{}
