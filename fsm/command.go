@@ -117,6 +117,8 @@ const (
 	typeCancelVerify Type = 221
 	typeRecordVerify Type = 222
 	typeForgetDrift  Type = 223
+
+	typeChangeSite Type = 230
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -178,6 +180,7 @@ func init() {
 	enter(StandingLevel, (*SetStandingSecret)(nil), (*LapseKeys)(nil))
 	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil), (*SetAbsences)(nil), (*WriteAlone)(nil), (*AllowAlone)(nil))
 	enter(20, (*RecordIncident)(nil), (*ForgetIncident)(nil), (*SettleMessage)(nil))
+	enter(22, (*ChangeSite)(nil))
 }
 
 // enter puts commands of one level into the table.

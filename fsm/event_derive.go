@@ -117,6 +117,10 @@ func (t *txn) describe(c Command, id string) Event {
 		return own("GroupFreeze", EventOK, c.By+" knows a later decision than the keepers", "hostGroup=%s", c.Group)
 	case *ThawGroup:
 		return own("GroupThaw", EventOK, c.Reason, "hostGroup=%s primary=%s", c.Group, c.Primary)
+	case *ChangeSite:
+		if c.Note != "" {
+			return own("SiteChange", EventOK, c.Note, "hostGroup=%s role=%s epoch=%d", c.Group, c.To.Role, c.To.Epoch)
+		}
 	case *BeginTrust:
 		return own("TrustBegin", EventOK, "", "fleet=%s mode=%s", c.Fleet, c.Mode)
 	case *SetTrust:

@@ -85,8 +85,13 @@ func (t *txn) freezeAll(why string) {
 	}
 }
 
-// freeze freezes a group and ends its open switch and rewind. Only the agents know how far those got.
 func (t *txn) freeze(g *HostGroup, why string) {
+	t.interrupt(g, why)
+	g.Frozen, g.FrozenAt, g.Heard = clip(why), t.index, 0
+}
+
+// interrupt ends the open switch and rewind of a group that is being frozen. Only the agents know how far those got.
+func (t *txn) interrupt(g *HostGroup, why string) {
 	if open := first[Switch](t.Txn, tableSwitches, key(g.OpenSwitch)); open != nil {
 		s := *open
 		s.State = StateRolledBack
@@ -100,7 +105,6 @@ func (t *txn) freeze(g *HostGroup, why string) {
 	}
 	t.endRewind(g, "the host group was frozen: "+why)
 	g.Rewind.Closed = false
-	g.Frozen, g.FrozenAt, g.Heard = clip(why), t.index, 0
 }
 
 // ThawGroup reopens a frozen host group with the primary that its agents agree on, or that an

@@ -24,6 +24,73 @@ type Site struct {
 	// Turn is the position at which the role last changed: the final one after a demotion, and the first after a promotion.
 	Turn      Position
 	MayBeLost string // by the last promotion
+
+	Reached  SiteAddresses // of this site, as an operator gave them; empty: the registered ones
+	Invited  int64         // when the open invitation expires
+	Peer     SitePeer
+	Outside  SiteOutside
+	Revision uint64 // rises whenever the source's password may have changed
+
+	Move  SiteMove
+	Copy  SiteCopy
+	Extra SiteExtra
+}
+
+// SiteAddresses are where one site reaches the other. The lists are joined by commas, so that a Site is comparable.
+type SiteAddresses struct{ Keepers, Proxies string }
+
+// SitePeer is the other fleet of a pair. The zero value means none.
+type SitePeer struct {
+	Side      uint8 // of this site: 1 has invited, and 2 has followed
+	Addresses SiteAddresses
+	CA        string // of its proxies
+	Told      int64  // when it reported these, by its own clock
+}
+
+// SiteOutside is a source that zero does not manage. The zero value means none.
+type SiteOutside struct {
+	Addresses, User, CA string
+	State               string // its GTID state when it was last found to hold nothing that this group must lose
+	Extra               string // GTIDs that it has beyond the promotion
+}
+
+// SiteMove is an operator's request that this site be promoted.
+type SiteMove struct {
+	ID         uint64
+	Epoch      uint64 // the request ends when the site leaves it
+	Until      int64
+	By, Reason string
+	MayBeLost  string // set if the source is lost
+	Error      string // why it was given up
+}
+
+// SiteCopy says that a standby's data must be replaced before it replicates. The zero value means no.
+type SiteCopy struct {
+	From uint64 // a rewind of this generation or a later one is the copy
+	Own  bool   // the present data has never followed the source, so the group may go back to it
+}
+
+// SiteExtra describes what only this site had when it was frozen (R50).
+type SiteExtra struct {
+	Shared      string // the other site's GTID state at its promotion
+	Saved       bool
+	GTIDs, File string
+}
+
+// Paired reports whether the group has a second site.
+func (s Site) Paired() bool { return s.Peer.Side != 0 }
+
+// Tied reports whether the group has a source, a second site, or an invitation for one.
+func (s Site) Tied() bool { return s.Paired() || s.Outside.Addresses != "" || s.Invited != 0 }
+
+// Moves reports whether an operator's request to promote this site is open.
+func (s Site) Moves() bool {
+	return s.Move.ID != 0 && s.Move.Error == "" && s.Move.Epoch == s.Epoch && !s.Writes()
+}
+
+// AwaitsCopy reports whether the group is a standby whose copy of the source has not committed yet.
+func (g *HostGroup) AwaitsCopy() bool {
+	return g.Site.Role == SiteStandby && g.History.Rewound < g.Site.Copy.From
 }
 
 // Writes reports whether the group's primary may be writable.
@@ -36,4 +103,6 @@ type SiteChange struct {
 	After Position
 	// MayBeLost is set in place of After if the source is lost.
 	MayBeLost string
+	// Move is the SiteMove.ID of the request, at either site.
+	Move uint64
 }

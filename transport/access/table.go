@@ -22,6 +22,9 @@ var requests = []row{
 
 	{topic: "Fleet", roles: operator, changes: names{api.BackupCheck, api.SettingsTry}},
 
+	{topic: "Sites", roles: operator, needs: certificate, changes: names{api.SiteInvite, api.SiteFollow, api.SitePromote, api.SiteForget}},
+	{topic: "Sites", roles: anyone, needs: encryption, reports: names{api.SiteCall}}, // the pair's key seals the body
+
 	{topic: "Messages", roles: operator, needs: certificate, changes: names{api.NotifyTest}},
 	{topic: "Messages", roles: keeper, needs: certificate, reads: names{api.NotifyReach, api.OutageShow}, reports: names{api.OutageReport}},
 

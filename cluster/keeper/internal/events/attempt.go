@@ -125,9 +125,12 @@ func (a *attempt) finish(req *wire.Request, err error) {
 	case a.progress == unrecorded && err != nil:
 		e.Cause.Kind, e.Outcome = fsm.EventRefusal, outcomeRefused
 	case a.progress == unrecorded:
-		// These need no event here. The state machine records a join itself, and keepers repeat the request at each start. A thaw that
-		// proposed nothing was a preview, and the others were retries.
-		idle := []string{api.KeeperJoin, api.GroupThaw, api.TrustEnrol, api.HostJoin, api.SecretCreate, api.SecretDelete}
+		// These need no event here. The state machine records a join itself, and keepers repeat the request at each start. A thaw or a
+		// site's request that proposed nothing was a preview, and the others were retries.
+		idle := []string{
+			api.KeeperJoin, api.GroupThaw, api.TrustEnrol, api.HostJoin, api.SecretCreate, api.SecretDelete,
+			api.SiteFollow, api.SitePromote, api.SiteForget,
+		}
 		if _, again, _ := propose.Replied(l.store.State(), req); again || slices.Contains(idle, req.Name) {
 			return
 		}

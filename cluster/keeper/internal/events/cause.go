@@ -61,6 +61,11 @@ var subjects = map[string]string{
 	api.VerifyStart:              "hostGroup only unthrottled",
 	api.VerifyCancel:             "hostGroup",
 
+	api.SiteInvite:  "hostGroup",
+	api.SiteFollow:  "hostGroup outside.addresses replace",
+	api.SitePromote: "hostGroup sourceLost reason",
+	api.SiteForget:  "hostGroup",
+
 	api.ServicePut:         "name open draining hosts",
 	api.ServiceDelete:      "name",
 	api.ServiceTokenAdd:    "name id",
