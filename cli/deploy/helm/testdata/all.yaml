@@ -37,5 +37,6 @@ restore:
   group: orders
   settings: {to-time: "2026-03-01T14:30:00Z"}
 networkPolicy: {enabled: true, metrics: [{namespaceSelector: {}}]}
+site: {service: {type: LoadBalancer, loadBalancerSourceRanges: [10.9.0.0/16]}}
 console: {enabled: true, url: "https://ops.example.com/zero/", loginsSecret: logins}
 prometheus: {annotations: true, podMonitor: true, rules: true, labels: {release: "1"}}

@@ -157,6 +157,13 @@ restore:
   # Further flags of "zeroctl backup restore", such as to-time: "2026-03-01T14:30:00Z".
   settings: {}
 
+# With a type, the Service NAME-site lets a second site reach the keepers. That site must also reach the proxies' Service.
+site:
+  service:
+    type: ""
+    annotations: {}
+    loadBalancerSourceRanges: []
+
 # Limits incoming connections to the release's own pods and these peers, which are written as in a NetworkPolicy's "from".
 networkPolicy:
   enabled: false
@@ -164,6 +171,8 @@ networkPolicy:
   clients: []
   # Ports 7101, 7201 and 7301.
   metrics: []
+  # A second site: port 7001 of the keepers, which also admits its loadBalancerSourceRanges, and port 3306 of the proxies.
+  site: []
   # Port 7400.
   console: []
 

@@ -4,7 +4,10 @@
 {{- $release := omit (include "zero.selector" (list . "all") | fromYaml) "app.kubernetes.io/component" }}
 {{- $clients := $policy.clients | default (list (dict "podSelector" dict)) }}
 {{- range .Values.proxy.service.loadBalancerSourceRanges }}{{ $clients = append $clients (dict "ipBlock" (dict "cidr" .)) }}{{ end }}
-{{- $open := dict "keeper" (dict "7101" $policy.metrics) "db" (dict "7301" $policy.metrics) "proxy" (dict "3306" $clients "7201" $policy.metrics) "console" (dict "7400" $policy.console) }}
+{{- $site := $policy.site | default list }}
+{{- range dig "service" "loadBalancerSourceRanges" list (.Values.site | default dict) }}{{ $site = append $site (dict "ipBlock" (dict "cidr" .)) }}{{ end }}
+{{- $clients = concat $clients $site }}
+{{- $open := dict "keeper" (dict "7001" $site "7101" $policy.metrics) "db" (dict "7301" $policy.metrics) "proxy" (dict "3306" $clients "7201" $policy.metrics) "console" (dict "7400" $policy.console) }}
 {{- range $component, $ports := $open }}
 ---
 apiVersion: networking.k8s.io/v1
