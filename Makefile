@@ -210,6 +210,8 @@ security: ## a closed fleet shows nothing on the wire, and refuses bad certifica
 
 distance: ## fleets whose hosts are far apart; LONG=1 counts the round trips of a switchover
 
+sites: ## two fleets and an outside source: copies, moves and a lost site; LONG=1 measures at 40 ms between the sites
+
 hosts: package released-packages host-image $(if $(call on,$(LONG)),wordpress) ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills
 
 host-image: ## bin/_image: the Debian system of those hosts; needs root

@@ -43,7 +43,7 @@ share() {
 	mariadb:fleets) make -k e2e bank rebuilds backups ;;
 	mysql:packages) make mysql-unit ;;
 	mysql:fleets) make mysql-fleets ;;
-	mysql:long) make tools wordpress released-packages && go test -count=1 -p 1 -timeout 1h -run ^TestMySQL ./proxy/mysql ./agent/mysql/internal/mysql8 ./jepsen/suites/{distance,e2e,hosts,rebuilds,backups} -long ;;
+	mysql:long) make tools wordpress released-packages && go test -count=1 -p 1 -timeout 1h -run ^TestMySQL ./proxy/mysql ./agent/mysql/internal/mysql8 ./jepsen/suites/{distance,e2e,hosts,rebuilds,backups,sites} -long ;;
 	mysql:clients) .ci/deps.sh --soak && ZERO_FLAVOR=mysql ZERO_MIRROR=all go test -count=1 -timeout 30m ./proxy/mysql ./jepsen/suites/mirror ;;
 	*:healthy) ZERO_FLAVOR=$1 make -k demo healthy ONCE=1 ONLY=. LONG=1 ;;
 	*:partitions) ZERO_FLAVOR=$1 make jepsen ONLY=G9 ;;
@@ -74,7 +74,7 @@ major_upgrades() {
 part() {
 	case $1 in
 	*:*) on "${1%:*}" "${1#*:}" ;;
-	backups | console | distance | e2e | hosts | rebuilds | zabbix | mysql-test) make "$1" LONG=1 ;;
+	backups | console | distance | e2e | hosts | rebuilds | sites | zabbix | mysql-test) make "$1" LONG=1 ;;
 	relays) make relays LONG=1 ARGS="-churn ${churn}s" ;;
 	healthy) make -k healthy-control healthy ARGS='-draw 40' ;;
 	mirror) .ci/deps.sh --soak && make mirror FULL=1 ;;

@@ -42,6 +42,9 @@ type Options struct {
 	Hosts int
 	// Shaped connects the hosts with a packet switch that can delay packets. The default is a kernel bridge, which can only drop them.
 	Shaped bool
+	// Beside makes the fleet a second site. It uses that fleet's hosts from FirstHost on, and continues its server ids.
+	Beside    *Fleet
+	FirstHost int
 	// TempDir is where the fleet's directory is made. Empty: os.TempDir(). It must be short: socket paths have 107 bytes.
 	TempDir string
 	// Keep leaves the directory in place at Close. KEEP=1 and KEEP=0 in the environment overrule Keep and KeepOnFailure.
@@ -116,6 +119,9 @@ func New(opts Options) (*Fleet, error) {
 		f.close()
 		f.spawner.stop()
 		return nil, errors.Join(fmt.Errorf("start the janitor: %w", err), os.RemoveAll(dir))
+	}
+	if opts.Beside != nil {
+		f.net = opts.Beside.net
 	}
 	if opts.Hosts > 0 {
 		if err := f.connect(); err != nil {

@@ -61,7 +61,7 @@ func (f *Fleet) Host(i int) Host {
 	if f.net == nil {
 		return Host{}
 	}
-	return HostOn(f.net, i)
+	return HostOn(f.net, f.opts.FirstHost+i)
 }
 
 // Net is the breakable network between the hosts. It is nil on loopback.

@@ -141,6 +141,9 @@ func (m *Maria) Wipe(ctx context.Context) error {
 }
 
 func (f *Fleet) nextServerID() uint32 {
+	if f.opts.Beside != nil {
+		return f.opts.Beside.nextServerID()
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.lastServer++

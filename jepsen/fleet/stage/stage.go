@@ -75,6 +75,8 @@ type Config struct {
 	AppConnections int
 	// ManageEvents lets the agents manage the event scheduler.
 	ManageEvents bool
+	// Password is that of every account; empty: a fixed one.
+	Password string
 	// HostNames calls the agents db1, db2 and so on, as hosts of those names would. zeroctl shows a server under its agent's name.
 	HostNames bool
 }
@@ -116,7 +118,7 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 	if cfg.Say == nil {
 		cfg.Say = func(string, ...any) {}
 	}
-	s := &Stage{Fleet: f, Features: cfg.Features, secret: "demo-password"}
+	s := &Stage{Fleet: f, Features: cfg.Features, secret: cmp.Or(cfg.Password, "demo-password")}
 	if err := s.make(ctx, cfg); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,66 @@
+package sites
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fleet/load"
+	"github.com/zerokeeper/zero/jepsen/fleet/stage"
+)
+
+// clients write to every address, so a second writable site would take rows that the first lacks.
+type clients struct {
+	*load.Load
+	t *testing.T
+}
+
+// write offers each address that many writes a second.
+func write(t *testing.T, rate int, dbs ...*sql.DB) clients {
+	const connections = 4
+	after := time.Now().UnixMicro() // keeps the numbers of a test's loads apart
+	l := load.Start(t.Context(), load.Config{DBs: dbs, Connections: connections, Every: connections * time.Second / time.Duration(rate), Timeout: time.Minute, After: after})
+	t.Cleanup(l.Stop)
+	c := clients{l, t}
+	c.awaitWrites(10)
+	return c
+}
+
+func (c clients) awaitWrites(n int) {
+	c.t.Helper()
+	before, _ := c.Acknowledged()
+	since := time.Now()
+	patience.Await(c.t, "writes", func(context.Context) error {
+		if now, _ := c.Acknowledged(); now-before < n {
+			failures := c.Failures(load.Span{From: since, To: time.Now()})
+			return fmt.Errorf("%d of %d; last failures: %v", now-before, n, failures[max(0, len(failures)-4):])
+		}
+		return nil
+	})
+}
+
+// agreeWith stops the clients. Every server must then have each acknowledged write once and no refused one, and each site is healthy.
+func (c clients) agreeWith(sites ...*site) {
+	c.t.Helper()
+	c.Stop()
+	ctx := c.t.Context()
+	for _, x := range sites {
+		for _, server := range x.Servers {
+			patience.Await(c.t, "the rows of "+server.Name()+" at "+x.name, func(context.Context) error {
+				loss, err := c.Examine(ctx, server.DB(), stage.Database)
+				if len(loss.Lost)+len(loss.Doubled)+len(loss.Partial) > 0 {
+					return fmt.Errorf("%d writes are lost, %d doubled and %d partial", len(loss.Lost), len(loss.Doubled), len(loss.Partial))
+				}
+				return err
+			})
+			wrong, err := c.FalseAnswers(ctx, server.DB(), stage.Database)
+			if err != nil || len(wrong.Confirmed)+len(wrong.RolledBack) > 0 {
+				c.t.Errorf("false answers by %s at %s: %+v, %v", server.Name(), x.name, wrong, err)
+			}
+		}
+		succeeds(c.t, x.Healthy(ctx))
+		x.ctl("group", "verify", stage.Group)
+	}
+}

@@ -1,0 +1,165 @@
+package sites
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/fleet/load"
+	"github.com/zerokeeper/zero/jepsen/fleet/stage"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+func TestFigures(t *testing.T)      { figures(t, "") }
+func TestMySQLFigures(t *testing.T) { figures(t, api.FlavorMySQL) }
+
+// figures measures at a round trip of 40 ms between the sites.
+func figures(t *testing.T, flavor string) {
+	if !*long {
+		t.Skip("only with -long")
+	}
+	fleet.Reserve(t, fleet.Machine)
+	s := paired(t, flavor, 2)
+	_, err := s.a.db.ExecContext(t.Context(), "CREATE TABLE ticks (n BIGINT AUTO_INCREMENT PRIMARY KEY)")
+	succeeds(t, err)
+	s.measureLag()
+	s.measureMoves()
+	s.measureRate()
+}
+
+// measureLag times rows from their commit at the main site until a client of the standby sees them.
+func (s *scene) measureLag() {
+	t, ctx := s.t, s.t.Context()
+	c := write(t, 200, s.a.db)
+	defer c.Stop()
+	committed := map[int64]time.Time{}
+	var lags []time.Duration
+	for tick, end := time.Tick(25*time.Millisecond), time.Now().Add(2*time.Minute); len(lags) < 600; <-tick {
+		if time.Now().After(end) {
+			t.Fatalf("only %d rows have arrived", len(lags))
+		}
+		res, err := s.a.db.ExecContext(ctx, "INSERT INTO ticks () VALUES ()")
+		succeeds(t, err)
+		newest, err := res.LastInsertId()
+		succeeds(t, err)
+		committed[newest] = time.Now()
+		if s.b.db.QueryRowContext(ctx, "SELECT MAX(n) FROM ticks").Scan(&newest) != nil {
+			continue // the table or its first row is still on the way
+		}
+		for n, at := range committed {
+			if n <= newest {
+				lags = append(lags, time.Since(at))
+				delete(committed, n)
+			}
+		}
+	}
+	slices.Sort(lags)
+	writes, _ := c.Acknowledged()
+	p99 := lags[len(lags)*99/100]
+	t.Logf("FIGURE lag at %.0f writes a second: median %v, p99 %v", float64(writes)/time.Since(c.Span().From).Seconds(), lags[len(lags)/2], p99)
+	if p99 > 2*time.Second {
+		t.Error("the lag is above 2 s")
+	}
+}
+
+func (s *scene) measureMoves() {
+	c, before := write(s.t, 200, s.a.db, s.b.db), s.pids()
+	var pauses []time.Duration
+	for from, to := s.a, s.b; len(pauses) < 10; from, to = to, from {
+		began := time.Now()
+		to.ctl(command("promote")...)
+		c.awaitWrites(400)
+		pauses = append(pauses, c.Gap(load.Span{From: began, To: time.Now()}).Round(time.Millisecond))
+		from.awaitFollowing()
+	}
+	s.t.Logf("FIGURE pauses of ten moves: %v", pauses)
+	c.agreeWith(s.a, s.b)
+	if slices.Max(pauses) > 3*time.Second || !slices.Equal(before, s.pids()) {
+		s.t.Error("a move took over 3 s, or a server has restarted")
+	}
+}
+
+// measureRate alternates between the standby and a plain asynchronous replica. Both only receive meanwhile, because their
+// appliers would share the main site's processors and disk here.
+func (s *scene) measureRate() {
+	t, ctx := s.t, s.t.Context()
+	primary, standby, plain := s.a.Servers[s.a.primary()], s.b.Servers[s.b.primary()], s.plainServer(s.b)
+	_, account := fleet.Accounts(s.a.Password())
+	succeeds(t, plain.Follow(ctx, primary, account))
+	succeeds(t, plain.Exec(ctx, plain.SQL("STOP SLAVE SQL_THREAD")))
+	locker, err := standby.DB().Conn(ctx)
+	succeeds(t, err)
+	defer locker.Close()
+	_, err = locker.ExecContext(ctx, "LOCK TABLES "+stage.Database+".ticks READ")
+	succeeds(t, err)
+
+	var ratios []float64
+	for range 5 {
+		succeeds(t, plain.Exec(ctx, plain.SQL("START SLAVE IO_THREAD")))
+		succeeds(t, plain.WaitReceived(ctx, primary.Instance))
+		s.cutStandby()
+		succeeds(t, s.a.Proxies[0].Restart(ctx)) // ends the feed, which would go on filling its buffers
+		withPlain := s.a.rate()
+
+		succeeds(t, plain.Exec(ctx, plain.SQL("STOP SLAVE IO_THREAD")))
+		s.link(farLink)
+		s.awaitReceived(primary, standby)
+		withStandby := s.a.rate()
+		s.awaitReceived(primary, standby)
+		ratios = append(ratios, withStandby/withPlain)
+		t.Logf("FIGURE writes a second: %.0f with the standby, %.0f with the plain replica", withStandby, withPlain)
+	}
+	slices.Sort(ratios)
+	t.Logf("FIGURE ratios of the write rate: %.2f", ratios)
+}
+
+// cutStandby leaves the link only to the second site's plain server.
+func (s *scene) cutStandby() {
+	s.linkHosts(func(far int) fault.Rule {
+		if far == plainHost {
+			return farLink
+		}
+		return fault.Rule{Cut: true}
+	})
+}
+
+func (s *scene) awaitReceived(primary, standby *fleet.Maria) {
+	end, err := primary.BinlogEnd(s.t.Context())
+	succeeds(s.t, err)
+	patience.Await(s.t, "the standby has received everything", func(ctx context.Context) error {
+		row, err := standby.Row(ctx, standby.Pick("SHOW SLAVE 'zero_source' STATUS", "SHOW REPLICA STATUS FOR CHANNEL 'zero_source'"))
+		if read := row[standby.Pick("Read_Master_Log_Pos", "Read_Source_Log_Pos")]; err == nil && read != end["Position"] {
+			return fmt.Errorf("it is at %s of %s", read, end["Position"])
+		}
+		return err
+	})
+}
+
+// rate returns the inserts a second of eight clients that never pause.
+func (x *site) rate() float64 {
+	const writers, span = 8, 4 * time.Second
+	x.db.SetMaxIdleConns(writers)
+	patience.Await(x.t, "the proxy", x.db.PingContext)
+	var done atomic.Int64
+	var writing sync.WaitGroup
+	began := time.Now()
+	for range writers {
+		writing.Go(func() {
+			for time.Since(began) < span {
+				if _, err := x.db.ExecContext(x.t.Context(), "INSERT INTO ticks () VALUES ()"); err != nil {
+					x.t.Error(err)
+					return
+				}
+				done.Add(1)
+			}
+		})
+	}
+	writing.Wait()
+	return float64(done.Load()) / time.Since(began).Seconds()
+}

@@ -1,0 +1,26 @@
+package sites
+
+import (
+	"flag"
+	"log"
+	"os"
+	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+)
+
+var long = flag.Bool("long", false, "measure the write rate, the lag and the pause of a move")
+
+func TestMain(m *testing.M) {
+	if _, err := fleet.Isolate(); err != nil {
+		log.Fatal(err)
+	}
+	os.Exit(m.Run())
+}
+
+func succeeds(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,60 @@
+package sites
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/fleet/stage"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+func TestMoveIn(t *testing.T)      { moveIn(t, "") }
+func TestMySQLMoveIn(t *testing.T) { moveIn(t, api.FlavorMySQL) }
+
+// moveIn (R51): a fleet copies and follows a server under load that has accounts with zero's names, and takes its place.
+func moveIn(t *testing.T, flavor string) {
+	fleet.Variant(t, "TestPlannedMove")
+	s, ctx := newScene(t, flavor, fleet.Core), t.Context()
+	s.start(2, s.b)
+	old := s.plainServer(s.a)
+	succeeds(t, old.Exec(ctx, "SET GLOBAL read_only=0", old.Pick("SET GLOBAL gtid_domain_id=7", "DO 0"),
+		"CREATE USER mover IDENTIFIED BY 'Mover-password-1'",
+		"GRANT SELECT, RELOAD, PROCESS, LOCK TABLES, SHOW VIEW, EVENT, TRIGGER, REPLICATION SLAVE, REPLICATION CLIENT"+old.Pick(", SLAVE MONITOR", "")+" ON *.* TO mover",
+		"CREATE USER nightly", "GRANT ALL ON *.* TO nightly", "CREATE USER zero_repl IDENTIFIED BY 'Other-password-1'"))
+	createApplication(t, old)
+	succeeds(t, old.Exec(ctx, "CREATE EVENT "+stage.Database+".tidy ON SCHEDULE EVERY 1 DAY DO DO 1"))
+	c := write(t, 20, open(t, old.Addr()), s.b.db)
+
+	password := filepath.Join(t.TempDir(), "password")
+	succeeds(t, os.WriteFile(password, []byte("Mover-password-1\n"), 0o600))
+	s.b.ctl(command("follow", old.Addr(), "--user", "mover", "--password-file", password)...)
+	s.b.awaitFollowing()
+	s.b.onlyReads()
+
+	succeeds(t, old.Exec(ctx, "ALTER USER zero_repl IDENTIFIED BY 'Other-password-2'", "CREATE USER zero_probe", "DROP USER zero_probe"))
+	c.awaitWrites(100)
+	s.b.awaitFollowing()
+	succeeds(t, s.b.Healthy(ctx))
+	s.b.ctl("switchover", stage.Group, "--reason", "patch")
+	c.awaitWrites(60)
+	s.b.awaitFollowing()
+
+	s.b.refuses("read_only", command("promote")...)
+	succeeds(t, old.Exec(ctx, "SET GLOBAL read_only=1"))
+	says(t, s.b.ctl(command("promote")...), "nightly")
+	c.awaitWrites(10)
+	c.agreeWith(s.b)
+	primary := s.b.Servers[s.b.primary()]
+	patience.Eventually(t, "the source's event is enabled", func() bool {
+		status, err := primary.Value(ctx, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME = 'tidy'")
+		return err == nil && status == "ENABLED"
+	})
+
+	succeeds(t, old.Exec(ctx, "CREATE DATABASE forgotten"))
+	s.b.await("sees the source move", func(s api.Site) bool { return s.Extra != "" })
+	s.b.refuses(old.Addr(), "status")
+	s.b.ctl(command("forget")...)
+	succeeds(t, s.b.Healthy(ctx))
+}
