@@ -64,6 +64,10 @@ var shown = map[string][]string{
 	"R45": {"agent/internal/binlogcut.TestMySQLCut", "agent/internal/binlogcut.TestRecord"},
 	"R46": {"cluster/keeper.TestLocalProxiesHaveNoVote", "cluster/keeper.TestLocalProxyInASwitchover"},
 	"R47": {"proxy/mysql.TestDrawnAccounts", "proxy/mysql.TestMySQLDrawnAccounts", "proxy/mysql.TestServerAccounts"},
+	"R48": {"jepsen/suites/sites.TestPlannedMove", "jepsen/suites/sites.TestDisturbedMoves"},
+	"R49": {"jepsen/suites/sites.TestSwitchesWithinSites", "jepsen/suites/sites.TestMySQLSwitchesWithinSites"},
+	"R50": {"jepsen/suites/sites.TestLostSite", "jepsen/suites/sites.TestMySQLLostSite"},
+	"R51": {"jepsen/suites/sites.TestMoveIn", "jepsen/suites/sites.TestMySQLMoveIn"},
 	"R44": {"fsm.TestLoneWriterIsReplacedOnlyWithItsWrites", "jepsen/suites/rebuilds.TestWriteAlone", "jepsen/suites/rebuilds.TestMySQLWriteAlone"},
 }
 

@@ -196,6 +196,19 @@ func Assumptions() []Assumption {
 			Note: "Nothing can check this: follow an edit of those tables with FLUSH PRIVILEGES.",
 		},
 		{
+			Rules: list("R48"), Text: "No account that bypasses `read_only` writes to an outside source after the move.",
+			Kinds: list("source-written"),
+		},
+		{
+			Rules: list("R49", "R51"), Text: "The source keeps its binary logs until the standby has them, and the standby's agents can log in as an administrator.",
+			Kinds: list("standby-behind", "source-purges"),
+		},
+		{
+			Rules: list("R50"), Text: "No client reaches a lost site until that site reaches its peer.",
+			Note:  "Nothing can fence a site that cannot be reached.",
+			Kinds: list("site-silent", "site-frozen"),
+		},
+		{
 			Rules: list("R45"), Text: "InnoDB stores a transaction's GTID with its commit, and creates its temporary tablespaces anew before each crash recovery.",
 			Note: "Nothing can check this on a running server.",
 		},

@@ -1,5 +1,5 @@
 // Package model is an explicit-state model checker for the switch protocol. It visits every state within small bounds.
-// Keepers, proxies and agents must follow the same protocol: rules R1 to R47 (Rules).
+// Keepers, proxies and agents must follow the same protocol: rules R1 to R51 (Rules).
 //
 // # Properties
 //

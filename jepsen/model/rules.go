@@ -7,7 +7,7 @@ import (
 
 // Rule is a safety rule of the switch. A comment like "// R12c: …" marks the code that enforces it.
 type Rule struct {
-	ID       string // R1 to R47
+	ID       string // R1 to R51
 	Title    string
 	Clauses  string   // the letters of its clauses, such as "abcd"
 	Text     string   // the rule in one sentence
@@ -17,7 +17,7 @@ type Rule struct {
 	Mutants  []string // the mutants that remove the rule or a clause
 }
 
-// Rules returns R1 to R47 in order. The caller owns the slices.
+// Rules returns R1 to R51 in order. The caller owns the slices.
 // After a change, regenerate docs/internals/rules.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
@@ -407,6 +407,41 @@ func Rules() []Rule {
 				"After each server login, CURRENT_USER() must be the account that the client's address selects, or have equal grants.",
 			},
 			Without: "A client gets the account and the grants of the proxy's address, although its own account is locked, needs TLS or may only read.",
+		},
+		{
+			ID: "R48", Title: "One site gives up writing before the other begins",
+			Text: "A standby is promoted only after the main site has committed its demotion, and only with exactly that site's final position, applied and on a second server.",
+			Details: []string{
+				"Only an operator's request begins a move. The role is in Raft, and no push or rollback changes it.",
+				"A demotion needs a confirmed fence with a position. An expired lease is not enough.",
+				"Each change of role commits only at the epoch that it was decided on, so an old answer of the other site promotes nothing.",
+				"An outside source must be read-only, and its position must stand still.",
+				"A group of one server, or one that may write alone, needs no second server.",
+			},
+			Without: "Both sites take writes, or the new main site lacks the last ones.",
+		},
+		{
+			ID: "R49", Title: "A standby only follows",
+			Text: "At a standby only the primary replicates from the source, only under its lease and without acknowledging, and no server logs a transaction of its own.",
+			Details: []string{
+				"A fence stops that replication before the position is read.",
+				"A second site reads the change feed (R41), so it has nothing that a lossless failover at the main site drops.",
+			},
+			Without: "The main site counts an acknowledgement that no failover can use, or the way back needs a rebuild.",
+		},
+		{
+			ID: "R50", Title: "A replaced site freezes, and keeps its writes",
+			Text: "A main site stops serving when its authenticated peer is the main site of a later epoch, and only an operator's command replaces its data, after its extra transactions are saved.",
+			Details: []string{
+				"Only an operator promotes a standby without the source's consent, and not while the source answers as writable.",
+				"That promotion's epoch is above any that a planned move can have reached, and the two sites never choose the same one.",
+			},
+			Without: "Two sites go on writing after the link is back, or a clone deletes the only copy of acknowledged writes.",
+		},
+		{
+			ID: "R51", Title: "A standby keeps its own accounts",
+			Text:    "After a copy of the source, and after a replicated change to an account with one of zero's names, each agent restores this fleet's accounts without logging that.",
+			Without: "A password change at the source locks the standby's agents, proxies and replicas out.",
 		},
 	}
 	for i := range rules {

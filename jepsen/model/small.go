@@ -2,7 +2,7 @@ package model
 
 import "slices"
 
-// Small is a model of one rule, apart from the steps of a switch. Its search takes well under a second.
+// Small is a model of one rule, apart from the steps of a switch. Its search takes seconds at most.
 type Small struct {
 	Rule    string
 	Mutants []string
@@ -35,6 +35,8 @@ func SmallModels() []Small {
 		{"R40", outcomeGuards, func(without string) (int, string, []string) { return explore(outcomeState{}, outcomeSteps(without)) }},
 		{"R43", pendingGuards, func(without string) (int, string, []string) { return explore(pendingState{}, pendingSteps(without)) }},
 		{"R44", aloneGuards, func(without string) (int, string, []string) { return explore(aloneState{}, aloneSteps(without)) }},
+		{"R48", moveGuards, func(without string) (int, string, []string) { return explore(firstSitesState(without), sitesSteps(0)) }},
+		{"R50", lostSiteGuards, func(without string) (int, string, []string) { return explore(firstSitesState(without), sitesSteps(2)) }},
 	}
 }
 
