@@ -106,6 +106,7 @@ var layers = []layer{
 	ctlPackage("receivers", "configs"),
 	ctlPackage("hosts", "backups", "configs", "switches", "users"),
 	ctlPackage("repairs", "groups", "hosts", "users"),
+	ctlPackage("sites", "users"),
 	ctlPackage("vault", "configs", "users"),
 	ctlPackage("web", "backups", "groups", "proxies", "status"),
 	{dir: "jepsen", own: []string{"fsm", "internal", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
@@ -142,7 +143,7 @@ var ctlShared = []string{"app", "command", "complete", "connection", "describe",
 // ctlPackage is the row for a package below cli/ctl/internal.
 func ctlPackage(name string, families ...string) layer {
 	const parent = "cli/ctl/internal/"
-	own := []string{"agent", "cli/bench", "cli/daemon", "cli/internal", "fsm", "transport"}
+	own := []string{"agent", "cli/bench", "cli/daemon", "cli/internal", "fsm", "internal/site", "transport"}
 	for _, other := range slices.Concat(ctlShared, families) {
 		own = append(own, parent+other)
 	}

@@ -32,6 +32,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/receivers"
 	"github.com/zerokeeper/zero/cli/ctl/internal/repairs"
 	"github.com/zerokeeper/zero/cli/ctl/internal/sections"
+	"github.com/zerokeeper/zero/cli/ctl/internal/sites"
 	"github.com/zerokeeper/zero/cli/ctl/internal/status"
 	"github.com/zerokeeper/zero/cli/ctl/internal/switches"
 	"github.com/zerokeeper/zero/cli/ctl/internal/terminal"
@@ -169,7 +170,7 @@ and a key of /etc/zero/zeroctl.yaml.`,
 	a := p.app
 	addJob(root, "Add and remove hosts", append(hosts.Commands(a), hosts.ContainersCommand(a))...)
 	addJob(root, "See what happens", status.Command(a), receivers.Command(a), web.Command(a), events.Command(a), events.WatchCommand(a))
-	addJob(root, "Move a primary", switches.SwitchoverCommand(a), switches.FailoverCommand(a), switches.Command(a), groups.BrakeCommand(a))
+	addJob(root, "Move a primary", switches.SwitchoverCommand(a), switches.FailoverCommand(a), switches.Command(a), groups.BrakeCommand(a), sites.Command(a))
 	addJob(root, "Run the databases", configs.Command(a), configs.WithGroupEdits(a, hosts.WithEncrypt(a, groups.Command(a, p.discover.forImport))), configs.ServerCommand(a), users.Command(a), proxies.Command(a), agents.Command(a))
 	addJob(root, "Back up, restore and rebuild", backups.Command(a), hosts.LoadCommand(a), clones.Command(a), repairs.Command(a))
 	addJob(root, "Run the keepers", keepers.MemberCommand(a), keepers.LeaderCommand(a), keepers.SnapshotCommand(a), identities.Command(a), vault.Command(a))

@@ -17,6 +17,30 @@ func AllowBinlog(name string) Edit {
 	return setUserKey("read_binlog", []string{name}, true, func(u *conf.User) bool { return u.ReadBinlog })
 }
 
+// AddFeedUser adds a user that reads the binary log, and only over TLS.
+func AddFeedUser(name, group, password string) Edit {
+	requireTLS := setUserKey("require_tls", []string{name}, true, func(u *conf.User) bool { return u.RequireTLS })
+	return func(text string) (_ string, err error) {
+		for _, step := range []Edit{AddUser(name, group, password), AllowBinlog(name), requireTLS} {
+			if text, err = step(text); err != nil {
+				return "", err
+			}
+		}
+		return text, nil
+	}
+}
+
+// RemovePasswords leaves a user's password to the servers, for which its host group needs server_accounts.
+func RemovePasswords(name string) Edit {
+	return edit(func(d *document, _ *conf.Config) error {
+		for _, user := range d.usersWith("name", name) {
+			d.set(user.to("second_password"), "")
+			d.set(user.to("password"), "")
+		}
+		return nil
+	})
+}
+
 func setUserKey(key string, names []string, on bool, has func(*conf.User) bool) Edit {
 	value := ""
 	if on {

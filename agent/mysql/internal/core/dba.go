@@ -71,7 +71,7 @@ func (d DBA) check(s *Server, r api.AccountRequest) error {
 	case r.Action == api.AccountRestore: // it puts nothing of the request into SQL
 	case r.User == "" || unquotable != nil || strings.ContainsAny(r.User+r.Host+r.Database, `'\`):
 		return api.Errorf(api.BadRequest, "an account needs a name; no name may have a quote or a backslash, and no text a control character")
-	case slices.Contains(users, r.User) || strings.HasPrefix(r.User, "zero_") || strings.HasPrefix(r.User, "mysql."):
+	case slices.Contains(users, r.User) || strings.HasPrefix(r.User, "zero_") && !ofSite(r) || strings.HasPrefix(r.User, "mysql."):
 		return api.Errorf(api.BadRequest, "the account %s belongs to the server or to zero: choose another name", r.User)
 	case slices.Contains(databases, strings.ToLower(r.Database)):
 		return api.Errorf(api.BadRequest, "the database %s belongs to the server or to zero: choose another name", r.Database)
@@ -167,6 +167,9 @@ func (c accountChange) create(ctx context.Context) (err error) {
 			pattern = strings.NewReplacer("_", `\_`, "%", `\%`).Replace(pattern)
 		}
 		err = c.write(ctx, "grant "+c.Database+" to "+account, "GRANT ALL PRIVILEGES ON "+Identifier(pattern)+".* TO "+account)
+	}
+	if err == nil && ofSite(c.AccountRequest) {
+		err = c.completeSite(ctx, account)
 	}
 	if err != nil {
 		return err

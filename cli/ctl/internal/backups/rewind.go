@@ -23,9 +23,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/gtid"
-	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -90,7 +88,7 @@ is interrupted. The old data stays on disk, and the old timeline in the archive.
 			return err
 		}
 		if !noWait {
-			if err := followRewind(ctx, a, &rewind); err != nil {
+			if err := tasks.FollowRewind(ctx, a, &rewind); err != nil {
 				return exit.Failedf(api.OutcomeUnknown, "stopped watching, but the rewind continues: see `zeroctl backup rewind %s --status`: %v", group, err)
 			}
 		}
@@ -195,70 +193,12 @@ func givenUp(plan api.RewindPlanAnswer) string {
 	return "the transactions up to " + plan.Now + later
 }
 
-// followRewind updates a rewind until it ends. A terminal gets one line that changes, and a log gets a line for each phase.
-func followRewind(ctx context.Context, a *app.App, rewind *api.Rewind) error {
-	const erase = "\r\x1b[K"
-	if a.Streams.ErrTTY {
-		defer a.Printer.SuspendProgress()()
-		defer fmt.Fprint(a.Streams.Err, erase)
-	}
-	for shown, heard := "", time.Now(); rewind.Open; {
-		line, phase := rewindProgress(*rewind)
-		line = a.Printer.Line(line)
-		switch {
-		case a.Streams.ErrTTY && phase == shown:
-			fmt.Fprint(a.Streams.Err, erase, clip.Head(line, 79))
-		case a.Streams.ErrTTY:
-			fmt.Fprint(a.Streams.Err, erase, line, "\n")
-		case phase != shown && a.Printer.Format != printer.JSON:
-			fmt.Fprintln(a.Streams.Err, line)
-		}
-		shown = phase
-		if !wait.Sleep(ctx, printer.ProgressEvery) {
-			return ctx.Err()
-		}
-		var now api.Rewind
-		switch err := a.Conn.Read(ctx, api.RewindShow, api.RewindRef{HostGroup: rewind.HostGroup}, &now); {
-		case err == nil && now.ID != rewind.ID:
-			return fmt.Errorf("rewind %s has taken its place", now.ID)
-		case err == nil:
-			*rewind, heard = now, time.Now()
-		case !exit.Transient(err) || time.Since(heard) > tasks.MaxSilence:
-			return err
-		}
-	}
-	return nil
-}
-
-// rewindProgress shows an open rewind in one line. phase is the part of it that has no running figures.
-func rewindProgress(r api.Rewind) (line, phase string) {
-	state, work := r.State, r.Progress
-	if r.Committed && r.WritesOpen {
-		state += " (the primary is writable)"
-	}
-	for _, s := range r.Replicas {
-		if s.Clone != nil {
-			state, work = state+": clone of "+s.Address, s.Clone
-		}
-	}
-	if work != nil && work.Error == "" && (r.Waits == "" || work != r.Progress) {
-		return state + ": " + tasks.ProgressText(api.Task{TaskReport: *work}), state + work.Phase
-	}
-	line = strings.TrimSuffix(state+": "+r.Waits, ": ")
-	for _, s := range r.Replicas {
-		if s.Waits != "" && !r.WritesOpen && r.State == "rebuilding" {
-			line += "; " + s.Waits
-		}
-	}
-	return line, line
-}
-
 // showRewind prints a rewind. An undone rewind is an error, unless this command has aborted it.
 func showRewind(a *app.App, r api.Rewind, aborted bool) error {
 	v := printer.Output{JSON: r, Text: func(t *text.Writer) {
 		state, writes := r.State, "closed"
 		if r.Open {
-			state, _ = rewindProgress(r)
+			state, _ = tasks.RewindProgress(r)
 		}
 		if r.WritesOpen {
 			writes = "open"

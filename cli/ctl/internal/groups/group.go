@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -73,8 +74,12 @@ func groupText(t *text.Writer, groups []api.Group) {
 		if i > 0 {
 			t.Line("")
 		}
-		t.Fields("group", g.Name, "cluster", g.Cluster, "flavor", g.Flavor,
-			"writable", fmt.Sprintf("%d, %s", g.Writable, g.Primary),
+		primary := "writable"
+		if !view.Writes(g) {
+			primary = "primary"
+		}
+		t.Fields("group", g.Name, "cluster", g.Cluster, "flavor", g.Flavor, "site", view.SiteLine(g.Site),
+			primary, fmt.Sprintf("%d, %s", g.Writable, g.Primary),
 			"stamp", fmt.Sprintf("%s (epoch.generation.step), last committed generation %d", g.Stamp, g.Committed),
 			"open switch", g.OpenSwitch, "last switch", g.LastSwitch, "policy", g.Policy, "failsafe", failsafeText(g), "hung after", hungAfter(g))
 		frozenText(t, g)

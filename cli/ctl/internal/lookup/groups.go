@@ -1,6 +1,7 @@
 package lookup
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
@@ -15,6 +16,15 @@ func Groups(ctx context.Context, a *app.App, name string) ([]api.Group, error) {
 		err := a.Conn.Read(ctx, api.GroupList, api.GroupListRequest{Name: name, Page: page}, &list)
 		return list.Groups, list.Next, err
 	})
+}
+
+// Group returns one host group.
+func Group(ctx context.Context, a *app.App, name string) (api.Group, error) {
+	groups, err := Groups(ctx, a, name)
+	if err != nil || len(groups) == 0 || name == "" {
+		return api.Group{}, cmp.Or(err, NoSuchGroup(name))
+	}
+	return groups[0], nil
 }
 
 // GroupNames lists candidates for shell completion.

@@ -90,13 +90,13 @@ func statusTables(t *text.Writer, s *statusAnswer, all bool) {
 		"level", levelText(s.ClusterViewAnswer))
 }
 
-// protectionLines shows what the groups have and lack, and which single loss would stop their writes. Groups that are alike
-// share a line.
+// protectionLines shows the groups' sites, what they have and lack, and which single loss would stop their writes. Groups that
+// are alike share a line.
 func protectionLines(t *text.Writer, groups []api.Group) {
 	var lines []string
 	names := map[string][]string{}
 	for _, g := range groups {
-		for _, line := range append([]string{view.ProtectionLine(g.Protections)}, view.LossLines(g.SingleLosses)...) {
+		for _, line := range append([]string{view.SiteLine(g.Site), view.ProtectionLine(g.Protections)}, view.LossLines(g.SingleLosses)...) {
 			if line != "" && names[line] == nil {
 				lines = append(lines, line)
 			}

@@ -62,6 +62,9 @@ func (s *statusAnswer) outline() string {
 	fmt.Fprintln(&b, s.Leader.ID)
 	for _, g := range s.Groups {
 		fmt.Fprintln(&b, g.Name, g.Primary, g.OpenSwitch, g.LastSwitch)
+		if g.Site != nil {
+			fmt.Fprintln(&b, g.Site.Role, g.Site.OtherRole)
+		}
 		for _, d := range g.Datasources {
 			fmt.Fprintln(&b, d.Address, d.Role, d.ReadOnly, d.Replica, d.Agent)
 		}

@@ -87,6 +87,7 @@ func switchTable(t *text.Writer, switches []api.Switch) {
 		if s.Provisional {
 			to = "not chosen yet"
 		}
+		to = cmp.Or(newRole[s.Kind], to)
 		rows = append(rows, []any{
 			s.ID, s.HostGroup, s.Kind, place(s.FromIndex, s.From) + " → " + to, StateCell(&s),
 			text.Clock(StartOf(&s)), view.Millis(s.TotalMS), blackout, s.RequestedBy, cmp.Or(s.Error, s.Reason),

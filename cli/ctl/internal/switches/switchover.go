@@ -81,12 +81,16 @@ func aimFailover(ctx context.Context, a *app.App, request *api.SwitchStartReques
 	}
 	agent := lookup.AgentsByAddress(g.Detail.Agents)[g.Primary]
 	writable := slices.ContainsFunc(g.Datasources, func(d api.GroupMember) bool { return d.Address == g.Primary && !d.ReadOnly })
-	if !writable || !agent.Connected || !agent.Heard() || agent.MySQL.Status != 1 {
+	state := "running and writable"
+	if !view.Writes(g) {
+		state = "running"
+	}
+	if view.Writes(g) && !writable || !agent.Connected || !agent.Heard() || agent.MySQL.Status != 1 {
 		return nil
 	}
-	return api.Errorf(api.InvalidSwitch, "nothing was done: %s is the primary of %s, and was running and writable %s ago. "+
+	return api.Errorf(api.InvalidSwitch, "nothing was done: %s is the primary of %s, and was %[5]s %[3]s ago. "+
 		"`zeroctl switchover %[2]s` moves a working primary. To fail over anyway, add --from %[4]s",
-		lookup.Server{Name: agent.ID, Address: g.Primary}, g.Name, view.Millis(float64(agent.AgeMS)), cmp.Or(agent.ID, g.Primary))
+		lookup.Server{Name: agent.ID, Address: g.Primary}, g.Name, view.Millis(float64(agent.AgeMS)), cmp.Or(agent.ID, g.Primary), state)
 }
 
 // chooseSuccessor aims a planned switch at the replica that [Choose] takes, and returns its dry run.

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/view"
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -47,6 +48,8 @@ func Why(s *api.Switch) string {
 func Verdict(s *api.Switch) string {
 	from, to := place(s.FromIndex, s.From), destination(s)
 	switch {
+	case newRole[s.Kind] != "":
+		return roleVerdict(s)
 	case s.Open:
 		text := fmt.Sprintf("In progress (%s): the primary of %s moves from %s to %s.", s.State, s.HostGroup, from, to)
 		if s.Progress != "" {
@@ -69,6 +72,21 @@ func Verdict(s *api.Switch) string {
 		return fmt.Sprintf("Superseded: the primary of %s was given to %s, but that was lost before it took writes; %s.", s.HostGroup, to, strings.TrimSuffix(s.Error, "."))
 	}
 	return fmt.Sprintf("Not done (%s): %s. The primary of %s did not move by this switch: it was %s.", s.State, strings.TrimSuffix(Why(s), "."), s.HostGroup, from)
+}
+
+// newRole is what a group becomes by the kinds of switches that keep its primary.
+var newRole = map[string]string{fsm.KindDemote: "standby", fsm.KindPromote: "main site"}
+
+func roleVerdict(s *api.Switch) string {
+	switch role := newRole[s.Kind]; {
+	case s.Open:
+		return strings.TrimSuffix(fmt.Sprintf("In progress (%s): %s becomes the %s. %s.", s.State, s.HostGroup, role, s.Progress), " .")
+	case s.State == StateDone:
+		return fmt.Sprintf("Done: %s became the %s in %s, and keeps its primary %s.", s.HostGroup, role, view.Millis(s.TotalMS), s.From)
+	case s.State == stateSuperseded:
+		return fmt.Sprintf("Superseded: %s became the %s, and then lost its primary; %s.", s.HostGroup, role, strings.TrimSuffix(s.Error, "."))
+	}
+	return fmt.Sprintf("Not done (%s): %s. The role of %s did not change by this switch.", s.State, strings.TrimSuffix(Why(s), "."), s.HostGroup)
 }
 
 // destination names the new primary, unless a failover has yet to choose it.

@@ -50,6 +50,12 @@ func (u *editor) add(ctx context.Context, c *conf.Config) (err error) {
 	if u.group, err = configs.ChosenGroup(c, u.group); err != nil {
 		return err
 	}
+	if err := u.readRole(ctx); err != nil {
+		return err
+	}
+	if _, known := c.User(u.name); u.standby && !known && !u.existing && u.proxyRef == "" {
+		return u.notMain("add --existing")
+	}
 	given, err := u.given(ctx, false)
 	if err != nil {
 		return err
@@ -97,7 +103,7 @@ func (u *editor) add(ctx context.Context, c *conf.Config) (err error) {
 		}
 	}
 	if origin != userCreated && password != "" && !user.Mapped && result.err == nil {
-		if _, err := u.change(ctx, api.AccountRequest{Action: api.AccountGrant}); err != nil {
+		if err := u.grantChecks(ctx); err != nil {
 			u.App.Printer.Warn(lacksChecks, err)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 // addReadBinlog is a last step of user add. The key comes first, so that a refused edit leaves no privilege behind.
 func (u *editor) addReadBinlog(ctx context.Context, user conf.User) error {
-	if _, err := u.Apply(ctx, "user add "+u.name+" --read-binlog", confedit.AllowBinlog(u.name)); err != nil {
+	if _, err := u.Apply(ctx, "user add "+u.name+" --read-binlog", confedit.AllowBinlog(u.name)); err != nil || u.standby {
 		return err
 	}
 	request := api.AccountRequest{Action: api.AccountBinlog, HostGroup: user.HostGroup, User: user.BackendUser}

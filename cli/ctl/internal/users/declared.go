@@ -19,7 +19,8 @@ type Declared struct {
 	Replay                   bool // false leaves replay as it is
 }
 
-// Apply runs "user add" for d. It reports false, without an error, if it leaves the user as an operator has edited it.
+// Apply runs "user add" for d. It reports false, without an error, if it leaves the user as an operator has edited it,
+// and at a standby, whose accounts are its source's.
 func (d Declared) Apply(ctx context.Context, a *app.App) (applied bool, err error) {
 	streams := a.Streams
 	streams.In = strings.NewReader(d.Password)
@@ -30,6 +31,9 @@ func (d Declared) Apply(ctx context.Context, a *app.App) (applied bool, err erro
 	u.Cluster = d.Cluster
 	_, c, err := u.Live(ctx)
 	if err != nil {
+		return false, err
+	}
+	if err := u.readRole(ctx); err != nil || u.standby {
 		return false, err
 	}
 	if user, known := c.User(u.name); known {

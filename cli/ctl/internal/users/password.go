@@ -44,6 +44,11 @@ func (u *editor) changePassword(ctx context.Context, c *conf.Config) error {
 	if err := u.sole(c); alter && err != nil {
 		return err
 	}
+	if alter {
+		if err := u.needMain(ctx, "add --existing"); err != nil {
+			return err
+		}
+	}
 	given, err := u.given(ctx, u.existing && !u.finish)
 	if err != nil {
 		return err

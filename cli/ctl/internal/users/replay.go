@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/markers"
@@ -101,8 +102,8 @@ func (u *editor) setReplay(ctx context.Context, users []conf.User, on bool) erro
 
 func (u *editor) createMarkers(ctx context.Context, user conf.User) error {
 	request := api.AccountRequest{Action: api.AccountReplay, HostGroup: user.HostGroup, User: user.BackendUser}
-	if err := u.App.Conn.Write(ctx, configs.PushWait, api.AccountChange, request, new(api.AccountAnswer)); exit.APICode(err) == api.Conflict {
-		return err // a filter, for which SQL by hand is no remedy
+	if err := u.App.Conn.Write(ctx, configs.PushWait, api.AccountChange, request, new(api.AccountAnswer)); slices.Contains([]api.Code{api.Conflict, api.NotWritable}, exit.APICode(err)) {
+		return err // a filter or a standby, for which SQL by hand is no remedy
 	} else if err != nil {
 		return fmt.Errorf("create the markers of user %s: %w; without the agent, run the output of `zeroctl user replay %[1]s --print-sql` "+
 			"on the primary, and then `zeroctl user replay %[1]s --existing`", user.Name, err)
@@ -124,7 +125,7 @@ func (u *editor) binlogReaders(ctx context.Context, group string) (accounts []st
 		return nil, err
 	}
 	for _, user := range c.Users {
-		if user.ReadBinlog && user.HostGroup == group {
+		if user.ReadBinlog && user.HostGroup == group && user.Name != site.User { // that one may read everything
 			accounts = append(accounts, user.BackendUser)
 		}
 	}
@@ -133,7 +134,9 @@ func (u *editor) binlogReaders(ctx context.Context, group string) (accounts []st
 
 // addReplay is the last step of user add. With --existing the primary may have no agent yet.
 func (u *editor) addReplay(ctx context.Context, user conf.User) error {
-	if err := u.createMarkers(ctx, user); err != nil {
+	if u.standby {
+		u.App.Printer.Note("A standby gets its markers from `zeroctl user replay %s` at the main site, or with its promotion after a move in.", u.name)
+	} else if err := u.createMarkers(ctx, user); err != nil {
 		if !u.existing && u.proxyRef == "" || exit.APICode(err) == api.Conflict {
 			return err
 		}

@@ -23,7 +23,7 @@ func (u *editor) addServerOwned(ctx context.Context, c *conf.Config, given strin
 	if given != "" || u.proxyRef != "" {
 		return exit.BadInputf("the servers check the password of user %s: to configure one, first run `zeroctl user remove %[1]s`", u.name)
 	}
-	if _, err := u.change(ctx, api.AccountRequest{Action: api.AccountGrant}); err != nil {
+	if err := u.grantChecks(ctx); err != nil {
 		if exit.APICode(err) == api.KeyMissing {
 			return exit.BadInputf("%v: create it with SQL, or leave --existing out", err)
 		}

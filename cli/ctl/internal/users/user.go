@@ -24,6 +24,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/secrets"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -36,6 +37,7 @@ type editor struct {
 	stdin, existing, replay     bool
 	finish, now, dropAccount    bool
 	readBinlog                  bool
+	standby                     bool // see readRole
 }
 
 // Command is "zeroctl user".
@@ -68,6 +70,9 @@ func (u *editor) command(run func(context.Context, *conf.Config) error, cmd *cob
 			return err
 		}
 		u.name = args[0]
+		if u.name == site.User {
+			return exit.BadInputf("user %s serves the second site: `zeroctl site invite` adds it, and `zeroctl site forget` removes it", u.name)
+		}
 		if known, ok := c.User(u.name); ok {
 			if u.group = cmp.Or(u.group, known.HostGroup); u.group != known.HostGroup {
 				return exit.BadInputf("user %s belongs to host group %s, and a name serves only one group", u.name, known.HostGroup)
@@ -185,6 +190,9 @@ func (u *editor) remove(ctx context.Context, c *conf.Config) (err error) {
 		err = exit.Usagef("the proxies have no user %s: add --yes to drop an account of that name all the same", u.name)
 	}
 	if err != nil {
+		return err
+	}
+	if err := u.needMain(ctx, "leave --drop-account out"); err != nil {
 		return err
 	}
 	changed, err := u.Apply(ctx, "user remove "+u.name+" --drop-account", confedit.RemoveUser(u.name))

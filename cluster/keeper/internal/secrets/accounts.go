@@ -23,6 +23,8 @@ func (s *Store) account(ctx context.Context, c *rpc.Request[api.AccountRequest])
 		return answer, api.Errorf(api.KeyMissing, "no host group %.64q: `zeroctl group list` shows them", c.Body.HostGroup)
 	case s.env.Trust.Mode() != api.TrustClosed: // an agent's link may be plain
 		return answer, api.Errorf(api.Forbidden, "agents change accounts only in a closed fleet: run `zeroctl trust close`")
+	case c.Raw.Name == api.AccountChange && !g.Site.Writes(): // R49
+		return answer, api.Errorf(api.NotWritable, "host group %s takes no writes at this site, and gets its accounts from its source: make the change there", g.Name)
 	case g.OpenSwitch != "":
 		return answer, api.Errorf(api.NotReady, "the switch %s runs: try again when it has ended", g.OpenSwitch)
 	}

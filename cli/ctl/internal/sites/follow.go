@@ -1,0 +1,163 @@
+package sites
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/input"
+	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
+	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
+)
+
+const (
+	// beginPatience bounds the wait for a copy to begin. A frozen site first saves its extra writes.
+	beginPatience = time.Hour
+	// connectPatience bounds the wait for a standby with the source's data to receive.
+	connectPatience = time.Minute
+)
+
+// outsideFlags are the login at a server that zero does not manage.
+type outsideFlags struct{ user, passwordFile, caFile string }
+
+func (r *run) followCommand() *cobra.Command {
+	var request site.FollowRequest
+	var outside outsideFlags
+	cmd := r.asking(r.command(&cobra.Command{
+		Use: "follow GROUP [ADDRESS] [TOKEN]", Short: "Make a host group the standby of another site or server", Args: cobra.RangeArgs(1, 3),
+		Long: `Replaces the group's data and accounts with a copy of the source. The primary then stays
+read-only, and replicates from there. The source is another fleet, with the line that
+"zeroctl site invite" prints, or any server of the same flavour, with --user.
+
+Without a source, a frozen site becomes the standby, and a standby that cannot follow gets
+a new copy. The work continues if the command is interrupted; repeat it to finish.`,
+		Example: `  zeroctl site follow orders old-db:3306 --user mover --password-file mover.txt
+  zeroctl site follow orders`,
+	}, func(ctx context.Context, source []string) error {
+		if err := r.nameSource(&request, source, outside); err != nil {
+			return err
+		}
+		return r.follow(ctx, request)
+	}))
+	f := cmd.Flags()
+	f.StringVar(&request.Copy.By, "copy", "", "clone, backup or dump (default: clone from a fleet, and dump from another server)")
+	f.StringVar(&request.Copy.Storage, "storage", "", "with --copy backup: the other site's repository, as this site reaches it (default: as in its policy)")
+	f.BoolVar(&request.Replace, "replace", false, "let the copy replace tables that this group has")
+	f.StringVar(&outside.user, "user", "", "account at a server outside zero")
+	f.StringVar(&outside.passwordFile, "password-file", "", "`file` with the password of --user; - is the standard input")
+	f.StringVar(&outside.caFile, "ca", "", "`file` with the CAs that must sign that server's certificate (PEM; default: TLS without that check)")
+	r.reachedFlags(cmd)
+	return cmd
+}
+
+// nameSource completes the request from the arguments after the group.
+func (r *run) nameSource(request *site.FollowRequest, source []string, outside outsideFlags) (err error) {
+	request.HostGroup, request.Reached = r.group.Name, r.reached
+	switch {
+	case !slices.Contains([]string{"", site.ByClone, site.ByBackup, site.ByDump}, request.Copy.By):
+		return exit.Usagef("--copy %q: want clone, backup or dump", request.Copy.By)
+	case request.Copy.Storage != "" && request.Copy.By != site.ByBackup:
+		return exit.Usagef("--storage needs --copy backup")
+	case len(source) != 1 && outside != outsideFlags{}:
+		return exit.Usagef("--user, --password-file and --ca need the ADDRESS of a server, and no TOKEN")
+	case len(source) == 0:
+		return nil
+	}
+	if connection.CheckAddress(source[0]) != nil { // the argument may be a misplaced token, which no message repeats
+		return exit.Usagef("ADDRESS: want host:port")
+	}
+	if len(source) == 2 {
+		request.Invitation = &site.Invitation{Keeper: source[0], Token: source[1]}
+		return nil
+	}
+	request.Outside, err = r.outsideSource(source[0], outside)
+	return err
+}
+
+func (r *run) outsideSource(address string, f outsideFlags) (*site.Source, error) {
+	if f.user == "" || f.passwordFile == "" {
+		return nil, exit.Usagef("a server needs --user and --password-file, and a fleet the TOKEN of `zeroctl site invite`")
+	}
+	content, err := input.FileUpTo(r.a, f.passwordFile, conf.MaxSecret)
+	if err != nil {
+		return nil, err
+	}
+	password := strings.TrimRight(conf.TrimBOM(string(content)), "\r\n")
+	if password == "" || strings.ContainsAny(password, "\r\n") {
+		return nil, exit.BadInputf("--password-file %s: want the password on one line", f.passwordFile)
+	}
+	var ca []byte
+	if f.caFile != "" {
+		if ca, err = input.File(r.a, f.caFile); err != nil {
+			return nil, err
+		}
+		if !x509.NewCertPool().AppendCertsFromPEM(ca) || strings.Contains(string(ca), "PRIVATE KEY") {
+			return nil, exit.BadInputf("--ca %s: want certificates in PEM, and no key", f.caFile)
+		}
+	}
+	return &site.Source{Addresses: []string{address}, User: f.user, Password: password, CA: string(ca), Outside: true}, nil
+}
+
+func (r *run) follow(ctx context.Context, request site.FollowRequest) error {
+	warnings, err := r.users().Survey(ctx, request.Invitation != nil)
+	if err != nil {
+		return err
+	}
+	if err := r.agree(ctx, api.SiteFollow, request, warnings...); err != nil {
+		return err
+	}
+	request.Apply = true
+	if err := r.apply(ctx, api.SiteFollow, request); err != nil {
+		return err
+	}
+	if err := r.awaitCopy(ctx); err != nil {
+		return r.report(err, "")
+	}
+	err = r.await(ctx, connectPatience, func(s api.Site) string {
+		if s.Receiving && !s.Broken {
+			return ""
+		}
+		return cmp.Or(s.Problem, "the primary connects to the source")
+	})
+	if err == nil {
+		err = unfinished(r.users().Admit(ctx))
+	}
+	return r.report(err, "`zeroctl site promote "+r.group.Name+"` moves the writes here.")
+}
+
+// awaitCopy returns nil once the group is a standby, and its copy, if it needs one, has ended well.
+func (r *run) awaitCopy(ctx context.Context) error {
+	err := r.await(ctx, beginPatience, func(s api.Site) string {
+		r.plan.Rewind = cmp.Or(s.Copying, r.plan.Rewind)
+		if r.plan.Rewind != "" {
+			return ""
+		}
+		return s.Moving
+	})
+	switch s := r.site(); {
+	case err != nil:
+		return err
+	case s.Role != api.SiteStandby:
+		return exit.Failedf(api.Common, "%s has not become a standby: %s", r.group.Name, cmp.Or(s.MoveError, s.Problem, "see `zeroctl events`"))
+	case r.plan.Rewind == "":
+		return nil
+	}
+	rewind := api.Rewind{ID: r.plan.Rewind, HostGroup: r.group.Name, State: "copying", Open: true}
+	if err := tasks.FollowRewind(ctx, r.a, &rewind); err != nil {
+		return stoppedWaiting(err)
+	}
+	if !rewind.Committed {
+		r.group.Site.Copying = ""
+		return exit.Failedf(api.Common, "the copy has failed, and %s keeps its former data, read-only: %s; remove the cause, and repeat the command", r.group.Name, rewind.Error)
+	}
+	return nil
+}
