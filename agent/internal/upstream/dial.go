@@ -33,14 +33,14 @@ func (c *Conn) End() {
 	_, _ = c.Close(), c.db.Close() // nothing was written
 }
 
-// Dial logs in over TLS at the first of the source's addresses that lets it.
-func Dial(ctx context.Context, source site.Source) (*Conn, error) {
+// Dial logs in over TLS at the first of the source's addresses that lets it. tune may change the driver's settings.
+func Dial(ctx context.Context, source site.Source, tune ...func(*driver.Config)) (*Conn, error) {
 	if len(source.Addresses) == 0 {
 		return nil, errors.New("the source has no address")
 	}
 	var failures []error
 	for _, address := range source.Addresses {
-		c, err := dialAt(ctx, source, address)
+		c, err := dialAt(ctx, source, address, tune)
 		if err == nil {
 			return c, nil
 		}
@@ -49,7 +49,7 @@ func Dial(ctx context.Context, source site.Source) (*Conn, error) {
 	return nil, errors.Join(failures...)
 }
 
-func dialAt(ctx context.Context, source site.Source, address string) (*Conn, error) {
+func dialAt(ctx context.Context, source site.Source, address string, tune []func(*driver.Config)) (*Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -63,6 +63,9 @@ func dialAt(ctx context.Context, source site.Source, address string) (*Conn, err
 	cfg.TLS = &tls.Config{
 		ServerName: host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
 		VerifyConnection: func(state tls.ConnectionState) error { return verify(source, state.PeerCertificates) },
+	}
+	for _, change := range tune {
+		change(cfg)
 	}
 	connector, err := driver.NewConnector(cfg)
 	if err != nil {
