@@ -122,6 +122,9 @@ type ThawGroup struct {
 	// The History that the agents remember. The addresses are joined by commas, so that the command is comparable.
 	Rewound   uint64 `level:"10"`
 	Abandoned string `level:"10"`
+	// The newest role among sites that the agents remember.
+	SiteRole  string `level:"22"`
+	SiteEpoch uint64 `level:"22"`
 }
 
 func (*ThawGroup) commandType() Type { return typeThawGroup }
@@ -156,6 +159,7 @@ func (c *ThawGroup) apply(t *txn) ([]byte, *Refusal) {
 		g.Committed = g.Generation
 	}
 	g.Frozen, g.FrozenAt, g.Heard, g.Decided = "", 0, 0, t.meta().Epoch
+	t.recallRole(&g, c.SiteRole, c.SiteEpoch)
 	t.recordThaw(&g)
 	g.restart(t.index)
 	t.noteGap(&g)

@@ -165,7 +165,7 @@ type Switch struct {
 	ID          string
 	Group       string
 	Cluster     string
-	Kind        string // planned or failover
+	Kind        string // planned, failover, demote or promote
 	From, To    int
 	FromAddress string
 	ToAddress   string

@@ -123,7 +123,7 @@ func (c *RequestSwitch) apply(t *txn) ([]byte, *Refusal) {
 		Reason: clip(c.Reason), RequestedBy: clip(c.RequestedBy), ByOperator: c.ByOperator,
 		State: StateRequested, Epoch: t.meta().Epoch, Generation: g.Generation, Number: t.index,
 		Members: g.Datasources, Settings: g.Settings, Warnings: warnings, HooksOpen: true, CleanStop: c.CleanStop,
-		AcceptDifferences: c.AcceptDifferences, CloseLockHolders: c.CloseLockHolders,
+		AcceptDifferences: c.AcceptDifferences, CloseLockHolders: c.CloseLockHolders, Site: c.Site,
 		Steps: []Step{{State: StateRequested, Time: t.header.Time, Term: t.term}},
 	}
 	s.FromServer, s.ToServer = t.serverID(s.FromAddress), t.serverID(s.ToAddress)
@@ -176,10 +176,11 @@ func (t *txn) superseding(c *RequestSwitch, g *HostGroup) bool {
 }
 
 // cools reports whether the group's cooldown applies to c. A superseding failover is exempt. So is
-// a failover after a planned switch, because a new primary is the most likely to fail.
+// a failover after a planned switch, because a new primary is the most likely to fail. A demotion or
+// promotion counts as a planned switch.
 func (t *txn) cools(c *RequestSwitch, g *HostGroup, superseding bool) bool {
 	last, m := first[Switch](t.Txn, tableSwitches, key(g.LastSwitch)), t.meta()
-	planned := last != nil && last.Kind == KindPlanned && (last.State == StateRolledBack || m.featureLevel() >= levelUncooled)
+	planned := last != nil && last.Kind != KindFailover && (last.State == StateRolledBack || m.featureLevel() >= levelUncooled)
 	stopped := last != nil && last.CleanStop && last.State == StateDone
 	return !superseding && !c.CleanStop && !(c.Kind == KindFailover && (planned || stopped))
 }
@@ -190,6 +191,7 @@ const levelUncooled = 3
 
 // check returns the reason to refuse the switch, or nil.
 func (c *RequestSwitch) check(g *HostGroup, superseding, cools bool, now int64) *Refusal {
+	ofRole := changesRole(c.Kind) && c.Site.To != 0 && c.ByOperator // R48: no request over the wire carries an epoch
 	switch n := len(g.Datasources); {
 	case g.IsFrozen(): // R25
 		return refuse(CodeGroupFrozen, "host group %s is frozen: %s. `zeroctl group show %s` says whom it waits for", g.Name, g.Frozen, g.Name)
@@ -199,13 +201,15 @@ func (c *RequestSwitch) check(g *HostGroup, superseding, cools bool, now int64) 
 		return refuse(CodeInvalidSwitch, "only in a failover the new primary is chosen: name the index to switch to")
 	case c.Policy != "" && c.Policy != PolicyLossless && c.Policy != PolicyAvailable:
 		return refuse(CodeInvalidSwitch, "no policy %q: %s or %s", c.Policy, PolicyLossless, PolicyAvailable)
-	case c.Kind != KindPlanned && c.Kind != KindFailover:
+	case c.Kind != KindPlanned && c.Kind != KindFailover && !ofRole:
 		return refuse(CodeInvalidSwitch, "no switch of kind %q", c.Kind)
 	case c.From < 0 || c.From >= n || c.To < 0 || c.To >= n:
 		return refuse(CodeInvalidSwitch, "host group %s has the indexes 0 to %d: cannot switch from %d to %d", g.Name, n-1, c.From, c.To)
 	case g.OpenSwitch != "" && !superseding:
 		return refuse(CodeSwitchInProgress, "switch %s of host group %s is in progress: wait for it, or abort it", g.OpenSwitch, g.Name)
-	case c.From == c.To:
+	case ofRole && c.From != c.To:
+		return refuse(CodeInvalidSwitch, "host group %s: a switch of kind %s keeps the primary", g.Name, c.Kind)
+	case !ofRole && c.From == c.To:
 		return refuse(CodeInvalidSwitch, "host group %s: from and to are both %d", g.Name, c.To)
 	case c.From != g.Writable:
 		return refuse(CodeInvalidSwitch, "host group %s: the writable index is %d (%s), not %d", g.Name, g.Writable, g.Datasources[g.Writable], c.From)
@@ -213,6 +217,9 @@ func (c *RequestSwitch) check(g *HostGroup, superseding, cools bool, now int64) 
 		return refuse(CodeInvalidSwitch, "host group %s: auto_failover is false, only an operator may fail over", g.Name)
 	case !g.Settings.EnableSwitch && !c.ByOperator:
 		return refuse(CodeInvalidSwitch, "host group %s: enable_switch is false, only an operator may switch", g.Name)
+	}
+	if ofRole {
+		return c.Site.check(g, c.Kind)
 	}
 	if wait := g.CooldownLeft(now); cools && wait > 0 {
 		return refuse(CodeTooFrequent, "switch %s of host group %s ended %s ago: the next is allowed in %s (switch.frequency)", g.LastSwitch, g.Name,
@@ -312,11 +319,8 @@ func (c *AdvanceSwitch) apply(t *txn) ([]byte, *Refusal) {
 	}
 	switch c.To {
 	case StatePromoting: // the commit point
-		if r := t.recordCommit(&g, &s, c.Joining, c.Enlist); r != nil {
+		if r := c.commit(t, &g, &s); r != nil {
 			return nil, r
-		}
-		if len(c.Received) > 0 {
-			g.begin(t.index, c.Received)
 		}
 		g.Writable, g.Committed = s.To, s.Generation
 		if s.mayLose() {
@@ -327,9 +331,14 @@ func (c *AdvanceSwitch) apply(t *txn) ([]byte, *Refusal) {
 		}
 	case StateDone, StateRolledBack:
 		g.OpenSwitch, g.LastSwitch = "", s.ID
+		switch {
+		case s.ChangesRole(): // it starts no cooldown, and brings back none that Rearm has ended
+			if g.CooldownLeft(t.header.Time) > group.CooldownLeft(t.header.Time) {
+				g.LastEnd = t.header.Time - g.Settings.Cooldown
+			}
 		// A failover that changed nothing starts no cooldown, because the primary may die a moment
 		// later.
-		if s.Kind != KindFailover || c.From != StateRequested && c.From != StatePreflight && c.From != StateVoting {
+		case s.Kind != KindFailover || c.From != StateRequested && c.From != StatePreflight && c.From != StateVoting:
 			g.LastEnd = t.header.Time
 		}
 		t.awaitAck(&g, &s)
@@ -337,6 +346,20 @@ func (c *AdvanceSwitch) apply(t *txn) ([]byte, *Refusal) {
 	t.put(tableSwitches, &s)
 	t.put(tableGroups, &g)
 	return nil, nil
+}
+
+// commit records the group's new role, or its new primary's replicas and reign.
+func (c *AdvanceSwitch) commit(t *txn, g *HostGroup, s *Switch) *Refusal {
+	if s.ChangesRole() {
+		return t.commitRole(g, s)
+	}
+	if r := t.recordCommit(g, s, c.Joining, c.Enlist); r != nil {
+		return r
+	}
+	if len(c.Received) > 0 {
+		g.begin(t.index, c.Received)
+	}
+	return nil
 }
 
 // choose makes Chosen the new primary. That datasource must be prepared for this switch (R13).

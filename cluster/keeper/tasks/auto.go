@@ -43,6 +43,9 @@ func (v view) automatic(address string) error {
 	if !v.group.Settings.AutoClone && !v.resumes(address) {
 		return refused("auto_clone is off")
 	}
+	if v.group.Site.Role == fsm.SiteFrozen && !v.servers[address].Empty && !v.resumes(address) { // R50
+		return refused("the site is frozen, and %s may have writes that the other site lacks", address)
+	}
 	return v.unheld()
 }
 

@@ -49,7 +49,7 @@ func (f *Feature) awaitClosed(ctx context.Context, t *fsm.Task) error {
 		if err != nil {
 			return err
 		}
-		if p := v.servers[v.primary()]; p.alive() && p.ReadOnly && p.SemiSync.Waiting == 0 {
+		if p := v.servers[v.primary()]; p.alive() && v.primaryClosed() && p.SemiSync.Waiting == 0 {
 			return nil
 		}
 		if !wait.Sleep(ctx, doubtLook) {

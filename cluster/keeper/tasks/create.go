@@ -62,6 +62,8 @@ func (v view) mayCreate(address string) error {
 	switch s := v.servers[address]; {
 	case s.alive() && !s.Empty:
 		return nil
+	case !v.group.Site.Writes(): // R49
+		return refused("%s stays empty: host group %s is a %s site, which `zeroctl site follow %[2]s` fills", address, v.group.Name, v.group.Site.Role)
 	case address != v.primary():
 		return refused("the primary of host group %s is %s, and only a clone fills another server", v.group.Name, v.primary())
 	case !s.fresh || !s.Empty:

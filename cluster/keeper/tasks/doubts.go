@@ -18,7 +18,7 @@ const (
 // fail, and a primary is read-only between two leases.
 func (v view) inDoubt() bool {
 	for address, s := range v.servers {
-		if !s.Dead && (!s.alive() || address == v.primary() && s.ReadOnly) {
+		if !s.Dead && (!s.alive() || address == v.primary() && !v.primaryOpen()) {
 			return true
 		}
 	}

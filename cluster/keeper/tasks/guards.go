@@ -43,7 +43,7 @@ func (v view) mayReplace(address string) error {
 		return refused("%s is out of zero's hands: run `zeroctl group hands-off %s %s off` first", address, v.group.Name, address)
 	case !p.alive() && v.group.Alone() && v.group.History.Abandons(address):
 		return api.Errorf(api.NotWritable, "the primary %s does not answer: repair it, or if it is lost, repeat the rewind with `--on %s`", v.primary(), address)
-	case !p.alive() || p.ReadOnly && !v.group.Rewind.Closed && !v.closedFor(address): // a rewound primary opens after the first clone
+	case !p.alive() || !v.primaryOpen() && !v.group.Rewind.Closed && !v.closedFor(address): // a rewound primary opens after the first clone
 		return api.Errorf(api.NotWritable, "the primary %s is not known to be alive and writable (%s), so %s may have the last copy of a write: repair the primary or fail over first",
 			v.primary(), cmp.Or(p.trouble(), "it is read-only"), address)
 	case !v.servers[address].fresh:

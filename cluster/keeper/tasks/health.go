@@ -34,7 +34,7 @@ func (v view) findings() (list []api.Finding) {
 	for _, address := range v.group.Datasources {
 		if v.running(address, api.TaskClone) != "" {
 			writes := ""
-			if v.closedFor(address) && v.servers[v.primary()].ReadOnly {
+			if v.closedFor(address) && v.primaryClosed() {
 				writes = ", and the primary is read-only until then, because no replica acknowledges"
 			}
 			add(finding.RebuildRunning.About(address, "server %s of host group %s is being rebuilt%s: `zeroctl clone status %s` shows the progress",

@@ -191,7 +191,7 @@ func (r restartView) unsettled(address string, reach gtid.Set) string {
 		return "the agent of " + address + " is silent"
 	case !s.alive():
 		return address + " does not answer its agent"
-	case address == r.primary() && s.ReadOnly:
+	case address == r.primary() && !r.primaryOpen():
 		return "the primary " + address + " is read-only"
 	case address == r.primary():
 		return ""

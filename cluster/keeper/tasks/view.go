@@ -62,6 +62,17 @@ type view struct {
 	compared fsm.Verification
 }
 
+// primaryOpen reports whether the primary's last heartbeat shows it at work in the group's role.
+func (v view) primaryOpen() bool {
+	p := v.servers[v.primary()]
+	return eligibility.PrimaryOpen(v.group, &p.AgentHeartbeatRequest)
+}
+
+// primaryClosed reports whether the primary logs nothing, neither for clients nor from a source.
+func (v view) primaryClosed() bool {
+	return v.servers[v.primary()].ReadOnly && (!v.primaryOpen() || v.group.Site.Role == fsm.SiteFrozen)
+}
+
 func viewOf(env *feature.Env, state *fsm.State, g *fsm.HostGroup) view {
 	v := view{group: g, servers: map[string]server{}, tasks: state.Tasks(g), brake: state.Brake(), now: env.Now(), compared: fsm.VerificationOf(state, g)}
 	for _, address := range g.Datasources {

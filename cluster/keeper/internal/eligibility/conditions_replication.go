@@ -36,7 +36,7 @@ var (
 var (
 	primaryUnknown = when("the primary's agent is silent", func(s *Server) bool { return !s.Primary.Fresh || s.Primary.Clients == nil })
 	primaryClosed  = when("the primary is not known to be writable", func(s *Server) bool {
-		return !s.Primary.Fresh || s.Primary.MySQL.Status != 1 || s.Primary.ReadOnly
+		return !s.Primary.Fresh || s.Primary.MySQL.Status != 1 || !PrimaryOpen(s.Group, &s.Primary.AgentHeartbeatRequest)
 	})
 	degraded = when("commits do not wait for an acknowledgement yet", func(s *Server) bool { return s.Group.Degraded.On() })
 	// LeftBehind is waived by a failover under the policy available, which records the loss.

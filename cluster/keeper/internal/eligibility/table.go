@@ -39,6 +39,7 @@ var table = []struct {
 	{abandoned, effects{bars, bars, bars, bars, ignored}},
 	{agentSilent, effects{bars, bars, bars, bars, checked}},
 	{oldAgent, effects{ignored, ignored, bars, ignored, ignored}},
+	{knowsNoSites, effects{bars, bars, bars, bars, ignored}},
 	{Stopping, effects{bars, bars, bars, bars, checked}},
 	{empty, effects{bars, bars, bars, bars, checked}},
 

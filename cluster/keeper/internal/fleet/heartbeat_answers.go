@@ -33,7 +33,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 		answer.ConfVersion = live.ConfigID
 	}
 	for _, g := range state.Groups() {
-		if g.Cluster == cluster && !g.IsFrozen() && (beat.KnowsFlavor || !g.IsMySQL()) { // R25: a frozen group gets no grant
+		if g.Cluster == cluster && !g.IsFrozen() && understands(g, beat.KnowsFlavor, beat.KnowsSites) { // R25: a frozen group gets no grant
 			g := s.fleet.Leases.forProxies(g)
 			one := baseGrant(state, g)
 			closed, _ := s.closedForClone(state, g)
@@ -93,8 +93,8 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 	if g != nil && g.IsFrozen() {
 		return answer, nil // R25: a grant would overwrite the agent's memory; replicas keep acknowledging
 	}
-	if g != nil && g.IsMySQL() && !s.fleet.Presence.Agent(address).KnowsFlavor {
-		return answer, nil // an older agent would drive its server as MariaDB
+	if beat := s.fleet.Presence.Agent(address); g != nil && !understands(g, beat.KnowsFlavor, beat.Site != nil) {
+		return answer, nil
 	}
 	answer.Moment = api.Moment{Epoch: state.Epoch(), Index: state.Index()}
 	if g != nil {
@@ -164,6 +164,7 @@ func baseGrant(state *fsm.State, g *fsm.HostGroup) api.Grant {
 		Primary: Datasource(state, g.Datasources[g.Writable]),
 		Open:    g.Open(),
 		Flavor:  g.Flavor,
+		Site:    SiteRole(g),
 	}
 	if g.History.Rewound != 0 {
 		grant.History = new(api.History(g.History))
@@ -180,7 +181,7 @@ func draining(state *fsm.State, g *fsm.HostGroup) bool {
 		return false
 	}
 	s := state.Switch(g.OpenSwitch)
-	return s != nil && s.State == fsm.StateStopping && s.Kind == fsm.KindPlanned
+	return s != nil && s.State == fsm.StateStopping && s.Kind != fsm.KindFailover && s.Site.MayBeLost == ""
 }
 
 // awaitsWritable reports whether a proxy without a lease must wait for the primary to become writable. After an outage of
@@ -190,7 +191,7 @@ func draining(state *fsm.State, g *fsm.HostGroup) bool {
 // A silent agent delays proxies for one lease at most, counted from its last heartbeat or the term's start.
 func (s *Server) awaitsWritable(state *fsm.State, g *fsm.HostGroup) bool {
 	primary := g.Datasources[g.Writable]
-	if state.Agent(primary) == nil {
+	if state.Agent(primary) == nil || !g.Site.Writes() {
 		return false
 	}
 	beat := s.fleet.Presence.Agent(primary)

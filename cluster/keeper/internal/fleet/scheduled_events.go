@@ -12,7 +12,7 @@ import (
 func (s *Server) eventsToWake(state *fsm.State, g *fsm.HostGroup) []string {
 	primary := g.Datasources[g.Writable]
 	beat := s.fleet.Presence.Agent(primary)
-	if beat.Clients == nil || len(beat.Clients.Asleep) == 0 {
+	if !g.Site.Writes() || beat.Clients == nil || len(beat.Clients.Asleep) == 0 {
 		return nil
 	}
 	var wake []string

@@ -85,10 +85,10 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 	if err != nil {
 		return answer, err
 	}
-	history := f.history(g)
+	history, site := f.history(g), f.siteRole(g)
 	_, err = feature.Refused(f.Env.Store.ProposeInTerm(ctx, term, h, &fsm.ThawGroup{
 		Group: g.Name, FrozenAt: g.FrozenAt, Primary: c.Body.Primary, Generation: a.generation, By: "operator " + c.Caller.ID, ByOperator: true,
-		Reason: c.Body.Reason, Rewound: history.Rewound, Abandoned: strings.Join(history.Abandoned, ","),
+		Reason: c.Body.Reason, Rewound: history.Rewound, Abandoned: strings.Join(history.Abandoned, ","), SiteRole: site.Role, SiteEpoch: site.Epoch,
 	}))
 	if err == nil {
 		answer.Done = true

@@ -42,10 +42,10 @@ func (f *Freezer) thawIfKnown(ctx context.Context, term uint64, state *fsm.State
 		}
 		return
 	}
-	history := f.history(g)
+	history, site := f.history(g), f.siteRole(g)
 	err := propose.InTerm(ctx, f.Env, term, &fsm.ThawGroup{
 		Group: g.Name, FrozenAt: g.FrozenAt, Primary: a.primary, Committed: a.committed, Generation: a.generation, By: "the keepers", Reason: a.reason,
-		Rewound: history.Rewound, Abandoned: strings.Join(history.Abandoned, ","),
+		Rewound: history.Rewound, Abandoned: strings.Join(history.Abandoned, ","), SiteRole: site.Role, SiteEpoch: site.Epoch,
 	})
 	switch {
 	case err == nil:
@@ -112,6 +112,17 @@ func (f *Freezer) history(g *fsm.HostGroup) (h fsm.History) {
 		}
 	}
 	return h
+}
+
+// siteRole returns the newest role among sites that a group's agents remember (R48). One agent is enough, because a demotion
+// may have reached only the primary's.
+func (f *Freezer) siteRole(g *fsm.HostGroup) (newest fsm.Site) {
+	for _, address := range g.Datasources {
+		if beat := f.Presence.Agent(address); beat.HostGroup == g.Name && beat.Site != nil && newest.Precedes(beat.Site.Role, beat.Site.Epoch) {
+			newest.Role, newest.Epoch = beat.Site.Role, beat.Site.Epoch
+		}
+	}
+	return newest
 }
 
 // Progress returns what prevents a frozen group's thaw, and what the agent of each datasource says. Only the leader knows.

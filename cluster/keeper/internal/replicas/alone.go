@@ -43,7 +43,7 @@ func (v recordView) whyAlone() string {
 		return ""
 	case v.uncopied: // R34
 		return "the primary was restarted, and no replica receives from it"
-	case p.ReadOnly || slices.ContainsFunc(g.ReplicaSet(), v.mayAcknowledge):
+	case !p.Open(g) || slices.ContainsFunc(g.ReplicaSet(), v.mayAcknowledge):
 		return ""
 	}
 	return "every replica is down or being stopped: " + strings.Join(g.ReplicaSet(), ", ")

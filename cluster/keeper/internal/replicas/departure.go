@@ -47,7 +47,7 @@ func (r *Record) readDepartures(ctx context.Context, group string, departures ma
 		return
 	}
 	v := r.viewRecord(state, g)
-	if p := v.beats[v.primary]; !p.Answers() || p.ReadOnly || v.stuck() != "" || !slices.ContainsFunc(g.Recorded, v.acknowledges) {
+	if p := v.beats[v.primary]; !p.Answers() || !p.Open(g) || v.stuck() != "" || !slices.ContainsFunc(g.Recorded, v.acknowledges) {
 		return // no member could take over, and a primary whose commits wait may not answer
 	}
 	for _, row := range v.group.Recorded {

@@ -158,7 +158,7 @@ const uptimeSlack = 2 * time.Second
 // count.
 func (v recordView) historyDeleted(last highestPosition) *fsm.BeginReign {
 	p := v.beats[v.primary]
-	if !p.Fresh() || p.ReadOnly || p.UptimeS == 0 || p.Committed != v.group.Committed || last.reign != reignOf(v.group) {
+	if !p.Fresh() || !p.Open(v.group) || p.UptimeS == 0 || p.Committed != v.group.Committed || last.reign != reignOf(v.group) {
 		return nil
 	}
 	has, up := lasting(p.AgentHeartbeatRequest), time.Duration(p.UptimeS)*time.Second

@@ -42,7 +42,7 @@ func (v recordView) hasLeft(address string, since uint64) string {
 func (v recordView) memberWith(lost, upTo string) string {
 	p := v.beats[v.primary]
 	want := position.Required(upTo)
-	if p.Dead || !p.Answers() || p.ReadOnly {
+	if p.Dead || !p.Answers() || !p.Open(v.group) {
 		return ""
 	}
 	for _, r := range v.group.Recorded {

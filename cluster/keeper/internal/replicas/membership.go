@@ -115,7 +115,7 @@ func (v recordView) stopping(address string) bool {
 // relieved reports whether the primary is open, and another member that keeps running acknowledges its commits.
 func (v recordView) relieved(address string) bool {
 	p := v.beats[v.primary]
-	return p.Answers() && !p.ReadOnly && slices.ContainsFunc(v.group.Recorded, func(r fsm.Recorded) bool {
+	return p.Answers() && p.Open(v.group) && slices.ContainsFunc(v.group.Recorded, func(r fsm.Recorded) bool {
 		return r.Address != address && v.acknowledges(r) && !v.stopping(r.Address)
 	})
 }

@@ -297,7 +297,8 @@ func (r *Record) Admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 	case beat.Empty || r.Shortfall(g) != "" || p.checking && p.verdict.lacks != "": // R42
 		return api.Admission{Behind: true}, true
 	case p.checking && p.verdict.admitted:
-		a = api.Admission{Started: p.started, Skip: p.verdict.skip, Past: p.verdict.position.String()}
+		skip := p.verdict.skip && g.Site.Writes() // R49: a standby gets the same transactions again under the same GTIDs
+		a = api.Admission{Started: p.started, Skip: skip, Past: p.verdict.position.String()}
 	case p.checking:
 		return a, true
 	case beat.Answers() && beat.Restart == nil:

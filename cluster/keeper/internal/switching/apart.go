@@ -98,7 +98,7 @@ func (v Survey) enlist(s *fsm.Switch, out *outcome) {
 	}
 	state := v.Env.Store.State()
 	g := state.Group(s.Group)
-	if out == nil || g == nil || !g.ZoneRule() {
+	if out == nil || g == nil || !g.ZoneRule() || s.ChangesRole() {
 		return
 	}
 	out.Enlist = slices.DeleteFunc(Acknowledgers(state, g, cmp.Or(out.Chosen, s.ToAddress)), func(address string) bool {

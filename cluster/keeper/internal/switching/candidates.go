@@ -109,7 +109,7 @@ func (d *driver) exclusion(s *fsm.Switch, c contender, incarnation string) eligi
 func (v Survey) checkNamed(s *fsm.Switch) []fsm.Check {
 	state := v.Env.Store.State()
 	g := state.Group(s.Group)
-	if g == nil || s.Any || !v.Presence.Agent(s.ToAddress).Fresh() { // without a heartbeat nothing is known against it
+	if g == nil || s.Any || s.ChangesRole() || !v.Presence.Agent(s.ToAddress).Fresh() { // without a heartbeat nothing is known against it
 		return nil
 	}
 	duty := eligibility.Switchover

@@ -122,15 +122,19 @@ func (sw *Switches) watchPrimary(ctx context.Context, term uint64, state *fsm.St
 }
 
 // inItsWay returns the open planned switch that would wait for a dead primary and so delay a failover, or nil. From
-// fencing on, the planned switch itself replaces the primary.
+// fencing on, the planned switch itself replaces the primary, which a demotion or promotion never does.
 func inItsWay(state *fsm.State, g *fsm.HostGroup) *fsm.Switch {
 	s := state.Switch(g.OpenSwitch)
-	if s == nil || s.Kind != fsm.KindPlanned || s.Abort != "" {
+	if s == nil || failover(s) || s.Abort != "" {
 		return nil
 	}
 	switch s.State {
 	case fsm.StateRequested, fsm.StatePreflight, fsm.StateVoting, fsm.StateStopping:
 		return s
+	case fsm.StateFencing, fsm.StateCatchingUp:
+		if s.ChangesRole() {
+			return s
+		}
 	}
 	return nil
 }

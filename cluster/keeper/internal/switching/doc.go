@@ -12,5 +12,6 @@
 //	choosing the primary   package eligibility (who may, and who is best), successors.go (planned switches), and for failovers:
 //	                       candidate_choice.go (no write is lost), candidate_ranking.go, candidates.go, errant_servers.go,
 //	                       ignored_servers.go, joining_replicas.go, high_water_marks.go
+//	demotion, promotion    role_requests.go, preflight_role.go, role_positions.go; the same steps, but the primary stays
 //	orders                 orders.go, overlap.go, silent_peers.go, failsafe_promises.go
 package switching

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -46,6 +47,7 @@ type driver struct {
 	accepts  bool           // a dry run accepts differences; real switches use memory.accepted
 	closes   bool           // a dry run assumes --close-lock-holders; real switches use memory.closing
 	stamp    api.Stamp      // of the current step
+	site     api.SiteRole   // the group's role under that stamp
 	tries    int            // how often this driver has let held writes through
 	parking  *parking       // ParkDatasource at one replica; nil until started
 	early    []string       // replicas ordered to follow during the promotion
@@ -124,7 +126,7 @@ func (d *driver) drive(ctx context.Context) {
 		if s == nil {
 			return
 		}
-		d.stamp = stampOfSwitch(state, s)
+		d.stamp, d.site = stampOfSwitch(state, s), fleet.SiteRole(state.Group(s.Group))
 		d.Hooks.Changed(d.id)
 		step, ok := steps[s.State] // R6: of the state that is applied
 		if !ok {

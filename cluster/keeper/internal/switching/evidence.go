@@ -202,6 +202,11 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 			e.deaf = append(e.deaf, address)
 		}
 	}
+	// Probes cannot tell whether a standby's primary follows its source. It does while its replicas receive something new.
+	follows := g.Site.Role == fsm.SiteStandby && (e.silent <= e.lease || e.quiet < max(e.patient, e.lease))
+	if follows || g.Site.Role == fsm.SiteFrozen {
+		e.closed = 0
+	}
 	return e
 }
 
@@ -209,7 +214,7 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 type Diagnosis struct {
 	Gone     bool
 	Why      string
-	ReadOnly bool  // according to its agent, or to the probes of most proxies
+	ReadOnly bool  // and not open in its role: according to its agent, or to the probes of most proxies
 	Awaited  error // why no automatic failover begins if it is gone (R36)
 }
 
@@ -217,5 +222,5 @@ type Diagnosis struct {
 func (v Survey) Diagnose(state *fsm.State, g *fsm.HostGroup) Diagnosis {
 	e, beat := v.evidenceOf(state, g), v.Presence.Agent(g.Datasources[g.Writable])
 	gone, why := e.gone()
-	return Diagnosis{Awaited: v.AwaitsPrimary(g), Gone: gone, Why: why, ReadOnly: beat.ReadOnly && !beat.Silent || e.closed*2 > e.proxies}
+	return Diagnosis{Awaited: v.AwaitsPrimary(g), Gone: gone, Why: why, ReadOnly: beat.ReadOnly && !beat.Open(g) && !beat.Silent || e.closed*2 > e.proxies}
 }

@@ -66,7 +66,7 @@ var errNotAsked = errors.New("not asked yet")
 // beginReaching asks the candidate whether it has the fenced primary's position, while the fence's entry is written. The
 // question changes nothing. The answer stays true, because the fenced primary writes nothing more.
 func (d *driver) beginReaching(ctx context.Context, s *fsm.Switch, position fsm.Position) {
-	if position.GTIDPos == "" {
+	if position.GTIDPos == "" || s.ChangesRole() {
 		return
 	}
 	meta, wait := d.meta(), min(d.Waits.Point, time.Duration(s.Settings.BinlogWait))

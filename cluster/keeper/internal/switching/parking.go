@@ -88,7 +88,7 @@ func (v Survey) toPark(s *fsm.Switch) string {
 
 // parked lists the replicas that may be parked: by this leader's order, or as their heartbeats show.
 func (d *driver) parked(s *fsm.Switch) []string {
-	if failover(s) {
+	if failover(s) || s.ChangesRole() {
 		return nil
 	}
 	return slices.DeleteFunc(d.survey.recorded(s), func(address string) bool {

@@ -45,7 +45,7 @@ func (v Survey) NotBack(state *fsm.State, g *fsm.HostGroup) []string {
 		follows := beat.Answers() && beat.Unfit == "" && beat.Source == primary && beat.Receiving
 		switch {
 		case address == primary:
-			return beat.Answers() && !beat.ReadOnly
+			return beat.Answers() && beat.Open(g)
 		case state.Neighbour(g, address):
 			return follows
 		case state.Apart(g, address) != "": // no failover needs it

@@ -20,6 +20,9 @@ import (
 
 // catchingUp waits until the candidate has every write that counts. The following transition is the commit point.
 func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
+	if s.ChangesRole() {
+		return d.secureTurn(ctx, s)
+	}
 	if s.Position.GTIDPos == "" || !d.primaryHasAll(s) || d.barredByFilters(s, s.ToAddress) != "" {
 		return d.gatherReceived(ctx, s, "")
 	}

@@ -81,7 +81,7 @@ func (d *driver) fencing(ctx context.Context, s *fsm.Switch) outcome {
 }
 
 func (d *driver) fenceOnce(ctx context.Context, s *fsm.Switch, meta wire.Meta, bound time.Duration, into *api.AgentState) (err error) {
-	body := api.FenceDatasourceRequest{HostGroup: s.Group, Primary: source(s), BoundMS: bound.Milliseconds(), Kill: failover(s)}
+	body := api.FenceDatasourceRequest{HostGroup: s.Group, Primary: source(s), BoundMS: bound.Milliseconds(), Kill: failover(s), Drain: sourceLost(s)}
 	*into, err = d.orderAgent(ctx, s.FromAddress, api.FenceDatasource, meta, body)
 	return err
 }
@@ -89,11 +89,15 @@ func (d *driver) fenceOnce(ctx context.Context, s *fsm.Switch, meta wire.Meta, b
 // fenced reads an agent's confirmation.
 func (d *driver) fenced(s *fsm.Switch, state api.AgentState) (outcome, bool) {
 	b := state.Binlog
+	if b != nil && b.GTIDBinlogPos == "" && d.site.Role != "" { // a copy of an idle source has logged nothing
+		b.GTIDBinlogPos = position.Read(b.GTIDBinlogState).String()
+	}
 	switch {
 	case state.Dead && !state.Alive:
 		out := next(fsm.StateCatchingUp, s.FromAddress+" is dead, says its agent: it comes up read-only")
 		out.Fenced = api.FencedDead
 		return out, true
+	case state.Following: // R49: its position still moves
 	case state.ReadOnly && b != nil && b.GTIDBinlogPos != "":
 		out := next(fsm.StateCatchingUp, fmt.Sprintf("%s is read-only at %s:%d, GTID %s", s.FromAddress, b.File, b.Position, position.Brief(b.GTIDBinlogPos)))
 		out.Position = fsm.Position{File: b.File, Pos: b.Position, GTIDPos: b.GTIDBinlogPos, GTIDState: b.GTIDBinlogState}

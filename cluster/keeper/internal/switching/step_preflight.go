@@ -18,6 +18,8 @@ func (d *driver) preflight(ctx context.Context, s *fsm.Switch) outcome {
 	examine := d.examinePlanned
 	if failover(s) {
 		examine = d.examineFailover
+	} else if s.ChangesRole() {
+		examine = d.examineRole
 	}
 	checks := examine(ctx, s)
 	if !slices.ContainsFunc(checks, func(c fsm.Check) bool { return !c.OK }) {
@@ -40,6 +42,8 @@ var refusalCodes = map[string]api.Code{
 	ruleStranger:  api.MayLoseWrites,
 	ruleShutdown:  api.MayLoseWrites,
 	ruleCatchUp:   api.MayLoseWrites,
+	ruleSecond:    api.MayLoseWrites,
+	ruleKnowSites: api.UpgradeFirst,
 	ruleMember:    api.NotRecorded,
 }
 

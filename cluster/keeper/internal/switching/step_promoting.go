@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -24,7 +25,7 @@ func (d *driver) promoting(ctx context.Context, s *fsm.Switch) outcome {
 		d.followed = d.begin(func() (int, error) { return d.repoint(ctx, s, d.early, follow, d.Waits.Role) })
 	}
 	d.pointProxies(ctx, s)
-	body := api.PromoteDatasourceRequest{HostGroup: s.Group, Primary: candidate(s), Reign: d.reign(s)}
+	body := api.PromoteDatasourceRequest{HostGroup: s.Group, Primary: candidate(s), Reign: d.reign(s), Site: d.site}
 	if g := d.Env.Store.State().Group(s.Group); g != nil { // R17: unchanged since the commit
 		body.ReplicaSet, body.ReplicaVersion = g.ReplicaSet(), g.RecordVersion
 	}
@@ -32,8 +33,8 @@ func (d *driver) promoting(ctx context.Context, s *fsm.Switch) outcome {
 	err := d.retry(ctx, d.Waits.Role, func(error) bool { return false }, func(ctx context.Context) error {
 		promoted, err := d.orderAgent(ctx, s.ToAddress, api.PromoteDatasource, d.meta(), body)
 		d.promoted = promoted.Commits
-		if err == nil && promoted.ReadOnly {
-			err = api.Errorf(api.NotReady, "%s is still read-only", s.ToAddress)
+		if err == nil && !eligibility.Opened(d.site.Role, promoted) {
+			err = api.Errorf(api.NotReady, "%s is not %s yet", s.ToAddress, d.openInWords())
 		}
 		if err != nil && time.Since(told) > tellEvery {
 			told = time.Now()
@@ -45,7 +46,7 @@ func (d *driver) promoting(ctx context.Context, s *fsm.Switch) outcome {
 		return outcome{}
 	}
 	d.Presence.Confirm(s.ToAddress, d.stamp.Epoch, d.stamp.Generation)
-	out := next(fsm.StateSwitching, s.ToAddress+" is writable")
+	out := next(fsm.StateSwitching, s.ToAddress+" is "+d.openInWords())
 	if faultpoint.Armed(point(fsm.StateSwitching, "before"), point(fsm.StateSwitching, "after")) {
 		return out
 	}

@@ -13,6 +13,9 @@ import (
 // recovering releases the held writes to the new primary. The step lasts until they can commit, so its end is that of the pause.
 func (d *driver) recovering(ctx context.Context, s *fsm.Switch) outcome {
 	n, err := d.recoverProxies(ctx, s, s.To, candidate(s))
+	if !d.site.Writes() { // no client's commit waits
+		return next(fsm.StateRepointing, noteOf(fmt.Sprintf("%d proxies know the role %s, and refuse writes", n, d.site.Role), err))
+	}
 	note := noteOf(fmt.Sprintf("%d proxies write again", n), err)
 	if d.promoted != nil {
 		d.repointRest(ctx, s) // the first acknowledgement may have to come from one of them
@@ -29,7 +32,7 @@ func (d *driver) recoverProxies(ctx context.Context, s *fsm.Switch, index int, p
 	if g := state.Group(s.Group); g != nil && g.Generation == s.Generation { // a later era may have another primary
 		era, lossless = d.Replicas.Confirmed(g).Era, g.Lossless(state)
 	}
-	body := api.RecoverWritingProxyDatasourceRequest{HostGroup: s.Group, Index: index, Primary: primary}
+	body := api.RecoverWritingProxyDatasourceRequest{HostGroup: s.Group, Index: index, Primary: primary, Site: d.site}
 	point := api.SwitchProxyDatasourceRequest{HostGroup: s.Group, ToIndex: index, Primary: primary}
 	return d.everyProxy(ctx, s, d.Waits.Inform, func(ctx context.Context, p *fsm.Proxy) error {
 		body := body

@@ -18,6 +18,9 @@ import (
 
 // followers are the members that are to follow the new primary.
 func followers(s *fsm.Switch) []string {
+	if s.ChangesRole() {
+		return nil
+	}
 	return slices.DeleteFunc(slices.Clone(s.Members), func(address string) bool { return address == s.ToAddress })
 }
 
@@ -45,6 +48,9 @@ func (d *driver) acknowledges(s *fsm.Switch, address string) bool {
 // repointing waits until the other servers follow the new primary. It skips absent servers, because no replica can join
 // the record during a switch (R17). Heartbeats repoint those servers later.
 func (d *driver) repointing(ctx context.Context, s *fsm.Switch) outcome {
+	if s.ChangesRole() {
+		return next(fsm.StateDone, "the replicas keep following "+s.ToAddress)
+	}
 	if d.followed == nil { // another leader promoted
 		d.early = d.firstFollowers(s)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -21,12 +22,12 @@ func (d *driver) rollingBack(ctx context.Context, s *fsm.Switch) outcome {
 	if fenced {
 		wait = d.Waits.Restore
 	}
-	if s.Fenced == api.FencedDead || failover(s) && !d.Connections.HasAgent(s.FromAddress) {
+	if s.Fenced == api.FencedDead || s.ChangesRole() && d.silent(s.FromAddress) != nil || failover(s) && !d.Connections.HasAgent(s.FromAddress) {
 		wait = d.Waits.Point // the old primary is gone
 	}
 	var resumed sync.WaitGroup
 	defer resumed.Wait()
-	if went(s, fsm.StateCatchingUp) && (s.Position.GTIDPos == "" || len(s.Replicas) > 0) {
+	if went(s, fsm.StateCatchingUp) && !s.ChangesRole() && (s.Position.GTIDPos == "" || len(s.Replicas) > 0) {
 		resumed.Go(func() { d.resumeReceiving(ctx, s, wait) })
 	} else {
 		d.unpark(ctx, s)
@@ -41,11 +42,11 @@ func (d *driver) rollingBack(ctx context.Context, s *fsm.Switch) outcome {
 	switch err := <-restored; {
 	case err == nil:
 		d.Presence.Confirm(s.FromAddress, d.stamp.Epoch, d.stamp.Generation)
-		note += "; it is writable"
+		note += "; it is " + d.openInWords()
 	case !fenced:
 		note += "; it was not fenced, its agent did not confirm: " + display.Line(err)
 	default:
-		note += "; it is not writable yet, its agent goes on: " + display.Line(err)
+		note += "; it is not " + d.openInWords() + " yet, its agent goes on: " + display.Line(err)
 		if ctx.Err() == nil {
 			d.Env.Log.Error("the old primary is not writable after a rollback: see to its agent", "switch", s.ID, "datasource", s.FromAddress, "error", err)
 		}
@@ -60,8 +61,8 @@ func (d *driver) restore(ctx context.Context, s *fsm.Switch, wait time.Duration)
 	meta := d.meta()
 	return d.retry(ctx, d.Waits.Role, cannotRestore, func(ctx context.Context) error {
 		state, err := d.orderAgent(ctx, s.FromAddress, api.RestoreDatasource, meta, api.RestoreDatasourceRequest{HostGroup: s.Group, Primary: source(s)})
-		if err == nil && state.ReadOnly {
-			err = api.Errorf(api.NotReady, "it is still read-only")
+		if err == nil && !eligibility.Opened(d.site.Role, state) {
+			err = api.Errorf(api.NotReady, "it is still fenced")
 		}
 		return err
 	})

@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,10 +27,13 @@ const recheck = 20 * time.Millisecond
 // stopping prepares the candidates, parks a replica, then holds writes on every proxy. R13: fencing needs a prepared
 // candidate, and every proxy stopped or without a lease.
 func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
+	defer d.beginHold() // a rollback holds writes too
+	if err := d.reachSource(ctx, s); err != nil {
+		return undo(fsm.StateRollingBack, cmp.Or(d.aborted(), err))
+	}
 	drain := time.Duration(s.Settings.DrainTimeout)
 	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise+d.parkingTime(s)+triesTime(s))
 	defer cancel()
-	defer d.beginHold() // a rollback holds writes too
 	prepared, err := d.prepare(ctx, s)
 	switch {
 	case d.aborted() != nil:
@@ -50,8 +54,12 @@ func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 		}
 		return undo(fsm.StateRollingBack, api.Errorf(code, "stop writing: %s", display.Line(err)))
 	}
-	out := next(fsm.StateFencing, stoppedNote(stopped)+d.triesNote()+", candidate prepared")
-	out.Incarnation, out.Prepared, out.Stopped = prepared[0].Incarnation, prepared, stopped
+	out := next(fsm.StateFencing, stoppedNote(stopped)+d.triesNote())
+	out.Prepared, out.Stopped = prepared, stopped
+	if len(prepared) > 0 {
+		out.Note += ", candidate prepared"
+		out.Incarnation = prepared[0].Incarnation
+	}
 	out.Checks = []fsm.Check{d.survey.checkReported(s, stopped)}
 	return out
 }
@@ -88,6 +96,9 @@ func (d *driver) candidates(s *fsm.Switch) []string {
 // prepare prepares the candidates. When the keeper chooses, one is enough, and slow candidates drop out. A failover that
 // takes joining replicas must prepare every recorded replica.
 func (d *driver) prepare(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, error) {
+	if s.ChangesRole() {
+		return nil, nil // it needs a confirmed fence, so no failsafe promise has to end
+	}
 	if !failover(s) && !d.survey.promotable(s, s.ToAddress) { // only a neighbour passes the preflight without being a member
 		return d.prepareNeighbour(ctx, s)
 	}
@@ -179,13 +190,13 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 	ctx, cancel := context.WithTimeout(ctx, max(wait, d.Times.Wait+d.Waits.Grace))
 	defer cancel()
 	meta := d.meta()
-	body := api.StopWritingProxyDatasourceRequest{HostGroup: s.Group, Index: s.From, Primary: source(s), Sever: failover(s)}
-	if !failover(s) && d.Presence.Agent(s.ToAddress).LagMS == 0 { // a session keeps the privileges that it logged in with
+	body := api.StopWritingProxyDatasourceRequest{HostGroup: s.Group, Index: s.From, Primary: source(s), Sever: severs(s)}
+	if s.Kind == fsm.KindPlanned && d.Presence.Agent(s.ToAddress).LagMS == 0 { // a session keeps the privileges that it logged in with
 		body.Candidate = s.ToAddress
 	}
 	beat := d.Presence.Proxy(p)
 	body.CloseLockHolders = !failover(s) && (beat.KnowsTries || !beat.Heard) && d.closesLockHolders() // a new leader may not have heard it yet
-	if !failover(s) && beat.KnowsTries {
+	if !severs(s) && beat.KnowsTries {
 		body.Try, body.PatienceMS = d.try(), patience.Milliseconds()
 	}
 	answered := make(chan error, 1)
@@ -212,7 +223,7 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped}, nil
 			case errors.Is(err, api.ErrNoSuchGroup): // the proxy cannot write to an unknown group
 				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: "it does not have the host group"}, nil
-			case ctx.Err() != nil || !failover(s):
+			case ctx.Err() != nil || !severs(s):
 				if how, ok := d.proxyOut(s, p, display.Line(err)); ok && !fleet.Refused(err) {
 					return how, nil
 				}
@@ -238,7 +249,7 @@ func (d *driver) proxyOut(s *fsm.Switch, p *fsm.Proxy, reason string) (fsm.Stopp
 		return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: "it has unregistered"}, true // R5: it has no lease
 	}
 	beat := d.Presence.Proxy(p)
-	if !failover(s) && d.Connections.HasProxy(p) && beat.Age < d.Times.Lease {
+	if !severs(s) && d.Connections.HasProxy(p) && beat.Age < d.Times.Lease {
 		return fsm.Stopped{}, false // the proxy is alive and draining
 	}
 	if d.Leases.ProxyLeft(p, s.Group) > 0 {

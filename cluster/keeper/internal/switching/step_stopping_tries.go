@@ -29,7 +29,7 @@ var passages = []string{api.LetSingles, api.LetNewcomers, api.LetEverything}
 
 // triesTime is the time after the first hold in which writes may be let through.
 func triesTime(s *fsm.Switch) time.Duration {
-	if failover(s) {
+	if severs(s) {
 		return 0
 	}
 	return time.Duration(s.Settings.DrainTimeout)
