@@ -26,6 +26,9 @@
 //	E  donor      the end, JSON: length and CRC-32C of the backup, and the donor's GTID state
 //	F  donor      a failure, as text
 //
+// An agent of the group's other site sends the prefix ZCLS, and proves a token of [Donor.PermitSite], which then is spent.
+// It reaches no server's port, so a MySQL donor clones itself to its own disk, and sends those files in frames D.
+//
 // # The swap
 //
 // A data directory may be a mount point, so the swap moves the directory's entries. Each directory with data or logs has

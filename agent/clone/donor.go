@@ -20,6 +20,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -56,9 +57,12 @@ type Donor struct {
 	Lend func(context.Context) (context.Context, func(), error)
 	// Unfiltered refuses a server whose copy would be incomplete. It may be nil.
 	Unfiltered func(context.Context) error
+	// Scratch is where MySQL writes a copy for the other site; empty: beside its data directory.
+	Scratch string
 
-	busy atomic.Bool
-	sent atomic.Int64
+	permits sitePermits
+	busy    atomic.Bool
+	sent    atomic.Int64
 
 	trials, refusals logLimiter
 }
@@ -95,13 +99,14 @@ func (d *Donor) Serve(ctx context.Context, listener net.Listener) error {
 // caller is an agent that has connected to the donor.
 type caller struct {
 	trial    bool
+	site     bool          // it is of the other site
 	identity *api.Identity // nil: it has proved the token
 	clone    string        // the id, with an identity
 }
 
 func (d *Donor) answer(ctx context.Context, raw *batchConn, anonymous *tls.Config) {
 	defer raw.Close()
-	log := cmp.Or(d.Logger, hclog.NewNullLogger()).With("recipient", raw.RemoteAddr().String())
+	log := d.log().With("recipient", raw.RemoteAddr().String())
 	l, from, err := d.admit(ctx, raw, anonymous)
 	if l != nil {
 		defer l.close()
@@ -152,6 +157,9 @@ func (d *Donor) admit(ctx context.Context, raw *batchConn, anonymous *tls.Config
 	}
 	conn := tls.Server(raw, anonymous)
 	l = newLink(ctx, conn)
+	if string(prefix) == site.ClonePrefix {
+		return l, caller{site: true}, d.permits.admit(l, conn)
+	}
 	if reason := d.tokenRefusal(); reason != nil {
 		from.trial, err = l.turnAway(reason)
 	} else {
@@ -182,12 +190,18 @@ func (d *Donor) donate(ctx context.Context, l *link, to caller) error {
 	if err != nil {
 		return err
 	}
+	if o.Plugin != nil && to.site { // the digest of a password stays in its fleet
+		o.Plugin.login = login{}
+	}
 	if err := l.sendJSON(kindOffer, o); err != nil {
 		return err
 	}
 	_, able, err := l.receive(kindGo)
 	if err != nil {
 		return err
+	}
+	if o.Plugin != nil && to.site {
+		return d.sendLocalCopy(ctx, l)
 	}
 	if o.Plugin != nil {
 		if len(o.Plugin.Memory) > 0 && string(able) != namesMemory {
@@ -268,7 +282,7 @@ func (d *Donor) stream(ctx context.Context, l *link, to caller, urgent bool) (su
 	}
 	helpers.Go(func() { d.pace(ctx, out) })
 	var at mariabackup.Position
-	log := cmp.Or(d.Logger, hclog.NewNullLogger())
+	log := d.log()
 	login := d.Login
 	if urgent { // the server takes no writes
 		login.CopyThreads = min(runtime.GOMAXPROCS(0), maxCopyThreads)

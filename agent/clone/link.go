@@ -165,7 +165,11 @@ func (c Config) dial(ctx context.Context, address string, token func() (string, 
 }
 
 // greet sends the proof as a frame of that kind.
-func (c Config) greet(ctx context.Context, address string, token func() (string, error), kind byte) (_ *link, err error) {
+func (c Config) greet(ctx context.Context, address string, token func() (string, error), kind byte) (*link, error) {
+	return c.greetAfter(ctx, Prefix, address, token, kind)
+}
+
+func (c Config) greetAfter(ctx context.Context, prefix, address string, token func() (string, error), kind byte) (_ *link, err error) {
 	raw, err := c.connect(ctx, address)
 	if err != nil {
 		return nil, err
@@ -181,7 +185,7 @@ func (c Config) greet(ctx context.Context, address string, token func() (string,
 			l.close()
 		}
 	}()
-	if _, err := io.WriteString(raw, Prefix); err != nil {
+	if _, err := io.WriteString(raw, prefix); err != nil {
 		return nil, err
 	}
 	mine, theirs, err := proofs(conn, token)

@@ -29,4 +29,4 @@ type filled struct {
 type filler func(*Recipient, context.Context, staging) (filled, error)
 
 // fillers has the ways of copying from a running source.
-var fillers = map[string]filler{}
+var fillers = map[string]filler{site.ByClone: (*Recipient).fillByClone, site.ByDump: (*Recipient).fillByDump}

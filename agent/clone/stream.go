@@ -60,6 +60,8 @@ type summary struct {
 	State string `json:"state"`
 	// Logged is the position of the copy in the donor's binary log. An older donor leaves it out.
 	Logged string `json:"logged,omitempty"`
+	// MasterKeys is the keyring of an encrypted copy of MySQL.
+	MasterKeys string `json:"masterKeys,omitempty"`
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

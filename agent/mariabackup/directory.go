@@ -110,3 +110,17 @@ func Own(dir string, uid, gid int) error {
 		return errors.Join(f.Chown(uid, gid), f.Sync(), f.Close())
 	})
 }
+
+// Initialize makes an empty directory that of a new server, for Bootstrap and Serve. dir is an absolute path, and options
+// have the form name=value.
+func Initialize(ctx context.Context, dir string, options []string) error {
+	if err := os.WriteFile(filepath.Join(dir, optionsFile), []byte(OptionGroup(options)), 0o640); err != nil {
+		return err
+	}
+	if err := confine(dir); err != nil {
+		return err
+	}
+	p := program{name: "mariadb-install-db", args: []string{ownOptions(dir), "--datadir=" + dir, "--tmpdir=/proc/self/cwd", "--skip-test-db",
+		"--skip-name-resolve", "--auth-root-socket-user=mysql", "--innodb-log-file-size=16M", "--innodb-flush-log-at-trx-commit=0"}}
+	return p.run(ctx)
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -188,8 +189,10 @@ func (h *host) openDonor(o *options, listeners ...net.Listener) {
 	d := &clone.Donor{
 		Server: h.db, Login: o.backupLogin(), Token: o.cloneToken(), Rate: int64(o.clone.rate),
 		Trust: o.network.Trust, Permit: h.agent.MayDonate, Outside: o.clone.outside,
-		Lend: h.agent.Lend, Unfiltered: h.agent.Unfiltered, Logger: h.Log.Named("donor"),
+		Lend: h.agent.Lend, Unfiltered: h.agent.Unfiltered, Logger: h.Log.Named("donor"), Scratch: o.backup.scratch,
 	}
+	agent.Answer(h.agent, site.PermitClone, func(context.Context, struct{}) (site.Donor, error) { return site.Donor{Token: d.PermitSite()}, nil })
+	h.loops = append(h.loops, d.RemoveLeftover)
 	h.Registry.MustRegister(d)
 	for _, l := range listeners {
 		h.serve("the port for clones", func(ctx context.Context) error { return d.Serve(ctx, l) })

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -89,7 +90,7 @@ func (h *host) openPeers(ctx context.Context, o *options) error {
 		return err
 	}
 	if o.canDonate() {
-		h.openDonor(o, port.Match(clone.Prefix), port.Match(clone.FleetPrefix))
+		h.openDonor(o, port.Match(clone.Prefix), port.Match(clone.FleetPrefix), port.Match(site.ClonePrefix))
 	}
 	h.serve("the port of --listen", port.Serve)
 	h.serve("the port for other agents and proxies", server.Run)

@@ -120,11 +120,7 @@ func (o Options) Load(ctx context.Context, s Selection, from, to *sql.Conn) (Res
 // begin sets up the session, and stops unless the server is writable and the name is free.
 // An account with SUPER could write on a replica.
 func (s Selection) begin(ctx context.Context, out *script) {
-	out.send(ctx, "SET NAMES utf8mb4")
-	out.send(ctx, "SET "+sessionMode+out.pick(
-		", foreign_key_checks=0, check_constraint_checks=0, autocommit=1, max_statement_time=0, @zero_whole=0, @zero_refused=0"+
-			" /*M!100609 , explicit_defaults_for_timestamp=1 */",
-		", foreign_key_checks=0, autocommit=1, max_execution_time=0, @zero_whole=0, @zero_refused=0, explicit_defaults_for_timestamp=1, "+longLists))
+	out.setUp(ctx)
 	taken := "information_schema.schemata WHERE schema_name = " + literal(s.As.Database)
 	if s.As.Table != "" {
 		taken = "information_schema.tables WHERE " + s.As.matches("table_schema", "table_name")

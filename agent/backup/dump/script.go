@@ -163,3 +163,12 @@ func (n Name) matches(database, table string) string {
 	}
 	return fmt.Sprintf("%s = %s AND %s = %s", database, literal(n.Database), table, literal(n.Table))
 }
+
+// setUp prepares the destination's session.
+func (s *script) setUp(ctx context.Context) {
+	s.send(ctx, "SET NAMES utf8mb4")
+	s.send(ctx, "SET "+sessionMode+s.pick(
+		", foreign_key_checks=0, check_constraint_checks=0, autocommit=1, max_statement_time=0, @zero_whole=0, @zero_refused=0"+
+			" /*M!100609 , explicit_defaults_for_timestamp=1 */",
+		", foreign_key_checks=0, autocommit=1, max_execution_time=0, @zero_whole=0, @zero_refused=0, explicit_defaults_for_timestamp=1, "+longLists))
+}

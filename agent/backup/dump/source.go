@@ -10,6 +10,7 @@ import (
 )
 
 // source is the restored server. It is private, so a statement ends with the server and needs no deadline.
+// The caller of a Mirror watches over its source.
 type source struct{ conn *sql.Conn }
 
 // record is a row by column name.
@@ -19,7 +20,7 @@ type record map[string]string
 func (s source) each(ctx context.Context, query string, visit func(columns []string, values []sql.RawBytes) error) error {
 	rows, err := s.conn.QueryContext(ctx, query)
 	if err != nil {
-		return fmt.Errorf("read the restored server: %w", err)
+		return fmt.Errorf("read the server that is dumped: %w", err)
 	}
 	defer rows.Close()
 	columns, err := rows.Columns()
@@ -70,10 +71,7 @@ func (t table) ownRows() bool {
 
 // survey prepares the session, and finds the selected tables and views. Sequences come first, because tables use them.
 func (d *dumper) survey(ctx context.Context) (db database, views []Name, err error) {
-	// A reader of the SQL may pause for long. A DATA DIRECTORY belongs to another host.
-	setup := "SET NAMES utf8mb4, character_set_results=binary, time_zone='+00:00', sql_mode='NO_DIR_IN_CREATE', sql_quote_show_create=1, " +
-		"net_write_timeout=31536000, wait_timeout=31536000, " + d.out.pick("max_statement_time=0", "max_execution_time=0, "+longLists)
-	if _, err := d.from.conn.ExecContext(ctx, setup); err != nil {
+	if err := d.setUpSource(ctx); err != nil {
 		return db, nil, fmt.Errorf("read the restored server: %w", err)
 	}
 	schemas, err := d.from.all(ctx, "SELECT default_character_set_name AS charset, default_collation_name AS collation, "+
@@ -118,4 +116,12 @@ func (d *dumper) survey(ctx context.Context) (db database, views []Name, err err
 
 func (d *dumper) missing(what string) error {
 	return fmt.Errorf("%w: %s does not exist at the target: check its spelling, or find its DROP with zeroctl backup find and give --before-gtid", ErrMissing, what)
+}
+
+func (d *dumper) setUpSource(ctx context.Context) error {
+	// A reader of the SQL may pause for long. A DATA DIRECTORY belongs to another host.
+	setup := "SET NAMES utf8mb4, character_set_results=binary, time_zone='+00:00', sql_mode='NO_DIR_IN_CREATE', sql_quote_show_create=1, " +
+		"net_write_timeout=31536000, wait_timeout=31536000, " + d.out.pick("max_statement_time=0", "max_execution_time=0, "+longLists)
+	_, err := d.from.conn.ExecContext(ctx, setup)
+	return err
 }

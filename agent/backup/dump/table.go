@@ -45,14 +45,21 @@ func (d *dumper) sequence(ctx context.Context, t table, partial Name) error {
 	if err != nil {
 		return err
 	}
+	d.out.send(ctx, d.definition(t, row["Create Table"], partial))
+	if err := d.sequenceState(ctx, t, partial); err != nil {
+		return err
+	}
+	d.out.send(ctx, "SET @zero_whole = @zero_whole + (SELECT COUNT(*) FROM "+partial.sql()+")") // a sequence has one row
+	d.publish(ctx)
+	return d.out.err
+}
+
+func (d *dumper) sequenceState(ctx context.Context, t table, partial Name) error {
 	state, err := d.from.one(ctx, "SELECT next_not_cached_value AS next, cycle_count AS round FROM "+t.sql())
 	if err != nil {
 		return err
 	}
-	d.out.send(ctx, d.definition(t, row["Create Table"], partial))
 	d.out.send(ctx, fmt.Sprintf("DO SETVAL(%s, %s, 0, %s)", partial.sql(), state["next"], state["round"]))
-	d.out.send(ctx, "SET @zero_whole = @zero_whole + (SELECT COUNT(*) FROM "+partial.sql()+")") // a sequence has one row
-	d.publish(ctx)
 	return d.out.err
 }
 

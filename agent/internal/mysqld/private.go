@@ -109,3 +109,15 @@ func AddPurged(ctx context.Context, conn *sql.Conn, set gtid.Set) error {
 	}
 	return child.Exec(ctx, conn, "SET GLOBAL gtid_purged='+"+set.String()+"'")
 }
+
+// Initialize makes the empty directory Data that of a new server, whose root has no password.
+func (p Private) Initialize(ctx context.Context) error {
+	args := []string{"--defaults-file=" + p.Defaults, "--initialize-insecure", "--datadir=" + p.Data, "--tmpdir=/proc/self/cwd",
+		"--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF", "--innodb-redo-log-capacity=32M", "--secure-file-priv=NULL",
+		"--innodb-redo-log-encrypt=OFF", "--innodb-undo-log-encrypt=OFF", "--default-table-encryption=OFF", // this run has no keyring
+		"--auto-generate-certs=OFF", "--loose-sha256-password-auto-generate-rsa-keys=OFF", "--caching-sha2-password-auto-generate-rsa-keys=OFF"}
+	if os.Geteuid() == 0 {
+		args = append(args, "--user=root")
+	}
+	return child.Command{Name: "mysqld", Path: string(p.Program), Alias: string(p.Program) + "-private", Args: args, Log: &child.Log{}}.Run(ctx)
+}

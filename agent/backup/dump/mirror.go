@@ -1,0 +1,62 @@
+package dump
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+)
+
+// Mirror copies tables under their own names into a server that nobody else uses. The caller sees to a consistent snapshot.
+type Mirror struct{ d *dumper }
+
+// NewMirror sets up both sessions. sent is told the size of each statement that the destination has run.
+func NewMirror(ctx context.Context, from, to *sql.Conn, sent func(bytes int)) (_ *Mirror, err error) {
+	d := newDumper(Selection{}, from, counted{loadInto(to), sent})
+	if d.out.mysql, err = isMySQL(ctx, to); err != nil {
+		return nil, err
+	}
+	d.out.setUp(ctx)
+	return &Mirror{d}, cmp.Or(d.setUpSource(ctx), d.out.err)
+}
+
+type counted struct {
+	loaded
+	sent func(bytes int)
+}
+
+func (c counted) statement(ctx context.Context, text string, compound bool) error {
+	defer c.sent(len(text))
+	return c.loaded.statement(ctx, text, compound)
+}
+
+// Create makes an empty table from its text of SHOW CREATE TABLE.
+func (m *Mirror) Create(ctx context.Context, name Name, text string) error {
+	text, err := m.d.exact(ctx, table{Name: name}, text)
+	if err != nil {
+		return err
+	}
+	m.d.out.send(ctx, "USE "+Name{Database: name.Database}.sql())
+	m.d.out.send(ctx, text)
+	return m.d.out.err
+}
+
+// Fill copies a table's rows, and fails unless both servers compute the same checksum. tableType is that of information_schema.
+func (m *Mirror) Fill(ctx context.Context, name Name, tableType string) error {
+	if tableType == "SEQUENCE" {
+		return m.d.sequenceState(ctx, table{Name: name}, name)
+	}
+	return m.d.rows(ctx, table{Name: name, versioned: tableType == "SYSTEM VERSIONED"}, name)
+}
+
+// Define runs a statement in the kind of session that a row of SHOW CREATE describes. The Mirror stays usable after a refusal.
+func (m *Mirror) Define(ctx context.Context, text string, row map[string]string) error {
+	out := *m.d.out
+	out.sendProgram(ctx, text, row)
+	if out.err != nil {
+		m.d.out.send(ctx, "SET NAMES utf8mb4, "+sessionMode)
+	}
+	return out.err
+}
+
+// Warnings says in what the tables so far differ from the source's.
+func (m *Mirror) Warnings() []string { return m.d.Warnings }
