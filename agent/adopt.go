@@ -19,7 +19,7 @@ func (a *Agent) wireAdoption(db *mysql.Server) {
 		set, _ := gtid.Parse(order.GTIDs) // Adopt refuses an unknown set
 		ctx, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
 		defer cancel()
-		err := db.Adopt(ctx, a.lease, set)
+		err := db.Adopt(ctx, a.toWrite(a.lease), set)
 		if err != nil {
 			a.log.Warn("a replica's GTIDs were not adopted", "error", err)
 		}
@@ -29,6 +29,9 @@ func (a *Agent) wireAdoption(db *mysql.Server) {
 
 // askAdoption returns once the primary has the GTIDs. mysql.ErrErrant means that it never will.
 func (a *Agent) askAdoption(ctx context.Context, errant gtid.Set) error {
+	if !a.siteRole().Writes() { // R49
+		return fmt.Errorf("%w: the primary of a standby adopts no GTIDs", mysql.ErrErrant)
+	}
 	err := a.contact.Ask(ctx, api.AdoptGTIDs, api.AdoptRequest{GTIDs: errant.String()}, nil)
 	switch {
 	case err == nil:

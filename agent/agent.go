@@ -24,6 +24,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/internal/shutdown"
+	"github.com/zerokeeper/zero/agent/internal/standby"
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/internal/suspend"
 	"github.com/zerokeeper/zero/agent/internal/tasks"
@@ -61,6 +62,7 @@ type Agent struct {
 	permit    writePermit
 	promises  *failsafe.Promises
 	failsafe  *failsafe.Failsafe
+	standby   *standby.Channel
 	follower  *replication.Follower
 	ignoring  replication.Ignoring
 	semiSync  *replication.SemiSync

@@ -15,9 +15,12 @@ func ServeAccounts(a *Agent, db *mysql.Server, dba mysql.DBA) {
 		if dba.User == "" {
 			return api.AccountAnswer{}, api.Errorf(api.TaskRefused, "the agent of %s manages no accounts, because it has no --dba-user", db.Address())
 		}
+		if err := refuseWrites(a.siteRole()); err != nil && r.Action != "" {
+			return api.AccountAnswer{}, err
+		}
 		ctx, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
 		defer cancel()
-		hosts, err := dba.Apply(ctx, db, a.lease, r)
+		hosts, err := dba.Apply(ctx, db, a.toWrite(a.lease), r)
 		return api.AccountAnswer{Hosts: hosts}, convert.Error(err)
 	}
 	if dba.User != "" && mysql.AccountsOf(db).Strict() {

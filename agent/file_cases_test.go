@@ -227,6 +227,7 @@ var fileCases = map[*statefile.Row]fileCase{
 		write:   goesOn(func(r *rig) { r.t.Log(r.useArchive("cluster-1", nil)) }), stored: "cluster-1",
 	},
 	statefile.Passwords:  withoutOwner(statefile.Passwords),
+	statefile.Source:     withoutOwner(statefile.Source),
 	statefile.AdminLogin: withoutOwner(statefile.AdminLogin),
 	statefile.Settings:   withoutOwner(statefile.Settings),
 	statefile.BackupPolicy: {

@@ -19,7 +19,7 @@ func (a *Agent) firstWriter(db *mysql.Server) firstwrite.Writer {
 			ctx, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
 			defer cancel()
 			defer a.server.Recheck()
-			return mysql.WriteFirst(ctx, db, a.lease)
+			return mysql.WriteFirst(ctx, db, a.toWrite(a.lease))
 		},
 	}
 }

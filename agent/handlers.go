@@ -5,6 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -29,6 +30,7 @@ func (a *Agent) handlerTable() wire.Handlers {
 		api.DrainDatasource:         handle(a, a.DrainDatasourceProcessor, "hostGroup", "candidate", "timeoutMs"),
 		api.SupplyDatasource:        handle(a, a.supplyDatasource, "hostGroup", "source", "timeoutMs"),
 		api.CatchUpDatasource:       handle(a, a.catchUpDatasource, "hostGroup", "candidate", "source", "gtid", "timeoutMs"),
+		site.SetSource:              handle(a, a.setSource, "hostGroup"),
 		api.ResumeDatasource:        handle(a, a.ResumeDatasourceProcessor, "hostGroup", "primary"),
 	}
 }

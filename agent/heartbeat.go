@@ -130,7 +130,7 @@ func clientsWait(g api.Grant) bool {
 // renewLease passes a keeper's answer to the lease. sent is the heartbeat's send time.
 func (a *Agent) renewLease(sent clock.Instant, answer api.HeartbeatAnswer) {
 	now := a.server.Status()
-	a.lease.Renew(sent, answer, lease.Holder{Memory: now.Memory, Identity: now.ServerID(), PID: now.PID})
+	a.lease.Renew(sent, answer, lease.Holder{Memory: now.Memory, Identity: now.ServerID(), PID: now.PID, Open: now.State.Reachable && now.State.Open()})
 }
 
 func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatAnswer, error) {

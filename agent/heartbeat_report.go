@@ -78,6 +78,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	}
 	a.reportSource(&beat, now)
 	beat.RoundTripsUS = a.roundTrips()
+	beat.Site = a.siteReport(now)
 	beat.Locks = a.locks.Report()
 	if s.Reachable {
 		beat.MySQL = api.MySQLStatus{Status: 1, Connected: int(s.Connections)}

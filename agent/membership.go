@@ -15,7 +15,7 @@ const memberLag = 2 * time.Second
 // IsMember returns nil while the server does its part in its host group, so that another server may be stopped. Otherwise
 // it returns the reason. It does no I/O.
 //
-// The primary must be writable. A semi-sync replica must be a recorded member that acknowledges and has caught up. A replica
+// The primary must be writable, or lead a standby. A semi-sync replica must be a recorded member that acknowledges and has caught up. A replica
 // that stays outside the record must replicate.
 func IsMember(a *Agent) error {
 	now, p := a.server.Status(), a.locator.Place()
@@ -30,6 +30,8 @@ func IsMember(a *Agent) error {
 		return p.ErrSwitch()
 	case !p.Fresh:
 		return errors.New("no keeper says what this server's role is")
+	case p.Primary == a.db.Address() && now.State.Following:
+		return a.lease.Holds()
 	case p.Primary == a.db.Address():
 		return a.ServesWrites()
 	case p.Grant.Apart != "":

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/standby"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -22,6 +23,7 @@ func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 		NeedReplica: s.SemiSync.SourceEnabled && s.SemiSync.SourceActive,
 		Replicas:    s.SemiSync.Clients, Waiting: s.SemiSync.WaitSessions, Acknowledged: s.SemiSync.Acknowledged,
 	}
+	answer.Following = standby.Following(now.Memory.Site, s)
 	answer.Dead, answer.ClosedLog = a.death(now)
 	if r := s.Replication; r != nil {
 		answer.Receiving, answer.Received = r.IORunning != "No", r.GtidIOPos

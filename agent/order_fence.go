@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -47,7 +46,7 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		}
 		return a.fencedDead(o)
 	}
-	result, err := a.db.Fence(o.ctx, mysql.FenceOptions{Bound: a.fenceBound(body), Ready: permit.durable})
+	result, err := a.db.Fence(o.ctx, mysql.FenceOptions{Bound: a.fenceBound(body), Ready: permit.durable, Drain: body.Drain})
 	if notDurable := permit.durable(o.ctx); notDurable != nil {
 		return api.AgentState{}, notDurable
 	}
@@ -55,7 +54,9 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		return a.fencedDead(o)
 	}
 	withdrawn := errors.Is(o.ctx.Err(), context.Canceled) // the server has missed no bound, and the lease's end still applies (R15)
-	if err != nil && body.Kill && !withdrawn {
+	// No client waits for a standby's applier, so its server lives, and the keepers wait for the lease's end.
+	onlyApplies := errors.Is(err, mysql.ErrChannelStopping) && a.server.State().ReadOnly
+	if err != nil && body.Kill && !withdrawn && !onlyApplies {
 		a.log.Warn("not fenced in time", "stamp", o.Stamp, "error", err)
 		if kerr := a.server.Kill(o.ctx, "it has to be fenced for a failover and was not in time"); kerr != nil {
 			return api.AgentState{}, o.failed(errors.Join(err, kerr))
@@ -75,7 +76,7 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		return api.AgentState{}, err
 	}
 	a.log.Info("fenced", "stamp", o.Stamp, "position", binlog.GTIDBinlogPos)
-	return a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable, s.ReadOnly = true, result.ReadOnly }), &binlog), nil
+	return a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable, s.ReadOnly, s.Following = true, result.ReadOnly, false }), &binlog), nil
 }
 
 // closedLogWait bounds a fence's wait for the reading of a closed binary log. Keepers without an answer would go on without
@@ -137,9 +138,18 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 	}
 	// read_only=0 is not enough: a restarted server has semi-sync off, and would confirm commits that no replica has.
 	a.contact.Hurry()
-	if _, err := a.db.Promote(o.ctx, a.permit); err != nil { // R14
+	promoted, err := a.promote(o.ctx, o.Site, a.permit)     // R14
+	if role := a.siteRole(); err != nil && role != o.Site { // the lease has brought a role whose commit this agent missed
+		o.Site = role
+		if err = a.remember(o.Memory); err == nil {
+			promoted, err = a.promote(o.ctx, role, a.permit)
+		}
+	}
+	if err != nil {
 		return api.AgentState{}, o.failed(err)
 	}
-	a.log.Info("writable again after a rollback", "stamp", o.Stamp)
-	return a.answer(a.server.Acted(health.Promoted), nil), nil
+	if o.Site.Writes() {
+		a.log.Info("writable again after a rollback", "stamp", o.Stamp)
+	}
+	return a.answer(a.server.Acted(promoted), nil), nil
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
-	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -135,7 +134,7 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	if o.Prepared != o.Stamp.Generation {
+	if o.Prepared != o.Stamp.Generation && (body.Site.Role == "" || !o.KeepsRole()) {
 		return api.AgentState{}, api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
 	}
 	if err := a.restarts.Admit(o.ctx, a.server.State()); err != nil { // R29: the candidate may have restarted
@@ -143,21 +142,22 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 	}
 	o.Admitted = a.memory.Get().Admitted
 	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped = rolestate.RolePrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0
-	o.Acks = false
+	o.Acks, o.Site = false, body.Site
 	a.failsafe.TakeSet(&o.Memory, body.ReplicaSet, body.ReplicaVersion) // R17: the role and the set are stored together
 	permit, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
 	if a.lease.Holds() != nil && !a.beating.Load() {
 		a.contact.Hurry() // fetch the lease while replication stops
 	}
-	if _, err := a.db.Promote(o.ctx, permit); err != nil { // R14: a hint; the lease decides
+	promoted, err := a.promote(o.ctx, o.Site, permit) // R14: a hint; the lease decides
+	if err != nil {
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("promoted", "stamp", o.Stamp)
-	if len(body.ReplicaSet) == 0 {
-		defer a.server.Recheck() // the reconcile loop follows, and turns semi-sync off if the grant says so
+	if len(body.ReplicaSet) == 0 || !o.Site.Writes() {
+		defer a.server.Recheck() // the reconcile loop follows, and starts the channel or turns semi-sync off, if the grant says so
 	}
-	return a.answer(a.server.Acted(health.Promoted), nil), nil
+	return a.answer(a.server.Acted(promoted), nil), nil
 }
 
 // aheadTimeout bounds each step that runs ahead of a promotion.

@@ -22,6 +22,7 @@ func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Requ
 	if stamp, err := api.ParseStamp(req.Meta.Get(api.MetaStamp)); err == nil && stamp.Generation != 0 { // a dry run has no generation
 		a.backups.CancelAndCatchUp(ctx)
 	}
+	options.Site = a.siteRole()
 	findings, err := a.db.Preflight(ctx, options)
 	if err != nil {
 		return api.PreflightAnswer{}, convert.Error(err)

@@ -56,6 +56,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Log: a.log,
 		Won: func(m rolestate.Memory) { a.reconciler.WantWritable(m) },
 	})
+	a.wireStandby(now)
 	a.wireBinlogCut()
 	a.wireRoleChanges()
 	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.Cancel(ErrSwitch) }, Log: a.log}
@@ -98,7 +99,7 @@ func (a *Agent) wireHealth(pid int, now func() time.Time) {
 	if !a.lacks.view {
 		trouble := func() error { return a.server.Status().Trouble }
 		a.clients = clients.New(clients.Config{
-			Database: a.db, Dir: a.cfg.DataDir, Lease: a.lease, Trouble: trouble, Alarms: a.alarms, Log: a.log,
+			Database: a.db, Dir: a.cfg.DataDir, Lease: a.toWrite(a.lease), Trouble: trouble, Alarms: a.alarms, Log: a.log,
 			Timeout: a.cfg.StateTimeout, Every: a.cfg.RehearseEvery,
 		})
 		a.loops = append(a.loops, a.clients.Run)
@@ -143,7 +144,7 @@ func (a *Agent) wireRoleChanges() {
 	}
 	a.reconciler = reconcile.New(reconcile.Config{
 		Database: a.db, NoTLS: a.lacks.tls, Permit: a.permit, RoleLock: &a.roleLock, Memory: a.memory, Remember: a.remember,
-		Contact: a.contact, Server: a.server, Alarms: a.alarms, Logins: a.logins, Failsafe: a.failsafe,
+		Contact: a.contact, Server: a.server, Alarms: a.alarms, Logins: a.logins, Failsafe: a.failsafe, Promote: a.promote, Standby: a.standby,
 		Follower: a.follower, SemiSync: a.semiSync, Restarts: a.restarts, Log: a.log, RoleTimeout: a.cfg.RoleTimeout,
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"time"
 
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -18,6 +19,14 @@ type flavor interface {
 	examiner
 	accountTester
 	copier
+	standby
+}
+
+// standby leads a group that does not write.
+type standby interface {
+	Lead(ctx context.Context, may Permit) (Promoted, error)
+	StartChannel(ctx context.Context, may Permit, src site.Source, address string) error
+	DropChannel(ctx context.Context) error
 }
 
 // inspector reads the state.

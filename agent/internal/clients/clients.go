@@ -160,7 +160,7 @@ func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
 // eventsToWake returns the events that the keepers want enabled here.
 func eventsToWake(grants []api.Grant, address string) []string {
 	for _, g := range grants {
-		if g.Open && g.Primary.Address == address {
+		if g.Open && g.Site.Writes() && g.Primary.Address == address {
 			return g.Events
 		}
 	}

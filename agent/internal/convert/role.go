@@ -9,7 +9,7 @@ func Role(s mysql.State) string {
 		return ""
 	case s.Replication != nil:
 		return "replica"
-	case !s.Open():
+	case !s.Leads():
 		return "none"
 	}
 	return "primary"

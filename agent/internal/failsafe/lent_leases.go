@@ -35,7 +35,7 @@ func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, err
 	if body.Stamp.Compare(stamp) > 0 {
 		return answer, api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the proxy %s", stamp, body.Stamp)
 	}
-	if s := f.cfg.Server.State(); !s.Reachable || !s.Open() {
+	if s := f.cfg.Server.State(); !s.Reachable || !s.Leads() {
 		return answer, api.Errorf(api.NoFailsafe, "nothing is lent: %s is not writable now", m.Address)
 	}
 	length, err := f.lend(m.HostGroup, stamp, timesOf(m.LeaseMS))
@@ -45,7 +45,7 @@ func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, err
 	answer.LeaseMS = length.Milliseconds()
 	answer.Grant = api.Grant{
 		HostGroup: m.HostGroup, Stamp: stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
-		Failsafe: true, Peers: api.SplitPeers(m.Peers), Flavor: m.Flavor,
+		Failsafe: true, Peers: api.SplitPeers(m.Peers), Flavor: m.Flavor, Site: m.Site,
 	}
 	if m.Rewound != 0 {
 		answer.Grant.History = &api.History{Rewound: m.Rewound}

@@ -27,7 +27,7 @@ func (f *Failsafe) hasOpened(m rolestate.Memory) bool {
 	s := f.cfg.Server.State()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if s.Reachable && s.Open() {
+	if s.Reachable && s.Leads() {
 		f.opened = m.Stamp
 	}
 	return f.opened == m.Stamp

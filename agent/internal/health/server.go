@@ -144,7 +144,7 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 	}
 	// MySQL's clone plugin and the accounts' SQL need super_read_only off.
 	excused := s.clone.Suspended && state.HalfOpen || state.Scripted && time.Since(s.unscripted) < ScriptPatience
-	if !state.ReadOnly && !excused {
+	if !state.ReadOnly && !excused || state.Following {
 		s.cfg.Lease.Suspect()
 	}
 	return state, nil
@@ -190,4 +190,13 @@ func (s *Server) StoppedWaiting() {
 // Promoted is the change that a caller passes to Acted after a promotion.
 func Promoted(s *mysql.State) {
 	s.Reachable, s.ReadOnly, s.HalfOpen, s.Replication = true, false, false, nil
+	s.Following, s.Channel = false, nil
 }
+
+// Leading is Promoted for a group that does not write.
+func Leading(s *mysql.State) {
+	s.Reachable, s.ReadOnly, s.HalfOpen, s.Replication, s.Following = true, true, false, nil, true
+}
+
+// Fenced is the change after a fence.
+func Fenced(s *mysql.State) { s.ReadOnly, s.Following = true, false }

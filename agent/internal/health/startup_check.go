@@ -24,11 +24,16 @@ func (s *Server) checkStart(ctx context.Context, seen mysql.State) {
 	}
 	if !seen.ReadOnly {
 		wrong = append(wrong, "it came up writable: "+writable)
+	}
+	if seen.Following {
+		wrong = append(wrong, "it began to replicate from the group's source automatically"+replicates)
+	}
+	if !seen.Fenced() {
 		s.cfg.Lease.Suspect()
 		if err := s.db.SetReadOnly(ctx); err != nil {
 			wrong = append(wrong, "it could not be made read-only: "+err.Error())
 		} else {
-			s.Acted(func(state *mysql.State) { state.ReadOnly = true })
+			s.Acted(Fenced)
 		}
 	}
 	if r := seen.Replication; r != nil && (r.IORunning != "No" || r.SQLRunning != "No") {

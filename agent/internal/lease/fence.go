@@ -127,7 +127,7 @@ func (f *Fencer) fence(ctx context.Context) (renewed bool) {
 			if failure == nil {
 				confirm()
 				warning.Wait() // it reads the state from before the fence
-				f.Server.Acted(func(s *mysql.State) { s.ReadOnly = true })
+				f.Server.Acted(func(s *mysql.State) { s.ReadOnly, s.Following = true, false })
 				f.Log.Info("read-only: no lease allows this server to be writable", "after", clock.Since(began))
 				f.Lease.Secure()
 				return false

@@ -66,6 +66,9 @@ type Lease struct {
 	postponed bool // at its last check, the Fencer let the server outlive the lease (R43)
 	yield     bool // another agent answers for the server
 
+	site      api.SiteRole // of the newest grant
+	forWrites bool         // the server may have been made writable under this lease
+
 	loosened    uint64 // counts permissions to become writable
 	revocations uint64
 }
@@ -74,6 +77,7 @@ type Lease struct {
 // the server's process of that time. Otherwise the server counts as writable until the Fencer has fenced it.
 func Open(cfg Config, m rolestate.Memory) (l *Lease, serverPID int) {
 	l = &Lease{cfg: cfg, wake: make(chan struct{}, 1), secured: make(chan struct{}), changed: make(chan struct{})}
+	l.forWrites = m.Site.Writes()
 	l.takePost()
 	serverPID, resumed := l.resume(m)
 	if resumed { // R14: a planned restart interrupts no writes

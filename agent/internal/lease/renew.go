@@ -14,6 +14,7 @@ type Holder struct {
 	Memory   rolestate.Memory
 	Identity string // of the server
 	PID      int    // of the server; 0: unknown
+	Open     bool   // the server was last seen writable
 }
 
 // Renew updates the lease from a keeper's answer. sent is the heartbeat's send time.
@@ -22,6 +23,9 @@ func (l *Lease) Renew(sent clock.Instant, answer api.HeartbeatAnswer, h Holder) 
 	for _, g := range answer.Grants {
 		if g.HostGroup == m.HostGroup && m.Stale(g.Stamp) {
 			return // R8: a stale grant changes nothing
+		}
+		if !l.takeRole(g.Site, h.Open) {
+			continue
 		}
 		if !g.Open || g.Primary.Address != m.Address || g.Primary.ServerID != "" && g.Primary.ServerID != h.Identity {
 			continue

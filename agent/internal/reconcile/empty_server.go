@@ -42,7 +42,7 @@ func hadGroupData(m rolestate.Memory, s mysql.State) bool {
 // report the server, so it needs no alarm.
 func asEmpty(s mysql.State) plan {
 	switch r := s.Replication; {
-	case !s.ReadOnly:
+	case !s.Fenced():
 		return plan{do: setReadOnly, quiet: true}
 	case r != nil && r.IORunning != "No":
 		return plan{do: stopReceiving, why: health.IsEmpty, quiet: true}

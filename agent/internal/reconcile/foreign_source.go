@@ -31,12 +31,12 @@ func (p *primarySource) foreign(grant api.Grant, s mysql.State) bool {
 	if p.droppedIn == grant.Committed {
 		return outside || receives || r.SourceFile == ""
 	}
-	return outside || receives && s.Open()
+	return outside || receives && s.Leads()
 }
 
 // watchSource follows each look at the server.
 func (l *Loop) watchSource(grant api.Grant, s mysql.State) {
-	if grant.Primary.Address == l.Database.Address() && s.Open() && s.Replication == nil {
+	if grant.Primary.Address == l.Database.Address() && s.Leads() && s.Replication == nil {
 		l.source.droppedIn = grant.Committed
 	}
 	if time.Since(l.source.reported) >= removalShown {

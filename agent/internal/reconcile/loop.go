@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
+	"github.com/zerokeeper/zero/agent/internal/standby"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -25,7 +26,6 @@ type Database interface {
 	ManagesSemiSync() bool
 	SetGroupTLS(api.ReplicationTLS)
 	LacksTLS(*mysql.Replication) bool
-	Promote(ctx context.Context, may mysql.Permit) (mysql.Promoted, error)
 	SetReadOnly(ctx context.Context) error
 	StopReceiving(ctx context.Context) (mysql.Received, error)
 }
@@ -48,6 +48,10 @@ type Config struct {
 	Restarts    *replication.Restarts
 	Log         hclog.Logger
 	RoleTimeout time.Duration // bounds one action
+
+	// Promote makes the server the primary of a group with that role, and returns the change of its state.
+	Promote func(context.Context, api.SiteRole, mysql.Permit) (func(*mysql.State), error)
+	Standby *standby.Channel
 
 	CloseAlone func(context.Context) error // see mysql.CloseAlone; nil: the database cannot
 }
@@ -145,6 +149,11 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 	switch p.do {
 	case nothing:
 		retry.Ended(nil)
+		if p.channel {
+			bounded, cancel := context.WithTimeout(taken, l.RoleTimeout)
+			defer cancel()
+			l.Standby.Tend(bounded, grant, seen)
+		}
 		if !p.quiet {
 			l.keepRole(taken, p, grant.Primary, seen)
 			l.Follower.SetOptions(taken, grant, l.RoleTimeout)
@@ -220,6 +229,7 @@ func (l *Loop) Adopt(ctx context.Context, grant api.Grant) (m rolestate.Memory, 
 	defer l.Failsafe.BlockRounds()()
 	m = l.Failsafe.Adopt(m, grant).WithHistory(grant.History) // R31
 	m.Stamp, m.Committed, m.Primary = grant.Stamp, grant.Committed, grant.Primary.Address
+	m.Site = grant.Site // R48
 	switch {
 	case mine && empty: // R42: it takes neither the role nor the replica set
 	case mine && (grant.Open || replication.PrimaryBehind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members
@@ -253,20 +263,27 @@ func (l *Loop) changeRole(ctx, yielding context.Context, p plan, grant api.Grant
 	primary := grant.Primary.Address
 	switch do {
 	case promote:
-		l.Log.Info("this server is the primary: making it writable", "stamp", grant.Stamp)
-		_, err = l.Database.Promote(ctx, l.Permit)
-		now, wrong = health.Promoted, "this server should be writable and is not"
+		wrong = "this server should lead its read-only site and does not"
+		if grant.Site.Writes() {
+			l.Log.Info("this server is the primary: making it writable", "stamp", grant.Stamp)
+			wrong = "this server should be writable and is not"
+		}
+		now, err = l.Promote(ctx, grant.Site, l.Permit)
 	case setReadOnly:
 		if l.awaitScript(ctx) {
 			return nil
 		}
-		l.Log.Warn("this server is not the primary, but writable: making it read-only", "primary", primary, "stamp", grant.Stamp)
+		if grant.Site.Writes() {
+			l.Log.Warn("this server is not the primary, but writable: making it read-only", "primary", primary, "stamp", grant.Stamp)
+		} else {
+			l.Log.Warn("this server is writable, or follows the source without being the primary: fencing it", "site", grant.Site.Role, "stamp", grant.Stamp)
+		}
 		err = l.Database.SetReadOnly(ctx)
-		now, wrong = func(s *mysql.State) { s.ReadOnly = true }, "this server is writable and should not be"
+		now, wrong = health.Fenced, "this server is writable and should not be"
 	case closeForClone:
 		l.Log.Warn("no replica acknowledges: this primary is read-only until the clone ends")
 		err = l.CloseAlone(ctx)
-		now, wrong = func(s *mysql.State) { s.ReadOnly = true }, "this server should be read-only for a clone, and is not"
+		now, wrong = health.Fenced, "this server should be read-only for a clone, and is not"
 	case stopReceiving:
 		why := cmp.Or(p.why, replication.IgnoresSource(l.Server.State()), "the primary lacks what replicas have received")
 		l.Log.Warn("taking nothing more from the primary", "primary", primary, "why", why)
@@ -299,6 +316,7 @@ func (l *Loop) changeRole(ctx, yielding context.Context, p plan, grant api.Grant
 	case rolelock.GaveWay(yielding):
 	case late != nil && late.Working: // R27: no alarm, which would tempt an operator to restart the replica
 		l.Log.Info("the replica applies what it has received before it follows: leave it alone", "primary", primary, "applied", late.Have, "of", late.Want)
+	case errors.Is(err, replication.ErrAhead): // ends by itself, or as an errant server
 	case l.Server.Ending(yielding, err): // the keepers report that server
 	case err != nil:
 		if alarm := wrong + ": " + l.Follower.Explain(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
@@ -325,10 +343,10 @@ func (l *Loop) changeRole(ctx, yielding context.Context, p plan, grant api.Grant
 func (l *Loop) WantWritable(m rolestate.Memory) {
 	l.Contact.StandIn(api.Grant{
 		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
-		ReplicaSet: m.Set(), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers), Flavor: m.Flavor,
+		ReplicaSet: m.Set(), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers), Flavor: m.Flavor, Site: m.Site,
 		Admission: &api.Admission{}, // R29: no keeper has admitted a restarted server
 	})
-	if !l.Server.State().Open() {
+	if !l.Server.State().Leads() {
 		l.Wake()
 	}
 }

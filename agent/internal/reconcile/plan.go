@@ -33,6 +33,8 @@ type plan struct {
 	unfit bool   // the alarm keeps this server from becoming the primary
 	quiet bool   // keep the current alarm
 	alone bool   // the server is out of zero's hands, and needs no care
+
+	channel bool // the server leads a group that does not write, so its channel needs care
 }
 
 // compareWith is the reconcile loop's rule (R14): it derives the required action from the newest grant and the server's state.
@@ -49,13 +51,17 @@ func compareWith(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 		return asReplica(m, grant, s)
 	}
 	switch {
+	case !grant.Site.Writes() && !s.ReadOnly: // R48
+		return plan{do: setReadOnly, quiet: true}
 	case !grant.Open || rolestate.InSwitch(grant.Stamp.Step):
 		return plan{quiet: true}
-	case grant.ClosedForClone && s.ReadOnly:
+	case grant.ClosedForClone && s.Fenced():
 		return plan{quiet: true}
 	case grant.ClosedForClone:
 		return plan{do: closeForClone}
-	case r == nil && s.Open():
+	case r == nil && s.Following && !grant.Site.Writes():
+		return plan{channel: true}
+	case r == nil && s.Open() && s.Channel == nil:
 		return plan{}
 	case r == nil, grant.Committed != 0 && m.Prepared == grant.Committed:
 		return plan{do: promote}
@@ -68,7 +74,7 @@ func compareWith(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 // accepted is left alone: that is a new clone, of which the keepers have not heard yet.
 func asAbandoned(grant api.Grant, s mysql.State) plan {
 	switch r := s.Replication; {
-	case !s.ReadOnly:
+	case !s.Fenced():
 		return plan{do: setReadOnly, quiet: true}
 	case r == nil, r.IORunning == "No", grant.Apart == api.ApartHandsOff, r.IORunning == "Yes" && r.Source() == grant.Primary.Address:
 		return plan{alone: true}
@@ -81,7 +87,7 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	primary := grant.Primary.Address
 	firstPrimary := grant.Committed == 0 && !grant.PrimaryMoved // no other source can be one that zero has set
 	switch {
-	case !s.ReadOnly:
+	case !s.Fenced():
 		return plan{do: setReadOnly, quiet: true}
 	case rolestate.InSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.StoppedAt(grant.Stamp):
 		return plan{quiet: true} // R19: replication that an order stopped stays stopped
@@ -91,6 +97,8 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 		return plan{alone: true}
 	case replication.PrimaryBehind(grant):
 		return plan{quiet: true}
+	case s.Channel != nil && r != nil: // Follow drops the channel
+		return plan{do: follow}
 	case grant.Apart == "" && r != nil && r.Source() == primary && replication.IgnoresSource(s) != "":
 		if r.IORunning != "No" {
 			return plan{do: stopReceiving, quiet: true}

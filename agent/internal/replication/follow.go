@@ -52,6 +52,7 @@ type Follower struct {
 
 	// The role lock guards these.
 	kept         refusal
+	ahead        ahead
 	onPrimary    onPrimary
 	optionsDue   time.Time // of the next attempt of SetOptions
 	optionsSince time.Time // when ReportOptions first saw other options
@@ -82,6 +83,9 @@ func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Follo
 			return result, behind
 		}
 	}
+	if errors.Is(err, mysql.ErrErrant) && f.onlyAhead(ctx, source) {
+		return result, ErrAhead
+	}
 	if errors.Is(err, mysql.ErrErrant) {
 		if kept := f.takeBack(ctx, source); kept != nil {
 			err = notTakenBack(err, kept)
@@ -92,6 +96,7 @@ func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Follo
 	}
 	switch {
 	case err == nil:
+		f.ahead = ahead{}
 		f.ClearErrant()
 	case errors.Is(err, mysql.ErrErrant), errors.Is(err, mysql.ErrPurged):
 		f.markErrant(ctx, f.Server.State(), source, err)
@@ -192,6 +197,7 @@ func (f *Follower) Followed(result mysql.Following, source mysql.Source) func(*m
 	managed := f.Database.ManagesSemiSync()
 	return func(s *mysql.State) {
 		s.Reachable, s.ReadOnly, s.Replication, s.SemiSync.SourceEnabled = true, true, result.Replication, false
+		s.Following, s.Channel = false, nil
 		if managed {
 			s.SemiSync.ReplicaEnabled, s.SemiSync.ReplicaActive = !source.Async, !source.Async
 		}

@@ -69,7 +69,7 @@ func NoteReign(m rolestate.Memory, grant api.Grant, now health.Status) rolestate
 	}
 	if grant.Primary.Address == m.Address {
 		m.Forgot = m.Forgot && !grant.Open // the primary has everything that its replicas received
-		if grant.Open && now.State.Reachable && now.State.Open() {
+		if grant.Open && now.State.Reachable && now.State.Leads() {
 			m.Host = m.Host.Settled()
 		}
 		return m

@@ -100,8 +100,8 @@ func (r *Released) killed(s mysql.State) (released bool) {
 func (r *Released) follow(s mysql.State, excused, granted bool) {
 	now := s.SemiSync
 	waits, watched := now.SourceEnabled && now.SourceActive, r.Started != 0 && r.Started == s.Started
-	opened := r.last.Started == s.Started && (!r.last.Open() || r.last.Replication != nil) // a promotion turns semi-sync on first
-	if excused || !watched && !(granted && s.Open() && (waits || opened)) {
+	opened := r.last.Started == s.Started && (!r.last.Leads() || r.last.Replication != nil) // a promotion turns semi-sync on first
+	if excused || !watched && !(granted && s.Leads() && (waits || opened)) {
 		r.releases = releases{Untold: r.Untold, BySetting: r.BySetting}
 		return
 	}

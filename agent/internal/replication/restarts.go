@@ -189,7 +189,7 @@ func (r *Restarts) Admit(ctx context.Context, s mysql.State) error {
 	case len(grants) == 0 || grants[0].Admission != nil && grants[0].Admission.Started != s.Started:
 		r.Keepers.Hurry()
 		return api.Errorf(api.NotReady, "%s was restarted, and the keepers have not compared it with its replicas yet", r.Address)
-	case grants[0].Admission != nil && grants[0].Admission.Skip:
+	case grants[0].Admission != nil && grants[0].Admission.Skip && grants[0].Site.Writes(): // R49: a source sends the same transactions again
 		if err := r.skipSequence(ctx, s, grants[0].Admission.Past); err != nil {
 			r.Alarms.SetAlarm("this server should be writable and is not: " + err.Error())
 			return convert.Error(err)

@@ -229,7 +229,7 @@ func (ss *SemiSync) setUnstored(unstored bool) {
 // setSourceSide turns a primary's wait for acknowledgements on or off, as recorded. probed means that s comes from a query, so
 // SourceActive is reliable.
 func (ss *SemiSync) setSourceSide(ctx context.Context, grant api.Grant, s mysql.State, probed bool) (bool, error) {
-	if !grant.Open || s.ReadOnly || s.Replication != nil || !s.Reachable {
+	if !grant.Open || s.Fenced() || s.Replication != nil || !s.Reachable {
 		return false, nil // the promotion comes first, and turns semi-sync on
 	}
 	sound, why := s.SemiSync.Sound()

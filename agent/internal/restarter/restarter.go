@@ -63,7 +63,7 @@ func (r *Restarter) Accept(_ context.Context, order api.RestartDatasourceRequest
 	if r.cfg.Reports.Has(api.TaskRestart, order.ID) {
 		return nil
 	}
-	if err := r.cfg.Suspender.CheckReplica(); err != nil && !(renewsUUID(order.ID) && r.cfg.Server.State().ReadOnly) {
+	if err := r.cfg.Suspender.CheckReplica(); err != nil && !(renewsUUID(order.ID) && r.cfg.Server.State().Fenced()) {
 		return err
 	}
 	return r.begin(order.ID)

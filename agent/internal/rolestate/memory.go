@@ -79,6 +79,8 @@ type Memory struct {
 	Keyring     string `json:"keyring,omitempty"` // the path of the file that opens its encrypted logs
 	Blank       string `json:"blank,omitempty"`
 
+	Site api.SiteRole `json:"site,omitzero"` // the group's role, from a grant or a promotion (R48)
+
 	Host Host `json:"-"` // in a file of its own, which an older agent leaves alone
 }
 
@@ -123,6 +125,13 @@ func InSwitch(step uint8) bool {
 // StoppedAt reports whether an order to stop receiving still applies at stamp s (R19).
 func (m Memory) StoppedAt(s api.Stamp) bool {
 	return m.Stopped != 0 && m.Stopped == s.Generation && s.Step != api.StepPromoting && s.Step != api.StepIdle
+}
+
+// KeepsRole reports whether the server was fenced as the primary in the stamp's generation, or has got that role back by the
+// generation's commit. A change of the site's role promotes such a server without a preparation.
+func (m Memory) KeepsRole() bool {
+	generation := m.Stamp.Generation
+	return generation != 0 && (m.Lent == generation || m.Role == RolePrimary && m.Committed == generation)
 }
 
 // IsParked reports whether a replica still has the source that a planned switch parked it at. r may be nil.

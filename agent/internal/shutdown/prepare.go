@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 	clock "github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -20,6 +21,7 @@ const (
 	MaxBound = time.Minute
 	// stepTimeout bounds each reading of the state, and the wait for a killed server.
 	stepTimeout = 5 * time.Second
+	applierLook = 20 * time.Millisecond
 )
 
 // ErrAnnounced is why a server that is about to stop is not made writable.
@@ -83,8 +85,11 @@ func Prepare(ctx context.Context, db Database, dir string, bound time.Duration, 
 func fenceOrKill(ctx context.Context, db Database, dataDir string, bound time.Duration, log hclog.Logger) error {
 	bounded, cancel := context.WithTimeout(ctx, bound)
 	unfenced := db.SetReadOnly(bounded)
-	cancel()
 	s, err := state(ctx, db)
+	for err == nil && applies(s) && wait.Sleep(bounded, applierLook) {
+		s, err = state(ctx, db)
+	}
+	cancel()
 	switch {
 	case err == nil && safe(s):
 		log.Info("the server is read-only, and no commit waits: it may stop")
@@ -102,7 +107,10 @@ func fenceOrKill(ctx context.Context, db Database, dataDir string, bound time.Du
 }
 
 // safe reports whether no commit waits, and none can begin.
-func safe(s mysql.State) bool { return s.ReadOnly && s.SemiSync.WaitSessions == 0 }
+func safe(s mysql.State) bool { return s.Fenced() && !applies(s) && s.SemiSync.WaitSessions == 0 }
+
+// applies reports whether a standby's primary still commits its source's transactions.
+func applies(s mysql.State) bool { return s.Channel != nil && s.Channel.SQLRunning != "No" }
 
 func state(ctx context.Context, db Database) (mysql.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)

@@ -52,5 +52,6 @@ func (l *Watcher) Run(ctx context.Context) {
 // may need the time of the shutdown to receive the rest.
 func watched(now health.Status, pid int) bool {
 	leads := now.OnMySQL() && now.Memory.Primary == now.Memory.Address && !now.Clone.Suspended
+	leads = leads && now.Memory.Site.Writes() // super_read_only does not stop a standby's applier
 	return leads && pid != 0 && now.PID == pid && !now.Dead && (!now.State.Reachable || now.State.SemiSync.SourceActive)
 }

@@ -171,6 +171,11 @@ var (
 		Storage: Synced, Failure: FailsOperation,
 		Damage: Discard, Consequence: "The agent uses its password files until the keepers send the passwords again.",
 	})
+	Source = declare(Row{
+		Name: "source.json", Content: "the addresses and the login of the group's source or second site",
+		Storage: Synced, Failure: FailsOperation,
+		Damage: Discard, Consequence: "A standby receives nothing until the keepers send it again.",
+	})
 	AdminLogin = declare(Row{
 		Name: "admin-login.json", Content: "the administrator's login that a clone has brought",
 		Storage: Synced, Failure: FailsOperation,

@@ -24,6 +24,8 @@ func (s *Suspender) Create(ctx context.Context, db *mysql.Server, recorded strin
 		return "", errors.New(task.Why())
 	case err != nil || !state.Empty:
 		return state.GTIDBinlogPos, err
+	case !s.Memory.Get().Site.Writes(): // R49
+		return "", fmt.Errorf("%w, and takes its data from a source", ErrNotFirst)
 	case recorded == "":
 		err = mysql.WriteFirstFenced(ctx, db)
 	case recorded != state.GTIDBinlogPos:

@@ -60,7 +60,7 @@ func (s *Suspender) SuspendHeldPrimary(ctx context.Context) (resume func(), err 
 			return p.ErrSwitch()
 		case !now.Dead && !now.State.Reachable:
 			return api.Errorf(api.NotReady, "%s does not answer", s.Database.Address())
-		case !now.Dead && (!now.State.ReadOnly || now.Memory.Admits(now.State)):
+		case !now.Dead && (!now.State.Fenced() || now.Memory.Admits(now.State)):
 			return p.ErrPrimary()
 		}
 		s.Server.SetSuspended(true)

@@ -21,6 +21,11 @@ const (
 // Those commits complete, but their clients lose the connection first, and get no OK (R22). Promote undoes CloseAlone.
 func (o *Roles) CloseAlone(ctx context.Context) error {
 	return o.s.Change(ctx, "closing for a clone", func(c *Session) error {
+		if o.endFollowing() {
+			if err := o.stopChannel(ctx, c, o.releaseChannel); err != nil {
+				return err
+			}
+		}
 		fence, err := o.s.Session(ctx, o.s.Urgent)
 		if err != nil {
 			return err

@@ -8,8 +8,8 @@ import (
 
 // Dialect is what the shared code asks of a flavor. It has no state, and c may be a session on another server.
 type Dialect interface {
-	// Replication reads the default replication connection, nil if there is none, and counts the named ones.
-	Replication(ctx context.Context, c *Session) (r *Replication, named int, err error)
+	// Connections reads all replication connections.
+	Connections(ctx context.Context, c *Session) (Connections, error)
 	// State reads the variables, the status and the replication. It refuses an unsupported server.
 	State(ctx context.Context, c *Session) (State, error)
 	// ClientView reads what clients depend on, with the filters of the binary log.

@@ -24,6 +24,8 @@ type FenceOptions struct {
 	Bound time.Duration
 	// Ready, if set, is called before read_only changes. Its error fails the fence.
 	Ready func(context.Context) error
+	// Drain makes a standby's primary apply what it has received from its source.
+	Drain bool
 }
 
 // FenceResult describes a fence. After an error it shows how far the fence got.

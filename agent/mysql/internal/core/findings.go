@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // Finding is one rule with its input and verdict.
@@ -61,6 +63,8 @@ type PreflightOptions struct {
 
 	// For the primary: an older transaction refuses the switch. 0 means DefaultMaxTransaction.
 	MaxTransaction time.Duration
+
+	Site api.SiteRole // of the group
 }
 
 // Check makes a finding. Only a failed finding keeps detail.

@@ -54,7 +54,7 @@ func (s *Server) Unclaimed() error {
 // able to fence it when its lease ends.
 func (s *Server) Screen(st State, err error) error {
 	s.group.mu.Lock()
-	leads := s.group.flavor != "" && s.group.obstacle == nil && st.Open() && !st.GroupReplication
+	leads := s.group.flavor != "" && s.group.obstacle == nil && st.Leads() && !st.GroupReplication
 	if s.group.expected && err == nil && !leads {
 		s.group.obstacle = obstacle(st)
 	}

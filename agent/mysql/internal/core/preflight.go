@@ -118,7 +118,7 @@ func (s *Server) PrimaryFindings(ctx context.Context, c *Session, st State, o Pr
 	}
 	list := []Finding{
 		Check(RuleSource, st.Replication == nil, source, "a primary must have no source: zero supports no chains"),
-		Check(RuleReadOnly, !st.ReadOnly, OnOff(st.ReadOnly), "the primary is read-only"),
+		Check(RuleReadOnly, !st.ReadOnly || !o.Site.Writes(), OnOff(st.ReadOnly), "the primary is read-only"),
 	}
 	if s.Cfg.SemiSync {
 		list = append(list, SemiSyncFinding(st.SemiSync))

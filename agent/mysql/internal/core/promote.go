@@ -18,7 +18,26 @@ import (
 // Promote returns once the server is writable. The old source is dropped in the background, before any other change or
 // Close.
 func (o *Roles) Promote(ctx context.Context, may Permit) (Promoted, error) {
-	p, replicated, err := o.promote(ctx, may)
+	return o.promoteTo(ctx, may, o.beginWriting)
+}
+
+// lastStep ends a promotion. fences is the count of Server.Fences at the promotion's start.
+type lastStep func(ctx context.Context, c *Session, may Permit, fences uint64) error
+
+func (o *Roles) beginWriting(ctx context.Context, c *Session, may Permit, fences uint64) error {
+	if o.endFollowing() {
+		if err := o.dropChannel(ctx, c, o.HopelessAck); err != nil {
+			return err
+		}
+	}
+	if err := o.s.MakeWritable(ctx, c, may, fences, o.sql.Fence); err != nil {
+		return err
+	}
+	return o.startScheduler(ctx, c)
+}
+
+func (o *Roles) promoteTo(ctx context.Context, may Permit, last lastStep) (Promoted, error) {
+	p, replicated, err := o.promote(ctx, may, last)
 	if err != nil {
 		o.s.Log.Warn("promotion failed", "error", err)
 		return p, err
@@ -30,7 +49,7 @@ func (o *Roles) Promote(ctx context.Context, may Permit) (Promoted, error) {
 }
 
 // promote also reports whether the server had a source, which forget then drops.
-func (o *Roles) promote(ctx context.Context, may Permit) (p Promoted, replicated bool, err error) {
+func (o *Roles) promote(ctx context.Context, may Permit, last lastStep) (p Promoted, replicated bool, err error) {
 	start := time.Now()
 	fences := o.s.Fences.Load()
 	end, err := o.s.Begin(ctx, "promotion")
@@ -51,7 +70,7 @@ func (o *Roles) promote(ctx context.Context, may Permit) (p Promoted, replicated
 	}()
 	c, err := o.s.WorkSession(ctx)
 	if err == nil {
-		replicated, err = o.open(ctx, c, may, fences, &p)
+		replicated, err = o.open(ctx, c, may, fences, last, &p)
 		c.Close()
 	}
 	if err != nil {
@@ -62,7 +81,7 @@ func (o *Roles) promote(ctx context.Context, may Permit) (p Promoted, replicated
 }
 
 // open is Promote up to the moment at which the server is writable.
-func (o *Roles) open(ctx context.Context, c *Session, may Permit, fences uint64, p *Promoted) (replicated bool, err error) {
+func (o *Roles) open(ctx context.Context, c *Session, may Permit, fences uint64, last lastStep, p *Promoted) (replicated bool, err error) {
 	was, err := c.ReadOnly(ctx)
 	if err != nil {
 		return false, err
@@ -93,14 +112,16 @@ func (o *Roles) open(ctx context.Context, c *Session, may Permit, fences uint64,
 	if p.GTIDBinlogPos, err = o.steps.Logged(ctx, c); err != nil {
 		return replicated, err
 	}
-	if err := o.rotate(ctx, c, RotateNow); err != nil {
-		o.s.Log.Warn("no new binary log file was begun: replicas may take long to connect", "error", err)
+	if replicated || o.s.channel.absent.Load() { // the rotation would wait behind the channel's commits
+		if err := o.rotate(ctx, c, RotateNow); err != nil {
+			o.s.Log.Warn("no new binary log file was begun: replicas may take long to connect", "error", err)
+		}
 	}
-	if err := o.s.MakeWritable(ctx, c, may, fences, o.sql.Fence); err != nil {
+	if err := last(ctx, c, may, fences); err != nil {
 		return replicated, err
 	}
 	p.Already = !replicated && !was
-	return replicated, o.startScheduler(ctx, c)
+	return replicated, nil
 }
 
 // StandBy runs Promote's first step early: it stops the IO thread. Call it for a candidate that has all of a fenced
@@ -184,7 +205,7 @@ func (o *Roles) Unfence(ctx context.Context, may Permit) error {
 		case err != nil:
 			return err
 		}
-		_, err = o.open(ctx, c, may, fences, &Promoted{})
+		_, err = o.open(ctx, c, may, fences, o.beginWriting, &Promoted{})
 		return err
 	})
 }

@@ -31,7 +31,7 @@ func (o *Roles) Fence(ctx context.Context, options FenceOptions) (FenceResult, e
 		return res, err
 	}
 	defer end()
-	err = o.fence(ctx, &res, start, options.Ready)
+	err = o.fence(ctx, &res, start, options)
 	res.TotalMS = Milliseconds(time.Since(start))
 	if err != nil {
 		if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrFenceTimeout) {
@@ -44,15 +44,18 @@ func (o *Roles) Fence(ctx context.Context, options FenceOptions) (FenceResult, e
 	return res, nil
 }
 
-func (o *Roles) fence(ctx context.Context, res *FenceResult, start time.Time, ready func(context.Context) error) error {
+func (o *Roles) fence(ctx context.Context, res *FenceResult, start time.Time, options FenceOptions) error {
 	c, err := o.s.Session(ctx, o.s.Urgent)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	if err := o.fenceChannel(ctx, c, options); err != nil {
+		return err
+	}
 	sweep, err := o.steps.BeforeFence(ctx, c, res)
-	if err == nil && ready != nil {
-		err = ready(ctx)
+	if err == nil && options.Ready != nil {
+		err = options.Ready(ctx)
 	}
 	if err == nil {
 		err = o.BoundedReadOnly(ctx, c, res)
@@ -174,6 +177,7 @@ func (o *Roles) SetReadOnly(ctx context.Context) error {
 	if !on {
 		return fmt.Errorf("set %s read-only: somebody else turned it off", o.s.Cfg.Address)
 	}
+	o.interruptChannel(ctx)
 	o.s.Log.Info("read-only", "ms", Milliseconds(time.Since(start)))
 	return nil
 }

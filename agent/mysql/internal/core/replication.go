@@ -86,11 +86,33 @@ func (r *Replication) Behind() time.Duration {
 // Replication reads the default replication connection, nil if there is none,
 // and counts the named ones.
 func (c *Session) Replication(ctx context.Context) (*Replication, int, error) {
-	r, named, err := c.dialect.Replication(ctx, c)
+	all, err := c.Connections(ctx)
+	return all.Default, all.Others, err
+}
+
+// Connections are a server's replication connections. An absent one is nil.
+type Connections struct {
+	Default *Replication
+	Channel *Replication // to a standby's source
+	Others  int          // named ones, which zero does not support
+}
+
+// ReadConnections fills in the connections of st.
+func (c *Session) ReadConnections(ctx context.Context, st *State) error {
+	all, err := c.Connections(ctx)
+	st.Replication, st.Channel, st.NamedConnections = all.Default, all.Channel, all.Others
+	return err
+}
+
+// Connections reads them all with one query.
+func (c *Session) Connections(ctx context.Context) (Connections, error) {
+	all, err := c.dialect.Connections(ctx, c)
 	if err != nil {
-		return nil, 0, err
+		return Connections{}, err
 	}
+	r := all.Default
 	if c.local != nil {
+		c.local.channel.absent.Store(all.Channel == nil)
 		c.local.tls.saw(r)
 		c.local.nameSource(r)
 		if r != nil {
@@ -101,7 +123,7 @@ func (c *Session) Replication(ctx context.Context) (*Replication, int, error) {
 		NoteOption(r, "USER", r.SourceUser == c.local.Cfg.ReplicationUser)
 		NoteOption(r, "CONNECT_RETRY", strconv.FormatInt(r.ConnectRetry, 10) == ConnectRetry)
 	}
-	return r, named, nil
+	return all, nil
 }
 
 // Replica reads the server's replication and refuses a server that has none, or

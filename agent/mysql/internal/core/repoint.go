@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -57,6 +56,9 @@ func (o *Roles) Follow(ctx context.Context, src Source) (Following, error) {
 		if done, err := o.unpark(ctx, c, src, &f); done || err != nil {
 			return err
 		}
+		if err := o.leaveChannel(ctx, c); err != nil {
+			return err
+		}
 		renews := o.s.StaleLogin.Load() && !src.Stopped
 		err := o.steps.Follow(ctx, c, src, &f)
 		if err == nil && renews {
@@ -96,14 +98,7 @@ func (s *Server) SourceOptions(src Source, word string, maxPassword int) ([]stri
 		return nil, fmt.Errorf("read password of %s: %w", s.Cfg.ReplicationUser, err)
 	}
 	var l Literals
-	options := []string{
-		word + "_HOST=" + l.Quote("source host", src.Host, MaxHostLiteral),
-		word + "_PORT=" + strconv.Itoa(int(src.Port)),
-		word + "_USER=" + l.Quote("replication user", s.Cfg.ReplicationUser, MaxUserLiteral),
-		word + "_PASSWORD=" + l.Quote("replication password", password, maxPassword),
-		word + "_CONNECT_RETRY=" + ConnectRetry,
-		word + "_HEARTBEAT_PERIOD=" + HeartbeatSeconds,
-	}
+	options := ChannelTarget{Host: src.Host, Port: src.Port, User: s.Cfg.ReplicationUser, Password: password}.login(word, maxPassword, &l)
 	return options, l.Err
 }
 

@@ -48,7 +48,8 @@ type Statements struct {
 	// SleepingEvents lists the events that replication disabled, with the columns db, name, definer, cs and co.
 	SleepingEvents string
 
-	Locks LockStatements
+	Locks   LockStatements
+	Channel ChannelStatements
 }
 
 // Steps is what Roles asks of a flavor.
@@ -57,6 +58,7 @@ type Steps interface {
 	fenceSteps
 	replicaSteps
 	semiSyncSteps
+	channelSteps
 }
 
 type positionSteps interface {

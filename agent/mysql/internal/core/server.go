@@ -69,7 +69,7 @@ type Server struct {
 	accountChange chan struct{} // holds one token during a DBA.Apply
 
 	changing chan struct{}             // the change lock: holds one token while an operation changes the server
-	Behind   sync.WaitGroup            // Promote's background work
+	Behind   sync.WaitGroup            // the background work of Promote and haltChannel
 	Fences   atomic.Uint64             // counts SetReadOnly calls
 	Swept    atomic.Bool               // open transactions were killed since the server became read-only
 	trxRead  atomic.Pointer[time.Time] // of our last reading of INNODB_TRX
@@ -82,6 +82,7 @@ type Server struct {
 	Lifts Lifts
 
 	dumpOwners dumpOwners
+	channel    channelState
 }
 
 // New checks cfg. It does no I/O.

@@ -28,6 +28,7 @@ func (o *Roles) State(ctx context.Context) (State, error) {
 		if forgetting || o.s.forgetting.Load() { // the promotion has answered that the server is no replica
 			st.Replication = nil
 		}
+		o.s.channel.judge(&st)
 		o.source.saw(st.Replication, asked)
 		if err := o.commits(ctx, c, &st); err != nil { // the rest is known
 			st.Commits = nil

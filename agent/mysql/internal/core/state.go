@@ -72,6 +72,12 @@ type State struct {
 	Kills       uint64 `json:"-"` // KILL statements since the start
 	// ReplicaLogins is MariaDB's Slave_connections.
 	ReplicaLogins uint64
+
+	// Channel is the connection from a standby's primary to its source; nil: none. NamedConnections does not count it.
+	Channel *Replication `json:"channel,omitempty"`
+	// Following means that the server leads a group that does not write, and was not fenced since. It is also true whenever
+	// Channel receives. It needs a lease, as read_only=0 does (R49).
+	Following bool `json:"following,omitempty"`
 }
 
 // SemiSync is the server's part in semi-synchronous replication.
@@ -117,3 +123,9 @@ const PositionTimeout = 200 * time.Millisecond
 
 // Open reports whether ordinary accounts can write.
 func (s State) Open() bool { return !s.ReadOnly && !s.HalfOpen }
+
+// Leads reports whether the server acts as a primary, at a main site or at a standby.
+func (s State) Leads() bool { return s.Open() || s.Following }
+
+// Fenced reports whether the server takes transactions neither from clients nor from its group's source.
+func (s State) Fenced() bool { return s.ReadOnly && !s.Following }

@@ -101,10 +101,14 @@ func ApplierBusy(ctx context.Context, c *Session) (bool, error) {
 // stop, behind which a failover would wait, and while the receiver is stopped, because MariaDB would then drop its relay log.
 func (s *Server) SetAppliers(ctx context.Context, name, value string) error {
 	return s.Change(ctx, "set "+name, func(c *Session) error {
-		r, _, err := c.dialect.Replication(ctx, c)
+		all, err := c.dialect.Connections(ctx, c)
 		if err != nil {
 			return err
 		}
+		if all.Channel.applies() { // a standby's primary takes the value while it is a replica
+			return ErrNeedsRestart
+		}
+		r := all.Default
 		if r == nil || r.SQLRunning == "No" {
 			return c.setGlobal(ctx, name, value)
 		}

@@ -5,29 +5,30 @@ import (
 	"maps"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // Dialect is MariaDB's core.Dialect.
 type Dialect struct{}
 
-// Replication reads the default replication connection, and counts the named ones.
-func (Dialect) Replication(ctx context.Context, c *core.Session) (*core.Replication, int, error) {
+// Connections reads all replication connections.
+func (Dialect) Connections(ctx context.Context, c *core.Session) (all core.Connections, _ error) {
 	list, err := c.Query(ctx, "show slaves status", "SHOW ALL SLAVES STATUS")
 	if err != nil {
-		return nil, 0, err
+		return all, err
 	}
-	var r *core.Replication
-	named := 0
 	for _, row := range list {
 		switch {
+		case row["Connection_name"] == site.Channel:
+			all.Channel = parseReplication(row)
 		case row["Connection_name"] != "":
-			named++
+			all.Others++
 		case row["Master_Host"] != "":
-			r = parseReplication(row)
+			all.Default = parseReplication(row)
 		}
 	}
-	return r, named, nil
+	return all, nil
 }
 
 // State reads the variables, the status and the replication.

@@ -1,6 +1,7 @@
 package mariadb
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,4 +28,22 @@ func domainFinding(st core.State) core.Finding {
 		input = fmt.Sprintf("writes in %d, has replicated nothing yet", st.GTIDDomain)
 	}
 	return core.Check(core.RuleDomain, same || len(pos) == 0, input, "set gtid_domain_id to that of the primary: the servers of a group write in one domain")
+}
+
+// judgeDomain asks the primary if the group has had a source. Its transactions may then all be in the source's domain.
+func (s *Server) judgeDomain(ctx context.Context, st core.State, o core.PreflightOptions) core.Finding {
+	f := domainFinding(st)
+	if f.OK || o.Site.Role == "" || st.Replication == nil {
+		return f
+	}
+	var domain string
+	primary, err := s.dialSource(ctx, st.Replication.SourceHost, st.Replication.SourcePort)
+	if err == nil {
+		defer primary.End()
+		domain, err = primary.Value(ctx, "read gtid_domain_id", "SELECT @@global.gtid_domain_id")
+	}
+	if err != nil {
+		return core.Check(f.Rule, false, f.Input, "the primary's gtid_domain_id is unknown: "+err.Error())
+	}
+	return core.Check(f.Rule, domain == fmt.Sprint(st.GTIDDomain), f.Input, f.Detail)
 }

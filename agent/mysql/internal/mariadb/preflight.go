@@ -25,7 +25,7 @@ func (s *Server) preflight(ctx context.Context, c *session, st core.State, o cor
 	}
 	list = append(list, admins...)
 	if o.Role == core.RoleSlave {
-		return append(list, s.candidateFindings(st, o)...), nil
+		return append(list, s.candidateFindings(ctx, st, o)...), nil
 	}
 	more, err := s.PrimaryFindings(ctx, c.Session, st, o)
 	return append(list, more...), err
@@ -65,8 +65,8 @@ func (s *Server) adminFindings(ctx context.Context, c *session, st core.State, r
 	return list, nil
 }
 
-func (s *Server) candidateFindings(st core.State, o core.PreflightOptions) []core.Finding {
-	list := append(core.CandidateFindings(st, o), domainFinding(st))
+func (s *Server) candidateFindings(ctx context.Context, st core.State, o core.PreflightOptions) []core.Finding {
+	list := append(core.CandidateFindings(st, o), s.judgeDomain(ctx, st, o))
 	if s.Cfg.SemiSync {
 		list = append(list, core.Check(core.RuleSemiSync, st.SemiSync.ReplicaActive, "replica "+core.OnOff(st.SemiSync.ReplicaActive),
 			"the candidate acknowledges nothing: turn rpl_semi_sync_slave_enabled on and restart its IO thread"))

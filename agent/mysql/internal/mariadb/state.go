@@ -52,7 +52,7 @@ func (c *session) state(ctx context.Context) (core.State, error) {
 	st.SemiSync.Acknowledged = status.Uint("rpl_semi_sync_master_yes_tx")
 	st.SemiSync.ReplicaActive = status.On("rpl_semi_sync_slave_status")
 
-	st.Replication, st.NamedConnections, err = c.Replication(ctx)
+	err = c.ReadConnections(ctx, &st)
 	return st, err
 }
 

@@ -27,7 +27,9 @@ const (
 
 // stopIO stops the IO thread. Call it before STOP SLAVE, which stops the SQL thread first: only a stopping IO thread
 // may be interrupted.
-func (c *session) stopIO(ctx context.Context) error {
-	return c.local.ExecWaking(ctx, c.Session, "stop io thread", "STOP SLAVE IO_THREAD", core.Waking{Signal: wakeSignal, After: nudgeAfter, Every: nudgeEvery,
+func (c *session) stopIO(ctx context.Context) error { return c.stopIOWith(ctx, "STOP SLAVE IO_THREAD") }
+
+func (c *session) stopIOWith(ctx context.Context, statement string) error {
+	return c.local.ExecWaking(ctx, c.Session, "stop io thread", statement, core.Waking{Signal: wakeSignal, After: nudgeAfter, Every: nudgeEvery,
 		Threads: c.local.ThreadsOf("SELECT TID FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO'")})
 }

@@ -33,8 +33,12 @@ const (
 // A receiver that is connecting to a silent source stops only when the server repeats its signal, after 2 s. The agent
 // sends that signal earlier.
 func (t steps) StopReceiver(ctx context.Context, c *core.Session) error {
+	return t.stopReceiver(ctx, c, "")
+}
+
+func (t steps) stopReceiver(ctx context.Context, c *core.Session, channel string) error {
 	const pause = 30 * time.Millisecond
-	return t.ExecWaking(ctx, c, "stop the receiver", "STOP REPLICA IO_THREAD",
+	return t.ExecWaking(ctx, c, "stop the receiver", "STOP REPLICA IO_THREAD"+channel,
 		core.Waking{Signal: wakeSignal, After: pause, Every: pause, Threads: t.ThreadsOf(threadsWhere + receiverThread)})
 }
 
@@ -187,17 +191,7 @@ func (s *Server) stopApplying(ctx context.Context, c *core.Session) (relay, erro
 	if err != nil || r.SQLRunning == "No" {
 		return r, err
 	}
-	half, err := endsWithHalf(ctx, c, r)
-	if err == nil && half {
-		s.Log.Info("the relay log ends with half a transaction, which nobody has acknowledged: killing the applier")
-		err = killApplier(ctx, c)
-	} else if err == nil {
-		if err = c.Exec(ctx, "stop the applier", stopApplier); core.ErrNumber(err) == errLockedForBackup {
-			s.Log.Info("a backup lock forbids stopping the applier: killing the applier")
-			err = killApplier(ctx, c)
-		}
-	}
-	if err != nil {
+	if err := s.endApplier(ctx, c, r, ""); err != nil {
 		return r, err
 	}
 	r, err = awaitApplier(ctx, c, s.Cfg.StatementTimeout, func(r relay) bool { return r.SQLRunning == "No" })
@@ -205,6 +199,21 @@ func (s *Server) stopApplying(ctx context.Context, c *core.Session) (relay, erro
 		err = fmt.Errorf("stop the applier: %w: it still rolls half a transaction back", core.ErrUnknown)
 	}
 	return r, err
+}
+
+// endApplier stops or kills the applier, and does not wait for a killed one.
+func (s *Server) endApplier(ctx context.Context, c *core.Session, r relay, channel string) error {
+	half, err := endsWithHalf(ctx, c, r)
+	if err == nil && half {
+		s.Log.Info("the relay log ends with half a transaction, which nobody has acknowledged: killing the applier")
+		err = killApplier(ctx, c)
+	} else if err == nil {
+		if err = c.Exec(ctx, "stop the applier", stopApplier+channel); core.ErrNumber(err) == errLockedForBackup {
+			s.Log.Info("a backup lock forbids stopping the applier: killing the applier")
+			err = killApplier(ctx, c)
+		}
+	}
+	return err
 }
 
 // awaitApplier reads the status until it is good or the time is over.

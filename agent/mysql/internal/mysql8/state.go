@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/internal/site"
 )
 
 const variablesQuery = `SELECT @@global.datadir AS datadir, @@global.read_only AS read_only,
@@ -91,7 +92,7 @@ func readPositions(ctx context.Context, c *core.Session, st *core.State) error {
 		return fmt.Errorf("read server_id: %w", err)
 	}
 	st.ServerID, st.Identity, st.ServerUUID = uint32(id), h.id, h.uuid
-	if st.Replication, st.NamedConnections, err = c.Replication(ctx); err != nil {
+	if err := c.ReadConnections(ctx, st); err != nil {
 		return err
 	}
 	logged := h.logged(st.Replication).String()
@@ -117,21 +118,34 @@ func noteHeartbeat(ctx context.Context, c *core.Session, r *core.Replication) er
 	return err
 }
 
-// Replication reads the default channel, and counts the named ones.
-func (Dialect) Replication(ctx context.Context, c *core.Session) (r *core.Replication, named int, err error) {
+// Connections reads all channels.
+func (Dialect) Connections(ctx context.Context, c *core.Session) (all core.Connections, _ error) {
 	list, err := c.Query(ctx, "show replica status", "SHOW REPLICA STATUS")
+	if err != nil {
+		return all, err
+	}
 	for _, row := range list {
-		switch {
-		case row["Channel_Name"] != "":
-			named++
+		switch name := row["Channel_Name"]; {
+		case name == site.Channel:
+			all.Channel, err = explained(ctx, c, row)
+		case name != "":
+			all.Others++
 		case row["Source_Host"] != "":
-			r, err = parseReplication(row)
+			all.Default, err = explained(ctx, c, row)
+		}
+		if err != nil {
+			return all, err
 		}
 	}
-	if r != nil && r.SQLErrno != 0 {
-		explainStop(ctx, c, r)
+	return all, nil
+}
+
+func explained(ctx context.Context, c *core.Session, row core.Record) (*core.Replication, error) {
+	r, err := parseReplication(row)
+	if err == nil && r.SQLErrno != 0 {
+		explainStop(ctx, c, row["Channel_Name"], r)
 	}
-	return r, named, err
+	return r, err
 }
 
 // numEarlierWorkerFailed is the error of a worker that only stopped to preserve the commit order.
@@ -139,10 +153,10 @@ const numEarlierWorkerFailed = 3030
 
 // explainStop puts the cause of an applier's stop into r. The coordinator's own message only points to its workers, and its
 // number is that of the last worker to fail. If the workers' errors cannot be read, the coordinator's stands.
-func explainStop(ctx context.Context, c *core.Session, r *core.Replication) {
+func explainStop(ctx context.Context, c *core.Session, channel string, r *core.Replication) {
 	workers, err := c.Query(ctx, "read the workers' errors", `SELECT LAST_ERROR_NUMBER AS errno, LAST_ERROR_MESSAGE AS message
 FROM performance_schema.replication_applier_status_by_worker
-WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER NOT IN (0, ?) ORDER BY LAST_ERROR_TIMESTAMP`, numEarlierWorkerFailed)
+WHERE CHANNEL_NAME = ? AND LAST_ERROR_NUMBER NOT IN (0, ?) ORDER BY LAST_ERROR_TIMESTAMP`, channel, numEarlierWorkerFailed)
 	if err != nil {
 		return
 	}

@@ -32,6 +32,7 @@ var statements = core.Statements{
 	Appliers:    threadsWhere + applierThreads,
 	Lockers:     lockersQuery,
 	Locks:       lockStatements,
+	Channel:     channelStatements,
 	PreparedXA:  "XA RECOVER CONVERT XID",
 	History:     "REPLACE(@@global.gtid_executed, CHAR(10), '')",
 	RedoEnd:     "Innodb_redo_log_current_lsn",
