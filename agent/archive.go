@@ -47,6 +47,9 @@ func (a *Agent) standsForGroup(ctx context.Context, objection func(fit.Verdict) 
 	return err
 }
 
+// SiteRoleOf returns the role of the agent's host group among sites.
+func SiteRoleOf(a *Agent) api.SiteRole { return a.locator.Place().Grant.Site }
+
 // ClusterID asks the keepers for the id of their cluster.
 func (a *Agent) ClusterID(ctx context.Context) (string, error) {
 	var status api.NodeStatusAnswer

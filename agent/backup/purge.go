@@ -7,8 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -20,6 +22,7 @@ type keeping struct {
 	retention time.Duration // younger files stay
 	archive   *uploader     // gets each file first; may be nil
 	uncopied  bool          // without archive, a file stays unless an earlier backup has it
+	standby   bool          // a file stays until the standby site has it
 }
 
 // purge is purgeFiles by the agent's own rules. requested is a backup's archive, or nil.
@@ -33,7 +36,7 @@ func (j *job) purge(ctx context.Context, paths []string, requested *uploader) er
 	if configured := j.uploader(j.Storage, group); j.Storage != nil && (up == nil || up.name() != configured.name()) {
 		up = configured // a copy elsewhere would leave a gap in the archive that restores use
 	}
-	return j.purgeFiles(ctx, paths, keeping{retention: j.Retention, archive: up, uncopied: j.saved.HadStorage})
+	return j.purgeFiles(ctx, paths, keeping{retention: j.Retention, archive: up, uncopied: j.saved.HadStorage, standby: true})
 }
 
 // purgeFiles removes all files but the last, one by one, and stops at the first file that a guard keeps. The server can
@@ -77,7 +80,7 @@ func (j *job) purgeFile(ctx context.Context, keep keeping, path, next string) (k
 		j.holder = api.HeldByRequests
 		return "no backup has the file", nil
 	}
-	if kept := j.neededBy(ctx, f); kept != "" {
+	if kept := j.neededBy(ctx, f, keep); kept != "" {
 		return kept, nil
 	}
 	if _, err := j.group(); err != nil {
@@ -98,12 +101,15 @@ func (j *job) purgeFile(ctx context.Context, keep keeping, path, next string) (k
 }
 
 // neededBy says which datasource may still need a transaction of f, or returns "".
-func (j *job) neededBy(ctx context.Context, f *logFile) string {
+func (j *job) neededBy(ctx context.Context, f *logFile, keep keeping) string {
 	ctx, cancel := context.WithTimeout(ctx, needsTimeout)
 	defer cancel()
 	needs, err := j.Needs(ctx)
 	if err != nil {
 		return "the positions of the other datasources are unknown: " + err.Error()
+	}
+	if !keep.standby {
+		needs = withinGroup(needs)
 	}
 	switch holders := lacking(needs, f); {
 	case len(holders) == 0:
@@ -113,6 +119,11 @@ func (j *job) neededBy(ctx context.Context, f *logFile) string {
 	default:
 		return fmt.Sprintf("%s is at %q and still needs the file", holders[0].Address, holders[0].Position)
 	}
+}
+
+// withinGroup leaves out the standby site, which must not fill a disk of the main site.
+func withinGroup(needs []api.BinlogNeed) []api.BinlogNeed {
+	return slices.DeleteFunc(slices.Clone(needs), func(n api.BinlogNeed) bool { return n.Address == site.StandbyNeed })
 }
 
 // lacking returns the datasources that are not known to have all of f.

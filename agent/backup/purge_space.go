@@ -102,7 +102,7 @@ func (h *host) replicated(ctx context.Context, logs serverLogs) (int, []api.Binl
 			return 0, nil, err
 		}
 		f.Close()
-		if holders := lacking(needs, f); len(holders) > 0 {
+		if holders := lacking(withinGroup(needs), f); len(holders) > 0 {
 			return i, holders, nil
 		}
 		// A MySQL server that has purged all its transactions looks cloned, so its next start would not be checked for older data files.

@@ -114,7 +114,8 @@ func (h *host) archiveGuard(o *options) *owner.Guard {
 	p := o.backup.policy
 	return owner.New(owner.Config{
 		Server: h.db, Dir: o.data, Cluster: h.agent.ClusterID, Peers: h.peers, Logger: h.Log.Named("backup"),
-		Exclusive: func() bool { return o.backup.exclusive || p.Enabled },
+		// Each of two sites continues the other's history, so that proves nothing.
+		Exclusive: func() bool { return o.backup.exclusive || p.Enabled || agent.SiteRoleOf(h.agent).Role != "" },
 		Group: func() (string, error) {
 			name, err := h.writableGroup()
 			if err == nil && p.Enabled && name != p.HostGroup {
@@ -132,6 +133,7 @@ func (h *backupRun) openFullBackups(o *options, storage store.Store) (err error)
 		Scratch: o.backup.scratch, Unfiltered: h.agent.Unfiltered,
 		Report:   func(r api.TaskReport) { h.copying.Store(r.State == api.TaskRunning); h.agent.Report(r) },
 		Archived: func() time.Time { asOf, _ := h.binlogs.Archived(); return asOf },
+		Follows:  func() bool { return agent.SiteRoleOf(h.agent).Role == api.SiteStandby },
 		Stored:   func() string { return h.binlogs.Status().Archived },
 	})
 	if err == nil {

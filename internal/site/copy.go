@@ -14,4 +14,8 @@ type CopyOrder struct {
 
 	Donor  Donor           `json:"donor,omitzero"`  // of ByClone
 	Backup api.BackupOrder `json:"backup,omitzero"` // of ByBackup: the other site's policy
+	Owner  string          `json:"owner,omitempty"` // of ByBackup: the other site's cluster id
 }
+
+// StandbyNeed stands for the address in the api.BinlogNeed of a group's other site.
+const StandbyNeed = "the standby site"

@@ -59,6 +59,9 @@ type Config struct {
 
 	Logger   hclog.Logger
 	Registry prometheus.Registerer
+
+	// Follows reports whether the group is a standby. It may be nil.
+	Follows func() bool
 }
 
 // Backups takes one server's full backups, one at a time.

@@ -20,15 +20,18 @@ const (
 func (b *Backups) markPrimary(ctx context.Context) {
 	warn := b.warnOnce(ctx, "cannot name the primary in the backup storage; a restore may need --to-gtid")
 	files := b.cfg.Server.BinlogFiles()
+	followed := false
 	for marked := (time.Time{}); wait.Sleep(ctx, roleInterval); {
 		if a, primary, err := b.archive(); err != nil || !primary {
 			marked = time.Time{}
-		} else if time.Since(marked) >= markInterval {
-			marked = time.Now()
+		} else if time.Since(marked) >= markInterval || followed != b.follows() {
+			marked, followed = time.Now(), b.follows()
 			warn(b.mark(ctx, a, files))
 		}
 	}
 }
+
+func (b *Backups) follows() bool { return b.cfg.Follows != nil && b.cfg.Follows() }
 
 func (b *Backups) mark(ctx context.Context, a backup.Archive, files *mysql.BinlogFiles) error {
 	ctx, cancel := context.WithTimeout(ctx, markInterval)
@@ -45,7 +48,7 @@ func (b *Backups) mark(ctx context.Context, a backup.Archive, files *mysql.Binlo
 	if _, primary, err := b.archive(); err != nil || !primary {
 		return err
 	}
-	mark.Time = now
+	mark.Time, mark.Follows = now, b.follows()
 	if b.cfg.Archived != nil {
 		mark.Archived = b.cfg.Archived().UTC()
 	}

@@ -14,6 +14,9 @@
 //
 //	GROUP/rewinds/WRITER.json
 //
+// A standby's primary writes nothing, so its mark says that the source's writers continue the line. A history that a copy of the
+// source has replaced is a lost branch.
+//
 // A [Walk] reads a line from the segments of all servers. It accepts a transaction only directly after that transaction's predecessor.
 //
 // A session can give its transactions any timestamp. Such a wild timestamp dates nothing: the transaction's neighbours and

@@ -68,7 +68,7 @@ func (t *Tree) Surviving() (l Line, others []string, err error) {
 	marked, tip := t.Mark.Position(), t.Mark.Position()
 	for _, r := range t.reigns {
 		at := marked[r.last.Domain]
-		continues := r.last.Server == t.Mark.ServerID && !r.seen.Before(t.Mark.Time) && (r.since == at || r.covers(at))
+		continues := !r.seen.Before(t.Mark.Time) && t.continuesMark(r, at)
 		if (continues || t.Mark.Time.IsZero()) && r.last.Seq > tip[r.last.Domain].Seq {
 			tip[r.last.Domain] = r.last
 		}
@@ -100,6 +100,16 @@ func (t *Tree) Surviving() (l Line, others []string, err error) {
 		err = fmt.Errorf("%w, and no primary was confirmed since they parted: choose %s or %s with --to-gtid", ErrBranches, tip, strings.Join(others, " or "))
 	}
 	return l, others, err
+}
+
+// continuesMark reports whether a reign that was archived after the mark goes on from the marked GTID. A standby gets one
+// line from its source, whose writer may change at any time.
+func (t *Tree) continuesMark(r reign, at mysql.GTID) bool {
+	own := r.last.Server == t.Mark.ServerID
+	if t.Mark.Follows {
+		return own || !t.member(r.last.Server)
+	}
+	return own && (r.since == at || r.covers(at))
 }
 
 func (l Line) has(g mysql.GTID) bool {

@@ -22,6 +22,8 @@ type Mark struct {
 	Archived time.Time `json:"archived,omitzero"`
 	// Stored is the part of State that continuous mode had archived. It is empty without that mode, and in earlier releases.
 	Stored string `json:"stored,omitempty"`
+	// Follows means that the group was a standby. The transactions of writers outside the group then continue State too.
+	Follows bool `json:"follows,omitempty"`
 
 	// Only MySQL has the other fields. See Describe.
 	ServerUUID string    `json:"serverUuid,omitempty"`

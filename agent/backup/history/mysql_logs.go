@@ -164,6 +164,9 @@ func (l *logs) withoutUnreplicated(set gtid.Set) gtid.Set {
 
 // tip returns the marked set, with what the marked server has written since.
 func (l *logs) tip(m Mark) gtid.Set {
+	if m.Follows {
+		return l.followedTip(m)
+	}
 	marked := m.Set()
 	tip := marked
 	for s := range l.all {
@@ -182,6 +185,27 @@ func (l *logs) tip(m Mark) gtid.Set {
 		}
 	}
 	return tip
+}
+
+// followedTip is tip at a standby. Only what its replicas have written themselves does not continue the mark.
+func (l *logs) followedTip(m Mark) gtid.Set {
+	marked, since := m.Set(), gtid.Set{}
+	for s := range l.all {
+		if !s.in.Archived.Before(m.Time) && s.after().Covers(marked) {
+			since = since.Union(s.after())
+		}
+	}
+	for _, s := range l.sightings {
+		if state := setOf(s.State); !s.Time.Before(m.Time) && state.Covers(marked) {
+			since = since.Union(state)
+		}
+	}
+	for _, series := range l.series {
+		if uuid := series[0].in.ServerUUID; uuid != m.ServerUUID {
+			since = since.Without(uuid)
+		}
+	}
+	return marked.Union(since)
 }
 
 // surviving returns the path to the confirmed primary's last transaction.

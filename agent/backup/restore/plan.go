@@ -211,6 +211,9 @@ func (p plan) warnings(w history.Progress) []string {
 	if w.Secondhand && !p.target.Time.IsZero() {
 		note("the last transactions come from a replica's log, which lacks the times of the commits: they may have committed after the target")
 	}
+	if p.catalog.Mark.Follows && !p.target.Time.IsZero() && w.Next.Time.IsZero() {
+		note("the archive is a standby's: its source may have had transactions before the target that had not arrived")
+	}
 	for _, tip := range p.others {
 		note("the lost branch that ends at %s is left out", tip)
 	}

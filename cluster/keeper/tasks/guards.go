@@ -25,7 +25,7 @@ func (v view) settled() error {
 }
 
 func (v view) rewinding() error {
-	return refused("rewind %s of host group %s is %s: try again afterwards", v.group.Rewind.ID, v.group.Name, v.group.Rewind.State)
+	return refused("%s %s of host group %s is %s: try again afterwards", v.group.Rewind.Target.Noun(), v.group.Rewind.ID, v.group.Name, v.group.Rewind.State)
 }
 
 // mayReplace checks that a server's data may be replaced. No option overrides these checks. R27 needs the primary's answer, so

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
@@ -24,7 +25,19 @@ func (f *Feature) binlogNeeds(ctx context.Context, c *rpc.Request[api.BinlogNeed
 			answer.Needs = append(answer.Needs, v.need(address))
 		}
 	}
+	if f.OtherSite != nil {
+		if position, exists := f.OtherSite(state, g); exists && g.Site.Writes() {
+			answer.Needs = append(answer.Needs, standbyNeed(position))
+		}
+	}
 	return answer, v.settled()
+}
+
+func standbyNeed(position string) api.BinlogNeed {
+	if position == "" {
+		return api.BinlogNeed{Address: site.StandbyNeed, Unknown: "it does not answer, or has no copy yet"}
+	}
+	return api.BinlogNeed{Address: site.StandbyNeed, Position: position}
 }
 
 // need returns the position from which a server would replicate. A relay log does not count, because a restart

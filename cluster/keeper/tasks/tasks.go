@@ -19,6 +19,9 @@ const callTimeout = 8 * time.Second
 
 // Feature serves the requests about clones, backups and restarts.
 type Feature struct {
+	// OtherSite says whether a group has a second site, and what that has applied; "" is unknown. It may be nil.
+	OtherSite func(*fsm.State, *fsm.HostGroup) (position string, exists bool)
+
 	env       *feature.Env
 	permits   permits
 	donations donations
