@@ -17,7 +17,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// RewindConfig connects a Rewinder to its agent. Every field is required.
+// RewindConfig connects a Rewinder to its agent. Every field is required, but those that only Copy needs.
 type RewindConfig struct {
 	Identities func(ref string) (string, error) // reads the private keys that an order names
 	Binlogs    *backup.Binlogs
@@ -28,6 +28,9 @@ type RewindConfig struct {
 	Abandoned func() bool                                                  // the server has the history that an earlier rewind gave up
 	Report    func(r api.TaskReport, urgent bool)                          // must not block
 	Logger    hclog.Logger
+
+	Admins     func() ([]string, error)                      // the users whose local accounts a copy keeps from this server
+	Repository func(api.BackupOrder) (backup.Archive, error) // opens the other site's storage, with its keys
 }
 
 // Rewinder replaces the server's data with a restore, step by step as the keepers order. Its methods are safe for concurrent
@@ -41,12 +44,15 @@ type Rewinder struct {
 	resume func() // of Run; not nil while the agent is suspended
 
 	mu      sync.Mutex
-	now     rewind                    // as on disk
-	restore *api.RewindRestoreRequest // the orders that this process has accepted
+	now     rewind  // as on disk
+	build   builder // the orders that this process has accepted
 	archive *api.RewindOrder
 	swap    *api.RewindOrder
 	abort   context.CancelCauseFunc // ends the running step
 }
+
+// builder makes the new data beside the server.
+type builder func(context.Context, rewind) error
 
 // stage is how far a rewind has come. It is also the phase that the keepers see between two steps.
 type stage string
@@ -81,6 +87,17 @@ type rewind struct {
 	Origin   string            `json:"origin,omitempty"`   // the UUID in the new history's first GTID; only on MySQL
 	Events   map[string]string `json:"events,omitempty"`   // of the old data
 	Keyring  keyring           `json:"keyring,omitempty"`
+
+	Copy        string `json:"copy,omitempty"`        // how the data comes from a standby's source; empty: it is restored
+	SourceState string `json:"sourceState,omitempty"` // of a copy: MariaDB's gtid_binlog_state
+}
+
+// noun is what messages call the rewind.
+func (j rewind) noun() string {
+	if j.Copy != "" {
+		return "copy"
+	}
+	return "rewind"
 }
 
 func (j rewind) runs() bool { return j.State == api.TaskRunning }
@@ -123,24 +140,29 @@ func (r *Recipient) OpenRewinder(cfg RewindConfig) (*Rewinder, error) {
 
 // Restore begins a rewind. Errors wrap ErrBusy, or are those of the journal.
 func (w *Rewinder) Restore(_ context.Context, order api.RewindRestoreRequest) error {
+	// A server_id that was made from an IPv4 address is never this high.
+	next := rewind{ID: order.ID, Group: order.HostGroup, Writer: 0xF000_0000 + rand.Uint32N(0x0FFF_FFFF)}
+	return w.begin(next, func(ctx context.Context, j rewind) error { return w.restoreBeside(ctx, j, order) })
+}
+
+func (w *Rewinder) begin(next rewind, build builder) error {
 	w.clones.starting.Lock()
 	defer w.clones.starting.Unlock()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch clone := w.clones.Status(); {
-	case order.ID == w.now.ID:
+	case next.ID == w.now.ID:
 		return nil
 	case w.now.runs():
-		return api.Errorf(api.TaskInProgress, "the rewind %s has not ended on this host", w.now.ID)
+		return api.Errorf(api.TaskInProgress, "the %s %s has not ended on this host", w.now.noun(), w.now.ID)
 	case clone.State == Running:
 		return fmt.Errorf("%w: %s", ErrBusy, clone.ID)
 	}
-	// A server_id that was made from an IPv4 address is never this high.
-	next := rewind{ID: order.ID, Group: order.HostGroup, State: api.TaskRunning, Stage: stageRestoring, Writer: 0xF000_0000 + rand.Uint32N(0x0FFF_FFFF)}
+	next.State, next.Stage = api.TaskRunning, stageRestoring
 	if err := w.store(next); err != nil {
 		return err
 	}
-	w.restore, w.archive, w.swap = &order, nil, nil
+	w.build, w.archive, w.swap = build, nil, nil
 	return nil
 }
 
@@ -284,7 +306,7 @@ func (w *Rewinder) step(life context.Context) {
 	ctx, abort := context.WithCancelCause(life)
 	defer abort(nil)
 	w.mu.Lock()
-	j, restore, archive, swap := w.now, w.restore, w.archive, w.swap
+	j, build, archive, swap := w.now, w.build, w.archive, w.swap
 	w.abort = abort
 	w.mu.Unlock()
 	var err error
@@ -294,10 +316,10 @@ func (w *Rewinder) step(life context.Context) {
 		w.insist(life, j, w.undo)
 	case j.Stage == stageCommitting:
 		w.insist(life, j, w.commit)
-	case j.Stage == stageRestoring && restore != nil:
-		err = w.restoreBeside(ctx, j, *restore)
+	case j.Stage == stageRestoring && build != nil:
+		err = build(ctx, j)
 	case j.Stage == stageRestoring, j.Stage == stageSwapping:
-		err = errRewindInterrupted
+		err = j.interrupted()
 	case j.Stage == stageRestored && archive != nil:
 		err = w.archiveOld(ctx, j, *archive)
 	case j.Stage != stageSwapped && swap != nil:
@@ -307,7 +329,7 @@ func (w *Rewinder) step(life context.Context) {
 		return
 	}
 	if life.Err() != nil {
-		err = errRewindInterrupted
+		err = j.interrupted()
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -319,7 +341,7 @@ func (w *Rewinder) step(life context.Context) {
 	}
 }
 
-var errRewindInterrupted = errors.New("the agent stopped during the rewind")
+func (j rewind) interrupted() error { return errors.New("the agent stopped during the " + j.noun()) }
 
 // insist repeats the last step of a rewind until it succeeds or the agent stops, and reports each failure to the keepers.
 func (w *Rewinder) insist(ctx context.Context, j rewind, work func(context.Context, rewind) error) {
@@ -331,7 +353,7 @@ func (w *Rewinder) insist(ctx context.Context, j rewind, work func(context.Conte
 		r := j.report()
 		r.Error = err.Error()
 		w.cfg.Report(r, false)
-		w.cfg.Logger.Error("the rewind cannot end yet", "rewind", j.ID, "phase", r.Phase, "error", err)
+		w.cfg.Logger.Error("the "+j.noun()+" cannot end yet", "rewind", j.ID, "phase", r.Phase, "error", err)
 		if !wait.Sleep(ctx, pause.Next()) {
 			return
 		}

@@ -19,19 +19,21 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// rewindFlavor is the part of a rewind that differs between MariaDB and MySQL.
+// rewindFlavor is the part of a rewind that differs between MariaDB, MySQL, and a copy of a standby's source.
 type rewindFlavor interface {
 	// prepare gives restored data zero's present accounts. It returns notes for the operator.
 	prepare(ctx context.Context, s setting) (notes []string, err error)
-	// opening returns the GTIDs that prepare has added to the restored ones.
-	opening() gtid.Set
-	// refuseReplicas makes the restarted server refuse the replicas of the old history.
-	refuseReplicas(ctx context.Context, position string) error
-	// newHistory describes the history that a commit begins.
-	newHistory(j rewind) (mysql.NewHistory, error)
+	// check proves that the restarted server has the new data, and that a commit can succeed. Afterwards the server refuses the
+	// replicas of another history.
+	check(ctx context.Context, j rewind) error
+	// begin begins the new history, and returns its position. It may be repeated.
+	begin(ctx context.Context, j rewind) (position string, notes []string, err error)
 }
 
 func (w *Rewinder) flavor(j rewind) rewindFlavor {
+	if j.Copy != "" {
+		return sourceCopy{w.clones.cfg.Server}
+	}
 	if j.Origin != "" {
 		return mysqlRewind{w.clones.cfg.Server, j.Origin}
 	}
@@ -45,16 +47,20 @@ func (mariaDBRewind) prepare(ctx context.Context, s setting) ([]string, error) {
 	return nil, mariabackup.Bootstrap(ctx, s.places[0].work(dirNew), disableEvents+s.accounts)
 }
 
-func (mariaDBRewind) opening() gtid.Set { return gtid.Set{} }
-
-func (f mariaDBRewind) refuseReplicas(ctx context.Context, position string) error {
-	return f.server.ContinueAt(ctx, position, position)
+func (f mariaDBRewind) check(ctx context.Context, j rewind) error {
+	if err := cmp.Or(checkPosition(ctx, f.server, j.Position, gtid.Set{}), f.server.CanBeginHistory(ctx)); err != nil {
+		return err
+	}
+	return f.server.ContinueAt(ctx, j.Position, j.Position)
 }
 
-func (mariaDBRewind) newHistory(j rewind) (mysql.NewHistory, error) {
+func (f mariaDBRewind) begin(ctx context.Context, j rewind) (string, []string, error) {
 	from, err1 := mysql.ParseGTIDPos(j.Position)
 	past, err2 := mysql.ParseGTIDPos(j.Past)
-	return mysql.NewHistory{From: from, Past: past, Writer: j.Writer, Events: j.Events}, cmp.Or(err1, err2)
+	if err := cmp.Or(err1, err2); err != nil {
+		return "", nil, err
+	}
+	return f.server.BeginHistory(ctx, mysql.NewHistory{From: from, Past: past, Writer: j.Writer, Events: j.Events})
 }
 
 // mysqlRewind begins the new history with a GTID of a made-up UUID, which is in gtid_purged and in no log. A MySQL server accepts
@@ -79,14 +85,25 @@ func (f mysqlRewind) prepare(ctx context.Context, s setting) (notes []string, er
 	if err != nil {
 		return nil, err
 	}
+	err = s.visitMySQL(ctx, func(ctx context.Context, conn *sql.Conn) error {
+		if notes, err = setEvents(ctx, conn, events); err != nil {
+			return err
+		}
+		return mysqld.AddPurged(ctx, conn, f.opening())
+	})
+	return notes, err
+}
+
+// visitMySQL runs a private server on the new data, gives it the accounts, and calls work.
+func (s setting) visitMySQL(ctx context.Context, work func(context.Context, *sql.Conn) error) error {
 	program, err := mysqld.Find(ctx, s.version, "")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	data := s.places[0].work(dirNew)
 	private := mysqld.Private{Program: program, Data: data, Defaults: filepath.Join(data, restore.OptionFile)}
 	if private.Keys, err = s.keyring.waiting(); err != nil {
-		return nil, err
+		return err
 	}
 	err = private.Visit(ctx, func(ctx context.Context, conn *sql.Conn) error {
 		for statement := range strings.Lines(s.accounts) {
@@ -94,24 +111,30 @@ func (f mysqlRewind) prepare(ctx context.Context, s setting) (notes []string, er
 				return err
 			}
 		}
-		if notes, err = setEvents(ctx, conn, events); err != nil {
-			return err
-		}
-		return mysqld.AddPurged(ctx, conn, f.opening())
+		return work(ctx, conn)
 	})
 	if err == nil && private.Keys != nil { // the server may have made a key
 		err = private.Keys.AddTo(s.keyring.waitingFile(), -1, -1)
 	}
-	return notes, err
+	return err
+}
+
+const listEvents = "SELECT event_schema AS db, event_name AS name, definer AS definer, status AS status FROM information_schema.events ORDER BY 1, 2"
+
+// alterEvent sets the status of a row of listEvents, and keeps its definer.
+func alterEvent(ctx context.Context, conn *sql.Conn, e map[string]string, status string) error {
+	quote := func(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+	at := strings.LastIndexByte(e["definer"], '@')
+	definer := quote(e["definer"][:max(at, 0)]) + "@" + quote(e["definer"][at+1:])
+	return child.Exec(ctx, conn, fmt.Sprintf("ALTER DEFINER=%s EVENT %s.%s %s", definer, quote(e["db"]), quote(e["name"]), status))
 }
 
 // setEvents enables the events that are enabled in before, and disables those that are disabled there or dropped.
 func setEvents(ctx context.Context, conn *sql.Conn, before map[string]string) (notes []string, err error) {
-	list, err := child.Query(ctx, conn, "SELECT event_schema AS db, event_name AS name, definer AS definer, status AS status FROM information_schema.events ORDER BY 1, 2")
+	list, err := child.Query(ctx, conn, listEvents)
 	if err != nil {
 		return nil, err
 	}
-	quote := func(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 	var dropped, asleep []string
 	for _, e := range list {
 		name, want := e["db"]+"."+e["name"], "DISABLE"
@@ -130,9 +153,7 @@ func setEvents(ctx context.Context, conn *sql.Conn, before map[string]string) (n
 		if e["status"] == want+"D" {
 			continue
 		}
-		at := strings.LastIndexByte(e["definer"], '@')
-		definer := quote(e["definer"][:max(at, 0)]) + "@" + quote(e["definer"][at+1:])
-		if err := child.Exec(ctx, conn, fmt.Sprintf("ALTER DEFINER=%s EVENT %s.%s %s", definer, quote(e["db"]), quote(e["name"]), want)); err != nil {
+		if err := alterEvent(ctx, conn, e, want); err != nil {
 			return nil, err
 		}
 	}
@@ -145,8 +166,11 @@ func setEvents(ctx context.Context, conn *sql.Conn, before map[string]string) (n
 	return notes, nil
 }
 
-// refuseReplicas checks that the opening is purged.
-func (f mysqlRewind) refuseReplicas(ctx context.Context, _ string) error {
+// check also proves that the opening is purged.
+func (f mysqlRewind) check(ctx context.Context, j rewind) error {
+	if err := cmp.Or(checkPosition(ctx, f.server, j.Position, f.opening()), f.server.CanBeginHistory(ctx)); err != nil {
+		return err
+	}
 	state, err := f.server.State(ctx)
 	if err == nil && !state.Sets().Purged.Covers(f.opening()) {
 		return fmt.Errorf("the restarted server would accept the old replicas, because its gtid_purged lacks %s", f.opening())
@@ -154,4 +178,6 @@ func (f mysqlRewind) refuseReplicas(ctx context.Context, _ string) error {
 	return err
 }
 
-func (mysqlRewind) newHistory(rewind) (mysql.NewHistory, error) { return mysql.NewHistory{}, nil }
+func (f mysqlRewind) begin(ctx context.Context, _ rewind) (string, []string, error) {
+	return f.server.BeginHistory(ctx, mysql.NewHistory{})
+}

@@ -44,7 +44,7 @@ type setting struct {
 }
 
 // survey checks that the server's data can be swapped.
-func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
+func (w *Rewinder) survey(ctx context.Context, j rewind) (s setting, err error) {
 	cfg := &w.clones.cfg
 	if cfg.StartCommand == "" {
 		return s, errors.New("the agent cannot start the server: set --clone-start-command")
@@ -75,7 +75,7 @@ func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
 				"even those before the target, and only the old data has them", name, filters[name]))
 		}
 	}
-	if s.accounts, err = cfg.Server.RewindAccounts(ctx, w.cfg.Users...); err != nil {
+	if s.accounts, err = w.accounts(ctx, j); err != nil {
 		return s, err
 	}
 	if has.Version.Flavor == mysql.MySQL {
@@ -89,17 +89,35 @@ func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
 	return s, err
 }
 
+// accounts returns the SQL that gives the new data this server's accounts.
+func (w *Rewinder) accounts(ctx context.Context, j rewind) (_ string, err error) {
+	if j.Copy == "" {
+		return w.clones.cfg.Server.RewindAccounts(ctx, w.cfg.Users...)
+	}
+	var admins []string
+	if w.cfg.Admins != nil {
+		if admins, err = w.cfg.Admins(); err != nil {
+			return "", err
+		}
+	}
+	return mysql.CarryAccounts(ctx, w.clones.cfg.Server, w.cfg.Users, admins)
+}
+
+// reserve returns the bytes that the new data leaves free.
+func (s setting) reserve() (int64, error) {
+	disk, err := durable.VolumeOf(s.places[0].Dir)
+	return min(disk.Total/20, maxReserve), err
+}
+
 // request translates an order for a restore on this host.
 func (w *Rewinder) request(order api.RewindRestoreRequest, s setting) (r restore.Request, err error) {
 	r.Keyring = s.keyring.waitingFile()
 	if r.Target, err = targetOf(order.Target); err != nil {
 		return r, api.Errorf(api.BadRequest, "the target of the rewind: %v", err)
 	}
-	disk, err := durable.VolumeOf(s.places[0].Dir)
-	if err != nil {
+	if r.Reserve, err = s.reserve(); err != nil {
 		return r, err
 	}
-	r.Reserve = min(disk.Total/20, maxReserve)
 	if r.Archive, err = w.cfg.Binlogs.Archive(order.HostGroup); err != nil || order.KeyRef == "" {
 		return r, err
 	}
@@ -142,7 +160,7 @@ func (w *Rewinder) Inspect(ctx context.Context, order api.RewindRestoreRequest) 
 
 // preview is the work of Inspect. tell is nil for a caller that waits in one request.
 func (w *Rewinder) preview(ctx context.Context, order api.RewindRestoreRequest, tell func(restore.Progress)) (api.RewindPreview, error) {
-	s, err := w.survey(ctx)
+	s, err := w.survey(ctx, rewind{})
 	if err != nil {
 		return api.RewindPreview{}, err
 	}
@@ -185,7 +203,7 @@ func reachable(ctx context.Context, a backup.Archive) error {
 // restoreBeside builds the new data while the server serves. It also archives the old history so far, so that little is
 // left for the time after the fence.
 func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.RewindRestoreRequest) error {
-	s, err := w.survey(ctx)
+	s, err := w.survey(ctx, j)
 	if err != nil {
 		return err
 	}
@@ -196,15 +214,7 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	if s.version != "" {
 		j.Origin = newUUID()
 	}
-	if err := w.write(func(next *rewind) {
-		next.Places, next.Premises, next.Origin, next.Keyring = s.places, s.premises, j.Origin, s.keyring
-	}); err != nil {
-		return err
-	}
-	if err := s.places.create(); err != nil {
-		return err
-	}
-	if err := s.places.own(); err != nil { // a missing privilege shows now, not after hours
+	if err := w.makePlaces(j, s); err != nil {
 		return err
 	}
 	w.cfg.Logger.Info("restoring for a rewind", "rewind", j.ID, "directory", s.places[0].work(dirNew))
@@ -231,6 +241,19 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	return w.write(func(j *rewind) {
 		j.Stage, j.Position, j.Archived, j.Notes = stageRestored, restored.Position, archived, restored.Warnings
 	})
+}
+
+// makePlaces creates the work directories, once the journal names them.
+func (w *Rewinder) makePlaces(j rewind, s setting) error {
+	if err := w.write(func(next *rewind) {
+		next.Places, next.Premises, next.Origin, next.Keyring = s.places, s.premises, j.Origin, s.keyring
+	}); err != nil {
+		return err
+	}
+	if err := s.places.create(); err != nil {
+		return err
+	}
+	return s.places.own() // a missing privilege shows now, not after hours
 }
 
 // unrestorable explains why the history that the rewind gives up could not be restored later. It returns nil for nil.

@@ -52,7 +52,7 @@ func (w *Rewinder) swapIn(ctx context.Context, j rewind, order api.RewindOrder) 
 		{"rewind/keys", j.Keyring.install},
 		{"rewind/swap", j.Places.swap},
 		{"rewind/start", func() error { return server.start(ctx) }},
-		{"rewind/check", func() error { return checkRestored(ctx, server.Server, w.flavor(j), j.Position) }},
+		{"rewind/check", func() error { return w.checkSwapped(ctx, j) }},
 	} {
 		faultpoint.Reach(step.point)
 		if err := context.Cause(ctx); err != nil {
@@ -71,12 +71,12 @@ func (w *Rewinder) swapIn(ctx context.Context, j rewind, order api.RewindOrder) 
 
 // recheck looks at the server again, because a restore can take hours. It returns the server's position.
 func (w *Rewinder) recheck(ctx context.Context, j rewind) (string, error) {
-	now, err := w.survey(ctx)
+	now, err := w.survey(ctx, j)
 	if err != nil {
 		return "", err
 	}
 	if now.premises != j.Premises {
-		return "", errors.New("the server's paths or zero's accounts changed during the restore: repeat the rewind")
+		return "", errors.New("the server's paths or zero's accounts changed during the restore: repeat the " + j.noun())
 	}
 	state, err := w.clones.cfg.Server.State(ctx)
 	if err != nil {
@@ -87,18 +87,22 @@ func (w *Rewinder) recheck(ctx context.Context, j rewind) (string, error) {
 	if err := cmp.Or(err1, err2); err != nil {
 		return "", err
 	}
-	if !w.cfg.Abandoned() && (j.Stage != stageArchived || !archived.Covers(logged)) {
+	archives := j.Copy == "" && !w.cfg.Abandoned()
+	if archives && (j.Stage != stageArchived || !archived.Covers(logged)) {
 		return "", fmt.Errorf("the server is at %q, and is archived up to %q: a privileged account may write despite the fence", logged, archived)
 	}
 	return union(state.GTIDBinlogPos, state.GTIDSlavePos)
 }
 
-// checkRestored proves that the running server has the restored data, and that a commit can succeed.
-// Afterwards the server refuses the old replicas.
-func checkRestored(ctx context.Context, server *mysql.Server, f rewindFlavor, position string) error {
-	if err := server.SetReadOnly(ctx); err != nil {
+func (w *Rewinder) checkSwapped(ctx context.Context, j rewind) error {
+	if err := w.clones.cfg.Server.SetReadOnly(ctx); err != nil {
 		return err
 	}
+	return w.flavor(j).check(ctx, j)
+}
+
+// checkPosition proves that the server has exactly the position, and the opening that was added to it.
+func checkPosition(ctx context.Context, server *mysql.Server, position string, opening gtid.Set) error {
 	state, err := server.State(ctx)
 	if err != nil {
 		return err
@@ -108,28 +112,24 @@ func checkRestored(ctx context.Context, server *mysql.Server, f rewindFlavor, po
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}
-	if want = want.Union(f.opening()); !has.Equal(want) {
+	if want = want.Union(opening); !has.Equal(want) {
 		return fmt.Errorf("the restarted server is at %q, and the restored data at %q", has, want)
 	}
-	if err := server.CanBeginHistory(ctx); err != nil {
-		return err
-	}
-	return f.refuseReplicas(ctx, position)
+	return nil
 }
 
 // commit begins the new history, and gives the server back to the agent. The old data stays until DeleteOld.
 func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 	faultpoint.Reach("rewind/commit")
 	from, server := j.Position, w.server(j)
-	next, err := w.flavor(j).newHistory(j)
-	if err := cmp.Or(err, server.ensure(ctx)); err != nil {
+	if err := server.ensure(ctx); err != nil {
 		return err
 	}
 	// The second of the fence names the old history, so the new one must not begin in that second.
 	if !wait.Sleep(ctx, min(time.Until(j.Fenced.Add(time.Second)), time.Second)) {
 		return context.Cause(ctx)
 	}
-	position, notes, err := server.Server.BeginHistory(ctx, next)
+	position, notes, err := w.flavor(j).begin(ctx, j)
 	if err != nil {
 		return err
 	}
@@ -143,6 +143,10 @@ func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 	j.State, j.Position, j.Notes = api.TaskDone, position, append(notes, j.Notes...)
 	if err := w.end(j); err != nil {
 		return err
+	}
+	if j.Copy != "" {
+		w.cfg.Logger.Info("the server runs on the copy", "copy", j.ID, "position", position, "old", j.Places[0].work(dirOld))
+		return nil
 	}
 	w.cfg.Logger.Info("the server is rewound", "rewind", j.ID, "to", from, "position", position, "old", j.Places[0].work(dirOld))
 	for _, note := range notes {
@@ -202,7 +206,7 @@ func (w *Rewinder) undo(_ context.Context, j rewind) error {
 	if err := w.end(j); err != nil {
 		return err
 	}
-	w.cfg.Logger.Warn("the rewind is undone", "rewind", j.ID, "stage", j.Stage, "why", j.Undo)
+	w.cfg.Logger.Warn("the "+j.noun()+" is undone", "rewind", j.ID, "stage", j.Stage, "why", j.Undo)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/internal/storage"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -20,6 +21,7 @@ func (h *host) openRewinds(o *options, clones *clone.Recipient, binlogs *backup.
 		Binlogs: binlogs, Users: []string{o.user, o.replUser, o.backup.user, probeUser, mysql.CloneUser, mysql.VerifyUser}, Logger: h.Log.Named("rewind"),
 		Identities: func(ref string) (string, error) { return storage.ReadIdentities(ref, os.LookupEnv) },
 		Suspend:    h.agent.SuspendForRewind, Admit: h.agent.AdmitRewound, Abandoned: h.agent.Abandoned,
+		Admins: o.localAdmins, Repository: o.otherRepository,
 		Report: func(r api.TaskReport, urgent bool) {
 			if urgent {
 				h.agent.ReportNow(r)
@@ -49,11 +51,28 @@ func (h *host) openRewinds(o *options, clones *clone.Recipient, binlogs *backup.
 		return nil
 	}
 	agent.Serve(h.agent, api.RewindRestore, refusing(w.Restore), "id", "hostGroup")
+	agent.Serve(h.agent, site.StageCopy, refusing(w.Copy), "id", "hostGroup")
 	agent.Answer(h.agent, api.RewindInspect, func(ctx context.Context, order api.RewindRestoreRequest) (api.RewindPreview, error) {
 		preview, err := w.Inspect(ctx, order)
 		return preview, rewindRefusal(err)
 	}, "hostGroup")
 	return nil
+}
+
+// localAdmins names the users with which the agent, an operator or the server's package logs in on this host.
+func (o *options) localAdmins() ([]string, error) {
+	inherited, err := mysql.InheritedAdmin(o.data)
+	return []string{o.dba.user, inherited.User, "root", "debian-sys-maint"}, err
+}
+
+// otherRepository opens the storage of the other site's policy. None of this agent's backup settings apply to it.
+func (o *options) otherRepository(order api.BackupOrder) (a backup.Archive, err error) {
+	settings := new(storage.Settings).Under(order)
+	if a.Keys, err = settings.Keys(os.LookupEnv); err != nil {
+		return a, err
+	}
+	a.Store, err = settings.Open(os.LookupEnv, o.dev)
+	return a, err
 }
 
 func refusing[B any](obey func(context.Context, B) error) func(context.Context, B) error {

@@ -41,6 +41,8 @@ type Request struct {
 	CheckFlavor func(ctx context.Context, mySQL bool) error
 	// NewTimeline makes Restore put a new server_id into a MariaDB result's OptionFile, if the archive is exclusive.
 	NewTimeline bool
+	// ReadOnly writes nothing to the storage, so nothing keeps the backup from expiring meanwhile.
+	ReadOnly bool
 
 	base       full.Manifest // set by run
 	serverID   string        // as an option; see drawServerID
@@ -126,7 +128,9 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	if err != nil {
 		return report, err
 	}
-	r.supervisor.hold.Narrow(ctx, p.base.ID)
+	if !r.ReadOnly {
+		r.supervisor.hold.Narrow(ctx, p.base.ID)
+	}
 	settings, err := r.settingsOf(p.base)
 	if err != nil {
 		return report, err
@@ -228,8 +232,10 @@ func (p plan) report(w history.Progress, proof string, settings *settings) Repor
 
 func (r *Request) plan(ctx context.Context) (plan, error) {
 	r.Phase("reading the manifests")
-	if err := r.supervisor.holdAll(ctx); err != nil {
-		return plan{}, err
+	if !r.ReadOnly {
+		if err := r.supervisor.holdAll(ctx); err != nil {
+			return plan{}, err
+		}
 	}
 	c, err := r.catalog(ctx)
 	if err != nil {

@@ -91,3 +91,9 @@ func (p *Policies) order(state *fsm.State, policy api.BackupPolicy) (api.BackupO
 	}
 	return order, nil
 }
+
+// Lend returns a group's policy with its secrets, for the first copy of its standby. It is zero for a group without backups.
+func (p *Policies) Lend(state *fsm.State, g *fsm.HostGroup) (api.BackupOrder, error) {
+	policy, _ := p.Of(state, g)
+	return p.order(state, policy)
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
@@ -18,8 +19,8 @@ type Sites struct {
 	Source func(*fsm.State, *fsm.HostGroup) (site.Source, error)
 	// Donor has the other site permit the clone of the group's open rewind.
 	Donor func(context.Context, *fsm.HostGroup) (site.Donor, error)
-	// Backup returns the other site's backup policy, with its secrets.
-	Backup func(context.Context, *fsm.HostGroup) (api.BackupOrder, error)
+	// Backup returns the other site's backup policy, with its secrets, and its cluster id.
+	Backup func(context.Context, *fsm.HostGroup) (_ api.BackupOrder, cluster string, _ error)
 }
 
 // CheckCopy says why a group could not take a copy of a source now. It changes nothing, and ignores the group's role.
@@ -61,6 +62,10 @@ func (r round) awaitCopy(ctx context.Context) (_ api.TaskReport, _ outcome, reac
 		out, reached := r.judge(report, api.RewindRestored)
 		return report, out, reached
 	}
+	if !r.Presence.Agent(r.rewind.Address).Fresh() {
+		r.memory.order = nil // a donor's permit expires
+		return api.TaskReport{}, waiting("the agent of %s is silent", r.rewind.Address), false
+	}
 	if r.memory.order == nil {
 		switch order, err := r.copyOrder(ctx); {
 		case err == nil:
@@ -72,6 +77,42 @@ func (r round) awaitCopy(ctx context.Context) (_ api.TaskReport, _ outcome, reac
 		}
 	}
 	return r.await(ctx, api.RewindRestored, site.StageCopy, r.memory.order)
+}
+
+// detaching takes the place of archiving. A copy adds no GTID by which the primary could refuse the old replicas, and one that
+// has the copy's position would follow and acknowledge. So they stop receiving, and stay so until they are rebuilt (R31).
+// A server that cannot be ordered is outside the record after the commit, where its acknowledgements are a stranger's (R28).
+func (r round) detaching(ctx context.Context) outcome {
+	body := api.StopReceivingDatasourceRequest{HostGroup: r.group.Name, Primary: fleet.Datasource(r.state, r.primary())}
+	for _, address := range r.group.Datasources {
+		beat := r.Presence.Agent(address)
+		switch {
+		case address == r.rewind.Address || r.state.Apart(r.group, address) == fsm.ApartHandsOff:
+		case !beat.Heard && !beat.Silent:
+			return waiting("this leader has no heartbeat of %s yet", address)
+		case beat.Answers() && beat.Source != "":
+			err := r.Connections.OrderAgent(ctx, address, api.StopReceivingDatasource, r.meta(), body, nil)
+			if err != nil && (beat.Receiving || !fleet.Refused(err)) {
+				return waiting("%s has not stopped replicating: %s", address, display.Line(err))
+			}
+		}
+	}
+	return next(fsm.RewindSwapping)
+}
+
+// finishingCopy waits for the rebuilds that need no operator, and for the full backup of a group that takes backups.
+func (r round) finishingCopy() outcome {
+	for _, s := range tasks.RewindPlan(r.Env, r.state, r.group, r.primary()) {
+		if s.Waits == "" && r.group.History.Abandons(s.Address) {
+			return waiting("%s is not rebuilt yet", s.Address)
+		}
+	}
+	for _, address := range r.group.Datasources {
+		if beat := r.Presence.Agent(address); beat.Tasks.CanBackup || !beat.Heard && !beat.Silent {
+			return r.awaitBackup()
+		}
+	}
+	return next(fsm.RewindDone)
 }
 
 func (r round) copyOrder(ctx context.Context) (order site.CopyOrder, err error) {
@@ -86,7 +127,7 @@ func (r round) copyOrder(ctx context.Context) (order site.CopyOrder, err error) 
 	case order.By == site.ByClone:
 		order.Donor, err = r.Sites.Donor(ctx, r.group)
 	default:
-		order.Backup, err = r.Sites.Backup(ctx, r.group)
+		order.Backup, order.Owner, err = r.Sites.Backup(ctx, r.group)
 		order.Backup.Policy.Storage = cmp.Or(r.rewind.Target.Storage, order.Backup.Policy.Storage)
 		if err == nil && order.Backup.Policy.Storage == "" {
 			err = refused("the other site has no backup policy: name its repository, or copy by clone")

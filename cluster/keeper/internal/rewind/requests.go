@@ -105,7 +105,7 @@ func (d *Driver) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 	if waits, known := d.waits.Load(g.Name); known && w.IsOpen() {
 		view.Waits = waits.(string)
 	}
-	if beat := d.Presence.Agent(w.Address); w.Closed && w.Committed() && len(view.Replicas) > 0 && (beat.Silent || beat.Dead) {
+	if beat := d.Presence.Agent(w.Address); !w.Target.IsCopy() && w.Closed && w.Committed() && len(view.Replicas) > 0 && (beat.Silent || beat.Dead) {
 		view.Waits = fmt.Sprintf("%s does not answer: repair it, or if it is lost, repeat the rewind with `--on %s`", w.Address, view.Replicas[0].Address)
 	}
 	report := d.report(w)
@@ -116,7 +116,7 @@ func (d *Driver) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 		view.Progress = &report
 	}
 	if w.Closed && !w.IsOpen() {
-		view.Waits = "writes stay closed until a rewind succeeds"
+		view.Waits = "writes stay closed until a " + w.Target.Noun() + " succeeds"
 	}
 	return view
 }

@@ -223,6 +223,9 @@ func (r round) fencing(ctx context.Context) outcome {
 }
 
 func (r round) archiving(ctx context.Context) outcome {
+	if r.rewind.Target.IsCopy() {
+		return r.detaching(ctx)
+	}
 	if r.rewind.Address == r.primary() { // a lost primary archives nothing more
 		if _, out, reached := r.await(ctx, api.RewindArchived, api.RewindArchive, r.order()); !reached {
 			return out
@@ -301,6 +304,13 @@ func (r round) reopening(context.Context) outcome {
 func writable(b fleet.AgentBeat) bool { return b.Answers() && !b.ReadOnly }
 
 func (r round) finishing(context.Context) outcome {
+	if r.rewind.Target.IsCopy() {
+		return r.finishingCopy()
+	}
+	return r.awaitBackup()
+}
+
+func (r round) awaitBackup() outcome {
 	if backup, waits := tasks.RewindBackup(r.Env, r.state, r.group); backup.State != api.TaskDone {
 		return outcome{waits: waits}
 	}
@@ -315,6 +325,7 @@ func (r round) undoing(context.Context) outcome {
 	case beat.Silent || r.age > undoLimit: // a failover takes it from here
 	case r.report(r.rewind).State == api.TaskRunning:
 		return waiting("the agent of %s brings the old data back", r.rewind.Address)
+	case !r.group.Site.Writes(): // the old data may be unable to follow the source
 	case !r.rewind.Closed && !beat.Dead && !(told && writable(beat)):
 		return waiting("%s is not writable yet", r.primary())
 	}
