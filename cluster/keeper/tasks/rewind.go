@@ -11,12 +11,8 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-const (
-	// byRewind is the author of the clones and the backup that follow a rewind.
-	byRewind = "rewind"
-	// rewindPause follows the first failure of such a task. It is short, because writes may be closed.
-	rewindPause = 5 * time.Second
-)
+// rewindPause follows the first failure of a clone or a backup after a rewind. It is short, because writes may be closed.
+const rewindPause = 5 * time.Second
 
 // RewindPlan lists the servers that a rewind of restored would abandon, and says why one would not be rebuilt.
 func RewindPlan(env *feature.Env, state *fsm.State, g *fsm.HostGroup, restored string) (list []api.RewindServer) {
@@ -166,14 +162,14 @@ func (v view) cloning(address string) bool {
 func (f *Feature) followRewind(ctx context.Context, term uint64, v view) error {
 	for _, address := range v.abandoned() {
 		if donor, err := v.planRebuild(address); err == nil { // the findings show the reason otherwise
-			return f.launch(ctx, term, v, v.startTask(fsm.TaskClone, address, donor, byRewind))
+			return f.launch(ctx, term, v, v.startTask(fsm.TaskClone, address, donor, v.group.Rewind.Target.Noun()))
 		}
 	}
 	if v.group.Rewind.State != fsm.RewindFinishing || v.rewindBackup() != nil {
 		return nil
 	}
 	if address, err := v.planBackup(); err == nil {
-		return f.launch(ctx, term, v, v.startTask(fsm.TaskBackup, address, "", byRewind))
+		return f.launch(ctx, term, v, v.startTask(fsm.TaskBackup, address, "", v.group.Rewind.Target.Noun()))
 	}
 	return nil
 }

@@ -167,6 +167,10 @@ func (d *Driver) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest
 	if answer.Pending != "" {
 		return answer, nil
 	}
+	if g.Site.Paired() {
+		answer.Warnings = append(answer.Warnings,
+			"the standby site cannot follow a rewind, and protects nothing until it has a new copy: afterwards run `zeroctl site follow "+g.Name+"` there")
+	}
 	closed, basis := closedFor(state.Tasks(g), answer.Bytes, needsReplica(g))
 	answer.ClosedMS, answer.ClosedBasis = closed.Milliseconds(), basis
 	answer.HostGroup, answer.Address, answer.Now = g.Name, address, d.position(ctx, g.Datasources[g.Writable])

@@ -293,15 +293,17 @@ func (r round) reopening(context.Context) outcome {
 	member := slices.ContainsFunc(r.group.Recorded, func(row fsm.Recorded) bool { return row.State == fsm.ReplicaMember })
 	switch {
 	case r.needsFailover():
-	case !writable(beat):
+	case !r.opened(beat) && r.group.Site.Writes():
 		return waiting("%s is not writable yet", r.primary())
+	case !r.opened(beat):
+		return waiting("%s does not follow the source yet", r.primary())
 	case !member && needsReplica(r.group):
 		return waiting("no rebuilt replica is a member of the record yet")
 	}
 	return next(fsm.RewindFinishing)
 }
 
-func writable(b fleet.AgentBeat) bool { return b.Answers() && !b.ReadOnly }
+func (r round) opened(b fleet.AgentBeat) bool { return b.Answers() && b.Open(r.group) }
 
 func (r round) finishing(context.Context) outcome {
 	if r.rewind.Target.IsCopy() {
@@ -326,7 +328,7 @@ func (r round) undoing(context.Context) outcome {
 	case r.report(r.rewind).State == api.TaskRunning:
 		return waiting("the agent of %s brings the old data back", r.rewind.Address)
 	case !r.group.Site.Writes(): // the old data may be unable to follow the source
-	case !r.rewind.Closed && !beat.Dead && !(told && writable(beat)):
+	case !r.rewind.Closed && !beat.Dead && !(told && r.opened(beat)):
 		return waiting("%s is not writable yet", r.primary())
 	}
 	return next(fsm.RewindUndone)
