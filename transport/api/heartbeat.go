@@ -67,6 +67,8 @@ type ProxyHeartbeatRequest struct {
 	Behind    string          `json:"behind,omitempty"` // see Proxy.Behind
 
 	KnowsSites bool `json:"knowsSites,omitempty"` // the proxy obeys Grant.Site
+	// Certificate is the self-signed certificate, in PEM, that the proxy shows to a second site. It is empty with any other.
+	Certificate string `json:"certificate,omitempty"`
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.

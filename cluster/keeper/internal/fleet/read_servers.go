@@ -26,7 +26,8 @@ func (s *Server) readServers(state *fsm.State, g *fsm.HostGroup, report api.Read
 // feedGrant names the servers whose transactions every lossless failover keeps (R27, R41).
 func feedGrant(state *fsm.State, g *fsm.HostGroup) *api.FeedGrant {
 	alone := g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1
-	var feed api.FeedGrant
+	s := state.Switch(g.OpenSwitch)
+	feed := api.FeedGrant{WhileHeld: s != nil && (s.Kind == fsm.KindDemote || s.Kind == fsm.KindPromote)}
 	for i, address := range g.Datasources {
 		if primary := i == g.Writable; alone && primary || !alone && !primary && g.Replica(address) == fsm.ReplicaMember {
 			feed.Servers = append(feed.Servers, Datasource(state, address))
