@@ -3,7 +3,7 @@ package site
 import "github.com/zerokeeper/zero/transport/api"
 
 // StageCopy takes the place of api.RewindRestore in a rewind that copies a standby's source. It takes a CopyOrder.
-const StageCopy = "SiteStageCopy"
+const StageCopy = api.SiteStageCopy
 
 // CopyOrder has a primary's agent build a copy of the source beside its server. The agent stores none of its secrets.
 type CopyOrder struct {

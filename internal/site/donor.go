@@ -1,7 +1,9 @@
 package site
 
+import "github.com/zerokeeper/zero/transport/api"
+
 // PermitClone has an agent give one clone to the other site. It has no body, and is answered with a Donor's Token.
-const PermitClone = "SitePermitClone"
+const PermitClone = api.SitePermitClone
 
 // ClonePrefix begins the connection from an agent of the other site to a Donor.
 const ClonePrefix = "ZCLS"

@@ -1,10 +1,12 @@
 package site
 
+import "github.com/zerokeeper/zero/transport/api"
+
 // Orders from the leader to an agent.
 const (
-	SetSource     = "SiteSetSource"     // takes a SourceOrder; the agent stores it, and no address ends it
-	InspectSource = "SiteInspectSource" // takes an InspectOrder, answers with an Inspection, and changes nothing
-	SaveExtra     = "SiteSaveExtra"     // takes an ExtraOrder, and answers with Extra
+	SetSource     = api.SiteSetSource     // takes a SourceOrder; the agent stores it, and no address ends it
+	InspectSource = api.SiteInspectSource // takes an InspectOrder, answers with an Inspection, and changes nothing
+	SaveExtra     = api.SiteSaveExtra     // takes an ExtraOrder, and answers with Extra
 )
 
 // SourceOrder goes to every agent of a group, also at a main site.

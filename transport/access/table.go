@@ -126,6 +126,10 @@ var orders = []row{
 	{topic: "Orders to agents", roles: keeper, changes: names{api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups, api.FollowSettings, api.JudgeSettings}},
 	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange, api.SetPasswords, api.FindAdminLogin}},
 	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{site.InspectSource}, changes: names{site.SetSource, site.SaveExtra, site.PermitClone}},
+	{
+		topic: "Orders to agents", roles: keeper, needs: certificate,
+		reads: names{api.SiteInspectSource}, changes: names{api.SiteSetSource, api.SiteSaveExtra, api.SiteStageCopy, api.SitePermitClone},
+	},
 	{topic: "Orders to proxies", roles: keeper, needs: certificate, changes: names{api.SetProbePassword}},
 	{
 		topic: "Orders to proxies", roles: keeper, reads: names{api.LockHoldersFetch, api.ProxyVoteFetch},

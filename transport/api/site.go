@@ -11,6 +11,15 @@ const (
 	SiteCall    = "SiteCall" // from a keeper or an agent of the other site
 )
 
+// Orders from the leader to an agent of such a group. Package internal/site describes them.
+const (
+	SiteSetSource     = "SiteSetSource"
+	SiteInspectSource = "SiteInspectSource"
+	SiteSaveExtra     = "SiteSaveExtra"
+	SiteStageCopy     = "SiteStageCopy"
+	SitePermitClone   = "SitePermitClone"
+)
+
 // A host group's roles among sites. A group that never had a source or a second site has the empty role, and acts as SiteMain.
 const (
 	SiteMain    = "main"    // its primary is writable
