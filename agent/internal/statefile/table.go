@@ -108,6 +108,22 @@ var (
 	})
 )
 
+// What a standby has found out.
+var (
+	SourceLoss = declare(Row{
+		Name: "source-loss.json", Content: "that a standby's source has lost transactions, and uses their GTIDs again",
+		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind},
+		Damage: AssumeWorst, Consequence: "The standby does not follow its source before a new copy.",
+	})
+	// OwnAccounts outlasts a rewind, which keeps those accounts.
+	OwnAccounts = declare(Row{
+		Name: "own-accounts.json", Content: "at a standby, zero's accounts and the administrator's, with the hashes of their passwords",
+		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Reset, Clone},
+		Damage: Discard, Consequence: "What the source has done to those accounts while the agent was down is not undone.",
+	})
+	ExtraWrites = declare(Row{Name: "extra-writes", Content: "the transactions that only this site had when the other was promoted; zero never deletes them"})
+)
+
 // Tasks that stop the server.
 var (
 	CloneJournal = declare(Row{

@@ -1,0 +1,122 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
+)
+
+const (
+	inspectTimeout = 30 * time.Second
+	maxStill       = time.Minute
+	maxListed      = 200 // names in an answer
+)
+
+// inspection is one run of Inspect.
+type inspection struct {
+	site.Inspection
+	order        site.InspectOrder
+	scene        Scene
+	db           *mysql.Server
+	local        *Conn
+	source       *Conn
+	ours, theirs row // variables
+	flavor       mysql.Flavor
+	version      mysql.Version // the source's
+	fed          string        // how other servers' writes reach the source
+}
+
+func (i *inspection) refuse(format string, args ...any) {
+	i.Refusals = append(i.Refusals, i.source.Address+" "+fmt.Sprintf(format, args...))
+}
+
+func (i *inspection) warn(format string, args ...any) {
+	i.Warnings = append(i.Warnings, i.source.Address+" "+fmt.Sprintf(format, args...))
+}
+
+// Inspect serves site.InspectSource. With refusals, the rest of the answer may be missing.
+func (w *Watcher) Inspect(ctx context.Context, order site.InspectOrder) (none site.Inspection, _ error) {
+	if len(order.Source.Addresses) == 0 || order.StillMS < 0 || order.StillMS > maxStill.Milliseconds() {
+		return none, api.Errorf(api.BadRequest, "an inspection needs the source's address, and watches it for %s at most", maxStill)
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout+time.Duration(order.StillMS)*time.Millisecond)
+	defer cancel()
+	local, end, err := mysql.AccountsOf(w.cfg.Database).DialAgent(ctx)
+	if err != nil {
+		return none, api.Errorf(api.ServerDead, "the source was not inspected, because this group's server does not answer: %v", err)
+	}
+	defer end()
+	source, err := Dial(ctx, order.Source)
+	if remedy := loginRemedy(err); remedy != "" {
+		return site.Inspection{Refusals: []string{fmt.Sprintf("%v: %s", err, remedy)}}, nil
+	}
+	if err != nil {
+		return none, api.Errorf(api.NotReady, "the source does not answer the agent of %s: %v", w.cfg.Database.Address(), err)
+	}
+	defer source.End()
+	i := &inspection{order: order, scene: w.cfg.Scene(), db: w.cfg.Database, local: &Conn{Conn: local}, source: source}
+	for _, step := range []func(context.Context) error{i.checkSettings, i.checkGrants, i.checkLog, i.compare, i.listBypass, i.watchStill} {
+		if err := step(ctx); err != nil {
+			return none, api.Errorf(api.NotReady, "compare %s with the source %s: %v", i.db.Address(), source.Address, err)
+		}
+		if len(i.Refusals) > 0 {
+			break
+		}
+	}
+	if reused := w.reusedGTIDs(); reused != "" {
+		i.NeedsCopy = reused
+	}
+	return i.Inspection, nil
+}
+
+// loginRemedy is empty unless a login has failed for a reason that waiting does not end.
+func loginRemedy(err error) string {
+	switch {
+	case errors.Is(err, driver.ErrNoTLS):
+		return "zero replicates only over TLS, so give the source a certificate (ssl_cert and ssl_key)"
+	case errors.Is(err, errCertificate):
+		return "name the authority that has signed it with --ca"
+	case errors.Is(err, driver.ErrUnknownPlugin), errors.Is(err, driver.ErrCleartextPassword), errors.Is(err, driver.ErrOldPassword):
+		return "give the account a password of mysql_native_password or caching_sha2_password"
+	case slices.Contains([]uint16{1045, 1130, 1698, 1820, 1862, 3118, 4151}, errNumber(err)):
+		return "check the password, and that the account is unlocked and may connect from every server of this group"
+	}
+	return ""
+}
+
+// record notes the source's position.
+func (i *inspection) record(s sample) {
+	i.Position, i.State, i.ReadOnly = s.logged.Position().String(), s.logged.String(), s.readOnly
+	if !s.has.IsMariaDB() {
+		return
+	}
+	for _, id := range writers(s.has) {
+		if !slices.Contains(i.ServerIDs, id) {
+			i.ServerIDs = append(i.ServerIDs, id)
+		}
+	}
+}
+
+// writers returns the server_ids of a MariaDB set.
+func writers(set gtid.Set) (ids []string) {
+	list, _ := set.IDs() // any other set has none
+	for _, id := range list {
+		ids = append(ids, strconv.FormatUint(uint64(id.Server), 10))
+	}
+	return ids
+}
+
+// member reports whether a server of this group has a server_id.
+func (i *inspection) member(id string) bool {
+	return id == i.ours["server_id"] || id != "" && slices.Contains(i.scene.Members, id)
+}

@@ -1,0 +1,80 @@
+package upstream
+
+import (
+	"context"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// mysqlBypass follows roles to the accounts that have them. An unlocked account can log in, and a role cannot.
+const mysqlBypass = `WITH RECURSIVE holders AS (
+SELECT User, Host FROM mysql.user WHERE Super_priv = 'Y'
+UNION SELECT USER, HOST FROM mysql.global_grants WHERE PRIV = 'CONNECTION_ADMIN'
+UNION SELECT TO_USER, TO_HOST FROM mysql.role_edges JOIN holders ON FROM_USER = holders.User AND FROM_HOST = holders.Host)
+SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS name FROM holders JOIN mysql.user USING (User, Host) WHERE account_locked = 'N' ORDER BY 1`
+
+// superUsers is for the versions before that query's tables, and before MariaDB's global_priv.
+const superUsers = "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS name FROM mysql.user WHERE Super_priv = 'Y' ORDER BY 1"
+
+func (i *inspection) listBypass(ctx context.Context) error {
+	if !i.order.Source.Outside || i.theirs.on("super_read_only") {
+		return nil
+	}
+	names, err := i.bypass(ctx)
+	if errNumber(err) != 0 {
+		i.warn("does not show which accounts can write in spite of read_only (%s): grant %s SELECT ON mysql.*, or check them yourself",
+			mysql.Plain(err), i.order.Source.User)
+		return nil
+	}
+	if len(names) > maxListed {
+		i.warn("has %d more accounts that can write in spite of read_only", len(names)-maxListed)
+	}
+	i.Bypass = names[:min(len(names), maxListed)]
+	return err
+}
+
+func (i *inspection) bypass(ctx context.Context) (names []string, _ error) {
+	query := superUsers
+	switch {
+	case i.flavor == mysql.MariaDB && i.version.AtLeast(10, 4):
+		return mysql.MariaDBBypass(ctx, i.source.Conn, i.version, queryTimeout)
+	case i.flavor == mysql.MySQL && i.version.AtLeast(8, 0):
+		query = mysqlBypass
+	}
+	list, err := i.source.rows(ctx, query)
+	for _, r := range list {
+		names = append(names, r["name"])
+	}
+	return names, err
+}
+
+// watchStill reads the position again after the order's time. The source counts as read-only if it was so at both ends.
+func (i *inspection) watchStill(ctx context.Context) error {
+	if i.order.StillMS == 0 {
+		return nil
+	}
+	if !wait.Sleep(ctx, time.Duration(i.order.StillMS)*time.Millisecond) {
+		return ctx.Err()
+	}
+	committing, err := i.source.committing(ctx, i.flavor)
+	if err != nil {
+		return err
+	}
+	now, err := i.source.sample(ctx, i.flavor)
+	if err != nil {
+		return err
+	}
+	switch {
+	case i.fed != "":
+		i.warn("%s", i.fed)
+	case now.logged.String() != i.State || !committing.Empty():
+		i.warn("still logs transactions: stop the sessions and events that write there")
+	default:
+		i.Still = true
+	}
+	now.readOnly = now.readOnly && i.ReadOnly
+	i.record(now)
+	return nil
+}
