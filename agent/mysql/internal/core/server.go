@@ -62,6 +62,8 @@ type Server struct {
 
 	disks []string // the kernel's statistics files; guarded by StateOf
 
+	// AdminSession is the id of the session that mysql.DBA.Keep has opened, or 0.
+	AdminSession atomic.Uint64
 	// Unfencing is odd while the agent has lifted super_read_only for one statement of its own, and counts those times.
 	Unfencing  atomic.Uint64
 	StaleLogin atomic.Bool // Follow must store the replication password again, and then clears this

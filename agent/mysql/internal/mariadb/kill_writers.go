@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -32,7 +33,7 @@ func (s *Server) sweep(ctx context.Context, c *session, w *writers, patient bool
 				return err
 			}
 		}
-		list := victims(now, s.Cfg.User, w)
+		list := s.victims(now, w)
 		clean := len(list) == 0 && core.WaitingForAck(now) == nil
 		if hasWriter(list) {
 			list, err = s.killFrozen(ctx, c, w, list)
@@ -101,7 +102,7 @@ func (s *Server) killFrozen(ctx context.Context, c *session, w *writers, list []
 		err = core.WaitingForAck(now)
 	}
 	if err == nil {
-		list = append(onlyTransactions(list), victims(now, s.Cfg.User, w)...)
+		list = append(onlyTransactions(list), s.victims(now, w)...)
 		err = c.Kill(dctx, list)
 	} else {
 		list = nil
@@ -120,4 +121,9 @@ func onlyTransactions(list []core.Killed) (out []core.Killed) {
 		}
 	}
 	return out
+}
+
+// victims spares the agent's session as the administrator, which may be the only way to bring that account back (R51).
+func (s *Server) victims(clients []core.Client, w *writers) []core.Killed {
+	return slices.DeleteFunc(victims(clients, s.Cfg.User, w), func(k core.Killed) bool { return k.ID == s.AdminSession.Load() })
 }
