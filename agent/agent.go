@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/optionfiles"
+	"github.com/zerokeeper/zero/agent/internal/ownaccounts"
 	"github.com/zerokeeper/zero/agent/internal/passwords"
 	"github.com/zerokeeper/zero/agent/internal/reconcile"
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
@@ -29,6 +30,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/suspend"
 	"github.com/zerokeeper/zero/agent/internal/tasks"
 	"github.com/zerokeeper/zero/agent/internal/tuner"
+	"github.com/zerokeeper/zero/agent/internal/upstream"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -52,17 +54,21 @@ type Agent struct {
 	memory   *rolestate.Store
 	files    *statefile.Directory
 
-	alarms    *health.Alarms
-	archive   atomic.Pointer[func() api.Archive] // nil: no backup storage
-	disks     func() *api.Disks                  // nil: nobody measures them
-	server    *health.Server
-	logins    *health.Logins   // nil: the database tests no logins
-	clients   *clients.Watcher // nil: the database has no client view
-	lease     *lease.Lease
-	permit    writePermit
-	promises  *failsafe.Promises
-	failsafe  *failsafe.Failsafe
-	standby   *standby.Channel
+	alarms   *health.Alarms
+	archive  atomic.Pointer[func() api.Archive] // nil: no backup storage
+	disks    func() *api.Disks                  // nil: nobody measures them
+	server   *health.Server
+	logins   *health.Logins   // nil: the database tests no logins
+	clients  *clients.Watcher // nil: the database has no client view
+	lease    *lease.Lease
+	permit   writePermit
+	promises *failsafe.Promises
+	failsafe *failsafe.Failsafe
+	standby  *standby.Channel
+
+	upstream    *upstream.Watcher   // nil without a real server
+	ownAccounts *ownaccounts.Keeper // nil without KeepOwnAccounts
+
 	follower  *replication.Follower
 	ignoring  replication.Ignoring
 	semiSync  *replication.SemiSync

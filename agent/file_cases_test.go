@@ -140,6 +140,9 @@ var fileCases = map[*statefile.Row]fileCase{
 	statefile.SourceNames:    withoutOwner(statefile.SourceNames),
 	statefile.Lifted:         withoutOwner(statefile.Lifted),
 
+	statefile.SourceLoss:  withoutOwner(statefile.SourceLoss),
+	statefile.OwnAccounts: withoutOwner(statefile.OwnAccounts),
+
 	statefile.CloneJournal: {
 		damaged: func(r *rig) bool { return isDamage(errorOf(clone.Open(clone.Config{StateDir: r.dir}))) },
 		write:   withoutOwner(statefile.CloneJournal).write, stored: anyContent, // a clone begins only on a real server

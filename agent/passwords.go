@@ -33,7 +33,9 @@ type OwnPasswords struct {
 func ServePasswords(a *Agent, db *mysql.Server, dba mysql.DBA, own OwnPasswords) {
 	h := &passwords.Host{
 		Dir: a.cfg.DataDir, Source: own.Source, InUse: own.InUse, Replace: own.Replace,
-		Alter:     func(ctx context.Context, order api.PasswordOrder) error { return dba.SetPasswords(ctx, db, order) },
+		Alter: func(ctx context.Context, order api.PasswordOrder) error {
+			return a.ownAccounts.Change(ctx, func() error { return dba.SetPasswords(ctx, db, order) })
+		},
 		Reconnect: func(ctx context.Context) error { return a.reconnect(ctx, mysql.AccountsOf(db)) },
 	}
 	if err := h.Open(); err != nil {

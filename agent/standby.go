@@ -111,5 +111,10 @@ func (a *Agent) siteReport(now health.Status) *api.SiteReport {
 	if standbyOf(a.cfg.Database) == nil {
 		return nil
 	}
-	return a.standby.Report(now.Memory.Site, now.State)
+	report := a.standby.Report(now.Memory.Site, now.State)
+	report.Seen = a.upstream.Seen()
+	if lost := a.upstream.Lost(); lost != "" && report.Following {
+		report.Problem, report.Broken = lost, true
+	}
+	return report
 }

@@ -66,6 +66,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	a.serveComparisons()
 	if db, own := cfg.Database.(*mysql.Server); own {
 		a.wireAdoption(db)
+		a.wireUpstream(db)
 		a.watchLocks(db)
 		a.watchOrphans(db)
 		a.watchDumpThreads(db)

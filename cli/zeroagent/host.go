@@ -40,6 +40,7 @@ func (h *host) open(ctx context.Context, o *options) error {
 	h.openRotation(o.rotate)
 	agent.ServeDiagnosis(h.agent, h.db)
 	agent.ServeAccounts(h.agent, h.db, o.dbaAccount())
+	agent.KeepOwnAccounts(h.agent, h.db, o.dbaAccount(), o.ownUsers())
 	agent.ServeSettings(h.agent, mysql.Tuning{Server: h.db, DBA: o.dbaAccount()})
 	agent.ServePasswords(h.agent, h.db, o.dbaAccount(), o.ownPasswords())
 	if err := h.openPeers(ctx, o); err != nil {

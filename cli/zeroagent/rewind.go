@@ -15,10 +15,15 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
+// ownUsers names zero's accounts on the server.
+func (o *options) ownUsers() []string {
+	return []string{o.user, o.replUser, o.backup.user, probeUser, mysql.CloneUser, mysql.VerifyUser}
+}
+
 // openRewinds lets the keepers rewind the server. Even an agent without the settings must finish an interrupted rewind.
 func (h *host) openRewinds(o *options, clones *clone.Recipient, binlogs *backup.Binlogs) error {
 	w, err := clones.OpenRewinder(clone.RewindConfig{
-		Binlogs: binlogs, Users: []string{o.user, o.replUser, o.backup.user, probeUser, mysql.CloneUser, mysql.VerifyUser}, Logger: h.Log.Named("rewind"),
+		Binlogs: binlogs, Users: o.ownUsers(), Logger: h.Log.Named("rewind"),
 		Identities: func(ref string) (string, error) { return storage.ReadIdentities(ref, os.LookupEnv) },
 		Suspend:    h.agent.SuspendForRewind, Admit: h.agent.AdmitRewound, Abandoned: h.agent.Abandoned,
 		Admins: o.localAdmins, Repository: o.otherRepository,

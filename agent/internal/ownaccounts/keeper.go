@@ -86,6 +86,15 @@ func (k *Keeper) forget() {
 	k.kept, k.owed = kept{}, false
 }
 
+// end keeps the accounts no longer.
+func (k *Keeper) end() error {
+	if k.kept.Rows == nil {
+		return nil
+	}
+	k.forget()
+	return k.file.Remove()
+}
+
 func (k *Keeper) hangUp() {
 	if k.admin != nil {
 		k.admin.End()
@@ -128,8 +137,7 @@ func (k *Keeper) Look(ctx context.Context) error {
 	case scene.Standby || scene.Behind:
 		err = k.helpAppliers(ctx)
 	default:
-		k.forget()
-		err = k.file.Remove()
+		err = k.end()
 	}
 	if err != nil && k.admin != nil && k.admin.Conn.PingContext(ctx) != nil {
 		k.hangUp()
@@ -149,8 +157,7 @@ func (k *Keeper) Change(ctx context.Context, change func() error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.works(k.cfg.Scene()) {
-		k.forget()
-		return errors.Join(k.file.Remove(), change())
+		return errors.Join(k.end(), change())
 	}
 	if same, err := k.settle(ctx); !same {
 		return cmp.Or(err, errMeanwhile)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/series"
 )
 
 func (i *inspection) checkSettings(ctx context.Context) (err error) {
@@ -24,6 +25,7 @@ func (i *inspection) checkSettings(ctx context.Context) (err error) {
 func (i *inspection) judgeSettings() {
 	ours, theirs := i.ours, i.theirs
 	i.flavor, i.Version, i.ServerIDs = flavorOf(ours), theirs["version"], []string{theirs["server_id"]}
+	i.ReadOnly = series.ReadOnly(theirs["read_only"])
 	if other := flavorOf(theirs); other != i.flavor {
 		i.refuse("runs %s and this group %s, whose GTIDs differ: set this fleet up with %[1]s", other, i.flavor)
 		return

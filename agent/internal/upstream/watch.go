@@ -230,9 +230,13 @@ func (w *Watcher) sample(ctx context.Context, scene Scene) error {
 	return nil
 }
 
-// judge finds out whether the source still has what the server had before the sample.
+// judge finds out whether the source still has what the server had received before the sample.
 func (w *Watcher) judge(ctx context.Context, scene Scene, s sample) (err error) {
 	ours := scene.State.Sets().Executed
+	if channel := scene.State.Channel; channel != nil {
+		received, _ := gtid.ParseState(channel.GtidIOPos) // lacks returns the error
+		ours = ours.Union(received)
+	}
 	lost := beyond(ours, s.has)
 	if !lost.Empty() {
 		if lost, s, err = w.conn.lacks(ctx, flavorOf(w.variables), ours); err != nil {
@@ -254,7 +258,7 @@ func (w *Watcher) judge(ctx context.Context, scene Scene, s sample) (err error) 
 		if s.readOnly && !overdue { // such as the other site, while it catches up in a planned move
 			return nil
 		}
-		why = fmt.Sprintf("the source %s lacks transactions that this group has applied (%.300s)", w.conn.Address, lost)
+		why = fmt.Sprintf("the source %s lacks transactions that this group has (%.300s)", w.conn.Address, lost)
 	}
 	if !s.readOnly && !lost.From(s.origin).Empty() && w.reusedGTIDs() == "" && w.cfg.Scene().watches() {
 		w.store(why)

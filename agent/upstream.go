@@ -1,0 +1,51 @@
+package agent
+
+import (
+	"github.com/zerokeeper/zero/agent/internal/ownaccounts"
+	"github.com/zerokeeper/zero/agent/internal/upstream"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/site"
+)
+
+// wireUpstream has the agent watch its group's source, and serve the orders about it.
+func (a *Agent) wireUpstream(db *mysql.Server) {
+	cfg := upstream.Config{Database: db, Dir: a.cfg.DataDir, Scene: a.upstreamScene, Changed: a.reconciler.Wake, Log: a.log}
+	a.upstream = upstream.NewWatcher(cfg)
+	saver := upstream.NewSaver(cfg)
+	a.loops = append(a.loops, a.upstream.Run, saver.Run)
+	Answer(a, site.InspectSource, a.upstream.Inspect, "hostGroup", "source")
+	Answer(a, site.SaveExtra, saver.Save, "hostGroup")
+}
+
+func (a *Agent) upstreamScene() upstream.Scene {
+	place, now := a.locator.Place(), a.server.Status()
+	scene := upstream.Scene{
+		Group: place.Group, Role: now.Memory.Site, Source: a.standby.Source(), State: now.State,
+		Primary: place.Primary == a.db.Address() && !now.Clone.Suspended && !now.Empty,
+	}
+	for _, member := range place.Grant.Members {
+		scene.Members = append(scene.Members, member.ServerID)
+	}
+	return scene
+}
+
+// KeepOwnAccounts has the agent undo what a standby's source does to dba and to users, which are zero's own (R51). It does
+// nothing if dba has no user. Call it before Run.
+func KeepOwnAccounts(a *Agent, db *mysql.Server, dba mysql.DBA, users []string) {
+	if dba.User == "" {
+		return
+	}
+	a.ownAccounts = ownaccounts.New(ownaccounts.Config{
+		Database: db, DBA: dba, Users: users, Dir: a.cfg.DataDir, RoleLock: &a.roleLock, Log: a.log,
+		Scene: func() ownaccounts.Scene {
+			now := a.server.Status()
+			r := now.State.Replication
+			return ownaccounts.Scene{
+				Standby: !now.Memory.Site.Writes(),
+				Behind:  !now.State.Reachable || r != nil && (!r.Running() || r.SecondsBehind != 0),
+				Away:    now.Dead || now.Empty || now.Clone.Suspended,
+			}
+		},
+	})
+	a.loops = append(a.loops, a.ownAccounts.Run)
+}
