@@ -246,6 +246,7 @@ func (p *Proxy) newGroup(hg *conf.HostGroup) (*group, error) {
 		name: hg.Name, gate: gt, log: p.log, serving: &p.serving, poke: p.poke, state: state, write: hg.Addresses(),
 		save: func(s groupState) error { return p.store.saveGroup(hg.Name, s) }, probed: make(chan struct{}),
 		rewound: func() int { return p.closeRewound(hg.Name) },
+		demoted: func(role api.SiteRole) int { return p.closeDemoted(hg.Name, role) },
 	}
 	g.greeted(state.Greeting)
 	return g, g.start(hg)

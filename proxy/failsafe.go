@@ -172,10 +172,8 @@ func (g *group) lent(grant api.Grant, until lease.Instant, in func() bool) error
 		return api.Errorf(api.NoFailsafe, "host group %s: the answer came when the lent lease was over", g.name)
 	}
 	next := g.state
-	next.Stamp, next.Rewound = grant.Stamp, g.leaveHistory(grant)
-	if now := (target{grant.Primary.Address, grant.Committed}); !next.Current.is(now) {
-		next.Current = now
-	}
+	next.Stamp, next.Site, next.Rewound = grant.Stamp, g.takeRole(grant.Site), g.leaveHistory(grant)
+	next.Current = g.targetOf(grant)
 	if err := g.move(next); err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ func (g *group) tellFeed(grant api.Grant, sent lease.Instant) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if grant.Stamp == g.state.Stamp && grant.Primary.Address == g.state.Current.Address {
+		grant.Confirmed.Era = g.last.feedEra
 		g.feed.Follow(g.state.Current.primary(), grant, sent, g.poke)
 	}
 }

@@ -47,6 +47,8 @@ type groupState struct {
 	Rewound uint64 `json:"rewound,omitempty"`
 	// Greeting is the primary's latest greeting.
 	Greeting mysql.ServerGreeting `json:"greeting,omitzero"`
+	// Site is the group's role among sites.
+	Site api.SiteRole `json:"site,omitzero"`
 }
 
 func (s groupState) known() bool { return s.Current.Address != "" }
@@ -75,12 +77,14 @@ type group struct {
 	poke    func()                 // triggers a heartbeat
 	save    func(groupState) error // writes the state to the group's file
 	rewound func() int             // ends the group's sessions, and counts them
+	demoted func(api.SiteRole) int // likewise
 
 	greeting atomic.Pointer[mysql.ServerGreeting] // the primary's latest; nil: unknown
 	outage   atomic.Pointer[mysql.Outage]         // nil: the latest probe of the primary got in
 	markers  atomic.Pointer[[]api.Finding]        // from the latest test logins; nil: none yet
 	members  atomic.Pointer[[]api.Datasource]     // from the latest grant; nil: none yet
 	reads    atomic.Pointer[mysql.ReadServers]    // nil: no user has read_split; replaced under mu
+	site     atomic.Pointer[api.SiteRole]         // replaced under mu
 
 	confirmed mysql.Confirmed // follows the keepers under mu
 	replays   mysql.Replays   // likewise
@@ -104,6 +108,7 @@ type group struct {
 	drainTimeout time.Duration
 	autoFailover bool // the proxy may request failovers
 	state        groupState
+	last         lastGrant
 	borrowed     borrowed // leases borrowed from agents while no keeper answers (R18e)
 	tries        tries    // the current switch's attempts to drain (R35)
 }
@@ -225,8 +230,15 @@ func (g *group) recoverWriting(stamp api.Stamp, req api.RecoverWritingProxyDatas
 	}
 	next := g.state
 	next.Stamp = stamp
+	if req.Site.Role != "" {
+		next.Site = g.takeRole(req.Site)
+	}
 	if err := g.keep(next); err != nil {
 		return err
+	}
+	if !sameRole(next.Site, g.last.role) { // R39: only a grant begins a new era under the same primary, so that grant opens the group
+		g.poke()
+		return nil
 	}
 	g.confirmed.Open(g.state.Current.primary(), req.Era)
 	g.confirmed.OpenHistory(g.state.Current.primary(), req.Lossless)
@@ -280,9 +292,9 @@ func (g *group) grant(grant api.Grant, until lease.Instant) error {
 		g.gate.ExpectFence(grant.Stamp.Step != api.StepRequested && grant.Stamp.Step != api.StepIdle)
 	}
 	next := g.state
-	next.Stamp, next.Rewound = grant.Stamp, g.leaveHistory(grant)
-	if now := (target{grant.Primary.Address, grant.Committed}); !foreign && !next.Current.is(now) {
-		next.Current = now
+	next.Stamp, next.Site, next.Rewound = grant.Stamp, g.takeRole(grant.Site), g.leaveHistory(grant)
+	if !foreign {
+		next.Current = g.targetOf(grant)
 	}
 	g.gate.HoldReads(grant.HoldReads) // after leaveHistory, so that a held read ends with its session
 	if err := g.move(next); err != nil {
@@ -352,6 +364,8 @@ func (g *group) configure(hg *conf.HostGroup) error {
 // start gives a new, held gate a datasource for reads: the stored target, or otherwise
 // active_write.
 func (g *group) start(hg *conf.HostGroup) error {
+	g.site.Store(new(g.state.Site))
+	g.last.role = g.state.Site
 	g.confirmed.AskWith(g.poke)
 	g.replays.AskWith(g.poke)
 	reads := g.state.Current

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
@@ -45,14 +46,17 @@ func (p *Proxy) Troubles() (list []string) {
 	probes := p.findings()
 	for _, g := range groups {
 		probe, probed := probes[g.Name]
+		now, _ := p.LookupGroup(g.Name)
 		switch {
+		case now.Site.Role == api.SiteFrozen:
+			add("%s is frozen at this site, because the other site was promoted", g.Name)
 		case !g.Open || g.Lease == 0:
 			add("writes to %s are held", g.Name)
 		case !probed || probe.Failures == 0 && probe.LastSuccessMS < 0:
 			add("the primary of %s has not answered yet", g.Name)
 		case probe.Failures > 0:
 			add("the primary %s does not answer: %s", probe.Address, probe.Error)
-		case probe.ReadOnly:
+		case probe.ReadOnly && now.Site.Writes():
 			add("the primary %s is read-only", probe.Address)
 		}
 		for address, why := range probe.NoLogin {

@@ -22,7 +22,7 @@ import (
 )
 
 // probes are the paths that need neither TLS nor a token. Balancers and service managers often can give neither.
-var probes = []string{"/livez", "/readyz", "/leaderz", "/primary", "/replica", "/memberz", "/startz"}
+var probes = []string{"/livez", "/readyz", "/leaderz", "/primary", "/replica", "/memberz", "/startz", "/writable"}
 
 // rereadEvery is the least time between two reads of the tokens, or of a certificate that could not be read.
 const rereadEvery = time.Second

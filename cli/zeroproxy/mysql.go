@@ -58,6 +58,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 		return err
 	}
 	o.serveLocalStatus(env, p)
+	serveWritable(env.HTTP, func(group string) error { return cmp.Or(ctx.Err(), o.network.Revoked(), proxy.TakesWrites(p, group)) })
 	registerMetrics(env.Registry, p, server)
 	env.Registry.MustRegister(server.QueryMetrics())
 	env.AddCheck(daemon.Check{Name: "proxy", Run: func(context.Context) error { return cmp.Or(o.network.Revoked(), p.Ready()) }})

@@ -92,12 +92,16 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, err
 	}
 	s.group = group
 	primary, _, known := group.Gate.Current()
-	if x.Info.NeedsTicket(s.state.Autocommit()) || x.Info.SeesFence && seesFence(group.Gate) {
+	if x.Info.NeedsTicket(s.state.Autocommit()) || x.Info.SeesFence && !s.user.isOtherSite() && seesFence(group.Gate) {
 		t, err := s.acquire(ctx, x)
 		if err != nil {
 			return nil, err
 		}
 		s.ctl.holdTicket(t)
+		if !group.Site.Writes() { // the wait may have been for a promotion
+			now, _ := s.srv.cfg.Directory.LookupGroup(s.user.HostGroup)
+			s.group.Site = now.Site
+		}
 		primary, known = t.Primary(), true
 	} else if group.Gate.ReadsHeld() {
 		if group.Flavor == api.FlavorMySQL {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/owned"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/distance"
 	"github.com/zerokeeper/zero/transport/markers"
 	"github.com/zerokeeper/zero/transport/newcomers"
@@ -93,6 +94,8 @@ type Group struct {
 	Feed *Feed
 	// EnforceRequireSSL refuses a client without TLS if its account or its server demands TLS.
 	EnforceRequireSSL bool
+	// Site makes a standby refuse writes, and a frozen site refuse logins. Call Server.CloseDemoted after changing it to those.
+	Site api.SiteRole
 }
 
 // Directory looks up users and host groups. Every login and statement consults the Directory, so

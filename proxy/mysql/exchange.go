@@ -71,6 +71,9 @@ func (x *exchange) divert(sink *link.Link) { x.diverted, x.sink = true, sink }
 
 // exchange routes a command to a server, and its answer to the client. It returns an error only if the session is over.
 func (s *session) exchange(ctx context.Context, x *exchange) error {
+	if s.writesAtStandby(x) {
+		return s.reject(x.Cmd, errStandby())
+	}
 	if s.user.Replay {
 		if x.Info.Reads&sqltext.LeftReportedID != 0 {
 			s.srv.markers.Of(s.group.Name, accountOf(s.user).User).WantID()
@@ -349,7 +352,7 @@ func (s *session) afterAnswer(b *backend.Conn, x *exchange) error {
 	if x.Err != nil {
 		s.srv.stats.errors.Add(1)
 		statusUnknown := s.state.Recorder(b).RecordError(&x.Statement)
-		if readOnly(x.Err) && !x.InTx && s.state.CountedOn(&x.Statement) {
+		if s.fencedBy(x.Err) && !x.InTx && s.state.CountedOn(&x.Statement) {
 			return fmt.Errorf("%w: %w", errSessionOver, x.Err) // pipelined statements might find the server writable
 		}
 		if s.ctl.ticket != nil && statusUnknown {

@@ -40,6 +40,7 @@ func (s *session) serveReader(ctx context.Context, cmd *frontend.Command) error 
 		return s.reject(cmd, packet.Errorf(packet.CodeUnknownError, packet.StateGeneral,
 			"The session has a transaction or a lock, which would hold up every switchover: read the binary log on another connection"))
 	}
+	s.ctl.dumps.Store(true)
 	b, err := s.admit(ctx, newExchange(cmd, sqltext.InfoSession, answerOne))
 	if err != nil {
 		return err // an error packet would stop the reader for good; its next login or SET gets the reason

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +26,8 @@ type feedRig struct {
 	*testProxy
 	a, b *mariadb
 	feed Feed
+
+	changesRole atomic.Bool
 
 	mu       sync.Mutex
 	replicas []api.Datasource
@@ -59,7 +62,8 @@ func (r *feedRig) grant() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	primary, open, _ := r.gate.Current()
-	r.feed.Follow(primary, api.Grant{Open: open, Feed: &api.FeedGrant{Servers: r.replicas}}, lease.Now(), r.grant)
+	g, _ := r.dir.LookupGroup("main")
+	r.feed.Follow(primary, api.Grant{Open: open, Site: g.Site, Feed: &api.FeedGrant{Servers: r.replicas, WhileHeld: r.changesRole.Load()}}, lease.Now(), r.grant)
 }
 
 func (s *mariadb) gtids(t *testing.T) string {

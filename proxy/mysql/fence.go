@@ -22,6 +22,9 @@ func readOnly(e *packet.Error) bool {
 	return e.Code == packet.CodeReadOnly && strings.Contains(e.Message, "read-only")
 }
 
+// fencedBy reports whether e comes from a primary that should be writable. A standby's refusal is an ordinary error.
+func (s *session) fencedBy(e *packet.Error) bool { return readOnly(e) && s.group.Site.Writes() }
+
 // waitsForFence reports whether to retry a statement that a read-only server refused. The refusal
 // is often temporary: the primary's agent lacks a lease, or a switch has not yet held the gate.
 //
@@ -31,7 +34,7 @@ func readOnly(e *packet.Error) bool {
 func (s *session) waitsForFence(x *exchange, e *packet.Error) bool {
 	plain := x.Info.Class == sqltext.ClassDML || x.Info.Class == sqltext.ClassBegin && !x.InTx
 	keptWhole := x.Cmd.Complete && (x.Stmt == nil || !x.Stmt.LongDataLost())
-	if !readOnly(e) || !keptWhole || !plain || x.Info.Count != 1 {
+	if !s.fencedBy(e) || !keptWhole || !plain || x.Info.Count != 1 {
 		return false
 	}
 	if _, open, _ := s.group.Gate.Current(); x.InTx && (!open || s.ctl.stopped() != stopNone) {

@@ -116,7 +116,7 @@ func (s *session) countUnmarked(why error) {
 
 // changeMarker changes a marker if the command commits a write, and sets x.marked.
 func (s *session) changeMarker(ctx context.Context, b *backend.Conn, x *exchange) error {
-	if s.ctl.ticket == nil {
+	if s.ctl.ticket == nil || !s.group.Site.Writes() { // R49: a standby logs no marker
 		return nil
 	}
 	attempt, err := s.commits.Plan(&s.state, &x.Statement, s.group.Confirmed.History(b.Primary))

@@ -27,6 +27,10 @@ func (s *session) refuse(x *exchange, err error) error {
 		e, over = errUserRemoved(), true
 	case errors.Is(err, errStopped) && s.ctl.stopped() == stopRewound:
 		e, over = errRewound(s.user.HostGroup), true
+	case errors.Is(err, errStopped) && s.ctl.stopped() == stopDemoted:
+		e, over = errStandby(), true
+	case errors.Is(err, errStopped) && s.ctl.stopped() == stopFrozen:
+		e, over = errFrozen(s.user.HostGroup), true
 	case errors.Is(err, errStopped):
 		e, over = packet.Errorf(packet.CodeServerShutdown, packet.StateConnectionFailure, "Server shutdown in progress"), true
 	case errors.Is(err, errQueryKilled):

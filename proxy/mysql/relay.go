@@ -217,6 +217,9 @@ func (s *session) relayERR(b *backend.Conn, x *exchange) error {
 	if err := s.lossIn(x, e); err != nil {
 		return err
 	}
+	if readOnly(e) && !s.group.Site.Writes() {
+		h = sayStandby(b, h)
+	}
 	x.Err = e
 	return x.passPacket(b, h)
 }

@@ -85,7 +85,7 @@ func (s *session) lossIn(x *exchange, e *packet.Error) error {
 	if !mayGoOn {
 		return nil
 	}
-	if slices.Contains(disconnectErrors, e.Code) || readOnly(e) && (s.recovery.Replaying() || x.InTx && isHeld(s.group.Gate)) {
+	if slices.Contains(disconnectErrors, e.Code) || s.fencedBy(e) && (s.recovery.Replaying() || x.InTx && isHeld(s.group.Gate)) {
 		return fmt.Errorf("%w: error %d", errKilledUnderway, e.Code)
 	}
 	return nil

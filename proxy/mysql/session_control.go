@@ -24,6 +24,7 @@ type control struct {
 
 	kills    killWatch
 	awaiting atomic.Bool // the server has all that the client sent, and its answer is due
+	dumps    atomic.Bool // the client reads the binary log
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -55,11 +56,14 @@ const (
 	stopShutdown            // now: the shutdown has run out of time
 	stopRemoved             // now: the user is no longer configured
 	stopRewound             // now: the host group was rewound
+	stopDemoted             // now: this site has become a standby
+	stopFrozen              // now: the other site was promoted
 	stopReasons             // the number of reasons
 )
 
 func (r stopReason) String() string {
-	return [stopReasons]string{"none", "shutdown", "severed", "killed", "shutdown", "the user was removed", "the host group was rewound"}[r]
+	return [stopReasons]string{"none", "shutdown", "severed", "killed", "shutdown", "the user was removed", "the host group was rewound",
+		"this site has become a standby", "this site is frozen"}[r]
 }
 
 // immediate reports whether the session ends without finishing its command or transaction.

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/newcomers"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -191,6 +192,9 @@ func (s *session) connectEarly(ctx context.Context) *packet.Error {
 		return nil
 	}
 	s.group = group
+	if group.Site.Role == api.SiteFrozen {
+		return errFrozen(group.Name)
+	}
 	primary, open, known := group.Gate.Current()
 	if !open || !known {
 		return group.outageFor(&s.user)

@@ -42,6 +42,10 @@ func (srv *Server) routerOf(group Group) *route.Router {
 		rs.byGate, rs.budget.Max = map[*gate.Gate]*route.Router{}, int64(max(srv.cfg.MaxConnections/4, 1))
 	}
 	r := route.New(route.Config{Context: srv.ctx, Gate: group.Gate, Go: srv.wg.Go, Log: srv.cfg.Logger, Budget: &rs.budget,
+		Standby: func() bool {
+			now, _ := srv.cfg.Directory.LookupGroup(group.Name)
+			return !now.Site.Writes()
+		},
 		Dial: func(ctx context.Context, address string) (*backend.Conn, error) {
 			now, ok := srv.cfg.Directory.LookupGroup(group.Name)
 			if !ok {

@@ -22,7 +22,8 @@ type source struct {
 // view is what a grant says to readers.
 type view struct {
 	source
-	open     bool // false during a switch, a rewind or the check of a restarted primary
+	open     bool // false during a change of the primary, a rewind or the check of a restarted primary
+	standby  bool
 	replicas []api.Datasource
 	members  []api.Datasource
 	asked    lease.Instant // when the heartbeat was sent
@@ -43,10 +44,10 @@ type Group struct {
 func (g *Group) Follow(primary gate.Primary, grant api.Grant, asked lease.Instant, ask func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.view, g.ask = view{source: source{primary, grant.Confirmed.Era}, members: grant.Members, asked: asked}, ask
+	g.view, g.ask = view{source: source{primary, grant.Confirmed.Era}, standby: !grant.Site.Writes(), members: grant.Members, asked: asked}, ask
 	g.view.primary.Index = 0 // reordering the configuration changes no source
 	if grant.Feed != nil {
-		g.view.open, g.view.replicas = grant.Open && !grant.HoldReads, grant.Feed.Servers
+		g.view.open, g.view.replicas = (grant.Open || grant.Feed.WhileHeld) && !grant.HoldReads, grant.Feed.Servers
 	}
 	if g.changed != nil {
 		close(g.changed)

@@ -9,10 +9,12 @@ import (
 	"strconv"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // start sends the dump command to the primary, once the keepers have confirmed which server that is.
@@ -41,18 +43,13 @@ func (r *Reader) start(ctx context.Context, q request, v Variables) (_ *stream, 
 		return nil, refusal("Offset %d of %.100q may be another server's, because this proxy has not seen it come from the primary %s. "+
 			"Start by GTID, or at what SHOW MASTER STATUS or SHOW BINARY LOGS answers through this proxy", q.from.offset, q.from.file, now.primary.Address)
 	}
-	logged, purged, err := r.history(b)
-	if err != nil {
-		return nil, fmt.Errorf("read the GTIDs of %s: %w", now.primary.Address, err)
-	}
 	has := q.has
 	if has.IsMariaDB() {
 		has = has.Drop(func(id gtid.ID) bool { return id.Seq == 0 }).State()
 	}
-	// A server itself ignores the UUIDs and domains that it does not know.
-	if !logged.Covers(has) {
-		return nil, refusal("The reader has transactions that the primary %s lacks (%.200s). A rewind or a failover has given them up, "+
-			"or they are not of host group %s. Take a new snapshot", now.primary.Address, has.Minus(logged), r.Gate.Name())
+	logged, purged, err := r.historyWith(opening, b, now, has)
+	if err != nil {
+		return nil, err
 	}
 	if err := b.Exec(v.statement(q.heartbeat), r.Timeout); err != nil {
 		return nil, err
@@ -67,6 +64,30 @@ func (r *Reader) start(ctx context.Context, q request, v Variables) (_ *stream, 
 		s.offsets.add(&s.offsets.read, s.span)
 	}
 	return s, nil
+}
+
+// historyWith returns the primary's history if that includes what the reader has. A server itself would ignore the UUIDs and
+// domains that it does not know. A standby may yet get those transactions, as when the reader is the site that has just yielded.
+func (r *Reader) historyWith(ctx context.Context, b *backend.Conn, now view, has gtid.Set) (logged, purged gtid.Set, err error) {
+	for since := now.source; ; now = r.Group.latest() {
+		logged, purged, err = r.history(b)
+		switch {
+		case err != nil:
+			err = fmt.Errorf("read the GTIDs of %s: %w", since.primary.Address, err)
+		case now.source != since:
+			err = errReplaced
+		case logged.Covers(has):
+		case !now.standby:
+			err = refusal("The reader has transactions that the primary %s lacks (%.200s). A rewind or a failover has given them up, "+
+				"or they are not of host group %s. Take a new snapshot", now.primary.Address, has.Minus(logged), r.Gate.Name())
+		case wait.Sleep(ctx, watchEvery) && !link.Gone(r.Client.Net):
+			continue
+		default:
+			err = packet.Errorf(packet.CodeServerShutdown, packet.StateConnectionFailure,
+				"This site is a standby, and has not yet got %.200s, which the reader has: connect again later", has.Minus(logged))
+		}
+		return logged, purged, err
+	}
 }
 
 // unusedID returns a server_id that no server of the group has, because a dump ends any other with its id. An agent that repeats

@@ -59,7 +59,7 @@ func (g *generation) answered(q *question) {
 	case !g.leased():
 		q.err = errNoLease
 		return
-	case q.err == nil && q.sample.readOnly: // it may have been restarted with less than it had
+	case q.err == nil && q.sample.readOnly && !g.router.cfg.Standby(): // it may have been restarted with less than it had
 		q.err = errReadOnly
 	}
 	if q.err != nil {

@@ -142,8 +142,12 @@ func (p *position) judge(want *position) Reason {
 }
 
 // strays reports whether a replica has a transaction that the primary neither had at want nor can have written since.
+// A read-only primary is a standby's, and passes on the transactions of any server but that replica.
 func (p *position) strays(want *position) bool {
 	if !p.has.IsMariaDB() && !want.has.IsMariaDB() && !p.own.IsMariaDB() {
+		if want.readOnly {
+			return !p.has.Minus(want.has).From(p.origin).Empty()
+		}
 		return !p.has.Minus(want.has).Without(want.origin).Empty()
 	}
 	ids, err := want.has.IDs()
@@ -152,7 +156,7 @@ func (p *position) strays(want *position) bool {
 	}
 	for _, id := range ids { // MariaDB's positions compare by number alone
 		at := p.has.Last(id.Domain)
-		if at.Seq == id.Seq && at != id || at.Seq > id.Seq && gtid.PositionOf(at).From(want.origin).Empty() {
+		if at.Seq == id.Seq && at != id || at.Seq > id.Seq && !want.readOnly && gtid.PositionOf(at).From(want.origin).Empty() {
 			return true
 		}
 	}

@@ -30,6 +30,8 @@ type Config struct {
 	Log hclog.Logger
 	// Budget counts the connections for reads of all host groups.
 	Budget *Budget
+	// Standby reports whether the primary is meant to be read-only.
+	Standby func() bool
 }
 
 // List is the keepers' list of the servers that may serve a group's reads. It has the fields of mysql.ReadServers.

@@ -88,3 +88,6 @@ func (in Inspector) forgetDroppedTables() error {
 	}
 	return nil
 }
+
+// IsTemporary reports whether the client's own statements have created a temporary table. key is that of a sqltext.EffTempTable.
+func IsTemporary(s *State, key string) bool { return s.tempTables[s.table(key)] }
