@@ -1,5 +1,7 @@
 package fsm
 
+import "strings"
+
 // A host group's roles among sites, as in package api.
 const (
 	SiteMain    = "main"
@@ -34,7 +36,17 @@ type Site struct {
 	Move  SiteMove
 	Copy  SiteCopy
 	Extra SiteExtra
+
+	Events string // see SourceEvents
 }
+
+// SourceEvents returns the scheduled events that last ran at the source, and that a promotion enables here.
+func (s Site) SourceEvents() []string {
+	return strings.FieldsFunc(s.Events, func(r rune) bool { return r == 0 })
+}
+
+// SetSourceEvents joins the names with the only character that no name has.
+func (s *Site) SetSourceEvents(names []string) { s.Events = strings.Join(names, "\x00") }
 
 // SiteAddresses are where one site reaches the other. The lists are joined by commas, so that a Site is comparable.
 type SiteAddresses struct{ Keepers, Proxies string }
@@ -50,7 +62,7 @@ type SitePeer struct {
 // SiteOutside is a source that zero does not manage. The zero value means none.
 type SiteOutside struct {
 	Addresses, User, CA string
-	State               string // its GTID state when it was last found to hold nothing that this group must lose
+	State               string // its GTID state at the last request to follow it or to promote this group
 	Extra               string // GTIDs that it has beyond the promotion
 }
 
@@ -61,6 +73,7 @@ type SiteMove struct {
 	Until      int64
 	By, Reason string
 	MayBeLost  string // set if the source is lost
+	Asks       bool   // this site is ready, and asks the other for the right to write
 	Error      string // why it was given up
 }
 

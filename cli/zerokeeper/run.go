@@ -80,6 +80,11 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return err
 	}
 	defer peers.Close()
+	otherSites, err := o.network.OtherSites(o.caller(env))
+	if err != nil {
+		return err
+	}
+	defer otherSites.Close()
 	node, err := o.openNode(ctx, env, raftListener, peers)
 	if err != nil {
 		return final(err)
@@ -96,7 +101,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		Store: node, Group: node, Leadership: node, Peer: peers, Logger: env.Log.Named("keeper"), Version: daemon.Version, Dev: o.dev,
 		Lease: o.lease, LostAfter: o.lostAfter, RemoveAfter: o.removeAfter, SessionIdle: o.sessionIdle, Hooks: o.hooks,
 		Monitor: o.monitoring.config(o.data, o.diskReserve), DataDir: o.data, RehearseEvery: o.rehearse, StartEvents: true, Trust: o.network.Trust,
-		JoinCA: o.network.JoinCA, Disks: meter.Report, Trends: o.monitoring.trends,
+		JoinCA: o.network.JoinCA, Disks: meter.Report, Trends: o.monitoring.trends, OtherSites: otherSites,
 	})
 	if err != nil {
 		return errors.Join(err, node.Close(ctx))

@@ -21,6 +21,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rotation"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/secrets"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/settings"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sites"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/verify"
 	"github.com/zerokeeper/zero/fsm"
@@ -49,6 +50,7 @@ type components struct {
 	settings  *settings.Rollouts
 	listeners *listeners.Registry
 	locks     *locks.Holders
+	sites     *sites.Sites
 	health    *health.Reporter
 }
 
@@ -77,6 +79,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.roster.ReadSecret = r.secrets.Read
 	r.backups = backups.New(env, r.secrets.Read)
 	r.settings = settings.New(env)
+	r.sites = r.connectSites(cfg, env, t)
 	ofKeys := func(state *fsm.State) []api.Finding {
 		return append(r.rotation.Findings(state), r.secrets.Findings()...)
 	}
@@ -96,7 +99,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 
 // list returns the components, which answer requests and lead as features do.
 func (r components) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.messages, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.backups, r.settings, r.listeners, r.locks, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.messages, r.configs, r.switches, r.rewinds, r.verify, r.rehearsal, r.rotation, r.roster, r.secrets, r.backups, r.settings, r.listeners, r.locks, r.sites, r.health}
 }
 
 // beginTerm makes the components forget what earlier terms heard and granted.

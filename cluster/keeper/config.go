@@ -50,6 +50,8 @@ type Config struct {
 
 	// Disks returns the volume of DataDir as last measured, and must not block. It may be nil.
 	Disks func() *api.Disks
+	// OtherSites calls the keepers of other fleets, over TLS and without a certificate. With nil, no group can have a second site.
+	OtherSites Peer
 }
 
 func (c Config) withDefaults() Config {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sites"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/cluster/keeper/watch"
@@ -12,12 +13,14 @@ import (
 
 // features lists the keeper's features. A new feature is one folder and one line here.
 // New adds monitoring, which has settings and a port of its own.
-func features(env *feature.Env) []feature.Feature {
+func features(env *feature.Env, others *sites.Sites) []feature.Feature {
+	work := tasks.New(env)
+	work.OtherSite = others.OtherHas
 	return []feature.Feature{
 		sections.New(env),
 		watch.New(env),
 		directory.New(env),
-		tasks.New(env),
+		work,
 	}
 }
 

@@ -94,7 +94,7 @@ func New(cfg Config) (*Keeper, error) {
 	files := cfg.Monitor.History
 	k.trends = trends.New(trends.Needs{Env: k.env, Presence: k.fleet.Presence, On: cfg.Trends, Dir: files.Dir, KeepFree: files.KeepFree})
 	k.health.Watch, k.events.LastLed = k.events.WatchFindings, k.trends.LastLed
-	for _, f := range slices.Concat(k.components.list(), features(k.env), []feature.Feature{k.monitor, k.events, k.trends}) {
+	for _, f := range slices.Concat(k.components.list(), features(k.env, k.sites), []feature.Feature{k.monitor, k.events, k.trends}) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err
@@ -138,6 +138,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	background.Go(func() { k.rotation.Run(running) })
 	background.Go(func() { k.events.Run(running) })
 	background.Go(func() { k.messages.Run(running) })
+	background.Go(func() { k.sites.Run(running) })
 	background.Go(func() { k.trends.Run(running) })
 	return k.cfg.Leadership.Lead(ctx, k.lead)
 }

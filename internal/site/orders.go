@@ -30,6 +30,7 @@ type Inspection struct {
 	ReadOnly  bool     `json:"readOnly,omitempty"`
 	Still     bool     `json:"still,omitempty"`  // nothing was logged for StillMS, and nothing replicates into the source
 	Bypass    []string `json:"bypass,omitempty"` // accounts that can write despite read_only
+	Events    []string `json:"events,omitempty"` // that are enabled, as schema.name
 
 	Refusals []string `json:"refusals,omitempty"` // why no copy could follow it, each with its remedy
 	Warnings []string `json:"warnings,omitempty"`

@@ -14,7 +14,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// strangerTime is how long a TLS connection without a certificate may stay to enrol.
+// strangerTime is how long a TLS connection without a certificate may stay to enrol, or after a sealed call of another site.
 const strangerTime = 10 * time.Second
 
 // guard makes a server prove each caller, and judge it again at each request and each change of the roster.
@@ -34,20 +34,24 @@ func (p *Port) guard(cfg transport.ServerConfig) transport.ServerConfig {
 	cfg.Invoker.Handler = func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 		caller := wire.PrincipalFrom(ctx)
 		err := n.admits(caller)
-		if err == nil && isStranger(caller) && req.Name != api.TrustEnrol && req.Name != api.HostJoin {
+		if err == nil && isStranger(caller) && !slices.Contains([]string{api.TrustEnrol, api.HostJoin, api.SiteCall}, req.Name) {
 			err = api.Errorf(api.Unauthenticated, "%.64s needs a certificate: give a daemon a join file, and zeroctl --identity", req.Name)
 		}
 		if err != nil {
 			p.refusals.Log(clip.Head(req.Name, 64), caller, err)
 			return nil, err
 		}
-		return inner.Invoker.Handler(ctx, req)
+		answer, err := inner.Invoker.Handler(ctx, req)
+		if err == nil && req.Name == api.SiteCall && isStranger(caller) {
+			p.openConns.prolong(caller.TLS, strangerTime)
+		}
+		return answer, err
 	}
 	cfg.Stranger = isStranger
 	cfg.OnConnect = func(inv *wire.Invoker) {
 		caller := inv.Principal()
 		if isStranger(caller) {
-			p.openConns.expire(inv, strangerTime, func() { inv.Stop(nil) })
+			p.openConns.expire(caller.TLS, strangerTime, func() { inv.Stop(nil) }) // a handler knows its connection only by that
 			return
 		}
 		p.openConns.add(inv, func() {
@@ -61,15 +65,19 @@ func (p *Port) guard(cfg transport.ServerConfig) transport.ServerConfig {
 		}
 	}
 	cfg.OnClose = func(inv *wire.Invoker, reason error) {
+		if caller := inv.Principal(); isStranger(caller) {
+			p.openConns.remove(caller.TLS)
+			return
+		}
 		p.openConns.remove(inv)
-		if inner.OnClose != nil && !isStranger(inv.Principal()) {
+		if inner.OnClose != nil {
 			inner.OnClose(inv, reason)
 		}
 	}
 	return cfg
 }
 
-// isStranger reports a TLS caller without a certificate. It may only enrol.
+// isStranger reports a TLS caller without a certificate. It may only enrol, or call as another site.
 func isStranger(caller wire.Principal) bool { return caller.TLS != nil && caller.Identity == nil }
 
 // prove adds the certificate's identity to a Hello's claims, or refuses the Hello.
@@ -143,6 +151,15 @@ func (a *openConns) expire(conn any, after time.Duration, end func()) {
 	}
 	if a.timers[conn] == nil {
 		a.timers[conn] = time.AfterFunc(after, end)
+	}
+}
+
+// prolong restarts the wait of expire.
+func (a *openConns) prolong(conn any, after time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if timer := a.timers[conn]; timer != nil {
+		timer.Reset(after)
 	}
 }
 

@@ -100,6 +100,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 	if g != nil {
 		one := baseGrant(state, g)
 		admission, held := s.Replicas.Admission(g) // R29
+		held = held || s.Withholds != nil && s.Withholds(g)
 		one.Open, one.Admission = agentOpen(g) && !(held && one.Primary.Address == address), &admission
 		one.Policy = cmp.Or(g.Settings.Policy, fsm.PolicyLossless)
 		one.ReplicaSet, one.ReplicaVersion = g.ReplicaSet(), g.RecordVersion // R17

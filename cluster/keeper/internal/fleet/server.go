@@ -19,6 +19,8 @@ type Server struct {
 	times Timing
 	term  func() uint64
 	Observers
+	// Withholds reports whether a primary may not become writable yet (R50). It may be nil.
+	Withholds func(*fsm.HostGroup) bool
 
 	trial atomic.Pointer[addressTrial]
 }

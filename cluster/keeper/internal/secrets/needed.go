@@ -28,7 +28,7 @@ func (s *Store) neededBy(g *fsm.HostGroup) (names []string) {
 	return names
 }
 
-// mayDelete refuses a readable secret that an open rotation needs.
+// mayDelete refuses a readable secret that an open rotation or a site needs.
 func (s *Store) mayDelete(state *fsm.State, row *fsm.Secret) error {
 	if s.keys()[row.Authority] == nil {
 		return nil
@@ -37,7 +37,7 @@ func (s *Store) mayDelete(state *fsm.State, row *fsm.Secret) error {
 	if r, err := s.rotation(state); err == nil && r.open() && ofRotation {
 		return api.Errorf(api.Conflict, "the open change of zero's passwords needs the secret %s: `zeroctl secret rotate` says what it waits for", row.Name)
 	}
-	return nil
+	return neededBySite(state, row.Name)
 }
 
 // passwordFindings reports deleted secrets, and hosts that do not take their passwords.

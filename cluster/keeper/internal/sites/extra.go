@@ -1,0 +1,77 @@
+package sites
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const watchEvery = 5 * time.Second
+
+// saveExtra has a frozen site's primary save what the other site lacks, before any binary log expires (R50).
+func (s *Sites) saveExtra(ctx context.Context, _ *fsm.State, g *fsm.HostGroup) (time.Duration, error) {
+	if g.Site.Role != fsm.SiteFrozen || g.Site.Extra.Saved {
+		return 3 * lookEvery, nil
+	}
+	beat := s.primary(g)
+	if fenced := beat.Answers() && beat.ReadOnly && beat.Site != nil && beat.Site.Role == api.SiteFrozen; !fenced {
+		return lookEvery, nil
+	}
+	var extra site.Extra
+	err := s.orderPrimary(ctx, g, site.SaveExtra, site.ExtraOrder{HostGroup: g.Name, Shared: g.Site.Extra.Shared}, &extra)
+	s.remember(g.Name, func(m *memory) { m.unsaved = words(err) })
+	if err != nil {
+		return watchEvery, err
+	}
+	if !extra.Done {
+		return 3 * lookEvery, nil
+	}
+	to, note := g.Site, ""
+	to.Extra.Saved = true
+	if extra.GTIDs != "" {
+		host, _, _ := net.SplitHostPort(beat.Address)
+		to.Extra.GTIDs, to.Extra.File = position.Brief(extra.GTIDs), host+":"+extra.File
+		note = "the writes that only this site has are saved in " + to.Extra.File
+	}
+	return lookEvery, s.change(ctx, g, to, note)
+}
+
+// watchOutside records the first writes that a former outside source has taken since the promotion. What that server replicates
+// from here does not count.
+func (s *Sites) watchOutside(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (time.Duration, error) {
+	left := g.Site.Outside.Addresses != "" && (g.Site.Writes() || g.Site.Paired())
+	m := s.recall(g.Name)
+	if !left || g.Site.Outside.Extra != "" || !g.Site.Writes() && time.Since(m.heard) > silentAfter {
+		return time.Second, nil
+	}
+	source, err := s.withPassword(state, g, outsideOf(g.Site))
+	if err != nil {
+		return watchEvery, err
+	}
+	found, err := s.inspect(ctx, g, source, 0)
+	if err != nil || found.State == "" { // it is meant to be switched off
+		return watchEvery, nil
+	}
+	var own api.AgentState
+	if err := s.orderPrimary(ctx, g, api.StateFetch, api.StateFetchRequest{}, &own); err != nil || own.Binlog == nil {
+		return watchEvery, err
+	}
+	extra := position.State(found.State)
+	for _, known := range []string{g.Site.Outside.State, own.Binlog.GTIDBinlogState, own.Binlog.GTIDBinlogPos} {
+		extra = extra.Minus(position.State(known))
+	}
+	for _, id := range append(serverIDs(state, g), m.other.ServerIDs...) {
+		extra = extra.Without(id)
+	}
+	if extra.Err() != nil || extra.Empty() {
+		return watchEvery, extra.Err()
+	}
+	to := g.Site
+	to.Outside.Extra = position.Text(extra)
+	return time.Second, s.change(ctx, g, to, "the former source has writes that this group lacks: "+to.Outside.Extra)
+}
