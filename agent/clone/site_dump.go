@@ -65,9 +65,8 @@ func (r *Recipient) ownOptions(ctx context.Context, l mysql.Layout) (settings my
 	if settings, err = r.cfg.Server.DataSettings(ctx); err != nil {
 		return settings, nil, err
 	}
-	all := maps.Clone(l.Format)
-	maps.Copy(all, settings.Options)
-	settings.Options = all
+	all := settings.Options
+	all["lower_case_table_names"] = l.Format["lower_case_table_names"]
 	delete(all, "default_time_zone") // a new server knows no zone by name
 	for _, library := range settings.Plugins {
 		options = append(options, "plugin_load_add="+library)
@@ -79,6 +78,15 @@ func (r *Recipient) ownOptions(ctx context.Context, l mysql.Layout) (settings my
 }
 
 func (s staging) visitNewMariaDB(ctx context.Context, options []string, pool string, work func(context.Context, *sql.Conn) error) error {
+	host, err := mariabackup.HostOptions(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{"innodb_data_file_path", "innodb_undo_tablespaces"} { // the first start fixes them
+		if value, ok := host[name]; ok {
+			options = append(options, name+"="+value)
+		}
+	}
 	if err := mariabackup.Initialize(ctx, s.dir, options); err != nil {
 		return err
 	}

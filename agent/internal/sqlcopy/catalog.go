@@ -35,16 +35,16 @@ func (o object) definition() string { return counter.ReplaceAllString(o.text, "$
 
 // objectLists are in the order of creation. Tables use sequences, views use functions, and triggers fire in that order.
 var objectLists = []string{
-	"SELECT 'DATABASE' AS kind, schema_name AS db FROM information_schema.schemata WHERE schema_name NOT LIKE '#mysql50#%' AND schema_name" + notSystem,
+	"SELECT 'DATABASE' AS kind, schema_name AS db FROM information_schema.schemata WHERE schema_name NOT LIKE '#mysql50#%' AND BINARY schema_name" + notSystem,
 	"SELECT 'SEQUENCE' AS kind, table_schema AS db, table_name AS name, table_type AS type FROM information_schema.tables " +
-		"WHERE table_type = 'SEQUENCE' AND table_schema" + notSystem,
+		"WHERE table_type = 'SEQUENCE' AND BINARY table_schema" + notSystem,
 	// A provider's own tables in mysql, such as its heartbeat, are written through the binary log too.
 	"SELECT 'TABLE' AS kind, table_schema AS db, table_name AS name, table_type AS type FROM information_schema.tables " +
-		"WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND (table_schema = 'mysql' AND engine = 'InnoDB' OR table_schema" + notSystem + ") ORDER BY 2, 3",
-	"SELECT routine_type AS kind, routine_schema AS db, routine_name AS name FROM information_schema.routines WHERE routine_schema" + notSystem + " ORDER BY 1",
-	"SELECT 'VIEW' AS kind, table_schema AS db, table_name AS name FROM information_schema.tables WHERE table_type = 'VIEW' AND table_schema" + notSystem,
-	"SELECT 'TRIGGER' AS kind, trigger_schema AS db, trigger_name AS name FROM information_schema.triggers WHERE trigger_schema" + notSystem + " ORDER BY action_order",
-	"SELECT 'EVENT' AS kind, event_schema AS db, event_name AS name FROM information_schema.events WHERE event_schema" + notSystem,
+		"WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND (table_schema = 'mysql' AND engine = 'InnoDB' OR BINARY table_schema" + notSystem + ") ORDER BY 2, 3",
+	"SELECT routine_type AS kind, routine_schema AS db, routine_name AS name FROM information_schema.routines WHERE BINARY routine_schema" + notSystem + " ORDER BY 1",
+	"SELECT 'VIEW' AS kind, table_schema AS db, table_name AS name FROM information_schema.tables WHERE table_type = 'VIEW' AND BINARY table_schema" + notSystem,
+	"SELECT 'TRIGGER' AS kind, trigger_schema AS db, trigger_name AS name FROM information_schema.triggers WHERE BINARY trigger_schema" + notSystem + " ORDER BY action_order",
+	"SELECT 'EVENT' AS kind, event_schema AS db, event_name AS name FROM information_schema.events WHERE BINARY event_schema" + notSystem,
 }
 
 // catalog is what a snapshot does not cover.

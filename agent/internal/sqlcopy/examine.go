@@ -13,8 +13,8 @@ import (
 	"github.com/zerokeeper/zero/internal/site"
 )
 
-// notSystem follows a column with a database's name.
-const notSystem = " NOT IN (_binary'mysql', _binary'sys', _binary'information_schema', _binary'performance_schema', _binary'ndbinfo')"
+// notSystem follows a database's name as bytes, because an application may have a database Sys.
+const notSystem = " NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'ndbinfo')"
 
 // needed are the global privileges without which the source hides objects or waiting statements, and reports no error.
 var needed = []string{"SELECT", "SHOW VIEW", "TRIGGER", "EVENT", "PROCESS"}
@@ -50,7 +50,7 @@ func Examine(ctx context.Context, source site.Source, mysql bool, options map[st
 		return p, err
 	}
 	sizes, err := s.query(ctx, "SELECT IFNULL(SUM(data_length), 0) AS data, IFNULL(SUM(data_length + index_length), 0) AS disk "+
-		"FROM information_schema.tables WHERE table_schema"+notSystem)
+		"FROM information_schema.tables WHERE BINARY table_schema"+notSystem)
 	p = Plan{source: source, options: options}
 	for _, row := range sizes { // without an estimate, the load still watches the free space
 		p.RowBytes, _ = strconv.ParseInt(row["data"], 10, 64)
@@ -101,7 +101,7 @@ func (s session) checkOptions(ctx context.Context, own map[string]string) error 
 // checkEngines refuses tables that are in no snapshot. Reading one would also block its writers.
 func (s session) checkEngines(ctx context.Context) error {
 	tables, err := s.list(ctx, "SELECT CONCAT(table_schema, '.', table_name, ' (', IFNULL(engine, 'unreadable'), ')') FROM information_schema.tables "+
-		"WHERE table_type NOT IN ('VIEW', 'SEQUENCE', 'TEMPORARY') AND IFNULL(engine, '') NOT IN ('InnoDB', 'BLACKHOLE') AND table_schema"+notSystem+" ORDER BY 1")
+		"WHERE table_type NOT IN ('VIEW', 'SEQUENCE', 'TEMPORARY') AND IFNULL(engine, '') NOT IN ('InnoDB', 'BLACKHOLE') AND BINARY table_schema"+notSystem+" ORDER BY 1")
 	if len(tables) > 0 {
 		return fmt.Errorf("a dump has no consistent rows of %s: at the source, run ALTER TABLE ... ENGINE=InnoDB", omitted.List(tables))
 	}

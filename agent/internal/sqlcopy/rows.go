@@ -82,27 +82,28 @@ func (l *loader) copyTables(ctx context.Context, tables []object) error {
 	copying, stop := context.WithCancelCause(ctx)
 	var current atomic.Pointer[object]
 	var watcher sync.WaitGroup
-	watcher.Go(func() { stop(l.side.watch(copying, &current)) })
+	defer watcher.Wait()
+	defer stop(nil)
+	watcher.Go(func() {
+		stop(l.side.watch(copying, &current))
+		if current.Load() == nil {
+			return
+		}
+		// A checksum runs on without its client, and keeps its lock.
+		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), watchLimit)
+		defer cancel()
+		_ = l.side.exec(ending, "KILL "+id) // fails for a session that has ended
+	})
 	for _, t := range tables {
 		current.Store(&t)
-		if err = l.copyTable(copying, t); isError(err, errNoTable, errDefinitionChanged) {
-			err = changed(t.String())
-		}
-		if err != nil {
-			err = fmt.Errorf("copy %s: %w", t, cmp.Or(context.Cause(copying), err))
-			break
+		if err := l.copyTable(copying, t); isError(err, errNoTable, errDefinitionChanged) {
+			return changed(t.String())
+		} else if err != nil {
+			return fmt.Errorf("copy %s: %w", t, cmp.Or(context.Cause(copying), err))
 		}
 	}
-	stop(nil)
-	watcher.Wait()
-	if err == nil {
-		return l.reader.exec(ctx, "ROLLBACK")
-	}
-	// A checksum runs on without its client, and keeps its lock.
-	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), watchLimit)
-	defer cancel()
-	_ = l.side.exec(ending, "KILL "+id) // fails for a session that has ended
-	return err
+	current.Store(nil)
+	return l.reader.exec(ctx, "ROLLBACK")
 }
 
 func (l *loader) copyTable(ctx context.Context, t object) error {
