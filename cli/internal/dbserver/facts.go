@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/markers"
 	"github.com/zerokeeper/zero/transport/series"
 )
@@ -90,6 +91,7 @@ type Facts struct {
 	Clients   []Client `json:"-"`
 	Readers   []Client `json:"-"`                // of the binary log
 	Events    int      `json:"events,omitempty"` // enabled scheduled events
+	Standby   bool     `json:"-"`                // it has the channel of a standby's primary, which is not among Sources
 }
 
 // Source is a replication connection of the server.
@@ -138,6 +140,10 @@ AND (SCHEMA_NAME <> 'test' OR EXISTS (SELECT 1 FROM information_schema.TABLES WH
 		f.Databases = append(f.Databases, r["name"])
 	}
 	for _, r := range results[2] {
+		if r["Connection_name"]+r["Channel_Name"] == site.Channel {
+			f.Standby = true
+			continue
+		}
 		f.Sources = append(f.Sources, sourceOf(r))
 	}
 	for _, r := range results[3] {
@@ -183,7 +189,7 @@ func (f Facts) Supported() error {
 	refuse(f.TooOld(), "it has version "+f.Variables["version"]+": upgrade it to "+f.oldest()+" or newer")
 	refuse(f.On("wsrep_on") || f.Variables["group_replication_group_name"] != "", "it is a member of Galera or Group Replication: take it out of that cluster first")
 	refuse(series.LogsInInnoDB(f.Variables["binlog_storage_engine"]), "it keeps its binary log in InnoDB: remove binlog_storage_engine from its option files, and restart it")
-	refuse(slices.ContainsFunc(f.Sources, func(s Source) bool { return s.Named }), "it has a named replication connection: keep only the default connection")
+	refuse(f.Standby || slices.ContainsFunc(f.Sources, func(s Source) bool { return s.Named }), "it has a named replication connection: keep only the default connection")
 	return errors.Join(all...)
 }
 

@@ -19,6 +19,9 @@ func (a Admin) Load(ctx context.Context, in io.Reader, o sqlload.Options) (repor
 	if err != nil {
 		return report, err
 	}
+	if f.Standby {
+		return report, fmt.Errorf("%w: its group is a standby, so load the dump at the source", sqlload.ErrReadOnly)
+	}
 	if len(f.Sources) > 0 {
 		return report, fmt.Errorf("%w: run the command on the host or in the container of %s", sqlload.ErrReadOnly, f.Sources[0].Address)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/site"
 )
 
 // zero's accounts have the daemons' default names.
@@ -124,6 +125,10 @@ func (a Admin) Release(ctx context.Context, r Release) error {
 	if r.Managed {
 		statements = f.turnOff(slices.Concat(semiSyncSource, semiSyncReplica)...)
 	}
+	if f.Standby {
+		channel := f.pick("'", "FOR CHANNEL '") + site.Channel + "'"
+		statements = append(statements, "STOP REPLICA "+channel, "RESET REPLICA "+f.pick(channel+" ALL", "ALL "+channel))
+	}
 	if r.Detach && len(f.Sources) > 0 {
 		statements = append(statements, "STOP REPLICA", "RESET REPLICA ALL")
 	}
@@ -136,6 +141,9 @@ func (a Admin) Release(ctx context.Context, r Release) error {
 	users := []string{AgentUser, ProbeUser, mysql.CloneUser, mysql.VerifyUser}
 	if f.Replicas == 0 {
 		users = append(users, ReplicationUser)
+	}
+	if r.Detach { // a replica could not apply the primary's later changes of it
+		users = append(users, site.User)
 	}
 	accounts, err := a.query(ctx, "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS account FROM mysql.user WHERE User IN ('"+strings.Join(users, "', '")+"')")
 	if err != nil {

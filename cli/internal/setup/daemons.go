@@ -89,7 +89,7 @@ func (h *host) awaitAgent(ctx context.Context) error {
 		switch a, g := v.agent(h.Server.Address()), v.group(h.Group); {
 		case a.Status != api.StatusUp || !a.Connected || a.MySQL.Status != 1:
 			return notUp(api.RoleAgent, "does not report a running server")
-		case g.Primary == a.Address && g.Frozen == "" && a.ReadOnly:
+		case g.Primary == a.Address && g.Frozen == "" && v.fenced(g):
 			return notUp(api.RoleAgent, "keeps the primary read-only")
 		}
 		return nil

@@ -180,7 +180,7 @@ func (d Declared) protected(v view, g api.Group) error {
 	switch a := v.agent(g.Primary); {
 	case len(d.Servers) > 1 && (g.Degraded != nil || !slices.ContainsFunc(g.Datasources, acknowledges)):
 		return fmt.Errorf("no replica among the given servers acknowledges the writes of %s", g.Primary)
-	case g.OpenSwitch != "" || !heard(a.AgeMS) || a.MySQL.Status != 1 || a.ReadOnly:
+	case g.OpenSwitch != "" || !heard(a.AgeMS) || a.MySQL.Status != 1 || v.fenced(g):
 		return fmt.Errorf("the primary %s is not writable", g.Primary)
 	}
 	return nil

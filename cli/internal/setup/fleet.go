@@ -268,3 +268,16 @@ func visit(ctx context.Context, g api.Group, probePassword string) (primary dbse
 	}
 	return primary, replicas, silent, err
 }
+
+// writes is false for a standby and a frozen site.
+func writes(g api.Group) bool { return g.Site == nil || g.Site.Writes() }
+
+// fenced reports whether a group's primary is kept from its work. A standby's is read-only anyway, so the keepers must say it.
+func (v view) fenced(g api.Group) bool {
+	if writes(g) {
+		return v.agent(g.Primary).ReadOnly
+	}
+	return g.OpenSwitch != "" || slices.ContainsFunc(v.Findings, func(f api.Finding) bool {
+		return f.Kind == string(finding.PrimaryReadOnly) && f.Subject == g.Primary
+	})
+}

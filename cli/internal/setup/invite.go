@@ -148,7 +148,7 @@ func heard(ageMS int64) bool { return ageMS >= 0 && ageMS < 2000 }
 
 // primaryServes refuses to remove a replica while the group may need it for a failover.
 func primaryServes(v view, g api.Group) error {
-	if a := v.agent(g.Primary); g.Name != "" && !awaitsArming(g) && (!heard(a.AgeMS) || a.MySQL.Status != 1 || a.ReadOnly) {
+	if a := v.agent(g.Primary); g.Name != "" && !awaitsArming(g) && (!heard(a.AgeMS) || a.MySQL.Status != 1 || v.fenced(g)) {
 		return refuse("the primary %s is not known to be writable, so a replica may have the last copy of a write: repair what `zeroctl status` shows first", g.Primary)
 	}
 	return nil

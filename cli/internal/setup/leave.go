@@ -121,6 +121,8 @@ func (h *host) mayLeave(v view, d *departure) error {
 		return refuse("this server is the primary of %s: run `zeroctl leave --keep-replicating` on its replicas' hosts first", g.Name)
 	case primary && !d.Group:
 		return refuse("this server is the primary of %s: run `zeroctl switchover %[1]s` first, or let its replicas leave", g.Name)
+	case primary && g.Site != nil && g.Site.Writes() && len(g.Site.Keepers) > 0:
+		return refuse("host group %s has a second site: run `zeroctl site promote %[1]s` there, or `zeroctl site forget %[1]s` here", g.Name)
 	case !d.Fleet && (otherProxy || slices.ContainsFunc(v.Agents, func(a api.Agent) bool { return a.Address != address && a.Connected })):
 		return refuse("this host has the last keeper: let the other hosts leave first, or join another keeper")
 	case v.proxy(h.Name).Status == api.StatusUp && !otherProxy && otherServer && slices.ContainsFunc(v.Agents, func(a api.Agent) bool { return a.Connected }):
@@ -128,6 +130,13 @@ func (h *host) mayLeave(v view, d *departure) error {
 	case !primary:
 		noteRemoval(&h.result, v, h.Name, address)
 		return primaryServes(v, g)
+	}
+	if !writes(g) {
+		if d.Release != nil { // R48: only a promotion lets this site write
+			d.Release.Writable = false
+		}
+		h.result.note("The standby %s ends. If its source is a fleet, run `zeroctl site forget %[1]s` there.", g.Name)
+		return nil
 	}
 	h.result.note("Host group %s ends, with its users at the proxies. Its applications must connect to %s itself.", g.Name, address)
 	return nil

@@ -236,7 +236,8 @@ func (h *host) asPrimary(ctx context.Context) {
 		h.result.next("This server is a replica of %s. Run `zeroctl setup` on the primary's host, and then its line here.", f.Sources[0].Address)
 		h.surveyReplica(ctx)
 	case len(f.Sources) > 0:
-		h.result.Stop(dbserver.OfReplication, "this server replicates from %s: begin %s on the primary's host, and join here afterwards; on a former replica, run RESET REPLICA ALL",
+		h.result.Stop(dbserver.OfReplication, "this server replicates from %s: begin %s on the primary's host, and join here afterwards; on a former replica, run RESET REPLICA ALL; "+
+			"if that primary cannot run zero, set up an empty server, and move in with `zeroctl site follow %[2]s %[1]s`",
 			f.Sources[0].Address, h.Group)
 		h.surveyReplica(ctx)
 	case h.Restored && f.Empty():
