@@ -21,24 +21,28 @@ const (
 
 // GroupRow is a host group at a glance. Without live data it has no measurements.
 type GroupRow struct {
-	Name         string   `json:"name"`
-	Cluster      string   `json:"cluster"`
-	Tone         string   `json:"tone" doc:"ok: no finding that names the group needs a look; else warning, critical, busy (a switch or announced work) or unknown"`
-	Condition    string   `json:"condition" doc:"the tone in words"`
-	Primary      string   `json:"primary"`
-	Servers      []Server `json:"servers"`
-	LagMS        *int64   `json:"lagMs,omitempty" doc:"of the replica that is furthest behind"`
-	Held         *int     `json:"held,omitempty" doc:"writes that wait in the proxies"`
-	Queries      *float64 `json:"queriesPerSecond,omitempty" doc:"on the proxies that answer"`
-	ArchiveAgeMS *int64   `json:"archiveAgeMs,omitempty" doc:"every older transaction is archived"`
-	OpenSwitch   string   `json:"openSwitch,omitempty"`
-	LastSwitch   string   `json:"lastSwitch,omitempty"`
+	Name         string    `json:"name"`
+	Cluster      string    `json:"cluster"`
+	Tone         string    `json:"tone" doc:"ok: no finding that names the group needs a look; else warning, critical, busy (a switch or announced work) or unknown"`
+	Condition    string    `json:"condition" doc:"the tone in words"`
+	Primary      string    `json:"primary"`
+	Servers      []Server  `json:"servers"`
+	LagMS        *int64    `json:"lagMs,omitempty" doc:"of the replica that is furthest behind"`
+	Held         *int      `json:"held,omitempty" doc:"writes that wait in the proxies"`
+	Queries      *float64  `json:"queriesPerSecond,omitempty" doc:"on the proxies that answer"`
+	ArchiveAgeMS *int64    `json:"archiveAgeMs,omitempty" doc:"every older transaction is archived"`
+	OpenSwitch   string    `json:"openSwitch,omitempty"`
+	LastSwitch   string    `json:"lastSwitch,omitempty"`
+	Site         *api.Site `json:"site,omitempty" doc:"its source or second site"`
 
 	primaryDown bool
 }
 
 // PrimaryDown reports whether the group needs a failover, and cannot have a planned switch.
 func (g GroupRow) PrimaryDown() bool { return g.primaryDown }
+
+// SiteLine gives the group's role among sites and the possible loss, or "".
+func (g GroupRow) SiteLine() string { return view.SiteLine(g.Site) }
 
 func hasKind(findings []api.Finding, kind finding.Kind) bool {
 	return slices.ContainsFunc(findings, func(f api.Finding) bool { return f.Kind == string(kind) })
@@ -115,8 +119,9 @@ func (m *rowMaker) group(g *api.Group) GroupRow {
 		return row
 	}
 	row.LagMS, row.Held, row.ArchiveAgeMS, row.Queries = g.LagMS, new(g.Held), g.ArchiveAgeMS, m.count.rate(g.Name)
+	row.Site = g.Site
 	switch row.Tone = toneOf(m.byGroup[g.Name]); {
-	case g.Frozen != "":
+	case g.Frozen != "", hasKind(m.byGroup[g.Name], finding.SiteFrozen):
 		row.Tone, row.Condition = toneCritical, "Frozen"
 	case hasKind(m.byGroup[g.Name], finding.PrimaryDown), hasKind(m.byGroup[g.Name], finding.PrimaryEmpty):
 		row.primaryDown, row.Condition = true, "Primary down"

@@ -78,7 +78,7 @@ func (s OfSite) withPassword(c *conf.Config) (list []conf.User) {
 // CreateReader creates the reader's secret, account and user at a main site.
 func (s OfSite) CreateReader(ctx context.Context) error {
 	if !view.Writes(s.group) {
-		return api.Errorf(api.NotWritable, "host group %s takes no writes at this site, and only a main site can invite: see `zeroctl site show %[1]s`", s.group.Name)
+		return api.Errorf(api.NotWritable, "host group %s is a standby or frozen here, and only a main site can invite: see `zeroctl site show %[1]s`", s.group.Name)
 	}
 	if _, err := s.Survey(ctx, true); err != nil {
 		return err
