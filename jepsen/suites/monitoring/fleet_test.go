@@ -24,6 +24,8 @@ const hooks = `hooks:
 
 // rare maps the metrics that need a longer run or other flags than this test to the files that declare them.
 var rare = map[string]string{
+	"zero_keeper_site_lag_seconds":                       "../../../cluster/keeper/internal/health/metrics_sites.go",
+	"zero_keeper_site_role_info":                         "../../../cluster/keeper/internal/health/metrics_sites.go",
 	"zero_agent_failsafe_ended_seconds":                  "../../../cli/zeroagent/metrics.go",
 	"zero_agent_tunnel_online":                           "../../../cli/zeroagent/tunnel.go",
 	"zero_backup_binlog_lag_seconds":                     "../../../agent/backup/metrics.go",

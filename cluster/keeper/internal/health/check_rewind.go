@@ -20,6 +20,10 @@ func (r *Reporter) checkRewind(state *fsm.State, g *fsm.HostGroup, out *report) 
 		}
 		f := kind.About(g.Name, "rewind %s of host group %s is %s since %s, and writes are %s",
 			view.ID, g.Name, view.State, time.UnixMilli(view.SinceMS).UTC().Format(time.RFC3339), writes)
+		if g.Rewind.Target.IsCopy() { // it holds no write, because a standby takes none
+			f = finding.RewindOpen.About(g.Name, "host group %s copies its source, and is %s since %s",
+				g.Name, view.State, time.UnixMilli(view.SinceMS).UTC().Format(time.RFC3339)).Advise("Wait for the copy, or remove what it waits for.")
+		}
 		if view.Waits != "" {
 			f.Text += ": " + view.Waits
 		}

@@ -86,9 +86,22 @@ func checkRole(g *fsm.HostGroup, address string, beat fleet.AgentBeat, out *repo
 			down = down.Advise("Read the agent's log, and check the server's disk. Start the server if it does not run.")
 		}
 		out.add(down)
+	case primary && !g.Site.Writes():
+		out.add(judgeStandbyPrimary(g, address, beat)...)
 	case primary && beat.ReadOnly && !g.Rewind.Holds():
 		out.add(finding.PrimaryReadOnly.About(address, "server %s is the writable one of host group %s, but read-only", address, g.Name))
 	case !primary && !beat.ReadOnly && beat.Role != "" && (beat.Role == "primary" || !pluginClones(beat)):
 		out.add(finding.ReplicaWritable.About(address, "%s is not the writable one, but not read-only", datasource(g, address)))
 	}
+}
+
+// judgeStandbyPrimary is checkRole for the primary of a site that takes no writes.
+func judgeStandbyPrimary(g *fsm.HostGroup, address string, beat fleet.AgentBeat) []api.Finding {
+	switch {
+	case beat.Open(g) || g.Rewind.Holds() || beat.Role == "":
+		return nil
+	case beat.ReadOnly:
+		return []api.Finding{finding.PrimaryReadOnly.About(address, "%s is the standby's primary, but is fenced, and so does not follow the source", datasource(g, address))}
+	}
+	return []api.Finding{finding.ReplicaWritable.About(address, "%s is not read-only, although this site takes no writes", datasource(g, address))}
 }

@@ -8,13 +8,15 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// checkWrites reports why clients cannot write although the primary is writable.
+// checkWrites reports why clients cannot write although the primary is writable, or could not after a standby's promotion.
 func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) {
 	primary := g.Datasources[g.Writable]
-	if beat := r.Presence.Agent(primary); !beat.Answers() || beat.ReadOnly || g.OpenSwitch != "" || g.IsFrozen() {
+	frozen := g.IsFrozen() || g.Site.Role == fsm.SiteFrozen
+	if beat := r.Presence.Agent(primary); !beat.Answers() || !beat.Open(g) || g.OpenSwitch != "" || frozen {
 		return // other findings say why
 	}
 	serves := func(p *fsm.Proxy) bool {
@@ -44,7 +46,12 @@ func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) 
 		}
 	}
 	if who, why := display.Names(refused); who != "" {
-		out.add(finding.UserRefused.About(g.Name, "host group %s: its primary %s refuses the login of %s: %s", g.Name, primary, who, why))
+		f := finding.UserRefused.About(g.Name, "host group %s: its primary %s refuses the login of %s: %s", g.Name, primary, who, why)
+		if !g.Site.Writes() {
+			f = f.Advise("A standby has its source's accounts. Give the proxies that password with `zeroctl user password USER --existing --now`, or remove the user.")
+			f.Severity = api.SeverityWarning
+		}
+		out.add(f)
 	}
 	if who, _ := display.Names(leaseless); who != "" {
 		f := finding.ProxyLeaseless.About(g.Name, "host group %s: no write passes %s, because no lease arrives there in time", g.Name, who)

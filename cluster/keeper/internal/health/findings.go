@@ -38,6 +38,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 		r.checkHolds(state, g, out)
 		r.checkFrozen(state, g, out)
 		r.checkRewind(state, g, out)
+		r.checkSite(state, g, out)
 		if g.Rewind.Holds() { // the rewind explains what the other checks would find
 			r.checkServers(state, g, out)
 			continue
@@ -90,8 +91,9 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.leaveToClones(state)
 	out.list = weighApart(state, out.list)
 	out.list = r.weighAdoptions(state, out.list)
+	r.weighStandbys(state, out.list)
 	r.onsets.date(out.list, r.Env.Now())
-	return r.fold(state, out.absences, out.list)
+	return withoutStandbyOutages(state, r.fold(state, out.absences, out.list))
 }
 
 // identity is the key by which findings are deduplicated.

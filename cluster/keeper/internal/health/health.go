@@ -44,6 +44,7 @@ type Needs struct {
 	Listeners   func(*fsm.State) []api.Finding // about the ports of transfers
 
 	Verification func(*fsm.State, *fsm.HostGroup) *api.Verification
+	Site         func(*fsm.State, *fsm.HostGroup) *api.Site // nil for a group without a source or a second site
 	// Watch returns what takes the findings of one term, look after look.
 	Watch func() func(context.Context, []api.Finding)
 }

@@ -101,7 +101,7 @@ func (r *Reporter) briefWork(state *fsm.State) (list []fsm.Absence) {
 		return fsm.Absence{Work: uint16(w), Subject: subject, Since: since, Deadline: since + int64(length)}
 	}
 	for _, g := range state.Groups() {
-		if s := r.recentSwitch(state, g); s != nil && s.Kind == fsm.KindPlanned && announces(g) {
+		if s := r.recentSwitch(state, g); s != nil && (s.Kind == fsm.KindPlanned || s.ChangesRole()) && announces(g) {
 			a := work(incident.Switchover, s.FromAddress, s.Steps[0].Time, switchPatience)
 			if g.OpenSwitch == "" {
 				a.Back = s.Steps[len(s.Steps)-1].Time

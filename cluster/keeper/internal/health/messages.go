@@ -24,13 +24,13 @@ func (r *Reporter) IncidentOf(state *fsm.State, address string) string {
 	return incident.OfServer(state, address)
 }
 
-// Serving counts the proxies that have a lease, and whose last probe found the group's primary writable.
+// Serving counts the proxies that have a lease, and whose last probe found the group's primary writable, or at a standby read-only.
 // None serves unless the primary's agent says the same, and its commits can be acknowledged.
 func (r *Reporter) Serving(state *fsm.State, g *fsm.HostGroup) (serving, proxies int) {
 	primary := g.Datasources[g.Writable]
 	agent := r.Presence.Agent(primary)
 	unacknowledged := agent.SemiSync.Source && agent.SemiSync.Clients == 0
-	writable := agent.Answers() && !agent.ReadOnly && !unacknowledged
+	open := agent.Answers() && agent.Open(g) && !unacknowledged
 	for _, p := range state.Proxies(g.Cluster) {
 		if p.IsInstance() {
 			continue
@@ -38,8 +38,8 @@ func (r *Reporter) Serving(state *fsm.State, g *fsm.HostGroup) (serving, proxies
 		proxies++
 		beat := r.Presence.Proxy(p)
 		probe := beat.Probes[g.Name]
-		reaches := probe.Address == primary && probe.Failures == 0 && !probe.ReadOnly
-		if writable && reaches && p.Status == fsm.StatusUp && beat.Fresh() && !slices.Contains(beat.Leaseless, g.Name) {
+		reaches := probe.Address == primary && probe.Failures == 0 && probe.ReadOnly != g.Site.Writes()
+		if open && reaches && p.Status == fsm.StatusUp && beat.Fresh() && !slices.Contains(beat.Leaseless, g.Name) {
 			serving++
 		}
 	}

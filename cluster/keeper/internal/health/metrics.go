@@ -52,7 +52,7 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 		metricPrimary, metricGeneration, metricFrozen, metricDegraded, metricMaintenance, metricReplicas, metricWritesBlocked, metricFailoverRefused,
 		metricAgentUp, metricRebuildNeeded, metricBackupFailed, metricProxies, metricProxiesOutdated, metricLag, metricArchiveAge, metricFinding,
 		metricVolumeUsed, metricVolumeFree, metricVolumeInodes, metricVolumeFullIn, metricVolumeContent,
-		metricProven, metricDrillFailed, metricDrillOverdue, metricArchiveGap, metricVerified, metricDiffers, metricDrifted,
+		metricProven, metricDrillFailed, metricDrillOverdue, metricArchiveGap, metricVerified, metricDiffers, metricDrifted, metricSiteRole, metricSiteLag,
 		metricSwitches, metricSwitchOpen, metricSwitchEnded, metricLastSwitch, metricLastDuration, metricLastBlackout, metricHookRuns, metricHookFailed,
 	} {
 		out <- d
@@ -68,6 +68,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	for _, g := range state.Groups() {
 		c.group(out, state, g)
 		c.restores(out, g)
+		c.site(out, state, g)
 		c.comparisons(out, state, g)
 		c.writesBlocked(out, state, g)
 		c.failoverRefused(out, state, g)

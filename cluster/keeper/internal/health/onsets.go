@@ -41,6 +41,16 @@ func (o *onsets) reset(led time.Time) {
 	o.led, o.first = led, nil
 }
 
+// lasted returns for how long this leader has seen a finding, which is 0 for a new one.
+func (o *onsets) lasted(id identity, now time.Time) time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if at, seen := o.first[id]; seen {
+		return now.Sub(at)
+	}
+	return 0
+}
+
 // date gives a start to each finding that has none, and forgets those that have cleared.
 // What a leader finds by its first look may be older than its term.
 func (o *onsets) date(list []api.Finding, now time.Time) {

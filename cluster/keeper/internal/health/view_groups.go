@@ -60,7 +60,7 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 		view.Datasources = append(view.Datasources, member)
 	}
 	view.LagMS, view.Held = r.worstLag(g), r.heldWrites(state, g)
-	view.ArchiveAgeMS = r.archiveAge(g)
+	view.ArchiveAgeMS, view.Site = r.archiveAge(g), r.Site(state, g)
 	r.viewHeld(&view, state, g)
 	return view
 }

@@ -50,7 +50,7 @@ const (
 // classes lists causes before their consequences. Any other kind is an incident of its own, which no work explains.
 var classes = []class{
 	{anchor: atSubject, kinds: kinds{finding.AnnouncedWork}},
-	{anchor: alone, stops: true, kinds: kinds{finding.GroupFrozen, finding.RewindHolds}},
+	{anchor: alone, stops: true, kinds: kinds{finding.GroupFrozen, finding.RewindHolds, finding.SiteFrozen}},
 	{anchor: atSubject, gone: true, kinds: kinds{finding.AddressChanged}},
 	{anchor: atPrimary, gone: true, stops: true, kinds: kinds{
 		finding.PrimaryDown, finding.PrimaryEmpty, finding.PrimaryAwaited, finding.PrimaryRestarted, finding.PrimaryCutOff,
@@ -83,7 +83,7 @@ var classes = []class{
 
 	// What follows for the host group.
 	{anchor: inGroup, stops: true, kinds: kinds{finding.WritesWait, finding.CommitsWait, finding.FailoverRefused}},
-	{anchor: inGroup, kinds: kinds{finding.StrangerWrites}},
+	{anchor: inGroup, kinds: kinds{finding.StrangerWrites, finding.StandbyBehind}},
 	{anchor: inGroup, stops: true, kinds: kinds{finding.ServiceAddressUnheld}},
 	{anchor: inGroup, by: ProxyStop | Reload, span: whileSettling, kinds: kinds{finding.ServiceAddressNoSpare}},
 	{anchor: inGroup, by: onServer, span: untilWhole, kinds: kinds{finding.GroupDegraded, finding.ZoneUnacknowledged, finding.ReplayImpossible}},
