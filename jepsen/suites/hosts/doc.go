@@ -13,6 +13,7 @@
 // TestYear installs with zeroctl setup, and plays reboots, patches, power cuts and upgrades. The flag -events picks among them.
 // TestManual installs by hand, and goes on with the pages that restore a table, a host group and a site. The flag -night picks.
 // TestGuides types the runbook and the restores on a fleet of zeroctl setup, and TestReleasedFleet upgrades one that a release has made.
+// TestSites moves in from a plain server, and between two fleets.
 // Every host has the backup storage at /mnt/backups.
 //
 // make lab keeps three hosts up, and writes bin/lab, which runs commands on them, reboots them and cuts their power.

@@ -39,8 +39,8 @@ const (
 
 // addresses are the hosts of the manual, by the last number of their address in 10.0.0.0/24. Applications are at .254, where the test runs.
 var addresses = map[string]byte{
-	"web1": 41,
-	"k1":   1, "k2": 2, "k3": 3, "k4": 4, "p1": 11, "p2": 12, "p3": 13, "db1": 21, "db2": 22, "db3": 23, "db4": 24, "ops": 31,
+	"web1": 41, "old": 50, "far1": 51, "far2": 52, "far3": 53,
+	"k1": 1, "k2": 2, "k3": 3, "k4": 4, "p1": 11, "p2": 12, "p3": 13, "db1": 21, "db2": 22, "db3": 23, "db4": 24, "ops": 31,
 }
 
 // Lab is one network with the manual's hosts.
