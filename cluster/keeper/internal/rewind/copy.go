@@ -33,7 +33,20 @@ func (d *Driver) CheckCopy(ctx context.Context, state *fsm.State, g *fsm.HostGro
 	case len(how.Storage) > maxText:
 		return api.Errorf(api.BadRequest, "the repository's name has more than %d bytes", maxText)
 	}
-	return d.canStart(ctx, state, g, g.Datasources[g.Writable], copyTarget(how))
+	return d.canStart(ctx, state, g, d.copyServer(state, g), copyTarget(how))
+}
+
+// copyServer returns the primary, unless that was lost before any server was rebuilt from it. No failover is possible then.
+func (d *Driver) copyServer(state *fsm.State, g *fsm.HostGroup) string {
+	primary := g.Datasources[g.Writable]
+	if beat := d.Presence.Agent(primary); g.Alone() && (beat.Silent || beat.Dead) {
+		for _, address := range g.Datasources {
+			if g.History.Abandons(address) && d.Presence.Agent(address).Answers() && state.ApartAfterRebuild(g, primary, address) == "" {
+				return address
+			}
+		}
+	}
+	return primary
 }
 
 func copyTarget(how site.Copy) fsm.RewindTarget {
@@ -49,7 +62,7 @@ func (d *Driver) StartCopy(ctx context.Context, term uint64, group string, how s
 	if err := d.CheckCopy(ctx, state, g, how); err != nil {
 		return "", err
 	}
-	start := &fsm.StartRewind{Group: group, Generation: g.Generation, Address: g.Datasources[g.Writable], Target: copyTarget(how), By: by}
+	start := &fsm.StartRewind{Group: group, Generation: g.Generation, Address: d.copyServer(state, g), Target: copyTarget(how), By: by}
 	if err := propose.InTerm(ctx, d.Env, term, start); err != nil {
 		return "", err
 	}

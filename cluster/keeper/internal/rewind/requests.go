@@ -105,8 +105,12 @@ func (d *Driver) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 	if waits, known := d.waits.Load(g.Name); known && w.IsOpen() {
 		view.Waits = waits.(string)
 	}
-	if beat := d.Presence.Agent(w.Address); !w.Target.IsCopy() && w.Closed && w.Committed() && len(view.Replicas) > 0 && (beat.Silent || beat.Dead) {
-		view.Waits = fmt.Sprintf("%s does not answer: repair it, or if it is lost, repeat the rewind with `--on %s`", w.Address, view.Replicas[0].Address)
+	if beat := d.Presence.Agent(w.Address); w.Closed && w.Committed() && len(view.Replicas) > 0 && (beat.Silent || beat.Dead) {
+		again := "the rewind with `--on " + view.Replicas[0].Address + "`"
+		if w.Target.IsCopy() {
+			again = "the copy with `zeroctl site follow " + g.Name + "`"
+		}
+		view.Waits = fmt.Sprintf("%s does not answer: repair it, or if it is lost, repeat %s", w.Address, again)
 	}
 	report := d.report(w)
 	if w.State == fsm.RewindFinishing {
