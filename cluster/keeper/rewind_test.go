@@ -61,6 +61,7 @@ func (w *rewindable) script(a *actor) {
 		})
 	}
 	reporting(api.RewindRestore, api.TaskReport{Kind: api.TaskRewind, State: api.TaskRunning, Phase: api.RewindRestored, Position: "0-1-50"})
+	reporting(api.SiteStageCopy, api.TaskReport{Kind: api.TaskRewind, State: api.TaskRunning, Phase: api.RewindRestored, Position: "0-1-50"})
 	reporting(api.RewindArchive, api.TaskReport{Kind: api.TaskRewind, State: api.TaskRunning, Phase: api.RewindArchived})
 	reporting(api.RewindSwap, api.TaskReport{Kind: api.TaskRewind, State: api.TaskRunning, Phase: api.RewindSwapped, Location: "/old"})
 	reporting(api.RewindCommit, api.TaskReport{Kind: api.TaskRewind, State: api.TaskDone})

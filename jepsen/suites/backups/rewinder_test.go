@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,6 +44,8 @@ type lone struct {
 	password  atomic.Value // of zero's accounts
 	recall    atomic.Value // ends the last loan of the server
 	suspended atomic.Bool
+	follows   atomic.Bool // the group is a standby
+	needs     atomic.Pointer[[]api.BinlogNeed]
 	reports   sync.Map // by id
 	rewinder  *clone.Rewinder
 	stop      func() // ends the rewinder
@@ -92,7 +95,9 @@ func (l *lone) background(run func(context.Context)) (stop func()) {
 }
 
 // newLone starts a server whose redo log, undo logs and binary log have directories of their own.
-func newLone(t *testing.T) *lone {
+func newLone(t *testing.T) *lone { return newLoneOf(t, 1) }
+
+func newLoneOf(t *testing.T, id uint32) *lone {
 	fleet.Reserve(t, fleet.Light)
 	testkit.NeedMaria(t)
 	testkit.Need(t, "mariadb-backup")
@@ -101,10 +106,10 @@ func newLone(t *testing.T) *lone {
 		must(t, os.Mkdir(filepath.Join(l.dir, name), 0o700))
 	}
 	var err error
-	l.server, err = testkit.NewServer(t.Context(), testkit.ServerConfig{Args: []string{
+	l.server, err = testkit.NewServer(t.Context(), testkit.ServerConfig{ID: id, Args: []string{
 		"--innodb-log-group-home-dir=" + l.dir + "/redo", "--innodb-undo-directory=" + l.dir + "/undo", "--innodb-undo-tablespaces=3",
 		"--log-bin=" + l.dir + "/logs/bin", "--binlog-format=ROW", "--gtid-strict-mode", "--read-only", "--event-scheduler=ON",
-		"--binlog-ignore-db=side",
+		"--binlog-ignore-db=side", "--log-slave-updates",
 	}})
 	must(t, err)
 	t.Cleanup(func() {
@@ -141,8 +146,11 @@ func (l *lone) connect(primary bool) {
 	must(t, err)
 	l.archive = backup.Archive{Store: storage, Group: "g", Keys: l.keys}
 	group := func() (string, error) { return "g", expect(!l.suspended.Load(), "the agent is suspended") }
+	l.needs.Store(new([]api.BinlogNeed))
 	l.binlogs, err = backup.New(backup.Config{
 		Server: l.db, Group: group, Storage: storage, Keys: l.keys, Continuous: true, Dir: l.dir + "/state", Gap: func() { t.Error("the agent reports a gap") },
+		Switching: func() bool { return false },
+		Needs:     func(context.Context) ([]api.BinlogNeed, error) { return *l.needs.Load(), nil },
 	})
 	must(t, err)
 	l.backups, err = full.New(full.Config{
@@ -153,7 +161,7 @@ func (l *lone) connect(primary bool) {
 			l.recall.Store(recall)
 			return ctx, func() { recall(nil) }, nil
 		},
-		Report: func(r api.TaskReport) { l.reports.Store(r.ID, r) }, Logger: hclog.NewNullLogger(),
+		Report: func(r api.TaskReport) { l.reports.Store(r.ID, r) }, Logger: hclog.NewNullLogger(), Follows: l.follows.Load,
 	})
 	must(t, err)
 }
@@ -171,11 +179,27 @@ func (l *lone) open() {
 			l.suspended.Store(true)
 			return func() { l.suspended.Store(false) }, nil
 		},
+		Admins: func() ([]string, error) { return []string{"root", "boss"}, nil },
+		Repository: func(o api.BackupOrder) (backup.Archive, error) {
+			storage, err := store.Open(store.Config{Location: o.Policy.Storage})
+			return backup.Archive{Store: unwritable{storage, l.T}}, err
+		},
 		Admit: func(context.Context) error { return nil }, Abandoned: func() bool { return false },
 		Report: func(r api.TaskReport, _ bool) { l.reports.Store(r.ID, r) },
 	})
 	must(l.T, err)
 	l.stop = l.background(l.rewinder.Run)
+}
+
+// unwritable is another site's storage.
+type unwritable struct {
+	store.Store
+	t *testing.T
+}
+
+func (s unwritable) Put(_ context.Context, key string, _ io.Reader) error {
+	s.t.Errorf("%s is written to the other site's storage", key)
+	return store.ErrDenied
 }
 
 // until waits for a phase or a state of a task.
