@@ -48,7 +48,7 @@ func (a *Agent) standsForGroup(ctx context.Context, objection func(fit.Verdict) 
 }
 
 // SiteRoleOf returns the role of the agent's host group among sites.
-func SiteRoleOf(a *Agent) api.SiteRole { return a.locator.Place().Grant.Site }
+func SiteRoleOf(a *Agent) api.SiteRole { return a.memory.Get().Site }
 
 // ClusterID asks the keepers for the id of their cluster.
 func (a *Agent) ClusterID(ctx context.Context) (string, error) {

@@ -24,6 +24,7 @@ func newCopyable(t *testing.T) *rewindable {
 		},
 	}
 	for _, a := range w.agents {
+		a.on(api.StopReceivingDatasource, says(api.AgentState{})) // a scripted clone would not start replication again
 		a.set(func(a *actor) {
 			says := a.says
 			a.says = func(b *api.AgentHeartbeatRequest) {
@@ -85,8 +86,9 @@ func TestCopyIsRepeatedWithoutItsLostPrimary(t *testing.T) {
 		w := newCopyable(t)
 		w.stalled.Store(api.RewindCommit, true)
 		w.copies(site.ByDump, fsm.RewindCommitting)
-		w.absent = w.agents[0]
-		w.until("the copy begins again", func(*fsm.HostGroup) bool { return w.startCopy(site.ByDump) == nil })
+		w.agents[0].set(func(a *actor) { a.dead = true })
+		w.until("the copy is lost", func(g *fsm.HostGroup) bool { return w.leader().keeper.Load().rewinds.LostCopy(w.state(), g) })
+		w.copies(site.ByDump, fsm.RewindCommitting)
 		if on := w.record().Rewind.Address; on != db1 {
 			t.Errorf("the copy goes to %s", on)
 		}

@@ -49,6 +49,12 @@ func (d *Driver) copyServer(state *fsm.State, g *fsm.HostGroup) string {
 	return primary
 }
 
+// LostCopy reports whether the only server with a standby's copy is lost, and StartCopy would take another.
+func (d *Driver) LostCopy(state *fsm.State, g *fsm.HostGroup) bool {
+	copied := g.Site.Role == fsm.SiteStandby && g.Rewind.Target.IsCopy() && !g.Rewind.Undecided()
+	return copied && d.copyServer(state, g) != g.Datasources[g.Writable]
+}
+
 func copyTarget(how site.Copy) fsm.RewindTarget {
 	return fsm.RewindTarget{Copy: how.By, Storage: how.Storage}
 }
