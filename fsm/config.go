@@ -162,6 +162,9 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 			return refuse(CodeConfigCheck, "host group %s: %s cannot be its primary, because %s; change active_write or the group's name",
 				spec.Name, primary, WhyApart(ApartAbandoned))
 		}
+		if r := t.checkRenamed(spec); r != nil {
+			return r
+		}
 		g := &HostGroup{Name: spec.Name, Step: StepIdle}
 		if old != nil { // generations are never reused
 			g = new(HostGroup)

@@ -1,6 +1,9 @@
 package fsm
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // ChangesRole reports whether the switch keeps the primary, and changes the group's role among sites.
 func (s *Switch) ChangesRole() bool { return changesRole(s.Kind) }
@@ -16,6 +19,8 @@ func (c SiteChange) check(g *HostGroup, kind string) *Refusal {
 		return refuse(CodeInvalidSwitch, "host group %s cannot be %sd, because its role is %s: see `zeroctl site show %[1]s`", g.Name, kind, role)
 	case c.From != g.Site.Epoch || c.To <= c.From:
 		return refuse(CodeStaleGeneration, "host group %s is in site epoch %d, and cannot go from %d to %d", g.Name, g.Site.Epoch, c.From, c.To)
+	case g.AwaitsCopy():
+		return refuse(CodeInvalidSwitch, "host group %s has no copy of its source yet: see `zeroctl site show %[1]s`", g.Name)
 	case kind == KindPromote && c.After.GTIDPos == "" && c.MayBeLost == "":
 		return refuse(CodeInvalidSwitch, "host group %s cannot be promoted without the final position of its source: if that is lost, use --source-lost", g.Name)
 	}
@@ -40,6 +45,19 @@ func (t *txn) commitRole(g *HostGroup, s *Switch) *Refusal {
 	g.Received = []Received{{Address: s.FromAddress, Position: s.Position.GTIDPos}}
 	if g.Shortfall.Waived != 0 { // it refers to the former mark
 		g.Shortfall = Shortfall{}
+	}
+	return nil
+}
+
+// checkRenamed refuses a new group whose primary belongs or last belonged to a group that does not write, because another name
+// would make that server writable (R48).
+func (t *txn) checkRenamed(spec GroupSpec) *Refusal {
+	primary := spec.Datasources[spec.ActiveWrite]
+	for _, g := range all[HostGroup](t.Txn, tableGroups, nil) {
+		if g.Name != spec.Name && !g.Site.Writes() && slices.Contains(g.Datasources, primary) {
+			return refuse(CodeConfigCheck, "host group %s would make %s writable, which has the data of the %s host group %s: keep that name until `zeroctl site promote %[4]s`",
+				spec.Name, primary, g.Site.Role, g.Name)
+		}
 	}
 	return nil
 }

@@ -105,8 +105,10 @@ type actor struct {
 	answers map[string]answer
 	usual   answer
 	seq     uint64
-	tooOld  bool // for a rewind, and for MySQL
+	tooOld  bool // for a rewind, for MySQL, and for sites
 	tries   bool // a proxy obeys LetWritesThrough
+
+	site api.SiteRole // as last told; an open primary reports read_only unless this writes
 
 	confirmed api.ConfirmedByGroup // of a proxy
 

@@ -142,9 +142,9 @@ func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
 	if a.hello.Role == api.RoleProxy {
 		name, body = api.ProxyHeartbeat, api.ProxyHeartbeatRequest{
 			ClusterName: "shop", Address: a.hello.Address, Status: a.status, ConfVersion: a.confVersion, ConfError: a.confError, Seq: a.seq, Incarnation: a.hello.Incarnation,
-			Probes: map[string]api.Probe{"orders": {Address: db0, Failures: map[bool]int{true: 9}[a.failing], LastSuccessMS: a.unreachedMS, Error: "2003 refused", NoLogin: a.noLogin, Users: a.users}},
+			Probes: map[string]api.Probe{"orders": {Address: db0, Failures: map[bool]int{true: 9}[a.failing], LastSuccessMS: a.unreachedMS, Error: "2003 refused", NoLogin: a.noLogin, Users: a.users, ReadOnly: !a.site.Writes() && !a.failing}},
 			Stamps: a.stamps, Leaseless: a.leaseless, InFlight: map[string][]api.InFlight{"orders": a.inFlight}, KnowsRewind: !a.tooOld,
-			KnowsFlavor: !a.tooOld, KnowsTries: a.tries, Confirmed: a.confirmed,
+			KnowsFlavor: !a.tooOld, KnowsSites: !a.tooOld, KnowsTries: a.tries, Confirmed: a.confirmed,
 		}
 	} else {
 		beat := api.AgentHeartbeatRequest{Address: a.hello.Address, Seq: a.seq, Incarnation: a.hello.Incarnation, ServerID: a.serverID, ReadOnly: a.readOnly, Role: "some", Dead: a.dead, Zone: a.zone, LastLagMS: a.lag, Listen: a.listen}
@@ -160,6 +160,9 @@ func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
 			if g.Primary.Address == a.hello.Address {
 				beat.ReplicaSet, beat.ReplicaVersion = g.ReplicaSet, g.ReplicaVersion
 			}
+		}
+		if !a.tooOld {
+			beat.ReadOnly, beat.Site = a.readOnly || !a.site.Writes(), &api.SiteReport{SiteRole: a.site, Following: a.followsSource()}
 		}
 		if onSets(a.f.t) {
 			a.asMySQL(&beat)
@@ -201,6 +204,9 @@ func (a *actor) obey(answer api.HeartbeatAnswer) {
 	}
 	a.told = answer
 	for _, g := range answer.Grants {
+		if g.Site.Epoch >= a.site.Epoch {
+			a.site = g.Site
+		}
 		if g.Primary.Address != a.hello.Address {
 			continue
 		}
@@ -282,16 +288,21 @@ func (a *actor) obeyAgent(_ context.Context, g given) (any, error) {
 		a.receiving = true
 	case api.WaitPosition:
 		state.Binlog = &binlog
-	case api.PromoteDatasource, api.RestoreDatasource:
+	case api.PromoteDatasource:
+		a.readOnly, a.site = false, bodyOf[api.PromoteDatasourceRequest](a.f.t, g).Site
+	case api.RestoreDatasource:
 		a.readOnly = false
 	case api.FollowDatasource:
 		a.readOnly, a.source = true, bodyOf[api.FollowDatasourceRequest](a.f.t, g).Primary.Address
 	}
-	state.ReadOnly, state.Prepared, state.Alive, state.Dead = a.readOnly, a.prepared, !a.dead, a.dead
-	state.Alarm = a.alarm()
+	state.ReadOnly, state.Prepared, state.Alive, state.Dead = a.readOnly || !a.site.Writes(), a.prepared, !a.dead, a.dead
+	state.Alarm, state.Following = a.alarm(), a.followsSource()
 	state.Receiving, state.Received, state.Applied = a.receiving, a.received, a.applied
 	return state, nil
 }
+
+// followsSource is true of a standby's open primary. The lock is held.
+func (a *actor) followsSource() bool { return !a.readOnly && a.site.Role == api.SiteStandby }
 
 func (a *actor) isReadOnly() bool {
 	a.mu.Lock()

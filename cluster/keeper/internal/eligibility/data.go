@@ -27,8 +27,7 @@ func Errant(primary, replica *api.AgentHeartbeatRequest) string {
 	}
 	group := position.OfPrimary(primary.Position, primary.Applied)
 	// A heartbeat from before a switch, or of a primary with older data, would make a former primary's writes look errant.
-	leads := primary.Role == "primary" || primary.Site != nil && primary.Site.Following
-	if !leads || primary.Committed != replica.Committed || primary.Restart != nil {
+	if primary.Role != "primary" || primary.Committed != replica.Committed || primary.Restart != nil {
 		// MariaDB's gtid_slave_pos omits local writes, and a demoted primary has it set to its last write.
 		if group = position.Read(replica.Applied); !group.IsMariaDB() {
 			return ""

@@ -40,6 +40,7 @@ var causes = map[*Condition]func(*Server){
 	abandoned:       apart(fsm.ApartAbandoned),
 	agentSilent:     func(s *Server) { s.Fresh = false },
 	oldAgent:        func(s *Server) { s.KnowsFlavor = false },
+	knowsNoSites:    func(s *Server) { s.Group.Site.Role = fsm.SiteStandby },
 	Stopping:        func(s *Server) { s.Stopping = "1" },
 	empty:           func(s *Server) { s.Empty = true },
 	Filtered:        func(s *Server) { s.Clients.Filters["binlog_ignore_db"] = "secret" },

@@ -19,6 +19,8 @@ func isOutside(state api.AgentState) bool {
 // keeps the server from receiving. Two things count: transactions received from others, and binary log entries with the
 // old primary's server_id. The server's own writes are errant and do not count. If that server_id is unknown, the server
 // counts as unreachable. An unreadable position or state gives an unreadable result, which choose refuses.
+//
+// At a standby, what only such a server has logged is the source's, which sends it again.
 func outside(c contender, s *fsm.Switch, state api.AgentState) contender {
 	c.outside, c.excluded = true, because("it is errant")
 	if state.Outside {

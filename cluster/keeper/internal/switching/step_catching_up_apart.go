@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // takeFromApart lets the chosen replica fetch the dead primary's last transactions from a replica that is apart. No client saw
@@ -66,10 +67,9 @@ func (d *driver) aheadApart(ctx context.Context, s *fsm.Switch, has string) (bes
 	}
 	all.Wait()
 	most := position.Required(has)
-	primary := replicas.UUID(d.Env.Store.State(), s.FromAddress)
 	for _, c := range list {
 		received := position.Required(c.received)
-		if received.IsMySQL() && (!most.Covers(received.Without(primary)) || !position.Read(has).Covers(position.Read(c.purged))) {
+		if received.IsMySQL() && (!most.Covers(d.survey.notOfReign(s, received)) || !position.Read(has).Covers(position.Read(c.purged))) {
 			continue // it may be errant, or cannot supply the rest
 		}
 		if c.supplies() && received.Covers(most) && !most.Covers(received) {
@@ -77,6 +77,16 @@ func (d *driver) aheadApart(ctx context.Context, s *fsm.Switch, has string) (bes
 		}
 	}
 	return best, ahead
+}
+
+// notOfReign returns the part of a MySQL set that the old primary cannot have added. At a standby, new transactions carry the UUIDs
+// of the source's servers.
+func (v Survey) notOfReign(s *fsm.Switch, set gtid.Set) gtid.Set {
+	state := v.Env.Store.State()
+	if g := state.Group(s.Group); g != nil && g.Site.Role == fsm.SiteStandby {
+		return set.Minus(replicas.WithoutReplicas(state, g, set))
+	}
+	return set.Without(replicas.UUID(state, s.FromAddress))
 }
 
 // suppliesApart reports whether an unrecorded replica's binary log is a prompt and true copy of the old primary's.
