@@ -19,7 +19,7 @@ func (c SiteChange) check(g *HostGroup, kind string) *Refusal {
 		return refuse(CodeInvalidSwitch, "host group %s cannot be %sd, because its role is %s: see `zeroctl site show %[1]s`", g.Name, kind, role)
 	case c.From != g.Site.Epoch || c.To <= c.From:
 		return refuse(CodeStaleGeneration, "host group %s is in site epoch %d, and cannot go from %d to %d", g.Name, g.Site.Epoch, c.From, c.To)
-	case g.AwaitsCopy():
+	case g.AwaitsCopy() && (g.Site.Copy.Own || c.MayBeLost == ""): // an earlier copy may be all that is left of a lost source
 		return refuse(CodeInvalidSwitch, "host group %s has no copy of its source yet: see `zeroctl site show %[1]s`", g.Name)
 	case kind == KindPromote && c.After.GTIDPos == "" && c.MayBeLost == "":
 		return refuse(CodeInvalidSwitch, "host group %s cannot be promoted without the final position of its source: if that is lost, use --source-lost", g.Name)

@@ -269,9 +269,7 @@ func TestStandbyWithoutItsAgent(t *testing.T) {
 	for _, role := range []string{fsm.SiteStandby, fsm.SiteFrozen} {
 		simnet.Run(t, role, func(t *testing.T) {
 			f, silence := roleWorld(t, fsm.KindDemote, autoDocument(""), short)
-			if _, err := feature.Refused(f.leader().node.Propose(within(t), fsm.Header{}, &fsm.ChangeSite{Group: "orders", To: fsm.Site{Role: role}})); err != nil {
-				t.Fatal(err)
-			}
+			f.setSite(fsm.Site{Role: role})
 			f.wantRole(role)
 			silence(f.agents[0])
 			patience := time.Duration(f.state().Group("orders").Settings.HungAfter)
@@ -315,5 +313,35 @@ func TestThawRecallsRole(t *testing.T) {
 			f.thawed()
 			f.wantRole(test.want)
 		})
+	}
+}
+
+// The source's word decides which events run after a promotion, and not a former primary of the standby.
+func TestRoleSwitchWakesEvents(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, _ := roleWorld(t, fsm.KindPromote, plainDocument, steady)
+		wantStates(t, f.ended(f.startSwitch(1)), wayDone...)
+		site := f.state().Group("orders").Site
+		site.SetSourceEvents([]string{"shop.tick", "shop.dropped"})
+		f.setSite(site)
+		shows(f.agents[0], api.ClientView{Events: []string{"shop.off"}})
+		shows(f.agents[1], api.ClientView{Asleep: []string{"shop.off", "shop.tick"}})
+		beatOnce(f.agents)
+		if woken := f.agents[1].beat().Grants[0].Events; woken != nil {
+			t.Errorf("a standby is to enable %v", woken)
+		}
+		wantStates(t, f.ended(f.startRole(fsm.KindPromote, f.nextEpoch("99"))), wayDone...)
+		if woken := f.agents[1].beat().Grants[0].Events; !slices.Equal(woken, []string{"shop.tick"}) {
+			t.Errorf("the promoted primary is to enable %v", woken)
+		}
+	})
+}
+
+func (f *rig) setSite(to fsm.Site) {
+	f.t.Helper()
+	change := &fsm.ChangeSite{Group: "orders", From: f.state().Group("orders").Site, To: to}
+	if _, err := feature.Refused(f.leader().node.Propose(within(f.t), fsm.Header{}, change)); err != nil {
+		f.t.Fatal(err)
 	}
 }

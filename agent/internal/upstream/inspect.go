@@ -65,7 +65,7 @@ func (w *Watcher) Inspect(ctx context.Context, order site.InspectOrder) (none si
 	}
 	defer source.End()
 	i := &inspection{order: order, scene: w.cfg.Scene(), db: w.cfg.Database, local: &Conn{Conn: local}, source: source}
-	for _, step := range []func(context.Context) error{i.checkSettings, i.checkGrants, i.checkLog, i.compare, i.listBypass, i.watchStill} {
+	for _, step := range []func(context.Context) error{i.checkSettings, i.checkGrants, i.checkLog, i.compare, i.listBypass, i.listEvents, i.watchStill} {
 		if err := step(ctx); err != nil {
 			return none, api.Errorf(api.NotReady, "compare %s with the source %s: %v", i.db.Address(), source.Address, err)
 		}

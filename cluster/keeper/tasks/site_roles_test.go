@@ -13,9 +13,9 @@ func TestAutoCloneBySiteRole(t *testing.T) {
 			on("a", func(s *server) { s.ReadOnly, s.Site = true, &api.SiteReport{Following: following} }))
 	}
 	decide(t, func(v view) (string, error) { return v.planAuto("x") }, []decision{
-		{"a standby", site(fsm.SiteStandby, true), "c"},
+		{"a standby", site(fsm.SiteStandby, true), "b"},
 		{"a fenced standby", site(fsm.SiteStandby, false), "repair the primary"},
 		{"frozen", site(fsm.SiteFrozen, false), "the site is frozen"}, // R50
-		{"frozen and empty", all(site(fsm.SiteFrozen, false), on("x", func(s *server) { s.Empty = true })), "c"},
+		{"frozen and empty", all(site(fsm.SiteFrozen, false), on("x", func(s *server) { s.Empty = true })), "b"},
 	})
 }
