@@ -132,7 +132,7 @@ func (d *database) Fence(ctx context.Context, o mysql.FenceOptions) (mysql.Fence
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.state.ReadOnly = true
+	d.state.ReadOnly, d.state.Following = true, false
 	return mysql.FenceResult{ReadOnly: true, Killed: []mysql.Killed{{ID: 9, User: "app", Why: "open transaction"}},
 		Binlog: mysql.Binlog{File: "bin.000001", Position: 42, GTIDBinlogPos: "0-1-5", GTIDBinlogState: d.state.GTIDBinlogState, GTIDSlavePos: d.state.GTIDSlavePos}}, nil
 }
@@ -141,7 +141,7 @@ func (d *database) SetReadOnly(ctx context.Context) error {
 	if err := d.begin(ctx, "SetReadOnly"); err != nil {
 		return err
 	}
-	d.set(func() { d.state.ReadOnly = true })
+	d.set(func() { d.state.ReadOnly, d.state.Following = true, false })
 	return nil
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/shutdown"
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -229,8 +230,14 @@ var fileCases = map[*statefile.Row]fileCase{
 		damaged: func(r *rig) bool { return errors.Is(r.useArchive("", api.ErrNoLeader), api.ErrNoLeader) },
 		write:   goesOn(func(r *rig) { r.t.Log(r.useArchive("cluster-1", nil)) }), stored: "cluster-1",
 	},
-	statefile.Passwords:  withoutOwner(statefile.Passwords),
-	statefile.Source:     withoutOwner(statefile.Source),
+	statefile.Passwords: withoutOwner(statefile.Passwords),
+	statefile.Source: {
+		damaged: func(r *rig) bool { return r.standby.Source().Digest() == "" },
+		write: func(r *rig) error {
+			return r.standby.Store(site.SourceOrder{HostGroup: "orders", Source: site.Source{Addresses: []string{other}}})
+		},
+		stored: other,
+	},
 	statefile.AdminLogin: withoutOwner(statefile.AdminLogin),
 	statefile.Settings:   withoutOwner(statefile.Settings),
 	statefile.BackupPolicy: {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -24,10 +25,24 @@ const (
 // pools has three servers of each flavor, with the settings and accounts that zeroagent init prints.
 var pools = map[mysql.Flavor]*testkit.Pool{}
 
+// certificate is that of every server, and its own authority.
+var certificate *testkit.Certificate
+
 func TestMain(m *testing.M) {
-	var err error
+	dir, err := os.MkdirTemp("", "contract-tls")
+	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	if err == nil {
+		certificate, err = testkit.NewCertificate(testkit.CertificateConfig{})
+	}
+	if err == nil {
+		err = certificate.Write(cert, key)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
 	for _, flavor := range []mysql.Flavor{mysql.MariaDB, mysql.MySQL} {
-		if pools[flavor], err = newPool(flavor); err != nil {
+		if pools[flavor], err = newPool(flavor, "--ssl-cert="+cert, "--ssl-key="+key); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -39,10 +54,11 @@ func TestMain(m *testing.M) {
 			code = 1
 		}
 	}
+	_ = os.RemoveAll(dir) // only temporary files
 	os.Exit(code)
 }
 
-func newPool(flavor mysql.Flavor) (*testkit.Pool, error) {
+func newPool(flavor mysql.Flavor, args ...string) (*testkit.Pool, error) {
 	params := mysql.InitParams{
 		Flavor: flavor, AgentUser: "zero_agent", AgentPassword: password, ReplicationUser: "zero_repl", ReplicationPassword: password, SemiSync: true,
 	}
@@ -53,7 +69,7 @@ func newPool(flavor mysql.Flavor) (*testkit.Pool, error) {
 	}
 	programs, err1 := testkit.ProgramsOf(string(flavor))
 	accounts, err2 := mysql.InitSQL(params)
-	return &testkit.Pool{Size: 3, Config: testkit.ServerConfig{Programs: programs, Settings: settings}, Prepare: accounts}, errors.Join(err1, err2)
+	return &testkit.Pool{Size: 3, Config: testkit.ServerConfig{Programs: programs, Settings: settings, Args: args}, Prepare: accounts}, errors.Join(err1, err2)
 }
 
 // node is a server under test. root only arranges and looks.

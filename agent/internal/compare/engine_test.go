@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -244,6 +245,18 @@ func resumes(g *group) {
 	g.sql("SET GLOBAL read_only=1", old.SQL("SET GLOBAL rpl_semi_sync_master_enabled=0"), g.pick("SET GLOBAL gtid_slave_pos=@@gtid_binlog_pos", "DO 0"))
 	if _, err := g.engine.Compare(g.Context(), r); !errors.Is(err, api.ErrNotReady) {
 		g.Errorf("a fenced primary: %v", err)
+	}
+	// Only the applier is started, so nothing connects. Only a standby's channel makes a read-only server a primary.
+	for _, channel := range []string{"other", site.Channel} {
+		on := func(mariadb, mysql string) string {
+			return fmt.Sprintf(g.pick(mariadb, mysql+" FOR CHANNEL '%s'"), channel)
+		}
+		g.sql(on("CHANGE MASTER '%s' TO MASTER_HOST='127.0.0.1'", "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1'"),
+			on("START SLAVE '%s' SQL_THREAD", "START REPLICA SQL_THREAD"))
+		if _, err := g.engine.Compare(g.Context(), r); (err == nil) != (channel == site.Channel) {
+			g.Errorf("a primary with the channel %s: %v", channel, err)
+		}
+		g.sql(on("STOP SLAVE '%s'", "STOP REPLICA"), on("RESET SLAVE '%s' ALL", "RESET REPLICA ALL"))
 	}
 	g.servers[0], g.servers[1] = g.servers[1], old
 	g.sql(old.SQL("STOP SLAVE"))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/series"
 )
@@ -63,9 +64,21 @@ func catchUp(ctx context.Context, servers []*server, lag time.Duration) error {
 	return err
 }
 
-// stillPrimary fails unless the server is writable. Only then can no other server have sent the replicas a change.
+// These give 1 on a standby's primary that is not fenced, and need no privilege for replication. MariaDB has a connection's
+// variable only while the connection exists.
+const (
+	followsOnMariaDB = "SELECT COUNT(*) FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'Slaves_running' AND VARIABLE_VALUE > 0" +
+		" AND @@global." + site.Channel + ".slave_parallel_mode IS NOT NULL"
+	followsOnMySQL = "SELECT COUNT(*) FROM performance_schema.replication_applier_status WHERE SERVICE_STATE = 'ON' AND CHANNEL_NAME = '" + site.Channel + "'"
+)
+
+// stillPrimary fails unless the server is writable, or applies its group's source. Only then can no other server have sent
+// the replicas a change.
 func (s *server) stillPrimary(ctx context.Context) error {
 	row, err := s.row(ctx, "SELECT "+series.WritableSQL)
+	if err == nil && row[0] != "1" {
+		row, err = s.row(ctx, s.pick(followsOnMariaDB, followsOnMySQL))
+	}
 	if err == nil && row[0] != "1" {
 		return api.Errorf(api.NotReady, "%s is read-only, and a comparison needs a writable primary", s.address)
 	}
