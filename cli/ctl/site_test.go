@@ -53,6 +53,7 @@ func TestSiteCommands(t *testing.T) {
 		{"site follow orders far:7001 TOKEN", []api.Site{alone}, ExitUsage, "Their warning.", ""},
 		{"site follow orders far:7001 TOKEN --yes", []api.Site{alone, {}, standby}, ExitOK, "the last 120 ms", "SiteFollow ConfigPush"},
 		{"site follow orders far:7001 TOKEN --yes", []api.Site{alone, copying}, ExitFailed, "the disk is full", "SiteFollow"},
+		{"site follow orders --keepers-at lb:7001 --yes", []api.Site{main}, ExitOK, "main site", "SiteFollow"},
 		{"site follow orders old:3306 --yes", []api.Site{alone}, ExitUsage, "--user", ""},
 		{"site follow orders old:3306 --user u --password-file - --yes", []api.Site{alone}, ExitBadInput, "one line", ""},
 		{"site follow orders --storage /b --yes", []api.Site{alone}, ExitUsage, "--copy backup", ""},

@@ -38,6 +38,11 @@ func (r *run) await(ctx context.Context, limit time.Duration, pending func(api.S
 	}
 }
 
+// reread reads the group after a change.
+func (r *run) reread(ctx context.Context) error {
+	return r.await(ctx, tasks.MaxSilence, func(api.Site) string { return "" })
+}
+
 func stoppedWaiting(why error) error {
 	return exit.Failedf(api.OutcomeUnknown, "stopped waiting, but the keepers go on, and the same command resumes here: %v", why)
 }

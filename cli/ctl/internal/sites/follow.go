@@ -19,12 +19,8 @@ import (
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
-const (
-	// beginPatience bounds the wait for a copy to begin. A frozen site first saves its extra writes.
-	beginPatience = time.Hour
-	// connectPatience bounds the wait for a standby with the source's data to receive.
-	connectPatience = time.Minute
-)
+// connectPatience bounds the wait for a standby with the source's data to receive.
+const connectPatience = time.Minute
 
 // outsideFlags are the login at a server that zero does not manage.
 type outsideFlags struct{ user, passwordFile, caFile string }
@@ -39,7 +35,8 @@ read-only, and replicates from there. The source is another fleet, with the line
 "zeroctl site invite" prints, or any server of the same flavour, with --user.
 
 Without a source, a frozen site becomes the standby, and a standby that cannot follow gets
-a new copy. The work continues if the command is interrupted; repeat it to finish.`,
+a new copy; new --keepers-at or --proxies-at then change only this site's addresses.
+The work continues if the command is interrupted; repeat it to finish.`,
 		Example: `  zeroctl site follow orders old-db:3306 --user mover --password-file mover.txt
   zeroctl site follow orders`,
 	}, func(ctx context.Context, source []string) error {
@@ -49,9 +46,9 @@ a new copy. The work continues if the command is interrupted; repeat it to finis
 		return r.follow(ctx, request)
 	}))
 	f := cmd.Flags()
-	f.StringVar(&request.Copy.By, "copy", "", "clone, backup or dump (default: clone from a fleet, and dump from another server)")
+	f.StringVar(&request.Copy.By, "copy", "", "clone, backup or dump (default: clone, but dump from a server outside zero or through a load balancer)")
 	f.StringVar(&request.Copy.Storage, "storage", "", "with --copy backup: the other site's repository, as this site reaches it (default: as in its policy)")
-	f.BoolVar(&request.Replace, "replace", false, "let the copy replace tables that this group has")
+	f.BoolVar(&request.Replace, "replace", false, "let the copy replace tables that this group has; without a source, copy again")
 	f.StringVar(&outside.user, "user", "", "account at a server outside zero")
 	f.StringVar(&outside.passwordFile, "password-file", "", "`file` with the password of --user; - is the standard input")
 	f.StringVar(&outside.caFile, "ca", "", "`file` with the CAs that must sign that server's certificate (PEM; default: TLS without that check)")
@@ -119,6 +116,9 @@ func (r *run) follow(ctx context.Context, request site.FollowRequest) error {
 	if err := r.apply(ctx, api.SiteFollow, request); err != nil {
 		return err
 	}
+	if err := r.reread(ctx); err != nil || r.site().Role != api.SiteStandby { // only its addresses have changed
+		return r.report(err, "")
+	}
 	if err := r.awaitCopy(ctx); err != nil {
 		return r.report(err, "")
 	}
@@ -134,21 +134,10 @@ func (r *run) follow(ctx context.Context, request site.FollowRequest) error {
 	return r.report(err, "`zeroctl site promote "+r.group.Name+"` moves the writes here.")
 }
 
-// awaitCopy returns nil once the group is a standby, and its copy, if it needs one, has ended well.
+// awaitCopy returns nil once the standby's copy, if it needs one, has ended well.
 func (r *run) awaitCopy(ctx context.Context) error {
-	err := r.await(ctx, beginPatience, func(s api.Site) string {
-		r.plan.Rewind = cmp.Or(s.Copying, r.plan.Rewind)
-		if r.plan.Rewind != "" {
-			return ""
-		}
-		return s.Moving
-	})
-	switch s := r.site(); {
-	case err != nil:
-		return err
-	case s.Role != api.SiteStandby:
-		return exit.Failedf(api.Common, "%s has not become a standby: %s", r.group.Name, cmp.Or(s.MoveError, s.Problem, "see `zeroctl events`"))
-	case r.plan.Rewind == "":
+	r.plan.Rewind = cmp.Or(r.plan.Rewind, r.site().Copying)
+	if r.plan.Rewind == "" {
 		return nil
 	}
 	rewind := api.Rewind{ID: r.plan.Rewind, HostGroup: r.group.Name, State: "copying", Open: true}

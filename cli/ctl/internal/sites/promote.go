@@ -55,7 +55,10 @@ func (r *run) promote(ctx context.Context, request site.PromoteRequest, limit ti
 		return err
 	}
 	err := r.await(ctx, limit, func(s api.Site) string {
-		if s.Moving == "" && r.group.OpenSwitch != "" {
+		switch {
+		case s.MoveError != "":
+			return ""
+		case s.Moving == "" && r.group.OpenSwitch != "":
 			return "switch " + r.group.OpenSwitch + " is open"
 		}
 		return s.Moving

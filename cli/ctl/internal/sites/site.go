@@ -161,8 +161,8 @@ func (r *run) forget(ctx context.Context, _ []string) error {
 	if err := r.apply(ctx, api.SiteForget, request); err != nil {
 		return err
 	}
-	if err := r.read(ctx); err != nil {
-		return unfinished(err)
+	if err := r.reread(ctx); err != nil {
+		return err
 	}
 	return r.report(unfinished(r.users().DropReader(ctx)), "")
 }
