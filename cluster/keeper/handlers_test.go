@@ -88,6 +88,12 @@ var requestSpecs = map[string]requestSpec{
 	api.RewindShow:  {roles: operator, body: `{"hostGroup":"g"}`},
 	api.RewindAbort: {roles: operator, body: `{"hostGroup":"g","reason":"r"}`},
 
+	api.SiteInvite:  {roles: operator, proved: true, body: `{}`},
+	api.SiteFollow:  {roles: operator, proved: true, body: `{}`},
+	api.SitePromote: {roles: operator, proved: true, body: `{}`},
+	api.SiteForget:  {roles: operator, proved: true, body: `{}`},
+	api.SiteCall:    {proved: true, body: `{}`},
+
 	api.VerifyStart:  {roles: operator, body: `{"hostGroup":"g"}`},
 	api.VerifyCancel: {roles: operator, body: `{"hostGroup":"g"}`},
 	api.VerifyShow:   {roles: operator, body: `{"hostGroup":"g"}`},

@@ -15,7 +15,7 @@ import (
 
 const (
 	holdTime    = time.Second     // for which a site holds a call while it has no news
-	callTime    = 4 * time.Second // of a call for the report
+	callTime    = 4 * time.Second // of a call that the leader answers from its state
 	serviceTime = 15 * time.Second
 )
 
@@ -102,7 +102,7 @@ func (s *Sites) ask(ctx context.Context, state *fsm.State, g *fsm.HostGroup, q q
 // send calls all keepers of a route at once, and returns the first sealed answer.
 func (s *Sites) send(ctx context.Context, to route, q question) (reply, error) {
 	limit := serviceTime
-	if q.Name == "" {
+	if q.Name == "" || q.Name == callOffer {
 		limit = callTime
 	}
 	var calls sync.WaitGroup

@@ -3,6 +3,7 @@ package sites
 import (
 	"context"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
@@ -66,7 +67,9 @@ func (s *Sites) watchOutside(ctx context.Context, state *fsm.State, g *fsm.HostG
 		extra = extra.Minus(position.State(known))
 	}
 	for _, id := range append(serverIDs(state, g), m.other.ServerIDs...) {
-		extra = extra.Without(id)
+		if slices.Index(found.ServerIDs, id) != 0 { // a later server may have got the source's id
+			extra = extra.Without(id)
+		}
 	}
 	if extra.Err() != nil || extra.Empty() {
 		return watchEvery, extra.Err()

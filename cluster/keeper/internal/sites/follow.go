@@ -40,6 +40,14 @@ func (s *Sites) follow(ctx context.Context, c *rpc.Request[site.FollowRequest]) 
 	if err := f.findSource(ctx); err != nil {
 		return plan, err
 	}
+	if s.Copies.LostCopy(state, g) && !f.changesSource() {
+		f.Copy = cmp.Or(f.Copy, site.Copy{By: g.Rewind.Target.Copy, Storage: g.Rewind.Target.Storage})
+		plan.Steps = []string{"copy again by " + f.Copy.By + " to another server, because the only one with the copy is lost"}
+		if f.Apply {
+			plan.Rewind, err = s.Copies.StartCopy(ctx, s.Term(), g.Name, f.Copy, c.Caller.ID)
+		}
+		return plan, err
+	}
 	if copying(g) {
 		if f.changesSource() {
 			return plan, refused("copy %s from the former source is running: end it first with `zeroctl backup rewind %s --abort`", g.Rewind.ID, g.Name)
@@ -180,6 +188,7 @@ func (f *following) record(ctx context.Context) error {
 		return err
 	}
 	f.to.Role, f.to.Invited, f.to.Move, f.to.MayBeLost = fsm.SiteStandby, 0, fsm.SiteMove{}, ""
+	f.to.Extra = fsm.SiteExtra{File: f.to.Extra.File}
 	f.to.Revision++
 	return f.change(ctx, f.g, f.to, "the group follows "+joined(f.source.Addresses))
 }

@@ -67,9 +67,14 @@ func (s *Sites) promote(ctx context.Context, c *rpc.Request[site.PromoteRequest]
 }
 
 func (s *Sites) planMove(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (plan site.Plan, _ error) {
-	r, err := s.ask(ctx, state, g, question{Name: callCheck})
+	r, err := s.ask(ctx, state, g, question{}) // which notices silence sooner
+	if err == nil {
+		r, err = s.ask(ctx, state, g, question{Name: callCheck})
+	}
 	other, own := r.Report, s.progress(g)
 	switch {
+	case has(err, api.NotReady) && time.Since(s.recall(g.Name).heard) < silentAfter: // an election
+		return plan, err
 	case err != nil:
 		return plan, refused("a planned move needs both sites, and %s; if that site is lost, add --source-lost", words(err))
 	case offered(g, other):
@@ -169,7 +174,7 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	case keepers.Report.Writable, found.Version != "" && !found.ReadOnly:
 		return plan, refused("the source of host group %s answers and is writable, so it is not lost: leave out --source-lost, "+
 			"which moves without a loss, or shut the source down", g.Name)
-	case err != nil && !has(err, api.NotReady):
+	case err != nil && !has(err, api.NotReady) && !has(err, api.Deadline):
 		return plan, uninspected(g, err)
 	}
 	to.Move.MayBeLost = s.mayBeLost(g)
@@ -179,7 +184,7 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 		"may be lost: " + to.Move.MayBeLost,
 		"zero cannot fence a site that it cannot reach: if the source still runs, its clients go on writing there; switch it off, or keep them away",
 	}
-	if unknown != nil {
+	if unknown := cmp.Or(unknown, err); unknown != nil {
 		plan.Warnings = append(plan.Warnings, "zero could not check whether the source is writable: "+words(unknown))
 	}
 	if len(found.Refusals) > 0 {

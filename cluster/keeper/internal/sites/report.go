@@ -82,7 +82,7 @@ func (s *Sites) report(state *fsm.State, g *fsm.HostGroup) report {
 	switches := open != nil && s.now()-open.Steps[0].Time < int64(switchTime)
 	writes, unknown := beat.Answers() && !beat.ReadOnly, !beat.Heard && !beat.Silent
 	r.Writable = writes || unknown || switches
-	if writes && beat.Clients != nil {
+	if beat.Answers() && beat.Clients != nil {
 		r.Events = append([]string{}, beat.Clients.Events...)
 		for _, event := range g.Site.SourceEvents() { // a promoted primary is about to enable these
 			if slices.Contains(beat.Clients.Asleep, event) {

@@ -34,6 +34,7 @@ type Needs struct {
 		StartRole(ctx context.Context, term uint64, group, kind string, change fsm.SiteChange, by, reason string) (id string, err error)
 	}
 	Copies interface {
+		LostCopy(*fsm.State, *fsm.HostGroup) bool
 		CheckCopy(ctx context.Context, state *fsm.State, g *fsm.HostGroup, how site.Copy) error
 		StartCopy(ctx context.Context, term uint64, group string, how site.Copy, by string) (id string, err error)
 	}
