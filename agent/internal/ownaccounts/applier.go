@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -31,7 +32,10 @@ var (
 )
 
 // stopped is an applier that a statement about accounts has stopped.
-type stopped struct{ channel, place, query string }
+type stopped struct {
+	channel, place, query string
+	connected             bool
+}
 
 // stoppedAppliers leaves out a channel whose receiver is stopped: a fence may have done that, and MariaDB would delete its relay log.
 func (k *Keeper) stoppedAppliers(ctx context.Context) (list []stopped, _ error) {
@@ -46,7 +50,7 @@ JOIN performance_schema.replication_connection_status c USING (CHANNEL_NAME) WHE
 	for _, c := range channels {
 		failed := failedQuery.FindStringSubmatch(c["Last_SQL_Error"])
 		if failed != nil && c["Slave_SQL_Running"] == "No" && c["Slave_IO_Running"] != "No" && slices.Contains(accountErrors, c["Last_SQL_Errno"]) {
-			list = append(list, stopped{c["Connection_name"], c["Gtid_Slave_Pos"], failed[1]})
+			list = append(list, stopped{c["Connection_name"], c["Gtid_Slave_Pos"], failed[1], c["Slave_IO_Running"] == "Yes"})
 		}
 	}
 	return list, err
@@ -100,6 +104,9 @@ func (k *Keeper) help(ctx context.Context, s stopped, statements []string) error
 		return err
 	}
 	k.failed, k.failedAt = s, time.Now()
+	if passed, err := k.passLogged(ctx, s); passed || err != nil {
+		return err
+	}
 	k.kept.Mark, k.earlier = mark{}, logEnd{} // the next process must not keep the prepared state
 	k.store()
 	err := k.admin.Write(ctx, "prepare an account for the source's statement", statements)
@@ -107,6 +114,32 @@ func (k *Keeper) help(ctx context.Context, s stopped, statements []string) error
 		err = k.apply(ctx, locked, s)
 	}
 	return errors.Join(err, k.restore(ctx))
+}
+
+// passLogged moves MariaDB's position past a statement with several accounts, which that server has applied to the others and
+// has logged in spite of the error. The reconcile loop starts replication again, which fetches the relay log anew.
+func (k *Keeper) passLogged(ctx context.Context, s stopped) (bool, error) {
+	if k.admin.Flavor != mysql.MariaDB {
+		return false, nil
+	}
+	var position, self string
+	if err := k.admin.Conn.QueryRowContext(ctx, "SELECT @@global.gtid_binlog_pos, @@global.server_id").Scan(&position, &self); err != nil {
+		return false, err
+	}
+	logged, _ := gtid.Parse(position) // ahead has the errors
+	applied, _ := gtid.Parse(s.place)
+	ahead := logged.Without(self).Minus(applied)
+	if ahead.Err() != nil || ahead.Count() != 1 {
+		return false, ahead.Err()
+	}
+	if !s.connected { // the relay log may be the only copy
+		return true, nil
+	}
+	if _, err := k.admin.Conn.ExecContext(ctx, "STOP SLAVE ?", s.channel); err != nil {
+		return true, err
+	}
+	_, err := k.admin.Conn.ExecContext(ctx, "SET GLOBAL gtid_slave_pos = ?", applied.Union(logged.Without(self)).String())
+	return true, err
 }
 
 // apply starts the applier, and waits until it has applied a statement about accounts or has stopped again.
