@@ -34,6 +34,8 @@ func (d *database) StartChannel(ctx context.Context, _ mysql.Permit, src site.So
 	return nil
 }
 
+func (d *database) HoldChannel(ctx context.Context) error { return d.begin(ctx, "HoldChannel") }
+
 func (d *database) DropChannel(ctx context.Context) error {
 	d.set(func() { d.state.Channel = nil })
 	return d.begin(ctx, "DropChannel")

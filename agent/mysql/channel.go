@@ -32,5 +32,8 @@ func (b Standby) StartChannel(ctx context.Context, may Permit, src site.Source, 
 	return b.s.greeted().StartChannel(ctx, may, src, address)
 }
 
+// HoldChannel stops the channel's receiver, and keeps the relay log.
+func (b Standby) HoldChannel(ctx context.Context) error { return b.s.greeted().HoldChannel(ctx) }
+
 // DropChannel removes the channel with its relay log and its password.
 func (b Standby) DropChannel(ctx context.Context) error { return b.s.greeted().DropChannel(ctx) }

@@ -27,6 +27,7 @@ const (
 // Database is the server's channel. See [mysql.Standby].
 type Database interface {
 	StartChannel(ctx context.Context, may mysql.Permit, src site.Source, address string) error
+	HoldChannel(ctx context.Context) error
 	DropChannel(ctx context.Context) error
 }
 
@@ -34,8 +35,9 @@ type Database interface {
 type Config struct {
 	Dir      string // the agent's data directory
 	Database Database
-	Permit   mysql.Permit // the lease
-	Recheck  func()       // has the server's state read again
+	Permit   mysql.Permit  // the lease
+	Recheck  func()        // has the server's state read again
+	Lost     func() string // why nothing more may be received from the source; empty: it may
 	Now      func() time.Time
 	Log      hclog.Logger
 }
@@ -114,6 +116,11 @@ func (c *Channel) Tend(ctx context.Context, grant api.Grant, s mysql.State) {
 		return
 	case !ok:
 		c.attempt(ctx, func() error { return c.cfg.Database.DropChannel(ctx) })
+		return
+	case c.cfg.Lost() != "": // the relay log may have the only copy of what the source has lost
+		if r != nil && r.IORunning != "No" {
+			c.attempt(ctx, func() error { return c.cfg.Database.HoldChannel(ctx) })
+		}
 		return
 	case runs(r) && matches(r, src) && !s.SemiSync.ReplicaEnabled:
 		c.ran, c.using = now, src.Digest()

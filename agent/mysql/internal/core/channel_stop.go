@@ -181,6 +181,11 @@ func (o *Roles) drainChannel(ctx context.Context, c *Session) error {
 	}
 }
 
+// HoldChannel stops the channel's receiver, and keeps the relay log.
+func (o *Roles) HoldChannel(ctx context.Context) error {
+	return o.s.Change(ctx, "stopping the channel's receiver", func(c *Session) error { return o.steps.StopChannelReceiver(ctx, c) })
+}
+
 // DropChannel removes the channel with its relay log and its password.
 func (o *Roles) DropChannel(ctx context.Context) error {
 	return o.s.Change(ctx, "dropping the channel", func(c *Session) error { return o.dropChannel(ctx, c, o.HopelessAck) })
