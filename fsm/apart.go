@@ -82,7 +82,7 @@ func (g *HostGroup) apart(primary, address string, zone func(address string) str
 		return ApartHandsOff
 	case g.History.Abandons(address): // R31
 		return ApartAbandoned
-	case slices.Contains(g.Settings.Observers, address):
+	case slices.Contains(g.Settings.Observers, address) && !g.standsIn(primary, address, zone):
 		return ApartObserver
 	case g.ZoneRule():
 		if here, there := zone(primary), zone(address); here == "" || there == "" || here == there { // unknown is not outside
@@ -165,7 +165,9 @@ func (t *txn) configureApart(old, g *HostGroup) *Refusal {
 	if slices.Equal(old.Settings.Observers, g.Settings.Observers) && old.ZoneRule() == g.ZoneRule() {
 		return nil
 	}
-	if primary := g.Datasources[g.Writable]; slices.Contains(g.Settings.Observers, primary) {
+	primary := g.Datasources[g.Writable]
+	t.relieveStandIns(g, primary)
+	if slices.Contains(g.Settings.Observers, primary) && !slices.Contains(g.StandIns, primary) {
 		return refuse(CodeConfigCheck, "host group %s: %s is the primary; switch away from it before you make it an observer", g.Name, primary)
 	}
 	return t.setApart(old, g)

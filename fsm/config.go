@@ -173,7 +173,7 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 			g.Committed, g.Step, g.Removed = g.Generation, StepIdle, false
 			g.Recorded, g.RecordVersion, g.Degraded = nil, t.index, Degraded{}
 			g.HandsOff, g.ZonesRelaxed, g.Rewind, g.Loss = nil, Hold{}, Rewind{}, Loss{}
-			g.AloneAllowed = Hold{}
+			g.AloneAllowed, g.StandIns = Hold{}, nil
 			g.restart(t.index)
 			t.noteGap(g)
 		}

@@ -119,6 +119,8 @@ type HostGroup struct {
 	PrimaryMoved  bool       `level:"20"` // a primary has changed its address
 
 	Site Site `level:"22"`
+	// StandIns are the observers that count as ordinary servers, since a failover has promoted one of them.
+	StandIns []string `level:"22"`
 }
 
 // Settings are a group's rules of switching, parsed by the leader.
@@ -145,7 +147,7 @@ type Settings struct {
 	Failsafe        bool     // agents may keep the primary writable without keepers (R18)
 	HungAfter       int64    // until a hung primary counts as dead; 0: never
 	AutoClone       bool     `level:"6"`  // the leader rebuilds a replica that cannot rejoin
-	Observers       []string `level:"9"`  // addresses that never acknowledge and are never promoted
+	Observers       []string `level:"9"`  // addresses that neither acknowledge nor are promoted, except as StandIns
 	CrossZoneAck    bool     `level:"9"`  // only replicas outside the primary's zone acknowledge
 	CloneAlone      bool     `level:"15"` // a lossless primary without a replica can donate one
 	VerifyEvery     int64    `level:"16"` // between two comparisons of the data; 0: no schedule
@@ -207,7 +209,8 @@ type Switch struct {
 	AcceptDifferences bool `level:"15"`
 	CloseLockHolders  bool `level:"15"`
 
-	Site SiteChange `level:"22"`
+	Site     SiteChange `level:"22"`
+	StandIns []string   `level:"22"` // see RequestSwitch
 }
 
 // Prepared is a candidate whose agent confirmed that it is prepared.

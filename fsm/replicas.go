@@ -6,8 +6,8 @@ import (
 )
 
 // States of a recorded replica. Every recorded replica may acknowledge writes (R20) and counts in a
-// lossless failover (R19). Only a member may become the primary (R17); TakesJoining is the
-// exception.
+// lossless failover (R19). Only a member may become the primary (R17); TakesJoining and
+// TakesObserver are the exceptions.
 const (
 	ReplicaJoining = "joining" // the primary's agent has not yet stored a set with this replica
 	ReplicaMember  = "member"
@@ -136,6 +136,7 @@ func (c *SetReplica) apply(t *txn) ([]byte, *Refusal) {
 	default:
 		g.Recorded[i] = row
 	}
+	t.relieveStandIns(&g, g.Datasources[g.Writable])
 	if c.Force {
 		t.noteGap(&g)
 	}
@@ -224,14 +225,20 @@ func (g *HostGroup) TakesJoining(byOperator bool, policy string) bool {
 
 // fallsOnJoining reports whether the commit of s may promote a joining replica.
 func fallsOnJoining(g *HostGroup, s *Switch) bool {
-	return s.Kind == KindFailover && g.TakesJoining(s.ByOperator, s.Policy) &&
-		!slices.ContainsFunc(g.Recorded, func(r Recorded) bool {
-			return r.Address != s.FromAddress && !slices.ContainsFunc(s.Prepared, func(p Prepared) bool { return p.Address == r.Address })
-		})
+	return s.Kind == KindFailover && g.TakesJoining(s.ByOperator, s.Policy) && allPrepared(g, s)
+}
+
+// allPrepared reports whether no recorded replica makes promises to the old primary any more (R13).
+func allPrepared(g *HostGroup, s *Switch) bool {
+	return !slices.ContainsFunc(g.Recorded, func(r Recorded) bool { return r.Address != s.FromAddress && !s.prepared(r.Address) })
+}
+
+func (s *Switch) prepared(address string) bool {
+	return slices.ContainsFunc(s.Prepared, func(p Prepared) bool { return p.Address == address })
 }
 
 // recordCommit updates the record for the new primary, which must be a member (R17), a permitted
-// joining replica or a neighbour.
+// joining replica or observer, or a neighbour.
 //
 // The other replicas keep their states, so that they can acknowledge without a gap. The new
 // primary's agent gets this set, or a later one, with its promotion (PromoteDatasource and grants).
@@ -243,12 +250,14 @@ func fallsOnJoining(g *HostGroup, s *Switch) bool {
 // or order that names the new primary thus lets a server in its zone acknowledge.
 func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool, enlist []string) *Refusal {
 	state := g.Replica(s.ToAddress)
-	if state != ReplicaMember && !(joining && state == ReplicaJoining && fallsOnJoining(g, s)) && !t.fallsOnNeighbour(g, s) {
+	takenJoining := joining && state == ReplicaJoining && fallsOnJoining(g, s)
+	if state != ReplicaMember && !takenJoining && !t.fallsOnNeighbour(g, s) && !fallsOnObserver(g, s) {
 		return refuse(CodeNotRecorded, "switch %s: %s is %q in the record of host group %s, want %q", s.ID, s.ToAddress, state, g.Name, ReplicaMember)
 	}
 	if r := g.checkCaughtUp(s); r != nil {
 		return r
 	}
+	t.recordStandIns(g, s)
 	rows := slices.DeleteFunc(slices.Clone(g.Recorded), func(r Recorded) bool { return r.Address == s.ToAddress })
 	if s.Position.GTIDPos != "" && g.replica(s.FromAddress) < 0 && g.apart(s.ToAddress, s.FromAddress, t.zone) == "" {
 		rows = append(rows, Recorded{Address: s.FromAddress, State: ReplicaMember, Index: t.index, Since: t.header.Time, Why: s.ID})
@@ -264,10 +273,12 @@ func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool, enlist []strin
 		}
 	}
 	g.Recorded, g.RecordVersion = rows, t.index
+	t.relieveStandIns(g, s.ToAddress)
 	t.recordApart(g, s.ToAddress)
 	g.Stranger, g.Shortfall, g.Shutdown = Stranger{}, Shortfall{}, Shutdown{} // all describe the old primary
 	// The new primary is promoted with semi-sync on.
 	g.Degraded = Degraded{}
+	t.standInAlone(g, s)
 	available := cmp.Or(s.Policy, g.Settings.Policy) == PolicyAvailable && g.Settings.Policy == PolicyAvailable
 	if len(rows) == 0 && (available || g.MayWriteAlone()) {
 		t.degrade(g, "no other replica is recorded", s.ID)

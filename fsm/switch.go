@@ -97,6 +97,9 @@ type RequestSwitch struct {
 	CloseLockHolders  bool `level:"15"`
 
 	Site SiteChange `level:"22"` // of KindDemote and KindPromote
+
+	// StandIns makes a failover promote an observer. It lists that one, and the other observers that are to acknowledge.
+	StandIns []string `level:"22"`
 }
 
 func (*RequestSwitch) commandType() Type { return typeRequestSwitch }
@@ -123,12 +126,15 @@ func (c *RequestSwitch) apply(t *txn) ([]byte, *Refusal) {
 		Reason: clip(c.Reason), RequestedBy: clip(c.RequestedBy), ByOperator: c.ByOperator,
 		State: StateRequested, Epoch: t.meta().Epoch, Generation: g.Generation, Number: t.index,
 		Members: g.Datasources, Settings: g.Settings, Warnings: warnings, HooksOpen: true, CleanStop: c.CleanStop,
-		AcceptDifferences: c.AcceptDifferences, CloseLockHolders: c.CloseLockHolders, Site: c.Site,
+		AcceptDifferences: c.AcceptDifferences, CloseLockHolders: c.CloseLockHolders, Site: c.Site, StandIns: c.StandIns,
 		Steps: []Step{{State: StateRequested, Time: t.header.Time, Term: t.term}},
 	}
 	s.FromServer, s.ToServer = t.serverID(s.FromAddress), t.serverID(s.ToAddress)
 	if c.Kind == KindFailover {
 		s.Any, s.Policy = c.Any, cmp.Or(c.Policy, g.Settings.Policy, PolicyLossless)
+	}
+	if r := t.checkStandIns(old, s); r != nil {
+		return nil, r
 	}
 	if g.OpenSwitch != "" { // R23: only forward
 		t.supersede(&g, s)
@@ -367,7 +373,7 @@ func (c *AdvanceSwitch) choose(t *txn, s *Switch) *Refusal {
 	if c.Chosen == "" || c.Chosen == s.ToAddress {
 		return nil
 	}
-	prepared := slices.ContainsFunc(s.Prepared, func(p Prepared) bool { return p.Address == c.Chosen })
+	prepared := s.prepared(c.Chosen)
 	index := slices.Index(s.Members, c.Chosen)
 	if c.To != StatePromoting || !s.Any || !prepared || index < 0 || index == s.From {
 		return refuse(CodeInvalidSwitch, "switch %s: %s cannot be chosen: it was not prepared for it", s.ID, c.Chosen)

@@ -2,7 +2,7 @@ package fsm
 
 // MayWriteAlone reports whether the keepers let a lossless primary go on when no replica acknowledges (R44).
 func (g *HostGroup) MayWriteAlone() bool {
-	allowed := g.Settings.WriteAlone || g.AloneAllowed.On
+	allowed := g.Settings.WriteAlone || g.AloneAllowed.On || g.Degraded.By == byStandIn
 	return allowed && g.Settings.Policy != PolicyAvailable && len(g.Datasources) > 1
 }
 

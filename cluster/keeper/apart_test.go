@@ -111,6 +111,13 @@ func TestObserver(t *testing.T) {
 		if s := f.ended(f.startSwitch(2)); s.Code != api.NotRecorded || !strings.Contains(s.Error, "it is an observer") {
 			t.Errorf("a switch to the observer: %d %s", s.Code, s.Error)
 		}
+		for policy, why := range map[string]string{api.PolicyLossless: "--policy available --to " + db2, api.PolicyAvailable: "lacks rows"} {
+			var answer api.SwitchDryRunAnswer
+			f.must(api.SwitchDryRun, api.SwitchStartRequest{HostGroup: "orders", ToIndex: 2, Kind: api.KindFailover, Policy: policy, Reason: "fire"}, &answer)
+			if !strings.Contains(answer.Error, why) {
+				t.Errorf("a failover to the filtered observer under the policy %s: %q", policy, answer.Error)
+			}
+		}
 		silence(f.agents[2])
 		f.agents[2].stop()
 		eventually(t, "a warning", func() bool { return f.weighs(kinds.AgentSilent) == api.SeverityWarning })

@@ -33,6 +33,11 @@ func Names(found map[string]string) (who, why string) {
 	return strings.Join(names, ", "), found[names[0]]
 }
 
+// ObserverCommand is the command that promotes an observer.
+func ObserverCommand(group, address string) string {
+	return fmt.Sprintf("`zeroctl failover %s --policy %s --to %s --reason …`", group, fsm.PolicyAvailable, address)
+}
+
 // FailoverCommand is the command that fails a group over, even at a loss.
 func FailoverCommand(group string) string {
 	return fmt.Sprintf("`zeroctl switch start --group %s --failover --policy %s --reason …`", group, fsm.PolicyAvailable)

@@ -45,7 +45,7 @@ var (
 		return textIf(s.Apart == fsm.ApartHandsOff, fsm.WhyApart(fsm.ApartHandsOff))
 	}}
 	abandoned       = when("it has the history that a rewind gave up", func(s *Server) bool { return s.Apart == fsm.ApartAbandoned }) // R31
-	observer        = when("it is an observer", func(s *Server) bool { return s.Apart == fsm.ApartObserver })
+	Observer        = when("it is an observer", func(s *Server) bool { return s.Apart == fsm.ApartObserver })
 	delayedObserver = when("it is a delayed observer", func(s *Server) bool { return s.Apart == fsm.ApartObserver && s.DelayS > 0 })
 	InNever         = when("it is in never", func(s *Server) bool { return slices.Contains(s.Settings.Never, s.Address) })
 	zoneUnknown     = when("cross_zone_ack is on, and its zone or the primary's is unknown", func(s *Server) bool {

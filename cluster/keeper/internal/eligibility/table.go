@@ -56,7 +56,7 @@ var table = []struct {
 	{Stalled, effects{bars, demotes, ignored, bars, ignored}},
 	{stalledInFailover, effects{demotes, ignored, ignored, ignored, ignored}},
 
-	{observer, effects{bars, bars, ignored, ignored, ignored}},
+	{Observer, effects{bars, bars, ignored, ignored, ignored}},
 	{delayedObserver, effects{bars, bars, bars, bars, ignored}},
 	{zoneUnknown, effects{bars, bars, ignored, ignored, ignored}},
 	{dropsTransactions, effects{ignored, ignored, bars, bars, ignored}},

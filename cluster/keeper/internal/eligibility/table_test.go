@@ -59,7 +59,7 @@ var causes = map[*Condition]func(*Server){
 		s.StalledMS = 1001
 		s.Stopped(api.AgentState{}, s.Received, s.Applied)
 	},
-	observer:          apart(fsm.ApartObserver),
+	Observer:          apart(fsm.ApartObserver),
 	delayedObserver:   func(s *Server) { s.Apart, s.DelayS = fsm.ApartObserver, 1 },
 	zoneUnknown:       apart(fsm.ApartZone),
 	dropsTransactions: func(s *Server) { s.IgnoresSource = true },

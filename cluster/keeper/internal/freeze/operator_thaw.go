@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -131,6 +132,9 @@ func replicates(g *fsm.HostGroup, primary string, reports []agentReport) error {
 func (f *Freezer) afterThaw(g *fsm.HostGroup, primary string, agents []api.GroupWitness) string {
 	if beat := f.Presence.Agent(primary); !beat.Silent {
 		return ""
+	}
+	if advice := fleet.ObserverAdvice(f.Presence.Agent, f.Env.Store.State(), g); advice != "" {
+		return "the agent of " + primary + " is silent" + advice
 	}
 	var most []string
 	for _, w := range agents {

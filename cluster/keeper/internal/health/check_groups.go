@@ -74,7 +74,7 @@ func (r *Reporter) checkObstacles(state *fsm.State, g *fsm.HostGroup, out *repor
 
 // checkManualFailover reports what would prevent an operator's failover, which needs no votes.
 func (r *Reporter) checkManualFailover(state *fsm.State, g *fsm.HostGroup, out *report) {
-	if len(g.Datasources)-len(g.Settings.Observers) == 1 {
+	if len(g.Datasources)-len(g.Settings.Observers)+len(g.StandIns) == 1 {
 		out.add(finding.NoReplica.About(g.Name, "host group %s has no replica that could take over", g.Name))
 		return
 	}

@@ -49,7 +49,8 @@ func (v Survey) provisional(g *fsm.HostGroup, joining bool) (int, error) {
 	}
 	found, err := foresee(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
 	if err != nil {
-		return 0, err
+		code, why := api.CodeOf(err)
+		return 0, api.Errorf(code, "%s%s", why, fleet.ObserverAdvice(v.Presence.Agent, v.Env.Store.State(), g))
 	}
 	return slices.Index(g.Datasources, found.address), nil
 }
@@ -130,6 +131,9 @@ func waivedBy(s *fsm.Switch) []*eligibility.Condition {
 	}
 	if s.Policy == fsm.PolicyAvailable {
 		waived = append(waived, eligibility.LeftBehind)
+	}
+	if len(s.StandIns) > 0 {
+		waived = append(waived, eligibility.Observer)
 	}
 	if !refusesFiltered(s) {
 		waived = append(waived, eligibility.OwnFilters)

@@ -81,6 +81,9 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	}
 	for _, check := range out.Checks {
 		answer.Checks = append(answer.Checks, api.Check(check))
+		if check.Rule == ruleObserver {
+			answer.Warnings = append(answer.Warnings, check.Detail)
+		}
 	}
 	if answer.Would = out.to == fsm.StateVoting; !answer.Would {
 		answer.Code, answer.Error = api.Code(out.Code), out.Error

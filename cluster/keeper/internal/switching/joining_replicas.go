@@ -7,16 +7,17 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // promotable reports whether a switch may promote a replica. The replica must be a member (R17), unless the switch takes
-// joining replicas.
+// joining replicas or observers.
 func (v Survey) promotable(s *fsm.Switch, address string) bool {
 	state := v.membership(s.Group, address)
-	return state == fsm.ReplicaMember || state == fsm.ReplicaJoining && v.takesJoining(s)
+	return state == fsm.ReplicaMember || state == fsm.ReplicaJoining && v.takesJoining(s) || slices.Contains(s.StandIns, address)
 }
 
 // takesJoining reports whether a failover may promote a joining replica.
@@ -30,6 +31,9 @@ func (v Survey) takesJoining(s *fsm.Switch) bool {
 func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
 	if d.survey.toNeighbour(s) {
 		return d.checkNeighbour(s)
+	}
+	if d.survey.toObserver(s) {
+		return d.checkObserver(s)
 	}
 	state := d.survey.membership(s.Group, s.ToAddress)
 	check := fsm.Check{Rule: ruleMember, OK: state == fsm.ReplicaMember, Input: s.ToAddress + " is " + cmp.Or(state, "not recorded")}
@@ -55,15 +59,18 @@ func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
 	return check
 }
 
-// stillPromises explains why silent agents prevent the promotion of a joining replica.
+// stillPromises explains why silent agents prevent the promotion of a joining replica or an observer.
 func stillPromises(group string, silent []string) string {
-	return fmt.Sprintf("no replica is a member of the record, and the agent of %s is silent: by its promise the old primary may still be writable. Bring it back, or `zeroctl group drop-replica %s %s --reason lost` if it is permanently gone",
+	return fmt.Sprintf("the candidate is no member of the record, and the agent of %s is silent: by its promise the old primary may still be writable. Bring it back, or `zeroctl group drop-replica %s %s --reason lost` if it is permanently gone",
 		strings.Join(silent, ", "), group, silent[0])
 }
 
 // adviceWithoutMembers returns advice, after a semicolon, when no replica is a member and the primary's agent is silent. A thaw without
 // the primary leads there. Otherwise the result is empty.
 func (v Survey) adviceWithoutMembers(g *fsm.HostGroup) string {
+	if advice := fleet.ObserverAdvice(v.Presence.Agent, v.Env.Store.State(), g); advice != "" {
+		return advice
+	}
 	joining := slices.ContainsFunc(g.Recorded, func(r fsm.Recorded) bool { return r.State == fsm.ReplicaJoining })
 	if beat := v.Presence.Agent(g.Datasources[g.Writable]); !joining || !beat.Silent || !g.TakesJoining(true, fsm.PolicyAvailable) {
 		return ""
@@ -71,10 +78,13 @@ func (v Survey) adviceWithoutMembers(g *fsm.HostGroup) string {
 	return "; that agent is silent. If its server is lost, this promotes the replica that has most: " + display.FailoverCommand(g.Name)
 }
 
-// lostByJoining describes what promoting a joining replica may lose. It is empty for a member.
+// lostByJoining describes what promoting a joining replica or an observer may lose. It is empty for a member.
 func (d *driver) lostByJoining(s *fsm.Switch, address string) string {
 	if d.survey.membership(s.Group, address) == fsm.ReplicaMember {
 		return ""
+	}
+	if len(s.StandIns) > 0 {
+		return fmt.Sprintf("the last writes of %s, because no commit has waited for the observer %s", s.FromAddress, address)
 	}
 	g := d.Env.Store.State().Group(s.Group)
 	if g != nil && g.Degraded.Alone {
@@ -108,13 +118,14 @@ func (d *driver) allPrepared(s *fsm.Switch, prepared []fsm.Prepared) error {
 	return api.Errorf(api.NotPrepared, "%s", stillPromises(s.Group, silent))
 }
 
-// recorded lists the replicas that a lossless failover counts (R19), without the old primary.
+// recorded lists the replicas that a lossless failover counts (R19), without the old primary, and then the switch's stand-ins.
 func (v Survey) recorded(s *fsm.Switch) []string {
 	g := v.Env.Store.State().Group(s.Group)
 	if g == nil {
 		return nil
 	}
-	return slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return a == s.FromAddress })
+	others := slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return a == s.FromAddress || slices.Contains(s.StandIns, a) })
+	return append(others, s.StandIns...)
 }
 
 // membership is the state of a replica in the record, "" when it has none.

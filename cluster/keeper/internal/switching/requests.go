@@ -191,10 +191,13 @@ func operatorRequest(state *fsm.State, who string, body api.SwitchStartRequest) 
 	}
 }
 
-// fillCandidate fills in the provisional candidate of a failover that names none.
+// fillCandidate fills in the provisional candidate of a failover that names none, and the stand-ins of one that names an observer.
 func (v Survey) fillCandidate(state *fsm.State, request *fsm.RequestSwitch) error {
-	if request.To != api.AnyIndex || request.Kind != fsm.KindFailover {
+	if request.Kind != fsm.KindFailover {
 		return nil
+	}
+	if request.To != api.AnyIndex {
+		return v.fillStandIns(state, request)
 	}
 	g := state.Group(request.Group)
 	if g == nil || g.Removed {

@@ -94,7 +94,7 @@ func (d *driver) candidates(s *fsm.Switch) []string {
 }
 
 // prepare prepares the candidates. When the keeper chooses, one is enough, and slow candidates drop out. A failover that
-// takes joining replicas must prepare every recorded replica.
+// takes joining replicas or an observer must prepare every recorded replica.
 func (d *driver) prepare(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, error) {
 	if s.ChangesRole() {
 		return nil, nil // it needs a confirmed fence, so no failsafe promise has to end
@@ -102,7 +102,7 @@ func (d *driver) prepare(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, er
 	if !failover(s) && !d.survey.promotable(s, s.ToAddress) { // only a neighbour passes the preflight without being a member
 		return d.prepareNeighbour(ctx, s)
 	}
-	list, joining := d.candidates(s), d.survey.takesJoining(s)
+	list, joining := d.candidates(s), d.survey.takesJoining(s) || len(s.StandIns) > 0
 	if joining {
 		others := slices.DeleteFunc(d.survey.recorded(s), func(a string) bool { return slices.Contains(list, a) })
 		list = append(list, others...)
