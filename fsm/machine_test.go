@@ -115,6 +115,7 @@ var chapters = []struct {
 	{"testdata/level20-incidents.golden", toldIncidents},
 	{"testdata/level20-absences.golden", announcedAbsences},
 	{"testdata/level21-local.golden", localProxies},
+	{"testdata/level22-sites.golden", secondSites},
 }
 
 // story is a run through every command.
