@@ -14,7 +14,7 @@ const accountsEdition = 3
 
 // addLoginProcedures creates what zeroagent init prints only with strict accounts.
 func (s *Stage) addLoginProcedures(ctx context.Context, cfg Config) error {
-	if cfg.Edition < accountsEdition {
+	if cfg.Edition < accountsEdition || cfg.StrictAccounts {
 		return nil
 	}
 	for _, server := range s.Servers {

@@ -75,6 +75,8 @@ type Config struct {
 	AppConnections int
 	// ManageEvents lets the agents manage the event scheduler.
 	ManageEvents bool
+	// StrictAccounts gives the servers the accounts that zeroctl setup makes.
+	StrictAccounts bool
 	// Password is that of every account; empty: a fixed one.
 	Password string
 	// HostNames calls the agents db1, db2 and so on, as hosts of those names would. zeroctl shows a server under its agent's name.
@@ -89,12 +91,15 @@ func (c Config) names(i int) (server, agent string) {
 	return fmt.Sprint("db", i+1), fmt.Sprint("agent", i+1)
 }
 
-// eventArgs are for the agents and for their accounts.
-func (c Config) eventArgs() []string {
+// accountArgs are for the agents and for their accounts.
+func (c Config) accountArgs() (args []string) {
 	if c.ManageEvents {
-		return []string{"--manage-events"}
+		args = append(args, "--manage-events")
 	}
-	return nil
+	if c.StrictAccounts {
+		args = append(args, "--strict-accounts")
+	}
+	return args
 }
 
 // Stage is a running installation.
@@ -126,13 +131,21 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 		cfg.BeforeStart(s)
 	}
 	cfg.Say("starting %d %s servers and %d keepers", cfg.Servers, s.Servers[0].Pick("MariaDB", "MySQL"), cfg.Keepers)
+	initArgs := cfg.accountArgs()
+	if cfg.StrictAccounts {
+		probe, err := f.Secret("probe", s.secret)
+		if err != nil {
+			return nil, err
+		}
+		initArgs = append(initArgs, "--probe-password-ref", probe)
+	}
 	elected := make(chan error, 1)
 	go func() { elected <- fleet.StartAll(ctx, s.Keepers...) }()
-	if err := errors.Join(f.StartGroup(ctx, s.Servers, s.secret, cfg.eventArgs()...), <-elected); err != nil {
+	if err := errors.Join(f.StartGroup(ctx, s.Servers, s.secret, initArgs...), <-elected); err != nil {
 		return nil, err
 	}
 	cfg.Say("db1 is the primary; the others replicate from it, semi-synchronously")
-	if cfg.Edition > 0 { // its comparisons need the account, which zeroctl setup creates too
+	if cfg.Edition > 0 && !cfg.StrictAccounts { // its comparisons need the account, which zeroctl setup creates too
 		agent, replication := fleet.Accounts(s.secret)
 		for _, server := range s.Servers {
 			if err := f.InitAccounts(ctx, server, agent, replication, "--only-verify-account"); err != nil {
@@ -205,7 +218,7 @@ func (s *Stage) make(ctx context.Context, cfg Config) (err error) {
 		_, name := cfg.names(i)
 		agent, err := f.NewAgent(ctx, fleet.AgentConfig{
 			Name: name, Maria: server, Account: account, Replication: replication, ServerConf: true, Process: fleet.Process{Wrapper: cfg.AgentWrapper},
-			Args: slices.Concat(listen[i], cfg.eventArgs(), s.cloneArgs(cfg, i), cfg.AgentArgs),
+			Args: slices.Concat(listen[i], cfg.accountArgs(), s.cloneArgs(cfg, i), cfg.AgentArgs),
 		})
 		if err != nil {
 			return err
