@@ -17,6 +17,11 @@ func Accounts(password string) (agent, replication Account) {
 // initFlags go to `zeroagent init`.
 func (f *Fleet) StartGroup(ctx context.Context, servers []*Maria, password string, initFlags ...string) error {
 	agent, replication := Accounts(password)
+	return f.StartGroupWith(ctx, servers, agent, replication, initFlags...)
+}
+
+// StartGroupWith is StartGroup for accounts with passwords of their own.
+func (f *Fleet) StartGroupWith(ctx context.Context, servers []*Maria, agent, replication Account, initFlags ...string) error {
 	err := each(ctx, len(servers), func(ctx context.Context, i int) error {
 		if err := servers[i].Start(ctx); err != nil {
 			return err

@@ -113,7 +113,10 @@ type Stage struct {
 	Features fleet.Features // those that the stage began with
 
 	pushed fleet.Configuration
-	secret string // password of every account
+	secret string // the applications' and the probe's password, and without StrictAccounts that of every account
+
+	agent       fleet.Account
+	Replication fleet.Account
 }
 
 // Set starts everything and returns when all is up, with the first server writable.
@@ -124,6 +127,11 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 		cfg.Say = func(string, ...any) {}
 	}
 	s := &Stage{Fleet: f, Features: cfg.Features, secret: cmp.Or(cfg.Password, "demo-password")}
+	s.agent, s.Replication = fleet.Accounts(s.secret)
+	if cfg.StrictAccounts {
+		s.agent.Password += "-agent"
+		s.Replication.Password += "-replication"
+	}
 	if err := s.make(ctx, cfg); err != nil {
 		return nil, err
 	}
@@ -141,14 +149,13 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 	}
 	elected := make(chan error, 1)
 	go func() { elected <- fleet.StartAll(ctx, s.Keepers...) }()
-	if err := errors.Join(f.StartGroup(ctx, s.Servers, s.secret, initArgs...), <-elected); err != nil {
+	if err := errors.Join(f.StartGroupWith(ctx, s.Servers, s.agent, s.Replication, initArgs...), <-elected); err != nil {
 		return nil, err
 	}
 	cfg.Say("db1 is the primary; the others replicate from it, semi-synchronously")
 	if cfg.Edition > 0 && !cfg.StrictAccounts { // its comparisons need the account, which zeroctl setup creates too
-		agent, replication := fleet.Accounts(s.secret)
 		for _, server := range s.Servers {
-			if err := f.InitAccounts(ctx, server, agent, replication, "--only-verify-account"); err != nil {
+			if err := f.InitAccounts(ctx, server, s.agent, s.Replication, "--only-verify-account"); err != nil {
 				return nil, err
 			}
 		}
@@ -213,11 +220,10 @@ func (s *Stage) make(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	account, replication := fleet.Accounts(s.secret)
 	for i, server := range s.Servers {
 		_, name := cfg.names(i)
 		agent, err := f.NewAgent(ctx, fleet.AgentConfig{
-			Name: name, Maria: server, Account: account, Replication: replication, ServerConf: true, Process: fleet.Process{Wrapper: cfg.AgentWrapper},
+			Name: name, Maria: server, Account: s.agent, Replication: s.Replication, ServerConf: true, Process: fleet.Process{Wrapper: cfg.AgentWrapper},
 			Args: slices.Concat(listen[i], cfg.accountArgs(), s.cloneArgs(cfg, i), cfg.AgentArgs),
 		})
 		if err != nil {

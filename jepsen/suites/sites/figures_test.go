@@ -90,8 +90,7 @@ func (s *scene) measureMoves() {
 func (s *scene) measureRate() {
 	t, ctx := s.t, s.t.Context()
 	primary, standby, plain := s.a.Servers[s.a.primary()], s.b.Servers[s.b.primary()], s.plainServer(s.b)
-	_, account := fleet.Accounts(s.a.Password())
-	succeeds(t, plain.Follow(ctx, primary, account))
+	succeeds(t, plain.Follow(ctx, primary, s.a.Replication))
 	succeeds(t, plain.Exec(ctx, plain.SQL("STOP SLAVE SQL_THREAD")))
 	locker, err := standby.DB().Conn(ctx)
 	succeeds(t, err)
