@@ -137,7 +137,7 @@ func (f *fleet) daemon(id api.Identity, address string, beat func(context.Contex
 	holder := must(f.ca.Issue(id))
 	cfg := transport.ClientConfig{
 		Hello: api.HelloRequest{Role: id.Role, ID: id.Name, Cluster: id.Cluster, Address: address, Incarnation: "1"},
-		Dial:  simnet.DialContext, TLS: holder.ClientTLS(),
+		Dial:  simnet.DialContext, TLS: holder.ClientTLS(), BackoffMin: 300 * time.Millisecond,
 		Handler: func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 			wait.Sleep(ctx, 10*time.Millisecond)
 			answer, err := f.obey(req)
