@@ -48,7 +48,7 @@ var layers = []layer{
 	// A feature imports neither the keeper nor another feature. Its tests may run whole keepers.
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The choice of a donor compares positions as the components do.
-	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", components + "eligibility", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
+	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", components + "eligibility", "fsm", "internal/site", "transport"}, tests: []string{"cluster/keeper"}},
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -36,6 +37,7 @@ func TestMySQLLiveSource(t *testing.T) {
 }
 
 func testLiveSource(t *testing.T, programs testkit.Programs, args ...string) {
+	simnet.RealTime(t, "database servers")
 	pem := filepath.Join(t.TempDir(), "server.pem")
 	must(t, os.WriteFile(pem, testkit.Issue(t, testkit.CertificateConfig{}).PEM(), 0o600))
 	args = append(args, "--log-bin=binlog", "--skip-name-resolve", "--ssl-cert="+pem, "--ssl-key="+pem)
