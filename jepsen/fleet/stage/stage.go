@@ -3,6 +3,7 @@ package stage
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -77,8 +78,6 @@ type Config struct {
 	ManageEvents bool
 	// StrictAccounts gives the servers the accounts that zeroctl setup makes.
 	StrictAccounts bool
-	// Password is that of every account; empty: a fixed one.
-	Password string
 	// HostNames calls the agents db1, db2 and so on, as hosts of those names would. zeroctl shows a server under its agent's name.
 	HostNames bool
 }
@@ -126,11 +125,10 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 	if cfg.Say == nil {
 		cfg.Say = func(string, ...any) {}
 	}
-	s := &Stage{Fleet: f, Features: cfg.Features, secret: cmp.Or(cfg.Password, "demo-password")}
+	s := &Stage{Fleet: f, Features: cfg.Features, secret: "demo-password"}
 	s.agent, s.Replication = fleet.Accounts(s.secret)
 	if cfg.StrictAccounts {
-		s.agent.Password += "-agent"
-		s.Replication.Password += "-replication"
+		s.agent.Password, s.Replication.Password = rand.Text(), rand.Text()
 	}
 	if err := s.make(ctx, cfg); err != nil {
 		return nil, err

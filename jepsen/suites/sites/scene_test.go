@@ -92,7 +92,7 @@ func (s *scene) start(servers int, sites ...*site) {
 			var err error
 			x.Stage, err = stage.Set(s.t.Context(), x.fleet, stage.Config{
 				Proxies: 1, Servers: servers, Edition: 3, Clones: true, Failsafe: true, Switch: stage.Unattended, HostNames: true,
-				Password: "password-of-" + x.name, ServerArgs: s.tls, AgentArgs: []string{"--dba-user", "root"}, ManageEvents: true, StrictAccounts: true,
+				ServerArgs: s.tls, AgentArgs: []string{"--dba-user", "root"}, ManageEvents: true, StrictAccounts: true,
 			})
 			started <- err
 		}()
