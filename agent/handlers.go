@@ -5,7 +5,6 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -30,7 +29,7 @@ func (a *Agent) handlerTable() wire.Handlers {
 		api.DrainDatasource:         handle(a, a.DrainDatasourceProcessor, "hostGroup", "candidate", "timeoutMs"),
 		api.SupplyDatasource:        handle(a, a.supplyDatasource, "hostGroup", "source", "timeoutMs"),
 		api.CatchUpDatasource:       handle(a, a.catchUpDatasource, "hostGroup", "candidate", "source", "gtid", "timeoutMs"),
-		site.SetSource:              handle(a, a.setSource, "hostGroup"),
+		api.SiteSetSource:           handle(a, a.setSource, "hostGroup"),
 		api.ResumeDatasource:        handle(a, a.ResumeDatasourceProcessor, "hostGroup", "primary"),
 	}
 }

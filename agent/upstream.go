@@ -4,7 +4,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/ownaccounts"
 	"github.com/zerokeeper/zero/agent/internal/upstream"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // wireUpstream has the agent watch its group's source, and serve the orders about it.
@@ -13,8 +13,8 @@ func (a *Agent) wireUpstream(db *mysql.Server) {
 	a.upstream = upstream.NewWatcher(cfg)
 	saver := upstream.NewSaver(cfg)
 	a.loops = append(a.loops, a.upstream.Run, saver.Run)
-	Answer(a, site.InspectSource, a.upstream.Inspect, "hostGroup", "source")
-	Answer(a, site.SaveExtra, saver.Save, "hostGroup")
+	Answer(a, api.SiteInspectSource, a.upstream.Inspect, "hostGroup", "source")
+	Answer(a, api.SiteSaveExtra, saver.Save, "hostGroup")
 }
 
 func (a *Agent) upstreamScene() upstream.Scene {

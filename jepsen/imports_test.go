@@ -41,10 +41,11 @@ var layers = []layer{
 	// What several layers share, and no other module may import.
 	{dir: "internal/pulse", own: []string{"transport/resolve"}, libs: []string{"golang.org/x/sys/unix"}},
 	{dir: "internal/needs", own: []string{"transport/api", "transport/finding"}, libs: []string{}},
+	{dir: "internal/site", own: []string{"transport/api"}, libs: []string{}},
 	{dir: "internal/accounts", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},
 	// The keeper's duties see the node through interfaces of their own; a test may bring both together.
-	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest, envtest}, tests: []string{"cluster"}},
+	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "internal/site", "transport"}, not: []string{keepertest, envtest}, tests: []string{"cluster"}},
 	// A feature imports neither the keeper nor another feature. Its tests may run whole keepers.
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The choice of a donor compares positions as the components do.
@@ -57,6 +58,7 @@ var layers = []layer{
 	component("fleet"),
 	component("hooks", "cluster/keeper/hook"),
 	component("rehearsal", "cluster/keeper/hook"),
+	component("sites", components+"fleet"),
 	component("configs", components+"fleet"),
 	component("freeze", components+"fleet"),
 	component("replicas", components+"fleet"),
@@ -81,11 +83,11 @@ var layers = []layer{
 	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},
 	{dir: "agent/internal/rehearsal", own: append([]string{"agent/internal/activation", "agent/internal/convert", "agent/internal/omitted", "internal/needs"}, agentGround...)},
 	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup", "agent/internal/capacity", "agent/internal/child", "agent/internal/mysqld", "agent/internal/omitted", "internal/needs"}, agentGround...)},
-	{dir: "agent/internal/sqlcopy", own: append([]string{"agent/backup/dump", "agent/internal/child", "agent/internal/omitted", "agent/internal/upstream", "internal/site"}, agentGround...)},
+	{dir: "agent/internal/sqlcopy", own: append([]string{"agent/backup/dump", "agent/internal/child", "agent/internal/omitted", "agent/internal/upstream"}, agentGround...)},
 	{dir: "agent/internal/mysqld", own: []string{"agent/internal/mysqld", "agent/internal/atrest", "agent/internal/child", "transport"}},
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
 	{dir: "agent/internal/recent", own: append([]string{"agent/backup/binlog"}, agentGround...)},
-	{dir: "agent/internal/upstream", own: append([]string{"agent/backup/binlog", "agent/internal/child", "internal/site"}, agentGround...)},
+	{dir: "agent/internal/upstream", own: append([]string{"agent/backup/binlog", "agent/internal/child"}, agentGround...)},
 	{dir: "agent/internal/ownaccounts", own: append([]string{"agent/internal/child"}, agentGround...)},
 	{dir: "agent/internal/shutdown", own: append([]string{"agent/backup/binlog", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
 	{dir: "agent/internal/binlogcut", own: append([]string{"agent/backup/binlog", "agent/internal/convert", "agent/internal/health", "agent/internal/shutdown"}, agentGround...)},
@@ -95,7 +97,7 @@ var layers = []layer{
 	{dir: "agent/internal/optionfiles", own: append([]string{"agent/internal/child", "agent/internal/health"}, agentGround...)},
 	{dir: "agent/internal/tuner", own: append([]string{"agent/internal/health", "agent/internal/optionfiles"}, agentGround...)},
 	{dir: "agent/internal/suspend", own: append([]string{"agent/internal/backuplock", "agent/internal/clients", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
-	{dir: "agent/internal/reconcile", own: append([]string{"agent/internal/convert", "agent/internal/failsafe", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
+	{dir: "agent/internal/reconcile", own: append([]string{"agent/internal/standby", "agent/internal/convert", "agent/internal/failsafe", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "cli", own: []string{"fsm", "internal", "cluster", "transport", "proxy", "agent", "cli"}},
 	// A package of zeroctl imports a family of commands only if its row names that family.
 	ctlPackage("*"),
@@ -135,7 +137,7 @@ const (
 // component is the row for a component of the keeper. Every component may import the contract of features and the helpers that have no state.
 // Its tests may run whole keepers.
 func component(name string, others ...string) layer {
-	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "eligibility", "fsm", "transport"}
+	own := []string{"cluster/keeper/feature", "internal/site", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "eligibility", "fsm", "transport"}
 	return layer{dir: components + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 
@@ -153,7 +155,7 @@ func ctlPackage(name string, families ...string) layer {
 }
 
 // agentGround is what every component of the agent may import.
-var agentGround = []string{"agent/internal/atrest", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/internal/statefile", "agent/mysql", "transport"}
+var agentGround = []string{"agent/internal/atrest", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/internal/statefile", "agent/mysql", "internal/site", "transport"}
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}

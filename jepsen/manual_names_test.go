@@ -42,7 +42,7 @@ var foreignNames = []string{
 	"default_storage_engine", "div_precision_increment", "explicit_defaults_for_timestamp", "old_mode", "binlog_alter_two_phase",
 	"slave_max_allowed_packet", "slave_run_triggers_for_rbr",
 	"binlog_annotate_row_events", "log_bin_trust_function_creators", "max_allowed_packet",
-	"ssl_ca", "ssl_cert", "ssl_key", "require_secure_transport",
+	"partial_revokes", "ssl_ca", "ssl_cert", "ssl_key", "require_secure_transport",
 	"binlog_do_db", "binlog_ignore_db", "replicate_events_marked_for_skip", "replicate_rewrite_db",
 	"binlog_encryption", "binlog_order_commits", "binlog_rows_query_log_events", "gtid_executed", "gtid_mode", "gtid_purged", "log_replica_updates",
 	"offline_mode", "performance_schema", "plugin_load_add", "replica_max_allowed_packet", "replica_preserve_commit_order", "replica_skip_errors",

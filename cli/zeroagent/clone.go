@@ -191,7 +191,7 @@ func (h *host) openDonor(o *options, listeners ...net.Listener) {
 		Trust: o.network.Trust, Permit: h.agent.MayDonate, Outside: o.clone.outside,
 		Lend: h.agent.Lend, Unfiltered: h.agent.Unfiltered, Logger: h.Log.Named("donor"), Scratch: o.backup.scratch,
 	}
-	agent.Answer(h.agent, site.PermitClone, func(context.Context, struct{}) (site.Donor, error) { return site.Donor{Token: d.PermitSite()}, nil })
+	agent.Answer(h.agent, api.SitePermitClone, func(context.Context, struct{}) (site.Donor, error) { return site.Donor{Token: d.PermitSite()}, nil })
 	h.loops = append(h.loops, d.RemoveLeftover)
 	h.Registry.MustRegister(d)
 	for _, l := range listeners {

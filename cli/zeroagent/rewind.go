@@ -11,7 +11,6 @@ import (
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/internal/storage"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -56,7 +55,7 @@ func (h *host) openRewinds(o *options, clones *clone.Recipient, binlogs *backup.
 		return nil
 	}
 	agent.Serve(h.agent, api.RewindRestore, refusing(w.Restore), "id", "hostGroup")
-	agent.Serve(h.agent, site.StageCopy, refusing(w.Copy), "id", "hostGroup")
+	agent.Serve(h.agent, api.SiteStageCopy, refusing(w.Copy), "id", "hostGroup")
 	agent.Answer(h.agent, api.RewindInspect, func(ctx context.Context, order api.RewindRestoreRequest) (api.RewindPreview, error) {
 		preview, err := w.Inspect(ctx, order)
 		return preview, rewindRefusal(err)

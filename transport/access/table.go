@@ -1,9 +1,6 @@
 package access
 
-import (
-	"github.com/zerokeeper/zero/internal/site"
-	"github.com/zerokeeper/zero/transport/api"
-)
+import "github.com/zerokeeper/zero/transport/api"
 
 // requests are what the keepers' port and the agents' port serve. DESIGN.md is generated from this table.
 var requests = []row{
@@ -125,7 +122,6 @@ var orders = []row{
 	},
 	{topic: "Orders to agents", roles: keeper, changes: names{api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups, api.FollowSettings, api.JudgeSettings}},
 	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange, api.SetPasswords, api.FindAdminLogin}},
-	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{site.InspectSource}, changes: names{site.SetSource, site.SaveExtra, site.PermitClone}},
 	{
 		topic: "Orders to agents", roles: keeper, needs: certificate,
 		reads: names{api.SiteInspectSource}, changes: names{api.SiteSetSource, api.SiteSaveExtra, api.SiteStageCopy, api.SitePermitClone},

@@ -13,11 +13,13 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
+// pauses follow the attempts.
+var pauses = wait.Backoff{Min: 250 * time.Millisecond, Max: 4 * time.Second}
+
 const (
-	// The pause after an attempt doubles from firstPause to lastPause.
-	firstPause, lastPause = 250 * time.Millisecond, 4 * time.Second
 	// connectPatience is how long a login without an error may take. It needs about twenty round trips.
 	connectPatience = 8 * time.Second
 	// settled is how long a channel must run after an attempt before its last error counts as over.
@@ -152,7 +154,7 @@ func (c *Channel) attempt(ctx context.Context, change func() error) {
 	}
 	err := change()
 	now := c.cfg.Now()
-	c.tried, c.ran, c.pause = now, now, min(max(2*c.pause, firstPause), lastPause)
+	c.tried, c.ran, c.pause = now, now, pauses.After(c.pause)
 	overtaken := errors.Is(ctx.Err(), context.Canceled) || errors.Is(err, mysql.ErrFencedMeanwhile)
 	if err != nil && !overtaken {
 		c.note(err)

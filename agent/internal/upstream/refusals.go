@@ -35,7 +35,7 @@ func (i *inspection) judgeSettings() {
 	case i.member(theirs["server_id"]):
 		i.refuse("has server_id %s, like a server of this group: name a source outside this fleet, or give one of the two another server_id", theirs["server_id"])
 	case i.flavor == mysql.MySQL && theirs["server_uuid"] == ours["server_uuid"]:
-		i.refuse("has the server_uuid of this group's primary: stop that primary, delete its auto.cnf, and start it")
+		i.refuse("has the server_uuid of this group's primary: give that primary another with `zeroctl repair uuid`")
 	}
 	if !theirs.on("log_bin") {
 		i.refuse("writes no binary log: set log_bin there, and restart it; a hosted server may need automatic backups for that")

@@ -25,7 +25,7 @@ func TestRefusedSettings(t *testing.T) {
 		{mariaDB, row{"wsrep_on": "ON", "wsrep_gtid_mode": "ON", "log_slave_updates": "ON"}, ""},
 		{mySQL, row{"version": "8.0.36.hosted"}, ""},
 		{mySQL, row{"gtid_mode": "ON_PERMISSIVE"}, "gtid_mode"},
-		{mySQL, row{"server_uuid": "a"}, "auto.cnf"},
+		{mySQL, row{"server_uuid": "a"}, "repair uuid"},
 	} {
 		i := inspection{ours: c.ours, theirs: maps.Clone(c.ours), source: &Conn{}, scene: Scene{Members: []string{"1", "2"}}}
 		maps.Copy(i.theirs, row{"server_id": "9", "server_uuid": "b"})

@@ -33,7 +33,7 @@ func isAny(column string, values ...string) string {
 // Script returns SQL that replaces a copy's rows of these accounts, with one statement on each line. tables are the
 // grant tables, with that of the passwords first.
 func (a Carried) Script(ctx context.Context, c *Session, tables ...string) (string, error) {
-	where := isAny("User", slices.Concat(a.Users, usualUsers)...)
+	where := isAny("User", slices.Concat(a.Users, usualUsers)...) // R51
 	local := isAny("Host", "localhost", "127.0.0.1", "::1")
 	admins, err := c.Query(ctx, "list the administrator's accounts", fmt.Sprintf(
 		"SELECT User, Host FROM mysql.%[1]s WHERE %[2]s AND (%[3]s OR User NOT IN (SELECT User FROM mysql.%[1]s WHERE %[3]s)) ORDER BY 1, 2",
