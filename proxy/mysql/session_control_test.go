@@ -89,8 +89,9 @@ func (c *stopCase) wantError(code uint16, text string) {
 // wantRefusal expects the error for a statement that has changed nothing.
 func (c *stopCase) wantRefusal() {
 	c.t.Helper()
-	if text, ok := map[stopReason]string{stopKilled: "killed", stopRemoved: "user was removed", stopRewound: "was rewound",
-		stopDemoted: "is a standby", stopFrozen: "is frozen"}[c.reason]; ok {
+	if text, ok := map[stopReason]string{stopDemoted: "is a standby", stopFrozen: "is frozen"}[c.reason]; ok {
+		c.wantError(packet.CodeReadOnly, text)
+	} else if text, ok := map[stopReason]string{stopKilled: "killed", stopRemoved: "user was removed", stopRewound: "was rewound"}[c.reason]; ok {
 		c.wantError(packet.CodeConnectionKilled, text)
 	} else {
 		c.wantError(packet.CodeServerShutdown, "shutdown")

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	driver "github.com/go-sql-driver/mysql"
 	"github.com/hashicorp/go-hclog"
@@ -167,4 +168,33 @@ func TestFeedToOtherSite(t *testing.T) {
 	a.exec(t, a.proc.Pick("SET STATEMENT gtid_domain_id=7 FOR INSERT INTO shop.notes VALUES ('late')",
 		"SET gtid_next='00000000-0000-0000-0000-000000000007:1'; BEGIN; COMMIT; SET gtid_next=AUTOMATIC"))
 	ahead.gets("meanwhile")
+}
+
+func TestMySQLStalledReader(t *testing.T) { TestStalledReader(t) }
+
+// A reader that takes nothing holds up no commit, drain, fence or shutdown.
+func TestStalledReader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs without -short")
+	}
+	t.Parallel()
+	a, b := servers(t)
+	r := newFeedRig(t, a, b, func(c *Config) { c.WriteTimeout = time.Hour })
+	r.trust(a)
+	a.exec(t, "CREATE TABLE shop.notes (note LONGBLOB)")
+	r.reader(t).after(a.gtids(t)).gets(".0000")
+	for range 16 { // more than the sockets hold
+		a.exec(t, "SET binlog_format=ROW; INSERT INTO shop.notes VALUES (REPEAT('x',4<<20))")
+	}
+	a.exec(t, "FLUSH BINARY LOGS; SET GLOBAL read_only=1")
+	if r.gate.InFlight() != 0 {
+		t.Error("the reader has a ticket")
+	}
+	asked := time.Now()
+	a.exec(t, "SHUTDOWN")
+	patiently(t, "the server ends", func() bool { return !a.proc.Running() })
+	t.Logf("the shutdown took %v", time.Since(asked))
+	if err := a.proc.Start(t.Context()); err != nil {
+		t.Error(err)
+	}
 }
