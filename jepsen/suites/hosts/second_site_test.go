@@ -130,6 +130,7 @@ func (y *year) loseSite() {
 	y.writing()
 	y.must(y.lab.PowerOn(y.ctx, threeServers...))
 	y.names("site-frozen")
+	y.shows("zeroctl site show orders >site; grep 'saved in' site") // the keepers start before the servers
 	printed := y.types(sitesPage, "Bring it back")
 	y.Log(printed)
 	y.finds(printed, "saved in")

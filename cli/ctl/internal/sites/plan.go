@@ -2,6 +2,7 @@ package sites
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -46,7 +47,7 @@ func (r *run) planText(t *text.Writer) {
 		t.Line("%d. %s", i+1, step)
 	}
 	for _, warning := range r.plan.Warnings {
-		t.Marked(text.Bad, "warning: %s", warning)
+		t.Marked(text.Bad, "warning: %s", printer.PlainWords(strings.ReplaceAll(warning, "\n", "; ")))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -70,7 +71,13 @@ func (r *run) promote(ctx context.Context, request site.PromoteRequest, limit ti
 	case !otherServes:
 		r.completeUsers(ctx, before.Outside)
 	}
-	return r.report(err, "This site takes the writes. Send the applications to its proxies.")
+	if err != nil {
+		return r.report(err, "")
+	}
+	return r.answer(nil, func(t *text.Writer) { // without the lag, because the other site only begins to follow
+		t.Line("This site takes the writes of %s. Send the applications to its proxies.", r.group.Name)
+		t.Fields("may be lost", r.site().MayBeLost)
+	})
 }
 
 // completeUsers only warns, because a script must see that the site writes.

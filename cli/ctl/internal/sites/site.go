@@ -99,8 +99,12 @@ func (r *run) report(failure error, next string) error {
 			return
 		}
 		t.Line("%s: %s", r.group.Name, view.SiteLine(s))
-		t.Fields("since", text.Clock(s.Since), "source", strings.Join(s.Source, ", "), "other keepers", strings.Join(s.Keepers, ", "),
-			"other site", s.OtherRole, "last contact", text.Clock(s.Contact), "problem", s.Problem, "last move failed", s.MoveError,
+		source := "source"
+		if s.Writes() && !s.Outside {
+			source = "other proxies"
+		}
+		t.Fields("since", text.Clock(s.Since), source, strings.Join(s.Source, ", "), "other keepers", strings.Join(s.Keepers, ", "),
+			"other site", s.OtherRole, "last contact", text.Clock(s.Contact), "problem", printer.PlainWords(s.Problem), "last move failed", s.MoveError,
 			"may be lost", s.MayBeLost, "extra writes", s.Extra, "saved in", s.ExtraFile)
 		if failure == nil && next != "" {
 			t.Line("%s", next)
