@@ -117,8 +117,11 @@ func (f *Fleet) initAccounts(ctx context.Context, m *Maria, own, replication Acc
 	if res.Code != 0 {
 		return fmt.Errorf("zeroagent init: exit %d: %s", res.Code, res.Stderr)
 	}
-	return m.Exec(ctx, res.Stdout)
+	return m.Exec(ctx, noDelimiters.Replace(res.Stdout))
 }
+
+// noDelimiters removes what only the command-line client understands.
+var noDelimiters = strings.NewReplacer("DELIMITER //\n", "", "//\nDELIMITER ;", ";")
 
 func (f *Fleet) accountFlags(name string, own, replication Account) ([]string, error) {
 	ownRef, err := f.Secret(name, own.Password)

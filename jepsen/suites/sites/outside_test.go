@@ -21,8 +21,8 @@ func moveIn(t *testing.T, flavor string) {
 	old := s.plainServer(s.a)
 	succeeds(t, old.Exec(ctx, "SET GLOBAL read_only=0", old.Pick("SET GLOBAL gtid_domain_id=7", "DO 0"),
 		"CREATE USER mover IDENTIFIED BY 'Mover-password-1'",
-		"GRANT SELECT, RELOAD, PROCESS, LOCK TABLES, SHOW VIEW, EVENT, TRIGGER, REPLICATION SLAVE, REPLICATION CLIENT"+old.Pick(", SLAVE MONITOR", "")+" ON *.* TO mover",
-		"CREATE USER nightly", "GRANT ALL ON *.* TO nightly", "CREATE USER zero_repl IDENTIFIED BY 'Other-password-1'"))
+		"GRANT SELECT, PROCESS, SHOW VIEW, EVENT, TRIGGER, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO mover",
+		"CREATE USER zero_repl IDENTIFIED BY 'Other-password-1'"))
 	createApplication(t, old)
 	succeeds(t, old.Exec(ctx, "CREATE EVENT "+stage.Database+".tidy ON SCHEDULE EVERY 1 DAY DO DO 1"))
 	c := write(t, 20, open(t, old.Addr()), s.b.db)
@@ -42,7 +42,7 @@ func moveIn(t *testing.T, flavor string) {
 	s.b.awaitFollowing()
 
 	s.b.refuses("read_only", command("promote")...)
-	succeeds(t, old.Exec(ctx, "SET GLOBAL read_only=1"))
+	succeeds(t, old.Exec(ctx, "CREATE USER nightly", "GRANT ALL ON *.* TO nightly", "SET GLOBAL read_only=1"))
 	says(t, s.b.ctl(command("promote")...), "nightly")
 	c.awaitWrites(10)
 	c.agreeWith(s.b)
