@@ -79,10 +79,10 @@ func (c *Session) CarryRows(ctx context.Context, table, where string) (string, e
 	return strings.Join(lines, ""), err
 }
 
-// DropChecks removes the other fleet's procedures, whose definer may be gone. The grants on their database stay.
+// DropChecks makes way for this fleet's procedures, whose definer may differ. The grants on their database stay.
 const DropChecks = "DROP DATABASE IF EXISTS " + ChecksDatabase + ";\n"
 
-// ChecksParams returns the accounts that the procedures of ChecksDatabase name. Strict says whether the server has those
+// ChecksParams returns the accounts that the procedures of ChecksDatabase name. Strict says whether the agent sees those
 // procedures. users is the table of the passwords.
 func (c *Session) ChecksParams(ctx context.Context, users string) (InitParams, error) {
 	v, err := c.One(ctx, "look for "+ChecksDatabase, "SELECT CURRENT_USER() AS agent, "+

@@ -23,11 +23,12 @@ func (s *Server) CarryAccounts(ctx context.Context, own core.Carried) (string, e
 		return "", err
 	}
 	var b strings.Builder
-	b.WriteString(core.DropChecks + accounts)
+	b.WriteString(accounts)
 	if p.ProbeUser != "" {
 		b.WriteString(lockPlugin)
 	}
 	if p.Strict {
+		b.WriteString(core.DropChecks)
 		writeChecks(&b, p)
 	}
 	return b.String(), nil

@@ -27,8 +27,9 @@ func (s *Server) CarryAccounts(ctx context.Context, own core.Carried) (string, e
 	}
 	var all, checks script
 	all.run("DELETE FROM mysql.plugin WHERE name LIKE 'rpl_semi_sync_%'") // under both its names, semi-sync does not load
-	all.WriteString(plugins + core.DropChecks + accounts)
+	all.WriteString(plugins + accounts)
 	if p.Strict {
+		all.WriteString(core.DropChecks)
 		checks.checks(p)
 		all.run(core.ScriptStatements(checks.String())...)
 	}
