@@ -97,7 +97,7 @@ func (d *Driver) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 	w := g.Rewind
 	view := api.Rewind{
 		ID: w.ID, HostGroup: g.Name, Address: w.Address, Target: shownTarget(w.Target), Copy: w.Target.Copy, By: w.By, State: w.State,
-		Open: w.IsOpen(), Committed: w.Committed(), WritesOpen: g.Open(), Generation: w.Generation,
+		Open: w.IsOpen(), Committed: w.Committed(), WritesOpen: g.Open() && g.Site.Writes(), Generation: w.Generation,
 		StartedMS: time.Unix(0, w.Started).UnixMilli(), SinceMS: time.Unix(0, w.Since).UnixMilli(),
 		Position: w.Position, Abandoned: w.WayBack(), OldData: w.OldData, Notes: w.Notes, Error: w.Error,
 		Replicas: tasks.Abandoned(d.Env, state, g),
