@@ -74,7 +74,7 @@ type HostGroup struct {
 	Name string
 	// Write are the datasources that can be the primary, by index.
 	Write []Datasource
-	// Observers are the addresses in Write that never acknowledge and are never promoted.
+	// Observers are the addresses in Write that acknowledge nothing until an operator promotes one.
 	Observers []string
 	// Read are the servers that serve reads; it may be empty.
 	Read []ReadSource

@@ -119,7 +119,7 @@ var schema = []Key{
 	text("host_groups[].name", "required", nameRange+", unique", "Name of the host group."),
 	text("host_groups[].flavor", api.FlavorMariaDB, api.FlavorMariaDB+" or "+api.FlavorMySQL, "The kind of the group's servers. Percona Server counts as mysql. An agent changes nothing on a server of another kind."),
 	addresses("host_groups[].write", "required", fmt.Sprintf("1 to %d servers, each in one host group only", MaxDatasources), "The servers that can be the primary, as ip:port, name:port or [ipv6]:port. A server's index is its position in this list, from 0."),
-	addresses("host_groups[].observers", "none", "servers of write", "Replicas that follow the primary, but never acknowledge and are never promoted. They may be delayed or filtered."),
+	addresses("host_groups[].observers", "none", "servers of write", "Replicas that follow the primary, but acknowledge nothing until a person promotes one. They may be delayed or filtered."),
 	addresses("host_groups[].read", "none", fmt.Sprintf("at most %d servers", MaxDatasources), "The servers of write that serve the reads of users with read_split, each with @weight (1 to 1000, default 1). The current primary is passed over."),
 	integer("host_groups[].active_write", 0, 0, MaxDatasources-1, "", "Index into write of the first primary of a new host group. An existing or returning group keeps its primary, and a different value causes a warning."),
 	boolean("host_groups[].enable_switch", "true", "Let proxies and the failure detector request a switch of the host group. An operator can always switch."),

@@ -162,7 +162,7 @@ func ServerCommand(a *app.App) *cobra.Command {
 		},
 	}, &e.Flags)
 	e.GroupFlag(add, &hostGroup)
-	add.Flags().BoolVar(&observer, "observer", false, "the server never acknowledges, and is never promoted")
+	add.Flags().BoolVar(&observer, "observer", false, "the server does not acknowledge, and only a person promotes it")
 	remove := ClusterFlag(&cobra.Command{
 		Use: "remove SERVER", Short: "Remove a replica from its host group", Args: command.OneName,
 		Long: `Removes the server from every list of the configuration, and leaves its data alone. Switch
