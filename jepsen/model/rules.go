@@ -118,7 +118,10 @@ func Rules() []Rule {
 		{
 			ID: "R17", Title: "The primary knows every candidate", Modelled: true,
 			Text:    "A replica can be promoted only after the primary's agent has stored a replica set that includes the replica.",
-			Details: []string{"The agent confirms the new set only after every failsafe lease under the old set has ended."},
+			Details: []string{
+				"The agent confirms the new set only after every failsafe lease under the old set has ended.",
+				"An operator may promote an observer under the policy available, once every replica of the set is prepared or dropped. The model leaves that out.",
+			},
 			Without: "The leader promotes a replica that was never asked for a promise.",
 		},
 		{
@@ -222,6 +225,7 @@ func Rules() []Rule {
 				"The entry that makes a replica asynchronous marks it as leaving. So does the commit of a switch for the new primary's zone.",
 				"The replica has left once it has stopped acknowledging, and a member has all that the primary had after that.",
 				"A switchover may promote a replica in the primary's zone, after a confirmed fence and with a prepared member.",
+				"After an observer's promotion, the observers count as ordinary servers, until the primary and a member are no observers.",
 			},
 			Without: "A write is acknowledged only by a server that no failover asks, or that is lost with the primary's zone.",
 		},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,6 +62,19 @@ func (c clients) agreeWith(sites ...*site) {
 			}
 		}
 		succeeds(c.t, x.Healthy(ctx))
+		x.verify()
+	}
+}
+
+// verify compares all rows. It first waits for a comparison that the keepers have begun after a crash.
+func (x *site) verify() {
+	x.t.Helper()
+	printed, code, err := x.try("group", "verify", stage.Group)
+	succeeds(x.t, err)
+	if strings.Contains(printed, "is running") {
+		x.ctl("group", "verify", stage.Group, "--follow")
 		x.ctl("group", "verify", stage.Group)
+	} else if code != 0 {
+		x.t.Fatalf("exit %d", code)
 	}
 }
