@@ -8,19 +8,23 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fault"
 )
 
 var keep = flag.String("keep", "", "TestKeep writes a command of this absolute path, which controls a lab from a shell")
 
 const keepUsage = `usage: lab on HOST [COMMANDS]                  root's shell on that host
-       lab add|wipe HOST...                    new hosts without zero: db1-4, k1-4, p1-3, ops
+       lab add|wipe HOST...                    new hosts without zero: db1-4, k1-4, p1-3, far1-3, old, ops
        lab reboot|shutdown|cut-power|power-on HOST...
        lab unplug [HOST...]                    pulls these hosts' cables, and plugs in all others
+       lab far|split HOST...                   puts these hosts 40 ms away from the others, or cuts that link
        lab type PAGE [HEADING...]              runs blocks of a page below docs
        lab write HOST:PORT...                  writes to shop as app, with the password app-secret
        lab saw                                 errors and the longest pause at each address, since the last call
@@ -42,7 +46,7 @@ func TestKeep(t *testing.T) {
 	}
 	ctx, end := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
 	defer end()
-	k := &kept{operator: &operator{T: t, ctx: ctx, lab: newLab(t, ctx, "db1", "db2", "db3")}, end: end}
+	k := &kept{operator: &operator{T: t, ctx: ctx, lab: newLabOf(t, ctx, NewShapedLab, "db1", "db2", "db3")}, end: end}
 	listener, err := net.Listen("unix", k.lab.path("control"))
 	k.must(err)
 	server := &http.Server{Handler: k, ReadHeaderTimeout: time.Minute}
@@ -97,6 +101,10 @@ func (k *kept) do(verb string, args []string) (string, error) {
 		return "", k.lab.PowerOn(k.ctx, args...)
 	case "unplug":
 		return "", k.lab.Cut(args...)
+	case "far":
+		return "", k.between(args, fault.Rule{Delay: 20 * time.Millisecond})
+	case "split":
+		return "", k.between(args, fault.Rule{Cut: true})
 	case "type":
 		return "", k.follow(args[0], args[1:])
 	case "dir":
@@ -132,6 +140,16 @@ func (k *kept) do(verb string, args []string) (string, error) {
 		return fmt.Sprint(lost), nil
 	}
 	return "", errors.New(keepUsage)
+}
+
+// between sets the rule for the link from a site's hosts to all others. The applications reach both sides.
+func (k *kept) between(site []string, rule fault.Rule) error {
+	return k.lab.Shape(func(from, to string) fault.Rule {
+		if from == Applications || to == Applications || slices.Contains(site, from) == slices.Contains(site, to) {
+			return fault.Rule{}
+		}
+		return rule
+	})
 }
 
 // follow types the sections of a page, or all of it.

@@ -60,9 +60,14 @@ func image(t *testing.T) string {
 // newLab creates hosts of the manual. Without root the test is skipped.
 func newLab(t *testing.T, ctx context.Context, names ...string) *Lab {
 	t.Helper()
+	return newLabOf(t, ctx, NewLab, names...)
+}
+
+func newLabOf(t *testing.T, ctx context.Context, create func(f *fleet.Fleet, image, deb string) (*Lab, error), names ...string) *Lab {
+	t.Helper()
 	needRoot(t)
 	f := fleet.ForTest(t, fleet.Options{})
-	l, err := NewLab(f, image(t), debianPackage(t, ctx, f))
+	l, err := create(f, image(t), debianPackage(t, ctx, f))
 	if err != nil {
 		t.Fatal(err)
 	}
