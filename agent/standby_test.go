@@ -34,6 +34,8 @@ func (d *database) StartChannel(ctx context.Context, _ mysql.Permit, src site.So
 	return nil
 }
 
+func (*database) ApplyBacklog(context.Context, mysql.Permit) (bool, error) { return false, nil }
+
 func (d *database) HoldChannel(ctx context.Context) error { return d.begin(ctx, "HoldChannel") }
 
 func (d *database) DropChannel(ctx context.Context) error {

@@ -32,6 +32,12 @@ func (b Standby) StartChannel(ctx context.Context, may Permit, src site.Source, 
 	return b.s.greeted().StartChannel(ctx, may, src, address)
 }
 
+// ApplyBacklog makes a channel that does not receive apply its relay log, and reports whether any of that is left. After a fence
+// or a restart of MariaDB, StartChannel would delete that log.
+func (b Standby) ApplyBacklog(ctx context.Context, may Permit) (left bool, err error) {
+	return b.s.greeted().ApplyBacklog(ctx, may)
+}
+
 // HoldChannel stops the channel's receiver, and keeps the relay log.
 func (b Standby) HoldChannel(ctx context.Context) error { return b.s.greeted().HoldChannel(ctx) }
 

@@ -93,7 +93,7 @@ func (g *trio) standbyFailover() {
 	g.has(g.b, "1,2,3")
 }
 
-// standbyBacklog: neither another address nor a draining fence loses what a lost source has sent.
+// standbyBacklog: neither another address nor a fence loses what a lost source has sent.
 func (g *trio) standbyBacklog() {
 	g.split()
 	stop := g.b.root.Pick("STOP SLAVE 'zero_source' SQL_THREAD", "STOP REPLICA SQL_THREAD")
@@ -111,10 +111,24 @@ func (g *trio) standbyBacklog() {
 	g.fenceStandby(g.b, true)
 	g.has(g.b, "1,2")
 
+	g.lead(g.b, g.a)
+	behind(3)
+	g.fenceStandby(g.b, false)
+	g.ok(failure(mysql.StandbyOf(g.b.Server).Lead(g.ctx, permit{})))
+	left, err := mysql.StandbyOf(g.b.Server).ApplyBacklog(g.ctx, permit{})
+	g.holds(left && err == nil && g.state(g.b).Channel.IORunning == "No", "the backlog after a fence: %t, %v", left, err)
+	g.fenceStandby(g.b, true)
+	g.has(g.b, "1,2,3")
+
 	stranger, err := testkit.NewCertificate(testkit.CertificateConfig{})
 	g.ok(err)
 	g.ok(failure(mysql.StandbyOf(g.b.Server).Lead(g.ctx, permit{})))
 	g.ok(g.startChannel(g.b, g.a, stranger))
 	g.until(g.b, "the refusal of another CA", func(s mysql.State) bool { return errors.Is(s.Channel.Err(), mysql.ErrTLS) })
-	g.lead(g.b, g.a)
+	outside := site.Source{User: "zero_repl", Password: password, CA: string(certificate.CertPEM), Outside: true}
+	g.ok(mysql.StandbyOf(g.b.Server).StartChannel(g.ctx, permit{}, outside, g.a.Address()))
+	g.holds(g.state(g.b).Channel.TLSSettings.Verify, "the name of an outside source is not verified")
+	g.insert(g.a, 4)
+	g.caughtUp(g.a, g.b, g.c)
+	g.has(g.b, "1,2,3,4")
 }

@@ -26,6 +26,7 @@ type flavor interface {
 type standby interface {
 	Lead(ctx context.Context, may Permit) (Promoted, error)
 	StartChannel(ctx context.Context, may Permit, src site.Source, address string) error
+	ApplyBacklog(ctx context.Context, may Permit) (left bool, err error)
 	HoldChannel(ctx context.Context) error
 	DropChannel(ctx context.Context) error
 }

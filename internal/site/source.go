@@ -26,6 +26,10 @@ type Source struct {
 	Revision uint64 `json:"revision,omitempty"`
 }
 
+// VerifiesName reports whether the certificate must name the address's host. An outside source's CA may sign for strangers too,
+// whereas that of a fleet is its proxies' own certificates.
+func (s Source) VerifiesName() bool { return s.Outside && s.CA != "" }
+
 // Digest identifies the settings. It is empty for no source.
 func (s Source) Digest() string {
 	if len(s.Addresses) == 0 {

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -29,19 +30,22 @@ const (
 // Database is the server's channel. See [mysql.Standby].
 type Database interface {
 	StartChannel(ctx context.Context, may mysql.Permit, src site.Source, address string) error
+	ApplyBacklog(ctx context.Context, may mysql.Permit) (left bool, err error)
 	HoldChannel(ctx context.Context) error
 	DropChannel(ctx context.Context) error
 }
 
 // Config is what a Channel needs.
 type Config struct {
-	Dir      string // the agent's data directory
-	Database Database
-	Permit   mysql.Permit  // the lease
-	Recheck  func()        // has the server's state read again
-	Lost     func() string // why nothing more may be received from the source; empty: it may
-	Now      func() time.Time
-	Log      hclog.Logger
+	Dir       string // the agent's data directory
+	Database  Database
+	Permit    mysql.Permit  // the lease
+	Recheck   func()        // has the server's state read again
+	Lost      func() string // why nothing more may be received from the source; empty: it may
+	Answers   func() bool   // the source has just answered the agent
+	Untrusted func() error  // the source has failed the agent's check of TLS
+	Now       func() time.Time
+	Log       hclog.Logger
 }
 
 // Channel has the source, and the history of the attempts to replicate from it.
@@ -111,7 +115,7 @@ func (c *Channel) Begin() {
 // Tend starts, restarts or drops the channel of a primary whose group does not write. The caller holds the role lock.
 func (c *Channel) Tend(ctx context.Context, grant api.Grant, s mysql.State) {
 	src, ok := c.wanted(grant)
-	r, now := s.Channel, c.cfg.Now()
+	r, now, untrusted := s.Channel, c.cfg.Now(), c.cfg.Untrusted()
 	switch {
 	case !ok && r == nil:
 		c.Begin()
@@ -120,9 +124,11 @@ func (c *Channel) Tend(ctx context.Context, grant api.Grant, s mysql.State) {
 		c.attempt(ctx, func() error { return c.cfg.Database.DropChannel(ctx) })
 		return
 	case c.cfg.Lost() != "": // the relay log may have the only copy of what the source has lost
-		if r != nil && r.IORunning != "No" {
-			c.attempt(ctx, func() error { return c.cfg.Database.HoldChannel(ctx) })
-		}
+		c.hold(ctx, r)
+		return
+	case untrusted != nil:
+		c.note(untrusted)
+		c.hold(ctx, r)
 		return
 	case runs(r) && matches(r, src) && !s.SemiSync.ReplicaEnabled:
 		c.ran, c.using = now, src.Digest()
@@ -142,8 +148,27 @@ func (c *Channel) Tend(ctx context.Context, grant api.Grant, s mysql.State) {
 		c.note(errSilent)
 	}
 	c.attempt(ctx, func() error {
+		if r != nil && r.IORunning == "No" && !c.cfg.Answers() { // the relay log may be all that is left of the source
+			if left, err := c.cfg.Database.ApplyBacklog(ctx, c.cfg.Permit); left || err != nil {
+				return cmp.Or(err, errSilent)
+			}
+		}
 		c.turn++
 		return c.cfg.Database.StartChannel(ctx, c.cfg.Permit, src, src.Addresses[(c.turn-1)%len(src.Addresses)])
+	})
+}
+
+// hold lets a channel apply what it has, and receive nothing more.
+func (c *Channel) hold(ctx context.Context, r *mysql.Replication) {
+	if r == nil {
+		return
+	}
+	c.attempt(ctx, func() error {
+		if r.IORunning != "No" {
+			return c.cfg.Database.HoldChannel(ctx)
+		}
+		_, err := c.cfg.Database.ApplyBacklog(ctx, c.cfg.Permit)
+		return err
 	})
 }
 
@@ -171,6 +196,6 @@ func logsIn(r *mysql.Replication) bool {
 
 // matches leaves out the password and the CA's content. They matter only at a login, whose failure brings an attempt.
 func matches(r *mysql.Replication, src site.Source) bool {
-	encrypted := r.TLS && (r.TLSSettings.CA != "") == (src.CA != "")
+	encrypted := r.TLS && (r.TLSSettings.CA != "") == (src.CA != "") && r.TLSSettings.Verify == src.VerifiesName()
 	return encrypted && r.SourceUser == src.User && slices.Contains(src.Addresses, r.Source())
 }

@@ -62,7 +62,7 @@ func dialAt(ctx context.Context, source site.Source, address string, tune []func
 	cfg.Logger = &driver.NopLogger{} // the caller gets the errors
 	cfg.TLS = &tls.Config{
 		ServerName: host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
-		VerifyConnection: func(state tls.ConnectionState) error { return verify(source, state.PeerCertificates) },
+		VerifyConnection: func(state tls.ConnectionState) error { return verify(source, host, state.PeerCertificates) },
 	}
 	for _, change := range tune {
 		change(cfg)
@@ -82,14 +82,17 @@ func dialAt(ctx context.Context, source site.Source, address string, tune []func
 	return &Conn{Conn: conn, Address: address, db: db}, nil
 }
 
-// verify checks that the source's CA, if it has one, has signed the chain.
-func verify(source site.Source, chain []*x509.Certificate) error {
+// verify checks that the source's CA, if it has one, has signed the chain, and at an outside source for that host.
+func verify(source site.Source, host string, chain []*x509.Certificate) error {
 	if source.CA == "" {
 		return nil
 	}
 	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
 	if !options.Roots.AppendCertsFromPEM([]byte(source.CA)) {
 		return fmt.Errorf("%w: the CA has no certificate in PEM format", errCertificate)
+	}
+	if source.VerifiesName() {
+		options.DNSName = host
 	}
 	for _, certificate := range chain[1:] { // a client's handshake fails without a certificate
 		options.Intermediates.AddCert(certificate)

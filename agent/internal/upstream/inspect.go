@@ -85,7 +85,7 @@ func loginRemedy(err error) string {
 	case errors.Is(err, driver.ErrNoTLS):
 		return "zero replicates only over TLS, so give the source a certificate (ssl_cert and ssl_key)"
 	case errors.Is(err, errCertificate):
-		return "name the authority that has signed it with --ca"
+		return "name the authority that has signed it with --ca, and the source by a host name of that certificate"
 	case errors.Is(err, driver.ErrUnknownPlugin), errors.Is(err, driver.ErrCleartextPassword), errors.Is(err, driver.ErrOldPassword):
 		return "give the account a password of mysql_native_password or caching_sha2_password"
 	case slices.Contains([]uint16{1045, 1130, 1698, 1820, 1862, 3118, 4151}, errNumber(err)):

@@ -138,6 +138,12 @@ func (r *rig) logsIn() {
 	r.exec(r.source, "CREATE USER feed IDENTIFIED BY 'f'", "CREATE DATABASE shop", "CREATE TABLE shop.t (v VARCHAR(20) PRIMARY KEY)")
 	r.says(r.inspect(func(s *site.Source) { s.Password = "wrong" }).Refusals, "check the password")
 	r.says(r.inspect(func(s *site.Source) { s.CA = string(testkit.Issue(r, testkit.CertificateConfig{}).CertPEM) }).Refusals, "--ca")
+	misnamed := r.scene.Source
+	misnamed.Addresses = []string{fmt.Sprint("localhost:", r.source.Port())}
+	r.says(r.inspect(func(s *site.Source) { *s = misnamed }).Refusals, "a host name of that certificate")
+	testkit.Eventually(r, "the source is not trusted", func() bool { return r.w.connect(r.Context(), misnamed) != nil && r.w.Untrusted() != nil })
+	testkit.Await(r, "a login", func(context.Context) error { return r.w.connect(r.Context(), r.scene.Source) })
+	r.ok(r.w.Untrusted())
 	r.says(r.inspect().Refusals, "GRANT REPLICATION SLAVE")
 	r.exec(r.source, "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO feed")
 	found := r.inspect()

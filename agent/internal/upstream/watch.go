@@ -3,11 +3,13 @@ package upstream
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	driver "github.com/go-sql-driver/mysql"
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/statefile"
@@ -22,6 +24,7 @@ const (
 	sampleEvery    = 200 * time.Millisecond // at a standby
 	redialEvery    = time.Second
 	formerEvery    = 5 * time.Second // at a main site, for the outside source that it has left
+	answersWithin  = 2 * time.Second
 	variablesEvery = time.Minute
 	// catchUpWithin is how long a read-only outside source may lack transactions. It may be a replica that is being promoted.
 	catchUpWithin = 30 * time.Second
@@ -78,12 +81,13 @@ type Watcher struct {
 	lackingSince time.Time
 	failing      bool
 
-	mu      sync.Mutex // a leaf
-	last    sample
-	keepsS  int64
-	lag     lag
-	lacking string // by the last sample
-	reused  reuse
+	mu        sync.Mutex // a leaf
+	last      sample
+	keepsS    int64
+	lag       lag
+	lacking   string // by the last sample
+	reused    reuse
+	untrusted error
 }
 
 // NewWatcher reads what an earlier process has found.
@@ -109,6 +113,35 @@ func (w *Watcher) Seen() *api.SourceSighting {
 	return &api.SourceSighting{
 		AgeMS: time.Since(w.last.asked).Milliseconds(), Position: w.last.logged.Position().String(), ReadOnly: w.last.readOnly,
 		LagMS: w.lag.ms(time.Now()), KeepsLogsS: w.keepsS,
+	}
+}
+
+// Answers reports whether the source has just answered. It does no I/O, and w may be nil.
+func (w *Watcher) Answers() bool {
+	seen := w.Seen()
+	return seen != nil && seen.AgeMS < answersWithin.Milliseconds()
+}
+
+// Untrusted returns an error that matches mysql.ErrTLS once the source has offered no TLS or a wrong certificate, until it passes
+// again. Unless it verifies the name, MariaDB itself may go on with such a source. It does no I/O, and w may be nil.
+func (w *Watcher) Untrusted() error {
+	if w == nil {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.untrusted
+}
+
+// noteLogin takes the result of Dial. Silence changes nothing.
+func (w *Watcher) noteLogin(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case errors.Is(err, driver.ErrNoTLS), errors.Is(err, errCertificate):
+		w.untrusted = fmt.Errorf("%w: %w", mysql.ErrTLS, err)
+	case err == nil, errNumber(err) != 0:
+		w.untrusted = nil
 	}
 }
 
@@ -165,6 +198,7 @@ func (w *Watcher) look(ctx context.Context, scene Scene) {
 	anew := !scene.watches() || scene.Role != w.role
 	if anew || scene.Source.Digest() != w.digest {
 		w.hangUp()
+		w.noteLogin(nil)
 		w.digest, w.role, w.due, w.lackingSince = scene.Source.Digest(), scene.Role, time.Time{}, time.Time{}
 	}
 	w.mu.Lock()
@@ -196,7 +230,9 @@ func (w *Watcher) connect(ctx context.Context, source site.Source) (err error) {
 	if w.conn == nil {
 		first := w.turn % len(source.Addresses)
 		source.Addresses = slices.Concat(source.Addresses[first:], source.Addresses[:first])
-		if w.conn, err = Dial(ctx, source); err != nil {
+		w.conn, err = Dial(ctx, source)
+		w.noteLogin(err)
+		if err != nil {
 			return err
 		}
 	}

@@ -27,6 +27,9 @@ type ChannelStatements struct {
 type channelSteps interface {
 	// PointChannel creates or changes the stopped channel, so that it continues after the server's last transaction.
 	PointChannel(ctx context.Context, c *Session, to ChannelTarget) error
+	// KeepChannelLog readies the stopped channel r for a start of its applier alone. It returns the position of the relay log's
+	// end if the server no longer shows that, and otherwise "".
+	KeepChannelLog(ctx context.Context, c *Session, r *Replication) (end string, err error)
 	// StopChannelReceiver does not wait for a silent source.
 	StopChannelReceiver(ctx context.Context, c *Session) error
 	// StopChannelApplier may return before the applier has stopped. The channel r receives nothing.
@@ -39,18 +42,32 @@ type channelState struct {
 	following atomic.Bool  // Lead has run since the last fence
 	process   atomic.Int64 // the start time of the process that State last saw
 	halting   atomic.Bool  // a goroutine of haltChannel runs
+
+	keptTo atomic.Pointer[string] // from the last KeepChannelLog
 }
 
 // judge sets st.Following. A restart ends what Lead began.
 func (ch *channelState) judge(st *State) {
 	if was := ch.process.Swap(st.Started); was != 0 && was != st.Started {
 		ch.following.Store(false)
+		ch.keptTo.Store(nil) // outside GTID mode, a crash can leave the applier at a wrong place
 	}
 	st.Following = ch.following.Load() || st.Channel.receives()
 }
 
 func (r *Replication) receives() bool { return r != nil && r.IORunning != "No" }
 func (r *Replication) applies() bool  { return r != nil && r.SQLRunning != "No" }
+
+// keepsLog reports whether MariaDB's channel has left GTID mode to keep its relay log. It cannot receive before PointChannel.
+func (r *Replication) keepsLog() bool { return r != nil && r.UsingGTID == "No" }
+
+// saw follows each reading of the channel, which may be nil, and completes it.
+func (ch *channelState) saw(r *Replication) {
+	ch.absent.Store(r == nil)
+	if end := ch.keptTo.Load(); end != nil && r.keepsLog() {
+		r.GtidIOPos = *end
+	}
+}
 
 // Channel reads the channel, nil if there is none.
 func (c *Session) Channel(ctx context.Context) (*Replication, error) {
@@ -63,12 +80,13 @@ type ChannelTarget struct {
 	Host                   string
 	Port                   uint16
 	User, Password, CAFile string
+	VerifyName             bool
 }
 
-// Options is like SourceOptions. It asks for no check of the host's name, which a load balancer's address would fail.
+// Options is like SourceOptions.
 func (t ChannelTarget) Options(word string, maxPassword int) ([]string, error) {
 	var l Literals
-	options := slices.Concat(t.login(word, maxPassword, &l), TLSOptions(ReplicationTLS{Enabled: true, CA: t.CAFile}, word, l.Quote))
+	options := slices.Concat(t.login(word, maxPassword, &l), TLSOptions(ReplicationTLS{Enabled: true, CA: t.CAFile, Verify: t.VerifyName}, word, l.Quote))
 	return options, l.Err
 }
 
@@ -117,8 +135,59 @@ func (o *Roles) stillFollowing(ctx context.Context, may Permit, fences uint64) e
 // A change of address deletes the relay log, which a lost source cannot send again. So a channel with unapplied transactions
 // keeps its address, and only its stopped thread is started.
 func (o *Roles) StartChannel(ctx context.Context, may Permit, src site.Source, address string) error {
+	return o.whileFollowing(ctx, may, "starting the channel", func(c *Session, st State) error { return o.startChannel(ctx, c, st, src, address) })
+}
+
+// ApplyBacklog makes a channel that does not receive apply its relay log, and reports whether any of that is left. Unlike
+// StartChannel, it keeps that log on MariaDB after a fence or a restart.
+func (o *Roles) ApplyBacklog(ctx context.Context, may Permit) (left bool, _ error) {
+	err := o.whileFollowing(ctx, may, "applying the channel's relay log", func(c *Session, st State) (err error) {
+		if err := o.keepChannelLog(ctx, c, st.Channel); err != nil {
+			return err
+		}
+		left, err = o.startOnBacklog(ctx, c)
+		return err
+	})
+	return left, err
+}
+
+func (o *Roles) keepChannelLog(ctx context.Context, c *Session, r *Replication) error {
+	endUnknown := r.keepsLog() && o.s.channel.keptTo.Load() == nil // the previous agent began it
+	if r == nil || r.receives() || r.applies() && !endUnknown {
+		return nil
+	}
+	if err := o.stopChannel(ctx, c, o.HopelessAck); err != nil {
+		return err
+	}
+	r, err := c.Channel(ctx)
+	if err != nil || r == nil {
+		return err
+	}
+	o.s.channel.keptTo.Store(nil)
+	end, err := o.steps.KeepChannelLog(ctx, c, r)
+	if err == nil {
+		o.s.channel.keptTo.Store(&end)
+	}
+	return err
+}
+
+// startOnBacklog starts a stopped applier if the relay log has transactions for it, and reports whether it has.
+func (o *Roles) startOnBacklog(ctx context.Context, c *Session) (bool, error) {
+	r, err := c.Channel(ctx)
+	if err != nil {
+		return false, err
+	}
+	backlog, err := o.hasBacklog(ctx, c, r)
+	if err == nil && backlog && !r.applies() {
+		err = c.Exec(context.WithoutCancel(ctx), "start the channel's applier", o.sql.Channel.StartApplier)
+	}
+	return backlog, err
+}
+
+// whileFollowing runs an operation that starts a thread of the channel.
+func (o *Roles) whileFollowing(ctx context.Context, may Permit, what string, start func(*Session, State) error) error {
 	fences := o.s.Fences.Load()
-	return o.s.Change(ctx, "starting the channel", func(c *Session) error {
+	return o.s.Change(ctx, what, func(c *Session) error {
 		st, err := c.dialect.State(ctx, c)
 		if err != nil {
 			return err
@@ -128,28 +197,32 @@ func (o *Roles) StartChannel(ctx context.Context, may Permit, src site.Source, a
 			return errors.Join(ErrFencedMeanwhile, err)
 		}
 		o.s.channel.following.Store(true) // the previous agent may have run Lead
-		return errors.Join(o.startChannel(ctx, c, st, src, address), o.stillFollowing(ctx, may, fences))
+		if err = o.mayStartChannel(ctx, c, st.Channel); err == nil {
+			err = start(c, st)
+		}
+		return errors.Join(err, o.stillFollowing(ctx, may, fences))
 	})
 }
 
-func (o *Roles) startChannel(ctx context.Context, c *Session, st State, src site.Source, address string) error {
+func (o *Roles) mayStartChannel(ctx context.Context, c *Session, r *Replication) error {
 	if stopping, err := o.channelStopping(ctx, c); err != nil {
 		return err
 	} else if stopping {
 		return ErrChannelStopping
 	}
+	return o.steps.Reached(ctx, c, r) // a start would erase the error that reveals a gap
+}
+
+func (o *Roles) startChannel(ctx context.Context, c *Session, st State, src site.Source, address string) error {
 	if st.SemiSync.ReplicaEnabled { // R49: each connection reads this setting
 		if err := o.steps.SetReplica(ctx, c, false); err != nil {
 			return err
 		}
 	}
-	if err := o.steps.Reached(ctx, c, st.Channel); err != nil { // a start would erase the error that reveals a gap
-		return err
-	}
 	keep, err := o.hasBacklog(ctx, c, st.Channel)
 	switch {
 	case err != nil:
-	case !keep:
+	case !keep, st.Channel.keepsLog():
 		err = o.repointChannel(ctx, c, st.DataDir, src, address)
 	case st.SemiSync.ReplicaEnabled:
 		err = o.steps.StopChannelReceiver(ctx, c)
@@ -168,12 +241,12 @@ func (o *Roles) startChannel(ctx context.Context, c *Session, st State, src site
 var unreadableRelayLog = []uint{1594, 13121}
 
 // hasBacklog reports whether the relay log has transactions that a running applier would reach. MariaDB deletes that log
-// when the first of two stopped threads starts.
+// when the first of two stopped threads starts in GTID mode.
 func (o *Roles) hasBacklog(ctx context.Context, c *Session, r *Replication) (bool, error) {
 	if r == nil || slices.Contains(unreadableRelayLog, r.SQLErrno) {
 		return false, nil
 	}
-	if o.s.Flavor() == MariaDB && !r.receives() && !r.applies() {
+	if o.s.Flavor() == MariaDB && !r.receives() && !r.applies() && !r.keepsLog() {
 		return false, nil
 	}
 	applied, err := o.steps.Applied(ctx, c)
@@ -189,7 +262,7 @@ func (o *Roles) repointChannel(ctx context.Context, c *Session, dataDir string, 
 	if err != nil {
 		return err
 	}
-	to := ChannelTarget{Host: host, Port: port, User: src.User, Password: src.Password}
+	to := ChannelTarget{Host: host, Port: port, User: src.User, Password: src.Password, VerifyName: src.VerifiesName()}
 	if src.CA != "" {
 		to.CAFile = filepath.Join(dataDir, channelCA)
 		if err := durable.Write(to.CAFile, []byte(src.CA), 0o644); err != nil {

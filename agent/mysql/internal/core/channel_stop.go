@@ -156,15 +156,7 @@ func (o *Roles) fenceChannel(ctx context.Context, c *Session, options FenceOptio
 // source is lost could then never be promoted.
 func (o *Roles) drainChannel(ctx context.Context, c *Session) error {
 	defer o.Unblock(ctx)()
-	r, err := c.Channel(ctx)
-	if err != nil {
-		return err
-	}
-	backlog, err := o.hasBacklog(ctx, c, r)
-	if err == nil && backlog && !r.applies() {
-		err = c.Exec(context.WithoutCancel(ctx), "start the channel's applier", o.sql.Channel.StartApplier)
-	}
-	if err != nil {
+	if _, err := o.startOnBacklog(ctx, c); err != nil {
 		return err
 	}
 	for {

@@ -112,7 +112,7 @@ func (c *Session) Connections(ctx context.Context) (Connections, error) {
 	}
 	r := all.Default
 	if c.local != nil {
-		c.local.channel.absent.Store(all.Channel == nil)
+		c.local.channel.saw(all.Channel)
 		c.local.tls.saw(r)
 		c.local.nameSource(r)
 		if r != nil {

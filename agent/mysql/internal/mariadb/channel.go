@@ -48,6 +48,21 @@ func (t steps) PointChannel(ctx context.Context, c *core.Session, to core.Channe
 	return c.Exec(ctx, "point the channel at the source", change)
 }
 
+// KeepChannelLog reads the relay log, because a restart clears Gtid_IO_Pos.
+func (t steps) KeepChannelLog(ctx context.Context, c *core.Session, r *core.Replication) (string, error) {
+	named := t.s.wrap(c)
+	named.relayOf = channel + " "
+	applied, err := t.Applied(ctx, c)
+	if err != nil {
+		return "", err
+	}
+	scan, err := named.scanRelayLog(ctx, r, applied)
+	if err != nil || scan.file == "" {
+		return applied, err
+	}
+	return scan.GTID, named.keepRelayLog(context.WithoutCancel(ctx), scan, 0)
+}
+
 func (t steps) StopChannelReceiver(ctx context.Context, c *core.Session) error {
 	return t.s.wrap(c).stopIOWith(ctx, "STOP SLAVE "+channel+" IO_THREAD")
 }

@@ -149,20 +149,24 @@ func (c *session) applyRelayLog(ctx context.Context, r *core.Replication, scan r
 			return err
 		}
 	}
+	if delaySeconds == 0 {
+		c.local.Lifts.LiftingDelay(r)
+	}
+	if err := c.keepRelayLog(ctx, scan, delaySeconds); err != nil {
+		return err
+	}
+	return c.Exec(ctx, "start sql thread", "START SLAVE SQL_THREAD")
+}
+
+// keepRelayLog leaves GTID mode, and puts the stopped SQL thread at the first unapplied transaction.
+func (c *session) keepRelayLog(ctx context.Context, scan relayScan, delaySeconds int64) error {
 	file, err := core.QuoteMax("relay log", scan.file, core.MaxPathLiteral)
 	if err != nil {
 		return err
 	}
-	if delaySeconds == 0 {
-		c.local.Lifts.LiftingDelay(r)
-	}
-	err = c.Exec(ctx, "keep relay log", "CHANGE MASTER TO RELAY_LOG_FILE="+file+
+	return c.Exec(ctx, "keep relay log", "CHANGE MASTER "+c.relayOf+"TO RELAY_LOG_FILE="+file+
 		", RELAY_LOG_POS="+strconv.FormatUint(scan.pos, 10)+
 		", MASTER_LOG_FILE='"+noSourceFile+"', MASTER_LOG_POS=4, MASTER_USE_GTID=no, MASTER_DELAY="+strconv.FormatInt(delaySeconds, 10))
-	if err != nil {
-		return err
-	}
-	return c.Exec(ctx, "start sql thread", "START SLAVE SQL_THREAD")
 }
 
 // relayScan adds the location of the first unapplied transaction, if the relay log was read.
@@ -218,7 +222,7 @@ func (c *session) scanRelayLogFrom(ctx context.Context, file string, from uint64
 		if err != nil {
 			return scan, err
 		}
-		query := "SHOW RELAYLOG EVENTS IN " + name
+		query := "SHOW RELAYLOG " + c.relayOf + "EVENTS IN " + name
 		if from > 4 { // every file starts with a 4-byte magic number
 			query += " FROM " + strconv.FormatUint(from, 10)
 		}

@@ -27,7 +27,8 @@ func New(shared *core.Server) *Server {
 // session is a core.Session with MariaDB's statements.
 type session struct {
 	*core.Session
-	local *Server // nil on another server
+	local   *Server // nil on another server
+	relayOf string  // the quoted name of the connection whose relay log is read, and a space; empty: the default one
 }
 
 func (s *Server) wrap(c *core.Session) *session { return &session{Session: c, local: s} }

@@ -35,6 +35,11 @@ func (steps) PointChannel(ctx context.Context, c *core.Session, to core.ChannelT
 	return c.Exec(ctx, "point the channel at the source", changeSource+strings.Join(options, ", ")+forChannel)
 }
 
+// KeepChannelLog has nothing to do, because no start deletes the relay log.
+func (steps) KeepChannelLog(context.Context, *core.Session, *core.Replication) (string, error) {
+	return "", nil
+}
+
 func (t steps) StopChannelReceiver(ctx context.Context, c *core.Session) error {
 	return t.stopReceiver(ctx, c, forChannel)
 }
