@@ -62,7 +62,7 @@ var layers = []layer{
 	component("configs", components+"fleet"),
 	component("freeze", components+"fleet"),
 	component("replicas", components+"fleet"),
-	component("switching", components+"fleet", components+"replicas"),
+	component("switching", components+"fleet", components+"incident", components+"replicas"),
 	component("rewind", components+"fleet", "cluster/keeper/tasks"),
 	component("verify"),
 	component("trends", components+"fleet", "cluster/keeper/monitor/history"),

@@ -289,6 +289,22 @@ func TestStandbyWithoutItsAgent(t *testing.T) {
 	}
 }
 
+// An agent's clean stop leaves the channel running, so an idle source is no reason for a failover.
+func TestIdleStandbyOutlastsItsAgentsStop(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, silence := roleWorld(t, fsm.KindDemote, "edition: 2\n"+autoDocument(""), short)
+		f.setSite(fsm.Site{Role: fsm.SiteStandby})
+		f.wantRole(fsm.SiteStandby)
+		f.agents[0].givesNotice()
+		silence(f.agents[0])
+		wait.Sleep(t.Context(), 2*time.Duration(f.state().Group("orders").Settings.HungAfter))
+		if switches := f.state().Switches(); len(switches) > 0 {
+			t.Fatalf("a failover began: %s", switches[0].Reason)
+		}
+	})
+}
+
 // R25, R48: the record says standby in epoch 1.
 func TestThawRecallsRole(t *testing.T) {
 	t.Parallel()

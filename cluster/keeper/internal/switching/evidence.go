@@ -3,11 +3,13 @@ package switching
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 )
@@ -203,11 +205,19 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 		}
 	}
 	// Probes cannot tell whether a standby's primary follows its source. It does while its replicas receive something new.
-	follows := g.Site.Role == fsm.SiteStandby && (e.silent <= e.lease || e.quiet < max(e.patient, e.lease))
+	follows := g.Site.Role == fsm.SiteStandby && (e.silent <= e.lease || e.quiet < max(e.patient, e.lease) || v.leftUnfenced(state, g))
 	if follows || g.Site.Role == fsm.SiteFrozen {
 		e.closed = 0
 	}
 	return e
+}
+
+// leftUnfenced reports whether the primary's agent is away after a clean stop, which fences only a primary that waits for no replica.
+func (v Survey) leftUnfenced(state *fsm.State, g *fsm.HostGroup) bool {
+	return !g.Degraded.On() && slices.ContainsFunc(state.Absences(), func(a fsm.Absence) bool {
+		away := a.Back == 0 && v.Env.Now().UnixNano() < a.Deadline
+		return away && incident.Work(a.Work) == incident.AgentStop && a.Subject == g.Datasources[g.Writable]
+	})
 }
 
 // Diagnosis is the verdict on a group's primary.
