@@ -245,7 +245,7 @@ func (k *Keeper) restore(ctx context.Context) error {
 	if err := k.admin.Write(ctx, "write zero's accounts back", statements); err != nil {
 		return err
 	}
-	k.cfg.Log.Info("the source has changed accounts that this site keeps for itself, and they are back", "accounts", accounts)
+	k.cfg.Log.Info("accounts that this site keeps for itself are back, after a change by its source or a copy", "accounts", accounts)
 	k.owed, k.storedAt = false, time.Time{}
 	return nil
 }
