@@ -24,7 +24,7 @@ func (d *database) Lead(ctx context.Context, may mysql.Permit) (mysql.Promoted, 
 }
 
 // StartChannel leaves the channel with the error that fail has for the address.
-func (d *database) StartChannel(ctx context.Context, _ mysql.Permit, src site.Source, address string) error {
+func (d *database) StartChannel(ctx context.Context, _ mysql.Permit, src mysql.ChannelLogin, address string) error {
 	r := replicating(address)
 	r.TLS, r.SourceUser, r.SourceFile = true, src.User, "bin.000001"
 	if err := d.begin(ctx, address); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
-	"github.com/zerokeeper/zero/internal/site"
 )
 
 // ErrChannelStopping means that replication from a standby's source still works on a transaction, or waits for its acknowledgement.
@@ -13,6 +12,9 @@ var ErrChannelStopping = core.ErrChannelStopping
 // Standby drives a server as the primary of a host group that does not write (R49). Such a primary replicates from the group's
 // source on a named channel. Fence and SetReadOnly stop that channel, and Promote and Follow remove it.
 type Standby struct{ s *Server }
+
+// ChannelLogin is how a standby's primary logs in to its source.
+type ChannelLogin = core.ChannelLogin
 
 // StandbyOf does no I/O.
 func StandbyOf(s *Server) Standby { return Standby{s} }
@@ -26,9 +28,9 @@ func (b Standby) Lead(ctx context.Context, may Permit) (Promoted, error) {
 	return f.Lead(ctx, may)
 }
 
-// StartChannel starts replication from one of src's addresses, and does not wait for the connection. The channel keeps its
+// StartChannel starts replication from an address, and does not wait for the connection. The channel keeps its
 // present address while it has unapplied transactions. After a fence the error is ErrFencedMeanwhile.
-func (b Standby) StartChannel(ctx context.Context, may Permit, src site.Source, address string) error {
+func (b Standby) StartChannel(ctx context.Context, may Permit, src ChannelLogin, address string) error {
 	return b.s.greeted().StartChannel(ctx, may, src, address)
 }
 

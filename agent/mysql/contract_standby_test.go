@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -30,7 +29,7 @@ func (g *trio) lead(n, source node) {
 }
 
 func (g *trio) startChannel(n, source node, ca *testkit.Certificate) error {
-	return mysql.StandbyOf(n.Server).StartChannel(g.ctx, permit{}, site.Source{User: "zero_repl", Password: password, CA: string(ca.CertPEM)}, source.Address())
+	return mysql.StandbyOf(n.Server).StartChannel(g.ctx, permit{}, mysql.ChannelLogin{User: "zero_repl", Password: password, CA: string(ca.CertPEM)}, source.Address())
 }
 
 func (g *trio) fenceStandby(n node, drain bool) string {
@@ -125,7 +124,7 @@ func (g *trio) standbyBacklog() {
 	g.ok(failure(mysql.StandbyOf(g.b.Server).Lead(g.ctx, permit{})))
 	g.ok(g.startChannel(g.b, g.a, stranger))
 	g.until(g.b, "the refusal of another CA", func(s mysql.State) bool { return errors.Is(s.Channel.Err(), mysql.ErrTLS) })
-	outside := site.Source{User: "zero_repl", Password: password, CA: string(certificate.CertPEM), Outside: true}
+	outside := mysql.ChannelLogin{User: "zero_repl", Password: password, CA: string(certificate.CertPEM), VerifyName: true}
 	g.ok(mysql.StandbyOf(g.b.Server).StartChannel(g.ctx, permit{}, outside, g.a.Address()))
 	g.holds(g.state(g.b).Channel.TLSSettings.Verify, "the name of an outside source is not verified")
 	g.insert(g.a, 4)

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -25,7 +24,7 @@ type flavor interface {
 // standby leads a group that does not write.
 type standby interface {
 	Lead(ctx context.Context, may Permit) (Promoted, error)
-	StartChannel(ctx context.Context, may Permit, src site.Source, address string) error
+	StartChannel(ctx context.Context, may Permit, src ChannelLogin, address string) error
 	ApplyBacklog(ctx context.Context, may Permit) (left bool, err error)
 	HoldChannel(ctx context.Context) error
 	DropChannel(ctx context.Context) error

@@ -12,7 +12,7 @@ func TestRightsOfALocalProxy(t *testing.T) {
 	id := api.Identity{Role: api.RoleProxy, Name: "web1", Cluster: "shop", Accounts: "app"}
 	may := []string{
 		api.NodeStatus, api.ConfigFetch, api.ProxyHeartbeat, api.ProxyRegister, api.ProxyUnregister, api.ClientKill, api.StopNotice, api.BorrowLease,
-		api.TrustEnrol, api.TrustSync, api.TrustRenew, api.HostJoin, api.HostLeave, api.KeeperAddresses, api.SecretGet,
+		api.TrustEnrol, api.TrustSync, api.TrustRenew, api.HostJoin, api.HostLeave, api.KeeperAddresses, api.SecretGet, api.SiteCall,
 	}
 	for request := range requestRows {
 		if err := Judge(wire.Principal{Role: id.Role, Identity: &id}, request); (err == nil) != slices.Contains(may, request) {

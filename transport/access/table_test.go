@@ -141,7 +141,7 @@ func TestPromises(t *testing.T) {
 	reporting.Role = api.RoleViewer
 	for request, r := range requestRows {
 		may := func(role string) bool { return Judge(proved(role), request) == nil }
-		open := request == api.NodeStatus || request == api.TrustEnrol || request == api.HostJoin || request == api.TrustRenew // two need a token; the last renews the caller's own certificate
+		open := slices.Contains(names{api.NodeStatus, api.TrustEnrol, api.HostJoin, api.SiteCall, api.TrustRenew}, request) // three need a token or a key; the last renews the caller's own certificate
 		for broken, wrong := range map[string]bool{
 			"a viewer only reads":             may(api.RoleViewer) && !slices.Contains(r.reads, request),
 			"a viewer reads no secrets":       may(api.RoleViewer) && slices.Contains(names{api.SnapshotSave, api.DebugFetch, api.DebugRelay, api.ServerErrorLog, api.ServerVariables, api.DirectoryFetch, api.SecretGet}, request),

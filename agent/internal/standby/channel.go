@@ -29,7 +29,7 @@ const (
 
 // Database is the server's channel. See [mysql.Standby].
 type Database interface {
-	StartChannel(ctx context.Context, may mysql.Permit, src site.Source, address string) error
+	StartChannel(ctx context.Context, may mysql.Permit, src mysql.ChannelLogin, address string) error
 	ApplyBacklog(ctx context.Context, may mysql.Permit) (left bool, err error)
 	HoldChannel(ctx context.Context) error
 	DropChannel(ctx context.Context) error
@@ -154,7 +154,8 @@ func (c *Channel) Tend(ctx context.Context, grant api.Grant, s mysql.State) {
 			}
 		}
 		c.turn++
-		return c.cfg.Database.StartChannel(ctx, c.cfg.Permit, src, src.Addresses[(c.turn-1)%len(src.Addresses)])
+		login := mysql.ChannelLogin{User: src.User, Password: src.Password, CA: src.CA, VerifyName: src.VerifiesName()}
+		return c.cfg.Database.StartChannel(ctx, c.cfg.Permit, login, src.Addresses[(c.turn-1)%len(src.Addresses)])
 	})
 }
 

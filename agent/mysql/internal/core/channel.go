@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -75,6 +74,13 @@ func (c *Session) Channel(ctx context.Context) (*Replication, error) {
 	return all.Channel, err
 }
 
+// ChannelLogin is how a standby's primary logs in to its source.
+type ChannelLogin struct {
+	User, Password string
+	CA             string // PEM; empty: the certificate is not verified
+	VerifyName     bool
+}
+
 // ChannelTarget is one address of a source.
 type ChannelTarget struct {
 	Host                   string
@@ -131,10 +137,10 @@ func (o *Roles) stillFollowing(ctx context.Context, may Permit, fences uint64) e
 	return nil
 }
 
-// StartChannel makes a server that is Following replicate from one of src's addresses, and does not wait for the connection.
+// StartChannel makes a server that is Following replicate from an address, and does not wait for the connection.
 // A change of address deletes the relay log, which a lost source cannot send again. So a channel with unapplied transactions
 // keeps its address, and only its stopped thread is started.
-func (o *Roles) StartChannel(ctx context.Context, may Permit, src site.Source, address string) error {
+func (o *Roles) StartChannel(ctx context.Context, may Permit, src ChannelLogin, address string) error {
 	return o.whileFollowing(ctx, may, "starting the channel", func(c *Session, st State) error { return o.startChannel(ctx, c, st, src, address) })
 }
 
@@ -213,7 +219,7 @@ func (o *Roles) mayStartChannel(ctx context.Context, c *Session, r *Replication)
 	return o.steps.Reached(ctx, c, r) // a start would erase the error that reveals a gap
 }
 
-func (o *Roles) startChannel(ctx context.Context, c *Session, st State, src site.Source, address string) error {
+func (o *Roles) startChannel(ctx context.Context, c *Session, st State, src ChannelLogin, address string) error {
 	if st.SemiSync.ReplicaEnabled { // R49: each connection reads this setting
 		if err := o.steps.SetReplica(ctx, c, false); err != nil {
 			return err
@@ -257,12 +263,12 @@ func (o *Roles) hasBacklog(ctx context.Context, c *Session, r *Replication) (boo
 	return !drained, err
 }
 
-func (o *Roles) repointChannel(ctx context.Context, c *Session, dataDir string, src site.Source, address string) error {
+func (o *Roles) repointChannel(ctx context.Context, c *Session, dataDir string, src ChannelLogin, address string) error {
 	host, port, err := SplitAddress(address)
 	if err != nil {
 		return err
 	}
-	to := ChannelTarget{Host: host, Port: port, User: src.User, Password: src.Password, VerifyName: src.VerifiesName()}
+	to := ChannelTarget{Host: host, Port: port, User: src.User, Password: src.Password, VerifyName: src.VerifyName}
 	if src.CA != "" {
 		to.CAFile = filepath.Join(dataDir, channelCA)
 		if err := durable.Write(to.CAFile, []byte(src.CA), 0o644); err != nil {
