@@ -73,6 +73,11 @@ func (w *Watcher) Inspect(ctx context.Context, order site.InspectOrder) (none si
 			break
 		}
 	}
+	if i.State == "" { // a former source is watched for writes even if no copy could follow it
+		if now, err := source.sample(ctx, i.flavor); err == nil { // otherwise the refusals say why
+			i.record(now)
+		}
+	}
 	if reused := w.reusedGTIDs(); reused != "" {
 		i.NeedsCopy = reused
 	}

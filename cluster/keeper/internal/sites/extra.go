@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
@@ -55,19 +56,26 @@ func (s *Sites) watchOutside(ctx context.Context, state *fsm.State, g *fsm.HostG
 		return watchEvery, err
 	}
 	found, err := s.inspect(ctx, g, source, 0)
-	if err != nil || found.State == "" { // it is meant to be switched off
+	final := position.State(g.Site.Outside.State)
+	extra := position.State(found.State).Minus(final)
+	switch {
+	case err != nil: // NotReady, if it is switched off as it is meant to be
+		return watchEvery, err
+	case found.State == "" && len(found.Refusals) > 0:
+		return watchEvery, refused("%s", strings.Join(found.Refusals, "; "))
+	case extra.Empty():
 		return watchEvery, nil
 	}
-	var own api.AgentState
-	if err := s.orderPrimary(ctx, g, api.StateFetch, api.StateFetchRequest{}, &own); err != nil || own.Binlog == nil {
+	var own api.Binlog
+	if err := s.orderPrimary(ctx, g, api.BinlogFetch, api.BinlogFetchRequest{Role: api.BinlogMaster}, &own); err != nil {
 		return watchEvery, err
 	}
-	extra := position.State(found.State)
-	for _, known := range []string{g.Site.Outside.State, own.Binlog.GTIDBinlogState, own.Binlog.GTIDBinlogPos} {
+	for _, known := range []string{own.GTIDBinlogState, own.GTIDBinlogPos, own.GTIDSlavePos} {
 		extra = extra.Minus(position.State(known))
 	}
 	for _, id := range append(serverIDs(state, g), m.other.ServerIDs...) {
-		if slices.Index(found.ServerIDs, id) != 0 { // a later server may have got the source's id
+		// A later server may have got the source's id, and the source's name may lead to one of the sites by now.
+		if slices.Index(found.ServerIDs, id) != 0 || final.From(id).Empty() {
 			extra = extra.Without(id)
 		}
 	}
