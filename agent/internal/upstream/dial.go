@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	driver "github.com/go-sql-driver/mysql"
@@ -18,6 +20,9 @@ import (
 
 // loginTimeout bounds the login at one address.
 const loginTimeout = 4 * time.Second
+
+// headStart is how long a login runs before the next address is tried too.
+const headStart = 500 * time.Millisecond
 
 var errCertificate = errors.New("its certificate is not trusted")
 
@@ -38,13 +43,40 @@ func Dial(ctx context.Context, source site.Source, tune ...func(*driver.Config))
 	if len(source.Addresses) == 0 {
 		return nil, errors.New("the source has no address")
 	}
-	var failures []error
-	for _, address := range source.Addresses {
+	return firstOf(ctx, source.Addresses, (*Conn).End, func(ctx context.Context, address string) (*Conn, error) {
 		c, err := dialAt(ctx, source, address, tune)
-		if err == nil {
-			return c, nil
+		if err != nil {
+			return nil, fmt.Errorf("log in to %s as %s: %w", address, source.User, err)
 		}
-		failures = append(failures, fmt.Errorf("log in to %s as %s: %w", address, source.User, err))
+		return c, nil
+	})
+}
+
+// firstOf tries the next address as soon as one fails or has had its head start, so a silent site costs about one timeout.
+func firstOf(ctx context.Context, addresses []string, end func(*Conn), dial func(context.Context, string) (*Conn, error)) (*Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var first atomic.Pointer[Conn]
+	var logins sync.WaitGroup
+	failures := make([]error, len(addresses))
+	for i := 0; i < len(addresses) && first.Load() == nil; i++ {
+		turn, pass := context.WithTimeout(ctx, headStart)
+		logins.Go(func() {
+			defer pass()
+			switch c, err := dial(ctx, addresses[i]); {
+			case err != nil:
+				failures[i] = err
+			case first.CompareAndSwap(nil, c):
+				cancel()
+			default:
+				end(c)
+			}
+		})
+		<-turn.Done()
+	}
+	logins.Wait()
+	if c := first.Load(); c != nil {
+		return c, nil
 	}
 	return nil, errors.Join(failures...)
 }
