@@ -11,6 +11,9 @@ type Accounts struct{ s *Server }
 // AccountsOf does no I/O.
 func AccountsOf(s *Server) Accounts { return Accounts{s} }
 
+// AdminUsers returns Config.AdminUsers.
+func (a Accounts) AdminUsers() []string { return a.s.shared.Cfg.AdminUsers }
+
 // Strict returns Config.StrictAccounts.
 func (a Accounts) Strict() bool { return a.s.shared.Cfg.StrictAccounts }
 

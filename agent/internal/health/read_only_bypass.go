@@ -42,7 +42,7 @@ func (s *Server) checkBypass(ctx context.Context) {
 		if len(accounts) > maxBypass {
 			names += ", …"
 		}
-		s.alarms.SetWarning(finding.ReadOnlyBypassed, "read_only does not stop "+names+": revoke READ_ONLY ADMIN (and SUPER) from them, or name them with --admin-users; "+
-			"until then preflight refuses switches")
+		s.alarms.SetWarning(finding.ReadOnlyBypassed, "read_only does not stop "+names+": revoke READ_ONLY ADMIN (and SUPER) from them, or name them with --admin-users "+
+			"(admin-users in each host's zeroagent.yaml; then restart the agent); until then preflight refuses switches")
 	}
 }

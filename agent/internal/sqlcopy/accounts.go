@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/upstream"
 )
 
 // Accounts are copied as rows. Statements would fail on a grant for a dropped table, or on a provider's own privilege.
@@ -17,15 +18,7 @@ var (
 	zoneTables    = []string{"time_zone", "time_zone_name", "time_zone_transition", "time_zone_transition_type", "time_zone_leap_second"}
 )
 
-const (
-	// foreignUsers are those of zero (R51), of the server itself, and of providers. A provider's roles are copied, because
-	// applications have their privileges through them.
-	foreignUsers = "'zero_agent', 'zero_repl', 'zero_probe', 'zero_backup', 'zero_clone', 'zero_verify', " +
-		"'mariadb.sys', 'mysql.sys', 'mysql.session', 'mysql.infoschema', 'debian-sys-maint', " +
-		"'rdsadmin', 'rdsrepladmin', 'rdsproxyadmin', 'azure_superuser', 'aliyun_root', 'ociadmin', 'ocirpl', " +
-		"'cloudsqladmin', 'cloudsqlreplica', 'cloudsqlimport', 'cloudsqlexport', 'cloudsqloneshot', 'cloudsqlapplier', 'cloudsqlobservabilityadmin'"
-	rowsPerInsert = 500
-)
+const rowsPerInsert = 500
 
 // copiedAccounts returns the condition for the rows of a grant table. root@localhost belongs to the source's host.
 func copiedAccounts(table string) string {
@@ -33,7 +26,7 @@ func copiedAccounts(table string) string {
 	if table == "role_edges" {
 		user, host = "TO_USER", "TO_HOST"
 	}
-	return fmt.Sprintf("%s NOT IN (%s) AND NOT (%[1]s IN ('root', 'mysql') AND %[3]s IN ('localhost', '127.0.0.1', '::1'))", user, foreignUsers, host)
+	return fmt.Sprintf("%s NOT IN (%s) AND NOT (%[1]s IN ('root', 'mysql') AND %[3]s IN ('localhost', '127.0.0.1', '::1'))", user, upstream.ForeignUsers, host)
 }
 
 // findSystemTables lists the new server's tables in mysql, each with the columns that the source's version has too.

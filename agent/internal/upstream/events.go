@@ -17,6 +17,9 @@ func (i *inspection) listEvents(ctx context.Context) error {
 		i.warn("does not show its scheduled events (%s): enable them with ALTER EVENT after the promotion", mysql.Plain(err))
 		return nil
 	}
+	if len(list) > 0 && i.theirs.on("event_scheduler") {
+		i.warn("runs scheduled events, which can write despite read_only: SET GLOBAL event_scheduler=OFF there at the cut-over; they then run here")
+	}
 	if len(list) > api.MaxEvents {
 		i.warn("has more than %d enabled events: enable the others with ALTER EVENT after the promotion", api.MaxEvents)
 	}

@@ -53,3 +53,10 @@ func TestBeyondOnMariaDB(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyCopiedAccountsRefuseSwitchovers(t *testing.T) {
+	got := notAdmins([]string{"'admin'@'%'", "'boss'@'%'", "'rdsadmin'@'localhost'", "'root'@'localhost'"}, []string{"boss"})
+	if len(got) != 1 || got[0] != "'admin'@'%'" {
+		t.Errorf("the plan names %q", got)
+	}
+}

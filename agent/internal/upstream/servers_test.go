@@ -161,7 +161,8 @@ func (r *rig) movesIn() {
 	r.exec(r.local, r.local.SQL("STOP SLAVE"))
 	found := r.inspect()
 	r.says(found.NeedsCopy+found.Extra, "")
-	r.says(found.Warnings, "")
+	r.says(found.Warnings, "event_scheduler=OFF")
+	r.says(found.Warnings[:len(found.Warnings)-1], r.source.Pick("refuse switchovers", ""))
 	r.says(found.Bypass, "'cron'@'%'")
 	r.says(found.Databases, "shop")
 	r.says(found.Events, "shop.nightly")
@@ -170,6 +171,7 @@ func (r *rig) movesIn() {
 	r.exec(r.source, r.source.Pick("SET GLOBAL gtid_slave_pos=@@gtid_binlog_pos", "DO 0"))
 	r.follow(r.source, r.local)
 	testkit.Eventually(r, "a circle is refused", func() bool { return strings.Contains(fmt.Sprint(r.inspect().Refusals), "each would follow the other") })
+	r.says(r.inspect().State, "-") // for the watch after a move
 	r.exec(r.source, r.source.SQL("STOP SLAVE"), "SET GLOBAL read_only=0")
 }
 

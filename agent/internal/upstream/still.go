@@ -2,6 +2,8 @@ package upstream
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -18,6 +20,13 @@ SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS name FROM holders JOIN mysql.use
 // superUsers is for the versions before that query's tables, and before MariaDB's global_priv.
 const superUsers = "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS name FROM mysql.user WHERE Super_priv = 'Y' ORDER BY 1"
 
+// ForeignUsers is the SQL list of the users that a dump leaves out: those of zero (R51), of the server itself, and of providers.
+// A provider's roles are copied, because applications have their privileges through them.
+const ForeignUsers = "'zero_agent', 'zero_repl', 'zero_probe', 'zero_backup', 'zero_clone', 'zero_verify', " +
+	"'mariadb.sys', 'mysql.sys', 'mysql.session', 'mysql.infoschema', 'debian-sys-maint', " +
+	"'rdsadmin', 'rdsrepladmin', 'rdsproxyadmin', 'azure_superuser', 'aliyun_root', 'ociadmin', 'ocirpl', " +
+	"'cloudsqladmin', 'cloudsqlreplica', 'cloudsqlimport', 'cloudsqlexport', 'cloudsqloneshot', 'cloudsqlapplier', 'cloudsqlobservabilityadmin'"
+
 func (i *inspection) listBypass(ctx context.Context) error {
 	if !i.order.Source.Outside || i.theirs.on("super_read_only") {
 		return nil
@@ -32,7 +41,19 @@ func (i *inspection) listBypass(ctx context.Context) error {
 		i.warn("has %d more accounts that can write in spite of read_only", len(names)-maxListed)
 	}
 	i.Bypass = names[:min(len(names), maxListed)]
+	if copied := notAdmins(i.Bypass, mysql.AccountsOf(i.db).AdminUsers()); len(copied) > 0 && i.flavor == mysql.MariaDB {
+		i.warn("has accounts that read_only does not stop, for which this group will refuse switchovers (%s): revoke READ_ONLY ADMIN (and SUPER) "+
+			"from them, or list them beside root under admin-users in each host's zeroagent.yaml, and restart the agents", strings.Join(copied, ", "))
+	}
 	return err
+}
+
+// notAdmins returns the quoted accounts that a dump copies, and that belong to no administrator.
+func notAdmins(accounts, admins []string) []string {
+	return slices.DeleteFunc(slices.Clone(accounts), func(account string) bool {
+		user, _, _ := strings.Cut(strings.TrimPrefix(account, "'"), "'@'")
+		return slices.Contains(admins, user) || strings.Contains(ForeignUsers, "'"+user+"'") || account == "'root'@'localhost'"
+	})
 }
 
 func (i *inspection) bypass(ctx context.Context) (names []string, _ error) {

@@ -135,7 +135,7 @@ func (u *editor) addKeys(ctx context.Context, user conf.User, result userResult,
 			state += " It may read the binary log."
 		}
 	}
-	return u.show(result, state)
+	return u.show(result, state+u.standbyLacks(user))
 }
 
 // userOrigin says what user add has done.

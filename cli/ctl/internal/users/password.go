@@ -31,6 +31,8 @@ one. Open sessions continue.`,
 func (u *editor) changePassword(ctx context.Context, c *conf.Config) error {
 	user, ok := c.User(u.name)
 	switch {
+	case !ok && unlistedNote(c) != "":
+		return exit.BadInputf("cluster %s has no user %q: `zeroctl user list` shows them; for an account without an entry, run ALTER USER on the primary", c.Name, u.name)
 	case !ok:
 		return exit.BadInputf("cluster %s has no user %q: `zeroctl user list` shows them", c.Name, u.name)
 	case user.ServerOwned:
@@ -100,6 +102,10 @@ func (u *editor) changePassword(ctx context.Context, c *conf.Config) error {
 	finish := "zeroctl user password " + u.name + " --finish"
 	if u.existing {
 		finish += " --existing"
+	}
+	if u.followed {
+		return u.show(result, fmt.Sprintf("This site's proxies accept both passwords. Give the applications the new one, and then run `%s`. "+
+			"Until then the standby accepts only the old one, and refuses a planned move.", finish))
 	}
 	return u.show(result, fmt.Sprintf("The proxies accept both passwords. Give the applications the new one, and then run `%s`.", finish))
 }

@@ -181,10 +181,11 @@ func (s OfSite) Grant(ctx context.Context) (failures error) {
 	return failures
 }
 
-// readRole notes whether the accounts of the user's group are those of another site (R49).
+// readRole notes whether the accounts of the user's group are those of another site (R49), or go to one.
 func (u *editor) readRole(ctx context.Context) error {
 	g, err := lookup.Group(ctx, u.App, u.group)
 	u.standby = !view.Writes(g)
+	u.followed = !u.standby && AtSite(u.App, g).paired()
 	return err
 }
 
@@ -198,6 +199,26 @@ func (u *editor) needMain(ctx context.Context, instead string) error {
 
 func (u *editor) notMain(instead string) error {
 	return api.Errorf(api.NotWritable, "host group %s takes no writes at this site, and gets its accounts from its source: change the account there; here, %s", u.group, instead)
+}
+
+// standbyLacks is a sentence about the keys of a user that do not reach a second site, or "". It begins with a space.
+func (u *editor) standbyLacks(user conf.User) string {
+	flags := ""
+	if u.replay || user.Replay {
+		flags += " --replay"
+	}
+	if u.readBinlog || user.ReadBinlog {
+		flags += " --read-binlog"
+	}
+	others := user.Networks != "" || user.RequireTLS || user.ReadSplit
+	if !u.followed || flags == "" && !others {
+		return ""
+	}
+	text := fmt.Sprintf(" The standby gets the account, but not the user's keys: run `zeroctl user add %s --existing%s` there", user.Name, flags)
+	if others {
+		text += ", and copy the entry's other keys to its configuration"
+	}
+	return text + "."
 }
 
 // grantChecks lets the account call zero's checks. A standby gets that grant from its source.

@@ -37,7 +37,7 @@ type editor struct {
 	stdin, existing, replay     bool
 	finish, now, dropAccount    bool
 	readBinlog                  bool
-	standby                     bool // see readRole
+	standby, followed           bool // see readRole
 }
 
 // Command is "zeroctl user".

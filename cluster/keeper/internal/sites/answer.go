@@ -88,7 +88,10 @@ func (s *Sites) serve(ctx context.Context, call site.Call, q question) (any, err
 	case call.From == site.Guest:
 		return nil, errUnknown
 	case q.Name == callCheck:
-		return nil, s.Switches.CheckRole(ctx, g.Name, fsm.KindDemote, fsm.SiteChange{From: g.Site.Epoch, To: g.Site.Epoch + 1})
+		if err := s.Switches.CheckRole(ctx, g.Name, fsm.KindDemote, fsm.SiteChange{From: g.Site.Epoch, To: g.Site.Epoch + 1}); err != nil {
+			return nil, err
+		}
+		return s.clients(state, g)
 	case s.services[q.Name] != nil:
 		return s.services[q.Name](ctx, state, g)
 	case q.Name != "":

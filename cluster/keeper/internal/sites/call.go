@@ -23,7 +23,7 @@ const (
 const (
 	callOffer = "offer" // for the password of site.User
 	callJoin  = "join"  // spends the invitation
-	callCheck = "check" // whether a demotion could begin
+	callCheck = "check" // whether a demotion could begin, and for the site's clients
 )
 
 // question is the sealed body of a call.

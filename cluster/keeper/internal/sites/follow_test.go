@@ -109,8 +109,11 @@ func TestMoveIn(t *testing.T) {
 			f.plan(api.SiteFollow, outside("old:3306", password))
 			f.await("the agent has the password", func() bool { return f.now().source.Password == password })
 		}
-		f.refuses("read_only=1", api.SitePromote, promote)
-		f.set(func() { f.found.ReadOnly, f.found.Bypass = true, []string{"cron@%"} })
+		f.set(func() { f.found.Warnings, f.found.Bypass = []string{"runs events"}, []string{"cron@%"} })
+		for _, text := range []string{"read_only=1", "runs events", "cron@%"} {
+			f.refuses(text, api.SitePromote, promote)
+		}
+		f.set(func() { f.found.ReadOnly = true })
 		f.refuses("cron@%", api.SitePromote, promote)
 		f.set(func() { f.found.Still = true })
 
@@ -132,6 +135,11 @@ func TestMoveIn(t *testing.T) {
 		}
 		b := start(t, "3", 1)
 		b.plan(api.SiteFollow, f.invite())
+		f.set(func() { f.found.ServerIDs = []string{"3"} }) // its name leads to the other site
+		time.Sleep(2 * time.Second)
+		sourceAt("0-1-11,0-3-15")
+		time.Sleep(11 * time.Second)
+		f.set(func() { f.found.ServerIDs, f.position = []string{"1"}, "0-2-99" })
 		sourceAt("0-1-16,0-2-15")
 		f.await("it notices the write", func() bool { return f.view().Extra == "0-1-16" })
 		f.plan(api.SiteForget, forget)

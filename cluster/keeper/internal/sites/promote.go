@@ -97,7 +97,16 @@ func (s *Sites) planMove(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 		"stop the writes at the other site, and make it the standby",
 		"apply its last writes, and open this site",
 	}
-	return plan, cmp.Or(r.result(nil), checkPair(s.report(state, g), other))
+	var there clients
+	if err := cmp.Or(r.result(&there), checkPair(s.report(state, g), other)); err != nil {
+		return plan, err
+	}
+	here, err := s.clients(state, g)
+	if err != nil {
+		return plan, err
+	}
+	plan.Warnings = here.differences(there)
+	return plan, here.checkPasswords(there)
 }
 
 // silentTo reports whether the other site's calls keep failing. Its last one may have met an election here.
@@ -115,11 +124,14 @@ func (s *Sites) silentTo(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 
 func (s *Sites) planMoveIn(ctx context.Context, state *fsm.State, g *fsm.HostGroup, to *fsm.Site) (plan site.Plan, _ error) {
 	found, err := s.inspectStill(ctx, state, g)
-	if err != nil {
-		return plan, refused("%s", words(err))
-	}
-	if why := found.NeedsCopy; why != "" {
+	if why := found.NeedsCopy; why != "" { // before the operator stops the source's writes in vain
 		return plan, refused("this group cannot catch up (%s): `zeroctl site follow %s` copies it again", why, g.Name)
+	}
+	if err != nil {
+		if own := s.Switches.CheckRole(ctx, g.Name, fsm.KindPromote, fsm.SiteChange{From: to.Epoch, To: to.Epoch + 1}); own != nil {
+			return plan, refused("%s; and in this group: %s", words(err), words(own))
+		}
+		return plan, refused("%s", words(err))
 	}
 	to.Outside.State = found.State
 	to.SetSourceEvents(found.Events)
@@ -128,11 +140,17 @@ func (s *Sites) planMoveIn(ctx context.Context, state *fsm.State, g *fsm.HostGro
 		"check again that the source is read-only and has not moved",
 		"stop replicating, and open this group",
 	}
-	plan.Warnings = found.Warnings
-	if len(found.Bypass) > 0 {
-		plan.Warnings = append(plan.Warnings, "these accounts can write to the source despite read_only, and zero cannot stop them: "+strings.Join(found.Bypass, ", "))
-	}
+	plan.Warnings = cautions(found)
 	return plan, nil
+}
+
+// cautions adds to some lines all else that an operator must see to at an outside source.
+func cautions(found site.Inspection, lines ...string) []string {
+	lines = append(lines, found.Warnings...)
+	if len(found.Bypass) > 0 {
+		lines = append(lines, "these accounts can write to the source despite read_only, and zero cannot stop them: "+strings.Join(found.Bypass, ", "))
+	}
+	return lines
 }
 
 // inspectStill demands that an outside source takes no writes.
@@ -148,10 +166,9 @@ func (s *Sites) inspectStill(ctx context.Context, state *fsm.State, g *fsm.HostG
 	case len(found.Refusals) > 0:
 		return found, refused("the source %s cannot be checked: %s", at, strings.Join(found.Refusals, "; "))
 	case !found.ReadOnly:
-		return found, refused("the source %s is writable: run SET GLOBAL read_only=1 there, and set it in its option file too", at)
+		return found, refused("the source %s is writable: %s", at, strings.Join(cautions(found, "run SET GLOBAL read_only=1 there, and set it in its option file too"), "; "))
 	case !found.Still:
-		return found, refused("the source %s may still take writes despite read_only (%s): stop its replication, its events and the accounts %s",
-			at, strings.Join(found.Warnings, "; "), cmp.Or(strings.Join(found.Bypass, ", "), "of its administrators"))
+		return found, refused("the source %s may still take writes despite read_only: %s", at, strings.Join(cautions(found), "; "))
 	}
 	return found, nil
 }
@@ -184,8 +201,12 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 		"may be lost: " + to.Move.MayBeLost,
 		"zero cannot fence a site that it cannot reach: if the source still runs, its clients go on writing there; switch it off, or keep them away",
 	}
-	if unknown := cmp.Or(unknown, err); unknown != nil {
+	switch {
+	case unknown != nil:
 		plan.Warnings = append(plan.Warnings, "zero could not check whether the source is writable: "+words(unknown))
+	case err != nil:
+		s.Env.Log.Info("the source that an operator calls lost cannot be inspected", "group", g.Name, "error", err)
+		plan.Warnings = append(plan.Warnings, "no session at the source works, so zero cannot tell whether it is writable")
 	}
 	if len(found.Refusals) > 0 {
 		plan.Warnings = append(plan.Warnings, "something answers at the source's address, and may be writable: "+strings.Join(found.Refusals, "; "))

@@ -25,6 +25,8 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
+const document = "basic:\n  config_name: shop\n  user: p\n  password: p\nswitch:\n  binlog_wait_time: 2\nhost_groups:\n  - name: orders\n    write: " + db + "\n"
+
 const (
 	group  = "orders"
 	db     = "db:3306" // at both sites, as with two releases of the chart
@@ -77,9 +79,7 @@ func start(t *testing.T, id string, keepers int) *fleet {
 	})
 	f.await("trust begins", func() bool { return f.state().Trust() != nil })
 	f.operator = f.ClientAs(must(f.ca.Issue(api.Identity{Role: api.RoleOperator, Name: "dba"})), api.HelloRequest{Role: api.RoleOperator, ID: "dba"})
-	f.must(api.ConfigPush, api.ConfigPushRequest{
-		Content: "basic:\n  config_name: shop\n  user: p\n  password: p\nswitch:\n  binlog_wait_time: 2\nhost_groups:\n  - name: orders\n    write: " + db + "\n",
-	}, nil)
+	f.must(api.ConfigPush, api.ConfigPushRequest{Content: document}, nil)
 	f.daemon(api.Identity{Role: api.RoleAgent, Name: "a", Datasource: db}, db, f.beatAgent)
 	f.addProxy("p" + id)
 	f.await("the primary opens", f.writes.Load)

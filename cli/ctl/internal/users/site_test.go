@@ -1,0 +1,25 @@
+package users
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/transport/conf"
+)
+
+func TestStandbyLacksAUsersKeys(t *testing.T) {
+	for _, test := range []struct {
+		u              *editor
+		networks, want string
+	}{
+		{&editor{replay: true}, "socket", ""},
+		{&editor{followed: true}, "", ""},
+		{&editor{followed: true, replay: true}, "", "`zeroctl user add web --existing --replay` there."},
+		{&editor{followed: true}, "socket", "other keys"},
+	} {
+		got := test.u.standbyLacks(conf.User{Name: "web", Networks: test.networks})
+		if !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
+			t.Errorf("%q, want %q", got, test.want)
+		}
+	}
+}
