@@ -33,7 +33,7 @@ type Group struct {
 func (g *Group) Protected() string { return view.ProtectionLine(g.Protections) }
 
 // Losses says which single loss would stop writes.
-func (g *Group) Losses() []string { return view.LossLines(g.SingleLosses) }
+func (g *Group) Losses() []string { return view.LossLines(g.SingleLosses, g.Site) }
 
 // Readiness says whether an automatic failover would work now.
 type Readiness struct {

@@ -82,7 +82,11 @@ func hostOf(address, name string) string {
 }
 
 // LossLines words single losses. Those with the same cause share a line.
-func LossLines(list []api.SingleLoss) (lines []string) {
+func LossLines(list []api.SingleLoss, site *api.Site) (lines []string) {
+	stops := "writes"
+	if site != nil && !site.Writes() {
+		stops = "this site's replication"
+	}
 	names := map[api.SingleLoss][]string{}
 	var causes []api.SingleLoss
 	for _, loss := range list {
@@ -93,7 +97,7 @@ func LossLines(list []api.SingleLoss) (lines []string) {
 		names[cause] = append(names[cause], loss.Name)
 	}
 	for _, c := range causes {
-		lines = append(lines, fmt.Sprintf("The loss of %s %s would stop writes, because %s. %s", c.Kind, strings.Join(names[c], " or "), c.Why, c.Remedy))
+		lines = append(lines, fmt.Sprintf("The loss of %s %s would stop %s, because %s. %s", c.Kind, strings.Join(names[c], " or "), stops, c.Why, c.Remedy))
 	}
 	return lines
 }

@@ -40,7 +40,7 @@ func possibleLoss(s *api.Site, of string) string {
 	if s.LagMS != nil {
 		loss = "the last " + Millis(float64(*s.LagMS)) + " of writes"
 	}
-	if !s.Receiving {
+	if !s.Receiving || s.Broken {
 		loss += " (not replicating)"
 	}
 	return "possible loss with " + of + ": " + loss

@@ -103,9 +103,13 @@ func (r *run) report(failure error, next string) error {
 		if s.Writes() && !s.Outside {
 			source = "other proxies"
 		}
+		saved := "saved in"
+		if s.Role != api.SiteFrozen { // the file has nothing to do with the lines above it
+			saved = "last freeze saved in"
+		}
 		t.Fields("since", text.Clock(s.Since), source, strings.Join(s.Source, ", "), "other keepers", strings.Join(s.Keepers, ", "),
 			"other site", s.OtherRole, "last contact", text.Clock(s.Contact), "problem", printer.PlainWords(s.Problem), "last move failed", s.MoveError,
-			"may be lost", s.MayBeLost, "extra writes", s.Extra, "saved in", s.ExtraFile)
+			"may be lost", s.MayBeLost, "extra writes", s.Extra, saved, s.ExtraFile)
 		if failure == nil && next != "" {
 			t.Line("%s", next)
 		}

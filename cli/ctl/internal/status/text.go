@@ -96,7 +96,7 @@ func protectionLines(t *text.Writer, groups []api.Group) {
 	var lines []string
 	names := map[string][]string{}
 	for _, g := range groups {
-		for _, line := range append([]string{view.SiteLine(g.Site), view.ProtectionLine(g.Protections)}, view.LossLines(g.SingleLosses)...) {
+		for _, line := range append([]string{view.SiteLine(g.Site), view.ProtectionLine(g.Protections)}, view.LossLines(g.SingleLosses, g.Site)...) {
 			if line != "" && names[line] == nil {
 				lines = append(lines, line)
 			}

@@ -3,6 +3,7 @@ package tasks
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,8 +61,15 @@ func RewindProgress(r api.Rewind) (line, phase string) {
 			state, work = state+": clone of "+s.Address, s.Clone
 		}
 	}
+	if work != nil && slices.Contains([]string{api.RewindRestored, api.RewindSwapped}, work.Phase) { // of an earlier state
+		work = nil
+	}
 	if work != nil && work.Error == "" && (r.Waits == "" || work != r.Progress) {
-		return state + ": " + ProgressText(api.Task{TaskReport: *work}), state + work.Phase
+		line = ProgressText(api.Task{TaskReport: *work})
+		if work.Phase == state {
+			return line, state
+		}
+		return state + ": " + line, state + work.Phase
 	}
 	line = strings.TrimSuffix(state+": "+r.Waits, ": ")
 	for _, s := range r.Replicas {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
@@ -14,6 +15,7 @@ func (r *Reporter) checkRewind(state *fsm.State, g *fsm.HostGroup, out *report) 
 		return
 	}
 	view := r.Rewinds.View(state, g)
+	expected := g.Rewind.Target.IsCopy() && advances(view, r.Env.Now())
 	if kind, writes := finding.RewindOpen, "open"; view.Open || g.Rewind.Closed {
 		if g.Rewind.Holds() {
 			kind, writes = finding.RewindHolds, "closed"
@@ -27,15 +29,30 @@ func (r *Reporter) checkRewind(state *fsm.State, g *fsm.HostGroup, out *report) 
 		if view.Waits != "" {
 			f.Text += ": " + view.Waits
 		}
-		out.add(f.With(finding.Zeroctl("backup", "rewind", g.Name, "--status")))
+		out.add(noteUntil(f, !expected).With(finding.Zeroctl("backup", "rewind", g.Name, "--status")))
 	}
 	for _, s := range view.Replicas {
 		f := finding.HistoryAbandoned.About(s.Address, "%s is of no use until it is rebuilt: %s", datasource(g, s.Address), fsm.WhyApart(fsm.ApartAbandoned))
+		if g.Rewind.Target.IsCopy() {
+			f = finding.HistoryAbandoned.About(s.Address, "%s is of no use until it is rebuilt: it has the data from before the copy of the source", datasource(g, s.Address))
+		}
 		if s.Waits != "" && r.leading() {
 			f.Text += "; the rebuild waits: " + s.Waits
 		}
-		out.add(f)
+		out.add(noteUntil(f, !expected))
 	}
+}
+
+// advances reports whether a copy, with the rebuilds after it, goes on without a person.
+func advances(view api.Rewind, now time.Time) bool {
+	for _, s := range view.Replicas {
+		if s.Clone != nil && s.Clone.Error == "" {
+			return true
+		}
+	}
+	loads := view.State == fsm.RewindRestoring && view.Waits == ""
+	backsUp := view.State == fsm.RewindFinishing && view.Progress != nil
+	return loads || backsUp || now.Sub(time.UnixMilli(view.SinceMS)) < sitePatience
 }
 
 // checkForgottenRewind reports a server that returns to restored keepers with the mark of a rewind that they do not know.

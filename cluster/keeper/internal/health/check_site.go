@@ -17,12 +17,15 @@ const (
 	sitePatience = time.Minute
 	// movePatience outlasts a planned move, and an applier's error that the agent mends.
 	movePatience = 10 * time.Second
+	// usualLag is above what a sound standby reports.
+	usualLag = 3 * time.Second
 )
 
 // siteFacts are what the findings about a group's sites depend on.
 type siteFacts struct {
 	api.Site
 	group   string
+	former  string                           // the address of an outside source
 	yielded bool                             // this site has given up the right to write, and has not heard that the other has taken it
 	silent  time.Duration                    // for how long the other site has not answered this leader
 	lasted  func(finding.Kind) time.Duration // for how long this leader has found the kind
@@ -34,7 +37,7 @@ func (r *Reporter) checkSite(state *fsm.State, g *fsm.HostGroup, out *report) {
 	if view == nil || !r.leading() {
 		return
 	}
-	s := siteFacts{Site: *view, group: g.Name, yielded: g.Site.Yielded, silent: now.Sub(view.Contact), lasted: func(k finding.Kind) time.Duration {
+	s := siteFacts{Site: *view, group: g.Name, former: g.Site.Outside.Addresses, yielded: g.Site.Yielded, silent: now.Sub(view.Contact), lasted: func(k finding.Kind) time.Duration {
 		return r.onsets.lasted(identity{string(k), g.Name, g.Name}, now)
 	}}
 	if view.Contact.IsZero() { // the note begins at once, and measures the silence
@@ -49,7 +52,7 @@ func (s siteFacts) judge() (list []api.Finding) {
 	case s.Role == api.SiteFrozen:
 		return []api.Finding{finding.SiteFrozen.About(s.group, "host group %s serves no client here, because the other site was promoted without this one", s.group)}
 	case s.Extra != "":
-		list = append(list, finding.SourceWritten.About(s.group, "host group %s lacks writes that its former source took after the move: %s", s.group, s.Extra))
+		list = append(list, finding.SourceWritten.About(s.group, "host group %s lacks writes that its former source %s took after the move: %s", s.group, s.former, s.Extra))
 	}
 	if s.Writes() && !paired {
 		return list
@@ -82,6 +85,7 @@ func (s siteFacts) behind() []api.Finding {
 		how = "is frozen until `zeroctl site follow " + s.group + "` runs there"
 	case s.Broken || !s.Receiving:
 		how = "does not replicate"
+	case s.Problem != "" && s.LagMS != nil && fromMS(*s.LagMS) > usualLag: // such as an applier that has just stopped
 	case s.LagMS != nil && !s.lags():
 		return nil
 	}

@@ -28,6 +28,7 @@ func TestJudgeSite(t *testing.T) {
 		"a new leader in a move": {func(s *siteFacts) { s.OtherRole, s.yielded = "", true }, "note no-site-writable", "critical no-site-writable"},
 		"a lost connection":      {func(s *siteFacts) { s.Receiving = false }, "note standby-behind", "warning standby-behind"},
 		"a stopped applier":      {func(s *siteFacts) { s.Broken = true }, "note standby-behind", "warning standby-behind"},
+		"an applier's error":     {func(s *siteFacts) { lag(5)(s); s.Problem = "1950" }, "note standby-behind", "warning standby-behind"},
 		"an unknown lag":         {func(s *siteFacts) { s.LagMS = nil }, "note standby-behind", "warning standby-behind"},
 		"a copy":                 {func(s *siteFacts) { s.Receiving, s.Copying = false, "r1" }, "", ""},
 		"a lag":                  {lag(1799), "warning standby-behind", "warning standby-behind"},
@@ -50,6 +51,23 @@ func TestJudgeSite(t *testing.T) {
 			}
 			if got := strings.Join(words, " "); got != want {
 				t.Errorf("%s, after %v: %q, want %q", name, lasted, got, want)
+			}
+		}
+	}
+}
+
+func TestOnlyAStalledCopyWarns(t *testing.T) {
+	running := &api.TaskReport{}
+	for want, views := range map[bool][]api.Rewind{
+		true: {
+			{State: "restoring"}, {State: "finishing", Progress: running}, {State: "swapping", SinceMS: 3590_000},
+			{State: "done", Replicas: []api.RewindServer{{Waits: "its turn"}, {Clone: running}}},
+		},
+		false: {{State: "restoring", Waits: "no donor"}, {State: "swapping", Progress: running}, {State: "done", Replicas: []api.RewindServer{{}}}},
+	} {
+		for _, view := range views {
+			if advances(view, time.Unix(3600, 0)) != want {
+				t.Errorf("%+v: want %v", view, want)
 			}
 		}
 	}

@@ -47,6 +47,7 @@ type knownFleet struct {
 type knownGroup struct {
 	Name     string `json:"name"`
 	Failsafe bool   `json:"failsafe"`
+	Standby  bool   `json:"standby,omitempty"`
 }
 
 // known copies from the state. Its result is zero if no receiver takes messages.
@@ -60,7 +61,7 @@ func (m *Messenger) known(state *fsm.State) knownFleet {
 		k.Secrets[to.Secret] = fsm.SecretNamed(state, to.Secret)
 	}
 	for _, g := range state.Groups() {
-		k.Groups[g.Cluster] = append(k.Groups[g.Cluster], knownGroup{g.Name, g.Settings.Failsafe})
+		k.Groups[g.Cluster] = append(k.Groups[g.Cluster], knownGroup{g.Name, g.Settings.Failsafe, !g.Site.Writes()})
 	}
 	for _, member := range m.Env.Members() {
 		k.Keepers[member.ID] = member.Name

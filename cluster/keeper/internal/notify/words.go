@@ -33,7 +33,15 @@ func (v view) writes(g *fsm.HostGroup) (_ string, confirmed bool) {
 	}
 	primary := display.Servers(v.state).Of(g.Datasources[g.Writable])
 	serving, proxies := v.Health.Serving(v.state, g)
-	if serving == 0 {
+	switch open := v.state.Switch(g.OpenSwitch); {
+	case open != nil && open.ChangesRole():
+		return fmt.Sprintf("An operator is moving the writes of host group %s between its sites.", g.Name), false
+	case g.Site.Role == fsm.SiteFrozen:
+		return fmt.Sprintf("Host group %s serves NO CLIENT at this site, because the other site was promoted.", g.Name), false
+	case g.Site.Role == fsm.SiteStandby:
+		return fmt.Sprintf("Host group %s is a read-only standby here, and its source's writes do not depend on it. %d of %d proxies reach its primary %s.",
+			g.Name, serving, proxies, primary), serving > 0
+	case serving == 0:
 		return fmt.Sprintf("Host group %s may take no writes: no proxy is known to reach a writable %s, or no replica acknowledges its commits.", g.Name, primary), false
 	}
 	line := fmt.Sprintf("Host group %s takes writes: its primary %s is writable, and %d of %d proxies reach it.", g.Name, primary, serving, proxies)
@@ -44,6 +52,14 @@ func (v view) writes(g *fsm.HostGroup) (_ string, confirmed bool) {
 		line += " A proxy has REFUSED clients lately."
 	}
 	return line, true
+}
+
+// titled names a group in a title. Both sites of a pair have the same name.
+func (v view) titled(group string) string {
+	if g := v.state.Group(group); g != nil && g.Site.Role == fsm.SiteStandby {
+		return group + " (standby)"
+	}
+	return group
 }
 
 // about returns the text of a subject's finding of one kind, or "".
@@ -85,7 +101,7 @@ func (v view) ofTrouble(t trouble, l level) receiver.Message {
 		m.Title = "no writes, " + m.Title
 	}
 	if cause.Group != "" {
-		m.Title = cause.Group + ": " + m.Title
+		m.Title = v.titled(cause.Group) + ": " + m.Title
 	}
 	for _, f := range t.Consequences {
 		if f.Severity != api.SeverityNote {
@@ -118,7 +134,7 @@ func (v view) ofFailover(s *fsm.Switch, shown api.Switch) receiver.Message {
 	names := display.Servers(v.state)
 	from, to := names.Of(s.FromAddress), names.Of(s.ToAddress)
 	m := receiver.Message{
-		Urgent: true, Title: fmt.Sprintf("%s: failover from %s to %s", s.Group, from, to), Application: v.application(s.Group),
+		Urgent: true, Title: fmt.Sprintf("%s: failover from %s to %s", v.titled(s.Group), from, to), Application: v.application(s.Group),
 		Happened: []string{
 			fmt.Sprintf("The primary %s of host group %s has failed, and %s has taken over.", from, s.Group, to),
 			"The reason: " + names.In(s.Reason),
@@ -131,7 +147,8 @@ func (v view) ofFailover(s *fsm.Switch, shown api.Switch) receiver.Message {
 	if disk := v.about(finding.ServerDisk, s.FromAddress); disk != "" {
 		m.Happened = append(m.Happened, "also: "+names.In(disk))
 	}
-	if _, resumed := v.writes(v.state.Group(s.Group)); resumed && shown.OutageMS > 0 {
+	g := v.state.Group(s.Group)
+	if _, resumed := v.writes(g); resumed && g.Site.Writes() && shown.OutageMS > 0 {
 		about := "about"
 		if shown.OutageAtLeast {
 			about = "at least"
@@ -178,7 +195,9 @@ func ofOutage(o outage, keeper string, missing []string, groups []knownGroup) re
 	}
 	for _, g := range groups {
 		line := "Unless other keepers have a leader, host group " + g.Name + " takes no writes."
-		if g.Failsafe {
+		if g.Standby {
+			line = "Host group " + g.Name + " is read-only at this site, and its source's writes do not depend on it."
+		} else if g.Failsafe {
 			line = "Unless other keepers have a leader, host group " + g.Name + " takes writes only while the hosts of all its servers run and reach each other (failsafe)."
 		}
 		m.Application = append(m.Application, line)

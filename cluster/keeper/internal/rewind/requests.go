@@ -13,6 +13,9 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
+// startTime is how long the agent may still call a server dead that it has restarted with a copy.
+const startTime = 10 * time.Second
+
 // Handlers implements feature.Feature.
 func (d *Driver) Handlers() wire.Handlers {
 	return wire.Handlers{
@@ -105,7 +108,10 @@ func (d *Driver) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 	if waits, known := d.waits.Load(g.Name); known && w.IsOpen() {
 		view.Waits = waits.(string)
 	}
-	if beat := d.Presence.Agent(w.Address); w.Closed && w.Committed() && len(view.Replicas) > 0 && (beat.Silent || beat.Dead) {
+	beat := d.Presence.Agent(w.Address)
+	starts := w.Target.IsCopy() && w.State == fsm.RewindCommitting && d.Env.Now().Sub(time.Unix(0, w.Since)) < startTime
+	lost := beat.Silent || beat.Dead && !starts
+	if w.Closed && w.Committed() && len(view.Replicas) > 0 && lost {
 		again := "the rewind with `--on " + view.Replicas[0].Address + "`"
 		if w.Target.IsCopy() {
 			again = "the copy with `zeroctl site follow " + g.Name + "`"
