@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -35,7 +36,8 @@ func markerFindings(cluster, group, primary string, attempts map[userLogin]attem
 	var writers []string
 	for l, a := range attempts {
 		others := len(replaying) > 1 || len(replaying) == 1 && !replaying[l.user]
-		if others && l.address == primary && writesOthers(a.grants, l.user) {
+		// The second site's account needs TRIGGER for a dump, and no application has it.
+		if others && l.address == primary && l.user != site.User && writesOthers(a.grants, l.user) {
 			writers = append(writers, l.name)
 		}
 	}

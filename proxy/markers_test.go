@@ -32,6 +32,8 @@ func TestMarkerFindings(t *testing.T) {
 			{address: addrA, name: "app", user: "app"}: {replay: true},
 			{address: addrB, name: "app", user: "app"}: {replay: true, markers: markers.Missing}, // a replica that lags
 			{address: addrA, name: "web", user: "web"}: test.web,
+
+			{address: addrA, name: "zero_site", user: "zero_site"}: updates("*.*"),
 		}) {
 			got += f.Kind
 			if !strings.Contains(f.Text, "user web") {
