@@ -82,7 +82,10 @@ func (l *loader) run(ctx context.Context) error {
 		return err
 	}
 	l.Warnings = l.mirror.Warnings()
-	return l.warnOfGaps(ctx)
+	if err := l.warnOfGaps(ctx); err != nil {
+		return err
+	}
+	return l.warnOfRoutines(ctx)
 }
 
 func (l *loader) createAll(ctx context.Context, objects []object) error {

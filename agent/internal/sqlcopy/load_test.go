@@ -46,6 +46,7 @@ func testLiveSource(t *testing.T, programs testkit.Programs, args ...string) {
 	must(t, r.from.Exec(t.Context(), "CREATE USER mover IDENTIFIED BY 'secret'", "GRANT REPLICATION CLIENT, "+strings.Join(needed, ", ")+" ON *.* TO mover"))
 	t.Run("positions under load", r.positions)
 	t.Run("schema changes", r.schemaChanges)
+	t.Run("routines in mysql", r.systemRoutines)
 	t.Run("a waiting commit", r.waitingCommit)
 }
 
@@ -111,6 +112,19 @@ func (r rig) schemaChanges(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %q", statement, err, want)
 		}
+	}
+}
+
+func (r rig) systemRoutines(t *testing.T) {
+	r.reset(t)
+	must(t, r.from.Exec(t.Context(), "CREATE PROCEDURE mysql.tidy() DO 1", "CREATE FUNCTION mysql.answer() RETURNS INT DETERMINISTIC RETURN 1"))
+	to, err := r.to.DB().Conn(t.Context())
+	must(t, err)
+	defer to.Close()
+	copied, err := Plan{source: r.source}.Load(t.Context(), to, func(int64) error { return nil })
+	must(t, err)
+	if !strings.HasSuffix(strings.Join(copied.Warnings, "\n"), ": mysql.answer, mysql.tidy") {
+		t.Errorf("want a warning of exactly the two routines, got %q", copied.Warnings)
 	}
 }
 
