@@ -84,6 +84,18 @@ func TestSiteCommands(t *testing.T) {
 	}
 }
 
+func TestSiteFollowShowsCopyNotes(t *testing.T) {
+	t.Parallel()
+	standby := api.Site{SiteRole: api.SiteRole{Role: api.SiteStandby}, Receiving: true}
+	copying := standby
+	copying.Copying = "r1"
+	p := siteKeepers(api.Site{SiteRole: api.SiteRole{Role: api.SiteMain}}, copying, standby)
+	p.handlers[api.RewindShow] = say(api.Rewind{ID: "r1", Committed: true, Notes: "the copy lacks mysql.tidy"})
+	if got := p.run("site follow orders far:7001 TOKEN --yes"); got.code != ExitOK || !strings.Contains(got.err, "mysql.tidy") {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestSiteUserComesAndGoes(t *testing.T) {
 	t.Parallel()
 	p := siteKeepers(api.Site{SiteRole: api.SiteRole{Role: api.SiteMain}})

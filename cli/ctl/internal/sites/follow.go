@@ -148,5 +148,9 @@ func (r *run) awaitCopy(ctx context.Context) error {
 		r.group.Site.Copying = ""
 		return exit.Failedf(api.Common, "the copy has failed, and %s keeps its former data, read-only: %s; remove the cause, and repeat the command", r.group.Name, rewind.Error)
 	}
+	if rewind.Notes != "" {
+		r.plan.Warnings = append(r.plan.Warnings, rewind.Notes) // for the answer in JSON
+		r.a.Printer.Warn("%s", rewind.Notes)
+	}
 	return nil
 }
