@@ -147,6 +147,7 @@ func (a *Agent) wireRoleChanges() {
 		Database: a.db, NoTLS: a.lacks.tls, Permit: a.permit, RoleLock: &a.roleLock, Memory: a.memory, Remember: a.remember,
 		Contact: a.contact, Server: a.server, Alarms: a.alarms, Logins: a.logins, Failsafe: a.failsafe, Promote: a.promote, Standby: a.standby,
 		Follower: a.follower, SemiSync: a.semiSync, Restarts: a.restarts, Log: a.log, RoleTimeout: a.cfg.RoleTimeout,
+		Examines: func(r *mysql.Replication) bool { return a.ownAccounts.Examines(r) }, // KeepOwnAccounts comes later
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -24,20 +23,20 @@ const (
 var accountErrors = []string{"1133", "1141", "1147", "1269", "1396", "1403", "1410", "3162", "3523"}
 
 var (
-	failedQuery = regexp.MustCompile(`(?s)Query: '(.*)`)
-	creates     = regexp.MustCompile(`(?i)\bCREATE\s+USER\b`)
-	renames     = regexp.MustCompile(`(?i)\bRENAME\s+USER\b`)
-	revokes     = regexp.MustCompile("(?i)\\bREVOKE\\s+([\\w\\s,()`]+\\sON\\s[\\w\\s`*.%\\\\-]+?)\\sFROM\\s")
-	named       = regexp.MustCompile("(?i)(\\bTO\\s+)?['`\"]?([\\w$.-]+)['`\"]?(?:@['`\"]?([\\w.%:/-]+))?")
+	creates = regexp.MustCompile(`(?i)\bCREATE\s+USER\b`)
+	renames = regexp.MustCompile(`(?i)\bRENAME\s+USER\b`)
+	revokes = regexp.MustCompile("(?i)\\bREVOKE\\s+([\\w\\s,()`]+\\sON\\s[\\w\\s`*.%\\\\-]+?)\\sFROM\\s")
+	named   = regexp.MustCompile("(?i)(\\bTO\\s+)?['`\"]?([\\w$.-]+)['`\"]?(?:@['`\"]?([\\w.%:/-]+))?")
 )
 
-// stopped is an applier that a statement about accounts has stopped.
+// stopped is an applier that an error has stopped.
 type stopped struct {
-	channel, place, query string
-	connected             bool
+	channel, place, errno  string
+	query                  string // empty if the error names none
+	relayFile, relayOffset string // on MariaDB
+	receiving              bool
 }
 
-// stoppedAppliers leaves out a channel whose receiver is stopped: a fence may have done that, and MariaDB would delete its relay log.
 func (k *Keeper) stoppedAppliers(ctx context.Context) (list []stopped, _ error) {
 	query := "SHOW ALL SLAVES STATUS"
 	if k.admin.Flavor == mysql.MySQL {
@@ -48,19 +47,26 @@ JOIN performance_schema.replication_connection_status c USING (CHANNEL_NAME) WHE
 	}
 	channels, err := k.query(ctx, query)
 	for _, c := range channels {
-		failed := failedQuery.FindStringSubmatch(c["Last_SQL_Error"])
-		if failed != nil && c["Slave_SQL_Running"] == "No" && c["Slave_IO_Running"] != "No" && slices.Contains(accountErrors, c["Last_SQL_Errno"]) {
-			list = append(list, stopped{c["Connection_name"], c["Gtid_Slave_Pos"], failed[1], c["Slave_IO_Running"] == "Yes"})
+		if c["Slave_SQL_Running"] != "No" || c["Last_SQL_Error"] == "" {
+			continue
 		}
+		_, query, _ := strings.Cut(c["Last_SQL_Error"], "Query: '")
+		list = append(list, stopped{
+			channel: c["Connection_name"], place: c["Gtid_Slave_Pos"], errno: c["Last_SQL_Errno"], query: query,
+			relayFile: c["Relay_Log_File"], relayOffset: c["Relay_Log_Pos"], receiving: c["Slave_IO_Running"] != "No",
+		})
 	}
 	return list, err
 }
+
+// accountOf takes a match of named.
+func accountOf(m []string) account { return account{m[2], strings.ToLower(cmp.Or(m[3], "%"))} }
 
 // preparation returns the statements after which query works as it did at the source, as far as it concerns the kept accounts.
 func (k *Keeper) preparation(query string) (statements []string) {
 	left := slices.Clone(k.kept.Rows)
 	for _, m := range named.FindAllStringSubmatch(query, -1) {
-		a := account{m[2], strings.ToLower(cmp.Or(m[3], "%"))}
+		a := accountOf(m)
 		its := func(r grantRow) bool { return r.Account == a }
 		switch {
 		case !k.owns(a):
@@ -81,32 +87,49 @@ func (k *Keeper) preparation(query string) (statements []string) {
 	return statements
 }
 
-// helpAppliers gets an applier past a statement that fails because this site has accounts of its own.
-func (k *Keeper) helpAppliers(ctx context.Context) error {
+// helpAppliers gets an applier past a statement that fails because this site has accounts of its own. done is false if the
+// next look must try again.
+func (k *Keeper) helpAppliers(ctx context.Context) (done bool, _ error) {
 	list, err := k.stoppedAppliers(ctx)
 	for _, s := range list {
-		statements := k.preparation(s.query)
-		if len(statements) > 0 && (s != k.failed || time.Since(k.failedAt) >= retryEvery) {
-			return k.help(ctx, s, statements)
+		if s == k.failed && time.Since(k.failedAt) < retryEvery {
+			continue
+		}
+		past, err := k.pastLogged(ctx, s)
+		if err != nil {
+			return false, err
+		}
+		if past != "" {
+			return k.help(ctx, s, func(context.Context) error { return k.moveTo(ctx, s, past) })
+		}
+		// A fence may have stopped the receiver, and MariaDB's applier would then delete the relay log at its start.
+		if !s.receiving || !slices.Contains(accountErrors, s.errno) {
+			continue
+		}
+		if statements := k.preparation(s.query); len(statements) > 0 {
+			return k.help(ctx, s, func(locked context.Context) error { return k.repeat(ctx, locked, s, statements) })
 		}
 	}
-	return err
+	return true, err
 }
 
-func (k *Keeper) help(ctx context.Context, s stopped, statements []string) error {
+// help runs remedy under the role lock, if that is free and the applier is unchanged.
+func (k *Keeper) help(ctx context.Context, s stopped, remedy func(locked context.Context) error) (done bool, _ error) {
 	locked, release, ok := k.cfg.RoleLock.Try(ctx)
 	if !ok {
-		return nil
+		return false, nil
 	}
 	defer release()
-	// Only the wait gives way to an order, because a cancelled statement ends the session.
 	if list, err := k.stoppedAppliers(ctx); !slices.Contains(list, s) {
-		return err
+		return false, err
 	}
 	k.failed, k.failedAt = s, time.Now()
-	if passed, err := k.passLogged(ctx, s); passed || err != nil {
-		return err
-	}
+	return true, remedy(locked)
+}
+
+// repeat applies the failed statement to prepared accounts. Only its wait gives way to an order, because a cancelled statement
+// ends the session.
+func (k *Keeper) repeat(ctx, locked context.Context, s stopped, statements []string) error {
 	k.kept.Mark, k.earlier = mark{}, logEnd{} // the next process must not keep the prepared state
 	k.store()
 	err := k.admin.Write(ctx, "prepare an account for the source's statement", statements)
@@ -114,32 +137,6 @@ func (k *Keeper) help(ctx context.Context, s stopped, statements []string) error
 		err = k.apply(ctx, locked, s)
 	}
 	return errors.Join(err, k.restore(ctx))
-}
-
-// passLogged moves MariaDB's position past a statement with several accounts, which that server has applied to the others and
-// has logged in spite of the error. The reconcile loop starts replication again, which fetches the relay log anew.
-func (k *Keeper) passLogged(ctx context.Context, s stopped) (bool, error) {
-	if k.admin.Flavor != mysql.MariaDB {
-		return false, nil
-	}
-	var position, self string
-	if err := k.admin.Conn.QueryRowContext(ctx, "SELECT @@global.gtid_binlog_pos, @@global.server_id").Scan(&position, &self); err != nil {
-		return false, err
-	}
-	logged, _ := gtid.Parse(position) // ahead has the errors
-	applied, _ := gtid.Parse(s.place)
-	ahead := logged.Without(self).Minus(applied)
-	if ahead.Err() != nil || ahead.Count() != 1 {
-		return false, ahead.Err()
-	}
-	if !s.connected { // the relay log may be the only copy
-		return true, nil
-	}
-	if _, err := k.admin.Conn.ExecContext(ctx, "STOP SLAVE ?", s.channel); err != nil {
-		return true, err
-	}
-	_, err := k.admin.Conn.ExecContext(ctx, "SET GLOBAL gtid_slave_pos = ?", applied.Union(logged.Without(self)).String())
-	return true, err
 }
 
 // apply starts the applier, and waits until it has applied a statement about accounts or has stopped again.

@@ -2,6 +2,7 @@ package ownaccounts
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"regexp"
 	"slices"
@@ -107,6 +108,13 @@ func (k *Keeper) causeSince(ctx context.Context, from mark) (cause, error) {
 	return s.found, nil
 }
 
+// scanEvent reads a row of SHOW BINLOG EVENTS or SHOW RELAYLOG EVENTS.
+func scanEvent(rows *sql.Rows) (kind string, info []byte, err error) {
+	var other []byte
+	err = rows.Scan(&other, &other, &kind, &other, &other, &info)
+	return kind, info, err
+}
+
 type search struct {
 	found cause
 	left  int // events
@@ -119,9 +127,8 @@ func (s *search) read(ctx context.Context, k *Keeper, from mark) error {
 	}
 	defer rows.Close()
 	for ; rows.Next(); s.left-- {
-		var kind string
-		var info, other []byte
-		if err := rows.Scan(&other, &other, &kind, &other, &other, &info); err != nil {
+		kind, info, err := scanEvent(rows)
+		if err != nil {
 			return err
 		}
 		switch query := strings.HasPrefix(kind, "Query"); {

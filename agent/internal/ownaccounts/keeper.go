@@ -56,6 +56,7 @@ type kept struct {
 type Keeper struct {
 	cfg  Config
 	file statefile.File
+	turn turn
 
 	mu         sync.Mutex // held during a look, which only tries the role lock
 	admin      *mysql.AdminSession
@@ -125,19 +126,24 @@ func (k *Keeper) Look(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	scene := k.cfg.Scene()
+	endTurn := k.turn.begin(k.works(scene))
 	if !k.works(scene) {
+		endTurn()
 		k.hangUp()
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	same, err := k.settle(ctx)
+	done, err := k.settle(ctx)
 	switch {
-	case !same:
+	case !done:
 	case scene.Standby || scene.Behind:
-		err = k.helpAppliers(ctx)
+		done, err = k.helpAppliers(ctx)
 	default:
 		err = k.end()
+	}
+	if done || err != nil {
+		endTurn()
 	}
 	if err != nil && k.admin != nil && k.admin.Conn.PingContext(ctx) != nil {
 		k.hangUp()

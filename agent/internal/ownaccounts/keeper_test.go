@@ -89,6 +89,16 @@ func (n *node) settled(ctx context.Context, position string) error {
 	return errors.Join(cfg.DBA.Try(ctx, cfg.Database), mysql.DBA{User: "zero_agent", Password: password("a")}.Try(ctx, cfg.Database))
 }
 
+func (n *node) awaitError(t *testing.T, errno string) {
+	t.Helper()
+	testkit.Await(t, "error "+errno, func(context.Context) error {
+		if list, err := n.keeper.stoppedAppliers(t.Context()); len(list) == 0 || list[0].errno != errno {
+			return fmt.Errorf("server %d has %v (%v)", n.ServerID(), list, err)
+		}
+		return nil
+	})
+}
+
 func accountsReturn(t *testing.T, programs testkit.Programs, args ...string) {
 	ctx, scene := t.Context(), Scene{Standby: true}
 	start := func(id uint32) *testkit.Server {
@@ -128,6 +138,33 @@ func accountsReturn(t *testing.T, programs testkit.Programs, args ...string) {
 		"CREATE USER app IDENTIFIED BY 'mine', zero_agent@localhost", "CREATE DATABASE shop")
 	ok(t, mysql.DBA{User: "app", Password: password("mine")}.Try(ctx, replica.keeper.cfg.Database))
 
+	// The replica still has an account that its primary has removed, and the primary's applier is started before a look.
+	ok(t, source.Exec(ctx, "CREATE USER passing, zero_repl@elsewhere"))
+	position, err := source.Position(ctx)
+	ok(t, err)
+	testkit.Await(t, "the primary's accounts", func(context.Context) error { return primary.settled(ctx, position) })
+	ok(t, source.Exec(ctx, "DROP USER passing, zero_repl@elsewhere"))
+	primary.awaitError(t, "1396")
+	if source.Flavor() != api.FlavorMySQL {
+		replica.awaitError(t, otherOutcome)
+		ok(t, primary.Exec(ctx, "START SLAVE 'far' SQL_THREAD"))
+		primary.awaitError(t, loggedBefore)
+	}
+	failure := &mysql.Replication{SQLRunning: "No", SQLError: "DROP USER failed"}
+	_, release, _ := primary.keeper.cfg.RoleLock.Try(ctx)
+	for range 2 {
+		if !primary.keeper.Examines(failure) {
+			t.Error("the applier may start before it got help")
+		}
+		ok(t, primary.keeper.Look(ctx))
+	}
+	release()
+	ok(t, primary.keeper.Look(ctx))
+	if left, err := primary.keeper.stoppedAppliers(ctx); err != nil || len(left) > 0 || primary.keeper.Examines(failure) {
+		t.Errorf("the applier is not given back without an error: %v, %v", left, err)
+	}
+	run("CREATE USER passing")
+
 	// A rotation stays, with both passwords, and so does a change on one server.
 	cfg := primary.keeper.cfg
 	ok(t, primary.keeper.Change(ctx, func() error {
@@ -135,7 +172,6 @@ func accountsReturn(t *testing.T, programs testkit.Programs, args ...string) {
 	}))
 	primary.want = primary.keeper.kept.Rows
 	ok(t, replica.Exec(ctx, mysql.Unlogged(mysql.Flavor(replica.Flavor()), "GRANT PROCESS ON *.* TO zero_probe")))
-	var err error
 	replica.want, err = replica.keeper.read(ctx)
 	ok(t, err)
 	settle("a local change")

@@ -52,6 +52,8 @@ type Config struct {
 	// Promote makes the server the primary of a group with that role, and returns the change of its state.
 	Promote func(context.Context, api.SiteRole, mysql.Permit) (func(*mysql.State), error)
 	Standby *standby.Channel
+	// Examines is told the replication's state in each pass, and reports that a failed applier must stay stopped for now.
+	Examines func(*mysql.Replication) bool
 
 	CloseAlone func(context.Context) error // see mysql.CloseAlone; nil: the database cannot
 }
@@ -145,6 +147,9 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 	if p, err = l.refine(taken, p, grant.Primary, seen); err != nil {
 		retry.Ended(err)
 		return err
+	}
+	if l.Examines(cmp.Or(seen.Replication, seen.Channel)) && (p.channel || p.do == follow) {
+		return nil // R51: the cause may be an account of this site
 	}
 	switch p.do {
 	case nothing:
