@@ -103,6 +103,11 @@ func (s *scene) start(servers int, sites ...*site) {
 	}
 	succeeds(s.t, err)
 	for _, x := range sites {
+		for _, server := range x.Servers {
+			if server.Flavor() == testkit.FlavorMySQL {
+				server.ExpectEnd() // a copy rebuilds the replicas, and the clone plugin ends its server
+			}
+		}
 		stop := x.StartSupervisor()
 		s.t.Cleanup(func() {
 			x.explain()
