@@ -16,7 +16,12 @@ func NewMirror(ctx context.Context, from, to *sql.Conn, sent func(bytes int)) (_
 		return nil, err
 	}
 	d.out.setUp(ctx)
-	return &Mirror{d}, cmp.Or(d.setUpSource(ctx), d.out.err)
+	if err := cmp.Or(d.setUpSource(ctx), d.out.err); err != nil {
+		return nil, err
+	}
+	// The source serves others, so a reader that hangs must lose its snapshot and its locks.
+	_, err = from.ExecContext(ctx, "SET net_write_timeout=600, wait_timeout=3600")
+	return &Mirror{d}, err
 }
 
 type counted struct {
