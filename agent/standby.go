@@ -117,7 +117,7 @@ func (a *Agent) siteReport(now health.Status) *api.SiteReport {
 	report := a.standby.Report(now.Memory.Site, now.State)
 	report.Seen = a.upstream.Seen()
 	if lost := a.upstream.Lost(); lost != "" && report.Following {
-		report.Problem, report.Broken = lost, true
+		report.Problem, report.Broken, report.Diverged = lost, true, a.upstream.Diverged()
 	}
 	return report
 }

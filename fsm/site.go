@@ -79,8 +79,9 @@ type SiteMove struct {
 
 // SiteCopy says that a standby's data must be replaced before it replicates. The zero value means no.
 type SiteCopy struct {
-	From uint64 // a rewind of this generation or a later one is the copy
-	Own  bool   // the present data has never followed the source, so the group may go back to it
+	From     uint64 // a rewind of this generation or a later one is the copy
+	Own      bool   // the present data has never followed the source, so the group may go back to it
+	Diverged bool   // the present data has transactions that the source has lost, and no operator has given them up
 }
 
 // SiteExtra describes what only this site had when it was frozen (R50).

@@ -49,6 +49,7 @@ type SiteReport struct {
 	Received  string `json:"received,omitempty"`  // GTID position of the channel's relay log
 	Problem   string `json:"problem,omitempty"`   // why the channel does not receive or apply, with the remedy
 	Broken    bool   `json:"broken,omitempty"`    // Problem does not end without a person
+	Diverged  bool   `json:"diverged,omitempty"`  // the source gives GTIDs that this server has to other transactions
 
 	Seen *SourceSighting `json:"seen,omitempty"` // from a primary; nil: the source has not answered yet
 }

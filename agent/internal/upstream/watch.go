@@ -160,6 +160,9 @@ func (w *Watcher) Lost() string {
 		"or stop the source and keep this group's with `zeroctl site promote --source-lost`"
 }
 
+// Diverged reports whether Lost holds for good, because the source uses the lost GTIDs again.
+func (w *Watcher) Diverged() bool { return w.reusedGTIDs() != "" }
+
 func (w *Watcher) reusedGTIDs() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()

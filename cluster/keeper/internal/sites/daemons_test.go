@@ -21,6 +21,7 @@ type server struct {
 	position string
 	lagMS    int64
 	old      bool
+	diverged bool
 
 	found   site.Inspection
 	extra   string
@@ -51,7 +52,7 @@ func (f *fleet) beatAgent(ctx context.Context, c *transport.Client, seq uint64) 
 	}
 	if !s.old {
 		beat.Site = &api.SiteReport{
-			SiteRole: s.role, Source: s.source.Digest(), Following: s.follows(), Receiving: s.receives(),
+			SiteRole: s.role, Source: s.source.Digest(), Following: s.follows(), Receiving: s.receives(), Diverged: s.diverged,
 			Seen: &api.SourceSighting{Position: s.found.Position, LagMS: s.lagMS},
 		}
 	}
@@ -112,7 +113,12 @@ func (f *fleet) obey(req *wire.Request) (any, error) {
 		Address: db, Incarnation: "1", ServerID: f.id, Alive: true, Stamp: stamp, ReadOnly: !f.writes.Load(), Following: f.follows(), Applied: f.position,
 		Binlog: &api.Binlog{File: "bin.1", Position: 4, GTIDBinlogPos: f.position, GTIDBinlogState: f.position},
 	}
-	if req.Name == api.PreflightDatasource {
+	switch req.Name {
+	case api.BinlogFetch:
+		return state.Binlog, nil
+	case api.StateFetch:
+		state.Binlog = nil // as from a real agent
+	case api.PreflightDatasource:
 		return api.PreflightAnswer{State: state, Checks: []api.Check{{Rule: "log_bin", OK: true}}}, nil
 	}
 	return state, nil

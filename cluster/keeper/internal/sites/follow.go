@@ -138,6 +138,8 @@ func (f *following) needsCopy(found site.Inspection) string {
 	switch {
 	case f.g.Site.Role == fsm.SiteFrozen && f.g.Site.Extra.GTIDs != "":
 		return "it has writes that the main site lacks"
+	case f.g.Site.Copy.Diverged:
+		return diverged
 	case f.g.AwaitsCopy():
 		return "the last copy was not completed"
 	case found.NeedsCopy != "":
@@ -161,13 +163,15 @@ func (f *following) planCopy(ctx context.Context, found site.Inspection, why str
 	switch {
 	case f.source.Outside && f.Copy.By != site.ByDump:
 		return api.Errorf(api.BadRequest, "an outside source gives only SQL: copy it by dump")
+	case g.Site.Copy.Diverged && !f.Replace: // R50
+		return refused("%s", uncopied(g))
 	case f.Replace || g.AwaitsCopy() || len(found.Databases) == 0:
 	case f.namesSource():
 		return refused("host group %s needs a copy (%s), which would replace its tables in %s: add --replace if they may go", g.Name, why, strings.Join(found.Databases, ", "))
 	case found.Extra != "" && (g.Site.Role != fsm.SiteFrozen || g.Site.Extra.GTIDs == ""): // R50
 		return refused("host group %s has the transactions %s, which its source lacks: save what you need of them, and add --replace", g.Name, position.Brief(found.Extra))
 	}
-	if !g.AwaitsCopy() {
+	if !g.AwaitsCopy() || g.Site.Copy.Diverged {
 		f.to.Copy = fsm.SiteCopy{From: g.Generation + 1, Own: g.Site.Writes()}
 	}
 	return f.Copies.CheckCopy(ctx, f.state, g, f.Copy)

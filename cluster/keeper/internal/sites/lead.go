@@ -34,6 +34,7 @@ func (s *Sites) Lead(ctx context.Context, term uint64) {
 				"giving agents their source": s.deliver,
 				"saving the extra writes":    s.saveExtra,
 				"watching the former source": s.watchOutside,
+				"recording a divergence":     s.recordDivergence,
 			} {
 				loops.Go(func() { s.repeat(ctx, g.Name, what, round) })
 			}

@@ -113,3 +113,19 @@ func TestOutageOfTheMainSite(t *testing.T) {
 		b.await("it freezes in turn", b.frozen)
 	})
 }
+
+func TestDivergenceOutlastsThePrimary(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		a, b := pair(t, 1, 1)
+		b.set(func() { b.diverged, b.found.Databases = true, []string{"shop"} })
+		b.await("its agent has no source", func() bool { return b.now().source.Digest() == "" })
+		b.set(func() { b.diverged = false })
+		b.refuses("uses their GTIDs again", api.SitePromote, promote)
+		b.refuses("--replace", api.SiteFollow, followAgain)
+		if view := b.view(); !view.Broken {
+			t.Errorf("the standby looks sound: %+v", view)
+		}
+		sever(true, a, b)
+		b.force()
+	})
+}

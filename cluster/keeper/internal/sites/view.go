@@ -47,6 +47,10 @@ func (s *Sites) progress(g *fsm.HostGroup) progress {
 }
 
 func uncopied(g *fsm.HostGroup) string {
+	if g.Site.Copy.Diverged {
+		return fmt.Sprintf("%s: save what you need, and take the source's data with `zeroctl site follow %s --replace`; "+
+			"or stop the source, and keep this group's with `zeroctl site promote %[2]s --source-lost`", diverged, g.Name)
+	}
 	text := "the standby has no copy of its source"
 	if g.Rewind.Target.IsCopy() && g.Rewind.State == fsm.RewindUndone {
 		text += " (" + g.Rewind.Error + ")"
