@@ -1,8 +1,11 @@
 package mysql_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -130,4 +133,23 @@ func (g *trio) standbyBacklog() {
 	g.insert(g.a, 4)
 	g.caughtUp(g.a, g.b, g.c)
 	g.has(g.b, "1,2,3,4")
+}
+
+// failedApplier (R50): a promotion keeps the relay log that it could not apply.
+func (g *trio) failedApplier() {
+	g.split()
+	g.ok(g.a.root.Exec(g.ctx, "SET sql_log_bin=0", "CREATE DATABASE unlogged", "SET sql_log_bin=1", "CREATE TABLE unlogged.only_received (n INT PRIMARY KEY)",
+		"SET sql_log_bin=0", "DROP DATABASE unlogged", "SET sql_log_bin=1"))
+	s := g.until(g.b, "a failed applier", func(s mysql.State) bool { return s.Channel.SQLErrno != 0 && s.Channel.SQLRunning == "No" })
+	g.fenceStandby(g.b, true)
+	g.promote(g.b)
+	files, err := filepath.Glob(filepath.Join(s.DataDir, "zero-unapplied-*"))
+	g.ok(err)
+	kept := false
+	for _, file := range files {
+		log, err := os.ReadFile(file)
+		g.ok(errors.Join(err, os.Remove(file)))
+		kept = kept || bytes.Contains(log, []byte("only_received"))
+	}
+	g.holds(kept, "the transaction is in none of %q", files)
 }

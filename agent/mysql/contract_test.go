@@ -37,6 +37,7 @@ var contract = []struct {
 	{"a standby and its source change places", (*trio).siteMove},
 	{"a standby fails over beside a waiting applier", (*trio).standbyFailover},
 	{"a standby keeps its backlog and checks the CA", (*trio).standbyBacklog},
+	{"a promotion keeps what a failed applier has left", (*trio).failedApplier},
 	{"an errant server is refused and saved", (*trio).errant},
 	{"a primary is refused what only a replica can do", (*trio).notReplica},
 	{"a server of another flavor is not changed", (*trio).otherFlavor},

@@ -9,6 +9,9 @@ import (
 // Channel names the replication channel, on MariaDB the connection, from a standby's primary to its source.
 const Channel = "zero_source"
 
+// Unapplied begins the names of the relay log files that a promotion has kept, because it could not apply them.
+const Unapplied = "zero-unapplied-"
+
 // User is the account with which each of two sites reads the other's change feed.
 const User = "zero_site"
 

@@ -24,6 +24,7 @@ func moveIn(t *testing.T, flavor string) {
 		"GRANT SELECT, PROCESS, SHOW VIEW, EVENT, TRIGGER, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO mover",
 		"CREATE USER zero_repl IDENTIFIED BY 'Other-password-1'"))
 	createApplication(t, old)
+	succeeds(t, old.Exec(ctx, "CREATE USER "+stage.AppUser+" IDENTIFIED BY '"+s.b.Password()+"'")) // the fleet's configuration names it
 	succeeds(t, old.Exec(ctx, "CREATE EVENT "+stage.Database+".tidy ON SCHEDULE EVERY 1 DAY DO DO 1"))
 	c := write(t, 20, open(t, old.Addr()), s.b.db)
 

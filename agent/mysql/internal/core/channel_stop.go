@@ -161,8 +161,11 @@ func (o *Roles) drainChannel(ctx context.Context, c *Session) error {
 	}
 	for {
 		r, err := o.endChannelReceiver(ctx, c)
-		if err != nil || !r.applies() {
+		if err != nil {
 			return err
+		}
+		if !r.applies() {
+			return o.keepUnapplied(ctx, c, r)
 		}
 		if backlog, err := o.hasBacklog(ctx, c, r); !backlog || err != nil {
 			return err

@@ -201,6 +201,10 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 		"may be lost: " + to.Move.MayBeLost,
 		"zero cannot fence a site that it cannot reach: if the source still runs, its clients go on writing there; switch it off, or keep them away",
 	}
+	if beat := s.primary(g); beat.Site != nil && !position.OfPrimary(beat.Position, beat.Applied).Covers(position.Read(beat.Site.Received)) {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s has not applied all that it has received (%s). If its applier has failed, mend that first; "+
+			"otherwise the rest stays unapplied, in the files %s* beside its relay log", beat.Address, cmp.Or(beat.Site.Problem, "it reports no error"), site.Unapplied))
+	}
 	switch {
 	case unknown != nil:
 		plan.Warnings = append(plan.Warnings, "zero could not check whether the source is writable: "+words(unknown))
@@ -225,7 +229,7 @@ func (s *Sites) mayBeLost(g *fsm.HostGroup) string {
 	own, seen := position.OfPrimary(beat.Position, beat.Applied), position.Read(m.other.Position)
 	when := "this site does not know how old that is"
 	if report := beat.Site; report != nil {
-		own = own.Union(position.Read(report.Received))
+		seen = seen.Union(position.Read(report.Received)) // a failed applier never gets there
 		if report.Seen != nil {
 			seen = seen.Union(position.Read(report.Seen.Position))
 		}
@@ -236,7 +240,7 @@ func (s *Sites) mayBeLost(g *fsm.HostGroup) string {
 	}
 	text := fmt.Sprintf("the source's writes after %s; %s", cmp.Or(position.Text(own), "its start"), when)
 	if lacks := seen.Minus(own); lacks.Err() == nil && !lacks.Empty() {
-		text += fmt.Sprintf(", and lacks at least %d of the source's transactions", lacks.Count())
+		text += fmt.Sprintf(", and has not applied at least %d of the source's transactions", lacks.Count())
 	}
 	return text
 }
