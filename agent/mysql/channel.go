@@ -14,7 +14,7 @@ var ErrChannelStopping = core.ErrChannelStopping
 type Standby struct{ s *Server }
 
 // ChannelLogin is how a standby's primary logs in to its source.
-type ChannelLogin = core.ChannelLogin
+type ChannelLogin core.ChannelLogin
 
 // StandbyOf does no I/O.
 func StandbyOf(s *Server) Standby { return Standby{s} }
@@ -31,7 +31,7 @@ func (b Standby) Lead(ctx context.Context, may Permit) (Promoted, error) {
 // StartChannel starts replication from an address, and does not wait for the connection. The channel keeps its
 // present address while it has unapplied transactions. After a fence the error is ErrFencedMeanwhile.
 func (b Standby) StartChannel(ctx context.Context, may Permit, src ChannelLogin, address string) error {
-	return b.s.greeted().StartChannel(ctx, may, src, address)
+	return b.s.greeted().StartChannel(ctx, may, core.ChannelLogin(src), address)
 }
 
 // ApplyBacklog makes a channel that does not receive apply its relay log, and reports whether any of that is left. After a fence

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -24,7 +25,7 @@ type flavor interface {
 // standby leads a group that does not write.
 type standby interface {
 	Lead(ctx context.Context, may Permit) (Promoted, error)
-	StartChannel(ctx context.Context, may Permit, src ChannelLogin, address string) error
+	StartChannel(ctx context.Context, may Permit, src core.ChannelLogin, address string) error
 	ApplyBacklog(ctx context.Context, may Permit) (left bool, err error)
 	HoldChannel(ctx context.Context) error
 	DropChannel(ctx context.Context) error

@@ -117,7 +117,7 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R17", Title: "The primary knows every candidate", Modelled: true,
-			Text:    "A replica can be promoted only after the primary's agent has stored a replica set that includes the replica.",
+			Text: "A replica can be promoted only after the primary's agent has stored a replica set that includes the replica.",
 			Details: []string{
 				"The agent confirms the new set only after every failsafe lease under the old set has ended.",
 				"An operator may promote an observer under the policy available, once every replica of the set is prepared or dropped. The model leaves that out.",

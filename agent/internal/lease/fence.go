@@ -148,7 +148,7 @@ func (f *Fencer) fence(ctx context.Context) (renewed bool) {
 			f.Lease.seekRenewal()
 		}
 		unsafe, overdue := f.Lease.postponeKill(pending), clock.Now() >= killAt // R43
-		if overdue && failure == nil && len(done) > 0 { // a starved agent finds the first answer and the deadline together
+		if overdue && failure == nil && len(done) > 0 {                         // a starved agent finds the first answer and the deadline together
 			continue
 		}
 		if overdue && unsafe == nil {

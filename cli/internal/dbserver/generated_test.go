@@ -16,7 +16,7 @@ import (
 )
 
 // recertifies requires that proxies can verify the running server, and that its direct clients notice nothing.
-func (s site) recertifies(t *testing.T) {
+func (s loadSite) recertifies(t *testing.T) {
 	server := s.prospect(t)
 	if can := server.Found.CanRecertify(); can != (server.Found.Flavor() == mysql.MySQL) {
 		t.Fatalf("CanRecertify is %t", can)

@@ -20,7 +20,7 @@ func TestPortableInitConnect(t *testing.T) {
 }
 
 // inherits restarts the server with the options of a primary that differs in all of them.
-func (s site) inherits(t *testing.T) {
+func (s loadSite) inherits(t *testing.T) {
 	server := s.prospect(t)
 	own, err := s.root.AllVariables(t.Context())
 	must(t, err)
@@ -55,7 +55,7 @@ func (s site) inherits(t *testing.T) {
 }
 
 // prospect is the server as setup finds it.
-func (s site) prospect(t *testing.T) *Server {
+func (s loadSite) prospect(t *testing.T) *Server {
 	f, err := s.root.Inspect(t.Context())
 	must(t, err)
 	return &Server{Found: f, IP: "127.0.0.1", Process: Process{OptionDir: t.TempDir(), GID: os.Getgid()}}

@@ -38,14 +38,14 @@ DELIMITER //
 CREATE DEFINER=old@'192.0.2.9' TRIGGER g BEFORE INSERT ON t FOR EACH ROW BEGIN SET NEW.s = '\'; SET NEW.b = 'b'; END//`
 
 // site is a server with an application's data.
-type site struct {
+type loadSite struct {
 	*testkit.Server
 	root Admin
 }
 
 func existingServer(t *testing.T, programs testkit.Programs, options ...string) {
 	server := testkit.StartServer(t, testkit.ServerConfig{Programs: programs, Args: append(options, "--log-bin=binlog", "--binlog-ignore-db=scratch", "--max-connect-errors=500")})
-	s := site{server, Admin{Socket: server.Socket(), User: "root"}}
+	s := loadSite{server, Admin{Socket: server.Socket(), User: "root"}}
 	s.load(t, strings.NewReader(oldSite), sqlload.Options{Script: true})
 	t.Run("survey", s.survey)
 	t.Run("all databases", s.allDatabases)
@@ -62,21 +62,21 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func (s site) load(t *testing.T, in io.Reader, o sqlload.Options) sqlload.Report {
+func (s loadSite) load(t *testing.T, in io.Reader, o sqlload.Options) sqlload.Report {
 	t.Helper()
 	report, err := s.root.Load(t.Context(), in, o)
 	must(t, err)
 	return report
 }
 
-func (s site) ask(t *testing.T, queries ...string) string {
+func (s loadSite) ask(t *testing.T, queries ...string) string {
 	t.Helper()
 	results, err := s.root.query(t.Context(), queries...)
 	must(t, err)
 	return fmt.Sprint(results)
 }
 
-func (s site) dump(t *testing.T, flags string) []byte {
+func (s loadSite) dump(t *testing.T, flags string) []byte {
 	program := s.Pick("mariadb-dump", filepath.Join(filepath.Dir(s.Command()[0]), "../bin/mysqldump"))
 	text, err := exec.CommandContext(t.Context(), program, append([]string{"--no-defaults", "-uroot", "-S", s.Socket()}, strings.Fields(flags)...)...).Output()
 	must(t, err)
@@ -91,7 +91,7 @@ func zipped(t *testing.T, text []byte) *bytes.Buffer {
 	return &packed
 }
 
-func (s site) allDatabases(t *testing.T) {
+func (s loadSite) allDatabases(t *testing.T) {
 	data := []string{
 		"SELECT HEX(b), s, x FROM shop.t, shop.b", "SHOW CREATE DATABASE shop", "SHOW COLUMNS FROM shop.plain",
 		"SELECT STARTS, TIME_ZONE, STATUS FROM information_schema.EVENTS",
@@ -128,7 +128,7 @@ func (s site) allDatabases(t *testing.T) {
 	}
 }
 
-func (s site) badFiles(t *testing.T) {
+func (s loadSite) badFiles(t *testing.T) {
 	whole, bare := s.dump(t, "shop"), s.dump(t, "--skip-comments --databases shop")
 	packed, rows := zipped(t, whole).Bytes(), []byte("INSERT INTO")
 	before, err := s.Position(t.Context())

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func (s site) longWrites(t *testing.T) {
+func (s loadSite) longWrites(t *testing.T) {
 	must(t, s.root.Exec(t.Context(), "CREATE DATABASE jobs", "CREATE TABLE jobs.t (id INT PRIMARY KEY)", "SET GLOBAL time_zone = '-11:00'"))
 	during := func(statement string, then func()) {
 		must(t, s.root.connect(t.Context(), func(ctx context.Context, open session) error {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func (s site) survey(t *testing.T) {
+func (s loadSite) survey(t *testing.T) {
 	must(t, s.root.Exec(t.Context(), "CREATE TABLE shop.legacy (id INT PRIMARY KEY) ENGINE=MyISAM", "SET GLOBAL sync_binlog = 0, GLOBAL init_connect = 'DO 1'",
 		s.Pick("SET GLOBAL slave_exec_mode = IDEMPOTENT", "SET GLOBAL replica_exec_mode = IDEMPOTENT, PERSIST read_only = 0, PERSIST innodb_flush_log_at_trx_commit = 2")))
 	f, err := s.root.Inspect(t.Context())
