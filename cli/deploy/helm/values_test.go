@@ -24,8 +24,8 @@ func TestTheNetworkPolicyOpensOnlyWhatIsNamed(t *testing.T) {
 	const own = "{from: [{podSelector: {matchLabels: {app.kubernetes.io/name: zero, app.kubernetes.io/instance: zero}}}]}"
 	const metrics = ", {from: [{namespaceSelector: {}}], ports: [{port: %d}]}"
 	for component, others := range map[string]string{
-		"keeper": fmt.Sprintf(metrics, 7101), "db": fmt.Sprintf(metrics, 7301), "console": "",
-		"proxy": ", {from: [{podSelector: {}}, {ipBlock: {cidr: 192.0.2.0/24}}], ports: [{port: 3306}]}" + fmt.Sprintf(metrics, 7201),
+		"keeper": ", {from: [{ipBlock: {cidr: 10.9.0.0/16}}], ports: [{port: 7001}]}" + fmt.Sprintf(metrics, 7101), "db": fmt.Sprintf(metrics, 7301), "console": "",
+		"proxy": ", {from: [{podSelector: {}}, {ipBlock: {cidr: 192.0.2.0/24}}, {ipBlock: {cidr: 10.9.0.0/16}}], ports: [{port: 3306}]}" + fmt.Sprintf(metrics, 7201),
 	} {
 		expect(t, objects["NetworkPolicy "+component], map[string]any{"spec ingress": parse(t, "["+own+others+"]")})
 	}

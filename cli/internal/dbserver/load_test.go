@@ -37,7 +37,7 @@ SET sql_mode = 'NO_BACKSLASH_ESCAPES';
 DELIMITER //
 CREATE DEFINER=old@'192.0.2.9' TRIGGER g BEFORE INSERT ON t FOR EACH ROW BEGIN SET NEW.s = '\'; SET NEW.b = 'b'; END//`
 
-// site is a server with an application's data.
+// loadSite is a server with an application's data.
 type loadSite struct {
 	*testkit.Server
 	root Admin
