@@ -52,7 +52,7 @@ func (t *txn) recordStandIns(g *HostGroup, s *Switch) {
 	}
 }
 
-// relieveStandIns makes observers again of the stand-ins that the group no longer needs under primary.
+// relieveStandIns turns stand-ins back into observers, if the group can do without them with this primary.
 func (t *txn) relieveStandIns(g *HostGroup, primary string) {
 	var needed []string
 	for _, address := range g.StandIns {

@@ -1,6 +1,9 @@
 package fsm
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // withObservers has the primary a, the member b, and the observers c and d.
 func withObservers(t *testing.T) *rig {
@@ -42,7 +45,7 @@ func (r *rig) switchWith(code uint16, request *RequestSwitch, prepared ...string
 }
 
 func toObserver(standIns ...string) *RequestSwitch {
-	return &RequestSwitch{Group: "g1", To: 2, Kind: KindFailover, ByOperator: true, Policy: PolicyAvailable, StandIns: standIns}
+	return &RequestSwitch{Group: "g1", To: 2, Kind: KindFailover, ByOperator: true, Policy: PolicyAvailable, StandIns: strings.Join(standIns, ",")}
 }
 
 func TestObserverIsRefused(t *testing.T) {

@@ -1,6 +1,9 @@
 package fsm
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func (r *rig) sited() *HostGroup { return r.m.State().Group("sited") }
 
@@ -76,7 +79,7 @@ func secondSites(r *rig) {
 	spec := group("far", "far-a:1", "far-b:1", "far-c:1", "far-d:1")
 	spec.Settings.Observers = spec.Datasources[2:]
 	r.do(0, &PublishConfig{Cluster: "far", ConfigID: "1.0.0", Groups: []GroupSpec{spec}})
-	r.runUpTo(StateDone, &RequestSwitch{Group: "far", To: 2, Kind: KindFailover, ByOperator: true, Policy: PolicyAvailable, StandIns: spec.Settings.Observers},
+	r.runUpTo(StateDone, &RequestSwitch{Group: "far", To: 2, Kind: KindFailover, ByOperator: true, Policy: PolicyAvailable, StandIns: strings.Join(spec.Settings.Observers, ",")},
 		AdvanceSwitch{Prepared: []Prepared{{Address: "far-c:1"}, {Address: "far-d:1"}}, MayBeLost: "0-1-9"})
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -99,7 +100,8 @@ type RequestSwitch struct {
 	Site SiteChange `level:"22"` // of KindDemote and KindPromote
 
 	// StandIns makes a failover promote an observer. It lists that one, and the other observers that are to acknowledge.
-	StandIns []string `level:"22"`
+	// Commas separate the addresses, because released programs may compare requests.
+	StandIns string `level:"22"`
 }
 
 func (*RequestSwitch) commandType() Type { return typeRequestSwitch }
@@ -126,12 +128,15 @@ func (c *RequestSwitch) apply(t *txn) ([]byte, *Refusal) {
 		Reason: clip(c.Reason), RequestedBy: clip(c.RequestedBy), ByOperator: c.ByOperator,
 		State: StateRequested, Epoch: t.meta().Epoch, Generation: g.Generation, Number: t.index,
 		Members: g.Datasources, Settings: g.Settings, Warnings: warnings, HooksOpen: true, CleanStop: c.CleanStop,
-		AcceptDifferences: c.AcceptDifferences, CloseLockHolders: c.CloseLockHolders, Site: c.Site, StandIns: c.StandIns,
+		AcceptDifferences: c.AcceptDifferences, CloseLockHolders: c.CloseLockHolders, Site: c.Site,
 		Steps: []Step{{State: StateRequested, Time: t.header.Time, Term: t.term}},
 	}
 	s.FromServer, s.ToServer = t.serverID(s.FromAddress), t.serverID(s.ToAddress)
 	if c.Kind == KindFailover {
 		s.Any, s.Policy = c.Any, cmp.Or(c.Policy, g.Settings.Policy, PolicyLossless)
+	}
+	if c.StandIns != "" {
+		s.StandIns = strings.Split(c.StandIns, ",")
 	}
 	if r := t.checkStandIns(old, s); r != nil {
 		return nil, r

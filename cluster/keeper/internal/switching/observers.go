@@ -3,6 +3,7 @@ package switching
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
@@ -28,7 +29,7 @@ func (v Survey) fillStandIns(state *fsm.State, request *fsm.RequestSwitch) error
 	if why := v.Presence.Agent(to).WhyNoStandIn(); why != "" {
 		return api.Errorf(api.NoCandidate, "the observer %s cannot become the primary: %s", to, why)
 	}
-	request.StandIns = fleet.StandIns(v.Presence.Agent, state, g)
+	request.StandIns = strings.Join(fleet.StandIns(v.Presence.Agent, state, g), ",")
 	return nil
 }
 
