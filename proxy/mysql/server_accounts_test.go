@@ -155,9 +155,17 @@ func serverAccounts(t *testing.T) {
 		says(t, tryLogin(t, p.addr, "web", "old"), terse) // although the pool has its connection
 		says(t, p.cfg.Dialer.ProbeUser(t.Context(), a.addr, proven, Visit{}), ErrUntested.Error())
 		eventually(t, "the new password counts", func() bool { return tryLogin(t, p.addr, "web", "new") == nil })
-		a.exec(t, "DROP USER web")
-		if tryLogin(t, p.addr, "web", "new") == nil {
-			t.Error("a dropped account logs in")
+	})
+	t.Run("dropped", func(t *testing.T) {
+		p := proxy(t)
+		for i := range 12 { // MySQL asks for a random plugin for each name that it does not know
+			name := fmt.Sprint("gone", i)
+			create(a, name, "x")
+			says(t, tryLogin(t, p.addr, name, "x"), admitted)
+			a.exec(t, "DROP USER "+name)
+			if tryLogin(t, p.addr, name, "x") == nil {
+				t.Errorf("the dropped account %s logs in", name)
+			}
 		}
 	})
 	t.Run("another account appears for the proxy's host", func(t *testing.T) {

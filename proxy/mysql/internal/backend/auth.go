@@ -17,6 +17,9 @@ import (
 // ErrUntrusted: a server could not prove that its certificate is its own.
 var ErrUntrusted = errors.New("the server's certificate is not trusted")
 
+// ErrPlugin is the ErrUnsupported of a server that asks for a plugin which the proxy cannot answer.
+var ErrPlugin = fmt.Errorf("%w: the account uses plugin", ErrUnsupported)
+
 // Authentication is the proxy's side of a login to a server.
 type Authentication struct {
 	Password string
@@ -44,7 +47,7 @@ func (a *Authentication) known() bool {
 func (a *Authentication) response() ([]byte, error) {
 	if a.key != "" {
 		if a.Plugin != packet.PluginNative {
-			return nil, fmt.Errorf("%w: the account uses plugin %s, and a user with password_hashed needs %s", ErrUnsupported, a.Plugin, packet.PluginNative)
+			return nil, fmt.Errorf("%w %s, and a user with password_hashed needs %s", ErrPlugin, a.Plugin, packet.PluginNative)
 		}
 		return KeyResponse(a.salt, a.key), nil
 	}
@@ -56,7 +59,7 @@ func (a *Authentication) response() ([]byte, error) {
 	case packet.PluginEd25519:
 		return packet.Ed25519Response(a.salt, a.Password), nil
 	}
-	return nil, fmt.Errorf("%w: the account uses plugin %s; give it %s, ed25519 or %s", ErrUnsupported, a.Plugin, packet.PluginNative, packet.PluginCachingSHA2)
+	return nil, fmt.Errorf("%w %s; give it %s, ed25519 or %s", ErrPlugin, a.Plugin, packet.PluginNative, packet.PluginCachingSHA2)
 }
 
 // Run answers the server's challenges until the login succeeds or fails.

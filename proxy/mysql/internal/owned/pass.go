@@ -122,8 +122,11 @@ func (p *Pass) Before(ctx context.Context, address string) error {
 	return nil // Check reports a server that does not answer
 }
 
-// Explain adds the cause to a server's refusal of the password, if that is zero's own.
+// Explain adds the cause to a server's refusal of a login, if the server does not give it.
 func (p *Pass) Explain(err error) error {
+	if p != nil && errors.Is(err, backend.ErrPlugin) { // MySQL asks for a random plugin if it does not know the name
+		return denied(p.client.User, "the server does not have the account %s, or has it with another plugin", p.Account)
+	}
 	e, said := errors.AsType[*packet.Error](err)
 	if p == nil || p.standIn == nil || p.verdict.Load() != nil || !said || e.Code != packet.CodeAccessDenied {
 		return err
