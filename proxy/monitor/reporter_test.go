@@ -136,7 +136,13 @@ func TestPassiveRefusesOtherSources(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		ln := listen(t)
 		start(t, Config{Listener: ln, From: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}, 1)
-		same(t, "answer", poll(t, ln, `{"request":"proxy data"}`, ""), nil)
+		conn, err := simnet.Dial(t.Context(), ln.Addr().String())
+		must(t, err)
+		defer conn.Close()
+		if _, err := conn.Write(zabbix.Encode(zabbix.Plain, []byte(`{"request":"proxy data"}`))); err != nil {
+			t.Log("closed before the request:", err)
+		}
+		same(t, "answer", receive(t, conn), nil)
 	})
 }
 
