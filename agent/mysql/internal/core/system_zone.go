@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // SystemZone is the time zone of a server's process, which time_zone=SYSTEM selects. The server tells only an abbreviation,
@@ -23,6 +24,9 @@ const (
 	zoneStep    = 3 * 24 * 3600
 	zoneSamples = 1 << 32 / zoneStep
 )
+
+// zoneTimeout bounds one query of the samples. That is real work for a busy server, and its failure ends a backup or a clone.
+const zoneTimeout = time.Minute
 
 type zoneOffset struct{ at, offset int64 }
 
@@ -65,7 +69,9 @@ func (c *Session) ZoneOffsets(ctx context.Context, selecting string) (string, er
 
 // offsetsAt returns the offsets at the times of a query's column t, in order. It omits times beyond the server's range.
 func (c *Session) offsetsAt(ctx context.Context, selecting, times string) (list []zoneOffset, err error) {
-	err = c.Each(ctx, "measure the system's time zone",
+	patient := *c
+	patient.Timeout = zoneTimeout
+	err = patient.Each(ctx, "measure the system's time zone",
 		selecting+" t, TIMESTAMPDIFF(SECOND, '1970-01-01', FROM_UNIXTIME(t)) - t AS o FROM ("+times+") times HAVING o IS NOT NULL ORDER BY t",
 		func(r Record) error {
 			offset, err := strconv.ParseInt(r["o"], 10, 32)
