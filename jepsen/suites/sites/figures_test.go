@@ -2,6 +2,7 @@ package sites
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"slices"
 	"sync"
@@ -33,39 +34,51 @@ func figures(t *testing.T, flavor string) {
 	s.measureRate()
 }
 
-// measureLag times rows from their commit at the main site until a client of the standby sees them.
+// measureLag times rows from their commit at the main site until a client of the standby sees them. That includes the lag of the
+// main site's own replica, for which the change feed waits.
 func (s *scene) measureLag() {
+	const rate, timed, seconds = 200, 20, 40 // timed rows are among the writes of a second
 	t, ctx := s.t, s.t.Context()
-	c := write(t, 200, s.a.db)
+	c := write(t, rate-timed, s.a.db)
 	defer c.Stop()
-	committed := map[int64]time.Time{}
-	var lags []time.Duration
-	for tick, end := time.Tick(25*time.Millisecond), time.Now().Add(2*time.Minute); len(lags) < 600; <-tick {
+	replica, standby := &arrivals{db: s.a.Servers[1-s.a.primary()].DB()}, &arrivals{db: s.b.db}
+	var committed []time.Time
+	for tick, end := time.Tick(time.Second/timed), time.Now().Add(3*seconds*time.Second); len(standby.lags) < timed*seconds; <-tick {
 		if time.Now().After(end) {
-			t.Fatalf("only %d rows have arrived", len(lags))
+			t.Fatalf("only %d rows have arrived; last error: %v", len(standby.lags), standby.err)
 		}
-		res, err := s.a.db.ExecContext(ctx, "INSERT INTO ticks () VALUES ()")
+		_, err := s.a.db.ExecContext(ctx, fmt.Sprintf("INSERT INTO ticks VALUES (%d)", len(committed)+1))
 		succeeds(t, err)
-		newest, err := res.LastInsertId()
-		succeeds(t, err)
-		committed[newest] = time.Now()
-		if s.b.db.QueryRowContext(ctx, "SELECT MAX(n) FROM ticks").Scan(&newest) != nil {
-			continue // the table or its first row is still on the way
-		}
-		for n, at := range committed {
-			if n <= newest {
-				lags = append(lags, time.Since(at))
-				delete(committed, n)
-			}
-		}
+		committed = append(committed, time.Now())
+		replica.look(ctx, committed)
+		standby.look(ctx, committed)
 	}
-	slices.Sort(lags)
 	writes, _ := c.Acknowledged()
-	p99 := lags[len(lags)*99/100]
-	t.Logf("FIGURE lag at %.0f writes a second: median %v, p99 %v", float64(writes)/time.Since(c.Span().From).Seconds(), lags[len(lags)/2], p99)
-	if p99 > 2*time.Second {
+	t.Logf("FIGURE lag at %.0f writes a second: median %v, p99 %v; of the main site's replica: %v, %v",
+		float64(writes+len(committed))/time.Since(c.Span().From).Seconds(),
+		standby.percentile(50), standby.percentile(99), replica.percentile(50), replica.percentile(99))
+	if standby.percentile(99) > 2*time.Second {
 		t.Error("the lag is above 2 s")
 	}
+}
+
+// arrivals has the lag of each timed row at one server.
+type arrivals struct {
+	db   *sql.DB
+	lags []time.Duration
+	err  error // of the last look; the table may still be on its way
+}
+
+func (a *arrivals) look(ctx context.Context, committed []time.Time) {
+	var newest int
+	a.err = a.db.QueryRowContext(ctx, "SELECT MAX(n) FROM "+stage.Database+".ticks").Scan(&newest)
+	for len(a.lags) < newest {
+		a.lags = append(a.lags, time.Since(committed[len(a.lags)]))
+	}
+}
+
+func (a *arrivals) percentile(p int) time.Duration {
+	return slices.Sorted(slices.Values(a.lags))[len(a.lags)*p/100].Round(time.Millisecond)
 }
 
 func (s *scene) measureMoves() {
@@ -107,6 +120,7 @@ func (s *scene) measureRate() {
 		withPlain := s.a.rate()
 
 		succeeds(t, plain.Exec(ctx, plain.SQL("STOP SLAVE IO_THREAD")))
+		succeeds(t, s.a.Proxies[0].Restart(ctx)) // so that both rates are those of a new process
 		s.link(farLink)
 		s.awaitReceived(primary, standby)
 		withStandby := s.a.rate()
