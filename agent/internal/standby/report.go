@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -8,8 +9,12 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// brokenAfter outlasts the refusals that a switch at the source, or a new account there, can cause.
-const brokenAfter = 15 * time.Second
+const (
+	// brokenAfter outlasts the refusals that a switch at the source, or a new account there, can cause.
+	brokenAfter = 15 * time.Second
+	// fatalAfter is for one unchanged fatal error. It outlasts the longest pause, so a new attempt has met the error again.
+	fatalAfter = 5 * time.Second
+)
 
 var errSilent = errors.New("the source does not answer the login")
 
@@ -18,6 +23,8 @@ type problem struct {
 	text    string
 	lasting time.Time // since when the failures have been such as need a person; zero: they are not
 	seen    time.Time // the last of those
+	same    time.Time // since when those have had this text
+	broken  bool      // see api.SiteReport.Broken
 }
 
 // note records a failure, or its end.
@@ -39,14 +46,24 @@ func (p problem) after(err error, now time.Time) problem {
 	advice, lasts := remedy(err)
 	text := mysql.Plain(err) + ": " + advice
 	switch {
-	case lasts && p.lasting.IsZero():
-		return problem{text, now, now}
 	case lasts:
-		return problem{text, p.lasting, now}
+		if text != p.text {
+			p.text, p.same = text, now
+		}
+		p.lasting, p.seen = cmp.Or(p.lasting, now), now
+		stuck := fatal(err) && now.Sub(p.same) >= fatalAfter
+		p.broken = p.broken || stuck || now.Sub(p.lasting) >= brokenAfter
+		return p
 	case now.Sub(p.seen) < brokenAfter: // one dead address must not hide what the others answer
 		return p
 	}
 	return problem{text: text}
+}
+
+// fatal reports purged binary logs and a stopped applier, which the end of a switch at the source does not mend.
+func fatal(err error) bool {
+	thread, fromThread := errors.AsType[*mysql.ReplicationError](err)
+	return errors.Is(err, mysql.ErrPurged) || fromThread && thread.Thread == "sql"
 }
 
 // remedy also says whether a failure that goes on needs a person.
@@ -86,7 +103,7 @@ func (c *Channel) Report(role api.SiteRole, s mysql.State) *api.SiteReport {
 		report.Receiving = report.Following && r.IORunning == "Yes" && r.IOErrno == 0 && r.SourceFile != ""
 	}
 	if p := c.problem; report.Following {
-		report.Problem, report.Broken = p.text, p.seen.Sub(p.lasting) >= brokenAfter
+		report.Problem, report.Broken = p.text, p.broken
 	}
 	return report
 }
