@@ -49,6 +49,6 @@ type ExtraOrder struct {
 // Extra describes the saved transactions.
 type Extra struct {
 	Done  bool   `json:"done"`
-	GTIDs string `json:"gtids,omitempty"` // empty: there are none
+	GTIDs string `json:"gtids,omitempty"` // for a person to read; empty: there are none
 	File  string `json:"file,omitempty"`
 }

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -30,6 +31,15 @@ type saving struct {
 	done          chan struct{}
 	file          string
 	err           error
+}
+
+// describe names the extra transactions for a person. A MySQL set shows its ranges, but MariaDB's has only the last GTIDs.
+func (j *saving) describe() string {
+	last := j.extra.Position()
+	if n := last.Minus(j.shared).Count(); last.IsMariaDB() && n > 1 {
+		return fmt.Sprintf("%d transactions up to %s", n, last)
+	}
+	return j.extra.String()
 }
 
 // NewSaver returns a Saver that works once Run does.
@@ -72,7 +82,7 @@ func (s *Saver) Save(ctx context.Context, order site.ExtraOrder) (none site.Extr
 	if wanted.extra.Empty() {
 		return site.Extra{Done: true}, nil
 	}
-	answer := site.Extra{GTIDs: wanted.extra.String()}
+	answer := site.Extra{GTIDs: wanted.describe()}
 	job := s.await(ctx, wanted)
 	if job == nil || job.name() != wanted.name() {
 		return answer, nil
