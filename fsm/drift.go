@@ -135,6 +135,9 @@ func (t *txn) replaceData(g *HostGroup, address, donor string) {
 func (t *txn) forgetComparisons(g *HostGroup) {
 	if old := t.verificationOf(g); old.Version > 0 {
 		v := &Verification{Group: g.Name, Version: old.Version + 1, Agreed: old.Agreed, Doubts: old.Doubts}
+		if g.Rewind.Target.IsCopy() { // it is a rebuild, whereas the group's own backup may have the effects of a crash
+			v.noteAgreement(g, g.Rewind.Address, t.header.Time)
+		}
 		v.noteDoubts(g, t.header.Time)
 		if old.Run.Running() {
 			v.Run = old.Run

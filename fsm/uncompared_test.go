@@ -36,3 +36,14 @@ func recentTables(r *rig) {
 	r.do(0, &RecordVerify{v})
 	r.do(0, &CancelVerify{Group: "compared", By: "me"})
 }
+
+func TestCopyOfTheSourceCountsAsARebuild(t *testing.T) {
+	r := newRig(t)
+	r.newStandby()
+	r.do(0, &StartVerify{Group: "sited", Run: VerifyRun{By: "me"}})
+	crashed := VerificationOf(r.m.State(), r.sited()).Run.Started - 1
+	r.copySource()
+	if v := VerificationOf(r.m.State(), r.sited()); !v.checkedSince("sited:1", crashed) {
+		t.Errorf("a crash of the replaced data still counts: %+v", v)
+	}
+}
