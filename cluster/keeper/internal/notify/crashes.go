@@ -60,7 +60,7 @@ func (t *tracker) tellCrash(ctx context.Context, v view, g *fsm.HostGroup, e *fs
 	}
 	name := display.Servers(v.state).Of(server)
 	return t.raise(ctx, row, warning, receiver.Message{
-		Title:       fmt.Sprintf("%s: %s has crashed, and runs again", g.Name, name),
+		Title:       fmt.Sprintf("%s: %s has crashed, and runs again", v.titled(g.Name), name),
 		Happened:    []string{fmt.Sprintf("Server %s of host group %s crashed at %s: %s.", name, g.Name, clock(e.Time), e.Cause.Detail)},
 		Application: v.application(g.Name),
 		Do:          []string{fmt.Sprintf("`zeroctl agent log %s --crash 1` shows the end of its error log.", name)},

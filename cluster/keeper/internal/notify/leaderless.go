@@ -51,7 +51,7 @@ func (m *Messenger) takeOutage(ctx context.Context, c *rpc.Request[outage]) (rpc
 		}
 		o = o.joined(outage{row.Since, row.Told})
 	}
-	row := fsm.Incident{ID: o.id(), Key: outageKey, Title: outageTitle, Level: writesStopped, Since: o.Since, Told: o.Told}
+	row := fsm.Incident{ID: o.id(), Key: outageKey, Title: outageTitle + atSite(state), Level: writesStopped, Since: o.Since, Told: o.Told}
 	return rpc.None{}, propose.Report(ctx, m.Env, &fsm.RecordIncident{Incident: row})
 }
 
@@ -175,6 +175,7 @@ func (m *Messenger) tryOutage(ctx context.Context, to target) error {
 		return nil
 	}
 	message := ofOutage(r.Outage, m.Env.Name(), r.Missing, r.Fleet.Groups[to.Cluster])
+	message.Title += r.Fleet.AtSite
 	message.Time = m.Env.Now().UTC()
 	if err := m.send(ctx, address, message); err != nil {
 		return err

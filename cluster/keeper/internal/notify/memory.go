@@ -42,6 +42,7 @@ type knownFleet struct {
 	Secrets map[string]*fsm.Secret  `json:"secrets,omitempty"` // by name, sealed
 	Groups  map[string][]knownGroup `json:"groups,omitempty"`  // by cluster
 	Keepers map[string]string       `json:"keepers,omitempty"` // names by id
+	AtSite  string                  `json:"atSite,omitempty"`  // see atSite
 }
 
 type knownGroup struct {
@@ -56,7 +57,7 @@ func (m *Messenger) known(state *fsm.State) knownFleet {
 	if len(targets) == 0 {
 		return knownFleet{}
 	}
-	k := knownFleet{targets, map[string]*fsm.Secret{}, map[string][]knownGroup{}, map[string]string{}}
+	k := knownFleet{targets, map[string]*fsm.Secret{}, map[string][]knownGroup{}, map[string]string{}, atSite(state)}
 	for _, to := range targets {
 		k.Secrets[to.Secret] = fsm.SecretNamed(state, to.Secret)
 	}

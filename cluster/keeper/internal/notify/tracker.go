@@ -57,7 +57,7 @@ func (t *tracker) look(ctx context.Context, targets []target) error {
 		return t.tidy(ctx, v)
 	}
 	v.findings = t.Health.Findings()
-	t.troubles = t.troubles.after(v.findings, v.now)
+	t.troubles = t.troubles.after(v.weighed(), v.now)
 	return errors.Join(t.tellFailovers(ctx, v), t.tellTroubles(ctx, v), t.tellCrashes(ctx, v), t.tellEnds(ctx, v), t.tidy(ctx, v))
 }
 
@@ -131,11 +131,15 @@ func (t *tracker) tellFailover(ctx context.Context, v view, s *fsm.Switch, ended
 		audience = nil
 	}
 	l := urgent
-	if t.troubles[key].level == writesStopped {
+	switch {
+	case t.troubles[key].level == writesStopped:
 		l = writesStopped
+	case v.isStandby(s.Group): // it is recorded even if nobody is left to tell, or it would page after a promotion
+		l = max(warning, row.Level)
+		audience = slices.DeleteFunc(audience, func(to target) bool { return !to.takes(l) })
 	}
 	row.Group, row.Subject, row.Switch, row.Flaps = s.Group, s.FromAddress, s.Number, false
-	return t.raise(ctx, row, l, v.ofFailover(s, shown), audience)
+	return t.raise(ctx, row, l, v.ofFailover(s, shown, l), audience)
 }
 
 // regroups reports whether the fleet is starting again after an outage that the receivers know of.

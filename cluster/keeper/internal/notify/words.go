@@ -54,14 +54,6 @@ func (v view) writes(g *fsm.HostGroup) (_ string, confirmed bool) {
 	return line, true
 }
 
-// titled names a group in a title. Both sites of a pair have the same name.
-func (v view) titled(group string) string {
-	if g := v.state.Group(group); g != nil && g.Site.Role == fsm.SiteStandby {
-		return group + " (standby)"
-	}
-	return group
-}
-
 // about returns the text of a subject's finding of one kind, or "".
 func (v view) about(kind finding.Kind, subject string) string {
 	for _, f := range v.findings {
@@ -102,6 +94,8 @@ func (v view) ofTrouble(t trouble, l level) receiver.Message {
 	}
 	if cause.Group != "" {
 		m.Title = v.titled(cause.Group) + ": " + m.Title
+	} else {
+		m.Title += atSite(v.state)
 	}
 	for _, f := range t.Consequences {
 		if f.Severity != api.SeverityNote {
@@ -130,11 +124,11 @@ func (v view) remedy(f api.Finding) []string {
 	return append(lines, fmt.Sprintf("`zeroctl status` shows the present state. The manual has more at %s.", f.Anchor))
 }
 
-func (v view) ofFailover(s *fsm.Switch, shown api.Switch) receiver.Message {
+func (v view) ofFailover(s *fsm.Switch, shown api.Switch, l level) receiver.Message {
 	names := display.Servers(v.state)
 	from, to := names.Of(s.FromAddress), names.Of(s.ToAddress)
 	m := receiver.Message{
-		Urgent: true, Title: fmt.Sprintf("%s: failover from %s to %s", v.titled(s.Group), from, to), Application: v.application(s.Group),
+		Urgent: l >= urgent, Title: fmt.Sprintf("%s: failover from %s to %s", v.titled(s.Group), from, to), Application: v.application(s.Group),
 		Happened: []string{
 			fmt.Sprintf("The primary %s of host group %s has failed, and %s has taken over.", from, s.Group, to),
 			"The reason: " + names.In(s.Reason),
@@ -155,9 +149,12 @@ func (v view) ofFailover(s *fsm.Switch, shown api.Switch) receiver.Message {
 		}
 		m.Application = append(m.Application, fmt.Sprintf("Writes were interrupted for %s %.1f s.", about, shown.OutageMS/1000))
 	}
-	if s.MayBeLost != "" {
+	switch {
+	case v.isStandby(s.Group):
+		m.Application = append(m.Application, "The new primary fetches what it lacks from the source.")
+	case s.MayBeLost != "":
 		m.Application = append(m.Application, "ACKNOWLEDGED WRITES MAY BE LOST: "+names.In(s.MayBeLost))
-	} else if s.Policy == fsm.PolicyLossless {
+	case s.Policy == fsm.PolicyLossless:
 		m.Application = append(m.Application, "No acknowledged write was lost.")
 	}
 	for _, f := range v.findings {

@@ -1,0 +1,63 @@
+package notify
+
+import (
+	"slices"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// siteOf tells apart the two sites of a group, which have the same names. It is empty for an ordinary group.
+func siteOf(g *fsm.HostGroup) string {
+	switch {
+	case g == nil:
+	case g.Site.Role == fsm.SiteStandby:
+		return "standby"
+	case g.Site.Role == fsm.SiteFrozen:
+		return "frozen site"
+	case g.Site.Paired():
+		return "main site"
+	}
+	return ""
+}
+
+// titled names a group in a title.
+func (v view) titled(group string) string {
+	if site := siteOf(v.state.Group(group)); site != "" {
+		return group + " (" + site + ")"
+	}
+	return group
+}
+
+// atSite ends a title that names no group.
+func atSite(state *fsm.State) string {
+	for _, g := range state.Groups() {
+		if site := siteOf(g); site != "" {
+			return ", at the " + site + " of " + g.Name
+		}
+	}
+	return ""
+}
+
+func (v view) isStandby(group string) bool {
+	g := v.state.Group(group)
+	return g != nil && g.Site.Role == fsm.SiteStandby
+}
+
+// ofLostServer are the critical findings that the loss of one server or host brings while its group goes on.
+var ofLostServer = []finding.Kind{
+	finding.AgentSilent, finding.ServerDown, finding.ServerHangs, finding.FailoverObstacle, finding.GroupDegraded,
+	finding.ZoneUnacknowledged, finding.ReplicationBroken, finding.ReplicaUnfit, finding.RoleWrong, finding.ProbeRefused, finding.SourceRefused,
+}
+
+// weighed returns the findings with the severity that their messages have. A standby's lost server endangers no write.
+func (v view) weighed() []api.Finding {
+	list := slices.Clone(v.findings)
+	for i, f := range list {
+		if isCritical(f) && v.isStandby(f.Group) && slices.Contains(ofLostServer, finding.Kind(f.Kind)) {
+			list[i].Severity = api.SeverityWarning
+		}
+	}
+	return list
+}
