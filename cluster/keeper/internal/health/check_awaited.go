@@ -21,7 +21,10 @@ func (r *Reporter) checkAwaited(state *fsm.State, g *fsm.HostGroup, out *report)
 		return false
 	}
 	code, why := api.CodeOf(d.Awaited)
-	f := finding.PrimaryAwaited.About(g.Name, "host group %s takes no writes, and waits for its primary %s: %s", g.Name, primary, why)
+	f := finding.PrimaryAwaited.About(g.Name, "host group %s %s, and waits for its primary %s: %s", g.Name, withoutPrimary(g), primary, why)
+	if !g.Site.Writes() {
+		f = f.Advise("Start the primary's host and its server.")
+	}
 	if code == api.MayLoseWrites {
 		var kept []string
 		for _, address := range g.ReplicaSet() {
@@ -33,7 +36,7 @@ func (r *Reporter) checkAwaited(state *fsm.State, g *fsm.HostGroup, out *report)
 		if len(kept) > 0 {
 			f.Text += "; " + strings.Join(kept, ", ") + ", and a failover may lose every later write"
 		}
-		f = f.Advise("Start the primary's host and its server, which then becomes writable by itself. If the primary is lost for good, give up those writes: `%s`",
+		f = f.Advise("Start the primary's host and its server, which then becomes %s by itself. If the primary is lost for good, give up those writes: `%s`", opened(g),
 			finding.Zeroctl("switch", "start", "--group", g.Name, "--failover", "--policy", fsm.PolicyAvailable, "--reason", "lost").Shell)
 	}
 	out.add(f)

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -39,8 +38,7 @@ func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report)
 	if !outage.Dated {
 		since += " or earlier"
 	}
-	effect := cmp.Or(when(g.Site.Role == fsm.SiteStandby, "does not follow its source"), "takes no writes")
-	f := finding.PrimaryDown.About(g.Name, "host group %s %s: its primary %s has been %s since %s: %s", g.Name, effect, primary, condition, since, outage.Why)
+	f := finding.PrimaryDown.About(g.Name, "host group %s %s: its primary %s has been %s since %s: %s", g.Name, withoutPrimary(g), primary, condition, since, outage.Why)
 	f.Group, f.Since, f.OrEarlier = g.Name, began, !outage.Dated
 	f = r.withFailover(state, g, f, "the primary")
 	last := state.Switch(g.LastSwitch)

@@ -97,9 +97,9 @@ func (r *Reporter) checkRestart(g *fsm.HostGroup, out *report) {
 	default:
 		f.Text += ", and stays read-only: " + hold.Doubt
 		if hold.Lasting && g.Stranger.Marked() {
-			f = f.Advise("Put the primary's newest data back. Or save what only that server has, and make the primary writable with `%s`.", reopen)
+			f = f.Advise("Put the primary's newest data back. Or save what only that server has, and make the primary %s with `%s`.", opened(g), reopen)
 		} else if hold.Lasting {
-			f = f.Advise("Bring that server and its agent back, or make the primary writable with `%s`.", reopen)
+			f = f.Advise("Bring that server and its agent back, or make the primary %s with `%s`.", opened(g), reopen)
 		}
 	}
 	out.add(f)

@@ -22,7 +22,8 @@ func (r *Reporter) checkServers(state *fsm.State, g *fsm.HostGroup, out *report)
 	for i, address := range g.Datasources {
 		switch agent, beat := state.Agent(address), r.Presence.Agent(address); {
 		case agent == nil && i == g.Writable:
-			out.add(finding.AgentMissing.About(address, "server %s is the writable one of host group %s: %s", address, g.Name, switching.Unfenceable))
+			role := cmp.Or(when(g.Site.Writes(), "writable one"), "primary")
+			out.add(finding.AgentMissing.About(address, "server %s is the %s of host group %s: %s", address, role, g.Name, switching.Unfenceable))
 		case agent == nil:
 			out.add(finding.AgentMissing.About(address, "%s: agent none", datasource(g, address)))
 		case agent.Status != fsm.StatusUp:

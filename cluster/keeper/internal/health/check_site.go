@@ -15,7 +15,7 @@ import (
 const (
 	// sitePatience outlasts a failover or an election at either site, and a short gap in the link between them.
 	sitePatience = time.Minute
-	// movePatience outlasts a planned move, and an applier's error that the agent mends.
+	// movePatience outlasts a planned move.
 	movePatience = 10 * time.Second
 	// usualLag is above what a sound standby reports.
 	usualLag = 3 * time.Second
@@ -24,11 +24,12 @@ const (
 // siteFacts are what the findings about a group's sites depend on.
 type siteFacts struct {
 	api.Site
-	group   string
-	former  string                           // the address of an outside source
-	yielded bool                             // this site has given up the right to write, and has not heard that the other has taken it
-	silent  time.Duration                    // for how long the other site has not answered this leader
-	lasted  func(finding.Kind) time.Duration // for how long this leader has found the kind
+	group     string
+	former    string                           // the address of an outside source
+	unwatched string                           // why the former source, which answers, cannot be watched for writes
+	yielded   bool                             // this site has given up the right to write, and has not heard that the other has taken it
+	silent    time.Duration                    // for how long the other site has not answered this leader
+	lasted    func(finding.Kind) time.Duration // for how long this leader has found the kind
 }
 
 // checkSite reports on a group's source or second site.
@@ -40,6 +41,7 @@ func (r *Reporter) checkSite(state *fsm.State, g *fsm.HostGroup, out *report) {
 	s := siteFacts{Site: *view, group: g.Name, former: g.Site.Outside.Addresses, yielded: g.Site.Yielded, silent: now.Sub(view.Contact), lasted: func(k finding.Kind) time.Duration {
 		return r.onsets.lasted(identity{string(k), g.Name, g.Name}, now)
 	}}
+	s.unwatched = r.Unwatched(g.Name)
 	if view.Contact.IsZero() { // the note begins at once, and measures the silence
 		s.silent = s.lasted(finding.SiteSilent) + movePatience
 	}
@@ -53,6 +55,10 @@ func (s siteFacts) judge() (list []api.Finding) {
 		return []api.Finding{finding.SiteFrozen.About(s.group, "host group %s serves no client here, because the other site was promoted without this one", s.group)}
 	case s.Extra != "":
 		list = append(list, finding.SourceWritten.About(s.group, "host group %s lacks writes that its former source %s took after the move: %s", s.group, s.former, s.Extra))
+	case s.unwatched != "" && s.former != "":
+		f := finding.SiteSilent.About(s.former, "host group %s would not notice a write at its former source: %s", s.group, s.unwatched).
+			Advise("Remove the named cause, or end the watch with `zeroctl site forget %s`.", s.group)
+		list = append(list, noteUntil(f, false))
 	}
 	if s.Writes() && !paired {
 		return list
@@ -91,10 +97,13 @@ func (s siteFacts) behind() []api.Finding {
 	}
 	f := finding.StandbyBehind.About(s.group, "the standby of host group %s %s; %s%s", s.group, how, s.loss(), because(s.Problem))
 	lasted := s.lasted(finding.StandbyBehind)
-	if s.Broken {
+	switch {
+	case s.Broken:
 		f = f.Advise("Remove the named cause, or give the standby a new copy with `zeroctl site follow %s` there.", s.group)
+	case s.Problem != "":
+		f = f.Advise("If this lasts, follow the advice that comes with the error.")
 	}
-	return []api.Finding{noteUntil(f, s.lags() || lasted >= sitePatience || s.Broken && lasted >= movePatience)}
+	return []api.Finding{noteUntil(f, s.lags() || lasted >= sitePatience || s.Broken)}
 }
 
 func (s siteFacts) lags() bool { return s.LagMS != nil && fromMS(*s.LagMS) > sitePatience }
@@ -126,6 +135,21 @@ func copying(g *fsm.HostGroup) bool {
 	return g.Rewind.Target.IsCopy() && g.Rewind.IsOpen() && g.Rewind.State != fsm.RewindFinishing
 }
 
+// awaitsRebuild reports whether f is about a replica that is yet to get a copy's data, while the rebuilds advance.
+func awaitsRebuild(f api.Finding, list []api.Finding) bool {
+	return slices.ContainsFunc(list, func(other api.Finding) bool {
+		return other.Kind == string(finding.HistoryAbandoned) && other.Subject == f.Subject && other.Severity == api.SeverityNote
+	})
+}
+
+// opened says what a primary is once it serves. A standby's is never writable.
+func opened(g *fsm.HostGroup) string { return cmp.Or(when(g.Site.Writes(), "writable"), "available") }
+
+// withoutPrimary says what the loss of its primary means for a group.
+func withoutPrimary(g *fsm.HostGroup) string {
+	return cmp.Or(when(g.Site.Role == fsm.SiteStandby, "does not follow its source"), "takes no writes")
+}
+
 // weighStandbys makes notes of what a copy causes, and of missing markers that only a promotion can create.
 func (r *Reporter) weighStandbys(state *fsm.State, list []api.Finding) {
 	movesIn := func(g *fsm.HostGroup) bool { return !g.Site.Writes() && !g.Site.Paired() }
@@ -137,6 +161,8 @@ func (r *Reporter) weighStandbys(state *fsm.State, list []api.Finding) {
 		switch g, kind := state.Group(f.Group), finding.Kind(f.Kind); {
 		case g != nil && copying(g):
 			list[i] = noteUntil(f, slices.Contains([]finding.Kind{finding.RewindOpen, finding.ServerDisk, finding.SourcePurges}, kind))
+		case g != nil && g.Rewind.Target.IsCopy() && awaitsRebuild(f, list):
+			list[i] = noteUntil(f, kind == finding.ServerDisk || kind == finding.ReplicaWritable)
 		case kind == finding.ReplayUnprepared && slices.ContainsFunc(state.Groups(), movesIn):
 			list[i] = noteUntil(f, slices.ContainsFunc(state.Groups(), canPrepare))
 		}

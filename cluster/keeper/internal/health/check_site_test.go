@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -27,7 +29,7 @@ func TestJudgeSite(t *testing.T) {
 		"saved extra writes":     {func(s *siteFacts) { s.ExtraFile = "db1:/extra" }, "", ""},
 		"a new leader in a move": {func(s *siteFacts) { s.OtherRole, s.yielded = "", true }, "note no-site-writable", "critical no-site-writable"},
 		"a lost connection":      {func(s *siteFacts) { s.Receiving = false }, "note standby-behind", "warning standby-behind"},
-		"a stopped applier":      {func(s *siteFacts) { s.Broken = true }, "note standby-behind", "warning standby-behind"},
+		"a stopped applier":      {func(s *siteFacts) { s.Broken = true }, "warning standby-behind", "warning standby-behind"},
 		"an applier's error":     {func(s *siteFacts) { lag(5)(s); s.Problem = "1950" }, "note standby-behind", "warning standby-behind"},
 		"an unknown lag":         {func(s *siteFacts) { s.LagMS = nil }, "note standby-behind", "warning standby-behind"},
 		"a copy":                 {func(s *siteFacts) { s.Receiving, s.Copying = false, "r1" }, "", ""},
@@ -48,6 +50,9 @@ func TestJudgeSite(t *testing.T) {
 			var words []string
 			for _, f := range s.judge() {
 				words = append(words, string(f.Severity), f.Kind)
+				if (s.Broken || s.Problem != "") && strings.Contains(f.Remedy, "by itself") {
+					t.Errorf("%s: %s", name, f.Remedy)
+				}
 			}
 			if got := strings.Join(words, " "); got != want {
 				t.Errorf("%s, after %v: %q, want %q", name, lasted, got, want)
@@ -69,6 +74,21 @@ func TestOnlyAStalledCopyWarns(t *testing.T) {
 			if advances(view, time.Unix(3600, 0)) != want {
 				t.Errorf("%+v: want %v", view, want)
 			}
+		}
+	}
+}
+
+func TestRebuildsAfterACopyAreNotes(t *testing.T) {
+	_, store := envtest.New(t)
+	state := store.State()
+	state.Group("orders").Rewind = fsm.Rewind{ID: "r1", State: fsm.RewindFinishing, Target: fsm.RewindTarget{Copy: "clone"}}
+	for stalled, want := range map[bool]int{false: 2, true: 4} {
+		out := report{group: "orders"}
+		out.add(noteUntil(finding.HistoryAbandoned.About("db3", "old data"), stalled), finding.RebuildRunning.About("db3", "a clone"),
+			finding.ServerDisk.About("db3", "full"), finding.ServerDown.About("db2", "down"))
+		new(Reporter).weighStandbys(state, out.list)
+		if got := finding.Problems(out.list); len(got) != want {
+			t.Errorf("stalled %v: %v", stalled, got)
 		}
 	}
 }

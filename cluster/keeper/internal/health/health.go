@@ -45,6 +45,7 @@ type Needs struct {
 
 	Verification func(*fsm.State, *fsm.HostGroup) *api.Verification
 	Site         func(*fsm.State, *fsm.HostGroup) *api.Site // nil for a group without a source or a second site
+	Unwatched    func(group string) string                  // why a former source cannot be watched for writes
 	// Watch returns what takes the findings of one term, look after look.
 	Watch func() func(context.Context, []api.Finding)
 }

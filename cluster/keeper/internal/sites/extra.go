@@ -43,9 +43,14 @@ func (s *Sites) saveExtra(ctx context.Context, _ *fsm.State, g *fsm.HostGroup) (
 	return lookEvery, s.change(ctx, g, to, note)
 }
 
+// Unwatched says why this leader cannot look for writes at a group's former source. It is empty for a source that is switched off.
+func (s *Sites) Unwatched(group string) string { return s.recall(group).unwatched }
+
 // watchOutside records the first writes that a former outside source has taken since the promotion. What that server replicates
 // from here does not count.
 func (s *Sites) watchOutside(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (time.Duration, error) {
+	unwatched := ""
+	defer s.remember(g.Name, func(m *memory) { m.unwatched = unwatched })
 	left := g.Site.Outside.Addresses != "" && (g.Site.Writes() || g.Site.Paired())
 	m := s.recall(g.Name)
 	if !left || g.Site.Outside.Extra != "" || !g.Site.Writes() && time.Since(m.heard) > silentAfter {
@@ -53,6 +58,7 @@ func (s *Sites) watchOutside(ctx context.Context, state *fsm.State, g *fsm.HostG
 	}
 	source, err := s.withPassword(state, g, outsideOf(g.Site))
 	if err != nil {
+		unwatched = words(err)
 		return watchEvery, err
 	}
 	found, err := s.inspect(ctx, g, source, 0)
@@ -62,7 +68,8 @@ func (s *Sites) watchOutside(ctx context.Context, state *fsm.State, g *fsm.HostG
 	case err != nil: // NotReady, if it is switched off as it is meant to be
 		return watchEvery, err
 	case found.State == "" && len(found.Refusals) > 0:
-		return watchEvery, refused("%s", strings.Join(found.Refusals, "; "))
+		unwatched = strings.Join(found.Refusals, "; ")
+		return watchEvery, refused("%s", unwatched)
 	case extra.Empty():
 		return watchEvery, nil
 	}

@@ -63,6 +63,7 @@ type memory struct {
 	refusal     refusal
 	waits       string // what a promotion waits for
 	unsaved     string // why the extra writes are not saved
+	unwatched   string // why the former source has refused the last look
 	undelivered string // why the primary's agent lacks the source
 }
 
