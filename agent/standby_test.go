@@ -123,7 +123,7 @@ func TestChannelIsTended(t *testing.T) {
 		k := &keeper{grants: []api.Grant{siteGrant(1, api.SiteStandby)}, length: brief}
 		r := newRig(t, fenced())
 		r.db.fail[primary], r.db.fail[other] = mysql.ErrPurged, mysql.ErrPurged
-		src := site.Source{Addresses: []string{primary, other}, User: site.User, Password: "secret"}
+		src := site.Source{Addresses: []string{primary, other}, User: site.User("orders"), Password: "secret"}
 		ok(t, errorOf(r.setSource(t.Context(), nil, site.SourceOrder{HostGroup: "orders", Source: src})))
 		if info, err := os.Stat(statefile.Source.In(r.dir).Path()); err != nil || info.Mode().Perm() != 0o600 {
 			t.Fatal(info, err)

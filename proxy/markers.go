@@ -37,7 +37,7 @@ func markerFindings(cluster, group, primary string, attempts map[userLogin]attem
 	for l, a := range attempts {
 		others := len(replaying) > 1 || len(replaying) == 1 && !replaying[l.user]
 		// The second site's account needs TRIGGER for a dump, and no application has it.
-		if others && l.address == primary && l.user != site.User && writesOthers(a.grants, l.user) {
+		if others && l.address == primary && !site.IsUser(l.user) && writesOthers(a.grants, l.user) {
 			writers = append(writers, l.name)
 		}
 	}

@@ -33,7 +33,7 @@ func TestMarkerFindings(t *testing.T) {
 			{address: addrB, name: "app", user: "app"}: {replay: true, markers: markers.Missing}, // a replica that lags
 			{address: addrA, name: "web", user: "web"}: test.web,
 
-			{address: addrA, name: "zero_site", user: "zero_site"}: updates("*.*"),
+			{address: addrA, name: "zero_site_orders", user: "zero_site_orders"}: updates("*.*"),
 		}) {
 			got += f.Kind
 			if !strings.Contains(f.Text, "user web") {

@@ -30,8 +30,11 @@ func (p *Proxy) closeDemoted(group string, role api.SiteRole) int {
 func (p *Proxy) reportSites(beat *api.ProxyHeartbeatRequest, now *live) {
 	clients, able := p.clients.(siteClients)
 	beat.KnowsSites = able || p.clients == nil
-	if _, paired := now.users[site.User]; paired && able {
-		beat.Certificate = clients.SelfSigned()
+	for name := range now.groups {
+		if _, paired := now.users[site.User(name)]; paired && able {
+			beat.Certificate = clients.SelfSigned()
+			return
+		}
 	}
 }
 

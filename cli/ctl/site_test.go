@@ -67,7 +67,7 @@ func TestSiteCommands(t *testing.T) {
 		{"user add new --group orders", []api.Site{standby}, ExitRefused, "--existing", ""},
 		{"user password app", []api.Site{standby}, ExitRefused, "--existing", ""},
 		{"user remove app --drop-account", []api.Site{standby}, ExitRefused, "--drop-account", ""},
-		{"user remove zero_site", []api.Site{main}, ExitBadInput, "site forget", ""},
+		{"user remove zero_site_orders", []api.Site{main}, ExitBadInput, "site forget", ""},
 	} {
 		p := siteKeepers(test.states...)
 		got := p.run(test.line)

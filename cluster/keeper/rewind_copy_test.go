@@ -18,7 +18,9 @@ func newCopyable(t *testing.T) *rewindable {
 	w := newRewindable(t)
 	w.stalled.Store(backingUp, true)
 	w.leader().keeper.Load().rewinds.Sites = rewind.Sites{
-		Source: func(*fsm.State, *fsm.HostGroup) (site.Source, error) { return site.Source{User: site.User}, nil },
+		Source: func(*fsm.State, *fsm.HostGroup) (site.Source, error) {
+			return site.Source{User: site.User("orders")}, nil
+		},
 		Donor: func(context.Context, *fsm.HostGroup) (site.Donor, error) {
 			return site.Donor{}, api.Errorf(api.TaskRefused, "no server can donate")
 		},

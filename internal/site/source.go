@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"strings"
 )
 
 // Channel names the replication channel, on MariaDB the connection, from a standby's primary to its source.
@@ -12,8 +13,26 @@ const Channel = "zero_source"
 // Unapplied begins the names of the relay log files that a promotion has kept, because it could not apply them.
 const Unapplied = "zero-unapplied-"
 
-// User is the account with which each of two sites reads the other's change feed.
-const User = "zero_site"
+// UserPrefix begins the name of each User.
+const UserPrefix = "zero_site_"
+
+// maxUser is MySQL's limit for the name of an account.
+const maxUser = 32
+
+// User names the account with which each of a group's two sites reads the other's change feed. Each group has its own, because
+// a proxy chooses the group by the user. Only a shortened name has the full length, so it equals no other group's plain one.
+func User(group string) string {
+	name := UserPrefix + group
+	if len(name) < maxUser {
+		return name
+	}
+	sum := sha256.Sum256([]byte(group))
+	tail := "_" + hex.EncodeToString(sum[:5])
+	return name[:maxUser-len(tail)] + tail
+}
+
+// IsUser reports whether a name is reserved for the User of some group.
+func IsUser(name string) bool { return strings.HasPrefix(name, UserPrefix) }
 
 // PasswordSecret names the keepers' secret with User's password, which is the same at both sites.
 func PasswordSecret(group string) string { return group + ".site-password" }

@@ -37,7 +37,7 @@ func (srv *Server) CloseDemoted(group string, role api.SiteRole) int {
 }
 
 // isOtherSite reports whether the user is the one with which the other site follows this one.
-func (u *User) isOtherSite() bool { return u.ReadBinlog && u.Name == site.User }
+func (u *User) isOtherSite() bool { return u.ReadBinlog && site.IsUser(u.Name) }
 
 // SelfSigned returns, in PEM, the certificate that a replica's TLS gets. It returns "" unless that is its own issuer.
 func (srv *Server) SelfSigned() string {

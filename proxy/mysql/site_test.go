@@ -116,14 +116,14 @@ func TestFeedToOtherSite(t *testing.T) {
 	t.Parallel()
 	a, b := servers(t)
 	r, other := newFeedRig(t, a, b, ownCertificate(t, "db1")), newProxy(t, "", ownCertificate(t, "db2"))
-	r.dir.addUser(User{Name: site.User, Password: "far", HostGroup: "main", BackendUser: testUser, BackendPassword: testPassword, ReadBinlog: true, RequireTLS: true})
+	r.dir.addUser(User{Name: site.User("main"), Password: "far", HostGroup: "main", BackendUser: testUser, BackendPassword: testPassword, ReadBinlog: true, RequireTLS: true})
 	r.trust(a)
 	a.exec(t, "CREATE TABLE shop.notes (note LONGBLOB)")
 
 	_, port, _ := strings.Cut(r.addr, ":")
 	channel, ca := b.proc.Pick(" '", " FOR CHANNEL '")+site.Channel+"'", filepath.Join(b.scalar(t, "SELECT @@datadir"), "source.pem")
 	to := fmt.Sprintf(" TO MASTER_HOST='127.0.0.1', MASTER_PORT=%s, MASTER_USER='%s', MASTER_PASSWORD='far', MASTER_SSL=1, MASTER_SSL_CA='%s', "+
-		"MASTER_SSL_VERIFY_SERVER_CERT=0, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.05, ", port, site.User, ca)
+		"MASTER_SSL_VERIFY_SERVER_CERT=0, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.05, ", port, site.User("main"), ca)
 	b.exec(t, b.proc.SQL(b.proc.Pick("CHANGE MASTER"+channel+to+"MASTER_USE_GTID=slave_pos", "CHANGE MASTER"+to+"SOURCE_AUTO_POSITION=1"+channel)))
 	defer b.exec(t, b.proc.SQL("STOP SLAVE"+channel+"; RESET SLAVE"+b.proc.Pick(channel+" ALL", " ALL"+channel)))
 	trust := func(certificates string) {
@@ -149,7 +149,7 @@ func TestFeedToOtherSite(t *testing.T) {
 	r.grant()
 	dump := arrives("a write after a switch")
 
-	watcher := r.conn(t, func(c *driver.Config) { c.User, c.Passwd, c.TLSConfig = site.User, "far", "skip-verify" })
+	watcher := r.conn(t, func(c *driver.Config) { c.User, c.Passwd, c.TLSConfig = site.User("main"), "far", "skip-verify" })
 	r.changesRole.Store(true)
 	r.gate.Hold()
 	r.gate.ExpectFence(true)

@@ -142,10 +142,11 @@ func (a Admin) Release(ctx context.Context, r Release) error {
 	if f.Replicas == 0 {
 		users = append(users, ReplicationUser)
 	}
+	ours := "User IN ('" + strings.Join(users, "', '") + "')"
 	if r.Detach { // a replica could not apply the primary's later changes of it
-		users = append(users, site.User)
+		ours += " OR INSTR(User, '" + site.UserPrefix + "') = 1"
 	}
-	accounts, err := a.query(ctx, "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS account FROM mysql.user WHERE User IN ('"+strings.Join(users, "', '")+"')")
+	accounts, err := a.query(ctx, "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS account FROM mysql.user WHERE "+ours)
 	if err != nil {
 		return err
 	}

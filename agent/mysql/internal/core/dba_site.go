@@ -9,7 +9,7 @@ import (
 
 // ofSite reports whether a request creates or drops the other site's account. It is the only account of zero's that replicates.
 func ofSite(r api.AccountRequest) bool {
-	return r.User == site.User && r.Database == "" && (r.Action == api.AccountCreate || r.Action == api.AccountDrop)
+	return site.IsUser(r.User) && r.Database == "" && (r.Action == api.AccountCreate || r.Action == api.AccountDrop)
 }
 
 // completeSite lets the other site follow and dump this one. The account may have come with the data, with another password.

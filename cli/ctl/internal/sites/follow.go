@@ -105,7 +105,7 @@ func (r *run) outsideSource(address string, f outsideFlags) (*site.Source, error
 }
 
 func (r *run) follow(ctx context.Context, request site.FollowRequest) error {
-	warnings, err := r.users().Survey(ctx, request.Invitation != nil)
+	warnings, err := r.users().Survey(ctx)
 	if err != nil {
 		return err
 	}

@@ -125,8 +125,8 @@ func (r *run) showCommand() *cobra.Command {
 func (r *run) inviteCommand() *cobra.Command {
 	cmd := r.command(&cobra.Command{
 		Use: "invite GROUP", Short: `Print the "zeroctl site follow" line for a second site`, Args: command.OneName,
-		Long: `Run it at the site that has the data. It creates the account and the user zero_site, with
-which the other site reads this one through the proxies. The printed line works once, and
+		Long: `Run it at the site that has the data. It creates the account and the user zero_site_GROUP,
+with which the other site reads this one through the proxies. The printed line works once, and
 gives all the group's data to whoever has it.`,
 		Example: "  zeroctl site invite orders",
 	}, r.invite)
@@ -155,7 +155,7 @@ func (r *run) invite(ctx context.Context, _ []string) error {
 func (r *run) forgetCommand() *cobra.Command {
 	return r.asking(r.command(&cobra.Command{
 		Use: "forget GROUP", Short: "End the tie to the standby or to the former source", Args: command.OneName,
-		Long:    "Run it at the main site. Without a second site, it also removes the account and the user\nzero_site. No data is deleted at either site.",
+		Long:    "Run it at the main site. Without a second site, it also removes the account and the user\nzero_site_GROUP. No data is deleted at either site.",
 		Example: "  zeroctl site forget orders",
 	}, r.forget))
 }

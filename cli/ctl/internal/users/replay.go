@@ -125,7 +125,7 @@ func (u *editor) binlogReaders(ctx context.Context, group string) (accounts []st
 		return nil, err
 	}
 	for _, user := range c.Users {
-		if user.ReadBinlog && user.HostGroup == group && user.Name != site.User { // that one may read everything
+		if user.ReadBinlog && user.HostGroup == group && !site.IsUser(user.Name) { // that one may read everything
 			accounts = append(accounts, user.BackendUser)
 		}
 	}

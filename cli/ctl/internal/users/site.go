@@ -18,7 +18,7 @@ import (
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
-// OfSite edits the users of a host group for "zeroctl site". The reader is site.User. Each method can be repeated.
+// OfSite edits the users of a host group for "zeroctl site". Each method can be repeated.
 type OfSite struct {
 	a     *app.App
 	group api.Group
@@ -33,17 +33,16 @@ func (s OfSite) editor(name string) *editor {
 	return u
 }
 
+// reader is the user with which the other site follows this one.
+func (s OfSite) reader() string { return site.User(s.group.Name) }
+
 func (s OfSite) paired() bool { return s.group.Site != nil && len(s.group.Site.Keepers) > 0 }
 
-// Survey says what a copy means for the logins. With pairing, it refuses a configuration that cannot take the reader.
-func (s OfSite) Survey(ctx context.Context, pairing bool) (warnings []string, _ error) {
+// Survey says what a copy means for the logins.
+func (s OfSite) Survey(ctx context.Context) (warnings []string, _ error) {
 	_, c, err := s.editor("").Live(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if reader, known := c.User(site.User); pairing && known && reader.HostGroup != s.group.Name {
-		return nil, api.Errorf(api.Conflict, "user %s serves host group %s, and only one group of cluster %s can have a second site: "+
-			"give %s a fleet of its own, or run `zeroctl site forget %[2]s`", site.User, reader.HostGroup, c.Name, s.group.Name)
 	}
 	if !s.serversCheck(c) {
 		return []string{"This group lacks server_accounts, so each application needs `zeroctl user add NAME --existing` here, with its password at the source."}, nil
@@ -68,7 +67,7 @@ func (s OfSite) withPassword(c *conf.Config) (list []conf.User) {
 	for _, user := range c.Users {
 		_, carried := secrets.NameIn(string(user.Password))
 		plain := !user.Mapped && !user.Listed && !user.PasswordHashed
-		if user.HostGroup == s.group.Name && user.Name != site.User && carried && plain {
+		if user.HostGroup == s.group.Name && user.Name != s.reader() && carried && plain {
 			list = append(list, user)
 		}
 	}
@@ -80,22 +79,19 @@ func (s OfSite) CreateReader(ctx context.Context) error {
 	if !view.Writes(s.group) {
 		return api.Errorf(api.NotWritable, "host group %s is a standby or frozen here, and only a main site can invite: see `zeroctl site show %[1]s`", s.group.Name)
 	}
-	if _, err := s.Survey(ctx, true); err != nil {
-		return err
-	}
 	secret := api.Secret{Name: site.PasswordSecret(s.group.Name), Cluster: s.group.Cluster}
 	if err := s.a.Conn.Write(ctx, 0, api.SecretCreate, secret, &secret); err != nil {
-		return fmt.Errorf("store the password of %s: %w", site.User, err)
+		return fmt.Errorf("store the password of %s: %w", s.reader(), err)
 	}
-	if _, err := s.editor(site.User).change(ctx, api.AccountRequest{Action: api.AccountCreate, Host: "%", Password: secret.Value}); err != nil {
-		return fmt.Errorf("create the account %s, for which the primary needs an agent that knows sites: %w", site.User, err)
+	if _, err := s.editor(s.reader()).change(ctx, api.AccountRequest{Action: api.AccountCreate, Host: "%", Password: secret.Value}); err != nil {
+		return fmt.Errorf("create the account %s, for which the primary needs an agent that knows sites: %w", s.reader(), err)
 	}
 	return s.addReader(ctx)
 }
 
 func (s OfSite) addReader(ctx context.Context) error {
-	edit := confedit.AddFeedUser(site.User, s.group.Name, secrets.Ref(site.PasswordSecret(s.group.Name)))
-	_, err := s.editor(site.User).Apply(ctx, "site: add user "+site.User, edit)
+	edit := confedit.AddFeedUser(s.reader(), s.group.Name, secrets.Ref(site.PasswordSecret(s.group.Name)))
+	_, err := s.editor(s.reader()).Apply(ctx, "site: add user "+s.reader(), edit)
 	return err
 }
 
@@ -104,7 +100,7 @@ func (s OfSite) DropReader(ctx context.Context) error {
 	if s.paired() {
 		return nil
 	}
-	u, secret := s.editor(site.User), api.SecretRequest{Name: site.PasswordSecret(s.group.Name)}
+	u, secret := s.editor(s.reader()), api.SecretRequest{Name: site.PasswordSecret(s.group.Name)}
 	if err := s.a.Conn.Read(ctx, api.SecretGet, secret, new(api.Secret)); err != nil {
 		if exit.APICode(err) == api.KeyMissing {
 			return nil
@@ -115,14 +111,14 @@ func (s OfSite) DropReader(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if reader, known := c.User(site.User); known && reader.HostGroup == s.group.Name {
-		if _, err := u.Apply(ctx, "site forget "+s.group.Name, confedit.RemoveUser(site.User)); err != nil {
+	if reader, known := c.User(s.reader()); known && reader.HostGroup == s.group.Name {
+		if _, err := u.Apply(ctx, "site forget "+s.group.Name, confedit.RemoveUser(s.reader())); err != nil {
 			return err
 		}
 	}
 	if view.Writes(s.group) {
 		if _, err := u.change(ctx, api.AccountRequest{Action: api.AccountDrop}); err != nil {
-			return fmt.Errorf("drop the account %s: %w", site.User, err)
+			return fmt.Errorf("drop the account %s: %w", s.reader(), err)
 		}
 	}
 	return s.a.Conn.Write(ctx, 0, api.SecretDelete, secret, nil)
@@ -166,7 +162,7 @@ func (s OfSite) Grant(ctx context.Context) (failures error) {
 		return err
 	}
 	for _, user := range c.Users {
-		if user.HostGroup != s.group.Name || user.Name == site.User || user.Mapped {
+		if user.HostGroup != s.group.Name || user.Name == s.reader() || user.Mapped {
 			continue
 		}
 		u := s.editor(user.Name)

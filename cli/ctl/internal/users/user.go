@@ -70,7 +70,7 @@ func (u *editor) command(run func(context.Context, *conf.Config) error, cmd *cob
 			return err
 		}
 		u.name = args[0]
-		if u.name == site.User {
+		if site.IsUser(u.name) {
 			return exit.BadInputf("user %s serves the second site: `zeroctl site invite` adds it, and `zeroctl site forget` removes it", u.name)
 		}
 		if known, ok := c.User(u.name); ok {

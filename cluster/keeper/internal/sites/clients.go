@@ -47,7 +47,7 @@ func (s *Sites) clients(state *fsm.State, g *fsm.HostGroup) (clients, error) {
 			entryKey: true, secondKey: u.SecondPassword != "", "backend_user": u.Mapped, "networks": u.Networks != "",
 			"require_tls": u.RequireTLS, "replay": u.Replay, "read_split": u.ReadSplit, "read_binlog": u.ReadBinlog,
 		} {
-			if set && u.HostGroup == g.Name && u.Name != site.User {
+			if set && u.HostGroup == g.Name && !site.IsUser(u.Name) {
 				c.Users[key] = append(c.Users[key], u.Name)
 			}
 		}

@@ -121,7 +121,7 @@ func (f *following) takeOffer(r reply, err error) error {
 	}
 	f.to.Peer = f.other.update(f.to.Peer)
 	f.to.Epoch = max(f.to.Epoch, f.other.Epoch)
-	f.source = sourceOf(f.to)
+	f.source = sourceOf(f.g.Name, f.to)
 	if err := json.Unmarshal(r.Data, &f.source.Password); err != nil {
 		return err
 	}

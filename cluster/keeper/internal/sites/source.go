@@ -19,18 +19,18 @@ const (
 
 // Source returns where a group replicates from while it is a standby, with the password.
 func (s *Sites) Source(state *fsm.State, g *fsm.HostGroup) (site.Source, error) {
-	source := sourceOf(g.Site)
+	source := sourceOf(g.Name, g.Site)
 	if len(source.Addresses) == 0 {
 		return source, refused("host group %s has no source: name one with `zeroctl site follow`", g.Name)
 	}
 	return s.withPassword(state, g, source)
 }
 
-func sourceOf(record fsm.Site) site.Source {
+func sourceOf(group string, record fsm.Site) site.Source {
 	if !record.Paired() {
 		return outsideOf(record)
 	}
-	return site.Source{Addresses: listed(record.Peer.Addresses.Proxies), User: site.User, CA: record.Peer.CA, Revision: record.Revision}
+	return site.Source{Addresses: listed(record.Peer.Addresses.Proxies), User: site.User(group), CA: record.Peer.CA, Revision: record.Revision}
 }
 
 func outsideOf(record fsm.Site) site.Source {
@@ -54,7 +54,7 @@ func forAgents(g *fsm.HostGroup) site.Source {
 	if g.AwaitsCopy() || g.Site.Role == fsm.SiteFrozen || g.Site.Writes() && !g.Site.Paired() {
 		return site.Source{}
 	}
-	return sourceOf(g.Site)
+	return sourceOf(g.Name, g.Site)
 }
 
 // deliver sends the source to each agent whose heartbeat names another.

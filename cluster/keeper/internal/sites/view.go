@@ -71,7 +71,7 @@ func (s *Sites) View(state *fsm.State, g *fsm.HostGroup) *api.Site {
 	m := s.recall(g.Name)
 	v := &api.Site{
 		SiteRole: api.SiteRole{Role: record.Role, Epoch: record.Epoch}, Since: display.Time(record.Since),
-		Outside: !record.Paired(), Source: sourceOf(record).Addresses, Keepers: listed(record.Peer.Addresses.Keepers),
+		Outside: !record.Paired(), Source: sourceOf(g.Name, record).Addresses, Keepers: listed(record.Peer.Addresses.Keepers),
 		Moving: s.moving(state, g), MayBeLost: record.MayBeLost, Extra: record.Outside.Extra, ExtraFile: record.Extra.File,
 	}
 	if record.Role == fsm.SiteFrozen {
