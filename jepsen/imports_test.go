@@ -42,6 +42,7 @@ var layers = []layer{
 	{dir: "internal/pulse", own: []string{"transport/resolve"}, libs: []string{"golang.org/x/sys/unix"}},
 	{dir: "internal/needs", own: []string{"transport/api", "transport/finding"}, libs: []string{}},
 	{dir: "internal/site", own: []string{"transport/api"}, libs: []string{}},
+	{dir: "internal/site/userkeys", own: []string{"internal/site", "transport/conf"}, libs: []string{}},
 	{dir: "internal/accounts", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},
 	// The keeper's duties see the node through interfaces of their own; a test may bring both together.
@@ -66,7 +67,7 @@ var layers = []layer{
 	component("rewind", components+"fleet", "cluster/keeper/tasks"),
 	component("verify"),
 	component("trends", components+"fleet", "cluster/keeper/monitor/history"),
-	component("health", components+"incident", components+"verify", components+"fleet", components+"rehearsal", components+"replicas", components+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
+	component("health", components+"sites", components+"incident", components+"verify", components+"fleet", components+"rehearsal", components+"replicas", components+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: envtest, own: []string{"cluster/keeper/feature", "cluster/keeper/hook", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "internal", "transport"}},

@@ -107,3 +107,18 @@ func TestSiteUserComesAndGoes(t *testing.T) {
 		t.Errorf("%+v leaves:\n%s", got, p.versions[0].Content)
 	}
 }
+
+func TestEachGroupHasItsSiteUser(t *testing.T) {
+	t.Parallel()
+	p := siteKeepers()
+	p.run("group add billing --servers 10.0.2.1:3306")
+	for _, step := range [][2]string{{"invite", "orders"}, {"invite", "billing"}, {"forget --yes", "orders"}} {
+		p.handlers[api.GroupList] = say(api.GroupListAnswer{Groups: []api.Group{{Name: step[1], Cluster: "prod"}}})
+		if got := p.run("site " + step[0] + " " + step[1]); got.code != ExitOK {
+			t.Fatalf("%s: %+v", step, got)
+		}
+	}
+	if live := p.versions[0].Content; !strings.Contains(live, "zero_site_billing") || strings.Contains(live, "zero_site_orders") {
+		t.Error(live)
+	}
+}

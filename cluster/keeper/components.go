@@ -91,7 +91,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins, Locks: r.locks.Findings,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
 		Rewinds: r.rewinds, Policies: r.backups, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings, Verification: r.verify.View,
-		Settings: r.settings.Findings, Site: r.sites.View, Unwatched: r.sites.Unwatched,
+		Settings: r.settings.Findings, Site: r.sites.View, SiteDifferences: r.sites.Differences, Unwatched: r.sites.Unwatched,
 	})
 	r.messages.Health = r.health
 	return r

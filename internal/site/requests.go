@@ -49,4 +49,14 @@ type Plan struct {
 	Steps    []string `json:"steps,omitempty"` // none: all is done already
 	Warnings []string `json:"warnings,omitempty"`
 	Rewind   string   `json:"rewind,omitempty"` // id of the copy that has begun
+	Users    []Entry  `json:"users,omitempty"`  // which the caller puts into the configuration
 }
+
+// Entry is what a standby takes over of an entry in the main site's users. It has no password.
+type Entry struct {
+	Names []string `json:"names"`
+	Keys  Keys     `json:"keys,omitempty"`
+}
+
+// Keys are a user's keys that differ from their defaults.
+type Keys map[string]string

@@ -90,7 +90,7 @@ func (y *year) addSecondSite() {
 	y.must(y.clients.start(y.operator, "db2:6033", "far2:6033"))
 	y.writesOnlyAt("db2", "far2")
 	y.shows("mysql -h far2 -P 6033 -u blog -pblog-secret blog -e 'DO 1'")
-	y.on("far1", "zeroctl user add app --existing --replay")
+	y.on("far1", "zeroctl config show >config; grep 'replay: true' config; zeroctl user add app --existing --replay")
 	y.finds(y.on("far1", "zeroctl user add other 2>&1 || echo exit $?"), "--existing", "exit 4")
 	y.finds(y.on("far1", "echo 'CREATE DATABASE d;' | zeroctl load - 2>&1 || echo exit $?"), "standby", "exit 3")
 }

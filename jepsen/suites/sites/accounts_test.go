@@ -3,12 +3,49 @@ package sites
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/transport/api"
 )
+
+// A user's keys reach the standby with the first copy, with a later follow, and with a planned move.
+func TestUsersKeys(t *testing.T) {
+	fleet.Variant(t, "TestPlannedMove")
+	s := newScene(t, "", fleet.Core)
+	s.start(2, s.a, s.b)
+	createApplication(t, s.a.Servers[0])
+	s.a.ctl("user", "add", appUser, "--existing", "--replay")
+	s.b.follow(s.a)
+	says(t, s.b.ctl("config", "show"), "replay: true")
+	s.b.onlyReads()
+	succeeds(t, s.b.Healthy(t.Context()))
+
+	s.a.ctl("user", "replay", appUser, "--off")
+	for _, server := range s.a.Servers {
+		succeeds(t, server.Exec(t.Context(), "SET GLOBAL sql_mode = 'STRICT_ALL_TABLES'"))
+	}
+	patience.Await(t, "the finding", func(ctx context.Context) error {
+		if res, err := s.b.fleet.Zeroctl(ctx, "status"); !strings.Contains(res.Stdout, "sql_mode") {
+			return fmt.Errorf("%s (%v)", res.Stdout, err)
+		}
+		return nil
+	})
+	says(t, s.b.ctl("status"), "zeroctl site follow", "sql_mode=STRICT_ALL_TABLES")
+	before := s.pids()
+	s.b.ctl(command("follow")...)
+	if strings.Contains(s.b.ctl("config", "show"), "replay: true") || !slices.Equal(before, s.pids()) {
+		t.Error("the standby has kept the key, or has restarted a server")
+	}
+
+	s.a.ctl("user", "replay", appUser)
+	s.b.ctl(command("promote")...)
+	says(t, s.b.ctl("config", "show"), "replay: true")
+	write(t, 20, s.b.db).agreeWith(s.a, s.b)
+}
 
 func TestOwnAccounts(t *testing.T)      { ownAccounts(t, "") }
 func TestMySQLOwnAccounts(t *testing.T) { ownAccounts(t, api.FlavorMySQL) }

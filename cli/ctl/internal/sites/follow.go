@@ -36,6 +36,7 @@ read-only, and replicates from there. The source is another fleet, with the line
 
 Without a source, a frozen site becomes the standby, and a standby that cannot follow gets
 a new copy; new --keepers-at or --proxies-at then change only this site's addresses.
+The users of another fleet get the keys that they have there, also on a sound standby.
 The work continues if the command is interrupted; repeat it to finish.`,
 		Example: `  zeroctl site follow orders old-db:3306 --user mover --password-file mover.txt
   zeroctl site follow orders`,
@@ -118,6 +119,10 @@ func (r *run) follow(ctx context.Context, request site.FollowRequest) error {
 	}
 	if err := r.reread(ctx); err != nil || r.site().Role != api.SiteStandby { // only its addresses have changed
 		return r.report(err, "")
+	}
+	// The keys come before the copy ends, so that its accounts never log in without their limits.
+	if err := r.users().Take(ctx, r.plan.Users); err != nil {
+		return r.report(unfinished(err), "")
 	}
 	if err := r.awaitCopy(ctx); err != nil {
 		return r.report(err, "")

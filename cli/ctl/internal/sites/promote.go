@@ -43,6 +43,9 @@ func (r *run) promote(ctx context.Context, request site.PromoteRequest, limit ti
 	if err := r.agree(ctx, api.SitePromote, request); err != nil {
 		return err
 	}
+	if err := r.users().Take(ctx, r.plan.Users); err != nil {
+		return err
+	}
 	// An interrupted "site follow" has left the users undone. They come first only while another site surely serves.
 	before := r.site()
 	otherServes := before.OtherRole == api.SiteMain && before.Moving == "" && !request.SourceLost

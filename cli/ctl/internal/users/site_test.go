@@ -14,10 +14,10 @@ func TestStandbyLacksAUsersKeys(t *testing.T) {
 	}{
 		{&editor{replay: true}, "socket", ""},
 		{&editor{followed: true}, "", ""},
-		{&editor{followed: true, replay: true}, "", "`zeroctl user add web --existing --replay` there."},
-		{&editor{followed: true}, "socket", "other keys"},
+		{&editor{followed: true, replay: true}, "", "`zeroctl site follow orders` there."},
+		{&editor{followed: true}, "socket", "site follow"},
 	} {
-		got := test.u.standbyLacks(conf.User{Name: "web", Networks: test.networks})
+		got := test.u.standbyLacks(conf.User{Name: "web", HostGroup: "orders", Networks: test.networks})
 		if !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
 			t.Errorf("%q, want %q", got, test.want)
 		}

@@ -52,6 +52,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkReach(state, g, out)
 			r.checkObstacles(state, g, out)
 			r.checkFit(state, g, out)
+			r.checkStandbyClients(state, g, out)
 			r.checkXA(g, out)
 			r.checkErrants(state, g, out)
 			r.checkFlavor(state, g, out)

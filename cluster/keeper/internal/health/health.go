@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sites"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -46,6 +47,8 @@ type Needs struct {
 	Verification func(*fsm.State, *fsm.HostGroup) *api.Verification
 	Site         func(*fsm.State, *fsm.HostGroup) *api.Site // nil for a group without a source or a second site
 	Unwatched    func(group string) string                  // why a former source cannot be watched for writes
+	// SiteDifferences compares a standby with its main site.
+	SiteDifferences func(*fsm.State, *fsm.HostGroup) sites.Differences
 	// Watch returns what takes the findings of one term, look after look.
 	Watch func() func(context.Context, []api.Finding)
 }

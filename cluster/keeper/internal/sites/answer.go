@@ -82,7 +82,11 @@ func (s *Sites) serve(ctx context.Context, call site.Call, q question) (any, err
 	switch {
 	case q.Name == callOffer:
 		password, err := s.Secrets.Read(state, site.PasswordSecret(g.Name))
-		return password.Value, err
+		if err != nil {
+			return nil, err
+		}
+		c, err := s.clients(state, g)
+		return offer{password.Value, c}, err
 	case q.Name == callJoin && call.From == site.Guest:
 		return nil, s.admit(ctx, call, q)
 	case call.From == site.Guest:
@@ -91,6 +95,8 @@ func (s *Sites) serve(ctx context.Context, call site.Call, q question) (any, err
 		if err := s.Switches.CheckRole(ctx, g.Name, fsm.KindDemote, fsm.SiteChange{From: g.Site.Epoch, To: g.Site.Epoch + 1}); err != nil {
 			return nil, err
 		}
+		return s.clients(state, g)
+	case q.Name == callClients:
 		return s.clients(state, g)
 	case s.services[q.Name] != nil:
 		return s.services[q.Name](ctx, state, g)

@@ -21,10 +21,18 @@ const (
 
 // Names of this package's own calls. The call for the report has none.
 const (
-	callOffer = "offer" // for the password of site.User
+	callOffer = "offer" // for an offer
 	callJoin  = "join"  // spends the invitation
 	callCheck = "check" // whether a demotion could begin, and for the site's clients
+
+	callClients = "clients"
 )
+
+// offer is what a site needs to follow this one.
+type offer struct {
+	Password string  `json:"password"` // of site.User
+	Clients  clients `json:"clients"`
+}
 
 // question is the sealed body of a call.
 type question struct {
@@ -102,7 +110,7 @@ func (s *Sites) ask(ctx context.Context, state *fsm.State, g *fsm.HostGroup, q q
 // send calls all keepers of a route at once, and returns the first sealed answer.
 func (s *Sites) send(ctx context.Context, to route, q question) (reply, error) {
 	limit := serviceTime
-	if q.Name == "" || q.Name == callOffer {
+	if q.Name == "" || q.Name == callOffer || q.Name == callClients {
 		limit = callTime
 	}
 	var calls sync.WaitGroup

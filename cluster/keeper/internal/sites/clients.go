@@ -1,34 +1,37 @@
 package sites
 
 import (
-	"fmt"
+	"context"
 	"maps"
-	"slices"
-	"strings"
+	"time"
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/internal/site/userkeys"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
-	"github.com/zerokeeper/zero/transport/fit"
 )
 
-const (
-	entryKey  = "an entry"
-	secondKey = "a second password"
-	maxNamed  = 10 // users in a message
-)
+const compareEvery = 10 * time.Second
 
 // clients is what applications meet at a site, and replication does not carry to the other.
 type clients struct {
-	Settings map[string]string   `json:"settings,omitempty"` // of the primary
-	Users    map[string][]string `json:"users,omitempty"`    // sorted names, by a key that their entries have
+	Settings map[string]string `json:"settings,omitempty"` // of the primary
+	Users    []entry           `json:"users,omitempty"`
+	Unlisted bool              `json:"unlisted,omitempty"` // the servers' accounts log in without an entry
 
-	unlisted bool // the servers' accounts log in without an entry
+	foreign map[string]bool // the users of other groups
+	shared  bool            // another group's accounts log in without an entry
+}
+
+type entry struct {
+	site.Entry
+	Mapped bool `json:"mapped,omitempty"`
+	Second bool `json:"second,omitempty"` // it has a second password
 }
 
 func (s *Sites) clients(state *fsm.State, g *fsm.HostGroup) (clients, error) {
-	c := clients{Users: map[string][]string{}}
+	c := clients{foreign: map[string]bool{}}
 	if view := s.primary(g).Clients; view != nil {
 		c.Settings = view.Settings
 	}
@@ -40,54 +43,83 @@ func (s *Sites) clients(state *fsm.State, g *fsm.HostGroup) (clients, error) {
 	if err != nil {
 		return c, refused("the configuration of cluster %s cannot be read: %v", g.Cluster, err)
 	}
-	group, known := parsed.HostGroup(g.Name)
-	c.unlisted = known && group.ServerAccounts
+	for _, group := range parsed.HostGroups {
+		c.Unlisted = c.Unlisted || group.ServerAccounts && group.Name == g.Name
+		c.shared = c.shared || group.ServerAccounts && group.Name != g.Name
+	}
+	var last *entry // if it has names
 	for _, u := range parsed.Users {
-		for key, set := range map[string]bool{
-			entryKey: true, secondKey: u.SecondPassword != "", "backend_user": u.Mapped, "networks": u.Networks != "",
-			"require_tls": u.RequireTLS, "replay": u.Replay, "read_split": u.ReadSplit, "read_binlog": u.ReadBinlog,
-		} {
-			if set && u.HostGroup == g.Name && !site.IsUser(u.Name) {
-				c.Users[key] = append(c.Users[key], u.Name)
+		e := entry{site.Entry{Names: []string{u.Name}, Keys: userkeys.Of(u)}, u.Mapped, u.SecondPassword != ""}
+		switch {
+		case u.HostGroup != g.Name:
+			c.foreign[u.Name] = true
+		case site.IsUser(u.Name):
+		case u.Listed && last != nil && last.Mapped == e.Mapped && last.Second == e.Second && maps.Equal(last.Keys, e.Keys):
+			last.Names = append(last.Names, u.Name)
+		default:
+			c.Users, last = append(c.Users, e), nil
+			if u.Listed {
+				last = &c.Users[len(c.Users)-1]
 			}
 		}
-	}
-	for _, names := range c.Users {
-		slices.Sort(names)
 	}
 	return c, nil
 }
 
-// lacking names the users that have a key only at the main site.
-func (c clients) lacking(main clients, key string) string {
-	names := slices.DeleteFunc(slices.Clone(main.Users[key]), func(name string) bool {
-		_, has := slices.BinarySearch(c.Users[key], name)
-		return has
-	})
-	if len(names) > maxNamed {
-		names = append(names[:maxNamed], "…")
-	}
-	return strings.Join(names, ", ")
+// comparison is a standby's last look at the clients of both sites.
+type comparison struct {
+	Differences
+	main   clients // as last heard, so that it outlasts the main site
+	at     time.Time
+	config string // digest of this site's
+	epoch  uint64
 }
 
-// differences says what changes for applications that move here.
-func (c clients) differences(main clients) (lines []string) {
-	for _, d := range fit.Compare(&api.ClientView{Settings: main.Settings}, &api.ClientView{Settings: c.Settings}) {
-		lines = append(lines, fmt.Sprintf("%s is %q here and %q at the other site, so %s", d.Name, d.Candidate, d.Primary, d.Effect))
+func configOf(state *fsm.State, g *fsm.HostGroup) string {
+	if live := state.LiveConfig(g.Cluster); live != nil {
+		return live.Digest
 	}
-	for _, key := range slices.Sorted(maps.Keys(main.Users)) {
-		if names := c.lacking(main, key); names != "" && (key != entryKey || !c.unlisted) {
-			lines = append(lines, fmt.Sprintf("these users have %s only in the other site's configuration: %s", key, names))
-		}
-	}
-	return lines
+	return ""
 }
 
-// checkPasswords refuses a move in the middle of a password's change, because only the main site's proxies know the new one.
-func (c clients) checkPasswords(main clients) error {
-	if names := c.lacking(main, secondKey); names != "" {
-		return refused("this site would refuse the new password of %s: first run `zeroctl user password NAME --finish` at the other site, "+
-			"or configure both passwords here too", names)
+func followsPeer(g *fsm.HostGroup) bool {
+	return g.Site.Role == fsm.SiteStandby && g.Site.Paired() && !g.AwaitsCopy()
+}
+
+func (c comparison) holds(state *fsm.State, g *fsm.HostGroup) bool {
+	return followsPeer(g) && c.epoch == g.Site.Epoch && c.config == configOf(state, g)
+}
+
+// watchClients keeps a standby's comparison new.
+func (s *Sites) watchClients(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (time.Duration, error) {
+	last := s.recall(g.Name).compared
+	if !followsPeer(g) || last.holds(state, g) && time.Since(last.at) < compareEvery {
+		return time.Second, nil
 	}
-	return nil
+	var main clients
+	r, unheard := s.ask(ctx, state, g, question{Name: callClients})
+	if unheard == nil && r.Report.Role == api.SiteMain {
+		unheard = r.result(&main)
+	}
+	if unheard != nil && last.epoch == g.Site.Epoch {
+		main = last.main
+	}
+	here, err := s.clients(state, g)
+	if err != nil {
+		return compareEvery, err
+	}
+	next := comparison{here.differences(main, false), main, time.Now(), configOf(state, g), g.Site.Epoch}
+	s.remember(g.Name, func(m *memory) { m.compared = next })
+	if has(unheard, api.NetConnect) { // the link logs that
+		unheard = nil
+	}
+	return time.Second, unheard
+}
+
+// Differences returns what a standby's leader has last found. It is empty while that is unknown.
+func (s *Sites) Differences(state *fsm.State, g *fsm.HostGroup) Differences {
+	if c := s.recall(g.Name).compared; c.holds(state, g) {
+		return c.Differences
+	}
+	return Differences{}
 }

@@ -40,11 +40,29 @@ func (s *Sites) follow(ctx context.Context, c *rpc.Request[site.FollowRequest]) 
 	if err := f.findSource(ctx); err != nil {
 		return plan, err
 	}
+	here, err := s.clients(state, g)
+	if err != nil {
+		return plan, err
+	}
+	if plan, err = f.replicate(ctx, c.Caller.ID); err != nil {
+		return plan, err
+	}
+	d := here.differences(f.main, false)
+	if len(plan.Steps) > 0 { // a copy changes some, such as the time zone tables
+		d.Settings = nil
+	}
+	d.addTo(&plan)
+	return plan, nil
+}
+
+// replicate plans the keepers' part of the request, and with Apply begins it.
+func (f *following) replicate(ctx context.Context, by string) (plan site.Plan, err error) {
+	s, state, g := f.Sites, f.state, f.g
 	if s.Copies.LostCopy(state, g) && !f.changesSource() {
 		f.Copy = cmp.Or(f.Copy, site.Copy{By: g.Rewind.Target.Copy, Storage: g.Rewind.Target.Storage})
 		plan.Steps = []string{"copy again by " + f.Copy.By + " to another server, because the only one with the copy is lost"}
 		if f.Apply {
-			plan.Rewind, err = s.Copies.StartCopy(ctx, s.Term(), g.Name, f.Copy, c.Caller.ID)
+			plan.Rewind, err = s.Copies.StartCopy(ctx, s.Term(), g.Name, f.Copy, by)
 		}
 		return plan, err
 	}
@@ -61,7 +79,7 @@ func (s *Sites) follow(ctx context.Context, c *rpc.Request[site.FollowRequest]) 
 	if err := f.record(ctx); err != nil || !copies {
 		return plan, err
 	}
-	plan.Rewind, err = s.Copies.StartCopy(ctx, s.Term(), g.Name, f.Copy, c.Caller.ID)
+	plan.Rewind, err = s.Copies.StartCopy(ctx, s.Term(), g.Name, f.Copy, by)
 	return plan, err
 }
 

@@ -25,8 +25,9 @@ type following struct {
 
 	to     fsm.Site
 	source site.Source
-	other  report // of a source that is a fleet
-	guest  *route // set if an invitation is still to be spent
+	other  report  // of a source that is a fleet
+	main   clients // of that fleet
+	guest  *route  // set if an invitation is still to be spent
 }
 
 // findSource fills in the source and its record, and changes nothing.
@@ -122,9 +123,11 @@ func (f *following) takeOffer(r reply, err error) error {
 	f.to.Peer = f.other.update(f.to.Peer)
 	f.to.Epoch = max(f.to.Epoch, f.other.Epoch)
 	f.source = sourceOf(f.g.Name, f.to)
-	if err := json.Unmarshal(r.Data, &f.source.Password); err != nil {
+	var o offer
+	if err := json.Unmarshal(r.Data, &o); err != nil {
 		return err
 	}
+	f.source.Password, f.main = o.Password, o.Clients
 	return checkPair(f.report(f.state, f.g), f.other)
 }
 

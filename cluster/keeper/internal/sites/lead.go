@@ -35,6 +35,7 @@ func (s *Sites) Lead(ctx context.Context, term uint64) {
 				"saving the extra writes":    s.saveExtra,
 				"watching the former source": s.watchOutside,
 				"recording a divergence":     s.recordDivergence,
+				"comparing the sites":        s.watchClients,
 			} {
 				loops.Go(func() { s.repeat(ctx, g.Name, what, round) })
 			}

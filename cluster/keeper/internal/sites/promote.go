@@ -105,7 +105,7 @@ func (s *Sites) planMove(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	if err != nil {
 		return plan, err
 	}
-	plan.Warnings = here.differences(there)
+	here.differences(there, true).addTo(&plan)
 	return plan, here.checkPasswords(there)
 }
 
@@ -217,6 +217,7 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	}
 	if g.Site.Paired() {
 		plan.Steps = append(plan.Steps, "keep calling the other site, and freeze it at the first contact")
+		plan.Warnings = append(plan.Warnings, s.Differences(state, g).Lines()...)
 	}
 	return plan, nil
 }

@@ -60,6 +60,8 @@ type memory struct {
 	address  string    // that gave the last answer, unless it has failed since
 	silence  string    // why the last call failed
 
+	compared comparison
+
 	refusal     refusal
 	waits       string // what a promotion waits for
 	unsaved     string // why the extra writes are not saved

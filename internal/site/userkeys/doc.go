@@ -1,0 +1,2 @@
+// Package userkeys says which keys of a configured user both sites share.
+package userkeys
