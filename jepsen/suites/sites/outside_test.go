@@ -45,9 +45,10 @@ func moveIn(t *testing.T, flavor string) {
 	s.b.refuses("read_only", command("promote")...)
 	succeeds(t, old.Exec(ctx, "CREATE USER nightly", "GRANT ALL ON *.* TO nightly", "SET GLOBAL read_only=1"))
 	says(t, s.b.ctl(command("promote")...), "nightly")
+	primary := s.b.Servers[s.b.primary()]
+	succeeds(t, primary.Exec(ctx, "DROP USER nightly")) // MariaDB's status warns of it
 	c.awaitWrites(10)
 	c.agreeWith(s.b)
-	primary := s.b.Servers[s.b.primary()]
 	patience.Eventually(t, "the source's event is enabled", func() bool {
 		status, err := primary.Value(ctx, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME = 'tidy'")
 		return err == nil && status == "ENABLED"
