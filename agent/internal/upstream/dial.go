@@ -92,10 +92,7 @@ func dialAt(ctx context.Context, source site.Source, address string, tune []func
 	cfg.InterpolateParams = true
 	cfg.ConnectionAttributes = "program_name:zeroagent"
 	cfg.Logger = &driver.NopLogger{} // the caller gets the errors
-	cfg.TLS = &tls.Config{
-		ServerName: host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
-		VerifyConnection: func(state tls.ConnectionState) error { return verify(source, host, state.PeerCertificates) },
-	}
+	cfg.TLS = tlsFor(source, host)
 	for _, change := range tune {
 		change(cfg)
 	}
@@ -112,6 +109,19 @@ func dialAt(ctx context.Context, source site.Source, address string, tune []func
 		return nil, err
 	}
 	return &Conn{Conn: conn, Address: address, db: db}, nil
+}
+
+// tlsFor sends no host name to proxies whose certificates are pinned, just as the server's channel sends none. A proxy shows
+// its second certificate to a client that asks for a name which the first lacks.
+func tlsFor(source site.Source, host string) *tls.Config {
+	cfg := &tls.Config{
+		MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
+		VerifyConnection: func(state tls.ConnectionState) error { return verify(source, host, state.PeerCertificates) },
+	}
+	if source.CA == "" || source.VerifiesName() {
+		cfg.ServerName = host
+	}
+	return cfg
 }
 
 // verify checks that the source's CA, if it has one, has signed the chain, and at an outside source for that host.
