@@ -38,3 +38,30 @@ func TestPausedBeyondTheLease(t *testing.T) {
 		}
 	})
 }
+
+// starving is a server that becomes read-only while its agent gets no CPU, between the fence's wait and its decision.
+type starving struct {
+	hung
+	starved chan struct{}
+	seen    mysql.State
+}
+
+func (s *starving) SetReadOnly(context.Context) error           { <-s.starved; return nil }
+func (s *starving) Acted(change func(*mysql.State)) mysql.State { change(&s.seen); return s.seen }
+
+func (s *starving) Dead() bool {
+	close(s.starved)
+	time.Sleep(clock.Default) // simulated
+	return false
+}
+
+func TestFenceReadsItsAnswerBeforeAKill(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		l, server := newCutOff(t, clock.For(clock.Default).Fence).lease, &starving{starved: make(chan struct{})}
+		f := Fencer{Lease: l, Database: server, Server: server, EndBackups: func() {}, Log: l.cfg.Log}
+		f.fence(t.Context())
+		if server.kills != 0 || !server.seen.ReadOnly {
+			t.Errorf("a server that has answered is killed %d times; known as read-only: %t", server.kills, server.seen.ReadOnly)
+		}
+	})
+}
