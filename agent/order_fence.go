@@ -76,7 +76,11 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		return api.AgentState{}, err
 	}
 	a.log.Info("fenced", "stamp", o.Stamp, "position", binlog.GTIDBinlogPos)
-	return a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable, s.ReadOnly, s.Following = true, result.ReadOnly, false }), &binlog), nil
+	answer := a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable, s.ReadOnly, s.Following = true, result.ReadOnly, false }), &binlog)
+	if body.Drain { // the replication error of a standby's primary is that of its channel
+		answer.Error = result.Unapplied
+	}
+	return answer, nil
 }
 
 // closedLogWait bounds a fence's wait for the reading of a closed binary log. Keepers without an answer would go on without

@@ -39,7 +39,7 @@ func (t *txn) commitRole(g *HostGroup, s *Switch) *Refusal {
 	if s.Kind == KindDemote {
 		g.Site.Role, g.Site.Yielded = SiteStandby, true
 	}
-	s.MayBeLost = clip(s.Site.MayBeLost)
+	s.MayBeLost = clip(cmp.Or(s.MayBeLost, s.Site.MayBeLost)) // the fence may have added to the request's text
 	g.Site.Epoch, g.Site.Since, g.Site.Turn, g.Site.MayBeLost = s.Site.To, t.header.Time, s.Position, s.MayBeLost
 	// Every mark starts again with a commit. This one makes lossless failovers keep all up to the turn (R27).
 	g.Received = []Received{{Address: s.FromAddress, Position: s.Position.GTIDPos}}

@@ -30,7 +30,7 @@ type places []place
 var (
 	numbered = regexp.MustCompile(`\.(\d{6,}(\.idx)?|index|state)$`)
 	// No database's directory has a dot, a hyphen or a plus sign in its name.
-	hostFile = regexp.MustCompile(`\.(cnf|my|pem|key|crt|enc|flag)$|^(mysql|mariadb)_upgrade_info$|^lost\+found$|^zero-held-`)
+	hostFile = regexp.MustCompile(`\.(cnf|my|pem|key|crt|enc|flag)$|^(mysql|mariadb)_upgrade_info$|^lost\+found$|^zero-(held|unapplied)-`)
 	// engineFiles matches the files that a setting moves out of the data directory.
 	engineFiles = map[string]*regexp.Regexp{
 		"innodb_data_home_dir":      regexp.MustCompile(`^(ibdata\d+|ibtmp1|ib_buffer_pool|#ib_\d+_\d+\.b?dblwr)$`),

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -135,13 +136,24 @@ func (g *trio) standbyBacklog() {
 	g.has(g.b, "1,2,3,4")
 }
 
-// failedApplier (R50): a promotion keeps the relay log that it could not apply.
+// failedApplier (R50): a promotion keeps the relay log that it could not apply, and goes on if it cannot keep a file.
 func (g *trio) failedApplier() {
 	g.split()
 	g.ok(g.a.root.Exec(g.ctx, "SET sql_log_bin=0", "CREATE DATABASE unlogged", "SET sql_log_bin=1", "CREATE TABLE unlogged.only_received (n INT PRIMARY KEY)",
 		"SET sql_log_bin=0", "DROP DATABASE unlogged", "SET sql_log_bin=1"))
 	s := g.until(g.b, "a failed applier", func(s mysql.State) bool { return s.Channel.SQLErrno != 0 && s.Channel.SQLRunning == "No" })
-	g.fenceStandby(g.b, true)
+	fenceSays := func(texts ...string) {
+		result, err := g.b.Fence(g.ctx, mysql.FenceOptions{Bound: patience, Drain: true})
+		g.ok(err)
+		for _, text := range texts {
+			g.holds(strings.Contains(result.Unapplied, text), "%q lacks %q", result.Unapplied, text)
+		}
+	}
+	fenceSays(g.b.Address(), "keeps the unapplied relay log in "+filepath.Join(s.DataDir, "zero-unapplied-"), "delete them")
+	unlinkable := filepath.Join(s.DataDir, "relay-zero_source.999999") // not even root can link a directory
+	g.ok(os.Mkdir(unlinkable, 0o700))
+	fenceSays("(link ")
+	g.ok(os.Remove(unlinkable))
 	g.promote(g.b)
 	files, err := filepath.Glob(filepath.Join(s.DataDir, "zero-unapplied-*"))
 	g.ok(err)

@@ -132,7 +132,7 @@ func (o *Roles) stopChannel(ctx context.Context, c *Session, meanwhile func(cont
 }
 
 // fenceChannel stops the channel before a fence reads the position (R49).
-func (o *Roles) fenceChannel(ctx context.Context, c *Session, options FenceOptions) error {
+func (o *Roles) fenceChannel(ctx context.Context, c *Session, options FenceOptions, res *FenceResult) error {
 	if !o.endFollowing() {
 		return nil
 	}
@@ -141,7 +141,7 @@ func (o *Roles) fenceChannel(ctx context.Context, c *Session, options FenceOptio
 		return err
 	}
 	if options.Drain {
-		err = o.drainChannel(ctx, c)
+		err = o.drainChannel(ctx, c, res)
 	}
 	if err == nil {
 		err = o.stopChannel(ctx, c, o.HopelessAck)
@@ -154,7 +154,7 @@ func (o *Roles) fenceChannel(ctx context.Context, c *Session, options FenceOptio
 
 // drainChannel applies as much of the relay log as the server can. An applier's error does not fail it, because a standby whose
 // source is lost could then never be promoted.
-func (o *Roles) drainChannel(ctx context.Context, c *Session) error {
+func (o *Roles) drainChannel(ctx context.Context, c *Session, res *FenceResult) error {
 	defer o.Unblock(ctx)()
 	if _, err := o.startOnBacklog(ctx, c); err != nil {
 		return err
@@ -165,7 +165,7 @@ func (o *Roles) drainChannel(ctx context.Context, c *Session) error {
 			return err
 		}
 		if !r.applies() {
-			return o.keepUnapplied(ctx, c, r)
+			return o.keepUnapplied(ctx, c, r, res)
 		}
 		if backlog, err := o.hasBacklog(ctx, c, r); !backlog || err != nil {
 			return err

@@ -1,8 +1,8 @@
 package core
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,7 +14,9 @@ import (
 
 // keepUnapplied gives a failed applier's relay log second names, because the promotion deletes the first ones (R50). With the
 // source lost, that log has the only copy of acknowledged writes. Links need neither time nor room.
-func (o *Roles) keepUnapplied(ctx context.Context, c *Session, r *Replication) error {
+//
+// It notes the outcome for the operator. Files that cannot be kept fail no promotion, because the operator has accepted the loss.
+func (o *Roles) keepUnapplied(ctx context.Context, c *Session, r *Replication, res *FenceResult) error {
 	if r == nil || r.SQLErrno == 0 && r.SQLError == "" {
 		return nil
 	}
@@ -22,16 +24,39 @@ func (o *Roles) keepUnapplied(ctx context.Context, c *Session, r *Replication) e
 	if err != nil {
 		return err
 	}
-	dir, prefix := filepath.Dir(base), site.Unapplied+time.Now().UTC().Format("20060102T150405.000Z")
-	entries, err := os.ReadDir(dir)
-	for _, entry := range entries {
-		if _, number, ok := strings.Cut(entry.Name(), "-"+site.Channel+"."); ok && strings.Trim(number, "0123456789") == "" {
-			err = errors.Join(err, os.Link(filepath.Join(dir, entry.Name()), filepath.Join(dir, prefix+"."+number)))
-		}
+	prefix := filepath.Join(filepath.Dir(base), site.Unapplied+time.Now().UTC().Format("20060102T150405.000Z"))
+	kept, err := linkRelayLog(prefix)
+	where := fmt.Sprintf("in %s.*: read those files with mysqlbinlog, and delete them once the rows are carried over", prefix)
+	switch {
+	case err == nil:
+		res.Unapplied = "keeps the unapplied relay log " + where
+	case kept > 0:
+		res.Unapplied = fmt.Sprintf("keeps only a part of the unapplied relay log (%v) %s", err, where)
+	default:
+		res.Unapplied = fmt.Sprintf("could not keep the unapplied relay log (%v), so only the source has those writes", err)
 	}
-	if err != nil {
-		return fmt.Errorf("keep the relay log that the failed applier has left; mend the applier's error, or let the agent write to %s: %w", dir, err)
-	}
-	o.s.Log.Warn("the source's last transactions could not be applied, and their relay log is kept", "files", filepath.Join(dir, prefix+".*"), "errno", r.SQLErrno)
+	res.Unapplied = fmt.Sprintf("the applier of %s has failed with error %d, and that host %s", o.s.Cfg.Address, r.SQLErrno, res.Unapplied)
+	o.s.Log.Warn("the source's last transactions could not be applied", "outcome", res.Unapplied)
 	return nil
+}
+
+// linkRelayLog links each of the channel's files in the directory of prefix as prefix.NUMBER. It returns the first error.
+func linkRelayLog(prefix string) (kept int, _ error) {
+	dir := filepath.Dir(prefix)
+	entries, first := os.ReadDir(dir)
+	for _, entry := range entries {
+		_, number, ok := strings.Cut(entry.Name(), "-"+site.Channel+".")
+		if !ok || strings.Trim(number, "0123456789") != "" {
+			continue
+		}
+		err := os.Link(filepath.Join(dir, entry.Name()), prefix+"."+number)
+		if err == nil {
+			kept++
+		}
+		first = cmp.Or(first, err)
+	}
+	if kept == 0 && first == nil {
+		return 0, fmt.Errorf("the agent finds none of its files in %s", dir)
+	}
+	return kept, first
 }

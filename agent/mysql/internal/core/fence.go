@@ -36,6 +36,8 @@ type FenceResult struct {
 	Binlog         Binlog   `json:"binlog"` // where the server's history ends
 	ReadOnlyMS     float64  `json:"readOnlyMs"`
 	TotalMS        float64  `json:"totalMs"`
+	// Unapplied tells an operator what has become of the relay log, if FenceOptions.Drain has met a failed applier.
+	Unapplied string `json:"unapplied,omitempty"`
 }
 
 // Remaining returns the time until ctx's deadline, or most if ctx has none.

@@ -50,7 +50,7 @@ func (o *Roles) fence(ctx context.Context, res *FenceResult, start time.Time, op
 		return err
 	}
 	defer c.Close()
-	if err := o.fenceChannel(ctx, c, options); err != nil {
+	if err := o.fenceChannel(ctx, c, options, res); err != nil {
 		return err
 	}
 	sweep, err := o.steps.BeforeFence(ctx, c, res)

@@ -23,9 +23,10 @@ type server struct {
 	old      bool
 	diverged bool
 
-	found   site.Inspection
-	extra   string
-	failing string // the order that fails
+	found     site.Inspection
+	extra     string
+	unapplied string
+	failing   string // the order that fails
 }
 
 func (s server) follows() bool  { return s.open && s.role.Role == api.SiteStandby }
@@ -114,6 +115,8 @@ func (f *fleet) obey(req *wire.Request) (any, error) {
 		Binlog: &api.Binlog{File: "bin.1", Position: 4, GTIDBinlogPos: f.position, GTIDBinlogState: f.position},
 	}
 	switch req.Name {
+	case api.FenceDatasource:
+		state.Error = f.unapplied
 	case api.BinlogFetch:
 		return state.Binlog, nil
 	case api.StateFetch:

@@ -129,3 +129,14 @@ func TestDivergenceOutlastsThePrimary(t *testing.T) {
 		b.force()
 	})
 }
+
+// R50
+func TestUnappliedRelayLogIsNamed(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		a, b := pair(t, 1, 1)
+		sever(true, a, b)
+		b.set(func() { b.unapplied = "db keeps /zero-unapplied-1.*" })
+		b.force()
+		mentions(t, []string{b.view().MayBeLost}, "after 0-1-9", "db keeps /zero-unapplied-1.*")
+	})
+}

@@ -203,7 +203,9 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	}
 	if beat := s.primary(g); beat.Site != nil && !position.OfPrimary(beat.Position, beat.Applied).Covers(position.Read(beat.Site.Received)) {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s has not applied all that it has received (%s). If its applier has failed, mend that first; "+
-			"otherwise the rest stays unapplied, in the files %s* beside its relay log", beat.Address, cmp.Or(beat.Site.Problem, "it reports no error"), site.Unapplied))
+			"otherwise the rest stays unapplied. Its agent then keeps the relay log as %s* in the same directory; "+
+			"if the agent cannot write there, copy that log first, because the promotion deletes it",
+			beat.Address, cmp.Or(beat.Site.Problem, "it reports no error"), site.Unapplied))
 	}
 	switch {
 	case unknown != nil:

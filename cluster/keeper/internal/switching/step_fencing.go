@@ -102,6 +102,9 @@ func (d *driver) fenced(s *fsm.Switch, state api.AgentState) (outcome, bool) {
 		out := next(fsm.StateCatchingUp, fmt.Sprintf("%s is read-only at %s:%d, GTID %s", s.FromAddress, b.File, b.Position, position.Brief(b.GTIDBinlogPos)))
 		out.Position = fsm.Position{File: b.File, Pos: b.Position, GTIDPos: b.GTIDBinlogPos, GTIDState: b.GTIDBinlogState}
 		out.Fenced = api.FencedConfirmed
+		if sourceLost(s) && state.Error != "" { // it says where the unapplied relay log is
+			out.MayBeLost = sentences(s.Site.MayBeLost, state.Error)
+		}
 		return out, true
 	case state.ReadOnly && failover(s):
 		out := next(fsm.StateCatchingUp, s.FromAddress+" is read-only, its position is not known")
