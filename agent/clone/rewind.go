@@ -41,7 +41,8 @@ type Rewinder struct {
 	file   statefile.File
 	plans  planner
 	wake   chan struct{}
-	resume func() // of Run; not nil while the agent is suspended
+	copied chan struct{} // wakes recordCopies
+	resume func()        // of Run; not nil while the agent is suspended
 
 	mu      sync.Mutex
 	now     rewind  // as on disk
@@ -90,6 +91,8 @@ type rewind struct {
 
 	Copy        string `json:"copy,omitempty"`        // how the data comes from a standby's source; empty: it is restored
 	SourceState string `json:"sourceState,omitempty"` // of a copy: MariaDB's gtid_binlog_state
+	// Unrecorded is the time of a copy's commit, until the archive has its record.
+	Unrecorded time.Time `json:"unrecorded,omitzero"`
 }
 
 // noun is what messages call the rewind.
@@ -124,6 +127,7 @@ func (j rewind) report() api.TaskReport {
 // OpenRewinder reads the journal of rewinds. Call it before the agent runs: an unfinished swap suspends the agent.
 func (r *Recipient) OpenRewinder(cfg RewindConfig) (*Rewinder, error) {
 	w := &Rewinder{cfg: cfg, clones: r, file: statefile.RewindJournal.In(r.cfg.StateDir), wake: make(chan struct{}, 1)}
+	w.copied = make(chan struct{}, 1)
 	found, err := w.file.Read(&w.now)
 	if err == nil && w.now.hasServer() {
 		w.resume, err = cfg.Suspend(context.Background(), nil)
@@ -224,9 +228,11 @@ func (w *Rewinder) Cancel(_ context.Context, order api.RewindOrder) error {
 	return w.storeOrNote(next)
 }
 
-func (w *Rewinder) poke() {
+func (w *Rewinder) poke() { nudge(w.wake) }
+
+func nudge(wake chan<- struct{}) {
 	select {
-	case w.wake <- struct{}{}:
+	case wake <- struct{}{}:
 	default:
 	}
 }
@@ -277,6 +283,9 @@ func (w *Rewinder) write(change func(*rewind)) error {
 // Run does the ordered work until ctx ends. An interrupted swap is undone. A complete swap waits for the keepers' decision.
 func (w *Rewinder) Run(ctx context.Context) {
 	defer w.plans.stop()
+	var recording sync.WaitGroup
+	defer recording.Wait()
+	recording.Go(func() { w.recordCopies(ctx) })
 	if j := w.journal(); j.runs() && j.Stage == stageSwapped && j.Undo == "" {
 		if err := w.server(j).ensure(ctx); err != nil {
 			w.cfg.Logger.Error("the server does not start on the restored data", "rewind", j.ID, "error", err)

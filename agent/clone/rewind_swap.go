@@ -141,10 +141,14 @@ func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 		w.cfg.Logger.Warn("the rewind's work directory cannot be tidied", "error", err)
 	}
 	j.State, j.Position, j.Notes = api.TaskDone, position, append(notes, j.Notes...)
+	if j.Copy != "" {
+		j.Unrecorded = time.Now().UTC()
+	}
 	if err := w.end(j); err != nil {
 		return err
 	}
 	if j.Copy != "" {
+		nudge(w.copied)
 		w.cfg.Logger.Info("the server runs on the copy", "copy", j.ID, "position", position, "old", j.Places[0].work(dirOld))
 		return nil
 	}

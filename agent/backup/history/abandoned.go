@@ -82,7 +82,7 @@ func (t *Tree) abandoned() (lines []Line) {
 	return lines
 }
 
-// ForgetRewinds removes the records from before a time, whether their rewinds have happened or not.
+// ForgetRewinds removes the records from before a time, whether their rewinds have happened or not, and those of copies.
 func (t *Tree) ForgetRewinds(ctx context.Context, before time.Time) error {
 	for _, r := range t.recorded {
 		if r.Abandoned.Time.Before(before) {
@@ -91,5 +91,5 @@ func (t *Tree) ForgetRewinds(ctx context.Context, before time.Time) error {
 			}
 		}
 	}
-	return nil
+	return t.forgetCopies(ctx, before)
 }

@@ -15,7 +15,10 @@
 //	GROUP/rewinds/WRITER.json
 //
 // A standby's primary writes nothing, so its mark says that the source's writers continue the line. A history that a copy of the
-// source has replaced is a lost branch.
+// source has replaced is a lost branch, or lies on the line before a gap. A [SourceCopy] tells that gap from lost segments,
+// and lets no walk pass it:
+//
+//	GROUP/copies/TIME.json
 //
 // A [Walk] reads a line from the segments of all servers. It accepts a transaction only directly after that transaction's predecessor.
 //

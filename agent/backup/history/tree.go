@@ -30,7 +30,8 @@ type Tree struct {
 
 	logs *logs // takes the place of the fields above on MySQL; nil on MariaDB
 
-	recorded []Rewind // oldest first, including those that were undone
+	recorded []Rewind     // oldest first, including those that were undone
+	copies   []SourceCopy // oldest first
 }
 
 // Sighting is a server's valid GTID state at some time, such as the end of a full backup.
@@ -101,6 +102,9 @@ func load(ctx context.Context, a backup.Archive, list func(context.Context) ([]b
 		t.Mark = Mark{}
 	}
 	if err := t.readRewinds(ctx, asOf); err != nil {
+		return nil, err
+	}
+	if err := t.readCopies(ctx, asOf); err != nil {
 		return nil, err
 	}
 	if mySQL, err := t.isMySQL(sightings); err != nil {

@@ -166,6 +166,9 @@ func (p plan) shortfall(w history.Progress) error {
 	} else if end := p.surviving.Archived(); !w.Position.Covers(end) {
 		text += fmt.Sprintf("; the surviving branch goes on to %q", end)
 	}
+	if copied, found := p.catalog.CopyAfter(p.base.Ended, w.Position); found {
+		text += fmt.Sprintf("; a copy of the source replaced the group's data at %s, so a later target needs a later backup", stamp(copied.Time))
+	}
 	return errors.Join(fmt.Errorf("%w: %s", ErrNotReached, text), errors.Join(p.catalog.Damage...))
 }
 
@@ -189,6 +192,7 @@ func (p plan) warnings(w history.Progress) []string {
 		note("%v", err)
 	}
 	list = append(list, w.Doubts...)
+	list = append(list, p.warningsCopied(w)...)
 	if !p.target.next().Empty() {
 		return append(list, p.warningsBefore()...)
 	}

@@ -29,6 +29,7 @@ type Survey struct {
 	Problems []string     `json:"problems"`
 
 	Abandoned []Abandoned `json:"abandoned,omitempty"` // by rewinds, oldest first
+	Breaks    []Break     `json:"breaks,omitempty"`    // by a standby's copies, oldest first
 
 	Verified *Objects `json:"verified,omitempty"` // what a narrowed verification has downloaded
 
@@ -118,7 +119,7 @@ func survey(c full.Catalog) Survey {
 		if !window.Lost {
 			w := reach(m.Set())
 			if !w.Position.Covers(end) {
-				s.Problems = append(s.Problems, fmt.Sprintf("the binary logs have a gap after %q", w.Position))
+				s.noteGap(c, line, m, w)
 			}
 			to := latest(c, w)
 			for _, incident := range incidents {

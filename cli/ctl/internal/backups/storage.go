@@ -231,6 +231,10 @@ func surveyText(t *text.Writer, s restore.Survey) {
 		fields = append(fields, "abandoned", fmt.Sprintf("after %s, by the rewind of %s: restore or rewind with --as-of %[2]s, or with --to-gtid %s",
 			a.After, targetTime(a.Time), a.End))
 	}
+	for _, b := range s.Breaks {
+		fields = append(fields, "new copy", fmt.Sprintf("of the source at %s: the earlier backups reach up to %s, with --to-gtid %s",
+			targetTime(b.Time), targetTime(b.ToTime), b.ToGTID))
+	}
 	fields = append(fields, encryptionFields(s.Encryption)...)
 	for _, w := range s.Backups {
 		if w.Doubt != "" {

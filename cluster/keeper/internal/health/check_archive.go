@@ -33,7 +33,11 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 	if audit.Unread != "" {
 		out.add(finding.ArchiveUnreadable.About(g.Name, "the backup repository of host group %s cannot be read: %s", g.Name, audit.Unread))
 	}
-	if audit.Gap != "" {
+	if audit.Gap != "" && precedesCopysBackup(g.Rewind, r.Env.Now().Add(-beat.Age-fromMS(audit.GapAgeMS))) {
+		audit.NoBackup = false // a copy that does not advance has its own warning
+		f := finding.ArchiveGap.About(g.Name, "host group %s has a new copy of its source, and the full backup of that copy is not confirmed yet", g.Name)
+		out.add(noteUntil(f.Advise("Wait for that backup: a restore to the present needs it."), false))
+	} else if audit.Gap != "" {
 		out.add(finding.ArchiveGap.About(g.Name, "host group %s cannot be restored to the present: %s", g.Name, audit.Gap).With(backup))
 	}
 	if audit.Incomplete != "" {
@@ -50,6 +54,11 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 		out.add(finding.BackupMissing.About(g.Name, "host group %s has a backup repository without a usable full backup, so nothing can be restored", g.Name).
 			With(backup))
 	}
+}
+
+// precedesCopysBackup reports whether an audit may have missed the full backup with which a standby's copy ends.
+func precedesCopysBackup(last fsm.Rewind, audited time.Time) bool {
+	return last.Target.IsCopy() && last.Committed() && (last.IsOpen() || last.Error == "" && audited.UnixNano() < last.Since)
 }
 
 // archiveAge returns in milliseconds how far the group's archive is behind its primary, or nil. The best server counts.
