@@ -97,6 +97,10 @@ func copyByBackup(t *testing.T, source, standby *lone) {
 	if want := source.position(); done.Position != want || standby.position() != want {
 		t.Errorf("the source is at %s, and the copy at %s: %+v", want, standby.position(), done)
 	}
+	await(t, func() error {
+		records, err := standby.archive.Store.List(ctx, "g/copies")
+		return expect(err == nil && len(records) == 1, "the records of the copy: %v, %v", records, err)
+	})
 	standby.has(own, accounts)
 	standby.has("SELECT COUNT(*) FROM mysql.user WHERE User IN ('shop', 'zero_site', 'boss') AND Host = '%'", "3")
 	standby.has("SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = 'zero_checks'", "4")
