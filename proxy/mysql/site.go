@@ -15,8 +15,8 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// errStandby keeps the words of a server's refusal that frameworks look for. It is no longer than that refusal, which it
-// replaces in the buffer.
+// errStandby keeps the words of a server's refusal that frameworks look for. It must fit into the bytes of that
+// refusal, which it overwrites in the buffer.
 func errStandby() *packet.Error {
 	return packet.Errorf(packet.CodeReadOnly, packet.StateGeneral, "This site is a standby, running with the --read-only option: write at the main site")
 }

@@ -87,7 +87,7 @@ func (k *Keeper) forget() {
 	k.kept, k.owed = kept{}, false
 }
 
-// end keeps the accounts no longer.
+// end stops restoring the accounts, and forgets their saved rows.
 func (k *Keeper) end() error {
 	if k.kept.Rows == nil {
 		return nil

@@ -26,8 +26,8 @@ type ChannelStatements struct {
 type channelSteps interface {
 	// PointChannel creates or changes the stopped channel, so that it continues after the server's last transaction.
 	PointChannel(ctx context.Context, c *Session, to ChannelTarget) error
-	// KeepChannelLog readies the stopped channel r for a start of its applier alone. It returns the position of the relay log's
-	// end if the server no longer shows that, and otherwise "".
+	// KeepChannelLog readies the stopped channel r for a start of its applier alone. It returns the GTID position of the relay
+	// log's end on a flavour whose restart clears that position from the status, and "" on the other.
 	KeepChannelLog(ctx context.Context, c *Session, r *Replication) (end string, err error)
 	// StopChannelReceiver does not wait for a silent source.
 	StopChannelReceiver(ctx context.Context, c *Session) error
