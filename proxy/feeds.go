@@ -24,6 +24,13 @@ func (g *group) tellFeed(grant api.Grant, sent lease.Instant) {
 	defer g.mu.Unlock()
 	if grant.Stamp == g.state.Stamp && grant.Primary.Address == g.state.Current.Address {
 		grant.Confirmed.Era = g.last.feedEra
-		g.feed.Follow(g.state.Current.primary(), grant, sent, g.poke)
+		g.feed.Follow(g.state.Current.primary(), grant, sent, g.askForFeed)
 	}
+}
+
+// askForFeed triggers a heartbeat that the leader answers at once. Its usual wait for other heartbeats would add to the readers'
+// lag, which is a standby's possible loss.
+func (g *group) askForFeed() {
+	g.feedAsks.Store(true)
+	g.poke()
 }

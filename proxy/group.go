@@ -89,7 +89,8 @@ type group struct {
 	confirmed mysql.Confirmed // follows the keepers under mu
 	replays   mysql.Replays   // likewise
 	fresh     mysql.Freshness
-	feed      mysql.Feed // likewise
+	feed      mysql.Feed  // likewise
+	feedAsks  atomic.Bool // a reader of the binary log waits for the next heartbeat
 
 	probed     chan struct{} // closed after the first probe of the primary
 	probedOnce sync.Once

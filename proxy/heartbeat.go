@@ -244,7 +244,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 		}
 		if g.replays.Replaying() {
 			beat.Replaying, beat.ClientsWait = append(beat.Replaying, name), true
-		} else if g.replays.Waiting() {
+		} else if g.feedAsks.Swap(false) || g.replays.Waiting() {
 			beat.ClientsWait = true
 		}
 		if held, _ := g.gate.Held(); held > 0 {

@@ -54,3 +54,17 @@ func TestChangesOfRole(t *testing.T) {
 		}
 	})
 }
+
+func TestReaderHurriesOneHeartbeat(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		g, err := r.Proxy.group("orders")
+		ok(t, err)
+		g.askForFeed()
+		for i, want := range []bool{true, false} {
+			if got := r.heartbeat(1, api.StatusUp).ClientsWait; got != want {
+				t.Errorf("heartbeat %d after a reader's question: ClientsWait is %v", i+1, got)
+			}
+		}
+	})
+}

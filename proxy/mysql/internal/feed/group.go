@@ -11,7 +11,7 @@ import (
 )
 
 // askGap is the least time between two heartbeats that a group's readers ask for.
-const askGap = 50 * time.Millisecond
+const askGap = 100 * time.Millisecond
 
 // source is the primary, with the history that it has. The keepers' era also ends when that primary opens after a loss.
 type source struct {
