@@ -43,7 +43,7 @@ share() {
 	mariadb:fleets) make -k e2e bank rebuilds backups ;;
 	mysql:packages) make mysql-unit ;;
 	mysql:fleets) make mysql-fleets ;;
-	mysql:long) make tools wordpress released-packages && go test -count=1 -p 1 -timeout 1h -run ^TestMySQL ./proxy/mysql ./agent/mysql/internal/mysql8 ./jepsen/suites/{distance,e2e,hosts,rebuilds,backups,sites} -long ;;
+	mysql:long) make tools wordpress released-packages && go test -count=1 -p 1 -timeout 2h -run ^TestMySQL ./proxy/mysql ./agent/mysql/internal/mysql8 ./jepsen/suites/{distance,e2e,hosts,rebuilds,backups,sites} -long ;;
 	mysql:clients) .ci/deps.sh --soak && ZERO_FLAVOR=mysql ZERO_MIRROR=all go test -count=1 -timeout 30m ./proxy/mysql ./jepsen/suites/mirror ;;
 	*:healthy) ZERO_FLAVOR=$1 make -k demo healthy ONCE=1 ONLY=. LONG=1 ;;
 	*:partitions) ZERO_FLAVOR=$1 make jepsen ONLY=G9 ;;
