@@ -104,11 +104,13 @@ func (a *Agent) fencedDead(o *order) (api.AgentState, error) {
 const minFence = 100 * time.Millisecond
 
 // fenceBound returns a fence's timeout. A planned fence gives up one heartbeat before the lease forces a fence and a
-// kill, so that the rollback's grant arrives first.
+// kill, so that the rollback's grant arrives first. A standby's primary is read-only already, so its channel has the whole
+// time to stop.
 func (a *Agent) fenceBound(body api.FenceDatasourceRequest) time.Duration {
 	bound := milliseconds(body.BoundMS)
 	end, times := a.lease.Term()
-	if left := clock.Until(end.Add(-times.Fence)); !body.Kill && left > 0 {
+	onlyFollows := !a.siteRole().Writes() && a.server.State().ReadOnly
+	if left := clock.Until(end.Add(-times.Fence)); !body.Kill && !onlyFollows && left > 0 {
 		bound = min(bound, max(left-times.Beat, minFence))
 	}
 	return min(bound, mysql.MaxFenceBound)

@@ -50,6 +50,21 @@ func siteGrant(generation uint64, role string) api.Grant {
 	return g
 }
 
+func TestLeaseDoesNotShortenAStandbysFence(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r, order := newLeased(t, writable()), api.FenceDatasourceRequest{BoundMS: 30_000}
+		ok(t, r.hear(siteGrant(1, api.SiteMain)))
+		if bound := r.fenceBound(order); bound >= 30*time.Second {
+			t.Errorf("a writable server gets %v", bound)
+		}
+		ok(t, errorOf(r.fence(2)))
+		ok(t, r.hear(siteGrant(2, api.SiteStandby)))
+		if bound := r.fenceBound(order); bound != 30*time.Second {
+			t.Errorf("a standby's primary gets %v", bound)
+		}
+	})
+}
+
 // TestRoleChanges (R48): a fenced primary takes the committed role, and no later path makes a standby writable.
 func TestRoleChanges(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {

@@ -159,7 +159,7 @@ func (s OfSite) Admit(ctx context.Context) error {
 				return err
 			}
 			s.a.Printer.Note("User %s now logs in with its password at the source, if it has an account there.", user.Name)
-		case login.works() < 0:
+		case login.works() < 0 && user.Networks == "": // networks may rightly exclude this host
 			s.a.Printer.Warn("user %s keeps its configured password, and `zeroctl status` shows whether the primary takes it: %v", user.Name, login.err)
 		}
 	}

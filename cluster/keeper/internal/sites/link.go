@@ -16,11 +16,18 @@ import (
 // silentAfter outlasts an election at the other site.
 const silentAfter = 10 * time.Second
 
+// offerLasts is how long after the last answer a standby still tries to take a yielded right to write. Later, an operator who
+// cannot reach this site may have promoted the other one again.
+const offerLasts = 15 * time.Second
+
 // link calls the other site of one group, and takes the steps that follow from the answers.
 type link struct {
 	*Sites
 	term  uint64
 	known *news
+
+	last     report // the newest answer
+	revision uint64 // of the pair at that time
 
 	retryAt time.Time // of a promotion
 	pauses  wait.Backoff
@@ -48,12 +55,13 @@ func (l *link) round(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (t
 		if min(time.Since(l.recall(g.Name).answered), l.Presence.Age()) > callTime {
 			err = cmp.Or(l.keepWriting(ctx, "the other site does not answer", g), err)
 		}
-		return 4 * lookEvery, err
+		return 4 * lookEvery, cmp.Or(l.takeUnheard(ctx, g), err)
 	}
 	if err := l.hear(ctx, g, r.Report, true); err != nil {
 		return lookEvery, err
 	}
 	l.remember(g.Name, func(m *memory) { m.answered, m.tried, m.silence = time.Now(), began, "" })
+	l.last, l.revision = r.Report, revision
 	state = l.Env.Store.State()
 	if g = state.Group(g.Name); g.Site.Revision == revision && !g.IsFrozen() {
 		err = l.step(ctx, state, g, r.Report)
@@ -63,6 +71,16 @@ func (l *link) round(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (t
 	}
 	l.known = &r.Report.news
 	return 0, nil
+}
+
+// takeUnheard repeats a promotion after the link has failed. A standby that has the final position needs the link no more.
+func (l *link) takeUnheard(ctx context.Context, g *fsm.HostGroup) error {
+	m := l.recall(g.Name)
+	current := l.revision == g.Site.Revision && m.other.State == l.last.State && time.Since(m.answered) < offerLasts
+	if step, _ := site.Decide(l.news(g).State, l.last.State); step != site.Promote || !current || g.IsFrozen() {
+		return nil
+	}
+	return l.step(ctx, l.Env.Store.State(), g, l.last)
 }
 
 // hear takes from a report what holds even if the report is replayed. An answer is fresh, and a call may not be.

@@ -101,6 +101,24 @@ func TestFaultAtEachStep(t *testing.T) {
 	}
 }
 
+func TestPromotionIsRepeatedWithoutTheLink(t *testing.T) {
+	for mendedAfter, opens := range map[time.Duration]bool{0: true, 16 * time.Second: false} {
+		simnet.Run(t, mendedAfter.String(), func(t *testing.T) {
+			a, b := pair(t, 1, 1)
+			b.set(func() { b.failing = api.FenceDatasource })
+			b.plan(api.SitePromote, promote)
+			b.await("it has failed once", func() bool { return b.reached(fsm.StateRolledBack) })
+			sever(true, a, b)
+			time.Sleep(2*time.Second + mendedAfter) // simulated
+			b.set(func() { b.failing = "" })
+			time.Sleep(16 * time.Second)
+			if b.writes.Load() != opens || a.writes.Load() {
+				t.Errorf("the standby writes: %v; the other site: %v", b.writes.Load(), a.writes.Load())
+			}
+		})
+	}
+}
+
 func TestYieldBack(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		a, b := pair(t, 1, 1)
