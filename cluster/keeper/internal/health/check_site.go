@@ -72,7 +72,8 @@ func (s siteFacts) judge() (list []api.Finding) {
 		list = append(list, f)
 	case paired && s.silent >= movePatience:
 		f := finding.SiteSilent.About(s.group, "host group %s: the other site's keepers (%s) do not answer; %s", s.group, strings.Join(s.Keepers, ", "), s.loss())
-		list = append(list, noteUntil(f, s.silent >= sitePatience))
+		f.Text += when(s.Broken, because(s.Problem))
+		list = append(list, noteUntil(f, s.silent >= sitePatience || s.Broken || s.lags()))
 	case s.Copying == "":
 		list = append(list, s.behind()...)
 	}
@@ -98,6 +99,8 @@ func (s siteFacts) behind() []api.Finding {
 	f := finding.StandbyBehind.About(s.group, "the standby of host group %s %s; %s%s", s.group, how, s.loss(), because(s.Problem))
 	lasted := s.lasted(finding.StandbyBehind)
 	switch {
+	case s.OtherRole == api.SiteFrozen:
+		f = f.Advise("Run that command once the other site's servers are up.")
 	case s.Broken:
 		f = f.Advise("Remove the named cause, or give the standby a new copy with `zeroctl site follow %s` there.", s.group)
 	case s.Problem != "":
@@ -169,10 +172,12 @@ func (r *Reporter) weighStandbys(state *fsm.State, list []api.Finding) {
 	}
 }
 
-// withoutStandbyOutages corrects the findings that would stop the writes of a main site. A standby's applications write elsewhere.
+// withoutStandbyOutages corrects the findings that would stop the writes of a main site. The applications of a standby or a
+// frozen site write elsewhere.
 func withoutStandbyOutages(state *fsm.State, list []api.Finding) []api.Finding {
 	for i, f := range list {
-		if g := state.Group(f.Group); g != nil && g.Site.Role == fsm.SiteStandby && f.Kind != string(finding.NoSiteWritable) {
+		ofRole := f.Kind == string(finding.NoSiteWritable) || f.Kind == string(finding.SiteFrozen)
+		if g := state.Group(f.Group); g != nil && !g.Site.Writes() && !ofRole {
 			list[i].StopsWrites = false
 		}
 	}

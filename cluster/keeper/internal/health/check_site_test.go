@@ -36,6 +36,7 @@ func TestJudgeSite(t *testing.T) {
 		"a lag":                  {lag(1799), "warning standby-behind", "warning standby-behind"},
 		"half of the logs":       {lag(1800), "warning standby-behind critical source-purges", "warning standby-behind critical source-purges"},
 		"a gap in the link":      {func(s *siteFacts) { s.silent, s.Receiving = 20*time.Second, false }, "note site-silent", "note site-silent"},
+		"a gap, and no copy":     {func(s *siteFacts) { s.silent, s.Broken = 20*time.Second, true }, "warning site-silent", "warning site-silent"},
 		"a silent site":          {func(s *siteFacts) { s.silent, s.Receiving = time.Hour, false }, "warning site-silent", "warning site-silent"},
 		"a move":                 {func(s *siteFacts) { s.OtherRole = api.SiteStandby }, "note no-site-writable", "critical no-site-writable"},
 		"a frozen site":          {func(s *siteFacts) { s.Role, s.Receiving = api.SiteFrozen, false }, "critical site-frozen", "critical site-frozen"},

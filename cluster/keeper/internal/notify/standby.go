@@ -51,11 +51,17 @@ var ofLostServer = []finding.Kind{
 	finding.ZoneUnacknowledged, finding.ReplicationBroken, finding.ReplicaUnfit, finding.RoleWrong, finding.ProbeRefused, finding.SourceRefused,
 }
 
-// weighed returns the findings with the severity that their messages have. A standby's lost server endangers no write.
+// weighed returns the findings with the severity that their messages have. A standby's lost server endangers no write. A frozen
+// site serves nobody, and has its own message, so not even its primary is urgent.
 func (v view) weighed() []api.Finding {
 	list := slices.Clone(v.findings)
 	for i, f := range list {
-		if isCritical(f) && v.isStandby(f.Group) && slices.Contains(ofLostServer, finding.Kind(f.Kind)) {
+		g, kind := v.state.Group(f.Group), finding.Kind(f.Kind)
+		if g == nil || g.Site.Writes() || !isCritical(f) {
+			continue
+		}
+		ofPrimary := kind == finding.PrimaryDown || kind == finding.PrimaryAwaited
+		if slices.Contains(ofLostServer, kind) || ofPrimary && g.Site.Role == fsm.SiteFrozen {
 			list[i].Severity = api.SeverityWarning
 		}
 	}

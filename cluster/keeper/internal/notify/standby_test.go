@@ -53,3 +53,15 @@ func TestWhatAStandbyTellsAPager(t *testing.T) {
 		r.want("pagerduty", "began began", "keeper disk (k1), at the standby of orders")
 	})
 }
+
+func TestReturningSitePagesOnce(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, "pagerduty")
+		r.store.State().Group("orders").Site.Role = fsm.SiteFrozen
+		r.lead()
+		frozen, down := finding.SiteFrozen.About("orders", "frozen"), on(0, finding.PrimaryDown)
+		frozen.Group, down.StopsWrites = "orders", false
+		r.show(2*time.Minute, frozen, down, on(1, finding.ServerDown))
+		r.want("pagerduty", "began", "site frozen")
+	})
+}

@@ -68,7 +68,7 @@ func (f *following) replicate(ctx context.Context, by string) (plan site.Plan, e
 	}
 	if copying(g) {
 		if f.changesSource() {
-			return plan, refused("copy %s from the former source is running: end it first with `zeroctl backup rewind %s --abort`", g.Rewind.ID, g.Name)
+			return plan, refused("copy %s from the former source is running: end it first with `zeroctl backup rewind %s --abort REASON`", g.Rewind.ID, g.Name)
 		}
 		return site.Plan{Steps: []string{"wait for the running copy"}, Rewind: g.Rewind.ID}, nil
 	}

@@ -61,7 +61,7 @@ func planForget(g *fsm.HostGroup) (to fsm.Site, plan site.Plan, _ error) {
 		return old, plan, refused("host group %s has the role %s, and only a promotion makes it writable: run `zeroctl site promote %[1]s` first, "+
 			"or `zeroctl site forget %[1]s` at the main site", g.Name, old.Role)
 	case g.Rewind.IsOpen():
-		return old, plan, refused("copy %s is running: end it first with `zeroctl backup rewind %s --abort`", g.Rewind.ID, g.Name)
+		return old, plan, refused("copy %s is running: end it first with `zeroctl backup rewind %s --abort REASON`", g.Rewind.ID, g.Name)
 	default:
 		to.Events, to.Epoch = "", old.Epoch+1
 		plan.Steps = []string{"forget the source, and make the group writable on the data that it had before"}

@@ -41,7 +41,7 @@ func (s *Sites) promote(ctx context.Context, c *rpc.Request[site.PromoteRequest]
 	case g.Site.Writes(), g.Site.Moves() && (!req.SourceLost || g.Site.Move.MayBeLost != ""):
 		return site.Plan{Steps: []string{"wait for the open move"}}, nil
 	case copying(g):
-		return plan, refused("copy %s of host group %s is running: wait for it, or end it with `zeroctl backup rewind %[2]s --abort`", g.Rewind.ID, g.Name)
+		return plan, refused("copy %s of host group %s is running: wait for it, or end it with `zeroctl backup rewind %[2]s --abort REASON`", g.Rewind.ID, g.Name)
 	case g.AwaitsCopy() && (g.Site.Copy.Own || !req.SourceLost):
 		return plan, refused("%s", uncopied(g))
 	case !beat.Heard && !beat.Silent:
