@@ -22,7 +22,7 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-var errPurged = errors.New("some of these transactions are purged from its binary logs: dump what you need from this server, and set this site up anew")
+var errPurged = errors.New("some of these transactions are purged from its binary logs, so only its tables have their rows")
 
 // name is the same for the same transactions, so that the agent's next process finds the finished files.
 func (j *saving) name() string {
