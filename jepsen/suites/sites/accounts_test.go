@@ -3,6 +3,9 @@ package sites
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -45,6 +48,27 @@ func TestUsersKeys(t *testing.T) {
 	s.b.ctl(command("promote")...)
 	says(t, s.b.ctl("config", "show"), "replay: true")
 	write(t, 20, s.b.db).agreeWith(s.a, s.b)
+}
+
+// The former main site gives up a configured password that has changed since, although zeroctl's host is outside the user's networks.
+func TestPasswordChangedAtTheOtherSite(t *testing.T) {
+	fleet.Variant(t, "TestPlannedMove")
+	s := paired(t, "", 2)
+	for _, name := range []string{"changed", "kept"} {
+		s.a.ctl("user", "add", name)
+	}
+	shown, err := s.a.fleet.Zeroctl(t.Context(), "config", "show")
+	succeeds(t, err)
+	limited := regexp.MustCompile(`(?m)^( *)- name: (changed|kept)$`).ReplaceAllString(shown.Stdout, "$0\n$1  networks: 192.0.2.0/24")
+	file := filepath.Join(t.TempDir(), "limited.yaml")
+	succeeds(t, os.WriteFile(file, []byte(limited), 0o600))
+	s.a.ctl("config", "push", file)
+	says(t, s.b.ctl(command("promote")...), "networks: 192.0.2.0/24")
+
+	succeeds(t, s.b.Servers[s.b.primary()].Exec(t.Context(), "ALTER USER changed IDENTIFIED BY 'Other-password-1'"))
+	write(t, 20, s.b.db).awaitRows(s.a)
+	s.a.ctl(command("promote")...)
+	says(t, s.a.ctl("user", "list"), `changed +orders +on the servers`, `kept +orders +secret`)
 }
 
 func TestOwnAccounts(t *testing.T)      { ownAccounts(t, "") }

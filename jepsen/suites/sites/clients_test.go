@@ -20,9 +20,9 @@ type clients struct {
 
 // write offers each address that many writes a second.
 func write(t *testing.T, rate int, dbs ...*sql.DB) clients {
-	const connections = 4
+	connections := max(4, rate/15) // each waits for its commits
 	after := time.Now().UnixMicro() // keeps the numbers of a test's loads apart
-	l := load.Start(t.Context(), load.Config{DBs: dbs, Connections: connections, Every: connections * time.Second / time.Duration(rate), Timeout: time.Minute, After: after})
+	l := load.Start(t.Context(), load.Config{DBs: dbs, Connections: connections, Every: time.Duration(connections) * time.Second / time.Duration(rate), Timeout: time.Minute, After: after})
 	t.Cleanup(l.Stop)
 	c := clients{l, t}
 	c.awaitWrites(10)
@@ -42,27 +42,33 @@ func (c clients) awaitWrites(n int) {
 	})
 }
 
-// agreeWith stops the clients. Every server must then have each acknowledged write once and no refused one, and each site is healthy.
+// agreeWith is awaitRows for sites that must also be healthy, and find their servers' rows equal.
 func (c clients) agreeWith(sites ...*site) {
+	c.t.Helper()
+	for _, x := range sites {
+		c.awaitRows(x)
+		succeeds(c.t, x.Healthy(c.t.Context()))
+		x.verify()
+	}
+}
+
+// awaitRows stops the clients. Every server must then have each acknowledged write once, and no refused one.
+func (c clients) awaitRows(x *site) {
 	c.t.Helper()
 	c.Stop()
 	ctx := c.t.Context()
-	for _, x := range sites {
-		for _, server := range x.Servers {
-			patience.Await(c.t, "the rows of "+server.Name()+" at "+x.name, func(context.Context) error {
-				loss, err := c.Examine(ctx, server.DB(), stage.Database)
-				if len(loss.Lost)+len(loss.Doubled)+len(loss.Partial) > 0 {
-					return fmt.Errorf("%d writes are lost, %d doubled and %d partial", len(loss.Lost), len(loss.Doubled), len(loss.Partial))
-				}
-				return err
-			})
-			wrong, err := c.FalseAnswers(ctx, server.DB(), stage.Database)
-			if err != nil || len(wrong.Confirmed)+len(wrong.RolledBack) > 0 {
-				c.t.Errorf("false answers by %s at %s: %+v, %v", server.Name(), x.name, wrong, err)
+	for _, server := range x.Servers {
+		patience.Await(c.t, "the rows of "+server.Name()+" at "+x.name, func(context.Context) error {
+			loss, err := c.Examine(ctx, server.DB(), stage.Database)
+			if len(loss.Lost)+len(loss.Doubled)+len(loss.Partial) > 0 {
+				return fmt.Errorf("%d writes are lost, %d doubled and %d partial", len(loss.Lost), len(loss.Doubled), len(loss.Partial))
 			}
+			return err
+		})
+		wrong, err := c.FalseAnswers(ctx, server.DB(), stage.Database)
+		if err != nil || len(wrong.Confirmed)+len(wrong.RolledBack) > 0 {
+			c.t.Errorf("false answers by %s at %s: %+v, %v", server.Name(), x.name, wrong, err)
 		}
-		succeeds(c.t, x.Healthy(ctx))
-		x.verify()
 	}
 }
 

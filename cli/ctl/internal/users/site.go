@@ -153,13 +153,19 @@ func (s OfSite) Admit(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		switch login := u.logIn(ctx, c, &user, password); {
+		login := u.logIn(ctx, c, &user, password)
+		if login.works() < 0 && user.Networks != "" { // the proxies may refuse only this host, so the primary decides
+			direct := proxyLogin{Address: s.group.Primary}
+			u.try(ctx, &direct, password)
+			login.Proxies = append(login.Proxies, direct)
+		}
+		switch {
 		case login.refused():
 			if _, err := u.Apply(ctx, "site: the servers check the password of "+user.Name, confedit.RemovePasswords(user.Name)); err != nil {
 				return err
 			}
 			s.a.Printer.Note("User %s now logs in with its password at the source, if it has an account there.", user.Name)
-		case login.works() < 0 && user.Networks == "": // networks may rightly exclude this host
+		case login.works() < 0:
 			s.a.Printer.Warn("user %s keeps its configured password, and `zeroctl status` shows whether the primary takes it: %v", user.Name, login.err)
 		}
 	}
