@@ -56,10 +56,7 @@ func backupsAtBothSites(t *testing.T, flavor string) {
 	s.b.comesToPass("backup", "verify", stage.Group)
 
 	t.Log("a new copy leaves a break in the standby's archive, and no fault")
-	succeeds(t, s.b.Servers[0].Exec(t.Context(), "SET sql_log_bin=0", "CREATE DATABASE clash", "SET sql_log_bin=1"))
-	succeeds(t, s.a.Servers[0].Exec(t.Context(), "CREATE DATABASE clash"))
-	s.b.await("has a failed applier", func(s api.Site) bool { return s.Broken })
-	s.b.ctl(command("follow", "--replace")...)
+	s.b.ctl(command("follow", "--replace")...) // the clients write while the standby waits for its copy
 	s.b.ctl("backup", "rewind", stage.Group, "--status")
 	patience.Eventually(t, "verify names the copy", func() bool {
 		return strings.Contains(s.b.comesToPass("backup", "verify", stage.Group), "the earlier backups reach up to")

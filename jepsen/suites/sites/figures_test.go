@@ -103,8 +103,7 @@ func (s *scene) measureMoves() {
 func (s *scene) measureRate() {
 	t, ctx := s.t, s.t.Context()
 	primary, standby, plain := s.a.Servers[s.a.primary()], s.b.Servers[s.b.primary()], s.plainServer(s.b)
-	succeeds(t, plain.Follow(ctx, primary, s.a.Replication))
-	succeeds(t, plain.Exec(ctx, plain.SQL("STOP SLAVE SQL_THREAD")))
+	succeeds(t, plain.PointAt(ctx, primary.Instance, s.a.Replication))
 	locker, err := standby.DB().Conn(ctx)
 	succeeds(t, err)
 	defer locker.Close()
@@ -115,6 +114,7 @@ func (s *scene) measureRate() {
 	for range 5 {
 		succeeds(t, plain.Exec(ctx, plain.SQL("START SLAVE IO_THREAD")))
 		succeeds(t, plain.WaitReceived(ctx, primary.Instance))
+		succeeds(t, primary.WaitAcknowledgers(ctx, 1)) // neither far server acknowledges
 		s.cutStandby()
 		succeeds(t, s.a.Proxies[0].Restart(ctx)) // ends the feed, which would go on filling its buffers
 		withPlain := s.a.rate()
