@@ -70,7 +70,7 @@ func (n *Node) electorate(seen sweep) ([]raft.Server, error) {
 		}
 	}
 	if expect == 0 {
-		return nil, fmt.Errorf("%w: no group was found at %s", errWaiting, strings.Join(n.cfg.Join, ", "))
+		return nil, fmt.Errorf("%w: no group was found at %s; if the group runs elsewhere, add one of its keepers to --join", errWaiting, strings.Join(n.cfg.Join, ", "))
 	}
 	if len(seen.waiting) > 0 {
 		return nil, nil

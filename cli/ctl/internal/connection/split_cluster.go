@@ -12,7 +12,7 @@ import (
 
 // SplitAdvice is the advice for a split group: the other keepers survived a `zerokeeper recover --alone`.
 const SplitAdvice = "Two groups live. Keep one, and look first at what each has (`zeroctl --keepers ADDRESS status`): what only the other one has is lost. " +
-	"Then stop the other one's keepers, `zeroctl member remove` them where they are still members, run `zerokeeper reset` for each, and start them again to join"
+	"Then stop the other one's keepers, `zeroctl member remove` them where they are still members, run `zerokeeper reset` for each, and start them again with a kept keeper in their join setting"
 
 // oneGroup refuses keepers of different clusters, because chance would decide which cluster answers. clusters maps
 // address to cluster id, empty if unknown.
