@@ -20,7 +20,7 @@ type clients struct {
 
 // write offers each address that many writes a second.
 func write(t *testing.T, rate int, dbs ...*sql.DB) clients {
-	connections := max(4, rate/15) // each waits for its commits
+	connections := max(4, rate/15)  // each waits for its commits
 	after := time.Now().UnixMicro() // keeps the numbers of a test's loads apart
 	l := load.Start(t.Context(), load.Config{DBs: dbs, Connections: connections, Every: time.Duration(connections) * time.Second / time.Duration(rate), Timeout: time.Minute, After: after})
 	t.Cleanup(l.Stop)

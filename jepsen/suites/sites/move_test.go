@@ -1,6 +1,9 @@
 package sites
 
 import (
+	"context"
+	"fmt"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -25,6 +28,8 @@ func plannedMove(t *testing.T, flavor string) {
 	for _, way := range [][2]*site{{s.a, s.b}, {s.b, s.a}} {
 		from, to := way[0], way[1]
 		to.onlyReads()
+		from.exportsLag(api.SiteMain)
+		to.exportsLag(api.SiteStandby)
 		succeeds(t, from.Healthy(t.Context()))
 		succeeds(t, to.Healthy(t.Context()))
 		to.ctl(command("promote")...)
@@ -35,6 +40,23 @@ func plannedMove(t *testing.T, flavor string) {
 	if !slices.Equal(before, s.pids()) {
 		t.Error("a server has restarted")
 	}
+}
+
+// exportsLag waits until the leader's metrics have the site's role and the standby's lag.
+func (x *site) exportsLag(role string) {
+	x.t.Helper()
+	want := regexp.MustCompile(`(?s)\nzero_keeper_site_lag_seconds\{.*\nzero_keeper_site_role_info\{[^}]*role="` + role + `"`)
+	patience.Await(x.t, "the metrics of "+x.name, func(ctx context.Context) error {
+		leader, err := x.fleet.Leader(ctx)
+		if err != nil {
+			return err
+		}
+		_, metrics, err := fleet.Get(ctx, leader.URL("/metrics"))
+		if err == nil && !want.Match(metrics) {
+			err = fmt.Errorf("nothing matches %s", want)
+		}
+		return err
+	})
 }
 
 func (x *site) onlyReads() {
