@@ -28,7 +28,7 @@ UNIT_MORE  = $(filter-out $(RULES) $(UNIT_MAIN) $(SUITE_DIRS),$(patsubst $(MODUL
 # The tests whose names begin with TestMySQL run in a part of their own, because a MySQL's start would starve the others.
 ON_MYSQL  := ^TestMySQL
 NO_MYSQL  := -skip '$(ON_MYSQL)'
-MYSQL      = $(sort $(patsubst %/,./%,$(dir $(shell grep -rl --include='*_test.go' '^func TestMySQL' agent cli cluster internal jepsen proxy))))
+MYSQL      = $(sort $(patsubst %/,./%,$(dir $(shell grep -rl --include='*_test.go' '^func TestMySQL' agent cli cluster jepsen proxy))))
 
 # Fills Go's build cache, so that go test compiles no package while it runs another's tests.
 RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
@@ -408,7 +408,7 @@ deps-demo: ## install only what the demo needs: MariaDB
 	@echo "demo: compiling; the first time takes some minutes"
 
 fmt: ## format the sources
-	gofmt -w agent cli cluster fsm internal jepsen proxy transport
+	gofmt -w agent cli cluster fsm jepsen proxy transport
 
 soak: deps build tools ## new seeds, matrices, the model and other servers, in rounds for DURATION (1h); PARTS="model e2e" picks
 	.ci/soak.sh $(DURATION) $(PARTS)

@@ -10,7 +10,7 @@ cd "$(dirname "$0")/.."
 
 # Each target as "directory name", of this module only.
 mapfile -t targets < <(
-	grep -rEo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' agent cli cluster fsm internal jepsen proxy transport |
+	grep -rEo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' agent cli cluster fsm jepsen proxy transport |
 		while IFS=: read -r file match; do
 			[ -e "jepsen/tools/$file" ] || printf '%s %s\n' "$(dirname "$file")" "${match#func }"
 		done | { grep -E " .*(${FUZZ:-Fuzz})" || true; } | sort -u

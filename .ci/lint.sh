@@ -21,7 +21,7 @@ check() {
 
 formatted() {
 	local files
-	files=$(gofmt -l .ci agent cli cluster fsm internal jepsen proxy transport) || return 1
+	files=$(gofmt -l .ci agent cli cluster fsm jepsen proxy transport) || return 1
 	[ -z "$files" ] && return 0
 	printf 'not formatted (make fmt does it):\n%s\n' "$files"
 	return 1
@@ -29,7 +29,7 @@ formatted() {
 # vet_tagged checks the packages whose files depend on one of the tags.
 vet_tagged() {
 	local packages
-	mapfile -t packages < <(grep -rlE --include='*.go' "^//go:build .*\\b(${1//,/|})\\b" ./agent ./cli ./cluster ./fsm ./internal ./jepsen ./proxy ./transport | xargs dirname | sort -u)
+	mapfile -t packages < <(grep -rlE --include='*.go' "^//go:build .*\\b(${1//,/|})\\b" ./agent ./cli ./cluster ./fsm ./jepsen ./proxy ./transport | xargs dirname | sort -u)
 	[ ${#packages[@]} -gt 0 ] && go vet -tags "$1" "${packages[@]}"
 }
 # cross compiles and links zeroctl for another system. Nobody runs the result, so the compiler optimises nothing.

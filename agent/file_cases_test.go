@@ -20,11 +20,11 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/shutdown"
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/gtid"
 	clock "github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // fileCases are the cases of TestEveryFile.

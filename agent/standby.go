@@ -10,8 +10,8 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/standby"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func (d *database) Lead(ctx context.Context, may mysql.Permit) (mysql.Promoted, error) {

@@ -102,7 +102,7 @@ func noEmptyPromises(t *tree) []string {
 }
 
 // topFolders are all that may stand at the top; the build's and git's own are not looked at.
-var topFolders = []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "internal", "jepsen", "docs", ".ci", ".github"}
+var topFolders = []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen", "docs", ".ci", ".github"}
 
 func topLevel(t *tree) []string {
 	entries, err := fs.ReadDir(t.fsys, ".")

@@ -39,18 +39,18 @@ var layers = []layer{
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},
 	{dir: "transport/zabbix", own: []string{}, libs: []string{}},
 	// What several layers share, and no other module may import.
-	{dir: "internal/pulse", own: []string{"transport/resolve"}, libs: []string{"golang.org/x/sys/unix"}},
-	{dir: "internal/needs", own: []string{"transport/api", "transport/finding"}, libs: []string{}},
-	{dir: "internal/site", own: []string{"transport/api"}, libs: []string{}},
-	{dir: "internal/site/userkeys", own: []string{"internal/site", "transport/conf"}, libs: []string{}},
-	{dir: "internal/accounts", own: []string{}, libs: []string{}},
+	{dir: "transport/tcpalive", own: []string{"transport/resolve"}, libs: []string{"golang.org/x/sys/unix"}},
+	{dir: "transport/requiredvars", own: []string{"transport/api", "transport/finding"}, libs: []string{}},
+	{dir: "transport/site", own: []string{"transport/api"}, libs: []string{}},
+	{dir: "transport/site/userkeys", own: []string{"transport/site", "transport/conf"}, libs: []string{}},
+	{dir: "transport/accounts", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},
 	// The keeper's duties see the node through interfaces of their own; a test may bring both together.
-	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "internal/site", "transport"}, not: []string{keepertest, envtest}, tests: []string{"cluster"}},
+	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest, envtest}, tests: []string{"cluster"}},
 	// A feature imports neither the keeper nor another feature. Its tests may run whole keepers.
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The choice of a donor compares positions as the components do.
-	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", components + "eligibility", "fsm", "internal/site", "transport"}, tests: []string{"cluster/keeper"}},
+	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", components + "eligibility", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},
@@ -70,10 +70,10 @@ var layers = []layer{
 	component("health", components+"sites", components+"incident", components+"verify", components+"fleet", components+"rehearsal", components+"replicas", components+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: envtest, own: []string{"cluster/keeper/feature", "cluster/keeper/hook", "fsm", "transport", testkit}},
-	{dir: "proxy", own: []string{"proxy", "internal", "transport"}},
+	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
 	{dir: "proxy/mysql/sqltext", own: []string{"transport/clip", "transport/sqlquote"}, libs: []string{}},
-	{dir: "agent", own: []string{"agent", "internal", "transport"}},
+	{dir: "agent", own: []string{"agent", "transport"}},
 	// The agent's components import only those below them, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
 	{dir: "agent/internal/atrest", own: []string{"agent/internal/atrest", "agent/internal/fileowner", "transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
@@ -82,8 +82,8 @@ var layers = []layer{
 	{dir: "agent/internal/lease", own: append([]string{"agent/guard"}, agentGround...)},
 	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
 	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},
-	{dir: "agent/internal/rehearsal", own: append([]string{"agent/internal/activation", "agent/internal/convert", "agent/internal/omitted", "internal/needs"}, agentGround...)},
-	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup", "agent/internal/capacity", "agent/internal/child", "agent/internal/mysqld", "agent/internal/omitted", "internal/needs"}, agentGround...)},
+	{dir: "agent/internal/rehearsal", own: append([]string{"agent/internal/activation", "agent/internal/convert", "agent/internal/omitted"}, agentGround...)},
+	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup", "agent/internal/capacity", "agent/internal/child", "agent/internal/mysqld", "agent/internal/omitted"}, agentGround...)},
 	{dir: "agent/internal/sqlcopy", own: append([]string{"agent/backup/dump", "agent/internal/child", "agent/internal/omitted", "agent/internal/upstream"}, agentGround...)},
 	{dir: "agent/internal/mysqld", own: []string{"agent/internal/mysqld", "agent/internal/atrest", "agent/internal/child", "transport"}},
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
@@ -99,7 +99,7 @@ var layers = []layer{
 	{dir: "agent/internal/tuner", own: append([]string{"agent/internal/health", "agent/internal/optionfiles"}, agentGround...)},
 	{dir: "agent/internal/suspend", own: append([]string{"agent/internal/backuplock", "agent/internal/clients", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "agent/internal/reconcile", own: append([]string{"agent/internal/standby", "agent/internal/convert", "agent/internal/failsafe", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
-	{dir: "cli", own: []string{"fsm", "internal", "cluster", "transport", "proxy", "agent", "cli"}},
+	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
 	// A package of zeroctl imports a family of commands only if its row names that family.
 	ctlPackage("*"),
 	ctlPackage("backups", "configs"),
@@ -114,7 +114,7 @@ var layers = []layer{
 	ctlPackage("sites", "users"),
 	ctlPackage("vault", "configs", "users"),
 	ctlPackage("web", "backups", "groups", "proxies", "status"),
-	{dir: "jepsen", own: []string{"fsm", "internal", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
+	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
 	// The kit imports nothing of zero, so the tests of every layer may import it.
 	{dir: testkit + "/simnet", own: []string{"transport/lease"}},
 	{dir: testkit, own: []string{}, libs: []string{"github.com/go-sql-driver/mysql"}},
@@ -138,7 +138,7 @@ const (
 // component is the row for a component of the keeper. Every component may import the contract of features and the helpers that have no state.
 // Its tests may run whole keepers.
 func component(name string, others ...string) layer {
-	own := []string{"cluster/keeper/feature", "internal/site", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "eligibility", "fsm", "transport"}
+	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "eligibility", "fsm", "transport"}
 	return layer{dir: components + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 
@@ -148,7 +148,7 @@ var ctlShared = []string{"app", "command", "complete", "connection", "describe",
 // ctlPackage is the row for a package below cli/ctl/internal.
 func ctlPackage(name string, families ...string) layer {
 	const parent = "cli/ctl/internal/"
-	own := []string{"agent", "cli/bench", "cli/daemon", "cli/internal", "fsm", "internal/site", "transport"}
+	own := []string{"agent", "cli/bench", "cli/daemon", "cli/internal", "fsm", "transport"}
 	for _, other := range slices.Concat(ctlShared, families) {
 		own = append(own, parent+other)
 	}
@@ -156,7 +156,7 @@ func ctlPackage(name string, families ...string) layer {
 }
 
 // agentGround is what every component of the agent may import.
-var agentGround = []string{"agent/internal/atrest", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/internal/statefile", "agent/mysql", "internal/site", "transport"}
+var agentGround = []string{"agent/internal/atrest", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/internal/statefile", "agent/mysql", "transport"}
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}
@@ -315,10 +315,10 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "a component with envtest", files: file(components+"fleet/a.go", z(envtest)), want: "fleet may import of zero only"},
 		{name: "a feature with a component", files: file("cluster/keeper/x/a.go", z(components+"fleet")), want: "cluster/keeper/x may import of zero only"},
 		{name: "rpc with the client", files: file("transport/rpc/a.go", z("transport")), want: "only transport/api, transport/wire"},
-		{name: "proxy with agent", files: file("proxy/a.go", z("agent/mysql")), want: "only proxy, internal, transport"},
-		{name: "proxy with cluster", files: file("proxy/mysql/a.go", z("cluster")), want: "only proxy, internal, transport"},
-		{name: "agent with proxy", files: file("agent/a_test.go", z("proxy")), want: "only agent, internal, transport"},
-		{name: "agent with fsm", files: file("agent/a.go", z("fsm")), want: "only agent, internal, transport"},
+		{name: "proxy with agent", files: file("proxy/a.go", z("agent/mysql")), want: "only proxy, transport"},
+		{name: "proxy with cluster", files: file("proxy/mysql/a.go", z("cluster")), want: "only proxy, transport"},
+		{name: "agent with proxy", files: file("agent/a_test.go", z("proxy")), want: "only agent, transport"},
+		{name: "agent with fsm", files: file("agent/a.go", z("fsm")), want: "only agent, transport"},
 		{name: "an agent's component as it is", files: file("agent/internal/x/a.go", z("agent/internal/rolestate"), z("agent/mysql"), z("transport/api"))},
 		{name: "a component with the agent", files: file("agent/internal/x/a.go", z("agent")), want: "agent/internal/x may import of zero only"},
 		{name: "the lease with health", files: file("agent/internal/lease/a.go", z("agent/internal/health")), want: "may import of zero only"},
@@ -332,16 +332,16 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "a new family of commands", files: file("cli/ctl/internal/x/a.go", z("cli/ctl/internal/app"), z("cli/internal/view"))},
 		{name: "a shared package with a family", files: file("cli/ctl/internal/lookup/a.go", z("cli/ctl/internal/groups")), want: "lookup may import of zero only"},
 		{name: "cli with jepsen", files: file("cli/a.go", z("jepsen/fleet")), want: "cli may import of zero only"},
-		{name: "a test with jepsen", files: file("proxy/a_test.go", z("jepsen/fleet")), want: "only proxy, internal, transport"},
+		{name: "a test with jepsen", files: file("proxy/a_test.go", z("jepsen/fleet")), want: "only proxy, transport"},
 		{name: "a test with the kit", files: file("proxy/a_test.go", z(testkit))},
-		{name: "a program with the kit", files: file("proxy/a.go", z(testkit)), want: "only proxy, internal, transport"},
+		{name: "a program with the kit", files: file("proxy/a.go", z(testkit)), want: "only proxy, transport"},
 		{name: "the kit with a layer", files: file(testkit+"/a.go", z("agent/mysql")), want: "jepsen/testkit may import of zero only"},
 		{name: "goleak in a test", files: file("fsm/a_test.go", "go.uber.org/goleak")},
 		{name: "goleak in a program", files: file("cli/a.go", "go.uber.org/goleak"), want: "for tests"},
 		{name: "porcupine in jepsen", files: file("jepsen/model/a.go", "github.com/anishathalye/porcupine", z("fsm"))},
 		{name: "an unknown folder", files: file("util/a.go"), want: "in no layer"},
 		{name: "another build", files: map[string]string{"fsm/a.go": "//go:build nohold\n\npackage p\nimport _ \"os\"\n"}, want: "pure"},
-		{name: "names alike", files: file("proxy/a.go", z("proxylink")), want: "only proxy, internal, transport"},
+		{name: "names alike", files: file("proxy/a.go", z("proxylink")), want: "only proxy, transport"},
 	})
 }
 

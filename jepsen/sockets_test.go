@@ -21,14 +21,14 @@ var (
 	}
 	// socketMakers are the names, by package, that open a socket. Only linkDir and ownSockets may use them.
 	socketMakers = map[string]*regexp.Regexp{
-		"net":                         regexp.MustCompile(`^(Dial.*|Listen(Config|IP|Packet|TCP|UDP|Unix|Unixgram)?)$`),
-		"crypto/tls":                  regexp.MustCompile(`^(Dial.*|Listen)$`),
-		"net/http":                    regexp.MustCompile(`^ListenAndServe`),
-		module + "/internal/pulse":    regexp.MustCompile(`^Dialer$`),
-		module + "/transport/relay":   regexp.MustCompile(`^Listen$`),
-		module + "/transport/resolve": regexp.MustCompile(`^Dialer$`),
-		module + "/transport/stream":  regexp.MustCompile(`^Dial$`),
-		module + "/transport/tunnel":  regexp.MustCompile(`^Dial$`),
+		"net":                          regexp.MustCompile(`^(Dial.*|Listen(Config|IP|Packet|TCP|UDP|Unix|Unixgram)?)$`),
+		"crypto/tls":                   regexp.MustCompile(`^(Dial.*|Listen)$`),
+		"net/http":                     regexp.MustCompile(`^ListenAndServe`),
+		module + "/transport/tcpalive": regexp.MustCompile(`^Dialer$`),
+		module + "/transport/relay":    regexp.MustCompile(`^Listen$`),
+		module + "/transport/resolve":  regexp.MustCompile(`^Dialer$`),
+		module + "/transport/stream":   regexp.MustCompile(`^Dial$`),
+		module + "/transport/tunnel":   regexp.MustCompile(`^Dial$`),
 	}
 	// dialling are the types, by package, that dial on their own unless a program sets their field Dial.
 	dialling = map[string]string{module + "/agent/clone": "Config", module + "/proxy/traffic": "Sections"}
@@ -55,7 +55,7 @@ var ownSockets = map[string]string{
 	"cluster/config.go":                   "the default of Config.Dial",
 	"cluster/keeper/monitor/exchange":     "Zabbix proxies",
 	"cluster/keeper/monitor/remotewrite":  "receivers of metrics",
-	"internal/pulse":                      "database servers",
+	"transport/tcpalive":                  "database servers",
 	"proxy/ingress/listen.go":             "the frame port, which linkDir opens",
 	"proxy/monitor":                       "Zabbix servers",
 	"proxy/mysql":                         "database servers",

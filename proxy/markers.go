@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/markers"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // markerFindings reports what the test logins to a group's primary have shown about the markers.

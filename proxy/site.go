@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // siteClients is the part of the data plane that knows sites. A released Clients need not have it.

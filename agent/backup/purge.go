@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const needsTimeout = 10 * time.Second

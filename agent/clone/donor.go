@@ -20,8 +20,8 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/wait"
 )

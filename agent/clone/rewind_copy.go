@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/agent/backup/restore"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // staging is a directory beside the running server that is to get a copy of a standby's source.

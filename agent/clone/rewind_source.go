@@ -12,10 +12,10 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // Copy is Restore for a rewind whose data comes from a standby's source. body is the keepers' order. No Archive follows.

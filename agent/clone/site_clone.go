@@ -19,10 +19,10 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/sqlcopy"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/progress"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // fillByClone fetches a copy from an agent of the other site.

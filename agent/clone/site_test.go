@@ -18,9 +18,9 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // sourceRig is one server. It is the source, lends its settings to the recipient, and at last starts on the copy.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/accounts"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 func TestAddLoginProcedures(t *testing.T) {

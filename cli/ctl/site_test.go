@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // siteKeepers show these states of the group in turn, and then stay with the last. The zero state is an election.

@@ -17,8 +17,8 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // reportEvery is the pause between two looks at a clone's progress.

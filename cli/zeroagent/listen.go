@@ -10,8 +10,8 @@ import (
 	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/link"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 

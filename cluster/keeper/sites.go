@@ -7,8 +7,8 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/sites"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // What a standby asks of its main site for a copy.

@@ -1,8 +1,8 @@
 package model
 
 import (
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // This file models the moves between two sites (R48, R50), with the keepers' own site.Decide. Positions count writes. No step

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/pulse"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/markers"
 	"github.com/zerokeeper/zero/transport/resolve"
+	"github.com/zerokeeper/zero/transport/tcpalive"
 )
 
 // dial connects and logs in within d.Timeout.
@@ -49,7 +49,7 @@ const redial = 100 * time.Millisecond
 
 // dialTCP gives a route only if Vouch must see it.
 func (d Dialer) dialTCP(ctx context.Context, network, address string) (nc net.Conn, route resolve.Route, err error) {
-	dialer := pulse.Dialer()
+	dialer := tcpalive.Dialer()
 	dialer.Proves = true
 	if d.Distances != nil {
 		dialer.Again = redial + d.Distances.To(address)

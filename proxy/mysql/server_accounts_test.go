@@ -9,10 +9,10 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
-	"github.com/zerokeeper/zero/internal/accounts"
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/markers"
 )

@@ -5,7 +5,6 @@ import (
 	"encoding/pem"
 	"slices"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
@@ -13,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // errStandby keeps the words of a server's refusal that frameworks look for. It must fit into the bytes of that

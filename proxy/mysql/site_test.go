@@ -12,11 +12,11 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/markers"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // become changes the role of the proxy's site.

@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// Requests about a host group that has a source or a second site. Package internal/site has their bodies.
+// Requests about a host group that has a source or a second site. Package transport/site has their bodies.
 const (
 	SiteInvite  = "SiteInvite"
 	SiteFollow  = "SiteFollow"
@@ -11,7 +11,7 @@ const (
 	SiteCall    = "SiteCall" // from a keeper or an agent of the other site
 )
 
-// Orders from the leader to an agent of such a group. Package internal/site describes them.
+// Orders from the leader to an agent of such a group. Package transport/site describes them.
 const (
 	SiteSetSource     = "SiteSetSource"
 	SiteInspectSource = "SiteInspectSource"

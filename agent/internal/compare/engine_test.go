@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func TestCompare(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/series"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // lagLimit is how long a replica may take to reach the primary's position.

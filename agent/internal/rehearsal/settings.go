@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/needs"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/requiredvars"
 )
 
 // ofAnyReplica are the settings that also count on an observer, which never becomes the primary. The second line is MySQL's.
@@ -36,7 +36,7 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	if now.flavor() == mysql.MySQL {
 		names = append(names, logsPurge)
 	}
-	for _, s := range needs.Of(string(now.flavor())) {
+	for _, s := range requiredvars.Of(string(now.flavor())) {
 		names = append(names, s.Name)
 	}
 	observer := now.Grant.Apart == api.ApartObserver
@@ -102,7 +102,7 @@ func wrongSettings(kind finding.Kind, ready mysql.Readiness) []api.Finding {
 	var texts, lines []string
 	var commands []api.RemedyCommand
 	then := "and with SET GLOBAL"
-	for _, s := range needs.Of(string(ready.Version.Flavor)) {
+	for _, s := range requiredvars.Of(string(ready.Version.Flavor)) {
 		value, known := ready.Variables[s.Name]
 		if s.Kind != kind || !known || slices.Contains(s.Good, value) {
 			continue

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/internal/omitted"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // notSystem follows a database's name as bytes, because an application may have a database Sys.

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func must(t *testing.T, err error) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/upstream"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // askLimit bounds a statement that reads no application's rows. A list of tables can take minutes.

@@ -12,8 +12,8 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 

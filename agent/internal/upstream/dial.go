@@ -14,8 +14,8 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/resolve"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // loginTimeout bounds the login at one address.

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func TestPinnedProxyUnderAnotherName(t *testing.T) {

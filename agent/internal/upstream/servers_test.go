@@ -14,10 +14,10 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func TestSource(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/internal/site"
-	"github.com/zerokeeper/zero/internal/site/userkeys"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/site"
+	"github.com/zerokeeper/zero/transport/site/userkeys"
 )
 
 // TakeEntries gives users of a host group exactly the keys of another site's entries. They keep their passwords, and a new entry has none.

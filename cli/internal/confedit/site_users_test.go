@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/zerokeeper/zero/internal/site"
-	"github.com/zerokeeper/zero/internal/site/userkeys"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/site"
+	"github.com/zerokeeper/zero/transport/site/userkeys"
 )
 
 func TestTakeEntries(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/markers"
 	"github.com/zerokeeper/zero/transport/series"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const showAllVariables = "SHOW GLOBAL VARIABLES"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // zero's accounts have the daemons' default names.

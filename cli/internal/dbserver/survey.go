@@ -10,9 +10,9 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/internal/sqlload"
-	"github.com/zerokeeper/zero/internal/accounts"
-	"github.com/zerokeeper/zero/internal/needs"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/requiredvars"
 )
 
 // Area is the part of an installation that a Remark is about.
@@ -117,7 +117,7 @@ func (s *Survey) settings(ctx context.Context, a Admin, f Facts, p Prospect) err
 	if err != nil {
 		return err
 	}
-	for _, need := range needs.Of(string(v.Flavor())) {
+	for _, need := range requiredvars.Of(string(v.Flavor())) {
 		value, known := v[need.Name]
 		text, then := need.Name+" is "+value+" ("+need.Effect+")", "with SET GLOBAL"
 		if need.Restart {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func (f *Feature) binlogNeeds(ctx context.Context, c *rpc.Request[api.BinlogNeedsRequest]) (api.BinlogNeedsAnswer, error) {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // OfferDonor chooses the server that the group's other site may clone. It returns that server, its agent's address, and the

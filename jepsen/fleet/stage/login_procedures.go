@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/accounts"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // accountsEdition turns server_accounts on.

@@ -12,10 +12,10 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func TestCopyByBackup(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/pulse"
+	"github.com/zerokeeper/zero/transport/tcpalive"
 )
 
 // lostProxy cuts the power of a replica's host, while its proxy's sessions hold a row and queue for it.
@@ -27,7 +27,7 @@ func (y *year) lostProxy() {
 	y.must(y.lab.CutPower(lost))
 	y.on(primary, client+" -e '"+update+"; SELECT n FROM stock' | grep -x 1")
 	report, took := y.Logf, time.Since(cut)
-	if took > pulse.GiveUp {
+	if took > tcpalive.GiveUp {
 		report = y.Errorf
 	}
 	report("the row was written %.1f s after the power cut", took.Seconds())

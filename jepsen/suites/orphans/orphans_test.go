@@ -14,12 +14,12 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/internal/pulse"
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/tcpalive"
 )
 
 var tier fault.Tier
@@ -109,7 +109,7 @@ type session struct {
 }
 
 func (s *site) proxy(host int, statements ...string) *session {
-	return s.connect(pulse.Dialer().Net, host, statements...)
+	return s.connect(tcpalive.Dialer().Net, host, statements...)
 }
 
 func (s *site) connect(dialer net.Dialer, host int, statements ...string) *session {
@@ -232,7 +232,7 @@ func lostProxy(t *testing.T, flavor mysql.Flavor) {
 	}
 	s.until("the commit's wait", cut, func() bool { return strings.Contains(commits.state(), "semi-sync") })
 	s.ok(mysql.EndOrphans(s.ctx, s.agent))
-	if time.Since(cut) < pulse.GiveUp {
+	if time.Since(cut) < tcpalive.GiveUp {
 		s.remain(later)
 	}
 	if !testing.Short() {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // keepUnapplied gives a failed applier's relay log second names, because the promotion deletes the first ones (R50). With the

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/accounts"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 )
 

@@ -3,8 +3,8 @@ package core
 import (
 	"context"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // ofSite reports whether a request creates or drops the other site's account. It is the only account of zero's that replicates.

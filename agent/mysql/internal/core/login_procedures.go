@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/zerokeeper/zero/internal/accounts"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // LoginProcedures returns the statements that let proxies check the logins of the server's own accounts. They follow

@@ -16,7 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/lockgraph"
 	"github.com/zerokeeper/zero/agent/mysql/internal/silence"
-	"github.com/zerokeeper/zero/internal/pulse"
+	"github.com/zerokeeper/zero/transport/tcpalive"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -54,7 +54,7 @@ func (w *orphanWatch) setPort(port uint16) {
 func (w *orphanWatch) look() (map[netip.AddrPort]silence.Link, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	sockets, err := pulse.Sockets(w.port)
+	sockets, err := tcpalive.Sockets(w.port)
 	if err != nil {
 		return nil, err
 	}

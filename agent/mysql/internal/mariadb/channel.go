@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const channel = "'" + site.Channel + "'"

@@ -5,8 +5,8 @@ import (
 	"maps"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // Dialect is MariaDB's core.Dialect.

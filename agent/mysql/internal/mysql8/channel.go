@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const forChannel = " FOR CHANNEL '" + site.Channel + "'"

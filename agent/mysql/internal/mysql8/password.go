@@ -4,7 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 
-	"github.com/zerokeeper/zero/internal/accounts"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 const (

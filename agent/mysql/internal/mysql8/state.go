@@ -11,7 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const variablesQuery = `SELECT @@global.datadir AS datadir, @@global.read_only AS read_only,

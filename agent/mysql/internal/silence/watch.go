@@ -4,16 +4,16 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/pulse"
+	"github.com/zerokeeper/zero/transport/tcpalive"
 )
 
 const (
 	// recent is how long a connection counts as alive after a segment.
-	recent = 2 * pulse.Every
+	recent = 2 * tcpalive.Every
 	// lostAfter is the silence after which a session is ended if it blocks a live client.
-	lostAfter = 3 * pulse.Every
+	lostAfter = 3 * tcpalive.Every
 	// abandonedAfter adds a margin to the proxy's limit, which begins anew with a statement that is sent during a gap.
-	abandonedAfter = pulse.GiveUp + 10*time.Second
+	abandonedAfter = tcpalive.GiveUp + 10*time.Second
 	// longestStep is the most that the time between two looks counts, because a paused host receives nothing.
 	longestStep = time.Second
 	// fullWindow is how many unread bytes may close the TCP window. The peer then probes at growing intervals of up to two minutes.
@@ -34,7 +34,7 @@ const (
 
 // Link is a judged connection.
 type Link struct {
-	pulse.Socket
+	tcpalive.Socket
 	Verdict Verdict
 	Silent  time.Duration
 
@@ -52,7 +52,7 @@ type Watch struct {
 }
 
 // Look takes the current sockets, and returns those that are not Live, by peer.
-func (w *Watch) Look(now time.Time, sockets []pulse.Socket) map[netip.AddrPort]Link {
+func (w *Watch) Look(now time.Time, sockets []tcpalive.Socket) map[netip.AddrPort]Link {
 	w.count(now, sockets)
 	oldestLive, probed := map[netip.Addr]time.Duration{}, map[netip.Addr]bool{}
 	var silenceBegan time.Duration
@@ -95,7 +95,7 @@ func (w *Watch) Look(now time.Time, sockets []pulse.Socket) map[netip.AddrPort]L
 }
 
 // count notes which connections from other hosts have received a segment since the last look.
-func (w *Watch) count(now time.Time, sockets []pulse.Socket) {
+func (w *Watch) count(now time.Time, sockets []tcpalive.Socket) {
 	step := now.Sub(w.looked)
 	w.looked = now
 	w.clock += min(step, longestStep)

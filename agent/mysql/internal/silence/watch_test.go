@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/pulse"
+	"github.com/zerokeeper/zero/transport/tcpalive"
 )
 
 func TestVerdicts(t *testing.T) {
@@ -13,11 +13,11 @@ func TestVerdicts(t *testing.T) {
 	// The last one repeats.
 	type connection struct {
 		host   byte
-		socket pulse.Socket
+		socket tcpalive.Socket
 		heard  string
 		want   Verdict
 	}
-	proxy, direct := pulse.Socket{Marked: true}, pulse.Socket{}
+	proxy, direct := tcpalive.Socket{Marked: true}, tcpalive.Socket{}
 	for name, c := range map[string]struct {
 		seconds     int
 		step        time.Duration
@@ -32,17 +32,17 @@ func TestVerdicts(t *testing.T) {
 		"a late retransmission":  {20, 0, []connection{{1, proxy, "p.", Doubtful}, {1, proxy, "p.......p", Live}}},
 		"two proxies in a NAT":   {40, 0, []connection{{1, proxy, "p.", Abandoned}, {1, proxy, "p", Live}}},
 		"probes never pass":      {99, 0, []connection{{1, proxy, "d.", Doubtful}, {1, proxy, "d", Live}}},
-		"this host is cut off":   {9, 0, []connection{{1, proxy, "p.", Lost}, {2, direct, "dd.", Doubtful}, {3, pulse.Socket{Local: true}, "d", Live}}},
+		"this host is cut off":   {9, 0, []connection{{1, proxy, "p.", Lost}, {2, direct, "dd.", Doubtful}, {3, tcpalive.Socket{Local: true}, "d", Live}}},
 		"the gap ends":           {6, 0, []connection{{1, proxy, "p.", Doubtful}, {2, proxy, "p....p", Live}}},
 		"one host stays away":    {7, 0, []connection{{1, proxy, "p.", Lost}, {2, proxy, "p....p", Live}}},
 		"this host is paused":    {1, time.Hour, []connection{{1, proxy, "p.", Live}}},
-		"a closed window":        {120, 0, []connection{{1, pulse.Socket{Marked: true, Unread: 1 << 20}, "d.", Doubtful}}},
+		"a closed window":        {120, 0, []connection{{1, tcpalive.Socket{Marked: true, Unread: 1 << 20}, "d.", Doubtful}}},
 	} {
 		var w Watch
 		var judged map[netip.AddrPort]Link
 		now := time.Unix(0, 0)
 		for second := range c.seconds + 1 {
-			var sockets []pulse.Socket
+			var sockets []tcpalive.Socket
 			for i, conn := range c.connections {
 				s := &c.connections[i].socket
 				s.ID, s.Peer, s.Idle = uint64(i), netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, conn.host}), uint16(i)), s.Idle+time.Second

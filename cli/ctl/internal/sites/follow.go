@@ -14,9 +14,9 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/input"
 	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // connectPatience bounds the wait for a standby with the source's data to receive.

@@ -11,8 +11,8 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/input"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // planPatience is added to --timeout, because the keepers ask the source before they answer.

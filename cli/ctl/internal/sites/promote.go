@@ -10,8 +10,8 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func (r *run) promoteCommand() *cobra.Command {

@@ -16,9 +16,9 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/ctl/internal/users"
 	"github.com/zerokeeper/zero/cli/internal/view"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // run is one run of a command about a host group's sites.

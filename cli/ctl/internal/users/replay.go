@@ -13,10 +13,10 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/markers"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func (u *editor) replayCommand() *cobra.Command {

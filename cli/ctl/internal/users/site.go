@@ -13,9 +13,9 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/secrets"
 	"github.com/zerokeeper/zero/cli/internal/view"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // OfSite edits the users of a host group for "zeroctl site". Each method can be repeated.

@@ -24,9 +24,9 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/secrets"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // editor is one run of a command about a user.

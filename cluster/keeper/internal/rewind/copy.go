@@ -9,8 +9,8 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // Sites tells where a standby's copy comes from. An error that fleet.Refused accepts ends the copy, and others are retried.

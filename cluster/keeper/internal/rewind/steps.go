@@ -14,8 +14,8 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 

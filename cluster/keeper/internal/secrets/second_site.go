@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // Set stores a secret in place of any of that name. The proxies of cluster may read it.

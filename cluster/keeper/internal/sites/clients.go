@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
-	"github.com/zerokeeper/zero/internal/site/userkeys"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/site"
+	"github.com/zerokeeper/zero/transport/site/userkeys"
 )
 
 const compareEvery = 10 * time.Second

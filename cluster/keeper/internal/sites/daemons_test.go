@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 

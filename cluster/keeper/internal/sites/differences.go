@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/internal/site"
-	"github.com/zerokeeper/zero/internal/site/userkeys"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/fit"
+	"github.com/zerokeeper/zero/transport/site"
+	"github.com/zerokeeper/zero/transport/site/userkeys"
 )
 
 const maxNamed = 10 // users in a message

@@ -9,8 +9,8 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const watchEvery = 5 * time.Second

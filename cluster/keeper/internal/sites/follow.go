@@ -9,9 +9,9 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func (s *Sites) follow(ctx context.Context, c *rpc.Request[site.FollowRequest]) (plan site.Plan, _ error) {

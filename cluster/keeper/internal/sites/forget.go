@@ -6,8 +6,8 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 func (s *Sites) forget(ctx context.Context, c *rpc.Request[site.ForgetRequest]) (site.Plan, error) {

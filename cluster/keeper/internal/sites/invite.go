@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const invitationTime = time.Hour

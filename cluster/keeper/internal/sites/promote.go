@@ -10,10 +10,10 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 const (

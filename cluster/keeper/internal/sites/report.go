@@ -8,7 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/internal/site"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // switchTime is how long a main site counts as writable during a switch of its own.

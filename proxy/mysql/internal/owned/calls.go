@@ -7,9 +7,9 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/accounts"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // maxRows bounds the accounts and grants of one name.

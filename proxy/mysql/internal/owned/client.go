@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/accounts"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // Client is one that logs in.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/accounts"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 

@@ -8,10 +8,10 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/zerokeeper/zero/internal/accounts"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // maxUser is the length of the longest name on any server, in bytes.

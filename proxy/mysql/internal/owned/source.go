@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/internal/accounts"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 const (

@@ -1,4 +1,4 @@
-package pulse
+package tcpalive
 
 import (
 	"encoding/binary"

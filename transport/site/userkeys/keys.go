@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/zerokeeper/zero/internal/site"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/site"
 )
 
 // Networks is the only key whose value is a list.

@@ -1,4 +1,4 @@
-package needs
+package requiredvars
 
 import (
 	"github.com/zerokeeper/zero/transport/api"
