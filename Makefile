@@ -8,6 +8,8 @@ VERSION  := $(shell .ci/version.sh)
 LDFLAGS  := -X $(MODULE)/cli/daemon.Version=$(VERSION)
 # Flags for `go build`, as in `make build BUILDFLAGS=-race`.
 BUILDFLAGS ?=
+# With -trimpath, a checkout in another folder reuses Go's build cache.
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
@@ -103,7 +105,7 @@ package: ## bin/zero_VERSION_ARCH.deb: programs, systemd units, completion and e
 	.ci/package.sh $(VERSION)
 
 # $(call static,ARCH) builds programs that need no C library.
-static = CGO_ENABLED=0 GOOS=linux GOARCH=$(1) go build $(BUILDFLAGS) -trimpath -ldflags '-s $(LDFLAGS)' -o bin/static/$(1)/ $(PROGRAMS:%=./cli/%)
+static = CGO_ENABLED=0 GOOS=linux GOARCH=$(1) go build $(BUILDFLAGS) -ldflags '-s $(LDFLAGS)' -o bin/static/$(1)/ $(PROGRAMS:%=./cli/%)
 ARCH       = $(shell go env GOARCH)
 BASE       = scratch
 IMAGE      = zero:$(firstword $(subst -, ,$(subst +, ,$(VERSION))))
