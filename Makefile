@@ -271,8 +271,8 @@ backups: backup-peers released ## backups, purges and restores against a real S3
 
 backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
 	@# The server's cloud and vault clients never run here, and compile faster without optimisation.
-	cd jepsen/peers/s3 && go build $(foreach m,hashicorp aws/aws-sdk-go-v2/service segmentio Azure AzureAD,'-gcflags=github.com/$(m)/...=-N -l') -o $(CURDIR)/bin/peers/ tool
-	cd jepsen/peers/probe && go build -o $(CURDIR)/bin/peers/ tool
+	.ci/peer.sh s3 $(foreach m,hashicorp aws/aws-sdk-go-v2/service segmentio Azure AzureAD,'-gcflags=github.com/$(m)/...=-N -l')
+	.ci/peer.sh probe
 
 zabbix: zabbix-programs ## the monitoring exchange against real Zabbix programs; LONG=1 adds random faults and floods, ONLY picks
 
@@ -330,13 +330,13 @@ deploy-linters: ## bin/docker-compose and bin/actionlint, which check compose.ya
 	@.ci/program.sh actionlint actionlint=1.7.12
 
 released: ## bin/released: the programs of each release, built from git history
-	go build -o bin/zerojepsen ./jepsen/zerojepsen
-	bin/zerojepsen -build-released -bin bin
+	.ci/released.sh programs
 
 released-packages: ## bin/released/*/zero.deb: the package of each release that has zeroctl setup
-	.ci/released-packages.sh
+	.ci/released.sh package
 
 jepsen-build: build released
+	go build -o bin/zerojepsen ./jepsen/zerojepsen
 	bin/zerojepsen -build -bin bin $(if $(call on,$(SHORT)),-short)
 
 jepsen: deps jepsen-build ## partitions, kills and power cuts under load; ONLY=G2 picks, SEED=7 repeats; more in jepsen/README.md
@@ -391,7 +391,7 @@ bench-peers: build mysql-server ## zero beside Galera and Group Replication; ROU
 
 bench-relay: build ## services beside HAProxy, and tunnels beside frp; ROUNDS=5, POINT=1s, ONLY picks; bench-relay.json
 	@.ci/deps.sh haproxy:haproxy
-	cd jepsen/peers/frp && go build -o $(CURDIR)/bin/peers/ tool
+	.ci/peer.sh frp
 	go build -o bin/zerorelaybench ./jepsen/bench/relaybench
 	bin/zerorelaybench -bin bin -peers bin/peers -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),1s,$(POINT)) -only '$(ONLY)' -report bench-relay.json
 

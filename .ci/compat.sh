@@ -7,21 +7,15 @@ cd "$(dirname "$0")/.."
 readonly MODULE=github.com/zerokeeper/zero
 # The underscore hides these directories from `go vet ./...`.
 readonly DIR=$PWD/bin/_compat
-# jepsen/release builds the released programs from the same path, so Go's build cache serves both.
-readonly SOURCE=$PWD/bin/_source
 rm -rf "$DIR"
-mkdir -p "$DIR"
-trap 'rm -rf "$SOURCE"' EXIT
-go build -o "$DIR/compat" ./jepsen/compat
+.ci/released.sh uses
 
 failed=0
 for commit in $(<jepsen/release/commits.txt); do
 	release=${commit:0:7}
 	user=$DIR/$release
-	rm -rf "$SOURCE"
-	mkdir "$SOURCE" "$user"
-	git archive "$commit" | tar -x -C "$SOURCE"
-	(cd "$SOURCE" && "$DIR/compat" -release "$release" ./{agent,cli,cluster,fsm,proxy,transport}/...) >"$user/uses.go"
+	mkdir -p "$user"
+	cp "bin/released/$release/uses.txt" "$user/uses.go"
 	cp go.mod go.sum "$user"
 	go mod edit -C "$user" -module example.org/user -require "$MODULE@v0.0.0" -replace "$MODULE=../../.."
 	if go build -C "$user" -gcflags=-e .; then

@@ -17,17 +17,19 @@ import (
 
 func init() {
 	for _, from := range release.Names() {
+		older := from != release.Newest()
 		for family, store := range map[string]string{"G13": "boltdb", "G13-wal": "wal"} {
 			register(&Scenario{
 				Name: family + "-" + from, Family: family, Title: "released keepers are upgraded one by one, and back", Invariants: "I1 I2 I3 I12 I14",
 				Nodes: 3, Fabric: bridged, Released: from, Args: append([]string{"--log-store", store}, smallLogs...), Longer: store == "wal",
-				Play: playUpgrade,
+				Variant: older && from != release.First, // no other test opens the directories of the first release's keepers
+				Play:    playUpgrade,
 			})
 		}
 		register(&Scenario{
 			Name: "G13-fleet-" + from, Family: "G13-fleet",
 			Title: "planned switches of released proxies and agents by new keepers", Invariants: "I3 I4 I5 I6 I8 I12 I14",
-			Nodes: 3, Fabric: bridged, Limit: 4 * time.Minute, Play: playCalm,
+			Nodes: 3, Fabric: bridged, Limit: 4 * time.Minute, Play: playCalm, Variant: older,
 			Data: &dataPlan{Proxies: 2, Databases: 2, Switch: []string{"auto_failover: true", "policy: lossless"}, Released: from},
 		})
 	}

@@ -1,3 +1,2 @@
-// Package release names the released commits and builds their programs from git history. commits.txt lists the commits, oldest first.
-// `make compat` reads the same file.
+// Package release names the released commits. commits.txt lists them, oldest first, and .ci/released.sh builds them.
 package release

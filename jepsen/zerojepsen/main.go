@@ -7,13 +7,13 @@
 //	           [-kills N | -calm D | -dbkill N | -dbcut N | -dbcutleader N]
 //	           [-profile default|fast] [-with DIR|open|mariadb|none]
 //	zerojepsen -switches N | -elections N [-bin DIR] [-with DIR|open|mariadb|none] [-report FILE]
-//	zerojepsen -build | -build-released [-bin DIR]
+//	zerojepsen -build [-bin DIR]
 //
 // Without -only it runs the standard scenarios and all controls once. The same seed gives the same schedule of faults. ZERO_CHAOS_TIER
 // sets the minimum tier. CI requires A, because only that tier can cut a disk's power.
 //
 // Scenarios use the ordinary zerokeeper where possible. zerokeeper-clock differs only in time.Now. zerokeeper-control serves the controls,
-// and tier C because it can dial through relays. -build compiles these variants. -build-released compiles the releases for G13.
+// and tier C because it can dial through relays. -build compiles these variants. `make released` compiles the releases for G13.
 //
 // The measurements of switches and of losses of the primary run the programs of -bin in turns with the newest release, and print the ratios.
 // With -with open they compare a closed and an open fleet of -bin, and with -with mariadb a fleet of MySQL and one of MariaDB.
@@ -39,7 +39,6 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
 	"github.com/zerokeeper/zero/jepsen/fault/proc"
-	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -48,7 +47,7 @@ type flags struct {
 	seed                    uint64
 	count, nodes, rounds    int
 	duration, soak          time.Duration
-	list, build, released   bool
+	list, build             bool
 	sound, full, alone      bool
 	short                   bool
 	kills                   int
@@ -94,7 +93,6 @@ func main() {
 	flag.BoolVar(&f.short, "short", false, "leave out the controls, the variants and the moved clocks, unless -only names them")
 	flag.BoolVar(&f.alone, "alone", false, "run one scenario at a time, as a machine needs that has other work")
 	flag.BoolVar(&f.build, "build", false, "build the other programs that runs need into -bin, and end")
-	flag.BoolVar(&f.released, "build-released", false, "build the programs of the releases into -bin, and end")
 	flag.IntVar(&f.kills, "kills", 0, "measure so many deaths of the leader instead")
 	flag.DurationVar(&f.calm, "calm", 0, "count the elections and failovers under full load for so long instead")
 	for i, l := range lossFlags {
@@ -117,12 +115,6 @@ func main() {
 	}
 	if f.build {
 		if err := chaos.Build(context.Background(), f.bin, !f.short); err != nil {
-			fail(err)
-		}
-		return
-	}
-	if f.released {
-		if err := release.Build(context.Background(), f.bin); err != nil {
 			fail(err)
 		}
 		return

@@ -36,8 +36,7 @@ func (f flags) builds() ([]chaos.Arm, error) {
 
 // otherBuild returns the build in dir, or else the newest release.
 func otherBuild(bin, dir string) (chaos.Arm, error) {
-	releases := release.Names()
-	dir, err := filepath.Abs(cmp.Or(dir, release.Dir(bin, releases[len(releases)-1])))
+	dir, err := filepath.Abs(cmp.Or(dir, release.Dir(bin, release.Newest())))
 	if err != nil {
 		return chaos.Arm{}, err
 	}

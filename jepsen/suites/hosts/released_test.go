@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
@@ -36,6 +37,9 @@ func releasedFleets(t *testing.T, mysql bool) {
 }
 
 func releasedFleet(t *testing.T, name string, mysql bool) {
+	if name != release.Newest() {
+		fleet.Variant(t, "the newest release's test")
+	}
 	i := &installer{operator: newBareSite(t, mysql, "db1", "db2", "db3", "db4")}
 	y := &year{operator: i.operator, hosts: threeServers}
 	i.offerRelease(name, threeServers...)

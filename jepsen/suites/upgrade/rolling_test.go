@@ -26,7 +26,9 @@ func TestMySQLRollingUpgrade(t *testing.T) {
 func rollingUpgrade(t *testing.T, flavor string) {
 	for _, from := range slices.DeleteFunc(release.Names(), release.Early) {
 		t.Run(from, func(t *testing.T) {
-			skipMiddleRelease(t, from)
+			if from != release.Newest() {
+				fleet.Variant(t, "the newest release's test")
+			}
 			s := newSite(t, from, flavor, stage.Config{Servers: 2, Failsafe: true, Replay: release.HasSetup(from), Switch: []string{"policy: lossless"}})
 			s.runsRelease(from, true)
 			s.install(todaysPrograms(t))

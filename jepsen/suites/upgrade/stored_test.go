@@ -37,17 +37,8 @@ func TestMySQLStoredData(t *testing.T) {
 	}
 }
 
-// skipMiddleRelease leaves a release to the soak if the gate plays an earlier and a later one.
-func skipMiddleRelease(t *testing.T, name string) {
-	t.Helper()
-	if names := release.Names(); !release.Early(name) && name != names[len(names)-1] {
-		fleet.Variant(t, "the newest release's test")
-	}
-}
-
 // storedData uses all that a release can store. After the early releases, that includes a closed fleet and an encrypted, rewound archive.
 func storedData(t *testing.T, from, flavor string) {
-	skipMiddleRelease(t, from)
 	early := release.Early(from)
 	s := newSite(t, from, flavor, stage.Config{
 		Proxies: 1, Servers: 2, Switch: []string{"policy: lossless"}, Clones: !early,
