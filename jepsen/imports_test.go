@@ -138,7 +138,7 @@ const (
 // component is the row for a component of the keeper. Every component may import the contract of features and the helpers that have no state.
 // Its tests may run whole keepers.
 func component(name string, others ...string) layer {
-	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "eligibility", "fsm", "transport"}
+	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "sitekey", components + "eligibility", "fsm", "transport"}
 	return layer{dir: components + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 

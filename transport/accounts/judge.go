@@ -11,20 +11,20 @@ type Cause int
 
 // A server would refuse a direct client too for the first four causes. The others are zero's own.
 const (
-	NoAccount Cause = iota + 1
+	causeNoAccount Cause = iota + 1
 	Locked
-	Expired
-	ClientWithoutTLS
+	causeExpired
+	causeClientWithoutTLS
 
-	Internal // zero's or the server's own account
-	Anonymous
-	Local
-	Administrator
-	OtherPlugin
-	Certificate
-	ProxyWithoutTLS
-	NotFromProxy // no account of the user covers the proxy's address
-	Differs      // the proxy's address selects other rights
+	causeInternal // zero's or the server's own account
+	causeAnonymous
+	causeLocal
+	causeAdministrator
+	causeOtherPlugin
+	causeCertificate
+	causeProxyWithoutTLS
+	causeNotFromProxy // no account of the user covers the proxy's address
+	causeDiffers      // the proxy's address selects other rights
 )
 
 // Refusal says why an account cannot pass a proxy. Why continues a sentence that begins with the account. Neither text ends
@@ -58,7 +58,7 @@ type Verdict struct {
 func (l *List) Judge(in Login) (Verdict, *Refusal) {
 	own := l.Select(in.User, in.Client)
 	if len(own) == 0 {
-		return Verdict{}, &Refusal{&Account{User: in.User, Host: in.Client.Addr.String()}, NoAccount, "matches no account", "create one on the primary"}
+		return Verdict{}, &Refusal{&Account{User: in.User, Host: in.Client.Addr.String()}, causeNoAccount, "matches no account", "create one on the primary"}
 	}
 	for _, a := range own {
 		if r := l.refuseClient(a, in); r != nil {
@@ -90,14 +90,14 @@ func (l *List) refuseClient(a *Account, in Login) *Refusal {
 	case a.locked:
 		return &Refusal{a, Locked, "is locked", "unlock it with ALTER USER"}
 	case !in.ClientTLS && a.needsTLS:
-		return &Refusal{a, ClientWithoutTLS, "has a REQUIRE clause", "connect with TLS"}
+		return &Refusal{a, causeClientWithoutTLS, "has a REQUIRE clause", "connect with TLS"}
 	case !in.ClientTLS && l.needsTLS && !in.Socket:
-		return &Refusal{a, ClientWithoutTLS, "is on a server with require_secure_transport", "connect with TLS"}
+		return &Refusal{a, causeClientWithoutTLS, "is on a server with require_secure_transport", "connect with TLS"}
 	}
 	r := l.refuseAccount(a, in.ProxyTLS)
 	for _, other := range l.accounts[in.User] {
 		if r == nil && l.MariaDB && other.adminRole && l.match(other.Host, in.Client) != no {
-			r = &Refusal{a, Administrator, "may take a role of " + other.String() + " that bypasses read_only", "revoke that role, or give each account a name of its own"}
+			r = &Refusal{a, causeAdministrator, "may take a role of " + other.String() + " that bypasses read_only", "revoke that role, or give each account a name of its own"}
 		}
 	}
 	return r
@@ -109,15 +109,15 @@ const listIt = "list it with its password: `zeroctl user add NAME --existing --p
 func (a *Account) Uncheckable() *Refusal {
 	switch {
 	case strings.HasPrefix(a.User, ownPrefix) || strings.HasPrefix(a.User, "mysql.") || a.User == "mariadb.sys":
-		return &Refusal{a, Internal, "belongs to zero or to the server", "use another account"}
+		return &Refusal{a, causeInternal, "belongs to zero or to the server", "use another account"}
 	case a.User == "":
-		return &Refusal{a, Anonymous, "is anonymous, and a server may prefer it to a named account", "drop it with DROP USER"}
+		return &Refusal{a, causeAnonymous, "is anonymous, and a server may prefer it to a named account", "drop it with DROP USER"}
 	case slices.Contains(localHosts, a.Host):
-		return &Refusal{a, Local, "is only for the server's own host", "give it a host that covers the clients and the proxies, with RENAME USER"}
+		return &Refusal{a, causeLocal, "is only for the server's own host", "give it a host that covers the clients and the proxies, with RENAME USER"}
 	case a.Plugin == "ed25519":
-		return &Refusal{a, OtherPlugin, "uses ed25519, whose login a proxy cannot repeat", listIt}
+		return &Refusal{a, causeOtherPlugin, "uses ed25519, whose login a proxy cannot repeat", listIt}
 	case a.Plugin != Native && a.Plugin != SHA2:
-		return &Refusal{a, OtherPlugin, "logs in with " + a.Plugin, "give it " + Native + " or " + SHA2}
+		return &Refusal{a, causeOtherPlugin, "logs in with " + a.Plugin, "give it " + Native + " or " + SHA2}
 	}
 	return nil
 }
@@ -132,11 +132,11 @@ func (l *List) refuseAccount(a *Account, proxyTLS bool) *Refusal {
 		if l.MariaDB {
 			privilege = "READ_ONLY ADMIN"
 		}
-		return &Refusal{a, Administrator, "bypasses read_only, so it could write to a replica", "revoke SUPER and " + privilege + " from it and its roles, or connect to a server directly"}
+		return &Refusal{a, causeAdministrator, "bypasses read_only, so it could write to a replica", "revoke SUPER and " + privilege + " from it and its roles, or connect to a server directly"}
 	case a.needsCertificate:
-		return &Refusal{a, Certificate, "requires a client certificate or a cipher, which a proxy cannot pass on", "change that to REQUIRE SSL, or list the user with a backend_user"}
+		return &Refusal{a, causeCertificate, "requires a client certificate or a cipher, which a proxy cannot pass on", "change that to REQUIRE SSL, or list the user with a backend_user"}
 	case !proxyTLS && (a.needsTLS || l.needsTLS):
-		return &Refusal{a, ProxyWithoutTLS, "requires TLS, and the proxies reach the servers without it",
+		return &Refusal{a, causeProxyWithoutTLS, "requires TLS, and the proxies reach the servers without it",
 			"run `zeroctl group encrypt`, or for certificates of your own set the group's tls and tls_ca"}
 	}
 	return nil
@@ -145,14 +145,14 @@ func (l *List) refuseAccount(a *Account, proxyTLS bool) *Refusal {
 // refuseStandIns compares a client's account with those that the server may choose for the proxy.
 func (l *List) refuseStandIns(a *Account, standIns []*Account, proxy Origin) *Refusal {
 	if len(standIns) == 0 {
-		return &Refusal{a, NotFromProxy, "does not cover the proxy at " + proxy.Addr.String(),
+		return &Refusal{a, causeNotFromProxy, "does not cover the proxy at " + proxy.Addr.String(),
 			"widen its host with RENAME USER, or create the user for the proxies' hosts too, with the same password and grants" + l.orClientAddress()}
 	}
 	for _, b := range standIns {
 		switch {
 		case a == b:
 		case a.Expired:
-			return &Refusal{a, Expired, "has an expired password", "set a new one with ALTER USER"}
+			return &Refusal{a, causeExpired, "has an expired password", "set a new one with ALTER USER"}
 		case b.User == "":
 			return b.Uncheckable()
 		case !slices.Equal(a.rights, b.rights):
@@ -171,7 +171,7 @@ func (l *List) refuseStandIns(a *Account, standIns []*Account, proxy Origin) *Re
 }
 
 func (l *List) differs(a, b *Account, proxy Origin, how string) *Refusal {
-	return &Refusal{a, Differs, fmt.Sprintf("would become %s through the proxy at %s, %s", b, proxy.Addr, how),
+	return &Refusal{a, causeDiffers, fmt.Sprintf("would become %s through the proxy at %s, %s", b, proxy.Addr, how),
 		"make the user's accounts equal, or give each a name of its own" + l.orClientAddress()}
 }
 

@@ -31,15 +31,15 @@ func TestHostNames(t *testing.T) {
 		want             Cause
 	}{
 		{"app@%.example=a", "WEB.example", 0},
-		{"app@%.example=a", "", NoAccount},
-		{"app@web.example=a", "web.example", NotFromProxy},
+		{"app@%.example=a", "", causeNoAccount},
+		{"app@web.example=a", "web.example", causeNotFromProxy},
 		{"app@web.example=a app@db1.example=a", "web.example", 0},
-		{"app@web.example=a app@%=b", "web.example", Differs},
+		{"app@web.example=a app@%=b", "web.example", causeDiffers},
 		{"app@web.example=a app@%=b", "mail.example", 0},
-		{"app@web.example=a app@%=b", "", Differs}, // the server may know the name
+		{"app@web.example=a app@%=b", "", causeDiffers}, // the server may know the name
 		{"app@web.example=a app@%=a", "", 0},
 		{"app@localhost=a app@%=b", "", 0},
-		{"@db1.example=a app@%=a", "web.example", Anonymous},
+		{"@db1.example=a app@%=a", "web.example", causeAnonymous},
 	} {
 		var got Cause
 		if _, r := listOf(t, c.accounts).Judge(Login{User: "app", Client: Origin{Addr: netip.MustParseAddr("10.0.1.5"), Name: c.client}, Proxy: proxy}); r != nil {
@@ -53,7 +53,7 @@ func TestHostNames(t *testing.T) {
 
 func TestObstacles(t *testing.T) {
 	l := listOf(t, "fine@%=a fine@localhost=b twin@10.0.0.%=a twin@10.0.1.%=a far@10.0.1.0/255.255.255.0=a wp@localhost=a report@10.0.1.%=a report@%=b zero_repl@%=a")
-	want := map[string]Cause{"'far'@'10.0.1.0/255.255.255.0'": NotFromProxy, "'wp'@'localhost'": Local, "'report'@'10.0.1.%'": Differs}
+	want := map[string]Cause{"'far'@'10.0.1.0/255.255.255.0'": causeNotFromProxy, "'wp'@'localhost'": causeLocal, "'report'@'10.0.1.%'": causeDiffers}
 	for _, r := range l.Obstacles([]Origin{proxy}, true) {
 		if want[r.Account.String()] != r.Cause {
 			t.Errorf("unexpected: %v", r)
@@ -69,7 +69,7 @@ func TestRolesOfAnotherHost(t *testing.T) {
 	for _, c := range []struct {
 		flavor, host, admin string
 		want                Cause
-	}{{"mariadb", "%", "1", Administrator}, {"mariadb", "%.1", "0", Differs}, {"mariadb", "10.9.%", "1", 0}, {"mysql", "%", "1", 0}} {
+	}{{"mariadb", "%", "1", causeAdministrator}, {"mariadb", "%.1", "0", causeDiffers}, {"mariadb", "10.9.%", "1", 0}, {"mysql", "%", "1", 0}} {
 		l, err := Parse([][]string{
 			{rowServer, "", "10.0.0.1", c.flavor, "10"},
 			{rowAccount, "app", "10.0.0.0/255.255.0.0", ordinary, ""},

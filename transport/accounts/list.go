@@ -73,8 +73,8 @@ func Parse(rows [][]string) (*List, error) {
 	l := &List{accounts: map[string][]*Account{}, grants: map[string]map[string][]string{}}
 	byName, answered := map[string]*Account{}, false
 	for _, r := range rows {
-		if len(r) != Columns {
-			return nil, fmt.Errorf("a row of the list of accounts has %d columns, and not %d", len(r), Columns)
+		if len(r) != listColumns {
+			return nil, fmt.Errorf("a row of the list of accounts has %d columns, and not %d", len(r), listColumns)
 		}
 		switch user, host, object, value := r[1], r[2], r[3], r[4]; r[0] {
 		case rowServer:

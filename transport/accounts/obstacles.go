@@ -9,7 +9,7 @@ import (
 )
 
 // Obstacles returns the accounts that cannot pass one of the proxies, by user. proxyTLS says whether those reach the servers
-// with TLS. It leaves out locked and Internal accounts, and a Local one whose user has an account for other hosts.
+// with TLS. It leaves out locked and internal accounts, and a local one whose user has an account for other hosts.
 func (l *List) Obstacles(proxies []Origin, proxyTLS bool) (found []*Refusal) {
 	for _, user := range slices.Sorted(maps.Keys(l.accounts)) {
 		remote := slices.ContainsFunc(l.accounts[user], func(a *Account) bool { return !slices.Contains(localHosts, a.Host) })
@@ -19,8 +19,8 @@ func (l *List) Obstacles(proxies []Origin, proxyTLS bool) (found []*Refusal) {
 				r = l.obstacle(a, proxies[i])
 			}
 			switch {
-			case r == nil || a.locked || r.Account != a || r.Cause == Internal:
-			case r.Cause == Local && (remote || a.admin):
+			case r == nil || a.locked || r.Account != a || r.Cause == causeInternal:
+			case r.Cause == causeLocal && (remote || a.admin):
 			default:
 				found = append(found, r)
 			}

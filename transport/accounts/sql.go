@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Columns is the number of columns in the answers to Query and CallList: a kind, a user, a host, an object and a value.
-const Columns = 5
+// listColumns is the number of columns in the answers to Query and CallList: a kind, a user, a host, an object and a value.
+const listColumns = 5
 
 // The kinds of rows.
 const (

@@ -2,10 +2,8 @@ package site
 
 import "github.com/zerokeeper/zero/transport/api"
 
-// StageCopy takes the place of api.RewindRestore in a rewind that copies a standby's source. It takes a CopyOrder.
-const StageCopy = api.SiteStageCopy
-
-// CopyOrder has a primary's agent build a copy of the source beside its server. The agent stores none of its secrets.
+// CopyOrder is the body of api.SiteStageCopy, which takes the place of api.RewindRestore in a rewind that copies a standby's
+// source. A primary's agent builds a copy of the source beside its server. The agent stores none of its secrets.
 type CopyOrder struct {
 	ID        string `json:"id"` // of the rewind
 	HostGroup string `json:"hostGroup"`

@@ -1,21 +1,13 @@
 package site
 
-import "github.com/zerokeeper/zero/transport/api"
-
-// Orders from the leader to an agent.
-const (
-	SetSource     = api.SiteSetSource     // takes a SourceOrder; the agent stores it, and no address ends it
-	InspectSource = api.SiteInspectSource // takes an InspectOrder, answers with an Inspection, and changes nothing
-	SaveExtra     = api.SiteSaveExtra     // takes an ExtraOrder, and answers with Extra
-)
-
-// SourceOrder goes to every agent of a group, also at a main site.
+// SourceOrder is the body of api.SiteSetSource. Every agent of a group stores it, also at a main site. No address ends it.
 type SourceOrder struct {
 	HostGroup string `json:"hostGroup"`
 	Source    Source `json:"source"`
 }
 
-// InspectOrder has a primary's agent log in to a source. An unreachable source is the error api.NotReady.
+// InspectOrder is the body of api.SiteInspectSource, which changes nothing. A primary's agent logs in to a source, and answers
+// with an Inspection. An unreachable source is the error api.NotReady.
 type InspectOrder struct {
 	SourceOrder
 	StillMS int64 `json:"stillMs,omitempty"` // how long to watch the position
@@ -40,7 +32,8 @@ type Inspection struct {
 	Databases []string `json:"databases,omitempty"` // the server's databases with tables, which a copy replaces
 }
 
-// ExtraOrder has a frozen site's primary save the transactions that lie beyond Shared. It is repeated until Extra.Done.
+// ExtraOrder is the body of api.SiteSaveExtra. A frozen site's primary saves the transactions that lie beyond Shared.
+// It is repeated until Extra.Done.
 type ExtraOrder struct {
 	HostGroup string `json:"hostGroup"`
 	Shared    string `json:"shared"` // the other site's GTID state when it was promoted

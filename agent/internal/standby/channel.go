@@ -81,7 +81,7 @@ func (c *Channel) Source() site.Source {
 	return c.order.Source
 }
 
-// Store carries out the order site.SetSource.
+// Store carries out the order api.SiteSetSource.
 func (c *Channel) Store(order site.SourceOrder) (err error) {
 	c.filing.Lock()
 	defer c.filing.Unlock()

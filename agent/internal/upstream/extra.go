@@ -60,7 +60,7 @@ func (s *Saver) Run(ctx context.Context) {
 	}
 }
 
-// Save serves site.SaveExtra.
+// Save serves api.SiteSaveExtra.
 func (s *Saver) Save(ctx context.Context, order site.ExtraOrder) (none site.Extra, _ error) {
 	address := s.cfg.Database.Address()
 	theirs, err := gtid.ParseState(order.Shared)

@@ -44,7 +44,7 @@ func (i *inspection) warn(format string, args ...any) {
 	i.Warnings = append(i.Warnings, i.source.Address+" "+fmt.Sprintf(format, args...))
 }
 
-// Inspect serves site.InspectSource. With refusals, the rest of the answer may be missing.
+// Inspect serves api.SiteInspectSource. With refusals, the rest of the answer may be missing.
 func (w *Watcher) Inspect(ctx context.Context, order site.InspectOrder) (none site.Inspection, _ error) {
 	if len(order.Source.Addresses) == 0 || order.StillMS < 0 || order.StillMS > maxStill.Milliseconds() {
 		return none, api.Errorf(api.BadRequest, "an inspection needs the source's address, and watches it for %s at most", maxStill)

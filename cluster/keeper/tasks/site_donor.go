@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/site"
 )
 
@@ -34,6 +35,6 @@ func OfferDonor(ctx context.Context, env *feature.Env, group string) (address, l
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var permit site.Donor
-	err = env.Agents.Order(ctx, address, site.PermitClone, struct{}{}, &permit)
+	err = env.Agents.Order(ctx, address, api.SitePermitClone, struct{}{}, &permit)
 	return address, v.servers[address].Listen, permit.Token, err
 }

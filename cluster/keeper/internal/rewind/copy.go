@@ -95,7 +95,7 @@ func (r round) awaitCopy(ctx context.Context) (_ api.TaskReport, _ outcome, reac
 			return api.TaskReport{}, waiting("the source is not ready for the copy: %s", display.Line(err)), false
 		}
 	}
-	return r.await(ctx, api.RewindRestored, site.StageCopy, r.memory.order)
+	return r.await(ctx, api.RewindRestored, api.SiteStageCopy, r.memory.order)
 }
 
 // detaching takes the place of archiving. A copy adds no GTID by which the primary could refuse the old replicas, and one that

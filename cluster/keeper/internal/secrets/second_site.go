@@ -3,6 +3,7 @@ package secrets
 import (
 	"context"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/site"
@@ -27,9 +28,9 @@ func (s *Store) Set(ctx context.Context, name, cluster, value string) error {
 func neededBySite(state *fsm.State, name string) error {
 	for _, g := range state.Groups() {
 		needs := map[string]bool{
-			site.KeySecret(g.Name):      g.Site.Paired(),
-			site.PasswordSecret(g.Name): g.Site.Paired() || g.Site.Invited != 0,
-			site.OutsideSecret(g.Name):  g.Site.Outside.Addresses != "",
+			sitekey.KeySecret(g.Name):     g.Site.Paired(),
+			site.PasswordSecret(g.Name):   g.Site.Paired() || g.Site.Invited != 0,
+			sitekey.OutsideSecret(g.Name): g.Site.Outside.Addresses != "",
 		}
 		if needs[name] {
 			return api.Errorf(api.Conflict, "host group %s needs the secret %s for its source or second site, until `zeroctl site forget %[1]s`", g.Name, name)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -21,7 +22,7 @@ type Service func(context.Context, *fsm.State, *fsm.HostGroup) (any, error)
 // Serve adds a Service. It must be called before the keeper takes requests.
 func (s *Sites) Serve(name string, service Service) { s.services[name] = service }
 
-func (s *Sites) answer(ctx context.Context, c *rpc.Request[site.Call]) (site.Answer, error) {
+func (s *Sites) answer(ctx context.Context, c *rpc.Request[sitekey.Call]) (sitekey.Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, serviceTime)
 	defer cancel()
 	call := c.Body
@@ -31,7 +32,7 @@ func (s *Sites) answer(ctx context.Context, c *rpc.Request[site.Call]) (site.Ans
 	var q question
 	key := s.keyOf(s.Env.Store.State(), call)
 	if call.Open(key, &q) != nil {
-		return site.Answer{}, errUnknown
+		return sitekey.Answer{}, errUnknown
 	}
 	var r reply
 	data, err := s.serve(ctx, call, q)
@@ -40,15 +41,15 @@ func (s *Sites) answer(ctx context.Context, c *rpc.Request[site.Call]) (site.Ans
 	}
 	r.Code, r.Error = api.CodeOf(err)
 	state := s.Env.Store.State()
-	if call.From != site.Guest && s.keyOf(state, call) != key { // the pair has ended while the call was held
-		return site.Answer{}, errUnknown
+	if call.From != sitekey.Guest && s.keyOf(state, call) != key { // the pair has ended while the call was held
+		return sitekey.Answer{}, errUnknown
 	}
 	r.Report = s.report(state, state.Group(call.HostGroup))
 	return call.SealAnswer(key, r)
 }
 
 // forward passes a call to the leader, because the other site may reach only a load balancer. The leader trusts only the seal.
-func (s *Sites) forward(ctx context.Context, call site.Call) (answer site.Answer, _ error) {
+func (s *Sites) forward(ctx context.Context, call sitekey.Call) (answer sitekey.Answer, _ error) {
 	if leader := s.Env.Leader(); !call.Forwarded && leader.Address != "" && leader.ID != s.Env.MemberID() {
 		call.Forwarded = true
 		err := rpc.Call(ctx, rpc.To(s.Env.CallAt, leader.Address), api.SiteCall, nil, call, &answer)
@@ -60,15 +61,15 @@ func (s *Sites) forward(ctx context.Context, call site.Call) (answer site.Answer
 }
 
 // keyOf returns the key that a call must have, or "".
-func (s *Sites) keyOf(state *fsm.State, call site.Call) string {
+func (s *Sites) keyOf(state *fsm.State, call sitekey.Call) string {
 	var name string
 	switch g := state.Group(call.HostGroup); {
 	case g == nil || g.Removed:
 		return ""
-	case call.From == site.Guest && s.now() < g.Site.Invited:
-		name = site.TokenSecret(g.Name)
-	case g.Site.Paired() && call.From == site.Inviter+site.Follower-g.Site.Peer.Side:
-		name = site.KeySecret(g.Name)
+	case call.From == sitekey.Guest && s.now() < g.Site.Invited:
+		name = sitekey.TokenSecret(g.Name)
+	case g.Site.Paired() && call.From == sitekey.Inviter+sitekey.Follower-g.Site.Peer.Side:
+		name = sitekey.KeySecret(g.Name)
 	default:
 		return ""
 	}
@@ -76,7 +77,7 @@ func (s *Sites) keyOf(state *fsm.State, call site.Call) string {
 	return key.Value
 }
 
-func (s *Sites) serve(ctx context.Context, call site.Call, q question) (any, error) {
+func (s *Sites) serve(ctx context.Context, call sitekey.Call, q question) (any, error) {
 	state := s.Env.Store.State()
 	g := state.Group(call.HostGroup)
 	switch {
@@ -87,9 +88,9 @@ func (s *Sites) serve(ctx context.Context, call site.Call, q question) (any, err
 		}
 		c, err := s.clients(state, g)
 		return offer{password.Value, c}, err
-	case q.Name == callJoin && call.From == site.Guest:
+	case q.Name == callJoin && call.From == sitekey.Guest:
 		return nil, s.admit(ctx, call, q)
-	case call.From == site.Guest:
+	case call.From == sitekey.Guest:
 		return nil, errUnknown
 	case q.Name == callCheck:
 		if err := s.Switches.CheckRole(ctx, g.Name, fsm.KindDemote, fsm.SiteChange{From: g.Site.Epoch, To: g.Site.Epoch + 1}); err != nil {

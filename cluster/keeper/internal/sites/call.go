@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
-	"github.com/zerokeeper/zero/transport/site"
 )
 
 const (
@@ -88,7 +88,7 @@ func (s *Sites) Call(ctx context.Context, group, name string, answer any) error 
 
 // ask calls the recorded peer: the keeper that answered last, and if that fails all of them.
 func (s *Sites) ask(ctx context.Context, state *fsm.State, g *fsm.HostGroup, q question) (reply, error) {
-	key, err := s.Secrets.Read(state, site.KeySecret(g.Name))
+	key, err := s.Secrets.Read(state, sitekey.KeySecret(g.Name))
 	if err != nil {
 		return reply{}, err
 	}
@@ -145,11 +145,11 @@ func (s *Sites) sendTo(ctx context.Context, to route, address string, q question
 	if s.CallAt == nil {
 		return reply{}, refused("this keeper is built without a link to other fleets")
 	}
-	call, err := site.Seal(to.key, to.group, to.side, q)
+	call, err := sitekey.Seal(to.key, to.group, to.side, q)
 	if err != nil {
 		return reply{}, err
 	}
-	var answer site.Answer
+	var answer sitekey.Answer
 	r := reply{address: address}
 	err = rpc.Call(ctx, rpc.To(s.CallAt, address), api.SiteCall, nil, call, &answer)
 	if err == nil {

@@ -90,16 +90,16 @@ func (f *fleet) obey(req *wire.Request) (any, error) {
 	defer f.mu.Unlock()
 	stamp, _ := api.ParseStamp(req.Meta.Get(api.MetaStamp)) // a read has none
 	switch req.Name {
-	case f.failing, site.StageCopy:
+	case f.failing, api.SiteStageCopy:
 		return nil, api.Errorf(api.BadRequest, "the disk is full")
-	case site.SetSource:
+	case api.SiteSetSource:
 		f.source = bodyOf[site.SourceOrder](req).Source
-	case site.InspectSource:
+	case api.SiteInspectSource:
 		if f.found.Version == "" {
 			return nil, api.Errorf(api.NotReady, "no route to host")
 		}
 		return f.found, nil
-	case site.SaveExtra:
+	case api.SiteSaveExtra:
 		return site.Extra{Done: true, GTIDs: f.extra, File: "/extra.sql"}, nil
 	case api.ProxyVoteFetch:
 		return api.ProxyVote{Vote: true, HostGroup: group, TargetReachable: true}, nil

@@ -25,7 +25,7 @@ func (s *Sites) saveExtra(ctx context.Context, _ *fsm.State, g *fsm.HostGroup) (
 		return lookEvery, nil
 	}
 	var extra site.Extra
-	err := s.orderPrimary(ctx, g, site.SaveExtra, site.ExtraOrder{HostGroup: g.Name, Shared: g.Site.Extra.Shared}, &extra)
+	err := s.orderPrimary(ctx, g, api.SiteSaveExtra, site.ExtraOrder{HostGroup: g.Name, Shared: g.Site.Extra.Shared}, &extra)
 	s.remember(g.Name, func(m *memory) { m.unsaved = words(err) })
 	if err != nil {
 		return watchEvery, err

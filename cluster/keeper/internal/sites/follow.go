@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -204,7 +205,7 @@ func (f *following) record(ctx context.Context) error {
 	}
 	name, readers := site.PasswordSecret(f.g.Name), f.g.Cluster
 	if f.source.Outside {
-		name, readers = site.OutsideSecret(f.g.Name), ""
+		name, readers = sitekey.OutsideSecret(f.g.Name), ""
 	}
 	if err := f.keep(ctx, name, readers, f.source.Password); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/site"
@@ -81,17 +82,17 @@ func (f *following) findInviter(ctx context.Context) error {
 		return api.Errorf(api.BadRequest, "the token is missing: `zeroctl site invite` prints it at the main site")
 	}
 	offer := question{Name: callOffer}
-	if key, err := f.Secrets.Read(f.state, site.KeySecret(f.g.Name)); err == nil {
-		for _, side := range []uint8{site.Follower, site.Inviter} {
+	if key, err := f.Secrets.Read(f.state, sitekey.KeySecret(f.g.Name)); err == nil {
+		for _, side := range []uint8{sitekey.Follower, sitekey.Inviter} {
 			if r, err := f.send(ctx, route{f.g.Name, key.Value, side, keeper}, offer); !has(err, api.Conflict) {
 				f.pairAs(side)
 				return f.takeOffer(r, err)
 			}
 		}
 	}
-	f.guest = &route{f.g.Name, f.Invitation.Token, site.Guest, keeper}
+	f.guest = &route{f.g.Name, f.Invitation.Token, sitekey.Guest, keeper}
 	f.to.Peer = fsm.SitePeer{}
-	f.pairAs(site.Follower)
+	f.pairAs(sitekey.Follower)
 	if err := f.takeOffer(f.send(ctx, *f.guest, offer)); err != nil {
 		return err
 	}
@@ -143,7 +144,7 @@ func forOperator(err error) error {
 func (f *following) join(ctx context.Context) error {
 	q := question{Name: callJoin, Key: rand.Text() + rand.Text(), Report: f.report(f.state, f.g)}
 	q.Report.Keepers, q.Report.Proxies = addresses(f.state, f.g, f.to.Reached)
-	if err := f.keep(ctx, site.KeySecret(f.g.Name), "", q.Key); err != nil {
+	if err := f.keep(ctx, sitekey.KeySecret(f.g.Name), "", q.Key); err != nil {
 		return err
 	}
 	r, err := f.send(ctx, *f.guest, q)

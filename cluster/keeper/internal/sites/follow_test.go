@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -40,7 +41,7 @@ func TestInvitation(t *testing.T) {
 		a.refuses("cannot follow each other", api.SiteFollow, followAgain)
 		b.refuses("only a main site", api.SiteInvite, site.InviteRequest{HostGroup: group})
 		a.refuses("site forget", api.SiteInvite, site.InviteRequest{HostGroup: group})
-		b.refuses("site forget", api.SecretDelete, api.SecretRequest{Name: site.KeySecret(group)})
+		b.refuses("site forget", api.SecretDelete, api.SecretRequest{Name: sitekey.KeySecret(group)})
 		a.refuses("site forget", api.SecretDelete, api.SecretRequest{Name: site.PasswordSecret(group)})
 
 		// A new fleet replaces the lost main site.

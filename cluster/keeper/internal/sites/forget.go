@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/site"
@@ -25,9 +26,9 @@ func (s *Sites) forget(ctx context.Context, c *rpc.Request[site.ForgetRequest]) 
 			return plan, err
 		}
 	}
-	unused := []string{site.OutsideSecret(g.Name)}
+	unused := []string{sitekey.OutsideSecret(g.Name)}
 	if !to.Tied() {
-		unused = append(unused, site.KeySecret(g.Name), site.TokenSecret(g.Name))
+		unused = append(unused, sitekey.KeySecret(g.Name), sitekey.TokenSecret(g.Name))
 		s.remember(g.Name, func(m *memory) { *m = memory{} })
 	}
 	for _, name := range unused {

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/site"
@@ -43,14 +44,14 @@ func (s *Sites) invite(ctx context.Context, c *rpc.Request[site.InviteRequest]) 
 	if own := state.Member(s.Env.MemberID()); own != nil && to.Reached.Keepers == "" {
 		invitation.Keeper = own.Address // it is known to run
 	}
-	if err := s.keep(ctx, site.TokenSecret(g.Name), "", invitation.Token); err != nil {
+	if err := s.keep(ctx, sitekey.TokenSecret(g.Name), "", invitation.Token); err != nil {
 		return none, err
 	}
 	return invitation, s.change(ctx, g, to, "another fleet is invited as the standby")
 }
 
 // admit spends the invitation. The guest has stored the key that it brings, so it can go on if the answer is lost.
-func (s *Sites) admit(ctx context.Context, call site.Call, q question) error {
+func (s *Sites) admit(ctx context.Context, call sitekey.Call, q question) error {
 	state, g, err := s.begin(ctx, call.HostGroup)
 	if err != nil {
 		return err
@@ -62,11 +63,11 @@ func (s *Sites) admit(ctx context.Context, call site.Call, q question) error {
 	if err := checkPair(s.report(state, g), q.Report); err != nil {
 		return err
 	}
-	if err := s.keep(ctx, site.KeySecret(g.Name), "", q.Key); err != nil {
+	if err := s.keep(ctx, sitekey.KeySecret(g.Name), "", q.Key); err != nil {
 		return err
 	}
 	to := g.Site
-	to.Invited, to.Peer = 0, q.Report.update(fsm.SitePeer{Side: site.Inviter})
+	to.Invited, to.Peer = 0, q.Report.update(fsm.SitePeer{Side: sitekey.Inviter})
 	to.Epoch = max(to.Epoch, q.Report.Epoch) + 1
 	to.Revision++
 	s.remember(g.Name, func(m *memory) { *m = memory{heard: time.Now(), answered: time.Now()} })

@@ -57,7 +57,7 @@ func TestExtraWritesAreSavedBeforeACopy(t *testing.T) {
 		a, b := pair(t, 1, 1)
 		sever(true, a, b)
 		b.force()
-		a.set(func() { a.extra, a.failing, a.found.Databases = "0-1-12", site.SaveExtra, []string{"shop"} })
+		a.set(func() { a.extra, a.failing, a.found.Databases = "0-1-12", api.SiteSaveExtra, []string{"shop"} })
 		sever(false, a, b)
 		a.await("it freezes", a.frozen)
 		a.refuses("not saved", api.SiteFollow, followAgain)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/site"
@@ -41,7 +42,7 @@ func outsideOf(record fsm.Site) site.Source {
 func (s *Sites) withPassword(state *fsm.State, g *fsm.HostGroup, source site.Source) (site.Source, error) {
 	name := site.PasswordSecret(g.Name)
 	if source.Outside {
-		name = site.OutsideSecret(g.Name)
+		name = sitekey.OutsideSecret(g.Name)
 	}
 	password, err := s.Secrets.Read(state, name)
 	source.Password = password.Value
@@ -87,7 +88,7 @@ func (s *Sites) deliver(ctx context.Context, state *fsm.State, g *fsm.HostGroup)
 	var orders sync.WaitGroup
 	for _, i := range behind {
 		orders.Go(func() {
-			if err := s.Connections.OrderAgent(ctx, g.Datasources[i], site.SetSource, nil, order, nil); err != nil {
+			if err := s.Connections.OrderAgent(ctx, g.Datasources[i], api.SiteSetSource, nil, order, nil); err != nil {
 				failures[i] = fmt.Errorf("the agent of %s does not take the source: %w", g.Datasources[i], err)
 			}
 		})
@@ -100,7 +101,7 @@ func (s *Sites) deliver(ctx context.Context, state *fsm.State, g *fsm.HostGroup)
 // inspect has the primary's agent log in to a source. The code NotReady means that the source does not answer.
 func (s *Sites) inspect(ctx context.Context, g *fsm.HostGroup, source site.Source, still time.Duration) (found site.Inspection, _ error) {
 	order := site.InspectOrder{SourceOrder: site.SourceOrder{HostGroup: g.Name, Source: source}, StillMS: still.Milliseconds()}
-	err := s.orderPrimary(ctx, g, site.InspectSource, order, &found)
+	err := s.orderPrimary(ctx, g, api.SiteInspectSource, order, &found)
 	return found, err
 }
 
