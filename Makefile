@@ -12,11 +12,12 @@ BUILDFLAGS ?=
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
-# The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
+# The stages of the checks and of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
+CHECKS    := deps-main deps,lint-more+build,lint compat+rules generated
 TEST_MAIN := deps-main build unit-main e2e-main demo
 TEST_MORE := deps-main \
-	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,helm,clients,gotestsum,backup-peers,unit-build+build,control-build,package,compat,released,released-packages,jepsen-build,suites-build \
-	rules unit-more unit-norace e2e-more+suites hosts availability-short mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
+	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,helm,clients,gotestsum,backup-peers,unit-build+build,control-build,package,released,released-packages,jepsen-build,suites-build \
+	unit-more unit-norace e2e-more+suites hosts availability-short mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
 
 # Each folder of jepsen/suites is a target.
 SUITE_DIRS := $(wildcard ./jepsen/suites/*)
@@ -25,12 +26,15 @@ RULES      := ./jepsen ./jepsen/compat
 # The first tier's share: the state machine, the proxy's hold of writes, and two end-to-end tests.
 UNIT_MAIN := ./fsm ./proxy/gate
 E2E_MAIN  := ^Test(Fleet|Failover)$$
-UNIT_MORE  = $(filter-out $(RULES) $(UNIT_MAIN) $(SUITE_DIRS),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
+# $(call packages,REGEXP) finds the packages whose tests have such a line.
+packages   = $(sort $(patsubst %/,./%,$(dir $(shell grep -rl --include='*_test.go' '$(1)' agent cli cluster fsm jepsen proxy transport))))
+GENERATED  = $(filter-out $(RULES) $(UNIT_MAIN),$(call packages,^var update = flag))
+UNIT_MORE  = $(filter-out $(RULES) $(GENERATED) $(UNIT_MAIN) $(SUITE_DIRS),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
 
 # The tests whose names begin with TestMySQL run in a part of their own, because a MySQL's start would starve the others.
 ON_MYSQL  := ^TestMySQL
 NO_MYSQL  := -skip '$(ON_MYSQL)'
-MYSQL      = $(sort $(patsubst %/,./%,$(dir $(shell grep -rl --include='*_test.go' '^func TestMySQL' agent cli cluster jepsen proxy))))
+MYSQL      = $(call packages,^func TestMySQL)
 
 # Fills Go's build cache, so that go test compiles no package while it runs another's tests.
 RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
@@ -84,7 +88,7 @@ $(COMPILERS): export GOGC = 400
 $(COMPILERS): export GOMEMLIMIT = 2GiB
 
 # The ten targets that a newcomer needs, in that order.
-FIRST := demo build test test-more lint unit e2e jepsen package soak
+FIRST := demo build test test-more check unit e2e jepsen package soak
 describe = sed -nE "s/^($(1)):.*\#\# /  \1\t/p" Makefile | expand -t 24
 
 help: ## the ten targets that matter first
@@ -156,16 +160,23 @@ suites-build:
 	go list -test -export -f '{{"" -}}' $(SUITE_DIRS)
 	go build -o /dev/null ./jepsen/suites/mirror/clients/gosql
 
+check: ## lint, the house rules, released names and generated files, with the seconds of each part
+	@SHORT=1 TABLE=$@ .ci/test.sh $(CHECKS)
+
 test: ## the first tier: the main job, with the seconds of each part; PARTS="unit e2e" picks
-	@SHORT=1 .ci/test.sh $(or $(PARTS),$(TEST_MAIN))
+	@SHORT=1 TABLE=$@ .ci/test.sh $(or $(PARTS),$(TEST_MAIN))
 
 test-more: ## the second tier: every other feature's main tests, with the seconds of each part; PARTS picks
-	@SHORT=1 .ci/test.sh $(or $(PARTS),$(TEST_MORE))
+	@SHORT=1 TABLE=$@ .ci/test.sh $(or $(PARTS),$(TEST_MORE))
 
-unit: rules unit-main unit-more unit-norace ## the tests of all packages, with the race detector
+unit: rules generated unit-main unit-more unit-norace ## the tests of all packages, with the race detector
 
 rules: build gotestsum ## the house rules, and the lists of exported names
 	$(GO_TEST) $(RULES)
+
+generated: build gotestsum ## the packages whose tests compare generated files, which go test -update rewrites
+	$(RACE_BUILD) $(GENERATED)
+	$(RACE_TEST) $(NO_MYSQL) $(GENERATED)
 
 unit-main: gotestsum ## the state machine, and the proxy's hold of writes
 	$(RACE_BUILD) $(UNIT_MAIN)
@@ -212,7 +223,7 @@ security: ## a closed fleet shows nothing on the wire, and refuses bad certifica
 
 distance: ## fleets whose hosts are far apart; LONG=1 counts the round trips of a switchover
 
-sites: ## two fleets and an outside source: copies, moves and a lost site; LONG=1 measures at 40 ms between the sites
+sites: released ## two fleets and an outside source: copies, moves and a lost site; LONG=1 measures at 40 ms between the sites
 
 hosts: package released-packages host-image $(if $(call on,$(LONG)),wordpress) ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills
 

@@ -3,7 +3,7 @@
 #
 #	.ci/test.sh STAGE …
 #
-# bin/results gets each test's result and seconds, in the format of go test -json.
+# bin/results gets each test's result and seconds, in the format of go test -json, and the table as TABLE.txt.
 #
 # Stages run in turn. A stage is one part, or lanes that run side by side: in a,b+c the parts a and b run in turn, beside c.
 # Lanes that compile and lanes that test never share a stage, so no compiler disturbs a test that measures time.
@@ -98,6 +98,7 @@ done
 row total $SECONDS $(($(busy) - start)) ''
 slowest
 echo
-cat "$dir/table"
+mkdir -p bin/results
+tee "bin/results/${TABLE:-parts}.txt" <"$dir/table"
 for part in $(<"$dir/failed"); do why "$part"; done
 [ ! -s "$dir/failed" ]

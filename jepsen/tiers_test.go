@@ -37,7 +37,7 @@ func withoutMySQL(words []string) []string {
 // TestTiersRunEveryPackageOnce also accepts a package that one command's -run and another's -skip divide.
 func TestTiersRunEveryPackageOnce(t *testing.T) {
 	var parts []string
-	for _, script := range dryRun(t, "test", "test-more") {
+	for _, script := range dryRun(t, "check", "test", "test-more") {
 		parts = append(parts, strings.FieldsFunc(strings.Join(script[slices.Index(script, ".ci/test.sh")+1:], ","), func(r rune) bool { return r == ',' || r == '+' })...)
 	}
 	whole, picked, skipped := map[string]int{}, map[string][]string{}, map[string][]string{}
@@ -69,7 +69,7 @@ func TestTiersRunEveryPackageOnce(t *testing.T) {
 	seen := map[string]bool{}
 	for _, f := range house(t).source {
 		if f.test && !seen[f.dir] && whole[f.dir] != 1 {
-			t.Errorf("make test and make test-more run all tests of %s %d times, want once", f.dir, whole[f.dir])
+			t.Errorf("make check, test and test-more run all tests of %s %d times, want once", f.dir, whole[f.dir])
 		}
 		seen[f.dir] = seen[f.dir] || f.test
 	}
