@@ -171,7 +171,7 @@ type Config struct {
 	IdleTimeout    time.Duration // a client that sends no command is disconnected after one to two times this. Default 8 h
 	ReadTimeout    time.Duration // for the rest of a packet that has begun. Default 60 s
 	WriteTimeout   time.Duration // for a write to a peer. Default 60 s
-	AnswerTimeout  time.Duration // for a server to answer a statement. Default 24 h
+	AnswerTimeout  time.Duration // for a server to take a statement with its file, and to answer it. Default 24 h
 	// BackendWait bounds how long an unsent statement waits for an unreachable primary. Default:
 	// the host group's hold timeout.
 	BackendWait time.Duration

@@ -215,6 +215,9 @@ func (s *session) sendAndRelay(b *backend.Conn, x *exchange) error {
 	if err := b.ReadWithin(s.srv.cfg.AnswerTimeout); err != nil {
 		return err
 	}
+	// A server reads nothing while it waits for a lock, as in the middle of a LOAD DATA. Package tcpalive gives up a silent host.
+	b.WriteTimeout = s.srv.cfg.AnswerTimeout
+	defer func() { b.WriteTimeout = s.srv.cfg.WriteTimeout }()
 	if err := s.sendCommand(b, x); err != nil {
 		return err
 	}

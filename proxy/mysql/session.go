@@ -55,6 +55,7 @@ func newSession(srv *Server, nc net.Conn) *session {
 	cfg := &srv.cfg
 	s := &session{srv: srv, log: cfg.Logger}
 	s.client = frontend.New(nc, frontend.Limits{ReadTimeout: cfg.ReadTimeout, MaxBuffered: cfg.MaxBufferedBytes, MaxPacket: cfg.MaxPacketBytes})
+	s.client.ReadAfterPass = cfg.ReadTimeout
 	s.login = login.New(&s.client, &s.ctl.mu)
 	s.state = state.New(state.Config{
 		MaxBytes: cfg.MaxStateBytes, SetupTimeout: cfg.Dialer.Timeout, ReadTimeout: cfg.ReadTimeout, AnswerTimeout: cfg.AnswerTimeout, Log: cfg.Logger,

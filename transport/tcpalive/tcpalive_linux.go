@@ -12,15 +12,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mark also limits how long data stays unacknowledged. The kernel sends no probes then, and would retransmit for 15 minutes.
-func mark(_, address string, c syscall.RawConn) (err error) {
+// mark prepares a socket before it connects.
+func mark(_, address string, c syscall.RawConn) error {
 	failed := c.Control(func(fd uintptr) {
-		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(GiveUp.Milliseconds()))
 		if to, bad := netip.ParseAddrPort(address); bad == nil && !to.Addr().IsLoopback() {
 			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_MAXSEG, markedMSS) // the connection works without it
 		}
 	})
-	return errors.Join(failed, err)
+	return errors.Join(failed, limitSilence(c, GiveUp))
 }
 
 // The structures and numbers of sock_diag(7).

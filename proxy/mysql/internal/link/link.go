@@ -28,18 +28,19 @@ func (e *PassError) Unwrap() error { return e.Err }
 //	buf: | done | consumed, not yet passed on | unread | free |
 //	     0      mark                          r        w      len
 type Link struct {
-	Net          net.Conn
-	buf          []byte
-	mark, r, w   int
-	small        []byte // buffer to go back to between commands; nil to have none
-	pooled       *[workBufferSize]byte
-	to           *Link         // destination in passing mode
-	Split        bool          // only part of a packet was passed on
-	WriteTimeout time.Duration // 0: the caller sets the deadline
-	ReadBy       time.Time     // deadline set on Net for reading
-	WriteBy      time.Time     // the same for writing
-	Written      uint64        // bytes written
-	queued       []byte
+	Net           net.Conn
+	buf           []byte
+	mark, r, w    int
+	small         []byte // buffer to go back to between commands; nil to have none
+	pooled        *[workBufferSize]byte
+	to            *Link         // destination in passing mode
+	Split         bool          // only part of a packet was passed on
+	WriteTimeout  time.Duration // 0: the caller sets the deadline
+	ReadAfterPass time.Duration // if not 0, each Pass renews the read deadline, because the other link may have taken long
+	ReadBy        time.Time     // deadline set on Net for reading
+	WriteBy       time.Time     // the same for writing
+	Written       uint64        // bytes written
+	queued        []byte
 }
 
 // New returns a link that keeps a buffer of idle bytes between commands.
@@ -109,6 +110,10 @@ func (l *Link) Pass() error {
 	if l.to != nil && l.r > l.mark {
 		if err := l.to.Write(l.buf[l.mark:l.r]); err != nil {
 			return &PassError{err}
+		}
+		if l.ReadAfterPass > 0 {
+			l.mark = l.r
+			return l.ReadWithin(l.ReadAfterPass)
 		}
 	}
 	l.mark = l.r
