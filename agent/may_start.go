@@ -23,7 +23,7 @@ const startAfter = clock.Default
 // earlier risks only a rebuild.
 func (a *Agent) MayStart(ctx context.Context) error {
 	err := a.mayStart(ctx)
-	a.tuner.Starting(ctx, err == nil)
+	a.tuner.Starting(ctx)
 	return err
 }
 

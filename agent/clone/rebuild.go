@@ -342,7 +342,7 @@ func bringBack(server service, ps places, copyTo string) error {
 		if err := server.Server.Ping(context.Background()); err == nil || !server.up() {
 			return nil
 		}
-		server.goneWithin(termLimit) // the server is probably still stopping
+		server.awaitEnd() // the server is probably still stopping
 		return nil
 	}
 	if err := server.stop(); err != nil {

@@ -19,9 +19,11 @@ import (
 
 const (
 	stopLimit   = 20 * time.Minute // for the stop command; longer than MariaDB's unit waits
-	termLimit   = 5 * time.Minute  // from SIGTERM to SIGKILL
+	termLimit   = 5 * time.Minute  // for a stopping server that neither reads nor writes
+	flushLimit  = time.Hour        // for one that does, as with a large buffer pool
+	appearLimit = 15 * time.Minute // for a process after the start command has ended; as long as MariaDB's unit waits
 	startLimit  = time.Hour        // without progress; a server with very many tables starts slowly
-	settleLimit = 30 * time.Second // for a process to appear or go, and for a running server to accept the agent
+	settleLimit = 30 * time.Second // for an ended process to come back, and for a running server to accept the agent
 	poll        = 50 * time.Millisecond
 )
 
@@ -43,9 +45,16 @@ func (s service) up() bool {
 	return mysql.Runs(s.dataDir)
 }
 
-func (s service) goneWithin(limit time.Duration) bool {
-	for end := time.Now().Add(limit); s.up(); time.Sleep(poll) {
-		if time.Now().After(end) {
+func (s service) pid() int { return mysql.ProcessIn(s.dataDir) }
+
+// awaitEnd reports whether a server that was told to stop has ended.
+func (s service) awaitEnd() bool {
+	var work child.Activity
+	for began, advanced := time.Now(), time.Now(); s.up(); time.Sleep(poll) {
+		if work.Advanced(s.pid) {
+			advanced = time.Now()
+		}
+		if time.Since(advanced) > termLimit || time.Since(began) > flushLimit {
 			return false
 		}
 	}
@@ -56,7 +65,7 @@ func (s service) goneWithin(limit time.Duration) bool {
 func (s service) stop() error {
 	if s.StopCommand == "" {
 		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-			if err := mysql.Signal(s.dataDir, signal); err != nil || s.goneWithin(termLimit) {
+			if err := mysql.Signal(s.dataDir, signal); err != nil || s.awaitEnd() {
 				return err
 			}
 		}
@@ -65,12 +74,12 @@ func (s service) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
 	defer cancel()
 	if err := <-s.launch(ctx, "stop", s.StopCommand, statefile.StopLog); err != nil {
-		if s.up() {
+		if slow := ctx.Err() != nil; s.up() && !(slow && s.awaitEnd()) {
 			return err
 		}
 		s.Logger.Warn("the stop command failed, but no server runs", "error", err)
 	}
-	if !s.goneWithin(settleLimit) {
+	if !s.awaitEnd() {
 		return errors.New("the server still runs after the stop command")
 	}
 	return nil
@@ -80,28 +89,54 @@ func (s service) stop() error {
 func (s service) start(ctx context.Context) error {
 	ended := s.launch(context.Background(), "start", s.StartCommand, statefile.StartLog)
 	var work child.Activity
+	err := awaitStart(ctx, ended, func() sighting {
+		return sighting{advanced: work.Advanced(s.pid), up: s.up(), login: s.Server.Ping(ctx)}
+	})
+	if errors.Is(err, errNotServing) {
+		return fmt.Errorf("%s: %w", s.dataDir, err)
+	}
+	return err
+}
+
+var errNotServing = errors.New("no server serves after the start command: see its error log")
+
+// sighting is one look at a starting server.
+type sighting struct {
+	up, advanced bool
+	login        error
+}
+
+// awaitStart judges by the server's process where there is one. A start command may return before that appears, and an init
+// script may give up during a long recovery.
+func awaitStart(ctx context.Context, ended <-chan error, look func() sighting) error {
+	var failure error
+	appeared := false
 	for began, advanced, hopeful := time.Now(), time.Now(), time.Now(); ; time.Sleep(poll) {
-		if work.Advanced(func() int { return mysql.ProcessIn(s.dataDir) }) {
-			advanced = time.Now()
-		}
 		select {
-		case err := <-ended:
-			if err != nil {
-				return err
-			}
+		case failure = <-ended:
 			ended = nil
 		default:
 		}
-		up, err := s.up(), s.Server.Ping(ctx)
-		switch {
-		case err == nil && up:
-			return nil
-		case ctx.Err() != nil && (up || time.Since(began) > settleLimit): // an undo must find the process
-			return context.Cause(ctx)
-		case time.Since(advanced) > startLimit || time.Since(hopeful) > settleLimit:
-			return also(fmt.Errorf("no server in %s serves after the start command: see its error log", s.dataDir), err)
-		case (up || ended != nil) && !mysql.Answered(err):
+		now := look()
+		if now.advanced {
+			advanced = time.Now()
+		}
+		if (now.up || ended != nil) && !mysql.Answered(now.login) {
 			hopeful = time.Now()
+		}
+		appeared = appeared || now.up || now.login == nil || mysql.Answered(now.login)
+		stalled := time.Since(advanced) > startLimit
+		switch {
+		case now.login == nil && now.up:
+			return nil
+		case failure != nil && !now.up:
+			return failure
+		case ctx.Err() != nil && (now.up || time.Since(began) > settleLimit): // an undo must find the process
+			return context.Cause(ctx)
+		case !appeared && (stalled || time.Since(hopeful) > appearLimit):
+			return fmt.Errorf("%w: %w", errNotServing, child.ErrNoProcessYet)
+		case appeared && (stalled || time.Since(hopeful) > settleLimit):
+			return also(also(errNotServing, failure), now.login)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package child
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -12,6 +13,9 @@ const (
 	// leastActivity is more bytes than an idle or hung server moves between two looks.
 	leastActivity = 256 << 10
 )
+
+// ErrNoProcessYet means that a start command has succeeded, and no server has appeared since. The start may still be under way.
+var ErrNoProcessYet = errors.New("no server's process has appeared yet")
 
 // Activity tells from a process's reads and writes whether it makes progress. A prepare or a recovery reports none itself.
 type Activity struct {

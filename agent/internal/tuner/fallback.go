@@ -7,87 +7,56 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/child"
+	"github.com/zerokeeper/zero/agent/internal/crashes"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/tuning"
 )
 
-const (
-	// A start has failed after so many looks without a process. A clock would also count the time in which the host stood still.
-	goneLooks = int(5 * time.Second / lookEvery)
-	// A service manager that repeats a start gets the last good settings for this one. systemd gives up after five.
-	fallbackStart = 3
-)
-
-// starts follows the attempts to start a server that has not answered since. They tell a failed start from an operator's stop.
-type starts struct {
-	mu      sync.Mutex
-	asked   bool
-	allowed int
-	gone    int
-	blamed  values // what these attempts have taken out of the option file
-}
-
-func (s *starts) forget() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.asked, s.allowed, s.gone, s.blamed = false, 0, 0, nil
-}
-
-// ask notes a question of the service manager, and reports whether the earlier starts have failed.
-func (s *starts) ask(allowed bool) (failed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.asked, s.gone = true, 0
-	if allowed {
-		s.allowed++
-	}
-	if s.allowed < fallbackStart {
-		return false
-	}
-	s.allowed = 1
-	return true
-}
-
-// look reports, once, that the last start has left no process.
-func (s *starts) look(runs func() bool) (failed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.asked || runs() {
-		s.gone = 0
-		return false
-	}
-	s.gone++
-	s.asked = s.gone < goneLooks
-	return !s.asked
-}
-
-// blame adds to the values that were taken back, and returns them all. The next start is the first with the new file.
-func (s *starts) blame(more values) values {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := values{}
-	maps.Copy(all, s.blamed)
-	maps.Copy(all, more)
-	s.blamed, s.allowed = all, min(s.allowed, 1)
-	return all
-}
+// mostStarts are two with the new settings, and one after each step of fallBack.
+const mostStarts = 4
 
 func (t *Tuner) runs() bool { return mysql.Runs(t.cfg.Server.DataDir()) }
 
+// recorded returns what the server's parent has recorded. Records that cannot be read fail no start.
+func (t *Tuner) recorded() endings {
+	list, err := crashes.Dir(t.cfg.Dir).Endings()
+	if err != nil {
+		t.cfg.Log.Debug("cannot read how the server has ended", "error", err)
+	}
+	return list
+}
+
 // Starting notes that the service manager is about to start the server, or waits to do so. t may be nil.
-func (t *Tuner) Starting(ctx context.Context, allowed bool) {
-	if t != nil && !t.runs() && t.starts.ask(allowed) {
-		t.fallBack(ctx)
+func (t *Tuner) Starting(ctx context.Context) {
+	if t == nil || t.runs() {
+		return
+	}
+	last := t.starts.now()
+	t.judgeStart(ctx, last.open && last.ran && crashes.Dir(t.cfg.Dir).Unrecorded()) // a site's own supervisor only starts again
+	t.starts.begin(t.recorded())
+}
+
+// judgeStart ends an attempt that has failed. failed is the caller's own knowledge of that.
+func (t *Tuner) judgeStart(ctx context.Context, failed bool) {
+	if n := t.starts.end(t.recorded(), failed); n > 0 {
+		t.starts.plan(t.fallBack(ctx, n))
 	}
 }
 
-// watchStart repeats a failed start with the last good settings, because the servers' systemd units do not repeat it.
+// watchStart repeats a failed start, because MariaDB's systemd unit does not.
 func (t *Tuner) watchStart(ctx context.Context, now health.Status) {
-	if now.Clone.Runs() || !t.starts.look(t.runs) || !t.fallBack(ctx) {
+	if last := t.starts.now(); now.Clone.Runs() || !last.open && !last.hopeful {
+		return
+	}
+	if t.runs() {
+		t.starts.sawProcess()
+		return
+	}
+	t.judgeStart(ctx, false)
+	if !t.starts.due() {
 		return
 	}
 	if t.cfg.Restart == nil || !t.cfg.Server.BeginRestart() {
@@ -95,7 +64,7 @@ func (t *Tuner) watchStart(ctx context.Context, now health.Status) {
 	}
 	defer t.cfg.Server.EndRestart()
 	if err := t.start(ctx, t.cfg.Server.DataDir()); err != nil && ctx.Err() == nil {
-		t.cfg.Log.Error("the server does not start with its last good settings either: see its error log, and start it", "error", err)
+		t.cfg.Log.Error("the server has failed to start again: see its error log, and start it", "error", err)
 	}
 }
 
@@ -109,19 +78,28 @@ func (t *Tuner) Restart(ctx context.Context, dataDir string) error {
 	return err
 }
 
-// start ends, because fallBack has only two steps.
-func (t *Tuner) start(ctx context.Context, dataDir string) error {
-	for {
-		err := t.cfg.Restart(ctx, dataDir)
-		if err == nil || ctx.Err() != nil || t.runs() || !t.fallBack(ctx) {
+// start repeats Config.Restart for as long as other settings may help.
+func (t *Tuner) start(ctx context.Context, dataDir string) (err error) {
+	for range mostStarts {
+		before := t.starts.now().failures
+		t.starts.begin(t.recorded())
+		err = t.cfg.Restart(ctx, dataDir)
+		if err == nil || ctx.Err() != nil || t.runs() {
+			return err
+		}
+		counted := t.starts.now().failures > before // when the service manager asked again
+		t.judgeStart(ctx, !counted && !errors.Is(err, child.ErrNoProcessYet))
+		if after := t.starts.now(); after.failures == before || !after.hopeful {
 			return err
 		}
 	}
+	return err
 }
 
-// fallBack takes settings out of the option file after a failed start, and reports whether there were any. First go those that
-// no process has run with, then all that are new since the last start. If even that has not helped, they were not the cause.
-func (t *Tuner) fallBack(ctx context.Context) (changed bool) {
+// fallBack takes settings out of the option file after failed starts, and reports whether another start may help. The first failure
+// costs none, because its cause may pass. Then go those that no process has run with, and then all that are new since the last
+// start. If even that has not helped, they were not the cause.
+func (t *Tuner) fallBack(ctx context.Context, failures int) (hopeful bool) {
 	err := t.inTurn(ctx, func() error {
 		m := t.memory
 		text, err := readOptions(m.Path)
@@ -130,6 +108,10 @@ func (t *Tuner) fallBack(ctx context.Context) (changed bool) {
 		}
 		file, blamed := tuning.ParseFile(text), values{}
 		names := differences(file, m.Good)
+		if failures == 1 {
+			hopeful = len(names) > 0
+			return nil
+		}
 		if untried := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return agree(file, m.Applied, name) }); len(untried) > 0 {
 			names = untried
 		}
@@ -140,9 +122,9 @@ func (t *Tuner) fallBack(ctx context.Context) (changed bool) {
 		if all := t.starts.blame(blamed); len(names) == 0 {
 			maps.DeleteFunc(m.Failed, func(name, _ string) bool { return agree(all, m.Failed, name) })
 		} else {
-			t.cfg.Log.Error("the server has not started, and gets its last good settings back", "without", strings.Join(tuning.Pairs(blamed), " "))
+			t.cfg.Log.Error("the server has failed to start, and gets its last good settings back", "without", strings.Join(tuning.Pairs(blamed), " "))
 			err = m.writeOptions(file)
-			changed = err == nil
+			hopeful = err == nil
 		}
 		t.mu.Lock()
 		t.report.Failed = maps.Clone(m.Failed)
@@ -152,5 +134,5 @@ func (t *Tuner) fallBack(ctx context.Context) (changed bool) {
 	if err != nil && ctx.Err() == nil {
 		t.cfg.Log.Error("the server's last good settings were not restored", "error", err)
 	}
-	return changed
+	return hopeful
 }

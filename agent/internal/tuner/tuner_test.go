@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/internal/crashes"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -97,15 +98,16 @@ func (r *rig) unattendedStart() {
 	r.is("held back", r.order(order, "back_log").Pending, "")
 	r.is("pending", r.order(order).Pending, "back_log=777")
 	r.Kill()
-	for _, asked := range []bool{false, true} {
-		if asked {
-			r.tuner.Starting(r.t.Context(), true)
+	r.tuner.Starting(r.t.Context())
+	for _, failed := range []bool{false, true} {
+		if failed {
+			r.must(crashes.Dir(r.tuner.cfg.Dir).Record(r.t.Context(), "", "exit code 1"))
 		}
-		for range goneLooks {
+		for range othersFirst {
 			r.tuner.watchStart(r.t.Context(), r.Status())
 		}
-		if r.Running() != asked {
-			r.t.Fatalf("somebody has tried a start: %v; the server runs: %v", asked, r.Running())
+		if r.Running() != failed {
+			r.t.Fatalf("a start has failed: %v; the server runs: %v", failed, r.Running())
 		}
 	}
 	r.runs("max_connections", "300")
@@ -123,8 +125,9 @@ func (r *rig) orderedRestart() {
 	r.order("back_log=2777")
 	r.Kill()
 	r.tuner.starts.forget()
-	for range fallbackStart {
-		r.tuner.Starting(ctx, true)
+	for range 3 {
+		r.tuner.Starting(ctx)
+		r.tuner.starts.sawProcess()
 	}
 	r.is("after a supervisor's repeated starts", r.tuner.Report().Failed, "back_log=2777")
 	r.fatal = "mysqld"

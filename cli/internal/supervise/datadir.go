@@ -17,7 +17,8 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-const initialiseLimit = 15 * time.Minute
+// initialiseLimit bounds the creation of a data directory. The first SQL scripts may be a dump of any size, and have scriptsLimit.
+const initialiseLimit, scriptsLimit = 15 * time.Minute, 30 * 24 * time.Hour
 
 var (
 	series    = regexp.MustCompile(`^\d+\.\d+\.`)
@@ -58,7 +59,11 @@ func (s *supervisor) prepareData(ctx context.Context) error {
 
 // initialise works beside the data directory, so that an interrupted run leaves that empty.
 func (s *supervisor) initialise(ctx context.Context, output *os.File) error {
-	ctx, cancel := context.WithTimeout(ctx, initialiseLimit)
+	limit := initialiseLimit
+	if exists(s.Volume.firstMark()) && exists(s.Scripts) {
+		limit = scriptsLimit
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	v, p := s.Volume, s.Server
 	staging, root := v.stagingDir(), dbserver.Admin{Socket: v.path("run/initialise.sock"), User: "root"}

@@ -66,6 +66,7 @@ func (s *supervisor) keepServer(ctx context.Context, orders <-chan order) error 
 				return err
 			}
 		case <-ended:
+			s.watching.Wait() // the agent must find this end recorded when it is asked about the next start
 			server := s.server.Load()
 			if time.Since(server.began) > steadyAfter {
 				pauses.Reset()
