@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"github.com/zerokeeper/zero/agent/internal/ownaccounts"
 	"github.com/zerokeeper/zero/agent/internal/upstream"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -29,8 +30,8 @@ func (a *Agent) upstreamScene() upstream.Scene {
 	return scene
 }
 
-// KeepOwnAccounts has the agent undo what a standby's source does to dba and to users, which are zero's own (R51). It does
-// nothing if dba has no user. Call it before Run.
+// KeepOwnAccounts has the agent undo what a standby's source does to dba and to users, which are zero's own (R51), and exempt
+// users from a global max_user_connections. It does nothing if dba has no user. Call it before Run.
 func KeepOwnAccounts(a *Agent, db *mysql.Server, dba mysql.DBA, users []string) {
 	if dba.User == "" {
 		return
@@ -47,5 +48,5 @@ func KeepOwnAccounts(a *Agent, db *mysql.Server, dba mysql.DBA, users []string) 
 			}
 		},
 	})
-	a.loops = append(a.loops, a.ownAccounts.Run)
+	a.loops = append(a.loops, a.ownAccounts.Run, func(ctx context.Context) { a.keepOwnLimits(ctx, db, dba, users) })
 }

@@ -40,6 +40,7 @@ var noPhrases = []textMatch{
 	{"cli/daemon/settings", `"\n"`},
 	{"transport/conf", "`\"`"},
 	{components + "health", `"require_secure_transport"`},
+	{components + "health", `"max_user_connections"`},
 
 	// A remedy that names the option file gets one more sentence on MySQL.
 	{components + "health", `"my.cnf"`},

@@ -65,3 +65,16 @@ func (d DBA) SetPasswords(ctx context.Context, s *Server, order api.PasswordOrde
 	}
 	return core.DBA(d).SetPasswords(ctx, s.shared, order, s.mariadb, s.mysql8)
 }
+
+// SetOwnLimits exempts the accounts of users, and that of the other site, from a global max_user_connections. It works on a primary
+// or a replica, outside the binary log, and leaves replaced grant tables alone. If there is anything to change, within must run it.
+func (d DBA) SetOwnLimits(ctx context.Context, s *Server, users []string, within func(context.Context, func() error) error) error {
+	if limited, err := s.shared.UnderGlobalLimit(ctx, users); !limited {
+		return err
+	}
+	replaced, err := AccountsOf(s).Replaced(ctx)
+	if replaced || err != nil && RefusalOf(err) != RefusedLimit {
+		return err
+	}
+	return within(ctx, func() error { return core.DBA(d).SetOwnLimits(ctx, s.shared, users, s.mariadb, s.mysql8) })
+}

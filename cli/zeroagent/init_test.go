@@ -86,7 +86,7 @@ func TestInitForAnImport(t *testing.T) {
 
 // TestInitRequiresTLS: the SQL is run again for a new password, and must not weaken the account then.
 func TestInitRequiresTLS(t *testing.T) {
-	for want, flags := range map[string]replicationTLSOptions{"';": {}, "' REQUIRE SSL;": {verify: true}, "' REQUIRE X509;": {cert: "/cert", key: "/key"}} {
+	for want, flags := range map[string]replicationTLSOptions{`'";`: {}, `' REQUIRE SSL";`: {verify: true}, `' REQUIRE X509";`: {cert: "/cert", key: "/key"}} {
 		o := initOptions(t)
 		o.replTLS = flags
 		sql, _, err := initWith(o, "--print-sql")

@@ -26,6 +26,12 @@ func TestReach(t *testing.T) {
 		eventually(t, "the proxy is named", func() bool {
 			return strings.Contains(f.problems(), "server "+db1+" of host group orders: the probes of proxies cannot log in from p1: "+unknown) && refused(ruleReached)
 		})
+		p.set(func(p *actor) {
+			p.noLogin = map[string]string{db1: "1203 User zero_probe already has more than 'max_user_connections' active connections"}
+		})
+		eventually(t, "the remedy for a limit", func() bool {
+			return strings.Contains(f.finds("probe-refused", db1, api.SeverityCritical).Remedy, "MAX_USER_CONNECTIONS")
+		})
 		p.set(func(p *actor) { p.noLogin = map[string]string{db0: unknown, db1: unknown} })
 		eventually(t, "a wrong account for the probes refuses nothing", func() bool { return !refused(ruleReached) })
 		p.set(func(p *actor) { p.noLogin = nil })

@@ -1,6 +1,6 @@
 package markers
 
-import "crypto/rand"
+import "github.com/zerokeeper/zero/transport/accounts"
 
 // definer is a locked account. It lets a routine see the tables, triggers, views and routines that its caller cannot.
 const definer = Database + "@localhost"
@@ -17,7 +17,7 @@ func definerStatements() []string {
 	const existsOnMySQL = "EXISTS (SELECT 1 FROM mysql.user WHERE User = '" + Database + "' AND Host = 'localhost') /*M! AND FALSE */"
 	return []string{
 		"SET @zero_definer = IF(" + existsOnMySQL + ", 'DO 0'," +
-			" 'CREATE USER IF NOT EXISTS " + definer + " IDENTIFIED BY ''Zr0_" + rand.Text() + "'' ACCOUNT LOCK')",
+			" 'CREATE USER IF NOT EXISTS " + definer + " IDENTIFIED BY ''" + accounts.NewPassword() + "'' ACCOUNT LOCK')",
 		"PREPARE zero_definer FROM @zero_definer",
 		"EXECUTE zero_definer",
 		"DEALLOCATE PREPARE zero_definer",

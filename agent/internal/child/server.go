@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/progress"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -43,7 +44,7 @@ func (s Server) Visit(ctx context.Context, work func(ctx context.Context, conn *
 	defer dir.Close()
 	login := mysql.NewConfig()
 	login.Net, login.Addr = "unix", fmt.Sprintf("/proc/self/fd/%d/socket", dir.Fd()) // a socket's path must be short
-	login.User, login.Passwd, login.Logger = "zero_restore_"+rand.Text()[:8], "aZ9!"+rand.Text(), &mysql.NopLogger{}
+	login.User, login.Passwd, login.Logger = "zero_restore_"+rand.Text()[:8], accounts.NewPassword(), &mysql.NopLogger{}
 	account, init := login.User+"@localhost", filepath.Join(s.Dir, "init.sql")
 	if err := os.WriteFile(init, fmt.Appendf(nil, s.Grant, account, login.Passwd), 0o600); err != nil {
 		return err

@@ -3,7 +3,6 @@ package ownaccounts
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"regexp"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -74,7 +74,7 @@ func (k *Keeper) preparation(query string) (statements []string) {
 		case creates.MatchString(query), renames.MatchString(query) && m[1] != "":
 			left = slices.DeleteFunc(left, its)
 		case !slices.ContainsFunc(left, its):
-			statements = append(statements, "CREATE USER IF NOT EXISTS "+a.String()+" IDENTIFIED BY 'Zr0_"+rand.Text()+"' ACCOUNT LOCK")
+			statements = append(statements, "CREATE USER IF NOT EXISTS "+a.String()+" IDENTIFIED BY '"+accounts.NewPassword()+"' ACCOUNT LOCK")
 		}
 		if revoked := revokes.FindStringSubmatch(query); revoked != nil {
 			statements = append(statements, "GRANT "+revoked[1]+" TO "+a.String())

@@ -186,7 +186,7 @@ func remedyOf(refusal mysql.Refusal, flag string) (remedy, clause string) {
 		return "Correct the password that failed too often, and unlock the account on this server, with sql_log_bin=0.", "ACCOUNT UNLOCK"
 	case mysql.RefusedLimit:
 		return "Lift the account's limits on this server, with sql_log_bin=0.",
-			"WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 1000"
+			"WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 100000"
 	case mysql.RefusedFull:
 		return "Close idle connections on this server, or raise max_connections.", ""
 	default:

@@ -2,7 +2,6 @@ package containers
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/trust"
 )
 
@@ -158,5 +158,4 @@ func (c Choices) generate() (map[string]Files, error) {
 	}, nil
 }
 
-// newPassword passes the servers' password checks, and fits the 32 characters of SOURCE_PASSWORD.
-func newPassword() []byte { return []byte("Zr0_" + rand.Text()) }
+func newPassword() []byte { return []byte(accounts.NewPassword()) }

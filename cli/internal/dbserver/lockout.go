@@ -2,13 +2,13 @@ package dbserver
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -39,7 +39,7 @@ func (s *Server) RestoreAccounts(ctx context.Context, a Admin, passwords Passwor
 	}
 	// The agent comes in last. An earlier session would lack privileges, and turn super_read_only on under the script.
 	const agent = AgentUser + "@localhost"
-	prepare = append(prepare, unlogged("CREATE USER IF NOT EXISTS "+agent+" IDENTIFIED BY 'Zr0_"+rand.Text()+"'"), unlogged("ALTER USER "+agent+" ACCOUNT LOCK"))
+	prepare = append(prepare, unlogged("CREATE USER IF NOT EXISTS "+agent+" IDENTIFIED BY '"+accounts.NewPassword()+"'"), unlogged("ALTER USER "+agent+" ACCOUNT LOCK"))
 	if err := a.Exec(ctx, prepare...); err != nil {
 		return err
 	}

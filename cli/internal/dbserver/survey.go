@@ -133,6 +133,11 @@ func (s *Survey) settings(ctx context.Context, a Admin, f Facts, p Prospect) err
 			s.Advise(OfServer, "%s: after the adoption, `zeroctl group restart` corrects that", text)
 		}
 	}
+	checksPasswords := v["simple_password_check_digits"]+v["cracklib_password_check_dictionary"]+v["password_reuse_check_interval"] != ""
+	if checksPasswords && v.On("strict_password_validation") {
+		s.Advise(OfAccounts, "a password plugin refuses hashes, and zero sends its own passwords only as hashes: "+
+			"it lifts strict_password_validation for each such statement, and the plugin still checks the applications' passwords")
+	}
 	if f.Empty() {
 		return nil
 	}

@@ -2,10 +2,11 @@ package sqlload
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"hash/crc32"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // chooseEngine makes a table InnoDB's on MySQL, where one table of another engine fails every clone and backup.
@@ -84,6 +85,6 @@ func (l *loader) createStandIn(ctx context.Context, user, database string) (err 
 		return err
 	}
 	account := identifier(user) + "@localhost"
-	return l.write(ctx, "CREATE USER IF NOT EXISTS "+account+" IDENTIFIED BY 'Zr0_"+rand.Text()+"' ACCOUNT LOCK",
+	return l.write(ctx, "CREATE USER IF NOT EXISTS "+account+" IDENTIFIED BY '"+accounts.NewPassword()+"' ACCOUNT LOCK",
 		"GRANT ALL PRIVILEGES ON "+identifier(database)+".* TO "+account)
 }

@@ -31,7 +31,7 @@ func strictAndUnwritten(s *stage.Stage, ctx context.Context) error {
 	list, err := mysql.InitStatements(mysql.InitParams{
 		Flavor: flavor, Strict: true, AgentUser: "zero_agent", AgentPassword: s.Password(), ReplicationUser: "zero_repl", ReplicationPassword: "unused",
 	})
-	list = slices.DeleteFunc(list, func(sql string) bool { return strings.HasPrefix(sql, "ALTER USER 'zero_repl'") }) // it keeps the stage's password
+	list = slices.DeleteFunc(list, func(sql string) bool { return strings.Contains(sql, "ALTER USER 'zero_repl'") }) // it keeps the stage's password
 	for _, sql := range []string{"CREATE DATABASE " + stage.Database, "CREATE USER app IDENTIFIED BY '" + s.Password() + "'", "GRANT ALL ON " + stage.Database + ".* TO app"} {
 		list = append(list, mysql.Unlogged(flavor, sql))
 	}

@@ -3,13 +3,13 @@ package core
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/sha1"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/markers"
 )
@@ -94,7 +94,7 @@ func (c accountChange) onMariaDB() bool { return c.variables["aria_block_size"] 
 
 func (c accountChange) run(ctx context.Context, hosts []string) (err error) {
 	if c.Action == api.AccountCreate {
-		return c.create(ctx)
+		return c.create(ctx, slices.Contains(hosts, c.Host))
 	}
 	if len(hosts) == 0 && c.Action != api.AccountDrop {
 		return api.Errorf(api.KeyMissing, "the primary has no account %s", c.User)
@@ -144,23 +144,17 @@ func (c accountChange) write(ctx context.Context, what, statement string) error 
 
 func (c accountChange) literal() string { return "'" + strings.ReplaceAll(c.Password, "'", "''") + "'" }
 
-// create keeps the password out of the binary log. MySQL logs a hash by itself, but MariaDB logs CREATE USER as it was sent.
-func (c accountChange) create(ctx context.Context) (err error) {
+func (c accountChange) create(ctx context.Context, exists bool) (err error) {
 	if c.Database != "" {
 		if err := c.write(ctx, "create the database "+c.Database, "CREATE DATABASE IF NOT EXISTS "+Identifier(c.Database)); err != nil {
 			return err
 		}
 	}
 	account := Account(c.User, c.Host)
-	create := func(by string) error {
-		return c.write(ctx, "create "+account, "CREATE USER IF NOT EXISTS "+account+" IDENTIFIED BY "+by)
-	}
-	if once := sha1.Sum([]byte(c.Password)); !c.onMariaDB() {
+	if c.onMariaDB() {
+		err = c.createOnMariaDB(ctx, account)
+	} else {
 		err = c.createOnMySQL(ctx, account)
-	} else if err = create(fmt.Sprintf("PASSWORD '*%X'", sha1.Sum(once[:]))); ErrNumber(err) == numOptionPrevents {
-		if err = create("'Zr0_" + rand.Text() + "'"); err == nil {
-			err = c.setPassword(ctx, account)
-		}
 	}
 	if pattern := c.Database; err == nil && pattern != "" {
 		if !c.variables.On("partial_revokes") { // GRANT otherwise reads these as wildcards
@@ -169,12 +163,33 @@ func (c accountChange) create(ctx context.Context) (err error) {
 		err = c.write(ctx, "grant "+c.Database+" to "+account, "GRANT ALL PRIVILEGES ON "+Identifier(pattern)+".* TO "+account)
 	}
 	if err == nil && ofSite(c.AccountRequest) {
-		err = c.completeSite(ctx, account)
+		err = c.completeSite(ctx, account, exists)
 	}
 	if err != nil {
 		return err
 	}
 	return c.grantChecks(ctx, account, c.Host)
+}
+
+// createOnMariaDB leaves an existing account as it is. MariaDB logs CREATE USER as it was sent, so that gets a hash. A password
+// plugin must see an application's password, and does in SET PASSWORD.
+func (c accountChange) createOnMariaDB(ctx context.Context, account string) error {
+	create := func(by string) error {
+		return c.write(ctx, "create "+account, "CREATE USER IF NOT EXISTS "+account+" IDENTIFIED BY "+by)
+	}
+	once := sha1.Sum([]byte(c.Password))
+	if err := create(fmt.Sprintf("PASSWORD '*%X'", sha1.Sum(once[:]))); ErrNumber(err) != numOptionPrevents {
+		return err
+	}
+	if err := create("'" + accounts.NewPassword() + "'"); err != nil {
+		return err
+	}
+	refused := c.setPassword(ctx, account)
+	if refused == nil {
+		return nil
+	}
+	// The next try would keep the account, with a password that only the binary log has.
+	return errors.Join(refused, c.write(ctx, "drop "+account, "DROP USER IF EXISTS "+account))
 }
 
 // createOnMySQL leaves an existing account as it is. It avoids IF NOT EXISTS, with which MySQL 8.0.33 logs the password in clear
@@ -191,11 +206,19 @@ func (c accountChange) createOnMySQL(ctx context.Context, account string) error 
 	return nil
 }
 
-// setPassword keeps the account's plugin. Both flavours log only the hash.
+// setPassword keeps the account's plugin. Both flavours write only the hash to the binary log. MySQL hides the password in its
+// other logs too.
 func (c accountChange) setPassword(ctx context.Context, account string) error {
 	statement := "ALTER USER " + account + " IDENTIFIED BY " + c.literal()
 	if c.onMariaDB() {
 		statement = "SET PASSWORD FOR " + account + " = PASSWORD(" + c.literal() + ")"
+		const needsSuper = 1227 // an administrator without it may still set passwords
+		err := c.Exec(ctx, "keep the password out of the server's logs", "SET SESSION sql_log_off = 1, SESSION slow_query_log = 0")
+		if ErrNumber(err) == needsSuper {
+			c.local.Log.Warn("the server's general and slow logs may get an account's password", "error", err)
+		} else if err != nil {
+			return err
+		}
 	}
 	return c.write(ctx, "set the password of "+account, statement)
 }

@@ -13,8 +13,13 @@ func ofSite(r api.AccountRequest) bool {
 }
 
 // completeSite lets the other site follow and dump this one. The account may have come with the data, with another password.
-func (c accountChange) completeSite(ctx context.Context, account string) error {
-	if err := c.setPassword(ctx, account); err != nil {
+func (c accountChange) completeSite(ctx context.Context, account string, existed bool) error {
+	if existed { // a password history refuses a new account's password the second time
+		if err := c.setPassword(ctx, account); err != nil {
+			return err
+		}
+	}
+	if err := c.write(ctx, "set the connection limit of "+account, "ALTER USER "+account+OwnLimit); err != nil {
 		return err
 	}
 	return c.write(ctx, "let "+account+" read the data and the binary log",

@@ -60,20 +60,24 @@ func (d DBA) SetPasswords(ctx context.Context, s *Server, order api.PasswordOrde
 		return err
 	}
 	defer admin.End()
-	// The agent's own login, which tells the flavor, may be what needs the repair.
-	aria, err := admin.Query(ctx, "read the flavor", "SHOW GLOBAL VARIABLES LIKE 'aria_block_size'")
+	flavor, err := flavorOfAdmin(ctx, admin.Session, mariaDB, mySQL)
 	if err != nil {
 		return err
-	}
-	flavor := mySQL
-	if len(aria) > 0 {
-		flavor = mariaDB
 	}
 	statements, err := s.passwordStatements(ctx, admin.Session, flavor, order)
 	if err != nil || len(statements) == 0 {
 		return err
 	}
 	return s.writeUnlogged(ctx, admin.Session, flavor, "change a password of zero", statements)
+}
+
+// flavorOfAdmin asks the server, because the agent's own login, which tells the flavor, may be what needs the repair.
+func flavorOfAdmin(ctx context.Context, admin *Session, mariaDB, mySQL PasswordFlavor) (PasswordFlavor, error) {
+	aria, err := admin.Query(ctx, "read the flavor", "SHOW GLOBAL VARIABLES LIKE 'aria_block_size'")
+	if len(aria) > 0 {
+		return mariaDB, err
+	}
+	return mySQL, err
 }
 
 // writeUnlogged runs an administrator's statements on this server alone, also if it is read-only.

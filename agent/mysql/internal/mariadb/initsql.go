@@ -39,8 +39,6 @@ func InitSQL(p core.InitParams) (string, error) {
 		return "", fmt.Errorf("init sql: %w", err)
 	}
 	var b strings.Builder
-	b.WriteString("-- Accounts of zero. Run on every server of the group, as an administrator.\n")
-	b.WriteString("SET SESSION sql_log_bin=0;\n")
 	for _, host := range p.AgentHosts {
 		a := account{p.AgentUser, host}.String()
 		writeAccount(&b, a, p.AgentPassword, "")
@@ -68,9 +66,8 @@ func InitSQL(p core.InitParams) (string, error) {
 	if p.ImportUser != "" {
 		writeImport(&b, p)
 	}
-	b.WriteString("SET SESSION sql_log_bin=1;\n")
-	b.WriteString(core.AsComment(settingsText(p)))
-	return b.String(), nil
+	const title = "-- Accounts of zero. Run on every server of the group, as an administrator.\n"
+	return title + accountScript(b.String()) + core.AsComment(settingsText(p)), nil
 }
 
 // writeRemote writes the accounts of replicas and proxies.
@@ -114,7 +111,7 @@ func writeChecks(b *strings.Builder, p core.InitParams) {
 func VerifySQL(p core.InitParams) (string, error) {
 	var b strings.Builder
 	err := writeVerify(&b, p)
-	return "SET SESSION sql_log_bin=0;\n" + b.String() + "SET SESSION sql_log_bin=1;\n", err
+	return accountScript(b.String()), err
 }
 
 func writeVerify(b *strings.Builder, p core.InitParams) error {
@@ -127,11 +124,12 @@ func writeVerify(b *strings.Builder, p core.InitParams) error {
 
 func writeAccount(b *strings.Builder, account, password, require string) {
 	createAccount(b, account, password)
-	fmt.Fprintf(b, "ALTER USER %s IDENTIFIED BY PASSWORD '%s'%s;\n", account, nativeHash(password), require)
+	b.WriteString(hashLines("ALTER USER " + account + " IDENTIFIED BY PASSWORD '" + nativeHash(password) + "'" + require))
 }
 
 func createAccount(b *strings.Builder, account, password string) {
-	fmt.Fprintf(b, "CREATE USER IF NOT EXISTS %s IDENTIFIED BY PASSWORD '%s';\n", account, nativeHash(password))
+	b.WriteString(hashLines("CREATE USER IF NOT EXISTS " + account + " IDENTIFIED BY PASSWORD '" + nativeHash(password) + "'"))
+	b.WriteString("GRANT USAGE ON *.* TO " + account + core.OwnLimit + ";\n")
 }
 
 // nativeHash is what the server stores for mysql_native_password.

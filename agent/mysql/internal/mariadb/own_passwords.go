@@ -53,7 +53,7 @@ func (*Server) PasswordStatements(change core.PasswordChange, hashes []string) [
 		kept := max(slices.Index(hashes, nativeHash(change.InUse)), 0)
 		ways = using(hashes[kept]) + " OR " + ways
 	}
-	return []string{"ALTER USER " + change.Account + " IDENTIFIED VIA " + ways}
+	return []string{takingHash("ALTER USER " + change.Account + " IDENTIFIED VIA " + ways)}
 }
 
 // Unfenced implements core.PasswordFlavor. read_only does not stop an administrator.

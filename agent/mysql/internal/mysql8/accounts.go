@@ -162,7 +162,7 @@ func (s *script) remote(p core.InitParams) {
 	s.comment("Proxies log in with this one to see whether the server lives. It may read only replication filters, the names of user variables and who holds locks.")
 	name := core.Account(p.ProbeUser, p.ProbeHost)
 	if p.ProbePassword == "" {
-		s.run("CREATE USER IF NOT EXISTS " + name + identified(core.FirstProbePassword(p), ""))
+		s.run("CREATE USER IF NOT EXISTS "+name+identified(core.FirstProbePassword(p), ""), "ALTER USER "+name+core.OwnLimit)
 	} else {
 		s.account(name, p.ProbePassword, " REQUIRE NONE", nil)
 	}
@@ -212,7 +212,7 @@ func (s *script) checks(p core.InitParams) {
 // account creates an account, or gives an existing one the password.
 func (s *script) account(name, password, require string, privileges []string) {
 	clauses := identified(password, require)
-	s.run("CREATE USER IF NOT EXISTS "+name+clauses, "ALTER USER "+name+clauses)
+	s.run("CREATE USER IF NOT EXISTS "+name+clauses, "ALTER USER "+name+clauses, "ALTER USER "+name+core.OwnLimit)
 	if len(privileges) > 0 {
 		s.run(grant(privileges, name))
 	}

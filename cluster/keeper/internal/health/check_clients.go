@@ -26,6 +26,10 @@ func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
 			if strings.Contains(why, "require_secure_transport") { // error 3159 names the variable
 				f = f.Advise("Run `zeroctl group encrypt`, set `tls: true` for the host group, or turn require_secure_transport off on the server.")
 			}
+			if strings.Contains(why, "max_user_connections") { // so do errors 1203 and 1226
+				f = f.Advise("The probe account has used up max_user_connections. Give it a limit of its own on this server, with sql_log_bin=0: " +
+					"`ALTER USER … WITH MAX_USER_CONNECTIONS 100000`. An agent with --dba-user does that for a zero_probe that has none.")
+			}
 			out.add(f)
 			if address == g.Datasources[g.Writable] && r.Survey.CutOff(state, g) {
 				out.add(finding.PrimaryCutOff.About(g.Name, "host group %s: no proxy gets through to its primary, which lives, so nobody can write", g.Name).

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -93,7 +94,7 @@ func (s *Store) prepare(ctx context.Context, state *fsm.State, r rotation) error
 		var err error
 		switch drawn := fsm.SecretNamed(state, r.next(name)) != nil; {
 		case r.Step == api.PasswordsAccept && !drawn:
-			err = s.replace(ctx, state, r.next(name), newPassword())
+			err = s.replace(ctx, state, r.next(name), accounts.NewPassword())
 		case r.Step != api.PasswordsAccept && drawn:
 			err = s.promote(ctx, state, r, name)
 		}

@@ -3,7 +3,6 @@ package secrets
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -47,9 +47,6 @@ func (s *Store) Handlers() wire.Handlers {
 	}
 }
 
-// newPassword has 130 random bits. The prefix satisfies the servers' password plugins, and MySQL replicates with at most 32 characters.
-func newPassword() string { return "Zr0_" + rand.Text() }
-
 func (s *Store) create(ctx context.Context, c *rpc.Request[api.Secret]) (api.Secret, error) {
 	req := c.Body
 	switch {
@@ -66,7 +63,7 @@ func (s *Store) create(ctx context.Context, c *rpc.Request[api.Secret]) (api.Sec
 	}
 	if fsm.SecretNamed(state, req.Name) == nil {
 		row := fsm.Secret{Name: req.Name, Cluster: req.Cluster, WhileUsed: req.WhileUsed}
-		if err := s.put(ctx, row, cmp.Or(req.Value, newPassword())); err != nil {
+		if err := s.put(ctx, row, cmp.Or(req.Value, accounts.NewPassword())); err != nil {
 			return api.Secret{}, err
 		}
 	}

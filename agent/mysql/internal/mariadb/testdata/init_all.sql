@@ -1,27 +1,44 @@
 -- Accounts of zero. Run on every server of the group, as an administrator.
 SET SESSION sql_log_bin=0;
-CREATE USER IF NOT EXISTS 'zero_agent'@'localhost' IDENTIFIED BY PASSWORD '*667F407DE7C6AD07358FA38DAED7828A72014B4E';
-ALTER USER 'zero_agent'@'localhost' IDENTIFIED BY PASSWORD '*667F407DE7C6AD07358FA38DAED7828A72014B4E';
+SET @zero_mode=@@sql_mode, SESSION sql_mode='NO_AUTO_CREATE_USER';
+-- If a password plugin refuses a hash, this lifts strict_password_validation for that one statement.
+PREPARE zero_account FROM 'BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR 1290, 1396 IF @@global.strict_password_validation THEN BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET GLOBAL strict_password_validation=1; RESIGNAL; END; SET GLOBAL strict_password_validation=0; EXECUTE IMMEDIATE @zero_sql; SET GLOBAL strict_password_validation=1; END; ELSE RESIGNAL; END IF; EXECUTE IMMEDIATE @zero_sql; END';
+SET @zero_sql="CREATE USER IF NOT EXISTS 'zero_agent'@'localhost' IDENTIFIED BY PASSWORD '*667F407DE7C6AD07358FA38DAED7828A72014B4E'";
+EXECUTE zero_account;
+GRANT USAGE ON *.* TO 'zero_agent'@'localhost' WITH MAX_USER_CONNECTIONS 100000;
+SET @zero_sql="ALTER USER 'zero_agent'@'localhost' IDENTIFIED BY PASSWORD '*667F407DE7C6AD07358FA38DAED7828A72014B4E'";
+EXECUTE zero_account;
 GRANT BINLOG ADMIN, BINLOG MONITOR, CONNECTION ADMIN, PROCESS, READ_ONLY ADMIN, RELOAD, REPLICA MONITOR, REPLICATION MASTER ADMIN, REPLICATION SLAVE ADMIN ON *.* TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.event TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.global_priv TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.roles_mapping TO 'zero_agent'@'localhost';
 -- SET GLOBAL event_scheduler needs no less than SUPER. The others are to enable events on a new primary.
 GRANT SUPER, EVENT, SET USER ON *.* TO 'zero_agent'@'localhost';
-CREATE USER IF NOT EXISTS 'zero_repl'@'10.0.0.%' IDENTIFIED BY PASSWORD '*7B844B41A3799185EBF33B603FA8C632E65CA3EF';
-ALTER USER 'zero_repl'@'10.0.0.%' IDENTIFIED BY PASSWORD '*7B844B41A3799185EBF33B603FA8C632E65CA3EF' REQUIRE SSL;
+SET @zero_sql="CREATE USER IF NOT EXISTS 'zero_repl'@'10.0.0.%' IDENTIFIED BY PASSWORD '*7B844B41A3799185EBF33B603FA8C632E65CA3EF'";
+EXECUTE zero_account;
+GRANT USAGE ON *.* TO 'zero_repl'@'10.0.0.%' WITH MAX_USER_CONNECTIONS 100000;
+SET @zero_sql="ALTER USER 'zero_repl'@'10.0.0.%' IDENTIFIED BY PASSWORD '*7B844B41A3799185EBF33B603FA8C632E65CA3EF' REQUIRE SSL";
+EXECUTE zero_account;
 GRANT REPLICATION SLAVE ON *.* TO 'zero_repl'@'10.0.0.%';
 -- Proxies log in with this one to see whether the server lives. It may do nothing.
-CREATE USER IF NOT EXISTS 'zero_probe'@'10.0.1.%' IDENTIFIED BY PASSWORD '*7B9EBEED26AA52ED10C0F549FA863F13C39E0209';
-ALTER USER 'zero_probe'@'10.0.1.%' IDENTIFIED BY PASSWORD '*7B9EBEED26AA52ED10C0F549FA863F13C39E0209' REQUIRE NONE;
+SET @zero_sql="CREATE USER IF NOT EXISTS 'zero_probe'@'10.0.1.%' IDENTIFIED BY PASSWORD '*7B9EBEED26AA52ED10C0F549FA863F13C39E0209'";
+EXECUTE zero_account;
+GRANT USAGE ON *.* TO 'zero_probe'@'10.0.1.%' WITH MAX_USER_CONNECTIONS 100000;
+SET @zero_sql="ALTER USER 'zero_probe'@'10.0.1.%' IDENTIFIED BY PASSWORD '*7B9EBEED26AA52ED10C0F549FA863F13C39E0209' REQUIRE NONE";
+EXECUTE zero_account;
 -- This plugin shows proxies whether a routine has left a lock. It lets every account list the names of all metadata locks.
 SET @zero_install=(SELECT COUNT(*) FROM information_schema.ALL_PLUGINS WHERE PLUGIN_LIBRARY='metadata_lock_info.so' AND PLUGIN_STATUS='NOT INSTALLED') > (SELECT COUNT(*) FROM mysql.plugin WHERE dl='metadata_lock_info.so');
 EXECUTE IMMEDIATE IF(@zero_install, 'INSTALL SONAME ''metadata_lock_info''', 'DO 0');
 -- For zeroctl group import, which looks and changes nothing. Afterwards, on the primary: DROP USER IF EXISTS 'zero_import'@'10.0.0.31';
-CREATE USER IF NOT EXISTS 'zero_import'@'10.0.0.31' IDENTIFIED BY PASSWORD '*9D4BDCC32E15DD063C932E171D59EC64BD823AF5';
-ALTER USER 'zero_import'@'10.0.0.31' IDENTIFIED BY PASSWORD '*9D4BDCC32E15DD063C932E171D59EC64BD823AF5' REQUIRE NONE;
+SET @zero_sql="CREATE USER IF NOT EXISTS 'zero_import'@'10.0.0.31' IDENTIFIED BY PASSWORD '*9D4BDCC32E15DD063C932E171D59EC64BD823AF5'";
+EXECUTE zero_account;
+GRANT USAGE ON *.* TO 'zero_import'@'10.0.0.31' WITH MAX_USER_CONNECTIONS 100000;
+SET @zero_sql="ALTER USER 'zero_import'@'10.0.0.31' IDENTIFIED BY PASSWORD '*9D4BDCC32E15DD063C932E171D59EC64BD823AF5' REQUIRE NONE";
+EXECUTE zero_account;
 GRANT BINLOG MONITOR, PROCESS, REPLICA MONITOR ON *.* TO 'zero_import'@'10.0.0.31';
 GRANT SELECT ON mysql.event TO 'zero_import'@'10.0.0.31';
+DEALLOCATE PREPARE zero_account;
+SET SESSION sql_mode=@zero_mode;
 SET SESSION sql_log_bin=1;
 
 -- # Settings for the server's configuration file; a restart applies them.
