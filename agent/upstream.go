@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+
 	"github.com/zerokeeper/zero/agent/internal/ownaccounts"
 	"github.com/zerokeeper/zero/agent/internal/upstream"
 	"github.com/zerokeeper/zero/agent/mysql"

@@ -96,7 +96,7 @@ var layers = []layer{
 	{dir: "agent/internal/backuplock", own: append([]string{"agent/internal/convert", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
 	{dir: "agent/internal/restarter", own: append([]string{"agent/internal/health", "agent/internal/tasks"}, agentGround...)},
 	{dir: "agent/internal/optionfiles", own: append([]string{"agent/internal/child", "agent/internal/health"}, agentGround...)},
-	{dir: "agent/internal/tuner", own: append([]string{"agent/internal/health", "agent/internal/optionfiles"}, agentGround...)},
+	{dir: "agent/internal/tuner", own: append([]string{"agent/internal/child", "agent/internal/crashes", "agent/internal/health", "agent/internal/optionfiles"}, agentGround...)},
 	{dir: "agent/internal/suspend", own: append([]string{"agent/internal/backuplock", "agent/internal/clients", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "agent/internal/reconcile", own: append([]string{"agent/internal/standby", "agent/internal/convert", "agent/internal/failsafe", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},

@@ -25,6 +25,7 @@ var foreignNames = []string{
 	"not_committed",
 	// Variables and plugins of the database server.
 	"session_track_transaction_info", "metadata_lock_info", "replicate_do_db", "replicate_wild_do_table",
+	"validate_password", "simple_password_check", "cracklib_password_check", "password_reuse_check", "strict_password_validation",
 	"bind_address", "log_error", "replica_parallel_workers",
 	"skip_name_resolve", "secure_file_priv", "replica_parallel_workers", "max_allowed_packet", "innodb_buffer_pool_size",
 	"foreign_key_checks", "sql_safe_updates", "innodb_lock_wait_timeout", "auto_increment_increment",
