@@ -118,7 +118,8 @@ const (
 	typeRecordVerify Type = 222
 	typeForgetDrift  Type = 223
 
-	typeChangeSite Type = 230
+	typeChangeSite         Type = 230
+	typeAdvanceRestoration Type = 231
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -181,6 +182,7 @@ func init() {
 	enter(20, (*MarkWhole)(nil), (*SetStopping)(nil), (*SetAbsences)(nil), (*WriteAlone)(nil), (*AllowAlone)(nil))
 	enter(20, (*RecordIncident)(nil), (*ForgetIncident)(nil), (*SettleMessage)(nil))
 	enter(22, (*ChangeSite)(nil))
+	enter(restorationLevel, (*AdvanceRestoration)(nil))
 }
 
 // enter puts commands of one level into the table.

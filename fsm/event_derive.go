@@ -121,6 +121,10 @@ func (t *txn) describe(c Command, id string) Event {
 		if c.Note != "" {
 			return own("SiteChange", EventOK, c.Note, "hostGroup=%s role=%s epoch=%d", c.Group, c.To.Role, c.To.Epoch)
 		}
+	case *AdvanceRestoration:
+		if c.Note != "" {
+			return own("FleetResume", EventOK, c.Note, "")
+		}
 	case *BeginTrust:
 		return own("TrustBegin", EventOK, "", "fleet=%s mode=%s", c.Fleet, c.Mode)
 	case *SetTrust:

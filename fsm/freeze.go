@@ -165,5 +165,8 @@ func (c *ThawGroup) apply(t *txn) ([]byte, *Refusal) {
 	t.noteGap(&g)
 	g.Thawed = c.describe(g.Generation)
 	t.put(tableGroups, &g)
+	if c.ByOperator {
+		t.decideRebuilt()
+	}
 	return nil, nil
 }

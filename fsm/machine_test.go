@@ -116,6 +116,7 @@ var chapters = []struct {
 	{"testdata/level20-absences.golden", announcedAbsences},
 	{"testdata/level21-local.golden", localProxies},
 	{"testdata/level22-sites.golden", secondSites},
+	{"testdata/level23-restoration.golden", restorations},
 }
 
 // story is a run through every command.

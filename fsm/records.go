@@ -19,6 +19,8 @@ type meta struct {
 	MonitorID       uint64 `level:"7"` // the last id given to a monitoring object
 	MonitorRevision uint64 `level:"7"` // log index of the last change to what is monitored
 	MonitorItems    int    `level:"7"` // how many items there are; counting them would stall the log
+
+	Restoration Restoration `level:"23"`
 }
 
 // Member is a keeper.

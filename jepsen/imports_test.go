@@ -53,6 +53,7 @@ var layers = []layer{
 	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", components + "eligibility", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
+	{dir: "cluster/keeper/monitor", own: []string{"cluster/keeper/monitor", "cluster/keeper/feature", components + "suspension", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},
 	// The keeper's components and later features. None imports the keeper, and each imports only components above it in this list.
 	component("*"),
@@ -102,7 +103,7 @@ var layers = []layer{
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
 	// A package of zeroctl imports a family of commands only if its row names that family.
 	ctlPackage("*"),
-	ctlPackage("backups", "configs"),
+	ctlPackage("backups", "configs", "users"),
 	ctlPackage("benchmark", "sections"),
 	ctlPackage("groups", "agents", "importer", "proxies", "switches"),
 	ctlPackage("status", "groups", "keepers", "proxies", "tunnels"),
@@ -138,7 +139,7 @@ const (
 // component is the row for a component of the keeper. Every component may import the contract of features and the helpers that have no state.
 // Its tests may run whole keepers.
 func component(name string, others ...string) layer {
-	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "sitekey", components + "eligibility", "fsm", "transport"}
+	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "sitekey", components + "suspension", components + "eligibility", "fsm", "transport"}
 	return layer{dir: components + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 

@@ -31,6 +31,7 @@ type keepers struct {
 	confID   string
 	content  string
 	grants   []api.Grant
+	avoid    []string
 	interval int64
 	lease    int64
 	seq      uint64 // to answer with instead of the one asked, if not 0
@@ -120,7 +121,7 @@ func (k *keepers) answer(i int, req *wire.Request) (*wire.Response, error) {
 			return nil, err
 		}
 		k.beats, k.by, k.at = append(k.beats, beat), append(k.by, i), append(k.at, time.Now())
-		answer := api.HeartbeatAnswer{Seq: beat.Seq, ConfVersion: k.confID, IntervalMS: k.interval, Grants: k.grants, LeaseMS: k.lease}
+		answer := api.HeartbeatAnswer{Seq: beat.Seq, ConfVersion: k.confID, IntervalMS: k.interval, Grants: k.grants, LeaseMS: k.lease, Avoid: k.avoid}
 		if k.seq != 0 {
 			answer.Seq = k.seq
 		}

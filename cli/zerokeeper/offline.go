@@ -180,7 +180,7 @@ func skipEntry(w io.Writer, dir *cluster.Offline, index uint64, yes bool) error 
 	return out.err
 }
 
-// readSaved reads a file of zeroctl snapshot save. An empty path gives nil.
+// readSaved reads a file of zeroctl snapshot save, and suspends its fleet. An empty path gives nil.
 func readSaved(path string) (*fsm.State, error) {
 	if path == "" {
 		return nil, nil
@@ -198,7 +198,7 @@ func readSaved(path string) (*fsm.State, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is no usable snapshot: %w", path, err)
 	}
-	return saved, nil
+	return fsm.Suspend(saved)
 }
 
 // alone begins a new group with this keeper, and with the saved state unless that is nil.
@@ -241,6 +241,7 @@ func (o *options) alone(ctx context.Context, w io.Writer, dir *cluster.Offline, 
 	for _, other := range r.Others {
 		out.line("removed", "%s, which stays a member of cluster %s", other, r.Former)
 	}
+	tellSuspension(out, saved)
 	out.line("next", "never start those again with their old directories: delete these, and let them join as new members")
 	out.line("if", "they still serve, two groups live: compare them first, because data that only the discarded group has is lost")
 	if !yes {

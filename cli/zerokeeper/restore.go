@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/trust"
 )
 
@@ -27,6 +28,9 @@ Then start that keeper, and let the others join with empty directories.
 
 The group has a new cluster id and a higher epoch. Every host group is frozen until its
 agents have reported the primary, or until zeroctl group thaw names it.
+
+A site that is rebuilt on new hosts touches nothing outside itself until zeroctl backup
+adopt. If only the keepers were lost, the first agent that reports ends that.
 
 A snapshot holds no key. In a fleet with certificates, each keeper also needs the keepers'
 join file, or a saved ca.key. Use --forget-trust if both are lost, or if the snapshot is
@@ -69,10 +73,20 @@ older than a rotation of the CA.`,
 				out.line("trust", "forgotten: the fleet is open until its keepers have the newest join file, a saved ca.key, or the files of a new zeroctl trust init")
 			}
 			out.line("next", "start this keeper with that name and address, then the others, after zerokeeper reset if they have data")
+			tellSuspension(out, saved)
 			return out.err
 		},
 	}
 	cmd.Flags().StringVar(&snapshot, "snapshot", "", "`file` of zeroctl snapshot save or zeroctl backup fetch")
 	cmd.Flags().BoolVar(&forget, "forget-trust", false, "drop the snapshot's CA, identities, revocations and mode")
 	return cmd
+}
+
+// tellSuspension says what keepers from a saved state leave alone. saved may be nil.
+func tellSuspension(out *printer, saved *fsm.State) {
+	if saved == nil || !fsm.Suspended(saved) {
+		return
+	}
+	out.line("rebuilt", "a site on new hosts leaves the archive, the service address and the receivers alone until zeroctl backup adopt; skip that in a rehearsal")
+	out.line("living", "a fleet that has lost only its keepers needs no such command")
 }

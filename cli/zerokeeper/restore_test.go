@@ -18,10 +18,11 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 )
 
-// savedState returns a snapshot with one section, from a later term than a new keeper reaches.
+// savedState returns a snapshot with a host group and a section, from a later term than a new keeper reaches.
 func savedState(t *testing.T) []byte {
 	machine := fsm.New()
-	for i, c := range []fsm.Command{&fsm.InitCluster{ClusterID: "former"}, &fsm.PutSection{ID: "a", Section: "s", Data: []byte("1")}} {
+	config := &fsm.PublishConfig{Cluster: "shop", ConfigID: "1.0.0", Content: []byte("text"), Groups: []fsm.GroupSpec{{Name: "orders", Datasources: []string{"db:3306"}}}}
+	for i, c := range []fsm.Command{&fsm.InitCluster{ClusterID: "former"}, config, &fsm.PutSection{ID: "a", Section: "s", Data: []byte("1")}} {
 		entry, err := fsm.Encode(fsm.Header{}, c)
 		if err == nil {
 			_, err = machine.ApplyAll(uint64(100+i), 50, entry)
@@ -68,6 +69,9 @@ func TestRestore(t *testing.T) {
 			node, err := cluster.Open(ctx, cfg)
 			if err != nil {
 				t.Fatal(err)
+			}
+			if !fsm.Suspended(node.State()) {
+				t.Error("the keeper has started without the suspension")
 			}
 			if err = node.WaitReady(ctx); err == nil {
 				_, err = node.Propose(ctx, fsm.Header{}, &fsm.PutSection{ID: "b", Section: "s"})

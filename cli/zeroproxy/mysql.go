@@ -46,7 +46,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 	server, err := mysql.New(mysql.Config{Directory: p, TLS: encryption, Balancers: balancers, Greeting: p.Greeting, AwaitGreeting: p.AwaitGreeting,
 		Digests: o.digests, SlowLog: o.slowLog, SlowLogSize: int64(o.slowLogSize), SlowLogTime: p.SlowLogTime,
 		KillElsewhere: p.KillElsewhere, Logger: env.Log.Named("mysql"), MaxConnections: clients, WarmUsers: p.WarmUsers,
-		Dialer: mysql.Dialer{Vouch: p.Vouch}})
+		Dialer: mysql.Dialer{Permit: p.Permit, Vouch: p.Vouch}})
 	if err != nil {
 		return err
 	}

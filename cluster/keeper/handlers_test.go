@@ -42,6 +42,7 @@ var requestSpecs = map[string]requestSpec{
 	api.AgentHeartbeat: {roles: []string{api.RoleAgent}, body: `{"address":"elsewhere:1","mysql":{},"systemInfo":{},"seq":1,"readOnly":true}`,
 		optional: []string{"mysql", "systemInfo", "seq", "readOnly"}},
 	api.ClientKill:       {roles: proxies, body: `{"id":1879048193,"query":true,"user":"app"}`, optional: []string{"query"}},
+	api.FleetResume:      {roles: operator, body: `{}`},
 	api.GroupThaw:        {roles: operator, body: `{"hostGroup":"g","primary":"a:1","reason":"r","apply":true}`, optional: []string{"reason", "apply"}},
 	api.CloneStart:       {roles: operator, body: `{"address":"a:1","donor":"b:1","force":true}`, optional: []string{"donor", "force"}},
 	api.RestartPlan:      {roles: operator, body: `{"hostGroup":"g","reach":"0-1-2"}`, optional: []string{"reach"}},

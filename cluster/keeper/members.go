@@ -5,11 +5,17 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
-func (k *Keeper) nodeStatus(context.Context, *rpc.Request[struct{}]) (api.NodeStatusAnswer, error) {
+func (k *Keeper) nodeStatus(_ context.Context, c *rpc.Request[struct{}]) (api.NodeStatusAnswer, error) {
+	if c.Caller.Role == api.RoleAgent { // no agent writes to an archive without the cluster id
+		if err := suspension.Refuse(k.env.Store.State(), "writes to no repository"); err != nil {
+			return api.NodeStatusAnswer{}, err
+		}
+	}
 	status := k.cfg.Group.Status()
 	status.Version = k.cfg.Version
 	return status, nil

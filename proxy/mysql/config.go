@@ -131,6 +131,9 @@ type Dialer struct {
 	Distances *distance.Table
 	// Keep, if set, receives the connection of a successful probe, and must close it.
 	Keep func(*ProbeConn)
+
+	// Permit may refuse a server before any connection to it. It is optional.
+	Permit func(address string) error
 }
 
 // DefaultMaxConnections is the default of Config.MaxConnections.

@@ -49,6 +49,11 @@ const redial = 100 * time.Millisecond
 
 // dialTCP gives a route only if Vouch must see it.
 func (d Dialer) dialTCP(ctx context.Context, network, address string) (nc net.Conn, route resolve.Route, err error) {
+	if d.Permit != nil {
+		if err := d.Permit(address); err != nil {
+			return nil, route, err
+		}
+	}
 	dialer := tcpalive.Dialer()
 	dialer.Proves = true
 	if d.Distances != nil {

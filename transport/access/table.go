@@ -20,7 +20,7 @@ var requests = []row{
 		api.VerifyStart, api.VerifyCancel,
 	}},
 
-	{topic: "Fleet", roles: operator, changes: names{api.BackupCheck, api.SettingsTry}},
+	{topic: "Fleet", roles: operator, changes: names{api.BackupCheck, api.SettingsTry, api.FleetResume}},
 
 	{topic: "Sites", roles: operator, needs: certificate, changes: names{api.SiteInvite, api.SiteFollow, api.SitePromote, api.SiteForget}},
 	{topic: "Sites", roles: anyone, needs: encryption, reports: names{api.SiteCall}}, // the pair's key seals the body

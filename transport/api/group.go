@@ -10,6 +10,9 @@ const (
 	GroupWriteAlone  = "GroupWriteAlone"
 )
 
+// FleetResume ends the suspension of a site that was rebuilt from backups. Its body and its answer are empty, and it is safe to repeat.
+const FleetResume = "FleetResume"
+
 // Group is a host group as the keepers know it.
 type Group struct {
 	Name        string        `json:"name"`
@@ -55,6 +58,8 @@ type Group struct {
 	ServiceAddress string `json:"serviceAddress,omitempty"` // of its cluster, IP:port
 
 	Site *Site `json:"site,omitempty"` // nil: the group has neither a source nor a second site
+
+	Suspended bool `json:"suspended,omitempty"` // its fleet was restored from backups, and touches nothing outside itself
 }
 
 // GroupMember is one datasource of a group.

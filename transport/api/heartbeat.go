@@ -113,6 +113,8 @@ type HeartbeatAnswer struct {
 	NoFailover bool `json:"noFailover,omitempty"`
 
 	Addresses []AddressOrder `json:"addresses,omitzero"` // to a proxy; nil: its orders stay
+
+	Avoid []string `json:"avoid,omitempty"` // to a proxy: as Grant.Avoid, and also of frozen groups
 }
 
 // OtherProxies counts the proxies of a cluster besides the one that asks.
@@ -138,6 +140,8 @@ type Grant struct {
 	// Members are the group's servers in configuration order. Their ids reveal an address that leads to the
 	// wrong server.
 	Members []Datasource `json:"members,omitempty"`
+	// Avoid tells an agent at a restored site which Members its checks must not log in to, because they may be the original site's.
+	Avoid []string `json:"avoid,omitempty"`
 	// Failsafe says that the group uses failsafe mode. Peers are the group's listening agents. Agents and
 	// proxies keep both for when no keeper is reachable.
 	Failsafe bool   `json:"failsafe,omitempty"`

@@ -15,6 +15,8 @@ type AddressOrder struct {
 	Address string   `json:"address"`         // IP:port
 	Peers   []string `json:"peers,omitempty"` // the Own of each host that has reported
 	Trial   bool     `json:"trial,omitempty"` // check it, and never take it
+
+	Yields bool `json:"yields,omitempty"` // another fleet may have it: give it up whenever a machine that is no peer answers
 }
 
 // AddressState is what a proxy's host does about a service address.

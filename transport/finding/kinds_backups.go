@@ -14,6 +14,9 @@ var (
 	ArchiveForeign = warning("archive-foreign", "Give this cluster another --backup-storage, or adopt the archive if it is this cluster's.")
 )
 
+// SiteSuspended is about a whole fleet that was restored from backups.
+var SiteSuspended = warning("site-suspended", "In a rehearsal, do nothing. If the original site is gone for good, run `zeroctl backup adopt`.")
+
 // Kinds about the backup storage. The subject is a server's address for ArchiveBehind, and otherwise a host group's name.
 var (
 	ArchiveBehind     = warning("archive-behind", "Repair the backup repository, or fix the quoted error, before the server purges those binary logs.")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -72,7 +73,7 @@ func (l *Logins) tryMembers(ctx context.Context) {
 	now, twice := map[string]string{}, map[string]string{}
 	for _, grant := range l.Grants() {
 		for _, member := range grant.Members {
-			if member.Address == l.Database.Address() {
+			if member.Address == l.Database.Address() || slices.Contains(grant.Avoid, member.Address) {
 				continue
 			}
 			if err := l.Reach(ctx, member); err != nil {

@@ -3,6 +3,7 @@ package rehearsal
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -130,7 +131,7 @@ func (r *Rehearsal) checks() []drill.Check {
 // trials lists the checks on the group's other hosts.
 func (r *Rehearsal) trials(grant api.Grant) (list []drill.Check) {
 	add := func(of, address, input string, try func(context.Context) ([]api.Finding, error)) {
-		if address != r.cfg.Address {
+		if address != r.cfg.Address && !slices.Contains(grant.Avoid, address) {
 			list = append(list, drill.Trial(of, address, input, try))
 		}
 	}

@@ -37,6 +37,9 @@ type post struct {
 	stranded  stranded
 	noted     bool // stranded has the connections from before the address left
 	heardPeer bool // in the last round
+
+	neighbours neighbours // open while the order says to yield
+	rival      rival
 }
 
 // round does the work of one tick. local has the host's addresses.
@@ -53,9 +56,11 @@ func (p *post) round(order api.AddressOrder, w wish, local []netip.Addr) {
 		p.inTouch = 0
 	}
 	p.rest = max(p.rest-tick, 0)
-	switch {
+	switch yields, why := p.yields(order.Yields); {
+	case yields:
+		p.fault, p.asked = why, 0
 	case p.k != nil:
-		p.fault = p.tend(w.Fitness, slices.Contains(local, p.ip))
+		p.fault = cmp.Or(p.tend(w.Fitness, slices.Contains(local, p.ip)), why)
 	case p.rest == 0:
 		if err := p.enter(order.Trial, w); err != nil {
 			p.fault, p.rest, p.asked = err, retryAfter, 0
@@ -213,7 +218,7 @@ func (p *post) close() (err error) {
 		err = p.k.close()
 	}
 	if p.conn != nil {
-		err = errors.Join(err, p.conn.Close())
+		err = errors.Join(err, p.conn.Close(), p.neighbours.close())
 	}
 	*p = post{ip: p.ip, peers: p.peers, stranded: p.stranded}
 	return err

@@ -98,15 +98,20 @@ func (c connection) ack(turn uint32) []byte {
 	tcp[12], tcp[13] = size/4<<4, flagACK
 	be.PutUint16(tcp[14:], 1024) // the window
 	addresses := slices.Concat(c.server.Addr().AsSlice(), c.client.Addr().AsSlice())
-	sum := uint32(syscall.IPPROTO_TCP + size)
-	for word := range slices.Chunk(slices.Concat(addresses, tcp), 2) {
-		sum += uint32(be.Uint16(word))
-		sum = sum&0xffff + sum>>16
-	}
-	be.PutUint16(tcp[16:], ^uint16(sum))
+	be.PutUint16(tcp[16:], checksum(syscall.IPPROTO_TCP, addresses, tcp))
 	header := []byte{0x60, 0, 0, 0, 0, size, syscall.IPPROTO_TCP, hops}
 	if c.server.Addr().Is4() { // the kernel fills in the length and the checksum
 		header = []byte{0x45, 0, 0, 0, 0, 0, 0, 0, hops, syscall.IPPROTO_TCP, 0, 0}
 	}
 	return slices.Concat(header, addresses, tcp)
+}
+
+// checksum is that of TCP and ICMPv6, for a body of an even length.
+func checksum(protocol int, addresses, body []byte) uint16 {
+	sum := uint32(protocol + len(body))
+	for word := range slices.Chunk(slices.Concat(addresses, body), 2) {
+		sum += uint32(binary.BigEndian.Uint16(word))
+		sum = sum&0xffff + sum>>16
+	}
+	return ^uint16(sum)
 }

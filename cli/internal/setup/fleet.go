@@ -157,7 +157,10 @@ func (f *fleet) settle(ctx context.Context) (left []api.Finding, _ error) {
 		if len(v.Members) < fullQuorum || len(v.Proxies) == 0 || len(v.Groups) == 0 || slices.ContainsFunc(v.Groups, incomplete) {
 			return nil
 		}
-		if left = slices.DeleteFunc(finding.Unannounced(v.Findings), func(f api.Finding) bool { return f.Severity == api.SeverityNote }); len(left) > 0 {
+		expected := func(f api.Finding) bool {
+			return f.Severity == api.SeverityNote || f.Kind == string(finding.SiteSuspended)
+		}
+		if left = slices.DeleteFunc(finding.Unannounced(v.Findings), expected); len(left) > 0 {
 			return errUnsettled
 		}
 		return nil

@@ -187,6 +187,8 @@ func (r *record) chooseGroup(offer api.HostJoinAnswer) (api.Group, error) {
 		return g, refuse("the fleet has the host groups %v: give one of them, or a new name, as --group", names)
 	case r.Restored && g.Frozen == "":
 		return g, refuse("--restored is for a host group that is frozen since the restore of its keepers, which %q is not: leave the flag out", r.Group)
+	case g.Suspended && g.Frozen != "" && !r.Restored && r.has(api.RoleAgent):
+		return g, refuse("host group %s still has the servers of the original site: restore its data on one host, and join that first, with --restored", r.Group)
 	case g.Name != "":
 		r.Cluster = g.Cluster
 	}

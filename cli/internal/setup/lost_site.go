@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -32,7 +33,7 @@ func (h *host) surveyLostSite() (err error) {
 	if _, err := h.savedCA(); err != nil {
 		return refuse("%w", err)
 	}
-	h.result.note("The old site must stay off. If it returns, both sites have a writable primary.")
+	h.result.note("The new site touches nothing outside itself until `zeroctl backup adopt`. From then on the old site must stay off, because both have a writable primary.")
 	return nil
 }
 
@@ -139,4 +140,16 @@ func (h *host) thaw(ctx context.Context) error {
 		}
 	}
 	return h.awaitAgent(ctx)
+}
+
+// tellOfSuspension ends setup and join at a rebuilt site that is not adopted.
+func (h *host) tellOfSuspension(v view) {
+	if len(v.Groups) == 0 || !v.Groups[0].Suspended {
+		return
+	}
+	h.result.next("This site leaves the archive, the service address and the receivers alone: it takes no backups, and tells nobody of an incident.")
+	h.result.next("If the old site is gone for good, resume them with `zeroctl backup adopt %s --yes`. In a rehearsal, do not.", cmp.Or(h.Group, v.Groups[0].Name))
+	if slices.ContainsFunc(v.Groups, func(g api.Group) bool { return g.Site != nil && !g.Site.Writes() }) {
+		h.result.next("The backups are a standby's. `zeroctl site promote GROUP --source-lost` makes this site writable, and changes nothing at the source.")
+	}
 }

@@ -169,6 +169,7 @@ func (h *host) conclude(ctx context.Context) (err error) {
 		return err
 	}
 	g := v.group(h.Group)
+	defer h.tellOfSuspension(v)
 	switch {
 	case awaitsArming(g):
 		h.result.next("Once all hosts have joined, point the applications at the proxies. They keep their accounts; before edition 3, add each with `zeroctl user add NAME --existing`.")
@@ -177,11 +178,11 @@ func (h *host) conclude(ctx context.Context) (err error) {
 		h.result.next("The fleet survives the loss of a host once it has %d keepers. It has %d.", fullQuorum, len(v.Members))
 	case h.Origin == clonedReplica:
 		h.result.next("`zeroctl status` shows the fleet, and `zeroctl user add NAME --database NAME --replay` gives an application its account.")
-		if !slices.ContainsFunc(g.Protections, phrase.IsArchiveOn) {
+		if !g.Suspended && !slices.ContainsFunc(g.Protections, phrase.IsArchiveOn) {
 			h.result.next("`zeroctl backup enable %s --storage DIRECTORY` turns on backups, to a shared directory or to S3.", h.Group)
 		}
 	}
-	if slices.ContainsFunc(g.Protections, func(p api.Protection) bool { return p.Name == api.ProtectionMessages && !p.Has }) {
+	if !g.Suspended && slices.ContainsFunc(g.Protections, func(p api.Protection) bool { return p.Name == api.ProtectionMessages && !p.Has }) {
 		h.result.next("Nobody is told of an incident until `zeroctl notify add` has a mail address, a chat's webhook or a pager.")
 	}
 	h.offerAlone(v)

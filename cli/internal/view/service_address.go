@@ -23,6 +23,9 @@ func ServiceAddresses(groups []api.Group, proxies []api.Proxy) (lines []string) 
 		}
 		line := fmt.Sprintf("service address %s: held by %s; standing by: %s", g.ServiceAddress,
 			cmp.Or(strings.Join(names[api.AddressHeld], " and "), heard, "no known host"), cmp.Or(strings.Join(names[api.AddressStandby], ", "), "none"))
+		if g.Suspended && len(names) == 0 {
+			line = fmt.Sprintf("service address %s: suspended until `zeroctl backup adopt`", g.ServiceAddress)
+		}
 		if !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}

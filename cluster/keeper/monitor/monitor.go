@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/exchange"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/remotewrite"
@@ -93,7 +94,12 @@ func (f *Feature) Close() { f.exchange.Close() }
 // Lead implements [feature.Feature].
 func (f *Feature) Lead(ctx context.Context, term uint64) {
 	var duties sync.WaitGroup
-	duties.Go(func() { f.exchange.Poll(ctx) })
+	outward := func(duty func(context.Context)) {
+		if suspension.Await(ctx, f.env) {
+			duty(ctx)
+		}
+	}
+	duties.Go(func() { outward(f.exchange.Poll) })
 	duties.Go(func() { f.expire(ctx, term) })
 	duties.Go(func() {
 		defer f.versions.setProxies(nil, nil)
@@ -103,7 +109,7 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 		}
 	})
 	if f.sender != nil {
-		duties.Go(func() { f.sender.Run(ctx) })
+		duties.Go(func() { outward(f.sender.Run) })
 	}
 	if f.cfg.Feed > 0 {
 		duties.Go(func() {

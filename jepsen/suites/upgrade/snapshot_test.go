@@ -65,7 +65,7 @@ func (s *site) restoreKeeper(today string) {
 	s.push(lost, successor)
 	s.ctl("group", "thaw", stage.Group, "--primary", successor, "--reason", "the site was lost", "--yes")
 	s.push(successor)
-	if g := s.view().Groups[0]; g.Frozen != "" || g.Primary != successor {
+	if g := s.view().Groups[0]; g.Frozen != "" || g.Primary != successor || !g.Suspended {
 		s.t.Errorf("after the move to %s: %+v", successor, g)
 	}
 }
@@ -87,8 +87,9 @@ type clusterView struct {
 	ClusterID string
 	Epoch     uint64
 	Groups    []struct {
-		Primary string
-		Frozen  string
+		Primary   string
+		Frozen    string
+		Suspended bool
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
+	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/transport/api"
@@ -68,7 +69,7 @@ func (u *editor) logIn(ctx context.Context, c *conf.Config, user *conf.User, pas
 	if err != nil {
 		return r
 	}
-	r.Connect = connectTo(entrances(c.ServiceAddress, proxies), r.client, r.User, r.Database)
+	r.Connect = connectTo(entrances(u.serviceAddress(ctx, c), proxies), r.client, r.User, r.Database)
 	defer u.App.Printer.Progress("logging in through the proxies")()
 	r.Proxies = lists.Map(proxies, func(p api.Proxy) proxyLogin { return proxyLogin{ID: p.ID, Address: p.Address} })
 	var trying sync.WaitGroup
@@ -170,4 +171,15 @@ func (u *editor) show(r userResult, state string) error {
 			r.Connect.show(t)
 		}
 	}})
+}
+
+// serviceAddress is empty at a restored site, because the address may lead to the original. The proxies' own are always right.
+func (u *editor) serviceAddress(ctx context.Context, c *conf.Config) string {
+	if c.ServiceAddress == "" {
+		return ""
+	}
+	if g, err := lookup.Group(ctx, u.App, u.group); err != nil || g.Suspended {
+		return ""
+	}
+	return c.ServiceAddress
 }

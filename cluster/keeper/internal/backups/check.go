@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
@@ -27,6 +28,9 @@ func (p *Policies) check(ctx context.Context, c *rpc.Request[api.BackupPolicy]) 
 	g := state.Group(c.Body.HostGroup)
 	if g == nil || g.Removed {
 		return answer, api.Errorf(api.KeyMissing, "no host group %.64q: `zeroctl group list` shows them", c.Body.HostGroup)
+	}
+	if err := suspension.Refuse(state, "writes to no repository"); err != nil {
+		return answer, err
 	}
 	c.Body.Enabled = true
 	order, err := p.order(state, c.Body)

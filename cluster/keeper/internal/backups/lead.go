@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -45,6 +46,9 @@ func (p *Policies) Problem(policy api.BackupPolicy, address string) string {
 
 // Lead implements feature.Feature. A storage that hangs delays only its own host group.
 func (p *Policies) Lead(ctx context.Context, _ uint64) {
+	if !suspension.Await(ctx, p.env) {
+		return
+	}
 	defer p.attempts.Clear()
 	var rounds sync.WaitGroup
 	defer rounds.Wait()

@@ -1,6 +1,7 @@
 package envtest
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"testing"
@@ -46,6 +47,22 @@ func (s *Store) Must(c fsm.Command) {
 	s.t.Helper()
 	if _, err := feature.Refused(s.ProposeInTerm(s.t.Context(), Term, fsm.Header{}, c)); err != nil {
 		s.t.Fatalf("%T: %v", c, err)
+	}
+}
+
+// Suspend makes the state that of restored keepers.
+func (s *Store) Suspend() {
+	s.t.Helper()
+	var saved bytes.Buffer
+	state, err := fsm.Suspend(s.State())
+	if err == nil {
+		_, err = state.WriteTo(&saved)
+	}
+	if err == nil {
+		err = s.machine.Restore(&saved)
+	}
+	if err != nil {
+		s.t.Fatal(err)
 	}
 }
 

@@ -52,6 +52,7 @@ var subjects = map[string]string{
 	api.CloneCancel:              "address force",
 	api.ServerRepair:             "address kind",
 	api.AdoptGTIDs:               "gtids",
+	api.FleetResume:              "",
 	api.BackupCheck:              "hostGroup",
 	api.SettingsTry:              "hostGroup",
 	api.BackupCreate:             "hostGroup address",

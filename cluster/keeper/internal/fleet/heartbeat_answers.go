@@ -33,6 +33,9 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 		answer.ConfVersion = live.ConfigID
 	}
 	for _, g := range state.Groups() {
+		if g.Cluster == cluster {
+			answer.Avoid = append(answer.Avoid, s.avoided(state, g)...)
+		}
 		if g.Cluster == cluster && !g.IsFrozen() && understands(g, beat.KnowsFlavor, beat.KnowsSites) { // R25: a frozen group gets no grant
 			g := s.fleet.Leases.forProxies(g)
 			one := baseGrant(state, g)
@@ -47,7 +50,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			if report, splits := beat.Reads[g.Name]; splits {
 				one.Readers = s.readServers(state, g, report)
 			}
-			if slices.Contains(beat.Feeds, g.Name) {
+			if slices.Contains(beat.Feeds, g.Name) && !fsm.Suspended(state) { // the reader may be the original site's standby
 				one.Feed = feedGrant(state, g)
 			}
 			one.HoldReads = s.holdsReads(state, g)
@@ -68,6 +71,14 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 		}
 	}
 	return answer, counts
+}
+
+// avoided lists the servers in a suspended fleet's configuration that may belong to the original site.
+func (s *Server) avoided(state *fsm.State, g *fsm.HostGroup) []string {
+	if !fsm.Suspended(state) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(g.Datasources), func(address string) bool { return s.fleet.Presence.Agent(address).Heard })
 }
 
 // stopping lists the servers that have announced a clean stop. An old heartbeat counts, because a reboot also stops the agent.
@@ -124,6 +135,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		one.Failsafe, one.Peers = failsafe(state, g)
 		one.Cluster, one.Donors = g.Cluster, s.donors(g, address)
 		one.Members, one.ReplicationTLS = Members(state, g), s.groupTLS(g, address)
+		one.Avoid = s.avoided(state, g)
 		if s.Stops != nil {
 			one.Stop = s.Stops(address)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -41,13 +42,16 @@ func (b ProxyBeat) About(address string) *api.AddressReport {
 
 // addressOrders answers a proxy's heartbeat. It is nil if there is nothing to order or to end.
 func (s *Server) addressOrders(cluster string, beat api.ProxyHeartbeatRequest) (orders []api.AddressOrder) {
+	state := s.env.Store.State()
+	if fsm.Suspended(state) {
+		return nil // a proxy that has outlived the keepers keeps its order
+	}
 	if len(beat.Addresses) > 0 {
 		orders = []api.AddressOrder{}
 	}
-	state := s.env.Store.State()
 	live := ServiceAddress(state, cluster)
 	if live != "" {
-		orders = append(orders, api.AddressOrder{Address: live})
+		orders = append(orders, api.AddressOrder{Address: live, Yields: fsm.RestorationOf(state).Stage == fsm.RestoreAdopted})
 	}
 	if t := s.trial.Load(); t != nil && t.Cluster == cluster && t.Address != live && now().Before(t.until) {
 		orders = append(orders, api.AddressOrder{Address: t.Address, Trial: true})
@@ -74,6 +78,9 @@ func (s *Server) addressTry(_ context.Context, c *rpc.Request[api.AddressTryRequ
 	}
 	if at, err := netip.ParseAddrPort(c.Body.Address); err != nil || at.Addr().Zone() != "" {
 		return answer, api.Errorf(api.BadRequest, "%s: the address %.80q: want IP:port", api.AddressTry, c.Body.Address)
+	}
+	if err := suspension.Refuse(s.env.Store.State(), "takes no service address"); err != nil {
+		return answer, err
 	}
 	s.trial.Store(&addressTrial{c.Body, now().Add(trialTime + s.times.HeartbeatInterval)})
 	for _, p := range s.env.Store.State().Proxies(c.Body.Cluster) {

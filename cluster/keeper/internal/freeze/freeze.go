@@ -51,6 +51,7 @@ func (f *Freezer) BeginTerm() { f.frozen.reset() }
 func (f *Freezer) Handlers() wire.Handlers {
 	return wire.Handlers{
 		api.GroupThaw:    rpc.Handle(f.groupThaw, []string{"hostGroup", "primary"}),
+		api.FleetResume:  rpc.Handle(f.fleetResume, nil),
 		api.KeeperStamps: rpc.Handle(f.keeperStamps, nil),
 	}
 }
@@ -61,6 +62,7 @@ func (f *Freezer) Lead(ctx context.Context, term uint64) {
 	if f.Foreign != nil {
 		asking.Go(func() { f.watchRivals(ctx) })
 	}
+	asking.Go(func() { f.watchRestoration(ctx, term) })
 	f.watchFrozen(ctx, term)
 	asking.Wait()
 }

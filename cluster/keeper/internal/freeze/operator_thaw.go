@@ -82,6 +82,9 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 	if err := ctx.Err(); err != nil {
 		return answer, api.Errorf(api.Deadline, "host group %s: leases may still be held: %v", g.Name, err)
 	}
+	if err := f.checkOwnPrimary(ctx, term, c.Body.Primary); err != nil {
+		return answer, err
+	}
 	h, err := feature.Header(c.Raw)
 	if err != nil {
 		return answer, err

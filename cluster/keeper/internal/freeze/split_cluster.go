@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
@@ -97,12 +98,12 @@ func (f *Freezer) askRival(ctx context.Context, keeper api.ForeignKeeper) error 
 	return nil
 }
 
-// keeperStamps returns the stamps of all host groups that are not frozen.
+// keeperStamps returns the stamps of all host groups that are not frozen. Those of a suspended copy would freeze the original.
 func (f *Freezer) keeperStamps(context.Context, *rpc.Request[struct{}]) (api.KeeperStampsAnswer, error) {
 	state := f.Env.Store.State()
 	answer := api.KeeperStampsAnswer{ClusterID: state.ClusterID(), Groups: make(map[string]api.ServedGroup)}
 	for _, g := range state.Groups() {
-		if !g.IsFrozen() {
+		if !g.IsFrozen() && !fsm.Suspended(state) {
 			answer.Groups[g.Name] = api.ServedGroup{Stamp: fleet.StampOf(state, g), Datasources: g.Datasources}
 		}
 	}

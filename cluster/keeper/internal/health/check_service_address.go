@@ -22,7 +22,7 @@ func (r *Reporter) checkServiceAddresses(state *fsm.State, out *report) {
 	judged := map[string]bool{}
 	for _, g := range state.Groups() {
 		address := g.Settings.ServiceAddress
-		if address == "" || judged[g.Cluster] || !r.leading() {
+		if address == "" || judged[g.Cluster] || !r.leading() || fsm.Suspended(state) {
 			continue
 		}
 		judged[g.Cluster] = true

@@ -25,6 +25,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	r.checkServed(state, out)
 	out.add(r.Rehearsal.Findings()...)
 	out.add(r.Rotations(state)...)
+	r.checkSuspension(state, out)
 	r.checkEmpty(state, out)
 	r.checkProxies(state, out)
 	r.checkServiceAddresses(state, out)

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -82,7 +83,7 @@ func (h *Delivery) wakeAll() {
 
 // Lead delivers events in order until the term ends. Each hook has a goroutine, so a hung hook delays only itself.
 func (h *Delivery) Lead(ctx context.Context, term uint64) {
-	if len(h.specs) == 0 {
+	if len(h.specs) == 0 || !suspension.AwaitDecision(ctx, h.env) {
 		return
 	}
 	h.reset()
@@ -199,6 +200,10 @@ func (h *Delivery) run(ctx context.Context, spec hook.Spec, s *fsm.Switch, what 
 		tries = webhookTries
 	}
 	result := fsm.HookResult{Hook: spec.Name, Event: what.name(), Keeper: h.env.Name()}
+	if fsm.Suspended(h.env.Store.State()) {
+		result.OK, result.Note = true, "not run: the site was restored from backups, and is not adopted"
+		return result
+	}
 	began, pauses := time.Now(), wait.Backoff{Min: retryPause, Max: longestRetry}
 	for {
 		note, err := spec.Run(ctx, h.payload(s, what))

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -63,6 +64,9 @@ func (n *Notifier) Failing() map[string]string {
 
 // Lead watches the findings until the term ends. Each hook has a goroutine, so a hung hook delays only itself.
 func (n *Notifier) Lead(ctx context.Context, term uint64) {
+	if !suspension.Await(ctx, n.env) {
+		return
+	}
 	n.resume(n.env.Store.State().Notices())
 	var all sync.WaitGroup
 	defer all.Wait()

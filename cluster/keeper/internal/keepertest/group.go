@@ -46,6 +46,12 @@ func Start(t testing.TB, size int, tune ...func(*keeper.Config)) *Group {
 // Raft stays plain, and nobody is refused for the mode, because the programs' ports do that.
 func StartTrusted(t testing.TB, holders []*trust.Holder, tune ...func(*keeper.Config)) *Group {
 	t.Helper()
+	return StartFrom(t, nil, holders, tune...)
+}
+
+// StartFrom is StartTrusted. With a saved state, it restores one keeper as zerokeeper restore does.
+func StartFrom(t testing.TB, saved *fsm.State, holders []*trust.Holder, tune ...func(*keeper.Config)) *Group {
+	t.Helper()
 	var listeners []net.Listener
 	var addresses []string
 	for range holders {
@@ -55,7 +61,7 @@ func StartTrusted(t testing.TB, holders []*trust.Holder, tune ...func(*keeper.Co
 	}
 	g := &Group{t: t}
 	for i, l := range listeners {
-		g.Members = append(g.Members, start(t, fmt.Sprint("k", i+1), l, addresses, holders[i], tune))
+		g.Members = append(g.Members, start(t, fmt.Sprint("k", i+1), l, addresses, holders[i], saved, tune))
 	}
 	g.Operator = client(t, nil, api.HelloRequest{Role: api.RoleOperator, ID: "dba"}, addresses...)
 	for _, m := range g.Members {
@@ -67,7 +73,7 @@ func StartTrusted(t testing.TB, holders []*trust.Holder, tune ...func(*keeper.Co
 	return g
 }
 
-func start(t testing.TB, name string, l net.Listener, group []string, holder *trust.Holder, tune []func(*keeper.Config)) *Member {
+func start(t testing.TB, name string, l net.Listener, group []string, holder *trust.Holder, saved *fsm.State, tune []func(*keeper.Config)) *Member {
 	m := &Member{Name: name, Address: l.Addr().String()}
 	peers := client(t, holder, api.HelloRequest{Role: api.RoleKeeper, ID: name, Address: m.Address}, group...)
 	mux, err := transport.NewMux(l, transport.MuxConfig{TLS: holder.ServerTLS()})
@@ -78,6 +84,13 @@ func start(t testing.TB, name string, l net.Listener, group []string, holder *tr
 	timeout := 10 * time.Millisecond // a single keeper waits for nobody
 	if cfg.Dev = len(group) == 1; !cfg.Dev {
 		timeout, cfg.BootstrapExpect, cfg.Join, cfg.DataDir = 2*time.Second, len(group), group, testdir.InMemory(t)
+	}
+	if saved != nil {
+		cfg.Dev, cfg.BootstrapExpect, cfg.DataDir = false, 1, testdir.InMemory(t)
+		suspended, err := fsm.Suspend(saved)
+		must(t, err)
+		_, err = cluster.Restore(cfg, suspended)
+		must(t, err)
 	}
 	cfg.Dial, cfg.DiskTimeout = simnet.Dial, Patience
 	cfg.Timing = cluster.Timing{Heartbeat: timeout, Election: timeout, Lease: timeout, Commit: 5 * time.Millisecond}

@@ -115,6 +115,9 @@ func (m *Messenger) Untold(state *fsm.State, cluster string) string {
 		if r.Kind == api.ReceiverPing {
 			continue
 		}
+		if fsm.Suspended(state) {
+			return string(finding.SiteSuspended)
+		}
 		if _, fails := m.failing.Load(r.Secret); !fails {
 			return ""
 		}

@@ -54,7 +54,7 @@ type knownGroup struct {
 // known copies from the state. Its result is zero if no receiver takes messages.
 func (m *Messenger) known(state *fsm.State) knownFleet {
 	targets := slices.DeleteFunc(m.targets(state), func(to target) bool { return !to.takes(urgent) })
-	if len(targets) == 0 {
+	if len(targets) == 0 || fsm.Suspended(state) {
 		return knownFleet{}
 	}
 	k := knownFleet{targets, map[string]*fsm.Secret{}, map[string][]knownGroup{}, map[string]string{}, atSite(state)}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/notify/receiver"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -60,6 +61,9 @@ func (m *Messenger) Handlers() wire.Handlers {
 
 // Lead implements feature.Feature. Each receiver has a goroutine, so a slow one delays only itself.
 func (m *Messenger) Lead(ctx context.Context, term uint64) {
+	if !suspension.Await(ctx, m.Env) {
+		return
+	}
 	defer m.failing.Clear()
 	var couriers senders
 	defer couriers.stop()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/notify/receiver"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -71,6 +72,9 @@ func (m *Messenger) tested(ctx context.Context, req api.NotifyTestRequest) (r ap
 	i := slices.IndexFunc(targets, func(t target) bool { return t.Cluster == req.Cluster && t.Name == req.Name })
 	if i < 0 {
 		return r, "", api.Errorf(api.KeyMissing, "there is no such receiver: `zeroctl notify list` shows the names")
+	}
+	if err := suspension.Refuse(state, "sends nothing to its receivers"); err != nil {
+		return r, "", err
 	}
 	to := targets[i]
 	r, err = m.address(to, fsm.SecretNamed(state, to.Secret))

@@ -47,7 +47,7 @@ func New(needs Needs) *Runner {
 		checks = append(checks, drill.Check{Name: "its disk", Try: r.tryDisk})
 	}
 	for _, spec := range r.Hooks {
-		checks = append(checks, hookCheck(spec))
+		checks = append(checks, r.hookCheck(spec))
 	}
 	r.own = drill.New(r.Every, func() []drill.Check {
 		return slices.Concat(checks, drill.KeeperTrials(r.Peer, api.Voters(r.Env.Members()), r.Env.MemberID()))
@@ -91,8 +91,11 @@ func (r *Runner) tryDisk(context.Context) ([]api.Finding, error) {
 }
 
 // hookCheck checks one hook. It connects to a webhook only rarely, because the receiver may be a third party's service.
-func hookCheck(spec hook.Spec) drill.Check {
+func (r *Runner) hookCheck(spec hook.Spec) drill.Check {
 	return drill.Check{Name: "hook " + spec.Name, Seldom: spec.URL != "", Try: func(ctx context.Context) ([]api.Finding, error) {
+		if spec.URL != "" && fsm.Suspended(r.Env.Store.State()) {
+			return nil, nil
+		}
 		switch err := spec.Rehearse(ctx); {
 		case err == nil:
 			return nil, nil

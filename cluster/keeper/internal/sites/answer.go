@@ -34,6 +34,9 @@ func (s *Sites) answer(ctx context.Context, c *rpc.Request[sitekey.Call]) (sitek
 	if call.Open(key, &q) != nil {
 		return sitekey.Answer{}, errUnknown
 	}
+	if fsm.Suspended(s.Env.Store.State()) {
+		return sitekey.Answer{}, api.Errorf(api.NotReady, "its keepers were restored from a snapshot, and have not heard their agents")
+	}
 	var r reply
 	data, err := s.serve(ctx, call, q)
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -144,6 +145,9 @@ func (s *Sites) send(ctx context.Context, to route, q question) (reply, error) {
 func (s *Sites) sendTo(ctx context.Context, to route, address string, q question) (reply, error) {
 	if s.CallAt == nil {
 		return reply{}, refused("this keeper is built without a link to other fleets")
+	}
+	if err := suspension.Refuse(s.Env.Store.State(), "calls no other site"); err != nil {
+		return reply{}, err
 	}
 	call, err := sitekey.Seal(to.key, to.group, to.side, q)
 	if err != nil {

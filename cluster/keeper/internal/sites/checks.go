@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/site"
@@ -19,6 +20,9 @@ const maxAddresses = 16
 func (s *Sites) checkFleet(state *fsm.State, g *fsm.HostGroup) error {
 	if s.Env.Trust.External() {
 		return refused("keepers with an own PKI cannot seal a source's password: a source and a second site need zero's own CA")
+	}
+	if err := suspension.Refuse(state, "takes no source and no second site"); err != nil {
+		return err
 	}
 	var old []string
 	if !propose.Supported(s.Env, &fsm.ChangeSite{}) {

@@ -14,6 +14,7 @@ import (
 
 // server is the state of the scripted agent and its server.
 type server struct {
+	recalls  string // the host group
 	role     api.SiteRole
 	stamp    api.Stamp
 	open     bool
@@ -49,7 +50,7 @@ func (f *fleet) beatAgent(ctx context.Context, c *transport.Client, seq uint64) 
 	beat := api.AgentHeartbeatRequest{
 		Address: db, Seq: seq, Incarnation: "1", ServerID: f.id, ReadOnly: !f.writes.Load(), Role: "primary", Position: s.position, Applied: s.position,
 		MySQL: api.MySQLStatus{Status: 1}, KnowsRewind: true, KnowsApart: true, Clients: &api.ClientView{Events: []string{"shop.nightly"}},
-		Tasks: api.AgentTasks{CanClone: true},
+		Tasks: api.AgentTasks{CanClone: true}, HostGroup: s.recalls,
 	}
 	if !s.old {
 		beat.Site = &api.SiteReport{

@@ -57,6 +57,10 @@ func (s *Sites) repeat(ctx context.Context, group, what string, round duty) {
 			pause = time.Second
 			continue
 		}
+		if g.IsFrozen() && fsm.Suspended(state) { // a refused call would count as the first after an outage (R50)
+			pause = lookEvery
+			continue
+		}
 		var err error
 		bounded, cancel := context.WithTimeout(ctx, roundTime)
 		pause, err = round(bounded, state, g)

@@ -63,6 +63,16 @@ type fleet struct {
 
 func start(t *testing.T, id string, keepers int) *fleet {
 	f := &fleet{t: t, id: id, ca: must(trust.NewAuthority(""))}
+	f.startKeepers(keepers, nil)
+	f.must(api.ConfigPush, api.ConfigPushRequest{Content: document}, nil)
+	f.daemon(api.Identity{Role: api.RoleAgent, Name: "a", Datasource: db}, db, f.beatAgent)
+	f.addProxy("p" + id)
+	f.await("the primary opens", f.writes.Load)
+	return f
+}
+
+func (f *fleet) startKeepers(keepers int, saved *fsm.State) {
+	t := f.t
 	f.position, f.found = "0-1-9", site.Inspection{Version: "10.11", ServerIDs: []string{"77"}, Position: "0-1-9", State: "0-1-9"}
 	f.far = must(transport.NewClient(transport.ClientConfig{
 		Endpoints: []string{"unused:1"}, Hello: api.HelloRequest{Role: api.RoleClient, ID: "site"}, Dial: simnet.DialContext,
@@ -73,17 +83,12 @@ func start(t *testing.T, id string, keepers int) *fleet {
 	for i := range keepers {
 		holders = append(holders, must(f.ca.Issue(api.Identity{Role: api.RoleKeeper, Name: fmt.Sprint("k", i+1)})))
 	}
-	f.Group = keepertest.StartTrusted(t, holders, func(c *keeper.Config) {
+	f.Group = keepertest.StartFrom(t, saved, holders, func(c *keeper.Config) {
 		c.OtherSites, c.Leadership = f, interrupted{c.Leadership, &f.down}
 		c.Now = func() time.Time { return time.Now().Add(time.Duration(f.ahead.Load())) }
 	})
 	f.await("trust begins", func() bool { return f.state().Trust() != nil })
 	f.operator = f.ClientAs(must(f.ca.Issue(api.Identity{Role: api.RoleOperator, Name: "dba"})), api.HelloRequest{Role: api.RoleOperator, ID: "dba"})
-	f.must(api.ConfigPush, api.ConfigPushRequest{Content: document}, nil)
-	f.daemon(api.Identity{Role: api.RoleAgent, Name: "a", Datasource: db}, db, f.beatAgent)
-	f.addProxy("p" + id)
-	f.await("the primary opens", f.writes.Load)
-	return f
 }
 
 // interrupted lets a test take a keeper's leadership away, as a lost quorum does.

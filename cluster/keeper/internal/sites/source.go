@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/sitekey"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/site"
@@ -40,6 +41,9 @@ func outsideOf(record fsm.Site) site.Source {
 }
 
 func (s *Sites) withPassword(state *fsm.State, g *fsm.HostGroup, source site.Source) (site.Source, error) {
+	if err := suspension.Refuse(state, "logs in to no source"); err != nil {
+		return source, err
+	}
 	name := site.PasswordSecret(g.Name)
 	if source.Outside {
 		name = sitekey.OutsideSecret(g.Name)

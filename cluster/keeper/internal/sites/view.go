@@ -33,6 +33,8 @@ func (s *Sites) progress(g *fsm.HostGroup) progress {
 		return progress{Copying: g.Rewind.ID}
 	case g.AwaitsCopy():
 		return progress{Broken: true, Problem: uncopied(g)}
+	case !g.Site.Tied():
+		return progress{Problem: fmt.Sprintf("a restored standby has no source: `zeroctl site promote %s --source-lost` makes it writable", g.Name)}
 	case !beat.Fresh() || beat.Site == nil:
 		return progress{}
 	}
