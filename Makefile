@@ -78,6 +78,8 @@ TURNS    ?= 1
 PICTURES ?=
 LAB      ?=
 RELEASE  ?=
+DEBIAN   ?= 12
+export ZERO_DEBIAN := $(DEBIAN)
 
 .PHONY: $(SUITES) $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 .NOTPARALLEL:
@@ -225,15 +227,15 @@ distance: ## fleets whose hosts are far apart; LONG=1 counts the round trips of 
 
 sites: released ## two fleets and an outside source: copies, moves and a lost site; LONG=1 measures at 40 ms between the sites
 
-hosts: package released-packages host-image $(if $(call on,$(LONG)),wordpress) ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills
+hosts: package released-packages host-image $(if $(call on,$(LONG)),wordpress) ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills, DEBIAN=13 picks that release
 
-host-image: ## bin/_image: the Debian system of those hosts; needs root
-	.ci/host-image.sh
+host-image: ## bin/_image: the Debian system of those hosts; DEBIAN=13 makes bin/_image-13; needs root
+	.ci/host-image.sh $(DEBIAN)
 
 wordpress: host-image ## bin/_wordpress: the packages that the long tests of the hosts install
-	.ci/wordpress.sh
+	.ci/wordpress.sh $(DEBIAN)
 
-lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs commands on them, reboots them and cuts their power
+lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs commands on them, reboots them and cuts their power; DEBIAN=13
 	cd jepsen/suites/hosts && ZERO_BIN=$(CURDIR)/bin go test -v -timeout 0 -run '^TestKeep$$' -keep $(CURDIR)/bin/lab
 
 availability: $(if $(RELEASE),released-packages,package) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## the same troubles on a fleet and on one plain server; SEED, COUNT (50), FLAVOR, ONLY=gap-all:3s,crash, RELEASE=677c246c; bin/availability.json

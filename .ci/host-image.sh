@@ -1,23 +1,35 @@
 #!/usr/bin/env bash
-# Makes bin/_image, the root file system of the hosts of jepsen/suites/hosts: a small Debian with systemd and sshd.
+# Makes the root file system of the hosts of jepsen/suites/hosts: a small Debian with systemd and sshd.
 # The hosts have no route out, so the image has a package archive of its own, with the database servers and keepalived.
-# Does nothing, quickly and without a network, when the image is up to date. The underscore hides it from `go build ./...`.
+#
+#	.ci/host-image.sh [12|13]
+#
+# .ci/cached.sh keeps the image. bin/_image links to Debian 12, and bin/_image-13 to Debian 13.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 umask 022
 
-readonly IMAGE=$PWD/bin/_image SUITE=bookworm ARCHIVE=/var/local/archive STAND_INS=jepsen/suites/hosts/testdata/packages
-readonly ROOT=$IMAGE/root WORK=$IMAGE/work
-readonly SYSTEM=systemd,systemd-sysv,systemd-container,dbus,iproute2,procps,openssh-server
+readonly DEBIAN=${1:-12} ARCHIVE=/var/local/archive STAND_INS=jepsen/suites/hosts/testdata/packages
+case $DEBIAN in
+12) readonly SUITE=bookworm LINK=bin/_image OPTIONS=(--include=libaio1 --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr) ;;
+13) readonly SUITE=trixie LINK=bin/_image-13 OPTIONS=(--include=libaio1t64) ;;
+*)
+	echo "host-image: there is no recipe for Debian $DEBIAN: name 12 or 13" >&2
+	exit 64
+	;;
+esac
+readonly SYSTEM=systemd,systemd-sysv,systemd-container,dbus,iproute2,libcap2-bin,procps,openssh-server
 # What MariaDB depends on. Each host would otherwise install it anew.
-readonly LIBRARIES=galera-4,gawk,libaio1,libconfig-inifiles-perl,libdbi-perl,libncurses6,libnuma1,liburing2,lsof,psmisc,rsync,socat
+readonly LIBRARIES=galera-4,gawk,libconfig-inifiles-perl,libdbi-perl,libncurses6,libnuma1,liburing2,lsof,psmisc,rsync,socat
+# The server recommends the providers, so a host gets them with --install-recommends.
+readonly PACKAGES=(mariadb-server mariadb-backup mariadb-plugin-provider-{bzip2,lz4,lzma,lzo,snappy} keepalived)
 
-sources() { find .ci/host-image.sh $STAND_INS -type f | LC_ALL=C sort | xargs cat | sha256sum; }
+recipe() { find .ci/host-image.sh $STAND_INS -type f | LC_ALL=C sort | xargs sha256sum; }
 
 # bootstrap installs Debian. Its mounts and processes end with its namespaces.
 bootstrap() {
 	unshare --mount --pid --fork --kill-child --mount-proc \
-		mmdebstrap --mode=root --variant=apt --include="$SYSTEM,$LIBRARIES" --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr \
+		mmdebstrap --mode=root --variant=apt --include="$SYSTEM,$LIBRARIES" "${OPTIONS[@]}" \
 		--dpkgopt=force-unsafe-io --aptopt='APT::Install-Recommends "false"' --aptopt='Acquire::Retries "8"' \
 		--aptopt="$(apt-config dump Acquire::http Acquire::https)"' Acquire::http::Timeout "120";' $SUITE "$ROOT" "$source"
 }
@@ -35,7 +47,7 @@ archive() {
 		Dir::Etc::SourceParts "-";
 		Acquire::Languages "none";
 	END
-	APT_CONFIG=$WORK/apt.conf .ci/debian-fetch.sh --yes --no-install-recommends --download-only install mariadb-server mariadb-backup keepalived
+	APT_CONFIG=$WORK/apt.conf .ci/debian-fetch.sh --yes --no-install-recommends --download-only install "${PACKAGES[@]}"
 	for deb in "$WORK"/archives/*.deb; do dpkg-deb --raw-extract "$deb" "$WORK/trees/$(dpkg-deb --field "$deb" Package)"; done
 	for tree in "$STAND_INS"/*; do
 		cp -r "$tree" "$WORK/trees"
@@ -65,16 +77,18 @@ configure() {
 		: >/etc/machine-id; : >/etc/resolv.conf; rm -f /var/lib/dbus/machine-id'
 }
 
-[ "$(cat "$IMAGE/complete" 2>/dev/null)" != "$(sources)" ] || exit 0
 if [ "$(id -u)" -ne 0 ]; then
 	echo "host-image: not made, because it needs root, as do the tests that use it"
-	exit 0
+elif [ "${2:-}" = --fill ]; then
+	readonly ROOT=$3/root WORK=$3/work
+	.ci/deps.sh mmdebstrap:mmdebstrap
+	source="deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(.ci/debian-mirror.sh) $SUITE main"
+	bootstrap
+	archive
+	configure
+else
+	image=$(.ci/cached.sh "debian-$DEBIAN" "$(recipe)" .ci/host-image.sh "$DEBIAN" --fill)
+	mkdir -p bin
+	[ -L $LINK ] || rm -rf --one-file-system $LINK
+	ln -sfT "$image" $LINK
 fi
-.ci/deps.sh mmdebstrap:mmdebstrap
-source="deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(.ci/debian-mirror.sh) $SUITE main"
-rm -rf --one-file-system "$IMAGE"
-mkdir -p "$IMAGE"
-bootstrap
-archive
-configure
-sources >"$IMAGE/complete"

@@ -44,17 +44,29 @@ func needRoot(t *testing.T) {
 	}
 }
 
+// debian is the release that the hosts run.
+var debian = cmp.Or(os.Getenv("ZERO_DEBIAN"), "12")
+
+// made returns a path in the directory of bin that a target of the Makefile has made for the hosts' release.
+func made(t *testing.T, target, dir, name string) string {
+	t.Helper()
+	if debian != "12" {
+		dir += "-" + debian
+	}
+	path, err := filepath.Abs(filepath.Join(cmp.Or(os.Getenv("ZERO_BIN"), "../../../bin"), dir, name))
+	if err == nil {
+		path, err = filepath.EvalSymlinks(path) // a later make may change the link under running hosts
+	}
+	if err != nil {
+		testkit.Missing(t, "the files of make "+target+" DEBIAN="+debian, err)
+	}
+	return path
+}
+
 // image returns the hosts' root file system.
 func image(t *testing.T) string {
 	t.Helper()
-	dir, err := filepath.Abs(filepath.Join(cmp.Or(os.Getenv("ZERO_BIN"), "../../../bin"), "_image"))
-	if err == nil {
-		_, err = os.Stat(filepath.Join(dir, "complete"))
-	}
-	if err != nil {
-		testkit.Missing(t, "the image of make host-image", err)
-	}
-	return filepath.Join(dir, "root")
+	return made(t, "host-image", "_image", "root")
 }
 
 // newLab creates hosts of the manual. Without root the test is skipped.

@@ -6,15 +6,12 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // servesWithin bounds the time from a power cut to the first request that began after it, and has written.
@@ -26,11 +23,11 @@ func TestMySQLWordPress(t *testing.T) { playWordPress(t, true) }
 
 // installWordPress adds a page that stores a post, as a visitor's form would.
 const installWordPress = `tar -C / --keep-directory-symlink -xf ` + sharedMount + `/wordpress.tar
-printf '%s\n' zend_extension=opcache extension={mysqlnd,mysqli,ctype} >/etc/php/8.2/apache2/php.ini
+printf '%s\n' zend_extension=opcache extension={mysqlnd,mysqli,ctype} >$(echo /etc/php/*/apache2)/php.ini
 cat >/etc/apache2/apache2.conf <<'END'
 Include mods-available/mpm_prefork.load
 Include mods-available/authz_core.load
-Include mods-available/php8.2.load
+Include mods-available/php*.load
 SetHandler application/x-httpd-php
 ServerName ops
 Listen 80
@@ -104,10 +101,8 @@ func playWordPress(t *testing.T, mysql bool) {
 	onlyLong(t)
 	i := &installer{operator: newBareSite(t, mysql, "db1", "db2", "db3", "ops")}
 	y, b := &year{operator: i.operator, hosts: threeServers}, new(blog)
-	files, err := os.ReadFile(filepath.Join(image(t), "../../_wordpress/files.tar"))
-	if err != nil {
-		testkit.Missing(t, "the packages of make wordpress", err)
-	}
+	files, err := os.ReadFile(made(t, "wordpress", "_wordpress", "files.tar"))
+	i.must(err)
 	i.must(os.WriteFile(i.lab.path(sharedMount, "wordpress.tar"), files, 0o644))
 	i.on("ops", installWordPress)
 	i.installPackages(threeServers...)
