@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -168,11 +167,11 @@ func (w *Rewinder) preview(ctx context.Context, order api.RewindRestoreRequest, 
 	if err != nil {
 		return api.RewindPreview{}, err
 	}
-	root := filepath.Dir(s.places[0].Work)
-	dir := filepath.Join(root, "plan") // the next plan removes what a killed agent leaves here
-	if err := os.MkdirAll(root, 0o755); err != nil {
+	root, err := s.places[0].createRoot()
+	if err != nil {
 		return api.RewindPreview{}, err
 	}
+	dir := filepath.Join(root, "plan") // the next plan removes what a killed agent leaves here
 	defer removeEmpty(dir, root)
 	r.Progress = tell
 	if tell == nil {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/zerokeeper/zero/agent/internal/selinux"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 )
@@ -30,8 +31,8 @@ var rename = os.Rename
 // create makes every directory in advance, so that a full disk does not prevent an undo.
 func (ps places) create() error {
 	for _, p := range ps {
-		root := filepath.Dir(p.Work)
-		if err := os.MkdirAll(root, 0o755); err != nil { // the server may list the root
+		root, err := p.createRoot()
+		if err != nil {
 			return err
 		}
 		for _, dir := range []string{p.Work, p.work(dirNew), p.work(dirLeaving), p.work(dirRejected)} {
@@ -44,6 +45,15 @@ func (ps places) create() error {
 		}
 	}
 	return nil
+}
+
+// createRoot makes the parent of the work directories.
+func (p place) createRoot() (string, error) {
+	root := filepath.Dir(p.Work)
+	if err := os.MkdirAll(root, 0o755); err != nil { // the server may list the root
+		return "", err
+	}
+	return root, selinux.CopyLabel(p.Dir, root)
 }
 
 // discard deletes the staged copy and all empty work directories. It never deletes old data.

@@ -1,12 +1,14 @@
 package mariabackup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"syscall"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
@@ -15,7 +17,7 @@ import (
 // ErrMissing means that a program is not installed.
 var ErrMissing = errors.New("not installed: install the packages mariadb-backup and mariadb-server in one version")
 
-// Installed returns an error that wraps ErrMissing unless all programs are installed.
+// Installed returns an error unless all programs are installed and executable. For an absent one it wraps ErrMissing.
 func Installed() error {
 	for _, name := range []string{"mariadb-backup", "mbstream", "mariadbd"} {
 		if _, err := find(name); err != nil {
@@ -26,12 +28,19 @@ func Installed() error {
 }
 
 func find(name string) (string, error) {
-	for _, dir := range []string{"", "/usr/sbin/", "/usr/libexec/"} {
-		if path, err := exec.LookPath(dir + name); err == nil {
+	var refused error
+	for _, dir := range append(filepath.SplitList(os.Getenv("PATH")), "/usr/sbin", "/usr/libexec") {
+		path := filepath.Join(dir, name)
+		if info, err := os.Stat(path); !filepath.IsAbs(path) || err != nil || info.IsDir() {
+			continue
+		}
+		_, err := exec.LookPath(path)
+		if err == nil {
 			return path, nil
 		}
+		refused = cmp.Or(refused, child.NotStarted(path, err))
 	}
-	return "", fmt.Errorf("%s: %w", name, ErrMissing)
+	return "", cmp.Or(refused, fmt.Errorf("%s: %w", name, ErrMissing))
 }
 
 // program is one run of a program.

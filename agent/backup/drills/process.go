@@ -22,6 +22,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -172,7 +173,7 @@ func blamesHost(err error) bool {
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return true // the host was out of memory
 	}
-	causes := []error{restore.ErrDirectory, crypt.ErrNoKey, mariabackup.ErrMissing, mysqld.ErrMissing, store.ErrUnavailable, store.ErrDenied, store.ErrNoBucket}
+	causes := []error{restore.ErrDirectory, crypt.ErrNoKey, mariabackup.ErrMissing, mysqld.ErrMissing, child.ErrCannotRun, store.ErrUnavailable, store.ErrDenied, store.ErrNoBucket}
 	return !errors.Is(err, store.ErrCold) && slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 

@@ -55,6 +55,8 @@ func (c Command) Run(ctx context.Context) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
+	case cmd.Process == nil:
+		return NotStarted(cmd.Args[0], err)
 	case err != nil:
 		return fmt.Errorf("%s: %w: %s", c.Name, err, c.Log.Summary())
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/selinux"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -78,21 +79,30 @@ func (l *Local) Prepare(ctx context.Context, server mysql.Layout, version string
 	if err := checkFreeSpace(filepath.Dir(l.Dir), size); err != nil {
 		return err
 	}
-	info, err := os.Stat(server.DataDir)
-	if err != nil {
-		return err
-	}
-	in, owner := filepath.Join(l.Dir, "in"), info.Sys().(*syscall.Stat_t)
-	if err = os.Mkdir(l.Dir, 0o711); err == nil {
-		err = errors.Join(os.Chmod(l.Dir, 0o711), os.Mkdir(filepath.Dir(l.data()), 0o700), os.Mkdir(in, 0o700))
-	}
-	if err == nil && int(owner.Uid) != os.Geteuid() {
-		err = os.Lchown(in, int(owner.Uid), int(owner.Gid))
-	}
-	if err != nil {
+	if err := l.makeDirs(); err != nil {
 		return fmt.Errorf("make a directory for the copy: %w: set --backup-scratch-dir", err)
 	}
 	return nil
+}
+
+// makeDirs lets the server write only in DIR/in.
+func (l *Local) makeDirs() error {
+	info, err := os.Stat(l.dataDir)
+	if err != nil {
+		return err
+	}
+	if err := os.Mkdir(l.Dir, 0o711); err != nil {
+		return err
+	}
+	if err := selinux.CopyLabel(l.dataDir, l.Dir); err != nil {
+		return err
+	}
+	in, owner := filepath.Join(l.Dir, "in"), info.Sys().(*syscall.Stat_t)
+	err = errors.Join(os.Chmod(l.Dir, 0o711), os.Mkdir(filepath.Dir(l.data()), 0o700), os.Mkdir(in, 0o700))
+	if err != nil || int(owner.Uid) == os.Geteuid() {
+		return err
+	}
+	return os.Lchown(in, int(owner.Uid), int(owner.Gid))
 }
 
 // examineEncryption reads the master keys of a server with encrypted data.
