@@ -18,7 +18,7 @@ m) limit=$((BASH_REMATCH[1] * 60)) ;;
 *) limit=${BASH_REMATCH[1]} ;;
 esac
 shift
-[ $# -gt 0 ] || set -- model unit stall sim demo demo-control kills kills-mysql availability go-install lintian dist-check cross fuzz $(ls jepsen/suites) mirror-settings feeds applications orms orms-mysql mysql-test mysql-test-replay sequences comparisons jepsen major-upgrades compose kubernetes kubernetes-mysql \
+[ $# -gt 0 ] || set -- model unit stall sim demo demo-control kills kills-mysql availability go-install lintian dist-check cross fuzz $(ls jepsen/suites) debian-13 mirror-settings feeds applications orms orms-mysql mysql-test mysql-test-replay sequences comparisons jepsen major-upgrades compose kubernetes kubernetes-mysql \
 	mysql-{8.4,8.0,9}:{packages,fleets,long,clients,healthy,partitions,endings,matrix-{1..6}} mariadb-11.8:{packages,fleets,healthy,partitions,matrix-{1..6}}
 
 export CI=true ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1 ZERO_SEED=${ZERO_SEED:-random}
@@ -75,6 +75,7 @@ part() {
 	case $1 in
 	*:*) on "${1%:*}" "${1#*:}" ;;
 	backups | console | distance | e2e | hosts | rebuilds | sites | zabbix | mysql-test) make "$1" LONG=1 ;;
+	debian-13) make package mysql-server host-image DEBIAN=13 && ZERO_DEBIAN=13 go test -count=1 -timeout 1h -run Readme ./jepsen/suites/hosts -long ;;
 	relays) make relays LONG=1 ARGS="-churn ${churn}s" ;;
 	healthy) make -k healthy-control healthy ARGS='-draw 40' ;;
 	mirror) .ci/deps.sh --soak && make mirror FULL=1 ;;

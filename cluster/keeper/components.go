@@ -70,6 +70,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases, Proofs: f.Proofs,
 	})
 	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs, Stops: r.switches.StopVerdict})
+	r.configs.TryAddress = r.server.TryAddress
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery, OwnDisks: cfg.Disks})
 	r.rotation = rotation.New(env)

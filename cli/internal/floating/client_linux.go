@@ -2,10 +2,8 @@ package floating
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"net"
@@ -25,7 +23,6 @@ import (
 )
 
 const (
-	socketPath = "/run/zeroaddress.sock"
 	// ordersFile lets a proxy that starts without keepers hold the address.
 	ordersFile = "service-address.json"
 
@@ -253,19 +250,6 @@ func (c *Client) call(release bool) {
 func (c *Client) wish(orders []api.AddressOrder) wish {
 	own, _ := netip.ParseAddrPort(c.proxy.Advertise) // zero for a name
 	return wish{Orders: orders, Own: own.Addr(), Fitness: byte(min(c.proxy.Fitness(), math.MaxUint8))}
-}
-
-func exchange(w wish) (a answer, _ error) {
-	conn, err := net.DialTimeout("unix", socketPath, callTimeout)
-	if err != nil {
-		return a, err
-	}
-	defer conn.Close()
-	if err := errors.Join(conn.SetDeadline(time.Now().Add(2*callTimeout)), json.NewEncoder(conn).Encode(w)); err != nil {
-		return a, err
-	}
-	err = json.NewDecoder(io.LimitReader(conn, maxMessage)).Decode(&a)
-	return a, err
 }
 
 // Leave passes the address on before the proxy stops. If no other host could take it, it stays, and its sessions drain like all others.

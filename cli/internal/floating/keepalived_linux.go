@@ -29,6 +29,7 @@ type keepalived struct {
 }
 
 // settings returns keepalived.conf. The address has no subnet, and is deprecated in IPv6, so that it is the source of no connection.
+// The instance is part of the default names of pid files, so that a trial can run beside the keepalived of another address.
 func settings(ip netip.Addr, s seat, others []netip.Addr) string {
 	if len(others) == 0 { // keepalived would use multicast
 		others = []netip.Addr{ip}
@@ -38,7 +39,8 @@ func settings(ip netip.Addr, s seat, others []netip.Addr) string {
 		address = fmt.Sprintf("%s/32 dev %s", ip, s.device)
 		route = fmt.Sprintf("  virtual_routes {\n    local %s table 255 protocol 4 scope host src %s no_track\n  }\n", address, s.own)
 	}
-	return fmt.Sprintf(`global_defs {
+	return fmt.Sprintf(`instance zero_%[8]x
+global_defs {
   router_id zero
   vrrp_version 3
   max_auto_priority -1
@@ -68,7 +70,7 @@ vrrp_instance zero {
     %[6]s
   }
 %[7]s}
-`, dirOf(ip), s.device, routerID(ip), s.own, strings.Join(texts(others), "\n    "), address, route)
+`, dirOf(ip), s.device, routerID(ip), s.own, strings.Join(texts(others), "\n    "), address, route, ip.AsSlice())
 }
 
 func texts(ips []netip.Addr) (list []string) {
@@ -164,6 +166,11 @@ func (k *keepalived) hasExited() bool {
 	default:
 		return false
 	}
+}
+
+// whyEnded is for a keepalived that has exited unasked.
+func (k *keepalived) whyEnded() error {
+	return fmt.Errorf("keepalived has ended (%s): `journalctl -u zeroaddress` says why", k.cmd.ProcessState)
 }
 
 // close waits for the end.

@@ -14,8 +14,6 @@ import (
 	"regexp"
 	"slices"
 	"time"
-
-	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -189,24 +187,4 @@ func CheckHost(ip netip.Addr) error {
 	}
 	_, err := findKeepalived()
 	return err
-}
-
-// CheckNew is CheckHost for an address that nobody may have yet. It needs root.
-func CheckNew(ctx context.Context, ip netip.Addr) error {
-	s, err := locate(ip)
-	if err != nil {
-		return err
-	}
-	conn, err := s.listen()
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	if err := s.ask(conn, ip); err != nil {
-		return err
-	}
-	if !wait.Sleep(ctx, answerTime) {
-		return ctx.Err()
-	}
-	return errors.Join(CheckHost(ip), checkRouterID(ip), s.unanswered(ip))
 }

@@ -32,6 +32,7 @@ type post struct {
 	passed bool          // the trial
 	fault  error
 
+	start     trialStart
 	bypass    bypass
 	inTouch   time.Duration // since this host last heard no peer
 	stranded  stranded
@@ -129,11 +130,27 @@ func (p *post) enter(trial bool, w wish) (err error) {
 		}
 	}
 	if trial {
-		p.passed, p.fault = true, nil
-		return checkRouterID(p.ip)
+		return p.try()
+	}
+	if err := p.start.close(); err != nil {
+		return err
 	}
 	p.passed, p.asked = false, 0
 	p.k, err = startKeepalived(p.ip, p.settings(), p.peers.priority(p.own, w.Fitness, 0, 0))
+	return err
+}
+
+// try ends the trial of a free address. It takes several rounds.
+func (p *post) try() (err error) {
+	if err := checkRouterID(p.ip); err != nil {
+		return err
+	}
+	if !p.passed {
+		p.passed, err = p.start.round(p.ip, p.settings())
+	}
+	if p.passed {
+		p.fault = nil
+	}
 	return err
 }
 
@@ -158,7 +175,7 @@ func (p *post) tend(fitness byte, hasAddress bool) error {
 	if k.hasExited() {
 		var crash error
 		if k.stopping == nil {
-			crash, p.rest = fmt.Errorf("keepalived has ended (%s): `journalctl -u zeroaddress` says why", k.cmd.ProcessState), retryAfter
+			crash, p.rest = k.whyEnded(), retryAfter
 		}
 		p.k, p.role, p.held = nil, off, 0
 		return errors.Join(crash, k.close())
@@ -214,8 +231,9 @@ func (p *post) report(order api.AddressOrder) api.AddressReport {
 
 // close gives up the address and the seat.
 func (p *post) close() (err error) {
+	err = p.start.close()
 	if p.k != nil {
-		err = p.k.close()
+		err = errors.Join(err, p.k.close())
 	}
 	if p.conn != nil {
 		err = errors.Join(err, p.conn.Close(), p.neighbours.close())

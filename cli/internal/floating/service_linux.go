@@ -24,25 +24,9 @@ const (
 	proxyLost = 3 * time.Second
 	// idleExit ends the service on a host without the address whose proxy is silent. The socket starts it again.
 	idleExit = 10 * time.Second
-	// callTimeout and maxMessage bound one wish or answer.
-	callTimeout = time.Second
-	maxMessage  = 64 << 10
 	// maxOrders allows for the address and a trial.
 	maxOrders = 2
 )
-
-// wish is what a proxy tells the service in each round.
-type wish struct {
-	Orders  []api.AddressOrder `json:"orders"`
-	Own     netip.Addr         `json:"own"`     // the advertised IP address, if it is one
-	Fitness byte               `json:"fitness"` // 0: it takes no clients, so another host should have the address
-}
-
-type answer struct {
-	Reports   []api.AddressReport `json:"reports"`
-	Passable  bool                `json:"passable"`  // this host has the address, and another could take it
-	Outranked bool                `json:"outranked"` // and should
-}
 
 // service is zeroaddress.
 type service struct {

@@ -20,8 +20,8 @@ const (
 	stepServiceAddress = "service address"
 	// noServiceAddress is the value of --service-address that removes it.
 	noServiceAddress = "none"
-	// trialTime is how long the hosts may take to check an address, and to hear each other.
-	trialTime = 10 * time.Second
+	// trialTime is how long the hosts may take to check an address, to start keepalived, and to hear each other.
+	trialTime = 20 * time.Second
 )
 
 // spellServiceAddress checks --service-address.
@@ -81,18 +81,45 @@ func (h *host) serviceAddressSteps(ctx context.Context) (_ []step, err error) {
 	if ip.IsValid() {
 		address = netip.AddrPortFrom(ip, cmp.Or(was.Port(), uint16(h.port(api.RoleProxy)))).String()
 		text = "Let one ready proxy hold " + address + ". zero's own keepalived moves that address between the hosts."
-		if err := h.checkServiceAddress(ctx, v, ip, address); err != nil {
+		if err := h.checkServiceAddress(ctx, v, address); err != nil {
 			return nil, refuse("--service-address %s: %w", ip, err)
 		}
 		h.result.note("If clients verify the proxies' certificates, each proxy's tls-cert must have the name or address that they connect to.")
 	}
 	return []step{{stepServiceAddress, text, func(ctx context.Context) error {
-		if err := h.fleet.edit(ctx, h.Cluster, "", "setup --service-address", confedit.SetServiceAddress(address)); err != nil || address == "" {
-			return err
+		err := h.fleet.changeServiceAddress(ctx, h.Cluster, address)
+		if err == nil && address != "" {
+			h.result.next("Applications connect to %s. Try that from their host, because most clouds deliver nothing to an address that they have not assigned.", address)
 		}
-		h.result.next("Applications connect to %s. Try that from their host, because most clouds deliver nothing to an address that they have not assigned.", address)
-		return h.fleet.until(ctx, settleTime, func(v view) error { return v.holds(address) })
+		return err
 	}}}, nil
+}
+
+// changeServiceAddress stores an address, or "" for none. Unless a host takes it, the former one returns, also after Ctrl-C.
+func (f *fleet) changeServiceAddress(ctx context.Context, cluster, address string) error {
+	before, err := f.view(ctx)
+	if err != nil {
+		return err
+	}
+	err = f.edit(ctx, cluster, "", "setup --service-address", confedit.SetServiceAddress(address))
+	if address == "" {
+		return err
+	}
+	if err == nil {
+		err = f.until(ctx, settleTime, func(v view) error { return v.holds(address) })
+	}
+	if err == nil {
+		return nil
+	}
+	former, flag := "", noServiceAddress
+	if at := serviceAddressOf(before.Groups, cluster); at.IsValid() {
+		former, flag = at.String(), at.Addr().String()
+	}
+	undo := confedit.ReplaceServiceAddress(address, former)
+	if failure := f.edit(context.WithoutCancel(ctx), cluster, "", "setup --service-address has failed", undo); failure != nil {
+		return fmt.Errorf("%w; the configuration may still have %s, so run `zeroctl setup --service-address %s`: %w", err, address, flag, failure)
+	}
+	return fmt.Errorf("%w; the configuration does not keep that address", err)
 }
 
 func (v view) holds(address string) error {
@@ -110,14 +137,10 @@ func (v view) holds(address string) error {
 }
 
 // checkServiceAddress asks every proxy's host. A new fleet has only this one.
-func (h *host) checkServiceAddress(ctx context.Context, v view, ip netip.Addr, address string) error {
+func (h *host) checkServiceAddress(ctx context.Context, v view, address string) error {
 	switch founds := h.First && h.has(api.RoleProxy) && h.has(api.RoleAgent) && h.Snapshot == ""; {
 	case !h.did(stepLast) && founds:
-		err := floating.CheckNew(ctx, ip)
-		if errors.Is(err, floating.ErrOutside) {
-			return errOutsideAll
-		}
-		return err
+		return h.tryAddressHere(ctx, address)
 	case len(v.Groups) == 0 || len(v.Proxies) == 0:
 		return errors.New("it needs a running proxy and a host group: give it in a later `zeroctl setup`")
 	case v.hasOlderKeeper():
@@ -142,6 +165,28 @@ func (h *host) checkServiceAddress(ctx context.Context, v view, ip netip.Addr, a
 		}
 	}
 	return err
+}
+
+// tryAddressHere is the trial on a fleet's first host. Afterwards zeroaddress and its socket are as they were.
+func (h *host) tryAddressHere(ctx context.Context, address string) (err error) {
+	const socket = "zeroaddress.socket"
+	started := []string{"zeroaddress.service"}
+	if systemctl(ctx, "is-active", socket) != nil {
+		started = append(started, socket)
+	}
+	if err := systemctl(ctx, "start", socket); err != nil {
+		return err
+	}
+	defer func() {
+		err = errors.Join(err, systemctl(context.WithoutCancel(ctx), append([]string{"stop"}, started...)...))
+	}()
+	return await(ctx, trialTime, func() error {
+		report, err := floating.Try(address)
+		if err != nil {
+			return fmt.Errorf("zeroaddress does not answer, and `journalctl -u zeroaddress` says why: %w", err)
+		}
+		return judgeTrial([]api.Proxy{{ID: h.Name, Connected: true, ServiceAddress: &report}})
+	})
 }
 
 var errOutsideAll = errors.New("it is outside the hosts' network: choose a free address of a subnet that the proxies' hosts share, as `ip address` shows them")

@@ -2,6 +2,7 @@
 //
 // A host is a Debian system in systemd-nspawn, with systemd as its first process, sshd, apt, and the address that the manual gives it.
 // make host-image builds the hosts' root file system. The hosts need root, Linux 5.14, overlayfs and a writable cgroup2.
+// They run Debian 12. With DEBIAN=13, make hosts and make lab build Debian 13 and name it in ZERO_DEBIAN.
 //
 //	docs/start/install*.md      ──┐                     k1 k2 k3   p1 p2   db1 db2 db3   ops
 //	docs/operate/maintenance.md ──┼─ Block ─▶ Lab.Type ─▶ bash, on the hosts that the block's first line names
@@ -13,6 +14,7 @@
 // TestYear installs with zeroctl setup, and plays reboots, patches, power cuts and upgrades. The flag -events picks among them.
 // TestManual installs by hand, and goes on with the pages that restore a table, a host group and a site. The flag -night picks.
 // TestGuides types the runbook and the restores on a fleet of zeroctl setup, and TestReleasedFleet upgrades one that a release has made.
+// TestReadme types the README's installation, and TestMySQLFileCapability gives mysqld the capability that it has on RHEL.
 // TestSites moves in from a plain server, and between two fleets.
 // Every host has the backup storage at /mnt/backups.
 //

@@ -23,6 +23,8 @@ type Needs struct {
 	Settled func(ctx context.Context) (*fsm.State, error)
 	// Background runs a task until the term ends. It returns false without a term, or with too many tasks.
 	Background func(task func(ctx context.Context, term uint64)) bool
+	// TryAddress is [fleet.Server.TryAddress].
+	TryAddress func(api.AddressTryRequest) []api.Proxy
 }
 
 // Voters is the part of [fleet.Voters] that says who gets a version.

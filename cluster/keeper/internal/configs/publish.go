@@ -87,7 +87,11 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 	if err != nil {
 		return "", nil, err
 	}
-	warnings = append(warnings, kept...)
+	untried, err := pub.checkServiceAddress(ctx, state, &e)
+	if err != nil {
+		return "", nil, err
+	}
+	warnings = slices.Concat(warnings, kept, untried)
 	if p.Extended && conf.Extended(conf.ForProxies(p.Content)) {
 		warnings = append(warnings, "older proxies will refuse this version, because it is too large in the basic syntax that they read: upgrade them first")
 	}

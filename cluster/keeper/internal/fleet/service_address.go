@@ -82,13 +82,19 @@ func (s *Server) addressTry(_ context.Context, c *rpc.Request[api.AddressTryRequ
 	if err := suspension.Refuse(s.env.Store.State(), "takes no service address"); err != nil {
 		return answer, err
 	}
-	s.trial.Store(&addressTrial{c.Body, now().Add(trialTime + s.times.HeartbeatInterval)})
-	for _, p := range s.env.Store.State().Proxies(c.Body.Cluster) {
+	answer.Proxies = append(answer.Proxies, s.TryAddress(c.Body)...)
+	return answer, nil
+}
+
+// TryAddress begins or prolongs a trial, and returns the proxies with their reports so far.
+func (s *Server) TryAddress(r api.AddressTryRequest) (proxies []api.Proxy) {
+	s.trial.Store(&addressTrial{r, now().Add(trialTime + s.times.HeartbeatInterval)})
+	for _, p := range s.env.Store.State().Proxies(r.Cluster) {
 		if beat := s.fleet.Presence.Proxy(p); !p.IsInstance() {
-			answer.Proxies = append(answer.Proxies, api.Proxy{
-				ID: p.ID, Cluster: p.Cluster, Address: p.Address, Status: p.Status, Version: p.Version, Connected: !beat.Silent, ServiceAddress: beat.About(c.Body.Address),
+			proxies = append(proxies, api.Proxy{
+				ID: p.ID, Cluster: p.Cluster, Address: p.Address, Status: p.Status, Version: p.Version, Connected: !beat.Silent, ServiceAddress: beat.About(r.Address),
 			})
 		}
 	}
-	return answer, nil
+	return proxies
 }

@@ -1,0 +1,57 @@
+package configs
+
+import (
+	"context"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// addressPatience is how long a new version waits for the trial of its service address. It fits into a push's default timeout.
+	addressPatience = 8 * time.Second
+	addressLook     = 100 * time.Millisecond
+)
+
+// checkServiceAddress refuses a new service address that no host can hold. Hosts that do not answer only cause a warning.
+func (pub *Publisher) checkServiceAddress(ctx context.Context, state *fsm.State, e *draft) (warnings []string, _ error) {
+	trial := api.AddressTryRequest{Cluster: e.parsed.Name, Address: e.parsed.ServiceAddress}
+	isNew := trial.Address != "" && ipOf(trial.Address) != ipOf(fleet.ServiceAddress(state, trial.Cluster))
+	if !isNew || e.undo || fsm.Suspended(state) { // a suspended site's hosts get no orders
+		return nil, nil
+	}
+	for end := time.Now().Add(addressPatience); ; {
+		var faults []string
+		pending := false
+		for _, p := range pub.TryAddress(trial) {
+			switch r := p.ServiceAddress; {
+			case !p.Connected:
+			case r == nil || r.State == api.AddressChecking:
+				pending = true
+			case r.State == api.AddressUnfit || r.State == api.AddressOutside:
+				faults = append(faults, "on "+p.ID+" "+r.Fault)
+			default:
+				return nil, nil
+			}
+		}
+		switch {
+		case !pending && len(faults) > 0:
+			return nil, api.Errorf(api.ConfigCheck, "nothing was published, because no host can hold the service address %s: %s", trial.Address, strings.Join(faults, "; "))
+		case !pending || time.Now().After(end):
+			return []string{"no host has shown that it can hold the service address " + trial.Address + ": `zeroctl status` says whether one takes it"}, nil
+		case !wait.Sleep(ctx, addressLook):
+			return nil, api.Errorf(api.Deadline, "nothing was published, because the hosts still check the service address %s: try again with a longer --wait", trial.Address)
+		}
+	}
+}
+
+// ipOf takes an address that conf has checked, or "".
+func ipOf(address string) netip.Addr {
+	at, _ := netip.ParseAddrPort(address) // zero for ""
+	return at.Addr()
+}
