@@ -288,7 +288,7 @@ func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 	clock := s.state.Restorer(b).ClockFor(&x.Statement, trackers)
 	b.QueueClock(clock)
 	if x.marked != nil {
-		x.marked.Open(b) // hideMarker reads the answers
+		x.marked.QueueUpdate(b) // hideMarker reads the answer
 	}
 	if err := s.sendBytes(b, x); err != nil {
 		return err

@@ -16,8 +16,6 @@ import (
 // claimWait bounds how long a commit waits for new markers. It then runs without one.
 const claimWait = 10 * time.Second
 
-const codeUserLimit = 1226 // ER_USER_LIMIT_REACHED
-
 // This file connects a session of a user with Replay to package outcome (R40). marking_doubt.go handles the failures.
 
 // tryWithMarker replaces performSparingCommits in onPrimary. If it leaves x.marked set, afterMarkedFailure must follow.
@@ -34,9 +32,6 @@ func (s *session) tryWithMarker(ctx context.Context, b *backend.Conn, x *exchang
 		defer x.replaceText(text)()
 	}
 	err = s.performMarked(ctx, b, x)
-	if x.Err != nil && x.Err.Code == codeUserLimit { // the limit's hour may end between an opening and its write
-		s.srv.markers.Of(s.group.Name, accountOf(s.user).User).DoubtOpenings()
-	}
 	if err != nil || x.marked == nil {
 		return err
 	}
@@ -138,10 +133,8 @@ func (s *session) changeMarker(ctx context.Context, b *backend.Conn, x *exchange
 	if err := s.commits.Change(&s.state, b, attempt, s.srv.cfg.AnswerTimeout); err != nil {
 		return err
 	}
-	// An opening must not come between restored counts and the write.
-	if attempt.Wrapped && (!attempt.Opens(b) || s.state.NeedsCounts(&x.Statement)) {
-		attempt.Open(b)
-		if err := attempt.AwaitOpening(b); err != nil {
+	if attempt.Wrapped {
+		if err := s.beginAround(b, x); err != nil {
 			return err
 		}
 	}
@@ -149,6 +142,27 @@ func (s *session) changeMarker(ctx context.Context, b *backend.Conn, x *exchange
 		return errQueryKilled
 	}
 	return nil
+}
+
+// beginAround opens the transaction around a write with autocommit.
+func (s *session) beginAround(b *backend.Conn, x *exchange) error {
+	guarded, err := x.marked.Begin(b)     // R40: before the write is sent
+	if err != nil && s.ctl.kills.take() { // the write must not start over on another connection
+		x.unmark()
+		s.loseBackend()
+		return errQueryKilled
+	}
+	if err != nil {
+		return err
+	}
+	if guarded && !s.state.NeedsCounts(&x.Statement) { // the update must not come between restored counts and the write
+		return nil
+	}
+	if err := s.ctl.maySend(); err != nil { // R12b
+		return err
+	}
+	x.marked.QueueUpdate(b)
+	return x.marked.AwaitUpdate(b)
 }
 
 // takeMarker returns a marker of the session's account, and claims new ones if none is free.
@@ -212,7 +226,7 @@ func (s *session) hideMarker(b *backend.Conn, x *exchange) error {
 		return err
 	}
 	s.ctl.awaiting.Store(!s.client.Pipelined(x.Cmd))
-	err := s.awaitOpening(b, m)
+	err := s.awaitUpdate(b, m)
 	if err == nil {
 		err = m.Answer.Read(b, &s.client.Link)
 	}
@@ -238,10 +252,10 @@ func (s *session) hideMarker(b *backend.Conn, x *exchange) error {
 	return nil
 }
 
-// awaitOpening reads the answers that precede a wrapped write's. A KILL QUERY that has come meanwhile has ended at most one of those
-// statements. It was meant for the write, which may now wait for the same lock, so the proxy repeats it.
-func (s *session) awaitOpening(b *backend.Conn, m *outcome.Attempt) error {
-	if err := m.AwaitOpening(b); err != nil {
+// awaitUpdate reads the marker's answer, which precedes a wrapped write's. A KILL QUERY that has come meanwhile may have ended that
+// update. It was meant for the write, which may now wait for the same lock, so the proxy repeats it.
+func (s *session) awaitUpdate(b *backend.Conn, m *outcome.Attempt) error {
+	if err := m.AwaitUpdate(b); err != nil {
 		return err
 	}
 	m.Killed = s.ctl.kills.take() || m.Killed

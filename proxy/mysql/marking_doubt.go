@@ -24,9 +24,6 @@ func (s *session) afterMarkedFailure(ctx context.Context, b *backend.Conn, x *ex
 	if errors.Is(err, outcome.ErrDismissed) {
 		err = fmt.Errorf("%w: %v", errKilledUnderway, err) // a replay must not undo a KILL
 	}
-	if m != nil && m.Wrapped && x.sent {
-		m.Lost(s.ctl.kills.aimed())
-	}
 	_, clientFailed := errors.AsType[*link.PassError](err)
 	_, refused := errors.AsType[*packet.Error](err)
 	switch {

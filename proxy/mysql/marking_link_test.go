@@ -27,6 +27,7 @@ const (
 	lateCommand                        // the proxy's side breaks, do runs, and then the server gets the command
 	delayCommand                       // do runs, and the server gets the command
 	refuseCommand                      // the server gets a statement that fails in its place
+	refuseUnseen                       // likewise; it also gets all that was sent along, every answer is lost, and the connection breaks
 )
 
 var pipelined = regexp.MustCompile(regexp.QuoteMeta(checkText) + "|SET autocommit=0$|START TRANSACTION$|NO RELEASE$|" + markText)
@@ -88,7 +89,7 @@ func (l *faultyLink) serve(in net.Conn, target string) {
 	if err != nil {
 		return
 	}
-	var muted, checking atomic.Bool
+	var muted, checking, unseen atomic.Bool
 	checked := make(chan struct{}, 1)
 	answered := make(chan struct{})
 	go func() {
@@ -99,6 +100,9 @@ func (l *faultyLink) serve(in net.Conn, target string) {
 				return
 			}
 			answersCheck := checking.Swap(false) // before the write, after which the proxy may send a check
+			if unseen.Load() {
+				n = 0
+			}
 			if _, werr := in.Write(buf[:n]); err != nil || werr != nil {
 				in.Close()
 				return
@@ -119,8 +123,15 @@ func (l *faultyLink) serve(in net.Conn, target string) {
 			return
 		}
 		f := l.faultFor(command)
+		if f.kind == refuseUnseen {
+			unseen.Store(true)
+			f.kind = refuseCommand
+		}
 		if f.kind == refuseCommand {
 			command, f.kind = append(command, " no SQL, NO RELEASE"...), delayCommand
+		}
+		if unseen.Load() && len(from.Unread()) == 0 {
+			f.kind = dropAnswer
 		}
 		if f.kind != delayCommand {
 			muted.Store(true)

@@ -2,8 +2,6 @@ package mysql
 
 import (
 	"fmt"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
@@ -31,7 +29,7 @@ func (r outcomeRig) opening() {
 		"no START, cut at COMMIT":           {[]linkFault{refuse(begin), lostOK}, 0, 1, "1 0 0"},
 		"neither":                           {[]linkFault{refuse(off), refuse(begin)}, 0, 1, "0 0 0"},
 		"neither, cut at the write":         {[]linkFault{refuse(off), refuse(begin), lostWrite}, unknown, 1, "0 0 0"},
-		"no autocommit=0, cut at START":     {[]linkFault{refuse(off), {text: begin, kind: dropAnswer}}, unknown, 0, "0 0 0"},
+		"no autocommit=0, cut at START":     {[]linkFault{refuse(off), {text: begin, kind: dropAnswer}}, 0, 1, "0 0 0"},
 		"no marker":                         {[]linkFault{refuse(markText)}, 0, 1, "0 0 0"},
 		"no marker, cut at the write":       {[]linkFault{refuse(markText), lostWrite}, 0, 1, "0 0 0"},
 		"no marker, cut at COMMIT":          {[]linkFault{refuse(markText), lostOK}, unknown, 1, "0 0 0"},
@@ -48,13 +46,17 @@ func (r outcomeRig) opening() {
 			}
 		})
 	}
-	r.run("after a refused opening, the next write waits for its own", func(t *testing.T, r outcomeRig) {
-		r.want(r.last(pay, refuse(off)), 0, 1, "0 0 0")
-		r.want(r.last(pay, refuse(off), linkFault{text: begin, kind: dropAnswer}), 0, 2, "0 0 0")
+	r.run("a server that has accepted an opening refuses the next, and the answers are lost", func(t *testing.T, r outcomeRig) {
+		r.want(r.last(pay), 0, 1, "0 0 0")
+		r.want(r.last(pay, linkFault{text: off, kind: refuseUnseen}, linkFault{text: begin, kind: refuseUnseen}), 0, 2, "0 0 0")
 	})
-	r.run("a KILL QUERY puts an unanswered opening in doubt", func(t *testing.T, r outcomeRig) {
+	r.run("a KILL QUERY during the opening ends the write", func(t *testing.T, r outcomeRig) {
 		killer := raw(t, r.addr, markingCaps)
-		r.want(r.last(pay, linkFault{off, dropAnswer, func() { killer.must(fmt.Sprint("KILL QUERY ", r.c.id)) }}), unknown, 0, "0 0 0")
+		kill := func() { killer.must(fmt.Sprint("KILL QUERY ", r.c.id)) }
+		r.want(r.last(pay, linkFault{off, delayCommand, kill}), packet.CodeQueryInterrupted, 0, "0 0 0")
+		r.wantAutocommit()
+		r.want(r.last(pay, linkFault{off, dropAnswer, kill}), packet.CodeQueryInterrupted, 0, "0 0 0")
+		r.wantAutocommit()
 	})
 	r.run("a deadlock at the marker lets no write commit alone", func(t *testing.T, r outcomeRig) {
 		rival, table := raw(t, r.a.addr, markingCaps), markers.Table(testUser)
@@ -85,31 +87,5 @@ func (r outcomeRig) wantAutocommit() {
 	r.t.Helper()
 	if status := r.c.must("DO 0").ok.Status; status&(packet.StatusAutocommit|packet.StatusInTrans) != packet.StatusAutocommit {
 		r.t.Errorf("the session goes on with status %#x", status)
-	}
-}
-
-func TestMySQLNoKillFailsAnOpening(t *testing.T) { TestNoKillFailsAnOpening(t) }
-
-// TestNoKillFailsAnOpening (R40): a KILL QUERY that bypasses the proxy, or a statement's timeout, leaves no write outside its transaction.
-func TestNoKillFailsAnOpening(t *testing.T) {
-	t.Parallel()
-	a, _ := servers(t)
-	c, killer := raw(t, a.addr, poolCaps), raw(t, a.addr, poolCaps)
-	var over atomic.Bool
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for !over.Load() {
-			killer.must(fmt.Sprint("KILL QUERY ", c.id))
-		}
-	})
-	defer wg.Wait()
-	defer over.Store(true)
-	c.query("DO SLEEP(600)") // ends when the KILLs arrive
-	c.must(a.proc.Pick("SET max_statement_time=0.000001", "SET max_execution_time=1"))
-	for range 1000 {
-		if off, begun := c.query("SET autocommit=0"), c.query("START TRANSACTION"); off.err != nil || begun.err != nil {
-			t.Fatalf("the opening has failed: %v, %v", off.err, begun.err)
-		}
-		c.query("SET autocommit=1")
 	}
 }

@@ -35,8 +35,8 @@ var tripCases = []tripCase{
 	{name: "first split read, prepared", split: true, counted: "?" + tripJoin + "|!", mariaDB: 5, mysql: 5, withTLS: 1},
 	{name: "later split read", split: true, before: tripJoin, counted: tripJoin, mariaDB: 1, mysql: 1},
 	{name: "write", counted: pay, mysql: 1},
-	{name: "write with replay", replay: true, counted: pay, mariaDB: 1, mysql: 2},
-	{name: "prepared write with replay", replay: true, counted: "?" + pay + "|!", mariaDB: 1, mysql: 2},
+	{name: "write with replay", replay: true, counted: pay, mariaDB: 2, mysql: 3},
+	{name: "prepared write with replay", replay: true, counted: "?" + pay + "|!", mariaDB: 2, mysql: 3},
 	{name: "transaction with replay", replay: true, counted: "BEGIN|" + tripJoin + "|" + pay + "|COMMIT", mariaDB: 1, mysql: 2},
 }
 

@@ -8,9 +8,9 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
-// A wrapped write is sent directly behind the statements that open its transaction, so it runs even if one of them fails. It
-// must not commit alone then (R40). Two statements prevent that independently, and autocommit=0 also outlasts a deadlock or
-// innodb_rollback_on_timeout at the marker.
+// A wrapped write must not commit alone while the proxy counts on its marker (R40). A firewall or a limit of the account can
+// refuse any statement and admit the next, so the write waits for the answers to the statements that open its transaction.
+// It then travels behind the marker's update: autocommit=0 outlasts a deadlock or innodb_rollback_on_timeout there.
 
 const (
 	autocommitOff = "SET autocommit=0"
@@ -27,9 +27,9 @@ var (
 
 // opening is the progress of the statements before a wrapped write.
 type opening struct {
-	sent, answered bool
-	guarded        bool // the server has confirmed that the write cannot commit alone
-	faltered       bool // it has refused one of the first two statements
+	begun          bool // Begin has run
+	sent, answered bool // the marker's update
+	guarded        bool // the server has confirmed autocommit=0
 	refused        bool // the connection has autocommit, and no transaction
 	noRow          bool // the update has changed nothing, for a reason that is still to be asked
 }
@@ -47,67 +47,60 @@ func admitsOpening(b *backend.Conn) error {
 	return nil
 }
 
-// Opens reports whether the server has accepted the account's latest opening. Otherwise the write must wait for AwaitOpening,
-// because a firewall or a limit of the account may refuse the opening and admit the write.
-func (a *Attempt) Opens(b *backend.Conn) bool {
-	on := a.marker.stock.opensOn.Load()
-	return on != nil && on.Same(b.Primary)
-}
-
-// DoubtOpenings makes Attempt.Opens false until an opening has succeeded again.
-func (s *Stock) DoubtOpenings() { s.opensOn.Store(nil) }
-
-// Lost follows the loss of a wrapped write's connection. killed says that a KILL was aimed at it. Unless the server has
-// confirmed the transaction, any sign of a failed opening puts the write in doubt.
-func (a *Attempt) Lost(killed bool) {
-	if !a.opening.guarded && (killed || a.opening.faltered) {
-		a.mayCommitAlone()
+// Begin opens a wrapped write's transaction. Unless guarded is true, a failure of the marker's update could end that transaction,
+// so the write must also wait for AwaitUpdate. After an error the connection is unusable.
+func (a *Attempt) Begin(b *backend.Conn) (guarded bool, _ error) {
+	a.opening.begun = true
+	b.Queue(queries(b, autocommitOff, begin))
+	var refusals [2]error
+	for i := range refusals {
+		_, refusals[i] = readReply(b)
+		if err := a.noteRefusal(refusals[i]); err != nil {
+			return false, err
+		}
 	}
+	a.opening.guarded = refusals[0] == nil
+	a.opening.refused = refusals[0] != nil && refusals[1] != nil
+	return a.opening.guarded, nil
 }
 
-// Open queues the statements that open a wrapped write's transaction and change its marker, unless they were sent. The marker
-// precedes the write, because its update would clear the write's warnings.
-func (a *Attempt) Open(b *backend.Conn) {
+// noteRefusal takes the result of a statement before the write, and returns an error if the connection has ended.
+func (a *Attempt) noteRefusal(err error) error {
+	a.Killed = a.Killed || codeOf(err) == packet.CodeQueryInterrupted
+	if codeOf(err) == packet.CodeReadOnly {
+		return nil
+	}
+	return Interruption(err)
+}
+
+// QueueUpdate queues the update of a wrapped write's marker, unless it was sent. It precedes the write, because it would clear
+// the write's warnings.
+func (a *Attempt) QueueUpdate(b *backend.Conn) {
 	if !a.Wrapped || a.opening.sent {
 		return
 	}
 	a.opening.sent, a.known = true, false
-	b.Queue(queries(b, autocommitOff, begin, a.update()))
+	b.Queue(queries(b, a.update()))
 }
 
-// AwaitOpening reads the answers to Open, unless they were read. After an error the connection is unusable.
-func (a *Attempt) AwaitOpening(b *backend.Conn) error {
+// AwaitUpdate reads the answer to QueueUpdate, unless it was read. After an error the connection is unusable.
+func (a *Attempt) AwaitUpdate(b *backend.Conn) error {
 	if a.opening.answered {
 		return nil
 	}
 	a.opening.answered = true
-	var refusals [3]error
-	var r reply
-	for i := range refusals {
-		var err error
-		r, err = readReply(b)
-		if failure := Interruption(err); failure != nil && codeOf(err) != packet.CodeReadOnly {
-			return failure
-		}
-		refusals[i], a.Killed = err, a.Killed || codeOf(err) == packet.CodeQueryInterrupted
-		a.opening.guarded = refusals[0] == nil || i == 2 && refusals[1] == nil && err == nil
-		if i < 2 && err != nil {
-			a.opening.faltered = true
-			a.marker.stock.DoubtOpenings()
-		}
+	r, refusal := readReply(b)
+	if err := a.noteRefusal(refusal); err != nil {
+		return err
 	}
-	if !a.opening.guarded {
+	if a.opening.refused || !a.opening.guarded && refusal != nil {
 		a.mayCommitAlone()
 	}
-	if refusals[0] == nil && refusals[1] == nil && !a.Opens(b) {
-		a.marker.stock.opensOn.Store(new(b.Primary))
-	}
-	a.opening.refused = refusals[0] != nil && refusals[1] != nil
-	if refusals[2] == nil && r.Affected != 1 {
+	if refusal == nil && r.Affected != 1 {
 		a.opening.noRow, a.stray, b.Recounted = true, true, b.Recounted || !b.MariaDB
 		return nil
 	}
-	return a.judgeUpdate(b, r, refusals[2])
+	return a.judgeUpdate(b, r, refusal)
 }
 
 // mayCommitAlone records that the marker says nothing about a write that may have lasted.
@@ -126,9 +119,9 @@ func (a *Attempt) judgeUpdate(b *backend.Conn, r reply, refusal error) error {
 	return err
 }
 
-// RollBack undoes Open, if the write was not sent.
+// RollBack undoes Begin, if the write was not sent.
 func (a *Attempt) RollBack(b *backend.Conn) error {
-	if !a.opening.sent {
+	if !a.opening.begun {
 		return nil
 	}
 	if _, err := run(b, rollback); err != nil {

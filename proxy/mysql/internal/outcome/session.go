@@ -57,7 +57,7 @@ func (s *Session) Plan(st *state.State, x *state.Statement, history confirmed.Hi
 }
 
 // Change changes the attempt's marker on the session's connection. The planned command must follow at once. After any error but
-// an *UnmarkedError, an open transaction is lost. For a wrapped write, Attempt.Open makes the change.
+// an *UnmarkedError, an open transaction is lost. For a wrapped write, Attempt.QueueUpdate makes the change.
 func (s *Session) Change(st *state.State, b *backend.Conn, a *Attempt, timeout time.Duration) error {
 	if err := st.Recorder(b).BeforeMarker(); err != nil {
 		return err

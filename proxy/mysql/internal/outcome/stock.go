@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/markers"
@@ -48,8 +47,6 @@ type Stock struct {
 	table    string
 	claiming chan struct{} // held during a claim
 	latest   atomic.Pointer[knownCommit]
-
-	opensOn atomic.Pointer[gate.Primary] // the server that has accepted the account's latest opening; nil: none
 
 	wantsID     atomic.Bool
 	unwantedIDs atomic.Int64

@@ -93,7 +93,7 @@ func (w *Answer) hold(b *backend.Conn, h link.Head, client *link.Link) (err erro
 	return err
 }
 
-// Conclude ends the transaction of Open as the server would have ended the write alone, and makes a.Answer that write's answer.
+// Conclude ends the transaction of Begin as the server would have ended the write alone, and makes a.Answer that write's answer.
 // beforeCommit may forbid COMMIT. After an *UnmarkedError the write has not run, and needs to run without a transaction.
 func (a *Attempt) Conclude(st *state.State, b *backend.Conn, info *sqltext.Analysis, beforeCommit func() error) (err error) {
 	w := &a.Answer
