@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"slices"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -25,7 +26,8 @@ type live struct {
 	flavors map[string]string           // by host group
 	pools   map[string]mysql.PoolLimits // by host group
 	warm    []string                    // see WarmUsers
-	feeds   []string                    // see feedsOf
+
+	feeds, mayReplay []string // the host groups that have a user with read_binlog, and with replay
 
 	userIndex  map[string]int      // each user's index in conf.Users, by name
 	groupUsers map[string][]string // names by host group
@@ -174,7 +176,8 @@ func (p *Proxy) commit(next *live) {
 		}
 	}
 	next.splitReads()
-	next.feeds = feedsOf(next.conf)
+	next.feeds = groupsWith(next.conf, func(u *conf.User) bool { return u.ReadBinlog })
+	next.mayReplay = groupsWith(next.conf, func(u *conf.User) bool { return u.Replay })
 	before := p.live.Swap(next)
 	for name, g := range before.groups {
 		if next.groups[name] == nil {
@@ -189,6 +192,16 @@ func (p *Proxy) commit(next *live) {
 	}
 	p.logLockouts(before, next)
 	p.reprobe()
+}
+
+// groupsWith names the host groups that have a user with a key.
+func groupsWith(c *conf.Config, hasKey func(*conf.User) bool) (groups []string) {
+	for i := range c.Users {
+		if u := &c.Users[i]; hasKey(u) && !slices.Contains(groups, u.HostGroup) {
+			groups = append(groups, u.HostGroup)
+		}
+	}
+	return groups
 }
 
 // dismiss ends the sessions of the users whom next has removed, or has moved to another host group.

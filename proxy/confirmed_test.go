@@ -108,3 +108,29 @@ func TestNewWorkWaitsForOtherProxiesReplays(t *testing.T) {
 		}
 	})
 }
+
+func TestReplayHoldFollowsTheKeepers(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		wantHold := func(after, id string) {
+			t.Helper()
+			if holds := r.heartbeat(1, api.StatusUp).ReplayHolds; holds == nil || holds["orders"] != id {
+				t.Errorf("after %s, the proxy reports %#v", after, holds)
+			}
+		}
+		ok(t, r.stopWriting(2, 0, addrA))
+		ok(t, r.switchTo(2, 1, addrB))
+		for _, hold := range []api.ReplayHold{{ID: "a", LeftMS: 3000}, {}} {
+			ok(t, r.give(stamp(2, api.StepIdle), api.RecoverWritingProxyDatasource, api.RecoverWritingProxyDatasourceRequest{HostGroup: "orders", Index: 1, ReplayHold: hold}))
+			wantHold("an order", "a")
+		}
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, 0, addrA, true)))
+		wantHold("a stale grant", "a")
+		for _, id := range []string{"b", ""} {
+			next := grant(stamp(2, api.StepIdle), 2, 1, addrB, true)
+			next.ReplayHold = api.ReplayHold{ID: id, LeftMS: 3000}
+			ok(t, r.hear(next))
+			wantHold("a grant", id)
+		}
+	})
+}

@@ -244,6 +244,9 @@ func (g *group) recoverWriting(stamp api.Stamp, req api.RecoverWritingProxyDatas
 	g.confirmed.Open(g.state.Current.primary(), req.Era)
 	g.confirmed.OpenHistory(g.state.Current.primary(), req.Lossless)
 	g.replays.Open(g.state.Current.primary(), req.OthersReplay)
+	if req.ReplayHold.ID != "" { // the order may be older than the last grant
+		g.replays.Follow(req.ReplayHold)
+	}
 	// An order carries no lease, so the group opens on the rest of the last lease. If too little
 	// remains, the next heartbeat opens the group instead. Held writes must not start only to be
 	// aborted.
@@ -304,6 +307,7 @@ func (g *group) grant(grant api.Grant, until lease.Instant) error {
 	if !foreign {
 		g.confirmed.Follow(next.Current.primary(), grant.Confirmed)
 	}
+	g.replays.Follow(grant.ReplayHold)
 	g.keepPeers(grant)
 	g.members.Store(&grant.Members)
 	g.keepGreeting()

@@ -232,7 +232,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 		ClusterName: p.cfg.Cluster, Address: p.cfg.Address, Status: status, SystemInfo: host.SystemInfo(), ConfVersion: now.ConfigID,
 		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{}, Rehearsal: p.rehearsed(), KnowsRewind: p.knowsRewind(),
 		KnowsFlavor: true, Reads: p.readReports(now), Feeds: now.feeds, KnowsTries: true, KnowsReplay: true, Confirmed: confirmedIn(now.groups),
-		KnowsEdition: conf.NewestEdition, Statements: p.statementCounts(),
+		KnowsEdition: conf.NewestEdition, Statements: p.statementCounts(), MayReplay: now.mayReplay, ReplayHolds: map[string]string{},
 	}
 	beat.Beside, beat.Version, beat.AsksOthers = p.line.beside.Load(), p.cfg.Version, p.stopRule().Active
 	beat.Addresses, beat.Behind = p.addresses(nil), p.cfg.Behind
@@ -241,6 +241,9 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 		beat.Stamps[name] = g.snapshot().Stamp
 		if g.gate.Until() <= lease.Now() {
 			beat.Leaseless = append(beat.Leaseless, name)
+		}
+		if id := g.replays.HoldID(); id != "" {
+			beat.ReplayHolds[name] = id
 		}
 		if g.replays.Replaying() {
 			beat.Replaying, beat.ClientsWait = append(beat.Replaying, name), true

@@ -67,7 +67,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	})
 	r.switches = switching.New(switching.Needs{
 		Env: env, Times: times, Waits: switching.DefaultWaits, Entries: cfg.Store, Replicas: r.replicas, Hooks: r.hooks,
-		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases, Proofs: f.Proofs,
+		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases, Proofs: f.Proofs, ReplayHolds: f.ReplayHolds,
 	})
 	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs, Stops: r.switches.StopVerdict})
 	r.configs.TryAddress = r.server.TryAddress

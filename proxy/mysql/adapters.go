@@ -49,8 +49,8 @@ func (h replayHost) Kill(ctx context.Context, c *backend.Conn, thread uint32) er
 	return h.s.killLostThread(ctx, c, thread)
 }
 
-func (h replayHost) Send(b *backend.Conn, step *replay.Step, tap *replay.Tap, insertID uint64) (*packet.Error, error) {
-	return h.s.replayStep(b, step, tap, insertID)
+func (h replayHost) Send(b *backend.Conn, step *replay.Step, tap *replay.Tap, forced replay.Forced) (*state.Statement, error) {
+	return h.s.replayStep(b, step, tap, forced)
 }
 
 // outcomeHost is a session as an outcome.Host.

@@ -98,6 +98,11 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, err
 			return nil, err
 		}
 		s.ctl.holdTicket(t)
+		if group.Pool.Max > 0 && s.heldForReplays(x) {
+			if err := s.leavePoolToReplays(ctx); err != nil {
+				return nil, err
+			}
+		}
 		if !group.Site.Writes() { // the wait may have been for a promotion
 			now, _ := s.srv.cfg.Directory.LookupGroup(s.user.HostGroup)
 			s.group.Site = now.Site

@@ -140,6 +140,9 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 		if s.user.Replay {
 			err = s.beginTry(ctx, b, x)
 		}
+		if err == nil && s.heldForReplays(x) {
+			err = s.awaitReplays(ctx)
+		}
 		if err == nil {
 			var missing string
 			if missing, err = s.readyFor(b, x); missing != "" {

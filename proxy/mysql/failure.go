@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/resend"
@@ -50,7 +51,8 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 	if errors.Is(err, errFenced) {
 		return s.afterFence(x)
 	}
-	if errors.Is(err, errQueryKilled) {
+	waitedInVain := errors.Is(err, errClientGone) || !x.InTx && errors.Is(err, gate.ErrHoldTimeout)
+	if errors.Is(err, errQueryKilled) || !x.sent && waitedInVain {
 		return false, errors.Join(s.settleTicket(b), s.refuse(x, err))
 	}
 	stopped := s.ctl.stopped()

@@ -19,7 +19,7 @@ func (r outcomeRig) values() {
 		stored  = "SELECT n FROM paid ORDER BY id"
 	)
 	for _, tt := range []struct{ script, closed string }{
-		{script: "SELECT i FROM five|BEGIN|INSERT paid (n) VALUES (FOUND_ROWS())|cut|COMMIT|" + stored},
+		{script: "SELECT i FROM five|BEGIN|INSERT paid VALUES (1,FOUND_ROWS())|cut|COMMIT|" + stored},
 		{script: "SELECT i FROM five|cut|" + pay + "|" + found},
 		{script: "SELECT i FROM five|SET @a=1+1|BEGIN|" + found},
 		{script: "SELECT i FROM five|move|BEGIN; " + found},
@@ -51,7 +51,7 @@ func (r outcomeRig) values() {
 		{script: "lose|DELETE FROM paid|SELECT ROW_COUNT()"},
 		{script: "lose|" + pay + "|SHOW WARNINGS"},
 		{"lose|INSERT IGNORE paid (n) VALUES ('x')|SHOW WARNINGS", r.a.proc.Pick("warnings of its previous statement are lost", "")},
-		{script: pay + "|BEGIN|INSERT paid (n) VALUES (LAST_INSERT_ID())|cut|COMMIT|SELECT MAX(n)-MIN(id) FROM paid"},
+		{script: pay + "|BEGIN|INSERT paid VALUES (-1,LAST_INSERT_ID())|cut|COMMIT|SELECT MAX(n)-MAX(id) FROM paid"},
 	} {
 		r.run(tt.script, func(t *testing.T, r outcomeRig) {
 			steps, direct := strings.Split(tt.script, "|"), raw(t, r.a.addr, markingCaps)

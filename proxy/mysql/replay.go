@@ -14,7 +14,7 @@ import (
 
 // This file tells the session's replay.Recovery what happens to a user with Replay. replay_run.go has what a replay asks of the session.
 
-// Replays lets new work of a host group wait for the replays of other proxies.
+// Replays makes the new writes of a host group wait for the replays of all proxies.
 type Replays = replay.Peers
 
 // beginTry precedes each try of a client's command on the primary.
@@ -34,23 +34,8 @@ func (s *session) beginTry(ctx context.Context, b *backend.Conn, x *exchange) er
 			return err
 		}
 	}
-	if s.recovery.Yields(&x.Statement, s.group.Replays, afterReplay) {
-		return s.yieldToReplays(ctx, b)
-	}
-	return nil
-}
-
-// yieldToReplays lets the host group's replays go first, in this proxy and in the others.
-func (s *session) yieldToReplays(ctx context.Context, b *backend.Conn) error {
-	waiting, done, err := s.ctl.beginWait(ctx)
-	if err != nil {
-		return nil // the session is ending, and waits for nobody
-	}
-	s.srv.replays.Yield(waiting, s.group.Gate, b.Primary)
-	s.group.Replays.Yield(waiting)
-	done()
-	if errors.Is(context.Cause(waiting), errQueryKilled) {
-		return errQueryKilled
+	if s.recovery.Yields(&x.Statement, afterReplay) {
+		return s.yieldToReplays(ctx, b.Primary)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"bytes"
+	"crypto/rand"
 	"net"
 	"strings"
 	"sync"
@@ -36,6 +37,9 @@ type replayRig struct {
 	mark   *Confirmed
 	fault  atomic.Pointer[linkCut]
 	reign  atomic.Uint64
+
+	telling sync.Mutex // the rig plays the keepers for peers
+	peers   Replays
 }
 
 func newReplayRig(t *testing.T, schema string) *replayRig {
@@ -49,7 +53,8 @@ func newReplayRig(t *testing.T, schema string) *replayRig {
 	r.listen(t)
 	r.testProxy = newProxy(t, "")
 	r.dir.addUser(User{Name: testUser, Password: testPassword, HostGroup: "main", BackendUser: "teller", BackendPassword: "teller", Replay: true})
-	r.changeGroup(func(g *Group) { g.Confirmed = r.mark })
+	r.peers.AskWith(r.answerHeartbeat)
+	r.changeGroup(func(g *Group) { g.Confirmed, g.Replays = r.mark, &r.peers })
 	r.promote(t, "whole")
 	return r
 }
@@ -71,6 +76,26 @@ func (r *replayRig) sever(t *testing.T) {
 
 // promote ends a failover. Another history than before stands for lost writes.
 func (r *replayRig) promote(t *testing.T, history string) {
+	r.promoteWith(t, history, api.ReplayHold{ID: rand.Text(), LeftMS: 60_000, CoversMS: 60_000})
+}
+
+func (r *replayRig) tell(hold api.ReplayHold) {
+	r.telling.Lock()
+	defer r.telling.Unlock()
+	r.peers.Follow(hold)
+}
+
+// answerHeartbeat ends the hold when the replays have ended.
+func (r *replayRig) answerHeartbeat() {
+	r.telling.Lock()
+	defer r.telling.Unlock()
+	if !r.peers.Replaying() {
+		r.peers.Follow(api.ReplayHold{})
+	}
+}
+
+func (r *replayRig) promoteWith(t *testing.T, history string, hold api.ReplayHold) {
+	r.tell(hold)
 	n := r.reign.Add(1)
 	primary := gate.Primary{Index: int(n), Address: r.relay, Generation: n}
 	r.mark.Follow(primary, api.Confirmed{Era: "1", Lossless: history})

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/replay"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -87,8 +88,8 @@ func (s *session) killLostThread(ctx context.Context, c *backend.Conn, thread ui
 }
 
 // replayStep runs one command of the journal. Its answer goes only to tap.
-func (s *session) replayStep(b *backend.Conn, step *replay.Step, tap *replay.Tap, insertID uint64) (*packet.Error, error) {
-	statement := step.Statement()
+func (s *session) replayStep(b *backend.Conn, step *replay.Step, tap *replay.Tap, forced replay.Forced) (*state.Statement, error) {
+	statement := step.Statement(forced)
 	x := &exchange{Statement: statement, losses: step.Losses, tap: tap, diverted: true, wantsCursor: statement.Cmd.AsksForCursor()}
 	switch x.Cmd.Code() {
 	case packet.ComStmtFetch, packet.ComFieldList:
@@ -104,8 +105,8 @@ func (s *session) replayStep(b *backend.Conn, step *replay.Step, tap *replay.Tap
 	if missing != "" {
 		return nil, replay.Refuse(replay.Session, missing)
 	}
-	if err == nil && insertID > 0 {
-		err = s.state.Restorer(b).ForceInsertID(insertID)
+	if err == nil && forced.InsertID > 0 {
+		err = s.state.Restorer(b).ForceInsertID(forced.InsertID)
 	}
 	if err == nil {
 		err = s.perform(b, x)
@@ -119,7 +120,7 @@ func (s *session) replayStep(b *backend.Conn, step *replay.Step, tap *replay.Tap
 	if e, refused := errors.AsType[*packet.Error](err); refused && !worthWaiting(e) {
 		err = refusalOf(err)
 	}
-	return x.Err, err
+	return &x.Statement, err
 }
 
 // refusalOf explains the failure of a wait or a login. It leaves out a server's message, which may quote a value.

@@ -38,6 +38,7 @@ func TestReplay(t *testing.T) {
 		{"goes on", replayGoesOn}, {"refusals", replayRefusals}, {"changed", replayOfChangedData}, {"ids", replayKeepsIDs},
 		{"no twin", replayMakesNoTwin}, {"hidden ids", replayKeepsHiddenIDs}, {"late twin", replayMeetsLateTwin},
 		{"time", replayKeepsTime}, {"as deadlock", replayRefusedAsDeadlock},
+		{"hold", replayBeforeOtherAccounts}, {"no hold", replayWithoutHold}, {"held writes", replayBesideHeldWrites},
 		{"second failover", replayThroughSecondFailover}, {"deadlock", replayAfterDeadlock}, {"new work", replayBesideNewWork},
 		{"ended", replayOfEndedSessions}, {"long answers", replayOfLongAnswers}, {"bounds", replayBounds},
 		{"ids under load", replayBesideInserts}, {"timeout", replayRunsOutOfTime}, {"procedures", replayRepeatsNoProcedure},
@@ -248,10 +249,8 @@ func replayBesideInserts(t *testing.T, r *replayRig) {
 	}
 	r.promote(t, "whole")
 	for i, c := range open {
-		if got := c.query("COMMIT"); got.err != nil { // a slow machine outlasts the replays' head start
-			t.Log(got.err)
-			wantNotReplayed(t, got, "has changed")
-		} else if who := r.server.scalar(t, fmt.Sprint("SELECT who FROM shop.orders WHERE id=", ids[i])); who != fmt.Sprint(i) {
+		c.must("COMMIT")
+		if who := r.server.scalar(t, fmt.Sprint("SELECT who FROM shop.orders WHERE id=", ids[i])); who != fmt.Sprint(i) {
 			t.Errorf("the id of client %d belongs to %s", i, who)
 		}
 	}

@@ -184,13 +184,6 @@ func (w *killWatch) take() bool {
 	return w.hit.Swap(false)
 }
 
-// aimed is take, except that it forgets nothing.
-func (w *killWatch) aimed() bool {
-	w.underway.Lock()
-	defer w.underway.Unlock()
-	return w.hit.Load()
-}
-
 // mayCommit reports whether the command may commit a write. It is false for a KILL by id, so two
 // sessions that kill each other never wait for each other's killWatch.
 func (x *exchange) mayCommit() bool {

@@ -63,6 +63,10 @@ type ProxyHeartbeatRequest struct {
 	Replaying   []string `json:"replaying,omitempty"`   // host groups in which sessions have lost transactions to replay
 	ClientsWait bool     `json:"clientsWait,omitempty"` // sessions wait for the answer, so the leader does not gather more heartbeats first
 
+	MayReplay []string `json:"mayReplay,omitempty"` // host groups that have a user with replay
+	// ReplayHolds has, by host group, the ID of the ReplayHold that the proxy obeys. It is nil from an older proxy, which obeys none.
+	ReplayHolds map[string]string `json:"replayHolds,omitzero"`
+
 	Addresses []AddressReport `json:"addresses,omitempty"`
 	Behind    string          `json:"behind,omitempty"` // see Proxy.Behind
 
@@ -193,8 +197,9 @@ type Grant struct {
 	// Stopping tells a proxy which servers have announced a clean stop, so that it does not take their end for a crash.
 	Stopping []string `json:"stopping,omitempty"`
 
-	Confirmed    Confirmed `json:"confirmed,omitzero"`     // to a proxy
-	OthersReplay bool      `json:"othersReplay,omitempty"` // to a proxy: another one lists the group in Replaying
+	Confirmed    Confirmed  `json:"confirmed,omitzero"`     // to a proxy
+	OthersReplay bool       `json:"othersReplay,omitempty"` // to a proxy: another one lists the group in Replaying
+	ReplayHold   ReplayHold `json:"replayHold,omitzero"`    // to a proxy
 
 	Stop *StopVerdict `json:"stop,omitempty"` // to an agent that reports Stopping; nil from an older keeper
 	// InUse tells the agent of a replica that a proxy reports ReadServer.InUse. A restart waits for that to end.

@@ -126,6 +126,8 @@ type RecoverWritingProxyDatasourceRequest struct {
 	Lossless string `json:"lossless,omitempty"`
 	// OthersReplay is as in [Grant].
 	OthersReplay bool `json:"othersReplay,omitempty"`
+	// ReplayHold is as in [Grant], but an order ends no hold.
+	ReplayHold ReplayHold `json:"replayHold,omitzero"`
 
 	Site SiteRole `json:"site,omitzero"` // as in [Grant]
 }

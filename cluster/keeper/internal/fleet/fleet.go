@@ -23,6 +23,7 @@ type Fleet struct {
 	Proofs      *Proofs
 	Leases      *Leases
 	Voters      *Voters
+	ReplayHolds *ReplayHolds
 }
 
 // New returns a fleet without connections. term returns the term in which this keeper leads, or 0.
@@ -32,10 +33,12 @@ func New(env *feature.Env, times Timing, term func() uint64) Fleet {
 	f.Names.conns = f.Connections
 	f.Leases = &Leases{env: env, times: times, term: term, proofs: f.Proofs}
 	f.Voters = &Voters{env: env, times: times, presence: f.Presence, leases: f.Leases, names: f.Names}
+	f.ReplayHolds = &ReplayHolds{env: env, times: times, presence: f.Presence}
 	f.Names.yields = func(of name) bool { return f.Voters.yields(env.Store.State(), of) }
 	f.Names.reset()
 	f.Presence.Reset()
 	f.Leases.reset()
+	f.ReplayHolds.reset()
 	return f
 }
 
@@ -44,5 +47,6 @@ func (f Fleet) BeginTerm() {
 	f.Names.reset()
 	f.Presence.Reset()
 	f.Leases.reset() // R2: earlier grants count from now
+	f.ReplayHolds.reset()
 	f.Proofs.begins()
 }

@@ -63,6 +63,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 				}
 			}
 			one.OthersReplay = beat.KnowsReplay && slices.Contains(replaying, g.Name)
+			one.ReplayHold = s.fleet.ReplayHolds.For(g.Name, ProxyBeat{ProxyHeartbeatRequest: beat})
 			one.Drain = listed && draining(state, g)
 			answer.Grants = append(answer.Grants, one)
 			if one.Open || one.Drain { // R2, R4: a drain lease counts too
@@ -124,6 +125,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		one.Acknowledge = replica == fsm.ReplicaJoining || replica == fsm.ReplicaMember    // R20
 		one.Degraded = g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1 // only a single server waits for no replica; an absent replica still counts
 		if one.Primary.Address == address {
+			s.fleet.ReplayHolds.notePrimary(g.Name, address, held)
 			one.Lost = s.fleet.Presence.lostReplicas(state, g)
 			one.Events = s.eventsToWake(state, g)
 			_, one.ClosedForClone = s.closedForClone(state, g)

@@ -140,6 +140,7 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 		return api.HeartbeatAnswer{}, err
 	}
 	if g, i := s.env.Store.State().GroupOf(c.Body.Address); c.Body.Dead && g != nil && i == g.Writable && g.OpenSwitch == "" && !g.Rewind.Holds() {
+		s.fleet.ReplayHolds.notePrimary(g.Name, c.Body.Address, true)
 		// A dead server needs no lease. Ask again at once, because a failover needs several such reports in a row.
 		soon := max(s.times.HeartbeatInterval.Milliseconds()/16, 1)
 		return s.withVoters(api.HeartbeatAnswer{Seq: c.Body.Seq, Status: fsm.StatusUp, IntervalMS: soon, Grants: []api.Grant{}, NoFailover: s.noFailoverFollows(g, c.Body)}, nil)

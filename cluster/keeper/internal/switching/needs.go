@@ -25,6 +25,12 @@ type Needs struct {
 	Proofs      Proofs
 	Replicas    Replicas
 	Hooks       Hooks
+	ReplayHolds ReplayHolds
+}
+
+// ReplayHolds says whether new writes wait for replays: see [fleet.ReplayHolds].
+type ReplayHolds interface {
+	For(group string, beat fleet.ProxyBeat) api.ReplayHold
 }
 
 // Entries is the part of the store that only a driver needs. keeper.Store explains it.

@@ -36,7 +36,9 @@ func (d *driver) recoverProxies(ctx context.Context, s *fsm.Switch, index int, p
 	point := api.SwitchProxyDatasourceRequest{HostGroup: s.Group, ToIndex: index, Primary: primary}
 	return d.everyProxy(ctx, s, d.Waits.Inform, func(ctx context.Context, p *fsm.Proxy) error {
 		body := body
-		if beat := d.Presence.Proxy(p); beat.Confirmed != nil {
+		beat := d.Presence.Proxy(p)
+		body.ReplayHold = d.ReplayHolds.For(s.Group, beat)
+		if beat.Confirmed != nil {
 			body.Era, body.Lossless = era, lossless
 			body.OthersReplay = beat.KnowsReplay && slices.Contains(d.Presence.OthersReplaying(p), s.Group)
 		}

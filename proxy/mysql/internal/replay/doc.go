@@ -6,5 +6,6 @@
 //   - A [Catalog] knows the objects whose use may outlast a rollback. It is read only after a failure.
 //   - [Shared] holds the proxy's bound on memory, its counters, and the order between replays and new work.
 //   - A [Loss] describes the failed connection, and a [Run] replays its transaction through the session, which is its [Host].
+//   - [Peers] holds new writes at the keepers' word. Only meanwhile does a replay force former times and ids (forcing.go).
 //   - forced_id.go gives an INSERT its former id, and deadlock.go lets a session outlive a refusal.
 package replay

@@ -40,9 +40,9 @@ type Step struct {
 }
 
 // Statement returns the command for one run, which may overwrite the statement id in it.
-func (s *Step) Statement() state.Statement {
+func (s *Step) Statement(forced Forced) state.Statement {
 	x := state.Statement{Info: s.Info, Cmd: &frontend.Command{Size: len(s.data), Data: s.data, Caps: s.caps, Complete: true}}
-	x.Replayed, x.KeepsTime, x.Time = true, s.time != "", s.time
+	x.Replayed, x.KeepsTime, x.Time = true, s.time != "", forced.Time
 	x.KeepsWarnings = s.data[0] == packet.ComInitDB
 	if s.Stmt != nil {
 		x.Stmt = s.Stmt.With(s.bindings)

@@ -41,7 +41,9 @@ func (r *Recovery) BeginTry(x *state.Statement, history confirmed.History, hasTi
 	r.openJournal(x, history)
 	r.journal.Tap.Begin(x.Cmd.Code(), x.Info.Returning, client)
 	x.KeepsTime = r.journal.Started
-	if _, told := r.journal.Tap.Told(); !told { // else the rest of the answer must have the time of its start
+	// The rest of a read's answer must have the time of its start. A write runs beside other clients' writes, so it gets a new time.
+	_, told := r.journal.Tap.Told()
+	if !told || x.Info.Class >= sqltext.ClassDML || x.Info.Unseen != "" {
 		x.Time = ""
 	}
 	return &r.journal.Tap, afterReplay
@@ -54,17 +56,21 @@ func (r *Recovery) openJournal(x *state.Statement, history confirmed.History) {
 	r.journal.Before(r.state, x, history)
 }
 
-// Yields reports whether the try that has just begun waits for the replays of other sessions. A transaction that has kept its
-// connection goes on, and so does a ROLLBACK, because a replay may wait for their locks. The COMMIT of a replayed transaction
-// waits, because it would change what the others have read.
-func (r *Recovery) Yields(x *state.Statement, peers *Peers, afterReplay bool) bool {
-	if !r.shared.Busy() && !peers.Waiting() {
-		return false
-	}
+// Yields reports whether the try that has just begun gives this proxy's other replays a head start. A transaction that has kept its
+// connection goes on, because a replay may wait for its locks. The COMMIT of a replayed transaction waits, because it would
+// change what the others have read.
+func (r *Recovery) Yields(x *state.Statement, afterReplay bool) bool {
 	keptConnection := r.state.InTransaction() && !afterReplay
-	changesNothing := x.Info.Ends(0) && (x.Info.NeverCommits || !r.state.InTransaction())
-	return r.phase == inFlight && !keptConnection && !changesNothing
+	return r.shared.Busy() && r.phase == inFlight && !keptConnection && !r.OnlyFreesLocks(x)
 }
+
+// OnlyFreesLocks reports whether a command ends a transaction without a commit, so that it never waits for replays.
+func (r *Recovery) OnlyFreesLocks(x *state.Statement) bool {
+	return onlyEnds(x.Info) && (x.Info.NeverCommits || !r.state.InTransaction())
+}
+
+// StartOver drops the loss of a command that needs no replay, so that the command does not wait for itself.
+func (r *Recovery) StartOver() { r.rest() }
 
 // Answered records a command whose try has its complete answer.
 func (r *Recovery) Answered(x *state.Statement, hasTicket bool) {

@@ -55,11 +55,11 @@ func (s *fakeSession) Connect(context.Context) (*backend.Conn, error)          {
 func (s *fakeSession) Signs(error) Signs                                       { return Signs{} }
 func (s *fakeSession) Wait(context.Context, func(context.Context) error) error { return nil }
 
-func (s *fakeSession) Send(_ *backend.Conn, step *Step, _ *Tap, _ uint64) (*packet.Error, error) {
+func (s *fakeSession) Send(_ *backend.Conn, step *Step, _ *Tap, _ Forced) (*state.Statement, error) {
 	s.resent = append(s.resent, string(step.Text()))
 	s.setStatus(packet.StatusInTrans)
 	s.onSend()
-	return nil, nil
+	return new(state.Statement), nil
 }
 
 func (s *fakeSession) setStatus(flags uint16) {
@@ -255,11 +255,11 @@ func TestWhichTriesYield(t *testing.T) {
 			s.begin()
 		}
 		x, _ := s.start(tt.text, tt.hasTicket)
-		if s.Yields(x, nil, tt.afterReplay) {
+		if s.Yields(x, tt.afterReplay) {
 			t.Errorf("%+v: yields although nobody replays", tt)
 		}
 		other := s.shared.Join(&s.gate)
-		if got := s.Yields(x, nil, tt.afterReplay); got != tt.want {
+		if got := s.Yields(x, tt.afterReplay); got != tt.want {
 			t.Errorf("%+v: yields: %v", tt, got)
 		}
 		other.Leave()

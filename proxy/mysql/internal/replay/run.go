@@ -15,7 +15,6 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/prepared"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/resend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
-	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -54,9 +53,9 @@ type Host interface {
 	Aside(ctx context.Context, server gate.Primary, work func(*backend.Conn) error) error
 	// Kill ends a thread of the server of c.
 	Kill(ctx context.Context, c *backend.Conn, thread uint32) error
-	// Send runs a command, updates the state, and returns the error that the answer ends in. The answer goes only to tap.
-	// An insertID above 0 is set first. A failure of the connection goes into step.Losses.
-	Send(b *backend.Conn, step *Step, tap *Tap, insertID uint64) (*packet.Error, error)
+	// Send runs a command, updates the state, and returns the answered statement. The answer goes only to tap.
+	// A failure of the connection goes into step.Losses.
+	Send(b *backend.Conn, step *Step, tap *Tap, forced Forced) (*state.Statement, error)
 }
 
 // Pending is the client's command at the time of a loss.
@@ -86,6 +85,8 @@ type Run struct {
 	doubted    time.Time        // since when the primary's history is unknown
 	judged     bool             // the catalog shows that nothing has lasted
 	ids        idTries
+	forcing    forcing
+	times      []string // of the steps in the current attempt
 }
 
 // Recover returns nil if the session can go on, with another try of any pending command. cause is the connection's failure.
@@ -150,6 +151,7 @@ func (r *Run) replay(ctx context.Context) *Refusal {
 	}
 	r.blank = j.blank() && r.unanswered == nil
 	r.ids = idTries{unforced: map[*Step]bool{}, counter: map[stepOn]uint64{}}
+	r.forcing = forcing{peers: r.Loss.peers, lost: r.Loss.at}
 	if why := j.Judge(r.unanswered, known.Database(), nil); why != nil {
 		return why
 	}
@@ -165,6 +167,9 @@ func (r *Run) replay(ctx context.Context) *Refusal {
 			return r.abandon(ctx)
 		}
 		return why
+	}
+	for i, at := range r.times {
+		j.Steps[i].time = at // for the next replay
 	}
 	r.State.Prepared = known.Prepared
 	for i := range j.Steps {
@@ -212,6 +217,7 @@ func (r *Run) persist(ctx context.Context) *Refusal {
 // attempt takes the session back to the start of its transaction, and runs all steps on a new connection.
 func (r *Run) attempt(ctx context.Context) (err error) {
 	j := r.Journal
+	r.forcing.used, r.times = false, nil
 	if j.Started && !r.finished {
 		j.Start.Revert(r.State)
 		// With a statement in the set, the new connection learns what it needs to prepare statements in their scopes.
@@ -237,6 +243,9 @@ func (r *Run) attempt(ctx context.Context) (err error) {
 	err = r.steps(ctx)
 	if err == nil && !r.blank && !r.Confirmed.Prove(ctx, j.History, r.conn.Primary) {
 		err = cmp.Or[error](r.Host.Valid(), ErrHistory) // without a ticket, the next primary decides
+	}
+	if err == nil {
+		err = r.forcing.check() // Prove has waited for that heartbeat
 	}
 	if err != nil { // this connection may hold locks too
 		signs := r.Host.Signs(err)
@@ -291,19 +300,24 @@ func (r *Run) steps(ctx context.Context) (err error) {
 // step runs one command, and compares its answer.
 func (r *Run) step(ctx context.Context, i int) error {
 	step := &r.Journal.Steps[i]
-	plan, err := r.planID(ctx, step)
+	forced, plan, err := r.formerValues(ctx, step)
 	if err != nil {
 		return err
 	}
 	var tap Tap
 	tap.Begin(step.data[0], step.Info.Returning, nil)
-	switch failure, err := r.Host.Send(r.conn, step, &tap, plan.force); {
+	ran, err := r.Host.Send(r.conn, step, &tap, forced)
+	switch {
 	case step.Losses.Refusal() != nil:
 		return notResent(step.Losses.Refusal())
 	case err != nil:
 		return err
-	case failure != nil && failure.Code == CodeDeadlock:
+	case ran.Err != nil && ran.Err.Code == CodeDeadlock:
 		return errDeadlock
+	}
+	r.times = append(r.times, ran.Time)
+	if err := r.forcing.check(); err != nil {
+		return err
 	}
 	if err := r.checkID(ctx, step, plan, tap.Answer()); err != nil {
 		return err
