@@ -1,7 +1,9 @@
 package literal
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"math"
 	"regexp"
 	"strings"
@@ -20,8 +22,11 @@ var term = regexp.MustCompile(`^([0-9.]+)[\s\p{Zs}]*([a-zµμ]+)[\s\p{Zs}]*`)
 // hoursIn has the units that package time lacks.
 var hoursIn = map[string]time.Duration{"d": 24, "w": 7 * 24}
 
-// Duration reads numbers with the units ns, us, ms, s, m, h, d (24 hours) and w (7 days). Only 0 needs no unit: a
-// retention of 14 must not become 14 seconds.
+// unitWords are the units as zero's sentences spell them, in the singular.
+var unitWords = map[string]string{"second": "s", "min": "m", "minute": "m", "hour": "h", "day": "d", "week": "w"}
+
+// Duration reads numbers with the units ns, us, ms, s, m, h, d (24 hours) and w (7 days), or with words such as days.
+// Only 0 needs no unit: a retention of 14 must not become 14 seconds.
 func Duration(text string) (time.Duration, error) {
 	text = strings.TrimSpace(text)
 	if d, err := time.ParseDuration(text); err == nil {
@@ -40,7 +45,7 @@ func Duration(text string) (time.Duration, error) {
 		if m == nil {
 			return 0, errDuration
 		}
-		unit, factor := m[2], time.Duration(1)
+		unit, factor := cmp.Or(unitWords[strings.TrimSuffix(m[2], "s")], m[2]), time.Duration(1)
 		if hours, ok := hoursIn[unit]; ok {
 			unit, factor = "h", hours
 		}
@@ -72,4 +77,17 @@ func Seconds(text string) (time.Duration, error) {
 		err = errSeconds
 	}
 	return d, err
+}
+
+// mostMonths is the largest number that people give in months.
+const mostMonths = 24
+
+// Months is for a duration that is usually days long. It says how a text such as 6m was read, and returns "" for any other.
+func Months(text string) (advice string) {
+	number, minutes := strings.CutSuffix(strings.TrimSpace(text), "m")
+	n, err := Int(number)
+	if !minutes || err != nil || n < 1 || n > mostMonths {
+		return ""
+	}
+	return fmt.Sprintf("%dm means minutes, not months; write %dd for months, or %[1]dm0s if you mean minutes", n, 30*n)
 }

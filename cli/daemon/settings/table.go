@@ -33,6 +33,7 @@ type Flag struct {
 	Arg    string // what help calls the value, e.g. "host:port"; empty for its type
 	Usage  string // one line: what it does, with unit
 	Secret bool   // its value is never printed
+	Long   bool   // a duration that is usually days long, although its default is not; 6m then gets a warning
 }
 
 // Env is the name of the row's environment variable.
@@ -124,6 +125,9 @@ func (s *Set) register(f Flag) error {
 	}
 	added := fs.Lookup(f.Name)
 	extend(added)
+	if d, timed := f.Value.(*time.Duration); timed && (f.Long || *d >= 24*time.Hour) {
+		added.Value = warnOfMonths(added.Value, func(advice string) { s.warn(f.Name, advice) })
+	}
 	if f.Secret {
 		added.DefValue = ""
 	}

@@ -126,3 +126,13 @@ func (c checkedSize) Set(text string) error {
 	}
 	return c.Size.Set(text)
 }
+
+// warnOfMonths is for a duration whose m may be meant as months.
+func warnOfMonths(duration pflag.Value, warn func(advice string)) pflag.Value {
+	return translatedValue{duration, func(text string) (string, error) {
+		if advice := literal.Months(text); advice != "" {
+			warn(advice)
+		}
+		return text, nil
+	}}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // recentTasks is how many clones and backups a server's page lists.
@@ -93,7 +94,7 @@ func planHandsOff(r *request, params url.Values) (*plan, error) {
 		"its replication is neither started nor repointed, and it is neither cloned nor promoted", "its agent still keeps it read-only",
 	}
 	if text := params.Get("for"); text != "" {
-		length, err := time.ParseDuration(text)
+		length, err := literal.Duration(text)
 		if err != nil || length < time.Second {
 			return nil, api.Errorf(api.BadRequest, "%q is no length of a maintenance: want at least 1s, such as 2h", text)
 		}

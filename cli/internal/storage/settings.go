@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // daemonPrefix begins the names of a daemon's flags.
@@ -122,8 +123,9 @@ type timeFlag time.Time
 func (m *timeFlag) Type() string { return "time" }
 
 func (m *timeFlag) Set(text string) error {
-	t, err := time.Parse(time.RFC3339, text)
-	if err != nil {
+	t, zoned, err := literal.Time(text)
+	ofTable := text == t.Format(time.DateTime+".000") // zeroctl prints UTC in this way
+	if err != nil || !zoned && !ofTable {
 		return errors.New("want a time with its zone, such as 2026-03-01T14:30:00Z")
 	}
 	*m = timeFlag(t)

@@ -57,7 +57,7 @@ configuration that was stored with it, or both. It needs no keeper.
 			}
 		}
 		if flags.Changed("as-of") {
-			if f.asOf, err = parseTargetTime("as-of", asOf); err != nil {
+			if f.asOf, err = parseTargetTime(cmd.Context(), a, "as-of", asOf); err != nil {
 				return err
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/dump"
 	"github.com/zerokeeper/zero/agent/backup/search"
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
+	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
@@ -78,10 +79,10 @@ func timeOrAge(a *app.App, cmd *cobra.Command, name string) (time.Time, error) {
 	if !flag.Changed {
 		return time.Time{}, nil
 	}
-	if age, err := time.ParseDuration(flag.Value.String()); err == nil && age > 0 {
-		return a.Now().Add(-age).Truncate(time.Second), nil
+	if t, isAge := command.Ago(a, flag.Value.String()); isAge {
+		return t.Truncate(time.Second), nil
 	}
-	return parseTargetTime(name, flag.Value.String())
+	return parseTargetTime(cmd.Context(), a, name, flag.Value.String())
 }
 
 // chosenNames reads every --table, or every --database.

@@ -95,7 +95,7 @@ func ownerOf(name string) (uid, gid int, err error) {
 // restoring gives cmd the flags and the progress that a restore and a drill share.
 func restoring(a *app.App, cmd *cobra.Command, run func(context.Context, restore.Request) (restore.Report, error), show func(restore.Report) error) *cobra.Command {
 	var r restore.Request
-	target := targetFlags(cmd)
+	target := targetFlags(a, cmd)
 	cmd.Flags().StringArrayVar(&r.Options, "server-option", nil, "`option` for the private server, such as innodb-buffer-pool-size=8G; repeatable")
 	cmd.Flags().DurationVar(&r.Patience, "storage-wait", restore.DefaultPatience, "how long to wait for a repository that fails or throttles")
 	return onStorage(a, cmd, func(ctx context.Context, archive backup.Archive) (err error) {

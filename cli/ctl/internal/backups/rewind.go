@@ -49,7 +49,7 @@ is interrupted. The old data stays on disk, and the old timeline in the archive.
   zeroctl backup rewind orders --to-time 2026-03-01T14:30:00Z --yes
   zeroctl backup rewind orders --status`,
 	}
-	target, flags := targetFlags(cmd), cmd.Flags()
+	target, flags := targetFlags(a, cmd), cmd.Flags()
 	flags.BoolVar(&yes, "yes", false, "carry the plan out")
 	flags.BoolVar(&noWait, "no-wait", false, "return once the rewind has started")
 	flags.BoolVar(&status, "status", false, "show the group's last rewind, and watch it if it is running")

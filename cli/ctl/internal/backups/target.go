@@ -3,17 +3,22 @@
 package backups
 
 import (
-	"strings"
+	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/input"
+	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
-// targetFlags gives cmd the flags that choose a restore's target. The returned function reads them, and its errors are usage errors.
-func targetFlags(cmd *cobra.Command) func() (restore.Target, error) {
+// targetFlags gives cmd the flags that choose a restore's target. The returned function reads them.
+func targetFlags(a *app.App, cmd *cobra.Command) func() (restore.Target, error) {
 	flags := cmd.Flags()
 	toTime := flags.String("to-time", "", "stop before this `time`, such as 2026-03-01T14:30:00Z")
 	toGTID := flags.String("to-gtid", "", "stop after this `position`, such as 0-1-4711; on MySQL a whole set, or one GTID")
@@ -28,7 +33,7 @@ func targetFlags(cmd *cobra.Command) func() (restore.Target, error) {
 		case byNext && (byTime || byGTID):
 			err = exit.Usagef("give --before-gtid without --to-time and --to-gtid")
 		case byTime:
-			t.Time, err = parseTargetTime("to-time", *toTime)
+			t.Time, err = parseTargetTime(cmd.Context(), a, "to-time", *toTime)
 		case byGTID:
 			if t.SetGTID(*toGTID) != nil {
 				err = badPosition("to-gtid", *toGTID)
@@ -39,20 +44,33 @@ func targetFlags(cmd *cobra.Command) func() (restore.Target, error) {
 			}
 		}
 		if err == nil && flags.Changed("as-of") {
-			t.AsOf, err = parseTargetTime("as-of", *asOf)
+			t.AsOf, err = parseTargetTime(cmd.Context(), a, "as-of", *asOf)
 		}
 		t.Backup = *from
 		return t, err
 	}
 }
 
-// parseTargetTime demands a zone, because a guess could restore hours too much.
-func parseTargetTime(flag, text string) (time.Time, error) {
-	t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1))
-	if err != nil || t.Unix() <= 0 || t.Nanosecond() != 0 {
-		return t, exit.Usagef("--%s %q: want whole seconds and a zone, such as 2026-03-01T14:30:00Z or 2026-03-01T15:30:00+01:00", flag, text)
+// parseTargetTime never guesses a zone in silence, because that could restore hours too much. zeroctl's tables and the console
+// print UTC without saying so. Only the tables' milliseconds tell such a time from one that a person has typed.
+func parseTargetTime(ctx context.Context, a *app.App, flag, typed string) (time.Time, error) {
+	t, zoned, err := literal.Time(typed)
+	asPrinted := zoned || typed == text.Clock(t)
+	if err != nil || t.Unix() <= 0 || !asPrinted && !a.Streams.InTTY {
+		return t, exit.Usagef("--%s %q: want a time and a zone, such as '2026-03-01 14:30:00 UTC' or 2026-03-01T15:30:00+01:00", flag, typed)
 	}
-	return t, nil
+	whole := t.Truncate(time.Second)
+	read := fmt.Sprintf("--%s %q is read as %s UTC", flag, typed, whole.UTC().Format(time.DateTime))
+	if !whole.Equal(t) {
+		read += ", because binary logs have whole seconds"
+	}
+	if !zoned && a.Streams.InTTY {
+		return whole, input.Confirm(ctx, a, read+". Is that the time?")
+	}
+	if !zoned || !whole.Equal(t) {
+		a.Printer.Warn("%s", read)
+	}
+	return whole, nil
 }
 
 func badPosition(flag, text string) error {

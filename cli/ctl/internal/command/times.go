@@ -10,22 +10,29 @@ import (
 	"github.com/zerokeeper/zero/transport/literal"
 )
 
-// TimeSetter returns the parser of a flag that takes an age, such as 6h, or a time.
+// TimeSetter returns the parser of a flag that takes an age, such as 6h, or a time, which is UTC unless it has a zone.
 func TimeSetter(a *app.App, into *time.Time) func(string) error {
 	return func(text string) error {
-		// A bare number is refused, because it could be an age or a Unix time.
-		if seconds, err := ParseSeconds(text); err == nil && strings.ContainsAny(text, "smhdw") {
-			*into = a.Now().Add(-time.Duration(seconds) * time.Second)
+		if t, isAge := Ago(a, text); isAge {
+			*into = t
 			return nil
 		}
-		for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-			if t, err := time.Parse(layout, text); err == nil {
-				*into = t
-				return nil
-			}
+		t, _, err := literal.Time(text)
+		if err != nil {
+			return errors.New("want an age such as 6h, or a time such as '2026-03-01 14:00'")
 		}
-		return errors.New("want an age such as 6h, or a time such as '2026-03-01 14:00'")
+		*into = t
+		return nil
 	}
+}
+
+// Ago reads an age, such as 6h or 2d ago. A bare number is none, because it could be a Unix time.
+func Ago(a *app.App, text string) (t time.Time, isAge bool) {
+	age, err := literal.Duration(strings.TrimSuffix(text, " ago"))
+	if err != nil || age <= 0 {
+		return t, false
+	}
+	return a.Now().Add(-age), true
 }
 
 // ParseSeconds reads an interval as Go or Zabbix writes it: 1h30m, 90, 2d or 1w.

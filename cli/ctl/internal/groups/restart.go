@@ -20,6 +20,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/switches"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/literal"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -41,7 +42,7 @@ safe, and --since skips the servers that are done.`,
 				return exit.Usagef("--wait must be above 0")
 			}
 			if r.Group, r.since, r.resumed = args[0], a.Now(), since != ""; r.resumed {
-				if r.since, err = time.Parse(time.RFC3339, since); err != nil {
+				if r.since, _, err = literal.Time(since); err != nil {
 					return exit.Usagef("--since %q: want a time such as 2026-03-01T02:00:00Z", since)
 				}
 			}
@@ -50,7 +51,7 @@ safe, and --since skips the servers that are done.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&r.reason, "reason", "rolling restart", "reason to record with the switch")
-	flags.StringVar(&since, "since", "", "skip the servers that have started since this `time`")
+	flags.StringVar(&since, "since", "", "skip the servers that have started since this `time`, which is UTC unless it has a zone")
 	flags.DurationVar(&r.limit, "wait", 30*time.Minute, "how long each server may take to restart, and then to catch up")
 	flags.BoolVar(&r.allowLast, "allow-last-replica", false, "also restart the only replica that acknowledges commits")
 	flags.BoolVar(&r.accept, "accept-differences", false, "switch even if the restarted replicas differ from the primary for clients")
