@@ -24,7 +24,6 @@ var noBackoffs = []doubled{
 	{"jepsen/testkit/simnet", "size"},    // of a buffer
 	{"transport", "a.patience"},          // a number of requests
 	{"transport/stream", "c.patience()"}, // a timeout, which each connection measures anew
-	{"transport/tuning", "n"},            // a size with K, M, G or T
 }
 
 func statfsRule(t *tree) (bad []string) {

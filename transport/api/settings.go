@@ -9,7 +9,7 @@ const (
 // Orders from the leader to an agent. Both are safe to repeat.
 const (
 	FollowSettings = "FollowSettings" // takes a SettingsOrder
-	JudgeSettings  = "JudgeSettings"  // takes a SettingsRequest, and answers with a SettingsReport that has only Refused
+	JudgeSettings  = "JudgeSettings"  // takes a SettingsRequest, and answers with a SettingsReport that has only Refused and KnowsAdvised
 )
 
 // SettingsRequest is about the section settings of a host group.
@@ -43,6 +43,8 @@ type SettingsReport struct {
 
 	// MayTrust says that the server can safely take log_bin_trust_function_creators=ON from its group.
 	MayTrust bool `json:"mayTrust,omitempty"`
+	// KnowsAdvised says that the agent knows the settings for which tuning.Advised is true.
+	KnowsAdvised bool `json:"knowsAdvised,omitempty"`
 }
 
 // SettingsAnswer has a host group's settings and its servers.

@@ -25,7 +25,7 @@ var (
 	SeriesUntested       = note("series-untested", "Try a switchover, a clone and a restore test before you rely on them.")
 	SeriesDiffers        = warning("series-differs", "Finish the upgrade, so that all servers of the group run one major version.")
 	BinlogsPurged        = critical("binlogs-purged", "Let the other server catch up, and keep binary logs longer on this one.")
-	BinlogsExpire        = warning("binlogs-expire", "Raise binlog_expire_logs_seconds above the delay, in my.cnf and with SET GLOBAL.")
+	BinlogsExpire        = warning("binlogs-expire", "Raise binlog_expire_logs_seconds above the delay with `zeroctl group set`.")
 	PeerUnreachable      = warning("peer-unreachable", "Check the firewall, the agent's --listen and --advertise, and that all daemons have the same CAs or tokens.")
 	DonorUnreachable     = warning("donor-unreachable", "Check the firewall, the agent's --listen and --advertise, and that all agents are enrolled or have the same clone token.")
 	CloneUnready         = warning("clone-unready", "Fix what the text names.")

@@ -27,12 +27,15 @@ const (
 	words // the server judges them
 )
 
-// rows are the allowed options. A row without a flavor is for both.
-var rows = []struct {
+// row has options of one kind. A row without a flavor is for both.
+type row struct {
 	flavor string
 	kind   kind
 	names  string
-}{
+}
+
+// rows are the options for tuning and SQL behaviour.
+var rows = []row{
 	{"", memory, `innodb_buffer_pool_size innodb_log_buffer_size innodb_sort_buffer_size innodb_ft_cache_size innodb_ft_total_cache_size
 		key_buffer_size sort_buffer_size join_buffer_size read_buffer_size read_rnd_buffer_size bulk_insert_buffer_size myisam_sort_buffer_size
 		tmp_table_size max_heap_table_size binlog_cache_size binlog_stmt_cache_size`},
@@ -71,6 +74,18 @@ var rows = []struct {
 	{api.FlavorMySQL, words, `internal_tmp_mem_storage_engine innodb_change_buffering block_encryption_mode`},
 }
 
+// advisedRows are the further options that findings and the manual advise to change.
+var advisedRows = []row{
+	{"", number, `binlog_expire_logs_seconds max_connect_errors sync_relay_log`},
+	{api.FlavorMariaDB, number, `tcp_keepalive_time tcp_keepalive_interval tcp_keepalive_probes`},
+	{api.FlavorMariaDB, boolean, `binlog_annotate_row_events`},
+	{api.FlavorMySQL, boolean, `binlog_rows_query_log_events`},
+}
+
+// Advised reports whether a name is one of the options that zero advises to change, and that programs below feature level 23 do not know.
+// Packages, zero's own files and a server's role give them values, so servers may differ in them until the group sets them.
+func Advised(name string) bool { return table[name].advised }
+
 // floors keep zero's own sessions, its replicas and its backups working. off means that 0 is no limit.
 var floors = map[string]struct {
 	least float64
@@ -80,22 +95,27 @@ var floors = map[string]struct {
 	"wait_timeout": {least: 10}, "net_read_timeout": {least: 5}, "net_write_timeout": {least: 5}, "lock_wait_timeout": {least: 5},
 	"thread_stack": {least: 192 << 10}, "sort_buffer_size": {least: 64 << 10}, BufferPool: {least: 16 << 20}, "max_binlog_size": {least: 1 << 20},
 	"max_error_count": {least: 10}, "replica_parallel_workers": {least: 1},
-	"max_statement_time": {5, true}, "max_execution_time": {1000, true},
+	"max_statement_time": {5, true}, "max_execution_time": {1000, true}, "binlog_expire_logs_seconds": {3600, true},
+	"max_connect_errors": {least: 1<<32 - 1}, // the agent raises any lower value
 }
 
 // aliases are other names of options.
-var aliases = map[string]string{"default_time_zone": "time_zone", "tx_isolation": "transaction_isolation", "slave_parallel_workers": "slave_parallel_threads"}
+var aliases = map[string]string{
+	"default_time_zone": "time_zone", "tx_isolation": "transaction_isolation", "slave_parallel_workers": "slave_parallel_threads",
+	"log_slow_query": "slow_query_log", "log_slow_query_time": "long_query_time", "log_slow_min_examined_row_limit": "min_examined_row_limit",
+}
 
 type option struct {
-	flavor string
-	kind   kind
+	flavor  string
+	kind    kind
+	advised bool
 }
 
 var table = func() map[string]option {
 	all := map[string]option{}
-	for _, row := range rows {
+	for i, row := range slices.Concat(rows, advisedRows) {
 		for name := range strings.FieldsSeq(row.names) {
-			all[name] = option{row.flavor, row.kind}
+			all[name] = option{row.flavor, row.kind, i >= len(rows)}
 		}
 	}
 	return all
@@ -126,6 +146,9 @@ func Allowed(flavor, name string) error {
 	}
 	if listed {
 		return fmt.Errorf("%s is a setting only of %s groups", name, o.flavor)
+	}
+	if name == "expire_logs_days" {
+		return fmt.Errorf("a host group has binlog_expire_logs_seconds in place of %s: give it 86400 for each day", name)
 	}
 	if meant := literal.Closest(name, Names(flavor)); meant != "" {
 		return fmt.Errorf("there is no setting %q; did you mean %s?", name, meant)

@@ -11,6 +11,7 @@ func TestValuesOnAHostOfTenGiB(t *testing.T) {
 	for setting, want := range map[string]string{
 		"max_connections=0500": "500", "max_allowed_packet=64m": "64M", "long_query_time=0.50": "0.5", "slow_query_log=1": "ON", "sql_mode=": "",
 		BufferPool + "=60%": "6G", BufferPool + "=auto": "4352M", "time_zone=+02:00": "+02:00", "max_statement_time=0": "0",
+		BufferPool + "=1.5G": "1536M", BufferPool + "=4GiB": "4G", "max_allowed_packet=64 MiB": "64M", "binlog_expire_logs_seconds=0": "0",
 	} {
 		name, value, _ := strings.Cut(setting, "=")
 		if got, err := Resolve("", name, value, 10<<30); err != nil || Short(name, got) != want {
@@ -20,10 +21,11 @@ func TestValuesOnAHostOfTenGiB(t *testing.T) {
 	for setting, want := range map[string]string{
 		"max_conections=500": "did you mean max_connections", "innodb_redo_log_capacity=1G": "only of mysql",
 		"init_connect=x": "cannot set", "datadir=x": "cannot set", "sync_binlog=0": "cannot set", "ssl_cipher=x": "cannot set", "read_only=0": "cannot set",
-		BufferPool + "=1.5G": "whole number", BufferPool + "=11G": "10240M", BufferPool + "=100%": "90%", BufferPool + "=99999999999T": "whole number",
+		BufferPool + "=1,5G": "a size", BufferPool + "=11G": "10240M", BufferPool + "=100%": "90%", BufferPool + "=99999999999T": "a size",
 		"max_connections=5": "at least 30", "max_connections=50%": "whole number", "max_statement_time=0.1": "at least 5", "slow_query_log=maybe": "ON or OFF",
 		"sql_mode=A\n": "words", "sql_mode=A'": "words", `sql_mode=A"`: "words", "sql_mode=A#": "words", "sql_mode=!include x": "words",
 		"time_zone=../x": "offset", "thread_handling=no-threads": "pool-of-threads", "sql_mode=DEFAULT": "left out",
+		"binlog_expire_logs_seconds=7": "at least 3600 seconds", "wait_timeout=1.5m": "of seconds", "expire_logs_days=7": "binlog_expire_logs_seconds",
 	} {
 		name, value, _ := strings.Cut(setting, "=")
 		if _, err := Resolve("", name, value, 10<<30); err == nil || !strings.Contains(err.Error(), want) {

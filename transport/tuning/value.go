@@ -20,29 +20,27 @@ const (
 )
 
 const (
-	chunk     = 128 << 20 // MySQL rounds a buffer pool up to a multiple
+	chunk     = 128 << 20 // the default of innodb_buffer_pool_chunk_size
 	reserved  = 1536 << 20
 	mostShare = 90 // percent of the memory for one buffer
 	maxValue  = 2048
 )
 
 var (
-	wholeNumber = regexp.MustCompile(`^(\d{1,20})([KMGT]?)$`)
+	wholeNumber = regexp.MustCompile(`^\d{1,20}[KMGTkmgt]?$`) // as option files write it
 	decimal     = regexp.MustCompile(`^\d{1,10}(\.\d{1,6})?$`)
 	share       = regexp.MustCompile(`^(\d{1,3})%$`)
 	wordList    = regexp.MustCompile(`^(\w[\w,=-]*)?$`)
 	zone        = regexp.MustCompile(`^([+-]\d\d?:\d\d|[A-Za-z][\w/+-]*)$`)
 )
 
-// Number reads a whole number with an optional K, M, G or T.
+// Number reads a whole number, or a size such as 64M, 1.5G or 4GiB.
 func Number(value string) (n uint64, ok bool) {
-	m := wholeNumber.FindStringSubmatch(strings.ToUpper(value))
-	if m == nil {
-		return 0, false
+	if n, err := literal.Uint(value); err == nil { // many variables have 2^64-1 for no limit
+		return n, true
 	}
-	n, err := strconv.ParseUint(m[1], 10, 64)
-	shift := 10 * strings.Index(" KMGT", m[2])
-	return n << shift, err == nil && n <= math.MaxUint64>>shift
+	size, err := literal.Size(value)
+	return uint64(size), err == nil
 }
 
 func switchOf(value string) string {
@@ -71,7 +69,8 @@ func Resolve(flavor, name, value string, bytes int64) (string, error) {
 	}
 	n, _ := strconv.ParseFloat(plain, 64) // only numbers have floors
 	if floor, has := floors[name]; has && n < floor.least && (n > 0 || !floor.off) {
-		return "", fmt.Errorf("%s is %s; zero's own sessions, replicas and backups need at least %s", name, value, Short(name, fmt.Sprint(int64(floor.least))))
+		least := strings.TrimSpace(Short(name, fmt.Sprint(int64(floor.least))) + " " + timeUnit(name))
+		return "", fmt.Errorf("%s is %s; zero's own sessions, replicas and backups need at least %s", name, value, least)
 	}
 	return plain, nil
 }
@@ -85,6 +84,9 @@ func spell(name, value string, bytes uint64) (plain, want string) {
 	case number:
 		n, ok := Number(value)
 		plain, valid, want = fmt.Sprint(n), ok, "a whole number, such as 500 or 64M"
+		if unit := timeUnit(name); unit != "" {
+			valid, want = ok && wholeNumber.MatchString(value), "a whole number of "+unit
+		}
 	case fraction:
 		plain, valid, want = value, decimal.MatchString(value), "a number, such as 10 or 7.5"
 	case boolean:
@@ -120,7 +122,7 @@ func spellMemory(name, value string, bytes uint64) (plain, want string) {
 		}
 		n = roundDown((bytes >> 20 * parts / 100) << 20)
 	case !ok:
-		return "", "a whole number of bytes, such as 1536M or 4G, or a percentage"
+		return "", "a size such as 1536M, 1.5G or 4GiB, or a percentage"
 	case n > bytes/100*mostShare:
 		return "", fmt.Sprintf("at most %d%% of the host's memory, which is %dM", mostShare, bytes>>20)
 	}
@@ -141,7 +143,7 @@ func Short(name, value string) string {
 	switch {
 	case table[name].kind == fraction && strings.Contains(value, "."):
 		return strings.TrimSuffix(strings.TrimRight(value, "0"), ".")
-	case !whole || n == 0:
+	case !whole || n == 0 || timeUnit(name) != "":
 	case n%(1<<30) == 0:
 		return fmt.Sprint(n>>30, "G")
 	case n%(1<<20) == 0:

@@ -55,7 +55,8 @@ func (t *Tuner) tune(ctx context.Context, now health.Status) (report api.Setting
 // note takes in what a survey has found. A new process has shown that the option file is good, unless the file is newer.
 func (m *memory) note(h *host, started int64) {
 	m.Flavor, m.Path, m.Ceiling = h.flavor, h.path, h.variables.Ceiling(h.bytes)
-	if started != m.Started {
+	m.Pool = h.pool(m.values())
+	if started != m.Started && started != 0 { // 0 is unknown: a promotion after a failed probe makes a server count as reachable
 		m.Started, m.Applied, m.Settled = started, values{}, values{}
 		if info, err := os.Stat(h.path); err != nil || info.ModTime().Unix() <= started+1 { // started is rounded
 			m.Good, m.Applied = maps.Clone(h.file), maps.Clone(h.file)
@@ -145,13 +146,11 @@ func (h *host) target(ctx context.Context, name string) (string, error) {
 // set changes a variable, and reads all again, because one can change another.
 func (t *Tuner) set(ctx context.Context, h *host, name, value string) (err error) {
 	v, known := h.variables[name]
-	size, _ := tuning.Number(value)
-	ceiling, limited := tuning.Number(h.variables[tuning.BufferPool+"_max"].Value)
 	switch {
-	case !known || tuning.Same(name, v.Value, value):
-		return nil
-	case name == tuning.BufferPool && limited && size > ceiling:
+	case name == tuning.BufferPool && h.poolNeedsRestart(value, t.memory.wanted(name)):
 		return mysql.ErrNeedsRestart
+	case !known || h.runsWith(name, value):
+		return nil
 	case name == "query_cache_size": // its change holds the lock of all global variables, which a fence needs
 		return mysql.ErrNeedsRestart
 	case t.cfg.Switching():

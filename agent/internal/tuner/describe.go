@@ -25,7 +25,7 @@ func (m *memory) describe(ctx context.Context, h *host, report *api.SettingsRepo
 			return err
 		case changed:
 			report.Changed[name] = value
-		case v.Given && !ofGroup && !pending:
+		case v.Given && !ofGroup && !pending && !tuning.Advised(name):
 			defaults, err := h.read(ctx, nil, nil)
 			if err != nil {
 				return err
@@ -49,10 +49,13 @@ func (h *host) mayTrust() bool {
 
 // changed reports whether a restart would undo an operator's SET GLOBAL.
 func (m *memory) changed(ctx context.Context, h *host, name string) (bool, error) {
+	if name == "max_connect_errors" { // the agent itself raises it
+		return false, nil
+	}
 	v := h.variables[name]
 	matches := func(set values) bool {
 		value, has := set[name]
-		return has && tuning.Same(name, value, v.Value)
+		return has && h.runsWith(name, value)
 	}
 	_, written := h.file[name]
 	if !v.Set || v.Persisted && !written || matches(m.Settled) || matches(h.file) {

@@ -92,8 +92,9 @@ func (h *host) judge(ctx context.Context, wanted values) (file, refused values, 
 		return nil, nil, h.noPath
 	}
 	file, refused = values{}, values{}
+	pool := h.pool(wanted)
 	for name, given := range wanted {
-		value, why := h.resolve(name, given)
+		value, why := h.resolve(pool, name, given)
 		if why == nil && name == "time_zone" && value != h.variables[name].Value { // the program's help reads no tables
 			if err := h.cfg.Database.TryTimeZone(ctx, value); mysql.Answered(err) {
 				why = fmt.Errorf("%w; a name needs the time zone tables", err)
@@ -118,8 +119,8 @@ func (h *host) judge(ctx context.Context, wanted values) (file, refused values, 
 }
 
 // resolve checks a setting against the table and this host.
-func (h *host) resolve(name, given string) (string, error) {
-	value, err := tuning.Resolve(h.flavor, name, given, h.bytes)
+func (h *host) resolve(pool tuning.Pool, name, given string) (string, error) {
+	value, err := pool.Resolve(h.flavor, name, given, h.bytes)
 	if err != nil {
 		return "", err
 	}

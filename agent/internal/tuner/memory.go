@@ -26,6 +26,7 @@ type memory struct {
 	Path    string             `json:"path"`    // of the option file
 	Ceiling int64              `json:"ceiling"` // for tuning.File
 	Host    int64              `json:"host"`    // the bytes of memory at the agent's last start
+	Pool    tuning.Pool        `json:"pool"`
 
 	Started int64  `json:"started"` // names the last process that has answered
 	Good    values `json:"good"`    // the option file with which it has started
@@ -128,10 +129,10 @@ func (m *memory) resize() error {
 	}
 	file := tuning.ParseFile(text)
 	for name, written := range file {
-		if was, err := tuning.Resolve(m.Flavor, name, m.wanted(name), before); err != nil || was != written {
+		if was, err := m.Pool.Resolve(m.Flavor, name, m.wanted(name), before); err != nil || was != written {
 			continue // it is held back, or the server has a limit of its own
 		}
-		if file[name], err = tuning.Resolve(m.Flavor, name, m.wanted(name), now); err != nil {
+		if file[name], err = m.Pool.Resolve(m.Flavor, name, m.wanted(name), now); err != nil {
 			delete(file, name) // the next round reports it
 		}
 	}

@@ -37,8 +37,9 @@ func newRig(t *testing.T, programs testkit.Programs) *rig {
 		return strings.Contains(o, "buffer-pool-size") || strings.Contains(o, "io-capacity")
 	})
 	r := &rig{t: t, path: filepath.Join(dir, tuning.FileName), started: time.Now().Unix(), fatal: "777"}
+	ownExpiry := "[mariadb]\nexpire_logs_days = 10\n[mysqld]\n" // as in Debian's file
 	r.Server = testkit.StartServer(t, testkit.ServerConfig{Programs: programs, Settings: func(uint32, string, uint16) (string, error) {
-		return "[mysqld]\nmax_connections = 200\ninnodb_buffer_pool_size = 32M\n" +
+		return "[mysqld]\nmax_connections = 200\ninnodb_buffer_pool_size = 32M\n" + ownExpiry +
 			"default_time_zone = '+01:00'\ninnodb_lock_wait_timeout = 40\n!includedir " + dir + "\n", nil
 	}})
 	statements, err := mysql.InitStatements(mysql.InitParams{

@@ -95,7 +95,9 @@ func (t *Tuner) Report() *api.SettingsReport {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return new(t.report)
+	report := t.report
+	report.KnowsAdvised = true
+	return &report
 }
 
 // Settle gives a new order a moment to reach the option file, before a clone stops the server. t may be nil.
@@ -180,6 +182,7 @@ func (t *Tuner) round(ctx context.Context, now health.Status) error {
 
 // Judge says which of the values the server would refuse. If there is none, it has those of Again applied once more.
 func (t *Tuner) Judge(ctx context.Context, r api.SettingsRequest) (report api.SettingsReport, _ error) {
+	report.KnowsAdvised = true
 	h, err := t.survey(ctx, t.cfg.Server.Status())
 	if err == nil {
 		_, report.Refused, err = h.judge(ctx, r.Values)

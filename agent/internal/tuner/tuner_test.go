@@ -28,6 +28,7 @@ func TestMySQLSettings(t *testing.T) {
 
 func (r *rig) play() {
 	r.dynamic()
+	r.advised()
 	r.refusals()
 	r.setGlobal()
 	r.appliers()
@@ -54,6 +55,12 @@ func (r *rig) dynamic() {
 	r.calm(r.order("max_connections=500 max_allowed_packet=10000000 time_zone=+02:00 character_set_server=latin2 collation_server=latin2_bin " +
 		"slow_query_log=1 sql_mode=traditional transaction_isolation=READ-COMMITTED optimizer_switch=index_merge=off long_query_time=0.5"))
 	r.runs(names, "500 9999360 +02:00 latin2_bin 1")
+	unknownStart := r.Status()
+	unknownStart.State.Started = 0
+	r.must(r.tuner.round(r.t.Context(), unknownStart))
+	if r.tuner.memory.Started != r.started {
+		r.t.Error("an unknown start counts as a restart, after which the agent takes its own SET GLOBAL for an operator's")
+	}
 	r.calm(r.look())
 	r.calm(r.order(""))
 	r.runs(names, "200 "+before+" 0")
@@ -161,6 +168,7 @@ func (r *rig) wholeTable() {
 			all[name] = tuning.Short(name, v.Value)
 		}
 	}
+	all["max_connect_errors"] = "4294967295" // as the agent sets it
 	r.calm(r.order(strings.Join(tuning.Pairs(all), " ")))
 	r.must(r.tuner.Restart(r.t.Context(), ""))
 	r.calm(r.look())

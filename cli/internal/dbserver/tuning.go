@@ -20,6 +20,7 @@ type Tuning struct {
 	Values  map[string]string `json:"values"`
 	Memory  int64             `json:"memory"`  // bytes that the server may use
 	Ceiling int64             `json:"ceiling"` // for tuning.File
+	Pool    tuning.Pool       `json:"pool"`
 }
 
 // ReadTuning reads the values that option files and SET GLOBAL have given the server. left says why a group cannot have some.
@@ -36,7 +37,7 @@ func (s *Server) ReadTuning(ctx context.Context, a Admin) (t *Tuning, left []err
 	variables := tuning.VariablesOf(results[0])
 	t = &Tuning{Values: map[string]string{}, Memory: memory, Ceiling: variables.Ceiling(memory)}
 	for _, name := range tuning.Names(flavor) {
-		if !variables[name].Given {
+		if !variables[name].Given || tuning.Advised(name) {
 			continue
 		}
 		value := tuning.Short(name, variables[name].Value)
@@ -51,6 +52,13 @@ func (s *Server) ReadTuning(ctx context.Context, a Admin) (t *Tuning, left []err
 			t.Values[name] = value
 		}
 	}
+	given := map[string]string{}
+	for name, v := range variables {
+		if v.Given {
+			given[name] = v.Value
+		}
+	}
+	t.Pool = tuning.PoolOf(variables["version"].Value, given)
 	return t, left, nil
 }
 
@@ -61,7 +69,7 @@ func (s *Server) WriteTuning() (err error) {
 	}
 	values := maps.Clone(s.Tuning.Values)
 	for name, value := range values {
-		if values[name], err = tuning.Resolve(string(s.Found.Flavor()), name, value, s.Tuning.Memory); err != nil {
+		if values[name], err = s.Tuning.Pool.Resolve(string(s.Found.Flavor()), name, value, s.Tuning.Memory); err != nil {
 			return err
 		}
 	}

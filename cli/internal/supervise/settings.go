@@ -65,7 +65,7 @@ func (s *supervisor) writeOptions() error {
 		base = append(base, dbserver.KeepAlive...)
 	}
 	if s.Memory > 0 {
-		pool, err := tuning.Resolve(string(s.Server.flavor()), tuning.BufferPool, tuning.Auto, s.Memory)
+		pool, err := tuning.PoolOf(s.Server.version, nil).Resolve(string(s.Server.flavor()), tuning.BufferPool, tuning.Auto, s.Memory)
 		if err != nil {
 			return err
 		}

@@ -21,6 +21,7 @@ const (
 	numNeedsPrivilege   = 1227
 	numReadOnlyVariable = 1238
 	numPoolResizing     = 3166 // MySQL's warning
+	numExpiryInDays     = 4113 // MySQL 8.0 has expire_logs_days, which binlog_expire_logs_seconds overrides only at a start
 
 	// resizeTimeout allows for a buffer pool or a redo log that shrinks within the statement.
 	resizeTimeout = 10 * time.Minute
@@ -72,7 +73,7 @@ func (c *Session) setGlobal(ctx context.Context, name, value string) (err error)
 		}
 	}
 	err = c.ExecWithin(ctx, resizeTimeout, "SET GLOBAL "+name, "SET GLOBAL "+Identifier(name)+" = "+value)
-	if n := ErrNumber(err); n == numReadOnlyVariable || n == numNeedsPrivilege {
+	if n := ErrNumber(err); n == numReadOnlyVariable || n == numNeedsPrivilege || n == numExpiryInDays {
 		return fmt.Errorf("%w: %w", ErrNeedsRestart, err)
 	} else if err != nil {
 		return err

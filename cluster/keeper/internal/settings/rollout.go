@@ -28,6 +28,7 @@ func serverOf(address string, beat api.AgentHeartbeatRequest, fresh bool) server
 	s.Address = address
 	if beat.Settings != nil {
 		s.SettingsReport = *beat.Settings
+		s.Refused = refusalsOf(s.SettingsReport)
 	}
 	if beat.Clients != nil {
 		s.packet = beat.Clients.Settings[packetLimit]
@@ -41,6 +42,17 @@ func serverOf(address string, beat api.AgentHeartbeatRequest, fresh bool) server
 		s.Away = "its server does not answer"
 	}
 	return s
+}
+
+// refusalsOf corrects the reasons of an older agent, which says of a name that it does not know that no group may set it.
+func refusalsOf(report api.SettingsReport) map[string]string {
+	refused := maps.Clone(report.Refused)
+	for name := range refused {
+		if tuning.Advised(name) && !report.KnowsAdvised {
+			refused[name] = "its agent is too old to set " + name + ": upgrade it"
+		}
+	}
+	return refused
 }
 
 func (s server) has(order api.SettingsOrder) bool { return s.ID == order.ID && s.Done }

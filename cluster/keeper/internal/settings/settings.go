@@ -176,6 +176,7 @@ func (f *Rollouts) try(ctx context.Context, c *rpc.Request[api.SettingsRequest])
 			case err != nil:
 				s.Problem = err.Error()
 			}
+			s.Refused = refusalsOf(s.SettingsReport)
 		})
 	}
 	calls.Wait()
