@@ -247,6 +247,7 @@ var fileCases = map[*statefile.Row]fileCase{
 		},
 		write: func(r *rig) error { return Files(r.dir).WriteBackupPolicy(api.BackupOrder{ID: "policy-1"}) }, stored: "policy-1",
 	},
+	statefile.BackupRetention: withoutOwner(statefile.BackupRetention),
 	statefile.BackupSettings: {
 		damaged: func(r *rig) bool { return Files(r.dir).ReadBackupSettings(new(string)) != nil },
 		write:   goesOn(func(r *rig) { r.t.Log(Files(r.dir).WriteBackupSettings("digest")) }), stored: "digest",

@@ -1,6 +1,9 @@
 package agent
 
 import (
+	"os"
+	"time"
+
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -53,5 +56,24 @@ func (f Files) ReadBackupSettings(v any) error {
 
 // WriteBackupSettings stores what was last seen of the server's settings. A running Agent repeats a failed write.
 func (f Files) WriteBackupSettings(v any) error { return f.file(statefile.BackupSettings).Write(v) }
+
+// ReadRetention returns the last --backup-retention that was in force, or 0. Earlier releases have not recorded it, so for
+// an agent that has used a repository under one of them it is the given one.
+func (f Files) ReadRetention(given time.Duration) (last time.Duration, _ error) {
+	if found, err := f.file(statefile.BackupRetention).Read(&last); found || err != nil {
+		return last, err
+	}
+	for _, row := range []*statefile.Row{statefile.BackupCluster, statefile.FullBackup} {
+		if _, err := os.Stat(f.file(row).Path()); err == nil {
+			return given, nil
+		}
+	}
+	return 0, nil
+}
+
+// WriteRetention stores what ReadRetention returns.
+func (f Files) WriteRetention(inForce time.Duration) error {
+	return f.file(statefile.BackupRetention).Write(inForce)
+}
 
 func (f Files) file(row *statefile.Row) statefile.File { return row.In(string(f)) }

@@ -45,6 +45,10 @@ type PublishConfig struct {
 	MovedTo   string `level:"20"`
 	// TrustSetting demands the feature level for the setting log_bin_trust_function_creators.
 	TrustSetting bool `level:"21"`
+	// LaterValues does the same for settings such as binlog_expire_logs_seconds, and for values such as 1.5G and 14 days.
+	LaterValues bool `level:"23"`
+	// UnconfirmedRetention is that of Config.
+	UnconfirmedRetention []string `level:"23"`
 }
 
 // GroupSpec is a host group as a configuration names it.
@@ -60,13 +64,13 @@ type GroupSpec struct {
 func (*PublishConfig) commandType() Type { return typePublishConfig }
 
 func (c *PublishConfig) apply(t *txn) ([]byte, *Refusal) {
-	if !validName(c.Cluster, c.ConfigID) || len(c.Content) > maxConfig || len(c.Groups) > maxGroups {
+	if !validName(c.Cluster, c.ConfigID) || len(c.Content) > maxConfig || max(len(c.Groups), len(c.UnconfirmedRetention)) > maxGroups {
 		return nil, refuse(CodeConfigCheck, "a configuration needs a cluster and a version, at most %d bytes and %d host groups", maxConfig, maxGroups)
 	}
 	live := liveConfig(t.Txn, c.Cluster)
 	row := &Config{
 		Cluster: c.Cluster, ConfigID: c.ConfigID, Number: 1, Content: c.Content, Digest: c.Digest,
-		Time: t.header.Time, Author: clip(c.Author), Comment: clip(c.Comment), Of: c.Of,
+		Time: t.header.Time, Author: clip(c.Author), Comment: clip(c.Comment), Of: c.Of, UnconfirmedRetention: c.UnconfirmedRetention,
 	}
 	seen := ""
 	if live != nil {

@@ -117,6 +117,7 @@ var chapters = []struct {
 	{"testdata/level21-local.golden", localProxies},
 	{"testdata/level22-sites.golden", secondSites},
 	{"testdata/level23-restoration.golden", restorations},
+	{"testdata/level23-retention.golden", unconfirmedRetention},
 }
 
 // story is a run through every command.

@@ -75,6 +75,8 @@ type Config struct {
 	Author   string
 	Comment  string
 	Of       string // the version that a rollback restored
+	// UnconfirmedRetention names the host groups whose backup retention deletes nothing, because it is short and nobody has confirmed it.
+	UnconfirmedRetention []string `level:"23"`
 }
 
 // HostGroup records a group's primary, and the stamp that orders all decisions about the group.

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 func TestBackupBadInput(t *testing.T) {
@@ -47,7 +49,6 @@ func TestBackupBadInput(t *testing.T) {
 		{restore + " --to-gtid=", ExitUsage, "--to-gtid"},
 		{restore + " --to-gtid 0-1", ExitUsage, "domain-server-sequence"},
 		{restore + " --to-time 2026-03-01T14:30:00", ExitUsage, "a zone"},
-		{restore + " --to-time 2026-03-01T14:30:00.5Z", ExitUsage, "whole seconds"},
 		{restore + " --to-time 2026-03-01T14:30:00Z --to-gtid 0-1-1", ExitUsage, "not both"},
 		{restore + " --before-gtid=", ExitUsage, "--before-gtid"},
 		{restore + " --before-gtid 0-1-0", ExitUsage, "want one domain-server-sequence"},
@@ -80,5 +81,32 @@ func TestBackupBadInput(t *testing.T) {
 	}
 	if fileText(t, precious) != "data" {
 		t.Error("a refused restore changed a file")
+	}
+}
+
+func TestBackupEnableAsksOfAShortRetention(t *testing.T) {
+	f := versioned(validConfig, retaining("14d"))
+	f.handlers[api.BackupExpiry] = say(api.ExpiryCount{Backups: 14, Expired: 13})
+	got, written := typing(t.Context(), f, strings.NewReader("n\n"), true, "backup enable orders --retention 30")
+	if written != "" || !strings.Contains(got.err, "30 seconds: 13 of 14") || !strings.Contains(got.err, "[y/N]") {
+		t.Errorf("%+v, wrote %q", got, written)
+	}
+}
+
+func TestCommandsTakeTheTimesThatZeroPrints(t *testing.T) {
+	for printed, says := range map[string]string{
+		"2026-03-01 14:30:00 UTC": "", "2026-03-01 14:30 UTC": "", "2026-03-01 14:30:00.000": "read as 2026-03-01 14:30:00 UTC", "2026-03-01T14:30:00.5Z": "whole seconds",
+	} {
+		for command, request := range map[string]string{"events --since": api.EventList, "backup rewind orders --to-time": api.RewindPlan} {
+			f, sent := healthy(), ""
+			f.handlers[request] = func(body []byte) (any, error) {
+				sent = string(body)
+				return nil, api.Errorf(api.Conflict, "enough")
+			}
+			got := run{fake: f}.do(append(strings.Fields(command), printed)...)
+			if !strings.Contains(sent, "2026-03-01T14:30:00") || request == api.RewindPlan && !strings.Contains(got.err, says) {
+				t.Errorf("%s %s: %+v, sent %s", command, printed, got, sent)
+			}
+		}
 	}
 }

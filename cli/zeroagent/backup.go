@@ -32,6 +32,8 @@ type backupOptions struct {
 	continuous, exclusive    bool
 	binlogRetention          time.Duration
 	every, offset, retention time.Duration
+	confirmedRetention       time.Duration
+	unconfirmed              string // why retention is 0 in spite of the flag
 
 	snapshots snapshotOptions
 	drills    drillOptions
@@ -45,9 +47,10 @@ func (b *backupOptions) flags() []settings.Flag {
 	}, b.storage.Flags(), b.snapshots.flags(), []settings.Flag{
 		{Name: "backup-continuous", Value: &b.continuous, Usage: "archive the binary log while the server writes it"},
 		{Name: "backup-exclusive", Value: &b.exclusive, Usage: "mark the archive, so that a restored copy gets a new server_id, and takes the archive only through zeroctl backup adopt"},
-		{Name: "backup-every", Value: &b.every, Usage: "time between the group's full backups, the same on all its agents; 0: no schedule"},
+		{Name: "backup-every", Value: &b.every, Long: true, Usage: "time between the group's full backups, the same on all its agents; 0: no schedule"},
 		{Name: "backup-offset", Value: &b.offset, Usage: "shift of the schedule: 3h with --backup-every 24h means 03:00 UTC"},
-		{Name: "backup-retention", Value: &b.retention, Usage: "how far back restores stay possible; older backups are deleted; 0: delete nothing"},
+		{Name: "backup-retention", Value: &b.retention, Long: true, Usage: "how far back restores stay possible; older backups are deleted; 0: delete nothing"},
+		{Name: "backup-retention-confirmed", Value: &b.confirmedRetention, Usage: "repeat a new --backup-retention below 24h here, or it deletes nothing"},
 		{Name: "backup-scratch-dir", Value: &b.scratch, Arg: "directory", Usage: "where MySQL writes the copy for a full backup (default: beside its data directory)"},
 		{Name: "binlog-retention", Value: &b.binlogRetention, Usage: "age below which the agent purges no binary log that has not expired"},
 	}, b.drills.flags())

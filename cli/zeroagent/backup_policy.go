@@ -33,6 +33,7 @@ type policyFollower struct {
 
 // openBackups sets up the archive of binary logs, and with a storage also full backups.
 func (h *host) openBackups(o *options) (*backup.Binlogs, error) {
+	shortened := o.admitRetention(h.Log.Named("backup"))
 	f := &policyFollower{host: h, flags: o, wake: make(chan struct{}, 1), probes: make(chan struct{}, maxProbes)}
 	var err error
 	if f.wanted, err = o.savedPolicy(); err != nil {
@@ -46,10 +47,14 @@ func (h *host) openBackups(o *options) (*backup.Binlogs, error) {
 	f.binlogs = first.binlogs
 	f.current.Store(first)
 	h.loops = append(h.loops, f.run)
+	if shortened > 0 {
+		h.loops = append(h.loops, abandonable(func(ctx context.Context) { f.logExpiry(ctx, shortened) }))
+	}
 	h.openDisks(f)
 	h.agent.ReportArchive(func() api.Archive { return f.current.Load().report() })
 	agent.Serve(h.agent, api.FollowBackupPolicy, f.follow, "id")
 	agent.Answer(h.agent, api.ProbeBackupStorage, f.probe, "token", "step")
+	agent.Answer(h.agent, api.CountExpiry, f.countExpiry, "id")
 	agent.Serve(h.agent, api.BackupDatasource, func(_ context.Context, order api.BackupDatasourceRequest) error {
 		if backups := f.current.Load().backups; backups != nil {
 			return refusal(backups.Start(order.ID))

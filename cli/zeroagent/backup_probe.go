@@ -27,27 +27,33 @@ var overriding = []string{
 
 // probe carries out one step of the leader's check of a policy.
 func (f *policyFollower) probe(ctx context.Context, p api.BackupProbe) (api.BackupVerdict, error) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	verdict, done := api.BackupVerdict{Address: f.host.db.Address()}, make(chan error, 1)
-	select {
-	case f.probes <- struct{}{}:
-		go func() { done <- f.try(ctx, p); <-f.probes }()
-	case <-ctx.Done():
-	}
-	select {
-	case err := <-done:
-		if err != nil {
-			verdict.Problem = fmt.Sprintf("%.1000s", err)
-		}
-	case <-time.After(probeTimeout + time.Second):
-		verdict.Problem = fmt.Sprintf("%s does not answer within %v", p.Order.Policy.Storage, probeTimeout)
+	verdict := api.BackupVerdict{Address: f.host.db.Address()}
+	if err := f.bounded(ctx, p.Order.Policy.Storage, func(ctx context.Context) error { return f.try(ctx, p) }); err != nil {
+		verdict.Problem = fmt.Sprintf("%.1000s", err)
 	}
 	own := slices.DeleteFunc(slices.Clone(overriding), func(flag string) bool { return !f.host.Given(flag) })
 	if p.Step == api.ProbeHost && len(own) > 0 {
 		verdict.Notes = []string{"the agent's own settings go before the policy: " + strings.Join(own, ", ")}
 	}
 	return verdict, nil
+}
+
+// bounded returns in time even if call hangs on the storage. After an error, call may still run.
+func (f *policyFollower) bounded(ctx context.Context, storage string, call func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	done := make(chan error, 1)
+	select {
+	case f.probes <- struct{}{}:
+		go func() { done <- call(ctx); <-f.probes }()
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(probeTimeout + time.Second):
+		return fmt.Errorf("%s does not answer within %v", storage, probeTimeout)
+	}
 }
 
 func (f *policyFollower) try(ctx context.Context, p api.BackupProbe) error {

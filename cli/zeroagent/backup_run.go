@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -191,6 +192,7 @@ func (h *backupRun) report() api.Archive {
 	}
 	report := h.backups.WithBase(h.backups.Audit())
 	report.Policy, report.PurgeError = h.id, purgeError
+	report.Expiry = cmp.Or(h.options.backup.unconfirmed, report.Expiry)
 	report.Recipients, report.Drills = string(h.options.backup.keys.Recipients()), h.drills()
 	if asOf, failure := h.binlogs.Archived(); !asOf.IsZero() && !h.filtered.Load() {
 		report.AgeMS, report.Error = new(time.Since(asOf).Milliseconds()), failure

@@ -30,7 +30,7 @@ type drillOptions struct {
 
 func (d *drillOptions) flags() []settings.Flag {
 	return []settings.Flag{
-		{Name: "backup-drill-every", Value: &d.every, Usage: "time between the group's restore tests, the same on all its agents; 0: this agent runs none"},
+		{Name: "backup-drill-every", Value: &d.every, Long: true, Usage: "time between the group's restore tests, the same on all its agents; 0: this agent runs none"},
 		{Name: "backup-drill-offset", Value: &d.offset, Usage: "shift of that schedule: 5h with --backup-drill-every 24h means 05:00 UTC"},
 		{Name: "backup-drill-dir", Value: &d.dir, Arg: "directory", Usage: "where a restore test runs; needs room for the data and the binary logs (default: --data)"},
 		{Name: "backup-drill-reserve", Value: &d.reserve, Usage: "space that a restore test leaves free on its disk; 0: a tenth of the disk, and at least 1 GiB"},

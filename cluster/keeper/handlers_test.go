@@ -52,6 +52,7 @@ var requestSpecs = map[string]requestSpec{
 	api.DebugRelay:       {roles: operator, body: `{"role":"agent","name":"a:1"}`},
 	api.CloneCancel:      {roles: operator, body: `{"address":"a:1"}`},
 	api.ServerRepair:     {roles: operator, body: `{"id":"i","address":"a:1","kind":"rebuilt"}`},
+	api.BackupExpiry:     {roles: operator, body: `{"hostGroup":"g","storage":"/b"}`},
 	api.BackupCheck:      {roles: operator, body: `{"hostGroup":"g","storage":"/b"}`},
 	api.SettingsShow:     {roles: operator, body: `{"hostGroup":"g"}`},
 	api.SettingsTry:      {roles: operator, body: `{"hostGroup":"g"}`},

@@ -20,7 +20,7 @@ var requests = []row{
 		api.VerifyStart, api.VerifyCancel,
 	}},
 
-	{topic: "Fleet", roles: operator, changes: names{api.BackupCheck, api.SettingsTry, api.FleetResume}},
+	{topic: "Fleet", roles: operator, reads: names{api.BackupExpiry}, changes: names{api.BackupCheck, api.SettingsTry, api.FleetResume}},
 
 	{topic: "Sites", roles: operator, needs: certificate, changes: names{api.SiteInvite, api.SiteFollow, api.SitePromote, api.SiteForget}},
 	{topic: "Sites", roles: anyone, needs: encryption, reports: names{api.SiteCall}}, // the pair's key seals the body
@@ -120,7 +120,9 @@ var orders = []row{
 			api.RewindRestore, api.RewindArchive, api.RewindSwap, api.RewindCommit, api.RewindCancel,
 		},
 	},
-	{topic: "Orders to agents", roles: keeper, changes: names{api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups, api.FollowSettings, api.JudgeSettings}},
+	{topic: "Orders to agents", roles: keeper, reads: names{api.CountExpiry}, changes: names{
+		api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups, api.FollowSettings, api.JudgeSettings,
+	}},
 	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange, api.SetPasswords, api.FindAdminLogin}},
 	{
 		topic: "Orders to agents", roles: keeper, needs: certificate,

@@ -9,10 +9,18 @@ import (
 // with a BackupCheckAnswer. If all else passes, it claims an empty archive for the cluster.
 const BackupCheck = "BackupCheck"
 
-// Orders from the leader to an agent. Both are safe to repeat.
+// BackupExpiry is an operator's read-only request to count the backups that a policy would delete. It takes a BackupPolicy, and
+// answers with an ExpiryCount.
+const BackupExpiry = "BackupExpiry"
+
+// ShortRetention is the retention below which a new value deletes nothing until it is confirmed.
+const ShortRetention = 24 * time.Hour
+
+// Orders from the leader to an agent. All are safe to repeat.
 const (
 	FollowBackupPolicy = "FollowBackupPolicy" // takes a BackupOrder
 	ProbeBackupStorage = "ProbeBackupStorage" // takes a BackupProbe, and answers with a BackupVerdict
+	CountExpiry        = "CountExpiry"        // read-only; takes a BackupOrder, and answers with an ExpiryCount
 )
 
 // NoBackupPolicy is the id of a policy that is absent or disabled.
@@ -90,4 +98,12 @@ type BackupVerdict struct {
 type BackupCheckAnswer struct {
 	ID      string          `json:"id"` // that agents report once they follow the policy
 	Servers []BackupVerdict `json:"servers"`
+	// ConfirmedID takes the place of ID if the push confirms the retention. It is empty if there is nothing to confirm.
+	ConfirmedID string `json:"confirmedId,omitempty"`
+}
+
+// ExpiryCount says how many of a repository's full backups a retention no longer covers.
+type ExpiryCount struct {
+	Backups int `json:"backups"`
+	Expired int `json:"expired"`
 }

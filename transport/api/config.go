@@ -32,6 +32,8 @@ type ConfigPushRequest struct {
 	// MovedFrom and MovedTo say that Content has one server at a new address. It keeps its role and its marks. Its agent must be stopped.
 	MovedFrom string `json:"movedFrom,omitempty"`
 	MovedTo   string `json:"movedTo,omitempty"`
+	// ConfirmRetention names the host groups whose backup retention is meant to be below ShortRetention, with commas between them.
+	ConfirmRetention string `json:"confirmRetention,omitempty"`
 }
 
 // ConfigPushAnswer is the result of a push or a rollback.
@@ -87,6 +89,8 @@ type ConfigShowAnswer struct {
 	ConfigInfo
 	Content string     `json:"content"`
 	Proxies []ProxyAck `json:"proxies,omitempty"`
+	// UnconfirmedRetention names the host groups whose retention deletes nothing until a push confirms it.
+	UnconfirmedRetention []string `json:"unconfirmedRetention,omitempty"`
 }
 
 // ConfigRollbackRequest publishes the content of an older version as a new
@@ -98,6 +102,8 @@ type ConfigRollbackRequest struct {
 	WaitMS   int64  `json:"waitMs,omitempty"`
 	Expect   string `json:"expect,omitempty"` // refuse unless this is the live version
 	Allow    string `json:"allow,omitempty"`  // as in ConfigPushRequest
+
+	ConfirmRetention string `json:"confirmRetention,omitempty"` // as in ConfigPushRequest
 }
 
 // ConfigFetchRequest asks for the live configuration. Data of the answer is

@@ -62,3 +62,18 @@ func readBackup(group *mapping, name string) api.BackupPolicy {
 	}
 	return p
 }
+
+// NeedsConfirmation reports whether a policy's retention deletes nothing unless its push confirms it: it is below
+// api.ShortRetention, and is not the one that is in force for the group.
+func NeedsConfirmation(next api.BackupPolicy, inForce time.Duration) bool {
+	return next.Retention > 0 && next.Retention < api.ShortRetention && next.Retention != inForce
+}
+
+// RetentionOf returns the retention that is in force for a host group: 0 without a policy, or if the group is among the unconfirmed ones.
+func (c *Config) RetentionOf(group string, unconfirmed []string) time.Duration {
+	g, known := c.HostGroup(group)
+	if !known || slices.Contains(unconfirmed, group) {
+		return 0
+	}
+	return g.Backup.Retention
+}

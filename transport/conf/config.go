@@ -46,8 +46,10 @@ type Config struct {
 	ServiceAddress string
 
 	digest  string
-	routing bool // the document has a switch of feature level 13. Older programs cannot parse it even if it is false
-	newer   bool // the same for newerKeys
+	routing bool    // the document has a switch of feature level 13. Older programs cannot parse it even if it is false
+	newer   bool    // the same for newerKeys
+	later   bool    // see HasLaterValues
+	doubts  []Issue // see Doubts
 
 	explicit map[string]explicitValues // by Default.Key
 }

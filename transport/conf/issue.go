@@ -68,6 +68,8 @@ type findings struct {
 	errors   []Issue
 	dropped  int
 	warnings []Issue
+	doubts   []Issue // those of the warnings that are about a unit
+	later    bool    // see Config.HasLaterValues
 	// respelled has the basic spelling of each value that is written in the extended syntax.
 	respelled map[ast.Node]string
 	// tabs reports that the document has tabs, which belong to the extended syntax too.

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -117,7 +118,7 @@ func (m *mapping) integer(name string) (o optional[int64]) {
 		return o
 	}
 	if _, err := literal.Int(n.GetToken().Value); err == nil && key.Kind == KindSize && v < fewBytes {
-		m.warnf(m.where(name), m.keyPath(name), "has no unit, so it means %d bytes; write %[1]dMiB, or %[1]dB if you mean bytes", v)
+		m.doubt(m.where(name), m.keyPath(name), fmt.Sprintf("has no unit, so it means %d bytes; write %[1]dMiB, or %[1]dB if you mean bytes", v))
 	}
 	if !basicInteger(n) {
 		m.respell(n, strconv.FormatInt(v, 10))
@@ -127,7 +128,11 @@ func (m *mapping) integer(name string) (o optional[int64]) {
 
 // duration is a key's duration, in the range of the schema.
 func (m *mapping) duration(name string) (o optional[time.Duration]) {
-	n, d, ok := scalar(m, name, "an integer (seconds) or a duration such as 250ms or 1m30s", literal.Seconds)
+	want := "an integer (seconds) or a duration such as 250ms or 1m30s"
+	if usualUnits[name].long {
+		want = "a duration such as 12h, 30d or 52w; months and years have no unit"
+	}
+	n, d, ok := scalar(m, name, want, literal.Seconds)
 	if !ok {
 		return o
 	}
@@ -147,6 +152,8 @@ func (m *mapping) duration(name string) (o optional[time.Duration]) {
 		m.fail(name, "is %s; must be %s", formatDuration(d), key.Range)
 		return o
 	}
+	m.doubt(m.where(name), m.keyPath(name), doubtOfDuration(name, n.GetToken().Value))
+	m.later = m.later || unitWord.MatchString(n.GetToken().Value)
 	return given(d)
 }
 

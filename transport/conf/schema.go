@@ -152,7 +152,7 @@ var schema = []Key{
 	text(backupPath+".identity", "none", backupSecrets, "Private keys, for restore tests and rewinds of encrypted backups."),
 	duration(backupPath+".every", 24*time.Hour, time.Second, backupLongest, "Time between full backups."),
 	duration(backupPath+".offset", 3*time.Hour, 0, backupLongest, "Shift of that schedule: 3h means 03:00 UTC for daily backups."),
-	duration(backupPath+".retention", 14*24*time.Hour, 0, backupLongest, "How far back restores stay possible. 0 deletes nothing."),
+	duration(backupPath+".retention", 14*24*time.Hour, 0, backupLongest, "How far back restores stay possible. 0 deletes nothing, and neither does a new value below 24h until it is confirmed."),
 	duration(backupPath+".drill_every", 24*time.Hour, 0, backupLongest, "Time between restore tests. 0 runs none."),
 	duration(backupPath+".drill_offset", 5*time.Hour, 0, backupLongest, "Shift of the schedule of restore tests."),
 	duration(backupPath+".purge_after", 7*24*time.Hour, 0, backupLongest, "Age at which agents purge the binary logs that the archive has and no server needs. 0 purges nothing."),

@@ -40,7 +40,9 @@ func readSettings(group *mapping, flavor string) map[string]string {
 			group.errorf(positionOf(entry.Key), group.keyPath(settingsKey), "%s", err)
 			continue
 		}
-		values[name] = value
+		values[name] = tuning.Basic(name, value) // older agents get it too
+		group.later = group.later || tuning.Advised(name) || values[name] != value
+		group.doubt(positionOf(entry.Key), group.keyPath(settingsKey)+"."+name, tuning.Doubt(name, value))
 	}
 	return values
 }

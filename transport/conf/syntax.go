@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -47,3 +48,9 @@ func basicDuration(n ast.Node) bool {
 func basicList(text string, entries []string) bool {
 	return slices.EqualFunc(strings.Split(text, ","), entries, func(part, entry string) bool { return strings.TrimSpace(part) == entry })
 }
+
+// unitWord matches a duration whose unit is a word, such as 14 days.
+var unitWord = regexp.MustCompile(`second|min|hour|day|week`)
+
+// HasLaterValues reports whether the document has a server setting or a spelling that programs below feature level 23 cannot parse.
+func (c *Config) HasLaterValues() bool { return c.later }

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/internal/hold"
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -65,6 +66,24 @@ func (e *expiry) expire(ctx context.Context, a backup.Archive, cutoff time.Time)
 		return err
 	}
 	return c.ForgetRewinds(ctx, kept[0].Ended)
+}
+
+// CountExpiry counts the backups that an expiry with this retention would remove now. It changes nothing.
+func CountExpiry(ctx context.Context, a backup.Archive, retention time.Duration) (api.ExpiryCount, error) {
+	c, err := Overview(ctx, a, backup.Reading{}, time.Time{})
+	count := api.ExpiryCount{Backups: len(c.Backups)}
+	if err != nil || retention <= 0 || count.Backups == 0 {
+		return count, err
+	}
+	line, _, err := c.Survivor()
+	if err != nil {
+		return count, err
+	}
+	cutoff := time.Now().Add(-retention)
+	if base, ok := c.keptBase(line, cutoff); ok {
+		count.Expired = len(c.olderThanNeeded(base, cutoff))
+	}
+	return count, nil
 }
 
 // finish removes the objects whose manifests a failed expiry has deleted. c has a backup.

@@ -207,6 +207,11 @@ var (
 		Storage: Synced, Failure: FailsOperation,
 		Damage: Refuse, Consequence: "The agent follows no policy until the keepers send it again.",
 	})
+	BackupRetention = declare(Row{
+		Name: "backup-retention.json", Content: "the last `--backup-retention` that was in force",
+		Storage: Synced, Failure: Repeated,
+		Damage: Discard, Consequence: "A retention below one day must be confirmed again.",
+	})
 	BackupSettings = declare(Row{
 		Name: "backup-settings.json", Content: "a digest of the server's settings, and when they changed",
 		Storage: Synced, Failure: Repeated,

@@ -43,9 +43,10 @@ type plan struct {
 	Effects               []string
 	Diff                  []DiffLine
 
-	words []string // the same action for zeroctl, without the reason
-	saw   string   // the state on which the plan depends
-	do    func(ctx context.Context, write Writer, reason string) (outcome, error)
+	words    []string // the same action for zeroctl, without the reason
+	saw      string   // the state on which the plan depends
+	confirms string   // the ConfirmRetention of a push or a rollback
+	do       func(ctx context.Context, write Writer, reason string) (outcome, error)
 }
 
 // outcome is where the browser goes after an action, and what it shows there.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
+	"github.com/zerokeeper/zero/cli/internal/retention"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -76,7 +77,7 @@ func planPush(r *request, params url.Values) (*plan, error) {
 	p.Title, p.Button = "Publish a new version of "+live.Cluster, "Publish"
 	p.words = []string{"config", "push", "zero.yaml", "--expect", live.ConfigID}
 	return p.publishes(api.ConfigPush, func(comment string) any {
-		return api.ConfigPushRequest{Content: content, Comment: comment, Expect: live.ConfigID, WaitMS: pushWait.Milliseconds()}
+		return api.ConfigPushRequest{Content: content, Comment: comment, Expect: live.ConfigID, WaitMS: pushWait.Milliseconds(), ConfirmRetention: p.confirms}
 	}), nil
 }
 
@@ -99,7 +100,9 @@ func planRollback(r *request, params url.Values) (*plan, error) {
 	p.Title, p.Button = "Roll "+live.Cluster+" back to version "+old.ConfigID, "Roll back"
 	p.words = []string{"config", "rollback", old.ConfigID, "--cluster", live.Cluster}
 	return p.publishes(api.ConfigRollback, func(comment string) any {
-		return api.ConfigRollbackRequest{Cluster: live.Cluster, ConfigID: old.ConfigID, Comment: comment, Expect: live.ConfigID, WaitMS: pushWait.Milliseconds()}
+		return api.ConfigRollbackRequest{
+			Cluster: live.Cluster, ConfigID: old.ConfigID, Comment: comment, Expect: live.ConfigID, WaitMS: pushWait.Milliseconds(), ConfirmRetention: p.confirms,
+		}
 	}), nil
 }
 
@@ -121,7 +124,11 @@ func (r *request) planPublishing(live *api.ConfigShowAnswer, content string, opt
 		Effect:   "It replaces version " + live.ConfigID + " on every proxy of the cluster. No primary moves.",
 		Warnings: conf.Removals(was, next), Effects: append(additions(was, next), ruleChanges(was, next)...), Diff: diffOf(live.Content, content),
 	}
-	p.Grave = len(p.Warnings) > 0
+	backups := retention.Of(was, live.UnconfirmedRetention, next, func(policy api.BackupPolicy) (api.ExpiryCount, error) {
+		return readNow[api.ExpiryCount](r, api.BackupExpiry, policy)
+	})
+	p.Warnings, p.confirms = append(p.Warnings, backups.Lines...), backups.Confirmation()
+	p.Grave = len(p.Warnings)+len(conf.Doubts(was, next)) > 0
 	for _, w := range next.Warnings {
 		p.Warnings = append(p.Warnings, w.String())
 	}

@@ -238,3 +238,12 @@ func TestHostAndPrefix(t *testing.T) {
 		t.Errorf("the bare prefix leads to %q", to)
 	}
 }
+
+func TestPushConfirmsTheRetentionThatItShows(t *testing.T) {
+	b := asOperator(t, newFake(1))
+	next := strings.Replace(liveConfig, "    write:", "    backup: {storage: /b, retention: 30}\n    write:", 1)
+	form := b.get("edit").form("")
+	form.Set("content", next)
+	b.post("act", b.post("act", form).says("to 30 seconds", "write 30d").form("why")).is(http.StatusSeeOther)
+	b.wrote(written{"anna", api.ConfigPush, api.ConfigPushRequest{Content: next, Comment: "why", Expect: "3.0.0", WaitMS: 10000, ConfirmRetention: "orders"}})
+}

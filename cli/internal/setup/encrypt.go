@@ -8,7 +8,6 @@ import (
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
-	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -22,9 +21,12 @@ func setAuthority(group, certificate string) confedit.Edit {
 	return confedit.SetGroup(group, "tls_authority", certificate)
 }
 
-// hasOlderKeeper reports whether a keeper may refuse what this release has added.
+// neededLevel is a feature level that has all that setup puts into a configuration.
+const neededLevel = 22
+
+// hasOlderKeeper reports whether a keeper may refuse such a configuration.
 func (v view) hasOlderKeeper() bool {
-	return slices.ContainsFunc(v.Members, func(m api.Member) bool { return m.Name != "" && m.FeatureLevel < fsm.FeatureLevel() })
+	return slices.ContainsFunc(v.Members, func(m api.Member) bool { return m.Name != "" && m.FeatureLevel < neededLevel })
 }
 
 // Encrypt turns TLS between the proxies and a group's servers on or off. It needs only an operator's identity.

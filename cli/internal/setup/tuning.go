@@ -2,12 +2,9 @@ package setup
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
-	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/tuning"
 )
 
@@ -20,7 +17,7 @@ func (h *host) takeTuning(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(v.Members, func(m api.Member) bool { return m.Name != "" && m.FeatureLevel < fsm.FeatureLevel() }) {
+	if v.hasOlderKeeper() {
 		h.result.note("The keepers are too old to store the server's settings. After their upgrade, `zeroctl status` shows those that the replicas lack.")
 		return nil
 	}

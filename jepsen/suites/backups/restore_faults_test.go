@@ -159,7 +159,7 @@ func TestRestoreFaults(t *testing.T) {
 func TestScheduleAndRetention(t *testing.T) {
 	onlyLong(t)
 	const every = 15 * time.Second
-	s := newScene(t, 3, "--backup-continuous", "--backup-every", every.String(), "--backup-retention", "10s")
+	s := newScene(t, 3, "--backup-continuous", "--backup-every", every.String(), "--backup-retention", "10s", "--backup-retention-confirmed", "10s")
 	stop := s.tally(0)
 	slots := map[time.Time]string{}
 	var survey restore.Survey

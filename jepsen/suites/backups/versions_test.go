@@ -100,7 +100,7 @@ func TestArchiveInALockedBucket(t *testing.T) {
 	s.archive = backup.Archive{Store: storage, Group: group}
 	s.must(os.WriteFile(s.path("credentials"), []byte("[default]\naws_access_key_id="+accessKey+"\naws_secret_access_key="+secretKey+"\n"), 0o600))
 	flags := []string{
-		"--backup-s3-endpoint=" + cfg.Endpoint, "--backup-continuous", "--backup-retention=1ms",
+		"--backup-s3-endpoint=" + cfg.Endpoint, "--backup-continuous", "--backup-retention=1ms", "--backup-retention-confirmed=1ms",
 		"--backup-s3-access-key-id=", "--backup-s3-secret-key-ref=", "--backup-s3-credentials=file", "--backup-s3-credentials-from=" + s.path("credentials"),
 	}
 	s.must(s.agents[0].Restart(s.Context(), flags...))

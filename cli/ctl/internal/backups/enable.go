@@ -26,8 +26,8 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
+	"github.com/zerokeeper/zero/cli/internal/retention"
 	"github.com/zerokeeper/zero/cli/internal/storage"
-	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -55,6 +55,8 @@ type enabledPolicy struct {
 	Policy  api.BackupPolicy    `json:"policy"`
 	Servers []api.BackupVerdict `json:"servers"`
 	Backup  *api.Task           `json:"backup,omitempty"`
+
+	Unconfirmed bool `json:"unconfirmedRetention,omitempty"`
 }
 
 func enableCommand(a *app.App) *cobra.Command {
@@ -83,6 +85,7 @@ a setting or a key: what you leave out stays as it is.`,
 	f.StringVar(&e.keyFile, "key-file", "", "encrypt with the private key in this `file`, which is created if it is missing")
 	f.BoolVar(&e.onHosts, "on-hosts", false, "each agent reads the references on its own host, and the keepers carry no secret")
 	f.BoolVar(&e.force, "force", false, "go on although some servers fail the check; they get the policy once they pass it")
+	f.BoolVar(&e.Yes, "yes", false, "shorten the retention without asking, and confirm one below a day")
 	f.BoolVar(&e.noWait, "no-wait", false, "do not wait for the end of a full backup")
 	complete.Arg(a, cmd, lookup.GroupNames)
 	return cmd
@@ -110,7 +113,7 @@ func policyFlags() *pflag.FlagSet {
 var scheduleUsage = map[string]string{
 	"every":        "`time` between full backups",
 	"offset":       "`time` after midnight UTC of a daily backup",
-	"retention":    "`time` for which restores stay possible; 0 deletes nothing",
+	"retention":    "`time` for which restores stay possible, such as 30d; 0 deletes nothing",
 	"drill_every":  "`time` between restore tests; 0 runs none",
 	"drill_offset": "`time` after midnight UTC of a daily restore test",
 	"purge_after":  "`age` at which archived binary logs leave the servers; 0 purges nothing",
@@ -136,13 +139,22 @@ func (e *policyEditor) enable(ctx context.Context) (err error) {
 	if result.Policy, err = e.draft(ctx); err != nil {
 		return err
 	}
+	edit := confedit.SetBackup(e.group, e.values)
+	confirmed, err := e.ReviewPolicy(ctx, "this command", e.group, edit)
+	if err != nil {
+		return err
+	}
 	checked, passed, err := e.check(ctx, result.Policy)
 	if err != nil {
 		return err
 	}
+	if confirmed {
+		checked.ID = cmp.Or(checked.ConfirmedID, checked.ID)
+	}
+	result.Unconfirmed = !confirmed && checked.ConfirmedID != ""
 	e.created, result.Servers = nil, checked.Servers // even a push that fails here may have been stored
 	e.Yes = true                                     // the flags ask for the new keys, and the former private keys are carried along
-	if result.Changed, err = e.Apply(ctx, "backup enable "+e.group, confedit.SetBackup(e.group, e.values)); err != nil {
+	if result.Changed, err = e.Apply(ctx, "backup enable "+e.group, edit); err != nil {
 		return err
 	}
 	if err := e.await(ctx, checked.ID, passed); err != nil {
@@ -354,8 +366,12 @@ func (e *policyEditor) show(t *text.Writer, r enabledPolicy, passed []string) {
 	if p.Recipients != "" && p.Recipients != crypt.None {
 		encryption = "to " + p.Recipients
 	}
+	kept := cmp.Or(periodText("for", p.Retention), "for ever")
+	if r.Unconfirmed {
+		kept = "for ever, until --yes confirms " + retention.Words(p.Retention)
+	}
 	t.Fields("repository", p.Storage, "archived by", strings.Join(passed, ", "), "encryption", encryption,
-		"full backups", scheduleText(p.Every, p.Offset), "kept", cmp.Or(periodText("for", p.Retention), "for ever"),
+		"full backups", scheduleText(p.Every, p.Offset), "kept", kept,
 		"restore tests", scheduleText(p.DrillEvery, p.DrillOffset), "binary logs", cmp.Or(periodText("purged after", p.PurgeAfter), "not purged"), "first backup", first)
 	if e.keyFile != "" {
 		t.Line("Copy %s to a place outside this site. If the site is lost, nothing else opens the backups.", e.keyFile)
@@ -367,13 +383,10 @@ func (e *policyEditor) show(t *text.Writer, r enabledPolicy, passed []string) {
 
 // periodText is empty for 0.
 func periodText(before string, d time.Duration) string {
-	switch day := 24 * time.Hour; {
-	case d == 0:
+	if d == 0 {
 		return ""
-	case d%day == 0:
-		return before + " " + view.Count(int(d/day), "day", "days")
 	}
-	return before + " " + d.String()
+	return before + " " + retention.Words(d)
 }
 
 func scheduleText(every, offset time.Duration) string {

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"errors"
 	"cmp"
 	"context"
 	"fmt"
@@ -10,9 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
-	"github.com/zerokeeper/zero/cli/ctl/internal/input"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
-	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -25,9 +24,13 @@ func YesFlag(cmd *cobra.Command, yes *bool) {
 // confirmPush asks before a push removes or undoes anything. On a terminal it binds the request to the version that it has compared.
 func confirmPush(ctx context.Context, a *app.App, name string, f pushFlags, next *conf.Config, request *api.ConfigPushRequest) error {
 	live, err := Version(ctx, a, api.ConfigShowRequest{Cluster: next.Name})
+	first, asks := err != nil && exit.APICode(err) == api.KeyMissing, a.Streams.InTTY && !f.yes
 	switch {
-	case err != nil && exit.APICode(err) == api.KeyMissing:
-		return nil // the cluster's first version
+	case first && asks:
+		request.ConfirmRetention, err = confirmChange(ctx, a, name, nil, next)
+		return err
+	case first:
+		return warnOfChange(ctx, a, name, nil, next)
 	case err != nil:
 		return err
 	case request.Expect != "" && request.Expect != live.ConfigID:
@@ -37,11 +40,15 @@ func confirmPush(ctx context.Context, a *app.App, name string, f pushFlags, next
 	if err != nil {
 		return err
 	}
-	if !a.Streams.InTTY || f.yes {
-		return judgeUnasked(a, name, f, live, next, lost)
+	if !asks {
+		if err := judgeUnasked(a, name, f, live, next, lost); err != nil {
+			return err
+		}
+		return warnOfChange(ctx, a, name, live, next)
 	}
 	request.Expect = live.ConfigID
-	return confirmRemovals(ctx, a, name, live, next, lost...)
+	request.ConfirmRetention, err = confirmChange(ctx, a, name, live, next, lost...)
+	return err
 }
 
 // aimRollback fills in the version before the live one. It refuses if the live version is a rollback itself, because
@@ -69,21 +76,28 @@ func aimRollback(ctx context.Context, a *app.App, request *api.ConfigRollbackReq
 }
 
 // confirmRollback is confirmPush for a rollback.
-func confirmRollback(ctx context.Context, a *app.App, request *api.ConfigRollbackRequest) error {
+func confirmRollback(ctx context.Context, a *app.App, yes bool, request *api.ConfigRollbackRequest) error {
 	live, err := Version(ctx, a, api.ConfigShowRequest{Cluster: request.Cluster})
 	if err != nil {
 		return err
 	}
-	request.Cluster, request.Expect = live.Cluster, cmp.Or(request.Expect, live.ConfigID)
 	target, err := Version(ctx, a, api.ConfigShowRequest{Cluster: live.Cluster, ConfigID: request.ConfigID})
 	if err != nil {
 		return err
 	}
+	change, asks := "the rollback to "+target.ConfigID, a.Streams.InTTY && !yes
 	next, err := parseStored(target)
-	if err != nil {
+	switch {
+	case err != nil && asks:
 		return err
+	case err != nil:
+		return nil // the keepers judge a version that this zeroctl cannot read
+	case !asks:
+		return warnOfChange(ctx, a, change, live, next)
 	}
-	return confirmRemovals(ctx, a, "the rollback to "+target.ConfigID, live, next)
+	request.Cluster, request.Expect = live.Cluster, cmp.Or(request.Expect, live.ConfigID)
+	request.ConfirmRetention, err = confirmChange(ctx, a, change, live, next)
+	return err
 }
 
 func parseStored(v *api.ConfigShowAnswer) (*conf.Config, error) {
@@ -94,26 +108,26 @@ func parseStored(v *api.ConfigShowAnswer) (*conf.Config, error) {
 	return parsed, nil
 }
 
-// confirmRemovals lists on stderr what a change removes, and returns an error unless the operator agrees.
-func confirmRemovals(ctx context.Context, a *app.App, change string, live *api.ConfigShowAnswer, next *conf.Config, lost ...undone) error {
-	parsed, err := parseStored(live)
+// confirmChange returns an error unless the operator agrees to what a change removes, deletes or may misread, and otherwise
+// the request's ConfirmRetention.
+func confirmChange(ctx context.Context, a *app.App, change string, live *api.ConfigShowAnswer, next *conf.Config, lost ...undone) (string, error) {
+	r, err := reviewOf(ctx, a, change, live, next)
 	if err != nil {
-		return err
+		return "", err
 	}
-	removals := append(lists.Map(lost, undone.String), conf.Removals(parsed, next)...)
-	if len(removals) == 0 {
+	r.removals = append(lists.Map(lost, undone.String), r.removals...)
+	return r.backups.Confirmation(), r.ask(ctx, a, live)
+}
+
+// warnOfChange is confirmChange without a question. It confirms no retention, because scripts give --yes to every push.
+func warnOfChange(ctx context.Context, a *app.App, change string, live *api.ConfigShowAnswer, next *conf.Config) error {
+	if !next.HasBackup() {
 		return nil
 	}
-	t := text.NewWriter(a.Streams.Err, a.Streams.Color(a.Streams.ErrTTY))
-	t.Line("Compared with the live version %s of cluster %s, %s", live.ConfigID, live.Cluster, change)
-	for _, line := range removals {
-		t.Marked(text.Bad, "  %s", line)
+	r, err := reviewOf(ctx, a, change, live, next)
+	if err != nil {
+		a.Printer.Warn("%s may shorten a backup retention: %v", change, errors.Unwrap(err))
+		return nil
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("write the question: %w", err)
-	}
-	if err := input.Confirm(ctx, a, "Publish it?"); err != nil {
-		return fmt.Errorf("nothing was published: %w", err)
-	}
-	return nil
+	return r.warn(a, false)
 }

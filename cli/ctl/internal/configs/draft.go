@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/input"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/retention"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -120,11 +121,11 @@ func (d *draft) publish(ctx context.Context) (*api.ConfigPushAnswer, error) {
 		case next.Name != d.base.Cluster:
 			return nil, exit.BadInputf("config_name is %s, and this cluster is %s: add a cluster with `zeroctl config push`", next.Name, d.base.Cluster)
 		}
-		if err := d.review(ctx, content, next); err != nil {
+		request := api.ConfigPushRequest{Content: string(content), Comment: d.comment, Edit: true, Expect: d.base.ConfigID, Allow: d.allow.String()}
+		if err := d.review(ctx, next, &request); err != nil {
 			return nil, err
 		}
 		var pushed api.ConfigPushAnswer
-		request := api.ConfigPushRequest{Content: string(content), Comment: d.comment, Edit: true, Expect: d.base.ConfigID, Allow: d.allow.String()}
 		failure := d.app.Conn.Write(ctx, PushWait, api.ConfigPush, request, &pushed)
 		if failure == nil {
 			if pushed.RolledBack != "" {
@@ -143,27 +144,32 @@ func (d *draft) publish(ctx context.Context) (*api.ConfigPushAnswer, error) {
 }
 
 // review shows what would change, and asks.
-func (d *draft) review(ctx context.Context, content []byte, next *conf.Config) error {
+func (d *draft) review(ctx context.Context, next *conf.Config, request *api.ConfigPushRequest) error {
 	was, err := parseStored(d.base)
 	if err != nil {
 		return err
 	}
+	var backups retention.Review
+	if !d.yes {
+		backups = retention.Of(was, d.base.UnconfirmedRetention, next, expiryCounter(ctx, d.app))
+	}
 	t := text.NewWriter(d.app.Streams.Err, d.app.Streams.Color(d.app.Streams.ErrTTY))
-	diffText(t, conf.Diff([]byte(d.base.Content), content), d.base.ConfigID, "your edit")
+	diffText(t, conf.Diff([]byte(d.base.Content), []byte(request.Content)), d.base.ConfigID, "your edit")
 	changes, _ := conf.EditionEffects(was, next)
 	changesText(t, "CHANGES THROUGH THE EDITION", changes, next.Edition)
 	for _, w := range next.Warnings {
 		t.Line("warning: %s", w)
 	}
-	for _, line := range conf.Removals(was, next) {
+	for _, line := range append(conf.Removals(was, next), backups.Lines...) {
 		t.Marked(text.Bad, "It %s", line)
 	}
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("write the difference: %w", err)
 	}
 	if d.yes {
-		return nil
+		return warnOfChange(ctx, d.app, "your edit", d.base, next)
 	}
+	request.ConfirmRetention = backups.Confirmation()
 	if err := input.Confirm(ctx, d.app, "Publish it?"); err != nil {
 		return fmt.Errorf("nothing was published: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -28,7 +29,11 @@ type Editor struct {
 	App *app.App
 	Flags
 	Yes bool
+
+	confirmed confirmation // by ReviewPolicy
 }
+
+func (e *Editor) asks() bool { return e.App.Streams.InTTY && !e.Yes }
 
 // Live reads and parses the live configuration, and sets Cluster to its cluster.
 func (e *Editor) Live(ctx context.Context) (*api.ConfigShowAnswer, *conf.Config, error) {
@@ -57,7 +62,8 @@ func (e *Editor) Apply(ctx context.Context, comment string, edit confedit.Edit) 
 		if err != nil {
 			return false, exit.BadInputf("%w", err)
 		}
-		if text == live.Content {
+		request := api.ConfigPushRequest{Content: text, Comment: comment, Edit: true, Expect: live.ConfigID, ConfirmRetention: e.confirmed.of(text)}
+		if text == live.Content && !slices.Contains(live.UnconfirmedRetention, request.ConfirmRetention) {
 			return false, nil
 		}
 		if err := e.confirm(ctx, comment, live, text); err != nil {
@@ -65,7 +71,7 @@ func (e *Editor) Apply(ctx context.Context, comment string, edit confedit.Edit) 
 		}
 		var pushed api.ConfigPushAnswer
 		edited = live.ConfigID
-		if failure = e.App.Conn.Write(ctx, PushWait, api.ConfigPush, api.ConfigPushRequest{Content: text, Comment: comment, Edit: true, Expect: edited}, &pushed); failure == nil {
+		if failure = e.App.Conn.Write(ctx, PushWait, api.ConfigPush, request, &pushed); failure == nil {
 			return true, e.judge(pushed)
 		}
 	}
@@ -73,14 +79,15 @@ func (e *Editor) Apply(ctx context.Context, comment string, edit confedit.Edit) 
 }
 
 func (e *Editor) confirm(ctx context.Context, comment string, live *api.ConfigShowAnswer, text string) error {
-	if !e.App.Streams.InTTY || e.Yes {
+	if !e.asks() {
 		return nil
 	}
 	next, err := conf.Parse([]byte(text), conf.Options{Dev: true})
 	if err != nil {
 		return err
 	}
-	return confirmRemovals(ctx, e.App, "`zeroctl "+comment+"`", live, next)
+	_, err = confirmChange(ctx, e.App, "`zeroctl "+comment+"`", live, next)
+	return err
 }
 
 func (e *Editor) judge(pushed api.ConfigPushAnswer) error {

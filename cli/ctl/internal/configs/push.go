@@ -184,10 +184,8 @@ it replaces. If the standard input is a terminal, it asks first.`,
 			} else if err := aimRollback(cmd.Context(), a, &request); err != nil {
 				return err
 			}
-			if a.Streams.InTTY && !yes {
-				if err := confirmRollback(cmd.Context(), a, &request); err != nil {
-					return err
-				}
+			if err := confirmRollback(cmd.Context(), a, yes, &request); err != nil {
+				return err
 			}
 			done := a.Printer.Progress("rolling back; waiting for the proxies")
 			defer done()

@@ -78,7 +78,7 @@ func ParseSettings(words []string) (map[string]string, error) {
 		if strings.EqualFold(value, tuning.Default) {
 			value = tuning.Default
 		}
-		values[name] = value
+		values[name] = tuning.Basic(name, value)
 	}
 	return values, nil
 }
@@ -94,7 +94,11 @@ func (e *Editor) setSettings(ctx context.Context, group string, changes map[stri
 	names := slices.Sorted(maps.Keys(changes))
 	again := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return wantedValue(now, name) != changes[name] })
 	comment := fmt.Sprintf("group set %s %.150s", group, strings.Join(tuning.Pairs(changes), " "))
-	if err := e.ApplySettings(ctx, group, comment, confedit.SetSettings(group, changes), again); err != nil {
+	edit := confedit.SetSettings(group, changes)
+	if err := e.askOfDoubts(ctx, edit); err != nil {
+		return err
+	}
+	if err := e.ApplySettings(ctx, group, comment, edit, again); err != nil {
 		return err
 	}
 	now, err = e.AwaitSettings(ctx, group, again, limit)

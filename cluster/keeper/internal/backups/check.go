@@ -10,31 +10,39 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
 // orderTimeout outlasts an agent's own limit for a probe.
 const orderTimeout = 15 * time.Second
 
-func (p *Policies) check(ctx context.Context, c *rpc.Request[api.BackupPolicy]) (answer api.BackupCheckAnswer, _ error) {
+// proposed returns the host group of a policy that an operator asks about, and the order that its agents would get.
+func (p *Policies) proposed(ctx context.Context, policy api.BackupPolicy) (_ *fsm.HostGroup, order api.BackupOrder, _ error) {
 	if err := p.env.Leads(); err != nil {
-		return answer, err
+		return nil, order, err
 	}
 	state, err := p.env.Store.Linearizable(ctx)
 	if err != nil {
-		return answer, err
+		return nil, order, err
 	}
-	g := state.Group(c.Body.HostGroup)
+	g := state.Group(policy.HostGroup)
 	if g == nil || g.Removed {
-		return answer, api.Errorf(api.KeyMissing, "no host group %.64q: `zeroctl group list` shows them", c.Body.HostGroup)
+		return nil, order, api.Errorf(api.KeyMissing, "no host group %.64q: `zeroctl group list` shows them", policy.HostGroup)
 	}
-	if err := suspension.Refuse(state, "writes to no repository"); err != nil {
+	policy.Enabled = true
+	order, err = p.order(state, policy)
+	return g, order, err
+}
+
+func (p *Policies) check(ctx context.Context, c *rpc.Request[api.BackupPolicy]) (answer api.BackupCheckAnswer, _ error) {
+	g, order, err := p.proposed(ctx, c.Body)
+	if err != nil {
 		return answer, err
 	}
-	c.Body.Enabled = true
-	order, err := p.order(state, c.Body)
-	if err != nil {
+	if err := suspension.Refuse(p.env.Store.State(), "writes to no repository"); err != nil {
 		return answer, err
 	}
 	t := p.trial(order, g.Datasources...)
@@ -49,7 +57,12 @@ func (p *Policies) check(ctx context.Context, c *rpc.Request[api.BackupPolicy]) 
 	if len(g.Datasources) == 1 && strings.HasPrefix(c.Body.Storage, "/") {
 		t.verdicts[0].Notes = append(t.verdicts[0].Notes, "no second host can confirm that "+c.Body.Storage+" would outlive this one")
 	}
-	return api.BackupCheckAnswer{ID: order.ID, Servers: t.verdicts}, nil
+	answer = api.BackupCheckAnswer{ID: order.ID, Servers: t.verdicts}
+	if live, _ := p.Of(p.env.Store.State(), g); conf.NeedsConfirmation(order.Policy, live.Retention) {
+		order.Policy.Retention = 0
+		answer.ID, answer.ConfirmedID = idOf(order.Policy), order.ID
+	}
+	return answer, nil
 }
 
 // blocks reports a problem other than an absent agent, which an operator may pass over.

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
@@ -35,10 +36,14 @@ func New(env *feature.Env, secret func(*fsm.State, string) (api.Secret, error)) 
 
 // Handlers implements feature.Feature.
 func (p *Policies) Handlers() wire.Handlers {
-	return wire.Handlers{api.BackupCheck: rpc.Handle(p.check, []string{"hostGroup", "storage"})}
+	return wire.Handlers{
+		api.BackupCheck:  rpc.Handle(p.check, []string{"hostGroup", "storage"}),
+		api.BackupExpiry: rpc.Handle(p.countExpiry, []string{"hostGroup", "storage"}),
+	}
 }
 
 // Of returns a group's policy, which is zero without the section. known is false if the configuration cannot be read.
+// An unconfirmed retention is 0, with which agents of every release delete nothing.
 func (p *Policies) Of(state *fsm.State, g *fsm.HostGroup) (_ api.BackupPolicy, known bool) {
 	live := state.LiveConfig(g.Cluster)
 	if live == nil {
@@ -56,6 +61,9 @@ func (p *Policies) Of(state *fsm.State, g *fsm.HostGroup) (_ api.BackupPolicy, k
 		p.parsed.Store(g.Cluster, c)
 	}
 	policy, known := c.groups[g.Name]
+	if slices.Contains(live.UnconfirmedRetention, g.Name) {
+		policy.Retention = 0
+	}
 	return policy, known
 }
 

@@ -3,8 +3,11 @@ package backups
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -33,5 +36,20 @@ func TestAnOpenFleetSendsNoSecret(t *testing.T) {
 	_, err := New(&feature.Env{}, nil).order(nil, api.BackupPolicy{Enabled: true, S3SecretKey: "${secret:backup.a}"})
 	if code, _ := api.CodeOf(err); code != api.Forbidden {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestAgentsGetNoUnconfirmedRetention(t *testing.T) {
+	const content = "basic: {config_name: c, user: probe}\nhost_groups: [{name: g, write: 'a:1', backup: {storage: /b, retention: 30}}]\n"
+	for want, unconfirmed := range map[time.Duration][]string{0: {"g"}, 30 * time.Second: nil} {
+		env, store := envtest.New(t)
+		store.Must(&fsm.RaiseFeatureLevel{Level: fsm.FeatureLevel()})
+		store.Must(&fsm.PublishConfig{
+			Cluster: "c", ConfigID: "1.0.0", Content: []byte(content), UnconfirmedRetention: unconfirmed,
+			Groups: []fsm.GroupSpec{{Name: "g", Datasources: []string{"a:1"}}},
+		})
+		if policy, _ := New(env, nil).Of(store.State(), store.State().Group("g")); !policy.Enabled || policy.Retention != want {
+			t.Errorf("unconfirmed are %q: %+v", unconfirmed, policy)
+		}
 	}
 }

@@ -27,6 +27,7 @@ type draft struct {
 	edit    bool   // a single edit: the version's last digit rises
 	expect  string // refuse unless this is the live version; empty: any
 	allow   string // the request's Allow
+	confirm string // the request's ConfirmRetention
 	undo    bool   // the keepers take back a version that a proxy refused
 	move    move
 }
@@ -136,7 +137,8 @@ func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 		Sessions: e.parsed.HasSessionKeys(),
 		Notify:   e.parsed.Notify != nil,
 	}
-	p.ServerSettings = e.parsed.HasSettings()
+	p.ServerSettings, p.LaterValues = e.parsed.HasSettings(), e.parsed.HasLaterValues()
+	p.UnconfirmedRetention = e.unconfirmed(state)
 	for _, g := range e.parsed.HostGroups {
 		p.TrustSetting = p.TrustSetting || g.Settings[tuning.TrustCreators] != ""
 	}

@@ -54,13 +54,14 @@ func (pub *Publisher) push(ctx context.Context, c *rpc.Request[api.ConfigPushReq
 	id, warnings, err := pub.publish(ctx, c.Raw, func(*fsm.State) (draft, error) {
 		return draft{
 			parsed: parsed, content: []byte(c.Body.Content), author: c.Caller.ID, comment: c.Body.Comment,
-			edit: c.Body.Edit, expect: c.Body.Expect, allow: c.Body.Allow, move: move{c.Body.MovedFrom, c.Body.MovedTo},
+			edit: c.Body.Edit, expect: c.Body.Expect, allow: c.Body.Allow, confirm: c.Body.ConfirmRetention, move: move{c.Body.MovedFrom, c.Body.MovedTo},
 		}, nil
 	})
 	if err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
 	warnings = append(warnings, removalsOf(pub.Env.Store.State(), parsed.Name, id)...)
+	warnings = append(warnings, retentionWarnings(pub.Env.Store.State(), parsed.Name, id)...)
 	undo := !parsed.PushWhenFail && c.Body.MovedTo == "" // the former version would remove a moved server
 	answer, err := pub.carryOn(ctx, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
 		return pub.deliverOrUndo(ctx, term, parsed.Name, id, c.Caller.ID, c.Body.WaitMS, undo)
@@ -89,13 +90,14 @@ func (pub *Publisher) rollback(ctx context.Context, c *rpc.Request[api.ConfigRol
 			return draft{}, api.Errorf(api.KeyMissing, "cluster %s has no version %q to return to: `zeroctl config list` shows them", cluster, c.Body.ConfigID)
 		}
 		e, err := pub.draftOf(target, c.Caller.ID, c.Body.Comment)
-		e.expect, e.allow = c.Body.Expect, c.Body.Allow
+		e.expect, e.allow, e.confirm = c.Body.Expect, c.Body.Allow, c.Body.ConfirmRetention
 		return e, err
 	})
 	if err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
 	warnings = append(warnings, removalsOf(pub.Env.Store.State(), cluster, id)...)
+	warnings = append(warnings, retentionWarnings(pub.Env.Store.State(), cluster, id)...)
 	answer, err := pub.carryOn(ctx, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
 		return pub.deliverOrUndo(ctx, term, cluster, id, c.Caller.ID, c.Body.WaitMS, false)
 	})
@@ -187,7 +189,9 @@ func (pub *Publisher) show(ctx context.Context, c *rpc.Request[api.ConfigShowReq
 			return api.ConfigShowAnswer{}, api.Errorf(api.Forbidden, "version %s of cluster %s has a literal password, which only an operator may read", v.ConfigID, cluster)
 		}
 	}
-	return api.ConfigShowAnswer{ConfigInfo: configInfo(state, v), Content: string(v.Content), Proxies: acks(state, cluster, v.ConfigID)}, nil
+	return api.ConfigShowAnswer{
+		ConfigInfo: configInfo(state, v), Content: string(v.Content), Proxies: acks(state, cluster, v.ConfigID), UnconfirmedRetention: v.UnconfirmedRetention,
+	}, nil
 }
 
 func configInfo(state *fsm.State, v *fsm.Config) api.ConfigInfo {

@@ -31,8 +31,8 @@ var subjects = map[string]string{
 	api.ProxyRegister:   "clusterName address version",
 	api.ProxyUnregister: "force reason",
 	api.ClientKill:      "user query",
-	api.ConfigPush:      "allow comment",
-	api.ConfigRollback:  "cluster configId allow comment",
+	api.ConfigPush:      "allow confirmRetention comment",
+	api.ConfigRollback:  "cluster configId allow confirmRetention comment",
 
 	api.ProxySessionKill: "proxy id user query reason",
 

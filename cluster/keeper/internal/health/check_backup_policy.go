@@ -25,6 +25,10 @@ const (
 // checkBackupPolicy reports what keeps a server from archiving or purging as it should.
 func (r *Reporter) checkBackupPolicy(state *fsm.State, g *fsm.HostGroup, out *report) {
 	policy, _ := r.Policies.Of(state, g)
+	if live := state.LiveConfig(g.Cluster); policy.Enabled && live != nil && slices.Contains(live.UnconfirmedRetention, g.Name) {
+		f := finding.ExpiryFailed.About(g.Name, "host group %s: its backup retention is below one day and not confirmed, so no backup expires", g.Name)
+		out.add(f.Advise("Run `zeroctl backup enable " + g.Name + "` with the right --retention, or with --yes to confirm this one."))
+	}
 	for _, address := range g.Datasources {
 		if why := r.Policies.Problem(policy, address); why != "" {
 			out.add(finding.BackupPolicy.About(address, "%s does not follow the backup policy: %s", datasource(g, address), why))
