@@ -11,6 +11,8 @@ type SourceOrder struct {
 type InspectOrder struct {
 	SourceOrder
 	StillMS int64 `json:"stillMs,omitempty"` // how long to watch the position
+	// OnlyEvents asks for Events and Scheduler alone. An agent of release 0.5 inspects everything.
+	OnlyEvents bool `json:"onlyEvents,omitempty"`
 }
 
 // Inspection compares a source with the agent's server.
@@ -23,6 +25,8 @@ type Inspection struct {
 	Still     bool     `json:"still,omitempty"`  // nothing was logged for StillMS, and nothing replicates into the source
 	Bypass    []string `json:"bypass,omitempty"` // accounts that can write despite read_only
 	Events    []string `json:"events,omitempty"` // that are enabled, as schema.name
+	// Scheduler is an outside source's event_scheduler. It is empty if Events could not be read, and from an agent of release 0.5.
+	Scheduler string `json:"scheduler,omitempty"`
 
 	Refusals []string `json:"refusals,omitempty"` // why no copy could follow it, each with its remedy
 	Warnings []string `json:"warnings,omitempty"`

@@ -65,7 +65,11 @@ func (w *Watcher) Inspect(ctx context.Context, order site.InspectOrder) (none si
 	}
 	defer source.End()
 	i := &inspection{order: order, scene: w.cfg.Scene(), db: w.cfg.Database, local: &Conn{Conn: local}, source: source}
-	for _, step := range []func(context.Context) error{i.checkSettings, i.checkGrants, i.checkLog, i.compare, i.listBypass, i.listEvents, i.watchStill} {
+	steps := []func(context.Context) error{i.checkSettings, i.checkGrants, i.checkLog, i.compare, i.listBypass, i.listEvents, i.watchStill}
+	if order.OnlyEvents {
+		steps = []func(context.Context) error{i.listEvents}
+	}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return none, api.Errorf(api.NotReady, "compare %s with the source %s: %v", i.db.Address(), source.Address, err)
 		}
@@ -73,7 +77,7 @@ func (w *Watcher) Inspect(ctx context.Context, order site.InspectOrder) (none si
 			break
 		}
 	}
-	if i.State == "" { // a former source is watched for writes even if no copy could follow it
+	if i.State == "" && !order.OnlyEvents { // a former source is watched for writes even if no copy could follow it
 		if now, err := source.sample(ctx, i.flavor); err == nil { // otherwise the refusals say why
 			i.record(now)
 		}

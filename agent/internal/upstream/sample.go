@@ -63,7 +63,7 @@ func (c *Conn) variables(ctx context.Context) (row, error) {
 	return c.named(ctx, `SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'aria_block_size', 'server_id', 'server_uuid', 'log_bin',
 'gtid_mode', 'gtid_strict_mode', 'log_slave_updates', 'log_replica_updates', 'lower_case_table_names', 'binlog_format', 'wsrep_on',
 'wsrep_gtid_mode', 'group_replication_group_name', 'super_read_only', 'binlog_expire_logs_seconds', 'binlog_expire_logs_auto_purge',
-'expire_logs_days', 'read_only', 'event_scheduler')`)
+'expire_logs_days', 'read_only')`)
 }
 
 // flavorOf does not trust the version, which a server's settings can change.

@@ -167,6 +167,13 @@ func (r *rig) movesIn() {
 	r.says(found.Databases, "shop")
 	r.says(found.Events, "shop.nightly")
 	r.says(found.ReadOnly && found.Still, "true")
+	r.says(found.Scheduler, "ON")
+	r.exec(r.source, "SET GLOBAL event_scheduler=OFF")
+	found, err := r.w.Inspect(r.Context(), site.InspectOrder{SourceOrder: site.SourceOrder{Source: r.scene.Source}, OnlyEvents: true})
+	r.ok(err)
+	r.says(found.Scheduler, "OFF")
+	r.says(found.Events, "shop.nightly")
+	r.says(found.Databases, "")
 
 	r.exec(r.source, r.source.Pick("SET GLOBAL gtid_slave_pos=@@gtid_binlog_pos", "DO 0"))
 	r.follow(r.source, r.local)

@@ -25,7 +25,7 @@ func moveIn(t *testing.T, flavor string) {
 		"CREATE USER zero_repl IDENTIFIED BY 'Other-password-1'"))
 	createApplication(t, old)
 	succeeds(t, old.Exec(ctx, "CREATE USER "+stage.AppUser+" IDENTIFIED BY '"+s.b.Password()+"'")) // the fleet's configuration names it
-	succeeds(t, old.Exec(ctx, "CREATE EVENT "+stage.Database+".tidy ON SCHEDULE EVERY 1 DAY DO DO 1"))
+	succeeds(t, old.Exec(ctx, "SET GLOBAL event_scheduler=ON", "CREATE EVENT "+stage.Database+".tidy ON SCHEDULE EVERY 1 DAY DO DO 1"))
 	c := write(t, 20, open(t, old.Addr()), s.b.db)
 
 	password := filepath.Join(t.TempDir(), "password")
@@ -43,20 +43,26 @@ func moveIn(t *testing.T, flavor string) {
 	s.b.awaitFollowing()
 
 	s.b.refuses("read_only", command("promote")...)
+	succeeds(t, old.Exec(ctx, "SET GLOBAL event_scheduler=OFF", "CREATE EVENT "+stage.Database+".dormant ON SCHEDULE EVERY 1 SECOND DO DO 1"))
 	succeeds(t, old.Exec(ctx, "CREATE USER nightly", "GRANT ALL ON *.* TO nightly", "SET GLOBAL read_only=1"))
-	says(t, s.b.ctl(command("promote")...), "nightly")
+	plan := s.b.ctl(command("promote")...)
+	says(t, plan, "nightly")
+	says(t, plan, stage.Database+".dormant; to start one")
 	primary := s.b.Servers[s.b.primary()]
 	succeeds(t, primary.Exec(ctx, "DROP USER nightly")) // MariaDB's status warns of it
 	c.awaitWrites(10)
 	c.agreeWith(s.b)
-	patience.Eventually(t, "the source's event is enabled", func() bool {
-		status, err := primary.Value(ctx, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME = 'tidy'")
-		return err == nil && status == "ENABLED"
-	})
+	onlyTidyRuns := func() bool {
+		names, err := s.b.Servers[s.b.primary()].Value(ctx, "SELECT GROUP_CONCAT(EVENT_NAME) FROM information_schema.EVENTS WHERE STATUS = 'ENABLED'")
+		return err == nil && names == "tidy"
+	}
+	patience.Eventually(t, "only the event that ran at the source is enabled", onlyTidyRuns)
 
 	succeeds(t, old.Exec(ctx, "CREATE DATABASE forgotten"))
 	s.b.await("sees the source move", func(s api.Site) bool { return s.Extra != "" })
 	s.b.refuses(old.Addr(), "status")
 	s.b.ctl(command("forget")...)
 	succeeds(t, s.b.Healthy(ctx))
+	s.b.ctl("switchover", stage.Group, "--reason", "patch")
+	patience.Eventually(t, "the next primary enables only that event", onlyTidyRuns)
 }

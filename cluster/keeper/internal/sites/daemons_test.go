@@ -23,6 +23,8 @@ type server struct {
 	lagMS    int64
 	old      bool
 	diverged bool
+	clients  api.ClientView
+	woken    []string // the events of the last grant
 
 	found     site.Inspection
 	extra     string
@@ -49,7 +51,7 @@ func (f *fleet) beatAgent(ctx context.Context, c *transport.Client, seq uint64) 
 	s := f.now()
 	beat := api.AgentHeartbeatRequest{
 		Address: db, Seq: seq, Incarnation: "1", ServerID: f.id, ReadOnly: !f.writes.Load(), Role: "primary", Position: s.position, Applied: s.position,
-		MySQL: api.MySQLStatus{Status: 1}, KnowsRewind: true, KnowsApart: true, Clients: &api.ClientView{Events: []string{"shop.nightly"}},
+		MySQL: api.MySQLStatus{Status: 1}, KnowsRewind: true, KnowsApart: true, Clients: &s.clients,
 		Tasks: api.AgentTasks{CanClone: true}, HostGroup: s.recalls,
 	}
 	if !s.old {
@@ -64,6 +66,7 @@ func (f *fleet) beatAgent(ctx context.Context, c *transport.Client, seq uint64) 
 	}
 	for _, g := range answer.Grants {
 		f.set(func() { f.become(g.Stamp, g.Site, g.Open) })
+		f.set(func() { f.woken = g.Events })
 	}
 }
 

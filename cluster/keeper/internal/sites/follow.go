@@ -130,8 +130,9 @@ func (f *following) plan(ctx context.Context) (plan site.Plan, copies bool, _ er
 	}
 	if f.source.Outside {
 		f.to.Outside.State = found.State
-		f.to.SetSourceEvents(found.Events)
+		warnOfEvents(&plan, noteOutsideEvents(&f.to, found))
 	}
+	warnOfEvents(&plan, without(f.other.Idle, f.to.SourceEvents()))
 	return plan, why != "", nil
 }
 

@@ -66,6 +66,9 @@ func (f *following) findOutside() error {
 	case len(given.User)+len(given.Password) > maxLogin || len(given.CA) > maxCA:
 		return api.Errorf(api.TooLarge, "a source's user and password have at most %d bytes, and its CA %d", maxLogin, maxCA)
 	}
+	if f.g.Site.Writes() || f.to.Outside.Addresses != joined(given.Addresses) {
+		f.to.SetSourceEvents(nil) // they ran at another source
+	}
 	f.to.Outside = fsm.SiteOutside{Addresses: joined(given.Addresses), User: given.User, CA: given.CA, State: f.to.Outside.State}
 	f.source = outsideOf(f.to)
 	f.source.Password = given.Password
@@ -107,6 +110,7 @@ func (f *following) findInviter(ctx context.Context) error {
 func (f *following) pairAs(side uint8) {
 	if f.to.Peer.Side != side {
 		f.to.Peer, f.to.Outside = fsm.SitePeer{Side: side}, fsm.SiteOutside{}
+		f.to.SetSourceEvents(nil) // they ran at another source
 	}
 }
 

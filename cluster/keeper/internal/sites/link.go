@@ -95,7 +95,7 @@ func (s *Sites) hear(ctx context.Context, g *fsm.HostGroup, other report, fresh 
 		to.Peer = other.update(to.Peer)
 	}
 	if fresh && !to.Writes() && other.Events != nil {
-		to.SetSourceEvents(other.Events)
+		noteEvents(&to, other.Events, other.Idle)
 	}
 	own := site.State{Role: to.Role, Epoch: to.Epoch, Yielded: to.Yielded}
 	if step, next := site.Decide(own, other.State); step == site.Freeze { // R50

@@ -97,6 +97,9 @@ func (s *Sites) planMove(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 		"stop the writes at the other site, and make it the standby",
 		"apply its last writes, and open this site",
 	}
+	record := g.Site
+	off := noteEvents(&record, other.Events, other.Idle)
+	s.planEvents(&plan, g, record, off)
 	var there clients
 	if err := cmp.Or(r.result(&there), checkPair(s.report(state, g), other)); err != nil {
 		return plan, err
@@ -134,13 +137,14 @@ func (s *Sites) planMoveIn(ctx context.Context, state *fsm.State, g *fsm.HostGro
 		return plan, refused("%s", words(err))
 	}
 	to.Outside.State = found.State
-	to.SetSourceEvents(found.Events)
 	plan.Steps = []string{
 		"apply the source's writes up to " + position.Brief(found.Position),
 		"check again that the source is read-only and has not moved",
 		"stop replicating, and open this group",
 	}
 	plan.Warnings = cautions(found)
+	off := noteOutsideEvents(to, found)
+	s.planEvents(&plan, g, *to, off)
 	return plan, nil
 }
 
@@ -216,6 +220,12 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	}
 	if len(found.Refusals) > 0 {
 		plan.Warnings = append(plan.Warnings, "something answers at the source's address, and may be writable: "+strings.Join(found.Refusals, "; "))
+	}
+	if found.Scheduler != "" {
+		noteOutsideEvents(to, found)
+	}
+	if view := s.primary(g).Clients; view != nil {
+		s.planEvents(&plan, g, *to, view.Asleep)
 	}
 	if g.Site.Paired() {
 		plan.Steps = append(plan.Steps, "keep calling the other site, and freeze it at the first contact")

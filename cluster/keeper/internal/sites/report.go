@@ -33,7 +33,8 @@ type report struct {
 
 	Writable bool     `json:"writable,omitempty"`
 	Position string   `json:"position,omitempty"`
-	Events   []string `json:"events"` // that run on its primary; nil: unknown
+	Events   []string `json:"events"`         // that are enabled on its primary; nil: unknown
+	Idle     []string `json:"idle,omitempty"` // those of Events that do not run, because the scheduler is off
 	Standby  progress `json:"standby,omitzero"`
 }
 
@@ -83,12 +84,7 @@ func (s *Sites) report(state *fsm.State, g *fsm.HostGroup) report {
 	writes, unknown := beat.Answers() && !beat.ReadOnly, !beat.Heard && !beat.Silent
 	r.Writable = writes || unknown || switches
 	if beat.Answers() && beat.Clients != nil {
-		r.Events = append([]string{}, beat.Clients.Events...)
-		for _, event := range g.Site.SourceEvents() { // a promoted primary is about to enable these
-			if slices.Contains(beat.Clients.Asleep, event) {
-				r.Events = append(r.Events, event)
-			}
-		}
+		r.Events, r.Idle = s.ownEvents(g, beat.Clients)
 	}
 	return r
 }

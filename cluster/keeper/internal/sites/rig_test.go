@@ -74,6 +74,7 @@ func start(t *testing.T, id string, keepers int) *fleet {
 func (f *fleet) startKeepers(keepers int, saved *fsm.State) {
 	t := f.t
 	f.position, f.found = "0-1-9", site.Inspection{Version: "10.11", ServerIDs: []string{"77"}, Position: "0-1-9", State: "0-1-9"}
+	f.clients.Events = []string{"shop.nightly"}
 	f.far = must(transport.NewClient(transport.ClientConfig{
 		Endpoints: []string{"unused:1"}, Hello: api.HelloRequest{Role: api.RoleClient, ID: "site"}, Dial: simnet.DialContext,
 		TLS: &tls.Config{InsecureSkipVerify: true},

@@ -60,7 +60,8 @@ type memory struct {
 	address  string    // that gave the last answer, unless it has failed since
 	silence  string    // why the last call failed
 
-	compared comparison
+	compared  comparison
+	scheduler string // the primary's event_scheduler, outside of switches
 
 	refusal     refusal
 	waits       string // what a promotion waits for
