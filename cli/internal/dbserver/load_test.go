@@ -51,6 +51,7 @@ func existingServer(t *testing.T, programs testkit.Programs, options ...string) 
 	t.Run("all databases", s.allDatabases)
 	t.Run("bad files", s.badFiles)
 	t.Run("long writes", s.longWrites)
+	t.Run("disables events", s.disablesEvents)
 	t.Run("recertifies", s.recertifies)
 	t.Run("inherits", s.inherits) // last, because it changes the options
 }

@@ -154,7 +154,12 @@ func (s *Survey) settings(ctx context.Context, a Admin, f Facts, p Prospect) err
 			"`zeroctl setup --arm` compares the rows, and says what to rebuild", v["binlog_format"])
 	}
 	if f.Events > 0 && !f.On("event_scheduler") && len(f.Sources) == 0 {
-		s.Advise(OfServer, "the agent will turn event_scheduler on, and the enabled events (%d) then run: disable those that must not with ALTER EVENT", f.Events)
+		names, err := a.EnabledEvents(ctx)
+		if err != nil {
+			return err
+		}
+		s.Advise(OfServer, "event_scheduler is off, and the agent will turn it on. An adoption first disables the events that do not run now (%s): "+
+			"start those that you need with ALTER EVENT ... ENABLE afterwards", strings.Join(names, ", "))
 	}
 	if len(f.Sources) > 0 {
 		return nil

@@ -81,13 +81,16 @@ func (h *host) armSteps(ctx context.Context, v view) ([]step, error) {
 	if now.Replicas > len(joined) {
 		h.result.note("Readers of the binary log that have not joined (%d) will follow no switch.", now.Replicas-len(joined))
 	}
-	if now.Events > 0 && !now.On("event_scheduler") {
-		h.result.note("The agent turns event_scheduler on, so the server's enabled events (%d) begin to run.", now.Events)
+	if err := h.noteEvents(ctx, now); err != nil {
+		return nil, err
 	}
 	steps := []step{
 		{"long writes", "Wait until no long write transaction is open.", h.awaitLongWrites},
 		{stepManage, "Write " + h.Server.ManagedFile() + ". The server is not restarted.", func(ctx context.Context) error {
 			if err := h.preparePrimary(ctx); err != nil { // it may have restarted since setup
+				return err
+			}
+			if err := h.disableIdleEvents(ctx); err != nil {
 				return err
 			}
 			if err := h.writeManaged(ctx); err != nil {

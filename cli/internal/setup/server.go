@@ -35,6 +35,7 @@ func (h *host) roleSteps() (steps []step) {
 		if local := apparmor.Local.Files(); len(local) > 0 {
 			steps = append(steps, step{"apparmor", "Let the server use the directories of backups, restores and clones, in " + strings.Join(local, " and ") + ".", apparmor.Local.Allow})
 		}
+		steps = append(steps, h.eventSteps()...)
 		if h.restarts() {
 			steps = append(steps, step{stepRestart, "Restart " + h.Unit + ".", h.restart})
 		}
