@@ -26,6 +26,8 @@ type OwnPasswords struct {
 	InUse func() (agent, replication string, err error)
 	// Replace rewrites their files. If it is nil, the data directory gets them: see Files.RotatedPasswords.
 	Replace func(agent, replication string) error
+	// Package, if not nil, returns the password that this host has for debian-sys-maint, or "". The server's account keeps it.
+	Package func() (string, error)
 }
 
 // ServePasswords lets the keepers rotate those passwords, and find the administrator's login of a cloned server. Call it before
@@ -42,6 +44,10 @@ func ServePasswords(a *Agent, db *mysql.Server, dba mysql.DBA, own OwnPasswords)
 		a.cfg.Logger.Warn("the rotated passwords are unknown until a keeper sends them", "error", err)
 	}
 	a.passwords = h
+	if own.Package != nil {
+		login := &passwords.PackageLogin{Database: db, DBA: dba, Password: own.Package, Scene: a.packageScene, Log: a.log}
+		a.loops = append(a.loops, login.Run)
+	}
 	if !own.Source.Managed() {
 		return
 	}
@@ -55,6 +61,12 @@ func ServePasswords(a *Agent, db *mysql.Server, dba mysql.DBA, own OwnPasswords)
 		login, err := passwords.FindAdmin(ctx, a.cfg.DataDir, db, dba, offered.Logins)
 		return login, convert.Error(err)
 	})
+}
+
+func (a *Agent) packageScene() (away, replacing bool) {
+	now := a.server.Status()
+	handsOff := slices.ContainsFunc(a.contact.Grants(), func(g api.Grant) bool { return g.Apart == api.ApartHandsOff })
+	return handsOff || !now.State.Reachable, now.Clone.Suspended
 }
 
 // reconnect has the reconcile loop give a receiving replica the agent's replication password. Any other server gets it when

@@ -42,7 +42,9 @@ func (h *host) open(ctx context.Context, o *options) error {
 	agent.ServeAccounts(h.agent, h.db, o.dbaAccount())
 	agent.KeepOwnAccounts(h.agent, h.db, o.dbaAccount(), o.ownUsers())
 	agent.ServeSettings(h.agent, mysql.Tuning{Server: h.db, DBA: o.dbaAccount()})
-	agent.ServePasswords(h.agent, h.db, o.dbaAccount(), o.ownPasswords())
+	own := o.ownPasswords()
+	own.Package = func() (string, error) { return packagePassword(debianCnf, o.socket) }
+	agent.ServePasswords(h.agent, h.db, o.dbaAccount(), own)
 	if err := h.openPeers(ctx, o); err != nil {
 		return err
 	}

@@ -26,7 +26,8 @@ func fixed(password string) func() (string, error) {
 func onAServer(t *testing.T, programs testkit.Programs, flavor mysql.Flavor, fence string) {
 	simnet.RealTime(t, "a database server")
 	ctx, dir := t.Context(), t.TempDir()
-	server := testkit.StartServer(t, testkit.ServerConfig{Programs: programs, Args: []string{"--log-bin=binlog"}})
+	args := []string{"--log-bin=binlog", "--loose-gtid-mode=ON", "--loose-enforce-gtid-consistency"}
+	server := testkit.StartServer(t, testkit.ServerConfig{Programs: programs, Args: args})
 	ok := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -65,6 +66,8 @@ func onAServer(t *testing.T, programs testkit.Programs, flavor mysql.Flavor, fen
 	}
 	_, err = FindAdmin(ctx, dir, db, dba, offered)
 	ok(err)
+
+	keepsPackageLogin(t, server, db)
 
 	logins := func(n string) map[string]error {
 		errs := map[string]error{}
