@@ -11,6 +11,10 @@ import (
 // exact mends the text of SHOW CREATE TABLE. That text has six digits of a FLOAT's default,
 // and "?" for each character outside utf8mb3 in a default or in a member of an ENUM or SET.
 func (d *dumper) exact(ctx context.Context, t table, text string) (string, error) {
+	text, err := d.quoteForeignKeys(ctx, t, text)
+	if err != nil {
+		return "", err
+	}
 	e := newEditor(text, sqlscan.Mode{})
 	e.seek("(")
 	for e.Peek().Kind == sqlscan.Quoted { // the columns come before the keys
@@ -46,7 +50,8 @@ func (d *dumper) exactColumn(ctx context.Context, t table, e *editor) error {
 		case token.Is(")"):
 			depth--
 		case depth > 0 || !token.Is("DEFAULT"):
-		case kind.Is("float") && (next.Kind == sqlscan.Number || next.Is("-") || next.Kind == sqlscan.String): // MySQL quotes it
+		case kind.Is("double") && next.Is("-"), // may be -0
+			kind.Is("float") && (next.Kind == sqlscan.Number || next.Is("-") || next.Kind == sqlscan.String): // MySQL quotes it
 			read = "CAST(DEFAULT(" + name + ") AS DOUBLE)"
 		case kind.Is("char", "varchar", "enum", "set") && next.Kind == sqlscan.String && strings.Contains(next.Text, "?"):
 			read = "CONCAT('X''', HEX(DEFAULT(" + name + ")), '''')"
@@ -66,15 +71,15 @@ func (d *dumper) exactColumn(ctx context.Context, t table, e *editor) error {
 		if value == "" {
 			d.warn("the default of %s in %s is %s, which may be inexact: the server does not tell its exact value", name, t.Name, e.text[first.From:end])
 		} else {
-			e.replace(first.From, end, value)
+			e.replace(first.From, end, number(value))
 		}
 	}
 }
 
 // ofDefault returns an expression that reads a column's default. DEFAULT needs a row, and the table may have none.
 func (d *dumper) ofDefault(ctx context.Context, t table, column, read string) (string, error) {
-	if d.out.mysql { // the count has a row
-		row, err := d.from.one(ctx, "SELECT ANY_VALUE("+read+") AS value, COUNT(*) FROM "+t.sql()+" WHERE FALSE")
+	if d.out.mysql { // the count has a row, which serves only a column that allows NULL
+		row, err := d.from.one(ctx, fmt.Sprintf("SELECT COALESCE(ANY_VALUE(%s), (SELECT %[1]s FROM %[2]s LIMIT 1)) AS value, COUNT(*) FROM %[2]s WHERE FALSE", read, t.sql()))
 		return row["value"], err
 	}
 	// The first join serves a column that allows NULL, and the second any other.

@@ -206,7 +206,7 @@ func (d *dumper) run(ctx context.Context) (err error) {
 	} else {
 		d.out.send(ctx, "CREATE DATABASE IF NOT EXISTS "+database+options)
 	}
-	d.out.send(ctx, "USE "+database)
+	d.out.use(ctx, database)
 	for _, t := range d.tables {
 		if err := d.table(ctx, t); err != nil {
 			return fmt.Errorf("%s: %w", t.Name, err)

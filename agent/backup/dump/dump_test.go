@@ -248,9 +248,15 @@ func TestDump(t *testing.T) {
 				b.Errorf("%s: %s", names, out)
 			}
 		}
+		for row, want := range map[string]string{"(43),": "other values: `v`;", "": "99 of 100 rows have arrived"} {
+			if out, _ := b.client(strings.Replace(text, "(42),", row, 1)); !strings.Contains(out, want) {
+				b.Errorf("want %q: %s", want, out)
+			}
+			b.query("DROP DATABASE partial")
+		}
 		b.query("SET GLOBAL max_allowed_packet=2*1024*1024")
 		defer b.query("SET GLOBAL max_allowed_packet=4*1024*1024")
-		if _, err := b.load(Selection{whole, Name{Database: "partial"}}); err == nil || !strings.Contains(err.Error(), "incomplete restore") {
+		if _, err := b.load(Selection{whole, Name{Database: "partial"}}); err == nil || !strings.Contains(err.Error(), "incomplete restore") || !strings.Contains(err.Error(), "other values: `big`;") {
 			b.Error(err)
 		}
 		b.cleans(b.query)

@@ -91,12 +91,12 @@ func (d *dumper) compareGenerated(ctx context.Context, t table, partial Name, l 
 	if len(names) == 0 {
 		return nil
 	}
-	same, err := d.sameRows(ctx, t, partial, columns, l.period())
+	want, err := d.checksum(ctx, t, columns, l.period())
 	if err != nil {
 		return err
 	}
 	final, _ := d.newName(t.Name)
-	d.warnIf(ctx, "NOT "+same, literal(fmt.Sprintf("%s differs from the original in its stored generated columns (%s): "+
+	d.warnIf(ctx, "NOT "+want.sameIn(partial), literal(fmt.Sprintf("%s differs from the original in its stored generated columns (%s): "+
 		"the rows were first written under another time zone or other settings", final, strings.Join(names, ", "))))
 	return nil
 }

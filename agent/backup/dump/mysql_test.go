@@ -116,6 +116,9 @@ func TestMySQLDump(t *testing.T) {
 	if names := query("SHOW TABLES FROM partial"); !strings.HasPrefix(names, "zero_partial_") || !strings.Contains(out, "the loaded rows differ from the restored rows of shop.parts") {
 		t.Errorf("a changed row: %s: %s", names, out)
 	}
+	if !strings.Contains(out, "other values: `v`;") {
+		t.Errorf("the column is not named: %s", out)
+	}
 	b.cleans(query)
 
 	text := b.print(Selection{whole, whole})

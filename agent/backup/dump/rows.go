@@ -32,10 +32,12 @@ type column struct {
 // read returns the expression that gives the exact value.
 func (c column) read() string {
 	switch c.dataType {
-	case "float": // its own text has only six digits
+	case "float", "double": // their own text may be rounded, or padded by ZEROFILL
 		return "CAST(" + c.name + " AS DOUBLE)"
 	case "enum": // an invalid value and a member '' have the same text
 		return c.name + "+0"
+	case "set": // the text omits a member ''
+		return c.name + "|0"
 	case "vector": // no other function of strings takes one
 		return "UNHEX(HEX(" + c.name + "))"
 	}
@@ -43,7 +45,7 @@ func (c column) read() string {
 }
 
 var (
-	numberTypes = []string{"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double", "enum", "year"}
+	numberTypes = []string{"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double", "enum", "set", "year"}
 	plainTypes  = []string{"date", "time", "datetime", "timestamp", "uuid", "inet4", "inet6"}
 )
 
@@ -54,11 +56,19 @@ func (c column) literal(value []byte) string {
 	case value == nil:
 		return "NULL"
 	case slices.Contains(numberTypes, c.dataType):
-		return string(value)
+		return number(string(value))
 	case c.dataType == "json", slices.Contains(plainTypes, c.dataType), strings.HasPrefix(c.charset, "utf8") && utf8.Valid(value), c.charset == "latin1" && ascii():
 		return literal(string(value))
 	}
 	return hexLiteral(value)
+}
+
+// number keeps the sign of a float's zero. To the parser, -0 is the integer 0.
+func number(text string) string {
+	if text == "-0" {
+		return "'-0'"
+	}
+	return text
 }
 
 func hexLiteral(value []byte) string { return "X'" + hex.EncodeToString(value) + "'" }
@@ -110,20 +120,6 @@ func (d *dumper) layout(ctx context.Context, t table) (l layout, err error) {
 	return l, err
 }
 
-// sameRows returns the condition that the partial table has the source's checksum in some columns.
-func (d *dumper) sameRows(ctx context.Context, t table, partial Name, columns []column, period string) (string, error) {
-	sums := []string{"0"} // keeps the list valid for a table whose columns are all computed
-	for _, c := range columns {
-		sums = append(sums, "IFNULL(CRC32("+c.read()+"), '')")
-		if c.dataType == "enum" {
-			sums = append(sums, "IFNULL(CRC32("+c.name+"), '')")
-		}
-	}
-	checksum := "SELECT CONCAT(COUNT(*), ' ', IFNULL(SUM(CRC32(CONCAT_WS(',', " + strings.Join(sums, ", ") + "))), 0)) AS sum FROM "
-	want, err := d.from.one(ctx, checksum+t.sql()+period)
-	return fmt.Sprintf("((%s) = %s)", checksum+partial.sql()+period, literal(want["sum"])), err
-}
-
 // rows copies a table's rows, and counts the table as whole if the destination computes the same checksum.
 func (d *dumper) rows(ctx context.Context, t table, partial Name) error {
 	l, err := d.layout(ctx, t)
@@ -133,7 +129,7 @@ func (d *dumper) rows(ctx context.Context, t table, partial Name) error {
 	if l.history {
 		d.out.send(ctx, "SET system_versioning_insert_history=1")
 	}
-	same, err := d.sameRows(ctx, t, partial, l.columns, l.period())
+	want, err := d.checksum(ctx, t, l.columns, l.period())
 	if err != nil {
 		return err
 	}
@@ -170,7 +166,9 @@ func (d *dumper) rows(ctx context.Context, t table, partial Name) error {
 	for _, minutes := range slices.Sorted(maps.Keys(batches)) {
 		batches[minutes].flush(ctx)
 	}
-	d.out.sendIf(ctx, same, "SET @zero_whole = @zero_whole + 1", fmt.Sprintf("the loaded rows differ from the restored rows of %.64s", t.Name))
+	if err := d.verify(ctx, t, partial, want); err != nil {
+		return err
+	}
 	return cmp.Or(d.compareGenerated(ctx, t, partial, l), d.compareJSON(ctx, t, partial, l.columns), d.out.err)
 }
 

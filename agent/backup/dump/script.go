@@ -83,6 +83,15 @@ func (s *script) send(ctx context.Context, text string) {
 	}
 }
 
+// use chooses a database by its quoted name. MySQL's client runs a plain USE itself, and reads only one line of it.
+func (s *script) use(ctx context.Context, database string) {
+	text := "USE " + database
+	if s.mysql && strings.Contains(database, "\n") {
+		text = "/*! " + text + " */"
+	}
+	s.send(ctx, text)
+}
+
 // pick returns the text for the script's flavor.
 func (s *script) pick(mariadb, mysql string) string {
 	if s.mysql {

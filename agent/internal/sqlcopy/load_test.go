@@ -44,6 +44,8 @@ func testLiveSource(t *testing.T, programs testkit.Programs, args ...string) {
 	r := rig{from: testkit.StartServer(t, testkit.ServerConfig{Programs: programs, Args: args}), to: testkit.StartServer(t, testkit.ServerConfig{Programs: programs})}
 	r.source = site.Source{Addresses: []string{r.from.Addr()}, User: "mover", Password: "secret"}
 	must(t, r.from.Exec(t.Context(), "CREATE USER mover IDENTIFIED BY 'secret'", "GRANT REPLICATION CLIENT, "+strings.Join(needed, ", ")+" ON *.* TO mover"))
+	t.Run("drawn values", r.drawnValues)
+	t.Run("drawn names", r.drawnNames)
 	t.Run("positions under load", r.positions)
 	t.Run("schema changes", r.schemaChanges)
 	t.Run("routines in mysql", r.systemRoutines)
