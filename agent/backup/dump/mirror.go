@@ -55,6 +55,10 @@ func (m *Mirror) Fill(ctx context.Context, name Name, tableType string) error {
 
 // Define runs a statement in the kind of session that a row of SHOW CREATE describes. The Mirror stays usable after a refusal.
 func (m *Mirror) Define(ctx context.Context, text string, row map[string]string) error {
+	text, err := m.d.inOneCharset(ctx, text, row)
+	if err != nil {
+		return err
+	}
 	out := *m.d.out
 	out.sendProgram(ctx, text, row)
 	if out.err != nil {

@@ -39,7 +39,11 @@ func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
 		if err != nil {
 			return err
 		}
-		e := newEditor(row["SQL Original Statement"], modeOf(row))
+		text, err := d.inOneCharset(ctx, row["SQL Original Statement"], row)
+		if err != nil {
+			return err
+		}
+		e := newEditor(text, modeOf(row))
 		if create := e.Next(); e.Take("OR") {
 			e.replace(create.To(), e.Next().To(), "") // REPLACE could take the trigger from a live table
 		}
@@ -105,6 +109,10 @@ func (d *dumper) program(ctx context.Context, kind string, name Name) error {
 		if strings.EqualFold(column, "Create "+kind) {
 			text = value
 		}
+	}
+	text, err = d.inOneCharset(ctx, text, row)
+	if err != nil {
+		return err
 	}
 	if kind == "EVENT" {
 		text = d.disabled(name, text, row)

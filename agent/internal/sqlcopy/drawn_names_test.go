@@ -61,8 +61,9 @@ func (r rig) drawnNames(t *testing.T) {
 func (d *drawing) copyNamed(part func() string) {
 	names := map[string]string{}
 	name := func(object string) string {
+		number := len(names)
 		for !d.accepted(names[object]) {
-			names[object] = fmt.Sprintf("%s%02dx%s", part(), len(names), part())
+			names[object] = fmt.Sprintf("%s%02dx%s", part(), number, part())
 		}
 		return quote(names[object])
 	}
@@ -77,11 +78,11 @@ func (d *drawing) copyNamed(part func() string) {
 	d.database, d.tables, d.probes = names["{database}"], []string{names["{child}"], names["{parent}"]}, spell(namedProbes)
 	d.t.Logf("%q", names)
 	for _, text := range spell(namedPrograms) {
-		if d.latin1 {
-			statements = append(statements, "SET NAMES latin1")
-			text = strings.ReplaceAll(text, "ü", "\xfc")
+		charset := "utf8mb4"
+		if d.latin1 && !strings.HasPrefix(text, "CREATE VIEW") { // no server can read such a view
+			charset, text = "latin1", strings.ReplaceAll(text, "ü", "\xfc")
 		}
-		statements = append(statements, text)
+		statements = append(statements, "SET NAMES "+charset, text)
 	}
 	d.exec(d.from, statements...)
 	d.copyInEveryWay()
