@@ -4,8 +4,11 @@ package backups
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
+	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/users"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -18,11 +21,14 @@ func resume(ctx context.Context, a *app.App, cluster api.ClusterViewAnswer) erro
 	if err := a.Conn.Write(ctx, 0, api.FleetResume, struct{}{}, nil); err != nil {
 		return err
 	}
-	for _, g := range cluster.Groups {
-		if g.Site != nil && len(g.Site.Keepers) > 0 { // the group was not thawed, so its pair has ended only now
-			a.Printer.Warn("host group %s has lost its second site: after the thaw, `zeroctl site forget %[1]s` removes that site's account", g.Name)
-		}
+	if !slices.ContainsFunc(cluster.Groups, func(g api.Group) bool { return g.Site != nil && len(g.Site.Keepers) > 0 }) {
+		return nil
 	}
+	groups, err := lookup.Groups(ctx, a, "") // no group was thawed, so the pairs have ended only now
+	if err != nil {
+		return fmt.Errorf("the site is resumed, but keeps its former second site's account until `zeroctl site forget`: %w", err)
+	}
+	dropReaders(ctx, a, groups)
 	return nil
 }
 
