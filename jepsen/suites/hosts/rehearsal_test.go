@@ -69,8 +69,15 @@ func rehearsalOfLostSite(t *testing.T, mysql bool) {
 
 	i.must(i.lab.CutPower("db1"))
 	i.on("db2", "zeroctl backup adopt orders --yes | grep 'now belongs'")
+	i.sql("db2", "CREATE TABLE shop.later (id INT PRIMARY KEY)") // an archived write proves to later keepers whose archive it is
 	i.comesToPass("db2", "zeroctl backup create orders")
 	i.comesToPass("db2", status+"'held by db2'")
+
+	// Keepers that are restored under a living fleet need no adoption, and the address stays.
+	i.on("db2", `zeroctl snapshot save living.snap; systemctl stop zerokeeper; find /var/lib/zero/keeper -mindepth 1 -delete
+		zerokeeper restore --snapshot living.snap; chown --recursive zero:zerokeeper /var/lib/zero/keeper; systemctl start zerokeeper
+		for n in {1..300}; do `+holds+`; zeroctl notify test webhook && exit; sleep 0.2; done; exit 1`)
+	i.comesToPass("db2", "zeroctl backup create orders")
 }
 
 // countCalls starts a receiver on the applications' host, and counts the requests of one host.
