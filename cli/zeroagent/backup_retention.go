@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -67,7 +68,12 @@ func (f *policyFollower) countExpiry(ctx context.Context, order api.BackupOrder)
 	return count, refusal(err)
 }
 
+// count looks ahead to the next scheduled backup, because the expiry follows that.
 func (f *policyFollower) count(ctx context.Context, o *options, group string, retention time.Duration) (api.ExpiryCount, error) {
+	if retention <= 0 {
+		return api.ExpiryCount{}, errors.New("without a retention no backup expires")
+	}
+	next := time.Now().Add(-o.backup.offset).Truncate(o.backup.every).Add(o.backup.every + o.backup.offset)
 	var count api.ExpiryCount
 	err := f.bounded(ctx, o.backup.storage.Location, func(ctx context.Context) error {
 		storage, err := o.openStorage()
@@ -75,7 +81,7 @@ func (f *policyFollower) count(ctx context.Context, o *options, group string, re
 			return err
 		}
 		defer storage.Close()
-		count, err = full.CountExpiry(ctx, backup.Archive{Store: storage, Group: group, Keys: o.backup.keys}, retention)
+		count, err = full.CountExpiry(ctx, backup.Archive{Store: storage, Group: group, Keys: o.backup.keys}, next.Add(-retention))
 		return err
 	})
 	if err != nil {

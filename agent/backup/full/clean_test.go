@@ -55,16 +55,13 @@ func TestFailedExpiryIsReportedAndRepeated(t *testing.T) {
 func TestTheCountIsWhatAnExpiryRemoves(t *testing.T) {
 	for n, want := range []int{0, 0, 1, 2} {
 		a, _ := threeDays(t)
-		synctest.Test(t, func(t *testing.T) {
-			<-time.After(time.Until(day(9)))
-			cutoff := day(n).Add(time.Hour)
-			before, err := CountExpiry(t.Context(), a, time.Since(cutoff))
-			must(t, err)
-			must(t, expire(t.Context(), a, cutoff))
-			after, err := CountExpiry(t.Context(), a, time.Since(cutoff))
-			if err != nil || before.Backups != 3 || before.Expired != want || after.Backups != 3-want {
-				t.Errorf("day %d: %+v, and then %+v, %v", n, before, after, err)
-			}
-		})
+		cutoff := day(n).Add(time.Hour)
+		before, err := CountExpiry(t.Context(), a, cutoff)
+		must(t, err)
+		must(t, expire(t.Context(), a, cutoff))
+		after, err := CountExpiry(t.Context(), a, cutoff)
+		if err != nil || before.Backups != 3 || before.Expired != want || after.Backups != 3-want {
+			t.Errorf("day %d: %+v, and then %+v, %v", n, before, after, err)
+		}
 	}
 }

@@ -68,18 +68,17 @@ func (e *expiry) expire(ctx context.Context, a backup.Archive, cutoff time.Time)
 	return c.ForgetRewinds(ctx, kept[0].Ended)
 }
 
-// CountExpiry counts the backups that an expiry with this retention would remove now. It changes nothing.
-func CountExpiry(ctx context.Context, a backup.Archive, retention time.Duration) (api.ExpiryCount, error) {
+// CountExpiry counts the backups that an expiry would remove if restores must reach back to the cutoff. It changes nothing.
+func CountExpiry(ctx context.Context, a backup.Archive, cutoff time.Time) (api.ExpiryCount, error) {
 	c, err := Overview(ctx, a, backup.Reading{}, time.Time{})
 	count := api.ExpiryCount{Backups: len(c.Backups)}
-	if err != nil || retention <= 0 || count.Backups == 0 {
+	if err != nil || count.Backups == 0 {
 		return count, err
 	}
 	line, _, err := c.Survivor()
 	if err != nil {
 		return count, err
 	}
-	cutoff := time.Now().Add(-retention)
 	if base, ok := c.keptBase(line, cutoff); ok {
 		count.Expired = len(c.olderThanNeeded(base, cutoff))
 	}
