@@ -147,12 +147,13 @@ func (h *host) checkServiceAddress(ctx context.Context, v view, address string) 
 		return errors.New("a keeper is too old: upgrade zero on every host first")
 	}
 	var tried api.ProxyListAnswer
+	var trial addressTrial
 	err := await(ctx, trialTime, func() error {
 		tried = api.ProxyListAnswer{}
 		if err := h.fleet.read(ctx, api.AddressTry, api.AddressTryRequest{Cluster: h.Cluster, Address: address}, &tried); err != nil {
 			return final{err}
 		}
-		return judgeTrial(tried.Proxies)
+		return trial.judge(tried.Proxies)
 	})
 	for _, p := range tried.Proxies {
 		host, _, _ := net.SplitHostPort(p.Address)
@@ -190,6 +191,23 @@ func (h *host) tryAddressHere(ctx context.Context, address string) (err error) {
 }
 
 var errOutsideAll = errors.New("it is outside the hosts' network: choose a free address of a subnet that the proxies' hosts share, as `ip address` shows them")
+
+// addressTrial follows the answers to one command's requests.
+type addressTrial struct{ begun, inherited bool }
+
+// judge is judgeTrial, but takes no fault as final if the first answer has one. That is from an earlier command's trial,
+// and the operator may have mended it since. The hosts check again while the trial lasts.
+func (t *addressTrial) judge(proxies []api.Proxy) error {
+	if !t.begun {
+		t.begun = true
+		t.inherited = slices.ContainsFunc(proxies, func(p api.Proxy) bool { return p.ServiceAddress != nil && p.ServiceAddress.State == api.AddressUnfit })
+	}
+	err := judgeTrial(proxies)
+	if f, ok := errors.AsType[final](err); ok && t.inherited {
+		return f.error
+	}
+	return err
+}
 
 // judgeTrial returns every obstacle. The error is final once waiting changes nothing.
 func judgeTrial(proxies []api.Proxy) error {

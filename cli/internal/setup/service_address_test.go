@@ -36,6 +36,19 @@ func TestJudgeTrial(t *testing.T) {
 	}
 }
 
+func TestFaultOfAnEarlierTrialIsNotFinal(t *testing.T) {
+	for first, want := range map[api.AddressState]bool{api.AddressChecking: true, api.AddressUnfit: false} {
+		var trial addressTrial
+		var err error
+		for _, state := range []api.AddressState{first, api.AddressUnfit} {
+			err = trial.judge([]api.Proxy{{Connected: true, ServiceAddress: &api.AddressReport{State: state}}})
+		}
+		if _, isFinal := errors.AsType[final](err); err == nil || isFinal != want {
+			t.Errorf("after the first answer %s: %v (final: %v)", first, err, isFinal)
+		}
+	}
+}
+
 // addressKeepers store a configuration, and have one proxy that reports a fixed state of its service address.
 type addressKeepers struct {
 	text   string

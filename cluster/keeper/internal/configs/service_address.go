@@ -3,6 +3,7 @@ package configs
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +26,8 @@ func (pub *Publisher) checkServiceAddress(ctx context.Context, state *fsm.State,
 	if !isNew || e.undo || fsm.Suspended(state) { // a suspended site's hosts get no orders
 		return nil, nil
 	}
+	// A fault at the start is from an earlier trial, and may have been mended. The hosts check again while the trial lasts.
+	inherited := slices.ContainsFunc(pub.TryAddress(trial), func(p api.Proxy) bool { return p.ServiceAddress != nil && p.ServiceAddress.State == api.AddressUnfit })
 	for end := time.Now().Add(addressPatience); ; {
 		var faults []string
 		pending := false
@@ -39,10 +42,11 @@ func (pub *Publisher) checkServiceAddress(ctx context.Context, state *fsm.State,
 				return nil, nil
 			}
 		}
+		over := time.Now().After(end) || !pending && !inherited
 		switch {
-		case !pending && len(faults) > 0:
+		case over && !pending && len(faults) > 0:
 			return nil, api.Errorf(api.ConfigCheck, "nothing was published, because no host can hold the service address %s: %s", trial.Address, strings.Join(faults, "; "))
-		case !pending || time.Now().After(end):
+		case over:
 			return []string{"no host has shown that it can hold the service address " + trial.Address + ": `zeroctl status` says whether one takes it"}, nil
 		case !wait.Sleep(ctx, addressLook):
 			return nil, api.Errorf(api.Deadline, "nothing was published, because the hosts still check the service address %s: try again with a longer --wait", trial.Address)

@@ -50,3 +50,17 @@ func TestNewServiceAddressIsTried(t *testing.T) {
 		}
 	})
 }
+
+func TestMendedHostPassesARepeatedPush(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s, began := newSite(t, noEdition), time.Now()
+		s.TryAddress = func(api.AddressTryRequest) []api.Proxy {
+			state := api.AddressUnfit
+			if time.Since(began) > 4*time.Second {
+				state = api.AddressStandby
+			}
+			return []api.Proxy{{Connected: true, ServiceAddress: &api.AddressReport{State: state}}}
+		}
+		s.tryPush(t, strings.Replace(noEdition, "probe", "probe, service_address: '10.0.0.100:6033'", 1), "", nil)
+	})
+}
