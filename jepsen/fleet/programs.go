@@ -129,3 +129,18 @@ func (f *Fleet) WaitHealthy(ctx context.Context) error {
 		return err
 	})
 }
+
+// LinkPrograms points symlinks in dir at the programs in another directory. A fleet whose BinDir is dir then starts those, as
+// after the installation of a package.
+func LinkPrograms(dir, programs string) error {
+	for _, program := range Programs {
+		link := filepath.Join(dir, program)
+		if err := os.RemoveAll(link); err != nil {
+			return err
+		}
+		if err := os.Symlink(filepath.Join(programs, program), link); err != nil {
+			return err
+		}
+	}
+	return nil
+}

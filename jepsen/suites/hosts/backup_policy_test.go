@@ -8,10 +8,10 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
-func (i *installer) comesToPass(host, script string) {
-	i.Helper()
-	i.eventually(2*greenWithin, script, func(ctx context.Context) error {
-		_, err := i.lab.Run(ctx, host, script)
+func (o *operator) comesToPass(host, script string) {
+	o.Helper()
+	o.eventually(2*greenWithin, script, func(ctx context.Context) error {
+		_, err := o.lab.Run(ctx, host, script)
 		return err
 	})
 }

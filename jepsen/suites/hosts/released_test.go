@@ -50,16 +50,19 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 		t.Fatalf("db1 has today's package, and not that of %s: %s", name, today)
 	}
 	y.password = i.fillReleased()
-	const stored = "zeroctl config show; zeroctl secret list | cut -d' ' -f1; zeroctl user list | cut -d' ' -f1"
-	before := i.on("db2", stored)
 	i.readsIndex()
-
-	y.upgradeTo(filepath.Join(sharedMount, packageFile))
-	i.prints("db1", version, today)
-	// The servers start with the release's option files, and the daemons with nothing but their directories.
-	y.siteShutdown()
-	if after := i.on("db2", stored); after != before {
-		t.Errorf("the release had stored\n%s\nand now there is\n%s", before, after)
+	upgrade := func() {
+		y.upgradeTo(filepath.Join(sharedMount, packageFile))
+		i.prints("db1", version, today)
+		// The servers start with the release's option files, and the daemons with nothing but their directories.
+		y.siteShutdown()
+	}
+	if release.HasSites(name) {
+		inForce := y.storeOnCall()
+		i.keepsStored(func() { y.amidRotation(upgrade) })
+		inForce()
+	} else {
+		i.keepsStored(upgrade)
 	}
 
 	// A new host gets the passwords and the backups' key from the secrets that the release has sealed.
@@ -73,10 +76,12 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 		t.Error("today's proxies write no markers into the release's table")
 	}
 	i.on("db4", "zeroctl backup verify orders; zeroctl backup restore orders --table shop.kept >kept.sql; grep 'after the full backup' kept.sql")
-	y.linkEncrypted(false)
-	i.on("db1", "zeroctl group encrypt orders --yes")
+	if !release.HasSites(name) { // later releases install with TLS to the servers, and with edition 3
+		y.linkEncrypted(false)
+		i.on("db1", "zeroctl group encrypt orders --yes")
+	}
 	y.linkEncrypted(true)
-	if *long {
+	if *long && !release.HasSites(name) {
 		i.raisesEdition(y)
 	}
 	if *long { // the release's settings bind the daemons to the address
@@ -87,6 +92,16 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 		})
 	}
 	y.whole(y.hosts...)
+}
+
+// keepsStored requires the same configuration, users and secrets after an event, apart from the secrets of a rotation.
+func (i *installer) keepsStored(event func()) {
+	const stored = "zeroctl config show; zeroctl secret list | cut -d' ' -f1 | grep -v ^rotation; zeroctl user list | cut -d' ' -f1"
+	before := i.on("db2", stored)
+	event()
+	if after := i.on("db2", stored); after != before {
+		i.Errorf("the release had stored\n%s\nand now there is\n%s", before, after)
+	}
 }
 
 // raisesEdition gives the used fleet the newest defaults under load, on the release's servers and on the new one.

@@ -50,8 +50,13 @@ type site struct {
 }
 
 func newScene(t *testing.T, flavor string, cost fleet.Cost) *scene {
-	first := fleet.ForTest(t, fleet.Options{Flavor: flavor, Hosts: 2 * siteHosts, Shaped: true, Cost: cost, Trust: api.TrustClosed})
-	second := fleet.ForTest(t, fleet.Options{Flavor: flavor, Beside: first, FirstHost: siteHosts, Trust: api.TrustClosed})
+	return newSceneWith(t, flavor, cost, [2]string{})
+}
+
+// newSceneWith is newScene with a directory of programs for each site.
+func newSceneWith(t *testing.T, flavor string, cost fleet.Cost, programs [2]string) *scene {
+	first := fleet.ForTest(t, fleet.Options{BinDir: programs[0], Flavor: flavor, Hosts: 2 * siteHosts, Shaped: true, Cost: cost, Trust: api.TrustClosed})
+	second := fleet.ForTest(t, fleet.Options{BinDir: programs[1], Flavor: flavor, Beside: first, FirstHost: siteHosts, Trust: api.TrustClosed})
 	cert, key := filepath.Join(first.Dir(), "cert.pem"), filepath.Join(first.Dir(), "key.pem")
 	succeeds(t, testkit.Issue(t, testkit.CertificateConfig{}).Write(cert, key))
 	s := &scene{t: t, a: &site{t: t, name: "a", fleet: first}, b: &site{t: t, name: "b", fleet: second}}
@@ -63,10 +68,14 @@ func newScene(t *testing.T, flavor string, cost fleet.Cost) *scene {
 // paired returns a main site a with the application's table, and its standby b.
 func paired(t *testing.T, flavor string, servers int) *scene {
 	s := newScene(t, flavor, fleet.Core)
-	s.start(servers, s.a, s.b)
-	createApplication(t, s.a.Servers[0])
-	s.b.follow(s.a)
+	s.pair(servers)
 	return s
+}
+
+func (s *scene) pair(servers int) {
+	s.start(servers, s.a, s.b)
+	createApplication(s.t, s.a.Servers[0])
+	s.b.follow(s.a)
 }
 
 // link sets the rule for the packets between the sites.

@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -78,15 +76,7 @@ func newSite(t *testing.T, from, flavor string, cfg stage.Config) *site {
 }
 
 // install points the symlinks at the programs in dir.
-func (s *site) install(dir string) {
-	for _, program := range fleet.Programs {
-		link := filepath.Join(s.bin, program)
-		if err := os.Remove(link); !errors.Is(err, fs.ErrNotExist) {
-			s.must(err)
-		}
-		s.must(os.Symlink(filepath.Join(dir, program), link))
-	}
-}
+func (s *site) install(dir string) { s.must(fleet.LinkPrograms(s.bin, dir)) }
 
 // daemons returns zero's processes, the keepers first.
 func (s *site) daemons() []*fleet.Proc {
