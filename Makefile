@@ -13,7 +13,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The stages of the checks and of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
-CHECKS    := deps-main deps,lint-more+build,lint compat+rules generated
+CHECKS    := deps-main deps,lint-more+build,lint compat,ledger-current+rules generated
 TEST_MAIN := deps-main build unit-main e2e-main demo
 TEST_MORE := deps-main \
 	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,helm,clients,gotestsum,backup-peers,unit-build+build,control-build,package,released,released-packages,jepsen-build,suites-build \
@@ -41,20 +41,24 @@ RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
 # $(call on,VALUE) is empty if a switch such as LONG is off.
 on = $(filter-out 0 false no,$(1))
 # gotestsum runs go test, and records each test's result and seconds in a new file of bin/results.
-# The order of the tests follows the seed. With SHORT=1, as in the two tiers, matrices are left to make soak.
-GO_TEST = ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers bin/tools/gotestsum --jsonfile bin/results/$@.$$$$.json \
-	--format $(if $(call on,$(LONG)),standard-verbose,pkgname) --format-icons text --format-hide-empty-pkg --hide-summary skipped -- \
+# The order of the tests follows the seed. With SHORT=1, as in the two tiers, matrices are left to the ledger.
+GO_TEST = ZERO_MIRROR=$(if $(call on,$(FULL)),all) ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers bin/tools/gotestsum --jsonfile bin/results/$@.$$$$.json \
+	--format $(if $(call on,$(LONG))$(TEST),standard-verbose,pkgname) --format-icons text --format-hide-empty-pkg --hide-summary skipped -- \
 	-count=1 -vet=off -shuffle=$(subst random,on,$(or $(ZERO_SEED),1)) $(if $(call on,$(SHORT)),-short)
 # By default, the race detector sleeps for a second at the end of each package. The linker gives way to the tests that already run.
 RACE_TEST  = GORACE="atexit_sleep_ms=50 $$GORACE" $(GO_TEST) -race -toolexec nice -timeout 10m
 # All of a suite's tests may begin at once, because each fleet waits for its place in the machine's budget.
-SUITE_TEST = ZERO_MIRROR=$(if $(call on,$(FULL)),all) $(GO_TEST) -parallel 64 -timeout $(if $(call on,$(SHORT)),45m,3h)
+SUITE_TEST = $(GO_TEST) -parallel 64 -timeout $(if $(call on,$(SHORT)),45m,3h)
+# TEST picks a test by its whole name, on either flavour. It overrides an earlier -run.
+PICK_TEST  = $(if $(TEST),-test.run '^$(TEST)$$')
 
+TEST     ?=
+FOR      ?= 30m
+ROWS     ?=
 ONCE     ?=
 FLAVOR   ?=
 PARTS    ?=
 FUZZTIME ?= 30s
-DURATION ?= 1h
 BENCH    ?= .
 COUNT    ?= 6
 ONLY     ?=
@@ -90,7 +94,7 @@ $(COMPILERS): export GOGC = 400
 $(COMPILERS): export GOMEMLIMIT = 2GiB
 
 # The ten targets that a newcomer needs, in that order.
-FIRST := demo build test test-more check unit e2e jepsen package soak
+FIRST := demo build test test-more check unit e2e jepsen package due
 describe = sed -nE "s/^($(1)):.*\#\# /  \1\t/p" Makefile | expand -t 24
 
 help: ## the ten targets that matter first
@@ -99,7 +103,7 @@ help: ## the ten targets that matter first
 
 help-all: ## every target
 	@$(call describe,[a-z0-9-]+) | sort
-	@echo 'Each suite ($(SUITES)) takes ONLY=regexp, SHORT=1 and ARGS.'
+	@echo 'Each suite ($(SUITES)) takes ONLY=regexp or TEST=name, SHORT=1 and ARGS.'
 
 build: ## bin/zerokeeper, bin/zeroproxy, bin/zeroagent, bin/zeroctl
 	@mkdir -p bin
@@ -195,10 +199,14 @@ stall: ## the in-process tests, stopped for 2.5 s of every 4 s; PACKAGES picks, 
 
 unit-norace: gotestsum ## the tests that need a build tag, or skip themselves under the race detector
 	$(GO_TEST) -tags faultpoint ./transport/faultpoint
+	$(GO_TEST) -tags nohold ./proxy/gate
 	$(GO_TEST) -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim
 
-$(SUITES): build gotestsum
-	$(SUITE_TEST) -run '$(ONLY)' $(NO_MYSQL) ./jepsen/suites/$@ $(if $(call on,$(LONG)),-long) $(SUITE_FLAGS) $(ARGS)
+go-test: build gotestsum mysql-server helm ## the tests of PACKAGES on both flavours, without the race detector; takes TEST, LONG=1 and ARGS
+	$(GO_TEST) -p 1 -timeout 2h $(PACKAGES) $(if $(call on,$(LONG)),-long) $(PICK_TEST) $(ARGS)
+
+$(SUITES): build gotestsum $(if $(TEST),mysql-server)
+	$(SUITE_TEST) -run '$(ONLY)' $(if $(TEST),,$(NO_MYSQL)) ./jepsen/suites/$@ $(if $(call on,$(LONG)),-long) $(SUITE_FLAGS) $(PICK_TEST) $(ARGS)
 
 suites: build gotestsum released backup-peers zabbix-programs clients bank-controls suites-build ## every suite but e2e and hosts, side by side
 	$(SUITE_TEST) -p $(words $(SUITES)) $(NO_MYSQL) $(filter-out %/e2e %/hosts,$(SUITE_DIRS))
@@ -248,7 +256,7 @@ availability-short: package host-image ## a gap and a crash on MariaDB: no kill,
 
 kubernetes: $(if $(call on,$(LAB)),kubernetes-load,image kubernetes-programs) backup-peers ## the chart on a Kubernetes of three nodes, with rollouts and faults; ONLY picks, FLAVOR=mysql, LAB=1 uses the kept cluster
 	go test -c -o bin/kubernetes.test ./jepsen/kubernetes
-	$(if $(call on,$(LAB)),bin/kube,.ci/kubernetes.sh) bin/kubernetes.test -test.v -test.timeout 3h -test.run '$(ONLY)' -flavor $(or $(FLAVOR),mariadb) $(ARGS)
+	$(if $(call on,$(LAB)),bin/kube,.ci/kubernetes.sh) bin/kubernetes.test -test.v -test.timeout 3h -test.run '$(ONLY)' -flavor $(or $(FLAVOR),mariadb) $(PICK_TEST) $(ARGS)
 
 compose: deploy-linters kubernetes-programs ## builds the image of compose.yaml, and plays the quick start on its services without Docker; needs root
 	@.ci/deps.sh buildah:buildah jq:jq curl:curl
@@ -305,7 +313,7 @@ mysql-test-files: ## bin/mysql-test: Debian's mysql-test and its server, unpacke
 
 feeds: build mysql-server ## go-mysql, mysqlbinlog and the schema tools through switches; gh-ost only if it is on the PATH
 	cd jepsen/peers/feed && go build -o $(CURDIR)/bin/peers/ .
-	ZERO_BIN=$(CURDIR)/bin go test -v -count=1 -timeout 30m -run 'ChangeFeed|SchemaTool' ./jepsen/suites/e2e -feed $(CURDIR)/bin/peers/feed -gh-ost "$$(command -v gh-ost)"
+	ZERO_BIN=$(CURDIR)/bin go test -v -count=1 -timeout 30m -run 'ChangeFeed|SchemaTool' ./jepsen/suites/e2e -feed $(CURDIR)/bin/peers/feed -gh-ost "$$(command -v gh-ost)" $(PICK_TEST)
 
 applications: build application-programs ## MediaWiki and ActiveRecord's migrations through 20 planned switches; Django and Rails through 20 kills
 	ZERO_BIN=$(CURDIR)/bin go test -v -count=1 -timeout 40m -run '^TestApplications' ./jepsen/suites/mirror -long
@@ -415,6 +423,9 @@ bench-monitor: deps build ## monitored values on three keepers: rate, latency, r
 deps: ## install the Debian packages that the tests need; check Go
 	@.ci/deps.sh --more
 
+deps-soak: ## also install the clients that only the ledger needs
+	@.ci/deps.sh --soak
+
 deps-main: ## install only what the first tier needs
 	@.ci/deps.sh
 
@@ -425,8 +436,23 @@ deps-demo: ## install only what the demo needs: MariaDB
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps build tools ## new seeds, matrices, the model and other servers, in rounds for DURATION (1h); PARTS="model e2e" picks
-	.ci/soak.sh $(DURATION) $(PARTS)
+ledger-build:
+	@go build -o bin/zeroledger ./jepsen/internal/ledger
+
+due: deps ledger-build ## what the gate leaves out, for about FOR (30m): failed rows of jepsen/ledger.tsv, new ones, then the oldest
+	bin/zeroledger due -for $(FOR) -rows '$(value ROWS)'
+
+soak: deps ledger-build ## a whole round of the ledger, which takes hours; ROWS=regexp picks by name
+	bin/zeroledger due -rows '$(value ROWS)'
+
+ledger: ledger-build ## adds the rows of new tests, also of those that the last gate skipped, and removes those of deleted ones
+	bin/zeroledger update -results bin/results
+
+ledger-current: ledger-build ## each suite's test and each scenario has a row
+	bin/zeroledger check
+
+ledger-complete: ledger-build ## after a whole gate: each test has run there, or has a row
+	bin/zeroledger check -results bin/results
 
 fuzz: ## every fuzz target for FUZZTIME (30s); FUZZ=regexp picks
 	.ci/fuzz.sh $(FUZZTIME)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // delayed returns an endpoint that holds each request for the returned time.
@@ -64,7 +65,7 @@ func TestDistantBucket(t *testing.T) {
 	ratio := min(near, backUp(0)).Seconds() / distant.Seconds()
 	s.Logf("the rate behind %v is %.2f of the rate without delay", far, ratio)
 	if ratio < least {
-		s.Errorf("less than %v", least)
+		testkit.MissedSpeed(s, "less than %v", least)
 	}
 	s.checkAgentMemory()
 

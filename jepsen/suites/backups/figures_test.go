@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // sysbench runs oltp_write_only on the first server.
@@ -58,7 +59,7 @@ func TestBinlogSpeed(t *testing.T) {
 		rate := float64(job.Bytes) / 1e6 / time.Since(start).Seconds()
 		s.Logf("%s: %d MB stored as %d MB and read back, at %.0f MB/s", job.Id, job.Bytes/1e6, job.Stored/1e6, rate)
 		if rate < least {
-			s.Errorf("less than %v MB/s", least)
+			testkit.MissedSpeed(s, "less than %v MB/s", least)
 		}
 		s.checkAgentMemory()
 	}
@@ -110,7 +111,7 @@ func TestBinlogLag(t *testing.T) {
 	p99 := lags[len(lags)*99/100]
 	s.Logf("lag of %d samples: median %v, p99 %v", len(lags), lags[len(lags)/2], p99)
 	if p99 > 2*time.Second {
-		s.Error("more than 2 s")
+		testkit.MissedSpeed(s, "more than 2 s")
 	}
 	s.checkAgentMemory()
 }

@@ -59,7 +59,7 @@ func within(t *testing.T, what string, took, stated time.Duration) {
 		stated *= 10
 	}
 	if took > stated {
-		t.Errorf("%s took %v, want at most %v", what, took, stated)
+		testkit.MissedSpeed(t, "%s took %v, want at most %v", what, took, stated)
 	}
 }
 

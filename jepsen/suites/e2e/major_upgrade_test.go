@@ -20,7 +20,7 @@ func TestMySQLMajorUpgrade(t *testing.T) { majorUpgrade(t, testkit.FlavorMySQL) 
 // majorUpgrade follows docs/operate/upgrades.md and the steps that status names, under load.
 func majorUpgrade(t *testing.T, flavor string) {
 	if *upgradeTo == "" {
-		t.Skip("needs -upgrade-to: the part major-upgrades of `make soak` runs it")
+		t.Skip("needs -upgrade-to: `make soak ROWS=MajorUpgrade` runs it")
 	}
 	ctx := limit(t, 10*time.Minute)
 	cfg := stage.Config{Proxies: 1, Switch: []string{"auto_failover: true"}}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/mailbox"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -93,7 +94,7 @@ func (in *inbox) first(began time.Time, within time.Duration, texts ...string) {
 	took := time.Since(began)
 	in.Logf("the first message came after %.1f s", took.Seconds())
 	if *long && took > within {
-		in.Errorf("want it within %v", within)
+		testkit.MissedSpeed(in, "want it within %v", within)
 	}
 }
 

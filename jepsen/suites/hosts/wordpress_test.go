@@ -168,11 +168,11 @@ func (y *year) holderLosesPower(b *blog) {
 		})
 	})
 	first := saw.served[slices.IndexFunc(saw.served, func(span [2]time.Time) bool { return span[0].After(off) })]
-	took, report := first[1].Sub(cut), y.Logf
+	took := first[1].Sub(cut)
 	if took > servesWithin {
-		report = y.Errorf
+		testkit.MissedSpeed(y, "want PHP to serve within %v", servesWithin)
 	}
-	report("PHP serves %.1f s after the power cut of the address's host, which was primary and leader; %s", took.Seconds(), saw)
+	y.Logf("PHP serves %.1f s after the power cut of the address's host, which was primary and leader; %s", took.Seconds(), saw)
 	y.must(y.lab.PowerOn(y.ctx, holder))
 	y.settled()
 	if y.holder() == holder {

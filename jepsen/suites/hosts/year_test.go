@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -88,7 +89,7 @@ func (y *year) install() {
 	took := time.Since(began)
 	y.Logf("from the packages to a healthy fleet and a first write: %.0f s", took.Seconds())
 	if *long && took > installWithin {
-		y.Errorf("the installation took %v, want at most %v", took, installWithin)
+		testkit.MissedSpeed(y, "the installation took %v, want at most %v", took, installWithin)
 	}
 	y.on("db3", `zeroctl trust status -o json | grep '"mode": "closed"'`)
 	y.on("db1", "{ zeroctl leave --local --dry-run 2>&1 || true; } | grep 'is the writable primary'")
@@ -195,7 +196,7 @@ func (y *year) during(what string, allowed cost, event func()) []api.Switch {
 			y.Errorf("%s: %s; want at most %d errors", what, saw, allowed.errors)
 		}
 		if *long && allowed.brief && saw.pause >= longestPause {
-			y.Errorf("%s: %s; want a pause under %v", what, saw, longestPause)
+			testkit.MissedSpeed(y, "%s: %s; want a pause under %v", what, saw, longestPause)
 		}
 	}
 	y.Log(report)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // bench is a donor with 1 GB of sysbench's rows, and a recipient.
@@ -61,7 +62,7 @@ func (b bench) finish() {
 func (b bench) check(ratio, target float64) {
 	b.Logf("the ratio is %.2f", ratio)
 	if ratio < target {
-		b.Errorf("the target is %v", target)
+		testkit.MissedSpeed(b, "want a ratio of at least %v", target)
 	}
 	for _, h := range b.hosts {
 		peak := b.number(b.sh("awk '/VmHWM/ {print $2}' /proc/%d/status", h.agent.PID())) / 1024

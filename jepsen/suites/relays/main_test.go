@@ -112,7 +112,7 @@ func promised(t *testing.T, what string, took, limit time.Duration) {
 	t.Helper()
 	t.Logf("%s: %v (limit %v)", what, took.Round(100*time.Microsecond), limit)
 	if *long && took > limit {
-		t.Errorf("%s took too long", what)
+		testkit.MissedSpeed(t, "%s took too long", what)
 	}
 }
 

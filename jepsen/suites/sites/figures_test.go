@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -58,7 +59,7 @@ func (s *scene) measureLag() {
 		float64(writes+len(committed))/time.Since(c.Span().From).Seconds(),
 		standby.percentile(50), standby.percentile(99), replica.percentile(50), replica.percentile(99))
 	if standby.percentile(99) > 2*time.Second {
-		t.Error("the lag is above 2 s")
+		testkit.MissedSpeed(t, "the lag is above 2 s")
 	}
 }
 
@@ -93,8 +94,11 @@ func (s *scene) measureMoves() {
 	}
 	s.t.Logf("FIGURE pauses of ten moves: %v", pauses)
 	c.agreeWith(s.a, s.b)
-	if slices.Max(pauses) > 3*time.Second || !slices.Equal(before, s.pids()) {
-		s.t.Error("a move took over 3 s, or a server has restarted")
+	if slices.Max(pauses) > 3*time.Second {
+		testkit.MissedSpeed(s.t, "a move took over 3 s")
+	}
+	if !slices.Equal(before, s.pids()) {
+		s.t.Error("a server has restarted")
 	}
 }
 
