@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/check"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
@@ -60,7 +61,7 @@ func (s *sampler) look(ctx context.Context, i int, h *DBHost) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	l := check.DBLook{Server: h.Name(), Asked: s.data.run.Timeline.Since()}
-	fenced, err := isFenced(ctx, h)
+	fenced, err := isFenced(ctx, h.Instance, !s.data.plan.MayLose)
 	if err != nil {
 		return // dead or paused; the history still shows any acknowledged write
 	}
@@ -71,16 +72,31 @@ func (s *sampler) look(ctx context.Context, i int, h *DBHost) {
 	s.looks = append(s.looks, l)
 }
 
-// isFenced reports whether no write can begin, because read_only is on or pending (R43). The history shows whether a commit that
-// was under way is confirmed afterwards.
-func isFenced(ctx context.Context, h *DBHost) (bool, error) {
-	pending, err := h.Value(ctx, `SELECT COUNT(*) FROM information_schema.PROCESSLIST
-		WHERE INFO LIKE 'SET GLOBAL %read_only=1' AND STATE LIKE 'Waiting for % lock'`)
+// isFenced reports whether read_only is on, or is pending under the conditions of R43.
+func isFenced(ctx context.Context, server *testkit.Instance, lossless bool) (bool, error) {
+	pending, err := server.Value(ctx, `SELECT COUNT(*) FROM information_schema.PROCESSLIST
+		WHERE INFO LIKE 'SET GLOBAL %read_only=1%' AND STATE LIKE 'Waiting for % lock'`)
 	if err != nil {
 		return false, err
 	}
-	readOnly, err := h.Value(ctx, "SELECT @@global.read_only")
-	return pending != "0" || readOnly != "0", err
+	if lossless && pending != "0" {
+		if waits, err := commitsNeedReplica(ctx, server); waits || err != nil {
+			return waits, err
+		}
+	}
+	readOnly, err := server.Value(ctx, "SELECT @@global.read_only") // last, because the pending statement may just have ended
+	return readOnly != "0", err
+}
+
+// commitsNeedReplica reports whether the server confirms no commit alone, for longer than any run.
+func commitsNeedReplica(ctx context.Context, server *testkit.Instance) (bool, error) {
+	set, err := server.Value(ctx, server.SQL(`SELECT @@rpl_semi_sync_master_enabled AND @@rpl_semi_sync_master_wait_no_slave
+		AND @@rpl_semi_sync_master_wait_point = 'AFTER_SYNC' AND @@rpl_semi_sync_master_timeout >= 24 * 3600 * 1000`))
+	if err != nil {
+		return false, err
+	}
+	status, err := server.Row(ctx, server.SQL("SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_status'"))
+	return set == "1" && status["Value"] == "ON", err
 }
 
 // excuse exempts host i from the read_only check for guardGrace. Call it when the agent stops and again when the agent returns.

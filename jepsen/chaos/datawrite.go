@@ -60,10 +60,17 @@ func (d *Data) startWriters(ctx context.Context, n int, pause time.Duration) *Wr
 // bypassProxies adds a client that writes to the servers themselves, and tries the next one after each error. Only such a client gets
 // the false OK of a MySQL server's shutdown.
 func (w *Writers) bypassProxies(ctx context.Context) (stop func()) {
+	return w.addDirect(ctx, dataPause, &writer{timeout: directTimeout})
+}
+
+// addDirect starts clients that have no proxy.
+func (w *Writers) addDirect(ctx context.Context, pause time.Duration, clients ...*writer) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &writer{writers: w, number: dataWriters, rand: w.data.run.newRand()}
 	var running sync.WaitGroup
-	running.Go(func() { c.loop(ctx, dataPause) })
+	for i, c := range clients {
+		c.writers, c.number, c.rand = w, dataWriters+i, w.data.run.newRand()
+		running.Go(func() { c.loop(ctx, pause) })
+	}
 	return func() {
 		cancel()
 		running.Wait()
@@ -121,8 +128,10 @@ type writer struct {
 	writers      *Writers
 	number       int
 	rand         *rand.Rand
-	proxy        *ProxyHost // nil: the client bypasses the proxies
-	server       int        // without a proxy: the index of the server
+	proxy        *ProxyHost    // nil: the client bypasses the proxies
+	server       int           // without a proxy: the index of the server
+	pinned       bool          // it stays with that server
+	timeout      time.Duration // of a write without a proxy
 	transactions bool
 	conn         *dbclient.Conn
 }
@@ -161,13 +170,15 @@ func (c *writer) drop() {
 func (c *writer) route() (name, address string, timeout time.Duration) {
 	if c.proxy == nil {
 		h := c.writers.data.Hosts[c.server]
-		return h.Name(), h.Addr(), directTimeout
+		return h.Name(), h.Addr(), c.timeout
 	}
 	return c.proxy.Name(), c.proxy.MySQL(), writeTimeout
 }
 
 func (c *writer) connect(ctx context.Context) error {
-	c.server = (c.server + 1) % len(c.writers.data.Hosts)
+	if !c.pinned {
+		c.server = (c.server + 1) % len(c.writers.data.Hosts)
+	}
 	_, address, _ := c.route()
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()

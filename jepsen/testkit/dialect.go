@@ -27,7 +27,7 @@ var mysqlWords = strings.NewReplacer(
 	"MASTER_USE_GTID=slave_pos", "SOURCE_AUTO_POSITION=1", "MASTER_USE_GTID=no", "SOURCE_AUTO_POSITION=0",
 	"CHANGE MASTER TO", "CHANGE REPLICATION SOURCE TO", "MASTER_", "SOURCE_",
 	"START SLAVE", "START REPLICA", "STOP SLAVE", "STOP REPLICA", "RESET SLAVE", "RESET REPLICA", "SHOW SLAVE STATUS", "SHOW REPLICA STATUS",
-	"_master_wait_no_slave", "_source_wait_no_replica", "_semi_sync_master_", "_semi_sync_source_", "_semi_sync_slave_", "_semi_sync_replica_",
+	"_semi_sync_master_wait_no_slave", "_semi_sync_source_wait_no_replica", "_semi_sync_master_", "_semi_sync_source_", "_semi_sync_slave_", "_semi_sync_replica_",
 	"@@gtid_binlog_pos", "@@global.gtid_executed", "@@gtid_binlog_state", "@@global.gtid_executed",
 	"@@gtid_slave_pos", "@@global.gtid_executed", "@@gtid_current_pos", "@@global.gtid_executed",
 	"GLOBAL read_only=1", "GLOBAL super_read_only=1",
