@@ -1,9 +1,9 @@
 package configs
 
 import (
-	"errors"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
