@@ -191,7 +191,7 @@ func (s *scene) meetReleases() {
 	process.Path, process.NoJoinFile = filepath.Join(dir, "zeroagent"), true
 	agent, err := s.fleet.StartAgent(s.Context(), fleet.AgentConfig{
 		Name: "released-" + name, Process: process, Maria: s.dbs[0], Account: agentAccount, Replication: replicationAccount,
-		Args: append(s.storageFlags("backup-"), "--backup-continuous", "--backup-retention=1ms", "--backup-retention-confirmed=1ms"),
+		Args: append(s.storageFlags("backup-"), "--backup-continuous", "--backup-retention=1ms"),
 	})
 	s.must(err)
 	stop := s.tally(0)
