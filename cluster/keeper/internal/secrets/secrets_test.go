@@ -67,7 +67,7 @@ func TestWhoReadsASecret(t *testing.T) {
 		app := api.SecretRequest{Name: "app"}
 		value := operator(api.OK, api.SecretCreate, api.Secret{Name: "app", Cluster: "shop"})
 		again := operator(api.OK, api.SecretCreate, api.Secret{Name: "app", Cluster: "blog", Value: "other"})
-		if read := proxy(api.OK, api.SecretGet, app); len(value) != 30 || again != value || read != value || bytes.Contains(fsm.SecretNamed(r.State(), "app").Sealed, []byte(value)) {
+		if read := proxy(api.OK, api.SecretGet, app); len(value) != 32 || again != value || read != value || bytes.Contains(fsm.SecretNamed(r.State(), "app").Sealed, []byte(value)) {
 			t.Errorf("made %q, made again %q, read %q, or stored in the clear", value, again, read)
 		}
 		operator(api.OK, api.SecretCreate, api.Secret{Name: "agent"})
