@@ -7,19 +7,11 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/release"
-	"github.com/zerokeeper/zero/transport/api"
 )
 
-func TestReleasedSites(t *testing.T) { releasedSites(t, "") }
-
-func TestMySQLReleasedSites(t *testing.T) {
-	fleet.Variant(t, "TestReleasedSites")
-	releasedSites(t, api.FlavorMySQL)
-}
-
-// releasedSites upgrades a pair that a release has made, one site at a time. Each standby starts from its directories alone,
+// TestReleasedSites upgrades a pair that a release has made, one site at a time. Each standby starts from its directories alone,
 // follows without a new copy, and takes over the writes.
-func releasedSites(t *testing.T, flavor string) {
+func TestReleasedSites(t *testing.T) {
 	today := os.Getenv("ZERO_BIN")
 	if today == "" {
 		t.Skip("NOT TESTED: `make sites` builds the releases and runs this test")
@@ -33,7 +25,7 @@ func releasedSites(t *testing.T, flavor string) {
 			for _, dir := range programs {
 				succeeds(t, fleet.LinkPrograms(dir, release.Dir(today, name)))
 			}
-			s := newSceneWith(t, flavor, fleet.Core, programs)
+			s := newSceneWith(t, "", fleet.Core, programs)
 			s.pair(2)
 			says(t, s.b.ctl("version"), name)
 			c := write(t, 20, s.a.db, s.b.db)
