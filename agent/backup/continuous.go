@@ -102,6 +102,10 @@ func (b *Binlogs) Archived() (asOf time.Time, failure string) {
 	return c.asOf, c.failure
 }
 
+// NoteNewHistory says that the server's binary log has begun anew on other data, which is no gap. A swap of the data can be over
+// between two rounds of continuous mode.
+func (b *Binlogs) NoteNewHistory() { b.current().host.replaced.Store(true) }
+
 // round archives everything that is committed at its start.
 func (c *continuous) round(ctx context.Context) error {
 	start := time.Now()
@@ -109,6 +113,9 @@ func (c *continuous) round(ctx context.Context) error {
 	if err != nil {
 		c.reached = nil // a clone or a rewind may begin the binary log anew, which is no gap
 		return err
+	}
+	if c.replaced.Swap(false) {
+		c.reached = nil
 	}
 	if c.up == nil || c.up.Group != group {
 		c.up, c.current, c.complete, c.reached = c.uploader(c.Storage, group), "", nil, nil

@@ -20,6 +20,7 @@ type host struct {
 	facts    atomic.Value // the logFacts of the last openCurrent
 	holding  atomic.Bool  // held files may exist
 	behind   atomic.Bool  // held files are known to wait
+	replaced atomic.Bool  // the server has another history than in the last round of continuous mode
 	draining sync.Mutex   // one goroutine archives the held files
 }
 

@@ -133,6 +133,9 @@ func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 	if err != nil {
 		return err
 	}
+	if w.cfg.Binlogs != nil {
+		w.cfg.Binlogs.NoteNewHistory()
+	}
 	faultpoint.Reach("rewind/begun")
 	if err := w.cfg.Admit(ctx); err != nil {
 		return err
