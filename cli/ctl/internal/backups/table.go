@@ -223,8 +223,22 @@ func (t *tableRestore) check(ctx context.Context, to *sql.Conn, options dump.Opt
 	if why != "" {
 		t.Printer.Warn("if %s has triggers, the load will fail, because %s may not create any: %s", s.As, t.account.user, why)
 	}
-	return err
+	if why != "" || err != nil || s.As != s.Source {
+		return err
+	}
+	var may bool
+	if err := to.QueryRowContext(ctx, maySetDefiners).Scan(&may); err != nil {
+		return fmt.Errorf("read the privileges of %s: %w", t.account.user, err)
+	}
+	if !may {
+		t.Printer.Warn("if %s has triggers, the load will fail unless %s is their definer, or has a role that may name another definer", s.As, t.account.user)
+	}
+	return nil
 }
+
+// maySetDefiners reads the account's own privileges. A trial cannot tell, because the server looks for a trigger's table first.
+const maySetDefiners = `SELECT COUNT(*) > 0 FROM information_schema.user_privileges
+	WHERE privilege_type IN ('SUPER', 'SET USER', 'SET_USER_ID', 'SET_ANY_DEFINER') AND REPLACE(grantee, '''', '') = CURRENT_USER()`
 
 // interruptible ends a write with its context. A pager that reads no more would otherwise keep the scratch directory after
 // a signal. The abandoned write ends with the process.
