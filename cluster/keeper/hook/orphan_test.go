@@ -13,12 +13,8 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
-// TestKeeper is a keeper that runs a hook, for TestProgramEndsWithItsKeeper.
-func TestKeeper(t *testing.T) {
-	dir := os.Getenv("ZERO_TEST_HOOK_DIR")
-	if dir == "" {
-		t.Skip("it is run by TestProgramEndsWithItsKeeper")
-	}
+// actAsKeeper runs a hook, in the child process of TestProgramEndsWithItsKeeper.
+func actAsKeeper(t *testing.T, dir string) {
 	s := Spec{Name: "hangs", Program: []string{"/bin/sh", "-c", `echo $$ > "$0/pid.new"; mv "$0/pid.new" "$0/pid"; exec sleep 300`, dir}, Timeout: MaxTimeout}
 	_, err := s.Run(t.Context(), event)
 	t.Error("the program ended: ", err)
@@ -26,9 +22,13 @@ func TestKeeper(t *testing.T) {
 
 // A keeper that is killed cannot end its programs when their time is over.
 func TestProgramEndsWithItsKeeper(t *testing.T) {
+	if dir := os.Getenv("ZERO_TEST_HOOK_DIR"); dir != "" {
+		actAsKeeper(t, dir)
+		return
+	}
 	simnet.RealTime(t, "child processes")
 	dir := t.TempDir()
-	keeper := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestKeeper$")
+	keeper := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestProgramEndsWithItsKeeper$")
 	keeper.Env = append(os.Environ(), "ZERO_TEST_HOOK_DIR="+dir)
 	if err := keeper.Start(); err != nil {
 		t.Fatal(err)
