@@ -34,6 +34,8 @@ type dataPlan struct {
 	Flavor string
 	// Switch are further lines of the configuration's switch section, such as "policy: available".
 	Switch []string
+	// Legacy is that of fleet.Options.
+	Legacy string
 	// RestartAtOnce restarts a dead database without asking its agent, as plain systemd does.
 	RestartAtOnce bool
 	// MayLose is for policy "available". It skips the checks of acknowledged writes once a switch records a possible loss.
@@ -72,7 +74,7 @@ type Data struct {
 	plan      *dataPlan
 	Proxies   []*ProxyHost
 	Hosts     []*DBHost // host i is index i of the host group
-	secret    string    // reference to the password of every account
+	secret    string    // reference to the password of the application and the proxies
 	disorder  bool      // the fleet did not recover from a fault, so no more are injected
 	rebuilt   int       // servers that needed a rebuild
 	published atomic.Int64
@@ -135,9 +137,9 @@ func (d *Data) newHost(ctx context.Context, i, place int) (_ *DBHost, err error)
 	if err != nil {
 		return nil, err
 	}
-	cfg := fleet.AgentConfig{Name: fmt.Sprint("agent", i+1), Maria: h.Maria, ServerConf: true}
+	cfg := fleet.AgentConfig{Name: fmt.Sprint("agent", i+1), Maria: h.Maria, ServerConf: true, NoService: true}
 	cfg.Process = d.process("zeroagent", cfg.Name, place)
-	cfg.Account, cfg.Replication = fleet.Accounts(dataSecret)
+	cfg.Account, cfg.Replication = d.fleet.Accounts(dataSecret)
 	if d.plan.Released == release.First { // its agents do not know Debian's mysql account
 		cfg.Args = append(cfg.Args, "--admin-users", "root,mysql")
 	}
@@ -145,7 +147,7 @@ func (d *Data) newHost(ctx context.Context, i, place int) (_ *DBHost, err error)
 		cfg.Args = append(cfg.Args, "--guard=false")
 	}
 	if d.clones() { // the supervisor starts a server that has ended, so the command has nothing to do
-		cfg.Args = append(cfg.Args, "--listen", cfg.Host.Addr(fleet.PeerPort), "--clone-start-command", "true")
+		cfg.Args = append(cfg.Args, "--clone-start-command", "true")
 	}
 	h.Agent, err = d.fleet.NewAgent(ctx, cfg)
 	return h, err
@@ -204,12 +206,14 @@ func (d *Data) startServers(ctx context.Context) error {
 		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s.* TO '%s'@'%%'", dataDatabase, dataUser))
 }
 
-// clones reports whether servers are rebuilt without a person. A MySQL that crashed as the primary often needs that.
-func (d *Data) clones() bool { return d.fleet.Flavor() == testkit.FlavorMySQL }
+// clones reports whether servers are rebuilt without a person. A MySQL that crashed as the primary may need that in any fleet.
+func (d *Data) clones() bool { return d.fleet.Shipped() || d.onMySQL() }
 
-// recovery extends a timeout by the time of a clone, if the fleet may need one.
+func (d *Data) onMySQL() bool { return d.fleet.Flavor() == testkit.FlavorMySQL }
+
+// recovery extends a timeout by the time of a clone, if a crash may make one necessary.
 func (d *Data) recovery(timeout time.Duration) time.Duration {
-	if d.clones() {
+	if d.onMySQL() {
 		return timeout + rebuildTime
 	}
 	return timeout
@@ -225,13 +229,13 @@ func (d *Data) servers() (servers []*fleet.Maria) {
 // publish pushes a new version of the configuration with zeroctl.
 func (d *Data) publish(ctx context.Context) error {
 	lines := d.plan.Switch
-	if d.clones() {
+	if !d.fleet.Shipped() && d.clones() {
 		lines = append([]string{"auto_clone: true"}, lines...)
 	}
 	return d.fleet.Push(ctx, fleet.Configuration{
-		Cluster: dataCluster, Group: dataGroup, Servers: d.servers(), ProbeUser: dataUser, User: dataUser, PasswordRef: d.secret, Features: d.run.features,
+		Cluster: dataCluster, Group: dataGroup, Servers: d.servers(), User: dataUser, PasswordRef: d.secret, Features: d.run.features,
 		Switch: append([]string{
-			"need_vote: true", "frequency: 1s", "auto_ack_after: 0", "drain_timeout: 1s", "binlog_wait_time: 5s", "fence_timeout: 2s",
+			"frequency: 1s", "auto_ack_after: 0", "drain_timeout: 1s", // one switch follows another
 			fmt.Sprintf("hold_timeout: %dms", 15000+d.published.Add(1)),
 		}, lines...),
 	})

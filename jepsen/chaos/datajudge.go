@@ -102,7 +102,7 @@ func (r *Run) judgeOutcomes(writes []check.DBWrite) {
 // judgeLogs scans the logs of zero's processes (I14).
 func (r *Run) judgeLogs() error {
 	quiet := r.Scenario.Quiet
-	if r.Data.clones() {
+	if r.Data.onMySQL() {
 		quiet = slices.Concat(quiet, cloneLines)
 	}
 	allowed, err := check.Allow(quiet...)

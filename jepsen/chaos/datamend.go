@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -70,7 +69,7 @@ func (h *DBHost) rebuild(ctx context.Context, r *Run, primary *DBHost) error {
 		return err
 	}
 	h.ExpectEnd()
-	agent, replication := fleet.Accounts(dataSecret)
+	agent, replication := r.Data.fleet.Accounts(dataSecret)
 	if err := r.Data.fleet.InitAccounts(ctx, h.Maria, agent, replication); err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@ const (
 
 // deadLines are the log lines expected about killed or paused databases and agents.
 var deadLines = []string{
+	failsafeRefused,
 	`zeroagent\.agent: the database server is dead`,
 	`zeroagent\.agent: this server needs a person: .*source not reachable`,
 	`zeroagent\.agent: this server needs a person: .*alarm="commits wait for an acknowledgement: `,
@@ -39,7 +40,7 @@ var deadLines = []string{
 
 // pointed is a data plane with fault points. broken maps a process prefix (k, p, agent) to its ZERO_CONTROL.
 func pointed(broken map[string]string) *dataPlan {
-	p := &dataPlan{Proxies: 2, Databases: 3, Bin: dirPoints, Switch: []string{"policy: lossless"}}
+	p := &dataPlan{Proxies: 2, Databases: 3, Bin: dirPoints}
 	if broken != nil {
 		p.Bin = dirBroken
 	}
@@ -426,7 +427,7 @@ func (g *striking) revive(ctx context.Context) error {
 
 // usable waits until writes are acknowledged, no switch is open, every server has its role and the fleet is healthy.
 func (g *striking) usable(ctx context.Context, s strike) error {
-	g.writers.eased.Store(g.Data.clones()) // restarts and clones of MySQL need the cores
+	g.writers.eased.Store(g.Data.onMySQL()) // restarts and clones of MySQL need the cores
 	limited, cancel := context.WithTimeout(ctx, g.Data.recovery(usableTime))
 	defer cancel()
 	acked := g.writers.Acked()

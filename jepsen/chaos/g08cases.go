@@ -25,8 +25,8 @@ func (p *Part) Set(text string) error {
 	return nil
 }
 
-// of returns every Of-th case, so that the parts cost about the same. No seed changes a part.
-func (p Part) of(all []strike) (some []strike) {
+// PartOf returns every Of-th case, so that the parts cost about the same. No seed changes a part.
+func PartOf[Case any](p Part, all []Case) (some []Case) {
 	for i := max(p.Number, 1) - 1; i < len(all); i += max(p.Of, 1) {
 		some = append(some, all[i])
 	}
@@ -35,9 +35,9 @@ func (p Part) of(all []strike) (some []strike) {
 
 // chosen returns the cases of the matrix that the options select for one lane, in the seed's order.
 func (o Options) chosen(lane Part) []strike {
-	all := named(o.Part.of(matrix()), o.Cases)
+	all := named(PartOf(o.Part, matrix()), o.Cases)
 	if len(all) >= lane.Of { // otherwise every lane plays them
-		all = lane.of(all)
+		all = PartOf(lane, all)
 	}
 	rand.New(rand.NewPCG(o.Seed, 0x68f)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all
@@ -79,7 +79,7 @@ func (r *Run) playStrikes(ctx context.Context, all []strike) error {
 	if len(all) == 0 {
 		return fmt.Errorf("no case is selected: a case has a name such as %q", matrix()[0])
 	}
-	if r.Data.clones() { // a crashed MySQL shows rows that no replica has
+	if r.Data.onMySQL() { // a crashed MySQL shows rows that no replica has
 		r.readers = r.Data.startReaders(ctx)
 		defer r.readers.stop()
 	}

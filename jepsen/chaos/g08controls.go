@@ -19,6 +19,7 @@ import (
 func init() {
 	control := func(name, title, what, finds string, broken map[string]string, play func(*directed, context.Context) error) {
 		plan := pointed(broken)
+		plan.Legacy = "the schedule orders each failover, and failsafe would cover for the omitted rule"
 		plan.Unguarded = strings.HasPrefix(finds, "I5") // a proxy's bug shows only at an unfenced primary (orphan)
 		register(&Scenario{
 			Name: name, Title: title, Invariants: finds[:2], Control: what, Finds: finds,

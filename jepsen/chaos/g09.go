@@ -10,7 +10,7 @@ import (
 )
 
 func init() {
-	lossless := &dataPlan{Proxies: 3, Databases: 3, Switch: []string{"auto_failover: true", "policy: lossless"}}
+	lossless := &dataPlan{Proxies: 3, Databases: 3}
 	register(&Scenario{
 		Name: "G9", Title: "partitions across keepers, proxies, agents and databases", Invariants: "I3 I4 I5 I6 I8 I12 I14",
 		Nodes: 3, AlsoNodes: []int{5}, Fabric: bridged, Data: lossless, Limit: 4 * time.Minute,
@@ -22,7 +22,16 @@ func init() {
 	register(&Scenario{
 		Name: "G9-restart", Title: "the same with hosts that start their database again at once", Invariants: "I3 I4 I5 I6 I8 I12 I14",
 		Nodes: 3, Fabric: bridged, Limit: 4 * time.Minute, Longer: true,
-		Data: &dataPlan{Proxies: 3, Databases: 3, Switch: lossless.Switch, RestartAtOnce: true},
+		Data: &dataPlan{Proxies: 3, Databases: 3, RestartAtOnce: true},
+		Play: func(ctx context.Context, r *Run) error {
+			return r.playSplits(ctx, dataFaults(mendedAfter), pace{on: 3 * time.Second, off: 600 * time.Millisecond})
+		},
+		Judge: judgeMoved, Quiet: errantAlarms,
+	})
+	register(&Scenario{
+		Name: "G9-edition0", Title: "the same on a fleet that was made by hand", Invariants: "I3 I4 I5 I6 I8 I12 I14",
+		Nodes: 3, Fabric: bridged, Limit: 4 * time.Minute, Longer: true,
+		Data: &dataPlan{Proxies: 3, Databases: 3, Switch: []string{"auto_failover: true"}, Legacy: "edition 0 keeps its switchover and its failover"},
 		Play: func(ctx context.Context, r *Run) error {
 			return r.playSplits(ctx, dataFaults(mendedAfter), pace{on: 3 * time.Second, off: 600 * time.Millisecond})
 		},
@@ -47,7 +56,7 @@ func init() {
 	register(&Scenario{
 		Name: "G9-available", Title: "the same where a failover may lose writes", Invariants: "I3 I4 I6 I8 I12 I14",
 		Nodes: 3, AlsoNodes: []int{5}, Fabric: bridged, Limit: 4 * time.Minute, Longer: true,
-		Data: &dataPlan{Proxies: 3, Databases: 3, Switch: []string{"auto_failover: true", "policy: available"}, MayLose: true},
+		Data: &dataPlan{Proxies: 3, Databases: 3, Switch: []string{"policy: available"}, MayLose: true},
 		Play: func(ctx context.Context, r *Run) error {
 			return r.playSplits(ctx, dataFaults(mendedAfter), pace{on: 3 * time.Second, off: 600 * time.Millisecond})
 		},
@@ -79,9 +88,13 @@ func (r *Run) playSplits(ctx context.Context, all []nemesis, p pace) error {
 	return r.disturb(ctx, all, p)
 }
 
+// failsafeRefused is expected of a primary without keepers while a switch is open, or while a replica's agent does not promise (R18).
+const failsafeRefused = `\[ERROR\] zeroagent\.agent: no keeper answers, and failsafe does not hold: .*(does not promise|have promised within|a switch is open)`
+
 // fencing are the log lines expected in partitions. An agent kills a server that does not become read-only in time. Agents also raise
 // alarms while primary and replicas cannot reach each other.
 var fencing = []string{
+	failsafeRefused,
 	`\[ERROR\] zerokeeper\.keeper: the old primary is not writable after a rollback: see to its agent`,
 	`\[ERROR\] zeroagent\.agent: this server needs a person: .*following of \S+ io thread: source not reachable`,
 	`\[ERROR\] zeroagent\.agent: this server needs a person: .*alarm="this server does not receive from \S+ io thread: source not reachable`,

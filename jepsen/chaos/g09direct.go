@@ -19,7 +19,7 @@ func init() {
 	register(&Scenario{
 		Name: "G9-direct", Title: "partitions, and clients that write to every server past the proxies", Invariants: "I3 I4 I5 I6 I8 I12 I14",
 		Nodes: 3, Fabric: bridged, Limit: 4 * time.Minute, Variant: true, Quiet: errantAlarms,
-		Data: &dataPlan{Proxies: 3, Databases: 3, Switch: []string{"auto_failover: true", "policy: lossless"}},
+		Data: &dataPlan{Proxies: 3, Databases: 3},
 		Play: func(ctx context.Context, r *Run) error {
 			defer r.writers.toEveryServer(ctx)()
 			return r.playSplits(ctx, dataFaults(mendedAfter), pace{on: 3 * time.Second, off: 600 * time.Millisecond})

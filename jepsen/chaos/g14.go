@@ -43,6 +43,7 @@ func init() {
 	plan := func(databases int, broken map[string]string) *dataPlan {
 		p := pointed(broken)
 		p.Databases = databases
+		p.Switch = []string{"auto_failover: false"} // a person intervenes first, and then asks for the failover
 		return p
 	}
 	register(&Scenario{

@@ -56,7 +56,7 @@ func init() {
 		s := &Scenario{
 			Name: name, Family: family, Title: title, Invariants: "I3 I4 I5 I6 I8 I12 I14", Longer: true,
 			Nodes: 3, Fabric: bridged, Limit: 5 * time.Minute, Most: 0.3, Quiet: slices.Concat(fencing, deadLines, noSuccessor, slowShutdown),
-			Data: &dataPlan{Flavor: testkit.FlavorMySQL, Proxies: 2, Databases: 3, Switch: []string{"auto_failover: true", "policy: " + policy}},
+			Data: &dataPlan{Flavor: testkit.FlavorMySQL, Proxies: 2, Databases: 3, Switch: []string{"policy: " + policy}},
 			Play: func(ctx context.Context, r *Run) error { return play(newEndingRun(r), ctx) },
 		}
 		register(s)

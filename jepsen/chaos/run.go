@@ -216,8 +216,12 @@ func newRun(s *Scenario, opts Options) *Run {
 // execute runs the scenario. kept is the directory with a failed run's evidence.
 func (r *Run) execute(ctx context.Context) (kept string, err error) {
 	opts := fleet.Options{BinDir: r.BinDir, Trust: r.Trust, Flavor: r.Flavor}
-	if p := r.Scenario.Data; p != nil && p.Flavor != "" {
-		opts.Flavor = p.Flavor
+	if p := r.Scenario.Data; p != nil {
+		opts.Flavor = cmp.Or(p.Flavor, r.Flavor)
+		opts.Legacy = p.Legacy
+	}
+	if s := r.Scenario; s.Released != "" || s.Data != nil && s.Data.Released != "" {
+		opts.Legacy = "every release can run edition 0"
 	}
 	if s := r.Scenario; release.Early(s.Released) || s.Data != nil && release.Early(s.Data.Released) {
 		opts.Trust = api.TrustOpen

@@ -45,7 +45,7 @@ func main() {
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	d := &demo{began: time.Now(), switches: *switches, kills: *kills, errant: *errant, replay: *replay, stopSupervising: func() error { return nil }}
+	d := &demo{began: time.Now(), switches: *switches, kills: *kills, errant: *errant, replay: *replay}
 	os.Exit(d.run(ctx, fleet.Options{BinDir: *bin, Flavor: *flavor, KeepOnFailure: true}, *report, *once || d.measures()))
 }
 
@@ -88,7 +88,7 @@ func (d *demo) run(ctx context.Context, opts fleet.Options, reportFile string, o
 		<-ctx.Done()
 		fmt.Println("\nstopping everything")
 	}
-	if err = errors.Join(err, d.stopSupervising(), f.Close()); err != nil {
+	if err = errors.Join(err, f.Close()); err != nil {
 		return fail(err)
 	}
 	return 0

@@ -14,7 +14,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
-	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // The shape of the load and of the play.
@@ -23,7 +23,7 @@ const (
 	clients       = 2 * connections       // to both
 	every         = 40 * time.Millisecond // between two writes of a connection, if the machine keeps up
 	after         = time.Second           // observation time after a switch ends
-	killSpan      = stage.Lease + after   // observation time after the leader's kill; a lease that nobody renews ends within it
+	killSpan      = lease.Default + after // observation time after the leader's kill; a lease that nobody renews ends within it
 	electionLimit = 8 * time.Second
 	putEvery      = 20 * time.Millisecond // between two tries to write through the keepers
 	verifyLimit   = 60 * time.Second      // for the replicas to catch up, and the count
@@ -44,8 +44,6 @@ type demo struct {
 	replay   bool // the application's user has that key
 	errant   bool // the killed server returns with a transaction that no other server has
 
-	stopSupervising func() error
-
 	consoleURL        string
 	dialArgs, dialURL string // of the service that the demo has tried
 }
@@ -61,14 +59,13 @@ func (d *demo) say(format string, args ...any) {
 // play runs the scenes and makes the report.
 func (d *demo) play(ctx context.Context) (*report, error) {
 	var err error
-	cfg := stage.Config{Say: d.say, Replay: d.replay, Clones: true, HostNames: true, Edition: conf.NewestEdition}
+	cfg := stage.Config{Say: d.say, Replay: d.replay, HostNames: true}
 	if d.kills > 0 {
-		cfg.Edition, cfg.Switch = 0, stage.Unattended // a comparison after each crash would disturb the measurement
+		cfg.Switch = stage.Unattended
 	}
 	if d.stage, err = stage.Set(ctx, d.fleet, cfg); err != nil {
 		return nil, err
 	}
-	d.stopSupervising = d.stage.StartSupervisor()
 	if !d.measures() { // a measurement runs without the console's polls
 		if err := d.serveConsole(ctx); err != nil {
 			return nil, err

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -25,6 +26,8 @@ type AgentConfig struct {
 	Account, Replication Account
 	// ServerConf lets the agent write the options of its server's next start. See Agent.ServerOptions.
 	ServerConf bool
+	// NoService leaves out the commands with which the agent has the fleet start and stop Maria. Args may name others.
+	NoService bool
 	// Args come at the end of the command line.
 	Args []string
 }
@@ -58,14 +61,39 @@ func (f *Fleet) NewAgent(ctx context.Context, cfg AgentConfig) (*Agent, error) {
 		a.serverConf = filepath.Join(f.dir, cfg.Name+".cnf")
 		own = append(own, "--server-conf", a.serverConf)
 	}
-	accounts, err := f.accountFlags(cfg.Name, cfg.Account, cfg.Replication)
+	accounts, accountsErr := f.accountFlags(cfg.Name, cfg.Account, cfg.Replication)
+	server, serverErr := f.serverFlags(cfg)
+	err := errors.Join(accountsErr, serverErr)
 	if err == nil {
-		a.Daemon, err = f.newDaemon(ctx, &joiner{role: api.RoleAgent}, cfg.Name, AgentHTTPPort, cfg.Process, own, accounts, f.opts.Flags.Agent, cfg.Args)
+		a.Daemon, err = f.newDaemon(ctx, &joiner{role: api.RoleAgent}, cfg.Name, AgentHTTPPort, cfg.Process, own, accounts, server, f.opts.Flags.Agent, cfg.Args)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("make %s: %w", cfg.Name, err)
 	}
+	if cfg.Maria != nil && !cfg.NoService {
+		f.watchers.Go(func() { f.serveRequests(a) })
+	}
 	return a, nil
+}
+
+// serverFlags are what the agent of one of the fleet's servers needs for failsafe, clones and replication over TLS.
+func (f *Fleet) serverFlags(cfg AgentConfig) ([]string, error) {
+	if cfg.Maria == nil {
+		return []string{"--replication-tls-verify=false"}, nil // there is no CA
+	}
+	listen, err := f.Listen(cfg.Host, PeerPort)
+	if err != nil {
+		return nil, err
+	}
+	flags, err := f.tokenFlags(cfg.Name, "peer", "lend")
+	flags = append(flags, "--listen", listen)
+	if !cfg.NoService {
+		flags = append(flags, f.serviceFlags(cfg.Maria)...)
+	}
+	if f.Shipped() {
+		flags = append(flags, "--replication-tls-ca", cfg.Maria.CAFile())
+	}
+	return flags, err
 }
 
 // ServerOptions returns the options that the agent wrote for its server. The server's my.cnf does not include that file, so pass the
@@ -103,6 +131,13 @@ func (f *Fleet) initAccounts(ctx context.Context, m *Maria, own, replication Acc
 	}
 	if m.Flavor() != testkit.FlavorMariaDB { // the releases do not know the flag
 		flags = append(flags, "--flavor", m.Flavor())
+	}
+	flags = append(flags, f.shippedFlags(api.RoleAgent)...)
+	if f.Shipped() {
+		flags = append(flags, "--replication-tls-ca", m.CAFile())
+	}
+	if f.Shipped() && f.probeRef != "" {
+		flags = append(flags, "--probe-password-ref", f.probeRef)
 	}
 	bin, err := f.BinDir(ctx)
 	if err != nil {

@@ -78,6 +78,9 @@ func (f *Fleet) newDaemon(ctx context.Context, j *joiner, name string, httpPort 
 		j.fleet, j.file = f, f.trustFile("of-"+name+".join")
 		shared, prepare = append(shared, "--join-file", j.file), j.prepare
 	}
+	if !isOlderRelease(filepath.Base(filepath.Dir(p.Path))) {
+		shared = append(shared, f.shippedFlags(j.role)...)
+	}
 	command := slices.Concat(p.Wrapper, shared, slices.Concat(args...))
 	d.Proc, err = f.NewProc(ProcConfig{
 		Name: name, Path: command[0], Args: command[1:], Env: p.Env, NetNS: p.Host.netNS, Ready: p.Ready, KillOnClose: p.KillOnClose, prepare: prepare,

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
@@ -59,6 +60,11 @@ func TestDaemons(t *testing.T) {
 	ctx := limited(t) // only now, because ForTest may wait long for a place
 	if _, err := f.Leader(ctx); err == nil {
 		t.Error("a fleet without keepers has a leader")
+	}
+	for _, cfg := range []KeeperConfig{{Args: []string{"--lease", "4s"}}, {Lease: Lease{Length: time.Minute}}} {
+		if _, err := f.NewKeepers(ctx, cfg); err == nil {
+			t.Fatalf("%+v gets another lease without a reason", cfg)
+		}
 	}
 	keepers, err := f.StartKeepers(ctx, 3, "--extra", "e")
 	if err != nil {
@@ -115,7 +121,8 @@ func TestDaemons(t *testing.T) {
 	}
 	got := argsOf(t, a.URL("/args"))
 	wantArgs(t, "a1", got, map[string]string{"name": "a1", "data": filepath.Join(a.Dir(), "data"), "keepers": addrs,
-		"mysql": m.Addr(), "socket": m.Socket(), "user": "zero_agent", "replication-user": "zero_repl", "http": a.HTTP(), "all": "agents"})
+		"mysql": m.Addr(), "socket": m.Socket(), "user": "zero_agent", "replication-user": "zero_repl", "http": a.HTTP(), "all": "agents",
+		"strict-accounts": "true", "replication-tls-ca": m.CAFile(), "replication-tls-verify": "true"})
 	for flag, want := range map[string]string{"password-ref": "agent's", "replication-password-ref": "replica's"} {
 		path, ok := strings.CutPrefix(got[flag], "${file:")
 		password, err := os.ReadFile(strings.TrimSuffix(path, "}"))

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,11 +26,14 @@ var ErrClosed = errors.New("the fleet is closed")
 type Options struct {
 	// BinDir holds zero's four programs. The default is $ZERO_BIN. Without either, the fleet builds the programs at their first use.
 	BinDir string
+	// Legacy says why the fleet is one that was made by hand: edition 0, the daemons' own defaults, the accounts of `zeroagent init`
+	// without flags, and no TLS to the servers. Empty: it has what `zeroctl setup` ships, unless BinDir is an older release's.
+	Legacy string
 	// Flavor is testkit.FlavorMariaDB or testkit.FlavorMySQL. Empty: what ZERO_FLAVOR in the environment says, or MariaDB.
 	Flavor string
 	// Server installs and runs the database servers. The zero value stands for the programs of Flavor.
 	Server testkit.Programs
-	// ServerSettings returns a server's my.cnf. Nil: what `zeroagent init` prints.
+	// ServerSettings returns a server's my.cnf. Nil: what `zeroagent init` prints. Unless the fleet is Legacy, setup's options follow.
 	ServerSettings func(id uint32, host string, port uint16) (string, error)
 	// Trust is api.TrustClosed or api.TrustOpen. A closed fleet gives each daemon a join file, and zeroctl an identity.
 	// Empty: open if BinDir is a release's, and otherwise what TRUST in the environment says, or closed.
@@ -57,6 +61,9 @@ type Options struct {
 	Logger hclog.Logger
 }
 
+// programsName is the last part of the programs' directory, which for a release is its name.
+func (o Options) programsName() string { return filepath.Base(cmp.Or(o.BinDir, os.Getenv("ZERO_BIN"))) }
+
 // Fleet is a set of child processes and their directory. It is safe for concurrent use.
 type Fleet struct {
 	opts    Options
@@ -68,7 +75,10 @@ type Fleet struct {
 	janitor *janitor
 	trust   fleetTrust
 
-	watchers sync.WaitGroup     // one for each running process
+	authority *testkit.Certificate // of the servers
+	probeRef  string               // refers to the password of the proxies' account
+
+	watchers sync.WaitGroup     // one for each running process, and for each serveRequests
 	closing  context.Context    // done when Close begins: no start outlives it
 	close    context.CancelFunc // cancels closing
 
@@ -105,6 +115,13 @@ func New(opts Options) (*Fleet, error) {
 	if opts.Trust, err = trustMode(opts); err != nil {
 		return nil, err
 	}
+	if name := opts.programsName(); isOlderRelease(name) {
+		opts.Legacy = "release " + name + " lacks some of today's flags"
+	}
+	authority, err := newAuthority()
+	if err != nil {
+		return nil, err
+	}
 	dir, err := os.MkdirTemp(opts.TempDir, "zero-")
 	if err != nil {
 		return nil, fmt.Errorf("make the fleet's directory: %w", err)
@@ -113,7 +130,7 @@ func New(opts Options) (*Fleet, error) {
 		return nil, fmt.Errorf("make the fleet's directory: %w", err)
 	}
 	f := &Fleet{opts: opts, log: opts.Logger.Named("fleet"), dir: dir, ports: testkit.NewPorts(), spawner: newSpawner(),
-		names: make(map[string]bool), trust: fleetTrust{holders: make(map[string]*trust.Holder)}}
+		authority: authority, names: make(map[string]bool), trust: fleetTrust{holders: make(map[string]*trust.Holder)}}
 	f.closing, f.close = context.WithCancel(context.Background())
 	if f.janitor, err = startJanitor(f.spawner, dir, opts.Keep); err != nil {
 		f.close()

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
@@ -17,8 +19,27 @@ type KeeperConfig struct {
 	Process
 	// Spare keeps the keeper out of the first quorum. It joins when it is started.
 	Spare bool
+	// Lease replaces the shipped lease.
+	Lease Lease
 	// Args come at the end of the command line.
 	Args []string
+}
+
+// Lease is another --lease than the shipped one. The zero value changes nothing.
+type Lease struct {
+	Length  time.Duration
+	Because string
+}
+
+// leaseFlags refuses another lease without a reason.
+func (c KeeperConfig) leaseFlags() ([]string, error) {
+	switch {
+	case slices.Contains(c.Args, "--lease"), c.Lease.Length != 0 && c.Lease.Because == "":
+		return nil, errors.New("another lease than the shipped one needs KeeperConfig.Lease, with its reason")
+	case c.Lease.Length == 0:
+		return nil, nil
+	}
+	return []string{"--lease", c.Lease.Length.String()}, nil
 }
 
 // Keeper is a zerokeeper of the fleet.
@@ -61,8 +82,12 @@ func (f *Fleet) NewKeepers(ctx context.Context, configs ...KeeperConfig) (keeper
 	}
 	for i, k := range keepers {
 		own := []string{"--listen", k.addr, "--bootstrap-expect", strconv.Itoa(len(members)), "--join", joinAddrs(members)}
+		lease, err := configs[i].leaseFlags()
+		if err != nil {
+			return nil, fmt.Errorf("make keepers: %w", err)
+		}
 		j := &joiner{role: api.RoleKeeper, later: configs[i].Spare}
-		k.Daemon, err = f.newDaemon(ctx, j, fmt.Sprint("k", i+1), KeeperHTTPPort, configs[i].Process, own, f.opts.Flags.Keeper, configs[i].Args)
+		k.Daemon, err = f.newDaemon(ctx, j, fmt.Sprint("k", i+1), KeeperHTTPPort, configs[i].Process, own, lease, f.opts.Flags.Keeper, configs[i].Args)
 		if err != nil {
 			return nil, fmt.Errorf("make keepers: %w", err)
 		}

@@ -48,9 +48,11 @@ func actDaemon(name string, args []string) int {
 	}
 	flags := flag.NewFlagSet(name, flag.ContinueOnError)
 	values := make(map[string]*string)
-	for _, f := range []string{"name", "data", "listen", "http", "bootstrap-expect", "join", "keepers", "cluster", "mysql",
-		"socket", "user", "password-ref", "replication-user", "replication-password-ref", "extra", "all"} {
-		values[f] = flags.String(f, "", "")
+	for _, f := range args {
+		f, _, _ = strings.Cut(f, "=")
+		if f, isFlag := strings.CutPrefix(f, "--"); isFlag {
+			values[f] = flags.String(f, "", "")
+		}
 	}
 	if err := flags.Parse(args); err != nil {
 		return 64

@@ -37,7 +37,8 @@ type MariaConfig struct {
 type Maria struct {
 	*Proc
 	*testkit.Instance
-	host Host
+	host      Host
+	authority *testkit.Certificate // nil in a legacy fleet
 }
 
 // Host is where the server runs.
@@ -105,7 +106,11 @@ func (f *Fleet) newMaria(ctx context.Context, cfg MariaConfig) (*Maria, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Maria{Proc: proc, Instance: instance, host: cfg.Host}, nil
+	m := &Maria{Proc: proc, Instance: instance, host: cfg.Host}
+	if !f.Shipped() {
+		return m, nil
+	}
+	return m, m.prepareAsSetup(f.authority)
 }
 
 // chooseServer fills in the flavour, its programs, and the settings that "zeroagent init" prints for it.

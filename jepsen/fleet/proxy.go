@@ -61,6 +61,11 @@ func (f *Fleet) NewProxy(ctx context.Context, cfg ProxyConfig) (_ *Proxy, err er
 			own = append(own, "--register-anybody") // a test of the tunnel clients' enrolment turns it off
 		}
 	}
+	if cfg.Cluster != "" && err == nil {
+		var token []string
+		token, err = f.tokenFlags(cfg.Name, "lend")
+		own = append(own, token...)
+	}
 	if cfg.NotReady {
 		cfg.Ready = AtOnce
 	}

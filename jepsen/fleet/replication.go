@@ -53,9 +53,24 @@ func (f *Fleet) Replicate(ctx context.Context, primary *Maria, account Account, 
 	return nil
 }
 
-// Follow is the instance's Follow for a server of the fleet.
+// Follow is the instance's Follow for a server of the fleet, with TLS as setup's agents use it.
 func (m *Maria) Follow(ctx context.Context, primary *Maria, account Account) error {
-	return m.Instance.Follow(ctx, primary.Instance, account)
+	return m.Instance.Follow(ctx, primary.Instance, account, m.sourceTLS(primary)...)
+}
+
+// PointAt is the instance's PointAt, with TLS as in Follow.
+func (m *Maria) PointAt(ctx context.Context, primary *Maria, account Account) error {
+	return m.Instance.PointAt(ctx, primary.Instance, account, m.sourceTLS(primary)...)
+}
+
+func (m *Maria) sourceTLS(primary *Maria) []string {
+	if primary.authority == nil {
+		return nil
+	}
+	if m.authority != primary.authority { // another site's
+		return []string{"MASTER_SSL=1", "MASTER_SSL_VERIFY_SERVER_CERT=0"}
+	}
+	return []string{"MASTER_SSL=1", "MASTER_SSL_CA=" + testkit.Quote(m.CAFile()), "MASTER_SSL_VERIFY_SERVER_CERT=1"}
 }
 
 // WaitCaughtUp is the instance's WaitCaughtUp for a server of the fleet.

@@ -21,7 +21,7 @@ const Operator = "lab"
 // trustMode resolves Options.Trust.
 func trustMode(opts Options) (api.TrustMode, error) {
 	mode := opts.Trust
-	if mode == "" && release.Early(filepath.Base(cmp.Or(opts.BinDir, os.Getenv("ZERO_BIN")))) {
+	if mode == "" && release.Early(opts.programsName()) {
 		mode = api.TrustOpen
 	}
 	mode = cmp.Or(mode, api.TrustMode(os.Getenv("TRUST")), api.TrustClosed)
@@ -125,4 +125,19 @@ func lastValue(args []string, flag string) (value string) {
 		}
 	}
 	return value
+}
+
+// tokenFlags returns a daemon's flags for some kinds of token. In a closed fleet the identities take their place.
+func (f *Fleet) tokenFlags(daemon string, kinds ...string) (flags []string, _ error) {
+	if f.Closed() {
+		return nil, nil
+	}
+	for _, kind := range kinds {
+		ref, err := f.Secret(daemon+"-"+kind, kind)
+		if err != nil {
+			return nil, err
+		}
+		flags = append(flags, "--"+kind+"-token-ref", ref)
+	}
+	return flags, nil
 }

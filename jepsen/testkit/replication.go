@@ -18,19 +18,23 @@ func Quote(s string) string {
 }
 
 // Follow points m at primary, from its own GTID position, and starts semi-synchronous replication. It waits for nothing.
-func (m *Instance) Follow(ctx context.Context, primary *Instance, account Account) error {
-	if err := m.PointAt(ctx, primary, account); err != nil {
+func (m *Instance) Follow(ctx context.Context, primary *Instance, account Account, options ...string) error {
+	if err := m.PointAt(ctx, primary, account, options...); err != nil {
 		return err
 	}
 	return m.Exec(ctx, m.SQL("SET GLOBAL rpl_semi_sync_slave_enabled=1"), m.SQL("START SLAVE"))
 }
 
 // PointAt stops replication and sets its source. It neither starts a thread nor turns semi-sync on.
-func (m *Instance) PointAt(ctx context.Context, primary *Instance, account Account) error {
+// options are further ones of CHANGE MASTER.
+func (m *Instance) PointAt(ctx context.Context, primary *Instance, account Account, options ...string) error {
 	change := fmt.Sprintf(m.SQL("CHANGE MASTER TO MASTER_HOST=%s, MASTER_PORT=%d, MASTER_USER=%s, MASTER_PASSWORD=%s, "+
 		"MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5"),
 		Quote(primary.cfg.Host), primary.Port(), Quote(account.User), Quote(account.Password))
 	change += m.Pick("", ", SOURCE_SSL=0, SOURCE_RETRY_COUNT=0, GET_SOURCE_PUBLIC_KEY=1")
+	for _, option := range options {
+		change += ", " + m.SQL(option)
+	}
 	return m.Exec(ctx, m.SQL("STOP SLAVE"), change)
 }
 

@@ -15,6 +15,11 @@ import (
 // NewBinlogSize is a new server's max_binlog_size. A source searches its current log for a replica that reconnects, while commits wait.
 const NewBinlogSize = "128M"
 
+// NewTuning returns the settings that an empty server gets, unless it has values of its own.
+func NewTuning() map[string]string {
+	return map[string]string{tuning.BufferPool: tuning.Auto, "max_binlog_size": NewBinlogSize}
+}
+
 // Tuning is what a new host group takes over from its first server.
 type Tuning struct {
 	Values  map[string]string `json:"values"`
@@ -47,7 +52,7 @@ func (s *Server) ReadTuning(ctx context.Context, a Admin) (t *Tuning, left []err
 			t.Values[name] = value
 		}
 	}
-	for name, value := range map[string]string{tuning.BufferPool: tuning.Auto, "max_binlog_size": NewBinlogSize} {
+	for name, value := range NewTuning() {
 		if s.Found.Empty() && !variables[name].Given {
 			t.Values[name] = value
 		}

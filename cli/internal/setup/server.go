@@ -244,11 +244,6 @@ func (h *host) groupStep() step {
 			return h.addServer(ctx, address, comment, observer)
 		}}
 	}
-	group := confedit.Group{Name: h.Group, Flavor: string(h.Server.Found.Flavor()), Servers: []string{address}}
-	edits := []confedit.Edit{confedit.AddGroup(group), h.giveTuning}
-	if h.Origin == adoptedPrimary {
-		edits = append(edits, automation(h.Group, false)...)
-	}
 	return step{name, "Create host group " + h.Group + ", with this server as its primary, and with its tuning and SQL settings.", func(ctx context.Context) error {
 		v, err := h.fleet.view(ctx)
 		switch primary := v.group(h.Group).Primary; {
@@ -260,7 +255,7 @@ func (h *host) groupStep() step {
 		if err := h.markAdoption(ctx, h.Origin == adoptedPrimary); err != nil {
 			return err
 		}
-		first, err := v.firstConfiguration(h.Cluster, group, conf.NewestEdition)
+		first, err := v.firstConfiguration(h.Cluster, h.newGroup(), conf.NewestEdition)
 		if err != nil {
 			return err
 		}
@@ -268,8 +263,21 @@ func (h *host) groupStep() step {
 		if err != nil {
 			return err
 		}
-		return h.fleet.edit(ctx, h.Cluster, first, comment, append(edits, encrypt...)...)
+		return h.fleet.edit(ctx, h.Cluster, first, comment, append(h.newGroupsEdits(), encrypt...)...)
 	}}
+}
+
+// newGroup is the host group that this host founds.
+func (h *host) newGroup() confedit.Group {
+	return confedit.Group{Name: h.Group, Flavor: string(h.Server.Found.Flavor()), Servers: []string{h.Server.Address()}}
+}
+
+func (h *host) newGroupsEdits() []confedit.Edit {
+	edits := []confedit.Edit{confedit.AddGroup(h.newGroup()), h.giveTuning}
+	if h.Origin == adoptedPrimary {
+		edits = append(edits, automation(h.Group, false)...)
+	}
+	return edits
 }
 
 func (h *host) checkErrant(ctx context.Context) error {

@@ -37,28 +37,40 @@ func writeSettings(role, head string, settings ...setting) error {
 
 const settingsHead = "# Written once by zeroctl setup or join. You may edit it.\n"
 
-func (r *record) writeDaemon(role string, own ...setting) error {
+func (r *record) writeDaemon(role string, own []setting) error {
+	return writeSettings(role, settingsHead, append(r.commonSettings(role), own...)...)
+}
+
+func (r *record) commonSettings(role string) []setting {
 	common := []setting{{"name", r.Name}, {"data", dataDir(role)}, {"http", r.bind(role + "-http")}}
 	if len(r.Networks) > 0 {
 		common = append(common, setting{"advertise", r.listen(role)}, setting{"local-networks", r.Networks})
 	}
-	return writeSettings(role, settingsHead, append(common, own...)...)
+	return common
 }
 
 // writeKeeper takes 1 for the start that founds the keepers' group, and otherwise 0.
 func (r *record) writeKeeper(expect int) error {
-	return r.writeDaemon(api.RoleKeeper, []setting{
+	return r.writeDaemon(api.RoleKeeper, r.keeperSettings(expect))
+}
+
+func (r *record) keeperSettings(expect int) []setting {
+	return []setting{
 		{"listen", r.bind(api.RoleKeeper)}, {"join", r.Keepers}, {"bootstrap-expect", expect}, {"skip-broken-vetoes", true},
-	}...)
+	}
 }
 
-func (r *record) writeProxy() error {
-	return r.writeDaemon(api.RoleProxy, []setting{
+func (r *record) writeProxy() error { return r.writeDaemon(api.RoleProxy, r.proxySettings()) }
+
+func (r *record) proxySettings() []setting {
+	return []setting{
 		{"keepers", r.Keepers}, {"cluster", r.Cluster}, {"mysql", r.bind(api.RoleProxy)}, {"saved-services", false},
-	}...)
+	}
 }
 
-func (r *record) writeAgent() error {
+func (r *record) writeAgent() error { return r.writeDaemon(api.RoleAgent, r.agentSettings()) }
+
+func (r *record) agentSettings() []setting {
 	own := []setting{
 		{"keepers", r.Keepers}, {"listen", r.bind(api.RoleAgent)}, {"zone", r.Zone},
 		{"mysql", r.Server.Address()}, {"socket", r.Socket}, {"server-conf", r.Server.RecoveryFile()},
@@ -69,7 +81,7 @@ func (r *record) writeAgent() error {
 	for _, name := range dbserver.AgentSwitches {
 		own = append(own, setting{name, true})
 	}
-	return r.writeDaemon(api.RoleAgent, slices.Concat(own, r.adminSettings(), r.tlsSettings())...)
+	return slices.Concat(own, r.adminSettings(), r.tlsSettings())
 }
 
 // adminSettings let the administrator keep the privilege that bypasses read_only.

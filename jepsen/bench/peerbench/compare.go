@@ -23,6 +23,7 @@ func (p plan) compare(ctx context.Context, flavor string) (c comparison, err err
 	options := fleet.Options{BinDir: p.bin, Flavor: flavor, KeepOnFailure: true}
 	err = with(ctx, options, startZero, func(ctx context.Context, zero *system) error {
 		options.ServerSettings = peerSettings
+		options.Legacy = "the peers have their own settings"
 		return with(ctx, options, peers[flavor], func(ctx context.Context, peer *system) error {
 			return p.measure(ctx, [2]*system{zero, peer}, &c)
 		})
@@ -51,7 +52,9 @@ func with(ctx context.Context, options fleet.Options, start func(context.Context
 	if err != nil {
 		return err
 	}
-	background.Go(func() { cancel(s.background(ctx)) })
+	if s.background != nil {
+		background.Go(func() { cancel(s.background(ctx)) })
+	}
 	if err := s.prepare(ctx); err != nil {
 		return fmt.Errorf("prepare %s: %w", s.name, err)
 	}

@@ -24,7 +24,7 @@ type system struct {
 	move       func(ctx context.Context, from int) error
 	beforeStop func(ctx context.Context, server int) error // what the server's unit does; may be nil
 	rejoin     func(ctx context.Context, server int) error // starts a server that was lost
-	background func(ctx context.Context) error             // runs until ctx ends
+	background func(ctx context.Context) error             // runs until ctx ends; may be nil
 
 	lastWrite int64 // of the previous event's load
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
@@ -12,14 +11,14 @@ import (
 
 func startZero(ctx context.Context, f *fleet.Fleet) (*system, error) {
 	st, err := stage.Set(ctx, f, stage.Config{
-		Proxies: 1, Clones: true, Failsafe: true, Lease: 2 * time.Second, ServerArgs: serverArgs(f.Flavor()),
-		Switch: []string{"auto_failover: true", "auto_clone: true", "auto_ack_after: 0s", "hung_after: 5s"},
+		Proxies: 1, ServerArgs: serverArgs(f.Flavor()),
+		Switch: []string{"auto_ack_after: 0s"},
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &system{
-		name: "zero", fleet: f, servers: st.Servers, proxy: st.Proxies[0].MySQL(), password: st.Password(), background: st.Supervise,
+		name: "zero", fleet: f, servers: st.Servers, proxy: st.Proxies[0].MySQL(), password: st.Password(),
 		ready: func(ctx context.Context) error {
 			return await(ctx, "zero is healthy, and could switch", func(ctx context.Context) error {
 				return errors.Join(st.Zeroctl(ctx, nil, "status"), st.Zeroctl(ctx, nil, "switchover", stage.Group, "--dry-run"))

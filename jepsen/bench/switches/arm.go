@@ -60,7 +60,7 @@ func (o Options) start(ctx context.Context, a Arm) (*arm, error) {
 }
 
 func (r *arm) set(ctx context.Context) (err error) {
-	r.stage, err = stage.Set(ctx, r.fleet, stage.Config{Proxies: proxies, Servers: r.opts.Servers, Lease: r.opts.Lease, Drain: r.opts.DrainTimeout})
+	r.stage, err = stage.Set(ctx, r.fleet, stage.Config{Proxies: proxies, Servers: r.opts.Servers, Lease: fleet.Lease{Length: r.opts.Lease, Because: "the caller measures it"}, Drain: r.opts.DrainTimeout})
 	if err != nil {
 		return err
 	}

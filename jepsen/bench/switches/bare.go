@@ -60,7 +60,7 @@ func (b *bare) set(ctx context.Context) (err error) {
 	if b.servers, err = b.fleet.StartMarias(ctx, "db", 3); err != nil {
 		return err
 	}
-	_, account := fleet.Accounts(barePassword)
+	_, account := b.fleet.Accounts(barePassword)
 	if err := b.fleet.Replicate(ctx, b.servers[0], account, b.servers[1:]...); err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (b *bare) remember(name string) error {
 
 // follow points a server without running replication at the primary.
 func (b *bare) follow(ctx context.Context, server, primary int) error {
-	_, account := fleet.Accounts(barePassword)
+	_, account := b.fleet.Accounts(barePassword)
 	return b.exec(ctx, server, fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%d, MASTER_USER=%s, MASTER_PASSWORD=%s, MASTER_USE_GTID=slave_pos",
 		b.servers[primary].Port(), testkit.Quote(account.User), testkit.Quote(account.Password)), "START SLAVE")
 }

@@ -21,16 +21,11 @@ const (
 // AnswerChanged is in the error of a transaction whose replay got another answer than the client has.
 const AnswerChanged = "not replayed: an answer has changed"
 
-// Unattended are the lines of Config.Switch for many failovers without an operator. They need Config.Clones.
-var Unattended = []string{"auto_failover: true", "auto_clone: true", "auto_ack_after: 0s"}
+// Unattended are the lines of Config.Switch for many failovers without an operator.
+var Unattended = []string{"auto_ack_after: 0s"}
 
-// StartSupervisor runs Supervise until stop is called.
-func (s *Stage) StartSupervisor() (stop func() error) {
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Supervise(ctx) }()
-	return func() error { cancel(); return <-ended }
-}
+// ByHand are the lines of Config.Switch for a test of what an operator sees and does before a failover or a clone.
+var ByHand = []string{"auto_failover: false", "auto_clone: false"}
 
 // HostGroup is the host group as the keepers see it.
 func (s *Stage) HostGroup(ctx context.Context) (api.Group, error) {

@@ -3,19 +3,17 @@ package stage
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"database/sql"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/markers"
 )
 
@@ -27,36 +25,25 @@ const (
 	AppUser  = "app"
 )
 
-// Lease is twice the default. A machine that runs everything sometimes elects slowly, and an expired lease would cause an outage.
-const Lease = 4 * time.Second
-
-// memories is how long an agent with a new directory assumes that it forgot a promise. Meanwhile the agent refuses to promise or to
-// prepare for promotion.
-const memories = Lease + Lease/10
-
 // settle is the timeout for the stage to become healthy.
 const settle = 60 * time.Second
 
-// Config describes a stage. The defaults are 3 keepers, 2 proxies and 3 servers.
+// Config describes a stage. The defaults are 3 keepers, 2 proxies and 3 servers, configured as `zeroctl setup` does it.
 type Config struct {
 	Keepers, Proxies, Servers int
 	// Say receives progress messages. It may be nil.
 	Say func(format string, args ...any)
-	// Edition is the configuration's edition; 0: none. Its defaults need Clones.
-	Edition int
 	// Switch are further lines of the configuration's switch section.
 	Switch []string
 	// Features turn the pool and the read split on.
 	Features fleet.Features
 	// Replay gives the application the key replay, and its table of markers.
 	Replay bool
-	// Failsafe turns failsafe on: agents listen, proxies may borrow leases.
-	Failsafe bool
-	// Clones sets the agents up for clones. The caller runs [Stage.Supervise].
-	Clones bool
-	// Lease is --lease of the keepers; 0: that of the stage.
-	Lease time.Duration
-	// Drain is drain_timeout; 0: 2 s.
+	// NoClones leaves the agents without commands that start and stop their servers.
+	NoClones bool
+	// Lease replaces the shipped lease.
+	Lease fleet.Lease
+	// Drain is drain_timeout; 0: the default.
 	Drain time.Duration
 	// KeeperArgs are further flags of every keeper.
 	KeeperArgs []string
@@ -74,10 +61,6 @@ type Config struct {
 	ServerArgs []string
 	// AppConnections is max_connections of the application's account; 0: the configuration's default.
 	AppConnections int
-	// ManageEvents lets the agents manage the event scheduler.
-	ManageEvents bool
-	// StrictAccounts gives the servers the accounts that zeroctl setup makes.
-	StrictAccounts bool
 	// HostNames calls the agents db1, db2 and so on, as hosts of those names would. zeroctl shows a server under its agent's name.
 	HostNames bool
 }
@@ -88,17 +71,6 @@ func (c Config) names(i int) (server, agent string) {
 		return fmt.Sprintf("db%d-server", i+1), fmt.Sprint("db", i+1)
 	}
 	return fmt.Sprint("db", i+1), fmt.Sprint("agent", i+1)
-}
-
-// accountArgs are for the agents and for their accounts.
-func (c Config) accountArgs() (args []string) {
-	if c.ManageEvents {
-		args = append(args, "--manage-events")
-	}
-	if c.StrictAccounts {
-		args = append(args, "--strict-accounts")
-	}
-	return args
 }
 
 // Stage is a running installation.
@@ -112,10 +84,9 @@ type Stage struct {
 	Features fleet.Features // those that the stage began with
 
 	pushed fleet.Configuration
-	secret string // the applications' and the probe's password, and without StrictAccounts that of every account
+	secret string // the applications' and the probe's password
 
-	agent       fleet.Account
-	Replication fleet.Account
+	Agent, Replication fleet.Account
 }
 
 // Set starts everything and returns when all is up, with the first server writable.
@@ -126,10 +97,7 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 		cfg.Say = func(string, ...any) {}
 	}
 	s := &Stage{Fleet: f, Features: cfg.Features, secret: "demo-password"}
-	s.agent, s.Replication = fleet.Accounts(s.secret)
-	if cfg.StrictAccounts {
-		s.agent.Password, s.Replication.Password = rand.Text(), rand.Text()
-	}
+	s.Agent, s.Replication = f.Accounts(s.secret)
 	if err := s.make(ctx, cfg); err != nil {
 		return nil, err
 	}
@@ -137,30 +105,12 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 		cfg.BeforeStart(s)
 	}
 	cfg.Say("starting %d %s servers and %d keepers", cfg.Servers, s.Servers[0].Pick("MariaDB", "MySQL"), cfg.Keepers)
-	initArgs := cfg.accountArgs()
-	if cfg.StrictAccounts {
-		probe, err := f.Secret("probe", s.secret)
-		if err != nil {
-			return nil, err
-		}
-		initArgs = append(initArgs, "--probe-password-ref", probe)
-	}
 	elected := make(chan error, 1)
 	go func() { elected <- fleet.StartAll(ctx, s.Keepers...) }()
-	if err := errors.Join(f.StartGroupWith(ctx, s.Servers, s.agent, s.Replication, initArgs...), <-elected); err != nil {
+	if err := errors.Join(f.StartGroup(ctx, s.Servers, s.secret), <-elected); err != nil {
 		return nil, err
 	}
 	cfg.Say("db1 is the primary; the others replicate from it, semi-synchronously")
-	if cfg.Edition > 0 && !cfg.StrictAccounts { // its comparisons need the account, which zeroctl setup creates too
-		for _, server := range s.Servers {
-			if err := f.InitAccounts(ctx, server, s.agent, s.Replication, "--only-verify-account"); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if err := s.addLoginProcedures(ctx, cfg); err != nil {
-		return nil, err
-	}
 	if cfg.Application == nil {
 		cfg.Application = (*Stage).application
 	}
@@ -188,8 +138,9 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 	if err := s.Healthy(ctx); err != nil {
 		return s, err
 	}
-	select { // otherwise the first switch would hold writes this long
-	case <-time.After(time.Until(begun.Add(memories))):
+	// An agent with a new directory may have forgotten a promise, so the first switch would hold writes until that expires (R16).
+	select {
+	case <-time.After(time.Until(begun.Add(lease.For(cmp.Or(cfg.Lease.Length, lease.Default)).Promise))):
 		return s, nil
 	case <-ctx.Done():
 		return s, ctx.Err()
@@ -209,20 +160,16 @@ func (s *Stage) make(ctx context.Context, cfg Config) (err error) {
 	}
 	keepers := make([]fleet.KeeperConfig, cfg.Keepers)
 	for i := range keepers {
-		keepers[i].Host, keepers[i].Args = f.Host(i), append([]string{"--lease", cmp.Or(cfg.Lease, Lease).String()}, cfg.KeeperArgs...)
+		keepers[i] = fleet.KeeperConfig{Process: fleet.Process{Host: f.Host(i)}, Lease: cfg.Lease, Args: cfg.KeeperArgs}
 	}
 	if s.Keepers, err = f.NewKeepers(ctx, keepers...); err != nil {
-		return err
-	}
-	listen, borrow, err := s.failsafe(cfg)
-	if err != nil {
 		return err
 	}
 	for i, server := range s.Servers {
 		_, name := cfg.names(i)
 		agent, err := f.NewAgent(ctx, fleet.AgentConfig{
-			Name: name, Maria: server, Account: s.agent, Replication: s.Replication, ServerConf: true, Process: fleet.Process{Wrapper: cfg.AgentWrapper},
-			Args: slices.Concat(listen[i], cfg.accountArgs(), s.cloneArgs(cfg, i), cfg.AgentArgs),
+			Name: name, Maria: server, Account: s.Agent, Replication: s.Replication, ServerConf: true, Process: fleet.Process{Wrapper: cfg.AgentWrapper},
+			NoService: cfg.NoClones, Args: cfg.AgentArgs,
 		})
 		if err != nil {
 			return err
@@ -231,7 +178,7 @@ func (s *Stage) make(ctx context.Context, cfg Config) (err error) {
 	}
 	for i := range cfg.Proxies {
 		proxy, err := f.NewProxy(ctx, fleet.ProxyConfig{
-			Name: fmt.Sprint("p", i+1), Process: fleet.Process{Host: f.Host(cfg.Keepers + i)}, Cluster: Cluster, Args: slices.Concat(borrow, cfg.ProxyArgs),
+			Name: fmt.Sprint("p", i+1), Process: fleet.Process{Host: f.Host(cfg.Keepers + i)}, Cluster: Cluster, Args: cfg.ProxyArgs,
 		})
 		if err != nil {
 			return err
@@ -258,19 +205,14 @@ func (s *Stage) publish(ctx context.Context, cfg Config) error {
 		return err
 	}
 	c := fleet.Configuration{
-		Cluster: Cluster, Group: Group, Servers: s.Servers, ProbeUser: "zero_probe", User: AppUser, PasswordRef: "${file:" + password + "}",
-		MaxConnections: cfg.AppConnections, Features: cfg.Features, Replay: cfg.Replay, Edition: cfg.Edition,
-		Switch: []string{
-			"need_vote: true", "frequency: 1s", fmt.Sprint("drain_timeout: ", cmp.Or(cfg.Drain, 2*time.Second)),
-			"binlog_wait_time: 5s", "fence_timeout: 2s", "hold_timeout: 15s",
-		},
+		Cluster: Cluster, Group: Group, Servers: s.Servers, User: AppUser, PasswordRef: "${file:" + password + "}",
+		MaxConnections: cfg.AppConnections, Features: cfg.Features, Replay: cfg.Replay,
+		Switch: []string{"frequency: 1s"}, // one switch follows another
 	}
-	for _, line := range cfg.Switch {
-		c.Switch = append(c.Switch, strings.TrimPrefix(line, "  "))
+	if cfg.Drain > 0 {
+		c.Switch = append(c.Switch, fmt.Sprint("drain_timeout: ", cfg.Drain))
 	}
-	if cfg.Failsafe {
-		c.Switch = append(c.Switch, "failsafe: true")
-	}
+	c.Switch = append(c.Switch, cfg.Switch...)
 	s.pushed = c
 	return s.PushGroupKeys(ctx)
 }
@@ -294,6 +236,9 @@ func (s *Stage) Zeroctl(ctx context.Context, out *string, args ...string) error 
 // ServerOptions returns the options that the agent of server i wrote. Pass them to the server's Start.
 func (s *Stage) ServerOptions(i int) ([]string, error) { return s.Agents[i].ServerOptions() }
 
+// StartServer starts server i with those options.
+func (s *Stage) StartServer(ctx context.Context, i int) error { return s.Agents[i].StartServer(ctx) }
+
 // Healthy waits until `zeroctl status` exits with 0.
 func (s *Stage) Healthy(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settle)
@@ -310,7 +255,7 @@ func (s *Stage) DSN(proxy *fleet.Proxy) string {
 	return cfg.FormatDSN()
 }
 
-// Password is that of every account on the stage.
+// Password is that of the application's account, and of the proxies'.
 func (s *Stage) Password() string { return s.secret }
 
 // Open opens the application's pool to a proxy.

@@ -67,8 +67,8 @@ func TestContinuous(t *testing.T) {
 
 // archiveAlone runs continuous mode in this process, so that no agent interferes with the server.
 func (s *scene) archiveAlone() *backup.Binlogs {
-	server, err := mysql.New(mysql.Config{Address: s.dbs[0].Addr(), Socket: s.dbs[0].Socket(), User: agentAccount.User,
-		Password: func() (string, error) { return password, nil }})
+	server, err := mysql.New(mysql.Config{Address: s.dbs[0].Addr(), Socket: s.dbs[0].Socket(), User: s.agentAccount.User,
+		Password: func() (string, error) { return s.agentAccount.Password, nil }})
 	s.must(err)
 	s.archive.Store = s.open(store.Config{Location: s.TempDir()})
 	binlogs, err := backup.New(backup.Config{Server: server, Storage: s.archive.Store, Continuous: true, Dir: s.TempDir(),

@@ -65,7 +65,7 @@ func TestScheduledDrills(t *testing.T) {
 		})
 	}()
 	account, err := mysql.VerifySQL(mysql.InitParams{
-		AgentUser: agentAccount.User, AgentPassword: agentAccount.Password, ReplicationUser: replicationAccount.User, ReplicationPassword: replicationAccount.Password,
+		AgentUser: s.agentAccount.User, AgentPassword: s.agentAccount.Password, ReplicationUser: s.replicationAccount.User, ReplicationPassword: s.replicationAccount.Password,
 	})
 	s.must(err)
 	s.sql(0, strings.Split(strings.TrimSpace(account), ";\n")...)

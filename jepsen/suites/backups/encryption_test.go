@@ -190,8 +190,8 @@ func (s *scene) meetReleases() {
 	process := s.process(firstDBHost)
 	process.Path, process.NoJoinFile = filepath.Join(dir, "zeroagent"), true
 	agent, err := s.fleet.StartAgent(s.Context(), fleet.AgentConfig{
-		Name: "released-" + name, Process: process, Maria: s.dbs[0], Account: agentAccount, Replication: replicationAccount,
-		Args: append(s.storageFlags("backup-"), "--backup-continuous", "--backup-retention=1ms"),
+		Name: "released-" + name, Process: process, Maria: s.dbs[0], Account: s.agentAccount, Replication: s.replicationAccount,
+		Args: append(s.storageFlags("backup-"), "--backup-continuous", "--backup-retention=1ms", "--listen="),
 	})
 	s.must(err)
 	stop := s.tally(0)

@@ -56,8 +56,8 @@ func TestExpiryGuards(t *testing.T) {
 	s := newHosts(t, "", 1)
 	s.startServers(1)
 	later := testkit.WithVariables(map[string]string{"slave_connections_needed_for_purge": "1", "binlog_expire_logs_seconds": "864000"})
-	server, err := mysql.New(mysql.Config{Address: later.Before(t, s.dbs[0].Socket()), User: agentAccount.User,
-		Password: func() (string, error) { return password, nil }})
+	server, err := mysql.New(mysql.Config{Address: later.Before(t, s.dbs[0].Socket()), User: s.agentAccount.User,
+		Password: func() (string, error) { return s.agentAccount.Password, nil }})
 	s.must(err)
 	t.Cleanup(func() { s.must(server.Close()) })
 	var peer atomic.Value // its position

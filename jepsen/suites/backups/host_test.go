@@ -43,9 +43,8 @@ func TestBackupAccount(t *testing.T) {
 	onlyLong(t)
 	s := newScene(t, 2)
 	account := "--backup-password-ref=" + s.passwordRef
-	accounts, err := s.fleet.Run(s.Context(), filepath.Join(s.bin, "zeroagent"), "init", "--print-sql", "--password-ref", s.passwordRef, "--replication-password-ref", s.passwordRef, account)
-	s.must(err)
-	s.sql(1, accounts.Stdout, "SET GLOBAL general_log_file='general.log', GLOBAL general_log=1")
+	s.must(s.fleet.InitAccounts(s.Context(), s.dbs[1], s.agentAccount, s.replicationAccount, account))
+	s.sql(1, "SET GLOBAL general_log_file='general.log', GLOBAL general_log=1")
 	s.must(s.agents[1].Restart(s.Context(), account))
 	s.healthy()
 	s.awaitZeroctl("backup", "create", group, "--from", s.dbs[1].Addr())

@@ -83,7 +83,7 @@ func TestMySQLLostSite(t *testing.T) {
 	for _, db := range s.dbs {
 		s.restoreInto(db)
 		s.must(db.Start(s.Context()))
-		s.must(s.fleet.InitAccounts(s.Context(), db, agentAccount, replicationAccount))
+		s.must(s.fleet.InitAccounts(s.Context(), db, s.agentAccount, s.replicationAccount))
 		got := s.mysqlContent(db)
 		s.must(expect(got == want, "got %s, want %s", got, want))
 	}

@@ -23,9 +23,10 @@ func (s *scene) adopted() (id string) {
 	return id
 }
 
+// TestOwner is about agents that take an archive without `zeroctl backup adopt`, which setup's do not.
 func TestOwner(t *testing.T) {
 	fleet.Variant(t, "TestContinuous")
-	s := newScene(t, 1, "--backup-continuous", "--backup-keepers-every=1h")
+	s := newScene(t, 1, "--backup-continuous", "--backup-keepers-every=1h", "--backup-exclusive=false")
 	s.archived(0)
 	first := s.adopted()
 	s.snapshotOf(first)

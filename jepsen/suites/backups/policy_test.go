@@ -20,14 +20,14 @@ func newPolicyScene(t *testing.T, flavor string) *scene {
 	if !s.fleet.Closed() {
 		t.Skip("only a closed fleet carries secrets")
 	}
-	keepers, err := s.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{Process: s.process(keeperHost), Args: []string{"--lease", "4s"}})
+	keepers, err := s.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{Process: s.process(keeperHost)})
 	s.must(err)
 	s.keeper = keepers[0]
 	s.must(s.keeper.Start(t.Context()))
 	s.startServers(2)
 	for i, db := range s.dbs {
 		agent, err := s.fleet.NewAgent(t.Context(), fleet.AgentConfig{
-			Name: fmt.Sprint("agent", i+1), Process: s.process(firstDBHost + i), Maria: db, Account: agentAccount, Replication: replicationAccount,
+			Name: fmt.Sprint("agent", i+1), Process: s.process(firstDBHost + i), Maria: db, Account: s.agentAccount, Replication: s.replicationAccount,
 			Args: []string{"--backup-drill-reserve", "64MiB", "--rehearse-every", "5s"},
 		})
 		s.must(err)

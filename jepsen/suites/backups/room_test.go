@@ -28,7 +28,7 @@ func TestMySQLHoldersOfLogs(t *testing.T) {
 func holdersOfLogs(s *scene) {
 	s.startServers(1)
 	db := s.dbs[0]
-	server, err := mysql.New(mysql.Config{Address: db.Addr(), Socket: db.Socket(), User: agentAccount.User, Password: func() (string, error) { return password, nil }})
+	server, err := mysql.New(mysql.Config{Address: db.Addr(), Socket: db.Socket(), User: s.agentAccount.User, Password: func() (string, error) { return s.agentAccount.Password, nil }})
 	s.must(err)
 	s.Cleanup(func() { s.must(server.Close()) })
 	var peer api.BinlogNeed

@@ -40,8 +40,6 @@ const (
 	password  = "scene-password-and-token"
 )
 
-var agentAccount, replicationAccount = fleet.Accounts(password)
-
 // scene is a host group with its storage. dbs[0] starts as the primary, and has the empty database app.
 type scene struct {
 	*testing.T
@@ -52,6 +50,8 @@ type scene struct {
 	agents []*fleet.Agent
 
 	serverArgs []string
+
+	agentAccount, replicationAccount fleet.Account
 
 	s3        *fleet.Proc
 	relay     *relay
@@ -70,6 +70,7 @@ func newHosts(t *testing.T, flavor string, servers int) *scene {
 		t.Parallel()
 	}
 	s := &scene{T: t, relay: &relay{}, fleet: fleet.ForTest(t, fleet.Options{Cost: fleet.Light, Flavor: flavor, Hosts: firstDBHost + servers})}
+	s.agentAccount, s.replicationAccount = s.fleet.Accounts(password)
 	var err error
 	s.passwordRef, err = s.fleet.Secret("password", password)
 	s.must(err)
@@ -105,7 +106,7 @@ func (s *scene) startGroup(servers int, agentArgs []string) *scene {
 	var err error
 	s.bin, err = s.fleet.BinDir(t.Context())
 	s.must(err)
-	keepers, err := s.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{Process: s.process(keeperHost), Args: []string{"--lease", "4s"}})
+	keepers, err := s.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{Process: s.process(keeperHost)})
 	s.must(err)
 	s.keeper = keepers[0]
 	s.must(s.keeper.Start(t.Context()))
@@ -113,7 +114,7 @@ func (s *scene) startGroup(servers int, agentArgs []string) *scene {
 	for i, db := range s.dbs {
 		grpc := []string{"--grpc", s.at(firstDBHost+i, grpcPort), "--grpc-token-ref", s.passwordRef}
 		agent, err := s.fleet.NewAgent(t.Context(), fleet.AgentConfig{
-			Name: fmt.Sprint("agent", i+1), Process: s.process(firstDBHost + i), Maria: db, Account: agentAccount, Replication: replicationAccount,
+			Name: fmt.Sprint("agent", i+1), Process: s.process(firstDBHost + i), Maria: db, Account: s.agentAccount, Replication: s.replicationAccount,
 			// A snapshot of the keepers would run into the faults that the relay aims at other objects.
 			Args: slices.Concat(grpc, s.storageFlags("backup-"), []string{"--backup-keepers-every=0"}, agentArgs),
 		})
@@ -140,11 +141,11 @@ func (s *scene) process(host int) fleet.Process {
 	return fleet.Process{Host: s.fleet.Host(host), KillOnClose: true}
 }
 
-func (s *scene) publish() {
+func (s *scene) publish(switchKeys ...string) {
 	s.Helper()
 	s.await(func() error {
 		return s.fleet.Push(s.Context(), fleet.Configuration{
-			Cluster: cluster, Group: group, Servers: s.dbs, ProbeUser: "zero_probe", User: "zero_probe", PasswordRef: s.passwordRef, Switch: []string{"frequency: 1s"},
+			Cluster: cluster, Group: group, Servers: s.dbs, User: "zero_probe", PasswordRef: s.passwordRef, Switch: append(switchKeys, "frequency: 1s"),
 		})
 	})
 }

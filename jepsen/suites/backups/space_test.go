@@ -31,12 +31,12 @@ func shortOfSpace(s *scene) {
 	s.startOnSmallVolumes()
 	s.sql(0, "CREATE DATABASE app", "CREATE TABLE app.wide (n INT PRIMARY KEY, pad LONGBLOB)", "INSERT INTO app.wide VALUES (0, REPEAT('x', 500000))")
 	s.step("an older edition only warns", func(s *scene) {
-		s.publishEdition(1)
+		s.publishEdition(fleet.Edition{Number: 1, Because: "it purges nothing for space"})
 		first := s.oldestLog(1)
 		s.fillLogs(1, 0.90)
 		s.statusSays("server-disk", "of binary logs", "of relay logs", "--raise")
 		s.must(expect(s.oldestLog(1) == first, "%s is gone", first))
-		s.publishEdition(2)
+		s.publishEdition(fleet.Edition{})
 		s.hasRoom()
 	})
 	s.step("logs pass through", func(s *scene) {
@@ -91,7 +91,7 @@ func (s *scene) smallVolume(name string) string {
 }
 
 func (s *scene) startOnSmallVolumes() {
-	keepers, err := s.fleet.NewKeepers(s.Context(), fleet.KeeperConfig{Process: s.process(keeperHost), Args: []string{"--lease", "4s"}})
+	keepers, err := s.fleet.NewKeepers(s.Context(), fleet.KeeperConfig{Process: s.process(keeperHost)})
 	s.must(err)
 	s.keeper = keepers[0]
 	s.must(s.keeper.Start(s.Context()))
@@ -107,7 +107,7 @@ func (s *scene) startOnSmallVolumes() {
 	s.must(s.fleet.StartGroup(s.Context(), s.dbs, password))
 	for i, db := range s.dbs {
 		agent, err := s.fleet.NewAgent(s.Context(), fleet.AgentConfig{
-			Name: fmt.Sprint("agent", i+1), Process: s.process(firstDBHost + i), Maria: db, Account: agentAccount, Replication: replicationAccount,
+			Name: fmt.Sprint("agent", i+1), Process: s.process(firstDBHost + i), Maria: db, Account: s.agentAccount, Replication: s.replicationAccount,
 			Args: []string{"--unwatched-disks", s.path() + "," + os.TempDir()},
 		})
 		s.must(err)
@@ -118,13 +118,13 @@ func (s *scene) startOnSmallVolumes() {
 	s.healthy()
 }
 
-func (s *scene) publishEdition(edition int) {
+func (s *scene) publishEdition(edition fleet.Edition) {
 	text := fleet.Configuration{
-		Cluster: cluster, Group: group, Servers: s.dbs, ProbeUser: "zero_probe", User: "zero_probe", PasswordRef: s.passwordRef, Edition: edition,
-		Switch: []string{"auto_failover: false", "auto_clone: false", "failsafe: false", "verify_every: 0s"},
+		Cluster: cluster, Group: group, Servers: s.dbs, User: "zero_probe", PasswordRef: s.passwordRef, Edition: edition,
+		Switch: []string{"frequency: 1s"},
 	}.YAML()
 	s.must(os.WriteFile(s.path("edition.yaml"), []byte(text), 0o600))
-	s.awaitZeroctl("config", "push", s.path("edition.yaml"), "--allow", "delete-data")
+	s.awaitZeroctl("config", "push", s.path("edition.yaml"), "--yes", "--allow", "delete-data,admit-accounts")
 }
 
 func (s *scene) logUsage(db int) (_ durable.Usage, share float64) {

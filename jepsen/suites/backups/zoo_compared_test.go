@@ -32,7 +32,7 @@ func TestZooCompared(t *testing.T) {
 	z.must(err)
 	printSQL := exec.CommandContext(t.Context(), filepath.Join(bin, "zeroagent"), "init", "--print-sql", "--only-verify-account",
 		"--password-ref", "${env:AGENT}", "--replication-password-ref", "${env:REPLICATION}")
-	printSQL.Env = []string{"AGENT=" + agentAccount.Password, "REPLICATION=" + replicationAccount.Password}
+	printSQL.Env = []string{"AGENT=" + z.agentAccount.Password, "REPLICATION=" + z.replicationAccount.Password}
 	script, err := printSQL.Output()
 	z.must(err)
 	for i := range z.dbs {

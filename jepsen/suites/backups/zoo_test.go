@@ -101,7 +101,7 @@ func newZoo(t *testing.T, seed uint64) *zoo {
 	z := &zoo{scene: newStorage(t, 3), zooSettings: drawZooSettings(seed), seed: seed}
 	t.Logf("-zoo-seed %d: %+v", seed, z.zooSettings)
 	t.Cleanup(z.checkLogs)
-	keepers, err := z.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{Process: z.process(keeperHost), Args: []string{"--lease", "6s"}})
+	keepers, err := z.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{Process: z.process(keeperHost)})
 	z.must(err)
 	z.must(keepers[0].Start(t.Context()))
 	for i := range 3 {
@@ -120,7 +120,7 @@ func newZoo(t *testing.T, seed uint64) *zoo {
 	z.must(err)
 	for i, db := range z.dbs {
 		agent, err := z.fleet.NewAgent(t.Context(), fleet.AgentConfig{
-			Name: fmt.Sprint("agent", i+1), Process: z.process(firstDBHost + i), Maria: db, Account: agentAccount, Replication: replicationAccount,
+			Name: fmt.Sprint("agent", i+1), Process: z.process(firstDBHost + i), Maria: db, Account: z.agentAccount, Replication: z.replicationAccount,
 			Args: append(z.storageFlags("backup-"), "--backup-continuous", "--listen", z.at(firstDBHost+i, fleet.PeerPort), "--peer-token-ref", z.passwordRef,
 				"--lend-token-ref", lendRef, "--clone-start-command", "exec timeout -s KILL 10m "+strings.Join(db.Command(), " ")),
 		})

@@ -63,7 +63,7 @@ func newSite(t *testing.T, p plan) *site {
 	s := &site{T: t, begun: time.Now(), needless: t.Errorf}
 	bin, err := f.BinDir(t.Context())
 	s.must(err)
-	cfg := stage.Config{Keepers: keepers, Proxies: proxies, Servers: p.servers, Features: p.features, Replay: true, Clones: true, Switch: stage.Unattended}
+	cfg := stage.Config{Keepers: keepers, Proxies: proxies, Servers: p.servers, Features: p.features, Replay: true, Switch: stage.Unattended}
 	if p.control != "" {
 		program := filepath.Join(bin, p.control, "zeroproxy")
 		testkit.Need(t, program)
@@ -76,8 +76,6 @@ func newSite(t *testing.T, p plan) *site {
 	}
 	s.Stage, err = stage.Set(t.Context(), f, cfg)
 	s.must(err)
-	stop := s.StartSupervisor()
-	t.Cleanup(func() { s.must(stop()) })
 	s.must(s.Servers[0].Exec(t.Context(), "GRANT ALL ON `bank\\_%`.* TO "+stage.AppUser))
 	hot := s.newBranch("crowd")
 	for range crowdSize {

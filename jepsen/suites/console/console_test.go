@@ -159,7 +159,7 @@ func (s *scene) killedPrimary(p *tab) {
 	}
 	s.agrees(p, "critical")
 	p.has(".finding .since").until(`document.title.includes("critical")`)
-	p.judge("trouble").click(`#failover a`).has(`#outcome[data-state="done"]`).shows("p1 yes", "Whole outage", "The keepers chose", "Check the group").judge("failover").judgeDarkPhone("failover")
+	p.judge("trouble").click(`#failover a`).has(`#outcome[data-state="done"]`).shows("p1 yes", "Whole outage", "The keepers chose", "arms itself when all servers are back").judge("failover").judgeDarkPhone("failover")
 	p.click("#ack").confirm("power supply").shows("oncall acknowledged it")
 	s.work.Stop()
 }

@@ -82,7 +82,7 @@ func newScene(t *testing.T) *scene {
 	must(t, os.WriteFile(hooks, []byte("hooks:\n  - name: pager\n    on: [switch/after]\n    program: [/bin/true]\n"), 0o600))
 	var err error
 	s.Stage, err = stage.Set(ctx, f, stage.Config{
-		Switch: []string{"auto_failover: false", "policy: lossless"}, Drain: 7 * time.Second, KeeperArgs: []string{"--monitor-feed", "1s", "--hooks", hooks},
+		Switch: []string{"auto_failover: false"}, Drain: 7 * time.Second, KeeperArgs: []string{"--monitor-feed", "1s", "--hooks", hooks},
 		HostNames: true,
 	})
 	must(t, err)

@@ -15,7 +15,6 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
-	"github.com/zerokeeper/zero/transport/lease"
 )
 
 var long = flag.Bool("long", false, "run the tests, which take a minute each")
@@ -46,7 +45,7 @@ func newScene(t *testing.T, flavor string, network links) scene {
 	}
 	f := fleet.ForTest(t, fleet.Options{Flavor: flavor, Hosts: hosts, Shaped: true})
 	shape(t, f, network)
-	st, err := stage.Set(t.Context(), f, stage.Config{Failsafe: true, Lease: lease.Default, Switch: []string{"auto_failover: true"}})
+	st, err := stage.Set(t.Context(), f, stage.Config{})
 	succeeds(t, err)
 	s := scene{Stage: st}
 	for _, p := range st.Proxies {

@@ -26,7 +26,7 @@ func TestApart(t *testing.T) {
 	}
 	t.Parallel()
 	ctx := limit(t, 3*time.Minute)
-	s := newScene(t, ctx, stage.Config{Servers: 4, Proxies: 1, Failsafe: true, Switch: []string{"auto_failover: true", "auto_ack_after: 0"}})
+	s := newScene(t, ctx, stage.Config{Servers: 4, Proxies: 1, Switch: []string{"auto_ack_after: 0"}})
 	s.notes(t, ctx)
 	s.play(t, ctx, []act{{"hands off", s.handsOff}, {"observer", s.observer}})
 	if !t.Failed() { // nothing is healthy afterwards

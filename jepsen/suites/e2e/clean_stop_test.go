@@ -26,7 +26,7 @@ func cleanStops(t *testing.T, flavor string) {
 	fleet.Variant(t, "the reboots under systemd")
 	t.Parallel()
 	ctx := limit(t, 5*time.Minute)
-	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Proxies: 1, Switch: []string{"auto_failover: true"}})
+	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Proxies: 1})
 	succeeds(t, err)
 	s := &scene{set}
 	s.healthy(t, ctx)

@@ -18,7 +18,7 @@ func TestDrainOutlivesLease(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	const length = 4 * time.Second
-	s := newScene(t, ctx, stage.Config{Features: drawFeatures(t, 2), Lease: 2 * time.Second, Drain: 6 * time.Second})
+	s := newScene(t, ctx, stage.Config{Features: drawFeatures(t, 2), Drain: 6 * time.Second})
 	db, err := s.Open(s.Proxies[0])
 	if err != nil {
 		t.Fatal(err)

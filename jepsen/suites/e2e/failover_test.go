@@ -35,7 +35,7 @@ const perProxy = 6
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 5*time.Minute)
-	s := newScene(t, ctx, stage.Config{Features: drawFeatures(t, 0), Switch: []string{"  auto_failover: true", "  policy: lossless", "  auto_ack_after: 0"}})
+	s := newScene(t, ctx, stage.Config{Features: drawFeatures(t, 0), Switch: []string{"auto_ack_after: 0"}})
 	s.play(t, ctx, []act{
 		{"primary killed", s.primaryKilled},
 		{"primary's host lost", s.hostLost},

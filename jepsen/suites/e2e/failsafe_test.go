@@ -21,7 +21,7 @@ import (
 func TestFailsafe(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
-	s := newScene(t, ctx, stage.Config{Failsafe: true, Switch: []string{"  auto_failover: true"}})
+	s := newScene(t, ctx, stage.Config{})
 	s.play(t, ctx, []act{
 		{"keepers gone", s.keepersGone},
 		{"frozen lender", s.frozenLender},
@@ -38,10 +38,10 @@ func (s *scene) keepersGone(t *testing.T, ctx context.Context) {
 	replica, last := (primary+1)%len(s.Servers), (primary+2)%len(s.Servers)
 	l.lost = s.killKeepers(t)
 	s.failsafeHolds(t, ctx, primary)
-	for end := l.lost.Add(9 * stage.Lease / 4); time.Now().Before(end); {
+	for end := l.lost.Add(9 * lease.Default / 4); time.Now().Before(end); {
 		l.more(t, ctx, 20)
 	}
-	if gap := l.work.Gap(load.Span{From: l.lost, To: time.Now()}); gap > stage.Lease/2 { // one sync may take a second
+	if gap := l.work.Gap(load.Span{From: l.lost, To: time.Now()}); gap > lease.Default/2 { // one sync may take a second
 		t.Errorf("nothing was acknowledged for %v after the keepers were gone", gap.Round(time.Millisecond))
 	}
 	for _, p := range s.Proxies {
@@ -94,7 +94,7 @@ func (s *scene) frozenLender(t *testing.T, ctx context.Context) {
 		}
 	}
 	before, _ := l.work.Acknowledged()
-	time.Sleep(lease.For(stage.Lease).Promise / 4) // nothing may happen
+	time.Sleep(lease.For(lease.Default).Promise / 4) // nothing may happen
 	if now, _ := l.work.Acknowledged(); now != before {
 		t.Errorf("%d writes were acknowledged when what was lent was over", now-before)
 	}

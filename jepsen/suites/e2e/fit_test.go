@@ -20,7 +20,7 @@ func TestFitForClients(t *testing.T) {
 	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
-	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, ManageEvents: true})
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2})
 	s.play(t, ctx, []act{
 		{"the replica differs", s.replicaDiffers},
 		{"events go on", s.eventsGoOn},

@@ -28,7 +28,10 @@ func TestFleet(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 5*time.Minute)
 	// A starved machine must not make the transaction of "proxy stops" count as abandoned.
-	s := newScene(t, ctx, stage.Config{ProxyArgs: []string{"--drain-idle-timeout", "20s"}})
+	s := newScene(t, ctx, stage.Config{
+		ProxyArgs: []string{"--drain-idle-timeout", "20s"}, Drain: 2 * time.Second,
+		Switch: []string{"need_vote: true", "hold_timeout: 15s"}, // the acts edit these lines
+	})
 	s.play(t, ctx, []act{
 		{"endpoints", s.endpoints},
 		{"agents", s.agents},

@@ -21,7 +21,7 @@ import (
 func TestGuard(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
-	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, Switch: []string{"  auto_failover: true", "  auto_ack_after: 0", "  hung_after: 5s"}})
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, Switch: []string{"auto_ack_after: 0"}})
 	s.play(t, ctx, []act{
 		{"agent restarted, guard killed", s.guardKilled},
 		{"agent hangs", s.primarysAgentHangs},
@@ -126,7 +126,7 @@ func (s *scene) unguarded(t *testing.T, ctx context.Context) {
 	if err := agent.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(lease.For(stage.Lease).Wait) // keepers may take another from now on
+	time.Sleep(lease.For(lease.Default).Wait) // keepers may take another from now on
 	s.readOnly(t, ctx, primary, "0")
 	if err := agent.Start(ctx); err != nil {
 		t.Fatal(err)
@@ -137,7 +137,7 @@ func (s *scene) unguarded(t *testing.T, ctx context.Context) {
 // granted before since.
 func (s *scene) readOnlyWithin(t *testing.T, ctx context.Context, i int, since time.Time) {
 	t.Helper()
-	eventually(t, ctx, time.Until(since.Add(stage.Lease)), s.Servers[i].Name()+" before its lease ends", func(ctx context.Context) error {
+	eventually(t, ctx, time.Until(since.Add(lease.Default)), s.Servers[i].Name()+" before its lease ends", func(ctx context.Context) error {
 		v, err := s.Servers[i].Value(ctx, "SELECT @@global.read_only")
 		if err == nil && v != "1" {
 			err = errors.New("read_only is " + v)

@@ -18,7 +18,7 @@ func TestHistoryDeleted(t *testing.T) {
 	fleet.Variant(t, "TestAcknowledgedRows")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
-	s := newScene(t, ctx, stage.Config{Servers: 2, Switch: []string{"  policy: lossless"}})
+	s := newScene(t, ctx, stage.Config{Servers: 2, Switch: stage.ByHand})
 	s.notes(t, ctx)
 	conn := s.client(t, ctx, s.Proxies[0])
 	for range 20 {
@@ -46,7 +46,7 @@ func TestHistoryDeleted(t *testing.T) {
 	if err := replica.Exec(ctx, "STOP SLAVE", "RESET SLAVE ALL", "RESET MASTER", "SET GLOBAL gtid_slave_pos=''"); err != nil {
 		t.Fatal(err)
 	}
-	if err := replica.Follow(ctx, primary, fleet.Account{User: "zero_repl", Password: s.Password()}); err != nil {
+	if err := replica.Follow(ctx, primary, s.Replication); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-written; err != nil {

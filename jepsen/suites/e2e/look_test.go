@@ -209,7 +209,7 @@ func (s *scene) tools(t *testing.T, ctx context.Context) {
 // importGroup: the setup that exists is found from its primary, and what is
 // printed for it is valid.
 func (s *scene) importGroup(t *testing.T, ctx context.Context) {
-	secret, err := s.Fleet.Secret("import", s.Password())
+	secret, err := s.Fleet.Secret("import", s.Agent.Password)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ func majorUpgrade(t *testing.T, flavor string) {
 		t.Skip("needs -upgrade-to: `make soak ROWS=MajorUpgrade` runs it")
 	}
 	ctx := limit(t, 10*time.Minute)
-	cfg := stage.Config{Proxies: 1, Switch: []string{"auto_failover: true"}}
+	cfg := stage.Config{Proxies: 1}
 	if flavor == testkit.FlavorMariaDB {
 		cfg.ServerArgs = []string{"--collation-server=utf8mb4_general_ci"} // 11.8 has another default
 	}

@@ -60,7 +60,7 @@ func (s *scene) waitingNote(t *testing.T, ctx context.Context, primary int, note
 // prepareStop runs the stop hook of a server's service.
 func (s *scene) prepareStop(t *testing.T, ctx context.Context, i int, wait string) string {
 	t.Helper()
-	secret, err := s.Fleet.Secret("stop", s.Password())
+	secret, err := s.Fleet.Secret("stop", s.Agent.Password)
 	succeeds(t, err)
 	s.Servers[i].ExpectEnd()
 	return program(t, ctx, s.Fleet, exitOK, "zeroagent", "prepare-stop", "--wait", wait, "--data", filepath.Join(s.Agents[i].Dir(), "data"),

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -29,12 +28,11 @@ func TestMySQLFleet(t *testing.T) {
 	fleet.Reserve(t, fleet.Core)
 	ctx := limit(t, 10*time.Minute)
 	set, err := stage.Set(ctx, newFleetOf(t, testkit.FlavorMySQL), stage.Config{
-		Servers: 4, Proxies: 1, Failsafe: true, Clones: true, Features: drawFeatures(t, 0),
-		Switch: []string{"auto_failover: true", "auto_ack_after: 0", "auto_clone: true", "hung_after: 5s"},
+		Servers: 4, Proxies: 1, Features: drawFeatures(t, 0),
+		Switch: []string{"auto_ack_after: 0"},
 	})
 	succeeds(t, err)
 	s := &scene{set}
-	s.supervise(t, ctx)
 	s.notes(t, ctx)
 	s.pushObserver(t, ctx, "")
 	acts := []act{
@@ -59,18 +57,6 @@ func TestMySQLFleet(t *testing.T) {
 		}...)
 	}
 	s.play(t, ctx, acts)
-}
-
-// supervise starts the servers for their agents' clones until the test ends.
-func (s *scene) supervise(t *testing.T, ctx context.Context) {
-	ctx, stop := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() {
-		if err := s.Supervise(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	t.Cleanup(func() { stop(); running.Wait() })
 }
 
 // pushObserver publishes the configuration with the observer, and with further keys of the group's switch section.

@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,22 +24,19 @@ func TestMySQLNewGroup(t *testing.T) {
 	newGroup(t, testkit.FlavorMySQL)
 }
 
-// strictAndUnwritten gives each server the strict accounts and the application's, without a GTID.
-func strictAndUnwritten(s *stage.Stage, ctx context.Context) error {
+// unloggedApplication gives each server the application's database and account, without a GTID.
+func unloggedApplication(s *stage.Stage, ctx context.Context) error {
 	flavor := mysql.Flavor(s.Servers[0].Flavor())
-	list, err := mysql.InitStatements(mysql.InitParams{
-		Flavor: flavor, Strict: true, AgentUser: "zero_agent", AgentPassword: s.Password(), ReplicationUser: "zero_repl", ReplicationPassword: "unused",
-	})
-	list = slices.DeleteFunc(list, func(sql string) bool { return strings.Contains(sql, "ALTER USER 'zero_repl'") }) // it keeps the stage's password
+	list := []string{"SET SESSION sql_log_bin=0"}
 	for _, sql := range []string{"CREATE DATABASE " + stage.Database, "CREATE USER app IDENTIFIED BY '" + s.Password() + "'", "GRANT ALL ON " + stage.Database + ".* TO app"} {
 		list = append(list, mysql.Unlogged(flavor, sql))
 	}
 	for _, server := range s.Servers {
-		if err == nil {
-			err = server.Exec(ctx, list...)
+		if err := server.Exec(ctx, list...); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // newGroup begins with a switchover of a group to which nobody has written.
@@ -48,11 +44,10 @@ func newGroup(t *testing.T, flavor string) {
 	t.Parallel()
 	ctx := limit(t, 5*time.Minute)
 	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{
-		Proxies: 1, Failsafe: true, Clones: true, Drain: 6 * time.Second, AgentArgs: []string{"--strict-accounts"}, Application: strictAndUnwritten,
+		Proxies: 1, Drain: 6 * time.Second, Application: unloggedApplication,
 	})
 	succeeds(t, err)
 	s := &scene{set}
-	s.supervise(t, ctx)
 	switchTo := func(i int, out *string, more ...string) error {
 		return s.Zeroctl(ctx, out, append([]string{"switchover", stage.Group, "--to", s.Servers[i].Addr(), "--reason", "test"}, more...)...)
 	}

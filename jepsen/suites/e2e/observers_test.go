@@ -21,7 +21,7 @@ func TestMySQLObserversTakeOver(t *testing.T) {
 func observersTakeOver(t *testing.T, flavor string, count int) {
 	t.Parallel()
 	ctx := limit(t, 5*time.Minute)
-	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Servers: 2 + count, Proxies: 1, Failsafe: true})
+	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Servers: 2 + count, Proxies: 1})
 	succeeds(t, err)
 	s := &scene{set}
 	s.notes(t, ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // proxiesLeave: an operator takes a proxy out of service and back; the last one
@@ -167,7 +168,7 @@ func (s *scene) proxyKilled(t *testing.T, ctx context.Context) {
 	s.noted(t, ctx, "killed", 4)
 }
 
-// withoutKeepers: with no keeper alive a proxy that has run before serves reads,
+// withoutKeepers: with no keeper alive and failsafe off, a proxy that has run before serves reads,
 // holds writes until keepers are back, and fails them, with the documented error,
 // when that takes longer than hold_timeout.
 func (s *scene) withoutKeepers(t *testing.T, ctx context.Context) {
@@ -231,7 +232,11 @@ func (s *scene) withoutKeepers(t *testing.T, ctx context.Context) {
 // for long: but for longer than an election and a lease. A proxy that was started
 // again is let in when a lease that its last life may hold must be over.
 // That lease begins after the keepers' start and their election.
-const impatience = stage.Lease + 5*time.Second
+const impatience = lease.Default + 5*time.Second
 
-var impatient = strings.NewReplacer("drain_timeout: 2s", "drain_timeout: 500ms", "fence_timeout: 2s", "fence_timeout: 500ms",
-	"binlog_wait_time: 5s", "binlog_wait_time: 1s", "hold_timeout: 15s", "hold_timeout: "+impatience.String())
+var impatient = strings.NewReplacer("switch:\n", `switch:
+  failsafe: false
+  drain_timeout: 500ms
+  fence_timeout: 500ms
+  binlog_wait_time: 1s
+  hold_timeout: `+impatience.String()+"\n")

@@ -23,9 +23,7 @@ func TestCrashesInARow(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s := newScene(t, ctx, stage.Config{Proxies: 1, Clones: true, Edition: 2, Switch: []string{"failovers_per_hour: 2"}})
-	stop := s.StartSupervisor()
-	defer func() { must(stop()) }()
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Switch: []string{"failovers_per_hour: 2"}})
 	primary := s.group(t, ctx).Writable
 	for range 2 {
 		must(s.Servers[primary].Kill())

@@ -23,9 +23,9 @@ func TestRecentTablesFirst(t *testing.T) {
 	ctx := limit(t, 6*time.Minute)
 	var old time.Time
 	set, err := stage.Set(ctx, newFleetOf(t, testkit.FlavorMariaDB), stage.Config{
-		Proxies: 1, AgentArgs: []string{"--strict-accounts"}, Switch: []string{"verify_every: 7d"},
+		Proxies: 1,
 		Application: func(s *stage.Stage, ctx context.Context) error {
-			succeeds(t, strictAndUnwritten(s, ctx))
+			succeeds(t, unloggedApplication(s, ctx))
 			succeeds(t, s.Servers[0].Exec(ctx, slices.Concat([]string{"USE zero_demo"}, numberedSQL("CREATE TABLE b%d (id INT PRIMARY KEY)", lockedTables),
 				[]string{"CREATE TABLE hot LIKE b0", "CREATE TABLE old LIKE b0", "CREATE TABLE truncated LIKE b0", "INSERT INTO truncated VALUES (1)"},
 				[]string{"SET sql_log_bin = 0", "INSERT INTO old VALUES (7)", "SET sql_log_bin = 1"})...))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // TestRestore puts back keepers of an older day, under load: the fleet went on
@@ -146,7 +147,7 @@ func (s *scene) copyKeepers(t *testing.T, ctx context.Context) string {
 	stopped := time.Now()
 	startKeepers(t, ctx, s.Keepers)
 	eventually(t, ctx, settled, "the new leader has heard the agents, and no lease of before is about to end", func(ctx context.Context) error {
-		if time.Since(stopped) < stage.Lease {
+		if time.Since(stopped) < lease.Default {
 			return fmt.Errorf("only %v have passed", time.Since(stopped))
 		}
 		for _, d := range s.group(t, ctx).Datasources {

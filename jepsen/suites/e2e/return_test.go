@@ -18,6 +18,8 @@ const refusedReadOnly = 1290
 // first when they are back. Clients wait until the primary is writable again; nobody is
 // refused by it.
 func (s *scene) keepersBack(t *testing.T, ctx context.Context) {
+	s.push(t, ctx, s.edited(t, "switch:\n", "switch:\n  failsafe: false\n")) // it would renew the leases
+	s.healthy(t, ctx)
 	l := s.underLoad(t, ctx)
 	primary := s.group(t, ctx).Writable
 	l.lost = s.killKeepers(t)

@@ -23,11 +23,7 @@ import (
 func TestRollingRestart(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
-	s := newScene(t, ctx, stage.Config{Proxies: 1, Clones: true, Switch: []string{"auto_failover: true"}})
-	supervising, stop := context.WithCancel(ctx)
-	supervised := make(chan error, 1)
-	go func() { supervised <- s.Supervise(supervising) }()
-	defer func() { stop(); succeeds(t, <-supervised) }()
+	s := newScene(t, ctx, stage.Config{Proxies: 1})
 	s.play(t, ctx, []act{{"balancers", s.balancers}, {"restart", s.restartUnderClients}, {"balancers afterwards", s.balancers}, {"bundle", s.bundle}})
 }
 

@@ -35,7 +35,7 @@ func TestRotation(t *testing.T) {
 			showLogs(t, f)
 		}
 	})
-	set, err := stage.Set(ctx, f, stage.Config{Servers: 2, Failsafe: true})
+	set, err := stage.Set(ctx, f, stage.Config{Servers: 2})
 	succeeds(t, err)
 	s := &scene{set}
 	acts := []act{{"under load", s.rotateUnderLoad}}

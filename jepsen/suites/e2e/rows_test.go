@@ -20,7 +20,7 @@ import (
 func TestAcknowledgedRows(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 8*time.Minute)
-	s := newScene(t, ctx, stage.Config{Proxies: 1})
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Switch: stage.ByHand})
 	s.notes(t, ctx)
 	s.play(t, ctx, []act{
 		{"a stranger acknowledges", s.strangerAcknowledges},
@@ -43,7 +43,7 @@ func TestLazyRedoLog(t *testing.T) {
 	fleet.Variant(t, "TestAcknowledgedRows")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
-	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2})
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, Switch: stage.ByHand})
 	s.notes(t, ctx)
 	s.crashedLazily(t, ctx)
 }

@@ -30,7 +30,7 @@ const (
 func TestSemiSync(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 3*time.Minute)
-	s := newScene(t, ctx, stage.Config{Proxies: 1, Switch: []string{"  auto_failover: true", "  policy: available", "  auto_ack_after: 0"}})
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Switch: []string{"policy: available", "auto_ack_after: 0"}})
 	s.dropsOne(t, ctx)
 	db, err := s.Open(s.Proxies[0])
 	if err == nil {

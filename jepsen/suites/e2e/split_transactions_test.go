@@ -23,11 +23,7 @@ func TestSplitTransactions(t *testing.T) {
 	}
 	t.Parallel()
 	ctx := limit(t, 6*time.Minute)
-	s := newScene(t, ctx, stage.Config{Proxies: 1, Clones: true, Switch: []string{"auto_failover: true"}})
-	supervising, stop := context.WithCancel(ctx)
-	supervised := make(chan error, 1)
-	go func() { supervised <- s.Supervise(supervising) }()
-	defer func() { stop(); succeeds(t, <-supervised) }()
+	s := newScene(t, ctx, stage.Config{Proxies: 1})
 	succeeds(t, s.Servers[0].Exec(ctx, "CREATE TABLE "+stage.Database+".regs (id INT PRIMARY KEY, n BIGINT NOT NULL)",
 		"INSERT INTO "+stage.Database+".regs VALUES (0,0),(1,0)"))
 	s.Config = strings.Replace(s.Config, "basic:\n", "basic:\n  reads_without_lease: 8s\n", 1)

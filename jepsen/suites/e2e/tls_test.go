@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
@@ -20,7 +21,10 @@ func TestReplicationOverTLS(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	succeeds(t, testkit.Issue(t, testkit.CertificateConfig{}).Write(cert, key))
-	s := newScene(t, ctx, stage.Config{Keepers: 3, Proxies: 1, ServerArgs: []string{"--ssl-cert=" + cert, "--ssl-key=" + key}, Switch: []string{"  auto_failover: true"}})
+	f := newFleetWith(t, fleet.Options{Legacy: "replication begins without TLS"})
+	set, err := stage.Set(ctx, f, stage.Config{Proxies: 1, ServerArgs: []string{"--ssl-cert=" + cert, "--ssl-key=" + key}, Switch: []string{"auto_failover: true"}})
+	succeeds(t, err)
+	s := &scene{set}
 	verified := func(t *testing.T, ctx context.Context, i int) {
 		t.Helper()
 		eventually(t, ctx, rejoined, s.Servers[i].Name()+" verifies its source", func(ctx context.Context) error {

@@ -68,16 +68,15 @@ func verifyRows(t *testing.T, flavor string) {
 	t.Parallel()
 	ctx := limit(t, 6*time.Minute)
 	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{
-		Proxies: 1, Clones: true, AgentArgs: []string{"--strict-accounts"}, Switch: []string{"verify_every: 7d"},
+		Proxies: 1,
 		Application: func(s *stage.Stage, ctx context.Context) error {
-			succeeds(t, strictAndUnwritten(s, ctx))
+			succeeds(t, unloggedApplication(s, ctx))
 			skipOnSecond(t, ctx, s)
 			return nil
 		},
 	})
 	succeeds(t, err)
 	s, drifted := driftScene{&scene{set}, t, ctx}, set.Servers[1].Addr()
-	s.supervise(t, ctx)
 	succeeds(t, s.PushGroupKeys(ctx, fmt.Sprintf("switch: {drain_timeout: 1m, hold_timeout: 2m, prefer: [%q]}", drifted)))
 	db, err := s.Open(s.Proxies[0])
 	succeeds(t, err)

@@ -19,7 +19,7 @@ func TestVotesCanBeGiven(t *testing.T) {
 	fleet.Variant(t, "TestFailover")
 	t.Parallel()
 	ctx := limit(t, 3*time.Minute)
-	s := newScene(t, ctx, stage.Config{Switch: []string{"  auto_failover: true", "  auto_ack_after: 0"}, KeeperArgs: []string{"--lost-after", "4s", "--remove-after", "5s"}})
+	s := newScene(t, ctx, stage.Config{Switch: []string{"auto_ack_after: 0"}, KeeperArgs: []string{"--lost-after", "4s", "--remove-after", "5s"}})
 	s.play(t, ctx, []act{
 		{"the account of the probes is refused", s.probesRefused},
 		{"a proxy dies with the primary", s.proxyDiesToo},

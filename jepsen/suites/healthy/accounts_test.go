@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -22,19 +23,14 @@ var accountEntries = []*entry{
 		return effect{}
 	}},
 	altered("agent-password-changed", kinds("agent-login-refused"), "ALTER USER zero_agent@localhost IDENTIFIED BY 'other'",
-		"ALTER USER zero_agent@localhost IDENTIFIED BY '"+password+"'"),
+		"ALTER USER zero_agent@localhost IDENTIFIED BY '"+fleet.AgentPassword+"'"),
 	altered("replication-password-changed", kinds("source-refused"), "ALTER USER zero_repl IDENTIFIED BY 'other'",
-		"ALTER USER zero_repl IDENTIFIED BY '"+password+"'"),
+		"ALTER USER zero_repl IDENTIFIED BY '"+fleet.ReplicationPassword+"'"),
 	// The server's error is that of a wrong password, and no printed command may lower a REQUIRE.
-	{name: "replication-needs-tls", kinds: kinds("source-refused"), do: func(s *site, r *server) effect {
-		replication, err := r.ReplicaStatus(s.Context())
-		s.must(err)
-		clause := "REQUIRE SSL"
-		if replication["Master_SSL_Allowed"] == "Yes" { // the default from MariaDB 11.4 on
-			clause = "REQUIRE X509"
-		}
+	{name: "replication-needs-tls", kinds: kinds("source-refused"), do: func(_ *site, r *server) effect {
+		const clause = "REQUIRE X509"
 		r.local("ALTER USER zero_repl " + clause)
-		return effect{advice: clause, undo: func() { r.local("ALTER USER zero_repl REQUIRE NONE") }}
+		return effect{advice: clause, undo: func() { r.local("ALTER USER zero_repl REQUIRE SSL") }}
 	}},
 	{name: "probe-account-locked", kinds: kinds("probe-refused"), do: func(s *site, r *server) effect {
 		r.local("ALTER USER zero_probe ACCOUNT LOCK")
@@ -50,7 +46,7 @@ var accountEntries = []*entry{
 		return effect{subject: p.Addr(), undo: func() { p.local("DROP USER batch") }}
 	}},
 	{name: "replication-password-file-lost", kinds: kinds("agent-secret"), uses: startup, do: func(s *site, r *server) effect {
-		return effect{undo: s.hide(fileOf(s.secret(r.agent.Name()+"-replication", password)))}
+		return effect{undo: s.hide(fileOf(s.secret(r.agent.Name()+"-replication", fleet.ReplicationPassword)))}
 	}},
 	{name: "client-password-file-lost", kinds: kinds("secret-unreadable"), uses: startup, do: func(s *site, _ *server) effect {
 		return effect{subject: group, undo: s.hide(s.path("app-password"))}

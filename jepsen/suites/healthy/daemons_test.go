@@ -59,7 +59,6 @@ var daemonEntries = []*entry{
 	}},
 	{name: "failsafe-with-wrong-token", kinds: kinds("lend-refused"), uses: outage | sound, open: true, do: func(s *site, _ *server) effect {
 		s.must(s.proxies[0].Restart(s.Context(), "--lend-token-ref", s.secret("wrong", "wrong")))
-		s.set("failsafe", "true")
 		return effect{subject: "p1", undo: func() { s.must(s.proxies[0].Restart(s.Context())) }}
 	}},
 	{name: "veto-program-missing", kinds: kinds("veto-broken"), uses: startup, do: func(s *site, _ *server) effect {

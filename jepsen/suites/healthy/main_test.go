@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/chaos"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
@@ -27,7 +28,10 @@ var (
 	deathFlag   = flag.String("death", string(ofProcess), "how the primary dies with -entries and -each: process or host")
 )
 
+var part chaos.Part
+
 func TestMain(m *testing.M) {
+	flag.Var(&part, "part", "run only a part of the entries of -each, as in 2/4")
 	if _, err := fleet.Isolate(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -99,7 +103,7 @@ func picked() (plans []plan, err error) {
 		if len(entries) == 0 {
 			return nil, fmt.Errorf("-each %s: no entry matches", *eachFlag)
 		}
-		plans = append(plans, spread(entries, max(*turnsFlag, 1), end)...)
+		plans = append(plans, spread(chaos.PartOf(part, entries), max(*turnsFlag, 1), end)...)
 	}
 	for i := drawn; i < len(plans); i++ {
 		plans[i].features = features

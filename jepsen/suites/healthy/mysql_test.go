@@ -38,7 +38,7 @@ var mysqlHarms = []*entry{
 	altered("permissive-gtids", kinds("server-unsupported"), "SET GLOBAL gtid_mode=ON_PERMISSIVE", "SET GLOBAL gtid_mode=ON"),
 	{name: "semi-sync-plugin-missing", kinds: kinds("setting-unsafe"), uses: sound, do: func(s *site, r *server) effect {
 		r.local("UNINSTALL PLUGIN rpl_semi_sync_source")
-		return effect{undo: func() { s.must(s.fleet.InitAccounts(s.Context(), r.Maria, agentAccount, replicationAccount)) }}
+		return effect{undo: func() { s.must(s.fleet.InitAccounts(s.Context(), r.Maria, s.agentAccount, s.replicationAccount)) }}
 	}},
 	{name: "applier-with-privilege-checks", kinds: kinds("setting-unsafe"), do: func(_ *site, r *server) effect {
 		check := func(user string) {

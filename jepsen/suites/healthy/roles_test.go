@@ -51,8 +51,8 @@ var roleEntries = []*entry{
 		s.set("auto_failover", "false")
 		return effect{afterDeath: s.failOverByHand}
 	}},
-	{name: "failsafe", do: func(s *site, _ *server) effect {
-		s.set("failsafe", "true")
+	{name: "no-failsafe", do: func(s *site, _ *server) effect {
+		s.set("failsafe", "false")
 		return effect{}
 	}},
 	{name: "planned-switch", uses: choice, do: func(s *site, r *server) effect {

@@ -31,8 +31,6 @@ type server struct {
 // noSuchSession is the server's error ER_NO_SUCH_THREAD.
 const noSuchSession = 1094
 
-var agentAccount, replicationAccount = fleet.Accounts(password)
-
 // newServer starts nothing. The binary and relay logs have a volume of their own.
 func (s *site) newServer(host int, zone string) *server {
 	name := fmt.Sprint("db", host-serverHost+1)
@@ -46,14 +44,15 @@ func (s *site) newServer(host int, zone string) *server {
 	agent := "agent-" + name
 	r.env = []string{
 		"ZERO_MYSQL=" + r.Addr(), "ZERO_SOCKET=" + r.Socket(), "ZERO_DATA=" + s.path(agent+"-volume"),
-		"ZERO_PASSWORD_REF=" + s.secret(agent, password), "ZERO_REPLICATION_PASSWORD_REF=" + s.secret(agent+"-replication", password),
+		"ZERO_PASSWORD_REF=" + s.secret(agent, s.agentAccount.Password), "ZERO_REPLICATION_PASSWORD_REF=" + s.secret(agent+"-replication", s.replicationAccount.Password),
 	}
+	r.env = append(r.env, s.fleet.AgentEnvironment(r.Maria)...)
 	r.agent, err = s.fleet.NewAgent(s.Context(), fleet.AgentConfig{
-		Name: agent, Process: s.process(agent, host), Maria: r.Maria, Account: agentAccount, Replication: replicationAccount, ServerConf: true,
-		Args: append(s.tokens(agent, "peer", "lend"),
-			"--zone", zone, "--listen", r.Host().Addr(fleet.PeerPort),
-			"--clone-start-command", s.systemctl(name)+" start "+flavor, "--clone-stop-command", s.systemctl(name)+" stop "+flavor,
-		),
+		Name: agent, Process: s.process(agent, host), Maria: r.Maria, Account: s.agentAccount, Replication: s.replicationAccount, ServerConf: true,
+		NoService: true, Args: []string{
+			"--zone", zone,
+			"--clone-start-command", s.systemctl(name) + " start " + flavor, "--clone-stop-command", s.systemctl(name) + " stop " + flavor,
+		},
 	})
 	s.must(err)
 	s.units.add(r)
@@ -64,10 +63,9 @@ func (s *site) newServer(host int, zone string) *server {
 func (s *site) spareServer() *server {
 	r, primary := s.newServer(spareHost, "c"), s.primary()
 	s.must(r.Start(s.Context()))
-	s.must(s.fleet.InitAccounts(s.Context(), r.Maria, agentAccount, replicationAccount))
-	r.sql(fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='%s', MASTER_USER='%s', MASTER_PASSWORD='%s', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5"+
-		pick("", ", SOURCE_RETRY_COUNT=0, GET_SOURCE_PUBLIC_KEY=1"),
-		primary.Host().IP(), replicationAccount.User, password), "START SLAVE")
+	s.must(s.fleet.InitAccounts(s.Context(), r.Maria, s.agentAccount, s.replicationAccount))
+	s.must(r.PointAt(s.Context(), primary.Maria, s.replicationAccount))
+	r.sql("START SLAVE")
 	s.must(r.WaitCaughtUp(s.Context(), primary.Maria))
 	return r
 }

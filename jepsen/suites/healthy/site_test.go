@@ -28,7 +28,7 @@ const (
 	group    = "orders"
 	cluster  = "shop"
 	database = "shop"
-	// password is that of every account.
+	// password is that of the application and of the proxies.
 	password = "site-password"
 )
 
@@ -44,7 +44,7 @@ const (
 )
 
 // brisk makes the daemons notice things sooner. They are variables, because a release ignores those that it does not know.
-var brisk = []string{"ZERO_LEASE=4s", "ZERO_LOST_AFTER=8s", "ZERO_REHEARSE_EVERY=1s"}
+var brisk = []string{"ZERO_LOST_AFTER=8s", "ZERO_REHEARSE_EVERY=1s"}
 
 // site is an installation with one host group, and a client that writes.
 type site struct {
@@ -55,6 +55,8 @@ type site struct {
 	proxies []*fleet.Proxy
 	servers []*server // the members of the host group
 	load    *load.Load
+
+	agentAccount, replicationAccount fleet.Account
 
 	features            fleet.Features
 	settings            map[string]string // the configuration's switch section
@@ -75,13 +77,17 @@ func newSite(t *testing.T, open bool, features fleet.Features) *site {
 	}
 	fleet.Reserve(t, fleet.Loaded)
 	s := &site{T: t, features: features, begun: time.Now(), rules: map[fault.Pair]fault.Rule{}, settings: map[string]string{
-		"auto_failover": "true", "frequency": "1s", "safe_lag": "3s", "hung_after": "5s",
+		"frequency": "1s", "safe_lag": "3s",
 	}}
 	opts := fleet.Options{Hosts: spareHost + 1, TempDir: s.memory(), Keep: true, Output: io.Discard}
 	if open {
 		opts.Trust = api.TrustOpen
 	}
 	s.fleet = fleet.ForTest(t, opts)
+	s.agentAccount, s.replicationAccount = s.fleet.Accounts(password)
+	if !s.fleet.Shipped() { // make healthy-control
+		s.settings["auto_failover"] = "true"
+	}
 	t.Cleanup(s.keepLogs)
 	s.startUnits()
 	s.makeKeepers()
@@ -181,21 +187,10 @@ func (s *site) linkHook() {
 
 func (s *site) newProxy(name string, host int, args ...string) *fleet.Proxy {
 	p, err := s.fleet.NewProxy(s.Context(), fleet.ProxyConfig{
-		Name: name, Process: s.process(name, host), Cluster: cluster, Args: append(s.tokens(name, "lend"), args...),
+		Name: name, Process: s.process(name, host), Cluster: cluster, Args: args,
 	})
 	s.must(err)
 	return p
-}
-
-// tokens returns a daemon's flags for some kinds of token. A closed fleet needs none.
-func (s *site) tokens(daemon string, kinds ...string) (flags []string) {
-	if s.fleet.Closed() {
-		return nil
-	}
-	for _, kind := range kinds {
-		flags = append(flags, "--"+kind+"-token-ref", s.secret(daemon+"-"+kind, kind))
-	}
-	return flags
 }
 
 func (s *site) secret(name, text string) (reference string) {
@@ -212,7 +207,7 @@ func fileOf(reference string) string {
 // push publishes the servers and the settings.
 func (s *site) push() {
 	s.Helper()
-	c := fleet.Configuration{Cluster: cluster, Group: group, ProbeUser: "zero_probe", User: "app", PasswordRef: "${file:" + s.path("app-password") + "}"}
+	c := fleet.Configuration{Cluster: cluster, Group: group, User: "app", PasswordRef: "${file:" + s.path("app-password") + "}"}
 	c.Features = s.features
 	if len(s.proxies) == 0 {
 		s.must(os.WriteFile(fileOf(c.PasswordRef), []byte(password), 0o600))

@@ -1,6 +1,9 @@
 package hosts
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 const migration = `CREATE TABLE tN (id INT PRIMARY KEY, n INT); CREATE FUNCTION fN() RETURNS INT RETURN 7;
 CREATE TRIGGER tN BEFORE INSERT ON tN FOR EACH ROW SET NEW.n = fN(); CREATE VIEW vN AS SELECT n FROM tN;
@@ -21,7 +24,9 @@ func (y *year) migrationsAndDump() {
 			continue
 		}
 		y.on("db1", "mysqldump --single-transaction --routines --events --flush-privileges --databases mysql blog | gzip >all.sql.gz; mysql -e 'DROP DATABASE blog'")
-		y.finds(y.types("operate/importing.md", "Loading a dump"), "Loaded blog", "the database mysql", "not loaded: .*blog@%")
+		loaded := y.types("operate/importing.md", "Loading a dump")
+		y.finds(loaded, "Loaded blog", "the database mysql", "not loaded: .*blog@%", "events are disabled")
+		y.on("db1", "mysql -e '"+strings.Join(regexp.MustCompile(`ALTER .* ENABLE;`).FindAllString(loaded, -1), " ")+"'")
 		y.on("db3", "{ echo 'DO 1;' | zeroctl load - 2>&1 || true; } | grep 'container of "+y.lab.Addr("db1")+"'")
 	}
 	y.shows(`for h in db1 ` + second + `; do [ $(mysql -Ne "SELECT n + blog.f$h() FROM blog.v$h") = 14 ]; done`)

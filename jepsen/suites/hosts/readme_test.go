@@ -7,8 +7,13 @@ import (
 	"testing"
 )
 
-// TestReadme installs as the README says, and then gives addresses that no host can hold. The soak also runs it on Debian 13.
-func TestReadme(t *testing.T)      { playReadme(t, false) }
+// TestReadme installs as the README says, and then gives addresses that no host can hold. The ledger also runs it on Debian 13.
+func TestReadme(t *testing.T) {
+	onlyLong(t)
+	playReadme(t, false)
+}
+
+// TestMySQLReadme is the gate's MySQL fleet of setup.
 func TestMySQLReadme(t *testing.T) { playReadme(t, true) }
 
 const (
@@ -35,7 +40,6 @@ func (y *year) readmeBlocks() (blocks []*Block) {
 }
 
 func playReadme(t *testing.T, mysql bool) {
-	onlyLong(t)
 	i := &installer{operator: newBareSite(t, mysql, threeServers...)}
 	y := &year{operator: i.operator, hosts: threeServers}
 	y.onEach(y.hosts, `echo 'APT::Install-Recommends "true";' >/etc/apt/apt.conf; apt-get install --yes keepalived`) // Debian's default
@@ -54,7 +58,9 @@ func playReadme(t *testing.T, mysql bool) {
 	y.atAddress("a restart", passes, func(holder string) { y.on(holder, "systemctl restart zeroproxy") })
 	y.green()
 	y.transactionSurvivesCrash()
-	y.failedAddresses()
+	if *long {
+		y.failedAddresses()
+	}
 }
 
 // transactionSurvivesCrash needs the service address and an account with replay.

@@ -54,10 +54,9 @@ func TestApplicationsThroughKills(t *testing.T) {
 	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Core})
 	ctx, cancel := context.WithTimeout(t.Context(), killsTime)
 	defer cancel()
-	st, err := stage.Set(ctx, f, stage.Config{Replay: true, Clones: true, Switch: stage.Unattended, Features: fleet.DrawFeatures(testkit.Seed())})
+	st, err := stage.Set(ctx, f, stage.Config{Replay: true, Switch: stage.Unattended, Features: fleet.DrawFeatures(testkit.Seed())})
 	must(err)
-	s, stop := &scene{Stage: st}, st.StartSupervisor()
-	defer func() { must(stop()) }()
+	s := &scene{Stage: st}
 
 	var running sync.WaitGroup
 	defer func() { cancel(); running.Wait() }()

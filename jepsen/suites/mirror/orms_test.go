@@ -16,7 +16,6 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
-	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/markers"
 )
 
@@ -68,11 +67,9 @@ func TestORMsThroughKills(t *testing.T) {
 	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Core})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(5+*ormKills)*time.Minute)
 	defer cancel()
-	st, err := stage.Set(ctx, f, stage.Config{Proxies: 1, Replay: true, Clones: true, Edition: conf.NewestEdition,
-		ServerArgs: []string{"--binlog-format=ROW"}, Switch: slices.Concat(stage.Unattended, []string{"verify_every: 0s", "failovers_per_hour: 0"})})
+	st, err := stage.Set(ctx, f, stage.Config{Proxies: 1, Replay: true, Switch: stage.Unattended})
 	must(err)
-	m, stop := mall{st}, st.StartSupervisor()
-	defer func() { must(stop()) }()
+	m := mall{st}
 	must(m.furnish(ctx))
 
 	var running sync.WaitGroup

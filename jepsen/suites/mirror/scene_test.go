@@ -26,9 +26,7 @@ const (
 	maxPacket = 64 << 20
 	// scriptTime bounds a run of one script: a client that waits for ever is a difference, and the checks that it answered say which.
 	scriptTime = 3 * time.Minute
-	// lease is long: the clients take all of a small machine at times, and a lease that ends meanwhile is another test's matter.
-	lease = 10 * time.Second
-	// defaultDrain is the drain_timeout of a configuration that names none. The stage has a shorter one.
+	// defaultDrain is the drain_timeout of a configuration that names none.
 	defaultDrain = 5 * time.Second
 )
 
@@ -47,12 +45,8 @@ func newScene(t *testing.T, ctx context.Context, flavor string, drain time.Durat
 		testkit.NeedMaria(t)
 	}
 	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Core, Flavor: flavor})
-	cert := filepath.Join(f.Dir(), "server.pem")
-	if err := testkit.Issue(t, testkit.CertificateConfig{Name: "mirror", Hosts: []string{}}).Write(cert, cert); err != nil {
-		t.Fatal(err)
-	}
-	encryption := []string{"--ssl-cert=" + cert, "--ssl-key=" + cert}
-	s, err := stage.Set(ctx, f, stage.Config{Servers: 2, Lease: lease, Drain: drain, ServerArgs: append(encryption, fmt.Sprintf("--max-allowed-packet=%d", maxPacket), "--local-infile=1")})
+	lease := fleet.Lease{Length: 10 * time.Second, Because: "the clients take all of a small machine at times"}
+	s, err := stage.Set(ctx, f, stage.Config{Servers: 2, Lease: lease, Drain: drain, ServerArgs: []string{fmt.Sprintf("--max-allowed-packet=%d", maxPacket), "--local-infile=1"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -87,7 +87,7 @@ func TestFleet(t *testing.T) {
 	ports, err := f.FreePorts(1)
 	must(t, err)
 	s, err := stage.Set(ctx, f, stage.Config{
-		Proxies: 1, Servers: 2, Replay: true, Lease: 10 * time.Second, Switch: []string{"  auto_failover: true"},
+		Proxies: 1, Servers: 2, Replay: true,
 		ProxyArgs:  []string{"--frame-listen", fmt.Sprint("127.0.0.1:", ports[0])},
 		KeeperArgs: []string{"--hooks", hooksFile, "--disk-timeout", "1m"},
 	})

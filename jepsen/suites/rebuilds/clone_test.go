@@ -15,12 +15,12 @@ import (
 func TestAutoClone(t *testing.T) {
 	s := newScene(t)
 	old, next := s.mounted(), s.plain()
-	s.group([]string{"auto_clone: true", "policy: available"})
+	s.group([]string{"policy: available"})
 	s.fails(s.zeroctl("clone", "start", old.db.Addr(), "--force"), "primary")
 	s.fails(old.clone(&agentpb.CloneRequest{Force: true}), "FailedPrecondition")
 
 	s.must(old.db.Kill())
-	s.await(func() error { return s.switchover("--failover") })
+	next.shows("SELECT @@global.read_only + 0", "0")
 	stop := s.write(next)
 	s.must(os.WriteFile(old.file("errant.sql"), []byte("SET sql_log_bin=1;\nINSERT INTO app.t VALUES (999999, 'errant');\n"), 0o644))
 	s.must(old.db.Start(s.Context(), "--init-file="+old.file("errant.sql")))

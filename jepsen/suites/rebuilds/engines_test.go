@@ -56,7 +56,7 @@ func TestMySQLEncryptedGroup(t *testing.T) {
 		s.must(err)
 		h.boot()
 	}
-	s.group(nil)
+	s.group([]string{"auto_failover: false"}) // the test chooses the successor
 	old, b, c := s.hosts[0], s.hosts[1], s.hosts[2]
 	s.run("a clone", func() {
 		s.cloneWithoutRows(old, b, c)

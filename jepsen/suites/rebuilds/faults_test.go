@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 )
 
 // trial is a group under writes. The recipient has a row of its own, which identifies the old data.
@@ -20,7 +21,7 @@ func newTrial(t *testing.T) trial {
 	onlyLong(t)
 	s := newScene(t, "-tags=faultpoint")
 	tr := trial{scene: s, primary: s.plain(), donor: s.plain(), recipient: s.mounted()}
-	s.group(nil, "--clone-rate", "16MiB")
+	s.group(stage.ByHand, "--clone-rate", "16MiB")
 	tr.recipient.sql("SET STATEMENT sql_log_bin=0 FOR CREATE TABLE app.mine SELECT 'old' v")
 	tr.stopWrites = s.write(tr.primary)
 	return tr
@@ -172,7 +173,7 @@ func TestDonorWaitsForTheRecipient(t *testing.T) {
 	onlyLong(t)
 	s := newScene(t)
 	primary, h := s.plain(), s.plain()
-	s.group(nil, "--clone-rate", "8MiB")
+	s.group([]string{"clone_alone: false"}, "--clone-rate", "8MiB")
 	h.killServer()
 	s.await(func() error { return s.zeroctl("clone", "start", h.db.Addr(), "--force", "--no-wait") })
 	written := make(chan error, 1)

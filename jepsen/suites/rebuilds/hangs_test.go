@@ -19,7 +19,7 @@ import (
 func loadedSite(t *testing.T, flavor string) (*site, *load.Load) {
 	onlyLong(t)
 	fleet.Reserve(t, fleet.Machine)
-	s := newSite(t, flavor, stage.Config{Switch: []string{"hung_after: 5s"}})
+	s := newSite(t, flavor, stage.Config{})
 	db, err := s.Open(s.Proxies[0])
 	s.must(err)
 	t.Cleanup(func() { db.Close() })

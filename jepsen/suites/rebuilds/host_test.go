@@ -64,9 +64,9 @@ func (h *host) install(args ...string) {
 	h.must(err)
 }
 
-// account has a password that no other agent knows, except on MySQL, whose clones copy the account.
+// account is the agent's. In a legacy fleet no other agent knows its password, except on MySQL, whose clones copy the account.
 func (h *host) account() fleet.Account {
-	if h.fleet.Flavor() == testkit.FlavorMySQL {
+	if h.fleet.Shipped() || h.fleet.Flavor() == testkit.FlavorMySQL {
 		return fleet.Account{User: "zero_agent", Password: secret}
 	}
 	return fleet.Account{User: "zero_agent", Password: secret + h.name}
@@ -118,7 +118,7 @@ func (h *host) startAgent(args ...string) {
 	h.conn, err = grpc.NewClient(h.ip+":7303", grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	h.must(err)
 	h.agent, err = h.fleet.NewAgent(h.Context(), fleet.AgentConfig{
-		Name: "agent-" + h.name, Address: h.place.Addr(fleet.ServerPort), Socket: h.file("mysqld.sock"), Account: h.account(), Replication: replication,
+		Name: "agent-" + h.name, Maria: h.db, NoService: true, Account: h.account(), Replication: replication,
 		Process: fleet.Process{
 			Host: h.place, Wrapper: []string{"setpriv", h.capabilities()}, Data: h.file("agent"),
 			Env: []string{"ZERO_FAULTPOINT_DIR=" + h.file("points"), "TMPDIR=" + h.fleet.Dir()},
@@ -128,7 +128,7 @@ func (h *host) startAgent(args ...string) {
 				return err
 			},
 		},
-		Args: append([]string{"--name", h.name, "--listen", h.place.Addr(fleet.PeerPort), "--grpc", h.ip + ":7303",
+		Args: append([]string{"--name", h.name, "--grpc", h.ip + ":7303",
 			"--peer-token-ref", token, "--lend-token-ref", h.ref("lend-"+h.name, "lend"), "--grpc-token-ref", token,
 			"--clone-start-command", ". " + h.file("start")}, args...),
 	})

@@ -120,7 +120,7 @@ func TestMySQLCrashes(t *testing.T) {
 	onlyLong(t)
 	s, primary, _, _ := newMySQLGroup(t)
 	primary.sql("GRANT ALL ON app.* TO app")
-	s.configure("auto_clone: true", "auto_failover: true", "auto_ack_after: 0")
+	s.configure("auto_ack_after: 0")
 	load, clones := s.startLedger(), 0
 	for i := range *crashes {
 		s.must(s.fleet.AwaitDryRun(s.Context(), "orders", "--failover"))

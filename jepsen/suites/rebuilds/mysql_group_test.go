@@ -17,7 +17,7 @@ func newMySQLGroup(t *testing.T, agentArgs ...string) (s *scene, a, b, c *host) 
 	testkit.NeedMySQL(t)
 	s = newSceneWith(t, fleet.Options{Flavor: testkit.FlavorMySQL})
 	a, b, c = s.plain(), s.plain(), s.plain()
-	s.group([]string{"auto_clone: true"}, agentArgs...)
+	s.group([]string{"auto_failover: false"}, agentArgs...) // the tests choose each successor
 	t.Cleanup(func() {
 		if t.Failed() {
 			_, err := s.fleet.Ctl(context.Background(), "status")

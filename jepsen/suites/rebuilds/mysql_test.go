@@ -39,7 +39,7 @@ GRANT SELECT ON performance_schema.* TO zero_agent@localhost; GRANT SELECT ON my
 func TestMySQLExternalDonor(t *testing.T) {
 	onlyLong(t)
 	testkit.NeedMySQL(t)
-	s := newSceneWith(t, fleet.Options{Flavor: testkit.FlavorMySQL, ServerSettings: func(uint32, string, uint16) (string, error) {
+	s := newSceneWith(t, fleet.Options{Flavor: testkit.FlavorMySQL, Legacy: "the servers have only what a clone needs", ServerSettings: func(uint32, string, uint16) (string, error) {
 		return "[mysqld]\nread_only=1\ngtid_mode=ON\nenforce_gtid_consistency=ON\nplugin_load_add=mysql_clone.so\n", nil
 	}})
 	donor, h := s.oracle(), s.oracle()

@@ -26,12 +26,12 @@ func TestFirstReplica(t *testing.T) {
 	fleet.Variant(t, "TestPair")
 	s := newScene(t)
 	a := s.plain()
-	s.group([]string{"clone_alone: true"})
+	s.group(nil)
 	b := s.plain()
 	b.startAgent()
 	a.shows("SELECT @@read_only", "0")
-	s.configure("clone_alone: true")
-	s.statusSays("its first replica has not caught up")
+	s.configure()
+	s.statusSays("lossless (group-degraded)")
 	a.sql("INSERT INTO app.t (v) VALUES ('alone')")
 	stop := s.write(a)
 	s.must(s.accepted(func() error { return s.zeroctl("clone", "start", b.db.Addr()) }))
@@ -44,10 +44,10 @@ func TestFirstReplica(t *testing.T) {
 // pair rebuilds the only replica of a lossless group. Nobody changes the policy.
 func (s *scene) pair() {
 	a, b := s.plain(), s.plain()
-	s.group([]string{"auto_clone: true", "clone_alone: true", "hold_timeout: 90s"}, "--check-option-files", "--clone-beside")
+	s.group([]string{"hold_timeout: 90s"})
 	a.sql("GRANT ALL ON app.* TO app")
 	s.sameRows(a, b)
-	s.statusSays("The loss of server " + b.name + " would stop writes, because no replica would be left")
+	s.statusSays("The loss of server " + a.name + " or " + b.name + " would stop writes, because no replica would be left")
 	s.run("waiting commits get no OK, and do not block the rebuild", func() { s.rebuildsAlone(a, b) })
 	s.run("the old data is deleted on request", func() {
 		s.sh("ls db2/data.zero-clone/*/old/app/t.ibd")

@@ -42,8 +42,7 @@ func newSite(t *testing.T, flavor string, cfg stage.Config) *site {
 	f := fleet.ForTest(t, fleet.Options{Flavor: flavor, Hosts: 7})
 	s := &site{T: t, bootID: filepath.Join(f.Dir(), "boot_id")}
 	s.boot()
-	cfg.Proxies, cfg.Clones = 1, true
-	cfg.Switch = append(cfg.Switch, "auto_failover: true", "auto_clone: true")
+	cfg.Proxies = 1
 	cfg.AgentArgs = []string{"--guard=false"} // a guard would outlive the cut
 	cfg.AgentWrapper = []string{"unshare", "--mount", "sh", "-c", `mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@"`, s.bootID}
 	cfg.BeforeStart = func(made *stage.Stage) {

@@ -50,12 +50,12 @@ func newSceneWith(t *testing.T, opts fleet.Options, build ...string) *scene {
 		opts.BinDir = t.TempDir()
 	}
 	s := &scene{T: t, fleet: fleet.ForTest(t, opts)}
+	s.must(s.fleet.SetProbePassword("app"))
 	if len(build) > 0 {
 		s.must(s.fleet.Build(t.Context(), opts.BinDir, build...))
 	}
 	keepers, err := s.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{
 		Process: fleet.Process{Host: s.fleet.Host(keeperHost), Ready: fleet.AtOnce, Env: []string{"ZERO_FAULTPOINT_DIR=" + s.path("points")}},
-		Args:    []string{"--lease", "6s"},
 	})
 	s.must(err)
 	s.must(keepers[0].Start(t.Context()))
@@ -188,7 +188,7 @@ func (s *scene) configure(settings ...string) {
 
 func (s *scene) configuration(settings ...string) fleet.Configuration {
 	return fleet.Configuration{
-		Cluster: "shop", Group: "orders", Servers: s.servers(), ProbeUser: "app", User: "app", PasswordRef: s.ref("app", "app"),
+		Cluster: "shop", Group: "orders", Servers: s.servers(), User: "app", PasswordRef: s.ref("app", "app"),
 		Switch: append([]string{"frequency: 1s"}, settings...),
 	}
 }

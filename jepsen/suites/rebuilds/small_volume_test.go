@@ -27,7 +27,7 @@ func newSmallVolume(t *testing.T, flavor string) smallVolume {
 	s.sh("mv db3 seed; mkdir db3; mount -t tmpfs -o size=1g,mode=755 tmpfs db3; cp -a seed/. db3; rm -r seed")
 	s.Cleanup(func() { s.must(unix.Unmount(h.file(""), unix.MNT_DETACH)) })
 	h.boot()
-	s.group([]string{"auto_clone: false", "verify_every: 0"}, "--clone-beside", "--clone-rate", "64MiB")
+	s.group([]string{"auto_clone: false"}, "--clone-rate", "64MiB")
 	primary.sql("CREATE TABLE app.docs (id SERIAL, b LONGBLOB)")
 	for range 8 {
 		primary.sql("INSERT INTO app.docs (b) VALUES (REPEAT('x', 5 << 20))")
@@ -53,12 +53,11 @@ func (v smallVolume) clone(flags ...string) error {
 	return v.accepted(func() error { return v.zeroctl(append([]string{"clone", "start", v.h.db.Addr()}, flags...)...) })
 }
 
-// raiseEdition stops at edition 2, because these servers lack the procedures for server_accounts.
-func (v smallVolume) raiseEdition() {
-	c, file := v.configuration("auto_clone: false", "verify_every: 0"), filepath.Join(v.fleet.Dir(), "edition.yaml")
-	c.Edition = 2
+func (v smallVolume) pushEdition(edition fleet.Edition) {
+	c, file := v.configuration("auto_clone: false"), filepath.Join(v.fleet.Dir(), "edition.yaml")
+	c.Edition = edition
 	v.must(os.WriteFile(file, []byte(c.YAML()), 0o600))
-	v.must(v.zeroctl("config", "push", file, "--yes", "--allow", "delete-data"))
+	v.must(v.zeroctl("config", "push", file, "--yes", "--allow", "delete-data,admit-accounts"))
 }
 
 // serves checks that the third server has all rows and could be promoted, and counts the copies that clones have kept.
@@ -76,8 +75,10 @@ func TestSmallVolume(t *testing.T) {
 	testkit.NeedMaria(t)
 	v := newSmallVolume(t, testkit.FlavorMariaDB)
 	v.run("no consent", func() {
+		v.pushEdition(fleet.Edition{Number: 1, Because: "its clones make no room"})
 		v.fails(v.clone("--force"), "--delete-first")
 		v.h.ends("failed connect: the copy needs")
+		v.pushEdition(fleet.Edition{})
 	})
 	v.rebuilds()
 }
@@ -91,7 +92,6 @@ func TestMySQLSmallVolume(t *testing.T) {
 func (v smallVolume) rebuilds() {
 	h := v.h
 	v.run("two others have its writes", func() {
-		v.raiseEdition()
 		v.must(v.clone("--force"))
 		v.serves(0)
 	})

@@ -47,7 +47,7 @@ func writeAlone(t *testing.T, flavor string) {
 				onlyLong(t)
 			}
 			s := &twoServers{site: newSite(t, flavor, stage.Config{
-				Servers: 2, Replay: true, Failsafe: true, Switch: []string{"write_alone: true", "auto_ack_after: 0s"},
+				Servers: 2, Replay: true, Switch: []string{"write_alone: true", "auto_ack_after: 0s"},
 			})}
 			var err error
 			s.db, err = s.Open(s.Proxies[0])

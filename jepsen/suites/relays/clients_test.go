@@ -50,7 +50,7 @@ func TestClients(t *testing.T) {
 func agentAsClient(l lab) {
 	password := rand.Text()
 	l.secrets = append(l.secrets, password)
-	account, replication := fleet.Accounts(password)
+	account, replication := l.fleet.Accounts(password)
 	agent, err := l.fleet.StartAgent(l.Context(), fleet.AgentConfig{
 		Name: "plant-agent", Process: l.process(plant), Address: l.at(plant, fleet.ServerPort), Socket: l.path("none"),
 		Account: account, Replication: replication,

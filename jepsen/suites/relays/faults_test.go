@@ -206,8 +206,11 @@ func TestKeeperOutage(t *testing.T) {
 	l.hold(door{address: l.transfer(port)})
 }
 
+// savingServices turns on what setup turns off.
+var savingServices = fleet.Options{Flags: fleet.Flags{Proxy: []string{"--saved-services"}}}
+
 func TestProxyRestartsWithoutKeepers(t *testing.T) {
-	l := newLab(t)
+	l := newLabWith(t, savingServices)
 	revoked := l.service(l.echo())
 	valid := decode[service](l, l.ctl("service", "token", "add", revoked.Service))
 	l.ctl("service", "token", "revoke", revoked.Service, revoked.TokenID)
@@ -225,7 +228,7 @@ func TestProxyRestartsWithoutKeepers(t *testing.T) {
 
 func TestProxyWithoutSavedServicesMissesNoRevocation(t *testing.T) {
 	fleet.Variant(t, "TestProxyRestartsWithoutKeepers")
-	l := newLab(t)
+	l := newLabWith(t, savingServices)
 	revoked, saved := l.service(l.echo()), l.path("n1", "data", "services.json")
 	valid := decode[service](l, l.ctl("service", "token", "add", revoked.Service))
 	await(t, func() error { _, err := l.exec("grep", "-q", revoked.TokenID, saved); return err })

@@ -69,7 +69,11 @@ func capture(t *testing.T, mode api.TrustMode) *tap {
 	testkit.NeedMaria(t)
 	testkit.Need(t, "mariadb-backup")
 	t.Parallel()
-	f := newFleet(t, fleet.Options{Hosts: keepers + proxies + servers, Trust: mode})
+	opts := fleet.Options{Hosts: keepers + proxies + servers, Trust: mode}
+	if mode == api.TrustOpen {
+		opts.Legacy = "the control has no TLS"
+	}
+	f := newFleet(t, opts)
 	seen := newTap(markers...)
 	running, err := f.Net().(*netns.Bridge).Capture(seen.see)
 	must(t, err)
@@ -99,7 +103,7 @@ func capture(t *testing.T, mode api.TrustMode) *tap {
 const leastClone = 1 << 20
 
 func newSite(t *testing.T, f *fleet.Fleet) *site {
-	s, cfg := &site{T: t}, stage.Config{Keepers: keepers, Proxies: proxies, Servers: servers, Failsafe: true, Clones: true}
+	s, cfg := &site{T: t}, stage.Config{Keepers: keepers, Proxies: proxies, Servers: servers, Switch: []string{"failsafe: true"}}
 	if f.Closed() {
 		var hosts []string
 		for i := range proxies + servers {
@@ -108,20 +112,11 @@ func newSite(t *testing.T, f *fleet.Fleet) *site {
 		s.certificate = testkit.Issue(t, testkit.CertificateConfig{Hosts: hosts})
 		cert, key := filepath.Join(f.Dir(), "cert.pem"), filepath.Join(f.Dir(), "key.pem")
 		must(t, s.certificate.Write(cert, key))
-		cfg.ServerArgs = []string{"--ssl-cert=" + cert, "--ssl-key=" + key}
-		cfg.AgentArgs = []string{"--replication-tls-ca", cert, "--replication-tls-verify"}
 		cfg.ProxyArgs = []string{"--tls-cert", cert, "--tls-key", key}
 	}
 	var err error
 	s.Stage, err = stage.Set(t.Context(), f, cfg)
 	must(t, err)
-	var supervising sync.WaitGroup
-	t.Cleanup(supervising.Wait)
-	supervising.Go(func() {
-		if err := s.Supervise(t.Context()); err != nil {
-			t.Error(err)
-		}
-	})
 	return s
 }
 
@@ -145,14 +140,8 @@ func (s *site) configure() {
 	must(s.T, err)
 	login.User = userMarker
 	if s.certificate != nil {
-		text = strings.Replace(text, "users:", fmt.Sprintf("    tls: true\n    tls_ca: %s/cert.pem\nusers:", s.Fleet.Dir()), 1)
 		login.TLS = &tls.Config{RootCAs: s.certificate.Pool(), ServerName: s.Fleet.Host(keepers).IP()}
-		for _, replica := range s.Servers[1:] { // the stage has set replication up by hand, without TLS
-			await(s.T, func(ctx context.Context) error {
-				row, err := replica.Row(ctx, "SHOW SLAVE STATUS")
-				return expect(row["Slave_IO_Running"] == "Yes" && row["Master_SSL_Allowed"] == "Yes", "%s has no TLS: %v, %v", replica.Name(), row, err)
-			})
-		}
+
 	}
 	must(s.T, s.Servers[0].Exec(ctx, "CREATE TABLE "+stage.Database+".notes (id SERIAL, note TEXT)",
 		fmt.Sprintf("GRANT ALL ON %s.* TO %s IDENTIFIED BY '%s'", stage.Database, userMarker, s.Password())))

@@ -24,7 +24,7 @@ func TestCopiesReplaceNoKey(t *testing.T) {
 	}
 	absent, err := f.Listen(fleet.Host{}, fleet.ServerPort) // an agent registers without its server
 	must(t, err)
-	account, replication := fleet.Accounts("made-up")
+	account, replication := f.Accounts("made-up")
 	const reporter = "reporter" // a zeroproxy that only reports to Zabbix
 	start := func(role, name string, p fleet.Process) *fleet.Proc {
 		p.Ready, p.KillOnClose = fleet.AtOnce, true

@@ -43,10 +43,6 @@ func replayUsers(t *testing.T, flavor string) {
 	for _, statement := range []string{"CREATE TABLE shop.t (n INT PRIMARY KEY)", "INSERT INTO shop.t VALUES (1)"} {
 		must(t, execAs(ctx, s.Proxies[0].MySQL(), "Web-1", password, statement))
 	}
-	agent, replication := fleet.Accounts(s.Password())
-	for _, server := range s.Servers {
-		must(t, s.Fleet.InitAccounts(ctx, server, agent, replication, "--only-verify-account"))
-	}
 	s.says(0, "", "", "group verify "+stage.Group)
 	_, err := s.Fleet.Switch(ctx, stage.Group, 1, "the markers have replicated")
 	must(t, err)

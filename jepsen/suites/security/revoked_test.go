@@ -22,7 +22,7 @@ func TestARevokedProxyServesNobody(t *testing.T) {
 	g, joinFile := gate{T: t, fleet: f}, filepath.Join(f.Dir(), "p1.join")
 	must(t, f.Token(ctx, joinFile, api.RoleProxy, "p1", "--node"))
 	proxy, err := f.StartProxy(ctx, fleet.ProxyConfig{
-		Name: "p1", Cluster: cluster, Frames: true, Args: []string{"--join-file", joinFile},
+		Name: "p1", Cluster: cluster, Frames: true, Args: []string{"--join-file", joinFile, "--saved-services"},
 		Process: fleet.Process{Ready: fleet.AtOnce, KillOnClose: true, NoJoinFile: true},
 	})
 	must(t, err)

@@ -28,7 +28,7 @@ type userSite struct {
 func newUserSite(t *testing.T, flavor string, cfg stage.Config) userSite {
 	t.Parallel()
 	trace := []string{"--log-level", "trace"}
-	cfg.KeeperArgs, cfg.ProxyArgs, cfg.AgentArgs = trace, append(cfg.ProxyArgs, trace...), append(trace, "--dba-user", "root")
+	cfg.KeeperArgs, cfg.ProxyArgs, cfg.AgentArgs = trace, append(cfg.ProxyArgs, trace...), trace
 	s, err := stage.Set(t.Context(), newFleet(t, fleet.Options{Flavor: flavor, Trust: "closed"}), cfg)
 	must(t, err)
 	return userSite{s, t}
@@ -143,9 +143,9 @@ func users(t *testing.T, flavor string) {
 	s.says(0, "existing account", "it's old\n", "user add old --password-stdin")
 	s.says(3, "was not changed", "wrong\n", "user password old --existing --now --password-stdin")
 	s.admits(proxy, "old", "it's old", true)
-	s.says(0, "stays on the servers", "", "user remove old")
-	s.admits(proxy, "old", "it's old", false)
-	s.admits(primary.Addr(), "old", "it's old", true)
+	s.says(0, "also log in without an entry", "", "user remove old")
+	s.admits(proxy, "old", "it's old", true)
+	must(t, expect(!strings.Contains(s.says(0, "", "", "config show"), "name: old"), "the configuration still has the user"))
 
 	second := s.password("user password web")
 	s.says(0, second, "", "user password web")

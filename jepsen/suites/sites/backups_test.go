@@ -24,15 +24,10 @@ func backupsAtBothSites(t *testing.T, flavor string) {
 	for _, x := range []*site{s.a, s.b} { // without automatic failover, which a single server cannot have
 		var err error
 		x.Stage, err = stage.Set(t.Context(), x.fleet, stage.Config{
-			Proxies: 1, Servers: 1, Edition: 3, Clones: true, Switch: []string{"auto_failover: false"}, HostNames: true,
-			ServerArgs: s.tls, AgentArgs: []string{"--dba-user", "root"}, ManageEvents: true, StrictAccounts: true,
+			Proxies: 1, Servers: 1, Switch: []string{"auto_failover: false"}, HostNames: true,
 		})
 		succeeds(t, err)
-		stop := x.StartSupervisor()
-		t.Cleanup(func() {
-			x.explain()
-			succeeds(t, stop())
-		})
+		t.Cleanup(x.explain)
 		x.db = open(t, x.Proxies[0].MySQL())
 	}
 	createApplication(t, s.a.Servers[0])

@@ -107,7 +107,7 @@ func (s *scene) measureMoves() {
 func (s *scene) measureRate() {
 	t, ctx := s.t, s.t.Context()
 	primary, standby, plain := s.a.Servers[s.a.primary()], s.b.Servers[s.b.primary()], s.plainServer(s.b)
-	succeeds(t, plain.PointAt(ctx, primary.Instance, s.a.Replication))
+	succeeds(t, plain.PointAt(ctx, primary, s.a.Replication))
 	locker, err := standby.DB().Conn(ctx)
 	succeeds(t, err)
 	defer locker.Close()

@@ -37,7 +37,6 @@ var farLink = fault.Rule{Delay: 20 * time.Millisecond}
 type scene struct {
 	t    *testing.T
 	a, b *site
-	tls  []string // options of every server
 }
 
 // site is one fleet. Its Stage is nil until it has started.
@@ -57,10 +56,7 @@ func newScene(t *testing.T, flavor string, cost fleet.Cost) *scene {
 func newSceneWith(t *testing.T, flavor string, cost fleet.Cost, programs [2]string) *scene {
 	first := fleet.ForTest(t, fleet.Options{BinDir: programs[0], Flavor: flavor, Hosts: 2 * siteHosts, Shaped: true, Cost: cost, Trust: api.TrustClosed})
 	second := fleet.ForTest(t, fleet.Options{BinDir: programs[1], Flavor: flavor, Beside: first, FirstHost: siteHosts, Trust: api.TrustClosed})
-	cert, key := filepath.Join(first.Dir(), "cert.pem"), filepath.Join(first.Dir(), "key.pem")
-	succeeds(t, testkit.Issue(t, testkit.CertificateConfig{}).Write(cert, key))
 	s := &scene{t: t, a: &site{t: t, name: "a", fleet: first}, b: &site{t: t, name: "b", fleet: second}}
-	s.tls = []string{"--ssl-cert=" + cert, "--ssl-key=" + key}
 	s.link(farLink)
 	return s
 }
@@ -100,8 +96,7 @@ func (s *scene) start(servers int, sites ...*site) {
 		go func() {
 			var err error
 			x.Stage, err = stage.Set(s.t.Context(), x.fleet, stage.Config{
-				Proxies: 1, Servers: servers, Edition: 3, Clones: true, Failsafe: true, Switch: stage.Unattended, HostNames: true,
-				ServerArgs: s.tls, AgentArgs: []string{"--dba-user", "root"}, ManageEvents: true, StrictAccounts: true,
+				Proxies: 1, Servers: servers, Switch: stage.Unattended, HostNames: true,
 			})
 			started <- err
 		}()
@@ -117,18 +112,14 @@ func (s *scene) start(servers int, sites ...*site) {
 				server.ExpectEnd() // a copy rebuilds the replicas, and the clone plugin ends its server
 			}
 		}
-		stop := x.StartSupervisor()
-		s.t.Cleanup(func() {
-			x.explain()
-			succeeds(s.t, stop())
-		})
+		s.t.Cleanup(x.explain)
 		x.db = open(s.t, x.Proxies[0].MySQL())
 	}
 }
 
 // plainServer starts a server without an agent at a site.
 func (s *scene) plainServer(at *site) *fleet.Maria {
-	args := append(slices.Clone(s.tls), "--loose-rpl-semi-sync-slave-enabled=0", "--loose-rpl-semi-sync-replica-enabled=0")
+	args := []string{"--loose-rpl-semi-sync-slave-enabled=0", "--loose-rpl-semi-sync-replica-enabled=0"}
 	server, err := at.fleet.StartMaria(s.t.Context(), fleet.MariaConfig{Name: "plain", Host: at.fleet.Host(plainHost), Args: args})
 	succeeds(s.t, err)
 	return server

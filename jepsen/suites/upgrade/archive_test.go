@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -38,22 +37,17 @@ func (s *site) addRewind(primary int) (abandoned history) {
 	s.insert()
 	abandoned = s.archived(primary)
 
-	ctx, cancel := context.WithCancel(s.ctx)
-	defer cancel()
-	supervised := s.together(1, func(int) error { return s.Supervise(ctx) })
 	for _, server := range s.Servers {
 		server.ExpectEnd()
 	}
 	// Run has no time limit of its own, and a rewind includes a restore, a clone and a backup.
-	result, err := s.Fleet.Run(ctx, filepath.Join(s.bin, "zeroctl"), "--keepers", s.Fleet.KeeperAddrs(),
+	result, err := s.Fleet.Run(s.ctx, filepath.Join(s.bin, "zeroctl"), "--keepers", s.Fleet.KeeperAddrs(),
 		"backup", "rewind", stage.Group, "--to-gtid", kept.end, "--identity-ref", s.identity, "--yes")
 	s.must(err)
 	if result.Code != 0 {
 		s.t.Fatalf("rewind: %+v", result)
 	}
-	s.must(s.Healthy(ctx))
-	cancel()
-	s.must(supervised())
+	s.must(s.Healthy(s.ctx))
 
 	s.rows = kept.rows
 	s.insert()

@@ -32,7 +32,7 @@ func TestUpgradeAndClose(t *testing.T) {
 	today := todaysPrograms(t)
 	t.Parallel()
 	c := &closing{released: release.Dir(today, beforeTrust)}
-	c.site = newSite(t, beforeTrust, testkit.FlavorMariaDB, stage.Config{Servers: 2, Failsafe: true})
+	c.site = newSite(t, beforeTrust, testkit.FlavorMariaDB, stage.Config{Servers: 2, Switch: []string{"failsafe: true"}})
 	c.runsRelease(beforeTrust, true)
 
 	c.install(today)

@@ -29,7 +29,7 @@ func rollingUpgrade(t *testing.T, flavor string) {
 			if from != release.Newest() {
 				fleet.Variant(t, "the newest release's test")
 			}
-			s := newSite(t, from, flavor, stage.Config{Servers: 2, Failsafe: true, Replay: release.HasSetup(from), Switch: []string{"policy: lossless"}})
+			s := newSite(t, from, flavor, stage.Config{Servers: 2, Replay: release.HasSetup(from), Switch: []string{"failsafe: true"}})
 			s.runsRelease(from, true)
 			s.install(todaysPrograms(t))
 			s.failsNoWrite("upgrade the keepers", func() {

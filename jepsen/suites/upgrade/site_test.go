@@ -19,6 +19,8 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
+const everyRelease = "every release can run edition 0, and hosts.TestReleasedFleet upgrades a fleet of setup"
+
 // patience bounds each wait.
 const patience = time.Minute
 
@@ -57,9 +59,10 @@ func newSite(t *testing.T, from, flavor string, cfg stage.Config) *site {
 	t.Cleanup(cancel)
 	s := &site{t: t, ctx: ctx, bin: t.TempDir(), store: t.TempDir()}
 	s.install(release.Dir(todaysPrograms(t), from))
-	opts := fleet.Options{BinDir: s.bin, Flavor: flavor, Trust: api.TrustClosed}
+	opts := fleet.Options{BinDir: s.bin, Flavor: flavor, Trust: api.TrustClosed, Legacy: everyRelease}
 	if release.Early(from) {
 		opts.Trust = api.TrustOpen
+		cfg.NoClones = true
 	}
 	f := fleet.ForTest(t, opts)
 	t.Cleanup(func() {

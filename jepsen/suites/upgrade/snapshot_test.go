@@ -28,7 +28,7 @@ func TestSavedSnapshots(t *testing.T) {
 			defer cancel()
 			s := &site{t: t, ctx: ctx, bin: t.TempDir()}
 			s.install(release.Dir(today, name))
-			s.Stage = &stage.Stage{Fleet: fleet.ForTest(t, fleet.Options{BinDir: s.bin, Trust: api.TrustOpen})}
+			s.Stage = &stage.Stage{Fleet: fleet.ForTest(t, fleet.Options{BinDir: s.bin, Trust: api.TrustOpen, Legacy: everyRelease})}
 			s.restoreKeeper(today)
 		})
 	}

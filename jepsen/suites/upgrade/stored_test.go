@@ -41,7 +41,7 @@ func TestMySQLStoredData(t *testing.T) {
 func storedData(t *testing.T, from, flavor string) {
 	early := release.Early(from)
 	s := newSite(t, from, flavor, stage.Config{
-		Proxies: 1, Servers: 2, Switch: []string{"policy: lossless"}, Clones: !early,
+		Proxies: 1, Servers: 2, Switch: []string{"policy: lossless"},
 		// The state then lies partly in snapshots and partly in the log.
 		KeeperArgs: []string{"--snapshot-entries", "20", "--trailing-entries", "10", "--snapshot-interval", "500ms"},
 	})

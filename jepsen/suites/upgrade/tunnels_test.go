@@ -27,7 +27,7 @@ func TestMixedTunnels(t *testing.T) {
 	today := todaysPrograms(t)
 	t.Parallel()
 	old := release.Dir(today, beforeUsers)
-	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Light, BinDir: today, Trust: api.TrustOpen})
+	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Light, BinDir: today, Trust: api.TrustOpen, Legacy: everyRelease})
 	s := &site{Stage: &stage.Stage{Fleet: f}, t: t, ctx: t.Context(), bin: t.TempDir()}
 	s.install(old)
 	linked := fleet.KeeperConfig{Process: fleet.Process{Path: filepath.Join(s.bin, "zerokeeper"), KillOnClose: true}}
