@@ -19,6 +19,7 @@ func TestMarkersBreakNoDump(t *testing.T) {
 		host, port, _ := net.SplitHostPort(address)
 		// MySQL's own mysqldump dumps no database at all for an account that does not see the database mysql.
 		args := []string{"--no-defaults", "--all-databases", "--no-tablespaces", "--no-data", "--protocol=tcp", "-h" + host, "-P" + port, "-u" + user, "-p" + password}
+		args = append(args, "--skip-ssl-verify-server-cert") // this proxy has no certificate, and clients demand one from 11.4 on
 		out, err := exec.CommandContext(t.Context(), "mariadb-dump", append(args, options...)...).CombinedOutput()
 		if err != nil || !strings.Contains(string(out), "CREATE TABLE `dumped`") {
 			t.Fatalf("%s %v: %v\n%s", user, options, err, out)
