@@ -21,11 +21,13 @@ func (x *exchange) noteCommit(b *backend.Conn, ok packet.OK, rows bool) {
 	case !b.MariaDB || !x.mayCommit(): // a SET can bring the late report of a statement that failed
 	case x.LastGTID != "":
 		x.commit.Logged(x.LastGTID)
+	case x.GTIDHidden:
+		x.commit.Untold()
 	case open, x.InTx && x.Info.NeverCommits:
 	case b.Tracking.Proxy&packet.TrackLastGTID == 0,
 		rows && ok.Status&packet.StatusStateChanged != 0, // an EOF packet has only that flag
 		changed: // a routine may have turned the tracker off, and a server with an empty global list never turns it on
 		x.commit.Untold()
 	}
-	x.LastGTID, x.executed = "", nil
+	x.LastGTID, x.GTIDHidden, x.executed = "", false, nil
 }

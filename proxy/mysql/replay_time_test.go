@@ -12,7 +12,8 @@ func replayKeepsTime(t *testing.T, r *replayRig) {
 	r.server.exec(t, `CREATE TABLE shop.timed (id SERIAL, made DATETIME(6) DEFAULT NOW(6) ON UPDATE NOW(6), given DATETIME(6), touched DATETIME(6), n INT);
 		CREATE TRIGGER shop.notes BEFORE UPDATE ON shop.timed FOR EACH ROW SET NEW.touched=NOW(6)`)
 	const all = "SELECT GROUP_CONCAT(CONCAT_WS('|',id,made,given,touched,n) ORDER BY id) FROM shop.timed"
-	for _, start := range []string{"BEGIN|SET @t=NOW(6)|SELECT @t", "SET timestamp=1000|SET timestamp=DEFAULT|SET autocommit=0"} {
+	for _, start := range []string{"BEGIN|SET @t=NOW(6)|SELECT @t", "SET timestamp=1000|SET timestamp=DEFAULT|SET autocommit=0",
+		"SET session_track_system_variables='*'|BEGIN", "SET session_track_system_variables=''|BEGIN"} {
 		c := r.client(t, start+"|INSERT INTO timed (given) VALUES (NOW(6))|UPDATE timed SET n=id|UPDATE accounts SET n=ROW_COUNT()|SAVEPOINT s|SELECT NOW(6)")
 		id, _, _ := c.prepare("INSERT INTO timed (given) VALUES (UTC_TIMESTAMP(6))")
 		c.execute(id, 0)
@@ -90,6 +91,33 @@ func TestStampsAreUnnoticed(t *testing.T) {
 	defer r.server.exec(t, "SET GLOBAL init_connect=''")
 	if got := r.client(t, "BEGIN|DELETE FROM stamps|ROLLBACK").value("SELECT UNIX_TIMESTAMP()"); got != "1000" {
 		t.Errorf("the time of init_connect has become %s", got)
+	}
+}
+
+// R39: MariaDB 11.8 cannot track last_gtid beside timestamp or insert_id.
+func TestStampsHideNoCommit(t *testing.T) {
+	t.Parallel()
+	r := newReplayRig(t, "CREATE TABLE t (i INT)")
+	const write, tracked = "BEGIN|INSERT t VALUES (1)|", "SET session_track_system_variables="
+	exact := func() bool { return r.mark.Report().Position == r.server.scalar(t, "SELECT @@gtid_binlog_pos") }
+	for _, list := range []string{"", "*", "last_gtid", "time_zone", "last_gtid,time_zone"} {
+		for _, end := range []string{"COMMIT", "SHOW VARIABLES LIKE 'x'|COMMIT", "ROLLBACK|INSERT t VALUES (1)"} {
+			c := r.client(t, tracked+"'"+list+"'|"+write+end)
+			if !exact() || r.mark.Report().Partial {
+				t.Errorf("tracking %q, after %s: %+v", list, end, r.mark.Report())
+			}
+			c.must("BEGIN")
+			c.must("SELECT NOW()")
+			if got := c.value("SELECT @@session_track_system_variables"); got != list {
+				t.Errorf("the list %q has become %q", list, got)
+			}
+		}
+	}
+	for _, script := range []string{tracked + "'insert_id'|CREATE TABLE a (i INT)", tracked + "'*'|DO 1|SET last_insert_id=1|CREATE TABLE b (i INT)"} {
+		r.client(t, write+"COMMIT|"+script)
+		if !exact() && !r.mark.Report().Partial {
+			t.Errorf("%s: %+v lacks the commit", script, r.mark.Report())
+		}
 	}
 }
 

@@ -13,7 +13,12 @@ const (
 	runClock  = "SET SESSION timestamp=DEFAULT"
 	serverNow = "@@timestamp"
 
-	trackTime   = tracked + "=IF(LENGTH(" + tracked + ")>1,CONCAT(" + tracked + ",_ascii',timestamp'),IF(LENGTH(" + tracked + "),_ascii'*',_ascii'timestamp'))"
+	// MariaDB 11.8 takes timestamp and last_gtid for one variable, and keeps only the first of them in the list. So a stamp puts
+	// timestamp first, and its end brings last_gtid back.
+	timeFirst  = "REPLACE(" + tracked + ",_ascii'last_gtid',_ascii'timestamp,last_gtid')"
+	timeToGTID = tracked + "=REPLACE(" + tracked + ",_ascii'timestamp',_ascii'last_gtid')"
+
+	trackTime   = tracked + "=IF(LENGTH(" + tracked + ")>1,CONCAT(" + timeFirst + ",_ascii',timestamp'),IF(LENGTH(" + tracked + "),_ascii'*',_ascii'timestamp'))"
 	untrackTime = tracked + "=COALESCE(REPLACE(REPLACE(REPLACE(" + tracked + ",_ascii',timestamp',X''),_ascii'timestamp,',X''),_ascii'timestamp',X''),X'')"
 
 	// clockIsFree is false if init_connect or a routine has set another time, or if untrackTime would change the client's own list.
@@ -61,15 +66,19 @@ func (b *Conn) Stamp(at string) ClockChange {
 	return c
 }
 
-// Unstamp returns the change that undoes Stamp.
-func (b *Conn) Unstamp() ClockChange {
+// Unstamp returns the change that undoes Stamp. trackers are the proxy's at the time when the server runs that change.
+func (b *Conn) Unstamp(trackers packet.Trackers) ClockChange {
+	untrack := untrackTime
+	if (trackers|b.Tracking.Client)&packet.TrackLastGTID != 0 {
+		untrack = timeToGTID
+	}
 	switch clock := b.Tracking.Clock; {
 	case !clock.Stamped:
 		return ClockChange{}
 	case clock.Taken:
-		return ClockChange{texts: []string{"SET " + untrackTime}}
+		return ClockChange{texts: []string{"SET " + untrack}}
 	}
-	return ClockChange{texts: []string{runClock + "," + untrackTime}}
+	return ClockChange{texts: []string{runClock + "," + untrack}}
 }
 
 // QueueClock puts a change ahead of the command, which follows at once. ReadClock then reads the answers.
@@ -137,7 +146,7 @@ func (clock *Clock) note(answer []byte, stamps bool) error {
 
 // RunClock undoes Stamp between two commands, under the connection's deadline.
 func (b *Conn) RunClock() error {
-	c := b.Unstamp()
+	c := b.Unstamp(b.Tracking.Proxy)
 	b.QueueClock(c)
 	_, err := b.ReadClock(c)
 	return err

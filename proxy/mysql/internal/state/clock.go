@@ -30,7 +30,7 @@ func (rs Restorer) ClockFor(x *Statement, trackers packet.Trackers) backend.Cloc
 	if !x.KeepsTime && !b.Tracking.Clock.Stamped || s.leavesClock(x) {
 		return backend.ClockChange{}
 	}
-	change := b.Unstamp()
+	change := b.Unstamp(trackers)
 	if x.KeepsTime && trackers&packet.TrackState != 0 && rs.mayStamp(x) && rs.needsStamp(x) {
 		change = b.Stamp(x.Time)
 	}

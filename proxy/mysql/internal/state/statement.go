@@ -24,7 +24,8 @@ type Statement struct {
 	Last    packet.OK     // the end of the latest result
 	Err     *packet.Error // the ERR packet that ended the answer
 
-	LastGTID string // that MariaDB has reported with the end of the current result
+	LastGTID   string // that MariaDB has reported with the end of the current result
+	GTIDHidden bool   // that report has a variable that may stand in the place of last_gtid
 
 	KeepsWarnings bool             // the command is no statement, so MySQL goes on with the previous count of warnings
 	OtherWarnings uint16           // those that MySQL counts for the command, and that Last lacks

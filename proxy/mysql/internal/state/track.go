@@ -95,12 +95,24 @@ func (rec Recorder) TakeChanges(x *Statement, h link.Head) (link.Head, error) {
 		return h, err
 	}
 	x.LastGTID = changes.LastGTID
+	x.GTIDHidden = slices.ContainsFunc(changes.Variables, hidesGTID)
 	rec.noteTime(changes.Timestamp)
 	rec.noteChanges(x, changes)
 	if hidden == 0 {
 		return h, nil
 	}
 	return rec.conn.Shorten(h, payload), nil
+}
+
+// hidesGTID reports whether MariaDB 11.8 takes a session's variable for last_gtid. It tracks only the first of these, and reports
+// that one when any of them changes.
+func hidesGTID(name string) bool {
+	switch name {
+	case "timestamp", "insert_id", "last_insert_id", "identity", "rand_seed1", "rand_seed2",
+		"in_transaction", "warning_count", "error_count", "proxy_user", "external_user":
+		return true
+	}
+	return false
 }
 
 // noteChanges records the reported changes that the statement's text does not explain.
