@@ -49,6 +49,11 @@ func existingServer(t *testing.T, programs testkit.Programs, options ...string) 
 	s.load(t, strings.NewReader(oldSite), sqlload.Options{Script: true})
 	t.Run("survey", s.survey)
 	t.Run("all databases", s.allDatabases)
+	t.Run("every sql_mode", s.everyMode)
+	t.Run("events stay off", s.eventsStayOff)
+	if s.Pick("MariaDB", "") != "" {
+		t.Run("history", s.history)
+	}
 	t.Run("bad files", s.badFiles)
 	t.Run("long writes", s.longWrites)
 	t.Run("disables events", s.disablesEvents)

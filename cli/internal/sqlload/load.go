@@ -18,7 +18,7 @@ type Options struct {
 	Database string
 	// Replace allows databases that have tables.
 	Replace bool
-	// Script is for SQL that was written for this server. It implies Replace, may create accounts, and may end anywhere.
+	// Script is for SQL that was written for this server. It implies Replace, may create accounts, starts its events, and may end anywhere.
 	Script bool
 	// Progress, if not nil, is called before each statement, with the bytes of text so far.
 	Progress func(line int, bytes int64)
@@ -69,6 +69,9 @@ type loader struct {
 	selected string    // and the session's
 	inDump   bool      // between the opening and the closing lines of a dump program
 	programs []program // not yet created
+
+	versioned string // the last system-versioned table
+	inHistory bool   // the rows have their row_start and row_end
 }
 
 func (l *loader) run(ctx context.Context, in io.Reader) error {
@@ -247,6 +250,9 @@ func (l *loader) change(ctx context.Context, s *tokens, t target) (err error) {
 	if err := l.enter(ctx); err != nil {
 		return err
 	}
+	if err := l.checkHistory(ctx, s, t); err != nil {
+		return fmt.Errorf("%s.%s: %w", t.database, t.name, err)
+	}
 	var edits []edit
 	switch {
 	case !s.at(0).is("CREATE"):
@@ -258,7 +264,12 @@ func (l *loader) change(ctx context.Context, s *tokens, t target) (err error) {
 	if err != nil {
 		return err
 	}
-	err = l.write(ctx, s.edited(edits...))
+	text := s.edited(edits...)
+	if s.at(0).is("CREATE") && t.object.is("EVENT") && !l.Script {
+		text = withoutDefaultCompletion(&tokens{text: text, mode: l.mode})
+		text = l.disableEvent(&tokens{text: text, mode: l.mode}, t)
+	}
+	err = l.write(ctx, text)
 	switch {
 	case err == nil:
 		return nil
@@ -278,6 +289,9 @@ func (l *loader) set(ctx context.Context, s *tokens) error {
 		// A dump without comments still saves the time zone first, and restores it last.
 		l.inDump = a.name == "@old_time_zone" || l.inDump && !s.at(a.last).is("old_time_zone")
 		ofMode = ofMode || a.name == "sql_mode" || s.at(a.last).is("sql_mode")
+		if a.name == "system_versioning_insert_history" {
+			l.noteHistory(s.at(a.last).is("1", "ON"))
+		}
 		switch {
 		case a.global:
 			add(&l.report.LeftOut, "SET GLOBAL "+a.name)

@@ -17,6 +17,9 @@ type Report struct {
 	Definers         []Definer `json:"definers,omitempty"`
 	Converted        []string  `json:"converted,omitempty"` // tables that are InnoDB's now
 	Nontransactional []string  `json:"nontransactional,omitempty"`
+
+	enableEvents   []string // a statement for each event that the load has disabled
+	withoutHistory []string // system-versioned tables
 }
 
 // Definer is an account of the dump that the server lacks, and the one that its objects have instead.
@@ -67,6 +70,20 @@ func (r Report) Lines() (lines []string) {
 	}
 	if r.TimeZones {
 		lines = append(lines, "The old server had time zone tables. If this one lacks them, fill them with mariadb-tzinfo-to-sql or mysql_tzinfo_to_sql.")
+	}
+	return append(lines, r.Warnings()...)
+}
+
+// Warnings returns those of Lines whose facts the JSON lacks.
+func (r Report) Warnings() (lines []string) {
+	if len(r.withoutHistory) > 0 {
+		lines = append(lines, "The dump was made without --dump-history, so these system-versioned tables have only their current rows: "+Some(r.withoutHistory)+".")
+	}
+	if len(r.enableEvents) > 0 {
+		lines = append(lines, "The dump's events are disabled, because it does not say whether they ran on the old server. To start one, run its statement on the primary:")
+	}
+	for _, statement := range r.enableEvents {
+		lines = append(lines, "  "+statement)
 	}
 	return lines
 }

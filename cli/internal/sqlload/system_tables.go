@@ -39,11 +39,21 @@ func (l *loader) readSystemTable(table string, s *tokens) {
 		switch {
 		case isSystem(r["db"]):
 		case table == "proc":
+			r["sql_mode"] = settableMode(r["sql_mode"])
 			l.programs = append(l.programs, r.routine())
 		default:
 			l.report.noteAccount(r["user"], r["host"])
 		}
 	}
+}
+
+// settableMode turns the column sql_mode into a value of that variable. One mode has another name there.
+func settableMode(column string) string {
+	modes := strings.Split(column, ",")
+	if i := slices.Index(modes, "INVALID_DATES"); i >= 0 {
+		modes[i] = "ALLOW_INVALID_DATES"
+	}
+	return strings.Join(modes, ",")
 }
 
 func (r row) routine() program {

@@ -30,7 +30,8 @@ func LoadCommand(a *app.App) *cobra.Command {
 mysqldump, plain or gzip, and - is the standard input. The replicas get all that is loaded.
 
 It leaves out the dump's accounts, GTIDs, replication commands, global variables and system
-databases, and says so. It stops at the first error, and names the line.`,
+databases, and says so. Scheduled events stay disabled until you enable them. It stops at
+the first error, and names the line.`,
 		Example: "  zeroctl load all.sql.gz\n  mariadb-dump -h old --single-transaction --routines --events shop | zeroctl load -",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" {
@@ -71,6 +72,11 @@ func (c *hostCommand) load(ctx context.Context, in io.Reader, o sqlload.Options)
 		return exit.BadInputf("nothing was loaded: %w", err)
 	} else if err != nil {
 		return exit.Failedf(api.MySQLQuery, "%w; the load is incomplete, so correct that and repeat it with --replace", err)
+	}
+	if c.app.Printer.Format == printer.JSON {
+		for _, line := range report.Warnings() {
+			c.app.Printer.Warn("%s", line)
+		}
 	}
 	return c.app.Printer.Answer(printer.Output{JSON: report, Text: func(t *text.Writer) {
 		if len(report.Databases) == 0 {
