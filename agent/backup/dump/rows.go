@@ -24,13 +24,17 @@ const batchSize = 512 << 10
 const batchCasts = 32
 
 type column struct {
-	name     string // in backticks
-	dataType string
-	charset  string // empty unless the column has text
+	name       string // in backticks
+	dataType   string
+	charset    string // empty unless the column has text
+	plainFloat bool   // a signed FLOAT without a number of digits
 }
 
 // read returns the expression that gives the exact value.
 func (c column) read() string {
+	if c.plainFloat { // MariaDB 11.8 prints no -0, and stores one only after an underflow
+		return "IF(" + c.name + "=0 AND ATAN2(" + c.name + ",-1)<0,-1e-60,CAST(" + c.name + " AS DOUBLE))"
+	}
 	switch c.dataType {
 	case "float", "double": // their own text may be rounded, or padded by ZEROFILL
 		return "CAST(" + c.name + " AS DOUBLE)"
@@ -89,14 +93,14 @@ func (l layout) period() string {
 }
 
 func (d *dumper) layout(ctx context.Context, t table) (l layout, err error) {
-	rows, err := d.from.all(ctx, "SELECT column_name AS name, data_type AS type, character_set_name AS charset, generation_expression AS computed, extra AS extra "+
-		"FROM information_schema.columns WHERE "+t.matches("table_schema", "table_name")+" ORDER BY ordinal_position")
+	rows, err := d.from.all(ctx, "SELECT column_name AS name, data_type AS type, character_set_name AS charset, generation_expression AS computed, extra AS extra, "+
+		"column_type AS declared FROM information_schema.columns WHERE "+t.matches("table_schema", "table_name")+" ORDER BY ordinal_position")
 	if err != nil {
 		return l, err
 	}
 	var period []column
 	for _, row := range rows {
-		switch c := (column{sqlscan.Quote(row["name"]), row["type"], row["charset"]}); row["computed"] {
+		switch c := (column{sqlscan.Quote(row["name"]), row["type"], row["charset"], row["declared"] == "float"}); row["computed"] {
 		case "":
 			l.columns = append(l.columns, c)
 		case "ROW START", "ROW END":
