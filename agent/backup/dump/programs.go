@@ -137,6 +137,19 @@ func (d *dumper) disabled(name Name, text string, row record) string {
 	return e.String()
 }
 
+// withoutDefaultCompletion removes an event's ON COMPLETION NOT PRESERVE under HIGH_NOT_PRECEDENCE, where MySQL cannot read it.
+func withoutDefaultCompletion(text string, row record) string {
+	if row["Event"] == "" || !strings.Contains(row["sql_mode"], "HIGH_NOT_PRECEDENCE") {
+		return text
+	}
+	e := newEditor(text, modeOf(row))
+	e.seek("ON") // SCHEDULE
+	if on := e.seek("ON"); e.Take("COMPLETION", "NOT") {
+		e.replace(on.From, e.Next().To(), "")
+	}
+	return e.String()
+}
+
 // views creates each view after those that it reads.
 func (d *dumper) views(ctx context.Context, names []Name) error {
 	if _, err := d.from.conn.ExecContext(ctx, "SET sql_mode=''"); err != nil {

@@ -145,7 +145,7 @@ func (s *script) sendCompound(ctx context.Context, text string) {
 // sendProgram creates a view or a stored program.
 func (s *script) sendProgram(ctx context.Context, text string, row record) {
 	s.send(ctx, sessionOf(row))
-	s.sendCompound(ctx, text)
+	s.sendCompound(ctx, withoutDefaultCompletion(text, row))
 }
 
 // tryProgram is like sendProgram, but goes on after a refusal. It leaves the reason or NULL in @zero_why, and counts in @zero_refused.

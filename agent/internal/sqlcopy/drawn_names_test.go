@@ -24,7 +24,9 @@ var namedPrograms = []string{
 	"CREATE FUNCTION {function}({argument} INT) RETURNS INT DETERMINISTIC COMMENT 'ü' RETURN {argument} + 1",
 	"CREATE PROCEDURE {procedure}() COMMENT 'ü' BEGIN DELETE FROM {child}; END",
 	"CREATE VIEW {view} AS SELECT {function}({id}) AS {alias} FROM {parent}", "CREATE VIEW {outer} AS SELECT * FROM {view}",
+	"SET @mode = @@sql_mode, sql_mode = 'HIGH_NOT_PRECEDENCE,ALLOW_INVALID_DATES'",
 	"CREATE EVENT {event} ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DISABLE COMMENT 'ü' DO DELETE FROM {child}",
+	"SET sql_mode = @mode",
 }
 
 var namedProbes = []string{
