@@ -32,10 +32,14 @@ then reports the crash as an event.`,
 	}
 }
 
-// crashOf words systemd's variables. It is empty after a clean stop, and if no server process had started.
+// crashOf words systemd's variables. It is empty after a clean stop, and after a start that was skipped or cancelled.
 func crashOf(result, code, status string) string {
-	if result == "success" || code == "" {
+	calledOff := code == "" && (result == "exec-condition" || result == "signal")
+	if result == "" || result == "success" || calledOff {
 		return ""
+	}
+	if code == "" { // a command before the server has failed, or the server has outlived a timeout under SendSIGKILL=no
+		return "no exit status, after systemd's " + result
 	}
 	exit := "SIG" + status
 	if code == "exited" {

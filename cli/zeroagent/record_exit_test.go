@@ -5,7 +5,11 @@ import "testing"
 func TestCrashOf(t *testing.T) {
 	for given, want := range map[[3]string]string{
 		{"success", "exited", "0"}:      "",
-		{"exit-code", "", ""}:           "",
+		{"", "", ""}:                    "",
+		{"exec-condition", "", ""}:      "",
+		{"signal", "", ""}:              "",
+		{"exit-code", "", ""}:           "no exit status, after systemd's exit-code",
+		{"timeout", "", ""}:             "no exit status, after systemd's timeout",
 		{"exit-code", "exited", "1"}:    "exit code 1",
 		{"signal", "killed", "KILL"}:    "SIGKILL",
 		{"oom-kill", "killed", "KILL"}:  "SIGKILL, out of memory",

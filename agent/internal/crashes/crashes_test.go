@@ -77,3 +77,19 @@ func TestSeriesKeepsItsFirstCrash(t *testing.T) {
 		t.Errorf("%+v", list)
 	}
 }
+
+func TestFailedUnitIsReportedAndBlamesNoSetting(t *testing.T) {
+	dir := Dir(t.TempDir())
+	must(t, dir.Record(t.Context(), "", "no exit status, after systemd's timeout"))
+	var events []api.Event
+	w := &Watcher{Dir: dir, Report: func(_ context.Context, list []api.Event) error {
+		events = append(events, list...)
+		return nil
+	}}
+	must(t, w.report(t.Context()))
+	endings, err := dir.Endings()
+	must(t, err)
+	if len(events) != 1 || len(endings) != 0 {
+		t.Errorf("reported %+v, with the endings %v", events, endings)
+	}
+}

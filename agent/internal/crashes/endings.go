@@ -6,12 +6,15 @@ import (
 )
 
 // Endings returns the recorded ends of the server, by a number that each keeps. An end is true if the server has failed by itself
-// or for lack of memory, and false if it was ended from outside, as after a service manager's timeout.
+// or for lack of memory, and false if it was ended from outside, as after a service manager's timeout. A failure of the
+// unit without an exit status is no end of the server.
 func (d Dir) Endings() (map[int64]bool, error) {
 	list, err := d.records(unreported, reported)
 	endings := map[int64]bool{}
 	for _, r := range list {
-		endings[r.Time.UnixNano()] = byItself(r.Exit)
+		if !strings.HasPrefix(r.Exit, "no exit status") {
+			endings[r.Time.UnixNano()] = byItself(r.Exit)
+		}
 	}
 	return endings, err
 }
