@@ -138,13 +138,7 @@ func (f *policyFollower) run(ctx context.Context) {
 	log := f.host.Log.Named("backup")
 	stop := f.current.Load().start(ctx)
 	defer func() { stop() }()
-	for tick := time.Tick(policyLook); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick:
-		case <-f.wake:
-		}
+	for tick := time.Tick(policyLook); f.awaitLook(ctx, tick); {
 		f.mu.Lock()
 		order := f.wanted
 		f.mu.Unlock()
@@ -162,6 +156,18 @@ func (f *policyFollower) run(ctx context.Context) {
 		stop = next.start(ctx)
 		log.Info("the backup policy has changed", "policy", next.id, "storage", next.options.backup.storage.Location)
 	}
+}
+
+// awaitLook returns false when ctx ends. The end of a full backup ends the wait too, because under a short schedule the next
+// backup would begin before the tick.
+func (f *policyFollower) awaitLook(ctx context.Context, tick <-chan time.Time) bool {
+	select {
+	case <-ctx.Done():
+	case <-tick:
+	case <-f.wake:
+	case <-f.current.Load().copied:
+	}
+	return ctx.Err() == nil
 }
 
 // due reports whether to start a new run now. A full backup may finish first, unless the storage changes.

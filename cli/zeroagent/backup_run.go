@@ -46,6 +46,7 @@ type backupRun struct {
 	drills  func() api.Drills
 
 	copying  atomic.Bool
+	copied   chan struct{} // gets a token when a full backup ends
 	filtered atomic.Bool
 	settings atomic.Pointer[seenSettings]
 }
@@ -57,7 +58,7 @@ type seenSettings struct {
 }
 
 func openRun(parent *host, o *options, id string) (_ *backupRun, err error) {
-	h := &backupRun{host: *parent, Registry: &runMetrics{Registerer: parent.Registry}, options: o, id: id}
+	h := &backupRun{host: *parent, Registry: &runMetrics{Registerer: parent.Registry}, options: o, id: id, copied: make(chan struct{}, 1)}
 	h.loops, h.closers = nil, nil
 	defer func() {
 		if err != nil {
@@ -132,7 +133,10 @@ func (h *backupRun) openFullBackups(o *options, storage store.Store) (err error)
 		Server: h.db, Login: o.backupLogin(), Storage: storage, Keys: o.backup.keys, Dir: o.data, Group: h.agent.Group, Lend: h.agent.Lend,
 		Every: o.backup.every, Offset: o.backup.offset, Retention: o.backup.retention, Logger: h.Log.Named("backup"), Registry: h.Registry,
 		Scratch: o.backup.scratch, Unfiltered: h.agent.Unfiltered,
-		Report:   func(r api.TaskReport) { h.copying.Store(r.State == api.TaskRunning); h.agent.Report(r) },
+		Report: func(r api.TaskReport) {
+			h.agent.Report(r)
+			h.noteBackup(r)
+		},
 		Archived: func() time.Time { asOf, _ := h.binlogs.Archived(); return asOf },
 		Follows:  func() bool { return agent.SiteRoleOf(h.agent).Role == api.SiteStandby },
 		Stored:   func() string { return h.binlogs.Status().Archived },
@@ -141,6 +145,17 @@ func (h *backupRun) openFullBackups(o *options, storage store.Store) (err error)
 		h.loops = append(h.loops, h.backups.Run)
 	}
 	return err
+}
+
+func (h *backupRun) noteBackup(r api.TaskReport) {
+	running := r.State == api.TaskRunning
+	h.copying.Store(running)
+	if !running {
+		select {
+		case h.copied <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // start runs the loops. stop gives up on a loop that hangs on its storage.
