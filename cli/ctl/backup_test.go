@@ -93,6 +93,24 @@ func TestBackupEnableAsksOfAShortRetention(t *testing.T) {
 	}
 }
 
+func TestBackupEnableWritesWhatIsMeant(t *testing.T) {
+	for flag, want := range map[string]string{
+		"--offset=03:00": " offset: 3h0m0s", "--offset=0:00:03": " offset: 3s", "--drill-offset=23:30 UTC": "drill_offset: 23h30m0s", "--offset=4h": " offset: 4h",
+		"--retention=30": "retention: 336h0m0s", // these keepers are too old for an unconfirmed one
+	} {
+		f, sent := versioned(validConfig, retaining("14d")), ""
+		f.handlers[api.BackupCheck] = say(api.BackupCheckAnswer{Servers: []api.BackupVerdict{{Address: "db:3306"}}})
+		f.handlers[api.ConfigPush] = func(body []byte) (any, error) {
+			sent = string(body)
+			return nil, api.Errorf(api.Conflict, "enough")
+		}
+		got := run{fake: f}.do("backup", "enable", "orders", flag)
+		if !strings.Contains(sent, want+`\n`) {
+			t.Errorf("%s: %+v, sent %s", flag, got, sent)
+		}
+	}
+}
+
 func TestCommandsTakeTheTimesThatZeroPrints(t *testing.T) {
 	for printed, says := range map[string]string{
 		"2026-03-01 14:30:00 UTC": "", "2026-03-01 14:30 UTC": "", "2026-03-01 14:30:00.000": "read as 2026-03-01 14:30:00 UTC", "2026-03-01T14:30:00.5Z": "whole seconds",

@@ -30,6 +30,7 @@ func TestAShorterRetentionIsCountedAndConfirmed(t *testing.T) {
 				old = retaining(c.value)
 			}
 			f := versioned(old, retaining("14d"))
+			keepersAt(f, 23)
 			f.handlers[api.BackupExpiry] = say(api.ExpiryCount{Backups: 14, Expired: 13})
 			got, written := typing(t.Context(), f, strings.NewReader(c.typed), c.typed != "", command+c.flags)
 			confirms := strings.Contains(written, `"confirmRetention":"orders"`)
@@ -40,12 +41,40 @@ func TestAShorterRetentionIsCountedAndConfirmed(t *testing.T) {
 	}
 }
 
+func keepersAt(f *fake, levels ...uint32) {
+	var view api.ClusterViewAnswer
+	for _, level := range levels {
+		view.Members = append(view.Members, api.Member{FeatureLevel: level})
+	}
+	f.handlers[api.ClusterView] = say(view)
+}
+
 func TestOlderKeepersGetNoUnconfirmedRetention(t *testing.T) {
-	for value, publishes := range map[string]bool{"30": false, "2d": true} {
-		got, written := typing(t.Context(), versioned(retaining(value), retaining("14d")), nil, false, "config rollback")
-		if (written != "") != publishes || !strings.Contains(got.err, "too old to count") {
-			t.Errorf("%s: %+v, wrote %q", value, got, written)
+	for _, c := range []struct {
+		live, value      string
+		leader, follower uint32
+		kept             string
+	}{
+		{retaining("14d"), "30", 22, 22, "336h0m0s"}, {retaining("14d"), "30", 23, 22, "336h0m0s"}, {validConfig, "30", 22, 23, "0s"},
+		{retaining("14d"), "30", 23, 23, ""}, {retaining("14d"), "2d", 22, 22, ""},
+	} {
+		for command, old := range map[string]string{"config rollback": retaining(c.value), "config push --expect 1.0.3 " + writeFile(t, retaining(c.value)): c.live} {
+			f := versioned(old, c.live)
+			keepersAt(f, c.leader, c.follower)
+			if c.leader == 23 {
+				f.handlers[api.BackupExpiry] = say(api.ExpiryCount{})
+			}
+			got, written := typing(t.Context(), f, nil, false, command)
+			keeps, warns := strings.Contains(written, "retention: "+c.kept+`\n`), strings.Contains(got.err, "keeps its backups")
+			uncounted := strings.Contains(got.err, "too old to count")
+			if got.code != ExitOK || written == "" || keeps != (c.kept != "") || warns != keeps || uncounted != (c.leader == 22) {
+				t.Errorf("%s, %+v: %+v, wrote %q", command, c, got, written)
+			}
 		}
+	}
+	withoutOrders := strings.ReplaceAll(validConfig, "orders", "catalog")
+	if got, written := typing(t.Context(), versioned(retaining("30"), withoutOrders), nil, false, "config rollback"); written != "" {
+		t.Errorf("a push has brought a removed group back: %+v", got)
 	}
 }
 

@@ -18,7 +18,9 @@ type Review struct {
 	Lines []string // each follows the name of the change, as those of conf.Removals do
 	// Unguarded says that the keepers are too old to wait for the confirmation that a group needs.
 	Unguarded bool
-	short     []string
+	// Former has the retention in force of each group that needs a confirmation.
+	Former map[string]time.Duration
+	short  []string
 }
 
 // Confirmation returns the request's ConfirmRetention, for an operator who has read Lines and agreed.
@@ -71,6 +73,10 @@ func (r *Review) Add(was, next api.BackupPolicy, count Count) {
 	r.Lines = append(r.Lines, fmt.Sprintf("%s to %s: %s", change, Words(next.Retention), effect))
 	if short {
 		r.short = append(r.short, next.HostGroup)
+		if r.Former == nil {
+			r.Former = map[string]time.Duration{}
+		}
+		r.Former[next.HostGroup] = was.Retention
 		r.Unguarded = r.Unguarded || oldKeepers
 	}
 }

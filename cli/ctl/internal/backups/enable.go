@@ -77,6 +77,7 @@ a setting or a key: what you leave out stays as it is.`,
 					e.values[strings.ReplaceAll(strings.TrimSuffix(f.Name, "-ref"), "-", "_")] = f.Value.String()
 				}
 			})
+			readTimesOfDay(e.values)
 			return e.enable(cmd.Context())
 		},
 	}
@@ -112,10 +113,10 @@ func policyFlags() *pflag.FlagSet {
 
 var scheduleUsage = map[string]string{
 	"every":        "`time` between full backups",
-	"offset":       "`time` after midnight UTC of a daily backup",
+	"offset":       "`time` after midnight UTC of a daily backup, as 3h or 03:00",
 	"retention":    "`time` for which restores stay possible, such as 30d; 0 deletes nothing",
 	"drill_every":  "`time` between restore tests; 0 runs none",
-	"drill_offset": "`time` after midnight UTC of a daily restore test",
+	"drill_offset": "`time` after midnight UTC of a daily restore test, as 5h or 05:00",
 	"purge_after":  "`age` at which archived binary logs leave the servers; 0 purges nothing",
 }
 
@@ -140,9 +141,13 @@ func (e *policyEditor) enable(ctx context.Context) (err error) {
 		return err
 	}
 	edit := confedit.SetBackup(e.group, e.values)
-	confirmed, err := e.ReviewPolicy(ctx, "this command", e.group, edit)
+	confirmed, kept, err := e.ReviewPolicy(ctx, "this command", e.group, edit)
 	if err != nil {
 		return err
+	}
+	if former, stays := kept[e.group]; stays {
+		result.Policy.Retention, e.values["retention"] = former, former.String()
+		edit = confedit.SetBackup(e.group, e.values)
 	}
 	checked, passed, err := e.check(ctx, result.Policy)
 	if err != nil {
@@ -389,9 +394,20 @@ func periodText(before string, d time.Duration) string {
 	return before + " " + retention.Words(d)
 }
 
+// readTimesOfDay turns the offsets that are written as scheduleText prints them into durations.
+func readTimesOfDay(values map[string]string) {
+	for _, key := range []string{"offset", "drill_offset"} {
+		for _, layout := range []string{"15:04", time.TimeOnly} {
+			if at, err := time.Parse(layout, strings.TrimSuffix(values[key], " UTC")); err == nil {
+				values[key] = at.Sub(at.Truncate(24 * time.Hour)).String()
+			}
+		}
+	}
+}
+
 func scheduleText(every, offset time.Duration) string {
 	if every == 24*time.Hour {
-		return "daily at " + time.Time{}.Add(offset).Format("15:04") + " UTC"
+		return "daily at " + strings.TrimSuffix(time.Time{}.Add(offset).Format(time.TimeOnly), ":00") + " UTC"
 	}
 	return cmp.Or(periodText("every", every), "off")
 }

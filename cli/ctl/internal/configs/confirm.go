@@ -30,7 +30,7 @@ func confirmPush(ctx context.Context, a *app.App, name string, f pushFlags, next
 		request.ConfirmRetention, err = confirmChange(ctx, a, name, nil, next)
 		return err
 	case first:
-		return warnOfChange(ctx, a, name, nil, next)
+		return warnOfChange(ctx, a, name, nil, next, request)
 	case err != nil:
 		return err
 	case request.Expect != "" && request.Expect != live.ConfigID:
@@ -44,7 +44,7 @@ func confirmPush(ctx context.Context, a *app.App, name string, f pushFlags, next
 		if err := judgeUnasked(a, name, f, live, next, lost); err != nil {
 			return err
 		}
-		return warnOfChange(ctx, a, name, live, next)
+		return warnOfChange(ctx, a, name, live, next, request)
 	}
 	request.Expect = live.ConfigID
 	request.ConfirmRetention, err = confirmChange(ctx, a, name, live, next, lost...)
@@ -75,29 +75,29 @@ func aimRollback(ctx context.Context, a *app.App, request *api.ConfigRollbackReq
 	return nil
 }
 
-// confirmRollback is confirmPush for a rollback.
-func confirmRollback(ctx context.Context, a *app.App, yes bool, request *api.ConfigRollbackRequest) error {
+// confirmRollback is confirmPush for a rollback. It returns the push of warnOfRollback, if there is one.
+func confirmRollback(ctx context.Context, a *app.App, yes bool, request *api.ConfigRollbackRequest) (*api.ConfigPushRequest, error) {
 	live, err := Version(ctx, a, api.ConfigShowRequest{Cluster: request.Cluster})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	target, err := Version(ctx, a, api.ConfigShowRequest{Cluster: live.Cluster, ConfigID: request.ConfigID})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	change, asks := "the rollback to "+target.ConfigID, a.Streams.InTTY && !yes
 	next, err := parseStored(target)
 	switch {
 	case err != nil && asks:
-		return err
+		return nil, err
 	case err != nil:
-		return nil // the keepers judge a version that this zeroctl cannot read
+		return nil, nil // the keepers judge a version that this zeroctl cannot read
 	case !asks:
-		return warnOfChange(ctx, a, change, live, next)
+		return warnOfRollback(ctx, a, live, target, next, request)
 	}
 	request.Cluster, request.Expect = live.Cluster, cmp.Or(request.Expect, live.ConfigID)
 	request.ConfirmRetention, err = confirmChange(ctx, a, change, live, next)
-	return err
+	return nil, err
 }
 
 func parseStored(v *api.ConfigShowAnswer) (*conf.Config, error) {
@@ -120,7 +120,8 @@ func confirmChange(ctx context.Context, a *app.App, change string, live *api.Con
 }
 
 // warnOfChange is confirmChange without a question. It confirms no retention, because scripts give --yes to every push.
-func warnOfChange(ctx context.Context, a *app.App, change string, live *api.ConfigShowAnswer, next *conf.Config) error {
+// The request gets any retention that must stay.
+func warnOfChange(ctx context.Context, a *app.App, change string, live *api.ConfigShowAnswer, next *conf.Config, request *api.ConfigPushRequest) error {
 	if !next.HasBackup() {
 		return nil
 	}
@@ -129,5 +130,9 @@ func warnOfChange(ctx context.Context, a *app.App, change string, live *api.Conf
 		a.Printer.Warn("%s may shorten a backup retention: %v", change, errors.Unwrap(err))
 		return nil
 	}
-	return r.warn(a, false)
+	kept, err := r.warn(ctx, a, false)
+	if err != nil {
+		return err
+	}
+	return kept.writeTo(request)
 }

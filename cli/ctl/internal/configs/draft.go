@@ -167,7 +167,7 @@ func (d *draft) review(ctx context.Context, next *conf.Config, request *api.Conf
 		return fmt.Errorf("write the difference: %w", err)
 	}
 	if d.yes {
-		return warnOfChange(ctx, d.app, "your edit", d.base, next)
+		return warnOfChange(ctx, d.app, "your edit", d.base, next, request)
 	}
 	request.ConfirmRetention = backups.Confirmation()
 	if err := input.Confirm(ctx, d.app, "Publish it?"); err != nil {

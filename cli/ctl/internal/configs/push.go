@@ -184,17 +184,22 @@ it replaces. If the standard input is a terminal, it asks first.`,
 			} else if err := aimRollback(cmd.Context(), a, &request); err != nil {
 				return err
 			}
-			if err := confirmRollback(cmd.Context(), a, yes, &request); err != nil {
+			instead, err := confirmRollback(cmd.Context(), a, yes, &request)
+			if err != nil {
 				return err
+			}
+			name, body, of := api.ConfigRollback, any(request), request.ConfigID
+			if instead != nil {
+				name, body, of = api.ConfigPush, instead, ""
 			}
 			done := a.Printer.Progress("rolling back; waiting for the proxies")
 			defer done()
 			var pushed api.ConfigPushAnswer
-			if err := a.Conn.Write(cmd.Context(), wait, api.ConfigRollback, request, &pushed); err != nil {
+			if err := a.Conn.Write(cmd.Context(), wait, name, body, &pushed); err != nil {
 				return err
 			}
 			done()
-			return showPushed(a, &pushed, request.ConfigID)
+			return showPushed(a, &pushed, of)
 		},
 	}, f)
 	cmd.Flags().StringVar(&comment, "comment", "", "comment to store with the version")

@@ -75,23 +75,23 @@ func (r review) ask(ctx context.Context, a *app.App, live *api.ConfigShowAnswer)
 }
 
 // warn takes the place of ask. The keepers' answer has the removals and the doubts.
-func (r review) warn(a *app.App, confirmed bool) error {
+func (r review) warn(ctx context.Context, a *app.App, confirmed bool) (retentions, error) {
 	for _, line := range r.backups.Lines {
 		a.Printer.Warn("%s %s", r.change, line)
 	}
-	if r.backups.Unguarded && !confirmed {
-		return api.Errorf(api.UpgradeFirst, "nothing was published, because these keepers would apply a retention below one day without a confirmation: "+
-			"correct it, or run `zeroctl backup enable GROUP --retention TIME --yes`")
+	if confirmed {
+		return nil, nil
 	}
-	return nil
+	return keptRetentions(ctx, a, r.backups)
 }
 
 // ReviewPolicy says what an edit of a group's backup policy deletes, and how its times were read. On a terminal it asks, unless
-// Yes is set. After either consent, Apply confirms a short retention, also one that is stored already.
-func (e *Editor) ReviewPolicy(ctx context.Context, change, group string, edit confedit.Edit) (confirmed bool, _ error) {
+// Yes is set. After either consent, Apply confirms a short retention, also one that is stored already. The caller
+// must publish a retention of kept in place of the edit's.
+func (e *Editor) ReviewPolicy(ctx context.Context, change, group string, edit confedit.Edit) (confirmed bool, kept map[string]time.Duration, _ error) {
 	live, was, next, err := e.preview(ctx, edit)
 	if err != nil {
-		return false, err
+		return false, nil, err
 	}
 	old, _ := was.HostGroup(group) // the edit has found it
 	g, _ := next.HostGroup(group)
@@ -102,12 +102,12 @@ func (e *Editor) ReviewPolicy(ctx context.Context, change, group string, edit co
 	if e.asks() {
 		err = r.ask(ctx, e.App, live)
 	} else {
-		err = r.warn(e.App, e.Yes)
+		kept, err = r.warn(ctx, e.App, e.Yes)
 	}
 	if err == nil && (e.Yes || e.asks()) {
 		e.confirmed = confirmation{r.backups.Confirmation(), g.Backup.Retention}
 	}
-	return e.confirmed.group != "", err
+	return e.confirmed.group != "", kept, err
 }
 
 // confirmation is an operator's consent to one short retention.
