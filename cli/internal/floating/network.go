@@ -23,13 +23,22 @@ const (
 	answerTime = 1200 * time.Millisecond
 )
 
-// ErrOutside means that no interface is in the address's network.
+// ErrOutside means that no interface that could hold the address is in its network.
 var ErrOutside = errors.New("the address is in none of the host's networks")
 
 var (
 	errNoKeepalived = errors.New("keepalived is missing: install that package with apt-get or dnf")
 	errInUse        = errors.New("the address is in use")
 )
+
+// noBroadcastError names an interface that is in the address's network, but on which no address can move. It is an ErrOutside.
+type noBroadcastError string
+
+func (device noBroadcastError) Error() string {
+	return "the interface " + string(device) + " has no broadcast, as in a VPN, so ARP or neighbour discovery cannot move the address"
+}
+
+func (noBroadcastError) Unwrap() error { return ErrOutside }
 
 // seat is a host's place in the network of a service address.
 type seat struct {
@@ -44,19 +53,24 @@ func locate(ip netip.Addr, preferred ...netip.Addr) (seat, error) {
 		return seat{}, err
 	}
 	var seats []seat
+	obstacle := ErrOutside
 	for _, device := range devices {
 		addresses, err := device.Addrs()
 		if err != nil {
 			return seat{}, err
 		}
 		for _, a := range addresses {
-			if subnet, err := netip.ParsePrefix(a.String()); err == nil && device.Flags&net.FlagBroadcast != 0 && isHostOf(subnet, ip) {
+			switch subnet, err := netip.ParsePrefix(a.String()); {
+			case err != nil, !isHostOf(subnet, ip):
+			case device.Flags&net.FlagBroadcast == 0:
+				obstacle = noBroadcastError(device.Name)
+			default:
 				seats = append(seats, seat{device.Name, subnet.Addr()})
 			}
 		}
 	}
 	if len(seats) == 0 {
-		return seat{}, ErrOutside
+		return seat{}, obstacle
 	}
 	return seats[max(0, slices.IndexFunc(seats, func(s seat) bool { return slices.Contains(preferred, s.own) }))], nil
 }

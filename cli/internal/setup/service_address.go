@@ -51,7 +51,7 @@ func (h *host) surveyServiceAddress(groups []api.Group) error {
 	}
 	switch err := floating.CheckHost(at.Addr()); {
 	case errors.Is(err, floating.ErrOutside):
-		h.result.note("This host is outside the network of the service address %s, so it never holds it.", at.Addr())
+		h.result.note("This host never holds the service address %s: %v.", at.Addr(), err)
 	case err != nil:
 		return refuse("the fleet has the service address %s, and %w", at.Addr(), err)
 	}
@@ -211,8 +211,8 @@ func (t *addressTrial) judge(proxies []api.Proxy) error {
 
 // judgeTrial returns every obstacle. The error is final once waiting changes nothing.
 func judgeTrial(proxies []api.Proxy) error {
-	var unfit, pending []string
-	inside := 0
+	var unfit, pending, outside []string
+	inside, otherCause := 0, false
 	for _, p := range proxies {
 		switch r := p.ServiceAddress; {
 		case !p.Connected:
@@ -220,7 +220,10 @@ func judgeTrial(proxies []api.Proxy) error {
 			pending = append(pending, p.ID+" has not checked it: upgrade zero there, or read `journalctl -u zeroaddress`")
 		case r.State == api.AddressUnfit:
 			unfit = append(unfit, "on "+p.ID+" "+r.Fault)
-		case r.State != api.AddressOutside:
+		case r.State == api.AddressOutside:
+			outside = append(outside, "on "+p.ID+" "+r.Fault)
+			otherCause = otherCause || r.Fault != floating.ErrOutside.Error() // it only chooses the message
+		default:
 			inside++
 			for _, other := range proxies {
 				if o := other.ServiceAddress; o != nil && o.Own != "" && o.Own != r.Own && !slices.Contains(r.Hears, o.Own) {
@@ -234,6 +237,8 @@ func judgeTrial(proxies []api.Proxy) error {
 		return errors.New(strings.Join(append(unfit, pending...), "; "))
 	case len(unfit) > 0:
 		return final{errors.New(strings.Join(unfit, "; "))}
+	case inside == 0 && otherCause:
+		return final{fmt.Errorf("no host can hold it: %s; give the applications the proxies' own addresses, or a load balancer", strings.Join(outside, "; "))}
 	case inside == 0:
 		return final{errOutsideAll}
 	}

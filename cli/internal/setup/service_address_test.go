@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/floating"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -18,6 +19,7 @@ func TestJudgeTrial(t *testing.T) {
 		return api.Proxy{ID: name, Connected: true, ServiceAddress: &api.AddressReport{Own: name, State: state, Hears: hears, Fault: "why"}}
 	}
 	good, outside := host("a", api.AddressStandby, "b"), host("", api.AddressOutside)
+	outside.ServiceAddress.Fault = floating.ErrOutside.Error()
 	for _, c := range []struct {
 		proxies []api.Proxy
 		want    string
@@ -28,6 +30,7 @@ func TestJudgeTrial(t *testing.T) {
 		{[]api.Proxy{good, {ID: "old", Connected: true}}, "old has not checked", false},
 		{[]api.Proxy{host("a", api.AddressUnfit), host("b", api.AddressUnfit)}, "on a why; on b why", true},
 		{[]api.Proxy{outside}, "outside the hosts' network", true},
+		{[]api.Proxy{host("a", api.AddressOutside)}, "no host can hold it: on a why", true},
 	} {
 		err := judgeTrial(c.proxies)
 		if _, isFinal := errors.AsType[final](err); !strings.Contains(fmt.Sprint(err), c.want) || isFinal != c.final {
