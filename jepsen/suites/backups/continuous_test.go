@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 func TestContinuous(t *testing.T) {
@@ -87,6 +88,7 @@ func (s *scene) archiveAlone() *backup.Binlogs {
 }
 
 func TestUnusualLogs(t *testing.T) {
+	fleet.Variant(t, "TestContinuous")
 	s := newStorage(t, 1)
 	s.startServers(1)
 	binlogs := s.archiveAlone()

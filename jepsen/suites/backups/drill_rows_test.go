@@ -16,6 +16,7 @@ import (
 )
 
 func TestDrillComparesRows(t *testing.T) {
+	fleet.Variant(t, "TestRestore")
 	t.Parallel()
 	drillComparesRows(newLone(t))
 }

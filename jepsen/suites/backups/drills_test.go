@@ -53,6 +53,7 @@ func throttle(length time.Duration, cut bool) breakage {
 }
 
 func TestScheduledDrills(t *testing.T) {
+	fleet.Variant(t, "TestRestore")
 	scratch := t.TempDir()
 	s := newScene(t, 2, "--backup-continuous", "--backup-drill-every", "16s", "--backup-drill-dir", scratch, "--backup-drill-reserve", "64MiB")
 	defer func() { // a drill ends with its agent, and removes its files

@@ -52,6 +52,7 @@ func TestReplicaExpiresItsLogs(t *testing.T) {
 
 // The server here has no expiry, and shows the agent the variables of MariaDB 11.4.
 func TestExpiryGuards(t *testing.T) {
+	fleet.Variant(t, "TestPurgeGuards")
 	testkit.NeedMaria(t)
 	s := newHosts(t, "", 1)
 	s.startServers(1)

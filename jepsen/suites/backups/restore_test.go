@@ -44,7 +44,7 @@ func (s *scene) loseBranch() moment {
 }
 
 func TestRestore(t *testing.T) {
-	s := newScene(t, 3, "--backup-continuous")
+	s := newScene(t, 3, "--backup-continuous", "--manage-events=false") // the event of variedWrites must never run
 	stop := s.tally(0)
 	s.fullBackup()
 	stop()

@@ -10,11 +10,13 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 func TestHoldersOfLogs(t *testing.T) {
+	fleet.Variant(t, "TestPurgeGuards")
 	testkit.NeedMaria(t)
 	holdersOfLogs(newHosts(t, "", 1))
 }

@@ -59,6 +59,7 @@ func (s *scene) lastSecond() time.Time {
 }
 
 func TestLockedBucket(t *testing.T) {
+	fleet.Variant(t, "TestStorage")
 	s := newStorage(t, 0)
 	cfg, admin := s.lockedBucket()
 	ctx, storage := s.Context(), s.open(cfg)

@@ -9,11 +9,13 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 )
 
 // TestReplicaReturnsToAFullPrimary: the only replica restarts while an application has more workers than max_connections.
 func TestReplicaReturnsToAFullPrimary(t *testing.T) {
+	fleet.Variant(t, "TestFailover")
 	t.Parallel()
 	const most, workers = 50, 80
 	ctx := limit(t, 2*time.Minute)

@@ -16,6 +16,7 @@ import (
 // TestHangs plays with parts that are there and do not answer, which is worse
 // than parts that are gone.
 func TestHangs(t *testing.T) {
+	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx := limit(t, 5*time.Minute)
 	s := newScene(t, ctx, stage.Config{Drain: 6 * time.Second}) // an agent restarts within one drain

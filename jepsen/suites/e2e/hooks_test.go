@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -63,6 +64,7 @@ func (p *pager) of(id string) []told {
 // TestHooks kills the leading keeper while a hook is told of something, so that nobody knows whether it was: the next leader
 // ends the switch, and tells again what may have been told.
 func TestHooks(t *testing.T) {
+	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	p := &pager{trap: map[string]func(told){}}

@@ -10,7 +10,10 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-func TestSingleObserverTakesOver(t *testing.T) { observersTakeOver(t, testkit.FlavorMariaDB, 1) }
+func TestSingleObserverTakesOver(t *testing.T) {
+	fleet.Variant(t, "TestFailover")
+	observersTakeOver(t, testkit.FlavorMariaDB, 1)
+}
 
 func TestMySQLObserversTakeOver(t *testing.T) {
 	fleet.Variant(t, "TestSingleObserverTakesOver")

@@ -12,6 +12,7 @@ import (
 )
 
 func TestSourceOnThePrimary(t *testing.T) {
+	fleet.Variant(t, "TestAcknowledgedRows")
 	sourceOnThePrimary(t, testkit.FlavorMariaDB, "CHANGE MASTER '%[3]s' TO MASTER_HOST='%[1]s', MASTER_PORT=%[2]d, MASTER_USER='dba'", "SHOW ALL SLAVES STATUS")
 }
 

@@ -234,7 +234,8 @@ func (s *scene) withoutKeepers(t *testing.T, ctx context.Context) {
 // That lease begins after the keepers' start and their election.
 const impatience = lease.Default + 5*time.Second
 
-var impatient = strings.NewReplacer("switch:\n", `switch:
+// impatient also lets a proxy read that has had no lease since its start.
+var impatient = strings.NewReplacer("basic:\n", "basic:\n  reads_without_lease: forever\n", "switch:\n", `switch:
   failsafe: false
   drain_timeout: 500ms
   fence_timeout: 500ms

@@ -15,6 +15,7 @@ import (
 // TestQuietAt200Groups counts the lines of a keeper and a proxy whose groups have no running server. The proxy asks again and
 // again for each group's failover.
 func TestQuietAt200Groups(t *testing.T) {
+	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	const groups = 200
 	ctx, f := limit(t, time.Minute), newFleet(t)

@@ -13,7 +13,10 @@ import (
 )
 
 // TestLastMoments (R18g, R37, R38): the keepers or the primary die just after a switch, or after an operator has changed a setting.
-func TestLastMoments(t *testing.T) { lastMoments(t, testkit.FlavorMariaDB) }
+func TestLastMoments(t *testing.T) {
+	fleet.Variant(t, "TestAcknowledgedRows")
+	lastMoments(t, testkit.FlavorMariaDB)
+}
 
 func TestMySQLLastMoments(t *testing.T) {
 	fleet.Variant(t, "TestLastMoments")

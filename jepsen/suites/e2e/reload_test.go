@@ -17,12 +17,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // TestReload replaces the only proxy of a fleet again and again. Its clients see no error, and the servers have each row.
 func TestReload(t *testing.T) {
+	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx, dir := limit(t, 5*time.Minute), t.TempDir()
 	settings, socket := filepath.Join(dir, "p.yaml"), filepath.Join(dir, "s")

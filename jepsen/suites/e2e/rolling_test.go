@@ -21,6 +21,7 @@ import (
 
 // TestRollingRestart restarts every server of a group with automatic failover, under clients that write.
 func TestRollingRestart(t *testing.T) {
+	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1})

@@ -28,6 +28,7 @@ import (
 
 // TestRotation replaces every key and the CA under load. With -long it does so ten more times, and then loses the CA's key everywhere.
 func TestRotation(t *testing.T) {
+	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx, f := limit(t, 5*time.Minute), fleet.ForTest(t, fleet.Options{Trust: api.TrustClosed, KeepOnFailure: true})
 	t.Cleanup(func() {

@@ -28,6 +28,7 @@ const (
 // TestSemiSync (R17, R19, R20): who acknowledges is recorded, and what happens when
 // nobody does is decided by the policy.
 func TestSemiSync(t *testing.T) {
+	fleet.Variant(t, "TestFailover")
 	t.Parallel()
 	ctx := limit(t, 3*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Switch: []string{"policy: available", "auto_ack_after: 0"}})

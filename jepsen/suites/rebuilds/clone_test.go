@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // A crashed primary returns with a transaction that no replica has. Nobody intervenes, and it can be the primary again.
@@ -41,6 +42,7 @@ func TestAutoClone(t *testing.T) {
 
 // An empty server outside every group copies a server that has other accounts and another token.
 func TestExternalDonor(t *testing.T) {
+	fleet.Variant(t, "TestAutoClone")
 	s := newScene(t)
 	donor, h := s.plain(), s.plain()
 	donor.seed()

@@ -72,6 +72,7 @@ func (v smallVolume) serves(kept int) {
 }
 
 func TestSmallVolume(t *testing.T) {
+	fleet.Variant(t, "TestAutoClone")
 	testkit.NeedMaria(t)
 	v := newSmallVolume(t, testkit.FlavorMariaDB)
 	v.run("no consent", func() {

@@ -104,7 +104,10 @@ func TestBacklogSurvivesAnOutageAndEveryRebuild(t *testing.T) {
 	l.complete()
 }
 
-func TestBacklogOfLongTexts(t *testing.T) { acceptLongTexts(newLab(t)) }
+func TestBacklogOfLongTexts(t *testing.T) {
+	fleet.Variant(t, "TestBacklogSurvivesAnOutageAndEveryRebuild")
+	acceptLongTexts(newLab(t))
+}
 func TestBacklogOfLongTexts70(t *testing.T) {
 	fleet.Variant(t, "TestBacklogOfLongTexts")
 	acceptLongTexts(newLabOf(t, zabbix70(t)))
@@ -130,6 +133,7 @@ func acceptLongTexts(l *lab) {
 }
 
 func TestTLSProxyOutlivesAnIsolatedLeader(t *testing.T) {
+	fleet.Variant(t, "TestActiveProxy")
 	t.Parallel()
 	for _, mode := range []string{"active", "passive"} {
 		t.Run(mode, func(t *testing.T) {

@@ -41,6 +41,7 @@ const (
 )
 
 func TestUpstreamSeesTheFleet(t *testing.T) {
+	fleet.Variant(t, "TestActiveProxy")
 	s := newSite(t, zabbix60(t))
 	s.checkFleet()
 	since := s.resetCounters()
