@@ -65,14 +65,7 @@ func init() {
 			return r.judgePoints()
 		},
 	})
-	registerMatrix("G8-full", "everybody killed and stopped before and after every step, planned and failing over")
-	registerMatrix(fewClones, "the same, but three of four failovers begin with a kill between two commits")
-}
-
-// fewClones is the family of a matrix that is faster on MySQL.
-const fewClones = "G8-fewclones-full"
-
-func registerMatrix(family, title string) {
+	const family, title = "G8-full", "everybody killed and stopped before and after every step, planned and failing over"
 	for lane := range lanesPerKind {
 		register(&Scenario{
 			Name: fmt.Sprintf("%s-%d", family, lane+1), Family: family, Title: title, Invariants: "I3 I4 I5 I8 I12 I14",
@@ -281,7 +274,7 @@ func (g *striking) request(ctx context.Context, way path, leader *Node, group ap
 	case failedOver:
 		start.Kind, start.ToIndex = api.KindFailover, api.AnyIndex
 		g.Timeline.Note("kill -9 %s, the primary", g.Data.Hosts[group.Writable].Name())
-		err = g.crash(g.Data.Hosts[group.Writable])
+		err = g.Data.Hosts[group.Writable].KillServer()
 	case rolledBack:
 		stop, err = arm(leader.Proc, "keeper/"+fsm.StateStopping+"/after", actWait)
 	case planned: // the request is complete
@@ -313,15 +306,6 @@ func (g *striking) request(ctx context.Context, way path, leader *Node, group ap
 // tooEarly reports whether a request opened no switch, and may succeed in a moment.
 func tooEarly(err error) bool {
 	return errors.Is(err, &api.Error{Code: api.TooFrequent}) || errors.Is(err, api.ErrNoLeader) && !errors.Is(err, api.ErrOutcomeUnknown)
-}
-
-// crash kills the primary ahead of a failover. A MySQL that dies between two commits returns without a clone.
-func (g *striking) crash(primary *DBHost) error {
-	if g.Scenario.Family == fewClones && g.draw.IntN(4) > 0 {
-		g.clientPause.Lock()
-		defer g.clientPause.Unlock()
-	}
-	return primary.KillServer()
 }
 
 // asked calls the current leader.

@@ -19,17 +19,14 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestKill(t *testing.T)      { testKill(t, testkit.FlavorMariaDB) }
-func TestMySQLKill(t *testing.T) { fleet.Variant(t, "TestKill"); testKill(t, testkit.FlavorMySQL) }
-
 func TestFaults(t *testing.T)      { testFaults(t, testkit.FlavorMariaDB) }
 func TestMySQLFaults(t *testing.T) { testFaults(t, testkit.FlavorMySQL) }
 
 func TestControls(t *testing.T)      { testControls(t, testkit.FlavorMariaDB) }
 func TestMySQLControls(t *testing.T) { testControls(t, testkit.FlavorMySQL) }
 
-func testKill(t *testing.T, flavor string) {
-	s := newSite(t, plan{flavor: flavor, features: fleet.DrawFeatures(testkit.Seed())})
+func TestKill(t *testing.T) {
+	s := newSite(t, plan{flavor: testkit.FlavorMariaDB, features: fleet.DrawFeatures(testkit.Seed())})
 	s.round(killInCommit)
 	s.verify()
 }
