@@ -12,7 +12,6 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/backup/search"
-	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -119,7 +118,7 @@ func (s *scene) primary() (db int) {
 // Crash recovery commits a write that no replica has, and the old primary's agent archives it.
 func mysqlErrant(s *scene) {
 	old := s.primary()
-	s.publish(stage.ByHand...)
+	s.publish("auto_clone: false")
 	s.sql(old, "CREATE TABLE app.phantom (id INT PRIMARY KEY)")
 	replicas := slices.DeleteFunc([]int{0, 1, 2}, func(db int) bool { return db == old })
 	for _, db := range replicas {

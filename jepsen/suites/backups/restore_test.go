@@ -9,7 +9,6 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/restore"
-	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 )
 
 // variedWrites are hard to replay.
@@ -27,7 +26,7 @@ var variedWrites = []string{
 
 // loseBranch fails over to dbs[1]. The old primary then archives transactions that its replica never got.
 func (s *scene) loseBranch() moment {
-	s.publish(append(stage.ByHand, "verify_every: 0s")...) // a crashed server that awaits its comparison archives nothing
+	s.publish("auto_clone: false", "verify_every: 0s") // a crashed server that awaits its comparison archives nothing
 	s.must(s.agents[0].Kill())
 	s.must(s.dbs[0].Kill())
 	s.must(s.dbs[0].Start(s.Context(), "--skip-networking", "--rpl-semi-sync-master-enabled=0", "--rpl-semi-sync-slave-enabled=0"))

@@ -141,11 +141,14 @@ func (s *scene) process(host int) fleet.Process {
 	return fleet.Process{Host: s.fleet.Host(host), KillOnClose: true}
 }
 
+// withoutProxies are the lines of the switch section. An automatic failover needs the votes of proxies, which most scenes lack.
+var withoutProxies = []string{"auto_failover: false", "frequency: 1s"}
+
 func (s *scene) publish(switchKeys ...string) {
 	s.Helper()
 	s.await(func() error {
 		return s.fleet.Push(s.Context(), fleet.Configuration{
-			Cluster: cluster, Group: group, Servers: s.dbs, User: "zero_probe", PasswordRef: s.passwordRef, Switch: append(switchKeys, "frequency: 1s"),
+			Cluster: cluster, Group: group, Servers: s.dbs, User: "zero_probe", PasswordRef: s.passwordRef, Switch: append(switchKeys, withoutProxies...),
 		})
 	})
 }

@@ -121,7 +121,7 @@ func (s *scene) startOnSmallVolumes() {
 func (s *scene) publishEdition(edition fleet.Edition) {
 	text := fleet.Configuration{
 		Cluster: cluster, Group: group, Servers: s.dbs, User: "zero_probe", PasswordRef: s.passwordRef, Edition: edition,
-		Switch: []string{"frequency: 1s"},
+		Switch: withoutProxies,
 	}.YAML()
 	s.must(os.WriteFile(s.path("edition.yaml"), []byte(text), 0o600))
 	s.awaitZeroctl("config", "push", s.path("edition.yaml"), "--yes", "--allow", "delete-data,admit-accounts")

@@ -43,7 +43,7 @@ func TestDisturbed(t *testing.T) {
 	fleet.Variant(t, "TestFleet")
 	t.Parallel()
 	ctx := limit(t, 4*time.Minute+time.Duration(fromEnv(t, "ZERO_E2E_ROUNDS", chaosRounds))*10*time.Second)
-	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, Features: drawFeatures(t, 1)})
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, Switch: stage.ByHand, Features: drawFeatures(t, 1)})
 	s.play(t, ctx, []act{
 		{"keeper leader killed in a switch", s.leaderKilled},
 		{"servers restarted", s.serversRestarted},

@@ -26,10 +26,12 @@ func TestMySQLConfirmedCommits(t *testing.T) {
 	confirmedCommits(t, testkit.FlavorMySQL)
 }
 
+var leaseForUnseenWrites = fleet.Lease{Length: 4 * time.Second, Because: "the test prepares and writes on the last lease of a stopped agent"}
+
 func confirmedCommits(t *testing.T, flavor string) {
 	t.Parallel()
 	ctx := limit(t, 5*time.Minute)
-	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Proxies: 1, Servers: 2})
+	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Proxies: 1, Servers: 2, Switch: stage.ByHand, Lease: leaseForUnseenWrites})
 	succeeds(t, err)
 	s := &scene{set}
 	s.notes(t, ctx)

@@ -33,7 +33,7 @@ func newFeedScene(t *testing.T, flavor string, serverArgs ...string) (*feedScene
 	}
 	t.Parallel()
 	ctx := limit(t, 10*time.Minute)
-	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Proxies: 1, ServerArgs: append(serverArgs, "--binlog-format=ROW")})
+	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Proxies: 1, ServerArgs: serverArgs, Switch: stage.ByHand})
 	succeeds(t, err)
 	s := &feedScene{scene: &scene{set}}
 	succeeds(t, s.Servers[0].Exec(ctx, "CREATE USER cdc IDENTIFIED BY '"+s.Password()+"'",

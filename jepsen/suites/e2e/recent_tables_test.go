@@ -23,7 +23,7 @@ func TestRecentTablesFirst(t *testing.T) {
 	ctx := limit(t, 6*time.Minute)
 	var old time.Time
 	set, err := stage.Set(ctx, newFleetOf(t, testkit.FlavorMariaDB), stage.Config{
-		Proxies: 1,
+		Proxies: 1, Switch: stage.ByHand,
 		Application: func(s *stage.Stage, ctx context.Context) error {
 			succeeds(t, unloggedApplication(s, ctx))
 			succeeds(t, s.Servers[0].Exec(ctx, slices.Concat([]string{"USE zero_demo"}, numberedSQL("CREATE TABLE b%d (id INT PRIMARY KEY)", lockedTables),

@@ -27,7 +27,7 @@ func TestMySQLLastMoments(t *testing.T) {
 func lastMoments(t *testing.T, flavor string) {
 	t.Parallel()
 	ctx := limit(t, 5*time.Minute)
-	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Proxies: 1})
+	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{Proxies: 1, Switch: stage.ByHand})
 	succeeds(t, err)
 	s := &scene{set}
 	s.notes(t, ctx)

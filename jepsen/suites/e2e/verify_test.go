@@ -68,7 +68,7 @@ func verifyRows(t *testing.T, flavor string) {
 	t.Parallel()
 	ctx := limit(t, 6*time.Minute)
 	set, err := stage.Set(ctx, newFleetOf(t, flavor), stage.Config{
-		Proxies: 1,
+		Proxies: 1, Switch: stage.ByHand,
 		Application: func(s *stage.Stage, ctx context.Context) error {
 			succeeds(t, unloggedApplication(s, ctx))
 			skipOnSecond(t, ctx, s)
