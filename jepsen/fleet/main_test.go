@@ -50,7 +50,7 @@ func actDaemon(name string, args []string) int {
 	values := make(map[string]*string)
 	for _, f := range args {
 		f, _, _ = strings.Cut(f, "=")
-		if f, isFlag := strings.CutPrefix(f, "--"); isFlag {
+		if f, isFlag := strings.CutPrefix(f, "--"); isFlag && values[f] == nil {
 			values[f] = flags.String(f, "", "")
 		}
 	}
