@@ -85,7 +85,7 @@ func Assumptions() []Assumption {
 		},
 		{
 			Rules: list("R17", "R18"), Text: "With failsafe, the agents and proxies reach every agent.",
-			Kinds: list("agent-not-listening", "peer-unreachable", "lend-refused"), Entries: list("failsafe", "failsafe-with-wrong-token"),
+			Kinds: list("agent-not-listening", "peer-unreachable", "lend-refused"), Entries: list("no-failsafe", "failsafe-with-wrong-token"),
 		},
 		{
 			Rules: list("R19", "R20", "R37", "R44"), Text: "The primary confirms a commit only after a replica has received it.",
