@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/tuning"
 )
 
 // certificateLife is so long that status does not warn of an expiry.
@@ -39,5 +40,19 @@ func (m *Maria) prepareAsSetup(ca *testkit.Certificate) error {
 	options := append(shippedOptions(m.Flavor()), "ssl_cert = "+cert, "ssl_key = "+key, "ssl_ca = "+m.CAFile(), "!includedir "+m.optionDir())
 	settings = append(settings, "\n[mysqld]\n"+strings.Join(options, "\n")+"\n"...)
 	m.authority = ca
+	if err := m.writeTuning(); err != nil {
+		return err
+	}
 	return errors.Join(own.Write(cert, key), os.WriteFile(m.CAFile(), ca.CertPEM, 0o644), os.WriteFile(m.SettingsFile(), settings, 0o600))
+}
+
+// writeTuning lets the server start with its group's settings, as setup's first server does.
+func (m *Maria) writeTuning() (err error) {
+	values := map[string]string{}
+	for name, value := range shipped.group()["settings"].(keys) {
+		if values[name], err = tuning.Resolve(m.Flavor(), name, value.(string), 0); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(filepath.Join(m.optionDir(), tuning.FileName), tuning.File(values, 0), 0o644)
 }
