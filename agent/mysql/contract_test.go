@@ -28,6 +28,7 @@ var contract = []struct {
 	{"a replaced dump thread is no stranger, and ends", (*trio).replacedDump},
 	{"only a permit opens a server", (*trio).permits},
 	{"a stopped replica resumes", (*trio).stopAndResume},
+	{"a setting changes while replication starts", (*trio).tuningBesideStarts},
 	{"a relay log is drained before a promotion", (*trio).drain},
 	{"a candidate catches up from another replica", (*trio).catchUp},
 	{"semi-sync follows the record", (*trio).semiSync},

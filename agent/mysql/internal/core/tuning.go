@@ -61,8 +61,13 @@ func (s *Server) TryTimeZone(ctx context.Context, zone string) error {
 	return s.aside(ctx, func(c *Session) error { return c.Exec(ctx, "time_zone", "SET SESSION time_zone = "+quoted) })
 }
 
-// SetGlobal changes a variable, and takes no lock of the agent's.
+// SetGlobal changes a variable. That can take minutes, so it runs beside the agent's other operations. The exception is MySQL's
+// max_binlog_size, which also sizes the relay logs: it locks the global variables and then the channels, START REPLICA does so in
+// the other order, and the server hangs for good when they meet.
 func (s *Server) SetGlobal(ctx context.Context, name, value string) error {
+	if s.Flavor() == MySQL && name == "max_binlog_size" {
+		return s.Change(ctx, "set "+name, func(c *Session) error { return c.setGlobal(ctx, name, value) })
+	}
 	return s.aside(ctx, func(c *Session) error { return c.setGlobal(ctx, name, value) })
 }
 
