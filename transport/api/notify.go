@@ -51,6 +51,8 @@ type NotifyTestRequest struct {
 type NotifyTestAnswer struct {
 	Leader string `json:"leader"`
 	Error  string `json:"error,omitempty"` // why the receiver did not take the leader's test
+	// Answer is what the receiver said when it took the test, without secrets. An older keeper leaves it out.
+	Answer string `json:"answer,omitempty"`
 	// Unreached says, by the name of another keeper, why that keeper could not send.
 	Unreached map[string]string `json:"unreached,omitempty"`
 }

@@ -51,6 +51,8 @@ type RestartServer struct {
 	Unsettled string `json:"unsettled,omitempty"`
 	// Rebuild says why the server cannot rejoin without a clone.
 	Rebuild string `json:"rebuild,omitempty"`
+	// StopCost says in a sentence what its stop would cost now. An older keeper leaves it out.
+	StopCost string `json:"stopCost,omitempty"`
 	// Last is set for the only replica that acknowledges commits, and says what follows from its restart.
 	Last    string      `json:"last,omitempty"`
 	Restart *TaskReport `json:"restart,omitempty"` // the newest that its agent reports
