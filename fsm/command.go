@@ -78,6 +78,8 @@ const (
 	typeAdvanceRewind Type = 154
 	typeAbortRewind   Type = 155
 
+	typeRecordRestart Type = 156
+
 	typePutMonitor          Type = 160
 	typeRemoveMonitor       Type = 161
 	typeRecordMonitorReport Type = 162
@@ -183,6 +185,7 @@ func init() {
 	enter(20, (*RecordIncident)(nil), (*ForgetIncident)(nil), (*SettleMessage)(nil))
 	enter(22, (*ChangeSite)(nil))
 	enter(restorationLevel, (*AdvanceRestoration)(nil))
+	enter(24, (*RecordRestart)(nil))
 }
 
 // enter puts commands of one level into the table.

@@ -109,6 +109,8 @@ func (t *txn) describe(c Command, id string) Event {
 			detail = "by " + c.Target.Copy
 		}
 		return own(c.Target.event("Start"), EventStarted, detail, "hostGroup=%s id=%s address=%s", c.Group, id, c.Address)
+	case *RecordRestart:
+		return c.event(id)
 	case *StartVerify:
 		return verifyEvent(c.Run, own("VerifyStart", EventStarted, "", "hostGroup=%s id=%s", c.Group, id))
 	case *StartMonitorTask:

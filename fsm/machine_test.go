@@ -118,6 +118,7 @@ var chapters = []struct {
 	{"testdata/level22-sites.golden", secondSites},
 	{"testdata/level23-restoration.golden", restorations},
 	{"testdata/level23-retention.golden", unconfirmedRetention},
+	{"testdata/level24-restarts.golden", rollingRestarts},
 }
 
 // story is a run through every command.

@@ -44,6 +44,7 @@ func (t *txn) moveServer(c *PublishConfig) *Refusal {
 	readdressRows[Agent](t, tableAgents, from, to)
 	readdressRows[Switch](t, tableSwitches, from, to)
 	readdressRows[Task](t, tableTasks, from, to)
+	readdressRows[RollingRestart](t, tableRestarts, from, to)
 	readdressRows[MonitorHost](t, tableMonitorHosts, from, to)
 	if v := first[Verification](t.Txn, tableVerifications, key(g.Name)); v != nil {
 		v = readdressed(v, from, to)

@@ -33,6 +33,7 @@ const (
 	tableEvents   = "events"
 
 	tableVerifications = "verifications"
+	tableRestarts      = "rolling restarts"
 
 	tableIncidents = "incidents"
 	tableMessages  = "messages"
@@ -102,6 +103,7 @@ var tables = []table{
 	{33, tableIncidents, func() any { return new(Incident) }, func(r any) []byte { return key(r.(*Incident).ID) }},
 	{34, tableMessages, func() any { return new(Message) }, func(r any) []byte { return number(r.(*Message).Number) }},
 	{35, tableAbsences, func() any { return new(absences) }, func(any) []byte { return []byte{0} }},
+	{36, tableRestarts, func() any { return new(RollingRestart) }, func(r any) []byte { return key(r.(*RollingRestart).Group) }},
 }
 
 // Names of the secondary indexes.

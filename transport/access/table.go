@@ -22,6 +22,9 @@ var requests = []row{
 
 	{topic: "Fleet", roles: operator, reads: names{api.BackupExpiry}, changes: names{api.BackupCheck, api.SettingsTry, api.FleetResume}},
 
+	{topic: "Fleet", roles: readers, reads: names{api.WorkList, api.GroupRestartShow}},
+	{topic: "Fleet", roles: operator, changes: names{api.GroupRestart, api.GroupRestartCancel, api.BackupCancel}},
+
 	{topic: "Sites", roles: operator, needs: certificate, changes: names{api.SiteInvite, api.SiteFollow, api.SitePromote, api.SiteForget}},
 	{topic: "Sites", roles: anyone, needs: encryption, reports: names{api.SiteCall}}, // the pair's key seals the body
 
@@ -121,7 +124,7 @@ var orders = []row{
 		},
 	},
 	{topic: "Orders to agents", roles: keeper, reads: names{api.CountExpiry}, changes: names{
-		api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups, api.FollowSettings, api.JudgeSettings,
+		api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups, api.FollowSettings, api.JudgeSettings, api.CancelBackup,
 	}},
 	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange, api.SetPasswords, api.FindAdminLogin}},
 	{

@@ -62,6 +62,10 @@ var subjects = map[string]string{
 	api.VerifyStart:              "hostGroup only unthrottled",
 	api.VerifyCancel:             "hostGroup",
 
+	api.GroupRestart:       "hostGroup allowLast reason",
+	api.GroupRestartCancel: "hostGroup",
+	api.BackupCancel:       "hostGroup",
+
 	api.SiteInvite:  "hostGroup",
 	api.SiteFollow:  "hostGroup outside.addresses replace",
 	api.SitePromote: "hostGroup sourceLost reason",
