@@ -246,9 +246,9 @@ wordpress: host-image ## bin/_wordpress: the packages that the long tests of the
 lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs commands on them, reboots them and cuts their power; DEBIAN=13
 	cd jepsen/suites/hosts && ZERO_BIN=$(CURDIR)/bin go test -v -timeout 0 -run '^TestKeep$$' -keep $(CURDIR)/bin/lab
 
-availability: $(if $(RELEASE),released-packages,package) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## the same troubles on a fleet and on one plain server; SEED, COUNT (50), FLAVOR, ONLY=gap-all:3s,crash, RELEASE=677c246c; bin/availability.json
+availability: $(if $(RELEASE),released-packages,package) $(if $(BESIDE),released-packages) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## the same troubles on a fleet and on one plain server; SEED, COUNT, FLAVOR, ONLY=nightly or gap-all:3s,crash+lag, RELEASE=677c246c, BESIDE=a77332a7; bin/availability.json
 	go build -o bin/zeroavailability ./jepsen/availability
-	bin/zeroavailability -seed $(SEED) $(if $(filter file,$(origin COUNT)),,-count $(COUNT)) -flavor '$(FLAVOR)' -only '$(ONLY)' -release '$(RELEASE)' $(ARGS)
+	bin/zeroavailability -seed $(SEED) $(if $(filter file,$(origin COUNT)),,-count $(COUNT)) -flavor '$(FLAVOR)' -only '$(ONLY)' -release '$(RELEASE)' -beside '$(BESIDE)' $(ARGS)
 
 availability-short: package host-image ## a gap and a crash on MariaDB: no kill, no clone and no person, however slow the machine is
 	go build -o bin/zeroavailability ./jepsen/availability

@@ -174,6 +174,7 @@ func (a *application) measure(c *cost, began, ended time.Time) {
 	now := time.Now()
 	c.NoWrites = withoutWrites(a.acks, began, now).Seconds()
 	c.NoWritesAfter = withoutWrites(a.acks, ended, now).Seconds()
+	c.Pause = slices.Max(append(outages(a.acks, began, now), 0)).Seconds()
 	earlier, _ := slices.BinarySearchFunc(a.acks, began, time.Time.Compare)
 	c.Writes = len(a.acks) - earlier
 	causes := map[string]int{}

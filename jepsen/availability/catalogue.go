@@ -29,6 +29,7 @@ type kind struct {
 	bound   bound
 	gap     bool // the servers are sound, so only a failover excuses a kill
 	steady  bool // no server is better off than the primary, so nothing excuses a failover
+	spares  bool // waiting is better than any kill
 	inTurn  bool // it loads the cores, so the sides would disturb each other
 	inject  func(*strike, context.Context) error
 }
@@ -57,6 +58,19 @@ var catalogue = []*kind{
 	{name: "alter", inTurn: true, inject: (*strike).longAlter},
 	{name: "lost-host", targets: anyHost, timed: true, inject: (*strike).loseHost},
 	{name: "crashes", inject: (*strike).crashesInARow},
+}
+
+// undrawn lists the kinds that are played only by name.
+var undrawn = []*kind{
+	{name: "disk-all", timed: true, bound: besidePlain, spares: true, inject: (*strike).stallAllDisks},
+	{name: "crash-replicas", bound: besidePlain, steady: true, inject: (*strike).crashReplicasInTurn},
+	quiet,
+}
+
+// sets are names for several troubles.
+var sets = map[string]string{
+	"nightly":   "gap-all:3s+dump,gap-all:3s+alter,disk-all:8s,pause@primary:4s+lag,restart-server@primary+lag,crash-replicas+lag,crash@primary+lag",
+	"failovers": "crash@primary,lost-host@primary:1s",
 }
 
 // quiet ends a drawn sequence. It breaks nothing, and waits for the comparison of rows that earlier troubles have left running.

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -8,15 +10,22 @@ import (
 	"time"
 )
 
-// longestSeconds bounds the length of a trouble.
-const longestSeconds = 10
+const (
+	longestSeconds = 10 // of a trouble
+	usualCount     = 50 // of drawn troubles
+	roundsBeside   = 5  // of each trouble, beside a release
+)
 
 // trouble is one event that both sides meet.
 type trouble struct {
 	*kind
 	target target
 	length time.Duration
+	during *background // nil: none
 }
+
+// loadsCores reports whether the sides would disturb each other.
+func (t trouble) loadsCores() bool { return t.inTurn || t.during != nil && t.during.inTurn }
 
 // String is what parse reads.
 func (t trouble) String() string {
@@ -27,7 +36,27 @@ func (t trouble) String() string {
 	if t.timed {
 		text += ":" + t.length.String()
 	}
+	if t.during != nil {
+		text += "+" + t.during.name
+	}
 	return text
+}
+
+// troubles returns what a run plays.
+func (o options) troubles() ([]trouble, error) {
+	if o.beside != "" {
+		o.only, o.count = cmp.Or(o.only, "failovers"), cmp.Or(o.count, roundsBeside)
+	}
+	switch {
+	case o.only != "":
+		named, err := sequence(o.seed, 0, o.only)
+		return slices.Repeat(named, max(o.count, 1)), err
+	case o.count != 0:
+		return sequence(o.seed, o.count, "")
+	}
+	drawn, errDrawn := sequence(o.seed, usualCount, "")
+	nightly, errNightly := sequence(o.seed, 0, "nightly")
+	return slices.Concat(nightly, drawn), errors.Join(errDrawn, errNightly)
 }
 
 // sequence returns the named troubles, or else count drawn ones and quiet. No kind is drawn again before all have been drawn.
@@ -35,7 +64,7 @@ func sequence(seed uint64, count int, named string) ([]trouble, error) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	var list []trouble
 	if named != "" {
-		for text := range strings.SplitSeq(named, ",") {
+		for _, text := range expand(named) {
 			t, err := parse(rng, text)
 			if err != nil {
 				return nil, fmt.Errorf("the trouble %q: %w", text, err)
@@ -55,6 +84,14 @@ func sequence(seed uint64, count int, named string) ([]trouble, error) {
 	return append(list[:count], trouble{kind: quiet}), nil
 }
 
+// expand splits a list of names, and replaces each set by its troubles.
+func expand(named string) (texts []string) {
+	for name := range strings.SplitSeq(named, ",") {
+		texts = append(texts, strings.Split(cmp.Or(sets[name], name), ",")...)
+	}
+	return texts
+}
+
 func (k *kind) draw(rng *rand.Rand) trouble {
 	t := trouble{kind: k}
 	if len(k.targets) > 0 {
@@ -66,8 +103,9 @@ func (k *kind) draw(rng *rand.Rand) trouble {
 	return t
 }
 
-// parse reads KIND[@TARGET][:LENGTH], and draws what is left out.
+// parse reads KIND[@TARGET][:LENGTH][+BACKGROUND], and draws a target or a length that is left out.
 func parse(rng *rand.Rand, text string) (trouble, error) {
+	text, during, hasBackground := strings.Cut(text, "+")
 	text, length, hasLength := strings.Cut(text, ":")
 	name, place, hasTarget := strings.Cut(text, "@")
 	k, err := kindNamed(name)
@@ -75,6 +113,11 @@ func parse(rng *rand.Rand, text string) (trouble, error) {
 		return trouble{}, err
 	}
 	t := k.draw(rng)
+	if hasBackground {
+		if t.during, err = backgroundNamed(during); err != nil {
+			return t, err
+		}
+	}
 	if hasTarget {
 		t.target = target(place)
 		if !slices.Contains(k.targets, t.target) {
@@ -96,7 +139,7 @@ func parse(rng *rand.Rand, text string) (trouble, error) {
 
 func kindNamed(name string) (*kind, error) {
 	var names []string
-	for _, k := range append(slices.Clone(catalogue), quiet) {
+	for _, k := range slices.Concat(catalogue, undrawn) {
 		if k.name == name {
 			return k, nil
 		}

@@ -45,7 +45,7 @@ func TestEveryKindAndLengthIsDrawn(t *testing.T) {
 }
 
 func TestPrintedNamesRepeatTheSequence(t *testing.T) {
-	list := drawn(t, 1, 200, "")
+	list := append(drawn(t, 1, 200, ""), drawn(t, 1, 0, "nightly,failovers")...)
 	var names []string
 	for _, d := range list {
 		names = append(names, d.String())
@@ -56,7 +56,7 @@ func TestPrintedNamesRepeatTheSequence(t *testing.T) {
 }
 
 func TestBadSequences(t *testing.T) {
-	for _, named := range []string{"", "gap", "crash,", "crash:2s", "gap-all@primary", "pause@", "gap-all:3", "gap-all:0s", "gap-all:11s"} {
+	for _, named := range []string{"", "gap", "crash,", "crash:2s", "gap-all@primary", "pause@", "gap-all:3", "gap-all:0s", "gap-all:11s", "crash+", "crash+lag+dump"} {
 		if list, err := sequence(1, 0, named); err == nil {
 			t.Errorf("%q gives %v", named, list)
 		}
@@ -77,6 +77,14 @@ func TestPlainServerStandsForThePrimary(t *testing.T) {
 		fleet := roles{primary: "a", leader: tt.leader, replicas: []string{"b", "c"}}
 		if got := fmt.Sprint(aim(drawn(t, 1, 1, tt.trouble)[0], fleet, roles{primary: "p"})); got != tt.want {
 			t.Errorf("%s with the leader on %s strikes %s, want %s", tt.trouble, tt.leader, got, tt.want)
+		}
+	}
+}
+
+func TestOptionsDecideTheNumberOfTroubles(t *testing.T) {
+	for o, want := range map[options]int{{}: 58, {count: 12}: 13, {only: "nightly"}: 7, {only: "crash", count: 3}: 3, {beside: "a77332a7"}: 10} {
+		if list, err := o.troubles(); err != nil || len(list) != want {
+			t.Errorf("%+v: %d troubles, %v; want %d", o, len(list), err, want)
 		}
 	}
 }

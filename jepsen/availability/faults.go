@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
@@ -66,6 +68,11 @@ func (k *strike) stallDisk(ctx context.Context) error {
 	return errors.Join(sleep(ctx, k.trouble.length), each(k.struck, func(host string) error { return k.disks[host].Heal() }))
 }
 
+func (k *strike) stallAllDisks(ctx context.Context) error {
+	k.struck = k.hosts
+	return k.stallDisk(ctx)
+}
+
 func (k *strike) loseHost(ctx context.Context) error {
 	if err := k.lab.CutPower(k.struck...); err != nil {
 		return err
@@ -97,6 +104,25 @@ func (k *strike) restartServer(ctx context.Context) error {
 func (k *strike) crash(ctx context.Context) error {
 	k.crashes += len(k.struck)
 	return k.onStruck(ctx, "systemctl kill --kill-whom=main --signal=KILL "+k.flavor)
+}
+
+// crashReplicasInTurn kills the second replica as soon as the first answers again. Writes then wait from that replica's start
+// until it acknowledges.
+func (k *strike) crashReplicasInTurn(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	defer cancel()
+	for _, host := range k.at.replicas {
+		k.struck = []string{host}
+		if err := k.crash(ctx); err != nil {
+			return err
+		}
+		err := testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error { return k.execOn(ctx, host, "DO 1") })
+		if err != nil {
+			return fmt.Errorf("wait for the start of %s: %w", host, err)
+		}
+		k.cost.note("%s answered again %.1f s after the trouble began", host, time.Since(k.began).Seconds())
+	}
+	return nil
 }
 
 // crashesInARow kills whichever server is the primary, as soon as writes have resumed.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -44,9 +45,9 @@ func (d *side) install(ctx context.Context) error {
 	return each(d.hosts[1:], func(host string) error { return d.do(ctx, host, join+" --yes") })
 }
 
-// allowFailovers raises failovers_per_hour, because a run has the troubles of years. Released packages lack the key.
+// allowFailovers raises failovers_per_hour, because a run has the troubles of years. Releases without sites lack the key.
 func (d *side) allowFailovers(ctx context.Context) error {
-	if d.release != "" {
+	if d.release != "" && !release.HasSites(d.release) {
 		return nil
 	}
 	return d.do(ctx, d.hosts[0], `zeroctl config show >main.yaml

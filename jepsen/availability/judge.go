@@ -2,12 +2,15 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
 const (
 	// defaultAllowance is how much longer than the plain server the fleet may be without writes.
 	defaultAllowance = 2 * time.Second
+	// waitingAllowance is the least allowance where the fleet does best to wait for its primary.
+	waitingAllowance = 3 * time.Second
 	// shortestOutage is the least time between two acknowledgements that counts as time without writes.
 	shortestOutage = 250 * time.Millisecond
 	// voidingStall is the stall of the machine from which a trouble proves nothing. It is well below a lease and the allowance.
@@ -18,9 +21,11 @@ const (
 type cost struct {
 	NoWrites      float64  `json:"secondsWithoutWrites"`
 	NoWritesAfter float64  `json:"secondsWithoutWritesAfterTrouble"`
+	Pause         float64  `json:"longestPauseSeconds"`
 	Recovery      float64  `json:"secondsUntilWhole"` // from the trouble's end
 	Writes        int      `json:"acknowledgedWrites"`
 	Errors        int      `json:"errors"`
+	Aborted       int      `json:"abortedLongWork"`
 	Kills         int      `json:"kills"` // of a server, without those that are the trouble
 	Clones        int      `json:"clones"`
 	Failovers     int      `json:"failovers"`
@@ -39,6 +44,8 @@ func (c *cost) add(d cost) {
 	c.Recovery += d.Recovery
 	c.Writes += d.Writes
 	c.Errors += d.Errors
+	c.Pause = max(c.Pause, d.Pause)
+	c.Aborted += d.Aborted
 	c.Kills += d.Kills
 	c.Clones += d.Clones
 	c.Failovers += d.Failovers
@@ -66,8 +73,8 @@ type outcome struct {
 	Reasons    []string `json:"reasons,omitempty"`
 }
 
-// judge compares an outcome with the bounds of its kind. No stall excuses a lost row.
-func judge(k *kind, o outcome, allowance time.Duration) (verdict, []string) {
+// judge compares an outcome with the bounds of its trouble. No stall excuses a lost row.
+func judge(t trouble, o outcome, allowance time.Duration) (verdict, []string) {
 	switch {
 	case o.Fleet.Lost+o.Plain.Lost > 0:
 		return broken, []string{fmt.Sprintf("ACKNOWLEDGED ROWS ARE LOST: %d in the fleet, %d on the plain server", o.Fleet.Lost, o.Plain.Lost)}
@@ -80,26 +87,36 @@ func judge(k *kind, o outcome, allowance time.Duration) (verdict, []string) {
 	case o.Unfinished:
 		return void, []string{"the run ended during this trouble"}
 	}
-	if reasons := breaches(k, o.Fleet, o.Plain, allowance); len(reasons) > 0 {
+	if reasons := breaches(t, o.Fleet, o.Plain, allowance); len(reasons) > 0 {
 		return broken, reasons
 	}
 	return passed, nil
 }
 
-func breaches(k *kind, fleet, plain cost, allowance time.Duration) (reasons []string) {
+func breaches(t trouble, fleet, plain cost, allowance time.Duration) (reasons []string) {
 	longer := fleet.NoWrites - plain.NoWrites
-	if k.bound == afterReturn {
+	if t.bound == afterReturn {
 		longer = fleet.NoWritesAfter - plain.NoWritesAfter
 	}
+	// While the replicas lag, none is better off than the primary.
+	waits := t.spares || t.during == duringLag
+	if waits {
+		allowance = max(allowance, waitingAllowance)
+	}
+	// The same trouble without long work judges the time.
+	timed := t.bound != unbounded && t.during != duringDump && t.during != duringAlter
+	sound := t.steady || waits
+	dumpGoesOn := t.during == duringDump && t.gap && fleet.Failovers == 0
 	for _, rule := range []struct {
 		breached bool
 		reason   string
 	}{
-		{k.bound != unbounded && longer > allowance.Seconds(), fmt.Sprintf("%.1f s longer without writes than the plain server; %v are allowed", longer, allowance)},
-		{k.bound != unbounded && fleet.Clones > 0, "a passing trouble cost a clone"},
-		{k.steady && fleet.Kills > 0, "a sound server was killed"},
-		{k.steady && fleet.Failovers > 0, "a sound primary was replaced"},
-		{k.gap && !k.steady && fleet.Kills > fleet.Failovers, "a server was killed that no failover had replaced"},
+		{timed && longer > allowance.Seconds(), fmt.Sprintf("%.1f s longer without writes than the plain server; %v are allowed", longer, allowance)},
+		{t.bound != unbounded && fleet.Clones > 0, "a passing trouble cost a clone"},
+		{sound && fleet.Kills > 0, "a sound server was killed"},
+		{t.steady && fleet.Failovers > 0, "a sound primary was replaced"},
+		{t.gap && !sound && fleet.Kills > fleet.Failovers, "a server was killed that no failover had replaced"},
+		{dumpGoesOn && fleet.Aborted > plain.Aborted, "the dump was aborted although the primary stayed"},
 		{fleet.Calls > 0, "the fleet needed a person to become whole and armed"},
 	} {
 		if rule.breached {
@@ -109,12 +126,20 @@ func breaches(k *kind, fleet, plain cost, allowance time.Duration) (reasons []st
 	return reasons
 }
 
-// withoutWrites sums the outages between two moments. The acknowledgements are in order.
+// withoutWrites sums the outages between two moments.
 func withoutWrites(acks []time.Time, from, to time.Time) (sum time.Duration) {
+	for _, outage := range outages(acks, from, to) {
+		sum += outage
+	}
+	return sum
+}
+
+// outages lists the times without writes between two moments. The acknowledgements are in order.
+func outages(acks []time.Time, from, to time.Time) (list []time.Duration) {
 	last := from
 	reach := func(at time.Time) {
 		if gap := at.Sub(last); gap >= shortestOutage {
-			sum += gap
+			list = append(list, gap)
 		}
 		last = at
 	}
@@ -124,7 +149,7 @@ func withoutWrites(acks []time.Time, from, to time.Time) (sum time.Duration) {
 		}
 	}
 	reach(to)
-	return sum
+	return list
 }
 
 // missing returns the acknowledged ids that a server does not have.
@@ -143,13 +168,12 @@ func exitCode(reports []report, err error) int {
 		code = 2
 	}
 	for _, r := range reports {
-		for _, o := range r.Outcomes {
-			if o.Verdict == broken {
-				return 1
-			}
-			if o.Verdict == void && !o.Repeated {
-				code = 2
-			}
+		verdicts := r.verdicts()
+		if slices.Contains(verdicts, broken) {
+			return 1
+		}
+		if slices.Contains(verdicts, void) {
+			code = 2
 		}
 	}
 	return code

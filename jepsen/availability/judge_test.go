@@ -28,6 +28,19 @@ func TestJudge(t *testing.T) {
 		{"crash", outcome{Fleet: cost{Clones: 1}}, broken},
 		{"crashes", outcome{Fleet: cost{NoWrites: 60, Kills: 1, Clones: 1}}, passed},
 		{"crashes", outcome{Fleet: cost{Calls: 1}}, broken},
+		{"pause+lag", outcome{Fleet: cost{NoWrites: 7}, Plain: cost{NoWrites: 4}}, passed},
+		{"pause+lag", outcome{Fleet: cost{NoWrites: 7.1}, Plain: cost{NoWrites: 4}}, broken},
+		{"pause+lag", outcome{Fleet: cost{Kills: 1}}, broken},
+		{"restart-server+lag", outcome{Fleet: cost{Clones: 1}}, broken},
+		{"disk-all", outcome{Fleet: cost{NoWrites: 11}, Plain: cost{NoWrites: 8}}, passed},
+		{"disk-all", outcome{Fleet: cost{Kills: 1, Failovers: 1}}, broken},
+		{"crash-replicas+lag", outcome{Fleet: cost{NoWrites: 3}}, passed},
+		{"crash-replicas+lag", outcome{Fleet: cost{NoWrites: 3.1}}, broken},
+		{"gap-all+dump", outcome{Fleet: cost{NoWrites: 6}}, passed},
+		{"gap-all+dump", outcome{Fleet: cost{Aborted: 1}}, broken},
+		{"gap-host+dump", outcome{Fleet: cost{Aborted: 1, Failovers: 1}}, passed},
+		{"gap-all+alter", outcome{Fleet: cost{Aborted: 1}}, passed},
+		{"gap-all+alter", outcome{Fleet: cost{Kills: 1}}, broken},
 		{"crash", outcome{Stall: 0.4}, passed},
 		{"crash", outcome{Stall: 0.5}, void},
 		{"crash", outcome{Stall: 3, Fleet: cost{NoWrites: 9}}, void},
@@ -37,7 +50,7 @@ func TestJudge(t *testing.T) {
 		{"alter", outcome{Unfinished: true}, void},
 		{"alter", outcome{Unfinished: true, Fleet: cost{Calls: 4}}, broken},
 	} {
-		got, reasons := judge(drawn(t, 1, 1, tt.kind)[0].kind, tt.o, defaultAllowance)
+		got, reasons := judge(drawn(t, 1, 1, tt.kind)[0], tt.o, defaultAllowance)
 		if got != tt.want || (got == passed) != (len(reasons) == 0) {
 			t.Errorf("%s with %+v: %s %q, want %s", tt.kind, tt.o, got, reasons, tt.want)
 		}
@@ -87,14 +100,34 @@ func TestExitCode(t *testing.T) {
 func TestSumsLeaveOutVoidTroubles(t *testing.T) {
 	var r report
 	for _, v := range []verdict{passed, void, broken} {
-		r.add(outcome{Verdict: v, Fleet: cost{NoWrites: 1, Errors: 2, Kills: 3, Clones: 4, Failovers: 5, Calls: 6, Lost: 7, Recovery: 8}, Plain: cost{NoWrites: 9}})
+		r.add(outcome{Verdict: v, Fleet: cost{NoWrites: 1, Errors: 2, Aborted: 10, Kills: 3, Clones: 4, Failovers: 5, Calls: 6, Lost: 7, Recovery: 8}, Plain: cost{NoWrites: 9}})
 	}
 	var table strings.Builder
 	if err := r.print(&table); err != nil {
 		t.Fatal(err)
 	}
-	const want = "fleet 2.0 4 6 8 10 12 14 16 plain 18.0 0 0 0 0 0 0 0 1 ok, 1 broken, 1 void"
+	const want = "fleet 2.0 4 20 6 8 10 12 14 16 plain 18.0 0 0 0 0 0 0 0 0 1 ok, 1 broken, 1 void"
 	if !strings.HasSuffix(strings.Join(strings.Fields(table.String()), " "), want) {
 		t.Errorf("want %q at the end of%s", want, &table)
+	}
+}
+
+func TestMedianPauseBesideARelease(t *testing.T) {
+	played := func(v verdict, pauses ...float64) (r report) {
+		for _, pause := range pauses {
+			r.add(outcome{Trouble: "crash", Verdict: v, Fleet: cost{Pause: pause}})
+		}
+		return r
+	}
+	for want, reports := range [][]report{
+		0: {played(broken, 2, 1, 3), played(passed, 9, 2.1, 2)},
+		1: {played(passed, 3, 1), played(passed, 2.3, 0, 2.3)},
+		2: {played(void, 2), played(passed, 2)},
+	} {
+		reports[0].Baseline = true
+		reports[1].Beside = compare(reports[1], reports[0])
+		if got := exitCode(reports, nil); got != want || len(reports[1].Beside) != 1 {
+			t.Errorf("%v: exit code %d, want %d", reports[1].Beside, got, want)
+		}
 	}
 }

@@ -67,6 +67,7 @@ func (k *strike) statements(ctx context.Context, list ...string) error {
 		}
 		if err != nil {
 			k.cost.Errors++
+			k.cost.Aborted++
 			k.cost.note("%s: %v", statement, err)
 			break
 		}

@@ -26,21 +26,22 @@ import (
 )
 
 type options struct {
-	bin, release, flavor, only, report string
-	seed                               uint64
-	count, binlogMiB, tables           int
-	patience, allowance                time.Duration
+	bin, release, beside, flavor, only, report string
+	seed                                       uint64
+	count, binlogMiB, tables                   int
+	patience, allowance                        time.Duration
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.bin, "bin", "bin", "directory with the package, the released packages and the hosts' image")
 	flag.StringVar(&o.release, "release", "", "released commit whose package is installed; empty: this tree's")
+	flag.StringVar(&o.beside, "beside", "", "released commit whose package plays the same troubles first, to compare the pauses")
 	flag.StringVar(&o.flavor, "flavor", "", "mariadb or mysql; empty: both in turn")
-	flag.StringVar(&o.only, "only", "", "play these troubles instead of drawn ones: KIND[@TARGET][:LENGTH],...")
+	flag.StringVar(&o.only, "only", "", "play these troubles instead of drawn ones: KIND[@TARGET][:LENGTH][+BACKGROUND],..., or the sets nightly and failovers")
 	flag.StringVar(&o.report, "report", "bin/availability.json", "file for the results")
 	flag.Uint64Var(&o.seed, "seed", 0, "seed of the troubles; 0: a random one")
-	flag.IntVar(&o.count, "count", 50, "number of drawn troubles")
+	flag.IntVar(&o.count, "count", 0, "number of drawn troubles, or rounds of the named ones; 0: nightly and 50 drawn ones, one round, or 5 with -beside")
 	flag.IntVar(&o.binlogMiB, "binlog", 128, "max_binlog_size in MiB, 64 to 1024")
 	flag.IntVar(&o.tables, "tables", 2000, "number of small tables")
 	flag.DurationVar(&o.patience, "patience", time.Minute, "time after a trouble until a person is called")
@@ -58,9 +59,9 @@ func run(o options) ([]report, error) {
 	if o.seed == 0 {
 		o.seed = 1 + rand.Uint64N(1_000_000)
 	}
-	troubles, errTroubles := sequence(o.seed, o.count, o.only)
+	troubles, errTroubles := o.troubles()
 	flavors, errFlavors := o.flavors()
-	deb, errPackage := o.debianPackage()
+	packages, errPackage := o.packages()
 	if err := errors.Join(errTroubles, errFlavors, errPackage); err != nil {
 		return nil, err
 	}
@@ -75,17 +76,22 @@ func run(o options) ([]report, error) {
 	var reports []report
 	var failed error
 	for _, flavor := range flavors {
-		r := report{Flavor: flavor, Package: deb, Seed: o.seed, BinlogMiB: o.binlogMiB}
-		log.Print(r.title())
-		o.flavor = flavor
-		err := withSite(ctx, o, deb, func(s *site) error { return s.playAll(ctx, troubles, &r) })
-		if err != nil {
-			r.Error = err.Error()
-		}
-		reports = append(reports, r)
-		failed = errors.Join(failed, err, r.print(os.Stdout), save(o.report, reports))
-		if ctx.Err() != nil {
-			return reports, errors.Join(failed, ctx.Err())
+		for i, p := range packages {
+			r := report{Flavor: flavor, Package: p.path, Seed: o.seed, BinlogMiB: o.binlogMiB, Baseline: i < len(packages)-1}
+			log.Print(r.title())
+			o.flavor, o.release = flavor, p.release
+			err := withSite(ctx, o, p.path, func(s *site) error { return s.playAll(ctx, troubles, &r) })
+			if err != nil {
+				r.Error = err.Error()
+			}
+			if i > 0 {
+				r.Beside = compare(r, reports[len(reports)-1])
+			}
+			reports = append(reports, r)
+			failed = errors.Join(failed, err, r.print(os.Stdout), save(o.report, reports))
+			if ctx.Err() != nil {
+				return reports, errors.Join(failed, ctx.Err())
+			}
 		}
 	}
 	return reports, failed
@@ -102,22 +108,37 @@ func (o options) flavors() ([]string, error) {
 	return nil, fmt.Errorf("the flavour %q: want one of %v", o.flavor, both)
 }
 
-func (o options) debianPackage() (string, error) {
+// debianPackage is a package of zero. That of this tree has no release.
+type debianPackage struct{ release, path string }
+
+// packages returns the package to judge, after the one that it is compared with.
+func (o options) packages() ([]debianPackage, error) {
+	judged, err := o.packageOf(o.release)
+	if err != nil || o.beside == "" {
+		return []debianPackage{judged}, err
+	}
+	baseline, err := o.packageOf(o.beside)
+	return []debianPackage{baseline, judged}, err
+}
+
+func (o options) packageOf(commit string) (p debianPackage, _ error) {
 	pattern := filepath.Join(o.bin, "zero_*.deb")
-	if o.release != "" {
+	if commit != "" {
 		names := slices.DeleteFunc(release.Names(), func(name string) bool { return !release.HasSetup(name) })
-		i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(o.release, name) })
+		i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(commit, name) })
 		if i < 0 {
-			return "", fmt.Errorf("the release %q: want one that has zeroctl setup: %v", o.release, names)
+			return p, fmt.Errorf("the release %q: want one that has zeroctl setup: %v", commit, names)
 		}
+		p.release = names[i]
 		pattern = filepath.Join(release.Dir(o.bin, names[i]), "zero.deb")
 	}
 	found, err := filepath.Glob(pattern)
 	if err != nil {
-		return "", fmt.Errorf("look for %s: %w", pattern, err)
+		return p, fmt.Errorf("look for %s: %w", pattern, err)
 	}
 	if len(found) != 1 {
-		return "", fmt.Errorf("%d files match %s, want one: make availability builds it", len(found), pattern)
+		return p, fmt.Errorf("%d files match %s, want one: make availability builds it", len(found), pattern)
 	}
-	return found[0], nil
+	p.path = found[0]
+	return p, nil
 }

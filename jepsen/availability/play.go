@@ -20,7 +20,7 @@ func (s *site) playAll(ctx context.Context, troubles []trouble, r *report) error
 		for attempt := 1; ; attempt++ {
 			o, err := s.play(ctx, t)
 			o.Unfinished = err != nil
-			o.Verdict, o.Reasons = judge(t.kind, o, s.allowance)
+			o.Verdict, o.Reasons = judge(t, o, s.allowance)
 			o.Repeated = o.Verdict == void && err == nil && attempt < attempts
 			r.add(o)
 			log.Printf("%d/%d %s", i+1, len(troubles), o.story())
@@ -45,6 +45,8 @@ type strike struct {
 	struck  []string // the host that the target names; none where the plain server has no such part
 	crashes int      // servers that the trouble itself has killed
 	began   time.Time
+
+	endBackground ending // nil: there is nothing to end
 }
 
 func (s *site) play(ctx context.Context, t trouble) (o outcome, err error) {
@@ -57,11 +59,11 @@ func (s *site) play(ctx context.Context, t trouble) (o outcome, err error) {
 	onFleet.struck, onPlain.struck = aim(t, onFleet.at, onPlain.at)
 	o.Fleet.note("it began at %s with the primary on %s and the leader on %s", time.Now().Format(time.TimeOnly), onFleet.at.primary, onFleet.at.leader)
 	stall := fleet.StallDuring(func() {
-		if t.inTurn {
-			err = errors.Join(onPlain.endure(ctx), onFleet.endure(ctx))
+		if t.loadsCores() {
+			err = errors.Join(together(ctx, onPlain), together(ctx, onFleet))
 			return
 		}
-		err = each(both, func(k *strike) error { return k.endure(ctx) })
+		err = together(ctx, both...)
 	})
 	o.Stall = stall.Length.Seconds()
 	if ctx.Err() != nil {
@@ -69,6 +71,16 @@ func (s *site) play(ctx context.Context, t trouble) (o outcome, err error) {
 	}
 	err = errors.Join(err, each(both, func(k *strike) error { return k.count(ctx) }))
 	return o, err
+}
+
+// together strikes the sides at one moment, when the background runs on all of them.
+func together(ctx context.Context, sides ...*strike) error {
+	ctx, cancel := context.WithCancel(ctx) // ends long work after a failure
+	defer cancel()
+	if err := each(sides, func(k *strike) error { return k.beginBackground(ctx) }); err != nil {
+		return err
+	}
+	return each(sides, func(k *strike) error { return k.endure(ctx) })
 }
 
 // aim returns the host that a trouble's target names on each side. The plain server stands for the primary, and has no other host.
@@ -102,6 +114,9 @@ func (k *strike) prepare(ctx context.Context) (err error) {
 		}
 	}
 	k.at, err = k.roles(ctx)
+	if err == nil && k.beside != "" && k.at.leader == k.at.primary {
+		return k.moveLeader(ctx)
+	}
 	return err
 }
 
@@ -114,6 +129,11 @@ func (k *strike) endure(ctx context.Context) error {
 	ended, want := time.Now(), comparing
 	if k.trouble.kind == quiet {
 		want = whole
+	}
+	if k.endBackground != nil {
+		if err := k.endBackground(ctx); err != nil {
+			return err
+		}
 	}
 	recovered, err := k.settle(ctx, k.cost, want)
 	k.cost.Recovery = recovered.Sub(ended).Seconds()

@@ -57,6 +57,20 @@ func (d *side) countLost(ctx context.Context, c *cost) error {
 	return nil
 }
 
+// execOn runs a statement on a server, without a proxy, in a session of its own.
+func (d *side) execOn(ctx context.Context, host, statement string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	connector, err := d.connector(host, "3306")
+	if err != nil {
+		return err
+	}
+	db := sql.OpenDB(connector)
+	defer db.Close()
+	_, err = db.ExecContext(ctx, statement)
+	return err
+}
+
 // idsOn reads from a server, without a proxy.
 func (d *side) idsOn(ctx context.Context, host, condition string) (map[int64]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

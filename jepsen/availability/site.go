@@ -92,8 +92,11 @@ func (s *site) close() (err error) {
 			err = errors.Join(err, d.app.close())
 		}
 	}
-	journals := strings.TrimSuffix(s.report, ".json") + "-" + s.flavor + ".log"
-	err = errors.Join(err, s.lab.Close(), os.WriteFile(journals, []byte(s.lab.Logs(journalLines)), 0o644))
+	journals := strings.TrimSuffix(s.report, ".json") + "-" + s.flavor
+	if s.release != "" {
+		journals += "-" + s.release
+	}
+	err = errors.Join(err, s.lab.Close(), os.WriteFile(journals+".log", []byte(s.lab.Logs(journalLines)), 0o644))
 	for _, volume := range s.disks {
 		err = errors.Join(err, volume.Close())
 	}
