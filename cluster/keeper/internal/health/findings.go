@@ -84,6 +84,11 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.add(r.Trust.Findings(state)...)
 	out.add(r.Zabbix()...)
 	out.add(r.Locks()...)
+	return r.conclude(state, out)
+}
+
+// conclude gives the checks' findings their remedies, severities, starts and incidents.
+func (r *Reporter) conclude(state *fsm.State, out *report) []api.Finding {
 	for i, f := range out.list {
 		if g := state.Group(f.Group); g != nil && g.Flavor == api.FlavorMySQL {
 			out.list[i] = forMySQL(f)
