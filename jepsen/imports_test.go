@@ -67,6 +67,7 @@ var layers = []layer{
 	component("switching", components+"fleet", components+"incident", components+"replicas"),
 	component("rewind", components+"fleet", "cluster/keeper/tasks"),
 	component("verify"),
+	component("notify", components+"notify", components+"incident"),
 	component("trends", components+"fleet", "cluster/keeper/monitor/history"),
 	component("health", components+"sites", components+"incident", components+"verify", components+"fleet", components+"rehearsal", components+"replicas", components+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},

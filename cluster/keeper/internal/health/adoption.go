@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -11,16 +12,6 @@ import (
 
 // adoptionPatience is how long an unfinished adoption alerts nobody.
 const adoptionPatience = 14 * 24 * time.Hour
-
-// What the steps that an adoption still lacks will end.
-var (
-	untilArmed = []finding.Kind{
-		finding.FailoverObstacle, finding.NoReplica, finding.GroupDegraded, finding.ReplicaUnrecorded, finding.ReplayUnprepared, finding.ReplayImpossible,
-	}
-	untilCloned = []finding.Kind{
-		finding.ServerEmpty, finding.RebuildNeeded, finding.ReplicaUnfit, finding.RoleWrong, finding.ReplicationBroken, finding.ReplicaDiffers,
-	}
-)
 
 // adoption is a host group that `zeroctl setup` has adopted, and not yet armed.
 type adoption struct {
@@ -40,8 +31,8 @@ func adoptionMark(state *fsm.State, g *fsm.HostGroup) *fsm.Secret {
 	return fsm.SecretNamed(state, g.Name+api.AdoptionSecretSuffix)
 }
 
-// weighAdoptions puts one finding with the next step in place of those that every adoption has.
-func (r *Reporter) weighAdoptions(state *fsm.State, list []api.Finding) []api.Finding {
+// adoptions returns the groups that are being adopted. The finding of each takes the place of those that every adoption has.
+func (r *Reporter) adoptions(state *fsm.State) (list []adoption) {
 	for _, g := range state.Groups() {
 		mark := adoptionMark(state, g)
 		if mark == nil {
@@ -57,7 +48,7 @@ func (r *Reporter) weighAdoptions(state *fsm.State, list []api.Finding) []api.Fi
 				a.empty = append(a.empty, address)
 			}
 		}
-		list = append(slices.DeleteFunc(list, a.explains), a.finding(r.Env.Now()))
+		list = append(list, a)
 	}
 	return list
 }
@@ -66,17 +57,12 @@ func (r *Reporter) awaitsClone(g *fsm.HostGroup, address string) bool {
 	return address != g.Datasources[g.Writable] && r.Presence.Agent(address).Source == "" && g.Replica(address) == ""
 }
 
-func (a adoption) explains(f api.Finding) bool {
-	switch kind := finding.Kind(f.Kind); {
-	case kind == finding.FewKeepers, kind == finding.ServiceAddressNoSpare:
-		return a.onlyGroup && a.unguarded
-	case f.Group != a.group:
-		return false
-	case kind == finding.AgentMissing:
-		return f.Subject == a.primary
-	default:
-		return slices.Contains(untilArmed, kind) || slices.Contains(a.empty, f.Subject) && slices.Contains(untilCloned, kind)
+func (a adoption) situation(f api.Finding) incident.Situation {
+	s := incident.AdoptedFleet.If(a.onlyGroup && a.unguarded)
+	if f.Group == a.group {
+		s |= incident.Adopted | incident.AdoptedPrimary.If(f.Subject == a.primary) | incident.AdoptedEmpty.If(slices.Contains(a.empty, f.Subject))
 	}
+	return s
 }
 
 func (a adoption) finding(now time.Time) api.Finding {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -20,7 +21,8 @@ func TestAnAdoptionHidesNoFault(t *testing.T) {
 		{finding.FailoverObstacle, "g", "g", true}, {finding.FailoverObstacle, "other", "other", false},
 		{finding.PrimaryDown, "g", "g", false}, {finding.FewKeepers, "", finding.Cluster, false},
 	} {
-		if a.explains(api.Finding{Kind: string(c.kind), Group: c.group, Subject: c.subject}) != c.want {
+		f := api.Finding{Kind: string(c.kind), Group: c.group, Subject: c.subject}
+		if _, shown := incident.Weigh(f, a.situation(f)); shown == c.want {
 			t.Errorf("%+v", c)
 		}
 	}

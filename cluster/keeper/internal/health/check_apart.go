@@ -130,36 +130,3 @@ func loneSuccessors(state *fsm.State, g *fsm.HostGroup, primary string) []string
 func giveBack(g *fsm.HostGroup, address string) api.RemedyCommand {
 	return finding.Zeroctl("group", "hands-off", g.Name, address, "off")
 }
-
-// Findings of other checks that mean less for a server that is apart.
-var (
-	// ofCandidates are the findings that matter only for a server that may become the primary.
-	ofCandidates = []finding.Kind{finding.ReplicaDiffers, finding.ProbeRefused, finding.SourceRefused}
-	// ofFencing are the findings that keep their severity on every server.
-	ofFencing = []finding.Kind{finding.ReplicaWritable, finding.StampImplausible}
-	// ofHandsOff are the findings that say that an agent may not obey hands-off.
-	ofHandsOff = []finding.Kind{finding.AgentSilent, finding.ApartAgentOld}
-)
-
-// weighApart lowers the severity of findings about observers and hands-off servers. No failover needs such a server, so its findings
-// are warnings at most. An operator who works on a hands-off server expects trouble, and gets only notes.
-func weighApart(state *fsm.State, all []api.Finding) (list []api.Finding) {
-	for _, f := range all {
-		apart, kind, g := "", finding.Kind(f.Kind), state.Group(f.Group)
-		if g != nil && slices.Contains(g.Datasources, f.Subject) {
-			apart = state.Apart(g, f.Subject)
-		}
-		switch {
-		case apart != "" && kind == finding.ReplicaUnrecorded,
-			apart != "" && slices.Contains(g.Settings.Observers, f.Subject) && slices.Contains(ofCandidates, kind):
-			continue
-		case apart == "" || apart == fsm.ApartZone || g.Replica(f.Subject) != "" || slices.Contains(ofFencing, kind):
-		case apart == fsm.ApartHandsOff && !slices.Contains(ofHandsOff, kind):
-			f.Severity = api.SeverityNote
-		case f.Severity == api.SeverityCritical:
-			f.Severity = api.SeverityWarning
-		}
-		list = append(list, f)
-	}
-	return list
-}

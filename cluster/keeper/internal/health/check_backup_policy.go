@@ -66,14 +66,3 @@ func checkLogs(g *fsm.HostGroup, address string, policy bool, a api.Archive, ser
 	}
 	return list
 }
-
-// withoutChosenStops drops backup-stopped under a policy or a suspension. An operator has disabled the backups, or another finding has the cause.
-func (r *Reporter) withoutChosenStops(state *fsm.State, list []api.Finding) []api.Finding {
-	return slices.DeleteFunc(list, func(f api.Finding) bool {
-		if f.Kind != string(finding.BackupStopped) {
-			return false
-		}
-		policy, _ := r.Policies.Of(state, state.Group(f.Group))
-		return policy.Storage != "" || fsm.Suspended(state)
-	})
-}

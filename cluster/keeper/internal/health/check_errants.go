@@ -35,24 +35,22 @@ func ownWrites(primary, replica api.AgentHeartbeatRequest) string {
 	return eligibility.Errant(&primary, &replica)
 }
 
-// leaveToClones takes the advice to rebuild out of the findings of a server whose clone runs, or is about to start by itself.
-func (out *report) leaveToClones(state *fsm.State) {
-	for i, f := range out.list {
-		_, runs := out.index[identity{string(finding.RebuildRunning), f.Subject, f.Group}]
-		needed, isNeeded := out.index[identity{string(finding.RebuildNeeded), f.Subject, f.Group}]
-		advises := f.Kind == string(finding.ErrantTransactions) || f.Kind == string(finding.ReplicaUnfit)
-		automatic := isNeeded && state.Group(f.Group).Settings.AutoClone
-		if !advises || !runs && !automatic {
-			continue
-		}
-		f.Commands = nil
-		next := "The finding rebuild-needed says whether auto_clone rebuilds the server."
-		if runs || len(out.list[needed].Commands) == 0 {
-			next = "Wait for the clone."
-		}
-		if f.Kind == string(finding.ErrantTransactions) {
-			next = "Apply what you need of those transactions on the primary. " + next
-		}
-		out.list[i] = f.Advise("%s", next)
+// leaveToClone takes the advice to rebuild out of the findings of a server whose clone runs, or is about to start by itself.
+func (out *report) leaveToClone(g *fsm.HostGroup, f api.Finding) api.Finding {
+	_, runs := out.find(finding.RebuildRunning, f.Subject, f.Group)
+	needed, isNeeded := out.find(finding.RebuildNeeded, f.Subject, f.Group)
+	advises := f.Kind == string(finding.ErrantTransactions) || f.Kind == string(finding.ReplicaUnfit)
+	automatic := isNeeded && g.Settings.AutoClone
+	if !advises || !runs && !automatic {
+		return f
 	}
+	f.Commands = nil
+	next := "The finding rebuild-needed says whether auto_clone rebuilds the server."
+	if runs || len(needed.Commands) == 0 {
+		next = "Wait for the clone."
+	}
+	if f.Kind == string(finding.ErrantTransactions) {
+		next = "Apply what you need of those transactions on the primary. " + next
+	}
+	return f.Advise("%s", next)
 }

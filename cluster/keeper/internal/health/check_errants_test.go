@@ -28,8 +28,7 @@ func TestNoAdviceToRebuildDuringAClone(t *testing.T) {
 	var out report
 	clone := finding.Zeroctl("clone", "start")
 	out.add(finding.ErrantTransactions.About("a", "").With(clone), finding.ErrantTransactions.About("b", "").With(clone), finding.RebuildRunning.About("a", ""))
-	out.leaveToClones(nil)
-	if cloned, other := out.list[0], out.list[1]; len(cloned.Commands) != 0 || len(other.Commands) != 1 || cloned.Remedy == other.Remedy {
-		t.Errorf("%+v", out.list)
+	if cloned, other := out.advise(nil, out.list[0]), out.advise(nil, out.list[1]); len(cloned.Commands) != 0 || len(other.Commands) != 1 || cloned.Remedy == other.Remedy {
+		t.Errorf("%+v and %+v", cloned, other)
 	}
 }

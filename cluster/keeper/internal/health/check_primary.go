@@ -91,18 +91,18 @@ func replacePrimary(g *fsm.HostGroup, flags ...string) api.RemedyCommand {
 	return finding.Zeroctl(append([]string{"failover", g.Name, "--from", g.Datasources[g.Writable], "--reason", "primary down"}, flags...)...)
 }
 
-// withholdRebuilds takes the advice to rebuild out of replication-broken while the group's primary is down, or may
+// withholdRebuild takes the advice to rebuild out of replication-broken while the group's primary is down, or may
 // have lost data. A replica with a broken applier goes on acknowledging, so its relay log may then hold the only copy of
 // acknowledged writes.
-func (out *report) withholdRebuilds() {
-	for i, f := range out.list {
-		_, down := out.index[identity{string(finding.PrimaryDown), f.Group, f.Group}]
-		_, empty := out.index[identity{string(finding.PrimaryEmpty), f.Group, f.Group}]
-		_, restarted := out.index[identity{string(finding.PrimaryRestarted), f.Group, f.Group}]
-		if (down || empty || restarted) && f.Kind == string(finding.ReplicationBroken) && phrase.AdvisesRebuild(f.Remedy) {
-			f.Commands = nil
-			out.list[i] = f.Advise("Fix the quoted error, or bring the primary back. Do not rebuild this server until the group has a primary: " +
-				"its relay log may hold the only copy of acknowledged writes.")
-		}
+func (out *report) withholdRebuild(f api.Finding) api.Finding {
+	_, down := out.find(finding.PrimaryDown, f.Group, f.Group)
+	_, empty := out.find(finding.PrimaryEmpty, f.Group, f.Group)
+	_, restarted := out.find(finding.PrimaryRestarted, f.Group, f.Group)
+	lost := down || empty || restarted
+	if !lost || f.Kind != string(finding.ReplicationBroken) || !phrase.AdvisesRebuild(f.Remedy) {
+		return f
 	}
+	f.Commands = nil
+	return f.Advise("Fix the quoted error, or bring the primary back. Do not rebuild this server until the group has a primary: " +
+		"its relay log may hold the only copy of acknowledged writes.")
 }

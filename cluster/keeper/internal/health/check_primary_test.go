@@ -17,12 +17,11 @@ func TestNoRebuildIsOfferedWithoutAPrimary(t *testing.T) {
 	out.add(finding.PrimaryRestarted.About("carts", "restarted"))
 	out.group = "users"
 	out.add(finding.PrimaryDown.About("users", "down"))
-	out.withholdRebuilds()
-	if f := out.list[0]; len(f.Commands) != 1 {
+	if f := out.advise(nil, out.list[0]); len(f.Commands) != 1 {
 		t.Errorf("beside a working primary: %+v", f)
 	}
 	for _, f := range out.list[1:3] {
-		if len(f.Commands) != 0 || !strings.Contains(f.Remedy, "Do not rebuild") {
+		if f := out.advise(nil, f); len(f.Commands) != 0 || !strings.Contains(f.Remedy, "Do not rebuild") {
 			t.Errorf("beside a dead or restarted primary: %+v", f)
 		}
 	}

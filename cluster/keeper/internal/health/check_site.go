@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -138,48 +137,10 @@ func copying(g *fsm.HostGroup) bool {
 	return g.Rewind.Target.IsCopy() && g.Rewind.IsOpen() && g.Rewind.State != fsm.RewindFinishing
 }
 
-// awaitsRebuild reports whether f is about a replica that is yet to get a copy's data, while the rebuilds advance.
-func awaitsRebuild(f api.Finding, list []api.Finding) bool {
-	return slices.ContainsFunc(list, func(other api.Finding) bool {
-		return other.Kind == string(finding.HistoryAbandoned) && other.Subject == f.Subject && other.Severity == api.SeverityNote
-	})
-}
-
 // opened says what a primary is once it serves. A standby's is never writable.
 func opened(g *fsm.HostGroup) string { return cmp.Or(when(g.Site.Writes(), "writable"), "available") }
 
 // withoutPrimary says what the loss of its primary means for a group.
 func withoutPrimary(g *fsm.HostGroup) string {
 	return cmp.Or(when(g.Site.Role == fsm.SiteStandby, "does not follow its source"), "takes no writes")
-}
-
-// weighStandbys makes notes of what a copy causes, and of missing markers that only a promotion can create.
-func (r *Reporter) weighStandbys(state *fsm.State, list []api.Finding) {
-	movesIn := func(g *fsm.HostGroup) bool { return !g.Site.Writes() && !g.Site.Paired() }
-	canPrepare := func(g *fsm.HostGroup) bool {
-		live := state.LiveConfig(g.Cluster)
-		return !movesIn(g) && live != nil && r.proxied.of(live).replaying[g.Name]
-	}
-	for i, f := range list {
-		switch g, kind := state.Group(f.Group), finding.Kind(f.Kind); {
-		case g != nil && copying(g):
-			list[i] = noteUntil(f, slices.Contains([]finding.Kind{finding.RewindOpen, finding.ServerDisk, finding.SourcePurges}, kind))
-		case g != nil && g.Rewind.Target.IsCopy() && awaitsRebuild(f, list):
-			list[i] = noteUntil(f, kind == finding.ServerDisk || kind == finding.ReplicaWritable)
-		case kind == finding.ReplayUnprepared && slices.ContainsFunc(state.Groups(), movesIn):
-			list[i] = noteUntil(f, slices.ContainsFunc(state.Groups(), canPrepare))
-		}
-	}
-}
-
-// withoutStandbyOutages corrects the findings that would stop the writes of a main site. The applications of a standby or a
-// frozen site write elsewhere.
-func withoutStandbyOutages(state *fsm.State, list []api.Finding) []api.Finding {
-	for i, f := range list {
-		ofRole := f.Kind == string(finding.NoSiteWritable) || f.Kind == string(finding.SiteFrozen)
-		if g := state.Group(f.Group); g != nil && !g.Site.Writes() && !ofRole {
-			list[i].StopsWrites = false
-		}
-	}
-	return list
 }

@@ -80,15 +80,13 @@ func TestOnlyAStalledCopyWarns(t *testing.T) {
 }
 
 func TestRebuildsAfterACopyAreNotes(t *testing.T) {
-	_, store := envtest.New(t)
-	state := store.State()
-	state.Group("orders").Rewind = fsm.Rewind{ID: "r1", State: fsm.RewindFinishing, Target: fsm.RewindTarget{Copy: "clone"}}
+	s := newScene(t)
+	s.group.Rewind = fsm.Rewind{ID: "r1", State: fsm.RewindFinishing, Target: fsm.RewindTarget{Copy: "clone"}}
 	for stalled, want := range map[bool]int{false: 2, true: 4} {
 		out := report{group: "orders"}
-		out.add(noteUntil(finding.HistoryAbandoned.About("db3", "old data"), stalled), finding.RebuildRunning.About("db3", "a clone"),
-			finding.ServerDisk.About("db3", "full"), finding.ServerDown.About("db2", "down"))
-		new(Reporter).weighStandbys(state, out.list)
-		if got := finding.Problems(out.list); len(got) != want {
+		out.add(noteUntil(finding.HistoryAbandoned.About(s.subject, "old data"), stalled), finding.RebuildRunning.About(s.subject, "a clone"),
+			finding.ServerDisk.About(s.subject, "full"), finding.ServerDown.About(envtest.Servers[1], "down"))
+		if got := finding.Problems(s.reporter.conclude(s.store.State(), &out)); len(got) != want {
 			t.Errorf("stalled %v: %v", stalled, got)
 		}
 	}

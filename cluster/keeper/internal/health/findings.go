@@ -4,10 +4,12 @@ import (
 	"cmp"
 
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/verify"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // Findings returns the current findings, the most severe first.
@@ -80,7 +82,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.add(r.Receivers.Findings(state)...)
 	out.add(directory.Findings(state)...)
 	out.add(r.Listeners(state)...)
-	out.add(r.withoutChosenStops(state, tasks.Findings(r.Env, state))...)
+	out.add(tasks.Findings(r.Env, state)...)
 	out.add(r.Trust.Findings(state)...)
 	out.add(r.Zabbix()...)
 	out.add(r.Locks()...)
@@ -89,18 +91,26 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 
 // conclude gives the checks' findings their remedies, severities, starts and incidents.
 func (r *Reporter) conclude(state *fsm.State, out *report) []api.Finding {
-	for i, f := range out.list {
-		if g := state.Group(f.Group); g != nil && g.Flavor == api.FlavorMySQL {
-			out.list[i] = forMySQL(f)
+	around := r.situations(state, out)
+	for _, a := range around.adoptions {
+		out.add(a.finding(r.Env.Now()))
+	}
+	var list []api.Finding
+	for _, found := range out.list {
+		if f, shown := incident.Weigh(found, around.of(found)); shown {
+			list = append(list, out.advise(state.Group(f.Group), f))
 		}
 	}
-	out.withholdRebuilds()
-	out.leaveToClones(state)
-	out.list = weighApart(state, out.list)
-	out.list = r.weighAdoptions(state, out.list)
-	r.weighStandbys(state, out.list)
-	r.onsets.date(out.list, r.Env.Now())
-	return withoutStandbyOutages(state, r.fold(state, out.absences, out.list))
+	r.onsets.date(list, r.Env.Now())
+	return r.fold(state, out.absences, list)
+}
+
+// advise fits a finding's remedy to its group, which may be nil, and to the other findings.
+func (out *report) advise(g *fsm.HostGroup, f api.Finding) api.Finding {
+	if g != nil && g.Flavor == api.FlavorMySQL {
+		f = forMySQL(f)
+	}
+	return out.leaveToClone(g, out.withholdRebuild(f))
 }
 
 // identity is the key by which findings are deduplicated.
@@ -115,6 +125,15 @@ type report struct {
 	index map[identity]int
 
 	absences []fsm.Absence // before the first check
+}
+
+// find returns a finding of this round.
+func (out *report) find(kind finding.Kind, subject, group string) (_ api.Finding, found bool) {
+	i, found := out.index[identity{string(kind), subject, group}]
+	if !found {
+		return api.Finding{}, false
+	}
+	return out.list[i], true
 }
 
 // add notes findings. Two with one identity become one, so that each is one series of the metric.

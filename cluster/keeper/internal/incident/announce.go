@@ -87,15 +87,17 @@ func (fl Fleet) announce(list []api.Finding) []api.Finding {
 	for i, f := range list {
 		by[i] = -1
 		if f.Severity == api.SeverityNote {
+			list[i].StopsWrites = f.StopsWrites && fl.Groups[f.Group].stopsWrites(f, true)
 			continue
 		}
 		g, c := fl.Groups[f.Group], classOf(f)
 		if f.Group == "" || g.Announces {
 			by[i] = slices.IndexFunc(fl.Absences, func(a fsm.Absence) bool { return fl.explains(a, f) })
 		}
-		list[i].StopsWrites = f.StopsWrites || c.stops && by[i] < 0 || c.gone && g.Unwritable
+		stops := f.StopsWrites || c.stops && by[i] < 0 || c.gone && g.Unwritable
+		list[i].StopsWrites = g.stopsWrites(f, stops)
 		if f.Group != "" {
-			stopped[f.Group] = stopped[f.Group] || list[i].StopsWrites || g.Unwritable
+			stopped[f.Group] = stopped[f.Group] || stops || g.Unwritable
 			lost[f.Group] = lost[f.Group] || c.gone && by[i] < 0
 		}
 	}

@@ -1,4 +1,5 @@
 // Package incident folds findings under their cause, and turns those that announced work explains into notes.
 //
-// [Fold] is a pure function over the table in classes.go. [Ledger] remembers who is away on purpose.
+// [Fold] is a pure function over the table in table.go, which has a row for every kind. [Weigh] applies the rows' severities.
+// [Ledger] remembers who is away on purpose.
 package incident

@@ -30,6 +30,9 @@ type Group struct {
 	Leaving          string // the old primary of a switch that runs, or has just ended
 	Announces        bool   // its edition knows announced work
 	Unwritable       bool   // a write would fail or wait, although none may have been tried
+	WritesElsewhere  bool   // it is a standby or a frozen site
+
+	Apart map[string]Situation // of its servers
 }
 
 func (fl Fleet) host(subject string) string { return cmp.Or(fl.Hosts[subject], subject) }

@@ -35,6 +35,7 @@ func Fold(found []api.Finding, fl Fleet) []api.Finding {
 			list[i].Incident = identity(f)
 		}
 	}
+	b.followCauses(list)
 	markCauses(list)
 	finding.Sort(list)
 	return list
@@ -42,15 +43,9 @@ func Fold(found []api.Finding, fl Fleet) []api.Finding {
 
 // markCauses leaves one cause in each incident. A note is the cause only among notes.
 func markCauses(list []api.Finding) {
-	rank := func(f api.Finding) int {
-		if f.Severity == api.SeverityNote {
-			return classOf(f).rank + len(classByKind)
-		}
-		return classOf(f).rank
-	}
 	causes := map[string]int{}
 	for i, f := range list {
-		if best, seen := causes[f.Incident]; !seen || rank(f) < rank(list[best]) {
+		if best, seen := causes[f.Incident]; !seen || rankOf(f) < rankOf(list[best]) {
 			causes[f.Incident] = i
 		}
 	}

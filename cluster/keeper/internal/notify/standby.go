@@ -3,9 +3,9 @@ package notify
 import (
 	"slices"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // siteOf tells apart the two sites of a group, which have the same names. It is empty for an ordinary group.
@@ -45,24 +45,13 @@ func (v view) isStandby(group string) bool {
 	return g != nil && g.Site.Role == fsm.SiteStandby
 }
 
-// ofLostServer are the critical findings that the loss of one server or host brings while its group goes on.
-var ofLostServer = []finding.Kind{
-	finding.AgentSilent, finding.ServerDown, finding.ServerHangs, finding.FailoverObstacle, finding.GroupDegraded,
-	finding.ZoneUnacknowledged, finding.ReplicationBroken, finding.ReplicaUnfit, finding.RoleWrong, finding.ProbeRefused, finding.SourceRefused,
-}
-
 // weighed returns the findings with the severity that their messages have. A standby's lost server endangers no write. A frozen
 // site serves nobody, and has its own message, so not even its primary is urgent.
 func (v view) weighed() []api.Finding {
 	list := slices.Clone(v.findings)
 	for i, f := range list {
-		g, kind := v.state.Group(f.Group), finding.Kind(f.Kind)
-		if g == nil || g.Site.Writes() || !isCritical(f) {
-			continue
-		}
-		ofPrimary := kind == finding.PrimaryDown || kind == finding.PrimaryAwaited
-		if slices.Contains(ofLostServer, kind) || ofPrimary && g.Site.Role == fsm.SiteFrozen {
-			list[i].Severity = api.SeverityWarning
+		if g := v.state.Group(f.Group); g != nil && !g.Site.Writes() {
+			list[i], _ = incident.Weigh(f, incident.StandbyMessage|incident.FrozenSiteMessage.If(g.Site.Role == fsm.SiteFrozen))
 		}
 	}
 	return list
