@@ -258,8 +258,8 @@ type AgentHeartbeatRequest struct {
 	// Stopping identifies a clean stop of the server, from its announcement until the server runs again. It asks the
 	// keepers to move the server's role elsewhere.
 	Stopping string `json:"stopping,omitempty"`
-	// StopWaitMS is how much longer that stop can wait. It is 0 for a stop that waits for no other server's return.
-	StopWaitMS int64 `json:"stopWaitMs,omitempty"`
+	// AwaitsTurn identifies a clean stop that is not announced yet. Grant.Stop says under this id when its turn has come.
+	AwaitsTurn string `json:"awaitsTurn,omitempty"`
 
 	// Empty means that the server's data directory was newly initialised, and has none of its group's data (R42).
 	Empty bool `json:"empty,omitempty"`
