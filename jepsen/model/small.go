@@ -37,6 +37,7 @@ func SmallModels() []Small {
 		{"R44", aloneGuards, func(without string) (int, string, []string) { return explore(aloneState{}, aloneSteps(without)) }},
 		{"R48", moveGuards, func(without string) (int, string, []string) { return explore(firstSitesState(without), sitesSteps(0)) }},
 		{"R50", lostSiteGuards, func(without string) (int, string, []string) { return explore(firstSitesState(without), sitesSteps(2)) }},
+		{"R53", backlogGuards, func(without string) (int, string, []string) { return explore(backlogState{}, backlogSteps(without)) }},
 	}
 }
 
