@@ -50,7 +50,8 @@ type Agent struct {
 	loops       []func(context.Context) // Run gives each a goroutine
 
 	roleLock rolelock.Lock // serializes changes of the server's role and of the memory
-	ordered  string        // the order that holds the role lock, empty when none has
+	waits    rolelock.Waits
+	ordered  string // the order that holds the role lock, empty when none has
 	memory   *rolestate.Store
 	files    *statefile.Directory
 

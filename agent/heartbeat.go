@@ -22,6 +22,8 @@ const (
 	lastRetry  = 80 * time.Millisecond
 	// twinRetry is the pause of an agent whose datasource has another agent.
 	twinRetry = time.Second
+	// stoppedBeat is the pause while a failover has stopped the receiver. After a rollback, commits wait for the next grant.
+	stoppedBeat = 150 * time.Millisecond
 	// heldCheck delays the check of the server while clients wait for a switch. Most switches are over by then.
 	heldCheck = 50 * time.Millisecond
 )
@@ -43,6 +45,9 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 		began := clock.Now()
 		err := a.beatOnce(ctx, link, seq)
 		pause := a.contact.Interval()
+		if m := a.memory.Get(); m.StoppedAt(m.Stamp) {
+			pause = min(pause, stoppedBeat)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -111,6 +116,9 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
 	a.renewLease(sent, answer)
 	a.lease.Yield(false) // after the lease, which may allow the server to stay writable
 	a.contact.Record(answer)
+	for _, g := range answer.Grants {
+		a.waits.Saw(g.HostGroup, g.Stamp)
+	}
 	if a.clients != nil {
 		a.clients.Granted(answer.Grants)
 	}

@@ -212,11 +212,11 @@ func TestFailoverOrders(t *testing.T) {
 			t.Errorf("%+v", stopped)
 		}
 		// R19: neither the reconcile loop nor a restart starts it again.
-		for _, s := range []uint8{api.StepFencing, api.StepCatchingUp, api.StepRollingBack} {
+		for _, s := range []uint8{api.StepFencing, api.StepCatchingUp} {
 			ok(t, r.hear(grant(stamp(2, s), 1, primary, false)))
 		}
 		r = r.restart()
-		ok(t, r.hear(grant(stamp(2, api.StepRollingBack), 1, primary, true)))
+		ok(t, r.hear(grant(stamp(2, api.StepCatchingUp), 1, primary, false)))
 		if n := r.db.called("Follow"); n != 0 || r.memory.Get().Stopped != 2 {
 			t.Errorf("followed %d times, %+v", n, r.memory.Get())
 		}

@@ -18,7 +18,7 @@ func (a *Agent) beginCatchUp(ctx context.Context, req *wire.Request, hostGroup s
 	if a.lacks.catchUp {
 		return nil, api.Errorf(api.UnknownRequest, "%s: the database of %s cannot do that", req.Name, a.db.Address())
 	}
-	return a.begin(ctx, req, rolelock.Follow, hostGroup, d, api.StepCatchingUp)
+	return a.beginApplying(ctx, req, rolelock.Follow, hostGroup, d, api.StepCatchingUp)
 }
 
 // supplyDatasource applies everything that this replica received, so that the candidate can fetch it from here.

@@ -59,6 +59,8 @@ func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, bo
 	if err != nil {
 		return api.AgentState{}, err
 	}
+	ctx, end := a.waits.Begin(ctx, body.HostGroup, o.Stamp)
+	defer end()
 	if body.Unblock {
 		defer a.db.Unblock(ctx)()
 	}
@@ -108,7 +110,7 @@ func compare(candidate, primary string) error {
 
 // DrainDatasourceProcessor applies everything that the candidate received.
 func (a *Agent) DrainDatasourceProcessor(ctx context.Context, req *wire.Request, body api.DrainDatasourceRequest) (api.AgentState, error) {
-	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Candidate, api.StepFencing, api.StepCatchingUp)
+	o, err := a.beginApplying(ctx, req, rolelock.Order, body.HostGroup, body.Candidate, api.StepFencing, api.StepCatchingUp)
 	if err != nil {
 		return api.AgentState{}, err
 	}

@@ -35,6 +35,7 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 	if err != nil {
 		return nil, err
 	}
+	a.waits.Saw(hostGroup, stamp)
 	taken, release, err := a.roleLock.Take(ctx, r)
 	if err != nil {
 		return nil, api.Errorf(api.Busy, "%s: another change of this server runs: %v", req.Name, err)
@@ -70,6 +71,22 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 	return &order{Memory: m, ctx: taken, release: func() { a.ordered = ""; release() }}, nil
 }
 
+// beginApplying is begin for an order that waits for the applier. A rollback ends that wait, and the reconcile loop follows.
+func (a *Agent) beginApplying(ctx context.Context, req *wire.Request, r rolelock.Rank, hostGroup string, d api.Datasource, steps ...uint8) (*order, error) {
+	o, err := a.begin(ctx, req, r, hostGroup, d, steps...)
+	if err != nil {
+		return nil, err
+	}
+	waiting, end := a.waits.Begin(o.ctx, hostGroup, o.Stamp)
+	return &order{Memory: o.Memory, ctx: waiting, release: func() {
+		end()
+		o.release()
+		if context.Cause(waiting) == rolelock.ErrSwitchOver {
+			a.server.Recheck()
+		}
+	}}, nil
+}
+
 // errEmpty refuses a request that needs the group's data.
 func errEmpty(code api.Code, address string) error {
 	return api.Errorf(code, "%s: %s", address, health.IsEmpty)
@@ -77,6 +94,9 @@ func errEmpty(code api.Code, address string) error {
 
 // failed adds the wire code to the error of an order's action.
 func (o *order) failed(err error) error {
+	if cause := context.Cause(o.ctx); cause == rolelock.ErrSwitchOver {
+		return api.Errorf(api.StaleGeneration, "the order with stamp %s was given up, because %v", o.Stamp, cause)
+	}
 	if rolelock.GaveWay(o.ctx) {
 		err = fmt.Errorf("%w: %w", rolelock.ErrGaveWay, err)
 	}

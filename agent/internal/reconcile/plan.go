@@ -89,8 +89,10 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	switch {
 	case !s.Fenced():
 		return plan{do: setReadOnly, quiet: true}
-	case rolestate.InSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.StoppedAt(grant.Stamp):
+	case rolestate.InSwitch(grant.Stamp.Step) || m.StoppedAt(grant.Stamp):
 		return plan{quiet: true} // R19: replication that an order stopped stays stopped
+	case grant.Stamp.Step == api.StepRollingBack && !leftByFailover(m, r, primary):
+		return plan{quiet: true}
 	case r != nil && replication.PrimaryBehind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
 		return plan{do: stopReceiving, quiet: true}
 	case grant.Apart == api.ApartHandsOff:
@@ -125,6 +127,12 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 		return plan{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
 	}
 	return plan{do: follow}
+}
+
+// leftByFailover reports whether a replica is as a failover leaves it: stopped, or fetching from another replica. The primary's
+// commits wait for it, so it waits neither for an order nor for the rollback's end (R53).
+func leftByFailover(m rolestate.Memory, r *mysql.Replication, primary string) bool {
+	return r != nil && (r.Source() == primary && r.IORunning == "No" || r.Source() == m.Detour)
 }
 
 // positionRefused reports an error that ends replication. The server shows it a moment before the thread has stopped. Only

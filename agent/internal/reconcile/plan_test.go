@@ -87,7 +87,8 @@ func TestCompareWith(t *testing.T) {
 		{name: "a replica that took the primary's server_id", grant: known, state: ignoring("Yes", "", 2), do: stopReceiving, quiet: true},
 		{name: "an empty server", grant: idle(3, primary), state: with(fenced(), func(s *mysql.State) { s.GTIDBinlogState = "" }), alarm: "clone it"},
 		{name: "the old primary, before the commit", grant: grant(stamp(5, api.StepFencing), 3, primary, false), state: fenced(), quiet: true},
-		{name: "a broken replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "No", "No")), quiet: true},
+		{name: "a broken replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "Yes", "No")), quiet: true},
+		{name: "a stopped replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "No", "No")), do: follow},
 	} {
 		m := rolestate.Memory{Address: own, HostGroup: "orders", Prepared: test.prepared}
 		p := compareWith(m, test.grant, test.state)

@@ -122,9 +122,9 @@ func InSwitch(step uint8) bool {
 	return step == api.StepStopping || step == api.StepFencing || step == api.StepCatchingUp
 }
 
-// StoppedAt reports whether an order to stop receiving still applies at stamp s (R19).
+// StoppedAt reports whether an order to stop receiving still applies at stamp s (R19). A recorded commit or rollback ends it.
 func (m Memory) StoppedAt(s api.Stamp) bool {
-	return m.Stopped != 0 && m.Stopped == s.Generation && s.Step != api.StepPromoting && s.Step != api.StepIdle
+	return m.Stopped != 0 && m.Stopped == s.Generation && s.Step < api.StepPromoting
 }
 
 // KeepsRole reports whether the server was fenced as the primary in the stamp's generation, or has got that role back by the

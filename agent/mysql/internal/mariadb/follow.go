@@ -47,6 +47,11 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 	if err := s.demote(ctx, c, r, f); err != nil {
 		return err
 	}
+	if s.OnlyStopped(r, src) && r.SQLRunning == "Yes" {
+		if started, err := s.ReceiveBesideBacklog(ctx, c.Session, src, f); started || err != nil {
+			return err
+		}
+	}
 	if src.Unrecorded && r != nil {
 		if err := s.keepUnserved(ctx, c, r, src); err != nil {
 			return err

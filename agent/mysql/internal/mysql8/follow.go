@@ -54,6 +54,11 @@ func (t steps) Follow(ctx context.Context, c *core.Session, src core.Source, f *
 			return err
 		}
 	}
+	if t.OnlyStopped(r, src) {
+		if started, err := t.receiveFirst(ctx, c, src, f); started || err != nil {
+			return err
+		}
+	}
 	defer t.Unblock(ctx)()
 	applying := false
 	if f.Demoted = r == nil; f.Demoted {

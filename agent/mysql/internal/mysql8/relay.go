@@ -257,7 +257,7 @@ func (s *Server) discardRelayLog(ctx context.Context, c *core.Session) error {
 }
 
 // Resume starts a replica's stopped threads after a restart or a rolled-back switch. If both are stopped and no delay is
-// set, it applies the relay log and begins a new one, because 8.0 cannot read past a torn end. If applying outlasts the
+// set, it first applies a relay log whose end may be torn, because 8.0 cannot read past that end. If applying outlasts the
 // statement timeout, Resume returns a *PositionTimeoutError: call it again.
 func (s *Server) Resume(ctx context.Context) error {
 	return s.Change(ctx, "resume replication", func(c *core.Session) error {
@@ -272,7 +272,7 @@ func (s *Server) Resume(ctx context.Context) error {
 			return fmt.Errorf("%w: SOURCE_AUTO_POSITION is 0: make it follow its source again", core.ErrNotGTID)
 		case r.SourceUser == nobody: // an agent ended within changeDelay
 			err = steps{s}.StopReceiver(ctx, c)
-		case r.IORunning == "No" && r.SQLRunning == "No" && r.SQLDelay == 0:
+		case r.IORunning == "No" && r.SQLRunning == "No" && r.SQLDelay == 0 && !s.readsOn(ctx, c):
 			if _, err = s.drain(ctx, c, s.Cfg.StatementTimeout); err == nil {
 				err = s.discardRelayLog(ctx, c)
 			}
