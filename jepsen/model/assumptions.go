@@ -128,7 +128,7 @@ func Assumptions() []Assumption {
 			Note: "In an unmanaged replica's first heartbeat, only the proxies' positions show its acknowledgements (R39).",
 		},
 		{
-			Rules: list("R21"), Text: "Every `my.cnf` starts its server read-only.",
+			Rules: list("R21", "R52"), Text: "Every `my.cnf` starts its server read-only.",
 			Kinds: list("start-unsafe"), Entries: list("starts-writable"),
 			Note: "With `--check-option-files`, the agent reports an edit before the server's next start.",
 		},

@@ -16,6 +16,8 @@ var pendingGuards = []string{
 	"GuardKills",         // a dead agent looks at nothing, and its statement ends with its connection
 	"LaterKills",         // a replaced primary's commits would wait for ever
 	"RenewalSpares",      // a gap alone kills nothing
+	"FailoverSpares",     // and neither does a lossless failover before its commit
+	"StallSpares",        // nor a disk that stands still
 }
 
 const pendingWrites = 2
@@ -37,6 +39,7 @@ type pendingState struct {
 	Off, Stranger, AgentDead  bool
 	Pending, ReadOnly, Killed bool
 	LeaseOut, Replaced, Told  bool
+	Stalled                   bool // the primary's disk
 	Troubled                  bool // something other than a gap has happened
 	LateWrite, LateOK         bool
 	Kept                      uint8 // what the new primary has
@@ -51,7 +54,7 @@ func (s pendingState) violated() string {
 	case s.Told && s.loose():
 		return "R43: an agent knows that its server is replaced, and the server is neither read-only nor dead"
 	case s.Killed && s.Group == groupLossless && !s.Troubled && !s.Replaced:
-		return "R43: a gap killed a lossless primary"
+		return "R43: a lossless primary was killed although it could keep its role"
 	}
 	return ""
 }
@@ -67,6 +70,8 @@ func (s *pendingState) enforce(without string) {
 		s.killIf(applies && guard != without)
 	}
 	s.killIf(without == "RenewalSpares")
+	s.killIf(without == "FailoverSpares" && s.Stopped != [2]bool{})
+	s.killIf(without == "StallSpares" && s.Stalled)
 }
 
 func (s *pendingState) killIf(cause bool) { s.Killed = s.Killed || cause && s.LeaseOut && s.loose() }
@@ -84,6 +89,7 @@ func pendingSteps(without string) steps[pendingState] {
 		step(first, "the group is degraded", func(n *pendingState) { n.Group = groupDegraded })
 		step(first, "the primary writes alone", func(n *pendingState) { n.Group = groupAlone })
 		pendingWriteSteps(s, step)
+		step(true, "the disk stalls or goes on", func(n *pendingState) { n.Stalled = !s.Stalled })
 		step(!s.Off, "semi-sync goes off", func(n *pendingState) { n.Off, n.Troubled = true, true })
 		step(!s.Stranger, "a stranger connects", func(n *pendingState) { n.Stranger, n.Troubled = true, true })
 		step(!s.AgentDead, "the agent dies", func(n *pendingState) { n.AgentDead, n.Pending, n.Troubled = true, false, true })
@@ -105,14 +111,14 @@ func pendingSteps(without string) steps[pendingState] {
 		step(s.LeaseOut && !s.Replaced && (asked || s.Pending && without == "PendingUnconfirmed"), "a failover commits", func(n *pendingState) {
 			n.Replaced, n.Kept = true, max(s.Received[0], s.Received[1])
 		})
-		step(s.Replaced && !s.AgentDead, "the agent hears of the later generation", func(n *pendingState) { n.Told = true })
+		step(s.Replaced && !s.AgentDead, "the agent hears of the commit", func(n *pendingState) { n.Told = true })
 	}
 }
 
 // pendingWriteSteps are the steps of clients and replicas.
 func pendingWriteSteps(s pendingState, step func(bool, string, func(*pendingState))) {
 	step(s.loose() && !s.Pending && s.Begun < pendingWrites, "a write begins", func(n *pendingState) { n.Begun, n.LateWrite = s.Begun+1, s.LeaseOut })
-	step(!s.Killed && s.Logged < s.Begun, "a write is logged", func(n *pendingState) { n.Logged++ })
+	step(!s.Killed && !s.Stalled && s.Logged < s.Begun, "a write is logged", func(n *pendingState) { n.Logged++ })
 	for i := range s.Received {
 		step(!s.Killed && !s.Stopped[i] && s.Received[i] < s.Logged, "a replica receives", func(n *pendingState) { n.Received[i]++ })
 		step(s.LeaseOut && !s.Stopped[i], "a replica stops receiving", func(n *pendingState) { n.Stopped[i] = true })

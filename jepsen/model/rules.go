@@ -361,7 +361,7 @@ func Rules() []Rule {
 			Text: "The agent does not kill a lossless primary while its pending read_only blocks new writes, and its commits need a semi-sync replica.",
 			Details: []string{
 				"That is no confirmed fence, so a failover stops every semi-sync replica (R19).",
-				"The agent kills when the statement fails, semi-sync goes off, a stranger acknowledges, or a later generation appears.",
+				"The agent kills when the statement fails, semi-sync goes off, a stranger acknowledges, or a switch has committed. An open failover and a stalled disk are no reasons.",
 				"The guard kills when the agent stops watching.",
 				"A failover that an operator forces with the policy available may miss a running write of a direct client.",
 			},
@@ -446,6 +446,12 @@ func Rules() []Rule {
 			ID: "R51", Title: "A standby keeps its own accounts",
 			Text:    "After a copy of the source, and after a replicated change to an account with one of zero's names, each agent restores this fleet's accounts without logging that.",
 			Without: "A password change at the source locks the standby's agents, proxies and replicas out.",
+		},
+		{
+			ID: "R52", Title: "The first server that is ready wins", Modelled: true, Mutants: slices.Clone(returningGuards),
+			Text:    "Until a failover's commit point the old primary may start, read-only and with its whole log, and the failover rolls back once that server passes R29.",
+			Details: []string{"It starts early only if no replica is ready soon, and reopens only after the rollback is recorded."},
+			Without: "Writes wait for a replica's backlog although the primary could serve. Without its conditions, two servers write, or a start drops a confirmed write.",
 		},
 	}
 	for i := range rules {

@@ -38,6 +38,9 @@ func SmallModels() []Small {
 		{"R48", moveGuards, func(without string) (int, string, []string) { return explore(firstSitesState(without), sitesSteps(0)) }},
 		{"R50", lostSiteGuards, func(without string) (int, string, []string) { return explore(firstSitesState(without), sitesSteps(2)) }},
 		{"R53", backlogGuards, func(without string) (int, string, []string) { return explore(backlogState{}, backlogSteps(without)) }},
+		{"R52", returningGuards, func(without string) (int, string, []string) {
+			return explore(returningState{}, returningSteps(without))
+		}},
 	}
 }
 
