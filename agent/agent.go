@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/backuplock"
 	"github.com/zerokeeper/zero/agent/internal/binlogcut"
 	"github.com/zerokeeper/zero/agent/internal/clients"
+	"github.com/zerokeeper/zero/agent/internal/diskwrite"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
@@ -92,6 +93,9 @@ type Agent struct {
 	suspender  *suspend.Suspender
 	reports    tasks.Reports
 
+	witness   lease.Witness // nil: no server outlives its lease
+	redoWrite diskwrite.Writer
+
 	beating atomic.Bool    // a heartbeat is in flight
 	ahead   sync.WaitGroup // rotateAhead and standByAhead
 
@@ -114,6 +118,8 @@ func (a *Agent) Run(ctx context.Context, link Link) {
 	a.beat(ctx, link)
 	all.Wait()
 	a.ahead.Wait()
+	a.redoWrite.Wait()
+	a.lease.AwaitSaved()
 	a.semiSync.Wait()
 	a.lease.DismissGuard(a.memory.Get(), a.server.State().SemiSync)
 }

@@ -30,7 +30,6 @@ const (
 
 // beat sends heartbeats until ctx ends. It logs an outage once.
 func (a *Agent) beat(ctx context.Context, link Link) {
-	defer a.lease.AwaitSaved()
 	select {
 	case <-ctx.Done():
 	case <-a.server.FirstCheck(): // the first heartbeat identifies the server

@@ -35,7 +35,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		ServerID: cmp.Or(s.Identity, m.ServerID), ReadOnly: s.ReadOnly, Role: convert.Role(s), Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos,
 		UptimeS: int64(s.Uptime), Started: s.Started, Restart: start.Report(now), ServerCrashed: start.AfterCrash(s), LastCrash: start.LastCrash(),
 		Findings: now.Findings, Alarm: now.Alarm, Unfit: now.Unfit,
-		HungMS: now.Hung.Milliseconds(), StalledMS: now.Stalled.Milliseconds(),
+		HungMS: now.Hung.Milliseconds(), StalledMS: now.Stalled.Milliseconds(), DiskHungMS: a.lease.DiskHung().Milliseconds(),
 		SemiSync: semiSync.Report(now), Acknowledgers: a.strangers.Report(),
 		ReplicationTLS: a.db.OwnTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
 		Flavor: string(now.Seen.Flavor), ServerVersion: now.Seen.Version, ServerUUID: now.Seen.UUID, GTIDPurged: s.GTIDPurged,

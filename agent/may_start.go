@@ -20,7 +20,7 @@ const startAfter = clock.Default
 // MayStart returns nil if the dead server may start with the current ServerConf, otherwise the reason to wait. A
 // replaced primary must truncate its unacknowledged transactions. A primary that keeps its role must not, because
 // MariaDB also truncates recently acknowledged transactions. So the start waits for the keepers' decision. Starting
-// earlier risks only a rebuild.
+// earlier risks only a rebuild, so the keepers allow it when no replica is ready soon.
 func (a *Agent) MayStart(ctx context.Context) error {
 	err := a.mayStart(ctx)
 	a.tuner.Starting(ctx)
@@ -65,10 +65,10 @@ func mayRestart(latest keepers.Answer, server health.Status, now time.Time) erro
 		return nil
 	case !heard:
 		return errors.New("no keeper has answered since the server died: whether it is still the primary is not known")
+	case latest.NoFailover: // R52
+		return nil
 	case !settled:
 		return fmt.Errorf("a switch is open, and takes the role away or gives it back (stamp %s)", m.Stamp)
-	case latest.NoFailover:
-		return nil
 	case known < startAfter && !alone:
 		return fmt.Errorf("the keepers have known for %v that the server is dead, and may take another within %v", known.Round(time.Millisecond), startAfter)
 	}

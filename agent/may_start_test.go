@@ -41,6 +41,10 @@ func TestMayRestart(t *testing.T) {
 			{"a switch is open", func(w *keepers.Answer, s *health.Status) {
 				s.Memory.Stamp, w.Grants = stamp(3, api.StepRequested), []api.Grant{{}}
 			}, "a switch is open"},
+			{"fenced, and no replica is ready soon", func(w *keepers.Answer, s *health.Status) {
+				s.Memory, w.Grants = rolestate.Memory{Role: rolestate.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepCatchingUp)}, []api.Grant{{}}
+				w.NoFailover = true
+			}, ""},
 			{"fenced, and not committed", func(w *keepers.Answer, s *health.Status) {
 				s.Memory, w.Grants = rolestate.Memory{Role: rolestate.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepFencing)}, []api.Grant{{}}
 			}, "a switch is open"},

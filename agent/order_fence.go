@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -16,7 +17,7 @@ import (
 // FenceDatasourceProcessor makes the old primary read-only. It stores the role first (R16), so a disk error leaves the
 // server unchanged. It succeeds once the server is read-only or dead. A planned fence gives up at its bound. A
 // failover's fence kills a server that misses the bound or whose sessions wait for an acknowledgement (R22), unless the
-// keeper has withdrawn the order.
+// keeper has withdrawn the order. A lossless one leaves a server whose commits need a replica to the end of its lease (R43).
 func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request, body api.FenceDatasourceRequest) (api.AgentState, error) {
 	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Primary, api.StepFencing)
 	if err != nil {
@@ -37,7 +38,8 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		return a.fencedDead(o)
 	}
 	confirm := a.lease.BeginFence()
-	if body.Kill && a.server.Status().Unfenceable() {
+	spared := body.Lossless && lease.CommitsWait(a.witness) && !a.server.Status().Hangs()
+	if body.Kill && !spared && a.server.Status().Unfenceable() {
 		if err := permit.durable(o.ctx); err != nil {
 			return api.AgentState{}, err
 		}
@@ -56,7 +58,8 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 	withdrawn := errors.Is(o.ctx.Err(), context.Canceled) // the server has missed no bound, and the lease's end still applies (R15)
 	// No client waits for a standby's applier, so its server lives, and the keepers wait for the lease's end.
 	onlyApplies := errors.Is(err, mysql.ErrChannelStopping) && a.server.State().ReadOnly
-	if err != nil && body.Kill && !withdrawn && !onlyApplies {
+	onlyWaits := errors.Is(err, mysql.ErrWaitingForAck) || errors.Is(err, mysql.ErrFenceTimeout) || errors.Is(err, mysql.ErrUnknown)
+	if err != nil && body.Kill && !withdrawn && !onlyApplies && !(spared && onlyWaits) {
 		a.log.Warn("not fenced in time", "stamp", o.Stamp, "error", err)
 		if kerr := a.server.Kill(o.ctx, "it has to be fenced for a failover and was not in time"); kerr != nil {
 			return api.AgentState{}, o.failed(errors.Join(err, kerr))

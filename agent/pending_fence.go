@@ -23,7 +23,8 @@ func (w fenceWitness) Known() (lease.Look, error) {
 	}
 	now := w.server.Status()
 	look := lease.Look{SemiSync: now.LastSemiSync, Age: time.Since(now.ProbedAt), Grant: grants[0], Newest: w.failsafe.Newest(grants[0].HostGroup)}
-	look.Stranger = w.strangers.Suspected()
+	look.Address, look.Stranger = w.db.Address(), w.strangers.Suspected()
+	look.Stalled = now.Stalled > 0 || w.lease.DiskHung() > 0
 	return look, nil
 }
 

@@ -76,7 +76,8 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 			p, err := db.Attach(ctx, a.server.DataDir())
 			return err == nil && lease.Unreachable(p.PID)
 		}
-		fencer.Witness = fenceWitness{a, db}
+		a.witness = fenceWitness{a, db}
+		fencer.Witness = a.witness
 		a.follower.Accounts = db
 		a.loops = append(a.loops, (&shutdown.Announcer{Dir: cfg.DataDir, Boot: boot, Status: a.server.Status, Contact: a.contact, Log: a.log}).Run)
 		a.loops = append(a.loops, (&shutdown.Watcher{Database: db, Server: a.server, Log: a.log}).Run)
@@ -160,11 +161,17 @@ func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
 		a.contact.Hurry()
 	}
 	a.lookForCut(s)
+	if a.memory.Get().Admits(s) { // this writes redo.json, and the checks must go on to report a stalled disk
+		a.redoWrite.Run(func() { a.restarts.Look(ctx, s) })
+		return
+	}
+	a.redoWrite.Wait()
 	a.restarts.Look(ctx, s)
 }
 
 // serverChecked follows every check of the server, also a failed one.
 func (a *Agent) serverChecked() {
+	a.warnOfHungDisk()
 	a.closedLog.Look()
 	a.reconciler.Wake()
 	a.cutter.Record.NoteShutdown(a.server.Status())

@@ -102,6 +102,9 @@ type RequestSwitch struct {
 	// StandIns makes a failover promote an observer. It lists that one, and the other observers that are to acknowledge.
 	// Commas separate the addresses, because released programs may compare requests.
 	StandIns string `level:"22"`
+
+	// AfterReturn means that the last failover was rolled back because the primary had returned. The cooldown does not delay the next.
+	AfterReturn bool `level:"24"`
 }
 
 func (*RequestSwitch) commandType() Type { return typeRequestSwitch }
@@ -193,7 +196,7 @@ func (t *txn) cools(c *RequestSwitch, g *HostGroup, superseding bool) bool {
 	last, m := first[Switch](t.Txn, tableSwitches, key(g.LastSwitch)), t.meta()
 	planned := last != nil && last.Kind != KindFailover && (last.State == StateRolledBack || m.featureLevel() >= levelUncooled)
 	stopped := last != nil && last.CleanStop && last.State == StateDone
-	return !superseding && !c.CleanStop && !(c.Kind == KindFailover && (planned || stopped))
+	return !superseding && !c.CleanStop && !(c.Kind == KindFailover && (planned || stopped || c.AfterReturn))
 }
 
 // levelUncooled is the feature level from which a failover may directly follow a completed planned

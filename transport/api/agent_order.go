@@ -64,6 +64,9 @@ type FenceDatasourceRequest struct {
 	// Kill is set in a failover: the agent kills a server that is not read-only within BoundMS. A planned
 	// switch rolls back instead.
 	Kill bool `json:"kill,omitempty"`
+	// Lossless says that the failover stops every semi-sync replica if the fence is not confirmed. Despite Kill, the agent then
+	// leaves a server whose commits need a replica to the end of its lease (R43).
+	Lossless bool `json:"lossless,omitempty"`
 
 	// Drain makes a standby's primary apply the whole relay log of its source before the position is read.
 	Drain bool `json:"drain,omitempty"`

@@ -113,7 +113,7 @@ type HeartbeatAnswer struct {
 	Instance    bool          `json:"instance,omitempty"`    // to a proxy: the sender is listed as an instance, and not under its name
 	Others      *OtherProxies `json:"others,omitempty"`      // to a proxy that asks; nil: unknown
 
-	// NoFailover tells a dead primary's agent that automatic failover is blocked, so that the server's start need not wait for one.
+	// NoFailover tells a dead primary's agent that automatic failover is blocked or cannot commit soon, so that the server's start need not wait for one.
 	NoFailover bool `json:"noFailover,omitempty"`
 
 	Addresses []AddressOrder `json:"addresses,omitzero"` // to a proxy; nil: its orders stay
@@ -293,6 +293,8 @@ type AgentHeartbeatRequest struct {
 	// StalledMS is how long a responsive server has finished none of its pending commits. Waits for an
 	// acknowledgement or a lock do not count.
 	StalledMS int64 `json:"stalledMs,omitempty"`
+	// DiskHungMS is how long a write to the data directory of a primary's agent has hung.
+	DiskHungMS int64 `json:"diskHungMs,omitempty"`
 
 	// The generation and the primary of the last committed switch that the agent remembers (R25).
 	Committed uint64   `json:"committed,omitempty"`

@@ -104,6 +104,7 @@ func (f *Fencer) fence(ctx context.Context) (renewed bool) {
 		end, times := f.Lease.Term()
 		paused := end != 0 && began > end.Add(-(times.Fence+times.Kill)/2)
 		watching.Go(func() { pending.watch(ctx, f.Witness, paused) })
+		watching.Go(f.Lease.writeSaved)
 	}
 	tellPostponed := sync.OnceFunc(func() {
 		f.Log.Warn("the lease is over and read_only=1 is pending: the server keeps running, because no write begins and none is confirmed without a replica")

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/guard"
+	"github.com/zerokeeper/zero/agent/internal/diskwrite"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -40,8 +41,7 @@ type Config struct {
 // clock; timers only trigger checks.
 type Lease struct {
 	cfg        Config
-	file       fileWriter    // Renew's caller owns it
-	saved      leaseFile     // likewise; zero until the first save
+	file       diskwrite.Writer
 	wake       chan struct{} // wakes the Fencer
 	secured    chan struct{}
 	secureOnce sync.Once
@@ -50,6 +50,7 @@ type Lease struct {
 	mu      sync.Mutex    // a leaf, and never held during I/O
 	post    *guard.Post   // shared with the guard process; nil: no guard
 	end     clock.Instant // 0: no lease yet
+	saved   leaseFile     // zero until the first save
 	times   clock.Times
 	stamp   api.Stamp
 	open    bool          // the newest grant names this server, and no order revoked it

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -38,6 +39,8 @@ type Witness interface {
 
 // Look is what decides whether a fence may stay pending.
 type Look struct {
+	Address  string        // of the server
+	Stalled  bool          // its disk or its agent's stands still, which the heartbeats report
 	Age      time.Duration // of SemiSync
 	SemiSync mysql.SemiSync
 	Stranger bool      // a server outside the semi-sync set may acknowledge
@@ -59,13 +62,28 @@ func (k Look) unsafe() error {
 		return errors.New(why)
 	case k.Stranger:
 		return errors.New("a server outside the semi-sync set may acknowledge its commits")
-	case k.Newest.Epoch > k.Grant.Stamp.Epoch || k.Newest.Generation > k.Grant.Stamp.Generation:
-		return errSwitched
+	case k.replaced():
+		return errors.New("it has lost the primary's role")
 	}
 	return nil
 }
 
-var errSwitched = errors.New("a switch has begun")
+// replaced reports whether the role is gone for good. A switch that has not committed may give it back (R52).
+func (k Look) replaced() bool {
+	g := k.Grant
+	committed := k.Newest.Generation > g.Stamp.Generation && k.Newest.Step == api.StepPromoting
+	withheld := !g.Open && !rolestate.InSwitch(g.Stamp.Step)
+	return g.Primary.Address != k.Address || committed || withheld || k.Newest.Epoch > g.Stamp.Epoch || !g.Site.Writes()
+}
+
+// CommitsWait reports whether the server confirms no commit without a semi-sync replica, and may keep its role. w may be nil.
+func CommitsWait(w Witness) bool {
+	if w == nil {
+		return false
+	}
+	known, err := w.Known()
+	return err == nil && known.unsafe() == nil
+}
 
 // pendingFence follows the statement of one fence.
 type pendingFence struct {
@@ -73,6 +91,7 @@ type pendingFence struct {
 
 	mu      sync.Mutex
 	seen    clock.Instant // when the statement was last seen pending; 0: not since it was sent
+	certain bool          // seen is from the server, and not assumed after a pause
 	waited  clock.Instant // when a commit last waited for a replica, or began
 	failed  clock.Instant // when the statement last failed
 	unsafe  error         // by the last look
@@ -84,12 +103,13 @@ type pendingFence struct {
 // than a longer pause, so the statement then counts as seen.
 func (p *pendingFence) watch(ctx context.Context, w Witness, paused bool) {
 	known, err := w.Known()
-	known.Age = 0
 	p.judge(known, err)
-	p.note(p.began, known, paused, err)
+	if paused && err == nil {
+		p.assume()
+	}
 	var meanwhile sync.WaitGroup
 	defer meanwhile.Wait()
-	meanwhile.Go(func() { // a query that hangs must not hide a switch
+	meanwhile.Go(func() { // a query that hangs must not hide a commit
 		for wait.Sleep(ctx, lookEvery) {
 			known, err := w.Known()
 			p.judge(known, err)
@@ -108,6 +128,14 @@ func (p *pendingFence) judge(known Look, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.unsafe = cmp.Or(err, known.unsafe())
+	if !known.Stalled {
+		return
+	}
+	// Looks and commits may hang on that disk too. A statement that was seen waiting blocks new writes until it returns.
+	p.waited = clock.Now()
+	if p.certain {
+		p.seen = clock.Now()
+	}
 }
 
 func (p *pendingFence) note(asked clock.Instant, known Look, pending bool, err error) {
@@ -119,9 +147,19 @@ func (p *pendingFence) note(asked clock.Instant, known Look, pending bool, err e
 	}
 	if pending && asked > p.failed { // a statement that is not pending may just have succeeded
 		p.seen = max(p.seen, asked.Add(-known.Age))
+		p.certain = true
 	}
 	if known.SemiSync.WaitSessions > 0 {
 		p.waited = asked
+	}
+}
+
+// assume counts the statement as seen at its start, unless it has failed.
+func (p *pendingFence) assume() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.failed == 0 {
+		p.seen = p.began
 	}
 }
 
@@ -129,7 +167,7 @@ func (p *pendingFence) note(asked clock.Instant, known Look, pending bool, err e
 func (p *pendingFence) lapsed() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.seen, p.failed = 0, clock.Now()
+	p.seen, p.certain, p.failed = 0, false, clock.Now()
 }
 
 // mustEnd says why the server may not outlive its lease, or returns nil.
@@ -157,13 +195,7 @@ func (l *Lease) postponeKill(p *pendingFence) error {
 	err := p.mustEnd()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch {
-	case err != nil:
-	case !l.open:
-		err = errSwitched
-	case l.file.blocks.Load():
-		err = errors.New("the agent's disk hangs")
-	case l.post != nil:
+	if err == nil && l.post != nil {
 		l.post.Postpone(clock.Now().Add(guardPatience))
 	}
 	l.postponed = err == nil

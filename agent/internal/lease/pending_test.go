@@ -56,7 +56,7 @@ func newCutOff(t *testing.T, left time.Duration) *cutOff {
 	l.Grant(clock.Now().Add(left-times.Lease), times, first)
 	return &cutOff{lease: l, fails: make(chan struct{}), look: Look{
 		SemiSync: mysql.SemiSync{SourceActive: true, WaitSessions: 1}.SourceOn(),
-		Grant:    api.Grant{Policy: api.PolicyLossless, Stamp: first}, Newest: first,
+		Grant:    api.Grant{Policy: api.PolicyLossless, Stamp: first, Open: true}, Newest: first,
 	}}
 }
 
@@ -66,7 +66,7 @@ func TestUnseenFence(t *testing.T) {
 	for left, want := range map[time.Duration]time.Duration{times.Fence: times.Fence - times.Kill, 0: lookCounts} {
 		simnet.Bubble(t, func(t *testing.T) {
 			server, began := newCutOff(t, left), time.Now()
-			server.unseen = true
+			server.unseen, server.look.Stalled = true, true
 			f := Fencer{Lease: server.lease, Database: server, Server: server, EndBackups: func() {}, Witness: server, Log: server.lease.cfg.Log}
 			f.fence(t.Context())
 			if took := time.Since(began); server.kills != 1 || (took-want).Abs() > 2*fenceRetry {
@@ -85,19 +85,25 @@ func TestPendingFence(t *testing.T) {
 		kills  int
 		after  time.Duration
 	}{
-		"the lease is renewed":    {func(c *cutOff) { c.lease.Grant(clock.Now(), times, first) }, 0, 0},
-		"the statement fails":     {func(c *cutOff) { close(c.fails) }, 1, 0},
-		"semi-sync goes off":      {func(c *cutOff) { c.look.SemiSync.SourceActive = false }, 1, 0},
-		"semi-sync may time out":  {func(c *cutOff) { c.look.SemiSync.TimeoutMS = 1000 }, 1, 0},
-		"available":               {func(c *cutOff) { c.look.Grant.Policy = api.PolicyAvailable }, 1, 0},
-		"degraded or alone":       {func(c *cutOff) { c.look.Grant.Degraded = true }, 1, 0},
-		"a stranger":              {func(c *cutOff) { c.look.Stranger = true }, 1, 0},
-		"a later generation":      {func(c *cutOff) { c.look.Newest.Generation++ }, 1, 0},
+		"the lease is renewed":   {func(c *cutOff) { c.lease.Grant(clock.Now(), times, first) }, 0, 0},
+		"the statement fails":    {func(c *cutOff) { close(c.fails) }, 1, 0},
+		"semi-sync goes off":     {func(c *cutOff) { c.look.SemiSync.SourceActive = false }, 1, 0},
+		"semi-sync may time out": {func(c *cutOff) { c.look.SemiSync.TimeoutMS = 1000 }, 1, 0},
+		"available":              {func(c *cutOff) { c.look.Grant.Policy = api.PolicyAvailable }, 1, 0},
+		"degraded or alone":      {func(c *cutOff) { c.look.Grant.Degraded = true }, 1, 0},
+		"a stranger":             {func(c *cutOff) { c.look.Stranger = true }, 1, 0},
+		"a failover has begun": {func(c *cutOff) {
+			c.lease.Revoke()
+			c.look.Grant.Open, c.look.Grant.Stamp.Step = false, api.StepCatchingUp
+		}, 1, longestWait - gap},
+		"a later generation":      {func(c *cutOff) { c.look.Newest.Generation++ }, 1, longestWait - gap},
+		"its lease is withheld":   {func(c *cutOff) { c.look.Grant.Open = false }, 1, 0},
+		"a switch has committed":  {func(c *cutOff) { c.look.Newest.Generation++; c.look.Newest.Step = api.StepPromoting }, 1, 0},
 		"a later epoch":           {func(c *cutOff) { c.look.Newest.Epoch++ }, 1, 0},
-		"another primary":         {func(c *cutOff) { c.lease.Revoke() }, 1, 0},
-		"the agent's disk hangs":  {func(c *cutOff) { c.lease.file.blocks.Store(true) }, 1, 0},
+		"another primary":         {func(c *cutOff) { c.look.Grant.Primary.Address = "other" }, 1, 0},
+		"the disk stalls":         {func(c *cutOff) { c.look.Stalled, c.err = true, context.DeadlineExceeded }, 1, longestWait - gap},
 		"the server hangs":        {func(c *cutOff) { c.err = context.DeadlineExceeded }, 1, lookCounts},
-		"it hangs in a switch":    {func(c *cutOff) { c.err = context.DeadlineExceeded; c.look.Newest.Generation++ }, 1, 0},
+		"it hangs after a commit": {func(c *cutOff) { c.err = context.DeadlineExceeded; c.look.Grant.Primary.Address = "other" }, 1, 0},
 		"the statement is unseen": {func(c *cutOff) { c.unseen = true }, 1, lookCounts},
 		"its state is old":        {func(c *cutOff) { c.look.Age = time.Minute }, 1, lookCounts},
 		"no commit waits":         {func(c *cutOff) { c.look.SemiSync.WaitSessions = 0 }, 1, longestStatement},

@@ -27,11 +27,28 @@ func (f leaseFile) BootID() string { return f.Boot }
 // save writes the lease for the next process. An older file is safe, because its lease ends sooner.
 func (l *Lease) save(h Holder) {
 	l.mu.Lock()
-	f := leaseFile{Boot: l.cfg.Boot, End: l.end, Lease: l.times.Lease, Stamp: l.stamp, Identity: h.Identity, PID: h.PID, Running: true}
+	l.saved = leaseFile{Boot: l.cfg.Boot, End: l.end, Lease: l.times.Lease, Stamp: l.stamp, Identity: h.Identity, PID: h.PID, Running: true}
 	l.mu.Unlock()
-	l.saved = f
-	l.file.run(func() { l.write(f) })
+	l.writeSaved()
 }
+
+// writeSaved writes the last saved lease, if there is one. That also shows whether the disk hangs.
+func (l *Lease) writeSaved() {
+	l.file.Run(func() {
+		l.mu.Lock()
+		f := l.saved
+		l.mu.Unlock()
+		if f.Running {
+			l.write(f)
+		}
+		if l.DiskHung() > 0 {
+			l.cfg.Hurry() // the keepers may be about to replace the server
+		}
+	})
+}
+
+// DiskHung returns how long a write of lease.json has hung, or 0.
+func (l *Lease) DiskHung() time.Duration { return l.file.Hung() }
 
 func (l *Lease) write(f leaseFile) {
 	if err := statefile.Lease.In(l.cfg.Dir).Write(f); err != nil {
@@ -39,12 +56,12 @@ func (l *Lease) write(f leaseFile) {
 	}
 }
 
-// AwaitSaved waits for the last write of lease.json. Renew's caller calls it before it ends.
-func (l *Lease) AwaitSaved() { l.file.wait() }
+// AwaitSaved waits for the last write of lease.json.
+func (l *Lease) AwaitSaved() { l.file.Wait() }
 
-// noteStop tells the next process that this one has stopped cleanly. Renew's caller has ended.
+// noteStop tells the next process that this one has stopped cleanly. Renew's caller and the Fencer have ended.
 func (l *Lease) noteStop() {
-	l.file.wait()
+	l.file.Wait()
 	if l.saved.Running {
 		l.saved.Running = false
 		l.write(l.saved)

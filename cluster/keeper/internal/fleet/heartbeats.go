@@ -143,11 +143,13 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 		s.fleet.ReplayHolds.notePrimary(g.Name, c.Body.Address, true)
 		// A dead server needs no lease. Ask again at once, because a failover needs several such reports in a row.
 		soon := max(s.times.HeartbeatInterval.Milliseconds()/16, 1)
-		return s.withVoters(api.HeartbeatAnswer{Seq: c.Body.Seq, Status: fsm.StatusUp, IntervalMS: soon, Grants: []api.Grant{}, NoFailover: s.noFailoverFollows(g, c.Body)}, nil)
+		return s.withVoters(api.HeartbeatAnswer{Seq: c.Body.Seq, Status: fsm.StatusUp, IntervalMS: soon, Grants: []api.Grant{}, NoFailover: s.noFailoverSoon(s.env.Store.State(), c.Body)}, nil)
 	}
 	by := process{agentHolder(c.Body.Address), hello.Incarnation}
 	return s.withVoters(s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, _ bool) (api.HeartbeatAnswer, []string) {
-		return s.agentAnswer(state, c.Body.Address, hello.Incarnation, c.Body.Seq)
+		answer, groups := s.agentAnswer(state, c.Body.Address, hello.Incarnation, c.Body.Seq)
+		answer.NoFailover = s.noFailoverSoon(state, c.Body)
+		return answer, groups
 	}))
 }
 

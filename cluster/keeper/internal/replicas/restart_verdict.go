@@ -39,6 +39,7 @@ type restartVerdict struct {
 	position gtid.Set // everything that replicas are known to have received
 	alone    bool     // see Hold
 	compared bool     // the positions were known
+	complete bool     // only R34 holds the primary
 	uncopied bool     // only R34 holds the primary, and the replicas have had time to connect
 }
 
@@ -67,7 +68,8 @@ func (f restartFacts) judge() restartVerdict {
 	case f.uncopied:
 		v.doubt = "its recovery may have committed unacknowledged transactions, and no recorded replica has all that it started with"
 		f.uncopied = false
-		v.uncopied = !f.patient && f.judge().admitted
+		v.complete = f.judge().admitted
+		v.uncopied = !f.patient && v.complete
 	case len(f.due) > 0 && f.patient:
 		v.doubt = "the keepers await the next heartbeat of " + strings.Join(f.due, ", ")
 	case silent == "":

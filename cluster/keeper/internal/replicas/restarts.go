@@ -290,6 +290,18 @@ func (r *Record) Shortfall(g *fsm.HostGroup) string {
 	return r.restarts.get(g).short.String()
 }
 
+// Complete reports whether the process in a primary's heartbeat has all that its replicas have received (R29). It may still have
+// to wait for a copy of its recovered transactions (R34), which no replica fetches during a failover.
+func (r *Record) Complete(g *fsm.HostGroup, primary api.AgentHeartbeatRequest) bool {
+	switch p := r.restarts.get(g); {
+	case primary.Empty || r.Shortfall(g) != "":
+		return false
+	case primary.Restart != nil:
+		return p.checking && p.started == primary.Started && (p.verdict.admitted || p.verdict.complete)
+	}
+	return position.OfPrimary(primary.Position, primary.Applied).Covers(r.receivedFromPrimary(g, primary, r.Marks(g)))
+}
+
 // Admission returns the verdict for a group's agents. held means that the primary's agent gets no lease.
 func (r *Record) Admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 	p := r.restarts.get(g)

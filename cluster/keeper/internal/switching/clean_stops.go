@@ -45,7 +45,7 @@ func (sw *Switches) watchStops(ctx context.Context, term uint64) {
 				if beat.Stopping == "" || !beat.Fresh() || sw.StopVerdict(address) != nil {
 					continue
 				}
-				stop := &cleanStop{Switches: sw, term: term, address: address, id: beat.Stopping, began: time.Now()}
+				stop := &cleanStop{Switches: sw, term: term, address: address, id: beat.Stopping, began: time.Now(), lags: lagTrends{}}
 				stop.tell(false, "the keepers are examining the host group")
 				all.Go(func() { stop.run(ctx) })
 			}
@@ -60,6 +60,7 @@ type cleanStop struct {
 	address, id string
 	began       time.Time
 	opened      []string // the switches for this stop
+	lags        lagTrends
 }
 
 func (c *cleanStop) tell(ready bool, text string) {
@@ -152,6 +153,7 @@ func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.Hos
 		}
 	}
 	var objections []string
+	hopeless := 0
 	for _, next := range c.Survey.successors(state, g) {
 		if !next.eligible() {
 			continue
@@ -161,6 +163,12 @@ func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.Hos
 		if refusal != nil {
 			c.memory.refusals.note(state, c.Env.Now(), request, &api.Error{Code: api.Code(refusal.Code), Msg: refusal.Msg})
 			return refusal.Code != fsm.CodeTooFrequent, kept + refusal.Msg
+		}
+		beat := c.Presence.Agent(next.address)
+		if behind, lasts := c.lags.judge(beat, time.Duration(g.Settings.BinlogWait)); behind {
+			objections = append(objections, fmt.Sprintf("%s lags by %d s", next.address, beat.LagMS/1000))
+			hopeless += flag(lasts)
+			continue
 		}
 		if out := c.newDriver(0, s.ID).preflight(ctx, s); out.to != fsm.StateVoting {
 			objections = append(objections, next.address+": "+out.Error)
@@ -183,7 +191,7 @@ func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.Hos
 	if len(objections) == 0 {
 		return len(g.Datasources) == 1 || c.heardAll(g), kept + "no replica that may be promoted keeps running"
 	}
-	return false, kept + strings.Join(objections, "; ")
+	return hopeless == len(objections), kept + strings.Join(objections, "; ")
 }
 
 // request sets CleanStop only where that matters, because the field raises the feature level. An ordinary reboot thus

@@ -108,7 +108,7 @@ func (sw *Switches) watchPrimary(ctx context.Context, term uint64, state *fsm.St
 		return
 	}
 	request := &fsm.RequestSwitch{Group: g.Name, From: g.Writable, To: to, Any: true, Kind: fsm.KindFailover, Reason: why, RequestedBy: "detector"}
-	request.CleanStop = sw.Survey.stopsCleanly(g)
+	request.CleanStop, request.AfterReturn = sw.Survey.stopsCleanly(g), sw.Survey.coolsAfterReturn(state, g)
 	result, err := feature.Refused(sw.Env.Store.ProposeInTerm(ctx, term, fsm.Header{}, request))
 	if err != nil {
 		sw.memory.refusals.note(state, sw.Env.Now(), request, err)

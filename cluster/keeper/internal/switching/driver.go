@@ -57,6 +57,7 @@ type driver struct {
 	reached  *pendingWait   // WaitPosition at the candidate; nil until started
 	hold     func()         // ends a delay of the hold; nil: there is none
 	heldAt   time.Time      // when this driver began a delayed hold
+	watched  time.Time      // since when a heartbeat can show the old primary's return
 	promoted *api.Commits   // of the new primary; nil if another leader promoted it, or its agent is older
 	work     sync.WaitGroup // goroutines that outlive a step
 }
@@ -89,13 +90,13 @@ func (d *driver) begin(f func() (int, error)) *pendingOrders {
 
 // steps maps each state of a switch to its work. A step starts only after its state's entry is applied (R6). Steps must be
 // idempotent, because another leader may repeat them. Orders carry the stamp, and receivers answer a repeated order again.
-var steps = map[string]func(*driver, context.Context, *fsm.Switch) outcome{
+var steps = map[string]stepFunc{
 	fsm.StateRequested:   (*driver).requested,
 	fsm.StatePreflight:   (*driver).preflight,
 	fsm.StateVoting:      (*driver).voting,
-	fsm.StateStopping:    (*driver).stopping,
-	fsm.StateFencing:     (*driver).fencing,
-	fsm.StateCatchingUp:  (*driver).catchingUp,
+	fsm.StateStopping:    unlessPrimaryReturns((*driver).stopping),
+	fsm.StateFencing:     unlessPrimaryReturns((*driver).fencing),
+	fsm.StateCatchingUp:  unlessPrimaryReturns((*driver).catchingUp),
 	fsm.StatePromoting:   (*driver).promoting,
 	fsm.StateSwitching:   (*driver).switching,
 	fsm.StateRecovering:  (*driver).recovering,
@@ -149,7 +150,7 @@ func (d *driver) drive(ctx context.Context) {
 }
 
 // run runs one step. An abort cancels the step before the commit, and a superseding failover cancels it afterwards (R23).
-func (d *driver) run(ctx context.Context, superseded func(), s *fsm.Switch, step func(*driver, context.Context, *fsm.Switch) outcome) outcome {
+func (d *driver) run(ctx context.Context, superseded func(), s *fsm.Switch, step stepFunc) outcome {
 	watching, done := context.WithCancel(ctx)
 	var watch sync.WaitGroup
 	defer watch.Wait()

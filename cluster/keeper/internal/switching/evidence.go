@@ -29,6 +29,7 @@ type evidence struct {
 	patient time.Duration // hung_after; 0: no limit
 	stuck   int           // proxies whose probes have failed for hung_after
 	stalled time.Duration // how long no commit has ended, with none waiting for an acknowledgement or lock; 0: commits end
+	disk    time.Duration // how long the disk of its agent has hung
 	quiet   time.Duration // how long no replica has received anything new; 0: no replica reports
 	closed  int           // proxies whose probes find the primary read-only
 	unused  bool          // committed but never opened, so no proxy probes the primary yet
@@ -69,6 +70,8 @@ func (e evidence) verdict() (bool, string) {
 	case e.silent <= e.lease && e.stalls():
 		return true, fmt.Sprintf("its agent says that no commit has ended for %v, and that none waits for an acknowledgement or a lock; no replica has received anything for as long",
 			e.stalled.Round(time.Millisecond))
+	case e.silent <= e.lease && e.diskHangs():
+		return true, fmt.Sprintf("its agent's disk has hung for %v, and no replica has received anything for as long", e.disk.Round(time.Millisecond))
 	case e.silent <= e.lease && e.stalled > 0:
 		return false, fmt.Sprintf("its agent says that no commit has ended for %v (hung_after is %v); a replica received something %v ago",
 			e.stalled.Round(time.Millisecond), e.patient, e.quiet.Round(time.Millisecond))
@@ -129,6 +132,11 @@ func (e evidence) stalls() bool {
 	return e.patient > 0 && e.stalled >= e.patient && e.quiet >= e.patient
 }
 
+// diskHangs is stalls for a host whose disk keeps writes from even reaching their commit.
+func (e evidence) diskHangs() bool {
+	return min(e.disk, e.quiet) >= cmp.Or(e.patient, isolatedAfter)
+}
+
 // abandoned reports whether a running primary stays read-only because its agent has been gone for hung_after. After a
 // clean stop of its agent a primary stays writable, and is left alone.
 func (e evidence) abandoned() bool {
@@ -167,6 +175,7 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 	if agent.HungMS > 0 { // the report holds until the next one is due
 		e.hung = time.Duration(agent.HungMS)*time.Millisecond + min(agent.Age, v.Times.HeartbeatInterval)
 	}
+	e.disk = time.Duration(agent.DiskHungMS) * time.Millisecond
 	e.stalled = time.Duration(max(0, agent.StalledMS)) * time.Millisecond
 	for _, p := range state.Proxies(g.Cluster) {
 		beat := v.Presence.Proxy(p)

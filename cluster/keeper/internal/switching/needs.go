@@ -85,6 +85,7 @@ type Replicas interface {
 	NoteConfirmed(cluster, group string, report api.Confirmed)
 	Confirmed(g *fsm.HostGroup) api.Confirmed
 	WithConfirmed(g *fsm.HostGroup, marks []fsm.Received) []fsm.Received
+	Complete(g *fsm.HostGroup, primary api.AgentHeartbeatRequest) bool
 	Shortfall(g *fsm.HostGroup) string
 	Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
 	StrangerRisk(group, received string) string

@@ -28,7 +28,7 @@ func (v Survey) Outage(state *fsm.State, g *fsm.HostGroup) (_ Outage, down bool)
 	if !down {
 		return Outage{}, false
 	}
-	o := Outage{Why: why, Length: max(e.hung, e.silent+e.stalled), Runs: !e.crashed() && (!silent || e.abandoned())}
+	o := Outage{Why: why, Length: max(e.hung, e.silent+max(e.stalled, e.disk)), Runs: !e.crashed() && (!silent || e.abandoned())}
 	if died := v.Presence.Agent(primary).Died; !died.IsZero() {
 		o.Length = time.Since(died)
 	}

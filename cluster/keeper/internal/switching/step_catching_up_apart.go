@@ -50,7 +50,7 @@ func (d *driver) takeFromApart(ctx context.Context, s *fsm.Switch, g *stoppedRep
 	if !chosen.eligible() || !position.Required(chosen.received).Covers(position.Required(needed.received)) {
 		return api.Errorf(api.NotDrained, "%s", check.Detail)
 	}
-	_, err = d.applyRelayLog(ctx, s, *chosen, g.marks)
+	_, err = d.applyRelayLog(ctx, s, *chosen)
 	return err
 }
 

@@ -6,22 +6,19 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // applyRelayLog makes the chosen replica apply everything it received.
-func (d *driver) applyRelayLog(ctx context.Context, s *fsm.Switch, chosen contender, marks []fsm.Received) (api.AgentState, error) {
+func (d *driver) applyRelayLog(ctx context.Context, s *fsm.Switch, chosen contender) (api.AgentState, error) {
 	limit := time.Duration(s.Settings.BinlogWait)
 	body := api.DrainDatasourceRequest{HostGroup: s.Group, Candidate: d.member(s, chosen.address), TimeoutMS: limit.Milliseconds()}
-	state, err := d.whileApplying(ctx, s, chosen.address, marks, func() (api.AgentState, error) {
+	state, err := d.whileApplying(ctx, s, chosen.address, func() (api.AgentState, error) {
 		return d.orderWithin(ctx, chosen.address, api.DrainDatasource, body, limit, fleet.Refused)
 	})
 	switch code, _ := api.CodeOf(err); {
-	case code == api.PrimaryAlive:
-		return state, err
 	case err != nil:
 		return state, api.Errorf(code, "%s did not apply what it has received: %v", chosen.address, err)
 	case state.Incarnation != incarnationOf(s, chosen.address): // R13
@@ -37,18 +34,14 @@ func (d *driver) applyRelayLog(ctx context.Context, s *fsm.Switch, chosen conten
 }
 
 // whileApplying repeats an order while the replica's applier works. A working applier has no time limit, because only
-// the old primary may have another copy of those acknowledged writes. If the old primary returns first with all of
-// them, the error is PrimaryAlive and the failover rolls back.
-func (d *driver) whileApplying(ctx context.Context, s *fsm.Switch, address string, marks []fsm.Received, order func() (api.AgentState, error)) (api.AgentState, error) {
+// the old primary may have another copy of those acknowledged writes. Its return ends ctx (R52).
+func (d *driver) whileApplying(ctx context.Context, s *fsm.Switch, address string, order func() (api.AgentState, error)) (api.AgentState, error) {
 	defer d.memory.applying.Delete(s.ID)
 	for began := time.Now(); ; wait.Sleep(ctx, orderPauseMax) {
 		state, err := order()
 		code, msg := api.CodeOf(err)
 		if code != api.StillApplying || ctx.Err() != nil {
 			return state, err
-		}
-		if d.primaryReturned(s, marks, began) {
-			return state, api.Errorf(api.PrimaryAlive, "%s is back with all that was acknowledged, and %s is still applying", s.FromAddress, address)
 		}
 		if _, told := d.memory.applying.Swap(s.ID, msg); !told {
 			d.Env.Log.Warn("a failover waits: a replica applies what it has received. Do not restart its replication",
@@ -66,16 +59,6 @@ func (d *driver) orderWithin(ctx context.Context, address, name string, body any
 		return err
 	})
 	return state, err
-}
-
-// primaryReturned reports whether a heartbeat after since shows the old primary running, with every marked transaction.
-func (d *driver) primaryReturned(s *fsm.Switch, marks []fsm.Received, since time.Time) bool {
-	beat := d.Presence.Agent(s.FromAddress)
-	if g := d.Env.Store.State().Group(s.Group); g != nil && d.Replicas.Shortfall(g) != "" { // R29
-		return false
-	}
-	runs := beat.Fresh() && beat.Age <= time.Since(since) && !beat.Dead && beat.MySQL.Status == 1 && beat.Source == ""
-	return runs && replicas.Missing(marks, position.OfPrimary(beat.Position, beat.Applied)) == ""
 }
 
 // Progress returns the candidate's progress while a failover waits for it to apply its relay log, otherwise "".

@@ -3,7 +3,6 @@ package switching
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -60,7 +59,7 @@ func (d *driver) settleOnPrimary(ctx context.Context, s *fsm.Switch, g *stoppedR
 			}
 			found.lost = sentences(found.lost, text)
 		}
-		if drained, err = d.applyRelayLog(ctx, s, *chosen, g.marks); err == nil || givenUp(ctx, err) {
+		if drained, err = d.applyRelayLog(ctx, s, *chosen); err == nil || givenUp(ctx, err) {
 			return found, drained, err
 		}
 		if failure == nil {
@@ -79,7 +78,7 @@ const (
 
 // givenUp reports whether the whole step is over, and not only one replica's attempt.
 func givenUp(ctx context.Context, err error) bool {
-	return ctx.Err() != nil || stale(err) || errors.Is(err, &api.Error{Code: api.PrimaryAlive})
+	return ctx.Err() != nil || stale(err)
 }
 
 // catchUp tries the planned catch-ups until none would give a better primary. It sends no order if the best candidate lacks nothing.
@@ -95,7 +94,7 @@ func (d *driver) catchUp(ctx context.Context, s *fsm.Switch, g *stoppedReplicas)
 		}
 		candidate, source := &g.list[plan.candidate], &g.list[plan.source]
 		g.tried[pair{candidate.address, source.address}] = true
-		t := transfer{candidate: candidate.address, source: source.address, position: source.received, deadline: shared, marks: g.marks}
+		t := transfer{candidate: candidate.address, source: source.address, position: source.received, deadline: shared}
 		if plan.needed {
 			t.deadline, t.patient = time.Now().Add(limit), g.policy != fsm.PolicyAvailable
 		}
@@ -131,7 +130,6 @@ type transfer struct {
 	position          string // that the source has received
 	deadline          time.Time
 	patient           bool // a working applier extends the deadline, because the failover would be refused otherwise
-	marks             []fsm.Received
 }
 
 // input describes both sides for the record.
@@ -180,7 +178,7 @@ func (d *driver) orderTransfer(ctx context.Context, s *fsm.Switch, t transfer, a
 		err   error
 	)
 	if t.patient {
-		state, err = d.whileApplying(ctx, s, address, t.marks, once)
+		state, err = d.whileApplying(ctx, s, address, once)
 	} else {
 		state, err = once()
 	}

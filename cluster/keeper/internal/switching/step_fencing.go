@@ -82,6 +82,7 @@ func (d *driver) fencing(ctx context.Context, s *fsm.Switch) outcome {
 
 func (d *driver) fenceOnce(ctx context.Context, s *fsm.Switch, meta wire.Meta, bound time.Duration, into *api.AgentState) (err error) {
 	body := api.FenceDatasourceRequest{HostGroup: s.Group, Primary: source(s), BoundMS: bound.Milliseconds(), Kill: failover(s), Drain: sourceLost(s)}
+	body.Lossless = failover(s) && s.Policy == fsm.PolicyLossless
 	*into, err = d.orderAgent(ctx, s.FromAddress, api.FenceDatasource, meta, body)
 	return err
 }

@@ -22,7 +22,8 @@ func (d *driver) rollingBack(ctx context.Context, s *fsm.Switch) outcome {
 	if fenced {
 		wait = d.Waits.Restore
 	}
-	if s.Fenced == api.FencedDead || s.ChangesRole() && d.silent(s.FromAddress) != nil || failover(s) && !d.Connections.HasAgent(s.FromAddress) {
+	dead := s.Fenced == api.FencedDead && api.Code(s.Code) != api.PrimaryAlive
+	if dead || s.ChangesRole() && d.silent(s.FromAddress) != nil || failover(s) && !d.Connections.HasAgent(s.FromAddress) {
 		wait = d.Waits.Point // the old primary is gone
 	}
 	var resumed sync.WaitGroup

@@ -75,7 +75,7 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 		switch e := d.survey.evidenceOf(state, state.Group(s.Group)); {
 		case e.behind || e.empty:
 			rule = "skipped: the primary lacks transactions, which the probes of proxies do not see"
-		case e.stalls():
+		case e.stalls() || e.diskHangs():
 			rule = "skipped: the primary ends no commit, which the probes of proxies do not see"
 		case e.abandoned():
 			rule = "skipped: most proxies have said that the primary is read-only, and its agent is gone"

@@ -1,0 +1,44 @@
+package switching
+
+import (
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+)
+
+const (
+	// handOverWait is how long a stop waits by default.
+	handOverWait = 30 * time.Second
+	// lagTrendAfter is how long a lag is watched before its trend counts. Servers report it in whole seconds.
+	lagTrendAfter = 1500 * time.Millisecond
+)
+
+// lagTrends holds the highest lag that one clean stop has seen of each candidate.
+type lagTrends map[string]lagPeak
+
+type lagPeak struct {
+	lag   time.Duration
+	since time.Time // of the first reading
+}
+
+// judge says whether a switchover to a candidate would hold writes in vain now, and whether that will last beyond the stop's wait.
+// limit is binlog_wait_time.
+func (t lagTrends) judge(beat fleet.AgentBeat, limit time.Duration) (behind, hopeless bool) {
+	lag := time.Duration(beat.LagMS) * time.Millisecond
+	peak, known := t[beat.Address]
+	if !known {
+		peak.since = time.Now()
+	}
+	peak.lag = max(peak.lag, lag)
+	t[beat.Address] = peak
+	if lag <= limit {
+		inLongTransaction := lag > time.Second && beat.Applied == beat.AppliedBefore
+		return inLongTransaction, false
+	}
+	watched := time.Since(peak.since)
+	if watched < lagTrendAfter {
+		return true, false
+	}
+	gain := (peak.lag - lag).Seconds() / watched.Seconds()
+	return true, gain*(handOverWait-watched).Seconds() < (lag - limit).Seconds()
+}
