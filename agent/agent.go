@@ -76,6 +76,7 @@ type Agent struct {
 	semiSync  *replication.SemiSync
 	restarts  *replication.Restarts
 	locks     health.LockQueues
+	backlog   health.Backlog
 	strangers replication.Strangers
 	released  replication.Released
 	rehearsal *rehearsal.Rehearsal

@@ -80,6 +80,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	beat.RoundTripsUS = a.roundTrips()
 	beat.Site = a.siteReport(now)
 	beat.Locks = a.locks.Report()
+	beat.Backlog = a.backlog.Report()
 	if s.Reachable {
 		beat.MySQL = api.MySQLStatus{Status: 1, Connected: int(s.Connections)}
 	}

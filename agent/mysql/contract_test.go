@@ -43,6 +43,7 @@ var contract = []struct {
 	{"a primary is refused what only a replica can do", (*trio).notReplica},
 	{"a server of another flavor is not changed", (*trio).otherFlavor},
 	{"a killed primary returns read-only with its transactions", (*trio).killAndRestart},
+	{"lag has a cause", (*trio).backlog},
 }
 
 func TestMariaDBContract(t *testing.T) { runContract(t, mysql.MariaDB) }

@@ -37,6 +37,7 @@ type inspector interface {
 	Binlog(ctx context.Context, role Role) (Binlog, error)
 	Readers(ctx context.Context) (Readers, error)
 	Absent(ctx context.Context, id, host string, cut bool) (upTo string, absent bool, err error)
+	Backlog(ctx context.Context) (api.Backlog, error)
 	Activity(ctx context.Context) (Activity, error)
 	ClientView(ctx context.Context) (api.ClientView, error)
 	Filters(ctx context.Context) (map[string]string, error)

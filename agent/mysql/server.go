@@ -66,6 +66,9 @@ func (s *Server) BeforeReset(keep func(ctx context.Context, paths []string, next
 // Load reads the figures of the host and the server. After an error the available figures are still filled in.
 func (s *Server) Load(ctx context.Context) (Load, error) { return s.shared.Load(ctx) }
 
+// Backlog says what a replica's threads work on or wait for at this moment. It leaves ApplyMS at 0.
+func (s *Server) Backlog(ctx context.Context) (api.Backlog, error) { return s.greeted().Backlog(ctx) }
+
 // Reach logs in to another server as replication would, and returns its server_id. It fails as replication would: on an
 // unresolved name, a blocked host, a refused account or TLS.
 func (s *Server) Reach(ctx context.Context, src Source) (serverID string, err error) {

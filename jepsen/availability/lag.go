@@ -65,6 +65,10 @@ func (k *strike) endLag(ctx context.Context, mark int64) error {
 			since = time.Now()
 		}
 	}
+	_, now, complaint := k.look(ctx)
+	for _, reason := range reasons(now, complaint) {
+		k.cost.note("at the lag's end: %s", reason)
+	}
 	ctx, cancel := context.WithTimeout(ctx, k.patience)
 	defer cancel()
 	err := each(k.at.replicas, func(host string) error { return k.hurry(ctx, host, mark) })

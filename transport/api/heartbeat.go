@@ -332,6 +332,8 @@ type AgentHeartbeatRequest struct {
 	NoFollow map[string]string `json:"noFollow,omitempty"`
 	// Locks are the sessions of the server that others wait for; nil: none.
 	Locks *Locks `json:"locks,omitempty"`
+	// Backlog is zero while a replica keeps up, and from an older agent.
+	Backlog Backlog `json:"backlog,omitzero"`
 	// RoundTripsUS are the round-trip times from this host to the group's other servers, as last measured.
 	RoundTripsUS map[string]int64 `json:"roundTripsUs,omitempty"`
 	// ReplicationTLS is how the server replicates, or last did; nil: unknown.

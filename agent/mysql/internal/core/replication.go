@@ -30,6 +30,9 @@ type Replication struct {
 	SQLErrno   uint   `json:"sqlErrno,omitempty"`
 	SQLError   string `json:"sqlError,omitempty"`
 
+	// WaitsForSpace says that the receiver waits for disk space, although it counts as running.
+	WaitsForSpace bool `json:"-"`
+
 	SecondsBehind int64 `json:"secondsBehind"` // -1 when the server does not know
 	SQLDelay      int64 `json:"sqlDelay,omitempty"`
 	ConnectRetry  int64 `json:"connectRetry,omitempty"` // seconds between two tries to connect to the source

@@ -19,6 +19,7 @@ type Roles struct {
 	ackReceiver ackReceiver
 	source      sourceWatch
 	queues      queueAges
+	keys        knownKeys
 	orphans     orphanWatch
 }
 
@@ -49,6 +50,7 @@ type Statements struct {
 	SleepingEvents string
 
 	Locks   LockStatements
+	Backlog BacklogStatements
 	Channel ChannelStatements
 }
 

@@ -98,3 +98,29 @@ func (w words) mode(o Object) string {
 	}
 	return write
 }
+
+// Names reports whether a statement names an object, in a session with that default database.
+func Names(statement string, o Object, database string) bool {
+	return wordsOf(statement).name(o, database)
+}
+
+// Verb returns the kind of a statement that writes, such as ALTER TABLE, or "". It returns only keywords, so no value can leak.
+func Verb(statement string) (verb string, ddl bool) {
+	w := wordsOf(statement)
+	if len(w) == 0 {
+		return "", false
+	}
+	verb = strings.ToUpper(w[0])
+	switch w[0] {
+	case "insert", "update", "delete", "replace", "load":
+		return verb, false
+	case "alter", "create", "drop", "rename", "truncate", "optimize", "analyze", "repair":
+		for _, word := range w[1:min(len(w), 4)] {
+			if word == "table" || word == "index" || word == "database" {
+				return verb + " " + strings.ToUpper(word), true
+			}
+		}
+		return verb, true
+	}
+	return "", false
+}

@@ -24,6 +24,8 @@ func parseReplication(row core.Record) *core.Replication {
 		SQLErrno:   uint(row.Uint("Last_SQL_Errno")),
 		SQLError:   redact.ApplierError(row["Last_SQL_Error"]),
 
+		WaitsForSpace: core.WaitsForSpace(row["Slave_IO_State"]),
+
 		SecondsBehind: -1,
 		SQLDelay:      int64(row.Uint("SQL_Delay")),
 		ConnectRetry:  int64(row.Uint("Connect_Retry")),

@@ -21,6 +21,7 @@ var statements = core.Statements{
 	Appliers:      "SELECT TID FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Slave_SQL','Slave_worker')",
 	Lockers:       lockersQuery,
 	Locks:         lockStatements,
+	Backlog:       backlogStatements,
 	Channel:       channelStatements,
 	PreparedXA:    "XA RECOVER FORMAT='SQL'",
 	History:       "@@global.gtid_binlog_state",

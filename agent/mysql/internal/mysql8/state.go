@@ -187,7 +187,7 @@ func parseReplication(row core.Record) (*core.Replication, error) {
 
 		IORunning: row["Replica_IO_Running"], IOErrno: uint(row.Uint("Last_IO_Errno")), IOError: attempt.ReplaceAllString(row["Last_IO_Error"], ""),
 		SQLRunning: row["Replica_SQL_Running"], SQLErrno: uint(row.Uint("Last_SQL_Errno")), SQLError: redact.ApplierError(row["Last_SQL_Error"]),
-		SQLState: row["Replica_SQL_Running_State"],
+		SQLState: row["Replica_SQL_Running_State"], WaitsForSpace: core.WaitsForSpace(row["Replica_IO_State"]),
 
 		SecondsBehind: -1, SQLDelay: int64(row.Uint("SQL_Delay")), ConnectRetry: int64(row.Uint("Connect_Retry")),
 

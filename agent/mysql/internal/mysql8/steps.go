@@ -32,6 +32,7 @@ var statements = core.Statements{
 	Appliers:    threadsWhere + applierThreads,
 	Lockers:     lockersQuery,
 	Locks:       lockStatements,
+	Backlog:     backlogStatements,
 	Channel:     channelStatements,
 	PreparedXA:  "XA RECOVER CONVERT XID",
 	History:     "REPLACE(@@global.gtid_executed, CHAR(10), '')",

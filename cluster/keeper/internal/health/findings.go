@@ -65,7 +65,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkWrites(state, g, out)
 			r.checkReplay(state, g, out)
 			out.add(r.proxied.mergedGrants(state.LiveConfig(g.Cluster), g, r.Presence.Agent(g.Datasources[g.Writable]).Rehearsal)...)
-			r.checkLag(g, out)
+			r.checkLag(state, g, out)
 			r.checkDelays(state, g, out)
 			r.checkArchive(g, out)
 			r.checkBackupPolicy(state, g, out)
