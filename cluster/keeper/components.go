@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/freeze"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/health"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/listeners"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/locks"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/notify"
@@ -85,11 +86,12 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 		return append(r.rotation.Findings(state), r.secrets.Findings()...)
 	}
 	// A finding must last two leases before hooks get it. By then a new leader knows which agents are really silent.
-	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.HookFindings() })
+	timeline := new(incident.Timeline)
+	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, timeline, func() { r.health.Findings() })
 	r.messages = notify.New(notify.Needs{Env: env, Unseal: r.secrets.Unseal, Dir: cfg.DataDir, CaughtUp: func() bool { return cfg.Group.Status().Recorded }})
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(), Receivers: r.messages,
-		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins, Locks: r.locks.Findings,
+		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins, Locks: r.locks.Findings, Timeline: timeline,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
 		Rewinds: r.rewinds, Policies: r.backups, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings, Verification: r.verify.View,
 		Settings: r.settings.Findings, Site: r.sites.View, SiteDifferences: r.sites.Differences, Unwatched: r.sites.Unwatched,

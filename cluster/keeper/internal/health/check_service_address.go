@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -102,17 +103,17 @@ func deafTo(sender api.AddressReport, reports map[string]api.AddressReport) (dea
 // addressTrouble remembers since when each finding about a service address has been found.
 type addressTrouble struct {
 	mu    sync.Mutex
-	first map[identity]time.Time
+	first map[incident.ID]time.Time
 }
 
 // lasting returns the findings that no move explains.
 func (a *addressTrouble) lasting(found []api.Finding, now time.Time) []api.Finding {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	first := map[identity]time.Time{}
+	first := map[incident.ID]time.Time{}
 	for _, f := range found {
-		first[identityOf(f)] = cmp.Or(a.first[identityOf(f)], now)
+		first[incident.IDOf(f)] = cmp.Or(a.first[incident.IDOf(f)], now)
 	}
 	a.first = first
-	return slices.DeleteFunc(found, func(f api.Finding) bool { return now.Sub(first[identityOf(f)]) < addressMoves })
+	return slices.DeleteFunc(found, func(f api.Finding) bool { return now.Sub(first[incident.IDOf(f)]) < addressMoves })
 }

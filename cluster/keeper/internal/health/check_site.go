@@ -38,7 +38,7 @@ func (r *Reporter) checkSite(state *fsm.State, g *fsm.HostGroup, out *report) {
 		return
 	}
 	s := siteFacts{Site: *view, group: g.Name, former: g.Site.Outside.Addresses, yielded: g.Site.Yielded, silent: now.Sub(view.Contact), lasted: func(k finding.Kind) time.Duration {
-		return r.onsets.lasted(identity{string(k), g.Name, g.Name}, now)
+		return r.lasted(k, g)
 	}}
 	s.unwatched = r.Unwatched(g.Name)
 	if view.Contact.IsZero() { // the note begins at once, and measures the silence

@@ -16,7 +16,7 @@ const alignPatience = 10 * time.Minute
 
 // checkStandbyClients reports what applications would miss at a standby, while the main site can still be asked.
 func (r *Reporter) checkStandbyClients(state *fsm.State, g *fsm.HostGroup, out *report) {
-	lasted := r.onsets.lasted(identity{string(finding.ReplicaDiffers), g.Name, g.Name}, r.Env.Now())
+	lasted := r.lasted(finding.ReplicaDiffers, g)
 	out.add(standbyDiffers(g, r.SiteDifferences(state, g), lasted)...)
 }
 

@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
@@ -101,8 +102,16 @@ func (r *Reporter) conclude(state *fsm.State, out *report) []api.Finding {
 			list = append(list, out.advise(state.Group(f.Group), f))
 		}
 	}
-	r.onsets.date(list, r.Env.Now())
-	return r.fold(state, out.absences, list)
+	now := r.Env.Now()
+	r.Timeline.Date(list, now)
+	list = r.fold(state, out.absences, list)
+	r.Timeline.Record(list, now)
+	return list
+}
+
+// lasted returns for how long this leader has found a kind about a host group.
+func (r *Reporter) lasted(kind finding.Kind, g *fsm.HostGroup) time.Duration {
+	return r.Timeline.Lasted(incident.ID{Kind: string(kind), Group: g.Name, Subject: g.Name}, r.Env.Now())
 }
 
 // advise fits a finding's remedy to its group, which may be nil, and to the other findings.
@@ -113,23 +122,18 @@ func (out *report) advise(g *fsm.HostGroup, f api.Finding) api.Finding {
 	return out.leaveToClone(g, out.withholdRebuild(f))
 }
 
-// identity is the key by which findings are deduplicated.
-type identity struct{ kind, subject, group string }
-
-func identityOf(f api.Finding) identity { return identity{f.Kind, f.Subject, f.Group} }
-
 // report collects the findings of one round of checks.
 type report struct {
 	group string // that is being checked
 	list  []api.Finding
-	index map[identity]int
+	index map[incident.ID]int
 
 	absences []fsm.Absence // before the first check
 }
 
 // find returns a finding of this round.
 func (out *report) find(kind finding.Kind, subject, group string) (_ api.Finding, found bool) {
-	i, found := out.index[identity{string(kind), subject, group}]
+	i, found := out.index[incident.ID{Kind: string(kind), Group: group, Subject: subject}]
 	if !found {
 		return api.Finding{}, false
 	}
@@ -139,13 +143,13 @@ func (out *report) find(kind finding.Kind, subject, group string) (_ api.Finding
 // add notes findings. Two with one identity become one, so that each is one series of the metric.
 func (out *report) add(findings ...api.Finding) {
 	if out.index == nil {
-		out.index = map[identity]int{}
+		out.index = map[incident.ID]int{}
 	}
 	for _, f := range findings {
 		f.Group = cmp.Or(f.Group, out.group)
-		i, seen := out.index[identityOf(f)]
+		i, seen := out.index[incident.IDOf(f)]
 		if !seen {
-			out.index[identityOf(f)] = len(out.list)
+			out.index[incident.IDOf(f)] = len(out.list)
 			out.list = append(out.list, f)
 			continue
 		}

@@ -43,7 +43,7 @@ func newScene(t *testing.T) *scene {
 	now := time.Now()
 	env.Now = func() time.Time { return now }
 	s := &scene{store: store, group: store.State().Group("orders"), subject: envtest.Servers[2]}
-	s.reporter = New(Needs{Env: env, Presence: fleet.New(env, fleet.Timing{}, nil).Presence, Policies: s})
+	s.reporter = New(Needs{Env: env, Presence: fleet.New(env, fleet.Timing{}, nil).Presence, Policies: s, Timeline: new(incident.Timeline)})
 	s.group.Settings.Edition = announcesEdition
 	return s
 }

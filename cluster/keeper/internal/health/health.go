@@ -2,11 +2,13 @@ package health
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/sites"
@@ -14,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -25,6 +28,7 @@ type Needs struct {
 	Hooks       []hook.Spec         // this keeper's own
 	Vetoes      []string            // the names of those that may veto a switch
 	Twins       func() []fleet.Twin // the processes that the leader refuses for their name
+	Timeline    *incident.Timeline
 	Presence    Presence
 	Connections Connections
 	Voters      Voters
@@ -133,7 +137,6 @@ type Notifier interface {
 type Reporter struct {
 	Needs
 	proxied proxiedUsers
-	onsets  onsets
 	away    absences
 
 	addresses addressTrouble
@@ -154,6 +157,22 @@ func (r *Reporter) Handlers() wire.Handlers {
 		api.AgentList:   rpc.Handle(r.agentList, nil),
 		api.SwitchList:  rpc.Handle(r.switchList, nil),
 		api.SwitchShow:  rpc.Handle(r.switchShow, []string{"id"}),
+	}
+}
+
+// lookEvery is how often the leader runs the checks while nobody asks, so that a finding has its start before anybody reads it.
+const lookEvery = 2 * time.Second
+
+// Lead implements feature.Feature. It dates the findings, and shows them to the event log.
+func (r *Reporter) Lead(ctx context.Context, term uint64) {
+	var recording sync.WaitGroup
+	defer recording.Wait()
+	recording.Go(func() { r.keepAbsences(ctx, term) })
+	r.Timeline.Lead(r.Env.Now())
+	defer r.Timeline.Lead(time.Time{})
+	watch := r.Watch()
+	for wait.Sleep(ctx, lookEvery) {
+		watch(ctx, r.Findings())
 	}
 }
 

@@ -120,19 +120,3 @@ func (r *Reporter) briefWork(state *fsm.State) (list []fsm.Absence) {
 	}
 	return list
 }
-
-// HookFindings returns the findings without the members that released hooks do not know. What a new leader is unsure of keeps its
-// severity, because hooks wait that long anyway, and would take a note for the end of a finding.
-func (r *Reporter) HookFindings() []api.Finding {
-	list := r.Findings()
-	for i, f := range list {
-		if f.Incident == incident.OfElection {
-			f.Severity = cmp.Or(f.Unannounced, f.Severity)
-		}
-		list[i] = api.Finding{
-			Kind: f.Kind, Severity: f.Severity, Subject: f.Subject, Group: f.Group, Text: f.Text, Remedy: f.Remedy, Commands: f.Commands,
-			Anchor: f.Anchor, Since: f.Since, OrEarlier: f.OrEarlier,
-		}
-	}
-	return list
-}

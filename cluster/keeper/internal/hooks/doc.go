@@ -5,6 +5,5 @@
 //	delivery.go   runs the hooks for pending events
 //	results.go    writes the results into the switch's record
 //	veto.go       asks before a switch begins
-//	sightings.go  debounces findings
 //	notifier.go   tells the hooks of findings, and stores what they know
 package hooks

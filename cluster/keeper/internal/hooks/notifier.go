@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
@@ -32,18 +33,18 @@ type Notifier struct {
 	env      *feature.Env
 	specs    []hook.Spec // those that asked for findings
 	settle   time.Duration
-	findings func() []api.Finding
+	timeline *incident.Timeline
+	check    func() // runs a round of checks, which feeds the timeline
 
 	mu      sync.Mutex
-	seen    sightings
 	told    map[fsm.NoticeKey]fsm.Notice
 	failing map[string]string // the last error, by hook
 }
 
 // NewNotifier returns a Notifier for this keeper's hooks. A finding must last for settle before it is raised, and be gone
 // for as long before it is cleared.
-func NewNotifier(env *feature.Env, specs []hook.Spec, settle time.Duration, findings func() []api.Finding) *Notifier {
-	n := &Notifier{env: env, settle: settle, findings: findings}
+func NewNotifier(env *feature.Env, specs []hook.Spec, settle time.Duration, timeline *incident.Timeline, check func()) *Notifier {
+	n := &Notifier{env: env, settle: settle, timeline: timeline, check: check}
 	for _, spec := range specs {
 		if slices.Contains(spec.On, hook.FindingRaised) || slices.Contains(spec.On, hook.FindingCleared) {
 			n.specs = append(n.specs, spec)
@@ -75,10 +76,7 @@ func (n *Notifier) Lead(ctx context.Context, term uint64) {
 	}
 	// Without such hooks, only the notices of former ones remain to be deleted.
 	for (len(n.specs) > 0 || len(n.env.Store.State().Notices()) > 0) && wait.Sleep(ctx, n.settle/looksPerSettle) {
-		list := n.findings()
-		n.mu.Lock()
-		n.seen.look(list, n.env.Now())
-		n.mu.Unlock()
+		n.check()
 		n.record(ctx, term)
 	}
 }
@@ -88,12 +86,26 @@ func (n *Notifier) Lead(ctx context.Context, term uint64) {
 func (n *Notifier) resume(notices []*fsm.Notice) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.seen, n.told, n.failing = sightings{}, map[fsm.NoticeKey]fsm.Notice{}, map[string]string{}
+	raised := map[incident.ID]time.Time{}
+	n.told, n.failing = map[fsm.NoticeKey]fsm.Notice{}, map[string]string{}
 	for _, notice := range notices {
 		if slices.ContainsFunc(n.specs, func(s hook.Spec) bool { return s.Name == notice.Key.Hook }) {
 			n.told[notice.Key] = *notice
-			n.seen.assume(*notice)
+			raised[idOf(notice.Key)] = time.Unix(0, notice.Since)
 		}
+	}
+	n.timeline.Resume(incident.Delays{Settle: n.settle, Step: n.settle / looksPerSettle}, raised)
+}
+
+func idOf(key fsm.NoticeKey) incident.ID {
+	return incident.ID{Kind: key.Kind, Group: key.Group, Subject: key.Subject}
+}
+
+// released returns a finding without the members that released hooks do not know.
+func released(f api.Finding) api.Finding {
+	return api.Finding{
+		Kind: f.Kind, Severity: f.Severity, Subject: f.Subject, Group: f.Group, Text: f.Text, Remedy: f.Remedy, Commands: f.Commands,
+		Anchor: f.Anchor, Since: f.Since, OrEarlier: f.OrEarlier,
 	}
 }
 
@@ -108,14 +120,15 @@ type change struct {
 func (n *Notifier) pending(name string) (list []change) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for key, s := range n.seen {
-		key.Hook = name
-		if s.standing && s.missed == 0 && s.finding.Text != "" && n.told[key].Severity != string(s.finding.Severity) {
-			list = append(list, change{hook.FindingRaised, fsm.Notice{Key: key, Severity: string(s.finding.Severity), Since: s.since}, s.finding})
+	alarms := n.timeline.Alarms()
+	for id, a := range alarms {
+		key, severity := fsm.NoticeKey{Hook: name, Kind: id.Kind, Group: id.Group, Subject: id.Subject}, string(a.Finding.Severity)
+		if a.Present && n.told[key].Severity != severity {
+			list = append(list, change{hook.FindingRaised, fsm.Notice{Key: key, Severity: severity, Since: a.Since.UnixNano()}, released(a.Finding)})
 		}
 	}
 	for key, notice := range n.told {
-		if key.Hook == name && !n.seen.stands(key) {
+		if _, stands := alarms[idOf(key)]; key.Hook == name && !stands {
 			f := finding.Kind(key.Kind).About(key.Subject, "%s of %s has cleared", key.Kind, key.Subject)
 			f.Group, f.Severity, f.Remedy = key.Group, api.Severity(notice.Severity), ""
 			list = append(list, change{hook.FindingCleared, notice, f})

@@ -10,8 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
@@ -19,25 +21,11 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-func TestSightings(t *testing.T) {
-	long := strings.Repeat("x", looksPerSettle+1)
-	gone := strings.Repeat(".", looksPerSettle+1)
-	for looks, want := range map[string]bool{
-		long[1:]: false, long: true, long + gone[1:]: true, long + gone: false, long[1:] + gone + "x": false,
-		strings.Repeat("x..", looksPerSettle+1): true, strings.ReplaceAll(long, "x", "n"): false,
-	} {
-		all := sightings{}
-		for _, look := range looks {
-			f := finding.Brake.About("s", "t")
-			if look == 'n' {
-				f.Severity = api.SeverityNote
-			}
-			all.look(map[bool][]api.Finding{true: {f}}[look != '.'], time.Now())
-		}
-		if got := all.stands(fsm.NoticeKey{Kind: "brake", Subject: "s"}); got != want {
-			t.Errorf("after %s it stands: %t", looks, got)
-		}
-	}
+// notifierOf returns the Notifier of a leader whose checks return these findings.
+func notifierOf(env *feature.Env, specs []hook.Spec, settle time.Duration, findings func() []api.Finding) *Notifier {
+	timeline := new(incident.Timeline)
+	timeline.Lead(env.Now())
+	return NewNotifier(env, specs, settle, timeline, func() { timeline.Record(incident.Fold(findings(), incident.Fleet{}), env.Now()) })
 }
 
 // pager is a webhook's receiver, and the findings that it should learn.
@@ -56,7 +44,7 @@ func (p *pager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "not this one", http.StatusBadRequest)
 		return
 	}
-	p.heard = append(p.heard, e.Hook+" "+e.Event+" "+e.Finding.Subject)
+	p.heard = append(p.heard, e.Hook+" "+e.Event+" "+e.Finding.Subject+e.Finding.Incident) // released hooks know no incident
 }
 
 func (p *pager) findings() []api.Finding {
@@ -104,7 +92,7 @@ func TestNotifier(t *testing.T) {
 			{Name: "vip", On: []string{"switch/after"}, URL: server.URL},
 		}
 		lead := func(specs []hook.Spec) (n *Notifier, stop func()) {
-			n = NewNotifier(env, specs, 16*time.Millisecond, p.findings)
+			n = notifierOf(env, specs, 16*time.Millisecond, p.findings)
 			ctx, cancel := context.WithCancel(t.Context())
 			var term sync.WaitGroup
 			term.Go(func() { n.Lead(ctx, envtest.Term) })

@@ -28,7 +28,7 @@ func TestRestoredSiteRunsNoHookUntilItIsAdopted(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			result := New(env, specs).run(ctx, specs[0], s, eventsOf(s)[0])
-			NewNotifier(env, specs, time.Second, findings).Lead(ctx, envtest.Term)
+			notifierOf(env, specs, time.Second, findings).Lead(ctx, envtest.Term)
 			if !result.OK || calls.Load() != want {
 				t.Errorf("%d calls, want %d; the switch has %+v", calls.Load(), want, result)
 			}

@@ -50,9 +50,9 @@ func TestOneIncidentNamesTheCause(t *testing.T) {
 			primary, replaced + "agent-login-refused c:1, server-down c:1, probe-refused c:1 a b c, backup-account c:1, failover-obstacle g", "accounts-replaced",
 		},
 		"and FLUSH PRIVILEGES": {
-			primary, replaced + "accounts-replaced c:1, agent-login-refused a:1, agent-login-refused b:1, agent-login-refused c:1, user-refused g, " +
+			primary, "agent-login-refused a:1, agent-login-refused b:1, agent-login-refused c:1, user-refused g, " +
 				"probe-refused a:1 a b c, source-refused b:1 a:1 c:1, replica-differs c:1, accounts-unreadable b, failover-obstacle g",
-			"accounts-replaced",
+			"agent-login-refused", // an agent that is locked out cannot read the grant tables
 		},
 
 		"another host's disk":     {primary, "server-disk b:1, server-down c:1, failover-obstacle g", "server-disk server-down"},
