@@ -10,7 +10,7 @@ import (
 )
 
 // RecordCrash stores how the server has ended, and the end of its error log, in an agent's data directory. It is for the
-// server's parent. unit is the server's systemd service, or empty.
+// server's parent. unit is the server's systemd service, or empty. An exit that begins with "SIGKILL, by zero" is reported as a kill.
 func RecordCrash(ctx context.Context, dataDir, unit, exit string) error {
 	return crashes.Dir(dataDir).Record(ctx, unit, exit)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/crashes"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
@@ -266,6 +267,12 @@ func TestKilledForAFailover(t *testing.T) {
 			t.Error("no error")
 		}
 		r.did("Follow", "Kill")
+		records := crashes.Dir(r.cfg.DataDir)
+		recorded := records.Record(t.Context(), "", "SIGKILL")
+		shown, unread := records.Show(t.Context())
+		if err := errors.Join(recorded, unread); err != nil || !strings.Contains(shown.Crashes[0].Exit, "by zero: sessions wait") {
+			t.Errorf("the server's end is %+v: %v", shown.Crashes, err)
+		}
 	})
 }
 

@@ -90,7 +90,7 @@ func (a *Agent) wireHealth(pid int, now func() time.Time) {
 	a.server = health.New(health.Config{
 		Database: a.db, Heartbeats: a.contact, Lease: a.lease, Memory: a.memory, RoleLock: &a.roleLock, Alarms: a.alarms, Log: a.log,
 		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: a.serverChecked,
-		RehearseEvery: a.cfg.RehearseEvery,
+		RehearseEvery: a.cfg.RehearseEvery, Dir: a.cfg.DataDir,
 	})
 	a.closedLog = shutdown.NewClosedLog(a.server, a.contact.Hurry, a.log)
 	a.aborted = &shutdown.AbortedStart{Server: a.server, Memory: a.memory, RoleLock: &a.roleLock, Log: a.log}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
+	"github.com/zerokeeper/zero/agent/internal/crashes"
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -64,10 +65,12 @@ func (s service) awaitEnd() bool {
 // stop ends the server, and cannot be cancelled. The command runs for a dead server too, whose supervisor may be retrying.
 func (s service) stop() error {
 	if s.StopCommand == "" {
-		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-			if err := mysql.Signal(s.dataDir, signal); err != nil || s.awaitEnd() {
-				return err
-			}
+		if err := mysql.Signal(s.dataDir, syscall.SIGTERM); err != nil || s.awaitEnd() {
+			return err
+		}
+		kill := crashes.Kill{Dir: crashes.Dir(s.StateDir), Why: "its shutdown made no progress", Patience: time.Second, Log: s.Logger}
+		if err := kill.Do(func() error { return mysql.Signal(s.dataDir, syscall.SIGKILL) }); err != nil || s.awaitEnd() {
+			return err
 		}
 		return errors.New("a server still runs after SIGKILL: set --clone-stop-command")
 	}

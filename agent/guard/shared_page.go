@@ -32,7 +32,13 @@ type page struct {
 	parked atomic.Bool  // a switch has stopped the replica's applier
 
 	postponed atomic.Int64 // lease.Instant before which the server is not killed (R43)
+
+	dirBytes atomic.Uint32 // of dir, which is written once
+	dir      [1024]byte    // the agent's data directory
 }
+
+// agentDir returns "" if the agent has not named its data directory.
+func (p *page) agentDir() string { return string(p.dir[:min(int(p.dirBytes.Load()), len(p.dir))]) }
 
 // flavors lists the flavors of a host group, after the unknown one.
 var flavors = []mysql.Flavor{"", mysql.MariaDB, mysql.MySQL}
@@ -69,6 +75,9 @@ func Take(dir string) (*Post, error) {
 	p, err := open(file)
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
+	}
+	if p.agentDir() == "" && len(dir) <= len(p.dir) {
+		p.dirBytes.Store(uint32(copy(p.dir[:], dir)))
 	}
 	p.agent.Store(int64(os.Getpid()))
 	return p, nil

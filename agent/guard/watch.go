@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/crashes"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -192,7 +193,9 @@ func (w *watch) passFlavor() {
 func (w *watch) kill(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()
-	return w.db.Kill(ctx, "")
+	const why = "its agent did not renew the lease, and it did not become read-only in time"
+	kill := crashes.Kill{Dir: crashes.Dir(w.post.agentDir()), Why: why, Patience: killTimeout / 2, Log: w.log}
+	return kill.Do(func() error { return w.db.Kill(ctx, "") })
 }
 
 // tend keeps a connection and a process handle ready, in case the server stops accepting connections.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/crashes"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -204,6 +206,12 @@ func TestServerThatStaysWritableIsKilled(t *testing.T) {
 				s.want(t, false)
 				time.Sleep(3 * fenceTick)
 				s.want(t, true, "killed")
+				records := crashes.Dir(s.post.agentDir())
+				recorded := records.Record(t.Context(), "", "SIGKILL")
+				shown, unread := records.Show(t.Context())
+				if err := errors.Join(recorded, unread); err != nil || !strings.Contains(shown.Crashes[0].Exit, "by zero: its agent") {
+					t.Errorf("the server's end is %+v: %v", shown.Crashes, err)
+				}
 			})
 		})
 	}

@@ -5,5 +5,6 @@
 // statements and passwords, and which leaves the host only when an operator asks.
 //
 // A record is an api.Crash as JSON in the directory crashes. Its name is the time in Unix nanoseconds, with .new until the
-// keepers have its event, and with .json afterwards.
+// keepers have its event, and with .json afterwards. A file with .kill has the time of one of zero's own kills as its name,
+// and the reason as its text. It explains the next record.
 package crashes

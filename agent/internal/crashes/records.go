@@ -55,10 +55,17 @@ type record struct {
 	api.Crash
 	Repeated bool `json:"repeated,omitempty"` // it came soon after another
 	path     string
+	notes    []file // of zero's kills
 }
 
-// records returns the records with one of the endings, oldest first. An unreadable one says so in the place of its log.
-func (d Dir) records(endings ...string) (list []record, _ error) {
+// file is a record or a note.
+type file struct {
+	path, ending string
+	time         time.Time
+}
+
+// files returns those with one of the endings, oldest first.
+func (d Dir) files(endings ...string) (list []file, _ error) {
 	entries, err := os.ReadDir(d.path(""))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -66,15 +73,33 @@ func (d Dir) records(endings ...string) (list []record, _ error) {
 	for _, entry := range entries {
 		var nanos int64
 		var ending string
-		if _, err := fmt.Sscanf(entry.Name(), "%d%s", &nanos, &ending); err != nil || !slices.Contains(endings, ending) {
+		if _, err := fmt.Sscanf(entry.Name(), "%d%s", &nanos, &ending); err == nil && slices.Contains(endings, ending) {
+			list = append(list, file{d.path(entry.Name()), ending, time.Unix(0, nanos).UTC()})
+		}
+	}
+	return list, err
+}
+
+// records returns the records with one of the endings, oldest first. An unreadable one says so in the place of its log.
+func (d Dir) records(endings ...string) (list []record, _ error) {
+	files, err := d.files(unreported, reported, killNote)
+	firstNote := 0
+	for i, f := range files {
+		if f.ending == killNote {
 			continue
 		}
-		r := record{path: d.path(entry.Name())}
+		notes := files[firstNote:i]
+		firstNote = i + 1
+		if !slices.Contains(endings, f.ending) {
+			continue
+		}
+		r := record{path: f.path}
 		found, err := durable.ReadJSON(r.path, &r)
 		if err != nil {
-			r.Crash = api.Crash{Time: time.Unix(0, nanos).UTC(), Exit: "unknown", Log: api.ErrorLog{Problem: err.Error()}}
+			r.Crash = api.Crash{Time: f.time, Exit: "unknown", Log: api.ErrorLog{Problem: err.Error()}}
 		}
 		if found || err != nil {
+			r.explain(notes)
 			list = append(list, r)
 		}
 	}
@@ -97,6 +122,9 @@ func (d Dir) prune() (repeated bool, _ error) {
 		list = slices.Delete(list, first, first+1)
 	}
 	for _, r := range list[:excess] {
+		for _, note := range r.notes {
+			err = errors.Join(err, os.RemoveAll(note.path))
+		}
 		err = errors.Join(err, os.RemoveAll(r.path))
 	}
 	return repeated, err

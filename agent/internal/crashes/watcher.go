@@ -59,7 +59,14 @@ func (w *Watcher) noteSource() error {
 func (w *Watcher) report(ctx context.Context) error {
 	list, err := w.Dir.records(unreported)
 	for _, r := range list {
-		if err := w.Report(ctx, []api.Event{{Kind: api.EventCrash, Time: r.Time, Detail: r.Exit}}); err != nil {
+		if r.mayBeKill() && time.Since(r.Time).Abs() < lateNote {
+			break
+		}
+		event := api.Event{Kind: api.EventCrash, Time: r.Time, Detail: r.Exit}
+		if r.killedByZero() {
+			event.Outcome = "killed"
+		}
+		if err := w.Report(ctx, []api.Event{event}); err != nil {
 			return err
 		}
 		err = errors.Join(err, os.Rename(r.path, strings.TrimSuffix(r.path, unreported)+reported))

@@ -49,6 +49,7 @@ type Config struct {
 	Now        func() time.Time // measures hangs, stalls and the pause between checks of the accounts
 	Timeout    time.Duration    // of one probe
 	PID        int              // of the server, as the previous agent process knew it
+	Dir        string           // the agent's data directory
 
 	RehearseEvery time.Duration // paces the check of the accounts
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/crashes"
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -79,10 +80,10 @@ func Prepare(ctx context.Context, db Database, dir string, bound time.Duration, 
 	if unannounced != nil {
 		unannounced = fmt.Errorf("the agent may make the server writable again before it stops: %w", unannounced)
 	}
-	return errors.Join(fenceOrKill(ctx, db, s.DataDir, bound, log), unannounced)
+	return errors.Join(fenceOrKill(ctx, db, dir, s.DataDir, bound, log), unannounced)
 }
 
-func fenceOrKill(ctx context.Context, db Database, dataDir string, bound time.Duration, log hclog.Logger) error {
+func fenceOrKill(ctx context.Context, db Database, dir, dataDir string, bound time.Duration, log hclog.Logger) error {
 	bounded, cancel := context.WithTimeout(ctx, bound)
 	unfenced := db.SetReadOnly(bounded)
 	s, err := state(ctx, db)
@@ -100,10 +101,11 @@ func fenceOrKill(ctx context.Context, db Database, dataDir string, bound time.Du
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	log.Error("killing the server: its shutdown would confirm commits that no replica has", "error", errors.Join(unfenced, err))
+	kill := crashes.Kill{Dir: crashes.Dir(dir), Why: "its shutdown would confirm commits that no replica has", Patience: time.Second, Log: log}
+	log.Error("killing the server: "+kill.Why, "error", errors.Join(unfenced, err))
 	bounded, cancel = context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	return db.Kill(bounded, dataDir)
+	return kill.Do(func() error { return db.Kill(bounded, dataDir) })
 }
 
 // safe reports whether no commit waits, and none can begin.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/crashes"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
@@ -55,6 +56,12 @@ func TestPrepare(t *testing.T) {
 			announced := errors.Is(Announced(dir, 7), ErrAnnounced)
 			if err != nil || c.server.state.ReadOnly != c.fenced || c.server.killed != c.killed || announced != c.announced {
 				t.Errorf("%s: %+v, announced %t, %v", c.name, c.server, announced, err)
+			}
+			records := crashes.Dir(dir)
+			recorded := records.Record(t.Context(), "", "SIGKILL")
+			shown, unread := records.Show(t.Context())
+			if err := errors.Join(recorded, unread); err != nil || (shown.Crashes[0].Exit != "SIGKILL") != c.killed {
+				t.Errorf("%s: the server's end is %+v: %v", c.name, shown.Crashes, err)
 			}
 			if err := Announced(dir, 8); err != nil {
 				t.Errorf("%s: the next process stays closed: %v", c.name, err)

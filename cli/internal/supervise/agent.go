@@ -92,7 +92,7 @@ func (s *supervisor) fence(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, fenceLimit)
 	defer cancel()
 	if err := s.Database.SetReadOnly(ctx); err != nil {
-		server.kill()
+		server.killFor("no agent watched it, and it did not become read-only")
 		s.Log.Error("no agent watches the server, and it did not become read-only: killed it", "error", err)
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -29,6 +30,8 @@ type child struct {
 	began  time.Time
 	ended  chan struct{}
 	status unix.WaitStatus // once ended is closed
+
+	killedFor atomic.Pointer[string] // the supervisor's first reason to kill it
 }
 
 func startReaper() (_ *reaper, stop func(), _ error) {
@@ -105,10 +108,16 @@ func (c *child) send(pid int, sig syscall.Signal) {
 
 func (c *child) kill() { c.send(-c.pid, syscall.SIGKILL) }
 
+// killFor is kill with a reason for the record of the child's end.
+func (c *child) killFor(why string) {
+	c.killedFor.CompareAndSwap(nil, &why)
+	c.kill()
+}
+
 // terminate sends SIGTERM, and SIGKILL after limit. It returns when the child has ended.
 func (c *child) terminate(limit time.Duration) {
 	c.send(c.pid, syscall.SIGTERM)
-	defer time.AfterFunc(limit, c.kill).Stop()
+	defer time.AfterFunc(limit, func() { c.killFor("it did not shut down within " + limit.String()) }).Stop()
 	<-c.ended
 }
 

@@ -46,9 +46,11 @@ func (s *supervisor) startWatched(ctx context.Context, command []string) (*child
 		if err := errors.Join(marked, bounded, <-copied); err != nil {
 			s.Log.Warn("the server's last output may be missing from the volume", "error", err)
 		}
-		switch {
+		switch why := server.killedFor.Load(); {
 		case server.status == 0:
 			s.recordEnd(ctx, "")
+		case server.status.Signal() == syscall.SIGKILL && why != nil:
+			s.recordEnd(ctx, "SIGKILL, by zero: "+*why)
 		case server.status.Signal() == syscall.SIGKILL && oomKills() != kills:
 			s.recordEnd(ctx, "SIGKILL, out of memory")
 		default:

@@ -40,6 +40,18 @@ func TestCrashesAreRecorded(t *testing.T) {
 	if want := "SIGKILL: one exit code 7: one two three killed with its container: one two three "; got != want || err != nil {
 		t.Errorf("%q, want %q: %v", got, want, err)
 	}
+
+	server, err := s.startWatched(t.Context(), []string{"sleep", "600"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	server.killFor("it hangs")
+	s.watching.Wait()
+	files, _ = filepath.Glob(s.Volume.path("agent/crashes/*.new"))
+	var own api.Crash
+	if _, err := durable.ReadJSON(files[len(files)-1], &own); err != nil || own.Exit != "SIGKILL, by zero: it hangs" {
+		t.Errorf("the supervisor's own kill is %q: %v", own.Exit, err)
+	}
 }
 
 func TestOutputIsPassedOnWholeAndKeptBounded(t *testing.T) {

@@ -151,7 +151,7 @@ func (s *supervisor) stopServer(ctx context.Context) {
 	}
 	ctx = context.WithoutCancel(ctx)
 	if err := s.prepareStop(ctx, server); err != nil && server.runs() {
-		server.kill()
+		server.killFor("it could not be prepared for a shutdown")
 		s.Log.Error("killed the server in place of a shutdown", "error", err)
 	}
 	server.terminate(serverStopLimit)

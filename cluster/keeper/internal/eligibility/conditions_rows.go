@@ -27,7 +27,7 @@ var (
 		table := DisputedTable(s.Compared, s.primaryAddress(), s.Address)
 		return textIf(table != "", "it differs from the primary in "+table)
 	}}
-	Crashed = when("it has crashed, and its rows were not compared since", func(s *Server) bool {
+	Crashed = when("it went through crash recovery, and its rows were not compared since", func(s *Server) bool {
 		return CrashUncompared(s.Compared, s.Address, &s.AgentHeartbeatRequest)
 	})
 	damagedTables = when("it has tables that do not open", func(s *Server) bool { return s.Clients != nil && len(s.Clients.Damaged) > 0 })

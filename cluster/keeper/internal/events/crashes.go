@@ -12,6 +12,8 @@ import (
 
 const (
 	serverCrashed = "ServerCrashed"
+	// An agent reports zero's own kill with this outcome. It has the kind of a crash, because it has an error log too.
+	serverKilled, outcomeKilled = "ServerKilled", "killed"
 	// crashesPerSecond bounds the log entries that agents can cause.
 	crashesPerSecond = 5
 )
@@ -34,6 +36,9 @@ func (l *Log) crashed(ctx context.Context, address string, reported api.Event) e
 		Kind: l.storedKind(fsm.EventCrash), Role: fsm.RoleZero, Proved: true, From: address, Request: serverCrashed, Subject: subject,
 		Detail: clip.Marked(reported.Detail, maxValue),
 	}}
+	if reported.Outcome == outcomeKilled {
+		e.Cause.Request, e.Outcome, e.Cause.Detail = serverKilled, outcomeKilled, clip.Marked(reported.Detail, fsm.MaxEventText)
+	}
 	past, _ := state.EventsAfter(0, 0)
 	if slices.ContainsFunc(past, func(o *fsm.Event) bool { return o.Time == e.Time && o.Cause.From == address }) {
 		return nil

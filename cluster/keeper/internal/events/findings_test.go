@@ -133,3 +133,11 @@ func TestRepeatedCrashReportIsOneEvent(t *testing.T) {
 	}
 	n.recorded(api.EventCrash, "0s crashed SIGKILL; 1s crashed SIGKILL")
 }
+
+func TestOwnKillIsNotCalledACrash(t *testing.T) {
+	n := newNight(t)
+	if err := n.crashed(t.Context(), envtest.Servers[1], api.Event{Time: n.now, Outcome: "killed", Detail: "SIGKILL, by zero"}); err != nil {
+		t.Fatal(err)
+	}
+	n.recorded(api.EventCrash, "0s killed SIGKILL, by zero")
+}

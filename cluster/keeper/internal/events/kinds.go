@@ -19,7 +19,7 @@ func kindOf(e *fsm.Event) string {
 	switch e.Cause.Request {
 	case findingRaised, findingCleared:
 		return fsm.EventFinding
-	case serverCrashed:
+	case serverCrashed, serverKilled:
 		return fsm.EventCrash
 	}
 	return e.Cause.Kind

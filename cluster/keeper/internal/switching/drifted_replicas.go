@@ -36,14 +36,14 @@ func (v Survey) driftAsDifference(primary, address string) []api.Difference {
 		return []api.Difference{{Name: rowsName, Primary: "the rows that clients know", Candidate: "other rows", Effect: remark}}
 	}
 	if v.crashUncompared(v.Env.Store.State(), address) {
-		return []api.Difference{{Name: rowsName, Primary: "the rows that clients know", Candidate: "not compared since its crash", Effect: address + " " + uncomparedCrash}}
+		return []api.Difference{{Name: rowsName, Primary: "the rows that clients know", Candidate: "not compared since its crash recovery", Effect: address + " " + uncomparedCrash}}
 	}
 	return nil
 }
 
 const (
 	rowsName        = "rows"
-	uncomparedCrash = "has crashed, and its rows were not compared since"
+	uncomparedCrash = "went through crash recovery, and its rows were not compared since"
 )
 
 func (v Survey) crashUncompared(state *fsm.State, address string) bool {

@@ -50,7 +50,7 @@ func Findings(agents feature.Agents, state *fsm.State, hostGroup *fsm.HostGroup,
 }
 
 func crashFinding(g *fsm.HostGroup, v fsm.Verification, address string, now time.Time) api.Finding {
-	f := finding.CrashUncompared.About(address, "server %s of host group %s has crashed, and not all of its tables were compared since: it is in use meanwhile", address, g.Name)
+	f := finding.CrashUncompared.About(address, "server %s of host group %s went through crash recovery, and not all of its tables were compared since: it is in use meanwhile", address, g.Name)
 	if next := timeOf(notBefore(g, v)); next.Sub(now) > resultStays {
 		return f.Advise("The last automatic comparison was cancelled or has failed, so none starts by itself before %s.", next.Format(time.RFC3339))
 	}
