@@ -139,6 +139,7 @@ var fileCases = map[*statefile.Row]fileCase{
 	// This package cannot import the owners of these three. TestStateFiles in agent/mysql/internal/core drives them.
 	statefile.ReplicationTLS: withoutOwner(statefile.ReplicationTLS),
 	statefile.SourceNames:    withoutOwner(statefile.SourceNames),
+	statefile.KeptRelayLog:   withoutOwner(statefile.KeptRelayLog),
 	statefile.Lifted:         withoutOwner(statefile.Lifted),
 
 	statefile.SourceLoss:  withoutOwner(statefile.SourceLoss),

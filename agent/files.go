@@ -29,6 +29,7 @@ func (f Files) WithPaths(cfg mysql.Config) mysql.Config {
 	cfg.TLSMemory = f.file(statefile.ReplicationTLS).Path()
 	cfg.SourceNames = f.file(statefile.SourceNames).Path()
 	cfg.LiftedSettings = f.file(statefile.Lifted).Path()
+	cfg.KeptRelayLog = f.file(statefile.KeptRelayLog).Path()
 	return cfg
 }
 

@@ -68,13 +68,14 @@ func (n *node) prepareAccounts(t *testing.T) {
 func (n *node) startAgent(t *testing.T) {
 	t.Helper()
 	secret := func(s string) func() (string, error) { return func() (string, error) { return s, nil } }
-	db, err := mysql.New(mysql.Config{
+	n.agents = dataDir(t)
+	db, err := mysql.New(Files(n.agents).WithPaths(mysql.Config{
 		Address: n.me.Address, Socket: n.mariadb.Socket(), User: "zero_agent", Password: secret("ap"),
 		ReplicationUser: "zero_repl", ReplicationPassword: secret("rp"), AdminUsers: []string{"root"}, SemiSync: true, StatementTimeout: 10 * time.Second,
-	})
+	}))
 	ok(t, err)
 	t.Cleanup(func() { _ = db.Close() }) // of connections that the server had closed
-	n.db, n.agents = db, dataDir(t)
+	n.db = db
 	n.openAgent(t)
 }
 

@@ -48,7 +48,7 @@ func (a *Agent) parks(now health.Status) bool {
 		r != nil && r.Source() == now.Memory.Primary && r.Running() && r.SQLDelay == 0 && r.IgnoredServers == ""
 }
 
-// returnTo makes a parked replica follow the primary again, after a rollback.
+// returnTo makes a parked or drained replica follow the primary again, after a rollback.
 func (a *Agent) returnTo(o *order, primary api.Datasource) (api.AgentState, error) {
 	source, err := convert.Source(primary)
 	if err != nil {

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -37,5 +39,91 @@ func TestRollbackResumesByGrant(t *testing.T) {
 			}
 			refused(t, <-drained, api.StaleGeneration)
 		})
+	}
+}
+
+// TestOneConnectionAfterAGap: the receiver of a replica that is cut off starts once, when its semi-sync is decided.
+func TestOneConnectionAfterAGap(t *testing.T) {
+	for name, keepersReturn := range map[string]bool{"the keepers return": true, "they stay away": false} {
+		simnet.Run(t, name, func(t *testing.T) {
+			r := newLeased(t, replica())
+			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, primary, true)}}
+			r.run(k)
+			eventually(t, "it acknowledges", func() bool { return r.db.called("SemiSyncReplica true") == 1 })
+			k.set(func() { k.down = true })
+			r.db.set(func() {
+				r.db.state.Replication = replicating(primary)
+				r.db.state.Replication.IORunning = "Connecting"
+			})
+			<-time.After(10 * time.Second)
+			if r.db.called("StopReceiving") != 1 || r.db.called("Resume") != 0 {
+				t.Fatal("the receiver does not pause")
+			}
+			want := []string{"SemiSyncReplica false", "Resume"}
+			if keepersReturn {
+				want[0] = "SemiSyncReplica true"
+			}
+			r.db.set(func() { r.db.calls = nil })
+			k.set(func() { k.down = !keepersReturn })
+			<-time.After(10 * time.Second)
+			r.db.set(func() {
+				connects := []string{"SemiSyncReplica false", "SemiSyncReplica true", "Resume", "Follow", "StopReceiving"}
+				got := slices.DeleteFunc(slices.Clone(r.db.calls), func(c string) bool { return !slices.Contains(connects, c) })
+				if len(got) < len(want) || !slices.Equal(got[:len(want)], want) || keepersReturn && len(got) > len(want) {
+					t.Errorf("the server was told %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}
+
+// TestRealRestartDuringLag (R19, R53): a failover stops a lagging replica, which then restarts with its agent. From its
+// grants alone it acknowledges again, after the rollback and the primary's admission, and before it has applied anything.
+func TestRealRestartDuringLag(t *testing.T) {
+	a, b := pair(t)
+	say := func(n *node, step uint8, admission *api.Admission) {
+		g := grant(stamp(1, step), 0, a.me.Address, true)
+		g.Primary, g.Admission = a.me, admission
+		n.keeper.set(func() { n.keeper.grants = []api.Grant{g} })
+	}
+	b.replicate(t, a)
+	say(a, api.StepRequested, nil)
+	say(b, api.StepRequested, nil)
+	a.run(a.keeper)
+	stop := b.runUntil(b.keeper)
+	defer stop()
+	eventually(t, "the primary is writable", func() bool { return a.keeper.last().Role == "primary" })
+	a.awaitAcknowledgers(t, 1)
+	a.exec(t, "CREATE DATABASE app; CREATE TABLE app.t(id INT PRIMARY KEY)")
+	applied := a.value(t, "SELECT @@gtid_binlog_pos")
+	eventually(t, "the replica is idle", func() bool { return b.value(t, "SELECT @@gtid_slave_pos") == applied })
+	b.exec(t, "SET STATEMENT sql_log_bin=0 FOR INSERT INTO app.t VALUES (1)") // the applier cannot pass this
+	a.exec(t, "INSERT INTO app.t VALUES (1)")
+	say(b, api.StepCatchingUp, nil)
+	b.order(t, stamp(1, api.StepCatchingUp), api.StopReceivingDatasource, api.StopReceivingDatasourceRequest{HostGroup: "orders", Primary: a.me})
+	stop()
+	ok(t, b.Close())
+	b.mariadb.Kill()
+	b.start(t)
+	b.openAgent(t)
+	b.run(b.keeper)
+	staysStopped := func(when string) {
+		beats := b.keeper.count()
+		eventually(t, "grants arrive", func() bool { return b.keeper.count() > beats+10 })
+		if b.value(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO'") != "0" {
+			t.Fatalf("it receives %s", when)
+		}
+	}
+	staysStopped("during the failover")
+	say(b, api.StepRollingBack, &api.Admission{})
+	staysStopped("before the admission")
+	say(b, api.StepRollingBack, &api.Admission{Started: a.keeper.last().Started})
+	a.exec(t, "INSERT INTO app.t VALUES (2)")
+	eventually(t, "the kept relay log is deleted", func() bool {
+		kept, err := filepath.Glob(filepath.Join(b.mariadb.DataDir(), "zero-kept-*"))
+		return err == nil && len(kept) == 0
+	})
+	if now := b.value(t, "SELECT @@gtid_slave_pos"); now != applied {
+		t.Errorf("it has applied %s", now)
 	}
 }

@@ -68,6 +68,7 @@ var shown = map[string][]string{
 	"R49": {"jepsen/suites/sites.TestSwitchesWithinSites", "jepsen/suites/sites.TestMySQLSwitchesWithinSites"},
 	"R50": {"jepsen/suites/sites.TestLostSite", "jepsen/suites/sites.TestMySQLLostSite"},
 	"R52": {"cluster/keeper.TestFirstReadyServerWins", "cluster/keeper.TestDeadPrimaryStartsDuringLag"},
+	"R53": {"agent.TestRollbackResumesByGrant", "agent.TestRealRestartDuringLag", "agent/mysql/internal/mariadb.TestPrimaryLostWhileRefetching", "agent/mysql/internal/mysql8.TestMySQLReceivesBeforeItApplies"},
 	"R51": {"jepsen/suites/sites.TestMoveIn", "jepsen/suites/sites.TestMySQLMoveIn"},
 	"R44": {"fsm.TestLoneWriterIsReplacedOnlyWithItsWrites", "jepsen/suites/rebuilds.TestWriteAlone", "jepsen/suites/rebuilds.TestMySQLWriteAlone"},
 }

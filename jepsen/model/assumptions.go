@@ -94,7 +94,7 @@ func Assumptions() []Assumption {
 			Note:    "The agent sets the variables of semi-sync back at its next look, and reports that semi-sync was off. If the primary dies first, only the proxies' positions show it (R39).",
 		},
 		{
-			Rules: list("R19", "R27", "R36", "R41"), Text: "A replica keeps what it has acknowledged while its host runs.",
+			Rules: list("R19", "R27", "R36", "R41", "R53"), Text: "A replica keeps what it has acknowledged while its host runs.",
 			Kinds: list("setting-risky", "start-unsafe"), Entries: list("replica-crashed-once", "replica-from-old-image", "stop-slave"),
 			Note: "After a power cut only the primary has the last writes, unless the replica [syncs its relay log](../start/concepts.md#acknowledged-writes).",
 		},

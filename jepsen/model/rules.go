@@ -453,6 +453,15 @@ func Rules() []Rule {
 			Details: []string{"It starts early only if no replica is ready soon, and reopens only after the rollback is recorded."},
 			Without: "Writes wait for a replica's backlog although the primary could serve. Without its conditions, two servers write, or a start drops a confirmed write.",
 		},
+		{
+			ID: "R53", Title: "A replica receives while it applies", Modelled: true, Mutants: slices.Clone(backlogGuards),
+			Text: "A replica receives again without first applying its backlog, and keeps its old relay log until a primary that has passed R29 has sent that backlog again.",
+			Details: []string{
+				"A receiver that a failover has stopped stays stopped until the rollback or the commit is recorded (R19). The grant then starts it.",
+				"A failover counts the kept log, and applies it.",
+			},
+			Without: "Commits wait for hours while all servers run, or the primary's loss takes the only copy of acknowledged writes.",
+		},
 	}
 	for i := range rules {
 		for _, m := range Mutants() {

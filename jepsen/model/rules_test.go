@@ -9,8 +9,8 @@ import (
 
 func TestRules(t *testing.T) {
 	rules := Rules()
-	if len(rules) != 52 {
-		t.Fatalf("%d rules, want 52", len(rules))
+	if len(rules) != 53 {
+		t.Fatalf("%d rules, want 53", len(rules))
 	}
 	for i, r := range rules {
 		if want := fmt.Sprintf("R%d", i+1); r.ID != want {

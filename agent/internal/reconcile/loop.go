@@ -79,6 +79,7 @@ func (l *Loop) Wake() {
 // Run reconciles the server with the newest grants until ctx ends.
 func (l *Loop) Run(ctx context.Context) {
 	var retry, semiSyncRetry rolelock.Backoff
+	var admitted int64 // the primary's process
 	for {
 		select {
 		case <-ctx.Done():
@@ -90,6 +91,10 @@ func (l *Loop) Run(ctx context.Context) {
 			l.Alarms.SetAlarm("") // no host group: nothing is asked of this server
 		}
 		for _, grant := range latest.Grants {
+			if a := grant.Admission; a != nil && a.Started != admitted {
+				admitted = a.Started
+				retry.Ended(nil) // R53: a primary that is back waits for this replica
+			}
 			if err := l.Apply(ctx, grant, reachable, &retry); err != nil && ctx.Err() == nil {
 				l.Log.Warn("what the keepers answer cannot be done now", "group", grant.HostGroup, "stamp", grant.Stamp, "error", err, "again_in", retry.Pause())
 			}
@@ -165,6 +170,9 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		}
 		return nil
 	case follow:
+		if paused, err := l.SemiSync.TendPause(taken, grant, seen); paused {
+			return err
+		}
 		if grant.Apart == "" && l.Follower.NeedsRecord(grant.Acknowledge, seen) {
 			l.Follower.RecheckErrant(taken, grant.Primary, seen)
 			return nil // R20: the keepers record the replica first

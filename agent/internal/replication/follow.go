@@ -68,6 +68,7 @@ func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Follo
 	if f.SetParked != nil {
 		defer f.SetParked(false) // also after an error: the guard must not start the applier of an errant replica
 	}
+	source.Admitted = f.admitted(source)
 	if err := f.endDetour(ctx, source); err != nil {
 		return mysql.Following{}, err
 	}
@@ -108,6 +109,20 @@ func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Follo
 	return result, err
 }
 
+// admitted returns the test of whether a process of source has passed R29. A switch compares its candidate itself, and its
+// order to follow may overtake the grant. Older keepers give no verdict.
+func (f *Follower) admitted(source mysql.Source) func(started int64) bool {
+	return func(started int64) bool {
+		grants := f.Keepers.Grants()
+		if len(grants) == 0 {
+			return false
+		}
+		g := grants[0]
+		promoted := g.Primary.Address != addressOf(source) || g.Stamp.Step == api.StepPromoting && !PrimaryBehind(g)
+		return promoted || g.Admission == nil || g.Admission.Started == started
+	}
+}
+
 // silence stops the receiver of a MySQL replica that needs a rebuild. With a stopped applier such a replica would go on
 // acknowledging, and could never leave the record.
 func (f *Follower) silence(ctx context.Context) {
@@ -141,14 +156,29 @@ func (f *Follower) compare(ctx context.Context, source *mysql.Source) error {
 const detourWait = 3 * time.Second
 
 // endDetour applies what a rolled-back failover has fetched from another replica, before the return to the primary
-// deletes the relay log (R27). The primary and that replica may both be gone.
+// deletes the relay log (R27). The primary and that replica may both be gone. If the primary is back with all of it, Follow
+// keeps the relay log instead (R53).
 func (f *Follower) endDetour(ctx context.Context, source mysql.Source) error {
 	now := f.Server.Status()
 	if r := now.State.Replication; r == nil || r.Source() != now.Memory.Detour || addressOf(source) != now.Memory.Primary {
 		return nil
 	}
+	if f.isBack(ctx, source, now.HighWater) {
+		return nil
+	}
 	_, err := f.Database.Drain(ctx, detourWait)
 	return err
+}
+
+// isBack reports whether the primary has passed R29, and says that it has what this replica has received.
+func (f *Follower) isBack(ctx context.Context, source mysql.Source, received gtid.Set) bool {
+	grants := f.Keepers.Grants()
+	if len(grants) == 0 || grants[0].Admission == nil || grants[0].Admission.Started == 0 {
+		return false
+	}
+	text, silent := f.sourceState(ctx, source)
+	has, unreadable := gtid.ParseState(text)
+	return silent == nil && unreadable == nil && has.Covers(received.State())
 }
 
 // Recognises reports whether a replica's source is the primary under another name. A different server_id rules that out

@@ -26,6 +26,7 @@ const (
 type SemiSyncDatabase interface {
 	ManagesSemiSync() bool
 	StopReceiving(ctx context.Context) (mysql.Received, error)
+	Resume(ctx context.Context) error
 	SemiSyncSource(ctx context.Context, on bool) error
 	SemiSyncReplica(ctx context.Context, on bool) error
 	AcknowledgeReceived(ctx context.Context, may mysql.Turn) (mysql.Acknowledged, error)
@@ -43,6 +44,8 @@ type SemiSync struct {
 
 	ackCheck ackCheck
 	asking   sync.WaitGroup // the question of AcknowledgeAgain
+	paused   bool           // pauseInGap has stopped the receiver
+	pausedAt api.Stamp
 
 	mu   sync.Mutex // taken before the server's lock; the reconcile loop's goroutine reads without it
 	done api.Moment // of the newest fully applied answer
@@ -131,9 +134,11 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 		}
 	default:
 		ss.forgetLost()
+		unpaused := ss.pauseInGap(ctx, grants[0], state)
 		if err = ss.stopUnapplied(ctx, grants[0], state); err == nil {
 			ok, err = ss.setReplicaSide(ctx, grants[0].Acknowledge && !ss.cutOff(state), replicating(grants[0], state), dead)
 		}
+		err = errors.Join(err, unpaused)
 	}
 	if rolelock.GaveWay(taken) {
 		return // an order goes first

@@ -47,6 +47,6 @@ func TendReceiver(ctx context.Context, env Env, db *mysql.Server, roles *roleloc
 			continue
 		}
 		warned = time.Now()
-		env.Log.Warn("cannot adjust the receiver to a silent source", "datasource", env.Address, "error", err)
+		env.Log.Warn("cannot adjust the receiver to a silent source, or delete a kept relay log", "datasource", env.Address, "error", err)
 	}
 }

@@ -76,6 +76,11 @@ var (
 		Storage: Synced, Failure: FailsOperation, ClearedBy: []Event{Clone, Rewind},
 		Damage: Discard, Consequence: "The cut gets no further event. If it has left the server errant, `auto_clone` waits for a person.",
 	})
+	KeptRelayLog = declare(Row{
+		Name: "kept-relay-log.json", Content: "where a MariaDB replica's old relay log is, while its backlog is fetched again",
+		Storage: Synced, Failure: FailsOperation, ClearedBy: []Event{Clone, Rewind},
+		Damage: Discard, Consequence: "Until the backlog is back, a lossless failover needs another replica that has it.",
+	})
 	Filters = declare(Row{
 		Name: "filters.json", Content: "the replication filters that the replica has had",
 		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind, Rebuilt},

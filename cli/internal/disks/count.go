@@ -122,6 +122,8 @@ func (c *counter) sort(ctx context.Context, p place, path string, info fs.FileIn
 		c.add(ctx, path, info, &c.OtherLogs)
 	case base == c.layout.binlog || strings.HasPrefix(name, "zero-held-"):
 		c.add(ctx, path, info, &c.BinaryLogs)
+	case strings.HasPrefix(name, "zero-kept-"):
+		c.add(ctx, path, info, &c.RelayLogs)
 	case base == c.layout.relay || relayName.MatchString(name):
 		c.add(ctx, path, info, &c.RelayLogs)
 		if filepath.Ext(name) != ".index" && info.ModTime().After(c.relayTime) {

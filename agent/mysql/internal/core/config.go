@@ -47,6 +47,9 @@ type Config struct {
 	SourceNames string
 	// LiftedSettings is a file that keeps MASTER_DELAY and slave_parallel_mode while a drain has changed them. Optional.
 	LiftedSettings string
+	// KeptRelayLog is a file that records MariaDB's old relay log while the replica fetches its backlog again. Without it, or
+	// without Socket, Follow applies the backlog of a restarted replica first.
+	KeptRelayLog string
 
 	// DataDir is where free disk space is measured; empty means the server's
 	// own @@datadir.

@@ -191,6 +191,16 @@ func (d *DumpConn) answered(payload []byte) error {
 // Dump requests the binary log from a position and returns once the source starts or ends the dump. It closes the
 // connection.
 func (d *DumpConn) Dump(ctx context.Context, file string, position, id uint32) error {
+	return d.dump(ctx, file, position, id, func(packets int, _ []byte) bool { return packets == dumpPackets })
+}
+
+// DumpToTransaction is Dump, and reads on until MariaDB sends a transaction. Only then has the source found the session's GTID.
+func (d *DumpConn) DumpToTransaction(ctx context.Context, file string, position, id uint32) error {
+	const typeAt, gtidEvent = 4, 162
+	return d.dump(ctx, file, position, id, func(_ int, event []byte) bool { return len(event) > typeAt && event[typeAt] == gtidEvent })
+}
+
+func (d *DumpConn) dump(ctx context.Context, file string, position, id uint32, enough func(packets int, event []byte) bool) error {
 	defer d.Close()
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -217,7 +227,7 @@ func (d *DumpConn) Dump(ctx context.Context, file string, position, id uint32) e
 	if _, err := d.Write(append([]byte{byte(len(payload)), byte(len(payload) >> 8), 0, 0}, payload...)); err != nil {
 		return fmt.Errorf("binlog dump: %w: %w", ErrUnknown, err)
 	}
-	for range dumpPackets {
+	for packets := 1; ; packets++ {
 		first, text, err := d.packet()
 		switch {
 		case err != nil:
@@ -228,9 +238,10 @@ func (d *DumpConn) Dump(ctx context.Context, file string, position, id uint32) e
 			return nil
 		case first != 0:
 			return fmt.Errorf("binlog dump: the source answers with %#x", first)
+		case enough(packets, text):
+			return nil
 		}
 	}
-	return nil
 }
 
 // packet reads one packet and returns its first byte and up to maxErrorText more.

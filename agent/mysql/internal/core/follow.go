@@ -38,6 +38,8 @@ type Source struct {
 	Stopped bool
 	// Ready, if set, is called before Follow does more than stop replication. Its error fails Follow.
 	Ready func(context.Context) error
+	// Admitted, if set, reports whether the source's process with that State.Started may send a backlog again (R29, R53).
+	Admitted func(started int64) bool
 }
 
 // Address is the source's host:port.

@@ -82,6 +82,7 @@ type Server struct {
 	standingBy uint64 // the last operation that made the candidate stand by
 
 	Lifts Lifts
+	Kept  KeptLogs
 
 	dumpOwners dumpOwners
 	channel    channelState
@@ -98,6 +99,7 @@ func New(cfg Config, dialects Dialects) (*Server, error) {
 		Filtering: NewQuestion(), Readying: NewQuestion(), Queueing: NewQuestion(), Orphans: NewQuestion(), OldestLog: NewQuestion()}
 	s.tls.path, s.tls.log = cfg.TLSMemory, s.Log
 	s.Lifts.path, s.Lifts.log = cfg.LiftedSettings, s.Log
+	s.Kept.path, s.Kept.log = cfg.KeptRelayLog, s.Log
 	s.sourceNames.path, s.sourceNames.log = cfg.SourceNames, s.Log
 	connector, err := newConnector(dialConfig{
 		address: cfg.Address, socket: cfg.Socket, user: cfg.User, password: cfg.Password,

@@ -52,16 +52,8 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 			return err
 		}
 	}
-	if src.Unrecorded && r != nil {
-		if err := s.keepUnserved(ctx, c, r, src); err != nil {
-			return err
-		}
-	} else if same {
-		// CHANGE MASTER deletes the relay log, whose transactions may exist only on this source. A different source is the
-		// new primary and has every transaction that counts.
-		if f.Replication, err = s.keepReceived(ctx, c, r, src); err != nil || f.Replication != nil {
-			return err
-		}
+	if f.Replication, err = s.saveBacklog(ctx, c, r, src, same); err != nil || f.Replication != nil {
+		return err
 	}
 	if r == nil {
 		if err := s.inherit(ctx, c, src); err != nil {
@@ -84,6 +76,30 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 		err = f.Replication.Err()
 	}
 	return s.Explained(ctx, src, err)
+}
+
+// saveBacklog keeps or applies what a failover needs of the relay log, which CHANGE MASTER deletes. It returns the replica's
+// status if that has made the change needless.
+func (s *Server) saveBacklog(ctx context.Context, c *session, r *core.Replication, src core.Source, same bool) (mended *core.Replication, err error) {
+	kept := false
+	switch {
+	case r == nil:
+	case src.Unrecorded:
+		err = s.keepUnserved(ctx, c, r, src)
+	case same:
+		if kept, err = s.beforeReconnecting(ctx, c, r, src); err == nil && !kept {
+			mended, err = s.applyReceived(ctx, c, r, src)
+		}
+	default:
+		kept, err = s.beforeNewSource(ctx, c, r, src)
+	}
+	if kept || mended != nil || err != nil {
+		return mended, err
+	}
+	if earlier, err := s.Kept.Get(); err != nil || r == nil && slices.Contains(earlier.Sources, src.Address()) {
+		return nil, err // a power cut has emptied master.info
+	}
+	return nil, s.Kept.Drop()
 }
 
 // follows reports whether everything is as Follow would make it.
@@ -176,7 +192,13 @@ func (s *Server) repoint(ctx context.Context, c *session, src core.Source, chang
 	if err := c.stopIO(ctx); err != nil {
 		return err
 	}
-	if _, err := c.stopApplying(ctx); err != nil {
+	stop := func() {}
+	if !src.Unrecorded { // no commit waits for an observer
+		stop = s.interruptApplier(ctx)
+	}
+	_, err := c.stopApplying(ctx)
+	stop()
+	if err != nil {
 		return err
 	}
 	if err := core.Ready(ctx, src); err != nil {
@@ -217,9 +239,9 @@ func (c *session) adoptOwn(ctx context.Context) error {
 	return c.Exec(ctx, "adopt own transactions", "SET GLOBAL gtid_slave_pos=@@global.gtid_current_pos")
 }
 
-// keepReceived applies the relay log before it is deleted. If a start of the failed SQL thread was all that the replica
+// applyReceived applies the relay log before it is deleted. If a start of the failed SQL thread was all that the replica
 // needed, it returns the new status, and the IO thread was never stopped.
-func (s *Server) keepReceived(ctx context.Context, c *session, was *core.Replication, src core.Source) (*core.Replication, error) {
+func (s *Server) applyReceived(ctx context.Context, c *session, was *core.Replication, src core.Source) (*core.Replication, error) {
 	if was.SQLRunning != "Yes" && was.IORunning != "No" {
 		// A running IO thread keeps the relay log while the SQL thread starts.
 		if err := c.Exec(ctx, "start sql thread", "START SLAVE SQL_THREAD"); err != nil {

@@ -3,6 +3,7 @@ package mariadb
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,9 @@ import (
 
 // maxRelayFiles bounds the relay log files that are read for one answer.
 const maxRelayFiles = 10_000
+
+// readFileTimeout bounds a server's reading of one log file, which may have 1 GiB. The caller's context may end sooner.
+const readFileTimeout = time.Minute
 
 // Resume starts a replica's stopped threads after a restart or a rolled-back switch, without losing the relay log (see
 // Drain). If applying outlasts the statement timeout, Resume returns a *PositionTimeoutError: call it again.
@@ -72,7 +76,7 @@ func (s *Server) Drain(ctx context.Context, timeout time.Duration) (core.Receive
 	return rec, err
 }
 
-func (c *session) drain(ctx context.Context, timeout time.Duration) (core.Received, error) {
+func (c *session) drainRelayLog(ctx context.Context, timeout time.Duration) (core.Received, error) {
 	if err := c.local.EndReceiving(ctx, c.Session); err != nil {
 		return core.Received{}, err
 	}
@@ -83,7 +87,7 @@ func (c *session) drain(ctx context.Context, timeout time.Duration) (core.Receiv
 	if err != nil {
 		return core.Received{}, err
 	}
-	scan, err := c.received(ctx)
+	scan, err := c.inRelayLog(ctx)
 	rec := scan.Received
 	if err != nil {
 		return rec, err
@@ -104,7 +108,7 @@ func (c *session) drain(ctx context.Context, timeout time.Duration) (core.Receiv
 		if r, err = c.stopApplying(ctx); err != nil {
 			return rec, err
 		}
-		if scan, err = c.received(ctx); err != nil {
+		if scan, err = c.inRelayLog(ctx); err != nil {
 			return rec, err
 		}
 	}
@@ -177,23 +181,42 @@ type relayScan struct {
 	torn bool   // a file ends within an event
 
 	jumps, skips bool // see groupReader
+
+	missing string       // the file at which the reading ended
+	kept    core.KeptLog // which GTID does not count
 }
 
-// received returns the replica's positions. It trusts Gtid_IO_Pos only while a thread runs, and otherwise reads the
-// relay log. A restart clears Gtid_IO_Pos, and after CHANGE MASTER the value may name deleted transactions.
-func (c *session) received(ctx context.Context) (relayScan, error) {
-	r, err := c.Replica(ctx)
-	if err != nil {
-		return relayScan{}, err
+// inRelayLog returns the replica's positions. It trusts Gtid_IO_Pos only while a thread runs, and otherwise reads the
+// relay log. A restart clears Gtid_IO_Pos, and after CHANGE MASTER the value may name deleted transactions. Nor does it
+// count a kept log that was put back.
+func (c *session) inRelayLog(ctx context.Context) (scan relayScan, _ error) {
+	for range maxRelayFiles {
+		r, err := c.Replica(ctx)
+		if err != nil {
+			return scan, err
+		}
+		if scan.missing != "" && filepath.Base(r.RelayFile) <= filepath.Base(scan.missing) {
+			break // otherwise the applier has overtaken the reading, and deleted that file
+		}
+		_, _, applied, err := c.gtids(ctx)
+		if err != nil {
+			return scan, err
+		}
+		kept, err := c.local.keptFor(r)
+		if err != nil {
+			return scan, err
+		}
+		putBack := kept.GTID != "" && r.UsingGTID == "No"
+		if r.GtidIOPos != "" && !putBack && (r.IORunning != "No" || r.SQLRunning != "No") {
+			return relayScan{Received: core.Received{GTID: r.GtidIOPos, Applied: applied}, kept: kept}, nil
+		}
+		scan, err = c.scanRelayLog(ctx, r, applied)
+		scan.kept = kept
+		if err != nil || r.SQLRunning == "No" || scan.missing == "" {
+			return scan, err
+		}
 	}
-	_, _, applied, err := c.gtids(ctx)
-	if err != nil {
-		return relayScan{}, err
-	}
-	if r.GtidIOPos != "" && (r.IORunning != "No" || r.SQLRunning != "No") {
-		return relayScan{Received: core.Received{GTID: r.GtidIOPos, Applied: applied}}, nil
-	}
-	return c.scanRelayLog(ctx, r, applied)
+	return scan, nil
 }
 
 // scanRelayLog reads the relay log from where it is executed to its end.
@@ -216,6 +239,8 @@ func (c *session) scanRelayLogFrom(ctx context.Context, file string, from uint64
 	if err != nil || file == "" {
 		return scan, err
 	}
+	defer func(usual time.Duration) { c.Timeout = usual }(c.Timeout)
+	c.Timeout = readFileTimeout
 	g := groupReader{applied: have, got: have}
 	for range maxRelayFiles {
 		name, err := core.QuoteMax("relay log", file, core.MaxPathLiteral)
@@ -228,6 +253,7 @@ func (c *session) scanRelayLogFrom(ctx context.Context, file string, from uint64
 		}
 		err = c.Each(ctx, "read relay log", query, func(row core.Record) error { return g.event(file, row) })
 		if core.ErrNumber(err) == core.NumUnknownRelayLog && strings.Contains(err.Error(), "Could not find target log") {
+			scan.missing = file
 			break
 		}
 		// Any other 1220 is a file's end, torn by a crash. A later file may follow.

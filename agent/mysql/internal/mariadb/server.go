@@ -15,6 +15,9 @@ type Server struct {
 
 	filters     atomic.Pointer[map[string]string] // of the binary log, as last seen
 	beforeReset atomic.Pointer[func(context.Context, []string, core.GTIDState) error]
+
+	dropDue      atomic.Bool // State has seen that the kept relay log is no longer needed
+	refetchFails atomic.Bool // a new connection would fail again, and only restart the applier
 }
 
 // New does no I/O.

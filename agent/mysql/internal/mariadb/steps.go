@@ -84,8 +84,7 @@ func (t steps) StopReceiver(ctx context.Context, c *core.Session) error {
 }
 
 func (t steps) Received(ctx context.Context, c *core.Session) (core.Received, error) {
-	scan, err := t.s.wrap(c).received(ctx)
-	return scan.Received, err
+	return t.s.wrap(c).received(ctx)
 }
 
 func (steps) StopDrained(ctx context.Context, c *core.Session) error {

@@ -18,7 +18,7 @@ func (s *Server) keepUnserved(ctx context.Context, c *session, r *core.Replicati
 	if core.ErrNumber(refusal) != core.NumFatalRead {
 		return refusal
 	}
-	scan, err := c.received(ctx)
+	scan, err := c.inRelayLog(ctx)
 	if err != nil {
 		return err
 	}
@@ -42,15 +42,24 @@ func (s *Server) keepUnserved(ctx context.Context, c *session, r *core.Replicati
 
 // serves asks src for its binary log from this server's position, as replication would. The dump acknowledges nothing.
 func (s *Server) serves(ctx context.Context, c *session, src core.Source) error {
-	own, err := c.One(ctx, "read position", "SELECT @@global.gtid_current_pos AS pos, @@global.server_id AS id")
+	own, err := c.Value(ctx, "read position", "SELECT @@global.gtid_current_pos")
 	if err != nil {
 		return err
 	}
-	position, err := core.ParseGTIDPos(own["pos"])
+	position, err := core.ParseGTIDPos(own)
 	if err != nil {
 		return err
 	}
-	id, err := strconv.ParseUint(own["id"], 10, 32)
+	return s.dumpFrom(ctx, c, src, position, false)
+}
+
+// dumpFrom asks src for its binary log from a position. With search it waits until src has found that very position.
+func (s *Server) dumpFrom(ctx context.Context, c *session, src core.Source, position core.GTIDPos, search bool) error {
+	own, err := c.Value(ctx, "read server_id", "SELECT @@global.server_id")
+	if err != nil {
+		return err
+	}
+	id, err := strconv.ParseUint(own, 10, 32)
 	if err != nil {
 		return fmt.Errorf("read server_id: %w", err)
 	}
@@ -64,8 +73,12 @@ func (s *Server) serves(ctx context.Context, c *session, src core.Source) error 
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.Cfg.StatementTimeout)
+	dump, timeout := source.Wire.Dump, s.Cfg.StatementTimeout
+	if search {
+		dump, timeout = source.Wire.DumpToTransaction, readFileTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	const firstEvent = 4 // after the file's magic number
-	return source.Wire.Dump(ctx, "", firstEvent, uint32(id)^core.OwnDumpID)
+	return dump(ctx, "", firstEvent, uint32(id)^core.OwnDumpID)
 }
