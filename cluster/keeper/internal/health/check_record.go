@@ -27,6 +27,7 @@ func (r *Reporter) checkRecord(state *fsm.State, g *fsm.HostGroup, out *report) 
 	r.checkStranger(state, g, out)
 	r.checkRestart(g, out)
 	r.checkLoss(g, out)
+	checkLossyFailovers(state, g, r.Env.Now(), out)
 	if stuck := r.Replicas.Stuck(state, g); stuck != "" {
 		out.add(finding.WritesWait.About(g.Name, "host group %s: %s (policy %s)", g.Name, stuck, cmp.Or(g.Settings.Policy, fsm.PolicyLossless)))
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // Receivers says whether anybody hears of incidents.
@@ -19,29 +20,33 @@ func (r *Reporter) ShowSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 	return r.viewSwitch(state, s)
 }
 
-// IncidentOf returns the incident key of the findings about a server.
-func (r *Reporter) IncidentOf(state *fsm.State, address string) string {
-	return incident.OfServer(state, address)
-}
-
-// Serving counts the proxies that have a lease, and whose last probe found the group's primary writable, or at a standby read-only.
-// None serves unless the primary's agent says the same, and its commits can be acknowledged.
-func (r *Reporter) Serving(state *fsm.State, g *fsm.HostGroup) (serving, proxies int) {
-	primary := g.Datasources[g.Writable]
+// Reports returns what a group's primary and proxies have last said. The findings add the two facts that need a past: a service
+// address and a site's role may be on the move.
+func (r *Reporter) Reports(state *fsm.State, g *fsm.HostGroup, findings []api.Finding) incident.Reports {
+	primary, open := g.Datasources[g.Writable], state.Switch(g.OpenSwitch)
 	agent := r.Presence.Agent(primary)
-	unacknowledged := agent.SemiSync.Source && agent.SemiSync.Clients == 0
-	open := agent.Answers() && agent.Open(g) && !unacknowledged
-	for _, p := range state.Proxies(g.Cluster) {
-		if p.IsInstance() {
-			continue
-		}
-		proxies++
-		beat := r.Presence.Proxy(p)
-		probe := beat.Probes[g.Name]
-		reaches := probe.Address == primary && probe.Failures == 0 && probe.ReadOnly != g.Site.Writes()
-		if open && reaches && p.Status == fsm.StatusUp && beat.Fresh() && !slices.Contains(beat.Leaseless, g.Name) {
-			serving++
-		}
+	reports := incident.Reports{
+		Group: g, Agentless: state.Agent(primary) == nil,
+		Unacknowledged: agent.Answers() && r.groupFacts(state, g, nil).Unwritable,
+		Switchover:     open != nil && open.Kind != fsm.KindFailover && !holdsTooLong(open, r.Env.Now()),
 	}
-	return serving, proxies
+	_, reports.PrimaryGone = r.Survey.Outage(state, g)
+	if agent.Fresh() {
+		reports.Primary = &agent.AgentHeartbeatRequest
+	}
+	for _, p := range state.AllProxies(g.Cluster) {
+		report := incident.ProxyReport{Up: p.Status == fsm.StatusUp, Extra: p.IsLocal() || p.IsInstance()}
+		if beat := r.Presence.Proxy(p); beat.Fresh() {
+			report.Beat = &beat.ProxyHeartbeatRequest
+		}
+		reports.Proxies = append(reports.Proxies, report)
+	}
+	found := func(kind finding.Kind, subject string) bool {
+		return slices.ContainsFunc(findings, func(f api.Finding) bool {
+			return f.Kind == string(kind) && f.Subject == subject && f.Severity != api.SeverityNote
+		})
+	}
+	reports.AddressUnheld = found(finding.ServiceAddressUnheld, g.Settings.ServiceAddress)
+	reports.NoSiteWrites = found(finding.NoSiteWritable, g.Name)
+	return reports
 }

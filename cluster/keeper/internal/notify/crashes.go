@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/notify/receiver"
 	"github.com/zerokeeper/zero/fsm"
 )
@@ -43,18 +44,20 @@ func (t *tracker) tellCrashes(ctx context.Context, v view) (failed error) {
 }
 
 func (t *tracker) tellCrash(ctx context.Context, v view, g *fsm.HostGroup, e *fsm.Event) error {
-	server, host := e.Cause.From, t.Health.IncidentOf(v.state, e.Cause.From)
+	server, host := e.Cause.From, incident.OfServer(v.state, e.Cause.From)
 	row := t.incidentOf("crash/"+server, display.Time(e.Time))
 	row.Group, row.Subject = g.Name, server
 	covers := func(other *fsm.Incident) bool {
 		oldWarning := other.Level == warning && other.Since < e.Time-int64(time.Minute)
-		related := other.Key == row.Key || other.Key == outageKey || other.Key == host && !oldWarning
+		ofHost := other.Key == host || slices.Contains(other.Kinds, mark(host, warning))
+		ofGroup := isAvailability(other) && other.Group == g.Name && time.Duration(other.Since-e.Time).Abs() < time.Minute
+		related := other.Key == row.Key || other.Key == outageKey || ofHost && !oldWarning || ofGroup
 		return related && (other.Ended == 0 || other.Ended >= e.Time)
 	}
 	// A failover, and findings that may still last, go first.
-	settled := t.watched >= knowsAfter && v.now.Sub(display.Time(max(e.Time, g.LastEnd))) > 2*confirmWithin
-	found, audience := t.troubles[host], v.witnesses(g.Name, warning, e.Time)
-	back := v.hears(row) && found.level == found.lasting()
+	settled := t.watched >= knowsAfter && v.now.Sub(display.Time(max(e.Time, g.LastEnd))) > confirmWithin+lookEvery
+	found, audience := v.groups[g.Name].troubles[host], v.witnesses(g.Name, warning, e.Time)
+	back := v.hears(row) && !v.awaitsWrites(row) && found.level == found.lasting()
 	if !settled || !back || len(audience) == 0 || slices.ContainsFunc(t.stored(), covers) {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -35,6 +36,8 @@ func (m *Messenger) serve(ctx context.Context, term uint64, to target) {
 		switch {
 		case ctx.Err() != nil:
 			return
+		case err == nil && sent && to.Kind != api.ReceiverPing: // the next message may wait already
+			failures, pause = 0, 0
 		case err == nil:
 			failures, pause = 0, idle
 		default:
@@ -86,11 +89,23 @@ func (m *Messenger) deliver(ctx context.Context, term uint64, to target, failure
 	}
 }
 
-// waitingFor returns the oldest message of each incident that a receiver lacks.
+// waitingFor returns the oldest message of each incident that a receiver lacks. The incidents about one group's availability count
+// as one, or the end of the last outage could arrive after the start of the next.
 func waitingFor(state *fsm.State, to target) (list []*fsm.Message) {
-	for _, message := range fsm.Messages(state) {
-		earlier := slices.ContainsFunc(list, func(e *fsm.Message) bool { return e.Incident == message.Incident })
-		if !earlier && slices.Contains(message.To, to.id()) {
+	messages := fsm.Messages(state)
+	if len(messages) == 0 {
+		return nil
+	}
+	shared, taken := map[string]string{}, map[string]bool{}
+	for _, row := range fsm.Incidents(state) {
+		if isAvailability(row) {
+			shared[row.ID] = groupKey + row.Group
+		}
+	}
+	for _, message := range messages {
+		queue := cmp.Or(shared[message.Incident], message.Incident)
+		if !taken[queue] && slices.Contains(message.To, to.id()) {
+			taken[queue] = true
 			list = append(list, message)
 		}
 	}

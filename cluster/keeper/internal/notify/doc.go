@@ -1,5 +1,6 @@
-// Package notify tells receivers when an incident begins, gets worse and is over.
+// Package notify tells receivers when an incident begins, changes and is over.
 //
-// The leader turns lasting findings and failovers into incidents, and queues their messages in the replicated state.
+// The leader keeps one incident about each host group's availability (availability.go), and one for each other lasting finding
+// (tracker.go). It queues their messages in the replicated state.
 // A keeper without a leader sends one message itself, and has the next leader send the end.
 package notify

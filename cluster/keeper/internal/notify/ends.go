@@ -43,20 +43,20 @@ func endsAfter(row fsm.Incident) time.Duration {
 	return urgentEndsAfter
 }
 
-// tellEnds ends the incidents that are gone, and lowers the level of those that have eased.
+// tellEnds ends the incidents that are gone, and lowers the level of those that have eased. Those about the availability of
+// an existing group are left to tellGroups.
 func (t *tracker) tellEnds(ctx context.Context, v view) (failed error) {
 	for _, stored := range t.stored() {
-		if stored.Ended != 0 {
+		if stored.Ended != 0 || isAvailability(stored) && v.groups[stored.Group] != nil {
 			continue
 		}
 		row, found, c := *stored, t.troubles[stored.Key], t.calm[stored.ID]
-		present := found.level > harmless || row.Key == outageKey && t.regroups() && slices.ContainsFunc(v.findings, isCritical)
-		known := v.hears(row) && !found.has(isAnnounced)
-		c.gone = countWhile(!present && known, c.gone)
-		c.milder = countWhile(present && found.level < row.Level && !found.has(isRebuild), c.milder)
+		present := found.level > harmless
+		c.gone = countWhile(!v.shows(row) && v.hears(row) && !v.awaitsWrites(row), c.gone)
+		c.milder = countWhile(present && found.level < row.Level, c.milder)
 		t.calm[row.ID] = c
 		switch {
-		case t.watched < knowsAfter:
+		case t.regroups(), t.watched < knowsAfter && row.Key != outageKey:
 		case c.gone >= endsAfter(row):
 			row.Ended = v.now.Add(-c.gone).UnixNano()
 			failed = errors.Join(failed, t.record(ctx, row, v.ofEnd(row), row.Told))
@@ -66,6 +66,25 @@ func (t *tracker) tellEnds(ctx context.Context, v view) (failed error) {
 		}
 	}
 	return failed
+}
+
+// shows reports whether a finding of an incident is still there, be it under announced work or in a group's incident.
+func (v view) shows(row fsm.Incident) bool {
+	return slices.ContainsFunc(v.findings, func(f api.Finding) bool {
+		same := f.Incident == row.Key || f.Group == row.Group && f.Subject == row.Subject && slices.Contains(row.Kinds, f.Kind)
+		return same && (f.Severity != api.SeverityNote || isAnnounced(f))
+	})
+}
+
+// awaitsWrites reports whether an incident's end would be read as the end of an outage that still lasts.
+func (v view) awaitsWrites(row fsm.Incident) bool {
+	for name, c := range v.groups {
+		concerned := name == row.Group || row.Group == "" && row.Level == writesStopped
+		if concerned && c.grade >= unknown && v.state.Group(name).Site.Writes() {
+			return true
+		}
+	}
+	return false
 }
 
 // ease lowers an incident's level by one. That is its end for a pager, if only a warning is left.
@@ -83,12 +102,9 @@ func (t *tracker) ease(ctx context.Context, v view, row fsm.Incident, found trou
 	return t.record(ctx, row, receiver.Message{Event: receiver.Over, Title: row.Title}, released)
 }
 
-func isCritical(f api.Finding) bool { return f.Severity == api.SeverityCritical }
-
 // isAnnounced reports a finding that is a note only because of announced work.
 func isAnnounced(f api.Finding) bool { return !f.Deadline.IsZero() }
 
-// isRebuild reports a clone, at whose end the server is down once more.
 func isRebuild(f api.Finding) bool { return f.Kind == string(finding.RebuildRunning) }
 
 // hears reports whether the leader would see an incident's findings. Those come from the agent of its server, or else of the primary.

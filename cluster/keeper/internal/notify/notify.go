@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/notify/receiver"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/suspension"
 	"github.com/zerokeeper/zero/fsm"
@@ -27,10 +28,8 @@ type Needs struct {
 type Health interface {
 	Findings() []api.Finding
 	ShowSwitch(*fsm.State, *fsm.Switch) api.Switch
-	// IncidentOf returns the incident key of the findings about a server.
-	IncidentOf(state *fsm.State, address string) string
-	// Serving counts the proxies through which a group's primary takes writes now.
-	Serving(*fsm.State, *fsm.HostGroup) (serving, proxies int)
+	// Reports returns what a group's primary and proxies have last said.
+	Reports(*fsm.State, *fsm.HostGroup, []api.Finding) incident.Reports
 }
 
 // Messenger is the feature.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/notify/receiver"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -27,8 +28,9 @@ type rig struct {
 
 	mu       sync.Mutex
 	findings []api.Finding
-	silent   bool   // the agents
-	hung     string // a kind of receiver
+	fault    func(*incident.Reports) // changes the reports of a sound group; optional
+	silent   bool                    // the agents
+	hung     string                  // a kind of receiver
 	got      map[string][]receiver.Message
 }
 
@@ -72,9 +74,18 @@ func (r *rig) Findings() (list []api.Finding) {
 
 func (r *rig) ShowSwitch(*fsm.State, *fsm.Switch) api.Switch { return api.Switch{OutageMS: 500} }
 
-func (r *rig) IncidentOf(_ *fsm.State, address string) string { return address }
-
-func (r *rig) Serving(*fsm.State, *fsm.HostGroup) (serving, proxies int) { return 2, 3 }
+func (r *rig) Reports(_ *fsm.State, g *fsm.HostGroup, findings []api.Finding) incident.Reports {
+	reports := incident.Reports{Group: g, Primary: &api.AgentHeartbeatRequest{MySQL: api.MySQLStatus{Status: 1}, Position: "0-1-1"}}
+	reports.Primary.Dead = slices.ContainsFunc(findings, func(f api.Finding) bool { return f.Kind == string(finding.PrimaryDown) })
+	beat := &api.ProxyHeartbeatRequest{Probes: map[string]api.Probe{g.Name: {Address: g.Datasources[g.Writable]}}}
+	reports.Proxies = []incident.ProxyReport{{Up: true, Beat: beat}, {Up: true, Beat: beat}, {}}
+	r.locked(func() {
+		if r.fault != nil {
+			r.fault(&reports)
+		}
+	})
+	return reports
+}
 
 func (r *rig) Beat(string) (beat api.AgentHeartbeatRequest, fresh bool) {
 	beat.MySQL.Status = 1
@@ -150,23 +161,39 @@ func (r *rig) want(kind, events string, texts ...string) []receiver.Message {
 func on(server int, kind finding.Kind) api.Finding {
 	address := envtest.Servers[server]
 	f := kind.About(address, "server %s has %s", address, kind)
-	f.Group, f.Incident, f.StopsWrites = "orders", address, kind == finding.PrimaryDown
+	f.Group, f.Incident, f.StopsWrites = "orders", fmt.Sprint("host/db", server+1), kind == finding.PrimaryDown
 	return f
 }
 
-// failOver records a completed failover from the first server to the second.
-func (r *rig) failOver() {
+// apart is a finding about a server, in an incident of its own.
+func apart(server int, kind finding.Kind) api.Finding {
+	f := on(server, kind)
+	f.Incident = f.Kind + "/orders/" + f.Subject
+	return f
+}
+
+// failOver records a completed failover to the next server.
+func (r *rig) failOver() { r.failOverLosing("") }
+
+func (r *rig) failOverLosing(lost string) {
+	r.runFailover(fsm.AdvanceSwitch{MayBeLost: lost}, fsm.StatePromoting, fsm.StateSwitching, fsm.StateRecovering, fsm.StateRepointing, fsm.StateDone)
+}
+
+// runFailover takes a failover through its catch-up and the further steps.
+func (r *rig) runFailover(step fsm.AdvanceSwitch, further ...string) {
+	group := func() *fsm.HostGroup { return r.store.State().Group("orders") }
+	from := group().Writable
+	next := (from + 1) % len(envtest.Servers)
 	for _, to := range []string{fsm.ReplicaJoining, fsm.ReplicaMember} {
-		g, address := r.store.State().Group("orders"), envtest.Servers[1]
-		r.store.Must(&fsm.SetReplica{Group: g.Name, Address: address, From: g.Replica(address), To: to, Version: g.RecordVersion})
+		if g, address := group(), envtest.Servers[next]; g.Replica(address) != fsm.ReplicaMember {
+			r.store.Must(&fsm.SetReplica{Group: g.Name, Address: address, From: g.Replica(address), To: to, Version: g.RecordVersion})
+		}
 	}
-	r.store.Must(&fsm.RequestSwitch{Group: "orders", Kind: fsm.KindFailover, From: 0, To: 1, ByOperator: true, Policy: fsm.PolicyAvailable})
-	for _, next := range []string{
-		fsm.StatePreflight, fsm.StateVoting, fsm.StateStopping, fsm.StateFencing, fsm.StateCatchingUp, fsm.StatePromoting, fsm.StateSwitching,
-		fsm.StateRecovering, fsm.StateRepointing, fsm.StateDone,
-	} {
-		s := r.store.State().Switches()[0]
-		r.store.Must(&fsm.AdvanceSwitch{ID: s.ID, Generation: s.Generation, From: s.State, To: next})
+	r.store.Must(&fsm.RequestSwitch{Group: "orders", Kind: fsm.KindFailover, From: from, To: next, ByOperator: true, Policy: fsm.PolicyAvailable})
+	for _, to := range append([]string{fsm.StatePreflight, fsm.StateVoting, fsm.StateStopping, fsm.StateFencing, fsm.StateCatchingUp}, further...) {
+		s := r.store.State().Switch(group().OpenSwitch)
+		step.ID, step.Generation, step.From, step.To = s.ID, s.Generation, s.State, to
+		r.store.Must(&step)
 	}
 }
 

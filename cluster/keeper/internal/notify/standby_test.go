@@ -25,12 +25,12 @@ func failedOverStandby(t *testing.T, kinds ...string) *rig {
 func TestStandbysFailoverIsAWarning(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		r := failedOverStandby(t, "mail", "pagerduty")
-		m := r.want("mail", "began", "orders (standby): failover", "read-only standby")[0]
+		m := r.want("mail", "began", "orders (standby): degraded, failover", "read-only standby")[0]
 		if got := fmt.Sprint(m); m.Urgent || strings.Contains(got, "interrupted") || strings.Contains(got, "writable") {
 			t.Error(got)
 		}
 		r.show(2 * time.Minute)
-		r.want("mail", "began over", "orders (standby): failover")
+		r.want("mail", "began over", "orders (standby): well")
 		r.want("pagerduty", "")
 		r.crash(2)
 		r.show(10 * time.Second)
@@ -42,13 +42,13 @@ func TestWhatAStandbyTellsAPager(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		r := failedOverStandby(t, "pagerduty")
 		r.want("pagerduty", "")
-		if rows := fsm.Incidents(r.store.State()); len(rows) != 1 || rows[0].Switch == 0 {
+		if rows := fsm.Incidents(r.store.State()); threadOf(rows, "orders", true).told == 0 {
 			t.Errorf("the failover would be news after a promotion: %v", rows)
 		}
 		down := on(1, finding.PrimaryDown)
 		down.StopsWrites = false
 		r.show(20*time.Second, down)
-		r.want("pagerduty", "began", "orders (standby): primary down")
+		r.want("pagerduty", "began", "orders (standby): degraded, primary down")
 		r.show(20*time.Second, down, finding.KeeperDisk.About("k1", "full"))
 		r.want("pagerduty", "began began", "keeper disk (k1), at the standby of orders")
 	})

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -20,10 +21,10 @@ import (
 )
 
 const (
-	confirmWithin = 2 * time.Second  // after a failover, for the heartbeats that show whether writes go on
+	confirmWithin = 4 * time.Second  // after a failover, for the heartbeats that show whether writes go on
 	newsFor       = 10 * time.Minute // an older failover or crash is not told
-	remembered    = 30 * time.Minute // after an incident's end; longer than newsFor
-	regroupWithin = time.Minute      // after a time without a leader, for the hosts that are still starting
+	remembered    = time.Hour        // after an incident's end; longer than newsFor
+	regroupWithin = 20 * time.Second // after a time without a leader, for the hosts that are still starting
 )
 
 // tracker opens and ends the incidents of one term.
@@ -31,7 +32,8 @@ type tracker struct {
 	Needs
 	term     uint64
 	watched  time.Duration // in looks
-	troubles troubles
+	groups   map[string]*condition
+	troubles troubles // that bear on no group's availability
 	crashes  crashes
 	calm     map[string]calm // by the id of an open incident
 }
@@ -45,6 +47,7 @@ type view struct {
 	Needs
 	state    *fsm.State
 	findings []api.Finding
+	groups   map[string]*condition
 	targets  []target
 	now      time.Time
 }
@@ -53,12 +56,31 @@ func (t *tracker) look(ctx context.Context, targets []target) error {
 	v := view{Needs: t.Needs, state: t.Env.Store.State(), targets: targets, now: t.Env.Now()}
 	t.watched += lookEvery
 	if len(targets) == 0 {
-		t.troubles = nil
+		t.troubles, t.groups = nil, nil
 		return t.tidy(ctx, v)
 	}
 	v.findings = t.Health.Findings()
-	t.troubles = t.troubles.after(v.weighed(), v.now)
-	return errors.Join(t.tellFailovers(ctx, v), t.tellTroubles(ctx, v), t.tellCrashes(ctx, v), t.tellEnds(ctx, v), t.tidy(ctx, v))
+	t.observe(v)
+	v.groups = t.groups
+	return errors.Join(t.tellGroups(ctx, v), t.tellTroubles(ctx, v), t.tellCrashes(ctx, v), t.tellEnds(ctx, v), t.tidy(ctx, v))
+}
+
+// observe gives each group its findings, and keeps the others.
+func (t *tracker) observe(v view) {
+	all := v.weighed()
+	others, groups := slices.Clone(all), map[string]*condition{}
+	for _, g := range v.state.Groups() {
+		c := t.groups[g.Name]
+		if c == nil {
+			c = &condition{}
+		}
+		belongs := v.availabilityOf(g)
+		own := slices.DeleteFunc(slices.Clone(all), func(f api.Finding) bool { return !belongs(f) })
+		c.look(t.Health.Reports(v.state, g, v.findings), own, v.now)
+		others = slices.DeleteFunc(others, belongs)
+		groups[g.Name] = c
+	}
+	t.groups, t.troubles = groups, t.troubles.after(others, v.now)
 }
 
 func incidentID(key string, since int64) string {
@@ -98,56 +120,12 @@ func (v view) witnesses(group string, l level, at int64) []target {
 	})
 }
 
-// tellFailovers tells of each completed failover, unless the receivers know already that its primary took no writes.
-func (t *tracker) tellFailovers(ctx context.Context, v view) (failed error) {
-	for _, s := range v.state.Switches() {
-		g := v.state.Group(s.Group)
-		if s.Kind != fsm.KindFailover || g == nil {
-			continue
-		}
-		i := slices.IndexFunc(s.Steps, func(step fsm.Step) bool { return step.State == fsm.StateRepointing || step.State == fsm.StateDone })
-		if i < 0 {
-			continue
-		}
-		ended := s.Steps[i].Time
-		age := v.now.Sub(display.Time(ended))
-		covers := func(row *fsm.Incident) bool { return row.Group == s.Group && row.Switch >= s.Number }
-		if age > newsFor || slices.ContainsFunc(t.stored(), covers) {
-			continue
-		}
-		audience := v.witnesses(s.Group, urgent, ended)
-		_, writes := v.writes(g)
-		if len(audience) > 0 && (writes || min(age, t.watched) >= confirmWithin) {
-			failed = errors.Join(failed, t.tellFailover(ctx, v, s, ended, audience))
-		}
-	}
-	return failed
-}
-
-func (t *tracker) tellFailover(ctx context.Context, v view, s *fsm.Switch, ended int64, audience []target) error {
-	shown, key := t.Health.ShowSwitch(v.state, s), t.Health.IncidentOf(v.state, s.FromAddress)
-	row := t.incidentOf(key, display.Time(min(s.Steps[0].Time, ended-int64(shown.OutageMS*1e6))))
-	if row.Level == writesStopped && row.Group == s.Group && s.MayBeLost == "" {
-		audience = nil
-	}
-	l := urgent
-	switch {
-	case t.troubles[key].level == writesStopped:
-		l = writesStopped
-	case v.isStandby(s.Group): // it is recorded even if nobody is left to tell, or it would page after a promotion
-		l = max(warning, row.Level)
-		audience = slices.DeleteFunc(audience, func(to target) bool { return !to.takes(l) })
-	}
-	row.Group, row.Subject, row.Switch, row.Flaps = s.Group, s.FromAddress, s.Number, false
-	return t.raise(ctx, row, l, v.ofFailover(s, shown, l), audience)
-}
-
 // regroups reports whether the fleet is starting again after an outage that the receivers know of.
 func (t *tracker) regroups() bool {
 	return t.watched < regroupWithin && slices.ContainsFunc(t.stored(), func(row *fsm.Incident) bool { return row.Key == outageKey && row.Ended == 0 })
 }
 
-// tellTroubles tells of the troubles that are new or worse. A receiver that was added meanwhile gets the open ones.
+// tellTroubles tells of the other troubles that are new or worse. A receiver that was added meanwhile gets the open ones.
 func (t *tracker) tellTroubles(ctx context.Context, v view) (failed error) {
 	if t.regroups() {
 		return nil
@@ -172,9 +150,7 @@ func (t *tracker) tellTroubles(ctx context.Context, v view) (failed error) {
 			continue
 		}
 		row.Kinds = t.troubles[key].withKinds(row.Kinds)
-		if row.Switch == 0 {
-			row.Group, row.Subject = cause.Group, cause.Subject
-		}
+		row.Group, row.Subject = cause.Group, cause.Subject
 		failed = errors.Join(failed, t.raise(ctx, row, max(l, row.Level), v.ofTrouble(found, l), audience))
 	}
 	return failed
@@ -182,12 +158,13 @@ func (t *tracker) tellTroubles(ctx context.Context, v view) (failed error) {
 
 // raise gives an incident a level, and queues the message.
 func (t *tracker) raise(ctx context.Context, row fsm.Incident, l level, m receiver.Message, audience []target) error {
+	further := cmp.Or(m.Event, receiver.Worse)
 	m.Event = receiver.Began
 	var ids []string
 	for _, to := range audience {
 		ids = append(ids, to.id())
 		if slices.Contains(row.Told, to.id()) {
-			m.Event = receiver.Worse
+			m.Event = further
 		} else {
 			row.Told = append(slices.Clip(row.Told), to.id())
 		}
@@ -214,7 +191,9 @@ func (t *tracker) record(ctx context.Context, row fsm.Incident, m receiver.Messa
 // tidy deletes old incidents, old messages, and the messages for removed receivers.
 func (t *tracker) tidy(ctx context.Context, v view) (failed error) {
 	for _, row := range fsm.Incidents(v.state) {
-		if len(v.targets) == 0 || row.Ended != 0 && v.now.Sub(display.Time(row.Ended)) > remembered {
+		old := row.Ended != 0 && v.now.Sub(display.Time(row.Ended)) > remembered
+		waits := func(m *fsm.Message) bool { return m.Incident == row.ID } // waitingFor needs the incident
+		if len(v.targets) == 0 || old && !slices.ContainsFunc(fsm.Messages(v.state), waits) {
 			delete(t.calm, row.ID)
 			failed = errors.Join(failed, propose.InTerm(ctx, t.Env, t.term, &fsm.ForgetIncident{ID: row.ID}))
 		}

@@ -12,8 +12,11 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-func TestCrashedPrimaryIsTwoMessages(t *testing.T) {
-	for down, first := range map[time.Duration]string{time.Second / 2: "failover from db1 to db2", 7 * time.Second: "NO WRITES"} {
+func TestCrashedPrimaryIsOneIncident(t *testing.T) {
+	for down, want := range map[time.Duration]struct{ mails, pages string }{
+		time.Second / 2: {"began", "began over"},
+		7 * time.Second: {"began changed", "began began over over"},
+	} {
 		simnet.Bubble(t, func(t *testing.T) {
 			r := newRig(t, "mail", "pagerduty")
 			_, stop := r.lead()
@@ -23,21 +26,21 @@ func TestCrashedPrimaryIsTwoMessages(t *testing.T) {
 			r.failOver()
 			_, stop = r.lead()
 			r.show(2*time.Second, on(0, finding.ServerDown))
-			r.want("mail", "began", first)
+			r.want("mail", want.mails, "orders: degraded", "failover from db1 to db2")
 			stop()
 			_, stop = r.lead()
 			r.show(20 * time.Second) // the new leader knows nothing yet
 			r.show(20*time.Second, on(0, finding.ServerDown))
 			r.show(3 * time.Second)
 			r.show(2*time.Minute, on(0, finding.ReplicaLag))
-			r.want("mail", "began")
+			r.want("mail", want.mails)
 			r.show(time.Minute, on(0, finding.CrashUncompared))
 			stop()
 			r.show(remembered)
 			r.lead()
 			r.show(time.Minute)
-			r.want("mail", "began over", "took 2m", "db2 is writable, and 2 of 3 proxies")
-			if got := r.want("pagerduty", "began over"); got[0].Incident != got[1].Incident {
+			r.want("mail", want.mails+" over", "orders: well", "took 2m", "db2 is writable, and 2 of 3 proxies")
+			if got := r.want("pagerduty", want.pages); len(openAlerts(got)) > 0 {
 				t.Errorf("the end is for another incident: %+v", got)
 			}
 			if state := r.store.State(); len(fsm.Incidents(state))+len(fsm.Messages(state)) > 0 {
@@ -65,7 +68,7 @@ func TestBriefCrashIsAWarning(t *testing.T) {
 	})
 }
 
-func TestOnlyAWorseIncidentIsSentAgain(t *testing.T) {
+func TestEachChangeOfStateIsSent(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		r := newRig(t, "mail", "pagerduty")
 		r.lead()
@@ -74,13 +77,16 @@ func TestOnlyAWorseIncidentIsSentAgain(t *testing.T) {
 		r.want("pagerduty", "")
 		r.show(time.Minute, on(1, finding.ServerDown))
 		r.show(time.Minute, on(1, finding.PrimaryDown))
-		r.show(easesAfter+time.Minute, on(1, finding.ServerDown))
-		r.want("mail", "began worse worse", "NO WRITES")
-		r.show(10*time.Second, on(1, finding.PrimaryDown))
+		r.want("mail", "began worse worse", "orders: no writes, primary down", "NO WRITES")
+		r.show(15*time.Second, on(1, finding.ServerDown))
+		r.want("mail", "began worse worse changed", "orders: degraded, takes writes again, server down (db2)")
+		r.show(6*time.Second, on(1, finding.PrimaryDown))
+		r.want("pagerduty", "began began changed began", "no writes")
+		r.show(15*time.Second, on(1, finding.ServerDown))
 		r.show(2*time.Minute, on(1, finding.ServerDown), on(2, finding.ReplicaLag))
-		r.want("mail", "began worse worse worse began", "db3")
-		r.show(2 * time.Minute)
-		r.want("pagerduty", "worse worse worse over")
+		r.want("mail", "began worse worse changed worse changed worse", "orders: degraded, replica lag (db3)")
+		r.show(15 * time.Second)
+		r.want("pagerduty", "began began changed began changed over over over")
 	})
 }
 
@@ -95,8 +101,8 @@ func TestOldWarningMasksNothingOnItsHost(t *testing.T) {
 		r.want("mail", "began worse", "replica lag (db2)")
 		r.show(time.Minute, on(1, finding.ServerDown), lag)
 		r.show(easesAfter+time.Minute, old)
-		r.want("pagerduty", "worse over")
-		r.want("mail", "began worse worse")
+		r.want("pagerduty", "began changed")
+		r.want("mail", "began worse worse changed", "orders: degraded, proxy down")
 	})
 }
 
@@ -106,7 +112,7 @@ func TestBlipsAndFlapping(t *testing.T) {
 		r.lead()
 		flap := func(present, absent time.Duration) {
 			for range 8 {
-				r.show(present, on(1, finding.ServerDown))
+				r.show(present, apart(1, finding.SettingUnsafe))
 				r.show(absent, on(1, finding.HandsOff))
 			}
 		}
@@ -167,7 +173,7 @@ func TestHungReceiverDelaysNoOther(t *testing.T) {
 		}
 		r.locked(func() { r.hung = "" })
 		r.show(2 * time.Minute)
-		r.want("mail", "began over")
+		r.want("mail", "began changed over") // a new leader is not sure of the end at once
 		if got := m.Findings(r.store.State()); len(got) > 0 {
 			t.Errorf("findings %+v", got)
 		}

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -22,7 +23,7 @@ const (
 )
 
 // lastsAfter is how long a trouble must have had a level, or a worse one, before anybody is told.
-var lastsAfter = [...]time.Duration{warning: time.Minute, urgent: 15 * time.Second, writesStopped: 5 * time.Second}
+var lastsAfter = [...]time.Duration{warning: time.Minute, urgent: 15 * time.Second}
 
 // trouble is the recent past of one incident key.
 type trouble struct {
@@ -41,6 +42,24 @@ func (t trouble) lasting() level {
 		l--
 	}
 	return l
+}
+
+// fill returns a trouble's held after one more look.
+func fill(found bool, held, limit time.Duration) time.Duration {
+	if found {
+		return min(held+lookEvery, limit)
+	}
+	return max(held-lookEvery, 0)
+}
+
+func byWeight(a, b trouble) int {
+	weight := func(t trouble) level {
+		if t.StopsWrites {
+			return writesStopped
+		}
+		return t.level
+	}
+	return cmp.Or(cmp.Compare(weight(b), weight(a)), b.since.Compare(a.since))
 }
 
 func (t trouble) all() []api.Finding { return append([]api.Finding{t.Cause}, t.Consequences...) }
@@ -63,7 +82,7 @@ const unrelatedAfter = 10 * time.Minute
 // addition finds a lasting warning that has joined an old one. They share a key only because they are on one host.
 func (t trouble) addition(row fsm.Incident, now time.Time) (_ api.Finding, found bool) {
 	known := func(f api.Finding) bool { return slices.Contains(row.Kinds, f.Kind) }
-	if row.Level != warning || t.level != warning || !t.has(known) {
+	if t.level != warning || !t.has(known) {
 		return api.Finding{}, false
 	}
 	for _, f := range t.all() {
@@ -79,8 +98,6 @@ func levelOf(in finding.Incident) level {
 	switch {
 	case in.Severity == api.SeverityNote:
 		return harmless
-	case in.StopsWrites:
-		return writesStopped
 	case in.Severity == api.SeverityCritical:
 		return urgent
 	}
@@ -107,12 +124,8 @@ func (before troubles) after(findings []api.Finding, now time.Time) troubles {
 		next[in.Key] = t
 	}
 	for key, t := range next {
-		for l := warning; l <= writesStopped; l++ {
-			if l <= t.level {
-				t.held[l] = min(t.held[l]+lookEvery, lastsAfter[l])
-			} else {
-				t.held[l] = max(t.held[l]-lookEvery, 0)
-			}
+		for l := warning; l <= urgent; l++ {
+			t.held[l] = fill(l <= t.level, t.held[l], lastsAfter[l])
 		}
 		next[key] = t
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/notify/receiver"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -27,22 +28,20 @@ func clock(nanos int64) string { return display.Time(nanos).Format(time.DateTime
 
 // writes says what the heartbeats show of a group's writes, and whether they go on.
 func (v view) writes(g *fsm.HostGroup) (_ string, confirmed bool) {
-	stops := func(f api.Finding) bool { return f.StopsWrites && (f.Group == "" || f.Group == g.Name) }
-	if i := slices.IndexFunc(v.findings, stops); i >= 0 {
-		return fmt.Sprintf("Host group %s takes NO WRITES (%s).", g.Name, v.findings[i].Kind), false
-	}
-	primary := display.Servers(v.state).Of(g.Datasources[g.Writable])
-	serving, proxies := v.Health.Serving(v.state, g)
+	seen, primary := v.groups[g.Name].writes, display.Servers(v.state).Of(g.Datasources[g.Writable])
+	serving, proxies := seen.Serving, seen.Proxies
 	switch open := v.state.Switch(g.OpenSwitch); {
+	case seen.Flow == incident.Stopped:
+		return fmt.Sprintf("Host group %s takes NO WRITES: %s.", g.Name, seen.Why), false
 	case open != nil && open.ChangesRole():
 		return fmt.Sprintf("An operator is moving the writes of host group %s between its sites.", g.Name), false
-	case g.Site.Role == fsm.SiteFrozen:
-		return fmt.Sprintf("Host group %s serves NO CLIENT at this site, because the other site was promoted.", g.Name), false
+	case seen.Flow == incident.Unknown:
+		return fmt.Sprintf("It is UNKNOWN whether clients can write to host group %s: %s.", g.Name, seen.Why), false
 	case g.Site.Role == fsm.SiteStandby:
 		return fmt.Sprintf("Host group %s is a read-only standby here, and its source's writes do not depend on it. %d of %d proxies reach its primary %s.",
 			g.Name, serving, proxies, primary), serving > 0
-	case serving == 0:
-		return fmt.Sprintf("Host group %s may take no writes: no proxy is known to reach a writable %s, or no replica acknowledges its commits.", g.Name, primary), false
+	case seen.Why != "":
+		return fmt.Sprintf("Host group %s has committed writes in the last seconds, but %s.", g.Name, seen.Why), false
 	}
 	line := fmt.Sprintf("Host group %s takes writes: its primary %s is writable, and %d of %d proxies reach it.", g.Name, primary, serving, proxies)
 	if v.about(finding.LockQueue, g.Datasources[g.Writable]) != "" {
@@ -81,31 +80,45 @@ func (v view) application(group string) []string {
 }
 
 func (v view) ofTrouble(t trouble, l level) receiver.Message {
-	names, cause := display.Servers(v.state), t.Cause
-	m := receiver.Message{
-		Urgent: l >= urgent, Title: strings.ReplaceAll(cause.Kind, "-", " "),
-		Happened: []string{names.In(cause.Text)}, Application: v.application(cause.Group), Do: v.remedy(cause),
-	}
-	if cause.Subject != cause.Group && cause.Subject != finding.Cluster {
-		m.Title += " (" + names.Of(cause.Subject) + ")"
-	}
-	if l == writesStopped {
-		m.Title = "no writes, " + m.Title
-	}
-	if cause.Group != "" {
-		m.Title = v.titled(cause.Group) + ": " + m.Title
+	m := v.describe(t)
+	m.Urgent, m.Application = l >= urgent, v.application(t.Cause.Group)
+	if t.Cause.Group != "" {
+		m.Title = v.titled(t.Cause.Group) + ": " + m.Title
 	} else {
 		m.Title += atSite(v.state)
 	}
-	for _, f := range t.Consequences {
-		if f.Severity != api.SeverityNote {
-			m.Happened = append(m.Happened, "also: "+clip.Marked(names.In(f.Text), maxConsequence))
-		}
+	return m
+}
+
+// describe words a trouble's cause, consequences and remedy. Of further troubles it names only the causes.
+func (v view) describe(t trouble, further ...trouble) receiver.Message {
+	names, cause := display.Servers(v.state), t.Cause
+	m := receiver.Message{Title: strings.ReplaceAll(cause.Kind, "-", " "), Happened: []string{names.In(cause.Text)}, Do: v.remedy(cause)}
+	if cause.Subject != cause.Group && cause.Subject != finding.Cluster {
+		m.Title += " (" + names.Of(cause.Subject) + ")"
 	}
+	m.Happened = slices.Concat(m.Happened, v.also(causes(further)), v.also(t.Consequences))
 	if i := slices.IndexFunc(t.Consequences, func(f api.Finding) bool { return f.StopsWrites }); i >= 0 && !cause.StopsWrites {
 		m.Do = slices.Insert(m.Do, 0, names.In(t.Consequences[i].Remedy))
 	}
 	return m
+}
+
+func causes(list []trouble) (found []api.Finding) {
+	for _, t := range list {
+		found = append(found, t.Cause)
+	}
+	return found
+}
+
+func (v view) also(list []api.Finding) (lines []string) {
+	names := display.Servers(v.state)
+	for _, f := range list {
+		if f.Severity != api.SeverityNote {
+			lines = append(lines, "also: "+clip.Marked(names.In(f.Text), maxConsequence))
+		}
+	}
+	return lines
 }
 
 func (v view) remedy(f api.Finding) []string {
@@ -124,53 +137,16 @@ func (v view) remedy(f api.Finding) []string {
 	return append(lines, fmt.Sprintf("`zeroctl status` shows the present state. The manual has more at %s.", f.Anchor))
 }
 
-func (v view) ofFailover(s *fsm.Switch, shown api.Switch, l level) receiver.Message {
-	names := display.Servers(v.state)
-	from, to := names.Of(s.FromAddress), names.Of(s.ToAddress)
-	m := receiver.Message{
-		Urgent: l >= urgent, Title: fmt.Sprintf("%s: failover from %s to %s", v.titled(s.Group), from, to), Application: v.application(s.Group),
-		Happened: []string{
-			fmt.Sprintf("The primary %s of host group %s has failed, and %s has taken over.", from, s.Group, to),
-			"The reason: " + names.In(s.Reason),
-		},
-		Do: []string{
-			fmt.Sprintf("Start %s if it stays down. Another message follows when it is a replica again.", from),
-			fmt.Sprintf("`zeroctl agent log %s` shows why it stopped, and `zeroctl switch show %s` shows the failover.", from, s.ID),
-		},
-	}
-	if disk := v.about(finding.ServerDisk, s.FromAddress); disk != "" {
-		m.Happened = append(m.Happened, "also: "+names.In(disk))
-	}
-	g := v.state.Group(s.Group)
-	if _, resumed := v.writes(g); resumed && g.Site.Writes() && shown.OutageMS > 0 {
-		about := "about"
-		if shown.OutageAtLeast {
-			about = "at least"
-		}
-		m.Application = append(m.Application, fmt.Sprintf("Writes were interrupted for %s %.1f s.", about, shown.OutageMS/1000))
-	}
-	switch {
-	case v.isStandby(s.Group):
-		m.Application = append(m.Application, "The new primary fetches what it lacks from the source.")
-	case s.MayBeLost != "":
-		m.Application = append(m.Application, "ACKNOWLEDGED WRITES MAY BE LOST: "+names.In(s.MayBeLost))
-	case s.Policy == fsm.PolicyLossless:
-		m.Application = append(m.Application, "No acknowledged write was lost.")
-	}
-	for _, f := range v.findings {
-		blocks := f.Kind == string(finding.FailoverUnreviewed) || f.Kind == string(finding.FailoverLimited)
-		if blocks && f.Group == s.Group {
-			m.Do = append(m.Do, names.In(f.Text))
-		}
-	}
-	return m
-}
-
 func (v view) ofEnd(row fsm.Incident) receiver.Message {
 	took := max(time.Duration(row.Ended-row.Since), time.Second).Round(time.Second)
 	m := receiver.Message{
 		Event: receiver.Over, Title: row.Title, Application: v.application(row.Group), Do: []string{"Nothing."},
 		Happened: []string{fmt.Sprintf("It is over. It began at %s, and took %s.", clock(row.Since), took)},
+	}
+	if isAvailability(&row) && v.groups[row.Group] == nil {
+		m.Title = row.Group + ": removed from the configuration"
+	} else if row.Level == writesStopped && v.groups[row.Group] != nil { // of release 0.5, whose title says "no writes"
+		m.Title = v.titled(row.Group) + ": the outage that began at " + clock(row.Since)
 	}
 	if len(finding.Problems(v.findings)) > 0 {
 		m.Do = []string{"`zeroctl status` shows other things that need a look."}
