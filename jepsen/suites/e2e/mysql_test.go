@@ -152,6 +152,7 @@ func (s *scene) crashedAndCut(t *testing.T, ctx context.Context) {
 		t.Errorf("the old primary is %q, want %q", record.Fenced, api.FencedDead)
 	}
 	s.startServer(t, ctx, old)
+	s.follows(t, ctx, old) // before its first look, the agent would blame my.cnf for the lifted super_read_only
 	s.letReplicasIn(t, ctx, old)
 	s.allFollow(t, ctx)
 	l.endWhole(t, ctx)
