@@ -127,3 +127,31 @@ func TestRealRestartDuringLag(t *testing.T) {
 		t.Errorf("it has applied %s", now)
 	}
 }
+
+// TestRealOneConnectionAfterAGap counts the dumps at a primary that is back before the keepers.
+func TestRealOneConnectionAfterAGap(t *testing.T) {
+	a, b := pair(t)
+	a.exec(t, "SET GLOBAL rpl_semi_sync_master_enabled=1")
+	b.replicate(t, a)
+	b.keeper.grants = []api.Grant{grant(stamp(0, api.StepIdle), 0, a.me.Address, true)}
+	b.run(b.keeper)
+	a.awaitAcknowledgers(t, 1)
+	eventually(t, "the replica hears its source", func() bool { return b.keeper.last().Receiving && b.keeper.last().HeardMS >= 0 })
+	const dumps = " FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='Slave_connections'"
+	want := a.value(t, "SELECT VARIABLE_VALUE+1"+dumps)
+	b.keeper.set(func() { b.keeper.down = true })
+	ok(t, a.mariadb.Pause(t.Context()))
+	defer a.mariadb.Resume()
+	eventually(t, "the receiver pauses", func() bool {
+		return b.value(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO'") == "0"
+	})
+	a.mariadb.Resume()
+	b.keeper.set(func() { b.keeper.down = false })
+	eventually(t, "the replica connects", func() bool { return a.value(t, "SELECT VARIABLE_VALUE>="+want+dumps) == "1" })
+	beats := b.keeper.count()
+	eventually(t, "more grants arrive", func() bool { return b.keeper.count() > beats+10 })
+	if got := a.value(t, "SELECT VARIABLE_VALUE"+dumps); got != want {
+		t.Errorf("the primary counts %s connections, want %s", got, want)
+	}
+	a.exec(t, "CREATE DATABASE app") // b acknowledges
+}
