@@ -145,7 +145,7 @@ func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatA
 	a.awaitClosedLog(ctx)
 	beat := a.heartbeat(seq)
 	beat.Twin, beat.Tasks.CanRestart = a.contact.Last().Conflict != "", a.handlers[api.RestartDatasource] != nil
-	beat.Stopping = a.contact.Stopping()
+	beat.AwaitsTurn, beat.Stopping = a.contact.Stop()
 	beat.Tasks.CanRewind = a.handlers[api.RewindRestore] != nil && (beat.Tasks.CanBackup || beat.Archive.Policy == "")
 	beat.Tasks.InspectsClones = a.handlers[api.RecipientInspect] != nil
 	ctx, cancel := context.WithTimeout(ctx, a.beatTimeout())

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/activation"
 	"github.com/zerokeeper/zero/agent/internal/backuplock"
 	"github.com/zerokeeper/zero/agent/internal/clients"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
@@ -80,7 +81,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		a.witness = fenceWitness{a, db}
 		fencer.Witness = a.witness
 		a.follower.Accounts = db
-		a.loops = append(a.loops, (&shutdown.Announcer{Dir: cfg.DataDir, Boot: boot, Status: a.server.Status, Contact: a.contact, Log: a.log}).Run)
+		a.loops = append(a.loops, (&shutdown.Announcer{Dir: cfg.DataDir, Boot: boot, Status: a.server.Status, Contact: a.contact, Log: a.log, PowersOff: activation.PowersOff}).Run)
 		a.loops = append(a.loops, (&shutdown.Watcher{Database: db, Server: a.server, Log: a.log}).Run)
 	}
 	return a, nil

@@ -50,7 +50,7 @@ var layers = []layer{
 	// A feature imports neither the keeper nor another feature. Its tests may run whole keepers.
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The choice of a donor compares positions as the components do.
-	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", components + "eligibility", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
+	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", components + "eligibility", components + "stops", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: "cluster/keeper/monitor", own: []string{"cluster/keeper/monitor", "cluster/keeper/feature", components + "suspension", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
@@ -140,7 +140,7 @@ const (
 // component is the row for a component of the keeper. Every component may import the contract of features and the helpers that have no state.
 // Its tests may run whole keepers.
 func component(name string, others ...string) layer {
-	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "sitekey", components + "suspension", components + "eligibility", "fsm", "transport"}
+	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "phrase", components + "position", components + "propose", components + "scope", components + "sitekey", components + "suspension", components + "eligibility", components + "stops", "fsm", "transport"}
 	return layer{dir: components + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 

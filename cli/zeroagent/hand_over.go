@@ -23,6 +23,9 @@ auto_failover, the keepers switch over from a primary, and take a replica out of
 semi-sync set unless it is the last one. hand-over prints what they did, or why they did
 nothing. It fails if the agent does not answer or --wait is over.
 
+While another server of the group is being restarted, hand-over first waits for its return,
+unless this host powers off. The last 6 seconds of --wait are kept for moving the role.
+
 hand-over reaches the agent through the data directory in the agent's settings file. If the
 agent gets --data on its command line, pass the same flag here. A server that keeps running
 rejoins the semi-sync set after 20 seconds.`,

@@ -23,6 +23,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/secrets"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/settings"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/sites"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/verify"
 	"github.com/zerokeeper/zero/fsm"
@@ -124,6 +125,7 @@ func foreignOf(g Group) func() []api.ForeignKeeper {
 type agentsLink struct {
 	fleet    fleet.Fleet
 	replicas *replicas.Record
+	*stops.Claims
 }
 
 // Beat implements feature.Agents.

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/events"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/trends"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
@@ -83,7 +84,7 @@ func New(cfg Config) (*Keeper, error) {
 	}
 	k.events = events.New(k.env, k.term.current, cfg.StartEvents)
 	k.components = newComponents(cfg, k.env, &k.term)
-	k.env.Resume, k.env.Agents, k.env.Fleet = k.fleet.Voters.Resume, agentsLink{k.fleet, k.replicas}, k.health.Fleet
+	k.env.Resume, k.env.Agents, k.env.Fleet = k.fleet.Voters.Resume, agentsLink{k.fleet, k.replicas, new(stops.Claims)}, k.health.Fleet
 	k.env.NoteTwin, k.env.NotePlain = k.fleet.Names.NoteTwin, k.roster.Callers.Note
 	k.handlers = k.handlerTable()
 	var err error

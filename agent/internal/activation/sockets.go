@@ -48,6 +48,20 @@ func HostStopping(ctx context.Context) bool {
 	return err == nil && strings.TrimSpace(state) == "stopping"
 }
 
+// PowersOff reports whether systemd is shutting the host down for good, and not for a reboot.
+func PowersOff(ctx context.Context) (bool, error) {
+	if !UnderSystemd() {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	jobs, err := Systemctl(ctx, "list-jobs", "--no-legend", "--full")
+	final := func(unit string) bool {
+		return unit == "poweroff.target" || unit == "halt.target" || unit == "exit.target"
+	}
+	return slices.ContainsFunc(strings.Fields(jobs), final), err
+}
+
 // Systemctl runs that program, and returns its output.
 func Systemctl(ctx context.Context, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)

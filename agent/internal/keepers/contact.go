@@ -36,6 +36,7 @@ type Contact struct {
 	link Link
 	last Answer
 	stop string // see SetStopping
+	turn string // see AwaitTurn
 }
 
 // Answer is the keepers' last answer.
@@ -101,8 +102,23 @@ func (c *Contact) StandIn(grant api.Grant) {
 func (c *Contact) SetStopping(id string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stop = id
+	c.stop, c.turn = id, ""
 	c.Hurry()
+}
+
+// AwaitTurn makes the heartbeats ask for a stop's turn under that id, until SetStopping. An empty id ends the question.
+func (c *Contact) AwaitTurn(id string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.turn = id
+	c.Hurry()
+}
+
+// Stop returns the ids of AwaitTurn and SetStopping from one moment, because a heartbeat with neither ends a turn.
+func (c *Contact) Stop() (awaitsTurn, stopping string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.turn, c.stop
 }
 
 // Stopping returns the id of the announced stop, or "".

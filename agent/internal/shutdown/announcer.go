@@ -21,7 +21,10 @@ type Announcer struct {
 	Status  func() health.Status
 	Contact *keepers.Contact
 	Log     hclog.Logger
+	// PowersOff reports whether the host is being turned off. Without it, no stop waits for a turn.
+	PowersOff func(context.Context) (bool, error)
 
+	turn    turnWait
 	verdict api.StopVerdict // on the newest request
 	written api.StopVerdict
 	pid     int       // of the server that is to stop
@@ -39,7 +42,9 @@ func (a *Announcer) Run(ctx context.Context) {
 		switch {
 		case found && err == nil && clock.Until(r.Until) > 0:
 			a.patient = r.Patient
-			a.answer(r.ID)
+			a.answer(ctx, r)
+		case a.turn.id != "": // the command was ended, and the stop may follow at once
+			a.announce()
 		case a.Contact.Stopping() != "" && a.runsAgain():
 			a.Contact.SetStopping("")
 		}
@@ -52,12 +57,14 @@ func (a *Announcer) runsAgain() bool {
 	return now.State.Reachable && (now.PID != a.pid || time.Since(a.asked) > noticeLasts)
 }
 
-func (a *Announcer) answer(id string) {
+func (a *Announcer) answer(ctx context.Context, r request) {
 	a.asked = time.Now()
-	if id != a.verdict.ID {
-		a.begin(id)
+	if r.ID != a.verdict.ID {
+		a.begin(ctx, r)
 	}
-	if !a.verdict.Ready {
+	if a.turn.id != "" {
+		a.listenForTurn()
+	} else if !a.verdict.Ready {
 		a.listen()
 	}
 	if a.verdict == a.written {
@@ -69,8 +76,9 @@ func (a *Announcer) answer(id string) {
 	}
 }
 
-func (a *Announcer) begin(id string) {
-	a.verdict = api.StopVerdict{ID: id, Ready: true}
+func (a *Announcer) begin(ctx context.Context, r request) {
+	a.dropTurn()
+	a.verdict = api.StopVerdict{ID: r.ID, Ready: true}
 	switch now := a.Status(); {
 	case now.Clone.Suspended: // the agent itself waits for this stop
 		a.verdict.Text = "nothing to hand over: " + now.Clone.Why()
@@ -81,11 +89,20 @@ func (a *Announcer) begin(id string) {
 	case now.Memory.HostGroup == "":
 		a.verdict.Text = "nothing to hand over: the server is in no host group"
 	default:
-		a.verdict = api.StopVerdict{ID: id, Text: "the keepers have not answered yet"}
+		a.verdict = api.StopVerdict{ID: r.ID, Text: "the keepers have not answered yet"}
 		a.pid, a.looks = now.PID, 0
-		a.Log.Info("the database server is about to stop: asking the keepers to move its role")
-		a.Contact.SetStopping(id)
+		if a.takesTurns(ctx, r) {
+			a.askForTurn(r)
+		} else {
+			a.announce()
+		}
 	}
+}
+
+func (a *Announcer) announce() {
+	a.turn = turnWait{}
+	a.Log.Info("the database server is about to stop: asking the keepers to move its role")
+	a.Contact.SetStopping(a.verdict.ID)
 }
 
 // listen takes the verdict from the last heartbeat's answer.

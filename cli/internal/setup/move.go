@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +78,7 @@ func (h *host) surveyMove(ctx context.Context, given string) error {
 			}
 			h.Keepers = append(h.Keepers, m.Address)
 		}
-		return h.mayMove(v)
+		return h.mayMove(ctx, v)
 	case h.has(api.RoleKeeper) && slices.Contains(h.Endpoints, own):
 		h.Keepers = h.Endpoints
 		h.result.note("No keeper leads. This command waits until most keepers are back, so run it on their hosts meanwhile.")
@@ -106,7 +107,7 @@ func (h *host) knownAs(v view) string {
 }
 
 // mayMove finds the keepers' refusals before the server stops.
-func (h *host) mayMove(v view) error {
+func (h *host) mayMove(ctx context.Context, v view) error {
 	if h.Server == nil {
 		return nil
 	}
@@ -119,10 +120,24 @@ func (h *host) mayMove(v view) error {
 		return refuse("%s is still the address of another server: move or remove that one first; hosts that swap addresses can take DNS names", to)
 	case g.Frozen != "":
 		return refuse("host group %s is frozen: run `zeroctl group thaw %[1]s` first", g.Name)
-	case len(g.Datasources) < 3:
-		h.result.note("%s has no spare server, so writes may wait while this one restarts.", g.Name)
+	}
+	if err := h.noteStopCost(ctx, h.knownAs(v)); err != nil {
+		return err
 	}
 	h.result.note("Accounts, firewalls and certificates of your own that name %s must name %s too.", h.Moving.Former[0], h.IP)
+	return nil
+}
+
+// noteStopCost passes on what the keepers say about the server's stop.
+func (h *host) noteStopCost(ctx context.Context, address string) error {
+	var plan api.RestartPlanAnswer
+	if err := h.fleet.read(ctx, api.RestartPlan, api.RestartPlanRequest{HostGroup: h.Group}, &plan); err != nil {
+		return fmt.Errorf("ask what the restart of %s costs: %w", address, err)
+	}
+	own := find(plan.Servers, func(s api.RestartServer) bool { return s.Address == address })
+	if cost := cmp.Or(own.StopCost, own.Last); cost != "" {
+		h.result.note("The server restarts: %s.", cost)
+	}
 	return nil
 }
 

@@ -96,12 +96,8 @@ func (v view) planAuto(address string) (string, error) {
 // commitsWouldWait reports whether a MySQL primary has no acknowledging replica but the recipient. The clone plugin deletes
 // the recipient's data first, and the primary's heartbeat shows waiting commits too late.
 func (v view) commitsWouldWait(recipient string) bool {
-	acknowledges := func(address string) bool {
-		s := v.servers[address]
-		return address != recipient && v.group.Replica(address) != "" && s.fresh && s.Receiving && s.SemiSync.Replica
-	}
-	return v.group.IsMySQL() && !v.group.MayDegrade() && v.servers[v.primary()].SemiSync.Source &&
-		!slices.ContainsFunc(v.group.Datasources, acknowledges)
+	group := v.stops()
+	return v.group.IsMySQL() && group.CommitsWait() && !group.Relieved(recipient)
 }
 
 // operatorsOwn refuses an automatic clone into a server whose data only an operator may replace.

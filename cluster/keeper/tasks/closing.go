@@ -19,12 +19,11 @@ const closeWait = 12 * time.Second
 // allows it while writes wait anyway. Only an operator's holdWrites stops writes that the recipient acknowledges.
 func (v view) closingFor(recipient string, holdWrites bool) view {
 	p := v.servers[v.primary()]
-	served := slices.ContainsFunc(v.group.Datasources, func(address string) bool {
-		unseen := !v.servers[address].fresh && v.group.Replica(address) != "" && p.SemiSync.Clients > 0 && !p.commitsStuck()
-		return address != recipient && (unseen || v.acknowledges(address))
-	})
-	allowed := holdWrites || v.group.Settings.CloneAlone && !v.acknowledges(recipient)
-	commitsWouldWait := !served && p.SemiSync.Source && !v.group.MayDegrade()
+	group := v.stops()
+	silent := func(address string) bool { return address != recipient && !v.servers[address].fresh }
+	unseen := slices.ContainsFunc(v.group.ReplicaSet(), silent) && p.SemiSync.Clients > 0 && !p.commitsStuck() // a server may outlive its agent
+	allowed := holdWrites || v.group.Settings.CloneAlone && !group.Acknowledges(recipient)
+	commitsWouldWait := group.CommitsWait() && !group.Relieved(recipient) && !unseen
 	v.closing = allowed && commitsWouldWait && p.Tasks.CanRepair && !v.group.Rewind.Closed
 	return v
 }

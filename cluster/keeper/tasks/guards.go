@@ -2,8 +2,8 @@ package tasks
 
 import (
 	"cmp"
-	"slices"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -12,16 +12,26 @@ import (
 func refused(format string, args ...any) error { return api.Errorf(api.TaskRefused, format, args...) }
 
 // settled fails while the group's primary is in question.
-func (v view) settled() error {
-	switch g := v.group; {
-	case g.IsFrozen():
-		return api.Errorf(api.GroupFrozen, "host group %s is frozen, so its primary is not known: see `zeroctl group show %s`", g.Name, g.Name)
-	case g.OpenSwitch != "":
-		return api.Errorf(api.SwitchInProgress, "switch %s of host group %s is open: try again after the switch", g.OpenSwitch, g.Name)
-	case g.Rewind.Holds() && (g.Rewind.Undecided() || g.Rewind.Disturbs()):
-		return v.rewinding()
-	}
-	return nil
+func (v view) settled() error { return stops.Settled(v.group, stops.Lookup) }
+
+// admit lets a job take its server if guard accepts the newest view. Other commands see the job until release.
+func (f *Feature) admit(job stops.Job, guard func(*fsm.State, view) error) (release func(), err error) {
+	return stops.Admit(f.env.Agents, job, func() error {
+		state := f.env.Store.State()
+		v, err := f.groupIn(state, job.Address)
+		if err != nil {
+			return err
+		}
+		return guard(state, v)
+	})
+}
+
+// admitClone is admit for a planned clone. id is empty until the clone is recorded.
+func (f *Feature) admitClone(address, id string, closing bool) (release func(), err error) {
+	return f.admit(stops.Job{Work: stops.Clone, Address: address, ID: id}, func(_ *fsm.State, v view) error {
+		v.closing = closing
+		return v.mayBegin(address)
+	})
 }
 
 func (v view) rewinding() error {
@@ -31,12 +41,10 @@ func (v view) rewinding() error {
 // mayReplace checks that a server's data may be replaced. No option overrides these checks. R27 needs the primary's answer, so
 // primaryHasAll checks it.
 func (v view) mayReplace(address string) error {
-	if err := v.settled(); err != nil {
+	if err := stops.Settled(v.group, stops.Clone); err != nil {
 		return err
 	}
 	switch p := v.servers[v.primary()]; {
-	case v.group.Rewind.Undecided():
-		return v.rewinding()
 	case address == v.primary():
 		return refused("%s is the primary of host group %s: switch to another server first", address, v.group.Name)
 	case v.servers[address].apart == fsm.ApartHandsOff:
@@ -57,27 +65,19 @@ func (v view) mayBegin(address string) error {
 	if err := v.mayReplace(address); err != nil {
 		return err
 	}
-	others := slices.DeleteFunc(slices.Clone(v.group.Datasources), func(a string) bool { return a == address })
-	for _, other := range others {
-		if v.running(other, api.TaskClone) != "" {
-			return v.oneAtATime(other)
-		}
+	group := v.stops()
+	cost := group.Cost(address)
+	if err := group.Obstacle(stops.Clone, address); err != nil {
+		return cost.Explain(err)
 	}
-	waits := !v.group.MayDegrade() && v.servers[v.primary()].SemiSync.Source
-	if waits && !v.closing && !v.closedFor(address) && v.acknowledges(address) && !slices.ContainsFunc(others, v.acknowledges) {
-		return refused("only %s acknowledges commits, so writes would stop during its clone: add or repair another replica, accept the pause with --hold-writes, or run `zeroctl group write-alone`", address)
+	if cost.Level == stops.Writes && !v.closing && !v.closedFor(address) {
+		return refused("%s: add or repair another replica, accept the pause with --hold-writes, or run `zeroctl group write-alone`", cost.Text)
 	}
 	return nil
 }
 
 func (v view) oneAtATime(recipient string) error {
 	return api.Errorf(api.TaskInProgress, "a clone of %s is running, and host group %s runs one at a time: see `zeroctl clone status`", recipient, v.group.Name)
-}
-
-func (v view) acknowledges(address string) bool {
-	s := v.servers[address]
-	follows := s.alive() && s.Receiving && s.Source == v.primary()
-	return follows && s.SemiSync.Replica && s.Unfit == "" && s.apart != fsm.ApartAbandoned
 }
 
 // maySwap checks a finished copy. task is nil if the clone is not recorded yet.

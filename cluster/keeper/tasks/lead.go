@@ -104,6 +104,13 @@ func (f *Feature) autoClone(ctx context.Context, term uint64, v view) error {
 // launch records and orders a task of the leader's own. A refusal by the primary or the agent is recorded as a failure,
 // which shows the reason and starts the back-off.
 func (f *Feature) launch(ctx context.Context, term uint64, v view, command *fsm.StartTask) error {
+	if command.Kind == fsm.TaskClone {
+		release, err := f.admitClone(command.Address, "", command.Closes)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
 	result, err := f.propose(ctx, term, command)
 	if err != nil {
 		return err

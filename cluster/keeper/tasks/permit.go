@@ -2,8 +2,6 @@ package tasks
 
 import (
 	"context"
-	"maps"
-	"sync"
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
@@ -69,7 +67,9 @@ func (f *Feature) begin(v view, address string, r api.ClonePermitRequest) (peer 
 	if donor != "" {
 		peer = f.peer(donor)
 	}
-	return peer, f.permits.take(v, fsm.TaskKey{Address: address, Kind: fsm.TaskClone, ID: r.ID})
+	release, err := f.admitClone(address, r.ID, false)
+	time.AfterFunc(permitHold, release)
+	return peer, err
 }
 
 // recordedElsewhere refuses a server that another group has dropped from its configuration, but still counts on (R20).
@@ -95,30 +95,3 @@ func (f *Feature) primaryHasAll(ctx context.Context, v view) error {
 
 // permitHold is how long a permit excludes other servers, unless a heartbeat reports the clone earlier.
 const permitHold = 2 * time.Second
-
-// permits keeps two agents of one group from starting clones between two heartbeats.
-type permits struct {
-	mu   sync.Mutex
-	last map[string]permitted // by host group
-}
-
-type permitted struct {
-	key fsm.TaskKey
-	at  time.Time
-}
-
-func (p *permits) take(v view, key fsm.TaskKey) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	maps.DeleteFunc(p.last, func(_ string, old permitted) bool { return v.now.Sub(old.at) >= permitHold })
-	if old, held := p.last[v.group.Name]; held && old.key.Address != key.Address {
-		if _, reported := v.servers[old.key.Address].report(old.key); !reported {
-			return v.oneAtATime(old.key.Address)
-		}
-	}
-	if p.last == nil {
-		p.last = map[string]permitted{}
-	}
-	p.last[v.group.Name] = permitted{key, v.now}
-	return nil
-}

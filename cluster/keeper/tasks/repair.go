@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -26,8 +27,7 @@ func (f *Feature) repair(ctx context.Context, c *rpc.Request[api.RepairRequest])
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if c.Body.Kind == api.RepairUUID {
-		key := fsm.TaskKey{Address: c.Body.Address, Kind: api.TaskRestart, ID: api.NewUUIDRestart + c.Body.ID}
-		return api.RepairAnswer{Done: "restarted under a new server_uuid", Restart: key.ID}, f.orderRestart(ctx, key)
+		return f.renewUUID(ctx, c.Body)
 	}
 	err = f.env.Agents.Order(ctx, c.Body.Address, api.RepairDatasource, c.Body, &answer)
 	if err == nil && c.Body.Kind == api.RepairRebuilt && v.compared.Version > 0 {
@@ -35,6 +35,23 @@ func (f *Feature) repair(ctx context.Context, c *rpc.Request[api.RepairRequest])
 		answer.Done += ", nor do differences in its rows"
 	}
 	return answer, err
+}
+
+// renewUUID restarts a server under a new server_uuid.
+func (f *Feature) renewUUID(ctx context.Context, r api.RepairRequest) (api.RepairAnswer, error) {
+	key := fsm.TaskKey{Address: r.Address, Kind: api.TaskRestart, ID: api.NewUUIDRestart + r.ID}
+	answer := api.RepairAnswer{Done: "restarted under a new server_uuid", Restart: key.ID}
+	release, err := f.admit(stops.Job{Work: stops.Restart, Address: key.Address, ID: key.ID}, func(_ *fsm.State, v view) error {
+		if cost := v.stops().Cost(r.Address); cost.Last {
+			answer.Done += " (" + cost.Text + ")"
+		}
+		return v.mayRepair(r)
+	})
+	if err != nil {
+		return api.RepairAnswer{}, err
+	}
+	defer release()
+	return answer, f.orderRestart(ctx, key)
 }
 
 // mayRepair checks what only the keepers know. The agent judges its own server.
@@ -58,5 +75,22 @@ func (v view) mayRepair(r api.RepairRequest) error {
 	case !s.Tasks.CanRestart:
 		return refused("the agent of %s cannot start its server: it needs --clone-start-command", r.Address)
 	}
-	return v.settled()
+	group := v.stops()
+	cost := group.Cost(r.Address)
+	if err := group.Obstacle(stops.NewUUID, r.Address); err != nil {
+		return cost.Explain(err)
+	}
+	if cost.Last && cost.Level == stops.Writes && !v.sharesUUID(r.Address) { // the agent restarts only a primary that is closed
+		return refused("%s: add or repair another replica, or run `zeroctl group write-alone`", cost.Text)
+	}
+	return nil
+}
+
+// sharesUUID reports whether another server has this one's server_uuid. The primary serves only one of them at a time,
+// so the other cannot acknowledge before the repair.
+func (v view) sharesUUID(address string) bool {
+	own := v.servers[address].ServerUUID
+	return own != "" && slices.ContainsFunc(v.group.Datasources, func(other string) bool {
+		return other != address && v.servers[other].ServerUUID == own
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -58,7 +59,7 @@ func (f *Feature) restartPlan(ctx context.Context, c *rpc.Request[api.RestartPla
 		answer.Servers = append(answer.Servers, api.RestartServer{
 			Address: address, Primary: address == r.primary(), HandsOff: r.apart[address] == fsm.ApartHandsOff, UptimeS: r.servers[address].UptimeS,
 			Unable: r.unable(address), Unsettled: r.unsettled(address, reach), Last: r.last(address), Restart: r.servers[address].restart(),
-			Rebuild: r.servers[address].Tasks.Rebuild,
+			Rebuild: r.servers[address].Tasks.Rebuild, StopCost: r.stops().Cost(address).Text,
 		})
 	}
 	return answer, nil
@@ -94,9 +95,13 @@ func (f *Feature) restartStart(ctx context.Context, c *rpc.Request[api.RestartSt
 	if f.reported(key) {
 		return rpc.None{}, nil
 	}
-	if err := f.restartViewOf(state, g).mayRestart(key.Address, c.Body.AllowLast); err != nil {
+	release, err := f.admit(stops.Job{Work: stops.Restart, Address: key.Address, ID: key.ID}, func(state *fsm.State, v view) error {
+		return f.restartViewOf(state, v.group).mayRestart(key.Address, c.Body.AllowLast)
+	})
+	if err != nil {
 		return rpc.None{}, err
 	}
+	defer release()
 	f.env.Log.Info("a server is to be restarted", "group", g.Name, "datasource", key.Address, "id", key.ID, "by", c.Caller.ID)
 	return rpc.None{}, f.orderRestart(ctx, key)
 }
@@ -141,7 +146,7 @@ func (r restartView) mayRestart(address string, allowLast bool) error {
 		return refused("%s", r.unable(address))
 	}
 	if err := r.calm(); err != nil {
-		return err
+		return r.stops().Cost(address).Explain(err)
 	}
 	if follows := r.last(address); follows != "" && !allowLast {
 		return refused("%s", follows)
@@ -151,15 +156,10 @@ func (r restartView) mayRestart(address string, allowLast bool) error {
 
 // calm fails unless every server that zero manages runs in its role, and no task conflicts with a restart.
 func (r restartView) calm() error {
-	if err := r.settled(); err != nil {
+	if err := r.stops().Obstacle(stops.Restart, ""); err != nil {
 		return err
 	}
 	for _, address := range r.group.Datasources {
-		for _, kind := range []string{api.TaskRestart, api.TaskClone, api.TaskBackup} {
-			if r.running(address, kind) != "" {
-				return api.Errorf(api.TaskInProgress, "a %s of %s is running", kind, address)
-			}
-		}
 		if why := r.unsettled(address, gtid.Set{}); why != "" && r.apart[address] != fsm.ApartHandsOff {
 			return refused("%s: see `zeroctl status`", why)
 		}
@@ -213,12 +213,8 @@ func (r restartView) unsettled(address string, reach gtid.Set) string {
 
 // last says what follows from the restart of the only replica that acknowledges commits. It is "" for any other server.
 func (r restartView) last(address string) string {
-	counts := func(a string) bool { return r.group.Replica(a) == fsm.ReplicaMember && r.acknowledges(a) }
-	if !counts(address) || slices.ContainsFunc(r.group.Datasources, func(a string) bool { return a != address && counts(a) }) {
-		return ""
+	if cost := r.stops().Cost(address); cost.Last {
+		return cost.Text
 	}
-	if r.group.MayDegrade() {
-		return fmt.Sprintf("only %s acknowledges commits: during its restart, writes are on the primary alone", address)
-	}
-	return fmt.Sprintf("only %s acknowledges commits: during its restart, writes wait", address)
+	return ""
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/fit"
@@ -53,7 +54,7 @@ func (v view) unlikeRecipient(donor, recipient server) string {
 
 // backupSource checks the named server of a full backup, or chooses a server.
 func (v view) backupSource(named string) (string, error) {
-	if err := v.settled(); err != nil {
+	if err := stops.Settled(v.group, stops.Backup); err != nil {
 		return "", err
 	}
 	return v.source("be backed up", named, "", func(_ string, s server) string {
@@ -108,10 +109,10 @@ func (v view) objection(address string, unable func(address string, s server) st
 
 // busy says what would be in the way of a copy, or returns "".
 func (v view) busy(address string) string {
-	switch {
-	case v.running(address, api.TaskClone) != "":
+	switch jobs := v.stops().InTheWay(stops.Backup, address); { // a donor does the work of a backup
+	case slices.ContainsFunc(jobs, func(j stops.Job) bool { return j.Work == stops.Clone }):
 		return "is being rebuilt"
-	case v.running(address, api.TaskBackup) != "":
+	case slices.ContainsFunc(jobs, func(j stops.Job) bool { return j.Work == stops.Backup }):
 		return "is being backed up"
 	case v.servers[address].commitsStuck() && !v.closing:
 		return "has commits that wait for a replica and would block the copy (`zeroctl clone start --hold-writes` ends them)"

@@ -24,6 +24,8 @@ func (f *Feature) cloneStart(ctx context.Context, c *rpc.Request[api.CloneStartR
 		return api.Task{}, err
 	}
 	v = v.closingFor(c.Body.Address, c.Body.HoldWrites)
+	release := func() {}
+	defer func() { release() }()
 	return f.start(ctx, c.Raw, v, v.consentFor(c.Body.Address, c.Body.Force, c.Body.DeleteFirst), func() (*fsm.StartTask, error) {
 		donor, err := v.plan(c.Body.Address, c.Body.Donor)
 		if err != nil {
@@ -32,7 +34,8 @@ func (f *Feature) cloneStart(ctx context.Context, c *rpc.Request[api.CloneStartR
 		if c.Body.DeleteFirst && !v.servers[c.Body.Address].Tasks.CanDeleteFirst {
 			return nil, refused("the agent of %s is too old for --delete-first: upgrade it", c.Body.Address)
 		}
-		if !v.closing { // a primary whose commits wait may not answer, and the permit asks it again
+		release, err = f.admitClone(c.Body.Address, "", v.closing)
+		if err == nil && !v.closing { // a primary whose commits wait may not answer, and the permit asks it again
 			err = f.primaryHasAll(ctx, v)
 		}
 		return v.startTask(fsm.TaskClone, c.Body.Address, donor, c.Caller.ID), err

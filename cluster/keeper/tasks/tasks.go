@@ -23,7 +23,6 @@ type Feature struct {
 	OtherSite func(*fsm.State, *fsm.HostGroup) (position string, exists bool)
 
 	env       *feature.Env
-	permits   permits
 	donations donations
 	term      atomic.Uint64 // in which this keeper last led
 

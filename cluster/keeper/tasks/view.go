@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -15,6 +16,7 @@ type server struct {
 	api.AgentHeartbeatRequest
 	fresh      bool
 	apart      string // why the server stays outside the record
+	neighbour  bool
 	drift      string
 	uncompared bool
 
@@ -55,6 +57,7 @@ type view struct {
 	group   *fsm.HostGroup
 	servers map[string]server
 	tasks   []*fsm.Task // newest first
+	claimed []stops.Job
 	brake   fsm.Hold
 	now     time.Time
 	closing bool // the clone that is being planned closes the primary
@@ -75,11 +78,12 @@ func (v view) primaryClosed() bool {
 
 func viewOf(env *feature.Env, state *fsm.State, g *fsm.HostGroup) view {
 	v := view{group: g, servers: map[string]server{}, tasks: state.Tasks(g), brake: state.Brake(), now: env.Now(), compared: fsm.VerificationOf(state, g)}
+	v.claimed = stops.Claimed(env.Agents)
 	for _, address := range g.Datasources {
 		beat, fresh := env.Agents.Beat(address)
 		v.servers[address] = server{
 			AgentHeartbeatRequest: beat, fresh: fresh, apart: state.Apart(g, address), apartAfterRebuild: state.ApartAfterRebuild(g, v.primary(), address),
-			drift: fsm.Drift(state, address), uncompared: fsm.Uncompared(state, address),
+			drift: fsm.Drift(state, address), uncompared: fsm.Uncompared(state, address), neighbour: state.Neighbour(g, address),
 		}
 	}
 	return v
@@ -93,6 +97,15 @@ func views(env *feature.Env, state *fsm.State) (list []view) {
 }
 
 func (v view) primary() string { return v.group.Datasources[v.group.Writable] }
+
+// stops returns the facts that say what a stop costs, and which work is in the way.
+func (v view) stops() stops.Group {
+	g := stops.Group{HostGroup: v.group, Servers: map[string]stops.Server{}, Tasks: v.tasks, Claimed: v.claimed}
+	for address, s := range v.servers {
+		g.Servers[address] = stops.Server{AgentHeartbeatRequest: &s.AgentHeartbeatRequest, Fresh: s.fresh, Apart: s.apart, Neighbour: s.neighbour}
+	}
+	return g
+}
 
 // asDonor asks the table of eligibility whether a server may be copied.
 func (v view) asDonor(address string) eligibility.Verdict {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -127,7 +128,7 @@ func TestPlan(t *testing.T) {
 		{"twice", had("x", fsm.TaskClone, fsm.TaskRunning, 0), "one at a time"},
 		{"unrecorded clone", on("c", reports("t", api.TaskRunning)), "one at a time"},
 		{"unrecorded end", all(had("c", fsm.TaskClone, fsm.TaskRunning, 0), on("c", reports("t", api.TaskDone))), "b"},
-		{"last to acknowledge", alone, "writes would stop"},
+		{"last to acknowledge", alone, "so writes wait"},
 		{"last to acknowledge, available", all(alone, func(v *view) { v.group.Settings.Policy = fsm.PolicyAvailable }), "a"},
 		{"zone", on("cx", func(s *server) { s.Zone = "west" }), "c"},
 		{"least lag", on("b", func(s *server) { s.LagMS = 1000 }), "c"},
@@ -232,15 +233,11 @@ func TestBackupSource(t *testing.T) {
 
 func TestPermitsExcludeEachOther(t *testing.T) {
 	decide(t, func(v view) (string, error) {
-		var p permits
-		if err := p.take(night(), fsm.TaskKey{Address: "c", Kind: fsm.TaskClone, ID: "t"}); err != nil {
-			t.Fatal(err)
-		}
-		return "", p.take(v, fsm.TaskKey{Address: "x"})
+		v.claimed = []stops.Job{{Work: stops.Clone, Address: "c", ID: "t"}}
+		return "", v.mayBegin("x")
 	}, []decision{
 		{"at once", all(), "one at a time"},
 		{"reported", on("c", reports("t", api.TaskFailed)), ""},
-		{"never started", func(v *view) { v.now = v.now.Add(permitHold) }, ""},
 	})
 }
 

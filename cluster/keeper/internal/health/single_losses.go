@@ -1,8 +1,7 @@
 package health
 
 import (
-	"slices"
-
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -16,11 +15,7 @@ func (r *Reporter) singleLosses(state *fsm.State, g *fsm.HostGroup, failover api
 	}
 	const noReplica = "no replica would be left to acknowledge commits"
 	primary := g.Datasources[g.Writable]
-	running := slices.DeleteFunc(slices.Clone(g.Datasources), func(address string) bool {
-		beat := r.Presence.Agent(address)
-		return address == primary || !beat.Answers() || beat.Unfit != "" || state.Apart(g, address) != "" && !state.Neighbour(g, address)
-	})
-	waits := !g.MayDegrade() && !g.AwaitsFirstReplica()
+	group := stops.Describe(r.Env.Agents, state, g)
 	switch {
 	case len(g.Datasources) == 1:
 		add(primary, "it is the only server", "Add a replica.")
@@ -32,15 +27,13 @@ func (r *Reporter) singleLosses(state *fsm.State, g *fsm.HostGroup, failover api
 		add(primary, "automatic failover is off", "Set `auto_failover` and `enable_switch` to true.")
 	case !failover.Has:
 		add(primary, "no automatic failover would follow ("+failover.Why+")", "Follow the findings.")
-	case waits && (len(running) < 2 || len(loneSuccessors(state, g, primary)) > 0):
+	case group.NeedsReplica() && (group.Cost(primary).Level == stops.Writes || len(loneSuccessors(state, g, primary)) > 0):
 		add(primary, noReplica, thirdServer)
 	}
-	acknowledging := slices.DeleteFunc(running, func(address string) bool {
-		recorded := g.Replica(address)
-		return recorded == "" || recorded == fsm.ReplicaLeaving || !r.Presence.Agent(address).Receiving
-	})
-	if waits && len(acknowledging) == 1 {
-		add(acknowledging[0], noReplica, thirdServer)
+	for _, address := range g.Datasources {
+		if address != primary && group.Cost(address).Level == stops.Writes {
+			add(address, noReplica, thirdServer)
+		}
 	}
 	return list
 }

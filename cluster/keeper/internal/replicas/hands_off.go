@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -24,10 +25,12 @@ func (r *Record) groupHandsOff(ctx context.Context, c *rpc.Request[api.GroupHand
 	if body.ForMS < 0 || body.ForMS > (366*24*time.Hour).Milliseconds() {
 		return rpc.None{}, api.Errorf(api.BadRequest, "forMs %d: want up to a year", body.ForMS)
 	}
-	state := r.Env.Store.State()
-	_, again, err := propose.Replied(state, c.Raw)
-	if g := state.Group(body.HostGroup); err == nil && !again && body.On && g != nil && !g.Removed {
-		err = r.viewRecord(state, g).mayTake(body.Address)
+	_, again, err := propose.Replied(r.Env.Store.State(), c.Raw)
+	if err == nil && !again && body.On {
+		var release func()
+		job := stops.Job{Work: stops.HandsOff, Address: body.Address}
+		release, err = stops.Admit(r.Env.Agents, job, func() error { return r.mayTake(body.HostGroup, body.Address) })
+		defer release()
 	}
 	if err != nil {
 		return rpc.None{}, err
@@ -48,21 +51,24 @@ func (r *Record) groupHandsOff(ctx context.Context, c *rpc.Request[api.GroupHand
 }
 
 // mayTake runs the checks for hands-off that need heartbeats. The state machine runs the others.
-func (v recordView) mayTake(address string) error {
+func (r *Record) mayTake(name, address string) error {
+	state := r.Env.Store.State()
+	g, index := state.GroupOf(address)
+	if g == nil || g.Name != name || index == g.Writable {
+		return nil
+	}
 	refused := func(format string, args ...any) error { return api.Errorf(api.InvalidSwitch, format, args...) }
-	cloning := func(t api.TaskReport) bool { return t.Kind == api.TaskClone && t.State == api.TaskRunning }
-	other := func(r fsm.Recorded) bool { return r.Address != address && v.acknowledges(r) }
-	switch b, recorded := v.beats[address], v.group.Replica(address); {
-	case address == v.primary || !slices.Contains(v.group.Datasources, address):
-	case !b.Fresh():
+	group := stops.Describe(r.Env.Agents, state, g)
+	code, obstacle := api.CodeOf(group.Obstacle(stops.HandsOff, address))
+	switch b, recorded := group.Servers[address], g.Replica(address); {
+	case !b.Fresh:
 		return refused("the agent of %s is silent, so it cannot confirm that it leaves the server alone: start the agent", address)
 	case !b.KnowsApart:
 		return refused("the agent of %s is too old to leave its server alone: upgrade it first", address)
-	case slices.ContainsFunc(b.Tasks.Reports, cloning):
-		return refused("a clone of %s is running: wait for it, or cancel it", address)
-	case recorded != "" && recorded != fsm.ReplicaLeaving && !slices.ContainsFunc(v.group.Recorded, other):
-		return refused("%s is the last acknowledging replica of host group %s: no other member acknowledges now. Add or repair another replica first",
-			address, v.group.Name)
+	case code != api.OK:
+		return refused("%s", obstacle)
+	case recorded != "" && recorded != fsm.ReplicaLeaving && !group.Relieved(address):
+		return group.Cost(address).Explain(refused("%s is the last acknowledging replica of host group %s: add or repair another replica first", address, name))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -82,11 +83,10 @@ func running(beat api.AgentHeartbeatRequest, kind string) bool {
 
 // obstacle says why writes must not stop for a rewind of that server now.
 func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string, target fsm.RewindTarget) error {
+	if err := stops.Describe(d.Env.Agents, state, g).Obstacle(stops.Rewind, address); err != nil {
+		return err
+	}
 	switch primary := g.Datasources[g.Writable]; {
-	case g.IsFrozen():
-		return api.Errorf(api.GroupFrozen, "host group %s is frozen, so its primary is not known: see `zeroctl group show %s`", g.Name, g.Name)
-	case g.OpenSwitch != "":
-		return api.Errorf(api.SwitchInProgress, "switch %s of host group %s is open", g.OpenSwitch, g.Name)
 	case !d.Presence.Agent(address).Answers():
 		return refused("%s or its agent does not answer: repair it, or fail over first", address)
 	case address != primary && !g.Rewind.Closed && d.Presence.Agent(primary).Answers(): // only a rewind of the primary archives its last writes
@@ -122,8 +122,6 @@ func (d *Driver) agentsReady(g *fsm.HostGroup, restored string, target fsm.Rewin
 			return api.Errorf(api.Busy, "this leader has no heartbeat of %s yet", address)
 		case beat.Heard && !beat.KnowsRewind:
 			return api.Errorf(api.UpgradeFirst, "the agent of %s (version %s) is too old for a rewind: upgrade it", address, beat.Version)
-		case beat.Fresh() && running(beat.AgentHeartbeatRequest, api.TaskClone):
-			return api.Errorf(api.TaskInProgress, "a clone of %s is running: wait for it, or cancel it", address)
 		case address != restored:
 		case target.IsCopy() && !beat.Tasks.CanClone:
 			return refused("the agent of %s needs the set-up for clones: see docs/by-hand/features.md", address)

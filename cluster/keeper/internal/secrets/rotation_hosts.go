@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -96,10 +97,10 @@ func (s *Store) agent(state *fsm.State, r rotation, g *fsm.HostGroup, address st
 		h.obstacle = errors.New("its password files are kept by hand: " + byHand)
 	case beat.Dead, h.down && beat.Passwords.Source == api.PasswordsBySupervisor: // the supervisor may be restoring the accounts
 		h.obstacle = errors.New("its server does not answer: see `zeroctl status`")
-	case g.OpenSwitch != "":
-		h.obstacle = fmt.Errorf("the switch %s runs", g.OpenSwitch)
-	case r.open():
-		h.obstacle = copying(state, g)
+	case r.open() || g.OpenSwitch != "":
+		if code, why := api.CodeOf(stops.Describe(s.env.Agents, state, g).Obstacle(stops.Passwords, address)); code != api.OK {
+			h.obstacle = errors.New(why)
+		}
 	}
 	h.send = func(ctx context.Context) error {
 		// A new server must be able to replicate while the step waits for another.
@@ -112,19 +113,6 @@ func (s *Store) agent(state *fsm.State, r rotation, g *fsm.HostGroup, address st
 		return s.orderAgent(ctx, state, r, g, address)
 	}
 	return h
-}
-
-// copying names work that copies or locks a group's accounts.
-func copying(state *fsm.State, g *fsm.HostGroup) error {
-	if g.Rewind.Undecided() {
-		return fmt.Errorf("the rewind %s runs", g.Rewind.ID)
-	}
-	for _, task := range state.Tasks(g) {
-		if task.Running() && (task.Key.Kind == api.TaskClone || task.Key.Kind == api.TaskBackup) {
-			return fmt.Errorf("a %s of %s runs", task.Key.Kind, task.Key.Address)
-		}
-	}
-	return nil
 }
 
 func (s *Store) orderAgent(ctx context.Context, state *fsm.State, r rotation, g *fsm.HostGroup, address string) error {

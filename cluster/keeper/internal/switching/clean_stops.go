@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -27,8 +28,15 @@ const (
 	staleNames = 30 * time.Second
 )
 
-// StopVerdict returns the answer to the stop that a server's agent has announced, or nil if there is none yet.
+// StopVerdict returns the answer to the stop that a server's agent awaits or has announced, or nil if there is none yet.
 func (sw *Switches) StopVerdict(address string) *api.StopVerdict {
+	if id := sw.Presence.Agent(address).AwaitsTurn; id != "" {
+		return sw.turnVerdict(address, id)
+	}
+	return sw.announcedVerdict(address)
+}
+
+func (sw *Switches) announcedVerdict(address string) *api.StopVerdict {
 	stored, _ := sw.memory.stops.Load(address)
 	verdict, _ := stored.(*api.StopVerdict)
 	return verdict
@@ -38,11 +46,13 @@ func (sw *Switches) StopVerdict(address string) *api.StopVerdict {
 func (sw *Switches) watchStops(ctx context.Context, term uint64) {
 	var all sync.WaitGroup
 	defer all.Wait()
+	defer sw.memory.turns.forget()
 	for wait.Sleep(ctx, max(sw.Times.HeartbeatInterval/4, time.Millisecond)) {
 		for _, g := range sw.Env.Store.State().Groups() {
 			for _, address := range g.Datasources {
 				beat := sw.Presence.Agent(address)
-				if beat.Stopping == "" || !beat.Fresh() || sw.StopVerdict(address) != nil {
+				sw.observeTurn(g, address)
+				if beat.Stopping == "" || !beat.Fresh() || sw.announcedVerdict(address) != nil {
 					continue
 				}
 				stop := &cleanStop{Switches: sw, term: term, address: address, id: beat.Stopping, began: time.Now(), lags: lagTrends{}}
@@ -95,7 +105,7 @@ func (c *cleanStop) step(ctx context.Context, beat fleet.AgentBeat) (ready bool,
 		return true, "it has stopped already"
 	case !g.Settings.AutoFailover:
 		return true, "it keeps its role, because auto_failover is false"
-	case g.OpenSwitch != "":
+	case stops.Settled(g, stops.HostStop) != nil:
 		return false, "switch " + g.OpenSwitch + " is running"
 	case i == g.Writable:
 		return c.switchOver(ctx, state, g)
@@ -103,22 +113,22 @@ func (c *cleanStop) step(ctx context.Context, beat fleet.AgentBeat) (ready bool,
 		return false, "the proxies' read-only transactions on it are ending"
 	case g.Replica(c.address) == "": // the proxies learn with their next heartbeat that it serves no reads
 		return time.Since(c.began) > c.Times.HeartbeatInterval, "it is a replica outside the semi-sync set, and " + g.Datasources[g.Writable] + " is the primary"
-	case !stays(c.Presence.Agent(g.Datasources[g.Writable])) && len(c.others(state, g)) == 0:
+	case !c.atTurn(state, g).Stays(g.Datasources[g.Writable]) && len(c.others(state, g)) == 0:
 		return c.heardAll(g), "it stays in the semi-sync set, because no other server keeps running"
 	case !slices.ContainsFunc(c.others(state, g), func(address string) bool { return state.Apart(g, address) == "" }):
-		return c.lastReplica(g)
+		return c.lastReplica(g, c.atTurn(state, g).Cost(c.address))
 	}
 	return false, "it leaves the semi-sync set once another replica acknowledges and has all its transactions"
 }
 
 // lastReplica is step for the only replica that acknowledges.
-func (c *cleanStop) lastReplica(g *fsm.HostGroup) (ready bool, text string) {
+func (c *cleanStop) lastReplica(g *fsm.HostGroup, cost stops.Cost) (ready bool, text string) {
 	primary := c.Presence.Agent(g.Datasources[g.Writable])
 	if !g.MayWriteAlone() || !primary.SemiSync.Managed {
-		return c.heardAll(g), "it is the last replica, and stays in the semi-sync set: under policy lossless, writes wait for its return"
+		return c.heardAll(g), "it is the last replica, and stays in the semi-sync set: " + cost.Text
 	}
 	alone := g.Degraded.Alone && !g.Degraded.Restoring && !primary.SemiSync.Source
-	return alone || c.heardAll(g), "it is the last replica: the primary writes alone until it has returned and caught up"
+	return alone || c.heardAll(g), "it is the last replica: " + cost.Text
 }
 
 // heardAll reports whether a server that was started just before this stop, or an agent that looks for a new leader,
@@ -129,17 +139,9 @@ func (c *cleanStop) heardAll(g *fsm.HostGroup) bool {
 	return time.Since(c.began) > c.Times.Lease && !searching
 }
 
-// stays reports whether a server runs, and has announced no stop.
-func stays(beat fleet.AgentBeat) bool {
-	return beat.Answers() && beat.Stopping == ""
-}
-
 // others lists the replicas that keep running, and that acknowledge or could be promoted now or soon.
 func (c *cleanStop) others(state *fsm.State, g *fsm.HostGroup) []string {
-	return slices.DeleteFunc(slices.Clone(g.Datasources), func(address string) bool {
-		beat := c.Presence.Agent(address)
-		return address == g.Datasources[g.Writable] || !stays(beat) || beat.Unfit != "" || state.Apart(g, address) != "" && !state.Neighbour(g, address)
-	})
+	return c.atTurn(state, g).Remaining()
 }
 
 // switchOver opens a switch to the first candidate that passes a dry run. A dry run leaves no record and calls no

@@ -39,6 +39,7 @@ type memory struct {
 	accepted sync.Map // switches started with --accept-differences
 	closing  sync.Map // switches started with --close-lock-holders
 	stops    sync.Map // by server: the *api.StopVerdict on its announced stop
+	turns    turns
 }
 
 // drivers are one term's drivers. The lock of Switches guards driving, and every call of running.Go.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -57,14 +58,10 @@ func (g group) present(address string) bool { return g.absence(address).Reason =
 
 // busy says why nothing of the group can be compared now, or returns "".
 func (g group) busy() string {
-	switch {
-	case g.IsFrozen():
-		return "the host group is frozen"
-	case g.OpenSwitch != "":
-		return "switch " + g.OpenSwitch + " is open"
-	case g.Rewind.Holds():
-		return "the host group is being rewound"
-	case !g.present(g.primary()):
+	if code, why := api.CodeOf(stops.Describe(g.agents, g.state, g.HostGroup).Obstacle(stops.Verify, "")); code != api.OK {
+		return why
+	}
+	if !g.present(g.primary()) {
 		return "the primary " + g.primary() + ": " + g.absence(g.primary()).Reason
 	}
 	return ""
