@@ -14,6 +14,8 @@ ip, user, password = sys.argv[1:]
 
 class Mailbox:
     async def handle_RCPT(self, server, session, envelope, address, options):
+        if "." not in session.host_name and not session.host_name.startswith("["):
+            return "504 Helo command rejected: need fully-qualified hostname"
         if not address.endswith("@example.net"):
             return "550 no mailbox " + address
         envelope.rcpt_tos.append(address)

@@ -42,7 +42,9 @@ func addCommand(e *configs.Editor) *cobra.Command {
 		Use: "add KIND [ADDRESS]", Short: "Test a receiver, and add it", Args: p.checkArguments, ValidArgs: slices.Sorted(maps.Keys(gets)),
 		Long: `KIND is mail, slack, webhook, pagerduty or ping. ADDRESS is a mail address, a URL, or
 PagerDuty's integration key. To keep it out of the shell's history, give --file, or - for the
-standard input. The keepers store it as a secret, once the receiver has taken a test.`,
+standard input. The keepers store it as a secret, once the receiver has taken a test.
+
+The kind slack also suits a Teams workflow, and Discord with /slack after its URL.`,
 		Example: `  zeroctl notify add mail dba@example.net --smtp mail.example.net:587
   zeroctl notify add slack --file webhook-url.txt
   zeroctl notify add ping https://watch.example.net/ping/orders`,
@@ -148,6 +150,9 @@ func (p *addition) run(ctx context.Context) error {
 	}
 	return p.App.Printer.Answer(printer.Output{JSON: map[string]any{"cluster": p.Cluster, "name": p.name, "changed": !same, "test": test}, Text: func(t *text.Writer) {
 		t.Line("Receiver %s has taken a test, and gets %s.", p.name, gets[entry.Kind])
+		if test.Answer != "" {
+			t.Line("It answered: %s", test.Answer)
+		}
 	}})
 }
 

@@ -113,6 +113,9 @@ func testReceivers(ctx context.Context, e *configs.Editor, names []string) error
 			return err
 		}
 		result := text.Cell{Text: "taken", Style: text.Good}
+		if answer.Answer != "" {
+			result.Text += ": " + answer.Answer
+		}
 		if answer.Error != "" {
 			result = text.Cell{Text: answer.Error, Style: text.Bad}
 		}

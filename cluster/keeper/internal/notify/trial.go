@@ -32,7 +32,7 @@ func (m *Messenger) test(ctx context.Context, c *rpc.Request[api.NotifyTestReque
 	now := m.Env.Now()
 	var sending sync.WaitGroup
 	sending.Go(func() {
-		err = m.send(ctx, r, receiver.Message{
+		answer.Answer, err = receiver.Try(ctx, r, receiver.Message{
 			Incident: incidentID(receiver.Test, now.UnixNano()), Event: receiver.Test, Keeper: answer.Leader, Time: now.UTC(),
 			Title:    fmt.Sprintf("receiver %s of cluster %s works", c.Body.Name, c.Body.Cluster) + atSite(m.Env.Store.State()),
 			Happened: []string{c.Caller.ID + " has asked for this test."}, Do: []string{"Nothing."},

@@ -6,10 +6,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"regexp"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -42,23 +44,27 @@ func checkHTTP(r api.Receiver) error {
 	return nil
 }
 
-func sendHTTP(ctx context.Context, r api.Receiver, m Message) error {
+func sendHTTP(ctx context.Context, r api.Receiver, m Message) (said string, _ error) {
 	switch r.Kind {
 	case api.ReceiverPing:
 		return request(ctx, r, http.MethodGet, nil)
 	case api.ReceiverSlack:
-		return post(ctx, r, map[string]string{"text": m.chat()})
+		return post(ctx, r, struct {
+			Text string `json:"text"`
+			card
+		}{m.chat(), m.cardFor(r.Address)})
 	case api.ReceiverPagerDuty:
 		return page(ctx, r, m)
 	}
 	return post(ctx, r, struct {
 		Text string `json:"text"`
 		Message
-	}{m.chat(), m})
+		card
+	}{m.chat(), m, m.cardFor(r.Address)})
 }
 
 // page triggers or resolves the incident's alert. A test does both.
-func page(ctx context.Context, r api.Receiver, m Message) error {
+func page(ctx context.Context, r api.Receiver, m Message) (said string, _ error) {
 	event := func(action string) map[string]any {
 		return map[string]any{"routing_key": r.Address, "dedup_key": "zero-" + m.Incident, "event_action": action}
 	}
@@ -70,37 +76,46 @@ func page(ctx context.Context, r api.Receiver, m Message) error {
 		severity = "critical"
 	}
 	trigger["payload"] = map[string]any{"summary": m.subject(), "source": cmp.Or(m.Group, m.Keeper), "severity": severity, "timestamp": m.Time, "custom_details": m}
-	if err := post(ctx, r, trigger); err != nil || m.Event != Test {
-		return err
+	if said, err := post(ctx, r, trigger); err != nil || m.Event != Test {
+		return said, err
 	}
 	return post(ctx, r, event("resolve"))
 }
 
-func post(ctx context.Context, r api.Receiver, content any) error {
+func post(ctx context.Context, r api.Receiver, content any) (said string, _ error) {
 	body, err := json.Marshal(content)
 	if err != nil {
-		return err
+		return "", err
 	}
 	return request(ctx, r, http.MethodPost, body)
 }
 
-func request(ctx context.Context, r api.Receiver, method string, body []byte) error {
+func request(ctx context.Context, r api.Receiver, method string, body []byte) (said string, _ error) {
 	req, err := http.NewRequestWithContext(ctx, method, endpoint(r), bytes.NewReader(body))
 	if err != nil {
-		return err
+		return "", err
 	}
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	switch status, err := exchange(r, req); {
-	case err != nil || status/100 == 2:
-		return err
-	case status/100 == 3:
-		return Failure(fmt.Sprintf("it answered with status %d, and redirects are not followed: give the final URL", status))
-	default:
-		return Failure(fmt.Sprintf("it answered with status %d %s", status, http.StatusText(status)))
+	status, text, err := exchange(r, req)
+	if err != nil {
+		return "", err
 	}
+	said = fmt.Sprint(status, " ", cmp.Or(text, http.StatusText(status)))
+	switch {
+	case r.Kind == api.ReceiverPing && unknownCheck.MatchString(text):
+		return said, Failure("the service knows no such check, so nothing watches the pings: copy the check's URL again")
+	case status/100 == 2:
+		return said, nil
+	case status/100 == 3: // its body has the final URL, which is as secret as this one
+		return "", Failure(fmt.Sprintf("it answered with status %d, and redirects are not followed: give the final URL", status))
+	}
+	return said, Failure(fmt.Sprintf("it answered with status %d %s", status, http.StatusText(status)))
 }
+
+// unknownCheck is how Healthchecks answers, with status 200, the ping of a check that does not exist.
+var unknownCheck = regexp.MustCompile(`^OK \(not found\)$`)
 
 // reachHTTP sends OPTIONS *, which names no resource. Any status shows that the route works.
 func reachHTTP(ctx context.Context, r api.Receiver) error {
@@ -109,12 +124,14 @@ func reachHTTP(ctx context.Context, r api.Receiver) error {
 		return err
 	}
 	req.URL = &url.URL{Scheme: req.URL.Scheme, Host: req.URL.Host, Opaque: "*"}
-	_, err = exchange(r, req)
+	_, _, err = exchange(r, req)
 	return err
 }
 
 // exchange follows no redirect, because a message is only for the configured host.
-func exchange(r api.Receiver, req *http.Request) (status int, _ error) {
+func exchange(r api.Receiver, req *http.Request) (status int, text string, _ error) {
+	ctx, cancel := context.WithCancel(req.Context())
+	defer cancel()
 	transport := &http.Transport{
 		DisableKeepAlives: true, MaxResponseHeaderBytes: 16 << 10, TLSClientConfig: tlsConfig(r, ""),
 		Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: judgeProxy,
@@ -127,12 +144,28 @@ func exchange(r api.Receiver, req *http.Request) (status int, _ error) {
 	}
 	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	req.Header.Set("User-Agent", "zerokeeper")
-	resp, err := client.Do(req)
+	resp, err := client.Do(req.WithContext(ctx))
 	if err != nil {
-		return 0, err
+		return 0, "", err
 	}
 	defer resp.Body.Close()
-	return resp.StatusCode, nil
+	defer time.AfterFunc(bodyWait, cancel).Stop()
+	return resp.StatusCode, beginning(resp.Body), nil
+}
+
+// The bounds of reading an answer's body. The status has decided by then.
+const (
+	maxBody  = 4 << 10
+	bodyWait = 2 * time.Second
+)
+
+// beginning reads a body. One that is cut off loses its last word, which may be half of a secret.
+func beginning(body io.Reader) string {
+	text, err := io.ReadAll(io.LimitReader(body, maxBody))
+	if err != nil || len(text) == maxBody {
+		text = append(text[:bytes.LastIndexAny(text, " \n\",")+1], "..."...)
+	}
+	return string(bytes.TrimSpace(text))
 }
 
 func judgeProxy(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"net"
 	netmail "net/mail"
+	"net/textproto"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -60,19 +62,33 @@ func encryption(r api.Receiver) string {
 	return startTLS
 }
 
-func sendMail(ctx context.Context, r api.Receiver, m Message) error {
+func sendMail(ctx context.Context, r api.Receiver, m Message) (said string, _ error) {
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
 	if err := errors.Join(msg.From(cmp.Or(r.From, r.Address)), msg.To(r.Address)); err != nil {
-		return err
+		return "", err
 	}
 	msg.Subject(m.subject())
 	msg.SetGenHeader("Auto-Submitted", "auto-generated")
 	msg.SetBodyString(mail.TypeTextPlain, m.body())
 	if err := submit(ctx, r, msg); !msg.IsDelivered() {
-		return err
+		return smtpReply(err), err
 	}
-	return nil
+	return "250 " + msg.ServerResponse(), nil
 }
+
+// smtpReply returns the mail server's words in an error, or "".
+func smtpReply(err error) string {
+	if refused, ok := errors.AsType[*mail.SendError](err); ok && refused.ErrorCode() != 0 {
+		return libraryNotes.ReplaceAllString(refused.Error(), "")
+	}
+	if reply, ok := errors.AsType[*textproto.Error](err); ok {
+		return fmt.Sprint(reply.Code, " ", reply.Msg)
+	}
+	return ""
+}
+
+// libraryNotes surround the reply in a mail.SendError, which has no field for it.
+var libraryNotes = regexp.MustCompile(`^[^:]*: |, affected .*$`)
 
 // submit logs in, and hands the mails over.
 func submit(ctx context.Context, r api.Receiver, mails ...*mail.Msg) error {
@@ -84,11 +100,11 @@ func submit(ctx context.Context, r api.Receiver, mails ...*mail.Msg) error {
 		return err
 	}
 	defer client.Close() // a failed QUIT takes no mail back
-	err = client.Send(mails...)
-	refused, ok := errors.AsType[*mail.SendError](err)
+	return client.Send(mails...)
+}
+
+func mailRefusal(refused *mail.SendError) Failure {
 	switch {
-	case !ok:
-		return err
 	case refused.ErrorCode() == 0:
 		return Failure("the mail server broke the session off")
 	case refused.Reason == mail.ErrSMTPMailFrom:
@@ -102,18 +118,20 @@ func submit(ctx context.Context, r api.Receiver, mails ...*mail.Msg) error {
 func mailClient(ctx context.Context, r api.Receiver) (*mail.Client, error) {
 	host, _, _ := net.SplitHostPort(r.Server)
 	mode, config := encryption(r), tlsConfig(r, host)
-	connect := func(context.Context, string, string) (net.Conn, error) {
-		conn, err := dial(ctx, r.Server, mode != noTLS)
-		if err == nil && mode == implicitTLS {
-			conn = tls.Client(conn, config)
-		}
-		return conn, err
+	conn, err := dial(ctx, r.Server, mode != noTLS)
+	if err != nil {
+		return nil, err
 	}
+	if mode == implicitTLS {
+		conn = tls.Client(conn, config)
+	}
+	connect := func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 	policy := mail.NoTLS
 	if mode == startTLS {
 		policy = mail.TLSMandatory
 	}
 	options := []mail.Option{mail.WithDialContextFunc(connect), mail.WithTimeout(Timeout), mail.WithTLSConfig(config), mail.WithTLSPolicy(policy)}
+	options = append(options, mail.WithHELO(greeting(hostName(ctx), conn.LocalAddr())))
 	if r.User != "" {
 		options = append(options, mail.WithUsername(r.User), mail.WithPassword(r.Password), mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin))
 	}

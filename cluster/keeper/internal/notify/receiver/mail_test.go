@@ -1,6 +1,8 @@
 package receiver
 
 import (
+	"context"
+	"net"
 	"strings"
 	"testing"
 
@@ -12,6 +14,9 @@ import (
 func TestMail(t *testing.T) {
 	simnet.RealTime(t, "a mail server")
 	server := mailbox.Start(t, "127.0.0.1")
+	usual := hostName
+	hostName = func(context.Context) string { return "db1" } // the server refuses that as a greeting
+	t.Cleanup(func() { hostName = usual })
 	good := api.Receiver{Kind: "mail", Address: "s3cret@example.net", Server: server.StartTLS, CA: server.CA, User: mailbox.User, Password: mailbox.Password}
 	implicit := good
 	implicit.Server, implicit.TLS = server.TLS, "tls"
@@ -44,5 +49,23 @@ func TestMail(t *testing.T) {
 		r := good
 		spoil(&r)
 		wantFailure(t, Send(t.Context(), r, odd), want)
+		_, err := Try(t.Context(), r, odd)
+		wantFailure(t, err, want)
+	}
+	if answer, err := Try(t.Context(), good, odd); answer != "250 OK" {
+		t.Errorf("the answer %q, %v", answer, err)
+	}
+	good.Address = "s3cret@example.org"
+	_, err := Try(t.Context(), good, odd)
+	wantFailure(t, err, "no mailbox ***")
+}
+
+func TestGreeting(t *testing.T) {
+	for _, c := range [][3]string{
+		{"db1.example.net", "127.0.0.1", "db1.example.net"}, {"db1", "127.0.0.1", "[127.0.0.1]"}, {"localhost.localdomain", "::1", "[IPv6:::1]"},
+	} {
+		if got := greeting(c[0], &net.TCPAddr{IP: net.ParseIP(c[1])}); got != c[2] {
+			t.Errorf("%s greets as %s, want %s", c[0], got, c[2])
+		}
 	}
 }

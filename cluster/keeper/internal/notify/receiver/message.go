@@ -95,8 +95,8 @@ func (m Message) body() string {
 	return b.String()
 }
 
-// maxChat is the longest body for a chat, in bytes. Slack splits a longer message, whose rest would leave the code block.
-const maxChat = 3500
+// maxChat is the longest text for a chat, in bytes. Discord refuses more than 2,000 characters.
+const maxChat = 2000
 
 var (
 	// A space without width keeps backticks from ending the code block, and a mention from calling anybody.
@@ -106,9 +106,28 @@ var (
 
 // chat puts the body into a code block, because not every chat has an option for plain text.
 func (m Message) chat() string {
-	body := mention.ReplaceAllString(chatEscapes.Replace(m.body()), "@\u200b$1")
-	if len(body) > maxChat {
-		body = body[:strings.LastIndexByte(body[:maxChat], '\n')] + "\n(zeroctl status shows the rest)\n"
+	return m.fitted(maxChat, func(m Message) string {
+		return m.subject() + "\n```\n" + mention.ReplaceAllString(chatEscapes.Replace(m.body()), "@\u200b$1") + "```"
+	})
+}
+
+// fitted renders the message within limit bytes. It shortens the longest lines, so that what to do is never cut off whole.
+func (m Message) fitted(limit int, render func(Message) string) string {
+	const shortest = 4
+	text := render(m)
+	for width := maxLine; len(text) > limit && width >= shortest; width = width * 9 / 10 {
+		short := m
+		short.Happened, short.Application = clipped(m.Happened, width), clipped(m.Application, width)
+		short.Do = append(clipped(m.Do, 2*width), "(shortened: zeroctl status shows the rest)")
+		short.Keeper = clip.Marked(m.Keeper, width)
+		text = render(short)
 	}
-	return m.subject() + "\n```\n" + body + "```"
+	return text
+}
+
+func clipped(lines []string, width int) (short []string) {
+	for _, line := range lines {
+		short = append(short, clip.Marked(line, width))
+	}
+	return short
 }

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/wneessen/go-mail"
+
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/resolve"
 )
@@ -41,12 +43,32 @@ func Check(r api.Receiver) error {
 
 // Send delivers a message. A receiver of pings gets a ping in its place. The error is a [Failure].
 func Send(ctx context.Context, r api.Receiver, m Message) error {
-	return attempt(ctx, r, func(ctx context.Context) error {
-		if r.Kind == api.ReceiverMail {
-			return sendMail(ctx, r, m.Plain())
-		}
-		return sendHTTP(ctx, r, m.Plain())
+	_, err := deliver(ctx, r, m)
+	return err
+}
+
+// Try is Send for an operator's test. It returns the receiver's own words without secrets, and quotes them in a failure.
+// Send leaves them out, because every viewer sees its failures.
+func Try(ctx context.Context, r api.Receiver, m Message) (answer string, _ error) {
+	said, err := deliver(ctx, r, m)
+	answer = withoutSecrets(said, r)
+	if err != nil && answer != "" {
+		return "", Failure(fmt.Sprintf("%v (its answer: %s)", err, answer))
+	}
+	return answer, err
+}
+
+// deliver returns what the receiver said, which may repeat its secrets.
+func deliver(ctx context.Context, r api.Receiver, m Message) (said string, _ error) {
+	send := sendHTTP
+	if r.Kind == api.ReceiverMail {
+		send = sendMail
+	}
+	err := attempt(ctx, r, func(ctx context.Context) (err error) {
+		said, err = send(ctx, r, m.Plain())
+		return err
 	})
+	return said, err
 }
 
 // Reach connects as Send does, and sends no message.
@@ -104,6 +126,9 @@ func is[E error](err error) bool {
 func explain(err error, kind string) Failure {
 	if own, ok := errors.AsType[Failure](err); ok {
 		return own
+	}
+	if refused, ok := errors.AsType[*mail.SendError](err); ok {
+		return mailRefusal(refused)
 	}
 	if reply, ok := errors.AsType[*textproto.Error](err); ok {
 		return smtpRefusal(reply.Code, "the session")

@@ -26,7 +26,7 @@ func FuzzTextStaysPlain(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		m := Message{Title: text, Happened: []string{text}, Do: []string{text}}.Plain()
 		chat := m.chat()
-		if strings.Count(chat, "```") != 2 || strings.ContainsAny(chat, "<>\r") || mention.MatchString(chat) {
+		if len(chat) > 2000 || strings.Count(chat, "```") != 2 || strings.ContainsAny(chat, "<>\r") || mention.MatchString(chat) {
 			t.Errorf("chat %q", chat)
 		}
 		if strings.ContainsAny(m.subject(), "\r\n*`@=") || strings.Count(m.body(), "\n") != 7 {
