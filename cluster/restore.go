@@ -58,13 +58,14 @@ func beginIn(cfg Config, r Recovery, saved *fsm.State) error {
 	return errors.Join(err, o.Close())
 }
 
-// contents lists a directory that may be missing, or the root of a volume. What zerokeeper reset has set aside does not count.
+// contents lists a directory that may be missing, or the root of a volume. What zerokeeper reset leaves does not count.
 func contents(dir string) ([]fs.DirEntry, error) {
 	found, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return slices.DeleteFunc(found, func(e fs.DirEntry) bool { return e.Name() == "lost+found" || e.Name() == "before-reset" }), err
+	ignored := []string{"lost+found", "before-reset", "former-keepers.json"}
+	return slices.DeleteFunc(found, func(e fs.DirEntry) bool { return slices.Contains(ignored, e.Name()) }), err
 }
 
 func empty(dir string) error {

@@ -17,7 +17,9 @@ import (
 func (o *options) resetCommand() *cobra.Command {
 	const long = `reset sets all of the keeper's state aside, so that it joins as a new member. Remove the old
 member with zeroctl member remove. In a fleet with certificates, the keeper needs a join file
-again. With FILE, reset sets only a damaged certificate aside.`
+again. With FILE, reset sets only a damaged certificate aside.
+
+The keeper keeps the other keepers' addresses, and asks them too unless you change --join.`
 	return reset.Command(&o.data, "Set a stopped keeper's state aside, so that it joins as a new member", long, func(named []string) ([]string, error) {
 		return toReset(o.data, named)
 	})
@@ -40,5 +42,9 @@ func toReset(dir string, named []string) ([]string, error) {
 	if len(named) > 0 {
 		return named, nil
 	}
-	return reset.All(dir)
+	if err := keepAddresses(dir); err != nil {
+		return nil, err
+	}
+	all, err := reset.All(dir)
+	return slices.DeleteFunc(all, func(name string) bool { return name == formerFile }), err
 }

@@ -32,6 +32,8 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	calmMonitor(env.Log)
 	warnOfPrograms(env.Log, o.hooks)
 	defer expiry.Watch(env.Log, env.Registry, o.certificateFiles)()
+	givenJoin := o.join
+	o.join = o.withFormerKeepers(env.Log)
 	files := daemon.MaxFiles()
 	own, err := o.openOwnNode(ctx, env)
 	if err != nil {
@@ -123,6 +125,9 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	env.Registry.MustRegister(k.Monitor().Collectors()...)
 	servers.Go(func() { k.Monitor().Serve(serving, zabbix) })
 	servers.Go(func() { meter.Run(serving) })
+	if !o.dev {
+		servers.Go(func() { noteKeepers(serving, o.data, givenJoin, node, env.Log) })
+	}
 	serve("frames", server.Run)
 	serve("duties", k.Run)
 
