@@ -14,6 +14,17 @@ func HostLost(name string) string { return "host " + name + isLost }
 // IsHostLost reports whether a configuration's comment ends as HostLost does.
 func IsHostLost(comment string) bool { return strings.HasSuffix(comment, isLost) }
 
+// HostJoins is the Comment of the configuration to which a host has added its server.
+func HostJoins(name string) string { return "host " + name + joins }
+
+const joins = " joins"
+
+// SameHost reports whether the comments of HostLost and HostJoins have one name.
+func SameHost(lost, joined string) bool { return strings.TrimSuffix(lost, isLost)+joins == joined }
+
+// HostMoves is the Comment of the configuration that gives a server another address. The keepers' rollback reads it.
+func HostMoves(name string) string { return "host " + name + " moves" }
+
 // IsRemoval reports whether a warning of a push names something that version id removes.
 func IsRemoval(warning, id string) bool { return strings.HasPrefix(warning, "version "+id+" ") }
 

@@ -11,6 +11,9 @@ func TestReleasedSpellings(t *testing.T) {
 	if got, want := HostLost("db2"), "host db2 is lost"; got != want {
 		t.Errorf("wrote %q, but the releases wrote %q", got, want)
 	}
+	if HostJoins("db2") != "host db2 joins" || HostMoves("db2") != "host db2 moves" {
+		t.Errorf("wrote %q and %q, unlike the releases", HostJoins("db2"), HostMoves("db2"))
+	}
 	for _, c := range []struct {
 		text  string
 		other string // a similar text that means something else

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -234,7 +235,7 @@ func (h *host) moveServer(ctx context.Context) error {
 		return err
 	}
 	if from != to {
-		push := api.ConfigPushRequest{Comment: "host " + h.Name + " moves", MovedFrom: from, MovedTo: to}
+		push := api.ConfigPushRequest{Comment: phrase.HostMoves(h.Name), MovedFrom: from, MovedTo: to}
 		if err := h.fleet.pushEdits(ctx, h.Cluster, "", push, confedit.MoveServer(from, to)); err != nil {
 			return errors.Join(err, systemctl(context.WithoutCancel(ctx), "start", "--no-block", agent, h.Unit))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/apparmor"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -229,7 +230,7 @@ func (h *host) preparePrimary(ctx context.Context) error {
 // groupStep puts the server into the configuration.
 func (h *host) groupStep() step {
 	const name = "configuration"
-	address, comment := h.Server.Address(), "host "+h.Name+" joins"
+	address, comment := h.Server.Address(), phrase.HostJoins(h.Name)
 	if h.Origin != newPrimary && h.Origin != adoptedPrimary {
 		text, observer := "Add the server to host group "+h.Group, h.Origin == adoptedReplica && h.Server.Found.Sources[0].Partial
 		if observer {
