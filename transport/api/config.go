@@ -82,6 +82,8 @@ type ConfigInfo struct {
 type ConfigShowRequest struct {
 	Cluster  string `json:"cluster,omitempty"`
 	ConfigID string `json:"configId,omitempty"`
+	// ForRollback asks for the Content that a rollback would publish, in which moved servers have their present addresses.
+	ForRollback bool `json:"forRollback,omitempty"`
 }
 
 // ConfigShowAnswer answers ConfigShow.

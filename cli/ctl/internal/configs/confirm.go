@@ -81,7 +81,7 @@ func confirmRollback(ctx context.Context, a *app.App, yes bool, request *api.Con
 	if err != nil {
 		return nil, err
 	}
-	target, err := Version(ctx, a, api.ConfigShowRequest{Cluster: live.Cluster, ConfigID: request.ConfigID})
+	target, err := Version(ctx, a, api.ConfigShowRequest{Cluster: live.Cluster, ConfigID: request.ConfigID, ForRollback: true})
 	if err != nil {
 		return nil, err
 	}

@@ -163,7 +163,7 @@ func rollbackCommand(a *app.App, f *Flags) *cobra.Command {
 		Use: "rollback [VERSION]", Short: "Publish the content of an older version again", Args: cobra.MaximumNArgs(1),
 		Long: `Publishes the content of VERSION, or of the version before the live one, as a new
 version. A rollback never moves the primary of a host group. A removed group returns
-with the primary that it had.
+with the primary that it had. A server that has changed its address keeps the new one.
 
 If the live version is a rollback itself, the command needs VERSION. The version before
 the live one is then the one that was taken back.

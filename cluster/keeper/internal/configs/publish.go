@@ -34,11 +34,15 @@ type draft struct {
 
 // draftOf makes a draft from an older version's content.
 func (pub *Publisher) draftOf(target *fsm.Config, author, comment string) (draft, error) {
-	parsed, err := conf.Parse(target.Content, conf.Options{Dev: pub.Dev})
+	content, err := rollbackContent(pub.Env.Store.State(), target)
+	if err != nil {
+		return draft{}, err
+	}
+	parsed, err := conf.Parse(content, conf.Options{Dev: pub.Dev})
 	if err != nil {
 		return draft{}, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}
-	return draft{parsed: parsed, content: target.Content, author: author, comment: comment, of: target.ConfigID}, nil
+	return draft{parsed: parsed, content: content, author: author, comment: comment, of: target.ConfigID}, nil
 }
 
 // publish makes a configuration live, once per session and sequence, and returns its version. Calls are serialised, and

@@ -121,7 +121,8 @@ func (pub *Publisher) giveConfig(ctx context.Context, row *fsm.Proxy, version *f
 	if err := pub.mayHave(row.IsLocal(), version); err != nil {
 		return err
 	}
-	if of != "" {
+	kept := configOf(pub.Env.Store.State(), row.Cluster, of)
+	if kept != nil && kept.Digest == version.Digest { // after a move, the proxy's copy has the former address
 		body := api.RollbackConfigRequest{ConfigID: of, NewConfigID: version.ConfigID}
 		if err := pub.Connections.OrderProxy(ctx, row, api.RollbackConfig, nil, body, nil); err == nil || !fleet.Refused(err) {
 			return err

@@ -189,8 +189,14 @@ func (pub *Publisher) show(ctx context.Context, c *rpc.Request[api.ConfigShowReq
 			return api.ConfigShowAnswer{}, api.Errorf(api.Forbidden, "version %s of cluster %s has a literal password, which only an operator may read", v.ConfigID, cluster)
 		}
 	}
+	content := v.Content
+	if c.Body.ForRollback {
+		if content, err = rollbackContent(state, v); err != nil {
+			return api.ConfigShowAnswer{}, err
+		}
+	}
 	return api.ConfigShowAnswer{
-		ConfigInfo: configInfo(state, v), Content: string(v.Content), Proxies: acks(state, cluster, v.ConfigID), UnconfirmedRetention: v.UnconfirmedRetention,
+		ConfigInfo: configInfo(state, v), Content: string(content), Proxies: acks(state, cluster, v.ConfigID), UnconfirmedRetention: v.UnconfirmedRetention,
 	}, nil
 }
 

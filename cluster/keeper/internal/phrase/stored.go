@@ -66,3 +66,8 @@ func ConfigRefused(id string) string { return "a proxy refused " + id }
 
 // IsConfigRefused reports whether ConfigRefused wrote the comment for version id.
 func IsConfigRefused(comment, id string) bool { return comment == ConfigRefused(id) }
+
+// IsHostMove reports whether `zeroctl setup --address` wrote a configuration's Comment.
+func IsHostMove(comment string) bool {
+	return strings.HasPrefix(comment, "host ") && strings.HasSuffix(comment, " moves")
+}
