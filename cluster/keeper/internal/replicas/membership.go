@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/stops"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -13,8 +14,9 @@ type recordView struct {
 	epoch   uint64
 	primary string
 	beats   map[string]fleet.AgentBeat
-	lost    map[string]bool   // servers whose agents are lost
-	apart   map[string]string // why servers stay outside the record
+	lost    map[string]bool           // servers whose agents are lost
+	apart   map[string]string         // why servers stay outside the record
+	stays   func(address string) bool // see [stops.Group.Stays]
 
 	departures map[string]departure // by address; nil outside Lead
 	target     target               // zero outside Lead
@@ -24,6 +26,7 @@ type recordView struct {
 func (r *Record) viewRecord(state *fsm.State, g *fsm.HostGroup) recordView {
 	v := recordView{group: g, epoch: state.Epoch(), primary: g.Datasources[g.Writable], beats: map[string]fleet.AgentBeat{}, lost: map[string]bool{}}
 	v.apart = map[string]string{}
+	v.stays = func(address string) bool { return stops.Describe(r.Env.Agents, state, g).AtTurn().Stays(address) }
 	for _, address := range slices.Concat(g.Datasources, g.ReplicaSet()) {
 		v.apart[address] = state.Apart(g, address)
 		beat := r.Presence.Agent(address)
@@ -116,7 +119,7 @@ func (v recordView) stopping(address string) bool {
 func (v recordView) relieved(address string) bool {
 	p := v.beats[v.primary]
 	return p.Answers() && p.Open(v.group) && slices.ContainsFunc(v.group.Recorded, func(r fsm.Recorded) bool {
-		return r.Address != address && v.acknowledges(r) && !v.stopping(r.Address)
+		return r.Address != address && v.acknowledges(r) && v.stays(r.Address)
 	})
 }
 
