@@ -40,7 +40,7 @@ func secretsOf(r api.Receiver) []string {
 	if r.User != "" {
 		secrets = append(secrets, encoded(r.User), encoded(r.Password), encoded("\x00"+r.User+"\x00"+r.Password))
 	}
-	divided := []string{r.Address, r.Password}
+	divided := []string{r.Address}
 	for _, address := range []string{endpoint(r), r.Proxy} {
 		u, err := url.Parse(address)
 		if err != nil {
