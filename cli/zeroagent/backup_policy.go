@@ -61,6 +61,12 @@ func (h *host) openBackups(o *options) (*backup.Binlogs, error) {
 		}
 		return refusal(backup.ErrNoStorage)
 	}, "id")
+	agent.Serve(h.agent, api.CancelBackup, func(_ context.Context, order api.BackupDatasourceRequest) error {
+		if backups := f.current.Load().backups; backups != nil {
+			return refusal(backups.Cancel(order.ID))
+		}
+		return refusal(backup.ErrNoStorage)
+	}, "id")
 	agent.Serve(h.agent, api.DoubtBackups, func(ctx context.Context, order api.BackupDoubts) error {
 		if backups := f.current.Load().backups; backups != nil {
 			return refusal(backups.Doubt(ctx, order))

@@ -67,7 +67,7 @@ type Config struct {
 // Backups takes one server's full backups, one at a time.
 type Backups struct {
 	cfg     Config
-	orders  chan string
+	orders  chan order
 	cleanup chan backup.Archive
 	auditor auditor
 	expiry  expiry
@@ -75,9 +75,10 @@ type Backups struct {
 	newest, inProgress prometheus.Gauge
 	failures           prometheus.Counter
 
-	mu   sync.Mutex
-	busy bool
-	ids  []string // of recent tasks
+	mu     sync.Mutex
+	busy   bool
+	ids    []string // of recent tasks
+	cancel func()   // of the newest
 }
 
 // New checks cfg, and reports the outcome of the last task before a restart.
@@ -95,7 +96,7 @@ func New(cfg Config) (*Backups, error) {
 	}
 	metrics := promauto.With(cfg.Registry)
 	b := &Backups{
-		cfg: cfg, orders: make(chan string, 1), cleanup: make(chan backup.Archive, 1), auditor: auditor{every: cfg.Every},
+		cfg: cfg, orders: make(chan order, 1), cleanup: make(chan backup.Archive, 1), auditor: auditor{every: cfg.Every},
 		inProgress: metrics.NewGauge(prometheus.GaugeOpts{Name: "zero_backup_full_in_progress", Help: "1 while this agent takes a full backup."}),
 		failures:   metrics.NewCounter(prometheus.CounterOpts{Name: "zero_backup_full_failures_total", Help: "Full backups and expiries that failed."}),
 	}
@@ -117,7 +118,9 @@ func New(cfg Config) (*Backups, error) {
 }
 
 // Start begins a backup as the task id, and returns at once. A repeated id starts nothing.
-func (b *Backups) Start(id string) error {
+func (b *Backups) Start(id string) error { return b.start(id, time.Time{}) }
+
+func (b *Backups) start(id string, slot time.Time) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
@@ -127,7 +130,9 @@ func (b *Backups) Start(id string) error {
 		return ErrBusy
 	}
 	b.busy, b.ids = true, append(b.ids[max(0, len(b.ids)-rememberedIDs):], id)
-	b.orders <- id
+	o := order{id: id, slot: slot}
+	o.wanted, b.cancel = context.WithCancel(context.Background())
+	b.orders <- o
 	return nil
 }
 
@@ -159,21 +164,25 @@ func (b *Backups) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-again:
-		case id := <-b.orders:
-			b.perform(ctx, id)
+		case o := <-b.orders:
+			b.perform(ctx, o)
 		}
 	}
 }
 
-func (b *Backups) perform(ctx context.Context, id string) {
-	task := api.TaskReport{ID: id, Kind: api.TaskBackup, State: api.TaskRunning, Phase: phaseCopy}
+func (b *Backups) perform(ctx context.Context, o order) {
+	task := api.TaskReport{ID: o.id, Kind: api.TaskBackup, State: api.TaskRunning, Phase: phaseCopy}
 	b.inProgress.Set(1)
 	b.record(task)
-	if err := b.take(ctx, &task); err != nil {
+	switch err := b.take(ctx, o, &task); {
+	case err != nil && o.wanted.Err() != nil && task.Phase != phaseManifest:
+		task.State = api.TaskCancelled
+		b.cfg.Logger.Info("the full backup was cancelled", "task", o.id, "phase", task.Phase, "ended", err)
+	case err != nil:
 		task.State, task.Error = api.TaskFailed, err.Error()
 		b.failures.Inc()
-		b.cfg.Logger.Error("the full backup failed", "task", id, "phase", task.Phase, "error", err)
-	} else {
+		b.cfg.Logger.Error("the full backup failed", "task", o.id, "phase", task.Phase, "error", err)
+	default:
 		task.State, task.Phase = api.TaskDone, ""
 		b.cfg.Logger.Info("took a full backup", "backup", task.Location, "position", task.Position)
 	}
@@ -199,7 +208,11 @@ func (b *Backups) archive() (a backup.Archive, primary bool, err error) {
 
 func newID() string { return time.Now().UTC().Format("20060102T150405Z-") + rand.Text()[:6] }
 
-func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
+// take cleans up with ctx, which outlasts a cancellation.
+func (b *Backups) take(ctx context.Context, o order, task *api.TaskReport) error {
+	copying, stop := context.WithCancel(ctx)
+	defer stop()
+	defer context.AfterFunc(o.wanted, stop)()
 	a, _, err := b.archive()
 	if err != nil {
 		return err
@@ -209,7 +222,7 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 	}
 	waiting := a
 	waiting.Store = retry.NewStore(a.Store, patience)
-	if err := waiting.Admit(ctx); err != nil {
+	if err := waiting.Admit(copying); err != nil {
 		return err
 	}
 	release, err := b.hold(ctx, waiting)
@@ -217,11 +230,12 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 		return err
 	}
 	defer release()
+	defer b.skipIfCancelled(ctx, a, o)
 	var m Manifest
-	err = fullcopy.Repeat(ctx, b.cfg.Logger, func() (traceless bool, err error) {
+	err = fullcopy.Repeat(copying, b.cfg.Logger, func() (traceless bool, err error) {
 		// Each attempt has an id of its own, because a cancelled upload may still arrive.
 		m = Manifest{Format: format, ID: newID(), Server: b.cfg.Server.Address(), Started: time.Now().UTC()}
-		if err = b.create(ctx, waiting, &m, task); err == nil {
+		if err = b.create(copying, waiting, &m, task); err == nil {
 			return false, nil
 		}
 		if task.Phase == phaseManifest { // the manifest may still arrive, and then needs its parts

@@ -4,6 +4,7 @@
 //	GROUP/full/ID.json      the manifest, written after the parts were read back
 //	GROUP/unfinished/ID     an empty object that exists while a backup is written or removed
 //	GROUP/claims/SERVER     an empty object that an agent renews during its backup
+//	GROUP/skipped.json      the time of the scheduled backup that was cancelled last
 //
 // The stream is mariadb-backup's, or for MySQL a tar archive of the copy that CLONE LOCAL has made.
 //

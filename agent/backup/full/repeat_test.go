@@ -49,7 +49,7 @@ func TestSchemaChangeRepeatsTheBackup(t *testing.T) {
 	})
 	must(t, err)
 
-	must(t, b.take(t.Context(), &api.TaskReport{Phase: phaseCopy}))
+	must(t, b.take(t.Context(), order{wanted: t.Context()}, &api.TaskReport{Phase: phaseCopy}))
 	m, err := Newest(t.Context(), a)
 	must(t, err)
 	must(t, m.Read(t.Context(), a, func(r io.Reader) error {

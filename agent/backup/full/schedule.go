@@ -21,7 +21,7 @@ const (
 // scheduler decides whether this server takes the backup that is due.
 type scheduler struct {
 	*Backups
-	served time.Time // the end of the group's newest backup
+	served time.Time // the end of the group's newest backup, or the slot of a cancelled one
 	due    time.Time // since when this agent knows that a backup is due
 	busy   time.Time // when this agent last worked on a backup
 }
@@ -88,6 +88,9 @@ func (s *scheduler) isDue(ctx context.Context, a backup.Archive) (bool, error) {
 			}
 		}
 	}
+	if s.served.Before(slot) && s.wasSkipped(ctx, a, slot) {
+		s.served = slot
+	}
 	if !s.served.Before(slot) {
 		s.due = time.Time{}
 	} else if s.due.IsZero() {
@@ -106,7 +109,7 @@ func (s *scheduler) compete(ctx context.Context, a backup.Archive) error {
 		return errors.Join(err, s.claim(a).Withdraw(ctx))
 	}
 	s.busy = time.Now()
-	return s.Start("scheduled-" + newID())
+	return s.start("scheduled-"+newID(), s.cfg.slot(time.Now()))
 }
 
 func (b *Backups) claim(a backup.Archive) claim.Claim {

@@ -119,6 +119,13 @@ func TestMySQLFullBackupRefusals(t *testing.T) {
 	primary.backupFails("waits", "gave way to a switch")
 	primary.has(runningClones, "0")
 
+	t.Log("a cancelled backup ends its CLONE")
+	must(t, primary.backups.Start("unwanted"))
+	primary.awaitValue(runningClones, "1")
+	must(t, primary.backups.Cancel("unwanted"))
+	primary.until("unwanted", api.TaskCancelled)
+	primary.has(runningClones, "0")
+
 	t.Log("the next agent ends the CLONE of a killed one, and removes its copy")
 	stop()
 	left := filepath.Join(primary.dir, "left")
