@@ -15,6 +15,7 @@
 //	internal/configs     publishing, pushing and rolling back configurations
 //	internal/hooks       the delivery of a switch's events to hooks
 //	internal/rewind      returning a host group to an earlier point of its archive
+//	internal/work        the list of long work, and rolling restarts
 //	internal/rehearsal   periodic checks of each keeper's disk, hooks and routes
 //	internal/roster      the fleet's certificates: enrolment, revocation, the trust mode
 //	internal/rotation    replacing keys and the CA

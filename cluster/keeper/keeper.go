@@ -95,7 +95,7 @@ func New(cfg Config) (*Keeper, error) {
 	files := cfg.Monitor.History
 	k.trends = trends.New(trends.Needs{Env: k.env, Presence: k.fleet.Presence, On: cfg.Trends, Dir: files.Dir, KeepFree: files.KeepFree})
 	k.health.Watch, k.events.LastLed = k.events.WatchFindings, k.trends.LastLed
-	for _, f := range slices.Concat(k.components.list(), features(k.env, k.sites), []feature.Feature{k.monitor, k.events, k.trends}) {
+	for _, f := range slices.Concat(k.components.list(), features(k.env, k.sites), []feature.Feature{k.monitor, k.events, k.trends, k.longWork()}) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err

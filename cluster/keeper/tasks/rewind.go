@@ -86,7 +86,7 @@ func (v view) rebuildable(address string) error {
 	case s.apart == fsm.ApartHandsOff:
 		return refused("%s is out of zero's hands", address)
 	case !s.fresh:
-		return refused("the agent of %s is silent", address)
+		return refused("the agent of %s is silent: start it, or remove the server with `zeroctl server remove`", address)
 	case !s.Tasks.CanClone:
 		return refused("the agent of %s is not set up for clones", address)
 	}

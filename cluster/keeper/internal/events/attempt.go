@@ -194,6 +194,9 @@ func (s eventStore) Propose(ctx context.Context, h fsm.Header, c fsm.Command) (f
 
 // ProposeInTerm implements [feature.Store].
 func (s eventStore) ProposeInTerm(ctx context.Context, term uint64, h fsm.Header, c fsm.Command) (fsm.Result, error) {
+	if told, ok := c.(*fsm.RecordIncident); ok && len(told.To) > 0 {
+		h.Cause = messageCause(told)
+	}
 	if a, ok := propose.AnnouncerOf(ctx).(*attempt); ok {
 		return a.carry(h, c, func(h fsm.Header) (fsm.Result, error) { return s.Store.ProposeInTerm(ctx, term, h, c) })
 	}

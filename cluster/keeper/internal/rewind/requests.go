@@ -111,6 +111,12 @@ func (d *Driver) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 	beat := d.Presence.Agent(w.Address)
 	starts := w.Target.IsCopy() && w.State == fsm.RewindCommitting && d.Env.Now().Sub(time.Unix(0, w.Since)) < startTime
 	lost := beat.Silent || beat.Dead && !starts
+	if w.IsOpen() && beat.Silent {
+		view.Waits = "the agent of " + w.Address + " is silent: start it"
+		if w.Undecided() && w.State != fsm.RewindUndoing {
+			view.Waits += ", or give up with `zeroctl backup rewind " + g.Name + " --abort REASON`"
+		}
+	}
 	if w.Closed && w.Committed() && len(view.Replicas) > 0 && lost {
 		again := "the rewind with `--on " + view.Replicas[0].Address + "`"
 		if w.Target.IsCopy() {

@@ -129,10 +129,15 @@ func (s *Sites) moving(state *fsm.State, g *fsm.HostGroup) string {
 		return fmt.Sprintf("no site is writable, and the promotion is tried again (%s); `zeroctl site promote %s` at the other site opens that one", m.waits, g.Name)
 	case offered(g, m.other):
 		return "the other site has stopped writing"
+	case g.Site.Moves() && g.Site.Move.Asks && m.silence != "":
+		return fmt.Sprintf("%s; if that site is lost, run `zeroctl site promote %s --source-lost`", m.silence, g.Name)
 	case g.Site.Moves() && g.Site.Move.Asks:
-		return cmp.Or(m.silence, "the other site is asked for the right to write")
+		return "the other site is asked for the right to write"
 	case g.Site.Moves():
 		return cmp.Or(m.waits, "the promotion begins")
+	case g.Site.Yielded && m.silence != "":
+		return fmt.Sprintf("the other site has the right to write, and has not reported its promotion (%s); "+
+			"if it is lost, run `zeroctl site promote %s --source-lost` here", m.silence, g.Name)
 	case g.Site.Yielded:
 		return "the other site has the right to write, and has not reported its promotion"
 	}

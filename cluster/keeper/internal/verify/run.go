@@ -124,6 +124,8 @@ func (w *worker) meet(ctx context.Context, g group, obstacles []api.CompareObsta
 			return 0, w.fail(ctx, why)
 		case slices.Contains(g.replicas(), o.Server) && !w.record.Run.Skips(o.Server) && w.hindered(o.Server) >= patienceWith(o):
 			w.skip(fsm.Omission{Name: o.Server, Reason: short(o.Reason)})
+		case slices.Contains(g.replicas(), o.Server):
+			why += fmt.Sprintf("; after %v the comparison goes on without it", patienceWith(o))
 		}
 	}
 	return w.stall(ctx, why)
