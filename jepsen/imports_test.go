@@ -145,7 +145,7 @@ func component(name string, others ...string) layer {
 }
 
 // ctlShared are the packages that all of zeroctl's families of commands may import.
-var ctlShared = []string{"app", "command", "complete", "connection", "describe", "exit", "files", "input", "lists", "lookup", "printer", "tasks", "terminal", "text"}
+var ctlShared = []string{"app", "command", "complete", "connection", "describe", "exit", "files", "hangup", "input", "lists", "lookup", "printer", "tasks", "terminal", "text"}
 
 // ctlPackage is the row for a package below cli/ctl/internal.
 func ctlPackage(name string, families ...string) layer {

@@ -40,6 +40,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/users"
 	"github.com/zerokeeper/zero/cli/ctl/internal/vault"
 	"github.com/zerokeeper/zero/cli/ctl/internal/web"
+	"github.com/zerokeeper/zero/cli/ctl/internal/works"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cli/internal/typos"
@@ -169,7 +170,7 @@ and a key of /etc/zero/zeroctl.yaml.`,
 	p.settings = set
 	a := p.app
 	addJob(root, "Add and remove hosts", append(hosts.Commands(a), hosts.ContainersCommand(a))...)
-	addJob(root, "See what happens", status.Command(a), receivers.Command(a), web.Command(a), events.Command(a), events.WatchCommand(a))
+	addJob(root, "See what happens", status.Command(a), works.Command(a), receivers.Command(a), web.Command(a), events.Command(a), events.WatchCommand(a))
 	addJob(root, "Move a primary", switches.SwitchoverCommand(a), switches.FailoverCommand(a), switches.Command(a), groups.BrakeCommand(a), sites.Command(a))
 	addJob(root, "Run the databases", configs.Command(a), configs.WithGroupEdits(a, hosts.WithEncrypt(a, groups.Command(a, p.discover.forImport))), configs.ServerCommand(a), users.Command(a), proxies.Command(a), agents.Command(a))
 	addJob(root, "Back up, restore and rebuild", backups.Command(a), hosts.LoadCommand(a), clones.Command(a), repairs.Command(a))

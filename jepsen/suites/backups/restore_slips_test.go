@@ -86,10 +86,10 @@ func TestRestoreSlips(t *testing.T) {
 			s.Log(r.Stderr)
 		}
 	})
-	for _, signal := range []syscall.Signal{syscall.SIGHUP, syscall.SIGKILL} {
+	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
 		s.step("no copy stays: "+signal.String(), func(s *scene) {
 			scratch := s.TempDir()
-			args := append([]string{"--default-signal=HUP", filepath.Join(s.bin, "zeroctl")}, s.tableArgs("--table", "app.big", "--scratch", scratch)...)
+			args := append([]string{"--default-signal=INT", filepath.Join(s.bin, "zeroctl")}, s.tableArgs("--table", "app.big", "--scratch", scratch)...)
 			cmd := exec.CommandContext(s.Context(), "env", args...)
 			out, err := cmd.StdoutPipe()
 			s.must(errors.Join(err, cmd.Start()))

@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // TestRollingRestart restarts every server of a group with automatic failover, under clients that write.
@@ -52,7 +53,9 @@ func (s *scene) restartUnderClients(t *testing.T, ctx context.Context) {
 	defer writers.Stop()
 
 	began := time.Now().UTC().Format(time.RFC3339)
-	t.Log(s.ctl(t, ctx, exitOK, "group", "restart", stage.Group).Stdout)
+	s.abandonRestart(t, ctx)
+	t.Log(s.ctl(t, ctx, exitOK, "group", "restart", stage.Group).Stdout) // it follows the same restart
+	has(t, "the list", s.ctl(t, ctx, exitOK, "work").Stdout, "rolling restart of "+stage.Group+": done")
 	writers.Stop()
 	acknowledged, _ := writers.Acknowledged()
 	t.Logf("%d writes, longest pause %v", acknowledged, writers.Gap(writers.Span()))
@@ -69,6 +72,26 @@ func (s *scene) restartUnderClients(t *testing.T, ctx context.Context) {
 		t.Errorf("%+v, %v", loss, err)
 	}
 	has(t, "a second run", s.ctl(t, ctx, exitOK, "group", "restart", stage.Group, "--since", began).Stdout, "Restarted: none")
+}
+
+// abandonRestart kills zeroctl once it has begun a rolling restart, and waits until a server has restarted without it.
+func (s *scene) abandonRestart(t *testing.T, ctx context.Context) {
+	terminal, kill := context.WithCancel(ctx)
+	defer kill()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := s.Fleet.Ctl(terminal, "group", "restart", stage.Group)
+		ended <- err
+	}()
+	listed := func(text string) {
+		testkit.Eventually(t, text, func() bool { return strings.Contains(s.ctl(t, ctx, exitOK, "work").Stdout, text) })
+	}
+	listed("servers restarted")
+	kill()
+	if <-ended == nil {
+		t.Fatal("the command has ended by itself")
+	}
+	listed(fmt.Sprintf("1 of %d servers restarted", len(s.Servers)))
 }
 
 // bundle: every daemon gives its part, and no secret.

@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/complete"
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
 	"github.com/zerokeeper/zero/transport/api"
@@ -15,7 +16,7 @@ import (
 
 // Command is "zeroctl backup".
 func Command(a *app.App) *cobra.Command {
-	below := []*cobra.Command{createCommand(a), statusCommand(a)}
+	below := []*cobra.Command{createCommand(a), cancelCommand(a), statusCommand(a)}
 	return command.Parent("backup", "Full backups, and restores to a point in time", append(below, StorageCommands(a)...)...)
 }
 
@@ -37,6 +38,27 @@ func createCommand(a *app.App) *cobra.Command {
 	cmd.Flags().StringVar(&request.Address, "from", "", "`server` to copy; by default the keepers prefer a replica")
 	complete.Server(a, cmd, "from")
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return once the backup has started")
+	complete.Arg(a, cmd, lookup.GroupNames)
+	return cmd
+}
+
+func cancelCommand(a *app.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "cancel GROUP", Short: "Stop the running full backup", Args: command.OneName,
+		Long: `Returns when the agent has released the server's locks, and removed what it had stored.
+After a scheduled backup is cancelled, the schedule goes on with the next one.`,
+		Example: "  zeroctl backup cancel orders",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var task api.Task
+			err := a.Conn.Write(cmd.Context(), 0, api.BackupCancel, api.WorkRef{HostGroup: args[0]}, &task)
+			if exit.APICode(err) == api.UnknownRequest {
+				return api.Errorf(api.UpgradeFirst, "the leading keeper is too old to cancel a backup: upgrade the keepers")
+			} else if err != nil {
+				return err
+			}
+			return tasks.Finish(cmd.Context(), a, task, api.TaskCancelled)
+		},
+	}
 	complete.Arg(a, cmd, lookup.GroupNames)
 	return cmd
 }

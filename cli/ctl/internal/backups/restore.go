@@ -8,11 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"os/user"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +18,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/hangup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
@@ -37,7 +36,9 @@ The default target is the end of the archive. The command proves that it has rea
 the target, or fails and says how far the archive goes. It needs no keeper.
 
 With --table or --database it prints SQL instead, or loads that SQL with --into.
-Neither overwrites anything.`,
+Neither overwrites anything.
+
+It goes on if the terminal closes, and "zeroctl work" shows the outcome. Ctrl-C cancels it.`,
 		Example: `  zeroctl backup restore orders --storage /mnt/backups --dir /srv/restored --to-time 2026-03-01T14:30:00Z
   zeroctl backup restore orders --storage /mnt/backups --dir /srv/restored --to-gtid 0-1-4711
   zeroctl backup restore orders --storage /mnt/backups --table shop.invoices --before-gtid 0-1-4712 > invoices.sql`,
@@ -98,18 +99,13 @@ func restoring(a *app.App, cmd *cobra.Command, run func(context.Context, restore
 	target := targetFlags(a, cmd)
 	cmd.Flags().StringArrayVar(&r.Options, "server-option", nil, "`option` for the private server, such as innodb-buffer-pool-size=8G; repeatable")
 	cmd.Flags().DurationVar(&r.Patience, "storage-wait", restore.DefaultPatience, "how long to wait for a repository that fails or throttles")
-	return onStorage(a, cmd, func(ctx context.Context, archive backup.Archive) (err error) {
+	cmd = onStorage(a, cmd, func(ctx context.Context, archive backup.Archive) (err error) {
 		if r.Target, err = target(); err != nil {
 			return err
 		}
 		r.Archive, r.Options = archive, lists.Map(r.Options, func(o string) string { return "--" + strings.TrimPrefix(o, "--") })
 		if r.Patience <= 0 {
 			return exit.Usagef("--storage-wait %v: want more than 0", r.Patience)
-		}
-		if !signal.Ignored(syscall.SIGHUP) { // as under nohup
-			var stop context.CancelFunc
-			ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP) // a closed terminal must not leave the data behind
-			defer stop()
 		}
 		done := displayRestore(a, &r)
 		report, err := run(ctx, r)
@@ -119,6 +115,7 @@ func restoring(a *app.App, cmd *cobra.Command, run func(context.Context, restore
 		}
 		return show(report)
 	})
+	return hangup.Outlive(a, cmd)
 }
 
 func showRestore(a *app.App, report restore.Report) error {

@@ -22,6 +22,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/view"
+	"github.com/zerokeeper/zero/cli/internal/work"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -198,7 +199,7 @@ func showRewind(a *app.App, r api.Rewind, aborted bool) error {
 	v := printer.Output{JSON: r, Text: func(t *text.Writer) {
 		state, writes := r.State, "closed"
 		if r.Open {
-			state, _ = tasks.RewindProgress(r)
+			state = work.OfRewind(r).Line()
 		}
 		if r.WritesOpen {
 			writes = "open"

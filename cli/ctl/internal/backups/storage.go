@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/hangup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
@@ -31,7 +32,7 @@ import (
 // StorageCommands are the commands of "zeroctl backup" that open the storage or its keys. storage_other.go repeats their names.
 func StorageCommands(a *app.App) []*cobra.Command {
 	return []*cobra.Command{
-		enableCommand(a), disableCommand(a),
+		hangup.OutliveWaiting(a, enableCommand(a)), disableCommand(a),
 		listCommand(a), verifyCommand(a), restoreCommand(a), drillCommand(a),
 		findCommand(a), rewindCommand(a), fetchCommand(a), adoptCommand(a), keygenCommand(a),
 		allowPlainCommand(a), cleanLoadCommand(a),

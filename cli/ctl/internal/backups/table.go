@@ -8,10 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -153,10 +150,6 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 	r.Wanted = lists.Map(list, func(s dump.Selection) dump.Name { return s.Source })
 	options := dump.Options{NeedTriggers: !t.missingTriggers}
 	write := func(ctx context.Context, from *sql.Conn) error {
-		// A reader that ends early must cause an error. The signal would kill the process, and leave the scratch directory full.
-		brokenPipe := make(chan os.Signal, 1)
-		signal.Notify(brokenPipe, syscall.SIGPIPE)
-		defer signal.Stop(brokenPipe)
 		return t.dumpAll(ctx, from, list, func(s dump.Selection) (dump.Result, error) {
 			return options.Print(ctx, s, from, interruptible{ctx, t.Streams.Out})
 		})

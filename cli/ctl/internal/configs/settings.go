@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/tuning"
@@ -89,10 +90,10 @@ func (e *Editor) setSettings(ctx context.Context, group string, changes map[stri
 		return err
 	}
 	if len(changes) == 0 {
-		return printSettings(e.App, now, allSettings(now), nil)
+		return printSettings(e.App, now, view.SettingNames(now), nil)
 	}
 	names := slices.Sorted(maps.Keys(changes))
-	again := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return wantedValue(now, name) != changes[name] })
+	again := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return view.WantedSetting(now, name) != changes[name] })
 	comment := fmt.Sprintf("group set %s %.150s", group, strings.Join(tuning.Pairs(changes), " "))
 	edit := confedit.SetSettings(group, changes)
 	if err := e.askOfDoubts(ctx, edit); err != nil {
@@ -158,7 +159,7 @@ func (e *Editor) ApplySettings(ctx context.Context, group, comment string, edit 
 		return err
 	}
 	touched := slices.DeleteFunc(tuning.Names(g.Flavor), func(name string) bool {
-		return wantedValue(tried, name) == wantedValue(api.SettingsAnswer{Values: g.Settings}, name) && !slices.Contains(again, name)
+		return view.WantedSetting(tried, name) == view.WantedSetting(api.SettingsAnswer{Values: g.Settings}, name) && !slices.Contains(again, name)
 	})
 	if refusals := settingRefusals(tried, touched); len(refusals) > 0 {
 		err := fmt.Errorf("nothing was changed: %s", strings.Join(refusals, "; "))

@@ -10,8 +10,8 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/tuning"
 )
 
 // cellWidth cuts values such as optimizer_switch, which the JSON has whole.
@@ -20,25 +20,6 @@ const cellWidth = 48
 func has(values map[string]string, name string) bool {
 	_, found := values[name]
 	return found
-}
-
-func wantedValue(a api.SettingsAnswer, name string) string {
-	if !has(a.Values, name) {
-		return tuning.Default
-	}
-	return a.Values[name]
-}
-
-// allSettings names the group's settings, and those that a restart would change.
-func allSettings(a api.SettingsAnswer) []string {
-	all := map[string]string{}
-	maps.Copy(all, a.Values)
-	for _, s := range a.Servers {
-		maps.Copy(all, s.Pending)
-		maps.Copy(all, s.Changed)
-		maps.Copy(all, s.Failed)
-	}
-	return slices.Sorted(maps.Keys(all))
 }
 
 // settingRefusals returns each reason against the named settings once, with its servers.
@@ -66,7 +47,7 @@ func printSettings(a *app.App, now api.SettingsAnswer, names []string, failure e
 		var rows [][]any
 		for _, name := range names {
 			for _, s := range now.Servers {
-				rows = append(rows, []any{name, settingCell(wantedValue(now, name)), s.Address, runningValue(s, name), settingState(now, s, name)})
+				rows = append(rows, []any{name, settingCell(view.WantedSetting(now, name)), s.Address, runningValue(s, name), view.SettingState(now, s, name)})
 			}
 		}
 		t.Table([]string{"SETTING", "WANTED", "SERVER", "RUNNING", "STATE"}, rows)
@@ -87,35 +68,8 @@ func settingCell(value string) string {
 }
 
 func runningValue(s api.ServerSettings, name string) string {
-	for _, values := range []map[string]string{s.Running, s.Changed, s.Own} {
-		if has(values, name) && s.Away == "" {
-			return settingCell(values[name])
-		}
+	if value, known := view.RunningSetting(s, name); known {
+		return settingCell(value)
 	}
 	return "-"
-}
-
-func settingState(a api.SettingsAnswer, s api.ServerSettings, name string) string {
-	wanted, isNumber := tuning.Number(a.Values[name])
-	running, runsNumber := tuning.Number(s.Running[name])
-	same := tuning.Same(name, a.Values[name], s.Running[name])
-	switch {
-	case s.Away != "":
-		return "later: " + s.Away
-	case s.Problem != "" || has(s.Refused, name):
-		return "refused"
-	case has(s.Failed, name):
-		return "taken back: the server did not start"
-	case !s.Done:
-		return "not applied yet"
-	case has(s.Pending, name):
-		return "pending restart"
-	case has(s.Changed, name):
-		return "changed by SET GLOBAL"
-	case !same && slices.ContainsFunc(a.Servers, func(other api.ServerSettings) bool { return has(other.Failed, name) }):
-		return "held back: another server did not start"
-	case isNumber && runsNumber && wanted != running:
-		return "applied, and adjusted by the server"
-	}
-	return "applied"
 }

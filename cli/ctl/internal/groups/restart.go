@@ -3,7 +3,6 @@ package groups
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,15 +26,16 @@ import (
 func restartCommand(a *app.App) *cobra.Command {
 	r := &rollingRestart{app: a, Restarted: []string{}, Skipped: []skippedServer{}}
 	var since string
+	var cancel bool
 	cmd := &cobra.Command{
 		Use: "restart GROUP", Short: "Restart a host group's servers in turn", Args: command.OneName,
 		Long: `Restarts each replica, and waits until it has rejoined and caught up. A switchover then
 moves the primary, and the old primary restarts last. Each agent needs --clone-start-command.
 A server that is in server maintenance is skipped.
 
-The command checks the group first and before each server, and stops at the first failure.
-An agent finishes its restart if the command is interrupted. Running the command again is
-safe, and --since skips the servers that are done.`,
+The keepers check the group before each server, and stop at the first failure. They go on if
+this command ends, and a second run meanwhile follows the same restart. --cancel stops it.
+After a failure, --since skips the servers that are done.`,
 		Example: "  zeroctl group restart orders --dry-run\n  zeroctl group restart orders --reason \"new buffer pool size\"",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if r.limit <= 0 {
@@ -45,6 +45,11 @@ safe, and --since skips the servers that are done.`,
 				if r.since, _, err = literal.Time(since); err != nil {
 					return exit.Usagef("--since %q: want a time such as 2026-03-01T02:00:00Z", since)
 				}
+			}
+			if cancel && r.DryRun {
+				return exit.Usagef("give only one of --cancel and --dry-run")
+			} else if cancel {
+				return r.cancel(cmd.Context())
 			}
 			return r.finish(r.run(cmd.Context()))
 		},
@@ -57,6 +62,7 @@ safe, and --since skips the servers that are done.`,
 	flags.BoolVar(&r.accept, "accept-differences", false, "switch even if the restarted replicas differ from the primary for clients")
 	flags.BoolVar(&r.closeLocks, "close-lock-holders", false, "let the switch close the sessions whose GET_LOCK outlasts its drain")
 	flags.BoolVar(&r.DryRun, "dry-run", false, "check the group, show the steps and restart nothing")
+	flags.BoolVar(&cancel, "cancel", false, "stop the running rolling restart before its next server")
 	complete.Arg(a, cmd, lookup.GroupNames)
 	return cmd
 }
@@ -72,6 +78,7 @@ type rollingRestart struct {
 	accept     bool // the differences that a new my.cnf makes
 	closeLocks bool
 	began      bool // something may have been changed
+	goesOn     bool // the keepers may still be at work
 
 	Group     string          `json:"hostGroup"`
 	DryRun    bool            `json:"dryRun,omitempty"`
@@ -85,44 +92,6 @@ type rollingRestart struct {
 type skippedServer struct {
 	Address string `json:"address"`
 	Why     string `json:"why"`
-}
-
-func (r *rollingRestart) run(ctx context.Context) error {
-	plan, err := r.awaitCalm(ctx)
-	if err != nil {
-		return err
-	}
-	if err := r.check(ctx, plan); err != nil || r.DryRun {
-		return err
-	}
-	for len(r.Left) > 0 {
-		address := r.Left[0]
-		if plan, err = r.awaitCalm(ctx); err != nil {
-			return err
-		}
-		switch s := serverIn(plan, address); {
-		case s.Address == "":
-			r.skip(address, "it has left the host group")
-		case s.HandsOff:
-			r.skip(address, "it is in server maintenance")
-		case s.Primary && len(r.Left) > 1: // somebody else has switched
-			r.Left = append(r.Left, address)
-		case s.Primary && r.Switch != "":
-			return exit.Failedf(api.Conflict, "%s has become the primary again", address)
-		case s.Primary:
-			if err := r.switchAway(ctx); err != nil {
-				return err
-			}
-			continue
-		default:
-			if err := r.restart(ctx, s); err != nil {
-				return err
-			}
-			r.Restarted = append(r.Restarted, address)
-		}
-		r.Left = r.Left[1:]
-	}
-	return nil
 }
 
 // check lists the servers to restart, with the primary last. It refuses what would stop the run later.
@@ -146,6 +115,8 @@ func (r *rollingRestart) check(ctx context.Context, plan api.RestartPlanAnswer) 
 		}
 		if s.Last != "" && !r.allowLast {
 			refusals = append(refusals, s.Last+"; --allow-last-replica accepts that")
+		} else if s.Last != "" {
+			r.say("%s", s.Last)
 		}
 	}
 	r.Left = append(r.Left, last...)
@@ -183,19 +154,6 @@ func (r *rollingRestart) awaitCalm(ctx context.Context) (api.RestartPlanAnswer, 
 		return plan.Obstacle, err
 	})
 	return plan, err
-}
-
-func (r *rollingRestart) restart(ctx context.Context, s api.RestartServer) error {
-	if s.Last != "" && r.allowLast {
-		r.say("%s", s.Last)
-	}
-	r.say("restarting %s", s.Address)
-	r.began = true
-	request := api.RestartStartRequest{ID: rand.Text(), Address: s.Address, AllowLast: r.allowLast}
-	if err := r.app.Conn.Write(ctx, 0, api.RestartStart, request, nil); err != nil {
-		return err
-	}
-	return r.follow(ctx, s.Address, request.ID)
 }
 
 // awaitRestart waits until an agent reports the end of a restart.
@@ -240,29 +198,6 @@ func (r *rollingRestart) follow(ctx context.Context, address, id string) error {
 		r.say("%s has rejoined and caught up", address)
 	}
 	return err
-}
-
-// switchAway moves the primary with a planned switch.
-func (r *rollingRestart) switchAway(ctx context.Context) error {
-	request, err := r.successor(ctx, true)
-	if err != nil {
-		return err
-	}
-	r.began = true
-	var started api.SwitchStarted
-	if err := r.app.Conn.Write(ctx, 0, api.SwitchStart, request, &started); err != nil {
-		return err
-	}
-	r.Switch = started.ID
-	record, err := switches.Watch(ctx, r.app, started.ID, r.limit)
-	if err != nil {
-		return err
-	}
-	if record.State != switches.StateDone {
-		return exit.Failedf(record.Code, "switch %s was not done: %s", record.ID, switches.Why(record))
-	}
-	r.Primary = record.To
-	return nil
 }
 
 // successor returns a planned switch that passes its dry run. With cooled, it waits for the end
@@ -353,7 +288,9 @@ func (r *rollingRestart) say(format string, args ...any) {
 
 // finish shows where the run stands, and how to go on after a failure.
 func (r *rollingRestart) finish(err error) error {
-	if err != nil && !r.began {
+	if r.goesOn {
+		err = fmt.Errorf("%w; the keepers go on with a rolling restart that they have recorded: see `zeroctl work`, or stop it with --cancel", err)
+	} else if err != nil && !r.began {
 		return fmt.Errorf("nothing was restarted: %w", err)
 	}
 	if r.Left == nil {
@@ -366,6 +303,8 @@ func (r *rollingRestart) finish(err error) error {
 			t.Line("would restart, in this order: %s", list(r.Left))
 		case err == nil:
 			t.Marked(text.Good, "Done. Restarted: %s. The primary is %s.", list(r.Restarted), r.Primary)
+		case r.goesOn || len(r.Left) == 0:
+			t.Line("Restarted so far: %s. Left: %s.", list(r.Restarted), list(r.Left))
 		default:
 			t.Marked(text.Bad, "Stopped at %s. Restarted: %s. Left: %s. The primary is %s.", r.Left[0], list(r.Restarted), list(r.Left), r.Primary)
 			t.Line("To go on, run the command again with --since %s", r.since.UTC().Format(time.RFC3339))

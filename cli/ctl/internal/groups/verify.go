@@ -3,6 +3,7 @@ package groups
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,14 +17,12 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
+	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/view"
+	"github.com/zerokeeper/zero/cli/internal/work"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/wait"
 )
-
-// verifyPatience is how long a followed comparison may be without a leading keeper.
-const verifyPatience = 2 * time.Minute
 
 // verifyCommand is "zeroctl group verify".
 func verifyCommand(a *app.App) *cobra.Command {
@@ -80,44 +79,23 @@ is known. It is 5 for a difference or for anything not compared, and 1 if the ru
 
 // followVerify shows a run's progress on stderr until the run ends.
 func followVerify(ctx context.Context, a *app.App, v api.Verification) (api.Verification, error) {
-	shown, answered := "", time.Now()
-	for v.Run != nil && v.Run.State == api.TaskRunning {
-		if line := verifyProgress(v.Run); line != shown && (a.Printer.Format != printer.JSON || a.Streams.ErrTTY) {
-			shown = line
-			fmt.Fprintln(a.Streams.Err, a.Printer.Line(line))
-		}
-		if !wait.Sleep(ctx, 2*command.PollEvery) {
-			return v, exit.Failedf(api.Cancelled, "interrupted; the comparison goes on: see it with --follow, or end it with --cancel")
-		}
+	err := tasks.Await(ctx, a, work.OfVerification(v), func(ctx context.Context) (work.Item, error) {
 		var now api.Verification
 		switch err := a.Conn.Read(ctx, api.VerifyShow, api.VerifyRequest{HostGroup: v.HostGroup}, &now); {
-		case ctx.Err() != nil, err != nil && exit.Transient(err) && time.Since(answered) < verifyPatience:
 		case err != nil:
-			return v, err
+			return work.Item{}, err
 		case now.Full != nil && now.Full.ID == v.Run.ID: // the next run has begun already
 			now.Run, now.Full = now.Full, nil
-			return now, nil
 		case now.Run == nil || now.Run.ID != v.Run.ID:
-			return v, exit.Failedf(api.Conflict, "another comparison has taken the place of %s: see --last", v.Run.ID)
-		default:
-			v, answered = now, time.Now()
+			return work.Item{}, exit.Failedf(api.Conflict, "another comparison has taken the place of %s: see --last", v.Run.ID)
 		}
+		v = now
+		return work.OfVerification(v), nil
+	})
+	if errors.Is(err, tasks.ErrLeft) {
+		err = exit.Failedf(api.Cancelled, "interrupted; the comparison goes on: see it with --follow, or end it with --cancel")
 	}
-	return v, nil
-}
-
-func verifyProgress(r *api.VerifyRun) string {
-	line := "comparison " + r.ID + " has begun"
-	if r.TablesTotal > 0 {
-		line = fmt.Sprintf("%d of %d tables, %d of about %d rows", r.Tables, r.TablesTotal, r.Rows, max(r.Rows, r.RowsTotal))
-	}
-	if r.Table != "" {
-		line += ", at " + r.Table
-	}
-	if r.Waits != "" {
-		line += "; waiting: " + r.Waits
-	}
-	return line
+	return v, err
 }
 
 // verifyOutcome is nil only if everything was compared and is equal. With whole, a run over some tables is not enough.
@@ -175,7 +153,7 @@ func verifyRunText(t *text.Writer, r *api.VerifyRun) {
 	}
 	switch r.State {
 	case api.TaskRunning:
-		t.Line("Comparing %s since %s: %s.", scope, text.Clock(r.Started), verifyProgress(r))
+		t.Line("Comparing %s since %s: %s.", scope, text.Clock(r.Started), work.OfVerification(api.Verification{Run: r}).Line())
 	case api.TaskDone:
 		t.Line("Compared %s at %s, in %v: %s and %s on %s.", scope, text.Clock(r.Ended), r.Ended.Sub(r.Started).Round(100*time.Millisecond),
 			view.Count(r.Tables, "table", "tables"), view.Count(int(r.Rows), "row", "rows"), strings.Join(r.Servers, ", "))

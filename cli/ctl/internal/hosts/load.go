@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/hangup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/setup"
@@ -31,7 +32,9 @@ mysqldump, plain or gzip, and - is the standard input. The replicas get all that
 
 It leaves out the dump's accounts, GTIDs, replication commands, global variables and system
 databases, and says so. Scheduled events stay disabled until you enable them. It stops at
-the first error, and names the line.`,
+the first error, and names the line.
+
+The load of a file goes on if the terminal closes, and "zeroctl work" shows the outcome.`,
 		Example: "  zeroctl load all.sql.gz\n  mariadb-dump -h old --single-transaction --routines --events shop | zeroctl load -",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" {
@@ -49,7 +52,7 @@ the first error, and names the line.`,
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "also load into databases that have tables, which the dump may drop")
 	cmd.Flags().StringVar(&c.options.Socket, "socket", "", "the server's unix socket, in an installation by hand")
 	c.loginFlags(cmd)
-	return cmd
+	return hangup.Outlive(a, cmd)
 }
 
 func (c *hostCommand) load(ctx context.Context, in io.Reader, o sqlload.Options) error {

@@ -13,8 +13,11 @@ import (
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/hangup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
+	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/work"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/trust"
@@ -93,7 +96,7 @@ the new one. While a rotation is unfinished, the command continues that one.`,
 	f := cmd.Flags()
 	f.StringVar(&dir, "dir", ".", "where to write the keepers' new join file")
 	f.DurationVar(&patience, "wait", rotationWait, "how long to wait for the daemons; the rotation goes on afterwards")
-	return cmd
+	return hangup.OutliveWaiting(a, cmd)
 }
 
 func renewCommand(a *app.App) *cobra.Command {
@@ -260,19 +263,28 @@ func renewIdentity(ctx context.Context, a *app.App, current func(trusted []strin
 // awaitRotation waits until no daemon is behind. People renew their files when they can, so it does not wait for them.
 func awaitRotation(ctx context.Context, a *app.App, patience time.Duration) (api.RotationAnswer, error) {
 	daemon := func(s api.Straggler) bool { return slices.Contains(daemonRoles, s.Role) }
-	for began := time.Now(); ; {
-		now, err := readRotation(ctx, a)
+	var now api.RotationAnswer
+	read := func(ctx context.Context) (work.Item, error) {
+		next, err := readRotation(ctx, a)
 		if err != nil {
-			return now, fmt.Errorf(`the rotation goes on, and "zeroctl trust rotation" shows it: %w`, err)
+			return work.Item{}, err
 		}
-		moving := len(now.OldKeys) > 0
-		if len(now.Authorities) > 1 {
-			moving = len(now.OldCA) == 0 || slices.ContainsFunc(now.OldCA, daemon)
+		now = next
+		if len(now.Authorities) > 1 && len(now.OldCA) > 0 && !slices.ContainsFunc(now.OldCA, daemon) {
+			return work.Item{State: api.TaskDone}, nil
 		}
-		if !moving || time.Since(began) >= patience || !wait.Sleep(ctx, rotationLook) {
-			return now, nil
-		}
+		return work.OfKeys(now), nil
 	}
+	item, err := read(ctx)
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		err = tasks.Await(ctx, a, item, read)
+	}
+	if err != nil && !errors.Is(err, tasks.ErrLeft) {
+		return now, fmt.Errorf(`the rotation goes on, and "zeroctl trust rotation" shows it: %w`, err)
+	}
+	return now, nil
 }
 
 func showRotation(a *app.App, r rotationAnswer) error {
@@ -289,29 +301,14 @@ func showRotation(a *app.App, r rotationAnswer) error {
 		if !r.Signs && !r.External {
 			t.Line(`The leader lacks the CA's key: "zeroctl status" says why.`)
 		}
-		for _, s := range r.OldCA {
-			t.Line("%s %s has not confirmed the new CA: %s", s.Role, s.Name, remedyOf(s))
-		}
-		for _, s := range r.OldKeys {
-			t.Line("%s %s still has its old key: %s", s.Role, s.Name, remedyOf(s))
+		for _, line := range work.OfKeys(r.RotationAnswer).Waits {
+			t.Line("%s", line)
 		}
 	}}
 	if replacing || len(r.OldKeys) > 0 {
 		v.Err = &exit.Error{Code: exit.Unhealthy, Err: errors.New("the rotation is unfinished, and goes on by itself; every link works meanwhile")}
 	}
 	return a.Printer.Answer(v)
-}
-
-func remedyOf(s api.Straggler) string {
-	// A name may have several keys, and the others may be in use.
-	revoke := fmt.Sprintf(`"zeroctl trust revoke %s %s --key %s"`, s.Role, s.Name, shorten(s.Key))
-	switch {
-	case s.Problem != "":
-		return s.Problem
-	case slices.Contains(daemonRoles, s.Role):
-		return "start it; if that key is gone, run " + revoke
-	}
-	return `run "zeroctl trust renew" with its file, or ` + revoke
 }
 
 // replaceSecret replaces a file, or the target of its link, and keeps its mode and owner, so that the program that uses it can still read it.

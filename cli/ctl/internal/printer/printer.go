@@ -41,6 +41,9 @@ func (p *Printer) Redirected(streams terminal.Streams, format string) *Printer {
 	return &Printer{Format: format, streams: streams, busy: p.busy}
 }
 
+// SetStreams replaces the streams for answers and for remarks.
+func (p *Printer) SetStreams(out, err io.Writer) { p.streams.Out, p.streams.Err = out, err }
+
 // Stderr returns the stream for logs.
 func (p *Printer) Stderr() io.Writer { return p.streams.Err }
 

@@ -1,41 +1,38 @@
 package sites
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
-	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
+	"github.com/zerokeeper/zero/cli/internal/work"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // await reads the group until pending, which says what is still missing, returns "". It outlasts elections.
 func (r *run) await(ctx context.Context, limit time.Duration, pending func(api.Site) string) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var missing, shown string
-	for heard, said := time.Now(), time.Now(); ; {
-		switch err := r.read(ctx); {
-		case err == nil:
-			missing, heard = pending(r.site()), time.Now()
-			if missing == "" {
-				return nil
-			}
-		case ctx.Err() == nil && (!exit.Transient(err) || time.Since(heard) > tasks.MaxSilence):
-			return stoppedWaiting(err)
+	missing := "no keeper answered"
+	err := tasks.Await(ctx, r.a, work.Item{State: api.TaskRunning}, func(ctx context.Context) (work.Item, error) {
+		if err := r.read(ctx); err != nil {
+			return work.Item{}, err
 		}
-		if missing != shown && time.Since(said) >= time.Second {
-			shown, said = missing, time.Now()
-			r.a.Printer.Note("waiting: %s", missing)
+		if missing = pending(r.site()); missing == "" {
+			return work.Item{State: api.TaskDone}, nil
 		}
-		if !wait.Sleep(ctx, command.PollEvery) {
-			return stoppedWaiting(fmt.Errorf("%s (%w)", cmp.Or(missing, "no keeper answered"), ctx.Err()))
-		}
+		return work.Item{State: api.TaskRunning, Waits: []string{missing}}, nil
+	})
+	if errors.Is(err, tasks.ErrLeft) {
+		err = fmt.Errorf("%s (%w)", missing, ctx.Err())
 	}
+	if err != nil {
+		return stoppedWaiting(err)
+	}
+	return nil
 }
 
 // reread reads the group after a change.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/connection"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/hangup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/input"
 	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
 	"github.com/zerokeeper/zero/transport/api"
@@ -54,7 +55,7 @@ The work continues if the command is interrupted; repeat it to finish.`,
 	f.StringVar(&outside.passwordFile, "password-file", "", "`file` with the password of --user; - is the standard input")
 	f.StringVar(&outside.caFile, "ca", "", "`file` with the CAs that must sign that server's certificate (PEM; default: TLS without that check)")
 	r.reachedFlags(cmd)
-	return cmd
+	return hangup.OutliveWaiting(r.a, cmd)
 }
 
 // nameSource completes the request from the arguments after the group.

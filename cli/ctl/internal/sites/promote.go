@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
+	"github.com/zerokeeper/zero/cli/ctl/internal/hangup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/site"
@@ -36,7 +37,7 @@ zero cannot fence a site that it cannot reach: keep the applications away from i
 	cmd.Flags().BoolVar(&request.SourceLost, "source-lost", false, "the source is gone: open without it, and accept the loss")
 	cmd.Flags().StringVar(&request.Reason, "reason", "", "why; it is kept with the switch")
 	cmd.Flags().DurationVar(&limit, "wait", 10*time.Minute, "how long to wait for the move")
-	return cmd
+	return hangup.OutliveWaiting(r.a, cmd)
 }
 
 func (r *run) promote(ctx context.Context, request site.PromoteRequest, limit time.Duration) error {

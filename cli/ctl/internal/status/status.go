@@ -33,6 +33,7 @@ type statusAnswer struct {
 	Findings []api.Finding       `json:"findings"` // the same with types, and the notes; the most severe first
 	Keepers  []connection.Member `json:"keepers"`
 	*api.ClusterViewAnswer
+	runningWork
 
 	problem error // gives the exit code
 }
@@ -114,6 +115,7 @@ func readStatus(ctx context.Context, a *app.App, group string) (*statusAnswer, e
 		}
 	}
 	s := &statusAnswer{Keepers: members, ClusterViewAnswer: &cluster, Findings: FleetFindings(&cluster, members)}
+	s.runningWork = readWork(ctx, a, group)
 	for i, g := range cluster.Groups {
 		cluster.Groups[i].Protections = view.Protections(g, cluster.Members, s.Findings)
 		cluster.Groups[i].SingleLosses = view.SingleLosses(g, &cluster, s.Findings)

@@ -47,6 +47,7 @@ func statusTables(t *text.Writer, s *statusAnswer, all bool) {
 		keepers.Table(t, s.Keepers)
 		return
 	}
+	s.runningWork.show(t)
 	if len(s.Groups) > 0 {
 		t.Title("HOST GROUPS")
 		groupSummary(t, s.Groups, s.Agents)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
@@ -13,15 +12,8 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
-	"github.com/zerokeeper/zero/cli/internal/view"
+	"github.com/zerokeeper/zero/cli/internal/work"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/wait"
-)
-
-const (
-	taskBar = 20
-	// MaxSilence is how long zeroctl follows a task while no keeper answers.
-	MaxSilence = 2 * time.Minute
 )
 
 // Start sends a request that starts a clone or a backup, follows the task and prints the outcome.
@@ -44,71 +36,25 @@ func Finish(ctx context.Context, a *app.App, task api.Task, want string) error {
 	return Show(a, task, want)
 }
 
-// Follow updates a task until it ends. A terminal gets a bar on stderr, and a log gets one line for each phase.
+// Follow updates a task until it ends.
 func Follow(ctx context.Context, a *app.App, task *api.Task) error {
-	const erase = "\r\x1b[K"
-	if a.Streams.ErrTTY {
-		defer a.Printer.SuspendProgress()()
-		defer fmt.Fprint(a.Streams.Err, erase)
-	}
-	for phase, heard := "", time.Now(); task.State == api.TaskRunning; {
-		switch line := a.Printer.Line(ProgressText(*task)); {
-		case a.Streams.ErrTTY:
-			fmt.Fprint(a.Streams.Err, erase, line)
-		case task.Phase != phase && a.Printer.Format != printer.JSON:
-			phase = task.Phase
-			fmt.Fprintln(a.Streams.Err, line)
-		}
-		if !wait.Sleep(ctx, printer.ProgressEvery) {
-			return ctx.Err()
-		}
+	return Await(ctx, a, work.OfTask(*task), func(ctx context.Context) (work.Item, error) {
 		var answer api.TaskListAnswer
-		switch err := a.Conn.Read(ctx, api.TaskList, api.TaskListRequest{ID: task.ID, Kind: task.Kind, Address: task.Address}, &answer); {
-		case err == nil && len(answer.Tasks) == 0:
-			return fmt.Errorf("the keepers have no record %s", task.ID)
-		case err == nil:
-			*task, heard = answer.Tasks[0], time.Now()
-		case !exit.Transient(err) || time.Since(heard) > MaxSilence:
-			return err
+		if err := a.Conn.Read(ctx, api.TaskList, api.TaskListRequest{ID: task.ID, Kind: task.Kind, Address: task.Address}, &answer); err != nil {
+			return work.Item{}, err
 		}
-	}
-	return nil
-}
-
-// ProgressText shows a running task in one line of at most 80 columns.
-func ProgressText(t api.Task) string {
-	parts := []string{cmp.Or(t.Phase, "starting")}
-	if t.Total > 0 {
-		share := min(max(float64(t.Bytes)/float64(t.Total), 0), 1) // the total is an estimate
-		parts = append(parts, fmt.Sprintf("[%-*s] %3d%%", taskBar, strings.Repeat("#", int(share*taskBar)), int(share*100)))
-	}
-	if t.Bytes > 0 {
-		parts = append(parts, view.Size(uint64(t.Bytes)))
-	}
-	if t.Rate > 0 {
-		parts = append(parts, view.Size(uint64(t.Rate))+"/s")
-	}
-	if left := (time.Duration(t.LeftMS) * time.Millisecond).Round(time.Second); left > 0 {
-		parts = append(parts, left.String()+" left")
-	}
-	return strings.Join(parts, text.Gap)
+		if len(answer.Tasks) == 0 {
+			return work.Item{}, fmt.Errorf("the keepers have no record %s", task.ID)
+		}
+		*task = answer.Tasks[0]
+		return work.OfTask(*task), nil
+	})
 }
 
 // Text shows a task's progress or outcome.
 func Text(t api.Task) string {
-	switch {
-	case t.State == api.TaskRunning:
-		return ProgressText(t)
-	case t.State == api.TaskDone:
-		text := fmt.Sprintf("%s in %s", view.Size(uint64(t.Bytes)), view.Millis(float64(t.EndedMS-t.StartedMS)))
-		if t.Lacks != "" {
-			text += "; warning: the copy lacks " + t.Lacks
-		}
-		return text
-	case t.Phase == "":
-		return t.Error
-	}
-	return strings.TrimSuffix(fmt.Sprintf("in phase %s: %s", t.Phase, t.Error), ": ")
+	item := work.OfTask(t)
+	return cmp.Or(item.Outcome, item.Line())
 }
 
 // Show prints one task. An outcome other than want is an error.

@@ -1,7 +1,9 @@
 package vault
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,20 +13,11 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/configs"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
+	"github.com/zerokeeper/zero/cli/ctl/internal/tasks"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/work"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/wait"
 )
-
-const rotationLook = 200 * time.Millisecond
-
-var stepTexts = map[api.PasswordStep]string{
-	api.PasswordsAccept:    "The servers get the new passwords beside the old ones.",
-	api.PasswordsUse:       "The agents and proxies change to the new passwords.",
-	api.PasswordsReconnect: "The replicas connect again, one at a time.",
-	api.PasswordsDiscard:   "The servers discard the old passwords.",
-	api.PasswordsDone:      "zero's accounts have new passwords, and every server refuses the old ones.",
-}
 
 func rotateCommand(a *app.App) *cobra.Command {
 	var patience time.Duration
@@ -44,42 +37,30 @@ func rotate(ctx context.Context, a *app.App, patience time.Duration) error {
 	if err := a.Conn.Write(ctx, configs.PushWait, api.SecretRotate, struct{}{}, &now); err != nil {
 		return err
 	}
-	said := map[string]bool{}
-	for began := time.Now(); now.Step != api.PasswordsDone && time.Since(began) < patience; {
-		for _, line := range progress(now) {
-			if !said[line] {
-				a.Printer.Note("%s", line)
-			}
-			said[line] = true
-		}
-		if !wait.Sleep(ctx, rotationLook) {
-			break
-		}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	err := tasks.Await(ctx, a, work.OfPasswords(now), func(ctx context.Context) (work.Item, error) {
 		var next api.PasswordRotation
-		switch err := a.Conn.Read(ctx, api.SecretRotation, struct{}{}, &next); {
-		case err == nil:
+		err := a.Conn.Read(ctx, api.SecretRotation, struct{}{}, &next)
+		if err == nil {
 			now = next
-		case exit.Transient(err):
+		} else if ctx.Err() == nil && len(now.Waits) == 0 {
 			now.Waits = []string{"the keepers: " + err.Error()}
-		default:
-			return fmt.Errorf("the keepers go on with the change: %w", err)
 		}
+		return work.OfPasswords(now), err
+	})
+	if err != nil && !errors.Is(err, tasks.ErrLeft) && !exit.Transient(err) {
+		return fmt.Errorf("the keepers go on with the change: %w", err)
 	}
 	v := printer.Output{JSON: now, Text: func(t *text.Writer) {
-		for _, line := range progress(now) {
-			t.Line("%s", line)
+		item := work.OfPasswords(now)
+		t.Line("%s", cmp.Or(item.Outcome, item.Step))
+		for _, what := range now.Waits {
+			t.Line("Waiting for %s", what)
 		}
 	}}
 	if now.Step != api.PasswordsDone {
 		v.Err = exit.Unhealthyf("the change is unfinished, so the old passwords may still work; the keepers go on with it")
 	}
 	return a.Printer.Answer(v)
-}
-
-func progress(r api.PasswordRotation) []string {
-	lines := []string{stepTexts[r.Step]}
-	for _, what := range r.Waits {
-		lines = append(lines, "Waiting for "+what)
-	}
-	return lines
 }

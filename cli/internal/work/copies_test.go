@@ -1,4 +1,4 @@
-package tasks
+package work
 
 import (
 	"testing"
@@ -13,7 +13,7 @@ func TestRewindProgressLeavesOutIdleWords(t *testing.T) {
 		{"fencing", api.RewindRestored, "fencing"},
 		{"swapping", api.RewindSwapped, "swapping"},
 	} {
-		if line, _ := RewindProgress(api.Rewind{State: test[0], Progress: &api.TaskReport{Phase: test[1]}}); line != test[2] {
+		if line := OfRewind(api.Rewind{Open: true, State: test[0], Progress: &api.TaskReport{Phase: test[1]}}).Line(); line != test[2] {
 			t.Errorf("%q gives %q", test, line)
 		}
 	}

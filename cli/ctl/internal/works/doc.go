@@ -1,0 +1,2 @@
+// Package works is "zeroctl work".
+package works
