@@ -189,6 +189,7 @@ func data[T any](r reply) (State, T) {
 var examples = map[string][][]string{
 	"group":         {{"name", "orders"}, {"name", "billing"}},
 	"server":        {{"address", "10.1.0.1:3306"}, {"address", "db2"}, {"address", "db3"}},
+	"settings":      {{"group", "orders"}},
 	"log":           {{"address", "db2"}},
 	"server-charts": {{"address", "db2"}},
 	"charts":        {{"name", "orders"}},

@@ -240,6 +240,15 @@ func listsAt(now time.Time) map[string]any {
 			Thread: 41, User: "dba", Client: "10.2.0.9:40100", State: api.HolderIdle, Lock: api.LockMetadata, Object: "shop.<b>stock",
 			Waiting: 1, Waiters: []uint64{42}, Server: "10.1.0.1:3306", HostGroup: "orders",
 		}}},
+		api.WorkList: api.WorkListAnswer{Restarts: []api.RollingRestart{{
+			HostGroup: "orders", By: "anna", State: api.TaskRunning, Step: "rejoining", Left: []string{"10.1.0.2:3306"}, Waits: "10.1.0.2:3306 is catching up",
+		}}},
+		api.SettingsShow: api.SettingsAnswer{Values: map[string]string{"back_log": "900"}, Servers: []api.ServerSettings{
+			{Address: "10.1.0.1:3306", SettingsReport: api.SettingsReport{
+				Done: true, Running: map[string]string{"back_log": "80"}, Pending: map[string]string{"back_log": "900"}, Own: map[string]string{"other": "not the group's"},
+			}},
+			{Address: "10.1.0.2:3306", Away: "its agent is silent"},
+		}},
 		api.EventList: api.EventListAnswer{Started: true, Events: []api.Event{
 			{Cursor: "1-1", Time: then, Role: "operator", Name: "anna", Proved: true, From: "10.0.0.9:40112", Request: api.SwitchStart,
 				Subject: "hostGroup=orders toIndex=0", Outcome: "started", Detail: "kernel update", Count: 1},

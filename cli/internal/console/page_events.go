@@ -31,6 +31,10 @@ func loadEvents(r *request) (*Events, error) {
 			return nil, api.Errorf(api.BadRequest, "last is a number from 1 to %d", maxEvents)
 		}
 	}
+	return r.newestEvents(ask)
+}
+
+func (r *request) newestEvents(ask api.EventListRequest) (*Events, error) {
 	want := ask.Last
 	p := &Events{Events: []api.Event{}}
 	for { // the keepers may cut an answer, and its newest events come last

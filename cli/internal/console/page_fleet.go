@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/cli/internal/view"
+	"github.com/zerokeeper/zero/cli/internal/work"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -23,6 +24,9 @@ type Fleet struct {
 	Up        Tallies       `json:"up" doc:"of the whole fleet, whatever the filter"`
 
 	Disks []view.Disk `json:"disks,omitempty" doc:"of the keepers; a server's page has its own"`
+
+	ServiceAddresses []string        `json:"serviceAddresses,omitempty" doc:"who holds each, and who stands by; absent without a leader"`
+	Work             List[work.Item] `json:"work" doc:"the long work that runs"`
 }
 
 // Tallies count what is in order. Without live data only the keepers are counted.
@@ -56,7 +60,10 @@ func loadFleet(r *request) (*Fleet, error) {
 	}
 	if r.Live {
 		f.Disks = view.Disks(nil, r.view.KeeperDisks)
+		f.ServiceAddresses = view.ServiceAddresses(r.view.Groups, r.view.Proxies)
 	}
+	f.Work = r.runningWork("")
+	f.Work.Items = keep(f.Work.Items, func(i work.Item) bool { return r.matches(i.Group, i.Server) })
 	rows := r.rows()
 	for i := range r.view.Groups {
 		row := rows.group(&r.view.Groups[i])

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/cli/internal/view"
+	"github.com/zerokeeper/zero/cli/internal/work"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -27,6 +28,9 @@ type Group struct {
 
 	SingleLosses []api.SingleLoss  `json:"singleLosses,omitempty" doc:"the servers and hosts whose loss would stop writes; absent without a leader"`
 	Verification *api.Verification `json:"verification,omitempty" doc:"what the comparisons of rows have found"`
+
+	ServiceAddresses []string        `json:"serviceAddresses,omitempty" doc:"who holds each, and who stands by; absent without a leader"`
+	Work             List[work.Item] `json:"work" doc:"the long work that runs"`
 }
 
 // Protected says in one line what the group has and lacks.
@@ -60,6 +64,7 @@ func loadGroup(r *request) (*Group, error) {
 	if r.Live {
 		p.Protections = view.Protections(*g, r.view.Members, r.findings)
 		p.SingleLosses = view.SingleLosses(*g, r.view, r.findings)
+		p.ServiceAddresses = view.ServiceAddresses([]api.Group{*g}, r.view.Proxies)
 	}
 	detailed, err := read[api.GroupListAnswer](r, api.GroupList, api.GroupListRequest{Name: g.Name}, g.Stamp, g.OpenSwitch)
 	if err == nil && (len(detailed.Groups) != 1 || detailed.Groups[0].Detail == nil) {
@@ -68,11 +73,13 @@ func loadGroup(r *request) (*Group, error) {
 	if err != nil {
 		p.Failover = Readiness{Verdict: view.Unknown, Reasons: []string{explain(err)}}
 		p.Switches = listOf[api.Switch](nil, 0, false, err) // a second read would only delay the page
+		p.Work = listOf[work.Item](nil, 0, false, err)
 		return p, nil
 	}
 	p.Settings = &detailed.Groups[0].Detail.Settings
 	p.Verification = detailed.Groups[0].Detail.Verification
 	p.Switches = r.switches(g.Name, recentSwitches, g.Stamp, g.OpenSwitch)
+	p.Work = r.runningWork(g.Name)
 	p.Failover = r.readiness(&detailed.Groups[0], p.Findings)
 	return p, nil
 }

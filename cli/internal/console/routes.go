@@ -59,6 +59,8 @@ var routes = []route{
 		params: []param{textFilter}},
 	{name: "group", page: "group", section: "Fleet", summary: "A host group's servers, and whether a failover would work", loader: loads(loadGroup),
 		params: []param{groupName}},
+	{name: "settings", page: "settings", section: "Fleet", summary: "A host group's settings, and how each server stands to them", loader: loads(loadSettings),
+		params: []param{{"group", "the host group", true}}},
 	{name: "server", page: "server", section: "Fleet", summary: "One database server, with its maintenance, findings and history", loader: loads(loadServer),
 		params: []param{serverAddress}},
 	{name: "server-charts", summary: "A server's lag, connections, host load and disks: the highest value of each step", loader: loads(loadServerCharts),
@@ -98,6 +100,7 @@ var routes = []route{
 			{"subject", "only subjects that contain this text", false}, {"by", "only this name or role", false},
 			{"kind", "change, finding, crash, routine, refusal or sections; default: all", false}, {"last", "how many events, 1 to 1000; default: 100", false},
 		}},
+	{name: "messages", page: "messages", section: "Events", summary: "The messages to receivers, newest first", loader: loads(loadMessages)},
 	{name: "act", page: "act", loader: loads(loadAction), still: true},
 }
 
