@@ -159,6 +159,7 @@ func TestRollingRestartStops(t *testing.T) {
 			w.wantEnd(api.TaskCancelled, db1)
 		},
 		"at its limit": func(w *restartable) {
+			w.waitsFor(db1 + " is still restarting")
 			for range 6 {
 				time.Sleep(10 * time.Second)
 				w.beatAll()
@@ -184,9 +185,11 @@ func TestRollingRestartNamesAnAbsentHostAndTheWayOn(t *testing.T) {
 		w.finish(db1, api.TaskDone)
 		w.waitsFor(db2 + " is still restarting")
 		w.absent = w.servers[db2].actor
-		w.waitsFor("zeroctl group hands-off orders " + db2 + " on")
-		w.must(api.GroupHandsOff, map[string]any{"hostGroup": "orders", "address": db2, "on": true, "reason": "lost"}, nil)
-		w.await("it goes on", func(r api.RollingRestart) bool { return len(r.Skipped) == 1 && r.Primary == db1 })
+		w.waitsFor("zeroctl server remove " + db2)
+		w.absent = nil
+		w.finish(db2, api.TaskDone)
+		w.finish(db0, api.TaskDone)
+		w.wantEnd(api.TaskDone, db1, db2, db0)
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 // The steps for one server, as they are stored. The primary is checked again after its switch.
 const (
 	stepChecking   = "checking"
-	stepSwitching  = "switching away from"
+	stepSwitching  = "demoting"
 	stepRestarting = "restarting"
 	stepRejoining  = "rejoining"
 )
@@ -140,14 +140,14 @@ func (s *step) absent(servers ...api.RestartServer) string {
 		if server.HandsOff || fresh && beat.MySQL.Status == 1 {
 			continue
 		}
-		what := server.Address + " does not answer"
-		if !fresh {
-			what = "the agent of " + server.Address + " is silent"
+		what, way := server.Address+" does not answer", fmt.Sprintf("group hands-off %s %s on --reason …", s.row.Group, server.Address)
+		if !fresh { // server maintenance needs the agent
+			what, way = "the agent of "+server.Address+" is silent", "server remove "+server.Address
 		}
 		if server.Primary {
-			return fmt.Sprintf("%s: start it, or run `zeroctl failover %s --reason …`", what, s.row.Group)
+			way = fmt.Sprintf("failover %s --reason …", s.row.Group)
 		}
-		return fmt.Sprintf("%s: start it, or go on without it by `zeroctl group hands-off %s %s on --reason …`", what, s.row.Group, server.Address)
+		return fmt.Sprintf("%s: start it, or go on without it by `zeroctl %s`", what, way)
 	}
 	return ""
 }
