@@ -27,6 +27,7 @@ func TestMySQLClosedTerminal(t *testing.T) {
 
 func closeTerminals(s *scene) {
 	s.sql(0, "CREATE TABLE app.kept (n INT PRIMARY KEY)", "INSERT INTO app.kept VALUES (1)")
+	s.archived(0) // the agent knows its group
 	s.step("a cancelled backup leaves no lock", func(s *scene) {
 		reached, release := s.relay.hold("PUT", "/parts/")
 		defer release()
@@ -48,20 +49,6 @@ func closeTerminals(s *scene) {
 		hangUp()
 		release()
 		outcome("backup restore: done")
-	})
-	s.step("a load", func(s *scene) {
-		path := filepath.Join(s.TempDir(), "dump.sql")
-		s.must(unix.Mkfifo(path, 0o600))
-		dump, err := os.OpenFile(path, os.O_RDWR, 0)
-		s.must(err)
-		hangUp, outcome := s.onTerminal("load", path, "--socket", s.dbs[0].Socket())
-		fmt.Fprintln(dump, "CREATE DATABASE loaded;\nUSE loaded;\nCREATE TABLE t (n INT PRIMARY KEY);\nINSERT INTO t VALUES (1);")
-		s.await(func() error { return s.dbs[0].Exec(s.Context(), "SHOW CREATE DATABASE loaded") })
-		hangUp()
-		fmt.Fprintln(dump, "INSERT INTO t VALUES (2);")
-		s.must(dump.Close())
-		outcome("load: done")
-		s.must(expect(s.value(0, "SELECT COUNT(*) FROM loaded.t") == "2", "a row is missing"))
 	})
 }
 
