@@ -40,6 +40,9 @@ func TestFullReplicaBlocksNoFailover(t *testing.T) {
 			}
 			if strings.Contains(volumes, "logs") {
 				fillers = append(fillers, s.fill(s.volumeOf(r), 0))
+				s.must(s.until(func(st status) error {
+					return expect(strings.Contains(st.String(), "its replication waits for disk space"), "status does not name the wait: %s", st)
+				}))
 			}
 			recordedAs("")
 			s.writes(2)
