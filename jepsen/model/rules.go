@@ -83,13 +83,15 @@ func Rules() []Rule {
 			Without: "A restarted proxy writes to the outdated primary that it has on disk.",
 		},
 		{
-			ID: "R12", Title: "A write is checked until the client has the result", Modelled: true, Clauses: "abcd",
+			ID: "R12", Title: "A write is checked until the client has the result", Modelled: true, Clauses: "abcd", Mutants: slices.Clone(longWorkGuards),
 			Text: "A write is in flight from its lease check until the proxy relays or abandons the result.",
 			Details: []string{
 				"R12a: The proxy checks the lease and counts the write atomically. It reports that it has stopped only when no write is in flight.",
 				"R12b: The proxy checks the lease before it sends any part of a write, including COMMIT.",
 				"R12c: The proxy relays an OK only with a valid lease and an unchanged primary.",
-				"R12d: The end of a lease closes every server connection with an open transaction or a running write.",
+				"R12d: The end of a lease pauses open transactions and running writes for a bounded time. Only the same primary, writable again, lets them go on.",
+				"A failover's order to stop pauses the transactions that have only read, and ends all other work.",
+				"A running write ends before its server would be killed for it, unless that might release a commit (R22).",
 			},
 			Without: "A paused proxy resumes, writes to the old primary, and confirms a write that is lost.",
 		},

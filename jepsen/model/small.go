@@ -10,12 +10,13 @@ type Small struct {
 	Search func(without string) (states int, wrong string, way []string)
 }
 
-// SmallModels returns the models of R4's delayed hold, of R18g, of R19's catch-up, of R27's parking, of R28 to R30, of MySQL's rules, and of the rules from R35 on.
+// SmallModels returns the models of R4's delayed hold, of R12d, of R18g, of R19's catch-up, of R27's parking, of R28 to R30, of MySQL's rules, and of the rules from R35 on.
 func SmallModels() []Small {
 	return []Small{
 		{"R4", delayedHoldGuards, func(without string) (int, string, []string) {
 			return explore(delayedHoldState{}, delayedHoldSteps(without))
 		}},
+		{"R12d", longWorkGuards, func(without string) (int, string, []string) { return explore(longWorkState{}, longWorkSteps(without)) }},
 		{"R19", catchUpGuards, func(without string) (int, string, []string) { return explore(firstCatchUpState, catchUpSteps(without)) }},
 		{"R27", parkingGuards, func(without string) (int, string, []string) { return explore(parkingState{}, parkingSteps(without)) }},
 		{"R28", strangerGuards, func(without string) (int, string, []string) { return explore(strangerState{}, strangerSteps(without)) }},
