@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/clients"
 	"github.com/zerokeeper/zero/agent/internal/diskwrite"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
+	"github.com/zerokeeper/zero/agent/internal/fencewatch"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/lease"
@@ -63,6 +64,7 @@ type Agent struct {
 	logins   *health.Logins   // nil: the database tests no logins
 	clients  *clients.Watcher // nil: the database has no client view
 	lease    *lease.Lease
+	fences   *fencewatch.Watch // nil unless the Database is a *mysql.Server
 	permit   writePermit
 	promises *failsafe.Promises
 	failsafe *failsafe.Failsafe

@@ -15,6 +15,7 @@ import (
 // locks in the lock order, and holds them all until it has read the last component.
 func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	info, rehearsed := host.SystemInfo(), a.rehearsal.Report()
+	fenceDue, fencing := a.fences.Due(), a.fences.Fencing()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	reports, release := a.reports.Hold()
@@ -51,6 +52,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	beat.CatchesUp, beat.Parks = a.catchesUp(s), a.parks(now)
 	beat.IgnoresSource = a.ignoring.Why(s) != ""
 	beat.KnowsApart, beat.KnowsRewind, beat.KnowsFlavor, beat.History = true, true, true, m.History()
+	beat.KnowsFencing, beat.Fencing = a.fences != nil, fencing || fenceDue && s.Reachable && !s.ReadOnly
 	beat.KnowsEdition = conf.NewestEdition
 	beat.Settings = a.tuner.Report()
 	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)

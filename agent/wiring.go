@@ -55,7 +55,8 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	}
 	a.failsafe = failsafe.New(failsafe.Config{
 		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Log: a.log,
-		Won: func(m rolestate.Memory) { a.reconciler.WantWritable(m) },
+		Won:     func(m rolestate.Memory) { a.reconciler.WantWritable(m) },
+		Fencing: func() bool { return a.fences.Fencing() },
 	})
 	a.wireStandby(now)
 	a.wireBinlogCut()
@@ -71,6 +72,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		a.watchLocks(db)
 		a.loops = append(a.loops, func(ctx context.Context) { a.backlog.Watch(ctx, a.server.Status, db.Backlog, a.alarms) })
 		a.watchOrphans(db)
+		a.watchFences(fencer, db)
 		a.watchDumpThreads(db)
 		a.loops = append(a.loops, a.firstWriter(db).Run)
 		a.wireSocketUnits(db.Socket())

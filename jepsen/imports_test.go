@@ -83,6 +83,7 @@ var layers = []layer{
 	{dir: "agent/internal/rolelock", own: []string{"transport/api", "transport/wait"}},
 	{dir: "agent/internal/lease", own: append([]string{"agent/guard"}, agentGround...)},
 	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
+	{dir: "agent/internal/fencewatch", own: append([]string{"agent/internal/lease"}, agentGround...)},
 	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},
 	{dir: "agent/internal/rehearsal", own: append([]string{"agent/internal/activation", "agent/internal/convert", "agent/internal/omitted"}, agentGround...)},
 	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup", "agent/internal/capacity", "agent/internal/child", "agent/internal/mysqld", "agent/internal/omitted", "agent/internal/selinux"}, agentGround...)},

@@ -33,6 +33,7 @@ var contract = []struct {
 	{"a candidate catches up from another replica", (*trio).catchUp},
 	{"semi-sync follows the record", (*trio).semiSync},
 	{"no operation confirms a waiting commit", (*trio).waitingCommits},
+	{"blocking write", (*trio).blockingWrite},
 	{"pending fence", (*trio).pendingFence},
 	{"a cancelled fence blocks no write", (*trio).cancelledFence},
 	{"a standby and its source change places", (*trio).siteMove},

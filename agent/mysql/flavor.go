@@ -66,6 +66,7 @@ type follower interface {
 	LockHolders(ctx context.Context) ([]api.LockHolder, error)
 	EndOrphans(ctx context.Context) error
 	TendReceiver(ctx context.Context, may Turn) error
+	EndWrites(ctx context.Context, lossless bool) error
 	FencePending(ctx context.Context) (bool, error)
 	EndParking(ctx context.Context, now bool) (parked, promoted bool, err error)
 	Park(ctx context.Context, src Source) (*Replication, error)

@@ -157,6 +157,10 @@ type Grant struct {
 	// Drain tells a proxy that the group is held and that the lease covers only work in flight. Such a grant
 	// extends a valid lease and never revives an expired one.
 	Drain bool `json:"drain,omitempty"`
+	// PauseMS tells a proxy how long open transactions wait for the next lease (R12d); 0 from an older keeper: they end with the lease.
+	// PauseWrites includes running writes, because the primary's agent lets read_only=1 wait for them (R43).
+	PauseMS     int64 `json:"pauseMs,omitempty"`
+	PauseWrites bool  `json:"pauseWrites,omitempty"`
 	// Reign tells an agent since when received transactions count (R27). Position is the live primary's
 	// position, sent to an agent that lost its memory. A replica that reaches Position can be trusted again.
 	Reign    uint64 `json:"reign,omitempty"`
@@ -350,6 +354,10 @@ type AgentHeartbeatRequest struct {
 
 	Tasks   AgentTasks `json:"tasks,omitzero"`
 	Archive Archive    `json:"archive,omitzero"`
+
+	// Fencing means that read_only=1 is due, waits in the server, or may have taken effect since ReadOnly was read.
+	Fencing      bool `json:"fencing,omitempty"`
+	KnowsFencing bool `json:"knowsFencing,omitempty"`
 
 	KnowsApart bool `json:"knowsApart,omitempty"` // false: the agent ignores Grant.Apart
 

@@ -53,6 +53,7 @@ type Config struct {
 	Server   Server
 	Restarts Restarts
 	Won      func(rolestate.Memory) // called after each round that won a lease
+	Fencing  func() bool            // optional: an earlier read_only=1 may still take effect
 	Log      hclog.Logger
 }
 

@@ -35,7 +35,8 @@ func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, err
 	if body.Stamp.Compare(stamp) > 0 {
 		return answer, api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the proxy %s", stamp, body.Stamp)
 	}
-	if s := f.cfg.Server.State(); !s.Reachable || !s.Leads() {
+	fencing := m.Site.Writes() && f.cfg.Fencing != nil && f.cfg.Fencing()
+	if s := f.cfg.Server.State(); fencing || !s.Reachable || !s.Leads() {
 		return answer, api.Errorf(api.NoFailsafe, "nothing is lent: %s is not writable now", m.Address)
 	}
 	length, err := f.lend(m.HostGroup, stamp, timesOf(m.LeaseMS))
