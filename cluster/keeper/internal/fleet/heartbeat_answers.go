@@ -18,7 +18,8 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 	var counts []string
 	var replaying []string
 	listed := false
-	if row := cmp.Or(callersRows(state, who)); row != nil {
+	row := cmp.Or(callersRows(state, who))
+	if row != nil {
 		answer.Status, answer.Instance = row.Status, row.IsInstance()
 		listed = row.Status != fsm.StatusUnreg && !leaving
 		replaying = s.fleet.Presence.OthersReplaying(row)
@@ -41,9 +42,10 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			one := baseGrant(state, g)
 			closed, _ := s.closedForClone(state, g)
 			one.Open = one.Open && listed && !closed && !s.fleet.Presence.Agent(one.Primary.Address).Empty // R42
-			if one.Open && slices.Contains(beat.Leaseless, g.Name) && s.awaitsWritable(state, g) {
+			if one.Open && slices.Contains(beat.Leaseless, g.Name) && s.awaitsWritable(state, g, row, beat.Probes[g.Name]) {
 				one.Open, answer.IntervalMS = false, max(s.times.HeartbeatInterval.Milliseconds()/8, 1) // the proxy asks again soon
 			}
+			one.PauseMS, one.PauseWrites = s.pause(g)
 			one.Failsafe, one.Peers = failsafe(state, g)
 			one.Members = Members(state, g)
 			one.Stopping = s.stopping(g)
@@ -197,20 +199,6 @@ func draining(state *fsm.State, g *fsm.HostGroup) bool {
 	}
 	s := state.Switch(g.OpenSwitch)
 	return s != nil && s.State == fsm.StateStopping && s.Kind != fsm.KindFailover && s.Site.MayBeLost == ""
-}
-
-// awaitsWritable reports whether a proxy without a lease must wait for the primary to become writable. After an outage of
-// all keepers, the primary is read-only until its agent has a lease again (R4). A proxy that opened earlier would give
-// clients error 1290 instead of holding their writes. A proxy with a lease never waits: its primary is still writable.
-//
-// A silent agent delays proxies for one lease at most, counted from its last heartbeat or the term's start.
-func (s *Server) awaitsWritable(state *fsm.State, g *fsm.HostGroup) bool {
-	primary := g.Datasources[g.Writable]
-	if state.Agent(primary) == nil || !g.Site.Writes() {
-		return false
-	}
-	beat := s.fleet.Presence.Agent(primary)
-	return !beat.Silent && (beat.shut || !beat.Heard)
 }
 
 // failsafe returns whether a group uses failsafe, and where its agents listen. Agents and proxies need these addresses

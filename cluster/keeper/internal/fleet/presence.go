@@ -47,6 +47,7 @@ type agentEntry struct {
 	moved                 time.Time // when the received position last changed
 
 	shut      bool      // the server is running and read-only
+	delayed   bool      // see AgentBeat
 	confirmed api.Stamp // an order below this stamp made the server writable
 }
 
@@ -95,7 +96,8 @@ type AgentBeat struct {
 	AppliedBefore  string        // applied position of that heartbeat
 	Unmoved        time.Duration // how long the server has received nothing new
 
-	shut bool // see agentEntry
+	shut    bool // see agentEntry
+	delayed bool // the heartbeat ended a gap, so it may be as old as that
 }
 
 // Answers reports whether a fresh heartbeat says that the server answers its agent.
@@ -141,6 +143,7 @@ func (p *Presence) Agent(address string) AgentBeat {
 	return AgentBeat{
 		AgentHeartbeatRequest: e.beat, Contact: p.contact(e.at, e.gap, heard),
 		DeadBeats: e.dead, Died: e.died, Returned: e.returned, PositionBefore: e.before, AppliedBefore: e.appliedBefore, Unmoved: time.Since(e.moved), shut: e.shut,
+		delayed: e.delayed,
 	}
 }
 
@@ -197,6 +200,7 @@ func (p *Presence) beatAgent(address string, beat api.AgentHeartbeatRequest) {
 	last := p.agents[address]
 	e := agentEntry{at: now(), beat: beat, before: last.beat.Position, appliedBefore: last.beat.Applied, moved: last.moved, confirmed: last.confirmed}
 	e.gap = p.nextGap(last.gap, last.at)
+	e.delayed = e.gap != last.gap && !last.at.IsZero()
 	e.shut = beat.MySQL.Status == 1 && beat.ReadOnly && beat.Stamp.Compare(last.confirmed) >= 0
 	e.returned = last.returned
 	if !last.at.IsZero() && beat.MySQL.Status == 1 && (last.beat.Dead || beat.Started != last.beat.Started) {
@@ -217,7 +221,7 @@ func (p *Presence) Confirm(address string, epoch, generation uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if e, heard := p.agents[address]; heard {
-		e.shut, e.confirmed = false, api.Stamp{Epoch: epoch, Generation: generation, Step: api.StepIdle}
+		e.shut, e.delayed, e.confirmed = false, false, api.Stamp{Epoch: epoch, Generation: generation, Step: api.StepIdle}
 		p.agents[address] = e
 	}
 }

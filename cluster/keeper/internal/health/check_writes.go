@@ -41,7 +41,7 @@ func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) 
 			maps.Copy(refused, users.Refused[primary])
 		}
 		// A proxy that has just met the group's stamp gets its lease with the next answer.
-		if since, without := beat.LeaselessSince[g.Name]; without && time.Since(since) > r.Times.Lease {
+		if since, without := beat.LeaselessSince[g.Name]; without && time.Since(since) > r.Times.Lease && !r.Presence.Agent(primary).Fencing {
 			leaseless[p.ID] = ""
 		}
 	}
