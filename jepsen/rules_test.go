@@ -29,7 +29,7 @@ var shown = map[string][]string{
 	"R9":  {"cluster/keeper.TestLostAnswers", "cluster/keeper.TestLostRestore", "G8"},
 	"R10": {"proxy.TestLeaseRunsFromTheSending"},
 	"R11": {"proxy.TestStartIsHeld", "proxy/gate.TestStartsHeldWithoutPrimary"},
-	"R12": {"proxy/mysql.TestOKIsKept", "proxy/mysql.TestLeaseEndsBeforeTheSending", "proxy/mysql.TestTransactionEndsWithTheLease", "proxy/mysql.TestNothingIsKept", "G18-nolease"},
+	"R12": {"proxy/mysql.TestOKIsKept", "proxy/mysql.TestLeaseEndsBeforeTheSending", "proxy/mysql.TestTransactionEndsWithTheLease", "proxy/mysql.TestLongWork", "proxy/mysql.TestNothingIsKept", "G18-nolease"},
 	"R13": {"cluster/keeper.TestFailoverNeedsThePreparedProcess", "agent.TestRestartedCandidate", "G8"},
 	"R14": {"agent.TestWritableByALeaseOnly", "agent.TestRealLease", "G8"},
 	"R15": {"agent.TestLeaseEnds", "agent.TestHangsAtTheEnd", "agent.TestRealLease"},

@@ -14,7 +14,7 @@ import (
 
 // stopWriting holds new writes and transactions, and returns when none is in flight (R12a). After a
 // drain timeout the error names the remainder, and the group stays held until an order or a grant
-// opens it. sever aborts the work in flight, for a failover or a primary that fails this proxy's
+// opens it. sever aborts the writes in flight, for a failover or a primary that fails this proxy's
 // probes.
 func (g *group) stopWriting(ctx context.Context, stamp api.Stamp, req api.StopWritingProxyDatasourceRequest, sever bool, ask func(context.Context)) error {
 	limits, err := g.beginStop(stamp, req)
@@ -24,11 +24,16 @@ func (g *group) stopWriting(ctx context.Context, stamp api.Stamp, req api.StopWr
 	ctx, cancel := context.WithTimeout(ctx, limits.timeout+closingTime+lookEvery)
 	defer cancel()
 	if sever {
-		// The work in flight cannot succeed, and waiting would delay the failover.
-		if n := g.gate.Sever(); n > 0 {
+		// Waiting for the writes in flight would delay the failover.
+		abort := g.gate.SeverWrites
+		if req.HoldReads { // a rewind also takes back what readers have seen
+			abort = g.gate.Sever
+		}
+		if n := abort(); n > 0 {
 			g.log.Warn("severed what was in flight to a datasource that failed", "group", g.name, "count", n)
 		}
 	} else {
+		g.gate.StopPaused()
 		asking, cancel := context.WithTimeout(ctx, min(maxAsk, limits.timeout/2, max(lease.Until(g.gate.Until())-wayBack, minAsk)))
 		ask(asking)
 		cancel()

@@ -90,6 +90,7 @@ type group struct {
 	replays   mysql.Replays   // likewise
 	fresh     mysql.Freshness
 	feed      mysql.Feed  // likewise
+	pauses    atomic.Bool // the keepers let work wait for the next lease
 	feedAsks  atomic.Bool // a reader of the binary log waits for the next heartbeat
 
 	probed     chan struct{} // closed after the first probe of the primary
@@ -251,6 +252,9 @@ func (g *group) recoverWriting(stamp api.Stamp, req api.RecoverWritingProxyDatas
 	// remains, the next heartbeat opens the group instead. Held writes must not start only to be
 	// aborted.
 	g.poke()
+	if g.awaitsGrant() {
+		return nil
+	}
 	if g.gate.Until().Sub(lease.Now()) < max(renewal, 2*time.Duration(g.beatTook.Load())) { // one heartbeat may be under way
 		return nil
 	}
@@ -309,6 +313,7 @@ func (g *group) grant(grant api.Grant, until lease.Instant) error {
 	}
 	g.replays.Follow(grant.ReplayHold)
 	g.keepPeers(grant)
+	g.tolerate(grant)
 	g.members.Store(&grant.Members)
 	g.keepGreeting()
 	if grant.Drain && !grant.Open && !foreign && until != 0 && g.serving.Load() {

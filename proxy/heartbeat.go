@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -239,13 +240,14 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 	p.reportSites(&beat, now)
 	for name, g := range now.groups {
 		beat.Stamps[name] = g.snapshot().Stamp
-		if g.gate.Until() <= lease.Now() {
+		if g.gate.Until() <= lease.Now() || g.awaitsGrant() {
 			beat.Leaseless = append(beat.Leaseless, name)
 		}
 		if id := g.replays.HoldID(); id != "" {
 			beat.ReplayHolds[name] = id
 		}
-		if g.replays.Replaying() {
+		mayLose := g.gate.Paused() > 0 && slices.Contains(now.mayReplay, name) // first: a session notes its loss, and then releases its ticket
+		if mayLose || g.replays.Replaying() {
 			beat.Replaying, beat.ClientsWait = append(beat.Replaying, name), true
 		} else if g.feedAsks.Swap(false) || g.replays.Waiting() {
 			beat.ClientsWait = true

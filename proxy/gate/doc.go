@@ -9,11 +9,11 @@
 //
 //   - A gate starts held and without a primary (R11).
 //   - One critical section checks that the gate is open and counts the ticket (R12a). When Drain
-//     returns nil, nothing was in flight and nothing could enter.
+//     returns nil, no write was in flight and nothing could enter.
 //   - Open admits the waiters in order of arrival, within its own critical section, ahead of later
 //     callers.
-//   - A gate is open only during its lease (R10, R12). At the end, tickets become invalid and their
-//     holders are notified (R12d). Only a new lease of the same primary makes those tickets valid
+//   - A gate is open only during its lease (R10, R12). At the end, tickets become invalid, and are
+//     paused or ended (R12d). Only a new lease of the same primary makes those tickets valid
 //     again.
 //   - The queue is bounded by time, by the number of waiters, and by their bytes.
 //   - A ticket is bound to its primary. After the primary changes, the holder may send nothing and

@@ -35,13 +35,14 @@ type Gate struct {
 	inFlight int
 	admitted uint64 // tickets issued ever; the last one's Order
 	queue    queue
-	empty    chan struct{} // closed when inFlight falls to 0; nil: no Drain waits
+	empty    chan struct{} // closed when only stopped readers are in flight; nil: no Drain waits
 	changed  chan struct{} // closed and replaced at every change of primary, open or closed
 	flight   *Ticket       // the tickets in flight, a list
 	timer    *time.Timer   // at the end of the lease, or before
 	watched  bool          // the timer is set
 	severed  severed
 	past     past
+	pauses   pauses
 	passage  passage
 	openings uint64 // how often the held gate was opened
 
@@ -115,7 +116,7 @@ func (g *Gate) ExpectFence(on bool) { g.fence.Store(on) }
 // FenceExpected returns the last value of ExpectFence.
 func (g *Gate) FenceExpected() bool { return g.fence.Load() }
 
-// Drain returns nil once the gate is held and nothing is in flight. Otherwise it returns a
+// Drain returns nil once the gate is held and nothing is in flight, except the readers of SeverWrites. Otherwise it returns a
 // *DrainError with ctx's error, ErrOpen or ErrClosed.
 func (g *Gate) Drain(ctx context.Context) error {
 	for {
@@ -196,8 +197,9 @@ func (g *Gate) reopen(p Primary, until lease.Instant) (ended []*Ticket, err erro
 	case max(until, g.reign.Load().until) <= g.clock.now():
 		return nil, fmt.Errorf("open host group [%s]: %w", g.name, ErrLeaseOver)
 	}
+	nobodyWaits := g.alive() && g.queue.len == 0 && g.pauses.tickets == 0
 	g.renew(until)
-	if g.open && g.primary == p && g.queue.len == 0 {
+	if g.open && g.primary == p && nobodyWaits {
 		return nil, nil
 	}
 	ended = g.setPrimary(p)
@@ -205,6 +207,7 @@ func (g *Gate) reopen(p Primary, until lease.Instant) (ended []*Ticket, err erro
 	g.openings++
 	g.fence.Store(false)
 	g.restored()
+	g.resume()
 	for w := g.queue.pop(); w != nil; w = g.queue.pop() {
 		w.ticket = g.issue()
 		close(w.done)

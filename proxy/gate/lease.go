@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/lease"
@@ -31,7 +32,7 @@ var realClock = clock{lease.Now, time.AfterFunc}
 // age is never 0. It times what no lease depends on, because the lease's clock takes a system call.
 func (g *Gate) age() time.Duration { return time.Since(g.born) + 1 }
 
-// Holder is notified when its ticket ends early: the lease ends (R12d), the primary changes, or the
+// Holder is notified when its ticket ends early: the lease or a pause ends (R12d), the primary changes, or the
 // gate is severed. TicketEnded must not block.
 type Holder interface{ TicketEnded(*Ticket, error) }
 
@@ -67,7 +68,7 @@ func (g *Gate) watch() {
 	g.timer = g.clock.after(min(g.reign.Load().until.Sub(g.clock.now()), lease.Longest), g.lapse)
 }
 
-// lapse holds the gate and notifies the ticket holders if the lease has ended.
+// lapse holds the gate and pauses or ends the tickets if the lease has ended.
 func (g *Gate) lapse() {
 	g.mu.Lock()
 	if g.closed && g.inFlight == 0 {
@@ -86,9 +87,9 @@ func (g *Gate) lapse() {
 		g.open = false
 		g.publish()
 	}
-	ended := g.holders()
+	ended := slices.DeleteFunc(g.holders(), func(t *Ticket) bool { return g.pause(t, UseWrites) })
 	g.mu.Unlock()
-	tell(ended, ErrLeaseOver) // R12d: abort open transactions and running writes
+	tell(ended, ErrLeaseOver) // R12d: abort the work that may not wait
 }
 
 // Sever tells the ticket holders to abort, and returns their number. Use Drain to wait for them.
@@ -128,10 +129,10 @@ func (t *Ticket) Await(ctx context.Context) error {
 	defer timer.Stop()
 	for {
 		changed := g.Changed()
-		switch r := g.reign.Load(); {
-		case r.epoch != t.epoch:
+		switch {
+		case !t.Current():
 			return fmt.Errorf("host group [%s]: %w", g.name, ErrReplaced)
-		case g.clock.now() < r.until:
+		case t.Valid():
 			return nil
 		}
 		select {

@@ -17,6 +17,11 @@ type Ticket struct {
 	holder   atomic.Pointer[Holder]
 	restedAt atomic.Int64 // the gate's age; 0: a statement runs
 	lock     atomic.Bool
+	use      atomic.Uint32 // a Use
+	pausedAt atomic.Int64  // a lease.Instant
+
+	expiry  *time.Timer // ends the pause, guarded by the gate's mu; nil: not paused
+	stopped bool        // Drain does not wait for it; likewise
 
 	prev, next *Ticket       // in the gate's list, guarded by its mu
 	found      lease.Instant // when Flights first saw it, guarded by the gate's mu; 0: never
@@ -29,13 +34,13 @@ func (t *Ticket) Primary() Primary { return t.primary }
 // Order returns the ticket's serial number at its gate, from 1.
 func (t *Ticket) Order() uint64 { return t.order }
 
-// Valid reports whether the gate still names the ticket's primary under a live lease. Check it
+// Valid reports whether the gate still names the ticket's primary under a live lease, and has not paused the ticket. Check it
 // before each packet to the primary (R12b), and between reading and relaying an OK (R12c). An
 // invalid ticket permits no sending. If Current is true, a new lease can make the ticket valid
 // again: see Await.
 func (t *Ticket) Valid() bool {
 	r := t.gate.reign.Load()
-	return r.epoch == t.epoch && t.gate.clock.now() < r.until
+	return r.epoch == t.epoch && t.gate.clock.now() < r.until && t.PausedAt() == 0
 }
 
 // Current reports whether the gate still names the ticket's primary, with a lease or without.
@@ -81,7 +86,8 @@ func (t *Ticket) Release() {
 	t.prev, t.next = nil, nil
 	g.inFlight--
 	g.passed(t)
-	if g.inFlight == 0 && g.empty != nil {
+	g.pauses.forget(t)
+	if g.inFlight == g.pauses.stopped && g.empty != nil {
 		close(g.empty)
 		g.empty = nil
 	}

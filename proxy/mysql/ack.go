@@ -3,5 +3,5 @@
 package mysql
 
 // leases turns on two checks. An OK is relayed only under a live lease of the same primary (R12c).
-// The end of a lease aborts the work in flight (R12d).
+// The end of a lease pauses or aborts the work in flight (R12d).
 const leases = true

@@ -40,8 +40,9 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error)
 		if s.ctl.backend == nil || s.ctl.ticket == nil && s.state.HoldsLock() {
 			return nil, s.errLost("the server connection ended")
 		}
-		if s.ctl.ticket != nil && !s.ctl.ticket.Valid() {
-			why := whyInvalid(s.ctl.ticket)
+		if why := s.ctl.awaitTicket(ctx); errors.Is(why, errQueryKilled) {
+			return nil, why
+		} else if why != nil {
 			s.loseBackend() // R12d
 			s.ctl.releaseTicket()
 			return nil, s.errLost(why.Error())

@@ -51,7 +51,7 @@
 //   - The OK of a write is relayed only under a live lease of the same primary (R12c). Otherwise
 //     the OK waits for such a lease, or the client gets "outcome unknown".
 //   - In a MySQL group, the OK of a commit is relayed only if the server was not shutting down (commit_check.go).
-//   - The end of a lease aborts open transactions and running writes (R12d).
+//   - The end of a lease pauses or aborts open transactions and running writes (R12d, long_work.go).
 //   - Answers are relayed unchanged, except the statement id in the answer to a prepare.
 //   - The size of a peer's input is checked before memory is allocated.
 package mysql

@@ -254,7 +254,8 @@ func (s *session) sendAndRelay(b *backend.Conn, x *exchange) error {
 func (s *session) sendCommand(b *backend.Conn, x *exchange) error {
 	s.activity.sending(&s.srv.queries, b)
 	x.seq = x.Cmd.Seq
-	if err := s.ctl.maySend(); err != nil { // R12b: COMMIT too
+	s.declareCommand(x)
+	if err := s.awaitLease(); err != nil { // R12b: COMMIT too
 		return err
 	}
 	b.Busy = true
@@ -281,7 +282,7 @@ func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 		if err := s.state.Restorer(b).RestoreCounts(&x.Statement, trackers); err != nil {
 			return err
 		}
-		if err := s.ctl.maySend(); err != nil { // R12b: the lease may have ended meanwhile
+		if err := s.awaitLease(); err != nil { // R12b: the lease may have ended meanwhile
 			return err
 		}
 	}
@@ -326,7 +327,7 @@ func (s *session) sendBytes(b *backend.Conn, x *exchange) error {
 	}
 	c.PassTo(&b.Link)
 	x.Cmd.Raw = nil
-	seq, err := s.ctl.passClientPacket(x.Cmd.Head())
+	seq, err := s.passClientPacket(x.Cmd.Head())
 	if err == nil {
 		err = swapSides(c.Pass())
 	}
@@ -345,7 +346,7 @@ func (s *session) send(b *backend.Conn, x *exchange, p []byte) error {
 		if p = p[n:]; err != nil || len(p) == 0 {
 			return err
 		}
-		if err := s.ctl.maySend(); err != nil { // R12b
+		if err := s.awaitLease(); err != nil { // R12b
 			return err
 		}
 	}
@@ -400,6 +401,7 @@ func (s *session) settleTicket(b *backend.Conn) error {
 	}
 	if t := s.ctl.ticket; t != nil {
 		s.lastTicket = t
+		s.declareOpenWork()
 		t.Rest(s.state.HoldsLock())
 	}
 	return nil

@@ -30,14 +30,15 @@ func (s *session) fencedBy(e *packet.Error) bool { return readOnly(e) && s.group
 //
 // Only a statement that certainly changed nothing is retried: a single plain DML statement, or
 // START TRANSACTION READ WRITE outside a transaction. A transaction cannot move, so it stops
-// waiting when the gate is held or the proxy stops. backendWait bounds the wait.
+// waiting when a switch drains the gate or the proxy stops. backendWait bounds the wait.
 func (s *session) waitsForFence(x *exchange, e *packet.Error) bool {
 	plain := x.Info.Class == sqltext.ClassDML || x.Info.Class == sqltext.ClassBegin && !x.InTx
 	keptWhole := x.Cmd.Complete && (x.Stmt == nil || !x.Stmt.LongDataLost())
 	if !s.fencedBy(e) || !keptWhole || !plain || x.Info.Count != 1 {
 		return false
 	}
-	if _, open, _ := s.group.Gate.Current(); x.InTx && (!open || s.ctl.stopped() != stopNone) {
+	paused := s.ctl.ticket != nil && s.ctl.ticket.PausedAt() != 0
+	if x.InTx && (isHeld(s.group.Gate) && !paused || s.ctl.stopped() != stopNone) {
 		return false
 	}
 	return x.fenced.IsZero() || time.Since(x.fenced) < s.backendWait()
@@ -70,6 +71,8 @@ func (s *session) afterFence(x *exchange) (again bool, _ error) {
 	open := s.state.Bound()
 	if !open {
 		s.ctl.releaseTicket()
+	} else if s.ctl.ticket != nil {
+		s.declareOpenWork()
 	}
 	if st := x.Stmt; st != nil { // the server has dropped the long data and the types
 		st.Unbind()

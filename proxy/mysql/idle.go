@@ -19,7 +19,7 @@ import (
 //   - The pool wants the connection for another client. The session gives it back (pool_return.go).
 //   - A switch is about to fence the server, or the sweeper has found the session quiet. The session reads the
 //     state that only its server knows (inspect.go).
-//   - The lease has ended, or the server has died, during an open transaction. The session releases its ticket, and
+//   - The gate has ended the ticket, or the server has died, during an open transaction. The session releases its ticket, and
 //     keeps the error for the client's next command (lease.go).
 //
 // In each case the loop then waits again.

@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -42,9 +41,10 @@ func whyInvalid(t *gate.Ticket) error {
 }
 
 // mayRelay checks the ticket between reading an OK and relaying it (R12c). Without a lease, the OK
-// of a write or COMMIT waits for a new lease of the same primary. An OK inside a transaction does
-// not wait, because the transaction ends with the lease (R12d).
-func (ctl *control) mayRelay(ctx context.Context, b *backend.Conn, inTransaction bool) error {
+// of a write or COMMIT waits for a new lease of the same primary. An OK inside a transaction waits
+// only as long as that transaction is paused (R12d).
+func (s *session) mayRelay(b *backend.Conn, inTransaction bool) error {
+	ctl := &s.ctl
 	if ctl.ticket == nil || ctl.ticket.Valid() || !leases {
 		return nil
 	}
@@ -52,12 +52,12 @@ func (ctl *control) mayRelay(ctx context.Context, b *backend.Conn, inTransaction
 		return err
 	}
 	if inTransaction {
-		return errLeaseOver
+		return s.awaitLease()
 	}
 	// R12c: keep the OK.
 	ctl.setKept(true) // before the wait: abortWork spares a kept OK
 	defer ctl.setKept(false)
-	ctx, done, err := ctl.beginWait(ctx)
+	ctx, done, err := ctl.beginWait(s.srv.ctx)
 	if err != nil {
 		return errLeaseOver
 	}
@@ -67,7 +67,7 @@ func (ctl *control) mayRelay(ctx context.Context, b *backend.Conn, inTransaction
 	case errors.Is(err, gate.ErrReplaced):
 		return errInvalidTicket
 	case err != nil:
-		return fmt.Errorf("%w: %w", errLeaseOver, err)
+		return fmt.Errorf("%w: %v", errLeaseOver, err) // not wrapped: a KILL QUERY has not undone the commit
 	}
 	// Replace the deadlines that abortWork has set.
 	b.ReadBy, ctl.client.ReadBy, ctl.client.WriteBy = time.Time{}, time.Time{}, time.Time{}
@@ -80,7 +80,7 @@ func (ctl *control) setKept(on bool) {
 	ctl.withholdsOK = on
 }
 
-// TicketEnded aborts the session's work in flight. The gate calls it when the lease ends (R12d),
+// TicketEnded aborts the session's work in flight. The gate calls it when the lease or a pause ends (R12d),
 // the primary changes, or the gate is severed.
 func (ctl *control) TicketEnded(t *gate.Ticket, why error) {
 	if !leases && errors.Is(why, gate.ErrLeaseOver) {
@@ -159,12 +159,12 @@ func abortReason(why error) string {
 	return why.Error()
 }
 
-// passClientPacket relays or drops a client's packet and its continuations. It calls maySend before each
+// passClientPacket relays or drops a client's packet and its continuations. It checks the ticket before each
 // packet.
-func (ctl *control) passClientPacket(h link.Head) (seq byte, err error) {
-	c := ctl.client
+func (s *session) passClientPacket(h link.Head) (seq byte, err error) {
+	ctl, c := &s.ctl, &s.client
 	for {
-		if err := ctl.maySend(); err != nil {
+		if err := s.awaitLease(); err != nil {
 			return h.Seq, err
 		}
 		if err := c.Skip(packet.HeaderSize + h.Size); err != nil {

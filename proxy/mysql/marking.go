@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
@@ -121,13 +122,17 @@ func (s *session) changeMarker(ctx context.Context, b *backend.Conn, x *exchange
 	if s.ctl.kills.take() && !x.fenced.IsZero() { // as in perform
 		return errQueryKilled
 	}
+	if x.InTx {
+		s.ctl.changed = true // by the marker, if by nothing else
+		s.declare(gate.UseWrites)
+	}
 	marker, err := s.takeMarker(ctx, b)
 	if err != nil {
 		return err
 	}
 	attempt.Use(marker)
 	x.marked = attempt
-	if err := s.ctl.maySend(); err != nil { // R12b
+	if err := s.awaitLease(); err != nil { // R12b
 		return err
 	}
 	if err := s.commits.Change(&s.state, b, attempt, s.srv.cfg.AnswerTimeout); err != nil {
@@ -235,7 +240,7 @@ func (s *session) hideMarker(b *backend.Conn, x *exchange) error {
 		x.began, x.seq, x.answer = true, m.Answer.Seq, answerRows
 	}
 	if err == nil {
-		err = m.Conclude(&s.state, b, x.Info, s.ctl.maySend) // R12b
+		err = m.Conclude(&s.state, b, x.Info, s.awaitLease) // R12b
 		if err != nil && m.Fenced() && x.Cmd.Complete {
 			x.sent = false // the fence has also closed the connection
 		}

@@ -162,7 +162,7 @@ func (s *session) relayEnd(b *backend.Conn, x *exchange, h link.Head, parse func
 		return err
 	}
 	if s.ctl.ticket != nil && !s.ctl.ticket.Valid() {
-		if err := s.ctl.mayRelay(s.srv.ctx, b, ok.Status&packet.StatusInTrans != 0 || s.state.LocksTables()); err != nil { // R12c
+		if err := s.mayRelay(b, ok.Status&packet.StatusInTrans != 0 || s.state.LocksTables()); err != nil { // R12c
 			return err
 		}
 	}
@@ -268,7 +268,7 @@ func (s *session) relayInfile(b *backend.Conn, x *exchange, request link.Head) e
 		if err != nil {
 			return s.ctl.clientFault(err)
 		}
-		if x.seq, err = s.ctl.passClientPacket(h); err != nil { // R12b: each chunk, and the empty packet that ends them
+		if x.seq, err = s.passClientPacket(h); err != nil { // R12b: each chunk, and the empty packet that ends them
 			return err
 		}
 		if h.Size == 0 {

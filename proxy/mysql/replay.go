@@ -98,6 +98,8 @@ func (s *session) recoverLoss(x *exchange, cause error) bool {
 	s.activity.rows, s.activity.affected = rows, affected
 	if !s.state.Bound() {
 		s.ctl.releaseTicket()
+	} else if s.ctl.ticket != nil {
+		s.declareOpenWork()
 	}
 	if why != nil {
 		s.log.Warn("a transaction has lost its server, and is not replayed", "host_group", s.group.Name, "user", s.user.Name,

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/state"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // This file has what a replay.Run asks of its session. replay.Host describes each call.
@@ -45,7 +46,12 @@ func (s *session) signsOfLoss(err error) replay.Signs {
 	swept := errors.Is(ctl.abortedBy, errServerGone)
 	sessionEnds := ctl.stop != stopNone || ctl.killing
 	clientGone := ctl.backend != nil && ctl.backend.HalfClosed
+	var paused lease.Instant
+	if ctl.ticket != nil {
+		paused = ctl.ticket.PausedAt()
+	}
 	return replay.Signs{
+		Paused:    paused,
 		Answered:  s.recovery.AnsweredAt(),
 		ByGate:    invalid || ctl.abortedBy != nil && !swept,
 		Closed:    swept || errors.Is(err, errServerGone) || errors.Is(err, errKilledUnderway),

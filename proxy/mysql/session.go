@@ -91,8 +91,12 @@ func (s *session) run(ctx context.Context) {
 		var err error
 		s.cmd, s.statement = frontend.Command{}, exchange{} // they would keep a large buffer alive
 		s.cmd, err = s.nextCommand()
+		answered := false
+		if err == nil {
+			answered, err = s.holdPaused(ctx, &s.cmd)
+		}
 		switch {
-		case err != nil:
+		case err != nil, answered:
 		case s.recovery.Aborted() != nil && !s.recovery.Pardon(&s.cmd, s.classify):
 			err = s.tellAborted(&s.cmd)
 		default:

@@ -26,6 +26,10 @@ type control struct {
 	awaiting atomic.Bool // the server has all that the client sent, and its answer is due
 	dumps    atomic.Bool // the client reads the binary log
 
+	// Only the session's goroutine uses these. They describe the work under the current ticket.
+	changed  bool // it may have changed or locked rows
+	mayPause bool // it waits for an invalid ticket
+
 	// mu guards the fields below.
 	mu sync.Mutex
 
@@ -145,6 +149,7 @@ func (ctl *control) holdTicket(t *gate.Ticket) {
 	ctl.mu.Lock()
 	ctl.ticket = t
 	ctl.mu.Unlock()
+	ctl.changed, ctl.mayPause = false, false
 	t.Tell(ctl)
 	ctl.stats.inFlight.Add(1)
 }

@@ -164,7 +164,7 @@ func (s *session) resumeSplit(ctx context.Context, t *splitCommand, hold *route.
 // splitPrimary returns the connection of the open transaction. If that is lost, it returns nil and leaves the rest to session.onPrimary.
 func (s *session) splitPrimary(t *splitCommand) *backend.Conn {
 	ctl := &s.ctl
-	if ctl.backend == nil || ctl.ticket == nil || !ctl.ticket.Valid() || ctl.stopped().immediate() {
+	if ctl.backend == nil || ctl.ticket == nil || s.awaitLease() != nil || ctl.stopped().immediate() {
 		t.lost = true
 		if ctl.backend != nil {
 			_ = ctl.backend.Net.Close() // a new lease must not let the command read another snapshot

@@ -43,6 +43,7 @@ func TestSplitTransactions(t *testing.T) {
 	t.Run("a lock during a read", s.lockDuringRead)
 	t.Run("uncommitted rows", s.uncommitted)
 	t.Run("no lease", s.noLease)
+	t.Run("rolled-back failover", s.rolledBackFailover)
 	t.Run("switch", s.plannedSwitch)
 }
 

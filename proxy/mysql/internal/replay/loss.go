@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -27,6 +28,7 @@ type Loss struct {
 	round    *Round
 	peers    *Peers
 	at       lease.Instant
+	unlocked lease.Instant // from when other clients may have written its rows
 	byGate   bool
 	closed   bool
 	lingered bool // the thread has outlived the connection, so the server has not ended it
@@ -35,6 +37,7 @@ type Loss struct {
 // Signs are what a session knows about the end of its connection.
 type Signs struct {
 	Answered  lease.Instant // when the server gave some answer
+	Paused    lease.Instant // since when a failover may have passed the transaction by; 0: it was not paused
 	ByGate    bool          // the proxy itself has ended the work
 	Closed    bool          // the server has closed the connection in order, as it does for a KILL and also in a crash
 	Requested bool          // by a KILL through the proxy, or by a client that has gone
@@ -59,6 +62,7 @@ func (l *Loss) Close() {
 
 func (l *Loss) describe(b *backend.Conn, signs Signs) {
 	l.Server, l.Thread, l.Alive, l.at = b.Primary, b.ThreadID, max(b.Opened, signs.Answered), lease.Now()
+	l.unlocked = cmp.Or(signs.Paused, l.at)
 	l.byGate, l.closed, l.lingered = signs.ByGate, signs.Closed, false
 	if signs.Requested {
 		l.Final = ErrEnded

@@ -151,7 +151,7 @@ func (r *Run) replay(ctx context.Context) *Refusal {
 	}
 	r.blank = j.blank() && r.unanswered == nil
 	r.ids = idTries{unforced: map[*Step]bool{}, counter: map[stepOn]uint64{}}
-	r.forcing = forcing{peers: r.Loss.peers, lost: r.Loss.at}
+	r.forcing = forcing{peers: r.Loss.peers, lost: r.Loss.unlocked}
 	if why := j.Judge(r.unanswered, known.Database(), nil); why != nil {
 		return why
 	}
