@@ -11,7 +11,7 @@ import (
 // watchFences passes the fencer's statements through package fencewatch.
 func (a *Agent) watchFences(fencer *lease.Fencer, db *mysql.Server) {
 	a.fences = fencewatch.New(fencewatch.Config{
-		Address: db.Address(), Database: fencer.Database, Witness: fenceWitness{a, db}, Term: a.lease.Term, Hurry: a.contact.Hurry, Log: a.log,
+		Database: fencer.Database, Witness: fenceWitness{a, db}, Term: a.lease.Term, Hurry: a.contact.Hurry, Log: a.log,
 		EndWrites: func(ctx context.Context, lossless bool) error { return mysql.EndWrites(ctx, db, lossless) },
 		Probe: func(ctx context.Context) error {
 			_, err := a.server.Probe(ctx)

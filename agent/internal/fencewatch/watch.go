@@ -28,7 +28,6 @@ const (
 
 // Config is what a Watch needs.
 type Config struct {
-	Address  string
 	Database lease.Database
 	Witness  lease.Witness
 	Term     func() (end clock.Instant, times clock.Times)
@@ -81,19 +80,19 @@ func (w *Watch) SetReadOnly(ctx context.Context) error {
 
 // endWrites ends the blocking writes shortly before the server would be killed for them, but not before from.
 func (w *Watch) endWrites(ctx context.Context, from clock.Instant) {
-	waited := clock.Now() // no statement is to blame while commits wait for a replica
+	waited := clock.Now() // no statement is to blame while commits wait for a replica or a disk
 	for pause := max(clock.Until(from), shortestWrite); wait.Sleep(ctx, pause); pause = endAgain {
 		look, unknown := w.cfg.Witness.Known()
-		if unknown != nil || look.Grant.Primary.Address != w.cfg.Address {
+		if unknown != nil || look.Grant.Primary.Address != look.Address {
 			continue // nothing shows that a KILL is safe
 		}
-		if look.SemiSync.WaitSessions > 0 {
+		if look.SemiSync.WaitSessions > 0 || look.Stalled {
 			waited = clock.Now()
 		}
-		lossless := look.Grant.Policy == api.PolicyLossless && !look.Grant.Degraded
-		if lossless && clock.Since(waited) < longestWrite {
+		if lease.CommitsWait(w.cfg.Witness) && clock.Since(waited) < longestWrite {
 			continue
 		}
+		lossless := look.Grant.Policy != api.PolicyAvailable && !look.Grant.Degraded
 		if err := w.cfg.EndWrites(ctx, lossless); err != nil && ctx.Err() == nil { // R12d
 			w.cfg.Log.Warn("cannot end the writes that block read_only=1, so the server may be killed", "error", err)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/lease"
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -64,7 +65,7 @@ func (s *server) fence(t *testing.T, limit time.Duration) (w *Watch, took time.D
 
 func TestWritesEndBeforeTheKill(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
-		lossless := lease.Look{Grant: api.Grant{Policy: api.PolicyLossless}}
+		lossless := lease.Look{Grant: api.Grant{Policy: api.PolicyLossless, Open: true}, SemiSync: mysql.SemiSync{SourceActive: true}.SourceOn()}
 		degraded, waiting, replica := lossless, lossless, lossless
 		degraded.Grant.Degraded = true
 		waiting.SemiSync.WaitSessions = 1
