@@ -57,7 +57,12 @@ func (in *inbox) posted(kind, text string) int {
 // next waits for one more mail, which must have these texts.
 func (in *inbox) next(texts ...string) {
 	in.Helper()
-	in.eventually(greenWithin, "a mail with "+texts[0], func(context.Context) error {
+	in.has(in.take(texts[0]), texts...)
+}
+
+func (in *inbox) take(awaited string) mailbox.Mail {
+	in.Helper()
+	in.eventually(greenWithin, "a mail with "+awaited, func(context.Context) error {
 		if len(in.mail.Mails()) == in.read {
 			return fmt.Errorf("%d mails", in.read)
 		}
@@ -65,8 +70,13 @@ func (in *inbox) next(texts ...string) {
 	})
 	m := in.mail.Mails()[in.read]
 	in.read++
+	in.Log(m.Headers["Subject"] + "\n" + m.Body)
+	return m
+}
+
+func (in *inbox) has(m mailbox.Mail, texts ...string) {
+	in.Helper()
 	whole := m.Headers["Subject"] + "\n" + m.Body
-	in.Log(whole)
 	for _, text := range texts {
 		if !strings.Contains(whole, text) {
 			in.Errorf("that mail lacks %q", text)
@@ -74,17 +84,57 @@ func (in *inbox) next(texts ...string) {
 	}
 }
 
-// count prints how many mails an event has sent.
-func (in *inbox) count(what string, want int, event func()) {
+// until reads mails up to one whose subject has a text, which must also have the further texts. None before it may be an end.
+func (in *inbox) until(subject string, texts ...string) {
+	in.Helper()
+	for {
+		m := in.take(subject)
+		if strings.Contains(m.Headers["Subject"], subject) {
+			in.has(m, texts...)
+			return
+		}
+		if strings.Contains(m.Headers["Subject"], "Over: orders: well") {
+			in.Fatalf("the incident has ended without %q", subject)
+		}
+	}
+}
+
+// count checks how many incidents an event has sent, and returns their subjects. How many states an incident passes through
+// depends on the machine's speed, but no subject may repeat the one before.
+func (in *inbox) count(what string, want int, event func()) (subjects []string) {
 	in.Helper()
 	before := in.read
 	event()
-	mails := in.mail.Mails()
+	mails, incidents := in.mail.Mails(), map[string]bool{}
 	in.read = len(mails)
-	in.Logf("%s: %d messages", what, in.read-before)
-	if in.read-before != want {
-		in.Errorf("%s: want %d messages, got %+v", what, want, mails[before:])
+	for _, m := range mails[before:] {
+		words := strings.Fields(m.Body)
+		incidents[words[len(words)-1]] = true
+		subjects = append(subjects, m.Headers["Subject"])
 	}
+	in.Logf("%s: %d messages: %q", what, len(subjects), subjects)
+	if len(incidents) != want || len(slices.Compact(slices.Clone(subjects))) < len(subjects) {
+		in.Errorf("%s: want %d incidents without a repetition, got %+v", what, want, mails[before:])
+	}
+	return subjects
+}
+
+// alerts counts the pager's incidents, and those that are open.
+func (in *inbox) alerts() (all, open int) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	last := map[any]any{}
+	for _, body := range in.posts["pagerduty"] {
+		var event map[string]any
+		in.must(json.Unmarshal([]byte(body), &event))
+		last[event["dedup_key"]] = event["event_action"]
+	}
+	for _, action := range last {
+		if action != "resolve" {
+			open++
+		}
+	}
+	return len(last), open
 }
 
 // first waits for the first mail of an incident. With -long it asserts the time.
@@ -98,7 +148,8 @@ func (in *inbox) first(began time.Time, within time.Duration, texts ...string) {
 	}
 }
 
-func (y *year) messages() {
+// withReceivers plays a scene between adding the receivers and removing them.
+func (y *year) withReceivers(play func(*inbox)) {
 	const here = "10.0.0.254"
 	in := &inbox{year: y, mail: mailbox.Start(y.T, here), posts: map[string][]string{}}
 	listener, err := net.Listen("tcp", here+":0")
@@ -107,26 +158,33 @@ func (y *year) messages() {
 	web.Start()
 	defer web.Close()
 	in.addReceivers(web.URL + "/" + inboxToken)
-	in.count("a crashed primary", 2, in.crash)
-	y.eventually(greenWithin, "the same at the chat and the pager, and a ping", func(context.Context) error {
-		got := []int{in.posted("slack", `"text"`), in.posted("pagerduty", `"critical"`), in.posted("pagerduty", `"resolve"`), min(in.posted("ping", ""), 2)}
-		if want := []int{3, 1, 2, 2}; !slices.Equal(got, want) {
-			return fmt.Errorf("got %v with the tests, want %v", got, want)
+	play(in)
+	y.eventually(greenWithin, "an end of the pager's alerts", func(context.Context) error {
+		if _, open := in.alerts(); open > 0 {
+			return fmt.Errorf("%d are open", open)
 		}
 		return nil
 	})
-	if *long {
-		in.count("a patch night", 0, func() {
-			y.patchNight()
-			host := y.primary()
-			y.stopsCleanly("a reboot of "+host, host, cost{down: []string{host}}, func() { y.must(y.lab.Reboot(y.ctx, host)) })
-		})
-		in.count("two of three hosts lost", 2, in.loseTwoHosts)
-		in.count("the primary lost with the keepers' leader", 2, in.loseLeadingHost)
-		in.count("a replica that is soon back from a crash", 2, in.crashReplica)
-	}
 	in.noAddressShows()
 	y.on(y.at(), `for name in mail slack pagerduty ping; do zeroctl notify remove $name; done; ! zeroctl secret list | grep notify`)
+}
+
+func (y *year) messages() {
+	y.withReceivers(func(in *inbox) {
+		subjects := in.count("a crashed primary", 1, in.crash)
+		y.eventually(greenWithin, "the same at the chat, a page, and a ping", func(context.Context) error {
+			got := []int{in.posted("slack", `"text"`), in.posted("pagerduty", "failover from"), min(in.posted("ping", ""), 2)}
+			if want := []int{len(subjects) + 1, 1, 2}; !slices.Equal(got, want) {
+				return fmt.Errorf("got %v with the tests, want %v", got, want)
+			}
+			return nil
+		})
+		if *long {
+			in.count("two of three hosts lost", 1, in.loseTwoHosts)
+			in.count("the primary lost with the keepers' leader", 1, in.loseLeadingHost)
+			in.count("a replica that is soon back from a crash", 1, in.crashReplica)
+		}
+	})
 }
 
 func (in *inbox) addReceivers(url string) {
@@ -161,13 +219,21 @@ func (in *inbox) rearm() {
 	}
 }
 
+// failedOver waits for the mail about a failover, which may be the one that was read last.
+func (in *inbox) failedOver(host string) {
+	in.Helper()
+	in.read--
+	in.until("failover from "+host, "URGENT", "No acknowledged write was lost")
+}
+
 func (in *inbox) crash() {
 	host, began := in.primary(), time.Now()
 	in.on(host, "systemctl kill --kill-whom=main --signal=KILL "+in.serverName())
 	in.first(began, 10*time.Second, "URGENT", host, "Host group orders", "What to do")
+	in.failedOver(host)
 	in.on(host, "systemctl start "+in.serverName()+"; zeroctl notify remove webhook")
 	in.rearm()
-	in.next("Over", "took", "orders takes writes")
+	in.until("Over: orders: well", "took", "orders takes writes")
 }
 
 func (in *inbox) crashReplica() {
@@ -202,10 +268,11 @@ func (in *inbox) loseLeadingHost() {
 	began := time.Now()
 	in.must(in.lab.CutPower(host))
 	in.first(began, 10*time.Second, "URGENT", host)
+	in.failedOver(host)
 	in.shows(`{ zeroctl proxy list -o json || true; } | grep '"lost"'`)
 	in.must(in.lab.PowerOn(in.ctx, host))
 	in.rearm()
-	in.next("Over", "orders takes writes")
+	in.until("Over: orders: well", "orders takes writes")
 	in.settled()
 }
 

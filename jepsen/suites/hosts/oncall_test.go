@@ -23,6 +23,8 @@ var onCallScenes = []struct {
 	play func(*year)
 }{
 	{"messages", (*year).messages},
+	{"patches", (*year).silentPatches},
+	{"outages", (*year).outagesInARow},
 	{"encrypted", (*year).encryptedLink},
 	{"relay", (*year).relayAdded},
 	{"zabbix", (*year).reloadInZabbix},
