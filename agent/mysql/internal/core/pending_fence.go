@@ -42,10 +42,9 @@ func (o *Roles) withdrawFence(ctx context.Context, statement string) error {
 	}
 	defer c.Close()
 	for range withdrawLooks {
-		found, err := c.Query(ctx, "look for the cancelled read_only",
-			"SELECT ID FROM information_schema.PROCESSLIST WHERE USER = ? AND INFO = ?", o.s.Cfg.User, statement)
+		found, err := o.running(ctx, c, statement)
 		if len(found) > 0 {
-			err = c.Exec(ctx, "cancel read_only", fmt.Sprint("KILL QUERY ", found[0].Uint("ID")))
+			err = c.Exec(ctx, "cancel read_only", fmt.Sprint("KILL QUERY ", found[0].Uint("Id")))
 		}
 		if err != nil && ErrNumber(err) != NumUnknownThread {
 			return err
@@ -64,9 +63,20 @@ func (o *Roles) FencePending(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer c.Close()
-	fences, err := c.Query(ctx, "look for the pending read_only",
-		"SELECT STATE FROM information_schema.PROCESSLIST WHERE USER = ? AND LOCATE(?, INFO) = 1", o.s.Cfg.User, o.sql.Fence)
-	return slices.ContainsFunc(fences, func(r Record) bool { return waitsForLock(r["STATE"]) }), err
+	fences, err := o.running(ctx, c, o.sql.Fence)
+	return slices.ContainsFunc(fences, func(r Record) bool { return waitsForLock(r["State"]) }), err
+}
+
+// running lists the agent's sessions whose statement begins with a text of at most 100 characters. It must answer while the disk
+// stalls, so it avoids information_schema.PROCESSLIST, for which the server creates a temporary table on that disk.
+func (o *Roles) running(ctx context.Context, c *Session, statement string) (found []Record, err error) {
+	err = c.Each(ctx, "look for a waiting read_only", "SHOW PROCESSLIST", func(r Record) error {
+		if r["User"] == o.s.Cfg.User && strings.HasPrefix(r["Info"], statement) {
+			found = append(found, r)
+		}
+		return nil
+	})
+	return found, err
 }
 
 func waitsForLock(state string) bool {

@@ -20,7 +20,7 @@ import (
 // no more.
 const (
 	workConnections    = 4 + questions
-	questions          = 8 // queries that may hang: see Question
+	questions          = 10 // queries that may hang: see Question
 	urgentConnections  = 3
 	fenceConnections   = 2
 	connectionLifetime = 10 * time.Minute
