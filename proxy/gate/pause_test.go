@@ -1,3 +1,5 @@
+//go:build !nohold
+
 package gate
 
 import (
