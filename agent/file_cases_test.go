@@ -311,6 +311,7 @@ func claimant() mysql.State {
 type onMySQL struct{ *database }
 
 func (onMySQL) Flavor() mysql.Flavor                                      { return mysql.MySQL }
+func (onMySQL) EndIdleSessions(context.Context) error                     { return nil }
 func (onMySQL) SourceState(context.Context, mysql.Source) (string, error) { return claimedGTID, nil }
 
 // probe gives the server a state, and lets the agent see it.

@@ -26,6 +26,7 @@ var contract = []struct {
 	{"a replica follows the last good address while DNS fails", (*trio).withoutDNS},
 	{"a replica waits for a source that searches, and leaves a lost one", (*trio).slowSearch},
 	{"a replaced dump thread is no stranger, and ends", (*trio).replacedDump},
+	{"only idle sessions end before a shutdown", (*trio).idleSessions},
 	{"only a permit opens a server", (*trio).permits},
 	{"a stopped replica resumes", (*trio).stopAndResume},
 	{"a setting changes while replication starts", (*trio).tuningBesideStarts},

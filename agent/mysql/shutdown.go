@@ -23,3 +23,6 @@ func (s *Server) FenceAtShutdown(ctx context.Context, wanted func() bool) (begun
 	}
 	return s.shared.FenceAtShutdown(ctx, wanted)
 }
+
+// EndIdleSessions kills the clients' sessions that have neither a statement nor a transaction. MySQL's shutdown would wait for them.
+func (s *Server) EndIdleSessions(ctx context.Context) error { return s.shared.EndIdleSessions(ctx) }

@@ -23,6 +23,7 @@ const (
 	// stepTimeout bounds each reading of the state, and the wait for a killed server.
 	stepTimeout = 5 * time.Second
 	applierLook = 20 * time.Millisecond
+	idleTimeout = 2 * time.Second
 )
 
 // ErrAnnounced is why a server that is about to stop is not made writable.
@@ -33,6 +34,7 @@ type Database interface {
 	State(ctx context.Context) (mysql.State, error)
 	Flavor() mysql.Flavor
 	SetReadOnly(ctx context.Context) error
+	EndIdleSessions(ctx context.Context) error
 	Attach(ctx context.Context, dataDir string) (mysql.Process, error)
 	Kill(ctx context.Context, dataDir string) error
 }
@@ -94,6 +96,9 @@ func fenceOrKill(ctx context.Context, db Database, dir, dataDir string, bound ti
 	switch {
 	case err == nil && safe(s):
 		log.Info("the server is read-only, and no commit waits: it may stop")
+		if s.SemiSync.SourceActive { // otherwise the replicas may need that time to receive the rest
+			shortenShutdown(ctx, db, log)
+		}
 		return nil
 	case err == nil && !s.SemiSync.SourceEnabled:
 		log.Warn("the server is not read-only, but no commit of it waits for a replica: it may stop", "error", unfenced)
@@ -106,6 +111,15 @@ func fenceOrKill(ctx context.Context, db Database, dir, dataDir string, bound ti
 	bounded, cancel = context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	return kill.Do(func() error { return db.Kill(bounded, dataDir) })
+}
+
+// shortenShutdown must come last, because clients connect again. A MySQL server with replicas waits 8 s for its idle sessions.
+func shortenShutdown(ctx context.Context, db Database, log hclog.Logger) {
+	ctx, cancel := context.WithTimeout(ctx, idleTimeout)
+	defer cancel()
+	if err := db.EndIdleSessions(ctx); err != nil {
+		log.Warn("the server's shutdown may wait 8 s for idle sessions", "error", err)
+	}
 }
 
 // safe reports whether no commit waits, and none can begin.

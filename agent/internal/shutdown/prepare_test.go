@@ -18,7 +18,10 @@ type scripted struct {
 	state  mysql.State
 	stuck  bool
 	killed bool
+	swept  bool // its idle sessions were ended
 }
+
+func (s *scripted) EndIdleSessions(context.Context) error { s.swept = true; return nil }
 
 func (s *scripted) State(context.Context) (mysql.State, error) { return s.state, nil }
 func (s *scripted) Flavor() mysql.Flavor                       { return s.state.Flavor }
@@ -39,7 +42,7 @@ func (s *scripted) SetReadOnly(ctx context.Context) error {
 
 func TestPrepare(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
-		primary := mysql.State{Flavor: mysql.MySQL, SemiSync: mysql.SemiSync{SourceEnabled: true}}
+		primary := mysql.State{Flavor: mysql.MySQL, SemiSync: mysql.SemiSync{SourceEnabled: true, SourceActive: true}}
 		for _, c := range []struct {
 			name                      string
 			server                    scripted
@@ -56,6 +59,9 @@ func TestPrepare(t *testing.T) {
 			announced := errors.Is(Announced(dir, 7), ErrAnnounced)
 			if err != nil || c.server.state.ReadOnly != c.fenced || c.server.killed != c.killed || announced != c.announced {
 				t.Errorf("%s: %+v, announced %t, %v", c.name, c.server, announced, err)
+			}
+			if want := c.fenced && c.announced; c.server.swept != want {
+				t.Errorf("%s: want only a fenced primary's idle sessions ended: %+v", c.name, c.server)
 			}
 			records := crashes.Dir(dir)
 			recorded := records.Record(t.Context(), "", "SIGKILL")

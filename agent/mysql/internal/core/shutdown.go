@@ -15,6 +15,8 @@ import (
 
 // A MySQL server that shuts down accepts no connection. Each idle session may still send one statement, and is then closed.
 // So the sessions for a fence in a shutdown are opened beforehand, one for each statement.
+//
+// While it has dump threads, the server also waits up to 8 s for its idle sessions to end.
 
 const (
 	// shutdownLook is the pause between two questions whether a shutdown has begun.
@@ -51,6 +53,7 @@ func (s *Server) FenceAtShutdown(ctx context.Context, wanted func() bool) (begun
 	for wait.Sleep(ctx, shutdownLook) && wanted() {
 		_, err := watcher.Value(ctx, "look for a shutdown", "SELECT @@global.version")
 		if ErrNumber(err) == NumShutdown {
+			defer s.closeIdle()
 			return true, s.fenceInShutdown(ctx, reserve[0], reserve[1:])
 		}
 		for _, c := range reserve {
@@ -61,6 +64,34 @@ func (s *Server) FenceAtShutdown(ctx context.Context, wanted func() bool) (begun
 		}
 	}
 	return false, ctx.Err()
+}
+
+// closeIdle closes the connections that the lanes keep open.
+func (s *Server) closeIdle() {
+	for _, lane := range []*sql.DB{s.Work, s.Urgent, s.Last} {
+		lane.SetMaxIdleConns(0)
+		lane.SetMaxIdleConns(1)
+	}
+}
+
+// EndIdleSessions kills the clients' sessions that have neither a statement nor a transaction. The agent's stay, for its fence.
+func (s *Server) EndIdleSessions(ctx context.Context) error {
+	c, err := s.WorkSession(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	sessions, err := c.Clients(ctx, ClientsWithTrxQuery+" AND p.COMMAND = 'Sleep' AND t.trx_id IS NULL")
+	if err != nil {
+		return err
+	}
+	var idle []Killed
+	for _, p := range sessions {
+		if p.User != s.Cfg.User && !p.Internal() {
+			idle = append(idle, Killed{ID: p.ID, User: p.User, Host: p.Host})
+		}
+	}
+	return c.Kill(ctx, idle)
 }
 
 // stillOpen fails if the server has closed the session. It sends nothing.
