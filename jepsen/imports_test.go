@@ -81,7 +81,7 @@ var layers = []layer{
 	{dir: "agent/internal/atrest", own: []string{"agent/internal/atrest", "agent/internal/fileowner", "transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
 	{dir: "agent/internal/statefile", own: []string{"transport/durable", "transport/wait"}},
 	{dir: "agent/internal/rolelock", own: []string{"transport/api", "transport/wait"}},
-	{dir: "agent/internal/lease", own: append([]string{"agent/guard"}, agentGround...)},
+	{dir: "agent/internal/lease", own: append([]string{"agent/guard", "agent/internal/diskwrite"}, agentGround...)},
 	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
 	{dir: "agent/internal/fencewatch", own: append([]string{"agent/internal/lease"}, agentGround...)},
 	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},

@@ -21,6 +21,8 @@ var foreignNames = []string{
 	"--recursion-method", "--sleep", "--resume", "--skip-gtid-strict-mode", "--all-databases",
 	// Flags of Helm and of the database server.
 	"--show-only", "--defaults-file",
+	// The end of a Discord webhook's URL.
+	"/slack",
 	// A value of a metric's label.
 	"not_committed",
 	// Variables and plugins of the database server.
