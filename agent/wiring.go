@@ -83,7 +83,11 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		a.witness = fenceWitness{a, db}
 		fencer.Witness = a.witness
 		a.follower.Accounts = db
-		a.loops = append(a.loops, (&shutdown.Announcer{Dir: cfg.DataDir, Boot: boot, Status: a.server.Status, Contact: a.contact, Log: a.log, PowersOff: activation.PowersOff}).Run)
+		announcer := &shutdown.Announcer{
+			Dir: cfg.DataDir, Boot: boot, Status: a.server.Status, Contact: a.contact, Log: a.log, PowersOff: activation.PowersOff,
+			Applier: shutdown.Applier{RoleLock: &a.roleLock, Interrupt: db.InterruptApplier, Log: a.log},
+		}
+		a.loops = append(a.loops, announcer.Run)
 		a.loops = append(a.loops, (&shutdown.Watcher{Database: db, Server: a.server, Log: a.log}).Run)
 	}
 	return a, nil

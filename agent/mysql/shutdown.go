@@ -26,3 +26,12 @@ func (s *Server) FenceAtShutdown(ctx context.Context, wanted func() bool) (begun
 
 // EndIdleSessions kills the clients' sessions that have neither a statement nor a transaction. MySQL's shutdown would wait for them.
 func (s *Server) EndIdleSessions(ctx context.Context) error { return s.shared.EndIdleSessions(ctx) }
+
+// InterruptApplier stops a MariaDB replica's applier that does not catch up at once, and rolls its long transactions back, for
+// which a shutdown would wait. It does nothing to MySQL.
+func (s *Server) InterruptApplier(ctx context.Context) (busy bool, err error) {
+	if s.Flavor() != MariaDB {
+		return false, nil
+	}
+	return s.mariadb.InterruptApplier(ctx)
+}

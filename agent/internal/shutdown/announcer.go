@@ -2,6 +2,7 @@ package shutdown
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -23,6 +24,7 @@ type Announcer struct {
 	Log     hclog.Logger
 	// PowersOff reports whether the host is being turned off. Without it, no stop waits for a turn.
 	PowersOff func(context.Context) (bool, error)
+	Applier   Applier
 
 	turn    turnWait
 	verdict api.StopVerdict // on the newest request
@@ -67,9 +69,23 @@ func (a *Announcer) answer(ctx context.Context, r request) {
 	} else if !a.verdict.Ready {
 		a.listen()
 	}
-	if a.verdict == a.written {
-		return
+	switch {
+	case a.verdict == a.written:
+	case a.verdict.Ready && a.managesMariaDBReplica():
+		a.Applier.endBefore(ctx, a.write)
+	default:
+		a.write()
 	}
+}
+
+func (a *Announcer) managesMariaDBReplica() bool {
+	now := a.Status()
+	handsOff := slices.ContainsFunc(a.Contact.Grants(), func(g api.Grant) bool { return g.Apart == api.ApartHandsOff })
+	return now.Memory.HostGroup != "" && !handsOff && !now.Dead && !now.OnMySQL() && now.State.Replication != nil
+}
+
+// write passes the verdict to the hand-over.
+func (a *Announcer) write() {
 	a.written = a.verdict
 	if err := statefile.StopVerdict.In(a.Dir).Write(a.verdict); err != nil {
 		a.Log.Warn("`zeroagent hand-over` gets no answer yet, and may end at its time limit", "error", err)

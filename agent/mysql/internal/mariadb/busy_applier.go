@@ -20,6 +20,28 @@ LEFT JOIN information_schema.INNODB_TRX x ON x.trx_mysql_thread_id = p.ID
 WHERE p.COMMAND IN ('Slave_SQL','Slave_worker') AND (p.STATE IN ('copy to tmp table','altering table')
 OR p.STATE LIKE '%rows_log_event::%' AND x.trx_state = 'RUNNING' AND x.trx_rows_locked + x.trx_rows_modified > 0)`
 
+// InterruptApplier stops an applier that does not catch up at once, and rolls its long transactions back. The relay log stays.
+func (s *Server) InterruptApplier(ctx context.Context) (busy bool, err error) {
+	err = s.change(ctx, "interrupt the applier", func(c *session) error {
+		r, err := c.SingleSource(ctx)
+		if err != nil || r == nil || r.SQLRunning != "Yes" {
+			return err
+		}
+		received, err := core.ParseGTIDPos(r.GtidIOPos)
+		if err != nil {
+			return err
+		}
+		if done, err := (steps{}).Await(ctx, c.Session, received.Set(), applierPatience); done || err != nil {
+			return err
+		}
+		busy = true
+		defer s.interruptApplier(ctx)()
+		_, err = c.stopApplying(ctx)
+		return err
+	})
+	return busy, err
+}
+
 // interruptApplier kills the applier's long transactions until stop is called. CHANGE MASTER needs a stopped applier, and STOP
 // SLAVE lets parallel workers finish, which can take hours. The source sends those transactions again.
 func (s *Server) interruptApplier(ctx context.Context) (stop func()) {
@@ -30,7 +52,7 @@ func (s *Server) interruptApplier(ctx context.Context) (stop func()) {
 			// A KILL that was abandoned on its way could hit the next applier.
 			whole, end := s.Detached(ctx)
 			if err := s.killUndoable(whole); err != nil {
-				s.Log.Warn("the replica receives only after its applier has finished its transaction", "error", err)
+				s.Log.Warn("the applier stops only after its transaction", "error", err)
 			}
 			end()
 		}
@@ -56,6 +78,6 @@ func (s *Server) killUndoable(ctx context.Context) error {
 	for i, t := range threads {
 		list[i] = core.Killed{ID: t.Uint("ID"), User: "the applier"}
 	}
-	s.Log.Info("rolling the applier's transaction back, because commits wait until this replica receives", "threads", len(list))
+	s.Log.Info("rolling the applier's transaction back, because commits may wait for this replica", "threads", len(list))
 	return c.Kill(ctx, list)
 }

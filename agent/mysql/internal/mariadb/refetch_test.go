@@ -258,6 +258,10 @@ func TestNewSourceInterruptsTheApplier(t *testing.T) {
 				t.Errorf("the rollback has left %s rows", n)
 			}
 			succeed(t, s.Kept.Drop())
+			if !must[bool](t)(s.InterruptApplier(t.Context())) || busy() {
+				t.Error("the applier was not interrupted for a stop")
+			}
+			c.exec(t, "INSERT INTO app.t(v) VALUES (2)") // b still acknowledges
 		})
 	}
 }
