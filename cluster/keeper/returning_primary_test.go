@@ -115,6 +115,32 @@ func TestDeadPrimaryStartsDuringLag(t *testing.T) {
 	}
 }
 
+// A replica that has just begun a long statement shows no lag yet, and a switchover to it would hold writes in vain.
+func TestCleanStopAwaitsABusyApplier(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, autoDocument(""), short)
+		applied := time.Now().Add(3 * time.Second)
+		for _, a := range f.agents[1:] {
+			a.set(func(a *actor) {
+				a.says = func(b *api.AgentHeartbeatRequest) {
+					if time.Now().Before(applied) {
+						b.Received, b.Applied = "0-1-99", "0-1-98"
+					}
+				}
+			})
+		}
+		beatOnce(f.agents)
+		beatOnce(f.agents)
+		f.beating()
+		f.agents[0].announcesStop("0")
+		f.hears(f.agents[0], true, db1+" is the primary")
+		if early := time.Until(applied); early > 0 {
+			t.Errorf("the switchover came %v before a replica had applied its statement", early)
+		}
+	})
+}
+
 // A stop waits for a lag only if that will end in time.
 func TestCleanStopDuringLag(t *testing.T) {
 	t.Parallel()

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 )
 
 const (
@@ -32,8 +33,9 @@ func (t lagTrends) judge(beat fleet.AgentBeat, limit time.Duration) (behind, hop
 	peak.lag = max(peak.lag, lag)
 	t[beat.Address] = peak
 	if lag <= limit {
-		inLongTransaction := lag > time.Second && beat.Applied == beat.AppliedBefore
-		return inLongTransaction, false
+		// The lag of a long statement begins at 0, because the servers count it from the statement's end on the primary.
+		hasBacklog := lag > time.Second || !position.Read(beat.Applied).Covers(position.Read(beat.Received))
+		return hasBacklog && beat.Applied == beat.AppliedBefore, false
 	}
 	watched := time.Since(peak.since)
 	if watched < lagTrendAfter {
