@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // grade is the state of a host group, from the best to the worst.
@@ -53,6 +54,9 @@ type condition struct {
 // look takes the findings that bear on the group's availability.
 func (c *condition) look(reports incident.Reports, findings []api.Finding, now time.Time) {
 	c.writes = c.witness.Look(reports, now)
+	if c.writes.Flow == incident.Pass && c.writes.Why != "" {
+		findings = withUrgentRefusals(findings)
+	}
 	c.troubles = c.troubles.after(findings, now)
 	present := well
 	for _, t := range c.troubles {
@@ -75,6 +79,18 @@ func (c *condition) look(reports incident.Reports, findings []api.Finding, now t
 		hindered := grade(g) == degraded && c.writes.Why != ""
 		c.better[g] = countWhile(present < grade(g) && !hindered, c.better[g])
 	}
+}
+
+// withUrgentRefusals is for a group that commits, and turns clients away. An application that connects for each request is down then,
+// so a full proxy is more than a warning.
+func withUrgentRefusals(findings []api.Finding) []api.Finding {
+	list := slices.Clone(findings)
+	for i, f := range list {
+		if f.Kind == string(finding.ProxyFull) && f.Severity == api.SeverityWarning {
+			list[i].Severity = api.SeverityCritical
+		}
+	}
+	return list
 }
 
 // lasts reports whether the present grade has lasted long enough to be told. For a degraded group, see news.

@@ -59,6 +59,10 @@ var situations = []situation{
 		fullServer(r)
 		committing(r)
 	}},
+	{name: "new clients turned away", state: "degraded", kind: finding.ProxyFull, reports: func(r *incident.Reports) {
+		fullServer(r)
+		committing(r)
+	}},
 	{name: "silent agent", state: "writes unknown", kind: finding.AgentSilent, reports: func(r *incident.Reports) { r.Primary = nil }},
 	{name: "crash", state: "no writes", kind: finding.PrimaryDown},
 	{name: "full server", state: "no writes", reports: fullServer},
