@@ -120,12 +120,12 @@ func TestCleanStopAwaitsABusyApplier(t *testing.T) {
 	t.Parallel()
 	simnet.Bubble(t, func(t *testing.T) {
 		f := world(t, 1, autoDocument(""), short)
-		applied := time.Now().Add(3 * time.Second)
+		applied := time.Now().Add(2 * time.Second)
 		for _, a := range f.agents[1:] {
 			a.set(func(a *actor) {
 				a.says = func(b *api.AgentHeartbeatRequest) {
-					if time.Now().Before(applied) {
-						b.Received, b.Applied = "0-1-99", "0-1-98"
+					if time.Now().After(applied) {
+						b.Applied = b.Received
 					}
 				}
 			})

@@ -12,6 +12,8 @@ const (
 	handOverWait = 30 * time.Second
 	// lagTrendAfter is how long a lag is watched before its trend counts. Servers report it in whole seconds.
 	lagTrendAfter = 1500 * time.Millisecond
+	// lagShowsAfter is when a long statement shows as lag, which the servers count from that statement's end on the primary.
+	lagShowsAfter = 3 * time.Second
 )
 
 // lagTrends holds the highest lag that one clean stop has seen of each candidate.
@@ -32,12 +34,12 @@ func (t lagTrends) judge(beat fleet.AgentBeat, limit time.Duration) (behind, hop
 	}
 	peak.lag = max(peak.lag, lag)
 	t[beat.Address] = peak
-	if lag <= limit {
-		// The lag of a long statement begins at 0, because the servers count it from the statement's end on the primary.
-		hasBacklog := lag > time.Second || !position.Read(beat.Applied).Covers(position.Read(beat.Received))
-		return hasBacklog && beat.Applied == beat.AppliedBefore, false
-	}
 	watched := time.Since(peak.since)
+	if lag <= limit {
+		mayLag := watched < lagShowsAfter && !position.Read(beat.Applied).Covers(position.Read(beat.Received))
+		inLongTransaction := (lag > time.Second || mayLag) && beat.Applied == beat.AppliedBefore
+		return inLongTransaction, false
+	}
 	if watched < lagTrendAfter {
 		return true, false
 	}
