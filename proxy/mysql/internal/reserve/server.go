@@ -26,6 +26,8 @@ const (
 	// for at least minPause. Many proxies with retrying clients then leave the reserve free most of the time.
 	minPause    = 50 * time.Millisecond
 	pauseFactor = 20
+	// staleAfter is when a count no longer shows that the server is full. Only a login takes a new one, and none may follow a burst.
+	staleAfter = 20 * time.Second
 )
 
 // Request describes a connection that is about to be opened.
@@ -205,11 +207,11 @@ func (s *Server) Left() {
 	}
 }
 
-// Refused returns when a connection was last refused, or zero if the latest count has room for a tenth more.
+// Refused returns when a connection was last refused. It returns zero if the latest count has room for a tenth more, or is old.
 func (s *Server) Refused() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.last == nil || s.last.room(New, s.last.ID) > s.last.Open/10 {
+	if s.last == nil || time.Since(s.last.at) > staleAfter || s.last.room(New, s.last.ID) > s.last.Open/10 {
 		return time.Time{}
 	}
 	return s.refused

@@ -113,3 +113,19 @@ func TestALostCountAdmitsNobody(t *testing.T) {
 		}
 	})
 }
+
+func TestABurstIsNoFullServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, proxy := &database{max: 151}, make([]Server, 1)
+		for range 5 {
+			time.Sleep(staleAfter / 2)
+			if err := d.crowd(t, proxy, 200); err != nil || proxy[0].Refused().IsZero() {
+				t.Fatalf("a server that keeps refusing clients is not reported: %v", err)
+			}
+		}
+		time.Sleep(staleAfter + lifetime)
+		if !proxy[0].Refused().IsZero() {
+			t.Error("the server counts as full, although no client has needed a connection since the burst")
+		}
+	})
+}
