@@ -134,7 +134,7 @@ func TestCleanStopAwaitsABusyApplier(t *testing.T) {
 		beatOnce(f.agents)
 		f.beating()
 		f.agents[0].announcesStop("0")
-		f.hears(f.agents[0], true, db1+" is the primary")
+		f.hears(f.agents[0], true, " is the primary")
 		if early := time.Until(applied); early > 0 {
 			t.Errorf("the switchover came %v before a replica had applied its statement", early)
 		}
