@@ -26,7 +26,8 @@ const (
 	// for at least minPause. Many proxies with retrying clients then leave the reserve free most of the time.
 	minPause    = 50 * time.Millisecond
 	pauseFactor = 20
-	// staleAfter is when a count no longer shows that the server is full. Only a login takes a new one, and none may follow a burst.
+	// staleAfter is how long a count of connections can show that the server is full. The proxy counts only at a login, so the
+	// last count of a burst would otherwise keep the warning up until the next client connects.
 	staleAfter = 20 * time.Second
 )
 
