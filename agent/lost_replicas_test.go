@@ -52,6 +52,22 @@ func TestLostReplicas(t *testing.T) {
 	})
 }
 
+// TestFullReplicaIsCutEachTime: its receiver may connect again after the first time, and only then wait for room.
+func TestFullReplicaIsCutEachTime(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, writable())
+		g := grant(stamp(1, api.StepIdle), 1, own, true)
+		g.ReplicaSet, g.Full = []string{"10.0.0.8:3306"}, []string{"10.0.0.8:3306"}
+		g.Lost = []api.Datasource{{Address: "10.0.0.8:3306", ServerID: "8"}}
+		for i := range 3 {
+			r.keep(uint64(i+1), g)
+		}
+		if n := r.db.called("Absent 8 cut"); n != 3 {
+			t.Errorf("cut %d times, want 3", n)
+		}
+	})
+}
+
 // TestCutOffReplicaStops (R20): one that has lost its source and the keepers may be unrecorded when it connects again.
 func TestCutOffReplicaStops(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {

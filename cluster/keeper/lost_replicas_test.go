@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
+	kinds "github.com/zerokeeper/zero/transport/finding"
 )
 
 // TestDeadReplicaLeaves (R17, R20): one whose agent is lost leaves the record while the primary lives, when it is not
@@ -31,7 +33,7 @@ func TestDeadReplicaLeaves(t *testing.T) {
 				f.replicaIs(db2, fsm.ReplicaLeaving)
 				eventually(t, "the primary's agent is to look after it", func() bool {
 					g := only(t, f.agents[0].beat())
-					return len(g.Lost) == 1 && g.Lost[0] == api.Datasource{Address: db2, ServerID: "server-2"}
+					return len(g.Lost) == 1 && g.Lost[0] == api.Datasource{Address: db2, ServerID: "server-2"} && len(g.Full) == 0
 				})
 				stays := func(why string) {
 					t.Helper()
@@ -62,4 +64,24 @@ func TestDeadReplicaLeaves(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestFullReplicaIsNamedToThePrimary while it still acknowledges, so that the primary's agent keeps it disconnected.
+func TestFullReplicaIsNamedToThePrimary(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, autoDocument(""), tuning{waits: stepwise, config: short.config})
+		f.beating()
+		f.replicaIs(db2, fsm.ReplicaMember)
+		f.agents[2].set(func(a *actor) {
+			a.deaf = true // STOP SLAVE hangs
+			a.says = func(b *api.AgentHeartbeatRequest) {
+				b.Rehearsal = &api.Rehearsal{Findings: []api.Finding{kinds.AgentDisk.New("no room")}}
+			}
+		})
+		f.replicaIs(db2, fsm.ReplicaLeaving)
+		g := only(t, f.agents[0].beat())
+		if len(g.Lost) != 1 || g.Lost[0].Address != db2 || !slices.Equal(g.Full, []string{db2}) {
+			t.Errorf("lost: %v, full: %v", g.Lost, g.Full)
+		}
+	})
 }

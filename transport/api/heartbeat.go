@@ -168,6 +168,9 @@ type Grant struct {
 	// Lost lists replicas whose agents are lost and that are unrecorded or may become so. The primary's agent
 	// reports which of them are not connected (R20), and disconnects the unrecorded ones.
 	Lost []Datasource `json:"lost,omitempty"`
+	// Full names those of Lost that are listed for a full disk. The primary's agent disconnects them at each check, because
+	// a receiver may connect once more before it waits for room, and then cannot be stopped.
+	Full []string `json:"full,omitempty"`
 	// Events lists for the primary's agent the events that ran on the previous primary and are disabled on this
 	// one.
 	Events []string `json:"events,omitempty"`

@@ -23,7 +23,8 @@ type lost struct {
 }
 
 // checkLost checks which replicas without an agent are connected to this primary (R20). It kills each connection once,
-// because the host may be gone; a live replica reconnects. An unrecorded replica is disconnected every time.
+// because the host may be gone; a live replica reconnects. A replica that is unrecorded, or whose disk is full, is
+// disconnected every time.
 func (ss *SemiSync) checkLost(ctx context.Context, grant api.Grant) {
 	if ss.Replicas == nil {
 		return
@@ -35,7 +36,8 @@ func (ss *SemiSync) checkLost(ctx context.Context, grant api.Grant) {
 		if err != nil || r.ServerID == "" {
 			continue // the replica cannot be identified
 		}
-		upTo, absent, err := ss.Replicas.Absent(ctx, r.ServerID, host, !before.cut[r.Address] || !slices.Contains(grant.ReplicaSet, r.Address))
+		everyTime := !slices.Contains(grant.ReplicaSet, r.Address) || slices.Contains(grant.Full, r.Address)
+		upTo, absent, err := ss.Replicas.Absent(ctx, r.ServerID, host, everyTime || !before.cut[r.Address])
 		switch {
 		case err != nil:
 			if !before.failed[r.Address] {

@@ -79,7 +79,7 @@ func (s *Server) Cut(ctx context.Context, c *Session, id, host string) error {
 		}
 	}
 	if len(dumps) > 0 {
-		s.Log.Info("ending the connections of a replica whose agent is lost", "server_id", id, "host", host, "threads", len(dumps))
+		s.Log.Info("ending the connections of a replica whose agent is lost or whose disk is full", "server_id", id, "host", host, "threads", len(dumps))
 	}
 	return c.Kill(ctx, dumps)
 }

@@ -128,7 +128,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		one.Degraded = g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1 // only a single server waits for no replica; an absent replica still counts
 		if one.Primary.Address == address {
 			s.fleet.ReplayHolds.notePrimary(g.Name, address, held)
-			one.Lost = s.fleet.Presence.lostReplicas(state, g)
+			one.Lost, one.Full = s.fleet.Presence.lostReplicas(state, g)
 			one.Events = s.eventsToWake(state, g)
 			_, one.ClosedForClone = s.closedForClone(state, g)
 		} else {
@@ -216,18 +216,22 @@ func failsafe(state *fsm.State, g *fsm.HostGroup) (on bool, peers []api.Peer) {
 }
 
 // lostReplicas lists the leaving or unrecorded replicas whose agents are lost, or that a full disk keeps from turning
-// their acknowledgements off. The primary's agent watches their connections.
-func (p *Presence) lostReplicas(state *fsm.State, g *fsm.HostGroup) []api.Datasource {
-	var list []api.Datasource
+// their acknowledgements off. The primary's agent watches their connections. full has the addresses of the second kind.
+func (p *Presence) lostReplicas(state *fsm.State, g *fsm.HostGroup) (list []api.Datasource, full []string) {
 	addresses := slices.Concat(g.Datasources, g.ReplicaSet())
 	slices.Sort(addresses)
 	for _, address := range slices.Compact(addresses) {
 		recorded := g.Replica(address)
-		a, beat := state.Agent(address), p.Agent(address)
-		lost := a != nil && a.Status == fsm.StatusLost || beat.DiskFault() != "" && beat.SemiSync.Replica
-		if lost && address != g.Datasources[g.Writable] && (recorded == "" || recorded == fsm.ReplicaLeaving) {
+		if address == g.Datasources[g.Writable] || recorded != "" && recorded != fsm.ReplicaLeaving {
+			continue
+		}
+		switch a, beat := state.Agent(address), p.Agent(address); {
+		case a != nil && a.Status == fsm.StatusLost:
 			list = append(list, Datasource(state, address))
+		case beat.DiskFault() != "" && beat.SemiSync.Replica:
+			list = append(list, Datasource(state, address))
+			full = append(full, address)
 		}
 	}
-	return list
+	return list, full
 }
