@@ -1,7 +1,10 @@
 package backend
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"net"
 	"strings"
 	"time"
 
@@ -126,8 +129,14 @@ func (b *Conn) ReadRows(columns int) (kind Type, rows [][][]byte, err error) {
 }
 
 // brokenAnswer hides packet.ErrMalformed, which callers tolerate. A partly read answer leaves the
-// connection unusable.
-func brokenAnswer(err error) error { return fmt.Errorf("answer not understood: %v", err) }
+// connection unusable. A failure of the connection stays as it is, because it shows whether the client's statement, which may
+// have been sent behind this query, has lost a server.
+func brokenAnswer(err error) error {
+	if _, network := errors.AsType[net.Error](err); network || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return err
+	}
+	return fmt.Errorf("answer not understood: %v", err)
+}
 
 // RunAll sends statements that return no rows, in one write, and reads all answers. It returns the first statement that the server
 // refused, with a *packet.Error. After any other error the connection is unusable.
