@@ -20,11 +20,13 @@ import (
 
 // Limits for a strike.
 const (
-	strikeTime = 5 * time.Second  // from the strike to the switch's end
+	strikeTime = 5 * time.Second  // from the strike to the switch's end; see strike.limit
 	comeTime   = 8 * time.Second  // from the request to the point
 	usableTime = 15 * time.Second // from the victim's return to a healthy fleet
-	tries      = 3                // attempts to reach a case's point
-	warmWrites = 4 * dataWriters  // acknowledged before each switch
+	// compareTime is added to that for the comparison of a replaced primary's rows, which reads all that the run has written.
+	compareTime = time.Minute
+	tries       = 3               // attempts to reach a case's point
+	warmWrites  = 4 * dataWriters // acknowledged before each switch
 	// crowded is the load average per core above which a timeout only voids the run.
 	crowded = 6
 )
@@ -57,7 +59,7 @@ func pointed(broken map[string]string) *dataPlan {
 func init() {
 	register(&Scenario{
 		Name: "G8", Title: "a planned switch, and the leader killed before and after every step; others by the seed", Invariants: "I3 I4 I5 I8 I12 I14",
-		Nodes: 3, Fabric: bridged, Limit: 5 * time.Minute, Most: 0.2, Quiet: deadLines, Data: pointed(nil),
+		Nodes: 3, Fabric: bridged, Limit: 8 * time.Minute, Most: 0.2, Timed: true, Quiet: deadLines, Data: pointed(nil),
 		Play: func(ctx context.Context, r *Run) error {
 			if err := r.playStrikes(ctx, smoke(rand.New(rand.NewPCG(r.Seed, 0x68)))); err != nil || r.Data.disorder || r.left != nil || r.Duration > 0 {
 				return err
@@ -335,7 +337,7 @@ func (g *striking) group(ctx context.Context) (api.Group, error) {
 	return list.Groups[0], nil
 }
 
-// ends waits up to strikeTime for the switch to end without the victim. A switch that needs the victim gets another strikeTime after its
+// ends waits up to the strike's limit for the switch to end without the victim. A switch that needs the victim gets another strikeTime after its
 // return. No switch needs the old leader.
 func (g *striking) ends(ctx context.Context, s strike, before api.Group, struck time.Duration, came bool, h *hit) error {
 	over := func(ctx context.Context) error {
@@ -350,7 +352,7 @@ func (g *striking) ends(ctx context.Context, s strike, before api.Group, struck 
 		}
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, strikeTime-(g.Timeline.Since()-struck))
+	limited, cancel := context.WithTimeout(ctx, s.limit()-(g.Timeline.Since()-struck))
 	err := testkit.Poll(limited, 5*time.Millisecond, over)
 	cancel()
 	took := g.Timeline.Since() - struck
@@ -363,9 +365,9 @@ func (g *striking) ends(ctx context.Context, s strike, before api.Group, struck 
 		}
 	}
 	if err != nil && came {
-		g.Timeline.Bite(s.name(), fmt.Sprintf("the switch was open %v later", strikeTime))
+		g.Timeline.Bite(s.name(), fmt.Sprintf("the switch was open %v later", s.limit()))
 		if s.victim == hitLeader && s.path != failedOver {
-			g.late("I8: %s: the switch had not ended %v later: %v", s, strikeTime, err)
+			g.late("I8: %s: the switch had not ended %v later: %v", s, s.limit(), err)
 		}
 	}
 	for _, a := range h.arms {
@@ -409,6 +411,22 @@ func (g *striking) revive(ctx context.Context) error {
 	return errors.Join(g.Quorum.revive(ctx), g.Data.revive())
 }
 
+// healthy waits until `zeroctl status` exits with 0. Only a running comparison of rows may outlast limited.
+func (g *striking) healthy(ctx, limited context.Context) error {
+	const every = 300 * time.Millisecond // each look starts a program
+	g.writers.eased.Store(true)
+	err := testkit.Poll(limited, every, g.Data.status)
+	if err == nil {
+		return nil
+	}
+	if group, look := g.Data.Group(ctx); look != nil || group.Verify == nil || !group.Verify.Running {
+		return errors.Join(g.Data.status(ctx), look) // a comparison may just have ended
+	}
+	comparing, cancel := context.WithTimeout(ctx, compareTime)
+	defer cancel()
+	return testkit.Poll(comparing, every, g.Data.status)
+}
+
 // usable waits until writes are acknowledged, no switch is open, every server has its role and the fleet is healthy.
 func (g *striking) usable(ctx context.Context, s strike) error {
 	g.writers.eased.Store(g.Data.onMySQL()) // restarts and clones of MySQL need the cores
@@ -426,10 +444,10 @@ func (g *striking) usable(ctx context.Context, s strike) error {
 		return verdict.Err()
 	})
 	if err == nil {
-		err = testkit.Poll(limited, 300*time.Millisecond, g.Data.status) // each look starts a program
+		err = g.Quorum.allReady(limited)
 	}
 	if err == nil {
-		err = g.Quorum.allReady(limited)
+		err = g.healthy(ctx, limited)
 	}
 	if err != nil && ctx.Err() == nil {
 		g.Data.disorder = true

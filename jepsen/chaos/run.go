@@ -166,6 +166,9 @@ func (r *Run) take(invariant string, v check.Verdict) {
 
 // cost is the share of the machine that a run needs. MySQL servers that are killed and cloned under load keep a core busy.
 func (s *Scenario) cost(opts Options) fleet.Cost {
+	if s.Timed {
+		return fleet.Machine
+	}
 	if s.Data != nil && cmp.Or(s.Data.Flavor, opts.Flavor, testkit.DefaultFlavor()) == testkit.FlavorMySQL {
 		return fleet.Core
 	}

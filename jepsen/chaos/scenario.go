@@ -46,6 +46,7 @@ type Scenario struct {
 	Most       float64       // share of unknown outcomes above which the run is void; 0: 0.1
 	Limit      time.Duration // of the whole run; 0: 90 s
 	Longer     bool          // runs only in soaks or by name
+	Timed      bool          // has limits of a few seconds, so no other fleet runs beside it
 	Variant    bool          // varies another scenario, so a short run leaves it out
 	Data       *dataPlan     // proxies and databases behind the keepers; nil: none
 

@@ -5,9 +5,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // whom is the victim of a strike.
@@ -88,6 +90,16 @@ func (s strike) String() string {
 
 // own reports whether the point is in the victim's process.
 func (s strike) own() bool { return s.victim == hitLeader || !strings.HasPrefix(s.point, "keeper/") }
+
+// limit is the time from the strike to the switch's end. During an election the replicas give failsafe promises. A switch that has
+// not prepared its candidate yet waits for their end (R13), while clients still write.
+func (s strike) limit() time.Duration {
+	prepared := slices.Index(moments(plannedStates), "keeper/"+fsm.StateStopping+"/after")
+	if s.victim == hitLeader && slices.Contains(moments(plannedStates)[:prepared], s.point) {
+		return strikeTime + lease.For(defaultLease).Promise
+	}
+	return strikeTime
+}
 
 // moments are the points of states: before and after each.
 func moments(states []string) []string {
