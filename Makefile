@@ -29,7 +29,9 @@ E2E_MAIN  := ^Test(Fleet|Failover)$$
 # $(call packages,REGEXP) finds the packages whose tests have such a line.
 packages   = $(sort $(patsubst %/,./%,$(dir $(shell grep -rl --include='*_test.go' '$(1)' agent cli cluster fsm jepsen proxy transport))))
 GENERATED  = $(filter-out $(RULES) $(UNIT_MAIN),$(call packages,^var update = flag))
-UNIT_MORE  = $(filter-out $(RULES) $(GENERATED) $(UNIT_MAIN) $(SUITE_DIRS),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
+# The keeper's tests take longest, and use one core, so they begin first.
+UNIT_LONG := ./cluster/keeper
+UNIT_MORE  = $(UNIT_LONG) $(filter-out $(UNIT_LONG) $(RULES) $(GENERATED) $(UNIT_MAIN) $(SUITE_DIRS),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
 
 # The tests whose names begin with TestMySQL run in a part of their own, because a MySQL's start would starve the others.
 ON_MYSQL  := ^TestMySQL
@@ -46,7 +48,7 @@ GO_TEST = ZERO_MIRROR=$(if $(call on,$(FULL)),all) ZERO_BIN=$(CURDIR)/bin ZERO_P
 	--format $(if $(call on,$(LONG))$(TEST),standard-verbose,pkgname) --format-icons text --format-hide-empty-pkg --hide-summary skipped -- \
 	-count=1 -vet=off -shuffle=$(subst random,on,$(or $(ZERO_SEED),1)) $(if $(call on,$(SHORT)),-short)
 # By default, the race detector sleeps for a second at the end of each package. The linker gives way to the tests that already run.
-RACE_TEST  = GORACE="atexit_sleep_ms=50 $$GORACE" $(GO_TEST) -race -toolexec nice -timeout 20m
+RACE_TEST  = GORACE="atexit_sleep_ms=50 $$GORACE" $(GO_TEST) -race -toolexec nice -timeout 30m
 # All of a suite's tests may begin at once, because each fleet waits for its place in the machine's budget.
 SUITE_TEST = $(GO_TEST) -parallel 64 -timeout $(if $(call on,$(SHORT)),45m,3h)
 # TEST picks a test by its whole name, on either flavour. It overrides an earlier -run.

@@ -1,0 +1,5 @@
+//go:build !race
+
+package simnet
+
+func oneProcessor() (release func()) { return func() {} }
