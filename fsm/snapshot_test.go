@@ -34,7 +34,7 @@ func TestDamagedSnapshotIsRefused(t *testing.T) {
 	before := m.State().Hash()
 	step := 1
 	if testing.Short() {
-		step = 7 // make soak damages every byte
+		step = 29 // make soak damages every byte
 	}
 	for i := 0; i < len(good); i += step {
 		flipped := bytes.Clone(good)

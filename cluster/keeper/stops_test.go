@@ -227,6 +227,9 @@ func TestNeitherLagNorACrashTakesATurn(t *testing.T) {
 }
 
 func TestStopsOnSets(t *testing.T) {
+	if testing.Short() {
+		t.Skip("repeats three long tests in a MySQL group: runs without -short")
+	}
 	t.Run("cost", TestEveryStopNamesTheSameCost)
 	t.Run("two commands", TestTwoCommandsNeverTakeBothReplicas)
 	t.Run("turns", TestStopsTakeTurns)

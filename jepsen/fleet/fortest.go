@@ -29,6 +29,14 @@ func Variant(t Test, of string) {
 	}
 }
 
+// Lengthy skips a test under -short, as in the gate. Such a test plays a side feature for a minute or more, and runs in the ledger.
+func Lengthy(t Test) {
+	t.Helper()
+	if testing.Short() {
+		t.Skipf("takes a minute or more: runs without -short")
+	}
+}
+
 // reserved has the names of the tests that hold a place.
 var reserved sync.Map
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -29,6 +30,7 @@ func writableByRules(t *testing.T) *regexp.Regexp {
 
 // A test cannot load a profile, so this one asks the servers of a backup and a restore where they write.
 func TestMySQLWorksWithinAppArmorRules(t *testing.T) {
+	fleet.Variant(t, "TestMySQLBackups")
 	l := newLoneMySQL(t, 1, true)
 	l.background(l.binlogs.Run)
 	l.background(l.backups.Run)

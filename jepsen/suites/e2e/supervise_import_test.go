@@ -17,7 +17,10 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-func TestLoadedDump(t *testing.T) { loadedDump(t, testkit.FlavorMariaDB, "mariadb", "mariadb-dump") }
+func TestLoadedDump(t *testing.T) {
+	fleet.Lengthy(t)
+	loadedDump(t, testkit.FlavorMariaDB, "mariadb", "mariadb-dump")
+}
 
 func TestMySQLLoadedDump(t *testing.T) {
 	fleet.Variant(t, "TestLoadedDump")

@@ -14,7 +14,10 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-func TestSupervise(t *testing.T) { supervise(t, testkit.FlavorMariaDB) }
+func TestSupervise(t *testing.T) {
+	fleet.Lengthy(t)
+	supervise(t, testkit.FlavorMariaDB)
+}
 
 func TestMySQLSupervise(t *testing.T) {
 	fleet.Variant(t, "TestSupervise")

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -71,12 +70,10 @@ func (y *year) quietly(what, host string, event func()) {
 
 // announcedWork restarts the group's servers. Then it stops both replicas, which is announced too, but stops the writes.
 func (y *year) announcedWork() {
-	if !testing.Short() {
-		y.quietly("a rolling restart", y.at(), func() {
-			y.types("operate/maintenance.md", "Rolling restart")
-			y.green()
-		})
-	}
+	y.quietly("a rolling restart", y.at(), func() {
+		y.types("operate/maintenance.md", "Rolling restart")
+		y.green()
+	})
 	first := y.other(y.primary())
 	replicas := []string{first, y.other(first)}
 	y.on(first, "systemctl stop "+y.serverName())

@@ -5,10 +5,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // TestOnCall plays what a DBA meets on call, on one fleet of setup.
-func TestOnCall(t *testing.T) { playOnCall(t, false) }
+func TestOnCall(t *testing.T) {
+	fleet.Lengthy(t)
+	playOnCall(t, false)
+}
 
 func TestMySQLOnCall(t *testing.T) {
 	if !*long && *onlyEvents == "" {

@@ -25,6 +25,7 @@ func TestMirror(t *testing.T) {
 
 // TestMySQLMirror has few clients. With ZERO_FLAVOR=mysql, TestMirror has all.
 func TestMySQLMirror(t *testing.T) {
+	fleet.Variant(t, "TestMirror")
 	mirrorAll(t, testkit.FlavorMySQL, []string{"mysql", "mysql2"})
 }
 

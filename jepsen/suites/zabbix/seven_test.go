@@ -26,7 +26,10 @@ func TestActiveAgent70(t *testing.T) {
 	acceptAgent70(newLabOf(t, zabbix70(t)), (*lab).startWebAgent)
 }
 
-func TestActiveAgent270(t *testing.T) { acceptAgent70(newLabOf(t, zabbix70(t)), (*lab).startWebAgent2) }
+func TestActiveAgent270(t *testing.T) {
+	fleet.Variant(t, "TestActiveAgent")
+	acceptAgent70(newLabOf(t, zabbix70(t)), (*lab).startWebAgent2)
+}
 
 // slowKey takes longer than the 3 seconds that an item without a timeout has at a 7.0 proxy.
 const slowKey = "system.run[sleep 4; echo 1]"
