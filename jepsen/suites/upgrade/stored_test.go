@@ -40,8 +40,12 @@ func TestMySQLStoredData(t *testing.T) {
 // storedData uses all that a release can store. After the early releases, that includes a closed fleet and an encrypted, rewound archive.
 func storedData(t *testing.T, from, flavor string) {
 	early := release.Early(from)
+	var lease fleet.Lease
+	if !early {
+		lease = fleet.Lease{Length: 6 * time.Second, Because: "a released agent whose restart nearly outlasts its lease kills a slow server"}
+	}
 	s := newSite(t, from, flavor, stage.Config{
-		Proxies: 1, Servers: 2, Switch: []string{"policy: lossless"},
+		Proxies: 1, Servers: 2, Switch: []string{"policy: lossless"}, Lease: lease,
 		// The state then lies partly in snapshots and partly in the log.
 		KeeperArgs: []string{"--snapshot-entries", "20", "--trailing-entries", "10", "--snapshot-interval", "500ms"},
 	})
