@@ -24,7 +24,10 @@ const (
 	lockedTables  = 8                         // they come later, and hold the comparison up until the switchover has begun
 )
 
-func TestVerify(t *testing.T) { verifyRows(t, testkit.FlavorMariaDB) }
+func TestVerify(t *testing.T) {
+	fleet.Lengthy(t)
+	verifyRows(t, testkit.FlavorMariaDB)
+}
 
 func TestMySQLVerify(t *testing.T) {
 	fleet.Variant(t, "TestVerify")
@@ -98,12 +101,10 @@ func verifyRows(t *testing.T, flavor string) {
 
 	s.failOverPastTheDrifted()
 	s.cloneClears()
-	if !testing.Short() {
-		if flavor == testkit.FlavorMariaDB {
-			s.onlyACrashComparesAReplica()
-		}
-		s.endEarly(db)
+	if flavor == testkit.FlavorMariaDB {
+		s.onlyACrashComparesAReplica()
 	}
+	s.endEarly(db)
 }
 
 func (s driftScene) says(code int, text string, args ...string) {

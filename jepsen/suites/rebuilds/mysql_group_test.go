@@ -66,6 +66,7 @@ func (s *scene) strand(primary *host, transaction string, replicas ...*host) (re
 
 // MySQL's servers get errant transactions in daily use. Nobody intervenes.
 func TestMySQLAutoClone(t *testing.T) {
+	fleet.Variant(t, "TestAutoClone")
 	s, old, b, c := newMySQLGroup(t)
 	s.run("P4 the primary adopts a replica's FLUSH", func() {
 		uuid := c.value("SELECT @@server_uuid")

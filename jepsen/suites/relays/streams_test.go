@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // pairs returns a function that opens a connection through a route and returns both ends. Neither end has sent a byte.
@@ -51,6 +53,7 @@ func (l lab) seals() (sum float64) {
 
 // A relayed connection must behave like a direct one, in both directions.
 func TestStreams(t *testing.T) {
+	fleet.Variant(t, "TestServices")
 	l := newLab(t).startClients()
 	pairs := map[string]func(lab) (visitor, server *net.TCPConn){"sealed": l.sealedPairs()}
 	for name, via := range routes {
