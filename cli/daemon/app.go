@@ -188,7 +188,7 @@ func (f *frame) command() (*cobra.Command, error) {
 	root := &cobra.Command{
 		Use: f.app.Name, Short: f.app.Short, Long: f.app.Long, Example: f.app.Example,
 		Version: ThisBuild().String(), Args: cobra.NoArgs, SilenceUsage: true, SilenceErrors: true,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return f.load(cmd) },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return f.enter(cmd) },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			code, err := f.serve(cmd.Context())
 			f.code = code
@@ -212,17 +212,41 @@ func (f *frame) command() (*cobra.Command, error) {
 // unread marks commands that work without settings, even with a bad file.
 const unread = "zero/unread"
 
+// tolerant marks the commands of DespiteBadSettings.
+const tolerant = "zero/tolerant"
+
+// DespiteBadSettings lets a command run with the readable lines of an invalid settings file, after a warning. It is for commands that
+// a service manager runs beside a daemon, which still has the settings of its start.
+func DespiteBadSettings(cmd *cobra.Command) *cobra.Command {
+	if cmd.Annotations == nil {
+		cmd.Annotations = map[string]string{}
+	}
+	cmd.Annotations[tolerant] = "true"
+	return cmd
+}
+
 // cobraOwn are the commands that cobra adds.
 var cobraOwn = []string{"help", "completion", cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd}
 
-// load reads the settings and checks them.
-func (f *frame) load(cmd *cobra.Command) error {
+// enter loads the settings that a command needs.
+func (f *frame) enter(cmd *cobra.Command) error {
 	for c := cmd; c != nil; c = c.Parent() {
 		if c.Annotations[unread] != "" || slices.Contains(cobraOwn, c.Name()) {
 			f.entered = true
 			return nil
 		}
 	}
+	err := f.load(cmd)
+	if err != nil && cmd.Annotations[tolerant] != "" {
+		fmt.Fprintf(f.process.err, "%s: warning: %s goes on, but the daemon would not start: %v\n", f.app.Name, cmd.Name(), err)
+		err = nil
+	}
+	f.entered = err == nil
+	return err
+}
+
+// load reads the settings and checks them.
+func (f *frame) load(cmd *cobra.Command) error {
 	if err := f.settings.Load(f.process.getenv); err != nil {
 		return usageError{err}
 	}
@@ -256,7 +280,6 @@ func (f *frame) load(cmd *cobra.Command) error {
 			return usageError{err}
 		}
 	}
-	f.entered = true
 	return nil
 }
 

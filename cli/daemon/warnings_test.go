@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 )
 
@@ -51,6 +53,34 @@ func TestDaemonLogsRepeatedFlagsAndTrailingSpaces(t *testing.T) {
 	for text, want := range map[string]int{"before-the-log": 1, "while-serving": 1, "--log-level is given more than once": 1, "hunter2": 0} {
 		if n := strings.Count(w.err.String(), text); n != want {
 			t.Errorf("%q is logged %d times:\n%s", text, n, w.err.String())
+		}
+	}
+}
+
+// TestACommandRunsDespiteBadSettings with the lines that can be read. Other commands refuse the same file.
+func TestACommandRunsDespiteBadSettings(t *testing.T) {
+	for mistake, text := range map[string]string{
+		"an open quote":  "name: 'db1\ndata: /srv/zero\n",
+		"an open list":   "data: /srv/zero\nname: [db1\n",
+		"an indent":      "name: db1\n  data: /srv/zero\n",
+		"an unknown key": "nmae: db1\ndata: /srv/zero\n",
+		"a bad value":    "log-level: loud\ndata: /srv/zero\n",
+	} {
+		path := filepath.Join(t.TempDir(), "zerotest.yaml")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for command, code := range map[string]int{"stop": ExitOK, "init": ExitUsage} {
+			var data, used string
+			run := func(*cobra.Command, []string) { used = data }
+			app, w := testApp(nil), newWorld()
+			app.Flags = []settings.Flag{{Name: "data", Value: &data, Usage: "x"}, {Name: "name", Value: new(string), Usage: "x"}}
+			app.Commands = []*cobra.Command{DespiteBadSettings(&cobra.Command{Use: "stop", Run: run}), {Use: "init", Run: run}}
+			w.start(app, command, "--config", path)
+			w.exit(t, code)
+			if code == ExitOK && (used != "/srv/zero" || !strings.Contains(w.err.String(), "the daemon would not start")) {
+				t.Errorf("%s: the command has used %q, and said:\n%s", mistake, used, w.err.String())
+			}
 		}
 	}
 }

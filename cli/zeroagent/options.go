@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/tunnel"
@@ -101,7 +103,10 @@ func (o *options) app() daemon.App {
 		Run:      o.run,
 	}
 	app.Flags = slices.Concat(app.Flags, o.network.Flags("zeroagent"), o.dba.flags(), o.replTLS.flags(), o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
-	app.Commands = append(app.Commands, o.initCommand(), o.superviseCommand(), serverCommand(), installCommand(), apparmorCommand(), o.awaitStartCommand(), o.handOverCommand(), o.prepareStopCommand(), o.recordExitCommand(), o.guardCommand(), o.drillCommand(), o.resetCommand(), o.movedCommand(), decryptCommand(), link.TrustCommand(&o.data))
+	app.Commands = append(app.Commands, o.initCommand(), o.superviseCommand(), serverCommand(), installCommand(), apparmorCommand(), o.awaitStartCommand(), o.guardCommand(), o.drillCommand(), o.resetCommand(), o.movedCommand(), decryptCommand(), link.TrustCommand(&o.data))
+	for _, atStop := range []*cobra.Command{o.handOverCommand(), o.prepareStopCommand(), o.recordExitCommand()} {
+		app.Commands = append(app.Commands, daemon.DespiteBadSettings(atStop)) // a typo must not turn a hand-over into a failover
+	}
 	return app
 }
 

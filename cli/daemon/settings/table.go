@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -157,7 +158,7 @@ type namedList struct {
 }
 
 // Load fills unset flags from the environment, then from the file. Call it after parsing the flags. getenv is
-// os.LookupEnv, except in tests. The error lists every mistake with its location.
+// os.LookupEnv, except in tests. The error lists every mistake with its location. The file's other lines are applied even then.
 func (s *Set) Load(getenv func(string) (string, bool)) error {
 	var wrong []error
 	for _, f := range s.flags {
@@ -218,6 +219,7 @@ func (s *Set) loadFile() error {
 func (s *Set) applyFile(data []byte) error {
 	entries, err := parseFile(data, s.flags)
 	if err != nil {
+		s.applyReadable(data)
 		return err
 	}
 	var wrong []error
@@ -225,6 +227,15 @@ func (s *Set) applyFile(data []byte) error {
 		wrong = append(wrong, s.apply(e))
 	}
 	return errors.Join(wrong...)
+}
+
+// applyReadable applies those lines of an invalid file that are a whole setting by themselves.
+func (s *Set) applyReadable(data []byte) {
+	for line := range bytes.Lines(data) {
+		if entries, err := parseFile(line, s.flags); err == nil && len(entries) == 1 {
+			_ = s.apply(entries[0]) // the file is reported as invalid anyway
+		}
+	}
 }
 
 // apply sets a flag from the file, unless the command line or the environment has set it.
