@@ -2,6 +2,10 @@ package mysql_test
 
 import (
 	"context"
+	"database/sql"
+	"fmt"
+	"os"
+	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -35,7 +39,8 @@ func (g *trio) pendingFence() {
 	g.holds(!pending(before), "a fence is pending after its end")
 }
 
-// cancelledFence: the agent's and the guard's statements wait behind a write that waits for a row. Each ends only with its own caller.
+// cancelledFence: the agent's and the guard's statements wait behind a write that waits for a row. Each ends only with its own caller,
+// and that of a dead agent with the first.
 func (g *trio) cancelledFence() {
 	await := func(want int, statement string) {
 		g.Helper()
@@ -62,6 +67,10 @@ func (g *trio) cancelledFence() {
 		go func() { fenced <- g.a.SetReadOnly(ctx) }()
 		await(i+1, "SET GLOBAL %read_only=1%")
 	}
+	if g.flavor == mysql.MySQL { // MariaDB drops the statement of a client that has gone
+		defer g.fenceAsADeadAgent()()
+		await(3, "SET GLOBAL %read_only=1%")
+	}
 	for i, cancel := range cancels {
 		cancel()
 		g.fails("a cancelled SetReadOnly", <-fenced, mysql.ErrUnknown)
@@ -71,4 +80,21 @@ func (g *trio) cancelledFence() {
 	g.ok(holder.Commit())
 	g.ok(<-waiter)
 	g.holds(g.state(g.a).Open(), "the server is read-only")
+}
+
+// fenceAsADeadAgent repeats a waiting fence under the id of no process. The result awaits that statement's end.
+func (g *trio) fenceAsADeadAgent() (ended func()) {
+	var statement string
+	g.ok(g.a.root.DB().QueryRowContext(g.ctx, "SELECT INFO FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SET GLOBAL %read_only=1%' LIMIT 1").Scan(&statement))
+	statement = strings.Replace(statement, fmt.Sprintf(" %d ", os.Getpid()), " 4194304 ", 1)
+	db, err := sql.Open("mysql", "zero_agent:"+password+"@unix("+g.a.root.Socket()+")/")
+	g.ok(err)
+	answer := make(chan error, 1)
+	go func() { answer <- failure(db.ExecContext(g.ctx, statement)) }()
+	return func() {
+		if err := <-answer; err == nil || !strings.Contains(err.Error(), "1317") {
+			g.Errorf("the dead agent's fence ended with %v, want ER_QUERY_INTERRUPTED", err)
+		}
+		g.ok(db.Close())
+	}
 }

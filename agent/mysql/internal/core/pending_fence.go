@@ -2,9 +2,9 @@ package core
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +22,7 @@ func (o *Roles) execFence(ctx context.Context, c *Session) error {
 		_, err := c.Conn.ExecContext(ctx, o.sql.Fence)
 		return err
 	}
-	statement := o.sql.Fence + " /* " + rand.Text() + " */" // the guard's statement, or a later one, must stay
+	statement := o.sql.Fence + fenceComment(os.Getpid()) // the guard's statement, or a later one, must stay
 	_, err := c.Conn.ExecContext(ctx, statement)
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		o.s.asking.Go(func() { // the caller must be free for the next lease's end
@@ -34,7 +34,7 @@ func (o *Roles) execFence(ctx context.Context, c *Session) error {
 	return err
 }
 
-// withdrawFence kills that statement, if it still runs.
+// withdrawFence kills that statement, if it still runs, and those of an agent or a guard that has died. Writes would queue behind them too.
 func (o *Roles) withdrawFence(ctx context.Context, statement string) error {
 	c, err := o.s.WorkSession(ctx)
 	if err != nil {
@@ -42,14 +42,20 @@ func (o *Roles) withdrawFence(ctx context.Context, statement string) error {
 	}
 	defer c.Close()
 	for range withdrawLooks {
-		found, err := o.running(ctx, c, statement)
-		if len(found) > 0 {
-			err = c.Exec(ctx, "cancel read_only", fmt.Sprint("KILL QUERY ", found[0].Uint("Id")))
-		}
-		if err != nil && ErrNumber(err) != NumUnknownThread {
+		fences, err := o.running(ctx, c, o.sql.Fence)
+		if err != nil {
 			return err
 		}
-		if len(found) > 0 || !wait.Sleep(ctx, withdrawPause) {
+		own := func(r Record) bool { return r["Info"] == statement }
+		for _, r := range fences {
+			if !own(r) && !senderHasEnded(strings.TrimPrefix(r["Info"], o.sql.Fence)) {
+				continue
+			}
+			if err := c.Exec(ctx, "cancel read_only", fmt.Sprint("KILL QUERY ", r.Uint("Id"))); err != nil && ErrNumber(err) != NumUnknownThread {
+				return err
+			}
+		}
+		if slices.ContainsFunc(fences, own) || !wait.Sleep(ctx, withdrawPause) {
 			break
 		}
 	}
