@@ -239,6 +239,7 @@ func (f *frame) enter(cmd *cobra.Command) error {
 	err := f.load(cmd)
 	if err != nil && cmd.Annotations[tolerant] != "" {
 		fmt.Fprintf(f.process.err, "%s: warning: %s goes on, but the daemon would not start: %v\n", f.app.Name, cmd.Name(), err)
+		f.settings.ApplyReadable()
 		err = nil
 	}
 	f.entered = err == nil

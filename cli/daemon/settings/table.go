@@ -52,6 +52,7 @@ type Set struct {
 	fs       *pflag.FlagSet
 	sources  map[string]Source
 	warnings []string
+	invalid  []byte // a file that could not be parsed
 }
 
 // Source says where a value comes from.
@@ -158,7 +159,7 @@ type namedList struct {
 }
 
 // Load fills unset flags from the environment, then from the file. Call it after parsing the flags. getenv is
-// os.LookupEnv, except in tests. The error lists every mistake with its location. The file's other lines are applied even then.
+// os.LookupEnv, except in tests. The error lists every mistake with its location.
 func (s *Set) Load(getenv func(string) (string, bool)) error {
 	var wrong []error
 	for _, f := range s.flags {
@@ -219,7 +220,7 @@ func (s *Set) loadFile() error {
 func (s *Set) applyFile(data []byte) error {
 	entries, err := parseFile(data, s.flags)
 	if err != nil {
-		s.applyReadable(data)
+		s.invalid = data
 		return err
 	}
 	var wrong []error
@@ -229,9 +230,9 @@ func (s *Set) applyFile(data []byte) error {
 	return errors.Join(wrong...)
 }
 
-// applyReadable applies those lines of an invalid file that are a whole setting by themselves.
-func (s *Set) applyReadable(data []byte) {
-	for line := range bytes.Lines(data) {
+// ApplyReadable applies those lines that are a whole setting by themselves, after Load has refused the file.
+func (s *Set) ApplyReadable() {
+	for line := range bytes.Lines(s.invalid) {
 		if entries, err := parseFile(line, s.flags); err == nil && len(entries) == 1 {
 			_ = s.apply(entries[0]) // the file is reported as invalid anyway
 		}
