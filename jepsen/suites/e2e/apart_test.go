@@ -35,9 +35,10 @@ func TestApart(t *testing.T) {
 }
 
 // pushWith publishes the stage's configuration with further lines of the host group.
-func (s *scene) pushWith(t *testing.T, ctx context.Context, lines string) {
+func (s *scene) pushWith(t *testing.T, ctx context.Context, lines string, flags ...string) {
 	t.Helper()
-	s.ctl(t, ctx, exitOK, "config", "push", write(t, s.Fleet, "apart.yaml", strings.Replace(s.Config, "users:\n", lines+"users:\n", 1)))
+	file := write(t, s.Fleet, "apart.yaml", strings.Replace(s.Config, "users:\n", lines+"users:\n", 1))
+	s.ctl(t, ctx, exitOK, append([]string{"config", "push", file}, flags...)...)
 }
 
 func (s *scene) take(i int, more ...string) []string {

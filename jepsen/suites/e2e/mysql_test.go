@@ -60,9 +60,15 @@ func TestMySQLFleet(t *testing.T) {
 }
 
 // pushObserver publishes the configuration with the observer, and with further keys of the group's switch section.
-func (s *scene) pushObserver(t *testing.T, ctx context.Context, switchKeys string) {
+func (s *scene) pushObserver(t *testing.T, ctx context.Context, switchKeys string, flags ...string) {
 	t.Helper()
-	s.pushWith(t, ctx, "    observers: "+strconv.Quote(s.Servers[observing].Addr())+"\n    switch: {"+switchKeys+"}\n")
+	s.pushWith(t, ctx, "    observers: "+strconv.Quote(s.Servers[observing].Addr())+"\n    switch: {"+switchKeys+"}\n", flags...)
+}
+
+// allowClones returns to the edition's auto_clone, which needs consent.
+func (s *scene) allowClones(t *testing.T, ctx context.Context) {
+	t.Helper()
+	s.pushObserver(t, ctx, "", "--allow", "delete-data")
 }
 
 // others returns the servers that are neither the primary nor the observer.
@@ -217,7 +223,7 @@ func (s *scene) errantReplica(t *testing.T, ctx context.Context) {
 	s.refuses(t, ctx, "that the primary lacks", startArgs(i, "--dry-run")...)
 	s.cloneAway(t, ctx, i, "errant")
 	s.savedAndRebuilt(t, ctx, i)
-	s.pushObserver(t, ctx, "")
+	s.allowClones(t, ctx)
 }
 
 // claimedGTID: once the primary has used the number, the sets are equal and a following replica would lack a row.
@@ -237,7 +243,7 @@ func (s *scene) claimedGTID(t *testing.T, ctx context.Context) {
 	s.complains(t, ctx, "took "+uuid+":"+next+" before the primary did")
 	s.recorded(t, ctx, replicas[0])
 	s.expectClones(i)
-	s.pushObserver(t, ctx, "")
+	s.allowClones(t, ctx)
 	s.says(t, ctx, i, countOf("claimed"), "2")
 	s.savedAndRebuilt(t, ctx, i)
 }
@@ -271,7 +277,7 @@ func (s *scene) reopensUnderNewUUID(t *testing.T, ctx context.Context) {
 		s.cloneAway(t, ctx, replica, "given up")
 	}
 	s.savedAndRebuilt(t, ctx, replicas[0])
-	s.pushObserver(t, ctx, "")
+	s.allowClones(t, ctx)
 }
 
 // mysqlGuard: the guard fences the server of a dead agent, and the keepers replace it.
