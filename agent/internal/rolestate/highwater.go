@@ -78,7 +78,7 @@ func (s *Store) KeepHighWater(ctx context.Context) {
 		s.mu.Lock()
 		m, mark, parked := s.memory, s.highWater, s.parkedMark
 		s.mu.Unlock()
-		if mark.Empty() && parked.Empty() {
+		if m.HostGroup == "" && mark.Empty() && parked.Empty() {
 			continue
 		}
 		err := s.markFile.write(received{m.HostGroup, m.Committed, m.Reign, mark.String(), m.ParkedIn, parked.String()})

@@ -24,7 +24,7 @@ var (
 	Received = declare(Row{
 		Name: "received.json", Content: "the highest position that the replica has received",
 		Storage: InPlace, Failure: OwnerRepeats, ClearedBy: []Event{Reset},
-		Damage: AssumeWorst, Consequence: "On a replica, it counts as a power cut.",
+		Damage: AssumeWorst, Consequence: "On a replica, it counts as a power cut until the replica has all that the primary had.",
 	})
 )
 
