@@ -123,6 +123,12 @@ func (g *trio) standbyBacklog() {
 	g.fenceStandby(g.b, true)
 	g.has(g.b, "1,2,3")
 
+	g.lead(g.b, g.a)
+	behind(4)
+	g.fenceStandby(g.b, false)
+	g.fenceStandby(g.b, true) // a promotion comes before the agent has turned to the backlog
+	g.has(g.b, "1,2,3,4")
+
 	stranger, err := testkit.NewCertificate(testkit.CertificateConfig{})
 	g.ok(err)
 	g.ok(failure(mysql.StandbyOf(g.b.Server).Lead(g.ctx, permit{})))
@@ -131,12 +137,12 @@ func (g *trio) standbyBacklog() {
 	outside := mysql.ChannelLogin{User: "zero_repl", Password: password, CA: string(certificate.CertPEM), VerifyName: true}
 	g.ok(mysql.StandbyOf(g.b.Server).StartChannel(g.ctx, permit{}, outside, g.a.Address()))
 	g.holds(g.state(g.b).Channel.TLSSettings.Verify, "the name of an outside source is not verified")
-	g.insert(g.a, 4)
+	g.insert(g.a, 5)
 	g.caughtUp(g.a, g.b, g.c)
-	g.has(g.b, "1,2,3,4")
+	g.has(g.b, "1,2,3,4,5")
 }
 
-// failedApplier (R50): a promotion keeps the relay log that it could not apply, and goes on if it cannot keep a file.
+// failedApplier (R50): a promotion keeps the relay log that it could not apply, and fails if it cannot keep a file.
 func (g *trio) failedApplier() {
 	g.split()
 	g.ok(g.a.root.Exec(g.ctx, "SET sql_log_bin=0", "CREATE DATABASE unlogged", "SET sql_log_bin=1", "CREATE TABLE unlogged.only_received (n INT PRIMARY KEY)",
@@ -152,7 +158,8 @@ func (g *trio) failedApplier() {
 	fenceSays(g.b.Address(), "keeps the unapplied relay log in "+filepath.Join(s.DataDir, "zero-unapplied-"), "delete them")
 	unlinkable := filepath.Join(s.DataDir, "relay-zero_source.999999") // not even root can link a directory
 	g.ok(os.Mkdir(unlinkable, 0o700))
-	fenceSays("(link ")
+	_, err := g.b.Fence(g.ctx, mysql.FenceOptions{Bound: patience, Drain: true})
+	g.holds(err != nil && strings.Contains(err.Error(), "cannot be kept"), "a relay log that cannot be kept: %v", err)
 	g.ok(os.Remove(unlinkable))
 	g.promote(g.b)
 	files, err := filepath.Glob(filepath.Join(s.DataDir, "zero-unapplied-*"))

@@ -141,7 +141,7 @@ func (o *Roles) fenceChannel(ctx context.Context, c *Session, options FenceOptio
 		return err
 	}
 	if options.Drain {
-		err = o.drainChannel(ctx, c, res)
+		err = o.drainChannel(ctx, c, r, res)
 	}
 	if err == nil {
 		err = o.stopChannel(ctx, c, o.HopelessAck)
@@ -154,8 +154,11 @@ func (o *Roles) fenceChannel(ctx context.Context, c *Session, options FenceOptio
 
 // drainChannel applies as much of the relay log as the server can. An applier's error does not fail it, because a standby whose
 // source is lost could then never be promoted.
-func (o *Roles) drainChannel(ctx context.Context, c *Session, res *FenceResult) error {
+func (o *Roles) drainChannel(ctx context.Context, c *Session, was *Replication, res *FenceResult) error {
 	defer o.Unblock(ctx)()
+	if err := o.keepChannelLog(ctx, c, was); err != nil { // the end of a lease may have stopped both threads
+		return err
+	}
 	if _, err := o.startOnBacklog(ctx, c); err != nil {
 		return err
 	}
