@@ -3,10 +3,12 @@ package mariadb
 import (
 	"context"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const dumps = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'"
@@ -125,11 +127,11 @@ func TestKilledDumpThreadsReleaseNobody(t *testing.T) {
 }
 
 // TestReplacedDumpThreadEnds: b's dump thread writes to a full socket, and c connects with b's server_id.
+// The server then takes no login until the agent's check wakes its ACK receiver.
 func TestReplacedDumpThreadEnds(t *testing.T) {
 	t.Parallel()
 	a, b, c := servers(t)
 	own, replaced := c.value(t, "SELECT @@server_id"), b.value(t, "SELECT @@server_id")
-	b.exec(t, "STOP SLAVE; SET GLOBAL rpl_semi_sync_slave_enabled=0; START SLAVE")
 	a.exec(t, "CREATE TABLE app.large (v LONGBLOB)")
 	caughtUp(t, a, b, c)
 	defer silence(t, b)()
@@ -137,11 +139,25 @@ func TestReplacedDumpThreadEnds(t *testing.T) {
 		a.exec(t, "INSERT INTO app.large VALUES (REPEAT('x', 8000000))")
 	}
 	caughtUp(t, a, c)
+	agent := a.server(t)
+	must[core.State](t)(agent.State(t.Context()))
+	ctx, stop := context.WithCancel(t.Context())
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	defer stop()
+	checks.Go(func() {
+		for wait.Sleep(ctx, 100*time.Millisecond) {
+			if _, err := agent.State(ctx); err != nil && ctx.Err() == nil {
+				t.Log("a check of the agent:", err)
+			}
+		}
+	})
 	c.exec(t, "STOP SLAVE; SET GLOBAL server_id="+replaced+"; START SLAVE")
 	defer c.exec(t, "STOP SLAVE; SET GLOBAL server_id="+own)
 	const stuck = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND = 'Killed' AND STATE = 'Writing to net'"
 	eventually(t, "the old thread is marked", func() bool { return a.value(t, stuck) == "1" })
-	if killed := must[int](t)(a.server(t).EndReplacedDumps(t.Context())); killed != 1 {
+	a.login(t, "app")
+	if killed := must[int](t)(agent.EndReplacedDumps(t.Context())); killed != 1 {
 		t.Errorf("%d threads were killed", killed)
 	}
 	eventually(t, "the old thread is gone", func() bool { return a.value(t, stuck) == "0" })
