@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cli/internal/disks"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cli/internal/setup"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/drill"
 )
@@ -105,6 +106,7 @@ func (o *options) app() daemon.App {
 	app.Flags = slices.Concat(app.Flags, o.network.Flags("zeroagent"), o.dba.flags(), o.replTLS.flags(), o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
 	app.Commands = append(app.Commands, o.initCommand(), o.superviseCommand(), serverCommand(), installCommand(), apparmorCommand(), o.awaitStartCommand(), o.guardCommand(), o.drillCommand(), o.resetCommand(), o.movedCommand(), decryptCommand(), link.TrustCommand(&o.data))
 	for _, atStop := range []*cobra.Command{o.handOverCommand(), o.prepareStopCommand(), o.recordExitCommand()} {
+		atStop.PreRun = func(*cobra.Command, []string) { o.data = cmp.Or(o.data, setup.AgentDir()) }
 		app.Commands = append(app.Commands, daemon.DespiteBadSettings(atStop)) // a typo must not turn a hand-over into a failover
 	}
 	return app

@@ -12,7 +12,10 @@ import (
 )
 
 // Installed reports whether zeroctl setup or join has installed the agent with that data directory.
-func Installed(agentDir string) bool { return agentDir == dataDir(api.RoleAgent) && exists(recordFile) }
+func Installed(agentDir string) bool { return agentDir == AgentDir() && exists(recordFile) }
+
+// AgentDir is the data directory that setup and join give an agent.
+func AgentDir() string { return dataDir(api.RoleAgent) }
 
 // RestoreAccounts gives this host's server zero's accounts again, outside the binary log. It needs no login to the server.
 func (s Session) RestoreAccounts(ctx context.Context, o Options) (Result, error) {
