@@ -13,7 +13,7 @@ import (
 // siteClients is the part of the data plane that knows sites. A released Clients need not have it.
 type siteClients interface {
 	CloseDemoted(group string, role api.SiteRole) int
-	SelfSigned() string
+	PinnedCertificates() string
 }
 
 var _ siteClients = (*mysql.Server)(nil)
@@ -32,7 +32,7 @@ func (p *Proxy) reportSites(beat *api.ProxyHeartbeatRequest, now *live) {
 	beat.KnowsSites = able || p.clients == nil
 	for name := range now.groups {
 		if _, paired := now.users[site.User(name)]; paired && able {
-			beat.Certificate = clients.SelfSigned()
+			beat.Certificate = clients.PinnedCertificates()
 			return
 		}
 	}

@@ -12,7 +12,7 @@ import (
 type demotedClients struct{ rewoundClients }
 
 func (c *demotedClients) CloseDemoted(group string, _ api.SiteRole) int { return c.CloseRewound(group) }
-func (*demotedClients) SelfSigned() string                              { return "" }
+func (*demotedClients) PinnedCertificates() string                      { return "" }
 
 func TestChangesOfRole(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {

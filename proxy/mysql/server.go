@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
@@ -30,8 +31,9 @@ type Server struct {
 
 	functions sync.Map // the results of functionsOf, by a server's version
 
-	tls   *tls.Config // nil: clients are not offered TLS
-	stats counters
+	tls    *tls.Config // nil: clients are not offered TLS
+	pinned atomic.Pointer[pinned]
+	stats  counters
 
 	failed  login.Throttle
 	visits  visits

@@ -1,10 +1,6 @@
 package mysql
 
 import (
-	"crypto/tls"
-	"encoding/pem"
-	"slices"
-
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
@@ -38,18 +34,6 @@ func (srv *Server) CloseDemoted(group string, role api.SiteRole) int {
 
 // isOtherSite reports whether the user is the one with which the other site follows this one.
 func (u *User) isOtherSite() bool { return u.ReadBinlog && site.IsUser(u.Name) }
-
-// SelfSigned returns, in PEM, the certificate that a replica's TLS gets. It returns "" unless that is its own issuer.
-func (srv *Server) SelfSigned() string {
-	if srv.tls == nil {
-		return ""
-	}
-	cert, err := srv.tls.GetCertificate(&tls.ClientHelloInfo{SupportedVersions: []uint16{tls.VersionTLS13}})
-	if err != nil || cert.Leaf == nil || !slices.Equal(cert.Leaf.RawIssuer, cert.Leaf.RawSubject) {
-		return ""
-	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Leaf.Raw}))
-}
 
 // writesAtStandby reports whether a command must not reach a standby's server (R49). read_only alone would let through
 // MariaDB's privileged accounts, and FLUSH.

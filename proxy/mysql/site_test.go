@@ -12,6 +12,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
@@ -109,13 +110,30 @@ func ownCertificate(t *testing.T, name string) func(*Config) {
 	return func(c *Config) { c.TLS = &tls.Config{GetCertificate: own.Get} }
 }
 
+// issuedCertificate is from a CA, whose own certificate is in the file only if withCA is set.
+func issuedCertificate(t *testing.T, withCA bool) func(*Config) {
+	ca := testkit.Issue(t, testkit.CertificateConfig{Name: "a CA"})
+	cert := testkit.Issue(t, testkit.CertificateConfig{Name: "db1", Issuer: ca}).Certificate
+	if withCA {
+		cert.Certificate = append(cert.Certificate, ca.Leaf.Raw)
+	}
+	return func(c *Config) { c.TLS = &tls.Config{Certificates: []tls.Certificate{cert}} }
+}
+
+func TestUnknownCAIsNotPinned(t *testing.T) {
+	t.Parallel()
+	if pinned := newProxy(t, "", issuedCertificate(t, false)).PinnedCertificates(); pinned != "" {
+		t.Errorf("a server could not verify this: %s", pinned)
+	}
+}
+
 func TestMySQLFeedToOtherSite(t *testing.T) { TestFeedToOtherSite(t) }
 
 // b is the other site's primary. It reads by GTID on a named channel, and trusts only the proxies' own certificates.
 func TestFeedToOtherSite(t *testing.T) {
 	t.Parallel()
 	a, b := servers(t)
-	r, other := newFeedRig(t, a, b, ownCertificate(t, "db1")), newProxy(t, "", ownCertificate(t, "db2"))
+	r, other := newFeedRig(t, a, b, issuedCertificate(t, true)), newProxy(t, "", ownCertificate(t, "db2"))
 	r.dir.addUser(User{Name: site.User("main"), Password: "far", HostGroup: "main", BackendUser: testUser, BackendPassword: testPassword, ReadBinlog: true, RequireTLS: true})
 	r.trust(a)
 	a.exec(t, "CREATE TABLE shop.notes (note LONGBLOB)")
@@ -138,12 +156,12 @@ func TestFeedToOtherSite(t *testing.T) {
 		patiently(t, note, func() bool { return b.gtids(t) == a.gtids(t) })
 		return a.scalar(t, "SELECT MAX(ID) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'")
 	}
-	trust(other.SelfSigned())
+	trust(other.PinnedCertificates())
 	patiently(t, "an unknown certificate is refused", func() bool {
 		status, err := b.proc.Row(t.Context(), b.proc.Pick("SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS"+channel))
 		return err == nil && strings.Contains(status["Last_IO_Error"], "SSL")
 	})
-	trust(other.SelfSigned() + r.SelfSigned())
+	trust(other.SelfSigned() + r.PinnedCertificates())
 	arrives("the first write")
 	r.moveTo(t, a.addr)
 	r.grant()

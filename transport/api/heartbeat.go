@@ -71,7 +71,7 @@ type ProxyHeartbeatRequest struct {
 	Behind    string          `json:"behind,omitempty"` // see Proxy.Behind
 
 	KnowsSites bool `json:"knowsSites,omitempty"` // the proxy obeys Grant.Site
-	// Certificate is the self-signed certificate, in PEM, that the proxy shows to a second site. It is empty with any other.
+	// Certificate is the certificate that the proxy shows to a second site, and its CA, in PEM. It is empty if that CA is unknown.
 	Certificate string `json:"certificate,omitempty"`
 }
 

@@ -49,7 +49,7 @@ type Source struct {
 }
 
 // VerifiesName reports whether the certificate must name the address's host. An outside source's CA may sign for strangers too,
-// whereas that of a fleet is its proxies' own certificates.
+// whereas a fleet's list has its proxies' own certificates.
 func (s Source) VerifiesName() bool { return s.Outside && s.CA != "" }
 
 // Digest identifies the settings. It is empty for no source.

@@ -5,9 +5,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"database/sql"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,7 +126,8 @@ func tlsFor(source site.Source, host string) *tls.Config {
 	return cfg
 }
 
-// verify checks that the source's CA, if it has one, has signed the chain, and at an outside source for that host.
+// verify checks that the source's CA, if it has one, has signed the chain, and at an outside source for that host. A proxy of the
+// other site must show a certificate that it has reported, because its CA may sign for strangers too.
 func verify(source site.Source, host string, chain []*x509.Certificate) error {
 	if source.CA == "" {
 		return nil
@@ -135,6 +138,8 @@ func verify(source site.Source, host string, chain []*x509.Certificate) error {
 	}
 	if source.VerifiesName() {
 		options.DNSName = host
+	} else if !strings.Contains(source.CA, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: chain[0].Raw}))) {
+		return fmt.Errorf("%w: no proxy of the other site has reported it", errCertificate)
 	}
 	for _, certificate := range chain[1:] { // a client's handshake fails without a certificate
 		options.Intermediates.AddCert(certificate)

@@ -2,12 +2,15 @@ package upstream
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"net"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/site"
 )
@@ -30,5 +33,17 @@ func TestPinnedProxyUnderAnotherName(t *testing.T) {
 	}()
 	if err := tls.Client(near, tlsFor(source, "balancer.example.org")).HandshakeContext(t.Context()); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestStrangerOfTheProxiesCAIsRefused(t *testing.T) {
+	ca := testkit.Issue(t, testkit.CertificateConfig{Name: "a CA"})
+	proxy, stranger := testkit.Issue(t, testkit.CertificateConfig{Issuer: ca}), testkit.Issue(t, testkit.CertificateConfig{Issuer: ca})
+	source := site.Source{CA: string(proxy.CertPEM) + string(ca.CertPEM)}
+	if err := verify(source, "balancer.example.org", []*x509.Certificate{proxy.Leaf}); err != nil {
+		t.Errorf("the proxy: %v", err)
+	}
+	if err := verify(source, "127.0.0.1", []*x509.Certificate{stranger.Leaf}); !errors.Is(err, errCertificate) {
+		t.Errorf("a stranger: %v", err)
 	}
 }

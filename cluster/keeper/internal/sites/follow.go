@@ -108,6 +108,10 @@ func (f *following) plan(ctx context.Context) (plan site.Plan, copies bool, _ er
 		return plan, false, refused("host group %s cannot follow %s: %s", g.Name, from, strings.Join(found.Refusals, "; "))
 	}
 	plan.Warnings = found.Warnings
+	if !f.source.Outside && f.source.CA == "" {
+		plan.Warnings = append(plan.Warnings, "the other site's proxies cannot be verified, because one does not know the CA of its --tls-cert: "+
+			"append the CA's own certificate to that file")
+	}
 	if g.Site.Role != fsm.SiteStandby {
 		plan.Steps = append(plan.Steps, fmt.Sprintf("make host group %s a standby, which serves reads and refuses writes", g.Name))
 	}
