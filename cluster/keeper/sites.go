@@ -32,7 +32,7 @@ func (r components) connectSites(cfg Config, env *feature.Env, t *term) *sites.S
 	if cfg.OtherSites != nil {
 		s.CallAt = cfg.OtherSites.CallAt
 	}
-	r.server.Withholds, r.rewinds.Sites.Source = s.Withholds, s.Source
+	r.server.Withholds, r.rewinds.Sites.Source, r.switches.OfferHolds = s.Withholds, s.Source, s.OfferHolds
 
 	s.Serve(callDonor, func(ctx context.Context, _ *fsm.State, g *fsm.HostGroup) (any, error) {
 		address, listen, token, err := tasks.OfferDonor(ctx, env, g.Name)

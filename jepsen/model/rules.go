@@ -421,6 +421,8 @@ func Rules() []Rule {
 				"Only an operator's request begins a move. The role is in Raft, and no push or rollback changes it.",
 				"A demotion needs a confirmed fence with a position. An expired lease is not enough.",
 				"Each change of role commits only at the epoch that it was decided on, so an old answer of the other site promotes nothing.",
+				"The main site yields only after one of its agents has stored the demotion, because restored keepers would not know it.",
+				"A standby takes the yielded right only within 15 s of the last answer, and the site that has yielded forces no promotion before that time is over.",
 				"An outside source must be read-only, and its position must stand still.",
 				"A group of one server, or one that may write alone, needs no second server.",
 			},

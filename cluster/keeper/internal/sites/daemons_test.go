@@ -30,6 +30,7 @@ type server struct {
 	extra     string
 	unapplied string
 	failing   string // the order that fails
+	deaf      bool   // to grants
 }
 
 func (s server) follows() bool  { return s.open && s.role.Role == api.SiteStandby }
@@ -61,7 +62,7 @@ func (f *fleet) beatAgent(ctx context.Context, c *transport.Client, seq uint64) 
 		}
 	}
 	var answer api.HeartbeatAnswer
-	if rpc.Call(ctx, c.Call, api.AgentHeartbeat, nil, beat, &answer) != nil {
+	if rpc.Call(ctx, c.Call, api.AgentHeartbeat, nil, beat, &answer) != nil || s.deaf {
 		return
 	}
 	for _, g := range answer.Grants {

@@ -16,9 +16,13 @@ import (
 // silentAfter outlasts an election at the other site.
 const silentAfter = 10 * time.Second
 
-// offerLasts is how long after the last answer a standby still tries to take a yielded right to write. Later, an operator who
-// cannot reach this site may have promoted the other one again.
-const offerLasts = 15 * time.Second
+const (
+	// offerLasts is how long after the last answer a standby may still take a yielded right to write. Later, an operator who
+	// cannot reach this site may have promoted the other one again.
+	offerLasts = 15 * time.Second
+	// offerEnded is the same for the site that has yielded. It adds the times of the last answer and of the commit.
+	offerEnded = offerLasts + 2*callTime
+)
 
 // link calls the other site of one group, and takes the steps that follow from the answers.
 type link struct {
@@ -81,6 +85,15 @@ func (l *link) takeUnheard(ctx context.Context, g *fsm.HostGroup) error {
 		return nil
 	}
 	return l.step(ctx, l.Env.Store.State(), g, l.last)
+}
+
+// OfferHolds refuses the commit of a planned promotion whose offer is too old (R48).
+func (s *Sites) OfferHolds(g *fsm.HostGroup) error {
+	m := s.recall(g.Name)
+	if g.Site.Paired() && (time.Since(m.answered) >= offerLasts || !offered(g, m.other)) {
+		return api.Errorf(api.NotReady, "the other site has not confirmed for %v that it stays read-only, and an operator may have opened it", offerLasts)
+	}
+	return nil
 }
 
 // hear takes from a report what holds even if the report is replayed. An answer is fresh, and a call may not be.

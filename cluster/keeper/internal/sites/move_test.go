@@ -119,6 +119,60 @@ func TestPromotionIsRepeatedWithoutTheLink(t *testing.T) {
 	}
 }
 
+// R48: an operator who has seen the standby closed opens the other site, while the standby still tries.
+func TestForcedPromotionWaitsForTheOffersEnd(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		a, b := pair(t, 1, 1)
+		b.set(func() { b.failing = api.FenceDatasource })
+		b.plan(api.SitePromote, promote)
+		b.await("it has failed once", func() bool { return b.reached(fsm.StateRolledBack) })
+		sever(true, a, b)
+		a.set(func() { a.found.Version = "" })
+		a.refuses("may still open", api.SitePromote, promoteLost)
+		time.Sleep(20 * time.Second) // simulated
+		b.set(func() { b.failing = "" })
+		a.plan(api.SitePromote, promoteLost)
+		a.await("it writes", a.writes.Load)
+		time.Sleep(time.Minute) // the pair fails the test if the standby opens
+	})
+}
+
+// R48: a promotion that has begun in time does not commit late.
+func TestSlowPromotionNeedsTheLink(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		a, b := pair(t, 1, 1)
+		b.must(api.ConfigPush, api.ConfigPushRequest{Content: strings.Replace(document, "binlog_wait_time: 2", "binlog_wait_time: 60", 1)}, nil)
+		a.set(func() { a.position = "0-1-10" })
+		b.plan(api.SitePromote, promote)
+		b.await("it waits for the last write", func() bool { return b.state().Group(group).OpenSwitch != "" })
+		sever(true, a, b)
+		time.Sleep(25 * time.Second) // simulated
+		b.set(func() { b.position = "0-1-10" })
+		time.Sleep(time.Minute)
+		if b.writes.Load() {
+			t.Error("the standby has opened after the other site may have been forced open")
+		}
+		sever(false, a, b)
+		settled(b, a)
+	})
+}
+
+// R25, R48: keepers that are restored from before a demotion learn it only from an agent.
+func TestOtherSiteWaitsUntilAnAgentHasTheDemotion(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		a, b := pair(t, 1, 1)
+		a.set(func() { a.failing, a.deaf = api.PromoteDatasource, true })
+		b.plan(api.SitePromote, promote)
+		a.await("it has committed the demotion", func() bool { return a.record().Yielded })
+		time.Sleep(5 * time.Second) // simulated
+		if b.writes.Load() {
+			t.Error("the standby has opened, and only the other site's keepers know of their demotion")
+		}
+		a.set(func() { a.failing, a.deaf = "", false })
+		settled(b, a)
+	})
+}
+
 func TestYieldBack(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		a, b := pair(t, 1, 1)

@@ -198,6 +198,10 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	case err != nil && !has(err, api.NotReady) && !has(err, api.Deadline):
 		return plan, uninspected(g, err)
 	}
+	if silence := min(time.Since(s.recall(g.Name).heard), s.Presence.Age()); g.Site.Yielded && silence < offerEnded { // R48
+		return plan, refused("the other site has the right to write, and may still open during the next %.0f s, even without the link: "+
+			"wait, make sure that it has not opened, and repeat the command. If it answers, leave out --source-lost", (offerEnded-silence).Seconds()+0.5)
+	}
 	to.Move.MayBeLost = s.mayBeLost(g)
 	to.Move.Reason = cmp.Or(to.Move.Reason, "the source is lost")
 	plan.Steps = []string{"apply what this site has received", "stop replicating, and open this site"}
@@ -207,8 +211,7 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	}
 	if beat := s.primary(g); beat.Site != nil && !position.OfPrimary(beat.Position, beat.Applied).Covers(position.Read(beat.Site.Received)) {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s has not applied all that it has received (%s). If its applier has failed, mend that first; "+
-			"otherwise the rest stays unapplied. Its agent then keeps the relay log as %s* in the same directory; "+
-			"if the agent cannot write there, copy that log first, because the promotion deletes it",
+			"otherwise the rest stays unapplied. Its agent then keeps the relay log as %s* in the same directory",
 			beat.Address, cmp.Or(beat.Site.Problem, "it reports no error"), site.Unapplied))
 	}
 	switch {

@@ -56,11 +56,24 @@ func (s *Sites) news(g *fsm.HostGroup) news {
 	if g.IsFrozen() { // R25: restored keepers do not know what has happened since
 		return n
 	}
-	n.Yielded = g.Site.Yielded
+	n.Yielded = g.Site.Yielded && s.demotionStored(g)
 	if move := g.Site.Move; g.Site.Moves() && move.Asks && s.now() < move.Until {
 		n.Asks, n.Move = true, move.ID
 	}
 	return n
+}
+
+// demotionStored reports whether an agent has the group's role on disk, and would tell keepers that are restored from an older
+// snapshot (R25). Until then the other site must not open, because those keepers would open this one too (R48).
+func (s *Sites) demotionStored(g *fsm.HostGroup) bool {
+	open := s.Env.Store.State().Switch(g.OpenSwitch)
+	if open == nil || open.Kind == fsm.KindDemote && open.State != fsm.StatePromoting && open.Committed() { // the primary's agent has confirmed it
+		return true
+	}
+	return slices.ContainsFunc(g.Datasources, func(address string) bool {
+		stored := s.Presence.Agent(address).Site
+		return stored != nil && stored.Role == fsm.SiteStandby && stored.Epoch >= g.Site.Epoch
+	})
 }
 
 func (s *Sites) report(state *fsm.State, g *fsm.HostGroup) report {
@@ -105,8 +118,8 @@ func addresses(state *fsm.State, g *fsm.HostGroup, given fsm.SiteAddresses) (kee
 	return sorted(keepers), sorted(proxies)
 }
 
-// certificates returns the proxies' self-signed certificates, which the other site pins. It is empty if a proxy has another
-// kind, and nil while they are unknown.
+// certificates returns the proxies' certificates with their CAs, which the other site pins. It is empty if a proxy does not know
+// its CA, and nil while they are unknown.
 func (s *Sites) certificates(state *fsm.State, g *fsm.HostGroup) *string {
 	var all []string
 	for _, p := range state.Proxies(g.Cluster) {

@@ -26,6 +26,8 @@ type Needs struct {
 	Replicas    Replicas
 	Hooks       Hooks
 	ReplayHolds ReplayHolds
+	// OfferHolds fails if the other site's consent to a promotion is too old. The keeper sets it before the first term.
+	OfferHolds func(*fsm.HostGroup) error
 }
 
 // ReplayHolds says whether new writes wait for replays: see [fleet.ReplayHolds].

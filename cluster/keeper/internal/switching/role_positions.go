@@ -74,6 +74,9 @@ func (d *driver) secureTurn(ctx context.Context, s *fsm.Switch) outcome {
 	if err == nil && !d.survey.mayTurnAlone(g) {
 		second, err = d.awaitSecond(ctx, g, s)
 	}
+	if err == nil && s.Kind == fsm.KindPromote && !sourceLost(s) {
+		err = d.OfferHolds(g)
+	}
 	if err := cmp.Or(d.aborted(), err); err != nil {
 		return undo(fsm.StateRollingBack, err)
 	}
