@@ -20,6 +20,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/crypt"
+	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/child"
@@ -57,7 +58,7 @@ type outcome struct {
 
 	Phase, Error string
 	OtherRows    bool // the restore of Backup differs from the primary
-	Unable       bool // the error is this host's, and says nothing about the archive
+	Unable       bool // the error is this host's or this moment's, and says nothing about the archive
 }
 
 func unable(err error) outcome { return outcome{Error: err.Error(), Unable: true} }
@@ -160,7 +161,7 @@ func Serve(ctx context.Context, a backup.Archive, in io.Reader, out io.Writer) e
 	report, err := restore.Request{Archive: a, Reserve: o.Reserve, Live: o.Live, Phase: func(p string) { phase = p }}.Drill(ctx, o.Dir)
 	if err != nil {
 		return json.NewEncoder(out).Encode(outcome{
-			Phase: phase, Error: err.Error(), Unable: ctx.Err() != nil || blamesHost(err), Backup: report.Backup, OtherRows: errors.Is(err, restore.ErrRows) && report.Backup != "",
+			Phase: phase, Error: err.Error(), Unable: ctx.Err() != nil || mayPassLater(err), Backup: report.Backup, OtherRows: errors.Is(err, restore.ErrRows) && report.Backup != "",
 		})
 	}
 	return json.NewEncoder(out).Encode(outcome{
@@ -168,8 +169,11 @@ func Serve(ctx context.Context, a backup.Archive, in io.Reader, out io.Writer) e
 	})
 }
 
-// blamesHost reports whether another host could succeed with the same archive.
-func blamesHost(err error) bool {
+// mayPassLater reports whether another host, or a later attempt, could succeed with the same backups.
+func mayPassLater(err error) bool {
+	if errors.Is(err, history.ErrBranches) { // after a switch, the archive has the new primary's writes before it has the new mark
+		return true
+	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return true // the host was out of memory
 	}
