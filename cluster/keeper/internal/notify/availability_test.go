@@ -120,6 +120,18 @@ func TestPrimaryThatIsBackFirstIsGoodNews(t *testing.T) {
 	})
 }
 
+func TestSupersededFailoverIsTold(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, "mail")
+		r.lead()
+		r.show(time.Minute)
+		r.runFailover(fsm.AdvanceSwitch{}, fsm.StatePromoting, fsm.StateSwitching)
+		r.runFailover(fsm.AdvanceSwitch{Code: uint16(api.PrimaryAlive), Error: "it is back"}, fsm.StateRollingBack, fsm.StateRolledBack)
+		r.show(5 * time.Second)
+		r.want("mail", "began", "failover from db1 to db2")
+	})
+}
+
 func TestLateMessagesKeepTheirOrder(t *testing.T) {
 	for outages := range 4 {
 		simnet.Bubble(t, func(t *testing.T) {

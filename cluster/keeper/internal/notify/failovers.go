@@ -8,7 +8,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 )
 
-// failover is one whose new primary has opened. One that was rolled back has changed nothing, and is no news.
+// failover is one whose new primary has opened, or is left to a further failover, which may be rolled back. One that was rolled back has changed nothing, and is no news.
 type failover struct {
 	*fsm.Switch
 	ended int64
@@ -16,7 +16,9 @@ type failover struct {
 
 // failovers lists the recent ones, the oldest first.
 func (v view) failovers() (list []failover) {
-	opens := func(step fsm.Step) bool { return step.State == fsm.StateRepointing || step.State == fsm.StateDone }
+	opens := func(step fsm.Step) bool {
+		return step.State == fsm.StateRepointing || step.State == fsm.StateDone || step.State == fsm.StateSuperseded
+	}
 	for _, s := range v.state.Switches() {
 		i := slices.IndexFunc(s.Steps, opens)
 		if s.Kind == fsm.KindFailover && i >= 0 && v.now.Sub(display.Time(s.Steps[i].Time)) <= newsFor {

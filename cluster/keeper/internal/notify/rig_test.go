@@ -185,7 +185,7 @@ func (r *rig) runFailover(step fsm.AdvanceSwitch, further ...string) {
 	from := group().Writable
 	next := (from + 1) % len(envtest.Servers)
 	for _, to := range []string{fsm.ReplicaJoining, fsm.ReplicaMember} {
-		if g, address := group(), envtest.Servers[next]; g.Replica(address) != fsm.ReplicaMember {
+		if g, address := group(), envtest.Servers[next]; g.Replica(address) != fsm.ReplicaMember && g.OpenSwitch == "" {
 			r.store.Must(&fsm.SetReplica{Group: g.Name, Address: address, From: g.Replica(address), To: to, Version: g.RecordVersion})
 		}
 	}
