@@ -17,7 +17,7 @@ CHECKS    := deps-main deps,lint-more+build,lint compat,ledger-current+rules gen
 TEST_MAIN := deps-main build unit-main e2e-main demo
 TEST_MORE := deps-main \
 	deps,host-image,mysql-server,mysql-test-files,zabbix-programs,helm,clients,gotestsum,backup-peers,unit-build+build,control-build,package,released,released-packages,jepsen-build,suites-build \
-	unit-more unit-norace e2e-more+suites hosts availability-short mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
+	unit-more unit-norace e2e-more+suites hosts life-short mysql-unit+mysql-test mysql-fleets jepsen fuzz-smoke
 
 # Each folder of jepsen/suites is a target.
 SUITE_DIRS := $(wildcard ./jepsen/suites/*)
@@ -51,6 +51,7 @@ GO_TEST = ZERO_MIRROR=$(if $(call on,$(FULL)),all) ZERO_BIN=$(CURDIR)/bin ZERO_P
 RACE_TEST  = GORACE="atexit_sleep_ms=50 $$GORACE" $(GO_TEST) -race -toolexec nice -timeout 30m
 # All of a suite's tests may begin at once, because each fleet waits for its place in the machine's budget.
 SUITE_TEST = $(GO_TEST) -parallel 64 -timeout $(if $(call on,$(SHORT)),45m,3h)
+LIFE       = bin/zeroavailability -life -tables 100 -binlog 64 -patience 90s -report bin/life.json
 # TEST picks a test by its whole name, on either flavour. It overrides an earlier -run.
 PICK_TEST  = $(if $(TEST),-test.run '^$(TEST)$$')
 
@@ -84,6 +85,8 @@ TURNS    ?= 1
 PICTURES ?=
 LAB      ?=
 RELEASE  ?=
+SITE     ?=
+PART     ?=
 DEBIAN   ?= 12
 export ZERO_DEBIAN := $(DEBIAN)
 
@@ -252,9 +255,19 @@ availability: $(if $(RELEASE),released-packages,package) $(if $(BESIDE),released
 	go build -o bin/zeroavailability ./jepsen/availability
 	bin/zeroavailability -seed $(SEED) $(if $(filter file,$(origin COUNT)),,-count $(COUNT)) -flavor '$(FLAVOR)' -only '$(ONLY)' -release '$(RELEASE)' -beside '$(BESIDE)' $(ARGS)
 
-availability-short: package host-image ## a gap and a crash on MariaDB: no kill, no clone and no person, however slow the machine is
+life: released-packages $(if $(RELEASE),,package) ## a drawn site meets drawn commands and faults that overlap; SEED, COUNT, FLAVOR, SITE=adopted,two, ONLY=STEP,STEP, PART=3-5, RELEASE=a77332a7; bin/life.json
 	go build -o bin/zeroavailability ./jepsen/availability
-	bin/zeroavailability -flavor mariadb -only gap-all:3s,crash@primary -tables 20 -binlog 64 -allowance 30s
+	$(LIFE) -seed $(SEED) $(if $(filter file,$(origin COUNT)),,-count $(COUNT)) -flavor '$(FLAVOR)' -site '$(SITE)' -only '$(ONLY)' -part '$(PART)' -release '$(RELEASE)' $(ARGS)
+
+life-short: released-packages package ## one fixed life on each flavour, which has the cases of earlier finds
+	go build -o bin/zeroavailability ./jepsen/availability
+	$(LIFE) -site debian-12,mariadb,new,three,user-add,host-list,replay,pool,split -only short-mariadb
+	$(LIFE) -site debian-12,mysql-8.4,new,three,create-user,address,no-replay,no-pool,no-split -only short-mysql
+
+life-control: released-packages ## a life with proxies that replay without commit markers: ok only if a row is doubled
+	go build -o bin/zeroavailability ./jepsen/availability
+	$(MAKE) package BUILDFLAGS='-tags nomarker'
+	$(LIFE) -site debian-12,mariadb,new,three,user-add,host-list,replay -only control | grep 'and [1-9][0-9]* are doubled'; found=$$?; rm bin/zero_*.deb; exit $$found
 
 kubernetes: $(if $(call on,$(LAB)),kubernetes-load,image kubernetes-programs) backup-peers ## the chart on a Kubernetes of three nodes, with rollouts and faults; ONLY picks, FLAVOR=mysql, LAB=1 uses the kept cluster
 	go test -c -o bin/kubernetes.test ./jepsen/kubernetes

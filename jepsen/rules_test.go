@@ -187,6 +187,9 @@ func provers(t *tree) map[string]bool {
 			}
 			continue
 		}
+		if f.dir == "jepsen/availability" {
+			addLifeSteps(found, f.ast)
+		}
 		if f.dir != "jepsen/chaos" {
 			continue
 		}
@@ -200,6 +203,19 @@ func provers(t *tree) map[string]bool {
 		})
 	}
 	return found
+}
+
+// addLifeSteps adds the commands and faults of make life, as "life:NAME".
+func addLifeSteps(found map[string]bool, file *ast.File) {
+	for node := range ast.Preorder(file) {
+		field, ok := node.(*ast.KeyValueExpr)
+		if !ok || fmt.Sprint(field.Key) != "name" {
+			continue
+		}
+		if text, ok := field.Value.(*ast.BasicLit); ok {
+			found["life:"+strings.Trim(text.Value, `"`)] = true
+		}
+	}
 }
 
 // TestRulesOfTheSwitch also prints the table: rule, places, mutants, what shows it.

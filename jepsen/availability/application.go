@@ -20,24 +20,35 @@ const (
 	connections    = 151 // max_connections, at the servers' default
 	workers        = 200
 	requestEvery   = 20 * time.Millisecond
+	lifeEvery      = 50 * time.Millisecond // a life's commands and checks need the cores too
 	requestTimeout = 30 * time.Second
 	dialTimeout    = time.Second
 )
 
-var errNoWorker = errors.New("no free worker")
+var (
+	errNoWorker = errors.New("no free worker")
+	app         = login{"app", password}
+	// notApplied are the errors after which, by docs/start/application.md, a write has not taken effect.
+	notApplied = []uint16{1213, 1290, 1429, 1927}
+)
 
 // application gives a steady stream of requests to its workers. Each inserts a row, and is not repeated.
 // It needs few connections until commits wait, and then one for each worker.
 type application struct {
+	addresses  []string
 	connectors []driver.Connector // one for each address
 	pools      []*sql.DB
 	stop       context.CancelFunc
 	running    sync.WaitGroup
-	resting    atomic.Bool // no requests arrive
+	every      time.Duration // between two requests
+	resting    atomic.Bool   // no requests arrive
+	varied     bool          // some requests are transactions, and some read their row at another address
+	staleReads atomic.Int64
 
 	mu       sync.Mutex
 	acks     []time.Time
 	rows     []int64 // acknowledged, and not yet reported as lost
+	refused  []int64 // with one of notApplied
 	failures []failure
 	open     map[int64]time.Time // when each request in flight began
 }
@@ -45,20 +56,38 @@ type application struct {
 type failure struct {
 	at    time.Time
 	cause string
+	via   string // the address that had let the client in; empty if none had
 }
 
-func (s *site) connector(host, port string) (driver.Connector, error) {
+// failedAt is the error of a statement that was sent to an address.
+type failedAt struct {
+	address string
+	error
+}
+
+func (f failedAt) Unwrap() error { return f.error }
+
+func (s *site) connector(who login, host, port string) (driver.Connector, error) {
+	if host != serviceIP {
+		host = s.lab.Addr(host)
+	}
 	cfg := mysql.NewConfig()
-	cfg.User, cfg.Passwd, cfg.DBName = "app", password, "shop"
-	cfg.Net, cfg.Addr, cfg.Timeout = "tcp", net.JoinHostPort(s.lab.Addr(host), port), dialTimeout
+	cfg.User, cfg.Passwd, cfg.DBName = who.user, who.password, "shop"
+	cfg.Net, cfg.Addr, cfg.Timeout = "tcp", net.JoinHostPort(host, port), dialTimeout
 	cfg.Logger = &mysql.NopLogger{} // connections break on purpose
 	return mysql.NewConnector(cfg)
 }
 
 func (d *side) startApplication(ctx context.Context) (*application, error) {
-	a := &application{open: map[int64]time.Time{}}
-	for _, host := range d.hosts {
-		connector, err := d.connector(host, d.port)
+	a := &application{open: map[int64]time.Time{}, every: requestEvery, addresses: d.hosts}
+	if d.life {
+		a.every, a.varied = lifeEvery, true
+	}
+	if d.layout.is("address") {
+		a.addresses = []string{serviceIP}
+	}
+	for _, host := range a.addresses {
+		connector, err := d.connector(app, host, d.port)
 		if err != nil {
 			return nil, err
 		}
@@ -79,7 +108,7 @@ func (a *application) close() error {
 }
 
 func (a *application) serve(ctx context.Context) {
-	ticker := time.NewTicker(requestEvery)
+	ticker := time.NewTicker(a.every)
 	defer ticker.Stop()
 	for id := int64(1); ; id++ {
 		select {
@@ -94,9 +123,32 @@ func (a *application) serve(ctx context.Context) {
 			a.record(id, errNoWorker)
 			continue
 		}
-		a.running.Go(func() {
-			a.record(id, a.exec(ctx, requestTimeout, int(id), fmt.Sprintf("INSERT INTO writes VALUES (%d)", id)))
-		})
+		a.running.Go(func() { a.record(id, a.request(ctx, id)) })
+	}
+}
+
+// request inserts a row, which counts how often that was done.
+func (a *application) request(ctx context.Context, id int64) error {
+	const variety = 5
+	statements := []string{fmt.Sprintf("INSERT INTO writes (id) VALUES (%d) ON DUPLICATE KEY UPDATE times = times + 1", id)}
+	if a.varied && id%variety == 0 {
+		statements = []string{"BEGIN", statements[0], "COMMIT"}
+	}
+	err := a.exec(ctx, requestTimeout, int(id), statements...)
+	if err == nil && a.varied && id%variety == 1 {
+		a.running.Go(func() { a.readBack(ctx, id) })
+	}
+	return err
+}
+
+// readBack counts a read that misses an acknowledged row. A read that fails shows nothing.
+func (a *application) readBack(ctx context.Context, id int64) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	var times int
+	err := a.pools[int(id+1)%len(a.pools)].QueryRowContext(ctx, fmt.Sprint("SELECT times FROM writes WHERE id = ", id)).Scan(&times)
+	if errors.Is(err, sql.ErrNoRows) {
+		a.staleReads.Add(1)
 	}
 }
 
@@ -110,13 +162,15 @@ func (a *application) admit(id int64) bool {
 	return true
 }
 
-// exec sends a statement to the first address that lets it log in, as a connector with a list of hosts does. turn picks where it begins.
-func (a *application) exec(ctx context.Context, timeout time.Duration, turn int, statement string) (err error) {
+// exec sends statements to the first address that lets it log in, as a connector with a list of hosts does. turn picks where it begins.
+func (a *application) exec(ctx context.Context, timeout time.Duration, turn int, statements ...string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var conn *sql.Conn
+	var at int
 	for i := range a.pools {
-		if conn, err = a.pools[(turn+i)%len(a.pools)].Conn(ctx); err == nil {
+		at = (turn + i) % len(a.pools)
+		if conn, err = a.pools[at].Conn(ctx); err == nil {
 			break
 		}
 	}
@@ -124,16 +178,30 @@ func (a *application) exec(ctx context.Context, timeout time.Duration, turn int,
 		return err
 	}
 	defer conn.Close()
-	_, err = conn.ExecContext(ctx, statement)
-	return err
+	for _, statement := range statements {
+		if _, err = conn.ExecContext(ctx, statement); err != nil {
+			break
+		}
+	}
+	if err == nil {
+		return nil
+	}
+	if len(statements) > 1 { // the transaction may be open
+		_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // that error closes the connection
+	}
+	return failedAt{a.addresses[at], err}
 }
 
 func (a *application) record(id int64, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.open, id)
+	if refusal, ok := errors.AsType[*mysql.MySQLError](err); ok && slices.Contains(notApplied, refusal.Number) {
+		a.refused = append(a.refused, id)
+	}
 	if err != nil {
-		a.failures = append(a.failures, failure{time.Now(), causeOf(err)})
+		sent, _ := errors.AsType[failedAt](err)
+		a.failures = append(a.failures, failure{time.Now(), causeOf(err), sent.address})
 		return
 	}
 	a.acks, a.rows = append(a.acks, time.Now()), append(a.rows, id)
@@ -189,10 +257,33 @@ func (a *application) measure(c *cost, began, ended time.Time) {
 	}
 }
 
-func (a *application) acknowledged() []int64 {
+// errorsBeside counts the errors since a moment, without those at the proxies of some hosts and at a service address, which may be on one.
+func (a *application) errorsBeside(down []string, since time.Time) (n int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.Clone(a.rows)
+	excused := func(via string) bool {
+		return slices.Contains(down, via) || len(down) > 0 && (len(a.addresses) == 1 || len(down) == len(a.addresses))
+	}
+	for _, f := range a.failures {
+		if f.at.After(since) && !excused(f.via) {
+			n++
+		}
+	}
+	return n
+}
+
+func (a *application) history() history {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Clip(a.acks) // record only appends
+}
+
+// answers returns the acknowledged rows, and hands over those that were refused since the last call.
+func (a *application) answers() (acknowledged, refused []int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	refused, a.refused = a.refused, nil
+	return slices.Clone(a.rows), refused
 }
 
 // forget keeps lost rows from counting against later troubles.

@@ -32,6 +32,12 @@ type kind struct {
 	spares  bool // waiting is better than any kill
 	inTurn  bool // it loads the cores, so the sides would disturb each other
 	inject  func(*strike, context.Context) error
+
+	// Only a life uses these.
+	command    *command // in the place of inject
+	undo       string   // a script for the struck hosts, in case another fault has interrupted this one
+	needsThree bool     // database servers
+	wholeSite  bool     // all hosts go down
 }
 
 var (
@@ -63,7 +69,7 @@ var catalogue = []*kind{
 // undrawn lists the kinds that are played only by name.
 var undrawn = []*kind{
 	{name: "disk-all", timed: true, bound: besidePlain, spares: true, inject: (*strike).stallAllDisks},
-	{name: "crash-replicas", bound: besidePlain, steady: true, inject: (*strike).crashReplicasInTurn},
+	{name: "crash-replicas", needsThree: true, bound: besidePlain, steady: true, inject: (*strike).crashReplicasInTurn},
 	quiet,
 }
 

@@ -65,7 +65,7 @@ func sequence(seed uint64, count int, named string) ([]trouble, error) {
 	var list []trouble
 	if named != "" {
 		for _, text := range expand(named) {
-			t, err := parse(rng, text)
+			t, err := parse(rng, slices.Concat(catalogue, undrawn), text)
 			if err != nil {
 				return nil, fmt.Errorf("the trouble %q: %w", text, err)
 			}
@@ -104,11 +104,11 @@ func (k *kind) draw(rng *rand.Rand) trouble {
 }
 
 // parse reads KIND[@TARGET][:LENGTH][+BACKGROUND], and draws a target or a length that is left out.
-func parse(rng *rand.Rand, text string) (trouble, error) {
+func parse(rng *rand.Rand, kinds []*kind, text string) (trouble, error) {
 	text, during, hasBackground := strings.Cut(text, "+")
 	text, length, hasLength := strings.Cut(text, ":")
 	name, place, hasTarget := strings.Cut(text, "@")
-	k, err := kindNamed(name)
+	k, err := kindNamed(kinds, name)
 	if err != nil {
 		return trouble{}, err
 	}
@@ -137,9 +137,9 @@ func parse(rng *rand.Rand, text string) (trouble, error) {
 	return t, nil
 }
 
-func kindNamed(name string) (*kind, error) {
+func kindNamed(kinds []*kind, name string) (*kind, error) {
 	var names []string
-	for _, k := range slices.Concat(catalogue, undrawn) {
+	for _, k := range kinds {
 		if k.name == name {
 			return k, nil
 		}

@@ -13,8 +13,8 @@ import (
 const (
 	lossShare    = 0.2
 	crashesInRow = 3
-	// lastRequests is the time in which each proxy gets two requests.
-	lastRequests = 6 * requestEvery
+	// lastRequests are two for each proxy.
+	lastRequests = 6
 	// hostAbsence is added to the length of lost-host, so that the host outstays every gap.
 	hostAbsence = longestSeconds * time.Second
 )
@@ -24,14 +24,14 @@ const (
 func (k *strike) disturb(ctx context.Context, f linkFault) error {
 	end := time.Now().Add(k.trouble.length)
 	if k.zero {
-		if err := errors.Join(k.network.set(k.side, f.amongServers), sleep(ctx, lastRequests)); err != nil {
+		if err := errors.Join(k.network.set(k, f.amongServers), sleep(ctx, lastRequests*k.app.every)); err != nil {
 			return err
 		}
 	}
-	if err := k.network.set(k.side, f); err != nil {
+	if err := k.network.set(k, f); err != nil {
 		return err
 	}
-	return errors.Join(sleep(ctx, time.Until(end)), k.network.set(k.side, nil))
+	return errors.Join(sleep(ctx, time.Until(end)), k.network.set(k, nil))
 }
 
 func (k *strike) gapLink(ctx context.Context) error {
@@ -55,17 +55,16 @@ func (k *strike) losePackets(ctx context.Context) error {
 
 // pauseHost also cuts the host's links, because a paused virtual machine acknowledges no packet.
 func (k *strike) pauseHost(ctx context.Context) error {
-	if err := k.lab.Pause(k.struck...); err != nil {
-		return err
-	}
-	return errors.Join(k.gapHost(ctx), k.lab.Resume(k.struck...))
+	return errors.Join(k.lab.Pause(k.struck...), k.gapHost(ctx), k.lab.Resume(k.struck...))
 }
 
 func (k *strike) stallDisk(ctx context.Context) error {
-	if err := each(k.struck, func(host string) error { return k.disks[host].Break(fault.DiskHung) }); err != nil {
-		return err
-	}
-	return errors.Join(sleep(ctx, k.trouble.length), each(k.struck, func(host string) error { return k.disks[host].Heal() }))
+	return k.breakDisks(ctx, fault.DiskHung, k.trouble.length)
+}
+
+func (k *strike) breakDisks(ctx context.Context, how fault.DiskFault, length time.Duration) error {
+	err := each(k.struck, func(host string) error { return k.disks[host].Break(how) })
+	return errors.Join(err, sleep(ctx, length), each(k.struck, func(host string) error { return k.disks[host].Heal() }))
 }
 
 func (k *strike) stallAllDisks(ctx context.Context) error {
@@ -74,13 +73,7 @@ func (k *strike) stallAllDisks(ctx context.Context) error {
 }
 
 func (k *strike) loseHost(ctx context.Context) error {
-	if err := k.lab.CutPower(k.struck...); err != nil {
-		return err
-	}
-	if err := sleep(ctx, hostAbsence+k.trouble.length); err != nil {
-		return err
-	}
-	return k.lab.PowerOn(ctx, k.struck...)
+	return errors.Join(k.lab.CutPower(k.struck...), sleep(ctx, hostAbsence+k.trouble.length), k.powerOn(ctx, k.struck...))
 }
 
 func (k *strike) onStruck(ctx context.Context, script string) error {

@@ -2,83 +2,152 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"regexp"
+	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
-	bulkRows = 200_000 // of the table for the large transaction and the long ALTER
-	password = "app-secret"
+	bulkRows  = 200_000 // of the table for the large transaction and the long ALTER
+	password  = "app-secret"
+	serviceIP = "10.0.0.100"
+	// ownPackage is the package under test, which each host has in root's directory.
+	ownPackage = "./zero_*.deb"
+	createApp  = "CREATE DATABASE shop; CREATE USER app IDENTIFIED BY '" + password + "'; GRANT ALL ON shop.* TO app"
+	addApp     = "echo " + password + " | zeroctl user add app --database shop --password-stdin"
 )
 
-var joinLine = regexp.MustCompile(`zeroctl join \S+ zero-join-\S+`)
-
-// install follows docs/start/install.md. The data is loaded before the other hosts join, because a clone is faster than replication.
-func (d *side) install(ctx context.Context) error {
+// install types the manual's commands for the site's layout.
+func (d *side) install(ctx context.Context) (err error) {
+	deb := ownPackage
+	if d.layout.is("upgraded") {
+		if deb, err = d.lab.Share(filepath.Join(release.Dir(d.bin, release.Newest()), "zero.deb")); err != nil {
+			return err
+		}
+	}
 	if err := d.lab.Add(ctx, d.hosts...); err != nil {
 		return err
 	}
-	if err := each(d.hosts, func(host string) error { return d.do(ctx, host, d.packagesScript()) }); err != nil {
+	if err := each(d.hosts, func(host string) error { return d.installPackages(ctx, host, deb) }); err != nil {
 		return err
 	}
-	if !d.zero {
-		return d.loadData(ctx, d.sqlScript("CREATE DATABASE shop; CREATE USER app IDENTIFIED BY '"+password+"'; GRANT ALL ON shop.* TO app"))
+	switch {
+	case !d.zero:
+		return inOrder(ctx, d.typing(d.hosts[0], d.sqlScript(createApp)), d.loadData)
+	case d.layout.is("adopted"):
+		return inOrder(ctx, d.adopt, d.turnOnFeatures)
 	}
-	printed, err := d.lab.Run(ctx, d.hosts[0], "zeroctl setup --group orders --yes")
+	return inOrder(ctx, d.found, d.turnOnFeatures)
+}
+
+// found loads the data before the other hosts join, because a clone is faster than replication.
+func (d *side) found(ctx context.Context) error {
+	blocks, err := section(installPage, "A new fleet")
 	if err != nil {
 		return err
 	}
-	join := joinLine.FindString(printed)
-	if join == "" {
-		return errors.New("zeroctl setup has printed no line for the other hosts")
+	if len(blocks) != 2 {
+		return fmt.Errorf("install.md has %d blocks for a new fleet, want setup and join", len(blocks))
 	}
-	if err := d.loadData(ctx, "echo "+password+" | zeroctl user add app --database shop --password-stdin"); err != nil {
-		return err
+	account := addApp
+	if d.layout.is("create-user") {
+		account = d.sqlScript(createApp)
 	}
-	if err := d.allowFailovers(ctx); err != nil {
-		return err
-	}
-	return each(d.hosts[1:], func(host string) error { return d.do(ctx, host, join+" --yes") })
+	return inOrder(ctx,
+		func(ctx context.Context) error { return d.typeBlock(ctx, blocks[0]) },
+		d.typing(d.hosts[0], account),
+		d.loadData,
+		func(ctx context.Context) error { return d.typeBlock(ctx, blocks[1]) },
+		d.joinThirdKeeper)
 }
 
-// allowFailovers raises failovers_per_hour, because a run has the troubles of years. Releases without sites lack the key.
-func (d *side) allowFailovers(ctx context.Context) error {
-	if d.release != "" && !release.HasSites(d.release) {
-		return nil
+// adopt begins with servers that replicate without zero. Their application's account is for one subnet.
+func (d *side) adopt(ctx context.Context) error {
+	byHand := "by-hand/install.md"
+	if d.flavor == testkit.FlavorMySQL {
+		byHand = "by-hand/mysql.md"
 	}
-	return d.do(ctx, d.hosts[0], `zeroctl config show >main.yaml
-		printf 'switch:\n  failovers_per_hour: 1000\n' >>main.yaml
-		zeroctl config push main.yaml --yes`)
+	err := inOrder(ctx,
+		d.following(byHand, "New database servers"),
+		d.loadData,
+		d.following("start/adopt.md", "The primary", "The replicas"),
+		d.joinThirdKeeper,
+		d.following("start/adopt.md", "The applications", "Automatic failover"))
+	if err == nil && d.layout.is("user-add") {
+		return d.do(ctx, d.hosts[0], addApp+" --existing")
+	}
+	return err
 }
 
-// packagesScript installs a host. Large packets spare the cores, because the lab forwards each one in user space.
-func (d *side) packagesScript() string {
-	packages := "mariadb-server mariadb-backup"
+func (d *side) joinThirdKeeper(ctx context.Context) error {
+	return each(d.hosts[len(d.servers):], func(host string) error {
+		return d.types(ctx, host, "zeroctl join 10.0.0.21 TOKEN --roles keeper,proxy --yes")
+	})
+}
+
+func (d *side) turnOnFeatures(ctx context.Context) error {
+	var script string
+	for _, feature := range []struct {
+		wanted bool
+		script string
+	}{
+		{d.layout.is("two-alone"), "zeroctl setup --write-alone --yes"},
+		{d.layout.is("address"), "zeroctl setup --service-address " + serviceIP + " --yes"},
+		{d.layout.is("pool"), editScript(setInGroup("pool", "true"))},
+		{(d.layout.is("split") || d.layout.is("replay")) && d.layout.is("create-user"), addApp + " --existing"},
+		{d.layout.is("split"), editScript(setInGroup("read", strings.Join(d.servers, ", ")), `s/^  - name: .*app.*/&\n    read_split: true/`)},
+		{d.layout.is("replay"), "zeroctl user replay app"},
+		// A run beside the plain server has the troubles of years. Releases without sites lack the key.
+		{!d.life && (d.release == "" || release.HasSites(d.release)), editScript(`$ s/$/\nswitch:\n  failovers_per_hour: 1000/`)},
+	} {
+		if feature.wanted {
+			script += feature.script + "\n"
+		}
+	}
+	return d.do(ctx, d.hosts[0], script)
+}
+
+// editScript changes the configuration with commands of sed.
+func editScript(commands ...string) string {
+	return "cat >edit.sed <<'END'\n" + strings.Join(commands, "\n") + "\nEND\nEDITOR='sed -i -f edit.sed' zeroctl config edit --yes"
+}
+
+func setInGroup(key, value string) string {
+	return fmt.Sprintf("/^    %[1]s:/d\ns/^  - name: .*orders.*/&\\n    %[1]s: %s/", key, value)
+}
+
+// installPackages gives a host the site's server settings first.
+func (d *side) installPackages(ctx context.Context, host, deb string) error {
+	blocks, err := section(installPage, "Packages")
+	if err != nil {
+		return err
+	}
 	settings := fmt.Sprintf("max_connections=%d max_binlog_size=%dM innodb_buffer_pool_size=256M", connections, d.binlogMiB)
 	if d.flavor == testkit.FlavorMySQL {
-		packages = "mysql-server"
-		settings += " innodb_redo_log_capacity=100M innodb_log_writer_threads=0" // those threads spin, and four servers share the cores
+		settings += " innodb_redo_log_capacity=100M innodb_log_writer_threads=0" // those threads spin, and the servers share the cores
 	}
-	if d.zero {
-		packages += " ./zero_*.deb"
-	} else { // as durable as a server of the fleet
+	if !d.zero { // as durable as a server of the fleet
 		settings += " bind_address=0.0.0.0 skip_name_resolve log_bin=binlog binlog_format=ROW sync_binlog=1"
+		deb = ""
 	}
-	return fmt.Sprintf(`ip link set eth0 mtu 9000
-		printf '%%s\n' '[mysqld]' %s | install -D -m 644 /dev/stdin /etc/mysql/%s.conf.d/site.cnf
-		apt-get install --yes %s`, settings, d.flavor, packages)
+	first := "ip link set eth0 mtu 9000" // large packets spare the cores, because the lab forwards each one in user space
+	if d.layout.is("address") {
+		first = "apt-get install --yes keepalived"
+	}
+	install := strings.Replace(blocks[0].Script, ownPackage, deb, 1)
+	if slices.Contains(d.hosts[len(d.servers):], host) {
+		return d.do(ctx, host, first+"\napt-get install --yes "+deb)
+	}
+	return d.types(ctx, host, fmt.Sprintf("%s\nprintf '%%s\\n' '[mysqld]' %s | install -D -m 644 /dev/stdin /etc/mysql/mariadb.conf.d/site.cnf\n%s", first, settings, install))
 }
 
-// loadData runs the script that creates the account and its database, and then fills that database in several sessions.
-func (d *side) loadData(ctx context.Context, account string) error {
+// loadData fills the application's database in several sessions.
+func (d *side) loadData(ctx context.Context) error {
 	const sessions = 4
-	if err := d.do(ctx, d.hosts[0], account); err != nil {
-		return err
-	}
 	scripts := []string{d.busyTablesScript()}
 	for first := 1; first <= sessions; first++ {
 		scripts = append(scripts, fmt.Sprintf(`for i in {%d..%d..%d}; do
@@ -90,7 +159,7 @@ func (d *side) loadData(ctx context.Context, account string) error {
 
 func (d *side) busyTablesScript() string {
 	return d.sqlScript(fmt.Sprintf(`USE shop;
-		CREATE TABLE writes (id BIGINT PRIMARY KEY);
+		CREATE TABLE writes (id BIGINT PRIMARY KEY, times INT NOT NULL DEFAULT 1);
 		CREATE TABLE wide (id INT PRIMARY KEY, n INT, pad VARBINARY(%[1]d));
 		INSERT INTO wide WITH RECURSIVE s(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM s WHERE i + 1 < %[2]d) SELECT i, 0, REPEAT('x', %[1]d) FROM s;
 		CREATE TABLE bulk (id INT PRIMARY KEY, n INT, pad VARBINARY(200));

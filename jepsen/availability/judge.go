@@ -19,19 +19,21 @@ const (
 
 // cost is what a trouble did to one side. Times are in seconds.
 type cost struct {
-	NoWrites      float64  `json:"secondsWithoutWrites"`
-	NoWritesAfter float64  `json:"secondsWithoutWritesAfterTrouble"`
-	Pause         float64  `json:"longestPauseSeconds"`
-	Recovery      float64  `json:"secondsUntilWhole"` // from the trouble's end
-	Writes        int      `json:"acknowledgedWrites"`
-	Errors        int      `json:"errors"`
-	Aborted       int      `json:"abortedLongWork"`
-	Kills         int      `json:"kills"` // of a server, without those that are the trouble
-	Clones        int      `json:"clones"`
-	Failovers     int      `json:"failovers"`
-	Calls         int      `json:"callsForAPerson"`
-	Lost          int      `json:"lostRows"`
-	Notes         []string `json:"notes,omitempty"`
+	NoWrites       float64  `json:"secondsWithoutWrites"`
+	NoWritesAfter  float64  `json:"secondsWithoutWritesAfterTrouble"`
+	Pause          float64  `json:"longestPauseSeconds"`
+	Recovery       float64  `json:"secondsUntilWhole"` // from the trouble's end
+	Writes         int      `json:"acknowledgedWrites"`
+	Errors         int      `json:"errors"`
+	Aborted        int      `json:"abortedLongWork"`
+	Kills          int      `json:"kills"` // of a server, without those that are the trouble
+	Clones         int      `json:"clones"`
+	Failovers      int      `json:"failovers"`
+	Calls          int      `json:"callsForAPerson"`
+	Lost           int      `json:"lostRows"`
+	Surplus        int      `json:"doubledOrRefusedRows"`
+	FailedRemedies int      `json:"failedRemedies"`
+	Notes          []string `json:"notes,omitempty"`
 }
 
 func (c *cost) note(format string, args ...any) {
@@ -51,6 +53,8 @@ func (c *cost) add(d cost) {
 	c.Failovers += d.Failovers
 	c.Calls += d.Calls
 	c.Lost += d.Lost
+	c.Surplus += d.Surplus
+	c.FailedRemedies += d.FailedRemedies
 }
 
 type verdict string
@@ -78,6 +82,8 @@ func judge(t trouble, o outcome, allowance time.Duration) (verdict, []string) {
 	switch {
 	case o.Fleet.Lost+o.Plain.Lost > 0:
 		return broken, []string{fmt.Sprintf("ACKNOWLEDGED ROWS ARE LOST: %d in the fleet, %d on the plain server", o.Fleet.Lost, o.Plain.Lost)}
+	case o.Fleet.Surplus > 0:
+		return broken, []string{fmt.Sprintf("%d ROWS ARE DOUBLED, OR WERE REFUSED", o.Fleet.Surplus)}
 	case o.Stall >= voidingStall.Seconds():
 		return void, []string{fmt.Sprintf("the machine stalled for %.1f s", o.Stall)}
 	case o.Plain.Calls > 0:

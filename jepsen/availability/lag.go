@@ -21,11 +21,11 @@ const (
 
 // batch is logged as statements, which are slow on a server where nobody holds the lock "hurry". So the lag outlasts a replica's restart,
 // costs little processor time, and can be ended at once. Each step computes a little, because an applier that only sleeps counts as stuck.
-// The row with the id mark shows who has applied the batch.
+// A restore's private server takes no connections, and does not sleep. The row with the id mark shows who has applied the batch.
 func batch(mark int64) string {
-	step := fmt.Sprintf("UPDATE bulk SET n = n + 1 + IF(IS_FREE_LOCK('hurry'), 0 * SLEEP(%g) * BENCHMARK(10000, SHA2(pad, 512)), 0) WHERE id = 0;\n", batchStep.Seconds())
+	step := fmt.Sprintf("UPDATE bulk SET n = n + 1 + IF(IS_FREE_LOCK('hurry') AND NOT @@skip_networking, 0 * SLEEP(%g) * BENCHMARK(10000, SHA2(pad, 512)), 0) WHERE id = 0;\n", batchStep.Seconds())
 	return "USE shop; DO GET_LOCK('hurry', 10); SET SESSION binlog_format = STATEMENT; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; BEGIN;\n" +
-		strings.Repeat(step, int(batchLength/batchStep)) + fmt.Sprintf("INSERT INTO writes VALUES (%d); COMMIT", mark)
+		strings.Repeat(step, int(batchLength/batchStep)) + fmt.Sprintf("INSERT INTO writes (id) VALUES (%d); COMMIT", mark)
 }
 
 func (k *strike) beginLag(ctx context.Context) (ending, error) {

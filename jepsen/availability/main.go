@@ -1,7 +1,8 @@
 // Availability plays the same troubles on a fleet of zeroctl setup and on one plain server, and compares what they cost.
-// jepsen/README.md describes the method. It needs root.
+// With -life it draws a site, and plays commands and faults that overlap on that fleet alone.
+// jepsen/README.md describes both methods. It needs root, and runs in the root of the checkout.
 //
-// It exits with 1 if a bound is broken, and otherwise with 2 if the run failed or a trouble stayed void.
+// It exits with 1 if a bound or a check is broken, and otherwise with 2 if the run failed or a trouble stayed void.
 package main
 
 import (
@@ -27,6 +28,8 @@ import (
 
 type options struct {
 	bin, release, beside, flavor, only, report string
+	life                                       bool
+	words, part                                string // of a life's site and steps
 	seed                                       uint64
 	count, binlogMiB, tables                   int
 	patience, allowance                        time.Duration
@@ -46,27 +49,39 @@ func main() {
 	flag.IntVar(&o.tables, "tables", 2000, "number of small tables")
 	flag.DurationVar(&o.patience, "patience", time.Minute, "time after a trouble until a person is called")
 	flag.DurationVar(&o.allowance, "allowance", defaultAllowance, "how much longer than the plain server the fleet may be without writes")
+	flag.BoolVar(&o.life, "life", false, "play one life of a fleet; -only then names its steps, and -count is their number")
+	flag.StringVar(&o.words, "site", "", "words that a life's site has instead of drawn ones, such as adopted,two,pool")
+	flag.StringVar(&o.part, "part", "", "play only the steps FIRST-LAST of a life")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
-	reports, err := run(o)
+	code, err := run(o)
 	if err != nil {
 		log.Print("availability: ", err)
 	}
-	os.Exit(exitCode(reports, err))
+	os.Exit(code)
 }
 
-func run(o options) ([]report, error) {
+// run returns the exit code.
+func run(o options) (int, error) {
 	if o.seed == 0 {
 		o.seed = 1 + rand.Uint64N(1_000_000)
 	}
+	if o.binlogMiB < 64 || o.binlogMiB > 1024 {
+		return 2, fmt.Errorf("a binary log of %d MiB: want 64 to 1024", o.binlogMiB)
+	}
+	if o.life {
+		return runLife(o)
+	}
+	reports, err := runBesidePlain(o)
+	return exitCode(reports, err), err
+}
+
+func runBesidePlain(o options) ([]report, error) {
 	troubles, errTroubles := o.troubles()
 	flavors, errFlavors := o.flavors()
 	packages, errPackage := o.packages()
 	if err := errors.Join(errTroubles, errFlavors, errPackage); err != nil {
 		return nil, err
-	}
-	if o.binlogMiB < 64 || o.binlogMiB > 1024 {
-		return nil, fmt.Errorf("a binary log of %d MiB: want 64 to 1024", o.binlogMiB)
 	}
 	if _, err := enter.Enter(fault.TierA); err != nil {
 		return nil, err
@@ -80,7 +95,7 @@ func run(o options) ([]report, error) {
 			r := report{Flavor: flavor, Package: p.path, Seed: o.seed, BinlogMiB: o.binlogMiB, Baseline: i < len(packages)-1}
 			log.Print(r.title())
 			o.flavor, o.release = flavor, p.release
-			err := withSite(ctx, o, p.path, func(s *site) error { return s.playAll(ctx, troubles, &r) })
+			err := withSite(ctx, o, usualLayout(), p.path, func(s *site) error { return s.playAll(ctx, troubles, &r) })
 			if err != nil {
 				r.Error = err.Error()
 			}

@@ -23,27 +23,30 @@ func (f linkFault) amongServers(a, b string) float64 {
 	return f(a, b)
 }
 
-// network lets each side break its own links, although the lab has one set of rules.
+// network lets each strike break its own links, although the lab has one set of rules.
 type network struct {
-	lab *hosts.Lab
+	lab   *hosts.Lab
+	delay time.Duration // of each packet
 
 	mu     sync.Mutex
-	faults map[*side]linkFault
+	faults map[*strike]linkFault
 }
 
-// set replaces a side's fault. Nil heals its links.
-func (n *network) set(d *side, f linkFault) error {
+// set replaces a strike's fault. Nil heals its links.
+func (n *network) set(k *strike, f linkFault) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.faults[d] = f
+	n.faults[k] = f
+	if f == nil {
+		delete(n.faults, k)
+	}
 	return n.lab.Shape(n.rule)
 }
 
 func (n *network) rule(from, to string) fault.Rule {
-	rule := fault.Rule{Delay: roundTrip / 2}
-	for d, f := range n.faults {
-		own := slices.Contains(d.hosts, from) || slices.Contains(d.hosts, to)
-		if own && f != nil {
+	rule := fault.Rule{Delay: n.delay}
+	for k, f := range n.faults {
+		if slices.Contains(k.hosts, from) || slices.Contains(k.hosts, to) {
 			rule.Loss = max(rule.Loss, f(from, to), f(to, from))
 		}
 	}

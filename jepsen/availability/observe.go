@@ -21,16 +21,24 @@ type status struct {
 	Groups   []api.Group
 }
 
-// ask reads the JSON of a zeroctl command. The exit code 5 only says that the answer has findings.
-func (d *side) ask(ctx context.Context, command string, answer any) error {
-	out, err := d.lab.Run(ctx, d.hosts[0], "zeroctl "+command+" -o json || [ $? = 5 ]")
-	if err == nil {
-		err = json.Unmarshal([]byte(out), answer)
+// ask reads the JSON of a zeroctl command. The exit code 5 only says that the answer has findings. If a host gives no answer, it asks the next.
+func (d *side) ask(ctx context.Context, command string, answer any) (err error) {
+	for _, host := range d.hosts {
+		if err = d.askOn(ctx, host, command, answer); err == nil {
+			return nil
+		}
 	}
+	return fmt.Errorf("zeroctl %s: %w", command, err)
+}
+
+func (d *side) askOn(ctx context.Context, host, command string, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, knownAfter)
+	defer cancel()
+	out, err := d.lab.Run(ctx, host, "zeroctl "+command+" -o json || [ $? = 5 ]")
 	if err != nil {
-		return fmt.Errorf("zeroctl %s: %w", command, err)
+		return err
 	}
-	return nil
+	return json.Unmarshal([]byte(out), answer)
 }
 
 // roles names hosts. The plain server has only a primary.
@@ -58,14 +66,14 @@ func (d *side) roles(ctx context.Context) (r roles, err error) {
 		}
 		return nil
 	})
-	r.replicas = slices.DeleteFunc(slices.Clone(d.hosts), func(host string) bool { return host == r.primary })
+	r.replicas = slices.DeleteFunc(slices.Clone(d.servers), func(host string) bool { return host == r.primary })
 	return r, err
 }
 
 // countKills reads systemd's record of servers that ended by SIGKILL, so that it does not depend on what zero reports.
 func (d *side) countKills(ctx context.Context, c *cost, since time.Time, crashes int) error {
 	kills := 0
-	for _, host := range d.hosts {
+	for _, host := range d.servers {
 		out, err := d.lab.Run(ctx, host, fmt.Sprintf("journalctl --quiet --output=cat --since=@%d UNIT=%s.service COMMAND=ExecStart EXIT_CODE=killed EXIT_STATUS=9", since.Unix(), d.flavor))
 		if err != nil {
 			return err

@@ -93,7 +93,7 @@ func aim(t trouble, fleet, plain roles) (inFleet, inPlain []string) {
 		return []string{hosts.Applications}, []string{hosts.Applications}
 	case t.target == atReplica, leadsAtPrimary && isLink:
 		i := slices.IndexFunc(fleet.replicas, func(host string) bool { return host != fleet.leader })
-		return []string{fleet.replicas[i]}, nil
+		return []string{fleet.replicas[max(i, 0)]}, nil
 	case t.target == atLeader && !leadsAtPrimary:
 		return []string{fleet.leader}, nil
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 const (
@@ -41,6 +43,9 @@ func (d *side) settle(ctx context.Context, c *cost, want health) (time.Time, err
 		last = time.Now()
 		if h < want {
 			since = last
+		}
+		if now.has(finding.FailoverLimited) {
+			d.acknowledge(ctx, c, now)
 		}
 		if last.Sub(since) >= steadyFor {
 			if h == comparing {
@@ -82,41 +87,49 @@ func reasons(now status, complaint error) (why []string) {
 // Called again in vain, that person also resets the hosts, because a server without a free connection takes no command.
 // A step that fails is noted, and the next look shows whether that matters.
 func (d *side) visit(ctx context.Context, c *cost, now status, slow, again bool) {
-	try := func(host, script string) {
-		ctx, cancel := context.WithTimeout(ctx, d.patience)
-		defer cancel()
-		if err := d.do(ctx, host, script); err != nil {
-			c.note("the person's command failed: %v", err)
-		}
-	}
-	units := d.flavor
-	if d.zero {
-		units += " zerokeeper zeroproxy zeroagent"
-	}
 	for _, host := range d.hosts {
-		try(host, "systemctl start --no-block "+units)
+		d.tries(ctx, c, host, "for unit in "+d.flavor+" zero{keeper,proxy,agent}; do ! systemctl --quiet is-enabled $unit || systemctl start --no-block $unit; done")
 	}
 	for _, f := range now.problems() {
 		for _, command := range f.Commands {
 			c.note("the person types: %s", cmp.Or(command.Shell, command.SQL))
-			try(cmp.Or(d.hostAt(command.On), d.hosts[0]), cmp.Or(command.Shell, d.sqlScript(command.SQL)))
+			if !d.tries(ctx, c, cmp.Or(d.hostAt(command.On), d.hosts[0]), cmp.Or(command.Shell, d.sqlScript(command.SQL))) {
+				c.FailedRemedies++
+			}
 		}
 	}
 	h, now, _ := d.look(ctx) // settle reports a complaint that lasts
-	for _, group := range now.Groups {
-		if group.AckPending != nil {
-			c.note("the person acknowledges %s", group.AckPending.Switch)
-			try(d.hosts[0], "zeroctl switch ack "+group.AckPending.Switch+" --reason 'a passing trouble'")
-		}
-	}
+	d.acknowledge(ctx, c, now)
 	if slow {
 		c.note("the person compares the rows without pauses")
-		try(d.hosts[0], "zeroctl group verify orders --cancel; zeroctl group verify orders --unthrottled")
+		d.tries(ctx, c, d.hosts[0], "zeroctl group verify orders --cancel; zeroctl group verify orders --unthrottled")
 	}
 	if again && h == unwell {
 		c.note("the person resets the hosts")
-		if err := errors.Join(d.lab.CutPower(d.hosts...), d.lab.PowerOn(ctx, d.hosts...)); err != nil {
+		if err := errors.Join(d.lab.CutPower(d.hosts...), d.powerOn(ctx, d.hosts...)); err != nil {
 			c.note("the reset failed: %v", err)
 		}
 	}
+}
+
+// acknowledge allows the next failover. At the limit of failovers_per_hour that is no call for a person, because a life has the
+// failovers of years in one hour.
+func (d *side) acknowledge(ctx context.Context, c *cost, now status) {
+	for _, group := range now.Groups {
+		if group.AckPending != nil {
+			c.note("the person acknowledges %s", group.AckPending.Switch)
+			d.tries(ctx, c, d.hosts[0], "zeroctl switch ack "+group.AckPending.Switch+" --reason 'a passing trouble'")
+		}
+	}
+}
+
+// tries types a person's command, and reports whether it has worked.
+func (d *side) tries(ctx context.Context, c *cost, host, script string) bool {
+	ctx, cancel := context.WithTimeout(ctx, d.patience)
+	defer cancel()
+	err := d.do(ctx, host, script)
+	if err != nil {
+		c.note("the person's command failed: %v", err)
+	}
+	return err == nil
 }

@@ -93,8 +93,8 @@ func (r *report) print(w io.Writer) error {
 	return err
 }
 
-func save(path string, reports []report) error {
-	text, err := json.MarshalIndent(reports, "", "  ")
+func save(path string, results any) error {
+	text, err := json.MarshalIndent(results, "", "  ")
 	if err != nil {
 		return err
 	}

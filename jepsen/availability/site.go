@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault/disk"
@@ -20,25 +21,29 @@ import (
 // site is the lab with both sides.
 type site struct {
 	options
+	layout       layout
 	lab          *hosts.Lab
 	network      *network
 	disks        map[string]*disk.Ext4
-	fleet, plain *side
+	fleet, plain *side      // a life has no plain server
+	powering     sync.Mutex // held while hosts boot
 }
 
 // side is the fleet or the plain server, with its application.
 type side struct {
 	*site
-	zero  bool // it is the fleet
-	hosts []string
-	port  string // for the application
-	app   *application
+	zero    bool // it is the fleet
+	hosts   []string
+	servers []string // the hosts with a database server, which come first
+	port    string   // for the application
+	app     *application
+	token   atomic.Pointer[string] // the last one that a command has printed
 }
 
 // withSite installs both sides, calls play, and removes everything.
-func withSite(ctx context.Context, o options, deb string, play func(*site) error) (err error) {
+func withSite(ctx context.Context, o options, l layout, deb string, play func(*site) error) (err error) {
 	undo := func(step func() error) { err = errors.Join(err, step()) }
-	image, err := filepath.Abs(filepath.Join(o.bin, "_image", "root"))
+	image, err := filepath.Abs(filepath.Join(o.bin, l.image()))
 	if err != nil {
 		return err
 	}
@@ -52,25 +57,29 @@ func withSite(ctx context.Context, o options, deb string, play func(*site) error
 		return err
 	}
 	defer undo(f.Close)
-	s := &site{options: o, disks: map[string]*disk.Ext4{}}
-	s.fleet = &side{site: s, zero: true, hosts: []string{"db1", "db2", "db3"}, port: "6033"}
-	s.plain = &side{site: s, hosts: []string{"db4"}, port: "3306"}
-	if s.lab, err = hosts.NewShapedLab(f, image, deb); err != nil {
+	s := newSite(o, l)
+	newLab, delay := hosts.NewShapedLab, roundTrip/2
+	if l.is("address") { // only a bridge lets an address move, and it delays no packet
+		newLab, delay = hosts.NewLab, 0
+	}
+	if s.lab, err = newLab(f, image, deb); err != nil {
 		return err
 	}
 	defer undo(s.close)
-	s.network = &network{lab: s.lab, faults: map[*side]linkFault{}}
-	for _, host := range slices.Concat(s.fleet.hosts, s.plain.hosts) {
-		volume, err := disk.NewExt4(ctx, disk.Config{Dir: s.lab.Dir(host), Image: filepath.Join(f.Dir(), host+".ext4"), SizeMiB: s.diskMiB()})
-		if err != nil {
-			return err
+	s.network = &network{lab: s.lab, delay: delay, faults: map[*strike]linkFault{}}
+	for _, d := range s.sides() {
+		for _, host := range d.hosts {
+			volume, err := disk.NewExt4(ctx, disk.Config{Dir: s.lab.Dir(host), Image: filepath.Join(f.Dir(), host+".ext4"), SizeMiB: s.diskMiB()})
+			if err != nil {
+				return err
+			}
+			s.disks[host] = volume
 		}
-		s.disks[host] = volume
 	}
 	if err := each(s.sides(), func(d *side) error { return d.install(ctx) }); err != nil {
 		return fmt.Errorf("install: %w", err)
 	}
-	if err := s.network.set(s.fleet, nil); err != nil {
+	if err := s.network.set(nil, nil); err != nil {
 		return err
 	}
 	for _, d := range s.sides() {
@@ -78,8 +87,21 @@ func withSite(ctx context.Context, o options, deb string, play func(*site) error
 			return err
 		}
 	}
-	log.Print("both sides are installed")
+	log.Print("the installation is done")
 	return play(s)
+}
+
+func newSite(o options, l layout) *site {
+	s := &site{options: o, layout: l, disks: map[string]*disk.Ext4{}}
+	three := []string{"db1", "db2", "db3"}
+	s.fleet = &side{site: s, zero: true, hosts: three, servers: three, port: "6033"}
+	if !l.is("three") {
+		s.fleet.servers = three[:2]
+	}
+	if !o.life {
+		s.plain = &side{site: s, hosts: []string{spareHost}, servers: []string{spareHost}, port: "3306"}
+	}
+	return s
 }
 
 // journalLines bounds what is kept of each host's journal.
@@ -96,6 +118,9 @@ func (s *site) close() (err error) {
 	if s.release != "" {
 		journals += "-" + s.release
 	}
+	for _, volume := range s.disks { // a process that waits for a frozen disk cannot be killed
+		err = errors.Join(err, volume.Heal())
+	}
 	err = errors.Join(err, s.lab.Close(), os.WriteFile(journals+".log", []byte(s.lab.Logs(journalLines)), 0o644))
 	for _, volume := range s.disks {
 		err = errors.Join(err, volume.Close())
@@ -103,7 +128,9 @@ func (s *site) close() (err error) {
 	return err
 }
 
-func (s *site) sides() []*side { return []*side{s.plain, s.fleet} }
+func (s *site) sides() []*side {
+	return slices.DeleteFunc([]*side{s.plain, s.fleet}, func(d *side) bool { return d == nil })
+}
 
 // do runs a script on a host.
 func (s *site) do(ctx context.Context, host, script string) error {
@@ -116,9 +143,9 @@ func (s *site) sqlScript(statements string) string {
 	return s.flavor + " -N <<'END_OF_SQL'\n" + statements + "\nEND_OF_SQL\n"
 }
 
-// hostAt returns the host of a HOST:PORT, or nothing if the side has no such host.
+// hostAt returns the host of a HOST:PORT, or nothing if the lab has no such host.
 func (d *side) hostAt(address string) string {
-	for _, host := range d.hosts {
+	for _, host := range d.lab.Hosts() {
 		if strings.HasPrefix(address, d.lab.Addr(host)+":") {
 			return host
 		}

@@ -29,7 +29,7 @@ func (d *side) wear(ctx context.Context) error {
 		return fmt.Errorf("fill the binary logs: %w", err)
 	}
 	limit := d.sqlScript(fmt.Sprint("SET GLOBAL max_connections = ", connections)) // a person's remedy may have raised it
-	return each(d.hosts, func(host string) error {
+	return each(d.servers, func(host string) error {
 		return d.do(ctx, host, limit+fmt.Sprintf(`rm -f /var/ballast
 			lacking=$(( $(stat -f -c '(%%a - %%b * %d / 100) * %%S' /var) ))
 			[ $lacking -le 0 ] || fallocate -l $lacking /var/ballast`, 100-diskPercent))
@@ -41,7 +41,7 @@ func (d *side) fillBinlogs(ctx context.Context) error {
 	if err != nil || full {
 		return err
 	}
-	err = each(d.hosts, func(host string) error {
+	err = each(d.servers, func(host string) error {
 		return d.do(ctx, host, d.sqlScript("PURGE BINARY LOGS TO '"+current[host]+"'; FLUSH LOCAL BINARY LOGS"))
 	})
 	if err != nil {
@@ -68,7 +68,7 @@ func (d *side) fillBinlogs(ctx context.Context) error {
 // binlogs returns each host's current binary log, and whether all are nearly full.
 func (d *side) binlogs(ctx context.Context) (current map[string]string, full bool, err error) {
 	current, full = map[string]string{}, true
-	for _, host := range d.hosts {
+	for _, host := range d.servers {
 		row, err := d.lab.Run(ctx, host, d.flavor+" -Ne 'SHOW BINARY LOGS' | tail -1")
 		if err != nil {
 			return nil, false, err

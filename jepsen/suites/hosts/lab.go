@@ -116,6 +116,16 @@ func (l *Lab) share(deb string) error {
 	)
 }
 
+// Share gives every host a copy of a file, and returns its path there.
+func (l *Lab) Share(file string) (string, error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	shared := filepath.Join(sharedMount, filepath.Base(file))
+	return shared, os.WriteFile(l.path(shared), content, 0o644)
+}
+
 // Close ends the hosts, and removes their cgroups and the network.
 func (l *Lab) Close() error { return errors.Join(l.cgroup.close(), l.net.Close()) }
 
@@ -134,7 +144,7 @@ func (l *Lab) Addr(name string) string {
 	return l.net.Addr(slices.Index(l.names, name)).String()
 }
 
-// Dir holds all that a host writes. A volume that is mounted there before Add becomes the host's disk; Wipe then fails.
+// Dir holds all that a host writes. A volume that is mounted there before Add becomes the host's disk.
 func (l *Lab) Dir(name string) string { return l.path("hosts", name) }
 
 // Add creates Debian hosts without zero, and powers them on.

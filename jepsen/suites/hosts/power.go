@@ -40,6 +40,12 @@ func (l *Lab) PowerOn(ctx context.Context, names ...string) error {
 	})
 }
 
+// IsOn reports whether a host has power.
+func (l *Lab) IsOn(name string) bool {
+	h, err := l.host(name)
+	return err == nil && h.Running()
+}
+
 // CutPower ends hosts at one moment. No process sees another die, and no peer gets a FIN. Unsynced writes survive.
 func (l *Lab) CutPower(names ...string) error {
 	const what = "cut the power of"
@@ -117,7 +123,7 @@ func (l *Lab) Wipe(ctx context.Context, names ...string) error {
 	if err := l.CutPower(names...); err != nil {
 		return err
 	}
-	if err := l.all("wipe", names, func(h *host) error { return errors.Join(os.RemoveAll(h.dir), l.furnish(h)) }); err != nil {
+	if err := l.all("wipe", names, func(h *host) error { return errors.Join(os.RemoveAll(h.files()), l.furnish(h)) }); err != nil {
 		return err
 	}
 	return l.PowerOn(ctx, names...)

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// end checks what only a whole life shows. The application rests from the last row on, so that the servers can be equal.
+func (l *life) end(ctx context.Context) error {
+	l.checkGrowth()
+	l.app.resting.Store(true)
+	const last = "the_end"
+	err := inOrder(ctx,
+		func(ctx context.Context) error { return l.app.exec(ctx, requestTimeout, 0, "DROP EVENT "+tickEvent) },
+		func(ctx context.Context) error { return l.newHost(ctx, spareHost) },
+		l.catchUp,
+		func(ctx context.Context) error {
+			return l.app.exec(ctx, requestTimeout, 0, "CREATE TABLE "+last+" (id INT PRIMARY KEY)")
+		})
+	if err != nil {
+		return err
+	}
+	restored := inOrder(ctx, l.typing(l.hosts[0], findScript(last, "create")), l.restoreOnSpareHost)
+	l.check(equalData, restored)
+	compared := l.servers
+	if restored == nil {
+		compared = append([]string{spareHost}, compared...)
+	}
+	l.check(equalData, l.compareTables(ctx, compared))
+	l.awaitNews(ctx, slowestNews, func() error { return l.newestSays("well") })
+	return nil
+}
+
+// restoreOnSpareHost types the manual's commands for a lost site, until the server runs.
+func (l *life) restoreOnSpareHost(ctx context.Context) error {
+	blocks, err := section("backup/disaster-recovery.md", "A lost site")
+	if err != nil {
+		return err
+	}
+	script, _, found := strings.Cut(blocks[0].Script, "zeroctl backup fetch")
+	if !found {
+		return errors.New("disaster-recovery.md no longer fetches the keepers' snapshot after the restore")
+	}
+	return l.types(ctx, spareHost, script)
+}
+
+// compareTables compares the checksums of the application's tables, without zero's own comparison.
+func (l *life) compareTables(ctx context.Context, hosts []string) error {
+	const checksums = `mariadb -Ne "SELECT CONCAT('CHECKSUM TABLE ', TABLE_SCHEMA, '.', TABLE_NAME, ';') FROM information_schema.TABLES
+		WHERE TABLE_SCHEMA IN ('shop', 'loaded') ORDER BY 1" | mariadb -N`
+	var first string
+	for i, host := range hosts {
+		sums, err := l.lab.Run(ctx, host, l.spell(checksums))
+		if err != nil {
+			return err
+		}
+		if i == 0 {
+			first = sums
+		}
+		if own, others := linesBeyond(sums, first), linesBeyond(first, sums); len(own)+len(others) > 0 || !strings.Contains(sums, "shop.writes") {
+			return fmt.Errorf("the tables differ: %s has %q, and %s has %q", host, own, hosts[0], others)
+		}
+	}
+	return nil
+}
+
+// linesBeyond returns the lines of a text that the other lacks.
+func linesBeyond(text, other string) (lines []string) {
+	for line := range strings.Lines(text) {
+		if !strings.Contains(other, line) {
+			lines = append(lines, strings.TrimSpace(line))
+		}
+	}
+	return lines
+}
