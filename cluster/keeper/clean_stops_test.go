@@ -107,6 +107,30 @@ func TestCleanStopOfReplicas(t *testing.T) {
 	})
 }
 
+// Without replicas the primary's last commits would wait, and MySQL would have to be killed.
+func TestReplicasStopAfterThePrimaryOfTheirSite(t *testing.T) {
+	t.Parallel()
+	for _, fences := range []bool{true, false} {
+		simnet.Bubble(t, func(t *testing.T) {
+			f, _ := apartWorld(t)
+			for _, a := range f.agents {
+				a.announcesStop(a.id)
+			}
+			f.hears(f.agents[0], true, "it stays the primary")
+			f.keepsWaiting(f.agents[1], f.agents[2])
+			f.agents[0].alsoSays(func(b *heartbeat) { b.ReadOnly = fences })
+			if !fences {
+				f.keepsWaiting(f.agents[1], f.agents[2])
+				<-time.After(5 * time.Second)
+			}
+			<-time.After(time.Second)
+			if v := only(t, f.agents[1].beat()).Stop; v == nil || !v.Ready {
+				t.Errorf("the primary is read-only: %t; the replica hears %+v", fences, v)
+			}
+		})
+	}
+}
+
 // A primary that fails the preflight stops at the time limit. Its failover leaves the group armed.
 func TestFailoverAfterACleanStop(t *testing.T) {
 	t.Parallel()

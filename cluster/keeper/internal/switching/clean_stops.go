@@ -24,6 +24,8 @@ const (
 	stopSwitches = 3
 	// stopReaders is how long a replica's stop waits for read-only transactions. The agent waits 30 s in all.
 	stopReaders = 20 * time.Second
+	// stopPrimary is how long a replica's stop waits for that of the primary.
+	stopPrimary = 15 * time.Second
 	// staleNames is how long DNS may give the old address of a keeper that has restarted.
 	staleNames = 30 * time.Second
 )
@@ -114,11 +116,21 @@ func (c *cleanStop) step(ctx context.Context, beat fleet.AgentBeat) (ready bool,
 	case g.Replica(c.address) == "": // the proxies learn with their next heartbeat that it serves no reads
 		return time.Since(c.began) > c.Times.HeartbeatInterval, "it is a replica outside the semi-sync set, and " + g.Datasources[g.Writable] + " is the primary"
 	case !c.atTurn(state, g).Stays(g.Datasources[g.Writable]) && len(c.others(state, g)) == 0:
+		if c.primaryCommits(g) {
+			return false, "it acknowledges the last commits of the primary, which stops too"
+		}
 		return c.heardAll(g), "it stays in the semi-sync set, because no other server keeps running"
 	case !slices.ContainsFunc(c.others(state, g), func(address string) bool { return state.Apart(g, address) == "" }):
 		return c.lastReplica(g, c.atTurn(state, g).Cost(c.address))
 	}
 	return false, "it leaves the semi-sync set once another replica acknowledges and has all its transactions"
+}
+
+// primaryCommits reports whether a stopping primary still takes writes. Without a replica its commits would wait, and on MySQL
+// its stop would end with a kill.
+func (c *cleanStop) primaryCommits(g *fsm.HostGroup) bool {
+	primary := c.Presence.Agent(g.Datasources[g.Writable])
+	return primary.Stopping != "" && primary.Answers() && !primary.ReadOnly && time.Since(c.began) < stopPrimary
 }
 
 // lastReplica is step for the only replica that acknowledges.
