@@ -8,7 +8,10 @@ readonly name=${1##*/} cgroup=$1/boot/payload
 shift
 for pid in $(cat "$cgroup/init.scope/cgroup.procs" 2>/dev/null); do
 	grep -qsE '^NSpid:.*\s1$' "/proc/$pid/status" || continue # a child of systemd that has not yet moved to its unit
-	! grep -qs ^systemd-shutdow "/proc/$pid/comm" || break # it would wait for each new shell
+	if grep -qs ^systemd-shutdow "/proc/$pid/comm"; then # it waits for each shell, and gets no SIGCHLD for one that is not its child
+		kill -CHLD "$pid" || true
+		break
+	fi
 	mkdir -p "$cgroup/shell"
 	echo 0 >"$cgroup/shell/cgroup.procs"
 	exec nsenter --target "$pid" --all --root --wd /usr/bin/env -i --chdir=/root \
