@@ -11,7 +11,7 @@
 // A block of the manual is fenced as "sh". Its first line is a comment that begins with "# on" and names hosts.
 // A block that was not run fails the test.
 //
-// TestYear installs with zeroctl setup, and plays reboots, patches, power cuts and upgrades. The flag -events picks among them.
+// TestSystemd installs with zeroctl setup, stops journald, freezes the daemons and keeps them from starting.
 // TestManual installs by hand, and goes on with the pages that restore a table, a host group and a site. The flag -night picks.
 // TestGuides types the runbook and the restores on a fleet of zeroctl setup, and TestReleasedFleet upgrades one that a release has made.
 // TestReadme types the README's installation, and TestMySQLFileCapability gives mysqld the capability that it has on RHEL.

@@ -46,7 +46,7 @@ func (b *Block) adapt(own *strings.Replacer) {
 
 // TestGuides types the guides as they stand, on the fleet that they describe.
 func TestGuides(t *testing.T) {
-	fleet.Variant(t, "TestYear")
+	fleet.Variant(t, "make life-short")
 	i := newInstaller(t, false, threeServers...)
 	i.desk = "db2"
 	i.run("db1", "zeroctl setup --group orders --yes")

@@ -46,7 +46,7 @@ func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...strin
 // TestManual installs the package as docs/by-hand/install.md says, injects faults, and follows docs/by-hand/hosts.md and docs/runbook.md.
 // An application writes throughout and must lose nothing, except what one of the nights gives up.
 func TestManual(t *testing.T) {
-	fleet.Variant(t, "TestYear")
+	fleet.Variant(t, "make life-short")
 	ctx := limit(t, 20*time.Minute)
 	install, operating := page(t, "by-hand/install.md"), page(t, "by-hand/hosts.md")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")

@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"flag"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
+
+var onlyEvents = flag.String("events", "", "after the installation, play only these scenes of TestOnCall, such as locks,disks")
 
 // TestOnCall plays what a DBA meets on call, on one fleet of setup.
 func TestOnCall(t *testing.T) {

@@ -5,14 +5,10 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
-
-// slowFirmware outlasts the leases and hung_after.
-const slowFirmware = 15 * time.Second
 
 // stopsCleanly runs an event that stops a host's server. A primary must move by one planned switch, and a replica causes none.
 func (y *year) stopsCleanly(what, host string, allowed cost, event func()) {
@@ -31,30 +27,6 @@ func (y *year) stopsCleanly(what, host string, allowed cost, event func()) {
 // other is a host of the fleet that is not this one.
 func (y *year) other(host string) string {
 	return y.hosts[(slices.Index(y.hosts, host)+1)%len(y.hosts)]
-}
-
-// reboots reboots every host in turn. In a second round, in reverse order, each stays off for slowFirmware.
-func (y *year) reboots() {
-	for _, host := range y.hosts {
-		y.stopsCleanly("a reboot of "+host, host, cost{down: []string{host}, brief: true}, func() {
-			y.must(y.lab.Reboot(y.ctx, host))
-			y.typesWith(strings.NewReplacer("db1", host), "operate/maintenance.md", "Reboot a host")
-		})
-	}
-	if !*long {
-		return
-	}
-	for _, host := range slices.Backward(y.hosts) {
-		y.desk = y.other(host)
-		y.stopsCleanly("a slow reboot of "+host, host, cost{down: []string{host}, brief: true}, func() {
-			y.must(y.lab.Shutdown(y.ctx, host))
-			off := time.Now()
-			for time.Since(off) < slowFirmware {
-				y.writing(host)
-			}
-			y.must(y.lab.PowerOn(y.ctx, host))
-		})
-	}
 }
 
 // patchNight reinstalls the server's package on each host. Its scripts stop and start the server, as in an unattended upgrade.
@@ -78,21 +50,6 @@ func (y *year) siteShutdown() {
 		y.Logf("the site was off after %.0f s", time.Since(began).Seconds())
 		y.must(y.lab.PowerOn(y.ctx, y.hosts...))
 	})
-}
-
-func (y *year) powerCut() {
-	y.during("a power cut of the site", cost{down: y.hosts}, func() {
-		y.must(y.lab.CutPower(y.hosts...))
-		y.must(y.lab.PowerOn(y.ctx, y.hosts...))
-	})
-}
-
-// upgrade installs a package of a higher version.
-func (y *year) upgrade() {
-	const next = sharedMount + "/zero_next.deb"
-	y.on(y.at(), `dpkg-deb --raw-extract zero_*.deb next; sed -i '/^Version:/s/$/+next/' next/DEBIAN/control
-		dpkg-deb -Znone --build next `+next+`; rm -r next`)
-	y.quietly("an upgrade of zero", y.at(), func() { y.upgradeTo(next) })
 }
 
 // upgradeTo installs a package under load, and restarts the daemons in the order of docs/operate/maintenance.md.
@@ -133,30 +90,3 @@ func (y *year) switchTo(host string) {
 	y.on(y.at(), command)
 }
 
-// replaceHost loses the primary's host for good. The writes resume before anybody types a command.
-func (y *year) replaceHost() {
-	y.desk = "db2"
-	y.switchTo("db3")
-	y.green()
-	y.during("db3 dies and is replaced", cost{down: []string{"db3"}, errors: inDoubt, failovers: 1}, func() {
-		y.must(y.lab.CutPower("db3"))
-		y.writing("db3")
-		y.must(y.lab.Wipe(y.ctx, "db3"))
-		y.installPackages("db3")
-		y.types("start/install.md", "A replaced host")
-		if failover := y.switches()[0]; failover.AckPending != nil { // stands in for the hour of auto_ack_after
-			y.on(y.at(), "zeroctl switch ack "+failover.ID)
-		}
-	})
-}
-
-func (y *year) addHost() {
-	if testing.Short() {
-		return
-	}
-	y.must(y.lab.Add(y.ctx, "db4"))
-	y.installPackages("db4")
-	y.during("db4 joins", cost{}, func() { y.types("start/install.md", "Later hosts") })
-	y.hosts = append(y.hosts, "db4")
-	y.during("db4 becomes the primary", cost{}, func() { y.switchTo("db4") })
-}

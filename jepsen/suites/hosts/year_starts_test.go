@@ -3,7 +3,6 @@ package hosts
 import (
 	"context"
 	"fmt"
-	"testing"
 	"time"
 )
 
@@ -24,9 +23,6 @@ func (y *year) daemonsCannotStart() {
 		y.on(host, `cd /etc/systemd/system; mkdir -p zero{keeper,proxy,agent}.service.d
 			printf '[Service]\nEnvironment=ZERO_HTTP=10.0.0.250:7000\n' | tee zero{proxy,agent}.service.d/broken.conf
 			printf '[Service]\nExecStartPre=/bin/sleep infinity\n' >zerokeeper.service.d/broken.conf`)
-		if testing.Short() { // saves the 30 s that the server waits for its agent
-			y.on(host, "sed -i.whole 's/zeroagent await-start$/& --wait 1s/' /usr/share/zero/"+server+"-zero.conf")
-		}
 		y.must(y.lab.Reboot(y.ctx, host))
 		y.eventually(2*time.Minute, "the server's start", func(ctx context.Context) error {
 			_, err := y.lab.Run(ctx, host, "systemctl is-active "+server+" || { systemctl list-jobs; exit 1; }")
@@ -34,9 +30,6 @@ func (y *year) daemonsCannotStart() {
 		})
 		y.prints(host, server+" -Ne 'SELECT @@read_only'", "1")
 		y.on(host, "! systemctl is-active zero{keeper,proxy,agent}")
-		if testing.Short() {
-			y.on(host, "mv /usr/share/zero/"+server+"-zero.conf{.whole,}")
-		}
 		y.on(host, `rm /etc/systemd/system/zero*.service.d/broken.conf; systemctl daemon-reload
 			systemctl stop zero{keeper,proxy,agent}; systemctl start zero{keeper,proxy,agent}`)
 	})
@@ -55,7 +48,7 @@ func (y *year) stoppedInOrder(host string) {
 // refusedTruncation kills a MariaDB primary whose binary log ends with a MyISAM write behind an unacknowledged commit.
 // systemd does not repeat the start that the server then aborts.
 func (y *year) refusedTruncation() {
-	if y.mysql || testing.Short() {
+	if y.mysql {
 		return
 	}
 	host := y.primary()

@@ -51,11 +51,11 @@ func (y *year) journaldStops() {
 	}
 }
 
-// frozenDaemons stops the three daemons of a replica's host with SIGSTOP. After the upgrade, the proxy is a reloaded process.
+// frozenDaemons stops the three daemons of a replica's host with SIGSTOP. The proxy is a reloaded process, as after an upgrade.
 func (y *year) frozenDaemons() {
 	y.desk = y.primary()
 	host := y.other(y.desk)
-	y.on(host, "until systemctl show --value -p WatchdogUSec zeroproxy | grep '^[1-9]'; do sleep 0.5; done") // a reload turns it off briefly
+	y.on(host, "systemctl reload zeroproxy; until systemctl show --value -p WatchdogUSec zeroproxy | grep '^[1-9]'; do sleep 0.5; done") // a reload turns it off briefly
 	y.during("the daemons of "+host+" freeze", cost{down: []string{host}}, func() {
 		y.on(host, "kill -STOP "+mainPIDs+`
 			for unit in zero{keeper,proxy,agent}; do
@@ -64,7 +64,7 @@ func (y *year) frozenDaemons() {
 	})
 }
 
-// priorities checks that journalctl -p warning shows each daemon's warnings of the year, and not its notes.
+// priorities checks that journalctl -p warning shows each daemon's warnings, and not its notes.
 func (y *year) priorities() {
 	const note = "starting: version="
 	for _, daemon := range zeroUnits {
@@ -77,7 +77,7 @@ func (y *year) priorities() {
 			}
 		}
 		if warnings == 0 {
-			y.Errorf("journalctl -p warning shows nothing of %s, after a power cut and a dead host", daemon)
+			y.Errorf("journalctl -p warning shows nothing of %s", daemon)
 		}
 		if !strings.Contains(y.journal(daemon, "info"), "\n"+note) {
 			y.Errorf("no entry of %s begins with %q", daemon, note)

@@ -3,7 +3,6 @@ package hosts
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,15 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
-
-var onlyEvents = flag.String("events", "", "after the installation, play only these events of the year, such as reboots,upgrade")
-
-// rareEvents wait for systemd's timeouts, so -short leaves them out.
-var rareEvents = []string{"journald", "watchdog", "unstartable"}
 
 // Times that -long asserts, with the machine to itself.
 const (
@@ -27,15 +22,10 @@ const (
 	longestPause  = 500 * time.Millisecond
 )
 
-// TestYear types docs/start/install.md, and then plays a year of an ordinary site under load.
-func TestYear(t *testing.T) { playYear(t, false) }
+// TestSystemd types docs/start/install.md, and then breaks what the units rely on. make life has the reboots, patches and upgrades.
+func TestSystemd(t *testing.T) { playSystemd(t, false) }
 
-func TestMySQLYear(t *testing.T) {
-	if !*long {
-		t.Skip("takes minutes: run with -long")
-	}
-	playYear(t, true)
-}
+func TestMySQLSystemd(t *testing.T) { playSystemd(t, true) }
 
 // year is a site whose hosts each carry a keeper, a proxy, an agent and a server.
 type year struct {
@@ -46,35 +36,17 @@ type year struct {
 	clients clients
 }
 
-func playYear(t *testing.T, mysql bool) {
+func playSystemd(t *testing.T, mysql bool) {
+	fleet.Lengthy(t)
 	y := &year{hosts: []string{"db1", "db2", "db3"}, page: page(t, "start/install.md")}
 	y.operator = newSite(t, mysql, y.hosts...)
 	y.freshPackage("db3")
 	y.install()
-	for _, event := range []struct {
-		name string
-		play func()
-	}{
-		{"reboots", y.reboots},
-		{"patches", y.patchNight},
-		{"shutdown", y.siteShutdown},
-		{"power", y.powerCut},
-		{"journald", y.journaldStops},
-		{"upgrade", y.upgrade},
-		{"watchdog", y.frozenDaemons},
-		{"unstartable", y.daemonsCannotStart},
-		{"truncation", y.refusedTruncation},
-		{"replacement", y.replaceHost},
-		{"growth", y.addHost},
-	} {
-		usual := !testing.Short() || !slices.Contains(rareEvents, event.name)
-		if *onlyEvents == "" && usual || slices.Contains(strings.Split(*onlyEvents, ","), event.name) {
-			event.play()
-		}
-	}
-	if *onlyEvents == "" {
-		y.priorities()
-	}
+	y.journaldStops()
+	y.frozenDaemons()
+	y.daemonsCannotStart()
+	y.refusedTruncation()
+	y.priorities()
 	y.whole(y.hosts...)
 	y.purge("db1")
 }
