@@ -89,4 +89,3 @@ func (y *year) switchTo(host string) {
 	})
 	y.on(y.at(), command)
 }
-
