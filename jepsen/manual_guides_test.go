@@ -94,11 +94,11 @@ func (b fencedBlock) needsTest() bool {
 	return b.language == "sh" || shellCommand.MatchString(b.lines[0])
 }
 
-// namedWithPages returns, for each page below docs/, the strings of the test files that name it.
+// namedWithPages returns, for each page below docs/, the strings of those files of the suites and of make life that name it.
 func namedWithPages(t *tree) map[string][]string {
 	named := map[string][]string{}
 	for _, f := range t.source {
-		if !f.test || !within(f.dir, "jepsen/suites") {
+		if types := f.test && within(f.dir, "jepsen/suites") || f.dir == "jepsen/availability"; !types {
 			continue
 		}
 		var texts []string

@@ -3,8 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // spareHost is the host that joins later, and at the end gets the restored backup.
@@ -13,7 +16,22 @@ const spareHost = "db4"
 const installPage, maintenancePage = "start/install.md", "operate/maintenance.md"
 
 func (j *job) reboot(ctx context.Context) error {
-	return j.try(func(ctx context.Context) error { return j.lab.Reboot(ctx, j.struck...) })(ctx)
+	return inOrder(ctx, j.try(func(ctx context.Context) error { return j.lab.Reboot(ctx, j.struck...) }), j.untilHealthy)
+}
+
+// untilHealthy types the manual's loop around zeroctl status. It gives up silently, because the step's checks call a person.
+func (j *job) untilHealthy(ctx context.Context) error {
+	blocks, err := section(maintenancePage, "Reboot a host")
+	if err != nil {
+		return err
+	}
+	bounded, cancel := context.WithTimeout(ctx, j.patience)
+	defer cancel()
+	loop := fmt.Sprintf("timeout %.0f bash <<'END'\n%sEND", j.patience.Seconds(), blocks[0].Script)
+	if testkit.Poll(bounded, lookEvery, func(context.Context) error { return j.do(bounded, j.desk, loop) }) != nil { // a fault may stop that host
+		j.cost.note("the fleet did not become healthy during the command")
+	}
+	return ctx.Err()
 }
 
 func (j *job) shutDownSite(ctx context.Context) error {

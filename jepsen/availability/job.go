@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // command is work of an operator, as the manual's first ten pages describe it.
@@ -95,17 +93,6 @@ func (j *job) asApp(statements ...string) func(context.Context) error {
 		}
 		return nil
 	})
-}
-
-// untilHealthy is the manual's loop around zeroctl status. It gives up silently, because the step's checks call a person.
-func (j *job) untilHealthy(ctx context.Context) error {
-	bounded, cancel := context.WithTimeout(ctx, j.patience)
-	defer cancel()
-	err := testkit.Poll(bounded, lookEvery, func(context.Context) error { return j.do(bounded, j.desk, "zeroctl status") })
-	if err != nil {
-		j.cost.note("the fleet was not healthy between two parts of the command")
-	}
-	return ctx.Err()
 }
 
 // other returns a host with a database server that is not this one.
