@@ -41,7 +41,7 @@ func (l *life) restoreOnSpareHost(ctx context.Context) error {
 	}
 	script, _, found := strings.Cut(blocks[0].Script, "zeroctl backup fetch")
 	if !found {
-		return errors.New("disaster-recovery.md no longer fetches the keepers' snapshot after the restore")
+		return errors.New("the first block of \"A lost site\" in disaster-recovery.md lacks zeroctl backup fetch, which marks the end of the server's restore")
 	}
 	return l.types(ctx, spareHost, script)
 }
