@@ -81,6 +81,10 @@ func (s *Server) EndIdleSessions(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
+	if pause := s.TransactionsFresh(); pause > 0 && !wait.Sleep(ctx, pause) {
+		return ctx.Err()
+	}
+	s.TransactionsRead()
 	sessions, err := c.Clients(ctx, ClientsWithTrxQuery+" AND p.COMMAND = 'Sleep' AND t.trx_id IS NULL")
 	if err != nil {
 		return err
