@@ -135,6 +135,18 @@ var fileCases = map[*statefile.Row]fileCase{
 		}),
 		stored: "shop.t",
 	},
+	statefile.PrimaryEvents: {
+		damaged: func(r *rig) bool {
+			view, err := r.clientWatcher().ReadView(r.t.Context())
+			return err == nil && len(view.PrimaryEvents) == 0
+		},
+		write: goesOn(func(r *rig) {
+			w := r.clientWatcher()
+			w.Granted([]api.Grant{{PrimaryEvents: []string{"shop.tick"}}})
+			briefly(w.Run)
+		}),
+		stored: "shop.tick",
+	},
 
 	// This package cannot import the owners of these three. TestStateFiles in agent/mysql/internal/core drives them.
 	statefile.ReplicationTLS: withoutOwner(statefile.ReplicationTLS),
@@ -344,9 +356,14 @@ func (r *rig) stoppedServer() *mysql.Server {
 	return s
 }
 
+// plainView is a server that shows its clients nothing special.
+type plainView struct{ *mysql.Server }
+
+func (plainView) ClientView(context.Context) (api.ClientView, error) { return api.ClientView{}, nil }
+
 func (r *rig) clientWatcher() *clients.Watcher {
 	return clients.New(clients.Config{
-		Database: r.stoppedServer(), Dir: r.dir, Trouble: func() error { return nil }, Alarms: r.alarms, Log: r.log, Timeout: time.Second,
+		Database: plainView{r.stoppedServer()}, Dir: r.dir, Trouble: func() error { return nil }, Alarms: r.alarms, Log: r.log, Timeout: time.Second,
 	})
 }
 

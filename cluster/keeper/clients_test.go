@@ -181,3 +181,35 @@ func TestEventsGoOn(t *testing.T) {
 		}
 	})
 }
+
+// The primary's host dies with the leader, so only the replicas' agents know which events ran.
+func TestEventsGoOnUnderANewLeader(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, tuning{})
+		replica := api.ClientView{Asleep: []string{"shop.off", "shop.tick"}}
+		shows(f.agents[0], api.ClientView{Events: []string{"shop.tick"}})
+		shows(f.agents[1], replica)
+		shows(f.agents[2], replica)
+		beatOnce(f.agents)
+		replica.PrimaryEvents = f.agents[1].beat().Grants[0].PrimaryEvents
+		if !slices.Equal(replica.PrimaryEvents, []string{"shop.tick"}) {
+			t.Fatalf("a replica is told that %v run", replica.PrimaryEvents)
+		}
+		shows(f.agents[1], replica)
+		if again := f.agents[1].beat().Grants[0].PrimaryEvents; again != nil {
+			t.Errorf("it is told %v again", again)
+		}
+		wantStates(t, f.ended(f.startSwitch(1)), wayDone...)
+		f.leader().keeper.Load().fleet.Presence.Reset()
+		if told := f.agents[2].beat().Grants[0].PrimaryEvents; told != nil {
+			t.Errorf("a leader that has not heard the primary says that %v run", told)
+		}
+		if wake := f.agents[1].beat().Grants[0].Events; !slices.Equal(wake, []string{"shop.tick"}) {
+			t.Errorf("the new primary is told to enable %v", wake)
+		}
+		if told := f.agents[2].beat().Grants[0].PrimaryEvents; !slices.Equal(told, []string{"shop.tick"}) {
+			t.Errorf("before that is done, the other replica is told that %v run", told)
+		}
+	})
+}

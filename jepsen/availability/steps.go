@@ -23,7 +23,7 @@ var lifeFaults = slices.Concat(catalogue, slices.DeleteFunc(slices.Clone(undrawn
 
 // fixedLives are those of make life-short and make life-control.
 var fixedLives = map[string]string{
-	"short-mariadb": "mistyped@primary,gap-all:3s,reboot@primary,crash@primary+gap-replicas:1s~800ms,crash@primary+damaged-mark@replica~4s,power-cut:1s,replace-host@replica",
+	"short-mariadb": "mistyped@primary,gap-all:3s,reboot@primary,crash@primary+gap-replicas:1s~800ms,crash@primary+damaged-mark@replica~4s,power-cut:1s,replace-host@primary",
 	"short-mysql":   "patch@primary,crash@primary+set~500ms,shutdown",
 	// The commits that wait in the gap reach the replicas after the crash.
 	"control": "crash@primary+gap-replicas:1s~800ms,crash@primary+gap-replicas:1s~800ms",

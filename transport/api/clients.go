@@ -12,6 +12,8 @@ type ClientView struct {
 	// disabled because they arrived by replication.
 	Events []string `json:"events,omitempty"`
 	Asleep []string `json:"asleep,omitempty"`
+	// PrimaryEvents is the last Grant.PrimaryEvents. After a promotion, it lists only those that are still in Asleep.
+	PrimaryEvents []string `json:"primaryEvents,omitempty"`
 	// NoEvents is why the agent would not enable the previous primary's events; empty when no reason is known.
 	NoEvents string `json:"noEvents,omitempty"`
 	// Refused lists the configured users that cannot log in, with the error. Proxies test the logins, because

@@ -61,16 +61,19 @@ type Watcher struct {
 	xa      xaAges
 	damaged map[string]string // the last result of Tables
 
+	primaryEvents []string // see api.ClientView.PrimaryEvents
+
 	filing sync.Mutex // a leaf; guards the file of past filters
 
-	owed   []string // of Run: events that could not be enabled
-	stored told     // of Run: what was last written to verdict.json
+	owed         []string // of Run: events that could not be enabled
+	stored       told     // of Run: what was last written to verdict.json
+	storedEvents []string // of Run: what was last written to events.json
 }
 
 // New returns a Watcher that has not read its server yet.
 func New(cfg Config) *Watcher {
-	t := readTold(cfg.Dir)
-	w := &Watcher{cfg: cfg, wake: make(chan struct{}, 1), told: t, stored: t}
+	t, events := readTold(cfg.Dir), readPrimaryEvents(cfg.Dir)
+	w := &Watcher{cfg: cfg, wake: make(chan struct{}, 1), told: t, stored: t, primaryEvents: events, storedEvents: events}
 	w.filtersFile().OnClear(&w.filing, w.refresh) // the cached view shows the past filters
 	return w
 }
@@ -81,12 +84,15 @@ func (w *Watcher) Granted(grants []api.Grant) {
 	events := eventsToWake(grants, address)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	before := w.told
+	before, eventsBefore := w.told, w.primaryEvents
 	if len(grants) > 0 {
 		w.told = told{Errant: grants[0].Errant, Drift: grants[0].Drift, Uncompared: grants[0].Uncompared}
 		w.leads = grants[0].Primary.Address == address
+		if grants[0].PrimaryEvents != nil {
+			w.primaryEvents = grants[0].PrimaryEvents
+		}
 	}
-	if slices.Equal(events, w.events) && w.told == before {
+	if slices.Equal(events, w.events) && w.told == before && slices.Equal(w.primaryEvents, eventsBefore) {
 		return
 	}
 	w.events = events
@@ -113,6 +119,7 @@ func (w *Watcher) View() *api.ClientView {
 func (w *Watcher) Run(ctx context.Context) {
 	for warned := false; ctx.Err() == nil; {
 		w.storeTold()
+		w.storePrimaryEvents()
 		pause := min(w.wakeEvents(ctx), cmp.Or(w.cfg.Every, viewEvery))
 		_, err := w.ReadView(ctx)
 		away := errors.Is(err, mysql.ErrUnreachable) || mysql.ShuttingDown(err)
@@ -136,6 +143,9 @@ func (w *Watcher) Run(ctx context.Context) {
 func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
 	defer cancel()
+	w.mu.Lock()
+	led := w.leads // a view from before the promotion may lack events that were still in the relay log
+	w.mu.Unlock()
 	view, err := w.cfg.Database.ClientView(ctx)
 	w.mu.Lock()
 	leads := w.leads
@@ -152,7 +162,10 @@ func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	view.Damaged = w.damaged
+	if led && w.leads {
+		w.primaryEvents = stillAsleep(w.primaryEvents, view.Asleep)
+	}
+	view.Damaged, view.PrimaryEvents = w.damaged, w.primaryEvents
 	w.view = &view
 	return &view, nil
 }

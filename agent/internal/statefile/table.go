@@ -92,6 +92,11 @@ var (
 		Storage: Synced, Failure: Repeated,
 		Damage: AssumeWorst, Consequence: "The replica counts as drifted until a keeper answers.",
 	})
+	PrimaryEvents = declare(Row{
+		Name: "events.json", Content: "the scheduled events that run on the primary, and that a promotion enables here",
+		Storage: Synced, Failure: Repeated,
+		Damage: Ignore, Consequence: "The keepers send the list again.",
+	})
 )
 
 // The settings of replication.

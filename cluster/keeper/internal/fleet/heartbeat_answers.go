@@ -133,6 +133,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 			_, one.ClosedForClone = s.closedForClone(state, g)
 		} else {
 			tellVerdict(&one, s.describe(state, g, address))
+			one.PrimaryEvents = s.primaryEvents(state, g, address)
 			one.Replaced = s.replaced(state, g, address)
 			one.InUse = InUse(s.fleet.Presence.Proxy, state, g, address)
 		}

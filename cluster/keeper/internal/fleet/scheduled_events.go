@@ -9,7 +9,8 @@ import (
 
 // eventsToWake lists the scheduled events that ran on a former primary and that replication disabled on this one. An event that
 // replication had disabled on a former primary too says nothing of the operator's wish, so the primary before that one decides.
-// Before a site's promotion, that was the source.
+// Before a site's promotion, that was the source. If this leader has not heard a former primary's agent, the list decides
+// that the new primary's agent has kept from its time as a replica.
 func (s *Server) eventsToWake(state *fsm.State, g *fsm.HostGroup) []string {
 	primary := g.Datasources[g.Writable]
 	beat := s.fleet.Presence.Agent(primary)
@@ -18,10 +19,11 @@ func (s *Server) eventsToWake(state *fsm.State, g *fsm.HostGroup) []string {
 	}
 	var wake []string
 	asleep := slices.Clone(beat.Clients.Asleep)
+	kept := beat.Clients.PrimaryEvents
 	for _, former := range formerPrimaries(state, g) {
 		beat := s.fleet.Presence.Agent(former)
 		if beat.Clients == nil {
-			return wake // earlier primaries may be out of date
+			return append(wake, among(asleep, kept)...) // earlier primaries may be out of date
 		}
 		asleep = slices.DeleteFunc(asleep, func(name string) bool {
 			if slices.Contains(beat.Clients.Events, name) {
@@ -31,8 +33,29 @@ func (s *Server) eventsToWake(state *fsm.State, g *fsm.HostGroup) []string {
 			return !slices.Contains(beat.Clients.Asleep, name)
 		})
 	}
-	ran := g.Site.SourceEvents()
-	return append(wake, slices.DeleteFunc(asleep, func(name string) bool { return !slices.Contains(ran, name) })...)
+	return append(wake, among(asleep, slices.Concat(g.Site.SourceEvents(), kept))...)
+}
+
+func among(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !slices.Contains(others, name) })
+}
+
+// primaryEvents returns Grant.PrimaryEvents for a replica. It includes the events that the primary has yet to enable. In a
+// standby site the list is empty, because the site's record has the source's events.
+func (s *Server) primaryEvents(state *fsm.State, g *fsm.HostGroup, replica string) []string {
+	primary, own := s.fleet.Presence.Agent(g.Datasources[g.Writable]).Clients, s.fleet.Presence.Agent(replica).Clients
+	if primary == nil || own == nil {
+		return nil
+	}
+	events := []string{}
+	if g.Site.Writes() {
+		events = append(append(events, primary.Events...), s.eventsToWake(state, g)...)
+		slices.Sort(events)
+	}
+	if slices.Equal(events, own.PrimaryEvents) {
+		return nil
+	}
+	return events
 }
 
 // formerPrimaries lists the group's earlier primaries since its site's promotion, latest first, except the current one.
