@@ -64,8 +64,11 @@ func (l *life) watchStatus(ctx context.Context) {
 		if l.ask(ctx, "status", &now) != nil {
 			continue
 		}
-		h := l.app.history()
-		if text := h.contradiction(now, asked); text != "" && text == h.contradiction(now, time.Now()) {
+		text := l.app.history().contradiction(now, asked)
+		if text != "" && !now.Healthy && sleep(ctx, statusEvery) != nil { // status may name an outage in its first second
+			return
+		}
+		if text != "" && text == l.app.history().contradiction(now, time.Now()) {
 			l.found(truth, "%s", text)
 		}
 	}

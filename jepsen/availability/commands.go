@@ -59,7 +59,7 @@ func (j *job) set(ctx context.Context, name string, value int, then ...func(cont
 }
 
 func (j *job) editConfiguration(ctx context.Context) error {
-	value := 1000 + j.number
+	value := 2000 + j.number
 	return choose(j.chosen.keys, "max_conn", value, func() error {
 		return j.atDesk("%s", editScript(setInGroup("max_conn", fmt.Sprint(value))))(ctx)
 	})
