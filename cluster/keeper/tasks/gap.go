@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
@@ -11,6 +12,8 @@ import (
 const (
 	byGap    = "archive-gap"    // the author of a backup that a gap has started
 	gapPause = 15 * time.Minute // after such a backup; each other recent one makes the pause four times longer
+	// retryPause follows the first such backup that goes wrong, because a reboot or a clone of its server is the usual cause.
+	retryPause = 20 * time.Second
 )
 
 // gapSource returns the server of the full backup that a gap in the archive needs now, or "".
@@ -35,21 +38,24 @@ func (v view) mayBackUp(by string, seen time.Time) bool {
 		}
 	}
 	pause := time.Duration(0)
-	var last time.Time
-	for _, t := range v.tasks {
+	var last, failed time.Time
+	for _, t := range slices.Backward(v.tasks) {
 		ended := time.Unix(0, t.Ended)
 		switch {
 		case t.Key.Kind != fsm.TaskBackup:
 		case t.Running(), t.Outcome.State == fsm.TaskDone && ended.Add(heardWithin).After(seen): // the audit does not know that backup yet
 			return false
-		case t.By == by && v.now.Sub(ended) < remembered:
+		case t.By != by || v.now.Sub(ended) >= remembered:
+		case wentWrong(t.Outcome) && failed.IsZero():
+			failed = ended
+		default:
 			pause = min(max(4*pause, gapPause), longestPause)
 			if ended.After(last) {
 				last = ended
 			}
 		}
 	}
-	return !v.now.Before(last.Add(pause))
+	return !v.now.Before(last.Add(pause)) && !v.now.Before(failed.Add(retryPause))
 }
 
 // heardWithin allows for the age of a heartbeat.

@@ -22,9 +22,11 @@ func TestGapStartsABackup(t *testing.T) {
 		{"a running backup", all(gap, had("c", fsm.TaskBackup, fsm.TaskRunning, 0)), ""},
 		{"a backup after the audit", all(gap, had("c", fsm.TaskBackup, fsm.TaskDone, time.Second)), ""},
 		{"a backup before the audit", all(gap, had("c", fsm.TaskBackup, fsm.TaskDone, 2*time.Minute)), "b"},
-		{"a recent attempt", all(gap, tried(gapPause-time.Second)), ""},
-		{"an older attempt", all(gap, tried(gapPause)), "b"},
-		{"two attempts", all(gap, tried(gapPause), tried(time.Hour)), ""},
+		{"a first failure just now", all(gap, tried(retryPause-time.Second)), ""},
+		{"a first failure", all(gap, tried(retryPause)), "b"},
+		{"a recent second failure", all(gap, tried(gapPause-time.Second), tried(time.Hour)), ""},
+		{"an older second failure", all(gap, tried(gapPause), tried(time.Hour)), "b"},
+		{"three failures", all(gap, tried(gapPause), tried(time.Hour), tried(2*time.Hour)), ""},
 	} {
 		if got := night(d.change).gapSource(); got != d.want {
 			t.Errorf("%s: %q, want %q", d.name, got, d.want)
