@@ -12,9 +12,9 @@ import (
 // growthAllowed is how much each figure of a daemon may rise beyond half of its early value.
 var growthAllowed = map[string]float64{"process_resident_memory_bytes": 32 << 20, "go_goroutines": 20, "process_open_fds": 20, "files_in_its_directory": 20}
 
-const processStart = "process_start_time_seconds"
+const processStart, isLeader = "process_start_time_seconds", "zero_cluster_is_leader"
 
-// figuresScript prints lines of DAEMON NAME VALUE. A daemon's start comes first.
+// figuresScript prints lines of DAEMON NAME VALUE. A daemon's start and role come first.
 var figuresScript = `for daemon in keeper:7101 proxy:7201 agent:7301; do
 	[ -d /var/lib/zero/${daemon%:*} ] || continue
 	exec 3<>/dev/tcp/127.0.0.1/${daemon#*:}
@@ -22,15 +22,16 @@ var figuresScript = `for daemon in keeper:7101 proxy:7201 agent:7301; do
 	metrics=$(cat <&3)
 	{
 		grep '^` + processStart + ` ' <<<$metrics
+		grep '^` + isLeader + ` ' <<<$metrics || echo ` + isLeader + ` 0
 		grep -E '^(` + strings.Join(slices.Collect(maps.Keys(growthAllowed)), "|") + `) ' <<<$metrics
 		echo files_in_its_directory $(find /var/lib/zero/${daemon%:*} -type f 2>/dev/null | wc -l)
 	} | sed "s/^/${daemon%:*} /"
 done`
 
-// series is one figure of one process.
+// series is one figure of one process in one role, because a leading keeper has twice the goroutines.
 type series struct {
 	host, daemon, figure string
-	started              float64
+	started, leads       float64
 }
 
 // sampleDaemons adds each daemon's figures.
@@ -52,6 +53,8 @@ func (l *life) sampleDaemons(ctx context.Context) error {
 				return fmt.Errorf("the figure %q of %s: %w", line, host, err)
 			case s.figure == processStart:
 				s.started = value
+			case s.figure == isLeader:
+				s.leads = value
 			default:
 				l.figures[s] = append(l.figures[s], value)
 			}
@@ -61,7 +64,7 @@ func (l *life) sampleDaemons(ctx context.Context) error {
 }
 
 // keptGrowing reports whether each third of the values lies above the one before, and the last far above the first.
-// So a single rise, as of a keeper that becomes the leader, does not count.
+// So a single rise does not count.
 func keptGrowing(values []float64, allowed float64) bool {
 	third := len(values) / 3
 	if third < 2 {
