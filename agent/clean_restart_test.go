@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -34,6 +35,36 @@ func TestCleanRestartDuringALongWrite(t *testing.T) {
 			eventually(t, "it is killed", func() bool { return r.db.called("Kill") > 0 })
 			if left := clock.Until(next.leaseEnd()); left < 0 {
 				t.Errorf("killed %v after the end of the lease", -left)
+			}
+		})
+	}
+}
+
+func TestSlowLoopsAwaitTheRenewalOfAnInheritedLease(t *testing.T) {
+	for name, c := range map[string]struct {
+		away, keepersAway, from, to time.Duration
+	}{
+		"a quick restart":  {0, 300 * time.Millisecond, 300 * time.Millisecond, 500 * time.Millisecond},
+		"no keeper":        {0, time.Minute, renewalWait, renewalWait},
+		"an expired lease": {time.Minute, time.Minute, 0, 0},
+	} {
+		simnet.Run(t, name, func(t *testing.T) {
+			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}, length: clock.Default}
+			r := newRig(t, fenced())
+			stop := r.runUntil(k)
+			eventually(t, "it is writable", func() bool { return !r.db.readOnly() && k.count() > 3 })
+			stop()
+			ok(t, r.Close())
+			time.Sleep(c.away)
+
+			k.set(func() { k.down = true })
+			defer time.AfterFunc(c.keepersAway, func() { k.set(func() { k.down = false }) }).Stop()
+			next, started := reopen(t, r.dir, r.db), time.Now()
+			next.run(k)
+			waited := time.Duration(-1)
+			next.AfterRenewal(func(context.Context) { waited = time.Since(started) })(t.Context())
+			if waited < c.from || waited > c.to {
+				t.Errorf("the loop began after %v, want %v to %v", waited, c.from, c.to)
 			}
 		})
 	}

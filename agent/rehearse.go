@@ -46,7 +46,7 @@ func (a *Agent) wireRehearsal() {
 		Address: a.db.Address(), Dir: a.cfg.DataDir, ServerConf: a.cfg.ServerConf, Database: unless[rehearsal.Database](a.lacks.rehearsal, a.db),
 		Accounts: accounts, Every: a.cfg.RehearseEvery, Scene: a.scene, Switching: a.Switching,
 	})
-	a.loops = append(a.loops, a.rehearsal.Run)
+	a.loops = append(a.loops, a.AfterRenewal(a.rehearsal.Run))
 }
 
 func (a *Agent) scene() rehearsal.Scene {

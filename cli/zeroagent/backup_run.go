@@ -75,7 +75,7 @@ func openRun(parent *host, o *options, id string) (_ *backupRun, err error) {
 		if h.secrets, err = o.backup.storage.Fingerprint(os.LookupEnv, o.dev); err != nil {
 			return nil, err
 		}
-		h.loops = append(h.loops, h.watchServer)
+		h.loops = append(h.loops, h.agent.AfterRenewal(h.watchServer))
 	}
 	if o.canBackup() {
 		unguarded, err := o.openStorage()
@@ -101,7 +101,7 @@ func openRun(parent *host, o *options, id string) (_ *backupRun, err error) {
 	if err != nil {
 		return nil, err
 	}
-	h.loops = append(h.loops, h.binlogs.Run)
+	h.loops = append(h.loops, h.agent.AfterRenewal(h.binlogs.Run))
 	return h, nil
 }
 

@@ -44,6 +44,8 @@ type Lease struct {
 	file       diskwrite.Writer
 	wake       chan struct{} // wakes the Fencer
 	secured    chan struct{}
+	renewed    chan struct{}
+	renewOnce  sync.Once
 	secureOnce sync.Once
 	guarded    atomic.Bool // the guard process works
 
@@ -77,13 +79,15 @@ type Lease struct {
 // Open returns the lease of a starting agent with the memory m. If the previous process's lease is resumed, serverPID is
 // the server's process of that time. Otherwise the server counts as writable until the Fencer has fenced it.
 func Open(cfg Config, m rolestate.Memory) (l *Lease, serverPID int) {
-	l = &Lease{cfg: cfg, wake: make(chan struct{}, 1), secured: make(chan struct{}), changed: make(chan struct{})}
+	l = &Lease{cfg: cfg, wake: make(chan struct{}, 1), secured: make(chan struct{}), renewed: make(chan struct{}), changed: make(chan struct{})}
 	l.forWrites = m.Site.Writes()
 	l.takePost()
 	serverPID, resumed := l.resume(m)
 	if resumed { // R14: a planned restart interrupts no writes
 		l.Secure()
 		cfg.Log.Info("took up the lease of the process before", "stamp", m.Stamp)
+	} else {
+		l.noteRenewal()
 	}
 	return l, serverPID
 }
@@ -93,6 +97,11 @@ func (l *Lease) Secure() { l.secureOnce.Do(func() { close(l.secured) }) }
 
 // Secured is closed by Secure. Until then a starting agent sends no heartbeat and answers no request (R14).
 func (l *Lease) Secured() <-chan struct{} { return l.secured }
+
+func (l *Lease) noteRenewal() { l.renewOnce.Do(func() { close(l.renewed) }) }
+
+// Renewed is closed, unless the lease of the process before awaits a keeper's first answer.
+func (l *Lease) Renewed() <-chan struct{} { return l.renewed }
 
 // Term returns the newest lease's end and times. The end is zero before the first lease.
 func (l *Lease) Term() (end clock.Instant, times clock.Times) {

@@ -19,6 +19,7 @@ type Holder struct {
 
 // Renew updates the lease from a keeper's answer. sent is the heartbeat's send time.
 func (l *Lease) Renew(sent clock.Instant, answer api.HeartbeatAnswer, h Holder) {
+	defer l.noteRenewal()
 	m, open := h.Memory, false
 	for _, g := range answer.Grants {
 		if g.HostGroup == m.HostGroup && m.Stale(g.Stamp) {
