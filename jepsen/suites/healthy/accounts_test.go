@@ -2,6 +2,7 @@ package healthy
 
 import (
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
@@ -66,9 +67,17 @@ var accountEntries = []*entry{
 func revoked(privilege, counterpart string) *entry {
 	name := "revoked-" + strings.NewReplacer(" ", "-", "_", "-").Replace(strings.ToLower(privilege))
 	return &entry{name: name, kinds: kinds("agent-privileges"), do: func(_ *site, r *server) effect {
-		r.local("REVOKE " + pick(privilege, counterpart) + " ON *.* FROM " + agentUsers)
+		r.local("REVOKE " + pick(privilege+withSuper(privilege), counterpart) + " ON *.* FROM " + agentUsers)
 		return effect{}
 	}}
+}
+
+// withSuper adds SUPER to a privilege that it includes on MariaDB 10. An agent that manages events has both.
+func withSuper(privilege string) string {
+	if slices.Contains([]string{"BINLOG ADMIN", "CONNECTION ADMIN", "REPLICATION SLAVE ADMIN"}, privilege) {
+		return ", SUPER"
+	}
+	return ""
 }
 
 // altered changes one replica in a way for which status can know no command.

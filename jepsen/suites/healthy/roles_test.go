@@ -16,6 +16,7 @@ var roleEntries = []*entry{
 		return effect{subject: group}
 	}},
 	{name: "earlier-failover", kinds: kinds("failover-unreviewed"), uses: outage | choice | sound, do: func(s *site, _ *server) effect {
+		s.set("failovers_per_hour", "0") // failover would otherwise arm itself
 		old := s.primary()
 		s.must(old.Kill())
 		s.must(s.tookOver(old))
