@@ -47,7 +47,7 @@ func withSite(ctx context.Context, o options, l layout, deb string, play func(*s
 	if err != nil {
 		return err
 	}
-	place, err := fleet.TakePlace(ctx, fleet.Machine)
+	place, err := fleet.TakePlace(ctx, o.share())
 	if err != nil {
 		return err
 	}
@@ -89,6 +89,14 @@ func withSite(ctx context.Context, o options, l layout, deb string, play func(*s
 	}
 	log.Print("the installation is done")
 	return play(s)
+}
+
+// share is the part of the machine that a run takes. A life keeps about one core busy, and compares no times.
+func (o options) share() fleet.Cost {
+	if o.life {
+		return fleet.Core
+	}
+	return fleet.Machine
 }
 
 func newSite(o options, l layout) *site {
