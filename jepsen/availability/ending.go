@@ -46,10 +46,15 @@ func (l *life) restoreOnSpareHost(ctx context.Context) error {
 	return l.types(ctx, spareHost, script)
 }
 
-// compareTables compares the checksums of the application's tables, without zero's own comparison.
+// compareTables compares the rows of the application's tables, without zero's own comparison. It does not use CHECKSUM TABLE,
+// because on MariaDB that gives changing results for a table with a generated column.
 func (l *life) compareTables(ctx context.Context, hosts []string) error {
-	const checksums = `mariadb -Ne "SELECT CONCAT('CHECKSUM TABLE ', TABLE_SCHEMA, '.', TABLE_NAME, ';') FROM information_schema.TABLES
-		WHERE TABLE_SCHEMA IN ('shop', 'loaded') ORDER BY 1" | mariadb -N`
+	const checksums = `tables=$(mariadb -Ne "SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES
+			WHERE TABLE_SCHEMA IN ('shop', 'loaded') ORDER BY 1")
+		for table in $tables; do
+			sum=$(mariadb --quick -Ne "SELECT * FROM $table ORDER BY 1" | md5sum)
+			echo "$table $sum"
+		done`
 	var first string
 	for i, host := range hosts {
 		sums, err := l.lab.Run(ctx, host, l.spell(checksums))
