@@ -55,7 +55,8 @@ func (k *strike) beginLag(ctx context.Context) (ending, error) {
 func (k *strike) endLag(ctx context.Context, mark int64) error {
 	for began, since := time.Now(), time.Now(); time.Since(since) < steadyFor; {
 		if time.Since(began) > k.patience {
-			k.cost.note("writes had not resumed after %v, so the lag was ended", k.patience)
+			k.cost.Calls++
+			k.cost.note("writes had not resumed after %v, so a person ended the lag", k.patience)
 			break
 		}
 		if err := sleep(ctx, lookEvery); err != nil {

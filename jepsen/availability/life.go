@@ -188,7 +188,9 @@ func (l *life) act(ctx context.Context, number int, s step, at roles, c *cost) (
 			err = errors.Join(err, k.onStruck(ctx, k.trouble.undo))
 		}
 		crashes += k.crashes
-		c.Aborted, c.Notes = c.Aborted+k.cost.Aborted, append(c.Notes, k.cost.Notes...)
+		c.Aborted += k.cost.Aborted
+		c.Calls += k.cost.Calls
+		c.Notes = append(c.Notes, k.cost.Notes...)
 	}
 	return crashes, err
 }

@@ -50,7 +50,7 @@ func (l *life) check(p promise, err error) {
 // guarantees' cases that need a person arises.
 func (l *life) judgeRecovery(c *cost) {
 	if c.Calls > 0 {
-		l.found(noPerson, "the fleet was not whole %v after the step; its longest pause was %.0f s", l.patience, c.Pause)
+		l.found(noPerson, "the fleet was not whole %v after the fault; its longest pause was %.0f s", l.patience, c.Pause)
 	}
 	if c.Calls > 1 || c.FailedRemedies > 0 {
 		l.found(remedies, "%d printed commands have failed, and a person was called %d times", c.FailedRemedies, c.Calls)
