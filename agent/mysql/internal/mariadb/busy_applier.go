@@ -42,6 +42,15 @@ func (s *Server) InterruptApplier(ctx context.Context) (busy bool, err error) {
 	return busy, err
 }
 
+// interrupting runs a STOP SLAVE before a change to src, and interrupts the applier if that lasts. STOP SLAVE IO_THREAD needs this
+// too, because it waits behind a STOP SLAVE SQL_THREAD that an earlier attempt has given up on.
+func (s *Server) interrupting(ctx context.Context, src core.Source, stop func(context.Context) error) error {
+	if !src.Unrecorded { // no commit waits for an observer
+		defer s.interruptApplier(ctx)()
+	}
+	return stop(ctx)
+}
+
 // interruptApplier kills the applier's long transactions until stop is called. CHANGE MASTER needs a stopped applier, and STOP
 // SLAVE lets parallel workers finish, which can take hours. The source sends those transactions again.
 func (s *Server) interruptApplier(ctx context.Context) (stop func()) {

@@ -189,16 +189,7 @@ func (s *Server) demote(ctx context.Context, c *session, r *core.Replication, f 
 
 // repoint changes the source and starts replication, which stops by itself at until unless that is nil.
 func (s *Server) repoint(ctx context.Context, c *session, src core.Source, change string, until core.GTIDPos, f *core.Following) error {
-	if err := c.stopIO(ctx); err != nil {
-		return err
-	}
-	stop := func() {}
-	if !src.Unrecorded { // no commit waits for an observer
-		stop = s.interruptApplier(ctx)
-	}
-	_, err := c.stopApplying(ctx)
-	stop()
-	if err != nil {
+	if err := s.interrupting(ctx, src, c.stopThreads); err != nil {
 		return err
 	}
 	if err := core.Ready(ctx, src); err != nil {
@@ -232,6 +223,15 @@ func (s *Server) repoint(ctx context.Context, c *session, src core.Source, chang
 		return c.Exec(ctx, "start slave", "START SLAVE UNTIL master_gtid_pos='"+until.String()+"'")
 	}
 	return c.Exec(ctx, "start slave", "START SLAVE")
+}
+
+// stopThreads stops the IO thread, and then the applier.
+func (c *session) stopThreads(ctx context.Context) error {
+	if err := c.stopIO(ctx); err != nil {
+		return err
+	}
+	_, err := c.stopApplying(ctx)
+	return err
 }
 
 // adoptOwn is MASTER_DEMOTE_TO_SLAVE for servers that do not know it.

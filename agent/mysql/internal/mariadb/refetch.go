@@ -63,7 +63,7 @@ func (s *Server) beforeNewSource(ctx context.Context, c *session, r *core.Replic
 	if s.Cfg.KeptRelayLog == "" {
 		return false, nil
 	}
-	if err := c.stopIO(ctx); err != nil {
+	if err := s.interrupting(ctx, src, c.stopIO); err != nil {
 		return false, err
 	}
 	scan, backlog, err := c.backlog(ctx, r)

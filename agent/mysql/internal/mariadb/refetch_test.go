@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
@@ -231,9 +232,13 @@ func TestRefetchAfterASkip(t *testing.T) {
 // TestNewSourceInterruptsTheApplier (R53), whose statement would take minutes on b.
 func TestNewSourceInterruptsTheApplier(t *testing.T) {
 	t.Parallel()
-	for name, tt := range map[string]struct{ onlyOnB, statement, state string }{
-		"DELETE": {"ALTER TABLE app.big DROP PRIMARY KEY", "DELETE FROM app.big ORDER BY id DESC", "Delete_rows_log_event%"},
-		"ALTER":  {"UPDATE app.big SET n=2000000", "ALTER TABLE app.big ADD h CHAR(32) AS (MD5(REPEAT('x', n))) STORED", "copy to tmp table"},
+	for name, tt := range map[string]struct {
+		onlyOnB, statement, state string
+		stopping                  bool // an earlier attempt has given up on its STOP SLAVE
+	}{
+		"DELETE":       {"ALTER TABLE app.big DROP PRIMARY KEY", "DELETE FROM app.big ORDER BY id DESC", "Delete_rows_log_event%", false},
+		"DELETE again": {"ALTER TABLE app.big DROP PRIMARY KEY", "DELETE FROM app.big ORDER BY id DESC", "Delete_rows_log_event%", true},
+		"ALTER":        {"UPDATE app.big SET n=2000000", "ALTER TABLE app.big ADD h CHAR(32) AS (MD5(REPEAT('x', n))) STORED", "copy to tmp table", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, b, c := servers(t)
@@ -251,6 +256,9 @@ func TestNewSourceInterruptsTheApplier(t *testing.T) {
 			promote(t, c.server(t))
 			s := b.server(t, func(c *core.Config) { c.KeptRelayLog = filepath.Join(t.TempDir(), "kept.json") })
 			must[core.Received](t)(s.StopReceiving(t.Context()))
+			if tt.stopping {
+				abandonStop(t, s)
+			}
 			t.Logf("following took %.0f ms", must[core.Following](t)(s.Follow(t.Context(), c.source())).TotalMS)
 			c.exec(t, "INSERT INTO app.t(v) VALUES (1)") // b acknowledges
 			eventually(t, "the applier begins again", busy)
@@ -264,4 +272,42 @@ func TestNewSourceInterruptsTheApplier(t *testing.T) {
 			c.exec(t, "INSERT INTO app.t(v) VALUES (2)") // b still acknowledges
 		})
 	}
+}
+
+// abandonStop leaves a STOP SLAVE SQL_THREAD that waits for the busy applier.
+func abandonStop(t *testing.T, s *Server) {
+	t.Helper()
+	c := must[*session](t)(s.workSession(t.Context()))
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if _, err := c.stopApplying(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("STOP SLAVE has not waited for the applier: %v", err)
+	}
+}
+
+// TestSameSourceInterruptsAStoppingApplier: the first attempt's STOP SLAVE has outlasted its deadline, and b alone can acknowledge.
+func TestSameSourceInterruptsAStoppingApplier(t *testing.T) {
+	t.Parallel()
+	a, b, c := servers(t)
+	t.Cleanup(b.kill)
+	a.exec(t, "CREATE TABLE app.big(id INT PRIMARY KEY, n INT); INSERT INTO app.big SELECT seq, 1 FROM app.seq_1_to_40000")
+	caughtUp(t, a, b, c)
+	b.exec(t, "SET sql_log_bin=0; ALTER TABLE app.big DROP PRIMARY KEY")
+	a.exec(t, "DELETE FROM app.big ORDER BY id DESC")
+	hasReceived(t, a, b)
+	c.exec(t, "STOP SLAVE")
+	b.kill()
+	restart(t, b)
+	s := b.server(t, func(c *core.Config) { c.KeptRelayLog = filepath.Join(t.TempDir(), "kept.json") })
+	if _, err := s.Drain(t.Context(), time.Second); !errors.Is(err, core.ErrPositionTimeout) {
+		t.Fatalf("the drain of a long transaction: %v", err)
+	}
+	eventually(t, "the applier is busy", func() bool {
+		return b.value(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Delete_rows_log_event%'") == "1"
+	})
+	abandonStop(t, s)
+	must[core.Following](t)(s.Follow(t.Context(), a.source()))
+	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
+	succeed(t, s.Kept.Drop())
 }
