@@ -12,6 +12,23 @@ import (
 	"github.com/zerokeeper/zero/agent"
 )
 
+// findData gives the commands of a server's stop the directory of setup if the settings file names none that exists, because the
+// running agent has not read that mistake. A directory on the command line may be a second agent's, and stays.
+func (o *options) findData(cmd *cobra.Command, ofSetup string) {
+	switch {
+	case o.data == "":
+		o.data = ofSetup
+	case !cmd.Flags().Changed("data") && missing(o.data) && !missing(ofSetup):
+		cmd.PrintErrf("zeroagent: warning: the setting data names %s, which does not exist, so %s uses %s. Correct it before the agent restarts\n", o.data, cmd.Name(), ofSetup)
+		o.data = ofSetup
+	}
+}
+
+func missing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 // handOverCommand is for the database server's service manager.
 func (o *options) handOverCommand() *cobra.Command {
 	var wait time.Duration
@@ -34,8 +51,8 @@ rejoins the semi-sync set after 20 seconds.`,
   ExecStop=-+/usr/bin/zeroagent hand-over`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if _, err := os.Stat(o.data); errors.Is(err, fs.ErrNotExist) { // the package's drop-in also applies on hosts without an agent
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "nothing to hand over: no agent has run with --data %q\n", o.data)
+			if missing(o.data) { // the package's drop-in also applies on hosts without an agent
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "nothing to hand over: no agent has run with --data %q\n", o.data)
 				return err
 			}
 			outcome, err := agent.HandOver(cmd.Context(), o.data, wait)

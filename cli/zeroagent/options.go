@@ -106,7 +106,7 @@ func (o *options) app() daemon.App {
 	app.Flags = slices.Concat(app.Flags, o.network.Flags("zeroagent"), o.dba.flags(), o.replTLS.flags(), o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
 	app.Commands = append(app.Commands, o.initCommand(), o.superviseCommand(), serverCommand(), installCommand(), apparmorCommand(), o.awaitStartCommand(), o.guardCommand(), o.drillCommand(), o.resetCommand(), o.movedCommand(), decryptCommand(), link.TrustCommand(&o.data))
 	for _, atStop := range []*cobra.Command{o.handOverCommand(), o.prepareStopCommand(), o.recordExitCommand()} {
-		atStop.PreRun = func(*cobra.Command, []string) { o.data = cmp.Or(o.data, setup.AgentDir()) }
+		atStop.PreRun = func(cmd *cobra.Command, _ []string) { o.findData(cmd, setup.AgentDir()) }
 		app.Commands = append(app.Commands, daemon.DespiteBadSettings(atStop)) // a typo must not turn a hand-over into a failover
 	}
 	return app
