@@ -110,7 +110,7 @@ func (a *Agent) wireHealth(pid int, now func() time.Time) {
 		trouble := func() error { return a.server.Status().Trouble }
 		a.clients = clients.New(clients.Config{
 			Database: a.db, Dir: a.cfg.DataDir, Lease: a.toWrite(a.lease), Trouble: trouble, Alarms: a.alarms, Log: a.log,
-			Timeout: a.cfg.StateTimeout, Every: a.cfg.RehearseEvery,
+			Timeout: a.cfg.StateTimeout, Every: a.cfg.RehearseEvery, Hurry: a.contact.Hurry,
 		})
 		a.loops = append(a.loops, a.clients.Run)
 		a.watchTables()

@@ -42,6 +42,7 @@ type Config struct {
 	Dir      string // the agent's data directory
 	Lease    mysql.Permit
 	Trouble  func() error // why the server's last probe failed
+	Hurry    func()       // requests a heartbeat, and does not block
 	Alarms   Alarms
 	Log      hclog.Logger
 	Timeout  time.Duration // of one call of the database
@@ -166,6 +167,9 @@ func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
 		w.primaryEvents = stillAsleep(w.primaryEvents, view.Asleep)
 	}
 	view.Damaged, view.PrimaryEvents = w.damaged, w.primaryEvents
+	if w.view != nil && !slices.Equal(view.Events, w.view.Events) {
+		w.cfg.Hurry() // a switchover reads the view first, and ends before the next regular heartbeat
+	}
 	w.view = &view
 	return &view, nil
 }

@@ -32,3 +32,19 @@ func TestPrimaryEventsOutliveTheAgentUntilTheyAreEnabled(t *testing.T) {
 	db.view = api.ClientView{Events: []string{"shop.tick"}, Asleep: []string{"shop.off"}}
 	check("once the event is enabled", own, nil)
 }
+
+func TestChangedEventsAreReportedAtOnce(t *testing.T) {
+	db, hurried := &hosted{view: api.ClientView{Events: []string{"shop.purge", "shop.tick"}}}, 0
+	w := New(Config{Database: db, Dir: t.TempDir(), Hurry: func() { hurried++ }})
+	read := func(when string, want int) {
+		t.Helper()
+		if _, err := w.ReadView(t.Context()); err != nil || hurried != want {
+			t.Errorf("%s, %d heartbeats were requested, want %d: %v", when, hurried, want, err)
+		}
+	}
+	read("at the start", 0)
+	read("without a change", 0)
+	db.view.Events = []string{"shop.tick"}
+	read("after ALTER EVENT DISABLE", 1)
+	read("afterwards", 1)
+}
