@@ -420,6 +420,10 @@ bench-mysql: build ## sysbench directly, through HAProxy, MySQL Router and zerop
 	go build -o bin/zeromysqlbench ./jepsen/bench/mysqlbench
 	bin/zeromysqlbench -bin bin -router bin/router -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),2s,$(POINT)) -only '$(ONLY)' -with '$(WITH)' -report bench-mysql.json
 
+bench-idle: package $(if $(BESIDE),released-packages) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## what each daemon of an idle fleet of setup uses; POINT=1m is the sample, FLAVOR picks, BESIDE=a77332a7 compares; bin/bench-idle.json
+	go build -o bin/zeroavailability ./jepsen/availability
+	bin/zeroavailability -idle $(if $(filter file,$(origin POINT)),1m,$(POINT)) -tables 0 -flavor '$(FLAVOR)' -beside '$(BESIDE)' -report bin/bench-idle.json $(ARGS)
+
 bench-peers: build mysql-server ## zero beside Galera and Group Replication; ROUNDS=5 of POINT=5s, RUNS=1 of each failure, FLAVOR picks; bench-peers.json
 	@.ci/deps.sh haproxy:haproxy galera-4:/usr/lib/galera/libgalera_smm.so socat:socat
 	go build -o bin/zeropeerbench ./jepsen/bench/peerbench

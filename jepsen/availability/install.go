@@ -145,10 +145,16 @@ func (d *side) installPackages(ctx context.Context, host, deb string) error {
 	return d.types(ctx, host, fmt.Sprintf("%s\nprintf '%%s\\n' '[mysqld]' %s | install -D -m 644 /dev/stdin /etc/mysql/mariadb.conf.d/site.cnf\n%s", first, settings, install))
 }
 
-// loadData fills the application's database in several sessions.
+// loadData fills the application's database.
 func (d *side) loadData(ctx context.Context) error {
+	busy := func(ctx context.Context) error { return d.do(ctx, d.hosts[0], d.busyTablesScript()) }
+	return each([]func(context.Context) error{busy, d.createTables}, func(load func(context.Context) error) error { return load(ctx) })
+}
+
+// createTables creates the small tables in several sessions.
+func (d *side) createTables(ctx context.Context) error {
 	const sessions = 4
-	scripts := []string{d.busyTablesScript()}
+	var scripts []string
 	for first := 1; first <= sessions; first++ {
 		scripts = append(scripts, fmt.Sprintf(`for i in {%d..%d..%d}; do
 			echo "CREATE TABLE t$i (id INT PRIMARY KEY); INSERT INTO t$i VALUES ($i);"

@@ -52,7 +52,6 @@ func (s *site) live(ctx context.Context, steps []step, r *lifeReport) (err error
 // begin follows the production checklist of install.md. The binary logs are filled first, because that purges by hand.
 func (l *life) begin(ctx context.Context) error {
 	l.chosen.events[tickEvent] = true
-	began := time.Now()
 	return inOrder(ctx,
 		l.wear,
 		l.typing(l.hosts[0], "zeroctl notify add webhook "+l.inbox.url),
@@ -63,14 +62,7 @@ func (l *life) begin(ctx context.Context) error {
 				l.app.exec(ctx, requestTimeout, 0, "INSERT INTO "+tickEvent+" VALUES (1, 0)"),
 				l.app.exec(ctx, requestTimeout, 0, "CREATE EVENT "+tickEvent+" ON SCHEDULE EVERY 1 SECOND DO UPDATE "+tickEvent+" SET at = UNIX_TIMESTAMP()"))
 		},
-		func(ctx context.Context) error {
-			var c cost
-			_, err := l.settle(ctx, &c, whole)
-			if c.Calls > 0 {
-				return fmt.Errorf("the new fleet has needed a person after %v: %q", time.Since(began).Round(time.Second), c.Notes)
-			}
-			return err
-		})
+		l.mustBeWhole)
 }
 
 // record adds a step's result to the report.

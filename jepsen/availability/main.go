@@ -1,6 +1,7 @@
 // Availability plays the same troubles on a fleet of zeroctl setup and on one plain server, and compares what they cost.
 // With -life it draws a site, and plays commands and faults that overlap on that fleet alone.
-// jepsen/README.md describes both methods. It needs root, and runs in the root of the checkout.
+// With -idle it measures what a fleet uses while no client sends anything.
+// jepsen/README.md describes the methods. It needs root, and runs in the root of the checkout.
 //
 // It exits with 1 if a bound or a check is broken, and otherwise with 2 if the run failed or a trouble stayed void.
 package main
@@ -28,11 +29,12 @@ import (
 
 type options struct {
 	bin, release, beside, flavor, only, report string
-	life                                       bool
+	life, crowded                              bool
 	words, part                                string // of a life's site and steps
 	seed                                       uint64
 	count, binlogMiB, tables                   int
 	patience, allowance                        time.Duration
+	span                                       time.Duration // of an idle fleet's sample; 0: the run measures none
 }
 
 func main() {
@@ -52,6 +54,8 @@ func main() {
 	flag.BoolVar(&o.life, "life", false, "play one life of a fleet; -only then names its steps, and -count is their number")
 	flag.StringVar(&o.words, "site", "", "words that a life's site has instead of drawn ones, such as adopted,two,pool")
 	flag.StringVar(&o.part, "part", "", "play only the steps FIRST-LAST of a life")
+	flag.DurationVar(&o.span, "idle", 0, "measure an idle fleet for this long, instead of playing troubles")
+	flag.BoolVar(&o.crowded, "crowded", true, "measure the idle fleet again, with 5,000 tables and 2,000 idle clients")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
 	code, err := run(o)
@@ -72,11 +76,11 @@ func run(o options) (int, error) {
 	if o.life {
 		return runLife(o)
 	}
-	reports, err := runBesidePlain(o)
+	reports, err := runMeasurements(o)
 	return exitCode(reports, err), err
 }
 
-func runBesidePlain(o options) ([]report, error) {
+func runMeasurements(o options) ([]report, error) {
 	troubles, errTroubles := o.troubles()
 	flavors, errFlavors := o.flavors()
 	packages, errPackage := o.packages()
@@ -88,6 +92,9 @@ func runBesidePlain(o options) ([]report, error) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	if o.span > 0 {
+		return nil, runIdle(ctx, o, flavors, packages)
+	}
 	var reports []report
 	var failed error
 	for _, flavor := range flavors {

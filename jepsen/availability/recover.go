@@ -72,6 +72,16 @@ func (d *side) settle(ctx context.Context, c *cost, want health) (time.Time, err
 	}
 }
 
+// mustBeWhole fails unless the side becomes whole without a person.
+func (d *side) mustBeWhole(ctx context.Context) error {
+	var c cost
+	_, err := d.settle(ctx, &c, whole)
+	if c.Calls > 0 {
+		return fmt.Errorf("the fleet has needed a person: %q", c.Notes)
+	}
+	return err
+}
+
 func reasons(now status, complaint error) (why []string) {
 	if complaint != nil {
 		why = append(why, complaint.Error())

@@ -25,7 +25,7 @@ type site struct {
 	lab          *hosts.Lab
 	network      *network
 	disks        map[string]*disk.Ext4
-	fleet, plain *side      // a life has no plain server
+	fleet, plain *side      // a life and an idle fleet have no plain server
 	powering     sync.Mutex // held while hosts boot
 }
 
@@ -59,7 +59,7 @@ func withSite(ctx context.Context, o options, l layout, deb string, play func(*s
 	defer undo(f.Close)
 	s := newSite(o, l)
 	newLab, delay := hosts.NewShapedLab, roundTrip/2
-	if l.is("address") { // only a bridge lets an address move, and it delays no packet
+	if l.is("address") || o.span > 0 { // only a bridge lets an address move and costs no processor time, but it delays no packet
 		newLab, delay = hosts.NewLab, 0
 	}
 	if s.lab, err = newLab(f, image, deb); err != nil {
@@ -106,7 +106,7 @@ func newSite(o options, l layout) *site {
 	if !l.is("three") {
 		s.fleet.servers = three[:2]
 	}
-	if !o.life {
+	if !o.life && o.span == 0 {
 		s.plain = &side{site: s, hosts: []string{spareHost}, servers: []string{spareHost}, port: "3306"}
 	}
 	return s
