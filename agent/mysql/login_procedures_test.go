@@ -2,6 +2,7 @@ package mysql_test
 
 import (
 	"database/sql"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -13,15 +14,21 @@ import (
 )
 
 func TestAddLoginProcedures(t *testing.T) {
-	addLoginProcedures(t, testkit.ServerConfig{Args: []string{"--log-bin=binlog"}})
+	onEarlierReleases(t, testkit.ServerConfig{Args: []string{"--log-bin=binlog"}})
 }
 
 func TestMySQLAddLoginProcedures(t *testing.T) {
-	addLoginProcedures(t, testkit.ServerConfig{Programs: testkit.MySQL(), Args: []string{"--gtid-mode=ON", "--enforce-gtid-consistency"}})
+	onEarlierReleases(t, testkit.ServerConfig{Programs: testkit.MySQL(), Args: []string{"--gtid-mode=ON", "--enforce-gtid-consistency"}})
+}
+
+func onEarlierReleases(t *testing.T, cfg testkit.ServerConfig) {
+	t.Parallel()
+	t.Run("missing", func(t *testing.T) { addLoginProcedures(t, cfg, false) })
+	t.Run("outdated", func(t *testing.T) { addLoginProcedures(t, cfg, true) })
 }
 
 // addLoginProcedures begins with a fenced server that has the accounts of an earlier release.
-func addLoginProcedures(t *testing.T, cfg testkit.ServerConfig) {
+func addLoginProcedures(t *testing.T, cfg testkit.ServerConfig, outdated bool) {
 	t.Parallel()
 	ok := func(err error) {
 		t.Helper()
@@ -35,8 +42,16 @@ func addLoginProcedures(t *testing.T, cfg testkit.ServerConfig) {
 		ReplicationUser: "zero_repl", ReplicationPassword: "r", ProbeUser: "zero_probe", ProbePassword: "p"})
 	ok(err)
 	statements = slices.DeleteFunc(statements, func(s string) bool {
-		return strings.Contains(s, "zero_login_") || s == mysql.GrantChecks("'zero_probe'@'%'")
+		return strings.Contains(s, "zero_login_accounts") || !outdated && (strings.Contains(s, "zero_login_") || s == mysql.GrantChecks("'zero_probe'@'%'"))
 	})
+	tenants := make([]string, 500)
+	for i := range tenants {
+		tenants[i] = fmt.Sprint("tenant", i)
+	}
+	statements = append(statements, "CREATE USER "+strings.Join(tenants, ","), "GRANT SELECT ON shop.* TO "+strings.Join(tenants, ","))
+	if outdated {
+		statements = append(statements, "SET sql_log_bin=0", "CREATE DEFINER=zero_agent@localhost PROCEDURE zero_checks.zero_login_accounts(of_user VARBINARY(512)) DO 0", "SET sql_log_bin=1")
+	}
 	ok(server.Exec(ctx, strings.Join(statements, ";")+"; SET GLOBAL "+fence+"=1"))
 	state := func() (text string) {
 		ok(server.DB().QueryRowContext(ctx, "SELECT CONCAT(@@"+fence+", @@global."+server.Pick("gtid_binlog_pos", "gtid_executed")+")").Scan(&text))
@@ -56,6 +71,23 @@ func addLoginProcedures(t *testing.T, cfg testkit.ServerConfig) {
 	probe, err := sql.Open("mysql", "zero_probe:p@unix("+server.Socket()+")/")
 	ok(err)
 	defer probe.Close()
+	probe.SetMaxOpenConns(1)
+	reads := func() (n int) {
+		table := server.Pick("information_schema", "performance_schema") + ".session_status"
+		ok(probe.QueryRowContext(ctx, "SELECT CAST(SUM(VARIABLE_VALUE) AS UNSIGNED) FROM "+table+" WHERE VARIABLE_NAME IN ('Handler_read_next', 'Handler_read_rnd_next')").Scan(&n))
+		return n
+	}
+	list := func() {
+		var column string
+		ok(probe.QueryRowContext(ctx, accounts.CallList("tenant7")).Scan(&column, &column, &column, &column, &column))
+	}
+	list() // loads the procedure
+	first, earlier := reads(), reads()
+	idle := earlier - first // the rows of the counters themselves
+	list()
+	if n := reads() - earlier - idle; n >= len(tenants) {
+		t.Errorf("the list of one name read %d rows, among %d accounts", n, len(tenants))
+	}
 	var column string
 	ok(probe.QueryRowContext(ctx, accounts.CallList("root")).Scan(&column, &column, &column, &column, &column))
 	if _, err := probe.ExecContext(ctx, "SELECT authentication_string FROM mysql.user"); err == nil {

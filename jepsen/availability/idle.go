@@ -62,6 +62,9 @@ func (d *side) idle(ctx context.Context, report func(scene string, found usages)
 	if err := inOrder(ctx, d.following("backup/setup.md", "Setup"), measure("as installed")); err != nil || !d.crowded {
 		return err
 	}
+	if err := d.measureLogins(ctx); err != nil {
+		return err
+	}
 	d.tables = crowdTables
 	if err := inOrder(ctx, d.createTables, d.typing(d.hosts[0], fmt.Sprint("zeroctl group set orders max_connections=", crowdClients+connections))); err != nil {
 		return err

@@ -5,11 +5,19 @@ import (
 	"strings"
 )
 
-// The procedures through which proxies read the grant tables. A server keeps an existing one, so a changed body needs a new name.
+// The procedures through which proxies read the grant tables. A server keeps an existing one, so a changed answer needs a new name.
 const (
 	listProcedure   = "zero_checks.zero_login_accounts"
 	nativeProcedure = "zero_checks.zero_login_native"
 	sha2Procedure   = "zero_checks.zero_login_sha2"
+)
+
+// The first body of listProcedure gives the same answer, but reads every account and grant for it. It has no comment.
+const (
+	// Current is a condition on information_schema.ROUTINES. It holds for the procedures that need no new body.
+	Current = "ROUTINE_NAME LIKE 'zero_login_%' AND (ROUTINE_NAME <> 'zero_login_accounts' OR ROUTINE_COMMENT <> '')"
+	// DropOutdated precedes Procedures on a server on which Current does not hold for all of them.
+	DropOutdated = "DROP PROCEDURE IF EXISTS " + listProcedure
 )
 
 // CallList lists the accounts that concern one user name, for Parse.
@@ -59,6 +67,6 @@ func Procedures(mariaDB bool, definer, probe string) []string {
 		create(nativeProcedure, proof, "SELECT IF(mighty, '', UNHEX("+mask+"))"+from+
 			"LENGTH(kept) = 41 AND UNHEX(SHA1(UNHEX(CONCAT("+strings.Join(unmasked, ", ")+")))) = UNHEX(SUBSTRING(kept, 2))"),
 		create(sha2Procedure, proof, "SELECT ''"+from+"LEFT(kept, 3) = '$A$' AND UNHEX(SHA2(CONCAT(challenge, kept), 256)) = response"),
-		create(listProcedure, "", listing(mariaDB, "User = of_user", allowed)), // last, so that its answer shows that all exist
+		create(listProcedure, "", "COMMENT 'by index' "+listingOf(mariaDB, "of_user", allowed)), // last, so that its answer shows that all exist
 	}
 }

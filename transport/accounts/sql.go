@@ -18,22 +18,56 @@ const (
 )
 
 // Query lists all accounts, for Parse. It needs SELECT on the database mysql.
-func Query(mariaDB bool) string { return listing(mariaDB, "TRUE", "TRUE") }
-
-// listing selects the users for which named holds, the anonymous accounts and all their roles. Unless allowed holds, it selects nothing.
-func listing(mariaDB bool, named, allowed string) string {
-	names := "SELECT User FROM mysql.user WHERE (" + named + " OR User = '' OR " + mandatory + ") AND " + allowed +
-		" UNION SELECT FROM_USER FROM mysql.role_edges JOIN wanted ON TO_USER = who"
-	flavor, parts, newer := "mysql", mysqlRows(), ""
+func Query(mariaDB bool) string {
+	table := "mysql.user"
 	if mariaDB {
-		names = "SELECT User FROM mysql.global_priv WHERE (" + named + " OR User IN ('', 'PUBLIC')) AND " + allowed +
-			" UNION SELECT Role FROM mysql.roles_mapping JOIN wanted ON User = who"
-		flavor, parts, newer = "mariadb", mariaDBRows(), ", Delete_history_priv /*M!110301 , Show_create_routine_priv */"
+		table = "mysql.global_priv"
+	}
+	return listing(mariaDB, "SELECT User FROM "+table, "TRUE", func(names, table string) string {
+		return " FROM mysql." + table + " JOIN " + names + " ON User = who"
+	})
+}
+
+// listingOf lists one user, the anonymous accounts and all their roles. Unless allowed holds, it selects nothing.
+func listingOf(mariaDB bool, user, allowed string) string {
+	if mariaDB {
+		names := "(SELECT " + user + " AS who UNION SELECT '' UNION SELECT 'PUBLIC') asked"
+		return listing(mariaDB, "SELECT User"+byIndex(names, "global_priv")+" WHERE "+allowed, allowed, byIndex)
+	}
+	// MySQL uses the index only for the column's own collation. That may add a similar name, which a List tells apart.
+	names := "(SELECT CONVERT(" + user + " USING utf8mb3) COLLATE utf8mb3_bin AS who UNION SELECT '') asked"
+	users := "SELECT User" + byIndex(names, "user") + " WHERE " + allowed +
+		" UNION SELECT User FROM mysql.user WHERE " + mandatory + " AND " + allowed
+	return listing(mariaDB, users, allowed, byIndex)
+}
+
+// join returns a FROM clause with those rows of a grant table whose User is in the column who of names.
+type join func(names, table string) string
+
+// byIndex is the join for a few names. The accounts' only index begins with Host, so it tries each host with each name.
+func byIndex(names, table string) string {
+	switch table {
+	case "user", "global_priv":
+		return " FROM " + names + " STRAIGHT_JOIN (SELECT DISTINCT Host AS place FROM mysql." + table + ") places" +
+			" STRAIGHT_JOIN mysql." + table + " ON Host = place AND User = who"
+	case "db":
+		return " FROM " + names + " STRAIGHT_JOIN mysql.db ON User = who"
+	}
+	return " FROM mysql." + table + " JOIN " + names + " ON User = who"
+}
+
+// listing selects the names that the query users gives, and all their roles. The server's row needs allowed.
+func listing(mariaDB bool, users, allowed string, from join) string {
+	names := users + " UNION SELECT FROM_USER FROM mysql.role_edges JOIN wanted ON TO_USER = who"
+	flavor, parts, newer := "mysql", mysqlRows(from), ""
+	if mariaDB {
+		names = users + " UNION SELECT Role FROM mysql.roles_mapping JOIN wanted ON User = who"
+		flavor, parts, newer = "mariadb", mariaDBRows(from), ", Delete_history_priv /*M!110301 , Show_create_routine_priv */"
 	}
 	grants := func(table, object, value string) string {
 		// An anonymous row of mysql.db needs no account. zero's own grants give no right to a site's data.
-		return row(rowGrant, "User", "Host", "CONCAT_WS('.', '"+table+"', HEX(Db)"+object+")", value) + " FROM mysql." + table +
-			" JOIN (SELECT who FROM wanted UNION SELECT '' FROM wanted) named ON User = who WHERE Db NOT IN ('zero_checks', 'zero_markers')"
+		return row(rowGrant, "User", "Host", "CONCAT_WS('.', '"+table+"', HEX(Db)"+object+")", value) +
+			from("(SELECT who FROM wanted UNION SELECT '' FROM wanted) named", table) + " WHERE Db NOT IN ('zero_checks', 'zero_markers')"
 	}
 	parts = append(parts,
 		grants("db", "", "CONCAT("+privileges(onDatabases)+newer+")"),
@@ -87,7 +121,7 @@ func outline(hash string) string {
 		binary(hash), noPassword, emptyPassword, saltEnd)
 }
 
-func mariaDBRows() []string {
+func mariaDBRows(from join) []string {
 	text := func(key, otherwise string) string {
 		return "COALESCE(JSON_VALUE(Priv, '$." + key + "'), " + otherwise + ")"
 	}
@@ -105,24 +139,23 @@ func mariaDBRows() []string {
 		outline(mariaDBHash), "'"+noPassword+"'")
 	return []string{
 		row(rowAccount, "User", "Host", state, fields(text("access", "0"), number("max_statement_time"), text("default_role", "''"))) +
-			" FROM mysql.global_priv JOIN wanted ON User = who",
-		row(rowRole, "User", "Host", "CONCAT(Role, '@')", "Admin_option") + " FROM mysql.roles_mapping JOIN wanted ON User = who",
+			from("wanted", "global_priv"),
+		row(rowRole, "User", "Host", "CONCAT(Role, '@')", "Admin_option") + from("wanted", "roles_mapping"),
 	}
 }
 
-func mysqlRows() []string {
+func mysqlRows(from join) []string {
 	attribute := func(key string) string { return "JSON_EXTRACT(User_attributes, '$." + key + "')" }
 	const days = "COALESCE(password_lifetime, @@global.default_password_lifetime)"
 	state := fields("IF("+attribute("multi_factor_authentication")+" IS NULL, plugin, 'several factors')", "ssl_type <> ''", "ssl_type NOT IN ('', 'ANY')",
 		"account_locked = 'Y'", "password_expired = 'Y' OR "+days+" > 0 AND COALESCE(NOW() >= password_last_changed + INTERVAL "+days+" DAY, 0)",
 		mysqlAdmin, "COALESCE("+attribute("Password_locking.failed_login_attempts")+" + 0, 0) > 0", "max_questions + max_updates + max_connections > 0",
 		"0", mandatory, "IF(max_user_connections = 0, @@global.max_user_connections, max_user_connections)", outline(mysqlHash), outline(mysqlOldHash))
-	from := func(table string) string { return " FROM mysql." + table + " JOIN wanted ON User = who" }
 	return []string{
-		row(rowAccount, "User", "Host", state, fields("CONCAT("+privileges(onDatabases+" "+onServer)+")", attribute("Restrictions"))) + from("user"),
-		row(rowGlobal, "User", "Host", "PRIV", "WITH_GRANT_OPTION") + from("global_grants"),
-		row(rowGlobal, "User", "Host", "'DEFAULT ROLE'", fields("DEFAULT_ROLE_USER", "DEFAULT_ROLE_HOST")) + from("default_roles"),
-		row(rowGlobal, "User", "Host", "'PROXY'", fields("Proxied_user", "Proxied_host", "With_grant")) + from("proxies_priv"),
+		row(rowAccount, "User", "Host", state, fields("CONCAT("+privileges(onDatabases+" "+onServer)+")", attribute("Restrictions"))) + from("wanted", "user"),
+		row(rowGlobal, "User", "Host", "PRIV", "WITH_GRANT_OPTION") + from("wanted", "global_grants"),
+		row(rowGlobal, "User", "Host", "'DEFAULT ROLE'", fields("DEFAULT_ROLE_USER", "DEFAULT_ROLE_HOST")) + from("wanted", "default_roles"),
+		row(rowGlobal, "User", "Host", "'PROXY'", fields("Proxied_user", "Proxied_host", "With_grant")) + from("wanted", "proxies_priv"),
 		row(rowRole, "TO_USER", "TO_HOST", "CONCAT("+binary("FROM_USER", "'@'", "FROM_HOST")+")", "WITH_ADMIN_OPTION") + " FROM mysql.role_edges JOIN wanted ON TO_USER = who",
 	}
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -27,17 +28,17 @@ func (s *Server) MissingLoginProcedures(ctx context.Context, flavor Flavor) (sta
 		users = "mysql.global_priv"
 	}
 	const query = "SELECT Host AS host, (SELECT COUNT(*) FROM mysql.db d WHERE d.User = u.User AND d.Host = u.Host AND Db = '%[1]s' AND Execute_priv = 'Y') AS granted," +
-		" (SELECT COUNT(*) FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = '%[1]s' AND ROUTINE_NAME LIKE 'zero_login_%%') AS present FROM %[2]s u WHERE User = '%[3]s'"
+		" (SELECT COUNT(*) FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = '%[1]s' AND %[4]s) AS present FROM %[2]s u WHERE User = '%[3]s'"
 	_, err := s.TryLocal(ctx, s.Cfg.User, s.Cfg.Password, func(own *Session) (Access, error) {
 		agent, _, err := own.Account(ctx, s.Cfg.User)
 		if err != nil {
 			return agent, err
 		}
-		probes, err := own.Query(ctx, "look for the procedures of logins", fmt.Sprintf(query, ChecksDatabase, users, ProbeUser))
+		probes, err := own.Query(ctx, "look for the procedures of logins", fmt.Sprintf(query, ChecksDatabase, users, ProbeUser, accounts.Current))
 		create := accounts.Procedures(flavor == MariaDB, Account(agent.User, agent.Host), ProbeUser)
 		if len(probes) > 0 && probes[0]["present"] != strconv.Itoa(len(create)) {
 			prepare, _ := ChecksSQL(InitParams{AgentUser: agent.User, AgentHosts: []string{agent.Host}})
-			statements = append(prepare, create...)
+			statements = slices.Concat(prepare, []string{accounts.DropOutdated}, create)
 		}
 		for _, probe := range probes {
 			if probe["granted"] == "0" {
