@@ -6,8 +6,15 @@ import (
 )
 
 // Permit implements mysql.Dialer.Permit. At a restored site it refuses the configured servers that may be the original site's.
-// A primary that keepers have named to this proxy is its own.
+// It also tells the probes that clients connect to the server.
 func (p *Proxy) Permit(address string) error {
+	p.dialled.LoadOrStore(address, true)
+	return p.permit(address)
+}
+
+// permit is Permit for the proxy's own connections.
+// A primary that keepers have named to this proxy is its own.
+func (p *Proxy) permit(address string) error {
 	if heard := p.line.heard.Load(); heard == nil || !slices.Contains(heard.Avoid, address) {
 		return nil
 	}

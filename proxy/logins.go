@@ -50,6 +50,8 @@ func (pr *prober) lookAround(ctx context.Context) {
 // watchReplica probes one server for as long as it is a replica of the group, so that a silent one delays no other.
 func (pr *prober) watchReplica(ctx context.Context, address string) {
 	defer pr.noteLogin(address, nil)
+	probe, end := pr.series()
+	defer end()
 	for {
 		current, _, _ := pr.group.gate.Current()
 		if address == current.Address || !slices.Contains(pr.group.addresses(), address) {
@@ -57,7 +59,7 @@ func (pr *prober) watchReplica(ctx context.Context, address string) {
 		}
 		sent := time.Now()
 		attempt, cancel := context.WithTimeout(ctx, probeFloor+pr.group.loginTime(address))
-		err := pr.probe(attempt, address)
+		err := probe(attempt, address)
 		cancel()
 		if ctx.Err() != nil {
 			return

@@ -37,7 +37,7 @@ type probeResult struct {
 type prober struct {
 	group *group
 	probe func(ctx context.Context, address string) error // logs in to the server at address
-	kept  *keptProbe                                      // replaces probe in run; optional
+	kept  func() *keptProbe                               // replaces probe in the loops; optional
 	// request asks the keepers for a failover.
 	request func(ctx context.Context, found probeResult)
 	stop    context.CancelFunc
@@ -159,16 +159,22 @@ func (pr *prober) times() (pause, limit time.Duration) {
 	return pr.interval, max(pr.interval, probeFloor)
 }
 
+// series returns the probe for one loop, and the function that closes its connection.
+func (pr *prober) series() (probe func(context.Context, string) error, end func()) {
+	if pr.kept == nil {
+		return pr.probe, func() {}
+	}
+	kept := pr.kept()
+	return kept.probe, kept.close
+}
+
 // run probes the gate's primary until ctx ends. The interval counts from start to start.
 func (pr *prober) run(ctx context.Context) {
 	defer close(pr.done)
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	probe := pr.probe
-	if pr.kept != nil {
-		probe = pr.kept.probe
-		defer pr.kept.close()
-	}
+	probe, end := pr.series()
+	defer end()
 	for {
 		sent := time.Now()
 		if current, _, known := pr.group.gate.Current(); known {
@@ -225,16 +231,10 @@ func (p *Proxy) reprobe() {
 // newProber starts to probe a host group. mu is held.
 func (p *Proxy) newProber(name string, g *group) *prober {
 	ctx, cancel := context.WithCancel(p.run)
-	logIn := func(ctx context.Context, address string, keep func(*mysql.ProbeConn)) error {
-		if primary, _, _ := g.gate.Current(); address != primary.Address {
-			return p.probe(ctx, g, address, nil, nil) // a replica may run another version
-		}
-		defer g.probedOnce.Do(func() { close(g.probed) })
-		return p.probe(ctx, g, address, g.greeted, keep)
-	}
 	pr := &prober{
-		group: g, stop: cancel, done: make(chan struct{}), interval: probeFloor, others: map[string]string{}, kept: &keptProbe{group: g, logIn: logIn},
-		probe:   func(ctx context.Context, address string) error { return logIn(ctx, address, nil) },
+		group: g, stop: cancel, done: make(chan struct{}), interval: probeFloor, others: map[string]string{},
+		probe:   func(ctx context.Context, address string) error { return p.logIn(ctx, g, address, nil) },
+		kept:    func() *keptProbe { return &keptProbe{proxy: p, group: g} },
 		request: func(ctx context.Context, found probeResult) { p.request(ctx, g, found) },
 	}
 	p.probers[name] = pr
@@ -276,6 +276,15 @@ func (p *Proxy) failing(g *group) bool {
 	}
 	_, enough := pr.evidence(g.snapshot().Current.Address)
 	return enough
+}
+
+// logIn is probe, and also records the primary's greeting.
+func (p *Proxy) logIn(ctx context.Context, g *group, address string, keep func(*mysql.ProbeConn)) error {
+	if primary, _, _ := g.gate.Current(); address != primary.Address {
+		return p.probe(ctx, g, address, nil, keep) // a replica may run another version
+	}
+	defer g.probedOnce.Do(func() { close(g.probed) })
+	return p.probe(ctx, g, address, g.greeted, keep)
 }
 
 // probe logs in to a datasource with the host group's account, and checks the server's identity.

@@ -25,15 +25,39 @@ func (d *lockable) LookupUser(name string) (mysql.User, bool) {
 	return user, known && !d.locked.Load()
 }
 
-// distant is a proxy that probes a primary and a replica across a network with that round-trip time. dark drops new connections.
-func distant(t *testing.T, roundTrip time.Duration, dark *atomic.Bool, primary, replica string) (*rig, *prober) {
+// path is the network between a proxy and its servers.
+type path struct {
+	dark  atomic.Bool // new connections are dropped
+	cut   atomic.Bool // so is what the open ones send
+	dials atomic.Int64
+}
+
+type pathConn struct {
+	net.Conn
+	path *path
+}
+
+func (c pathConn) Write(b []byte) (int, error) {
+	if c.path.cut.Load() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+// distant is a proxy that probes a primary and a replica across a network with that round-trip time.
+func distant(t *testing.T, roundTrip time.Duration, between *path, primary, replica string) (*rig, *prober) {
 	t.Helper()
 	r := newRig(t)
 	simnet.SetDelay(roundTrip / 2)
 	r.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-		for wait.Sleep(ctx, roundTrip) && dark.Load() {
+		for wait.Sleep(ctx, roundTrip) && (between.dark.Load() || between.cut.Load()) {
 		}
-		return simnet.DialContext(ctx, network, address)
+		between.dials.Add(1)
+		conn, err := simnet.DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return pathConn{conn, between}, nil
 	}
 	r.probing()
 	ok(t, r.push("1.0.0", document("", "orders "+primary+" "+replica)))
@@ -52,15 +76,15 @@ func TestProbesOfADistantPrimary(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		const roundTrip = 130 * time.Millisecond
 		var accounts lockable
-		var dark atomic.Bool
+		var between path
 		a, crash := datasource(t, func(c *mysql.Config) { c.Directory = &accounts })
 		b, _ := datasource(t)
-		_, pr := distant(t, roundTrip, &dark, a, b)
-		dark.Store(true)
+		_, pr := distant(t, roundTrip, &between, a, b)
+		between.dark.Store(true)
 		first := pr.last().LastSuccess
 		eventually(t, "a probe needs no new connection", func() bool { return pr.last().LastSuccess.After(first) })
 		eventually(t, "a login fails", func() bool { return pr.last().Failures > 0 })
-		dark.Store(false)
+		between.dark.Store(false)
 		eventually(t, "the shorter timeout after a failure is enough", func() bool { return pr.last().Failures == 0 })
 		accounts.locked.Store(true)
 		eventually(t, "the refusal shows", func() bool { return pr.noLogin()[a] != "" })
@@ -75,14 +99,37 @@ func TestProbesOfADistantPrimary(t *testing.T) {
 	})
 }
 
-func TestGapStopsNoService(t *testing.T) {
+func TestProbesLogInAsOftenAsTheServerIsUsed(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
-		var dark atomic.Bool
+		var between path
 		a, _ := datasource(t)
 		b, _ := datasource(t)
-		r, pr := distant(t, 2*time.Millisecond, &dark, a, b)
+		r, pr := distant(t, 2*time.Millisecond, &between, a, b)
+		wait.Sleep(t.Context(), time.Minute) // the users' test logins are over
+		before := between.dials.Load()
+		wait.Sleep(t.Context(), time.Minute)
+		if n := between.dials.Load() - before; n < 10 || n > 20 {
+			t.Errorf("an idle proxy logged in to two servers %d times in a minute", n)
+		}
+		between.dark.Store(true)
+		ok(t, r.Permit(a))
+		began := time.Now()
+		eventually(t, "a login fails", func() bool { return pr.last().Failures > 0 })
+		if took := time.Since(began); took > keptInUse+2*probeFloor {
+			t.Errorf("a server in use has accepted no login for %v before a probe failed", took)
+		}
+		eventually(t, "the unused replica's login fails", func() bool { return pr.noLogin()[b] != "" })
+	})
+}
+
+func TestGapStopsNoService(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		var between path
+		a, _ := datasource(t)
+		b, _ := datasource(t)
+		r, pr := distant(t, 2*time.Millisecond, &between, a, b)
 		for _, gap := range []time.Duration{4 * time.Second, 7300 * time.Millisecond, 10 * time.Second, 20 * time.Second} {
-			dark.Store(true)
+			between.cut.Store(true)
 			wait.Sleep(t.Context(), gap)
 			if pr.last().Failures == 0 || pr.noLogin()[b] == "" {
 				t.Fatalf("the probes have missed a gap of %v", gap)
@@ -91,7 +138,7 @@ func TestGapStopsNoService(t *testing.T) {
 			if down := r.outage(conf.StopService{RejectedSwitches: 1}).down; (len(down) > 0) != (gap > longestGap) {
 				t.Errorf("after %v stop_service counts %v as down", gap, down)
 			}
-			dark.Store(false)
+			between.cut.Store(false)
 			wait.Sleep(t.Context(), 300*time.Millisecond)
 			if pr.last().Failures > 0 || len(pr.noLogin()) > 0 {
 				t.Errorf("300 ms after a gap of %v: %+v, %v", gap, pr.last(), pr.noLogin())

@@ -44,6 +44,8 @@ type Proxy struct {
 	// dial connects probes and test logins to a server. It is nil, which means TCP, except in tests in simulated time.
 	dial func(ctx context.Context, network, address string) (net.Conn, error)
 
+	dialled sync.Map // has the servers that a client has connected to since the probes' last login there
+
 	rehearsal *drill.Schedule
 	line      succession
 

@@ -11,15 +11,16 @@ import (
 // ProbeConn is the connection of a successful probe, kept for further ones: see [Dialer.Keep]. One goroutine uses it at a time.
 type ProbeConn struct{ conn net.Conn }
 
-// Probe pings the server and asks for its identity. After an error the caller must close the connection.
+// Probe asks the server for its identity, and pings one that does not tell. After an error the caller must close the connection.
 func (c *ProbeConn) Probe(ctx context.Context) (Identity, error) {
 	defer context.AfterFunc(ctx, func() { _ = c.conn.Close() })()
 	l := link.Link{Net: c.conn, WriteTimeout: time.Minute}
 	defer l.Drop()
-	if err := ping(&l); err != nil {
-		return Identity{}, err
+	is, err := identify(&l)
+	if err == nil && is == (Identity{}) { // the server has answered with an error
+		err = ping(&l)
 	}
-	return identify(&l)
+	return is, err
 }
 
 // Close logs out.
