@@ -35,6 +35,14 @@ func (inv *Invoker) Call(ctx context.Context, name string, meta Meta, body []byt
 		ctx, cancel = context.WithTimeout(ctx, inv.cfg.CallTimeout)
 		defer cancel()
 	}
+	if repeats(name) {
+		return inv.callRepeated(ctx, name, meta, body)
+	}
+	return inv.call(ctx, name, meta, body)
+}
+
+// call is Call for a ctx with a deadline, and sends body as it is.
+func (inv *Invoker) call(ctx context.Context, name string, meta Meta, body []byte) (*Response, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, notSent(name, err)
 	}

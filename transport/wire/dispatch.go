@@ -116,10 +116,14 @@ func (inv *Invoker) request(m *Message) error {
 	inv.mu.Unlock()
 
 	id, req := m.ID, &Request{Name: m.Name, Meta: m.Meta, Body: m.Body}
+	handle := inv.handle
+	if repeats(req.Name) && req.Meta.has(metaKeep) {
+		handle = inv.handleRepeated
+	}
 	inv.handlers.Go(func() {
 		defer cancel()
 		body := req.Body
-		resp, err := inv.handle(ctx, req)
+		resp, err := handle(ctx, req)
 		inv.letGo(body)
 		if err == nil && resp != nil && resp.Stream != nil {
 			inv.stream(ctx, id, req.Name, resp)

@@ -64,6 +64,15 @@
 // other malformed message closes the connection. The [Invoker] reserves the name "Ping" and id 0 for its
 // keepalive.
 //
+// # Heartbeats
+//
+// A heartbeat and its answer are nearly the same each time, so a connection may carry only their changes. A request with
+// the metadata "keep" asks the peer to keep its body and the answer's data. An answer with "keep" says that the peer has.
+//
+// The next request may then be an S2 block whose dictionary is the kept body. Its metadata "base" is the CRC-64 (ECMA) of
+// the kept body and data, in base 36. An answer with "base" is such a block for the kept data. A peer that has another
+// base answers Conflict with "base", and gets the whole request. A new connection, and the call after an error, begin whole.
+//
 // # Invariants
 //
 //   - Payload buffers grow as bytes arrive, not by the declared length. Every count and size is checked

@@ -34,6 +34,8 @@ type Invoker struct {
 	received atomic.Int64 // when the last byte came, since started
 	held     atomic.Int64 // bytes of bodies that are handled or wait
 
+	called, served exchanges // of the requests that repeat
+
 	oneWay   chan *Request // made by the reader at the first one-way call
 	handlers sync.WaitGroup
 

@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -62,6 +63,16 @@ func (m Meta) With(key, value string) Meta {
 		}
 	}
 	return append(m[:len(m):len(m)], Pair{key, value})
+}
+
+func (m Meta) has(key string) bool {
+	_, ok := m.Lookup(key)
+	return ok
+}
+
+// without returns m without those keys, and changes m.
+func (m Meta) without(keys ...string) Meta {
+	return slices.DeleteFunc(m, func(p Pair) bool { return slices.Contains(keys, p.Key) })
 }
 
 // check enforces the limits and refuses empty or repeated keys.
