@@ -6,11 +6,17 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// noticePause is how long to wait for a next entry, which would carry the
-// commit index.
-const noticePause = 3 * time.Millisecond
+const (
+	// noticePause is how long to wait for a next entry, which would carry the
+	// commit index.
+	noticePause = 3 * time.Millisecond
+	// noticeAgain is the pause after a follower has lacked the entry.
+	noticeAgain = 25 * time.Millisecond
+)
 
 // commitNotice sends the commit index to the followers when no further entry
 // does. raft would take up to twice Timing.Commit, which delays watches and
@@ -71,9 +77,24 @@ func (n *Node) spread(last *raft.Log) {
 		}
 		n.futures.Go(func() {
 			defer n.notice.asking.end(s.ID)
-			if _, err := n.heartbeat(s, term, last); err != nil {
-				n.log.Trace("cannot tell a follower what is committed", "member", s.ID, "error", err)
-			}
+			n.tell(s, term, last)
 		})
+	}
+}
+
+// tell repeats the notice to a follower that is still writing the entry, until raft's own request is due.
+func (n *Node) tell(s raft.Server, term uint64, last *raft.Log) {
+	for began := time.Now(); ; last = n.notice.last.Load() {
+		resp, err := n.heartbeat(s, term, last)
+		if err != nil {
+			n.log.Trace("cannot tell a follower what is committed", "member", s.ID, "error", err)
+			return
+		}
+		if resp.Success || time.Since(began) >= n.cfg.Timing.Commit || !wait.Sleep(n.ctx, noticeAgain) {
+			return
+		}
+		if now, leading := n.leads(); !leading || now != term {
+			return
+		}
 	}
 }

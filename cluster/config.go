@@ -37,14 +37,15 @@ type Timing struct {
 	// Lease is how long a leader goes on without hearing from a quorum. At most
 	// Heartbeat. Reads do not depend on it.
 	Lease time.Duration
-	// Commit is how soon an idle leader tells the followers what is committed.
+	// Commit is how often an idle leader repeats what is committed, between
+	// one and two times this. A new commit is told at once.
 	Commit time.Duration
 }
 
 // Profiles of Timing by name.
 var profiles = map[string]Timing{
-	"default": {Heartbeat: 500 * time.Millisecond, Election: 500 * time.Millisecond, Lease: 500 * time.Millisecond, Commit: 25 * time.Millisecond},
-	"fast":    {Heartbeat: 200 * time.Millisecond, Election: 200 * time.Millisecond, Lease: 200 * time.Millisecond, Commit: 10 * time.Millisecond},
+	"default": {Heartbeat: 500 * time.Millisecond, Election: 500 * time.Millisecond, Lease: 500 * time.Millisecond, Commit: 250 * time.Millisecond},
+	"fast":    {Heartbeat: 200 * time.Millisecond, Election: 200 * time.Millisecond, Lease: 200 * time.Millisecond, Commit: 100 * time.Millisecond},
 }
 
 // Profile is the Timing of that name: "default", or "fast" for keepers with

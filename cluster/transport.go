@@ -60,19 +60,25 @@ func (t raftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress
 	return nil
 }
 
-// send makes one RPC. Its failure may wait for the follower's return (absent_followers.go).
-func (t raftTransport) send(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	var err error
+// send makes one RPC. A failed one with a place in the log is sent again when the follower is back (absent_followers.go).
+func (t raftTransport) send(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (err error) {
 	if isHeartbeat(args) {
 		own := *args // an attempt may outlast this call
 		*resp, err = repeat(t.repeater, id, func(answer *raft.AppendEntriesResponse) error {
 			return t.NetworkTransport.AppendEntries(id, target, &own, answer)
 		})
-	} else {
-		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
+		t.absent.note(id, err != nil)
+		return err
 	}
-	t.absent.after(id, args, err)
-	return err
+	for broken := 0; ; broken++ { // each failure uses up one pooled connection
+		if err = t.NetworkTransport.AppendEntries(id, target, args, resp); err == nil {
+			t.absent.note(id, false)
+			return nil
+		}
+		if !t.absent.await(id, target, args.Term) || broken == transportPool || !t.heartbeats.mayAppend(args) {
+			return err
+		}
+	}
 }
 
 func isHeartbeat(req *raft.AppendEntriesRequest) bool {
