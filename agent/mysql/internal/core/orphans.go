@@ -33,10 +33,11 @@ const (
 
 // orphanWatch follows the server's connections.
 type orphanWatch struct {
-	mu    sync.Mutex
-	links silence.Watch
-	port  uint16
-	asked time.Time
+	mu      sync.Mutex
+	sockets tcpalive.Lister
+	links   silence.Watch
+	port    uint16
+	asked   time.Time
 }
 
 func (w *orphanWatch) knowsPort() bool {
@@ -54,7 +55,7 @@ func (w *orphanWatch) setPort(port uint16) {
 func (w *orphanWatch) look() (map[netip.AddrPort]silence.Link, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	sockets, err := tcpalive.Sockets(w.port)
+	sockets, err := w.sockets.Sockets(w.port)
 	if err != nil {
 		return nil, err
 	}
