@@ -115,6 +115,7 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
 	a.renewLease(sent, answer)
 	a.lease.Yield(false) // after the lease, which may allow the server to stay writable
 	a.contact.Record(answer)
+	a.rehearsal.Rest(answer.Rest)
 	for _, g := range answer.Grants {
 		a.waits.Saw(g.HostGroup, g.Stamp)
 	}
@@ -137,7 +138,7 @@ func clientsWait(g api.Grant) bool {
 // renewLease passes a keeper's answer to the lease. sent is the heartbeat's send time.
 func (a *Agent) renewLease(sent clock.Instant, answer api.HeartbeatAnswer) {
 	now := a.server.Status()
-	a.lease.Renew(sent, answer, lease.Holder{Memory: now.Memory, Identity: now.ServerID(), PID: now.PID, Open: now.State.Reachable && now.State.Open()})
+	a.lease.Renew(sent, answer, lease.Holder{Idle: now.Idle, Memory: now.Memory, Identity: now.ServerID(), PID: now.PID, Open: now.State.Reachable && now.State.Open()})
 }
 
 func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatAnswer, error) {

@@ -48,7 +48,7 @@ func ServeRepairs(a *Agent, db *mysql.Server, deleteOld func(context.Context) ([
 // CheckOptionFiles makes the agent report option files with which its server would start unsafely (R21), and refuse to
 // restart that server. Call CheckOptionFiles before Run.
 func CheckOptionFiles(a *Agent) {
-	check := &optionfiles.Check{Server: a.server, Program: &a.program, Alarms: a.alarms, Log: a.log}
+	check := &optionfiles.Check{Server: a.server, Program: &a.program, Alarms: a.alarms, Log: a.log, Pace: a.contact.Rests}
 	a.suspender.MayStart = check.Now
 	a.loops = append(a.loops, check.Run)
 }

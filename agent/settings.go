@@ -13,7 +13,7 @@ import (
 func ServeSettings(a *Agent, db mysql.Tuning) {
 	a.tuner = tuner.New(tuner.Config{
 		Dir: a.cfg.DataDir, Database: db, Server: a.server, Program: &a.program, RoleLock: &a.roleLock, Restart: a.aborted.Restart,
-		Watch: a.suspender.MayStart != nil, Every: a.cfg.RehearseEvery, Switching: a.Switching, Hurry: a.contact.Hurry, Log: a.log,
+		Watch: a.suspender.MayStart != nil, Every: a.cfg.RehearseEvery, Pace: a.contact.Rests, Switching: a.Switching, Hurry: a.contact.Hurry, Log: a.log,
 		Changed: func(ctx context.Context) error {
 			_, err := a.clients.ReadView(ctx)
 			return err

@@ -35,7 +35,7 @@ func (p *Proxy) checks() []drill.Check {
 	list = append(list, drill.OwnUnit()...)
 	list = append(list, p.accountChecks()...)
 	if limited {
-		list = append(list, drill.Check{Name: "its limits", Try: func(context.Context) ([]api.Finding, error) { return tryLimits(clients), nil }})
+		list = append(list, drill.Check{Name: "its limits", Prompt: true, Try: func(context.Context) ([]api.Finding, error) { return tryLimits(clients), nil }})
 	}
 	if foresees {
 		list = append(list, drill.Check{Name: "its probe account", Try: func(context.Context) ([]api.Finding, error) { return tryFilters(sessions, p.live.Load()), nil }})

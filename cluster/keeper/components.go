@@ -74,7 +74,8 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs, Stops: r.switches.StopVerdict})
 	r.configs.TryAddress = r.server.TryAddress
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
-	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery, OwnDisks: cfg.Disks})
+	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery, OwnDisks: cfg.Disks,
+		Rests: f.Attention.Rests})
 	r.rotation = rotation.New(env)
 	r.locks = locks.New(env, f.Connections)
 	r.verify = verify.New(env)
@@ -95,7 +96,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins, Locks: r.locks.Findings, Timeline: timeline,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
 		Rewinds: r.rewinds, Policies: r.backups, Rotations: ofKeys, Trust: r.roster, Listeners: r.listeners.Findings, Verification: r.verify.View,
-		Settings: r.settings.Findings, Site: r.sites.View, SiteDifferences: r.sites.Differences, Unwatched: r.sites.Unwatched,
+		Settings: r.settings.Findings, Site: r.sites.View, SiteDifferences: r.sites.Differences, Unwatched: r.sites.Unwatched, Attention: f.Attention,
 	})
 	r.messages.Health = r.health
 	return r

@@ -12,6 +12,9 @@ func Decode(name string, body []byte, required []string, into any) error {
 	if len(bytes.TrimSpace(body)) == 0 {
 		body = []byte("{}")
 	}
+	if len(required) == 0 && body[0] == '{' && json.Unmarshal(body, into) == nil {
+		return nil // in one pass; the second below words a failure
+	}
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(body, &members); err != nil {
 		return Errorf(BadRequest, "%s: the body is not a JSON object: %v", name, err)

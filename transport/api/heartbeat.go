@@ -108,6 +108,9 @@ type HeartbeatAnswer struct {
 	Moment      Moment  `json:"moment,omitzero"`  // to an agent: log position of the grants; zero for a frozen group, which has no grant
 	Voters      []Voter `json:"voters,omitempty"` // the keepers to which the sender rehearses its routes
 
+	// Rest lets the sender repeat its passed readiness checks slowly, because nobody reads their results and nothing changes.
+	Rest bool `json:"rest,omitempty"`
+
 	KnowsReload bool          `json:"knowsReload,omitempty"` // to a proxy: the leader lists instances
 	OldKeepers  []string      `json:"oldKeepers,omitempty"`  // to a proxy: the keepers that list no instances
 	Instance    bool          `json:"instance,omitempty"`    // to a proxy: the sender is listed as an instance, and not under its name

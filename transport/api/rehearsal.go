@@ -8,6 +8,7 @@ type Rehearsal struct {
 	Findings []Finding `json:"findings,omitempty"` // on the daemon's own host
 	Unknown  []string  `json:"unknown,omitempty"`  // what could not be tried, each with the reason
 	AgeMS    int64     `json:"ageMs,omitempty"`    // since the oldest of the attempts began
+	Rested   bool      `json:"rested,omitempty"`   // the checks rest, or have not all run since
 
 	// Trials are attempts on other hosts. The keepers judge them, because only they know whether those hosts are up.
 	Trials []Trial `json:"trials,omitempty"`

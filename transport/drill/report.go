@@ -16,7 +16,7 @@ func Trial(of, address, input string, try func(context.Context) ([]api.Finding, 
 
 // Report sums the results up for the leader. It leaves out a trial whose outcome is unknown, and the leader misses it.
 func (s *Schedule) Report() *api.Rehearsal {
-	report := &api.Rehearsal{Findings: append(lostAddress(), failingNames()...)}
+	report := &api.Rehearsal{Findings: append(lostAddress(), failingNames()...), Rested: s.rested()}
 	for _, r := range s.Results() {
 		if !r.Began.IsZero() {
 			report.AgeMS = max(report.AgeMS, time.Since(r.Began).Milliseconds())

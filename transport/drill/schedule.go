@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // The default and the limits of the pause between two runs of a check.
@@ -23,7 +24,9 @@ const (
 	limit      = 3 * time.Second        // of one run
 	again      = time.Second            // the longest pause after an error
 	remedied   = 2 * time.Second        // the longest pause after a finding
-	look       = 100 * time.Millisecond // between two searches for due checks
+	look       = time.Second            // the longest pause between two searches for due checks
+	pausedLook = 100 * time.Millisecond // that pause while due checks may not begin
+	slowness   = 12                     // see Schedule.Rest
 	seldomness = 6                      // see Check.Seldom
 )
 
@@ -47,6 +50,7 @@ type Check struct {
 	Of, Address string // of a trial on another host: see [Trial]
 	Input       string // what the result depends on; a change discards the result
 	Seldom      bool   // the check costs others something, so a passed one waits six times as long
+	Prompt      bool   // the check costs next to nothing, so it does not rest
 	// Try returns what is wrong. An error means that Try could not find out.
 	Try func(context.Context) ([]api.Finding, error)
 }
@@ -65,46 +69,85 @@ type Schedule struct {
 	checks func() []Check
 	paused func() bool
 
+	wake chan struct{}
+
 	mu      sync.Mutex // a leaf
 	entries map[string]*entry
+	resting bool
 }
 
 type entry struct {
 	input   string
 	result  Result
 	running bool
-	erred   bool // the last run ended with an error
-	due     time.Time
+	erred   bool      // the last run ended with an error
+	due     time.Time // at the full rate
+	slowDue time.Time // while the Schedule rests
+	rested  bool      // its result is older than at the full rate
 }
 
 // New returns a Schedule that has tried nothing. checks lists what applies at the moment. No check begins while paused
 // reports true. Both must be quick, and safe for concurrent use.
 func New(every time.Duration, checks func() []Check, paused func() bool) *Schedule {
-	return &Schedule{every: cmp.Or(every, DefaultEvery), checks: checks, paused: paused, entries: map[string]*entry{}}
+	return &Schedule{every: cmp.Or(every, DefaultEvery), checks: checks, paused: paused, entries: map[string]*entry{}, wake: make(chan struct{}, 1)}
 }
 
 // Run runs the checks until ctx ends, and waits for them.
 func (s *Schedule) Run(ctx context.Context) {
 	var runs sync.WaitGroup
 	defer runs.Wait()
-	tick := time.NewTicker(look)
-	defer tick.Stop()
 	for ctx.Err() == nil {
-		if due := s.due(s.checks()); len(due) > 0 && !s.paused() {
-			for _, c := range due {
-				e := s.begin(c)
-				runs.Go(func() { s.run(ctx, c, e) })
-			}
+		due, pause := s.due(s.checks())
+		if len(due) > 0 && s.paused() {
+			due, pause = nil, pausedLook
+		}
+		for _, c := range due {
+			e := s.begin(c)
+			runs.Go(func() { s.run(ctx, c, e) })
 		}
 		select {
 		case <-ctx.Done():
-		case <-tick.C:
+		case <-s.wake:
+		case <-time.After(pause):
 		}
 	}
 }
 
-// due returns the checks that should begin, and forgets those that no longer apply.
-func (s *Schedule) due(checks []Check) (due []Check) {
+// Rest makes passed checks wait twelve times the interval. Rest(false) repeats at once those that have waited longer than usual.
+func (s *Schedule) Rest(on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.resting && !on {
+		for _, e := range s.entries {
+			e.rested = e.running || time.Now().After(e.due)
+		}
+		s.poke()
+	}
+	s.resting = on
+}
+
+// rested reports whether a result may be older than at the full rate.
+func (s *Schedule) rested() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.entries {
+		if e.rested {
+			return true
+		}
+	}
+	return s.resting
+}
+
+// poke makes Run search for due checks.
+func (s *Schedule) poke() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// due returns the checks that should begin, and the pause until the next search. It forgets those that no longer apply.
+func (s *Schedule) due(checks []Check) (due []Check, pause time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	inputs := make(map[string]string, len(checks))
@@ -115,12 +158,25 @@ func (s *Schedule) due(checks []Check) (due []Check) {
 		input, applies := inputs[name]
 		return !e.running && (!applies || input != e.input)
 	})
+	pause = wait.UntilTick(look)
 	for _, c := range checks {
-		if e := s.entries[c.Name]; e == nil || !e.running && !time.Now().Before(e.due) {
+		switch e := s.entries[c.Name]; {
+		case e != nil && e.running:
+		case e == nil || s.left(e) <= 0:
 			due = append(due, c)
+		default:
+			pause = min(pause, s.left(e))
 		}
 	}
-	return due
+	return due, pause
+}
+
+// left is the time until a check is due. The caller holds mu.
+func (s *Schedule) left(e *entry) time.Duration {
+	if s.resting {
+		return time.Until(e.slowDue)
+	}
+	return time.Until(e.due)
 }
 
 func (s *Schedule) begin(c Check) *entry {
@@ -140,19 +196,25 @@ func (s *Schedule) run(ctx context.Context, c Check, e *entry) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	findings, err := c.Try(ctx)
-	pause := s.pause(c)
+	pause, slowPause := s.pause(c), slowness*s.every
 	switch {
 	case err != nil:
 		pause = min(pause, again)
+		slowPause = pause
 	case len(findings) > 0:
 		pause = min(pause, remedied)
+		slowPause = pause
+	case c.Prompt:
+		slowPause = pause
 	}
+	defer s.poke()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil || e.erred || e.result.Unknown != nil { // one error may be a moment's trouble
 		e.result = Result{Check: c, Findings: findings, Unknown: err, Began: began}
 	}
-	e.running, e.erred, e.due = false, err != nil, time.Now().Add(pause)
+	e.running, e.erred, e.rested = false, err != nil, false
+	e.due, e.slowDue = time.Now().Add(pause), time.Now().Add(slowPause)
 }
 
 func (s *Schedule) pause(c Check) time.Duration {
@@ -172,10 +234,15 @@ func (s *Schedule) Results() []Result {
 		e := s.entries[c.Name]
 		if e == nil || e.input != c.Input {
 			results[i] = Result{Check: c, Unknown: ErrNotYet}
+			s.poke()
 			continue
 		}
 		results[i] = e.result
-		if e.result.Unknown == nil && time.Since(e.result.Began) > s.pause(c)+3*limit+again { // its own run, and two that time out
+		pause := s.pause(c)
+		if s.resting || e.rested {
+			pause = slowness * s.every
+		}
+		if e.result.Unknown == nil && time.Since(e.result.Began) > pause+3*limit+again { // its own run, and two that time out
 			results[i].Unknown = ErrOutdated
 		}
 	}

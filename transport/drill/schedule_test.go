@@ -127,3 +127,36 @@ func TestNewInputWaitsForThePause(t *testing.T) {
 		}
 	})
 }
+
+func TestRest(t *testing.T) {
+	play(t, func(t *testing.T, s *script) {
+		runs := func() (n int) {
+			s.set(func() { n = s.runs }) // of two checks
+			return n
+		}
+		s.after(time.Second)
+		s.Rest(true)
+		if r := s.after(50 * time.Second); runs() != 2 || r.Unknown != nil || !s.Report().Rested {
+			t.Errorf("after 50 s of rest: %d runs, %v, %+v", runs(), r.Unknown, s.Report())
+		}
+		if s.after(10 * time.Second); runs() != 4 {
+			t.Errorf("%d runs in the first minute of a rest", runs())
+		}
+		s.after(30 * time.Second)
+		hang := make(chan struct{})
+		s.set(func() { s.findings, s.hang = []api.Finding{{Kind: "broken"}}, hang })
+		s.Rest(false)
+		if r := s.after(0); r.Unknown != nil || !s.Report().Rested {
+			t.Errorf("a result from the rest: %v, %+v", r.Unknown, s.Report())
+		}
+		close(hang)
+		if r := s.after(0); len(r.Findings) != 1 || s.Report().Rested {
+			t.Errorf("at the end of a rest: %+v", s.Report())
+		}
+		s.Rest(true)
+		s.set(func() { s.findings = nil })
+		if r := s.after(remedied); len(r.Findings) != 0 {
+			t.Error("a check with a finding has rested")
+		}
+	})
+}

@@ -81,3 +81,19 @@ func TestAcceptEndsWithItsContext(t *testing.T) {
 	Accept(ctx, Backoff{Min: time.Hour, Max: time.Hour}, func() (int, error) { return 0, syscall.EMFILE },
 		func(int) { t.Error("a failure was handled as a connection") }, func(error, bool) { cancel() })
 }
+
+func TestTicksCoincide(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		for _, c := range []struct{ before, period, want time.Duration }{
+			{30 * time.Millisecond, 100 * time.Millisecond, 100 * time.Millisecond},
+			{0, 100 * time.Millisecond, 200 * time.Millisecond},
+			{170 * time.Millisecond, time.Second, time.Second},
+		} {
+			Sleep(t.Context(), c.before)
+			if !Tick(t.Context(), c.period) || time.Since(began) != c.want {
+				t.Errorf("the tick of %v came at %v, want %v", c.period, time.Since(began), c.want)
+			}
+		}
+	})
+}

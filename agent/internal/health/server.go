@@ -78,6 +78,7 @@ type Server struct {
 	changes    uint64         // counts the actions that changed state
 	probed     bool           // state comes from a probe
 	probedAt   time.Time      // when the server last answered a probe
+	usedAt     time.Time      // when a probe last saw a commit
 	semiSync   mysql.SemiSync // of that answer
 	trouble    error          // why the last probe failed
 	identity   string         // as last seen
@@ -129,6 +130,10 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 	}
 	s.identity, s.empty, s.probedAt = state.Identity, state.Empty, time.Now()
 	s.semiSync = state.SemiSync
+	inFlight := state.Commits == nil || len(state.Commits.List) > 0 || state.SemiSync.WaitSessions > 0
+	if inFlight || state.GTIDBinlogPos != s.state.GTIDBinlogPos || s.usedAt.IsZero() {
+		s.usedAt = time.Now()
+	}
 	s.heardOf.look(state.Replication)
 	s.still.look(s.cfg.Now(), state.Commits)
 	s.raiseHighWater(state.Replication)

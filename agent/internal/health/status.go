@@ -14,6 +14,12 @@ import (
 // IsEmpty is why a server with mysql.EmptyMark is unfit.
 const IsEmpty = "this server is empty: its data directory was newly initialised"
 
+const (
+	idleAfter = 10 * time.Second
+	// freshProbe is how long the server's last answer shows that it is idle. The next check may hang.
+	freshProbe = time.Second
+)
+
 // Status is the server, its alarms and the agent's memory at one instant.
 type Status struct {
 	State    mysql.State // from the last probe or action
@@ -28,6 +34,7 @@ type Status struct {
 	ShutDown bool // Dead since a fence in its shutdown, which the process may outlast
 	Clone    Clone
 	Empty    bool // the server had mysql.EmptyMark when it last answered, or Clone.Deleted (R42)
+	Idle     bool // the server answers, and has had no commit for 10 s, not even one that waits
 
 	LastSemiSync mysql.SemiSync // at ProbedAt
 
@@ -61,6 +68,7 @@ func (s *Server) Status() Status {
 		Unkillable: a.raised[finding.ServerUnkillable].Text, Unsupported: a.raised[finding.ServerUnsupported].Text != "",
 	}
 	now.LastSemiSync = s.semiSync
+	now.Idle = s.state.Reachable && time.Since(s.probedAt) < freshProbe && time.Since(s.usedAt) >= idleAfter
 	now.ProbedAt, now.Seen, now.ShutDown = s.probedAt, s.seen, s.dead && s.shutDown
 	if now.Empty = s.empty; now.Empty {
 		now.Unfit = IsEmpty

@@ -50,7 +50,7 @@ type Answer struct {
 	Since    time.Time     // start of the unbroken contact
 	Conflict string        // why the keepers refuse this agent; empty: they do not
 
-	NoFailover bool // see api.HeartbeatAnswer
+	NoFailover, Rest bool // see api.HeartbeatAnswer
 }
 
 // NewContact returns a contact without a link. timeout bounds each call of Ask.
@@ -75,6 +75,7 @@ func (c *Contact) Record(answer api.HeartbeatAnswer) {
 	}
 	c.last.Heard, c.last.Answered, c.last.Grants, c.last.Moment = true, now, answer.Grants, answer.Moment
 	c.last.Conflict, c.last.Voters, c.last.NoFailover = "", answer.Voters, answer.NoFailover
+	c.last.Rest = answer.Rest
 	if answer.IntervalMS > 0 {
 		c.last.Interval = max(time.Duration(min(answer.IntervalMS, MaxBeat.Milliseconds()))*time.Millisecond, MinBeat)
 	}

@@ -15,6 +15,7 @@ type Holder struct {
 	Identity string // of the server
 	PID      int    // of the server; 0: unknown
 	Open     bool   // the server was last seen writable
+	Idle     bool   // see health.Status
 }
 
 // Renew updates the lease from a keeper's answer. sent is the heartbeat's send time.

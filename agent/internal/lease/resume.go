@@ -29,17 +29,24 @@ func (l *Lease) save(h Holder) {
 	l.mu.Lock()
 	l.saved = leaseFile{Boot: l.cfg.Boot, End: l.end, Lease: l.times.Lease, Stamp: l.stamp, Identity: h.Identity, PID: h.PID, Running: true}
 	l.mu.Unlock()
-	l.writeSaved()
+	file := statefile.Lease.In(l.cfg.Dir)
+	if h.Idle { // no commit depends on the disk
+		l.writeSavedBy(file.Refresh)
+	} else {
+		l.writeSavedBy(file.Write)
+	}
 }
 
 // writeSaved writes the last saved lease, if there is one. That also shows whether the disk hangs.
-func (l *Lease) writeSaved() {
+func (l *Lease) writeSaved() { l.writeSavedBy(statefile.Lease.In(l.cfg.Dir).Write) }
+
+func (l *Lease) writeSavedBy(store func(any) error) {
 	l.file.Run(func() {
 		l.mu.Lock()
 		f := l.saved
 		l.mu.Unlock()
 		if f.Running {
-			l.write(f)
+			l.write(f, store)
 		}
 		if l.DiskHung() > 0 {
 			l.cfg.Hurry() // the keepers may be about to replace the server
@@ -50,8 +57,8 @@ func (l *Lease) writeSaved() {
 // DiskHung returns how long a write of lease.json has hung, or 0.
 func (l *Lease) DiskHung() time.Duration { return l.file.Hung() }
 
-func (l *Lease) write(f leaseFile) {
-	if err := statefile.Lease.In(l.cfg.Dir).Write(f); err != nil {
+func (l *Lease) write(f leaseFile, store func(any) error) {
+	if err := store(f); err != nil {
 		l.cfg.Log.Warn("a restart of this agent will make the server read-only for a moment", "error", err)
 	}
 }
@@ -64,7 +71,7 @@ func (l *Lease) noteStop() {
 	l.file.Wait()
 	if l.saved.Running {
 		l.saved.Running = false
-		l.write(l.saved)
+		l.write(l.saved, statefile.Lease.In(l.cfg.Dir).Write)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -27,14 +28,18 @@ type Check struct {
 	Alarms  *health.Alarms
 	Log     hclog.Logger
 	Program *Program
+	Pace    keepers.Pace
 
 	failing atomic.Bool // the last check had no result
 }
 
 // Run checks regularly until ctx ends.
 func (c *Check) Run(ctx context.Context) {
-	for wait.Sleep(ctx, checkEvery) {
-		c.look(ctx)
+	for looked := time.Now(); wait.Tick(ctx, time.Second); {
+		if c.Pace.Due(looked, checkEvery) {
+			c.look(ctx)
+			looked = time.Now()
+		}
 	}
 }
 

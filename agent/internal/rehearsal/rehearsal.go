@@ -100,6 +100,9 @@ func New(cfg Config) *Rehearsal {
 // Run rehearses until ctx ends.
 func (r *Rehearsal) Run(ctx context.Context) { r.schedule.Run(ctx) }
 
+// Rest is [drill.Schedule.Rest].
+func (r *Rehearsal) Rest(on bool) { r.schedule.Rest(on) }
+
 // checks lists what applies now. A restart of the server discards what was found on it.
 func (r *Rehearsal) checks() []drill.Check {
 	now := r.cfg.Scene()

@@ -96,12 +96,23 @@ func (f File) decode(v any) (found bool, err error) {
 }
 
 // Write replaces the file's content by v. The row's Failure says what follows an error.
-func (f File) Write(v any) error { return f.write(v, f.row.Failure == Repeated) }
+func (f File) Write(v any) error { return f.write(v, f.row.Failure == Repeated, f.store) }
 
 // WriteOrRepeat is Write for a step that happens in any case, such as the end of a task. A failure is repeated whatever the row says.
-func (f File) WriteOrRepeat(v any) error { return f.write(v, true) }
+func (f File) WriteOrRepeat(v any) error { return f.write(v, true, f.store) }
 
-func (f File) write(v any, repeat bool) error {
+// Refresh is Write for an Unsynced file that changes several times a second. It overwrites a content of the same length, which the
+// kernel then writes only now and then. Unlike Write, it therefore does not show a disk that hangs.
+func (f File) Refresh(v any) error {
+	return f.write(v, f.row.Failure == Repeated, func(data []byte) error {
+		if old, err := os.Stat(f.path); err == nil && old.Size() == int64(len(data)) && f.row.Storage == Unsynced {
+			return overwrite(f.path, data)
+		}
+		return f.store(data)
+	})
+}
+
+func (f File) write(v any, repeat bool, store func([]byte) error) error {
 	data, err := f.encode(v)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", f.path, err)
@@ -109,7 +120,7 @@ func (f File) write(v any, repeat bool) error {
 	s := f.slot()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err = f.store(data)
+	err = store(data)
 	if err == nil {
 		s.owed = nil
 	} else if repeat {

@@ -110,3 +110,23 @@ func TestUndeclared(t *testing.T) {
 		t.Errorf("got %q (%v), want %q", got, err, want)
 	}
 }
+
+func TestRefresh(t *testing.T) {
+	f := Lease.In(t.TempDir())
+	var before os.FileInfo
+	for _, c := range []struct {
+		boot    string
+		inPlace bool
+	}{{"one", false}, {"two", true}, {"x", false}} {
+		must(t, f.Refresh(booted{c.boot}))
+		var got booted
+		_, err := f.Read(&got)
+		must(t, err)
+		now, err := os.Stat(f.Path())
+		must(t, err)
+		if inPlace := before != nil && os.SameFile(before, now); got.Boot != c.boot || inPlace != c.inPlace {
+			t.Errorf("%s: read %q; overwritten: %v", c.boot, got.Boot, inPlace)
+		}
+		before = now
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/optionfiles"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -42,6 +43,7 @@ type Config struct {
 	Restart   func(ctx context.Context, dataDir string) error // nil: the agent cannot start the server
 	Watch     bool                                            // look at the server even before the first order
 	Every     time.Duration
+	Pace      keepers.Pace
 	Switching func() bool
 	Changed   func(context.Context) error // follows a change of variables
 	Hurry     func()                      // requests a heartbeat
@@ -113,9 +115,9 @@ func (t *Tuner) Settle(ctx context.Context) {
 
 // Run keeps the settings until ctx ends.
 func (t *Tuner) Run(ctx context.Context) {
-	var due, retry time.Time
+	var looked, retry time.Time
 	var started int64
-	for wait.Sleep(ctx, lookEvery) {
+	for wait.Tick(ctx, lookEvery) {
 		now := t.cfg.Server.Status()
 		if !now.State.Reachable {
 			t.watchStart(ctx, now)
@@ -123,13 +125,13 @@ func (t *Tuner) Run(ctx context.Context) {
 		}
 		t.starts.forget()
 		news := !t.Report().Done || now.State.Started != started
-		if now.Clone.Suspended || t.cfg.Switching() || time.Now().Before(retry) || !news && time.Now().Before(due) {
+		if now.Clone.Suspended || t.cfg.Switching() || time.Now().Before(retry) || !news && !t.cfg.Pace.Due(looked, t.cfg.Every) {
 			continue
 		}
 		if err := t.inTurn(ctx, func() error { return t.round(ctx, now) }); err != nil {
 			retry = time.Now().Add(retryAfter)
 		}
-		started, due = now.State.Started, time.Now().Add(t.cfg.Every)
+		started, looked = now.State.Started, time.Now()
 	}
 }
 

@@ -29,6 +29,7 @@ type Store struct {
 	t       testing.TB
 	mu      sync.Mutex
 	machine *fsm.Machine
+	changed chan struct{} // closed by the next proposal; nil: nobody waits
 }
 
 // New returns a leader's environment whose state has version 1.0.0 of cluster shop.
@@ -75,6 +76,10 @@ func (s *Store) Propose(_ context.Context, h fsm.Header, c fsm.Command) (fsm.Res
 	if err != nil {
 		return fsm.Result{}, err
 	}
+	if s.changed != nil {
+		defer close(s.changed)
+		s.changed = nil
+	}
 	return s.machine.Apply(s.State().Index()+1, Term, entry)
 }
 
@@ -96,3 +101,13 @@ func (s *Store) Linearizable(context.Context) (*fsm.State, error) {
 
 // State implements feature.Store.
 func (s *Store) State() *fsm.State { return s.machine.State() }
+
+// Changed implements feature.Store.
+func (s *Store) Changed() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.changed == nil {
+		s.changed = make(chan struct{})
+	}
+	return s.changed
+}

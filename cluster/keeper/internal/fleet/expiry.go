@@ -8,20 +8,14 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // watch marks silent proxies and agents as lost, and removes silent unregistered proxies.
 func (v *Voters) watch(ctx context.Context, term uint64) {
 	interval := max(v.times.LostAfter/20, 10*time.Millisecond)
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
 	round, paused := feature.Rounds{Interval: interval}, false
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for wait.Tick(ctx, interval) {
 		if paused = round.Late(time.Now()) || paused; paused && !v.Resume(ctx) {
 			continue
 		}

@@ -24,11 +24,12 @@ type Fleet struct {
 	Leases      *Leases
 	Voters      *Voters
 	ReplayHolds *ReplayHolds
+	Attention   *Attention
 }
 
 // New returns a fleet without connections. term returns the term in which this keeper leads, or 0.
 func New(env *feature.Env, times Timing, term func() uint64) Fleet {
-	f := Fleet{Names: &Names{env: env, lease: times.Lease}, Presence: &Presence{lease: times.Lease}, Proofs: newProofs()}
+	f := Fleet{Names: &Names{env: env, lease: times.Lease}, Presence: &Presence{lease: times.Lease}, Proofs: newProofs(), Attention: &Attention{env: env}}
 	f.Connections = &Connections{log: env.Log, names: f.Names, open: map[name]map[string]*wire.Invoker{}}
 	f.Names.conns = f.Connections
 	f.Leases = &Leases{env: env, times: times, term: term, proofs: f.Proofs}
@@ -48,5 +49,6 @@ func (f Fleet) BeginTerm() {
 	f.Presence.Reset()
 	f.Leases.reset() // R2: earlier grants count from now
 	f.ReplayHolds.reset()
+	f.Attention.Pay()
 	f.Proofs.begins()
 }

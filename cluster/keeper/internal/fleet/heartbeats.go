@@ -85,10 +85,10 @@ func (s *Server) beatNamed(ctx context.Context, who wire.Principal, beat api.Pro
 	return s.unlistInstance(ctx, instance)
 }
 
-// withVoters adds the keepers to which a daemon rehearses its routes.
+// withVoters adds the keepers to which a daemon rehearses its routes, and says whether its checks may rest.
 func (s *Server) withVoters(answer api.HeartbeatAnswer, err error) (api.HeartbeatAnswer, error) {
 	if err == nil {
-		answer.Voters = api.Voters(s.env.Members())
+		answer.Voters, answer.Rest = api.Voters(s.env.Members()), s.fleet.Attention.Rests()
 	}
 	return answer, err
 }

@@ -86,9 +86,9 @@ func (p *Proofs) hurried() bool {
 	return p.urgent
 }
 
-// gather waits for more heartbeats, unless the proof is urgent.
-func (p *Proofs) gather(ctx context.Context, wait time.Duration) {
-	if p.hurried() {
+// gather waits for more heartbeats, unless the proof is urgent or changed is closed.
+func (p *Proofs) gather(ctx context.Context, wait time.Duration, changed <-chan struct{}) {
+	if wait <= 0 || p.hurried() {
 		return
 	}
 	timer := time.NewTimer(wait)
@@ -96,6 +96,7 @@ func (p *Proofs) gather(ctx context.Context, wait time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-timer.C:
+	case <-changed:
 	case <-p.rush:
 	}
 }
@@ -129,9 +130,9 @@ func (p *Proofs) run(ctx context.Context, store feature.Store, times Timing) {
 		case <-p.kick:
 		case <-p.rush:
 		}
-		p.gather(ctx, gather)
-		for ctx.Err() == nil && !p.hurried() { // in small steps: a switch may begin meanwhile
-			apart := gap
+		p.gather(ctx, gather, nil)
+		for ctx.Err() == nil && !p.hurried() {
+			apart, changed := gap, store.Changed() // a switch may begin meanwhile
 			if time.Since(began) < times.Lease || switchOpen(store.State()) {
 				apart = gap / 8
 			}
@@ -139,7 +140,8 @@ func (p *Proofs) run(ctx context.Context, store feature.Store, times Timing) {
 			if left <= 0 {
 				break
 			}
-			p.gather(ctx, min(left, gather))
+			p.gather(ctx, left, changed)
+			p.gather(ctx, min(apart-time.Since(last), gather), nil) // the state may change thousands of times a second
 		}
 		if !p.Wanted() {
 			continue // a switch's entry served as the proof

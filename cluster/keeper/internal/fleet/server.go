@@ -72,9 +72,9 @@ func (s *Server) Handlers() wire.Handlers {
 	return wire.Handlers{
 		api.ProxyRegister:   rpc.Handle(s.ProxyRegister, nil),
 		api.ProxyUnregister: rpc.Handle(s.ProxyUnregister, []string{"reason"}),
-		api.ProxyHeartbeat:  rpc.Handle(s.ProxyHeartbeat, []string{"status"}),
+		api.ProxyHeartbeat:  rpc.Handle(s.ProxyHeartbeat, nil),
 		api.ClientKill:      rpc.Handle(s.clientKill, []string{"id", "user"}),
-		api.AgentHeartbeat:  rpc.Handle(s.AgentHeartbeat, []string{"address"}),
+		api.AgentHeartbeat:  rpc.Handle(s.AgentHeartbeat, nil),
 		api.ProxyActivate:   rpc.Handle(s.proxyActivate, []string{"id"}),
 		api.ProxyDrop:       rpc.Handle(s.proxyDrop, []string{"id"}),
 		api.AddressTry:      rpc.Handle(s.addressTry, []string{"cluster", "address"}),

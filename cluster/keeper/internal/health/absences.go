@@ -42,7 +42,7 @@ func (a *absences) reset(term uint64, ledger *incident.Ledger) {
 func (r *Reporter) keepAbsences(ctx context.Context, term uint64) {
 	r.away.reset(term, incident.NewLedger(r.Env.Store.State().Absences()))
 	defer r.away.reset(0, nil)
-	for wait.Sleep(ctx, r.Times.HeartbeatInterval) {
+	for wait.Tick(ctx, r.Times.HeartbeatInterval) {
 		if err := r.recordAbsences(ctx); err != nil && ctx.Err() == nil {
 			r.Env.Log.Debug("announced work is not recorded yet", "error", err)
 		}

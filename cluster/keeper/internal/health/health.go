@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,6 +30,7 @@ type Needs struct {
 	Vetoes      []string            // the names of those that may veto a switch
 	Twins       func() []fleet.Twin // the processes that the leader refuses for their name
 	Timeline    *incident.Timeline
+	Attention   *fleet.Attention // may be nil
 	Presence    Presence
 	Connections Connections
 	Voters      Voters
@@ -115,6 +117,7 @@ type Rehearsal interface {
 	Keepers() []rehearsal.Keeper
 	Disks() map[string]api.Disks
 	Findings() []api.Finding
+	Rested() bool
 }
 
 // Rewinds shows a group's last rewind with its progress.
@@ -171,8 +174,14 @@ func (r *Reporter) Lead(ctx context.Context, term uint64) {
 	r.Timeline.Lead(r.Env.Now())
 	defer r.Timeline.Lead(time.Time{})
 	watch := r.Watch()
+	var before []api.Finding
 	for wait.Sleep(ctx, lookEvery) {
-		watch(ctx, r.Findings())
+		now := r.Findings()
+		if r.Attention != nil && needsChecks(before, now) {
+			r.Attention.Pay()
+		}
+		before = slices.Clone(now)
+		watch(ctx, now)
 	}
 }
 

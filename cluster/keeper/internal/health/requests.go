@@ -16,6 +16,7 @@ import (
 )
 
 func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (api.ClusterViewAnswer, error) {
+	r.awaitChecks(ctx)
 	state, err := feature.Read(ctx, r.Env, c)
 	if err != nil {
 		return api.ClusterViewAnswer{}, err

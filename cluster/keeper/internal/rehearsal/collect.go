@@ -26,8 +26,17 @@ func (r *Runner) Lead(ctx context.Context, _ uint64) {
 	others.Run(ctx)
 }
 
-// questions has one check for each other keeper.
+func (r *Runner) rests() bool { return r.Rests != nil && r.Rests() }
+
+// Rested reports whether a keeper's results may be older than at the full rate.
+func (r *Runner) Rested() bool {
+	r.own.Rest(r.rests())
+	return r.own.Report().Rested || r.answers.rested()
+}
+
+// questions has one check for each other keeper. It also passes the leader's choice of a rest to its own checks.
 func (r *Runner) questions() (list []drill.Check) {
+	r.own.Rest(r.rests())
 	for _, m := range r.Env.Members() {
 		if name := cmp.Or(m.Name, m.Address); m.ID != r.Env.MemberID() {
 			list = append(list, drill.Check{Name: name, Input: m.Address, Try: func(ctx context.Context) ([]api.Finding, error) {
@@ -40,7 +49,7 @@ func (r *Runner) questions() (list []drill.Check) {
 
 func (r *Runner) ask(ctx context.Context, name string, m api.Member) ([]api.Finding, error) {
 	var theirs api.Rehearsal
-	err := rpc.Call(ctx, rpc.To(r.Env.CallAt, m.Address), api.KeeperRehearsal, nil, struct{}{}, &theirs)
+	err := rpc.Call(ctx, rpc.To(r.Env.CallAt, m.Address), api.KeeperRehearsal, nil, question{Rest: r.rests()}, &theirs)
 	if errors.Is(err, api.ErrUnknownRequest) {
 		r.answers.heard(m.ID, nil)
 		return []api.Finding{finding.RehearsalMissing.About(name, "keeper %s is too old for readiness checks, so its disk, its routes and its hooks are untried", name)}, nil

@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -28,6 +29,7 @@ type Needs struct {
 	Every time.Duration // 0: drill.DefaultEvery
 
 	OwnDisks func() *api.Disks // may be nil
+	Rests    func() bool       // on the leader: all keepers' checks may rest; may be nil
 }
 
 // Runner runs this keeper's checks and, on the leader, collects those of the others.
@@ -60,8 +62,29 @@ func (r *Runner) Run(ctx context.Context) { r.own.Run(ctx) }
 
 // Handlers implements feature.Feature.
 func (r *Runner) Handlers() wire.Handlers {
-	answer := func(context.Context, *rpc.Request[struct{}]) (*api.Rehearsal, error) { return r.report(), nil }
-	return wire.Handlers{api.KeeperRehearsal: rpc.Handle(answer, nil)}
+	return wire.Handlers{api.KeeperRehearsal: rpc.Handle(r.answer, nil)}
+}
+
+// question is the leader's. An older leader lets no check rest.
+type question struct {
+	Rest bool `json:"rest,omitempty"`
+}
+
+const (
+	// wakePatience bounds the wait for checks that have rested. The leader's next question would come only after askEvery.
+	wakePatience = 300 * time.Millisecond
+	wakeLook     = 10 * time.Millisecond
+)
+
+func (r *Runner) answer(ctx context.Context, c *rpc.Request[question]) (*api.Rehearsal, error) {
+	r.own.Rest(c.Body.Rest)
+	ctx, cancel := context.WithTimeout(ctx, wakePatience)
+	defer cancel()
+	report := r.report()
+	for !c.Body.Rest && report.Rested && wait.Sleep(ctx, wakeLook) {
+		report = r.report()
+	}
+	return report, nil
 }
 
 func (r *Runner) report() *api.Rehearsal {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
@@ -46,6 +47,30 @@ func TestFollowersRehearse(t *testing.T) {
 		finds("keeper-disk "+follower, "veto-broken fence")
 		install(t, dirs[follower])
 		finds()
+	})
+}
+
+// TestAViewEndsTheRest: after minutes in which nobody has asked, the first view is as fresh as any.
+func TestAViewEndsTheRest(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		dirs := map[string]string{}
+		g := keepertest.Start(t, 3, func(c *keeper.Config) {
+			c.DataDir = t.TempDir()
+			dirs[c.Group.Status().Name] = c.DataDir
+		})
+		leader := g.Leader()
+		follower := g.Members[slices.IndexFunc(g.Members, func(m *keepertest.Member) bool { return m != leader })].Name
+		time.Sleep(90 * time.Second)
+		if err := os.RemoveAll(dirs[follower]); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(drill.DefaultEvery + time.Second)
+		began := time.Now()
+		var view api.ClusterViewAnswer
+		g.Must(api.ClusterView, struct{}{}, &view)
+		if got, took := problems(view), time.Since(began); !slices.Equal(got, []string{"keeper-disk " + follower}) || took < 10*time.Millisecond {
+			t.Errorf("after a wait of %v for rested checks, the view has %q", took, got)
+		}
 	})
 }
 

@@ -45,6 +45,18 @@ func (a *answers) lost(id string) {
 	delete(a.last, id)
 }
 
+// rested reports whether a keeper's last answer had results from its rest.
+func (a *answers) rested() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, last := range a.last {
+		if last.report != nil && last.report.Rested {
+			return true
+		}
+	}
+	return false
+}
+
 // Keepers returns the keepers that could lead next and that the leader reaches. The others have a finding in [Runner.Findings].
 func (r *Runner) Keepers() (list []Keeper) {
 	members, own, self := r.Env.Members(), r.report(), r.Env.MemberID()
