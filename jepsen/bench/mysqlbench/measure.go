@@ -48,7 +48,7 @@ func (p *plan) measure(ctx context.Context) (r *report, err error) {
 
 // onOneServer starts the scene, runs all rounds, and then measures idle clients and logins.
 func (p *plan) onOneServer(ctx context.Context) (r *report, err error) {
-	f, err := fleet.New(fleet.Options{BinDir: p.bin, TempDir: p.dir, KeepOnFailure: true, Legacy: "the peers reach the server without TLS"})
+	f, err := fleet.New(fleet.Options{BinDir: p.bin, TempDir: p.dir, KeepOnFailure: true})
 	if err != nil {
 		return nil, err
 	}

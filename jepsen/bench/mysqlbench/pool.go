@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"database/sql/driver"
 	"errors"
 	"fmt"
@@ -52,7 +53,7 @@ func (p *plan) pooled(ctx context.Context, s *scene) (*pooled, error) {
 		for i := range ways {
 			w := ways[(n+i)%len(ways)]
 			var err error
-			if round[w.name], err = s.connects(ctx, w.addr, p.duration); err != nil {
+			if round[w.name], err = s.connects(ctx, w, p.duration); err != nil {
 				return nil, fmt.Errorf("a connection for each query, %s: %w", w.name, err)
 			}
 		}
@@ -79,13 +80,16 @@ func (r *pooled) print(w io.Writer) {
 	}
 }
 
-// connectorTo logs in to addr, with the database.
-func (s *scene) connectorTo(addr string) (driver.Connector, error) {
+// connectorTo logs in by a way, with the database.
+func (s *scene) connectorTo(w way) (driver.Connector, error) {
 	cfg, err := mysql.ParseDSN(s.DSN(s.Proxies[0]))
 	if err != nil {
 		return nil, err
 	}
-	cfg.Addr = addr
+	cfg.Addr = w.addr
+	if w.passesTLS() {
+		cfg.TLS = &tls.Config{InsecureSkipVerify: true} // the certificate was made for this run
+	}
 	return mysql.NewConnector(cfg)
 }
 
@@ -98,8 +102,8 @@ func pointSelect(ctx context.Context, conn driver.Conn, n int) error {
 }
 
 // connects returns how often a second clients log in, read a row and leave.
-func (s *scene) connects(ctx context.Context, addr string, d time.Duration) (float64, error) {
-	connector, err := s.connectorTo(addr)
+func (s *scene) connects(ctx context.Context, w way, d time.Duration) (float64, error) {
+	connector, err := s.connectorTo(w)
 	if err != nil {
 		return 0, err
 	}
@@ -125,7 +129,7 @@ func (s *scene) mostlyIdle(ctx context.Context, n int) (most int, err error) {
 	if _, err := s.restartProxy(ctx); err != nil {
 		return 0, err
 	}
-	connector, err := s.connectorTo(s.Proxies[0].MySQL())
+	connector, err := s.connectorTo(way{name: zero, addr: s.Proxies[0].MySQL()})
 	if err != nil {
 		return 0, err
 	}

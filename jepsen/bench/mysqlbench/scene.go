@@ -19,6 +19,9 @@ type way struct {
 	pid  int // of the proxy; 0: there is none
 }
 
+// passesTLS reports whether the client must encrypt, so that the server's connection is encrypted. zeroproxy does that itself.
+func (w way) passesTLS() bool { return w.name != zero && w.name != other }
+
 // scene is one server and the ways to it.
 type scene struct {
 	*stage.Stage
@@ -40,20 +43,23 @@ listen mysql
 
 // set starts a server, the proxies, and makes sysbench's tables.
 func (p *plan) set(ctx context.Context, f *fleet.Fleet) (*scene, error) {
-	cert, err := certificate(f.Dir())
+	cert, err := gauge.Certificate(f.Dir())
 	if err != nil {
 		return nil, err
 	}
 	args := []string{"--pprof", "--tls-cert", cert}
 	st, err := stage.Set(ctx, f, stage.Config{
 		Proxies: 1, Servers: 1, ProxyArgs: args, AppConnections: max(p.idle, 1000),
-		ServerArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + cert, fmt.Sprint("--max-connections=", 2*p.idle+1000)},
+		ServerArgs: []string{fmt.Sprint("--max-connections=", 2*p.idle+1000)},
 	})
 	if err != nil {
 		return nil, err
 	}
 	// Keep the disk out of the measurement. A fleet with these settings is not healthy, so they come after its start.
 	if err := st.Servers[0].Exec(ctx, "SET GLOBAL sync_binlog=0, GLOBAL innodb_flush_log_at_trx_commit=2"); err != nil {
+		return nil, err
+	}
+	if err := gauge.SysbenchTLSAs(f.Dir(), st.Servers[0], cert); err != nil {
 		return nil, err
 	}
 	s := &scene{Stage: st}

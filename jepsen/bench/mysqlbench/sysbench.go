@@ -59,7 +59,7 @@ func (s *scene) sysbench(ctx context.Context, w way, pt point, d time.Duration, 
 	}
 	command := append([]string{pt.script, "--mysql-host=" + host, "--mysql-port=" + port, "--mysql-user=" + stage.AppUser,
 		"--mysql-password=" + s.Password(), "--mysql-db=" + stage.Database, "--tables=4", "--table-size=10000", "--threads=" + strconv.Itoa(pt.threads)}, args...)
-	if pt.tls {
+	if pt.tls || w.passesTLS() {
 		command = append(command, "--mysql-ssl=on")
 	}
 	out, err := s.Fleet.Run(ctx, "sysbench", command...)

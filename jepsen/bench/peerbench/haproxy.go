@@ -113,6 +113,10 @@ func (s system) behindHAProxy(ctx context.Context) (*system, error) {
 		return nil, err
 	}
 	s.name, s.proxy = s.name+"'s servers behind HAProxy", fleet.Host{}.Addr(ports[0])
+	s.relayed = true
+	if err := gauge.SysbenchTLSAs(s.fleet.Dir(), s.servers[0]); err != nil {
+		return nil, err
+	}
 	conf := fmt.Sprintf("global\n maxconn 200\nlisten db\n bind %s\n mode tcp\n timeout connect 1s\n timeout client 1h\n timeout server 1h\n server db %s\n",
 		s.proxy, s.servers[0].Addr())
 	_, err = gauge.StartPeer(ctx, s.fleet, "haproxy", s.proxy, conf, "haproxy", "-db", "-f")

@@ -3,7 +3,8 @@
 //	peerbench [-bin DIR] [-report FILE] [-rounds N] [-duration D] [-events N] [-only mariadb|mysql] [-trends]
 //
 // Each system has three servers and one proxy, and syncs its redo and binary log at each commit. The peers keep their default
-// failure timers, behind HAProxy. zero has three keepers, mTLS, and the hung_after of edition 1.
+// failure timers, behind HAProxy. zero is configured as setup ships it.
+// Replication and the servers' client connections are encrypted in all systems.
 // Both systems of a flavour run at once, and take turns under sysbench. Each then moves its primary, and loses it in three ways.
 // With -trends it measures only what the keepers' trends cost zero's writes.
 //

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/zerokeeper/zero/jepsen/bench/gauge"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -29,8 +30,16 @@ var application = []string{
 	fmt.Sprintf("GRANT ALL ON %s.* TO %s", stage.Database, stage.AppUser),
 }
 
-// newPeer makes three servers, and starts none. args gets the addresses of all members, and three of the server's own.
-func newPeer(ctx context.Context, f *fleet.Fleet, name string, args func(members string, own []string) []string) (*system, error) {
+// newPeer makes three servers, and starts none. args gets the addresses of all members, three of the server's own, and the file with the certificate of all.
+func newPeer(ctx context.Context, f *fleet.Fleet, name string, args func(members string, own []string, cert string) []string) (*system, error) {
+	cert, err := gauge.Certificate(f.Dir())
+	if err != nil {
+		return nil, err
+	}
+	if err := gauge.SysbenchTLS(f.Dir(), cert, cert, cert); err != nil {
+		return nil, err
+	}
+	encryption := []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + cert}
 	ports, err := f.FreePorts(9)
 	if err != nil {
 		return nil, err
@@ -39,10 +48,10 @@ func newPeer(ctx context.Context, f *fleet.Fleet, name string, args func(members
 	for _, port := range ports {
 		addrs = append(addrs, fleet.Host{}.Addr(port))
 	}
-	s := &system{name: name, fleet: f, password: peerPassword}
+	s := &system{name: name, fleet: f, password: peerPassword, relayed: true}
 	for own := range slices.Chunk(addrs, 3) {
 		server, err := f.NewMaria(ctx, fleet.MariaConfig{
-			Name: fmt.Sprint("db", len(s.servers)+1), Args: append(serverArgs(f.Flavor()), args(addrs[0]+","+addrs[3]+","+addrs[6], own)...),
+			Name: fmt.Sprint("db", len(s.servers)+1), Args: slices.Concat(serverArgs(f.Flavor()), encryption, args(addrs[0]+","+addrs[3]+","+addrs[6], own, cert)),
 		})
 		if err != nil {
 			return nil, err
@@ -58,12 +67,13 @@ var recoveredPosition = regexp.MustCompile(`Recovered position: (\S+)`)
 
 // startGalera starts a cluster with one writer, db1. The other servers are HAProxy's backups.
 func startGalera(ctx context.Context, f *fleet.Fleet) (*system, error) {
-	s, err := newPeer(ctx, f, "Galera", func(members string, own []string) []string {
+	s, err := newPeer(ctx, f, "Galera", func(members string, own []string, cert string) []string {
 		return []string{
 			"--wsrep-on", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", "--innodb-autoinc-lock-mode=2", "--wsrep-slave-threads=4",
 			"--wsrep-cluster-address=gcomm://" + members, "--wsrep-node-address=" + own[0], "--wsrep-node-name=" + own[0],
 			"--wsrep-sst-method=mariabackup", "--wsrep-sst-auth=root:", "--wsrep-sst-receive-address=" + own[1],
-			fmt.Sprintf("--wsrep-provider-options=gmcast.listen_addr=tcp://%s;ist.recv_addr=%s;gcs.fc_limit=256;gcs.fc_single_primary=yes", own[0], own[2]),
+			fmt.Sprintf("--wsrep-provider-options=gmcast.listen_addr=tcp://%s;ist.recv_addr=%s;gcs.fc_limit=256;gcs.fc_single_primary=yes;"+
+				"socket.ssl=yes;socket.ssl_ca=%[3]s;socket.ssl_cert=%[3]s;socket.ssl_key=%[3]s", own[0], own[2], cert),
 		}
 	})
 	if err != nil {
@@ -105,11 +115,11 @@ func startGalera(ctx context.Context, f *fleet.Fleet) (*system, error) {
 
 // startGroup starts Group Replication in single-primary mode.
 func startGroup(ctx context.Context, f *fleet.Fleet) (*system, error) {
-	s, err := newPeer(ctx, f, "Group Replication", func(members string, own []string) []string {
+	s, err := newPeer(ctx, f, "Group Replication", func(members string, own []string, _ string) []string {
 		args := []string{"--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--plugin-load-add=group_replication.so"}
 		for _, option := range []string{
 			"start-on-boot=OFF", "group-name=aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa", "local-address=" + own[0], "group-seeds=" + members,
-			"ip-allowlist=127.0.0.1", "recovery-get-public-key=ON", "paxos-single-leader=ON",
+			"ip-allowlist=127.0.0.1", "recovery-get-public-key=ON", "paxos-single-leader=ON", "ssl-mode=REQUIRED", "recovery-use-ssl=ON",
 		} {
 			args = append(args, "--group-replication-"+option)
 		}

@@ -63,6 +63,9 @@ func (s *system) sysbench(ctx context.Context, d time.Duration, args ...string) 
 	if err != nil {
 		return "", err
 	}
+	if s.relayed {
+		args = append([]string{"--mysql-ssl=on"}, args...)
+	}
 	out, err := s.fleet.Run(ctx, "sysbench", append([]string{
 		"oltp_write_only", "--mysql-host=" + host, "--mysql-port=" + port, "--mysql-user=" + stage.AppUser, "--mysql-password=" + s.password,
 		"--mysql-db=" + stage.Database, "--tables=2", "--table-size=10000", "--rand-type=uniform",

@@ -19,6 +19,7 @@ type system struct {
 	servers  []*fleet.Maria
 	proxy    string // host:port
 	password string // of stage.AppUser
+	relayed  bool   // the proxy passes TLS through, so the clients encrypt; zeroproxy encrypts for them
 
 	ready      func(ctx context.Context) error // waits until it would survive the loss of its primary
 	move       func(ctx context.Context, from int) error
@@ -57,7 +58,11 @@ func holds(ctx context.Context, server *fleet.Maria, query string) error {
 }
 
 func (s *system) open() (*sql.DB, error) {
-	return sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/%s?timeout=5s", stage.AppUser, s.password, s.proxy, stage.Database))
+	encryption := "false"
+	if s.relayed {
+		encryption = "skip-verify" // the certificate was made for this run
+	}
+	return sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/%s?timeout=5s&tls=%s", stage.AppUser, s.password, s.proxy, stage.Database, encryption))
 }
 
 // primary waits until a new connection reaches another server than the one at index not, and returns its index.
