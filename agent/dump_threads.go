@@ -20,7 +20,7 @@ func (a *Agent) watchDumpThreads(db *mysql.Server) {
 	a.loops = append(a.loops, func(ctx context.Context) {
 		var before mysql.State
 		var looked time.Time
-		for wait.Sleep(ctx, dumpLook) {
+		for wait.Tick(ctx, dumpLook) {
 			s := a.server.Status().State
 			stands := s.SemiSync.WaitSessions > 0 && s.GTIDBinlogPos == before.GTIDBinlogPos
 			changed := s.SemiSync.Clients != before.SemiSync.Clients || s.ReplicaLogins != before.ReplicaLogins

@@ -30,7 +30,7 @@ const (
 // watchOrphans ends the sessions that a proxy's lost host has left on the server.
 func (a *Agent) watchOrphans(db *mysql.Server) {
 	a.loops = append(a.loops, func(ctx context.Context) {
-		for failures := 0; wait.Sleep(ctx, orphanLook); {
+		for failures := 0; wait.Tick(ctx, orphanLook); {
 			if !a.serverAnswers() {
 				continue
 			}

@@ -20,7 +20,7 @@ const (
 func (a *Agent) keepLoginProcedures(ctx context.Context, db *mysql.Server, dba mysql.DBA) {
 	var looked wait.Window
 	failing := false
-	for wait.Sleep(ctx, proceduresLook) {
+	for wait.Tick(ctx, proceduresLook) {
 		wanted := slices.ContainsFunc(a.contact.Grants(), func(g api.Grant) bool { return g.ServerAccounts })
 		state := a.server.State()
 		if !wanted || !state.Reachable || !looked.Allow(time.Now(), 1, proceduresEvery) {

@@ -14,7 +14,7 @@ const limitsEvery = 5 * time.Second
 // restore may bring them back. It also tries a server that refuses the agent, because that limit may be the cause.
 func (a *Agent) keepOwnLimits(ctx context.Context, db *mysql.Server, dba mysql.DBA, users []string) {
 	warned := false
-	for wait.Sleep(ctx, limitsEvery) {
+	for wait.Tick(ctx, limitsEvery) {
 		if now := a.server.Status(); now.Dead || now.Clone.Suspended || a.Switching() {
 			continue
 		}

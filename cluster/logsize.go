@@ -31,7 +31,7 @@ type logSize struct {
 func (n *Node) logLoop(ctx context.Context) {
 	var since, before, last uint64 // bytes at the last snapshot; bytes and index at the last check
 	for ctx.Err() == nil {
-		wait.Sleep(ctx, logLook)
+		wait.Tick(ctx, logLook)
 		bytes, index := n.size.written.Load(), n.raft.LastIndex()
 		if entries := index - min(last, index); entries >= minTrailing {
 			n.keepBehind(uint64(n.cfg.logBytes) / max((bytes-before)/entries, 1))

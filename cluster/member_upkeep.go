@@ -28,7 +28,7 @@ func (n *Node) duties(ctx context.Context, term uint64) error {
 		}
 		n.forgetRemoved(ctx, term)
 		n.promote(ctx, looks)
-		wait.Sleep(ctx, dutyInterval)
+		wait.Tick(ctx, dutyInterval)
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -253,15 +254,13 @@ func (n *Node) spaceLoop(ctx context.Context) {
 	if s == nil {
 		return
 	}
-	ticker := time.NewTicker(spaceEvery)
-	defer ticker.Stop()
 	var yielded, freed time.Time
 	alone := false // already logged that no other keeper has room
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-time.After(wait.UntilTick(spaceEvery)):
 		case <-s.kick:
 		}
 		if s.look() {

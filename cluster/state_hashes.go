@@ -209,7 +209,7 @@ func (n *Node) compareDuty(ctx context.Context, term uint64) error {
 	last := time.Now()
 	undecided := false
 	for ctx.Err() == nil {
-		wait.Sleep(ctx, min(markLook, n.cfg.CompareInterval/4))
+		wait.Tick(ctx, min(markLook, n.cfg.CompareInterval/4))
 		if !n.due(time.Since(last)) {
 			continue
 		}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -80,14 +82,12 @@ func (w *watchdog) end(id uint64) {
 // run checks the calls until ctx ends or it reports a hung call.
 func (w *watchdog) run(ctx context.Context) {
 	step := w.limit / watchLooks
-	ticker := time.NewTicker(step)
-	defer ticker.Stop()
 	before := time.Now()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-time.After(wait.UntilTick(step)):
 		}
 		now := time.Now()
 		if err := w.look(now, min(now.Sub(before), 2*step)); err != nil {

@@ -50,7 +50,7 @@ func (b byAddress) Try(ctx context.Context, peer api.Peer) error {
 	return err
 }
 
-// borrowLook is how often the proxy checks whether to borrow a lease.
+// borrowLook is how often the proxy checks whether to borrow a lease, once the keepers are silent.
 const borrowLook = 50 * time.Millisecond
 
 // borrowed is a host group's state of borrowing leases from agents.
@@ -74,7 +74,7 @@ func (p *Proxy) borrow(ctx context.Context) {
 				asking.Go(func() { p.borrowOnce(ctx, g, peer, times) })
 			}
 		}
-		wait.Sleep(ctx, borrowLook)
+		wait.Sleep(ctx, max(times.Silence()-p.Silence(), borrowLook))
 	}
 }
 

@@ -101,7 +101,7 @@ func unusable(now, next *live) error {
 // keepSecrets rereads the configuration's secrets until ctx ends, so that a changed password needs
 // no push.
 func (p *Proxy) keepSecrets(ctx context.Context) {
-	for wait.Sleep(ctx, secretsEvery) {
+	for wait.Tick(ctx, secretsEvery) {
 		_ = p.renewSecrets() // logged when it begins, and reported in every heartbeat
 	}
 }

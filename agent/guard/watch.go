@@ -210,6 +210,6 @@ func (w *watch) tend(ctx context.Context) {
 			w.log.Debug("the server cannot be reached", "error", err) // the agent raises the alarm
 		}
 		told = err
-		wait.Sleep(ctx, tendEvery)
+		wait.Tick(ctx, tendEvery)
 	}
 }

@@ -43,7 +43,7 @@ func (o *options) admitRetention(log hclog.Logger) (shortened time.Duration) {
 // logExpiry says what a shortened --backup-retention deletes, once the agent knows its host group.
 func (f *policyFollower) logExpiry(ctx context.Context, retention time.Duration) {
 	log := f.host.Log.Named("backup").With("retention", retention)
-	for wait.Sleep(ctx, policyLook) {
+	for wait.Tick(ctx, policyLook) {
 		group, _, err := f.host.agent.Group()
 		if err != nil {
 			continue

@@ -45,7 +45,7 @@ func (w *diskWatch) followPaths(ctx context.Context) {
 	paths := map[string]string{"datadir": w.agent.DataDir()}
 	var readAt time.Time
 	var readOf int
-	for wait.Sleep(ctx, time.Second) {
+	for wait.Tick(ctx, time.Second) {
 		pid, answers := agent.ServerProcess(w.agent)
 		if answers && (pid != readOf || time.Since(readAt) > pathsLife) {
 			now, err := mysql.ReadPaths(ctx, w.db)

@@ -57,7 +57,7 @@ func (o *options) withFormerKeepers(log hclog.Logger) []string {
 // noteKeepers keeps knownFile up to date until ctx ends. join is the setting.
 func noteKeepers(ctx context.Context, dir string, join []string, node *cluster.Node, log hclog.Logger) {
 	var noted []string
-	for failing := false; wait.Sleep(ctx, knownLook); {
+	for failing := false; wait.Tick(ctx, knownLook); {
 		known := knownKeepers{Join: join}
 		for _, m := range node.Members() {
 			known.Members = append(known.Members, m.Address)

@@ -119,7 +119,7 @@ func (d *clientPorts) closeIfRevoked() (revoked bool) {
 
 // watch follows revocations and stop_service until ctx ends. The ports serve until serving ends.
 func (d *clientPorts) watch(ctx, serving context.Context) {
-	for failed := false; wait.Sleep(ctx, doorLook); {
+	for failed := false; wait.Tick(ctx, doorLook); {
 		switch closed := d.closeIfRevoked() || d.proxy.PortClosed(); {
 		case closed && d.listeners != nil:
 			d.log.Warn("stop_service: closing the MySQL port and its sessions")

@@ -14,8 +14,8 @@ import (
 
 const (
 	crowdTables, crowdClients = 5000, 2000
-	// calmAfter is the time in which the work that follows a change ends, such as the servers' flushing of pages.
-	calmAfter = 20 * time.Second
+	// calmAfter is the time in which the work that follows a change or a zeroctl status ends.
+	calmAfter = 25 * time.Second
 )
 
 // idleReport is what one package's idle fleet uses.
@@ -58,10 +58,10 @@ func (d *side) idle(ctx context.Context, report func(scene string, found usages)
 			return err
 		}
 	}
-	d.app.resting.Store(true)
 	if err := inOrder(ctx, d.following("backup/setup.md", "Setup"), measure("as installed")); err != nil || !d.crowded {
 		return err
 	}
+	d.app.rest()
 	if err := d.measureLogins(ctx); err != nil {
 		return err
 	}
@@ -74,12 +74,25 @@ func (d *side) idle(ctx context.Context, report func(scene string, found usages)
 	if err != nil {
 		return err
 	}
+	d.app.resting.Store(false)
 	return measure(fmt.Sprintf("with %d tables and %d idle clients", crowdTables, crowdClients))(ctx)
+}
+
+// rest stops the requests, and closes the connections that they have left open.
+func (a *application) rest() {
+	a.resting.Store(true)
+	for _, pool := range a.pools {
+		pool.SetMaxIdleConns(0)
+	}
 }
 
 // measureIdle refuses the figures of a fleet that is not whole before and after them.
 func (d *side) measureIdle(ctx context.Context) (usages, error) {
-	if err := inOrder(ctx, d.catchUp, d.mustBeWhole, func(ctx context.Context) error { return sleep(ctx, calmAfter) }); err != nil {
+	if err := inOrder(ctx, d.catchUp, d.mustBeWhole); err != nil {
+		return nil, err
+	}
+	d.app.rest()
+	if err := sleep(ctx, calmAfter); err != nil {
 		return nil, err
 	}
 	log.Printf("measuring for %v", d.span)
@@ -87,7 +100,9 @@ func (d *side) measureIdle(ctx context.Context) (usages, error) {
 	if err != nil {
 		return nil, err
 	}
-	return found, errors.Join(d.countStatements(ctx, found), d.mustBeWhole(ctx))
+	err = d.countStatements(ctx, found)
+	d.app.resting.Store(false)
+	return found, errors.Join(err, d.mustBeWhole(ctx))
 }
 
 // idleClients spreads the clients over the proxies. Each sends one statement. It also returns those before an error.

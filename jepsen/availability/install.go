@@ -137,6 +137,8 @@ func (d *side) installPackages(ctx context.Context, host, deb string) error {
 	first := "ip link set eth0 mtu 9000" // large packets spare the cores, because the lab forwards each one in user space
 	if d.layout.is("address") {
 		first = "apt-get install --yes keepalived"
+	} else if d.onBridge() {
+		first = ""
 	}
 	install := strings.Replace(blocks[0].Script, ownPackage, deb, 1)
 	if slices.Contains(d.hosts[len(d.servers):], host) {

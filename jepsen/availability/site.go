@@ -59,7 +59,7 @@ func withSite(ctx context.Context, o options, l layout, deb string, play func(*s
 	defer undo(f.Close)
 	s := newSite(o, l)
 	newLab, delay := hosts.NewShapedLab, roundTrip/2
-	if l.is("address") || o.span > 0 { // only a bridge lets an address move and costs no processor time, but it delays no packet
+	if s.onBridge() {
 		newLab, delay = hosts.NewLab, 0
 	}
 	if s.lab, err = newLab(f, image, deb); err != nil {
@@ -90,6 +90,10 @@ func withSite(ctx context.Context, o options, l layout, deb string, play func(*s
 	log.Print("the installation is done")
 	return play(s)
 }
+
+// onBridge reports whether the hosts need the kernel's bridge. Only that lets an address move and costs no processor time, but it
+// delays no packet.
+func (s *site) onBridge() bool { return s.layout.is("address") || s.span > 0 }
 
 // share is the part of the machine that a run takes. A life keeps about one core busy, and compares no times.
 func (o options) share() fleet.Cost {

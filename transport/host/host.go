@@ -8,13 +8,32 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// SystemInfo returns the host's current load. CPULoad is the busy share since the previous call, and 0 on the
-// first call.
+// loadKept is how long a reading of the load is repeated. Every heartbeat carries one.
+const loadKept = 2 * time.Second
+
+var load struct {
+	sync.Mutex
+	info api.SystemInfo
+	read time.Time
+}
+
+// SystemInfo returns the host's load, which is at most 2 s old. CPULoad is the busy share since the previous
+// reading, and 0 in the first.
 func SystemInfo() api.SystemInfo {
+	load.Lock()
+	defer load.Unlock()
+	if age := time.Since(load.read); age < 0 || age >= loadKept {
+		load.info, load.read = readSystemInfo(), time.Now()
+	}
+	return load.info
+}
+
+func readSystemInfo() api.SystemInfo {
 	var info api.SystemInfo
 	if data, err := os.ReadFile("/proc/loadavg"); err == nil {
 		info.LoadAvg = parseLoad(string(data))

@@ -240,7 +240,7 @@ func (h *Holder) watchFiles(ctx context.Context, log hclog.Logger) {
 	var logged string
 	var warned time.Time
 	dates := h.now().dates()
-	for ok := true; ok; ok = wait.Sleep(ctx, reloadEvery) {
+	for ok := true; ok; ok = wait.Tick(ctx, reloadEvery) {
 		changed, err := h.Reload()
 		switch {
 		case err == nil:

@@ -81,7 +81,7 @@ func Systemctl(ctx context.Context, args ...string) (string, error) {
 func (s *Sockets) Run(ctx context.Context) {
 	done, told := -1, false
 	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
-		pause = lookEvery
+		pause = wait.UntilTick(lookEvery)
 		pid := s.PID()
 		if pid == done {
 			continue

@@ -34,7 +34,7 @@ func (w *Watcher) WatchTables(ctx context.Context, tables Tables, state func() m
 		due      time.Time
 		retries  = wait.Backoff{Min: viewEvery, Max: time.Hour} // each try without the account is a line in the server's error log
 	)
-	for wait.Sleep(ctx, startLook) {
+	for wait.Tick(ctx, startLook) {
 		s := state()
 		if !s.Reachable || s.Uptime == 0 {
 			continue

@@ -44,7 +44,7 @@ func (f *Failsafe) step(ctx context.Context) time.Duration {
 	times := timesOf(m.LeaseMS)
 	if !f.silent(times) {
 		f.end(endedByKeeper, nil)
-		return roundLook
+		return max(times.Silence()-f.unheard(), roundLook)
 	}
 	_, err := f.mayAsk(m)
 	began := clock.Now()
@@ -75,6 +75,13 @@ func (f *Failsafe) step(ctx context.Context) time.Duration {
 		f.end(endedUnpromised, err)
 	}
 	return roundLook
+}
+
+// unheard is the time since a keeper's last answer.
+func (f *Failsafe) unheard() time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return clock.Since(f.heard)
 }
 
 // silent reports whether the keepers have been silent long enough to start rounds.

@@ -111,7 +111,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		if err != nil && last == nil && ctx.Err() == nil {
 			k.cfg.Log.Warn("cannot make sure that the source has left zero's accounts alone", "error", err)
 		}
-		last, pause = err, lookEvery
+		last, pause = err, wait.UntilTick(lookEvery)
 		if mysql.RefusalOf(err) != mysql.RefusedNot {
 			pause = retryEvery
 		}

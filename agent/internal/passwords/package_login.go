@@ -36,7 +36,7 @@ func (p *PackageLogin) Run(ctx context.Context) {
 	retries := wait.Backoff{Min: sceneEvery, Max: loginEvery}
 	var due time.Time
 	var pause time.Duration // after a failure
-	for wait.Sleep(ctx, sceneEvery) {
+	for wait.Tick(ctx, sceneEvery) {
 		if !p.present() {
 			due, pause = time.Time{}, 0
 			continue

@@ -38,7 +38,7 @@ func TendReceiver(ctx context.Context, env Env, db *mysql.Server, roles *roleloc
 	}
 	handsOff := func(g api.Grant) bool { return g.Apart == api.ApartHandsOff }
 	var warned time.Time
-	for wait.Sleep(ctx, tendEvery) {
+	for wait.Tick(ctx, tendEvery) {
 		if !env.Server.State().Reachable || slices.ContainsFunc(env.Keepers.Grants(), handsOff) {
 			continue
 		}

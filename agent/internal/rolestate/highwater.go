@@ -74,7 +74,7 @@ const markEvery = 200 * time.Millisecond
 // disk blocks nothing else.
 func (s *Store) KeepHighWater(ctx context.Context) {
 	for told, goesOn := false, true; goesOn; {
-		goesOn = wait.Sleep(ctx, markEvery)
+		goesOn = wait.Tick(ctx, markEvery)
 		s.mu.Lock()
 		m, mark, parked := s.memory, s.highWater, s.parkedMark
 		s.mu.Unlock()

@@ -41,7 +41,7 @@ type AbortedStart struct {
 // Run looks for aborted starts until ctx ends. It repeats such a start once, because MariaDB's systemd unit does not.
 func (a *AbortedStart) Run(ctx context.Context) {
 	failing := false
-	for wait.Sleep(ctx, abortLook) {
+	for wait.Tick(ctx, abortLook) {
 		err := a.Look(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
 			a.Log.Error("the server may not start until init_rpl_role is removed from the file of --server-conf", "error", err)

@@ -38,7 +38,7 @@ type Announcer struct {
 
 // Run answers requests until ctx ends.
 func (a *Announcer) Run(ctx context.Context) {
-	for wait.Sleep(ctx, handOverLook) {
+	for wait.Tick(ctx, handOverLook) {
 		var r request
 		found, err := statefile.StopRequest.In(a.Dir).ReadInBoot(a.Boot, &r) // HandOver reports a request that gets no answer
 		switch {

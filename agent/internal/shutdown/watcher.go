@@ -30,7 +30,7 @@ type Watcher struct {
 
 // Run watches the server whenever it is the primary, until ctx ends.
 func (l *Watcher) Run(ctx context.Context) {
-	for wait.Sleep(ctx, watchPause) {
+	for wait.Tick(ctx, watchPause) {
 		first := l.Server.Status()
 		if !first.State.Reachable || !watched(first, first.PID) {
 			continue

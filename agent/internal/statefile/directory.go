@@ -55,7 +55,7 @@ func (f File) slot() *slot {
 
 // Run repeats failed writes until ctx ends.
 func (d *Directory) Run(ctx context.Context) {
-	for wait.Sleep(ctx, repeatEvery) {
+	for wait.Tick(ctx, repeatEvery) {
 		if err := d.repeat(); err != nil {
 			d.log.Debug("a write fails again", "error", err) // its owner has reported the first failure
 		}

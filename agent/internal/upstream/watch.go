@@ -178,7 +178,7 @@ func (w *Watcher) setReused(why string) {
 // Run samples until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
 	defer w.hangUp()
-	for wait.Sleep(ctx, sampleEvery) {
+	for wait.Tick(ctx, sampleEvery) {
 		before := w.Lost()
 		w.look(ctx, w.cfg.Scene())
 		if w.Lost() != before {

@@ -111,7 +111,7 @@ func (m *Meter) holding(what string) measured {
 func (m *Meter) Run(ctx context.Context) {
 	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
 		m.round(ctx)
-		pause = readEvery
+		pause = wait.UntilTick(readEvery)
 		if v := m.holding(api.VolumeBinlog); v.watched && v.FreeBytes < briskBelow {
 			pause = briskEvery
 		}

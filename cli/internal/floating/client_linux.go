@@ -127,7 +127,7 @@ func repeat(do func()) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
-		for again := true; again; again = wait.Sleep(ctx, tick) {
+		for again := true; again; again = wait.Tick(ctx, tick) {
 			do()
 		}
 	})

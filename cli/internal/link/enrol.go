@@ -42,7 +42,7 @@ func (n Network) followJoinFile(ctx context.Context, c Caller) {
 	m := n.member
 	var refused string // digest of the secret
 	var again time.Time
-	for ok := true; ok; ok = wait.Sleep(ctx, joinLook) {
+	for ok := true; ok; ok = wait.Tick(ctx, joinLook) {
 		if beingWritten(m.joinFile) {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -87,8 +88,6 @@ func (f *Feature) nodeHeartbeat(ctx context.Context, c *rpc.Request[api.NodeRef]
 
 // Lead ends the registrations of silent nodes. All TTLs restart with the term and after a pause.
 func (f *Feature) Lead(ctx context.Context, term uint64) {
-	ticker := time.NewTicker(sweepInterval)
-	defer ticker.Stop()
 	rounds := feature.Rounds{Interval: sweepInterval}
 	for restart := true; ctx.Err() == nil; restart = false {
 		now := time.Now()
@@ -103,7 +102,7 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-ticker.C:
+		case <-time.After(wait.UntilTick(sweepInterval)):
 		}
 	}
 }

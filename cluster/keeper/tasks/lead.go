@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // storedPosition is how many bytes of a position a task's record keeps.
@@ -50,13 +51,7 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 
 // every runs a round over all host groups until ctx ends. It logs only the first of consecutive failures.
 func (f *Feature) every(ctx context.Context, interval time.Duration, round func([]view) error) {
-	tick, failing := time.Tick(interval), false
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick:
-		}
+	for failing := false; wait.Tick(ctx, interval); {
 		err := round(views(f.env, f.env.Store.State()))
 		if err != nil && !failing && ctx.Err() == nil {
 			f.env.Log.Warn("cannot record a clone or a backup", "error", err)

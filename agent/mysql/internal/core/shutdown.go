@@ -50,7 +50,7 @@ func (s *Server) FenceAtShutdown(ctx context.Context, wanted func() bool) (begun
 		}
 	}
 	watcher, reserve := sessions[0], sessions[1:]
-	for wait.Sleep(ctx, shutdownLook) && wanted() {
+	for wait.Tick(ctx, shutdownLook) && wanted() {
 		_, err := watcher.Value(ctx, "look for a shutdown", "SELECT @@global.version")
 		if ErrNumber(err) == NumShutdown {
 			defer s.closeIdle()

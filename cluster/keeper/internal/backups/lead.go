@@ -54,7 +54,7 @@ func (p *Policies) Lead(ctx context.Context, _ uint64) {
 	defer rounds.Wait()
 	var busy sync.Map
 	doubts := doubter{env: p.env}
-	for wait.Sleep(ctx, lookEvery) {
+	for wait.Tick(ctx, lookEvery) {
 		state := p.env.Store.State()
 		for _, g := range state.Groups() {
 			doubts.look(ctx, &rounds, state, g)

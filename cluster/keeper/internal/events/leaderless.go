@@ -40,7 +40,7 @@ func (l *Log) recordLeaderless(ctx context.Context, elected time.Time) {
 	f := finding.NoLeader.About(finding.Cluster, "the keepers had no leader, so nothing was recorded, and only host groups in failsafe mode could write")
 	raised := l.findingEvent(findingRaised, subjectOf(f), string(f.Severity), f.Text, last)
 	cleared := l.findingEvent(findingCleared, subjectOf(f), outcomeCleared, lasted(elected.Sub(last)), elected)
-	for wait.Sleep(ctx, round) {
+	for wait.Tick(ctx, round) {
 		if switching(l.store.State()) {
 			continue
 		}

@@ -12,19 +12,13 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // watchFrozen thaws frozen groups when all their agents have answered, agree on who
 // the primary is, and W has passed (R25).
 func (f *Freezer) watchFrozen(ctx context.Context, term uint64) {
-	tick := time.NewTicker(max(f.Times.HeartbeatInterval/4, time.Millisecond))
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for wait.Tick(ctx, max(f.Times.HeartbeatInterval/4, time.Millisecond)) {
 		state := f.Env.Store.State()
 		for _, g := range state.Groups() {
 			if g.IsFrozen() {

@@ -84,7 +84,7 @@ func (h *Holders) Lead(ctx context.Context, _ uint64) {
 	defer h.last.Store(&api.Locks{})
 	var clients map[thread]client
 	var asked time.Time
-	for wait.Sleep(ctx, roundEvery) {
+	for wait.Tick(ctx, roundEvery) {
 		now, before := h.reported(), h.last.Load().Holders
 		isNew := func(a api.LockHolder) bool { // a pooled connection passes to another client with its next transaction
 			return !slices.ContainsFunc(before, func(b api.LockHolder) bool {

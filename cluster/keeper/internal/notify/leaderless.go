@@ -69,7 +69,7 @@ func (m *Messenger) Run(ctx context.Context) {
 	}
 	defer save()
 	defer tellers.stop()
-	for wait.Sleep(ctx, watchEvery) {
+	for wait.Tick(ctx, watchEvery) {
 		if len(m.memory.get().Fleet.Targets) == 0 && len(m.targets(m.Env.Store.State())) == 0 {
 			continue
 		}

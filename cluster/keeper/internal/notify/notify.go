@@ -67,7 +67,7 @@ func (m *Messenger) Lead(ctx context.Context, term uint64) {
 	var couriers senders
 	defer couriers.stop()
 	incidents, failed := newTracker(m.Needs, term), false
-	for wait.Sleep(ctx, lookEvery) {
+	for wait.Tick(ctx, lookEvery) {
 		targets := m.targets(m.Env.Store.State())
 		couriers.keep(ctx, targets, func(ctx context.Context, to target) { m.serve(ctx, term, to) })
 		err := incidents.look(ctx, targets)

@@ -85,15 +85,13 @@ func (r *Record) Handlers() wire.Handlers {
 
 // Lead updates each group's record from heartbeats: which replicas may acknowledge (R17, R20), and whether the group is degraded.
 func (r *Record) Lead(ctx context.Context, term uint64) {
-	tick := time.NewTicker(r.Times.HeartbeatInterval / 2)
-	defer tick.Stop()
 	departures, aged := map[string]departure{}, map[string]agedConfirmation{}
 	targets := map[string]target{}
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-time.After(wait.UntilTick(r.Times.HeartbeatInterval / 2)):
 		case <-r.due:
 		}
 		for _, g := range r.Env.Store.State().Groups() {

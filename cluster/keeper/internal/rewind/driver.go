@@ -43,7 +43,7 @@ func New(needs Needs) *Driver { return &Driver{Needs: needs, Silence: 15 * time.
 func (d *Driver) Lead(ctx context.Context, term uint64) {
 	var drivers sync.WaitGroup
 	defer drivers.Wait()
-	for wait.Sleep(ctx, d.pause()) {
+	for wait.Tick(ctx, d.pause()) {
 		for _, g := range d.Env.Store.State().Groups() {
 			if !g.Rewind.IsOpen() && len(d.strays(g)) == 0 {
 				continue

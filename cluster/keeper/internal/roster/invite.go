@@ -124,7 +124,7 @@ func (r *Registrar) keeperAddresses(ctx context.Context, c *rpc.Request[api.Addr
 	defer cancel()
 	for {
 		list, err := r.addresses(), r.env.Leads()
-		if err != nil || !slices.Equal(list, c.Body.Keepers) || !wait.Sleep(ctx, membersLook) {
+		if err != nil || !slices.Equal(list, c.Body.Keepers) || !wait.Tick(ctx, membersLook) {
 			return api.AddressList{Keepers: list}, err
 		}
 	}

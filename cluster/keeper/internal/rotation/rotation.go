@@ -57,7 +57,7 @@ func (r *Rotator) Lead(ctx context.Context, term uint64) {
 	var seen uint64
 	var looked time.Time
 	var locals lateLocals
-	for wait.Sleep(ctx, leadEvery) {
+	for wait.Tick(ctx, leadEvery) {
 		state := r.env.Store.State()
 		row := state.Trust()
 		if row == nil || r.env.Trust.External() || row.Index == seen && time.Since(looked) < ageEvery && len(row.Authorities) == 1 {

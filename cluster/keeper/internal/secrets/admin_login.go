@@ -31,7 +31,7 @@ func (s *Store) sharesAdmin(address string) bool {
 // shareAdmins looks after the administrator's login of each server that starts, because a clone has that of its donor.
 func (s *Store) shareAdmins(ctx context.Context) {
 	attempts := map[string]attempt{}
-	for wait.Sleep(ctx, roundEvery) {
+	for wait.Tick(ctx, roundEvery) {
 		_, groups := scope(s.env.Store.State())
 		for _, g := range groups {
 			for _, address := range g.Datasources {

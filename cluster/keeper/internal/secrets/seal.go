@@ -147,7 +147,7 @@ func (s *Store) Lead(ctx context.Context, _ uint64) {
 	loops.Go(func() { s.drive(ctx) })
 	loops.Go(func() { s.shareAdmins(ctx) })
 	collected := time.Now()
-	for wait.Sleep(ctx, resealEvery) {
+	for wait.Tick(ctx, resealEvery) {
 		var failed error
 		for _, ca := range s.keys() {
 			_, err := s.reseal(ctx, ca)

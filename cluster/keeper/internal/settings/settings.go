@@ -94,7 +94,7 @@ func (f *Rollouts) Lead(ctx context.Context, _ uint64) {
 	var orders sync.WaitGroup
 	defer orders.Wait()
 	var busy sync.Map
-	for wait.Sleep(ctx, lookEvery) {
+	for wait.Tick(ctx, lookEvery) {
 		state := f.env.Store.State()
 		for _, g := range state.Groups() {
 			for address := range f.due(state, g) {

@@ -22,7 +22,7 @@ type duty func(context.Context, *fsm.State, *fsm.HostGroup) (time.Duration, erro
 func (s *Sites) Lead(ctx context.Context, term uint64) {
 	var loops sync.WaitGroup
 	tended := map[string]bool{}
-	for again := true; again; again = wait.Sleep(ctx, 2*lookEvery) {
+	for again := true; again; again = wait.Tick(ctx, 2*lookEvery) {
 		for _, g := range s.Env.Store.State().Groups() {
 			if g.Site.Role == "" || tended[g.Name] {
 				continue

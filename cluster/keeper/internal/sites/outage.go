@@ -32,7 +32,7 @@ func (o *outage) noteLeader() time.Time {
 
 // Run watches for outages on every keeper, until ctx ends.
 func (s *Sites) Run(ctx context.Context) {
-	for wait.Sleep(ctx, time.Second) {
+	for wait.Tick(ctx, time.Second) {
 		if s.Env.Leader().ID != "" {
 			s.outage.noteLeader()
 		}

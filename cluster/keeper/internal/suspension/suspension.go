@@ -22,7 +22,7 @@ func AwaitDecision(ctx context.Context, env *feature.Env) bool {
 
 func outlast(ctx context.Context, env *feature.Env, holds func(*fsm.State) bool) bool {
 	for holds(env.Store.State()) {
-		if !wait.Sleep(ctx, lookEvery) {
+		if !wait.Tick(ctx, lookEvery) {
 			return false
 		}
 	}

@@ -49,7 +49,7 @@ func (sw *Switches) watchStops(ctx context.Context, term uint64) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	defer sw.memory.turns.forget()
-	for wait.Sleep(ctx, max(sw.Times.HeartbeatInterval/4, time.Millisecond)) {
+	for wait.Tick(ctx, max(sw.Times.HeartbeatInterval/4, time.Millisecond)) {
 		for _, g := range sw.Env.Store.State().Groups() {
 			for _, address := range g.Datasources {
 				beat := sw.Presence.Agent(address)

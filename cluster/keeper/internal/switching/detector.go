@@ -41,16 +41,9 @@ func levelOf(tried map[string]attempt, group string, refusal error, first hclog.
 // detect requests a failover when the primary of a group with auto_failover is gone.
 func (sw *Switches) detect(ctx context.Context, term uint64) {
 	interval := max(sw.Times.HeartbeatInterval/8, time.Millisecond)
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
 	round, paused := feature.Rounds{Interval: interval}, false
 	tried := map[string]attempt{}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for wait.Tick(ctx, interval) {
 		// A paused keeper heard nothing, and must not mistake that for silence.
 		if paused = round.Late(time.Now()) || paused; paused && !sw.Env.Resume(ctx) {
 			continue

@@ -12,7 +12,7 @@ import (
 
 // keepArmed records the facts that let automatic failover go on without an operator, until the term ends.
 func (sw *Switches) keepArmed(ctx context.Context, term uint64) {
-	for wait.Sleep(ctx, max(sw.Times.HeartbeatInterval/8, time.Millisecond)) {
+	for wait.Tick(ctx, max(sw.Times.HeartbeatInterval/8, time.Millisecond)) {
 		state := sw.Env.Store.State()
 		for _, g := range state.Groups() {
 			sw.recordWhole(ctx, term, state, g)

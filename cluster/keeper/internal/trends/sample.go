@@ -26,7 +26,7 @@ func (s *Store) sample(ctx context.Context) {
 		pending = rows{}
 		proxies proxyReadings
 	)
-	for wait.Sleep(ctx, time.Second) {
+	for wait.Tick(ctx, time.Second) {
 		now := s.Env.Now().Unix() / recentStep * recentStep
 		if now != step {
 			values, _, err := pending.encode()

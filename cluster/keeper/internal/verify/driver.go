@@ -40,7 +40,7 @@ func New(env *feature.Env) *Driver { return &Driver{env: env, working: map[strin
 func (d *Driver) Lead(ctx context.Context, term uint64) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	for wait.Sleep(ctx, lookEvery) {
+	for wait.Tick(ctx, lookEvery) {
 		state := d.env.Store.State()
 		d.mu.Lock()
 		for _, g := range state.Groups() {

@@ -31,7 +31,7 @@ type waiting struct {
 func (f *Feature) Lead(ctx context.Context, term uint64) {
 	var drivers sync.WaitGroup
 	defer drivers.Wait()
-	for wait.Sleep(ctx, findEvery) {
+	for wait.Tick(ctx, findEvery) {
 		for _, row := range fsm.RollingRestarts(f.Env.Store.State()) {
 			if row.State != fsm.TaskRunning {
 				continue

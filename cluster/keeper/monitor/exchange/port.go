@@ -36,7 +36,7 @@ func (s *Server) servePort(ctx context.Context) {
 		var running sync.WaitGroup
 		running.Go(func() { s.accept(open, l, nil) })
 		s.metrics.portOpen.Set(1)
-		for wait.Sleep(ctx, s.tick) {
+		for wait.Tick(ctx, s.tick) {
 			if _, err := s.fresh.await(ctx, electionTicks*s.tick); err != nil && ctx.Err() == nil {
 				s.cfg.Log.Warn("closing the Zabbix port, so that proxies and agents try another keeper", "error", err)
 				break
@@ -51,7 +51,7 @@ func (s *Server) servePort(ctx context.Context) {
 // reopenPort binds the port again once a leader is reachable. It returns nil when ctx ends.
 func (s *Server) reopenPort(ctx context.Context) net.Listener {
 	var logged time.Time
-	for wait.Sleep(ctx, s.tick) {
+	for wait.Tick(ctx, s.tick) {
 		if _, err := s.fresh.read(ctx); err != nil {
 			continue
 		}
