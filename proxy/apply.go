@@ -225,7 +225,9 @@ func serversTLS(g *conf.HostGroup) (*tls.Config, error) {
 	if !g.TLS && g.TLSAuthority == "" {
 		return nil, nil
 	}
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
+	// A resumed session spares both sides the certificate and its signature. A new CA gets a new cache, and a server drops its
+	// sessions with its certificate.
+	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0)}
 	if g.TLSCA == "" && g.TLSAuthority != "" {
 		ca, err := g.Authority()
 		if err != nil {
