@@ -22,6 +22,8 @@ type layer struct {
 var layers = []layer{
 	{dir: "fsm", own: []string{"fsm"}, libs: []string{memdb}, noStd: impure},
 	{dir: "transport", own: []string{"transport"}, libs: []string{hclog}},
+	// The compressors of the standard library need a megabyte for each dictionary.
+	{dir: "transport/wire", own: []string{"transport"}, libs: []string{hclog, "github.com/klauspost/compress/s2"}},
 	{dir: "transport/conf", own: []string{"transport"}, libs: []string{yaml}},
 	{dir: "transport/api", own: []string{"transport/api", "transport/clip", "transport/gtid"}, libs: []string{}},
 	{dir: "transport/clip", own: []string{}, libs: []string{}},

@@ -1,6 +1,9 @@
 package main
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // target is the place of a trouble in the fleet, by its role when the trouble begins.
 type target string
@@ -70,7 +73,7 @@ var catalogue = []*kind{
 var undrawn = []*kind{
 	{name: "disk-all", timed: true, bound: besidePlain, spares: true, inject: (*strike).stallAllDisks},
 	{name: "crash-replicas", needsThree: true, bound: besidePlain, steady: true, inject: (*strike).crashReplicasInTurn},
-	quiet,
+	frozen, quiet,
 }
 
 // sets are names for several troubles.
@@ -78,6 +81,13 @@ var sets = map[string]string{
 	"nightly":   "gap-all:3s+dump,gap-all:3s+alter,disk-all:8s,pause@primary:4s+lag,restart-server@primary+lag,crash-replicas+lag,crash@primary+lag",
 	"failovers": "crash@primary,lost-host@primary:1s",
 }
+
+// frozen stops only the server's process, so that its agent goes on reporting.
+var frozen = &kind{name: "freeze", targets: anyServer, timed: true, inject: func(k *strike, ctx context.Context) error {
+	signal := "systemctl kill --kill-whom=main " + k.flavor + " --signal="
+	thaw := signal + "CONT || ! systemctl --quiet is-active " + k.flavor // its agent may have killed it
+	return errors.Join(k.onStruck(ctx, signal+"STOP"), sleep(ctx, k.trouble.length), k.onStruck(ctx, thaw))
+}}
 
 // quiet ends a drawn sequence. It breaks nothing, and waits for the comparison of rows that earlier troubles have left running.
 var quiet = &kind{name: "quiet", bound: besidePlain, steady: true, inject: func(*strike, context.Context) error { return nil }}

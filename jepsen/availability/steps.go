@@ -19,7 +19,7 @@ type step struct {
 }
 
 // lifeFaults are the faults that a life draws.
-var lifeFaults = slices.Concat(catalogue, slices.DeleteFunc(slices.Clone(undrawn), func(k *kind) bool { return k == quiet }), hostFaults)
+var lifeFaults = slices.Concat(catalogue, slices.DeleteFunc(slices.Clone(undrawn), func(k *kind) bool { return k == quiet || k == frozen }), hostFaults)
 
 // fixedLives are those of make life-short and make life-control.
 var fixedLives = map[string]string{

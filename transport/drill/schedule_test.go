@@ -139,7 +139,8 @@ func TestRest(t *testing.T) {
 		if r := s.after(50 * time.Second); runs() != 2 || r.Unknown != nil || !s.Report().Rested {
 			t.Errorf("after 50 s of rest: %d runs, %v, %+v", runs(), r.Unknown, s.Report())
 		}
-		if s.after(10 * time.Second); runs() != 4 {
+		s.after(10 * time.Second)
+		if runs() != 4 {
 			t.Errorf("%d runs in the first minute of a rest", runs())
 		}
 		s.after(30 * time.Second)

@@ -30,7 +30,7 @@ type (
 	socketID struct {
 		port, peerPort [2]byte
 		address, peer  [16]byte
-		device         uint32
+		_              uint32
 		cookie         [8]byte
 	}
 	diagRequest struct {
@@ -85,7 +85,8 @@ func (l *Lister) Sockets(port uint16) (list []Socket, _ error) {
 	var known []diagAnswer
 	err := ask(requests, func(data []byte) {
 		var answer diagAnswer
-		if copy(bytesOf(&answer), data); answer.state == established {
+		copy(bytesOf(&answer), data)
+		if answer.state == established {
 			list, known = append(list, socketOf(data)), append(known, answer)
 		}
 	})
@@ -157,7 +158,8 @@ func readAnswer(fd int, buffer []byte, single bool, found func(data []byte)) err
 				continue
 			}
 			var code int32
-			if copy(bytesOf(&code), m.Data); code < 0 {
+			copy(bytesOf(&code), m.Data)
+			if code < 0 {
 				return syscall.Errno(-code)
 			}
 			return nil

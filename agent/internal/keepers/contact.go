@@ -184,3 +184,6 @@ func (c *Contact) Link() Link {
 	defer c.mu.Unlock()
 	return c.link
 }
+
+// Rests reports whether the keepers' last answer lets the readiness checks rest.
+func (c *Contact) Rests() bool { return c.Last().Rest }

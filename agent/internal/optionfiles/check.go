@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -28,7 +27,7 @@ type Check struct {
 	Alarms  *health.Alarms
 	Log     hclog.Logger
 	Program *Program
-	Pace    keepers.Pace
+	Pace    health.Pace
 
 	failing atomic.Bool // the last check had no result
 }

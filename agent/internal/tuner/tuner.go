@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
-	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/optionfiles"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -43,7 +42,7 @@ type Config struct {
 	Restart   func(ctx context.Context, dataDir string) error // nil: the agent cannot start the server
 	Watch     bool                                            // look at the server even before the first order
 	Every     time.Duration
-	Pace      keepers.Pace
+	Pace      health.Pace
 	Switching func() bool
 	Changed   func(context.Context) error // follows a change of variables
 	Hurry     func()                      // requests a heartbeat

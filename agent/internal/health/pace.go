@@ -1,4 +1,4 @@
-package keepers
+package health
 
 import "time"
 
@@ -15,6 +15,3 @@ func (rests Pace) Due(last time.Time, every time.Duration) bool {
 	}
 	return time.Since(last) >= every
 }
-
-// Rests is the Pace of the keepers' last answer.
-func (c *Contact) Rests() bool { return c.Last().Rest }
