@@ -105,10 +105,11 @@ func TestProbesLogInAsOftenAsTheServerIsUsed(t *testing.T) {
 		a, _ := datasource(t)
 		b, _ := datasource(t)
 		r, pr := distant(t, 2*time.Millisecond, &between, a, b)
+		r.line.heard.Store(&api.HeartbeatAnswer{Rest: true})
 		wait.Sleep(t.Context(), time.Minute) // the users' test logins are over
 		before := between.dials.Load()
 		wait.Sleep(t.Context(), time.Minute)
-		if n := between.dials.Load() - before; n < 10 || n > 20 {
+		if n := between.dials.Load() - before; n < 3 || n > 10 {
 			t.Errorf("an idle proxy logged in to two servers %d times in a minute", n)
 		}
 		between.dark.Store(true)
@@ -118,7 +119,11 @@ func TestProbesLogInAsOftenAsTheServerIsUsed(t *testing.T) {
 		if took := time.Since(began); took > keptInUse+2*probeFloor {
 			t.Errorf("a server in use has accepted no login for %v before a probe failed", took)
 		}
-		eventually(t, "the unused replica's login fails", func() bool { return pr.noLogin()[b] != "" })
+		r.line.heard.Store(&api.HeartbeatAnswer{})
+		wait.Sleep(t.Context(), loginPause+2*probeFloor)
+		if pr.noLogin()[b] == "" {
+			t.Error("after the rest, no probe has tried a login to the replica")
+		}
 	})
 }
 

@@ -12,8 +12,8 @@ import (
 const (
 	// keptInUse is the time between two logins while clients connect to the server.
 	keptInUse = time.Second
-	// keptIdle is that time while none does.
-	keptIdle = 10 * time.Second
+	// keptUnused is that time while none does, and keptResting while the keepers also let the readiness checks rest.
+	keptUnused, keptResting = 2 * time.Second, 30 * time.Second
 )
 
 // keptProbe probes a server over the connection of its last login. One goroutine uses it.
@@ -53,7 +53,10 @@ func (k *keptProbe) loginDue(address string) bool {
 	if _, inUse := k.proxy.dialled.Load(address); inUse {
 		return time.Since(k.since) >= keptInUse
 	}
-	return time.Since(k.since) >= keptIdle
+	if heard := k.proxy.line.heard.Load(); heard != nil && heard.Rest {
+		return time.Since(k.since) >= keptResting
+	}
+	return time.Since(k.since) >= keptUnused
 }
 
 func (k *keptProbe) close() {

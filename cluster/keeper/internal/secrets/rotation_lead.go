@@ -43,7 +43,7 @@ type driver struct {
 func (s *Store) drive(ctx context.Context) {
 	defer s.waiting.Store(nil)
 	d := &driver{Store: s}
-	for wait.Tick(ctx, roundEvery) {
+	for wait.Sleep(ctx, roundEvery) {
 		reasons, err := d.round(ctx)
 		if err != nil {
 			reasons = append(reasons, "the keepers: "+err.Error())
