@@ -26,13 +26,14 @@ type idleReport struct {
 	Daemons usages `json:"daemons"`
 }
 
-// runIdle measures each package's fleet, first as installed, and then with many tables and idle clients.
+// runIdle measures each package's fleet as installed, and the last one's also with many tables and idle clients.
 func runIdle(ctx context.Context, o options, flavors []string, packages []debianPackage) error {
 	var reports []idleReport
 	for _, flavor := range flavors {
 		first := len(reports)
-		for _, p := range packages {
-			o.flavor, o.release = flavor, p.release
+		for i, p := range packages {
+			o := o
+			o.flavor, o.release, o.crowded = flavor, p.release, o.crowded && i == len(packages)-1
 			err := withSite(ctx, o, usualLayout(), p.path, func(s *site) error {
 				return s.fleet.idle(ctx, func(scene string, found usages) {
 					r := idleReport{Flavor: flavor, Package: p.path, Scene: scene, Daemons: found}
