@@ -82,10 +82,14 @@ func addLoginProcedures(t *testing.T, cfg testkit.ServerConfig, outdated bool) {
 		ok(probe.QueryRowContext(ctx, accounts.CallList("tenant7")).Scan(&column, &column, &column, &column, &column))
 	}
 	list() // loads the procedure
+	most := len(tenants)
+	if flavor == mysql.MariaDB {
+		most *= 2 // it reads the accounts' index once
+	}
 	first, earlier := reads(), reads()
 	idle := earlier - first // the rows of the counters themselves
 	list()
-	if n := reads() - earlier - idle; n >= len(tenants) {
+	if n := reads() - earlier - idle; n >= most {
 		t.Errorf("the list of one name read %d rows, among %d accounts", n, len(tenants))
 	}
 	var column string

@@ -158,9 +158,9 @@ func (d *side) createTables(ctx context.Context) error {
 	const sessions = 4
 	var scripts []string
 	for first := 1; first <= sessions; first++ {
-		scripts = append(scripts, fmt.Sprintf(`for i in {%d..%d..%d}; do
+		scripts = append(scripts, fmt.Sprintf(`for i in $(seq %d %d %d); do
 			echo "CREATE TABLE t$i (id INT PRIMARY KEY); INSERT INTO t$i VALUES ($i);"
-		done | %s shop`, first, d.tables, sessions, d.flavor))
+		done | %s shop`, first, sessions, d.tables, d.flavor))
 	}
 	return each(scripts, func(script string) error { return d.do(ctx, d.hosts[0], script) })
 }

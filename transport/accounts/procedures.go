@@ -12,7 +12,7 @@ const (
 	sha2Procedure   = "zero_checks.zero_login_sha2"
 )
 
-// The first body of listProcedure gives the same answer, but reads every account and grant for it. It has no comment.
+// The first body of listProcedure gives the same answer, but reads every account and grant several times for it. It has no comment.
 const (
 	// Current is a condition on information_schema.ROUTINES. It holds for the procedures that need no new body.
 	Current = "ROUTINE_NAME LIKE 'zero_login_%' AND (ROUTINE_NAME <> 'zero_login_accounts' OR ROUTINE_COMMENT <> '')"

@@ -19,49 +19,54 @@ const (
 
 // Query lists all accounts, for Parse. It needs SELECT on the database mysql.
 func Query(mariaDB bool) string {
-	table := "mysql.user"
+	anyOrder := func(names, table string) string { return " FROM mysql." + table + " JOIN " + names + " ON User = who" }
 	if mariaDB {
-		table = "mysql.global_priv"
+		return listing(true, mariaDBNames("TRUE"), "TRUE", anyOrder)
 	}
-	return listing(mariaDB, "SELECT User FROM "+table, "TRUE", func(names, table string) string {
-		return " FROM mysql." + table + " JOIN " + names + " ON User = who"
-	})
+	return listing(false, mysqlNames("SELECT User FROM mysql.user"), "TRUE", anyOrder)
 }
 
 // listingOf lists one user, the anonymous accounts and all their roles. Unless allowed holds, it selects nothing.
 func listingOf(mariaDB bool, user, allowed string) string {
 	if mariaDB {
-		names := "(SELECT " + user + " AS who UNION SELECT '' UNION SELECT 'PUBLIC') asked"
-		return listing(mariaDB, "SELECT User"+byIndex(names, "global_priv")+" WHERE "+allowed, allowed, byIndex)
+		return listing(true, mariaDBNames("(User = "+user+" OR User IN ('', 'PUBLIC')) AND "+allowed), allowed, byIndex)
 	}
 	// MySQL uses the index only for the column's own collation. That may add a similar name, which a List tells apart.
 	names := "(SELECT CONVERT(" + user + " USING utf8mb3) COLLATE utf8mb3_bin AS who UNION SELECT '') asked"
-	users := "SELECT User" + byIndex(names, "user") + " WHERE " + allowed +
-		" UNION SELECT User FROM mysql.user WHERE " + mandatory + " AND " + allowed
-	return listing(mariaDB, users, allowed, byIndex)
+	users := "SELECT User" + byIndex(names, "user") + " WHERE " + allowed + " UNION SELECT User FROM mysql.user WHERE " + mandatory + " AND " + allowed
+	return listing(false, mysqlNames(users), allowed, byIndex)
+}
+
+// mariaDBNames defines found as the accounts for which where holds and all their roles, and wanted as their names.
+// It reads the accounts' index once, because MariaDB does not reliably skip from host to host in it.
+func mariaDBNames(where string) string {
+	return "found (who, place) AS (SELECT User, Host FROM mysql.global_priv WHERE " + where +
+		" UNION SELECT Role, '' FROM mysql.roles_mapping JOIN found ON User = who), wanted (who) AS (SELECT DISTINCT who FROM found)"
+}
+
+// mysqlNames defines wanted as the names that the query users gives, and all their roles.
+func mysqlNames(users string) string {
+	return "wanted (who) AS (" + users + " UNION SELECT FROM_USER FROM mysql.role_edges JOIN wanted ON TO_USER = who)"
 }
 
 // join returns a FROM clause with those rows of a grant table whose User is in the column who of names.
 type join func(names, table string) string
 
-// byIndex is the join for a few names. The accounts' only index begins with Host, so it tries each host with each name.
+// byIndex is the join for a few names. The only index of mysql.user begins with Host, so it tries each host with each name.
 func byIndex(names, table string) string {
 	switch table {
-	case "user", "global_priv":
-		return " FROM " + names + " STRAIGHT_JOIN (SELECT DISTINCT Host AS place FROM mysql." + table + ") places" +
-			" STRAIGHT_JOIN mysql." + table + " ON Host = place AND User = who"
+	case "user":
+		return " FROM " + names + " STRAIGHT_JOIN (SELECT DISTINCT Host AS place FROM mysql.user) places STRAIGHT_JOIN mysql.user ON Host = place AND User = who"
 	case "db":
 		return " FROM " + names + " STRAIGHT_JOIN mysql.db ON User = who"
 	}
 	return " FROM mysql." + table + " JOIN " + names + " ON User = who"
 }
 
-// listing selects the names that the query users gives, and all their roles. The server's row needs allowed.
-func listing(mariaDB bool, users, allowed string, from join) string {
-	names := users + " UNION SELECT FROM_USER FROM mysql.role_edges JOIN wanted ON TO_USER = who"
+// listing selects the accounts and grants of the wanted names. The server's row needs allowed.
+func listing(mariaDB bool, names, allowed string, from join) string {
 	flavor, parts, newer := "mysql", mysqlRows(from), ""
 	if mariaDB {
-		names = users + " UNION SELECT Role FROM mysql.roles_mapping JOIN wanted ON User = who"
 		flavor, parts, newer = "mariadb", mariaDBRows(from), ", Delete_history_priv /*M!110301 , Show_create_routine_priv */"
 	}
 	grants := func(table, object, value string) string {
@@ -75,7 +80,7 @@ func listing(mariaDB bool, users, allowed string, from join) string {
 		grants("columns_priv", ", HEX(Table_name), HEX(Column_name)", "Column_priv"),
 		grants("procs_priv", ", HEX(Routine_name), HEX(Routine_type)", "Proc_priv"),
 		row(rowServer, "''", callerHost, "'"+flavor+"'", "CONCAT(@@global.skip_name_resolve + 0, @@global.require_secure_transport + 0)")+" FROM DUAL WHERE "+allowed)
-	return "WITH RECURSIVE wanted (who) AS (" + names + ") " + strings.Join(parts, " UNION ALL ")
+	return "WITH RECURSIVE " + names + " " + strings.Join(parts, " UNION ALL ")
 }
 
 const (
@@ -139,7 +144,7 @@ func mariaDBRows(from join) []string {
 		outline(mariaDBHash), "'"+noPassword+"'")
 	return []string{
 		row(rowAccount, "User", "Host", state, fields(text("access", "0"), number("max_statement_time"), text("default_role", "''"))) +
-			from("wanted", "global_priv"),
+			" FROM found STRAIGHT_JOIN mysql.global_priv ON Host = place AND User = who",
 		row(rowRole, "User", "Host", "CONCAT(Role, '@')", "Admin_option") + from("wanted", "roles_mapping"),
 	}
 }
