@@ -16,6 +16,8 @@ const (
 	crowdTables, crowdClients = 5000, 2000
 	// calmAfter is the time in which the work that follows a change or a zeroctl status ends.
 	calmAfter = 25 * time.Second
+	// A sample is repeated if a host has written bulkWrites MB a day.
+	bulkWrites, mostSamples = 10_000, 3
 )
 
 // idleReport is what one package's idle fleet uses.
@@ -96,14 +98,26 @@ func (d *side) measureIdle(ctx context.Context) (usages, error) {
 	if err := sleep(ctx, calmAfter); err != nil {
 		return nil, err
 	}
-	log.Printf("measuring for %v", d.span)
-	found, err := d.sample(ctx, d.span)
+	found, err := d.calmSample(ctx)
 	if err != nil {
 		return nil, err
 	}
 	err = d.countStatements(ctx, found)
 	d.app.resting.Store(false)
 	return found, errors.Join(err, d.mustBeWhole(ctx))
+}
+
+// calmSample repeats a sample in which the first restore test has run, or the servers have flushed the pages of new tables.
+// It returns the last one in any case.
+func (d *side) calmSample(ctx context.Context) (found usages, err error) {
+	for range mostSamples {
+		log.Printf("measuring for %v", d.span)
+		if found, err = d.sample(ctx, d.span); err != nil || found.total().Written < bulkWrites {
+			break
+		}
+		log.Printf("a host has written %.0f MB a day, so earlier work had not ended", found.total().Written)
+	}
+	return found, err
 }
 
 // idleClients spreads the clients over the proxies. Each sends one statement. It also returns those before an error.
