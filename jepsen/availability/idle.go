@@ -10,6 +10,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 const (
@@ -61,7 +64,7 @@ func (d *side) idle(ctx context.Context, report func(scene string, found usages)
 			return err
 		}
 	}
-	if err := inOrder(ctx, d.following("backup/setup.md", "Setup"), measure("as installed")); err != nil || !d.crowded {
+	if err := inOrder(ctx, d.following("backup/setup.md", "Setup"), d.awaitRestoreTest, measure("as installed")); err != nil || !d.crowded {
 		return err
 	}
 	d.app.rest()
@@ -79,6 +82,22 @@ func (d *side) idle(ctx context.Context, report func(scene string, found usages)
 	}
 	d.app.resting.Store(false)
 	return measure(fmt.Sprintf("with %d tables and %d idle clients", crowdTables, crowdClients))(ctx)
+}
+
+// awaitRestoreTest waits for the first restore test, which follows the first backup.
+func (d *side) awaitRestoreTest(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*d.patience)
+	defer cancel()
+	return testkit.Poll(ctx, lookEvery, func(ctx context.Context) error {
+		var now status
+		if err := d.ask(ctx, "status", &now); err != nil {
+			return err
+		}
+		if len(now.Groups) != 1 || !slices.Contains(now.Groups[0].Protections, api.Protection{Name: "restore test", Has: true}) {
+			return errors.New("no restore test has passed")
+		}
+		return nil
+	})
 }
 
 // rest stops the requests, and closes the connections that they have left open.
@@ -107,7 +126,7 @@ func (d *side) measureIdle(ctx context.Context) (usages, error) {
 	return found, errors.Join(err, d.mustBeWhole(ctx))
 }
 
-// calmSample repeats a sample in which the first restore test has run, or the servers have flushed the pages of new tables.
+// calmSample repeats a sample in which the servers have flushed the pages of new tables.
 // It returns the last one in any case.
 func (d *side) calmSample(ctx context.Context) (found usages, err error) {
 	for range mostSamples {

@@ -50,6 +50,7 @@ func (p *plan) set(ctx context.Context, f *fleet.Fleet) (*scene, error) {
 	args := []string{"--pprof", "--tls-cert", cert}
 	st, err := stage.Set(ctx, f, stage.Config{
 		Proxies: 1, Servers: 1, ProxyArgs: args, AppConnections: max(p.idle, 1000),
+		Switch:     []string{"auto_failover: false"}, // there is no replica
 		ServerArgs: []string{fmt.Sprint("--max-connections=", 2*p.idle+1000)},
 	})
 	if err != nil {
