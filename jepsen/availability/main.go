@@ -1,7 +1,7 @@
 // Availability plays the same troubles on a fleet of zeroctl setup and on one plain server, and compares what they cost.
 // With -life it draws a site, and plays commands and faults that overlap on that fleet alone.
 // With -idle it measures what a fleet uses while no client sends anything.
-// jepsen/README.md describes the methods. It needs root, and runs in the root of the checkout.
+// jepsen/README.md and DESIGN.md describe the methods. It needs root, and runs in the root of the checkout.
 //
 // It exits with 1 if a bound or a check is broken, and otherwise with 2 if the run failed or a trouble stayed void.
 package main
