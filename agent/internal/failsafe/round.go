@@ -44,7 +44,7 @@ func (f *Failsafe) step(ctx context.Context) time.Duration {
 	times := timesOf(m.LeaseMS)
 	if !f.silent(times) {
 		f.end(endedByKeeper, nil)
-		return max(times.Silence()-f.unheard(), roundLook)
+		return max(times.Silence()-f.unheard(), 0) + roundLook // on a busy host, an answer is often just that late
 	}
 	_, err := f.mayAsk(m)
 	began := clock.Now()
