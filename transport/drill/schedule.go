@@ -146,7 +146,8 @@ func (s *Schedule) poke() {
 	}
 }
 
-// due returns the checks that should begin, and the pause until the next search. It forgets those that no longer apply.
+// due returns the checks that should begin now, and how long Run may sleep.
+// It drops the result of a check that is missing from checks, or whose Input has changed.
 func (s *Schedule) due(checks []Check) (due []Check, pause time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
