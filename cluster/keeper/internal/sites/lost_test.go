@@ -23,6 +23,10 @@ func (f *fleet) force() site.Plan {
 
 func (f *fleet) frozen() bool { return f.now().role.Role == fsm.SiteFrozen }
 
+// knowsEvents reports whether the record has the other site's events. A call from there can freeze a site, but only the answer
+// to its own call brings them, so the record may change once more after the freeze.
+func (f *fleet) knowsEvents() bool { return f.record().Events != "" }
+
 // R50
 func TestLostSiteFreezesAndReturns(t *testing.T) {
 	for i, caller := range []string{"old", "new"} {
@@ -38,6 +42,7 @@ func TestLostSiteFreezesAndReturns(t *testing.T) {
 			sever(false, []*fleet{a, b}[i])
 			a.await("it freezes", a.frozen)
 			sever(false, a, b)
+			a.await("it knows the other's events", a.knowsEvents)
 			a.await("it has looked for extra writes", func() bool { return a.record().Extra.Saved })
 			a.refuses("site follow", api.SitePromote, promote)
 			a.refuses("site promote", api.SiteForget, forget)
@@ -60,6 +65,7 @@ func TestExtraWritesAreSavedBeforeACopy(t *testing.T) {
 		a.set(func() { a.extra, a.failing, a.found.Databases = "0-1-12", api.SiteSaveExtra, []string{"shop"} })
 		sever(false, a, b)
 		a.await("it freezes", a.frozen)
+		a.await("it knows the other's events", a.knowsEvents)
 		a.refuses("not saved", api.SiteFollow, followAgain)
 		a.set(func() { a.failing = "" })
 		a.await("they are saved", func() bool { return a.view().ExtraFile == "db:/extra.sql" })

@@ -225,7 +225,7 @@ func (f *fleet) refuses(text, name string, body any) {
 	before := f.record()
 	err := rpc.Call(keepertest.Within(f.t), f.operator.Query, name, nil, body, nil)
 	if err == nil || !strings.Contains(err.Error(), text) || f.record() != before {
-		f.t.Fatalf("site %s: %s gave %v, want %q; record %+v", f.id, name, err, text, f.record())
+		f.t.Fatalf("site %s: %s gave %v, want %q; the record was\n%+v, and is\n%+v", f.id, name, err, text, before, f.record())
 	}
 }
 
