@@ -1,6 +1,10 @@
 package cluster
 
 import (
+	"context"
+	"net"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,4 +29,41 @@ func TestCommitNotice(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestCommitNoticeIsRepeated: the other follower's answer commits the entry before the slow one has it.
+func TestCommitNoticeIsRepeated(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newCalmFleet(t, noElection)
+		var slow sync.Map
+		f.setup = func(_ string, c *Config) {
+			c.Timing.Commit = time.Minute
+			c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				conn, err := simnet.Dial(ctx, address)
+				return slowEntries{conn, func() bool { _, is := slow.Load(address); return is }}, err
+			}
+		}
+		nodes := f.group(3)
+		follower := others(nodes, f.leader(nodes...))[0]
+		slow.Store(follower.cfg.Advertise, true)
+		value := strings.Repeat("x", 2*largeEntry)
+		f.mustPut("a", value)
+		f.eventually("the slow follower has applied it", func() bool { return get(follower.State(), "a") == value })
+	})
+}
+
+const largeEntry = 1000
+
+// slowEntries delays large entries, and no heartbeat.
+type slowEntries struct {
+	net.Conn
+	slow func() bool
+}
+
+func (c slowEntries) Write(p []byte) (int, error) {
+	if len(p) > largeEntry && c.slow() {
+		time.Sleep(100 * time.Millisecond) // simulated
+	}
+	return c.Conn.Write(p)
 }

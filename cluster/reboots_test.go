@@ -1,6 +1,9 @@
 package cluster
 
 import (
+	"context"
+	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -56,4 +59,39 @@ func TestReturnedKeeperCommitsAtOnce(t *testing.T) {
 			t.Errorf("a write took %v: %v", time.Since(began), err)
 		}
 	})
+}
+
+// A firewall has ended the leader's pooled connections. raft would send a failed entry again only after Timing.Commit.
+func TestEntryIsSentAgainOverANewConnection(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newCalmFleet(t, noElection)
+		var broken brokenConnections
+		f.setup = func(_ string, c *Config) { c.Timing.Commit, c.Dial = time.Minute, broken.dial }
+		leader := f.leader(f.group(3)...)
+		f.mustPut("a", "1")
+		pause(t.Context(), time.Second)
+		broken.resetAll()
+		began := time.Now()
+		if _, err := put(t.Context(), leader, "a", "2"); err != nil || time.Since(began) > time.Second {
+			t.Errorf("a write took %v: %v", time.Since(began), err)
+		}
+	})
+}
+
+// brokenConnections dials, and later closes what it has dialled.
+type brokenConnections struct{ open sync.Map }
+
+func (b *brokenConnections) dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := simnet.Dial(ctx, address)
+	if err == nil {
+		b.open.Store(conn, true)
+	}
+	return conn, err
+}
+
+func (b *brokenConnections) resetAll() {
+	for conn := range b.open.Range {
+		_ = conn.(net.Conn).Close()
+	}
 }
