@@ -7,43 +7,60 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
 	// checksPatience bounds a view's wait for checks that have rested. A heartbeat wakes a daemon, and the next has its results.
-	checksPatience = 1500 * time.Millisecond
+	checksPatience = 3 * time.Second
 	checksLook     = 20 * time.Millisecond
 )
 
 // awaitChecks has the daemons repeat the readiness checks that have rested, so that a view is as fresh as without the rest.
-func (r *Reporter) awaitChecks(ctx context.Context) {
+// It returns a finding for each daemon that has not finished in time.
+func (r *Reporter) awaitChecks(ctx context.Context) []api.Finding {
 	if !r.leading() || r.Attention == nil {
-		return
+		return nil
 	}
 	r.Attention.Pay()
-	ctx, cancel := context.WithTimeout(ctx, checksPatience)
+	patience := checksPatience
+	if deadline, has := ctx.Deadline(); has {
+		patience = min(patience, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for r.checksRested(r.Env.Store.State()) && wait.Sleep(ctx, checksLook) {
+	for {
+		if late := r.restedChecks(r.Env.Store.State()); len(late) == 0 || !wait.Sleep(ctx, checksLook) {
+			return late
+		}
 	}
 }
 
-// checksRested is false during a switch, which pauses the checks.
-func (r *Reporter) checksRested(state *fsm.State) bool {
-	rested := r.Rehearsal.Rested()
+// restedChecks names the daemons whose results are from their rest. It names none during a switch, which pauses the checks.
+func (r *Reporter) restedChecks(state *fsm.State) (list []api.Finding) {
+	add := func(subject, who string) {
+		list = append(list, finding.RehearsalUnknown.About(subject, "%s is still repeating its readiness checks, so their results may be a minute old", who))
+	}
+	if r.Rehearsal.Rested() {
+		add(finding.Cluster, "a keeper")
+	}
 	for _, g := range state.Groups() {
 		if g.OpenSwitch != "" {
-			return false
+			return nil
 		}
 		for _, address := range g.Datasources {
-			beat := r.Presence.Agent(address)
-			rested = rested || beat.Fresh() && beat.Rehearsal != nil && beat.Rehearsal.Rested
+			if beat := r.Presence.Agent(address); beat.Fresh() && beat.Rehearsal != nil && beat.Rehearsal.Rested {
+				add(address, "the agent of "+address)
+			}
 		}
 	}
-	return rested || slices.ContainsFunc(state.AllProxies(""), func(p *fsm.Proxy) bool {
-		beat := r.Presence.Proxy(p)
-		return beat.Fresh() && beat.Rehearsal != nil && beat.Rehearsal.Rested
-	})
+	for _, p := range state.Proxies("") {
+		if beat := r.Presence.Proxy(p); beat.Fresh() && beat.Rehearsal != nil && beat.Rehearsal.Rested {
+			add(p.ID, "proxy "+p.ID)
+		}
+	}
+	return list
 }
 
 // needsChecks reports whether the findings are a reason for the checks' full rate: one is critical, or they have changed.

@@ -16,7 +16,7 @@ import (
 )
 
 func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (api.ClusterViewAnswer, error) {
-	r.awaitChecks(ctx)
+	late := r.awaitChecks(ctx)
 	state, err := feature.Read(ctx, r.Env, c)
 	if err != nil {
 		return api.ClusterViewAnswer{}, err
@@ -35,7 +35,7 @@ func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (a
 		view.Groups = append(view.Groups, r.viewGroup(state, g))
 	}
 	view.Nodes, view.Brake = directory.Nodes(state), viewHold(state.Brake(), r.Env.Now())
-	view.Trust, view.Findings = r.Trust.Summary(state), r.findings(state)
+	view.Trust, view.Findings = r.Trust.Summary(state), append(r.findings(state), late...)
 	for i, g := range view.Groups {
 		if r.leading() {
 			protections := r.protections(state, state.Group(g.Name), g, view.Findings)
