@@ -53,7 +53,11 @@ func (s Selection) Print(ctx context.Context, from *sql.Conn, to io.Writer) (Res
 
 // Print is [Selection.Print] with options.
 func (o Options) Print(ctx context.Context, s Selection, from *sql.Conn, to io.Writer) (Result, error) {
-	out := printed{bufio.NewWriterSize(to, 64<<10)}
+	mysql, err := isMySQL(ctx, from)
+	if err != nil {
+		return Result{}, fmt.Errorf("read the restored server: %w", err)
+	}
+	out := printed{bufio.NewWriterSize(to, 64<<10), mysql}
 	d := newDumper(s, from, out)
 	d.Options = o
 	if err := d.run(ctx); err != nil {

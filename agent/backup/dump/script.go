@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
 )
 
 // sessionMode is not strict, because a table may hold values that a strict session refuses. The checksum notices a changed value.
@@ -25,9 +27,32 @@ type sink interface {
 	ask(ctx context.Context, query string) (string, error)
 }
 
-type printed struct{ *bufio.Writer }
+type printed struct {
+	*bufio.Writer
+	mysql bool // for the client mysql
+}
+
+// checkLineEnds refuses a name that the client mysql would change without a warning. That client drops a backslash at the end of a line.
+func checkLineEnds(text string) error {
+	const dropped = "\\\n"
+	if !strings.Contains(text, dropped) {
+		return nil
+	}
+	scanner := sqlscan.New(text, sqlscan.Mode{})
+	for token := scanner.Next(); token.Kind != sqlscan.End; token = scanner.Next() {
+		if token.Kind == sqlscan.Quoted && strings.Contains(token.Text, dropped) {
+			return fmt.Errorf("the client mysql would drop the backslash before the line break in the name %q: load it with --into instead", token.Text)
+		}
+	}
+	return nil
+}
 
 func (p printed) statement(_ context.Context, text string, compound bool) (err error) {
+	if p.mysql {
+		if err := checkLineEnds(text); err != nil {
+			return err
+		}
+	}
 	if !compound {
 		_, err = fmt.Fprintf(p, "%s;\n", text)
 		return err

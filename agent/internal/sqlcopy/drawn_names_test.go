@@ -45,9 +45,9 @@ var (
 )
 
 func (r rig) drawnNames(t *testing.T) {
-	fixed := pieces
+	fixed := append([]string{"\\\n"}, pieces...)
 	if testing.Short() {
-		fixed = []string{"`", `\`, "\n"}
+		fixed = []string{"`", `\`, "\n", "\\\n"}
 	}
 	for _, piece := range fixed {
 		r.round(t, fmt.Sprintf("only %x", piece), func(d *drawing) { d.copyNamed(func() string { return piece + "a" }) })
@@ -67,6 +67,7 @@ func (d *drawing) copyNamed(part func() string) {
 		for !d.accepted(names[object]) {
 			names[object] = fmt.Sprintf("%s%02dx%s", part(), number, part())
 		}
+		d.unprintable = d.unprintable || d.from.Pick("", "mysql") != "" && strings.Contains(names[object], "\\\n")
 		return quote(names[object])
 	}
 	spell := func(templates []string) (statements []string) {

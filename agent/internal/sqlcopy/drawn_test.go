@@ -24,6 +24,8 @@ type drawing struct {
 	latin1   bool // of the session that creates the programs
 	tables   []string
 	probes   []string // queries whose answers a copy must repeat
+
+	unprintable bool // a name has a backslash before a line break, so SQL for the client mysql may be refused
 }
 
 // draw runs some rounds, and ten times as many without -short.
@@ -109,7 +111,9 @@ func (d *drawing) copyInEveryWay() {
 	whole := dump.Name{Database: d.database}
 	judge("moving in", d.moveIn())
 	d.drop(d.to)
-	judge("printed SQL", d.pipe(dump.Selection{Source: whole, As: whole}))
+	if err := d.pipe(dump.Selection{Source: whole, As: whole}); err == nil || !d.unprintable || !strings.Contains(err.Error(), "would drop the backslash") {
+		judge("printed SQL", err)
+	}
 	d.drop(d.to)
 	judge("a database's restore", d.load(dump.Selection{Source: whole, As: whole}))
 	if d.t.Failed() {
