@@ -12,6 +12,25 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
+func TestFailoverPassesOverAFullReplica(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, autoDocument(""), short)
+		f.beating()
+		for _, p := range f.proxies {
+			p.set(func(p *actor) { p.noLogin = map[string]string{db1: "1040 Too many connections"} })
+			p.beat()
+		}
+		if obstacles := f.group().Detail.Obstacles; len(obstacles) > 0 {
+			t.Errorf("the other replica could take over: %v", obstacles)
+		}
+		f.kill()
+		if s := f.opened(); s.State != fsm.StateDone || f.state().Group("orders").Writable != 2 {
+			t.Errorf("the failover: %+v", s)
+		}
+	})
+}
+
 // TestObstacles: what would refuse a failover is said while the primary lives, in status, in the group and in a
 // dry run.
 func TestObstacles(t *testing.T) {

@@ -81,6 +81,7 @@ var table = []struct {
 	{harmfulDifference, effects{ignored, checked, ignored, ignored, bars}},
 	{unreached, effects{ignored, checked, ignored, ignored, bars}},
 
+	{refusesProxies, effects{demotes, checked, ignored, ignored, ignored}},
 	{Strands, effects{demotes, checked, ignored, ignored, ignored}},
 	{UnfitForClients, effects{demotes, demotes, ignored, ignored, ignored}},
 	{olderSeries, effects{demotes, demotes, ignored, ignored, ignored}},

@@ -84,6 +84,10 @@ var causes = map[*Condition]func(*Server){
 		users := &api.UserLogins{Refused: map[string]map[string]string{"b": {"secret": "ERROR 1045"}}}
 		s.Probes = func() []Probe { return []Probe{{Proxy: "p1", Probe: api.Probe{Users: users}}} }
 	},
+	refusesProxies: func(s *Server) {
+		probe := api.Probe{Failures: 3, NoLogin: map[string]string{"b": "secret"}}
+		s.Probes = func() []Probe { return []Probe{{"p1", probe}, {"p2", probe}, {Proxy: "p3"}} }
+	},
 	UnfitForClients:  func(s *Server) { s.Clients.Settings["sql_mode"] = "ANSI" },
 	olderSeries:      func(s *Server) { s.ServerVersion = "10.11.9" },
 	Lagging:          func(s *Server) { s.LastLagMS, s.Applied = 2000, "0-1-1" },
