@@ -61,7 +61,7 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 			told, heard = false, time.Now()
 			retries.Reset()
 			p.told(answer.Voters)
-			p.rehearsal.Rest(answer.Rest)
+			p.rest(answer.Rest)
 			p.addresses(answer.Addresses)
 			p.answered.Store(int64(time.Since(p.started)))
 			if answer.IntervalMS > 0 {

@@ -50,8 +50,8 @@ func (pr *prober) lookAround(ctx context.Context) {
 // watchReplica probes one server for as long as it is a replica of the group, so that a silent one delays no other.
 func (pr *prober) watchReplica(ctx context.Context, address string) {
 	defer pr.noteLogin(address, nil)
-	probe, end := pr.series()
-	defer end()
+	probes := pr.series()
+	defer probes.close()
 	for {
 		current, _, _ := pr.group.gate.Current()
 		if address == current.Address || !slices.Contains(pr.group.addresses(), address) {
@@ -59,7 +59,7 @@ func (pr *prober) watchReplica(ctx context.Context, address string) {
 		}
 		sent := time.Now()
 		attempt, cancel := context.WithTimeout(ctx, probeFloor+pr.group.loginTime(address))
-		err := probe(attempt, address)
+		err := probes.probe(attempt, address)
 		cancel()
 		if ctx.Err() != nil {
 			return
@@ -69,7 +69,7 @@ func (pr *prober) watchReplica(ctx context.Context, address string) {
 		if mayBeGap(err) {
 			pause = absentPause - time.Since(sent)
 		}
-		if !wait.Sleep(ctx, pause) {
+		if !probes.sleep(ctx, pause) {
 			return
 		}
 	}
@@ -112,8 +112,8 @@ func (g *group) recognise(address, serverID string) error {
 	return nil
 }
 
-// noteLogin records the result of a login to a replica, and logs a new failure once.
-func (pr *prober) noteLogin(address string, err error) {
+// noteLogin records the result of a login to a replica, and logs a new failure once. It reports whether the outcome has changed.
+func (pr *prober) noteLogin(address string, err error) (changed bool) {
 	pr.mu.Lock()
 	known := pr.others[address] != ""
 	delete(pr.others, address)
@@ -124,6 +124,7 @@ func (pr *prober) noteLogin(address string, err error) {
 	if err != nil && !known {
 		pr.group.log.Warn("no login to this datasource: this proxy votes for no failover to it", "datasource", address, "error", because(err))
 	}
+	return known != (err != nil)
 }
 
 // noLogin returns the login errors of the probe account, by datasource. A primary that does not

@@ -14,7 +14,6 @@ import (
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/resolve"
-	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // codeServerShutdown is the error of a MySQL server that is shutting down.
@@ -159,13 +158,11 @@ func (pr *prober) times() (pause, limit time.Duration) {
 	return pr.interval, max(pr.interval, probeFloor)
 }
 
-// series returns the probe for one loop, and the function that closes its connection.
-func (pr *prober) series() (probe func(context.Context, string) error, end func()) {
+func (pr *prober) series() series {
 	if pr.kept == nil {
-		return pr.probe, func() {}
+		return eachLogsIn(pr.probe)
 	}
-	kept := pr.kept()
-	return kept.probe, kept.close
+	return pr.kept()
 }
 
 // run probes the gate's primary until ctx ends. The interval counts from start to start.
@@ -173,14 +170,14 @@ func (pr *prober) run(ctx context.Context) {
 	defer close(pr.done)
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	probe, end := pr.series()
-	defer end()
+	probes := pr.series()
+	defer probes.close()
 	for {
 		sent := time.Now()
 		if current, _, known := pr.group.gate.Current(); known {
 			_, limit := pr.times()
 			attempt, cancel := context.WithTimeout(ctx, limit+pr.group.loginTime(current.Address))
-			err := probe(attempt, current.Address)
+			err := probes.probe(attempt, current.Address)
 			cancel()
 			if ctx.Err() != nil {
 				return
@@ -195,7 +192,7 @@ func (pr *prober) run(ctx context.Context) {
 			}
 		}
 		pause, _ := pr.times()
-		if !wait.Sleep(ctx, pause-time.Since(sent)) {
+		if !probes.sleep(ctx, pause-time.Since(sent)) {
 			return
 		}
 	}
@@ -234,7 +231,7 @@ func (p *Proxy) newProber(name string, g *group) *prober {
 	pr := &prober{
 		group: g, stop: cancel, done: make(chan struct{}), interval: probeFloor, others: map[string]string{},
 		probe:   func(ctx context.Context, address string) error { return p.logIn(ctx, g, address, nil) },
-		kept:    func() *keptProbe { return &keptProbe{proxy: p, group: g} },
+		kept:    func() *keptProbe { return &keptProbe{proxy: p, group: g, wake: make(chan struct{}, 1)} },
 		request: func(ctx context.Context, found probeResult) { p.request(ctx, g, found) },
 	}
 	p.probers[name] = pr

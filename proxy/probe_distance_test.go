@@ -127,6 +127,48 @@ func TestProbesLogInAsOftenAsTheServerIsUsed(t *testing.T) {
 	})
 }
 
+// restingProxy has kept its connections to two servers, and the replica now refuses logins.
+func restingProxy(t *testing.T) (r *rig, pr *prober, replica string) {
+	var accounts lockable
+	a, _ := datasource(t)
+	b, _ := datasource(t, func(c *mysql.Config) { c.Directory = &accounts })
+	r, pr = distant(t, 2*time.Millisecond, new(path), a, b)
+	r.line.heard.Store(&api.HeartbeatAnswer{Rest: true})
+	wait.Sleep(t.Context(), 11*time.Second)
+	accounts.locked.Store(true)
+	wait.Sleep(t.Context(), 2*loginPause)
+	if len(pr.noLogin()) > 0 || !r.readiness().Rested {
+		t.Fatalf("the probes do not rest: %v, %+v", pr.noLogin(), r.readiness())
+	}
+	return r, pr, b
+}
+
+func TestProbesLogInWhenTheRestEnds(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r, pr, replica := restingProxy(t)
+		r.line.heard.Store(&api.HeartbeatAnswer{})
+		r.rest(false)
+		wait.Sleep(t.Context(), 200*time.Millisecond)
+		if pr.noLogin()[replica] == "" || r.readiness().Rested {
+			t.Errorf("after the rest: %v, %+v", pr.noLogin(), r.readiness())
+		}
+	})
+}
+
+func TestVoteReportsARefusedLogin(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r, pr, replica := restingProxy(t)
+		_, err := r.ProxyVoteFetchProcessor(t.Context(), nil, api.ProxyVoteFetchRequest{HostGroup: "orders", ToIndex: 1})
+		ok(t, err)
+		for range 10 {
+			if pr.noLogin()[replica] == "" {
+				t.Fatal("the keepers would choose that replica again")
+			}
+			wait.Sleep(t.Context(), loginPause/2)
+		}
+	})
+}
+
 func TestGapStopsNoService(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		var between path

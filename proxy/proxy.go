@@ -44,7 +44,8 @@ type Proxy struct {
 	// dial connects probes and test logins to a server. It is nil, which means TCP, except in tests in simulated time.
 	dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-	dialled sync.Map // has the servers that a client has connected to since the probes' last login there
+	dialled      sync.Map // has the servers that a client or a vote has connected to since the probes' last login there
+	restedProbes sync.Map // has each *keptProbe whose last login may be from before the keepers' rest
 
 	rehearsal *drill.Schedule
 	line      succession

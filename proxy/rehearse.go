@@ -124,7 +124,7 @@ func (p *Proxy) tryLender(ctx context.Context, peer api.Peer) error {
 
 // rehearsed returns the results for a heartbeat.
 func (p *Proxy) rehearsed() *api.Rehearsal {
-	report, failed := p.rehearsal.Report(), 0
+	report, failed := p.readiness(), 0
 	groups := p.live.Load().groups
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		if found := groups[name].markers.Load(); found != nil && len(report.Findings) < maxTrialErrors {

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -52,6 +53,10 @@ func (p *Proxy) ProxyVoteFetchProcessor(ctx context.Context, _ *wire.Request, bo
 	vote.TargetReachable = err == nil
 	if err != nil {
 		vote.TargetError = because(err)
+		p.dialled.Store(candidate, true) // a kept connection would hide the refusal
+	}
+	if pr != nil && candidate != current && !errors.Is(err, context.Canceled) && pr.noteLogin(candidate, err) {
+		p.poke() // the keepers' next choice depends on it
 	}
 	vote.Vote = enough && vote.TargetReachable
 	return vote, nil
