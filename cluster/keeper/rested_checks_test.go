@@ -1,6 +1,8 @@
 package keeper
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	kinds "github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/rpc"
 )
 
 func TestStatusWaitsForRestedChecks(t *testing.T) {
@@ -28,7 +31,7 @@ func TestStatusWaitsForRestedChecks(t *testing.T) {
 			})
 			agent.beat()
 		}
-		const old = "the agent of " + db1 + " is still repeating"
+		const old = "the agent of " + db1 + " are still running"
 
 		rest(time.Hour)
 		if problems := f.problems(); !strings.Contains(problems, old) {
@@ -36,6 +39,16 @@ func TestStatusWaitsForRestedChecks(t *testing.T) {
 		}
 		if f.agents[1].beat().Rest {
 			t.Error("the checks still rest after a status")
+		}
+
+		rest(time.Hour)
+		hurried, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var view api.ClusterViewAnswer
+		err := rpc.Call(hurried, f.op.Query, api.ClusterView, nil, struct{}{}, &view)
+		isNote := func(f api.Finding) bool { return strings.Contains(f.Text, old) && f.Severity == api.SeverityNote }
+		if err != nil || !slices.ContainsFunc(view.Findings, isNote) {
+			t.Errorf("with a short timeout: %v, %+v", err, view.Findings)
 		}
 
 		rest(time.Second)

@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -18,7 +19,7 @@ const (
 )
 
 // awaitChecks has the daemons repeat the readiness checks that have rested, so that a view is as fresh as without the rest.
-// It returns a finding for each daemon that has not finished in time.
+// It returns a finding if a daemon has not finished in time.
 func (r *Reporter) awaitChecks(ctx context.Context) []api.Finding {
 	if !r.leading() || r.Attention == nil {
 		return nil
@@ -31,19 +32,32 @@ func (r *Reporter) awaitChecks(ctx context.Context) []api.Finding {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
-		if late := r.restedChecks(r.Env.Store.State()); len(late) == 0 || !wait.Sleep(ctx, checksLook) {
-			return late
+		late := r.restedChecks(r.Env.Store.State())
+		if len(late) == 0 {
+			return nil
+		}
+		if !wait.Sleep(ctx, checksLook) {
+			return []api.Finding{oldResults(late, patience)}
 		}
 	}
 }
 
-// restedChecks names the daemons whose results are from their rest. It names none during a switch, which pauses the checks.
-func (r *Reporter) restedChecks(state *fsm.State) (list []api.Finding) {
-	add := func(subject, who string) {
-		list = append(list, finding.RehearsalUnknown.About(subject, "%s is still repeating its readiness checks, so their results may be a minute old", who))
+// oldResults is only a note if the caller's timeout has cut the wait short, because nothing is known to be slow then.
+func oldResults(late map[string]string, waited time.Duration) api.Finding {
+	who, _ := some(late)
+	f := finding.RehearsalUnknown.About(finding.Cluster, "the readiness checks of %s are still running, so their results may be a minute old", who)
+	f.Remedy = "Ask again. A check takes longer while a server or a disk hangs."
+	if waited < checksPatience {
+		f.Severity, f.Remedy = api.SeverityNote, fmt.Sprintf("Ask again, or with a --timeout above %v.", 2*checksPatience)
 	}
+	return f
+}
+
+// restedChecks has the daemons whose results are from their rest as keys. It has none during a switch, which pauses the checks.
+func (r *Reporter) restedChecks(state *fsm.State) map[string]string {
+	late := map[string]string{}
 	if r.Rehearsal.Rested() {
-		add(finding.Cluster, "a keeper")
+		late["a keeper"] = ""
 	}
 	for _, g := range state.Groups() {
 		if g.OpenSwitch != "" {
@@ -51,16 +65,16 @@ func (r *Reporter) restedChecks(state *fsm.State) (list []api.Finding) {
 		}
 		for _, address := range g.Datasources {
 			if beat := r.Presence.Agent(address); beat.Fresh() && beat.Rehearsal != nil && beat.Rehearsal.Rested {
-				add(address, "the agent of "+address)
+				late["the agent of "+address] = ""
 			}
 		}
 	}
 	for _, p := range state.Proxies("") {
 		if beat := r.Presence.Proxy(p); beat.Fresh() && beat.Rehearsal != nil && beat.Rehearsal.Rested {
-			add(p.ID, "proxy "+p.ID)
+			late["proxy "+p.ID] = ""
 		}
 	}
-	return list
+	return late
 }
 
 // needsChecks reports whether the findings are a reason for the checks' full rate: one is critical, or they have changed.
