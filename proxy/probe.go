@@ -37,6 +37,8 @@ type prober struct {
 	group *group
 	probe func(ctx context.Context, address string) error // logs in to the server at address
 	kept  func() *keptProbe                               // replaces probe in the loops; optional
+	// failing follows each failed probe of the primary; optional.
+	failing func()
 	// request asks the keepers for a failover.
 	request func(ctx context.Context, found probeResult)
 	stop    context.CancelFunc
@@ -184,6 +186,9 @@ func (pr *prober) run(ctx context.Context) {
 			}
 			_, wasDown := pr.evidence(current.Address)
 			pr.record(current.Address, sent, err)
+			if !answered(err) && pr.failing != nil {
+				pr.failing()
+			}
 			if pr.justFailed() || wasDown && answered(err) { // report the change to the keepers at once
 				pr.group.poke()
 			}
@@ -231,9 +236,10 @@ func (p *Proxy) newProber(name string, g *group) *prober {
 	pr := &prober{
 		group: g, stop: cancel, done: make(chan struct{}), interval: probeFloor, others: map[string]string{},
 		probe:   func(ctx context.Context, address string) error { return p.logIn(ctx, g, address, nil) },
-		kept:    func() *keptProbe { return &keptProbe{proxy: p, group: g, wake: make(chan struct{}, 1)} },
+		failing: p.wakeProbes,
 		request: func(ctx context.Context, found probeResult) { p.request(ctx, g, found) },
 	}
+	pr.kept = func() *keptProbe { return &keptProbe{proxy: p, group: g, prober: pr, wake: make(chan struct{}, 1)} }
 	p.probers[name] = pr
 	go pr.run(ctx)
 	pr.around.Go(func() { pr.lookAround(ctx) })

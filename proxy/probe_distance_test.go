@@ -128,9 +128,9 @@ func TestProbesLogInAsOftenAsTheServerIsUsed(t *testing.T) {
 }
 
 // restingProxy has kept its connections to two servers, and the replica now refuses logins.
-func restingProxy(t *testing.T) (r *rig, pr *prober, replica string) {
+func restingProxy(t *testing.T) (r *rig, pr *prober, replica string, crashPrimary func()) {
 	var accounts lockable
-	a, _ := datasource(t)
+	a, crashPrimary := datasource(t)
 	b, _ := datasource(t, func(c *mysql.Config) { c.Directory = &accounts })
 	r, pr = distant(t, 2*time.Millisecond, new(path), a, b)
 	r.line.heard.Store(&api.HeartbeatAnswer{Rest: true})
@@ -140,12 +140,12 @@ func restingProxy(t *testing.T) (r *rig, pr *prober, replica string) {
 	if len(pr.noLogin()) > 0 || !r.readiness().Rested {
 		t.Fatalf("the probes do not rest: %v, %+v", pr.noLogin(), r.readiness())
 	}
-	return r, pr, b
+	return r, pr, b, crashPrimary
 }
 
 func TestProbesLogInWhenTheRestEnds(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
-		r, pr, replica := restingProxy(t)
+		r, pr, replica, _ := restingProxy(t)
 		r.line.heard.Store(&api.HeartbeatAnswer{})
 		r.rest(false)
 		wait.Sleep(t.Context(), 200*time.Millisecond)
@@ -155,9 +155,36 @@ func TestProbesLogInWhenTheRestEnds(t *testing.T) {
 	})
 }
 
+func TestProbesLogInWhenThePrimaryFails(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		_, pr, replica, crashPrimary := restingProxy(t)
+		crashPrimary()
+		eventually(t, "the crash shows", func() bool { return pr.last().Failures > 0 })
+		wait.Sleep(t.Context(), 100*time.Millisecond)
+		if pr.noLogin()[replica] == "" {
+			t.Error("the keepers do not learn that the replica refuses logins")
+		}
+	})
+}
+
+func TestProbeMakesNoRoomForItself(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		a, _ := datasource(t)
+		b, _ := datasource(t, func(c *mysql.Config) { c.MaxConnections = 1 })
+		_, pr := distant(t, 2*time.Millisecond, new(path), a, b)
+		wait.Sleep(t.Context(), 30*time.Second)
+		for range 10 {
+			if pr.noLogin()[b] == "" {
+				t.Fatal("a server that has no connection left passes the probe")
+			}
+			wait.Sleep(t.Context(), loginPause/2)
+		}
+	})
+}
+
 func TestVoteReportsARefusedLogin(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
-		r, pr, replica := restingProxy(t)
+		r, pr, replica, _ := restingProxy(t)
 		_, err := r.ProxyVoteFetchProcessor(t.Context(), nil, api.ProxyVoteFetchRequest{HostGroup: "orders", ToIndex: 1})
 		ok(t, err)
 		for range 10 {

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -34,13 +35,15 @@ func (eachLogsIn) close()                                            {}
 
 // keptProbe probes a server over the connection of its last login. One goroutine uses it.
 type keptProbe struct {
-	proxy *Proxy
-	group *group
+	proxy  *Proxy
+	group  *group
+	prober *prober
 
 	conn    *mysql.ProbeConn // nil: none
 	address string
 	live    *live // the configuration and the passwords of that login
 	since   time.Time
+	refused bool // the server has refused a later login
 
 	rested bool          // the last probe has passed during a rest
 	wake   chan struct{} // signals the end of the rest; capacity 1
@@ -48,7 +51,7 @@ type keptProbe struct {
 
 func (k *keptProbe) probe(ctx context.Context, address string) error {
 	heard := k.proxy.line.heard.Load()
-	rests := heard != nil && heard.Rest
+	rests := heard != nil && heard.Rest && k.prober.last().Failures == 0 // a failover must know which replicas accept logins
 	err := k.try(ctx, address, rests)
 	k.rested = rests && err == nil
 	return err
@@ -62,19 +65,31 @@ func (k *keptProbe) try(ctx context.Context, address string, rests bool) error {
 			k.group.readOnly.Store(address, is.ReadOnly)
 			return nil
 		}
+		k.logOut()
 	}
-	k.logOut()
+	return k.logIn(ctx, address)
+}
+
+// logIn keeps the old connection while the server refuses a new one. A full server would otherwise seem to have room.
+func (k *keptProbe) logIn(ctx context.Context, address string) error {
+	if k.address != address {
+		k.logOut()
+	}
 	k.proxy.dialled.Delete(address)
 	k.address, k.live, k.since = address, k.proxy.live.Load(), time.Now()
-	err := k.proxy.logIn(ctx, k.group, address, func(conn *mysql.ProbeConn) { k.conn = conn })
-	if err != nil {
+	err := k.proxy.logIn(ctx, k.group, address, func(conn *mysql.ProbeConn) {
+		k.logOut()
+		k.conn = conn
+	})
+	k.refused = err != nil
+	if _, said := errors.AsType[*mysql.MySQLError](err); err != nil && (!said || !answered(err)) {
 		k.logOut()
 	}
 	return err
 }
 
 func (k *keptProbe) loginDue(address string, rests bool) bool {
-	if k.conn == nil || k.address != address || k.live != k.proxy.live.Load() || k.rested && !rests {
+	if k.conn == nil || k.refused || k.address != address || k.live != k.proxy.live.Load() || k.rested && !rests {
 		return true
 	}
 	if _, inUse := k.proxy.dialled.Load(address); inUse {
@@ -116,9 +131,13 @@ func (k *keptProbe) logOut() {
 // rest passes on whether the keepers let the readiness checks and the probes' logins rest.
 func (p *Proxy) rest(on bool) {
 	p.rehearsal.Rest(on)
-	if on {
-		return
+	if !on {
+		p.wakeProbes()
 	}
+}
+
+// wakeProbes ends the pauses of the probes that have rested.
+func (p *Proxy) wakeProbes() {
 	for k := range p.restedProbes.Range {
 		select {
 		case k.(*keptProbe).wake <- struct{}{}:

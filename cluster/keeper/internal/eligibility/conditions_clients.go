@@ -36,10 +36,10 @@ var (
 	// DNS may still give the replica's old address, or a user's last test may be from before the replica's clone.
 	unreached = &Condition{summary: "a proxy or one of its users logs in to the primary, but not to it", holds: unreachedByProxy}
 	// Those proxies would vote against it, as when it has too many clients.
-	refusesProxies = when("most proxies cannot log in to it", func(s *Server) bool {
+	refusesProxies = when("at least half of the proxies cannot log in to it", func(s *Server) bool {
 		probes := s.probes()
 		refused := slices.DeleteFunc(slices.Clone(probes), func(p Probe) bool { return p.NoLogin[s.Address] == "" })
-		return 2*len(refused) > len(probes)
+		return len(refused) > 0 && 2*len(refused) >= len(probes)
 	})
 )
 

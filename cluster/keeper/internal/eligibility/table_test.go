@@ -86,7 +86,7 @@ var causes = map[*Condition]func(*Server){
 	},
 	refusesProxies: func(s *Server) {
 		probe := api.Probe{Failures: 3, NoLogin: map[string]string{"b": "secret"}}
-		s.Probes = func() []Probe { return []Probe{{"p1", probe}, {"p2", probe}, {Proxy: "p3"}} }
+		s.Probes = func() []Probe { return []Probe{{"p1", probe}, {Proxy: "p2"}} }
 	},
 	UnfitForClients:  func(s *Server) { s.Clients.Settings["sql_mode"] = "ANSI" },
 	olderSeries:      func(s *Server) { s.ServerVersion = "10.11.9" },
