@@ -60,6 +60,45 @@ func TestGuaranteesNameTests(t *testing.T) {
 	})
 }
 
+const (
+	benchmarksPath = "docs/reference/benchmarks.md"
+	pausesHead     = "| writes pause after |"
+)
+
+// unequalPauses checks that the README and the guarantees repeat the benchmarks' table of pauses exactly.
+func unequalPauses(t *tree) (bad []string) {
+	var measured string
+	for _, name := range []string{benchmarksPath, "README.md", guaranteesPath} {
+		page, err := fs.ReadFile(t.fsys, name)
+		if err != nil {
+			return []string{err.Error()}
+		}
+		_, rest, found := strings.Cut(string(page), pausesHead)
+		switch table, _, _ := strings.Cut(rest, "\n\n"); {
+		case !found:
+			bad = append(bad, name+" has no table of pauses")
+		case name == benchmarksPath:
+			measured = table
+		case table != measured:
+			bad = append(bad, fmt.Sprintf("the table of pauses in %s differs from that in %s", name, benchmarksPath))
+		}
+	}
+	return bad
+}
+
+func TestOneTableOfPauses(t *testing.T) {
+	obey(t, unequalPauses)
+	const table = pausesHead + "\n| a crash | 1 s |\n\n"
+	with := func(readme string) map[string]string {
+		return map[string]string{benchmarksPath: table, guaranteesPath: "Text.\n\n" + table + "More.", "README.md": readme}
+	}
+	canFail(t, unequalPauses, []badCase{
+		{name: "good", files: with(table)},
+		{name: "outdated", files: with(strings.Replace(table, "1 s", "2 s", 1)), want: "in README.md differs"},
+		{name: "missing", files: with("Text."), want: "README.md has no table"},
+	})
+}
+
 // distantPages checks that every page is at most two links from the README, by way of the index.
 func distantPages(t *tree) (bad []string) {
 	for _, name := range t.files {
