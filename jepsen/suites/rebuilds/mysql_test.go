@@ -1,6 +1,7 @@
 package rebuilds
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
@@ -46,6 +47,8 @@ func TestMySQLExternalDonor(t *testing.T) {
 	donor.exec(`CREATE DATABASE app; CREATE TABLE app.t (v CHAR(36)); INSERT INTO app.t VALUES (UUID()), (UUID());
 		CREATE USER donor IDENTIFIED BY ?, admin@localhost IDENTIFIED BY ?, zero_repl IDENTIFIED BY ?;
 		GRANT BACKUP_ADMIN ON *.* TO donor, zero_repl; GRANT ALL ON *.* TO admin@localhost WITH GRANT OPTION`, secret, secret, replication.Password)
+	// MySQL throttles a clone only after its first 100 ms, in which a fast machine copies an empty server.
+	donor.exec("SET sql_log_bin=0; CREATE TABLE app.bulk (b LONGBLOB)" + strings.Repeat("; INSERT INTO app.bulk VALUES (REPEAT('x', 50 << 20))", 6) + "; SET sql_log_bin=1")
 	h.exec(agentOnMySQL, secret)
 	h.startAgent("--clone-external-donor", donor.ip+":3306", "--clone-external-user", "donor", "--clone-external-secret-ref", s.ref("external", "wrong"),
 		"--clone-init-user", "admin", "--clone-init-password-ref", s.ref("admin", secret))
@@ -56,7 +59,7 @@ func TestMySQLExternalDonor(t *testing.T) {
 		donor.exec("INSERT INTO app.t VALUES (UUID())")
 	}
 	slowly := func() {
-		h.exec("SET GLOBAL clone_max_data_bandwidth=16")
+		h.exec("SET GLOBAL clone_max_data_bandwidth=32")
 		s.must(h.clone(&agentpb.CloneRequest{External: true, NoWait: true, Force: true}))
 		h.until(copying)
 	}
