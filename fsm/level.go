@@ -16,7 +16,7 @@ const ChecksLevel = 16
 
 // editionLevels has the feature level of each edition of the configuration. Each has its own, because a keeper
 // cannot parse a document of a later edition.
-var editionLevels = []uint32{0: BaseLevel, 1: 19, 2: 20, 3: 21}
+var editionLevels = []uint32{0: BaseLevel, 1: 19, 2: 20, 3: 21, 4: 25}
 
 // featureLevel is the highest level in the tables of commands and editions, and in the tags of fields.
 var featureLevel uint32 = BaseLevel

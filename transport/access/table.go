@@ -25,7 +25,7 @@ var requests = []row{
 	{topic: "Fleet", roles: readers, reads: names{api.WorkList, api.GroupRestartShow}},
 	{topic: "Fleet", roles: operator, changes: names{api.GroupRestart, api.GroupRestartCancel, api.BackupCancel}},
 
-	{topic: "Sites", roles: operator, needs: certificate, changes: names{api.SiteInvite, api.SiteFollow, api.SitePromote, api.SiteForget}},
+	{topic: "Sites", roles: operator, needs: certificate, changes: names{api.SiteInvite, api.SiteFollow, api.SitePromote, api.SiteReturn, api.SiteForget}},
 	{topic: "Sites", roles: anyone, needs: encryption, reports: names{api.SiteCall}}, // the pair's key seals the body
 
 	{topic: "Messages", roles: operator, needs: certificate, changes: names{api.NotifyTest}},
@@ -126,7 +126,7 @@ var orders = []row{
 	{topic: "Orders to agents", roles: keeper, reads: names{api.CountExpiry}, changes: names{
 		api.FollowBackupPolicy, api.ProbeBackupStorage, api.DoubtBackups, api.FollowSettings, api.JudgeSettings, api.CancelBackup,
 	}},
-	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange, api.SetPasswords, api.FindAdminLogin}},
+	{topic: "Orders to agents", roles: keeper, needs: certificate, reads: names{api.AccountShow}, changes: names{api.AccountChange, api.SetPasswords, api.FindAdminLogin, api.ShareLoginKeys}},
 	{
 		topic: "Orders to agents", roles: keeper, needs: certificate,
 		reads: names{api.SiteInspectSource}, changes: names{api.SiteSetSource, api.SiteSaveExtra, api.SiteStageCopy, api.SitePermitClone},

@@ -97,7 +97,7 @@ func (l *List) refuseClient(a *Account, in Login) *Refusal {
 	r := l.refuseAccount(a, in.ProxyTLS)
 	for _, other := range l.accounts[in.User] {
 		if r == nil && l.MariaDB && other.adminRole && l.match(other.Host, in.Client) != no {
-			r = &Refusal{a, causeAdministrator, "may take a role of " + other.String() + " that bypasses read_only", "revoke that role, or give each account a name of its own"}
+			r = &Refusal{a, causeAdministrator, "may take a role of " + other.String() + " that bypasses read_only", "revoke that role from " + other.String()}
 		}
 	}
 	return r
@@ -113,7 +113,8 @@ func (a *Account) Uncheckable() *Refusal {
 	case a.User == "":
 		return &Refusal{a, causeAnonymous, "is anonymous, and a server may prefer it to a named account", "drop it with DROP USER"}
 	case slices.Contains(localHosts, a.Host):
-		return &Refusal{a, causeLocal, "is only for the server's own host", "give it a host that covers the clients and the proxies, with RENAME USER"}
+		return &Refusal{a, causeLocal, "is only for the server's own host",
+			"create the user for the clients' host too, with the same password and grants; keep this account, which views and triggers may have as their definer"}
 	case a.Plugin == "ed25519":
 		return &Refusal{a, causeOtherPlugin, "uses ed25519, whose login a proxy cannot repeat", listIt}
 	case a.Plugin != Native && a.Plugin != SHA2:
@@ -128,11 +129,7 @@ func (l *List) refuseAccount(a *Account, proxyTLS bool) *Refusal {
 	case r != nil:
 		return r
 	case a.admin:
-		privilege := "CONNECTION_ADMIN"
-		if l.MariaDB {
-			privilege = "READ_ONLY ADMIN"
-		}
-		return &Refusal{a, causeAdministrator, "bypasses read_only, so it could write to a replica", "revoke SUPER and " + privilege + " from it and its roles, or connect to a server directly"}
+		return &Refusal{a, causeAdministrator, "bypasses read_only, so it could write to a replica", "run `" + l.revoke(a) + "`, or connect to a server directly"}
 	case a.needsCertificate:
 		return &Refusal{a, causeCertificate, "requires a client certificate or a cipher, which a proxy cannot pass on", "change that to REQUIRE SSL, or list the user with a backend_user"}
 	case !proxyTLS && (a.needsTLS || l.needsTLS):
@@ -145,8 +142,7 @@ func (l *List) refuseAccount(a *Account, proxyTLS bool) *Refusal {
 // refuseStandIns compares a client's account with those that the server may choose for the proxy.
 func (l *List) refuseStandIns(a *Account, standIns []*Account, proxy Origin) *Refusal {
 	if len(standIns) == 0 {
-		return &Refusal{a, causeNotFromProxy, "does not cover the proxy at " + proxy.Addr.String(),
-			"widen its host with RENAME USER, or create the user for the proxies' hosts too, with the same password and grants" + l.orClientAddress()}
+		return &Refusal{a, causeNotFromProxy, "does not cover the proxy at " + proxy.Addr.String(), l.showClient(a)}
 	}
 	for _, b := range standIns {
 		switch {
@@ -162,22 +158,47 @@ func (l *List) refuseStandIns(a *Account, standIns []*Account, proxy Origin) *Re
 		case a.Plugin != b.Plugin || a.EmptyPassword != b.EmptyPassword || b.needsCertificate:
 			return l.differs(a, b, proxy, "which logs in differently")
 		case a.Limited() || b.CountsFailures:
-			r := l.differs(a, b, proxy, "whose resource limits and failed logins are counted apart")
-			r.Remedy = "keep one account whose host covers the clients and the proxies" + l.orClientAddress()
-			return r
+			return l.differs(a, b, proxy, "whose resource limits and failed logins are counted apart")
 		}
 	}
 	return nil
 }
 
 func (l *List) differs(a, b *Account, proxy Origin, how string) *Refusal {
-	return &Refusal{a, causeDiffers, fmt.Sprintf("would become %s through the proxy at %s, %s", b, proxy.Addr, how),
-		"make the user's accounts equal, or give each a name of its own" + l.orClientAddress()}
+	return &Refusal{a, causeDiffers, fmt.Sprintf("would become %s through the proxy at %s, %s", b, proxy.Addr, how), l.showClient(a)}
 }
 
-func (l *List) orClientAddress() string {
+// showClient is the remedy for accounts that depend on the client's host. It changes no account, because a view, a trigger or
+// a routine fails once its definer is renamed or dropped, and one GRANT makes a second account differ.
+func (l *List) showClient(a *Account) string {
+	local := "give the application's host a proxy of its own, with `zeroctl invite --application " + a.User + "`"
 	if l.MariaDB {
-		return ", or set client_address for the host group"
+		return "let the servers see the client's address, with `zeroctl setup --client-address`, or " + local
 	}
-	return ""
+	return local
 }
+
+// revoke returns the statements after which an account no longer bypasses read_only, and cannot keep a write from the replicas
+// with sql_log_bin=0.
+func (l *List) revoke(a *Account) string {
+	privileges := "SUPER, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, SESSION_VARIABLES_ADMIN"
+	if l.MariaDB {
+		privileges = "SUPER, READ_ONLY ADMIN, BINLOG ADMIN"
+	}
+	var statements []string
+	for _, holder := range a.adminFrom {
+		name := holder.String()
+		if l.MariaDB && holder.role {
+			name = quote(holder.User)
+		}
+		statements = append(statements, "REVOKE "+privileges+" ON *.* FROM "+name)
+	}
+	slices.Sort(statements)
+	return strings.Join(statements, "; ")
+}
+
+// OfProxy reports whether the server would admit the client directly.
+func (r *Refusal) OfProxy() bool { return r.Cause > causeClientWithoutTLS }
+
+// ForHost reports whether the account would pass if the servers saw the client's address.
+func (r *Refusal) ForHost() bool { return r.Cause == causeNotFromProxy || r.Cause == causeDiffers }

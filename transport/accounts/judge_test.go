@@ -58,6 +58,9 @@ func TestObstacles(t *testing.T) {
 		if want[r.Account.String()] != r.Cause {
 			t.Errorf("unexpected: %v", r)
 		}
+		if advice := r.Error(); strings.Contains(advice, "RENAME") || strings.Contains(advice, "invite --application") != r.ForHost() {
+			t.Errorf("bad advice: %s", advice)
+		}
 		delete(want, r.Account.String())
 	}
 	if len(want) > 0 {

@@ -46,6 +46,7 @@ type Account struct {
 	role, everyones                    bool
 	rights                             []string // all that does not depend on the client's address, sorted
 	grantees                           []*Account
+	adminFrom                          []*Account // it and its roles, as far as they themselves have such a privilege
 }
 
 // String returns the account as SQL names it.
@@ -103,9 +104,15 @@ func Parse(rows [][]string) (*List, error) {
 			slices.Sort(grants)
 		}
 	}
+	var holders []*Account
 	for _, a := range byName {
 		slices.Sort(a.rights)
-		a.passOnAdmin(byName)
+		if a.admin {
+			holders = append(holders, a)
+		}
+	}
+	for _, holder := range holders {
+		holder.passOnAdmin(holder, byName)
 	}
 	return l, nil
 }
@@ -139,21 +146,19 @@ func (l *List) addGrant(user, host, grant string) {
 }
 
 // passOnAdmin marks all who can take an administrator's role. It need not be their default, because SET ROLE turns it on.
-func (a *Account) passOnAdmin(all map[string]*Account) {
-	if !a.admin {
+func (a *Account) passOnAdmin(holder *Account, all map[string]*Account) {
+	if slices.Contains(a.adminFrom, holder) {
 		return
 	}
+	a.admin, a.adminFrom = true, append(a.adminFrom, holder)
 	if a.everyones {
 		for _, other := range all {
-			other.admin = true
+			other.passOnAdmin(holder, all)
 		}
 	}
 	for _, grantee := range a.grantees {
 		grantee.adminRole = true
-		if !grantee.admin {
-			grantee.admin = true
-			grantee.passOnAdmin(all)
-		}
+		grantee.passOnAdmin(holder, all)
 	}
 }
 

@@ -10,6 +10,9 @@ const (
 	listProcedure   = "zero_checks.zero_login_accounts"
 	nativeProcedure = "zero_checks.zero_login_native"
 	sha2Procedure   = "zero_checks.zero_login_sha2"
+	// These replace the last two in a group with a CheckKey.
+	keyedNative = "zero_checks.zero_keyed_native"
+	keyedSHA2   = "zero_checks.zero_keyed_sha2"
 )
 
 // The first body of listProcedure gives the same answer, but reads every account and grant several times for it. It has no comment.
@@ -39,6 +42,39 @@ func CallSHA2(a *Account, challenge, digest []byte) string {
 // quoted account that reads the grant tables. The procedures answer only the user probe, because applications too have
 // EXECUTE on their database.
 func Procedures(mariaDB bool, definer, probe string) []string {
+	return CheckKey("").procedures(mariaDB, definer, probe)
+}
+
+// Upkeep returns the statements that give a server the procedures for the key, or for no key, and remove the others. present has
+// the comment of each procedure in zero_checks, by name.
+func (k CheckKey) Upkeep(mariaDB bool, definer, probe string, present map[string]string) (statements []string) {
+	has := func(name string) (comment string, exists bool) {
+		comment, exists = present[strings.TrimPrefix(name, "zero_checks.")]
+		return comment, exists
+	}
+	wanted, others := []string{nativeProcedure, sha2Procedure, listProcedure}, []string{keyedNative, keyedSHA2}
+	if k != "" {
+		wanted, others = []string{keyedNative, keyedSHA2, listProcedure}, wanted[:2]
+	}
+	for i, create := range k.procedures(mariaDB, definer, probe) {
+		comment, exists := has(wanted[i])
+		outdated := exists && (wanted[i] == listProcedure && comment == "" || wanted[i] != listProcedure && comment != k.ID())
+		if outdated {
+			statements = append(statements, "DROP PROCEDURE IF EXISTS "+wanted[i])
+		}
+		if outdated || !exists {
+			statements = append(statements, create)
+		}
+	}
+	for _, name := range others {
+		if _, exists := has(name); exists {
+			statements = append(statements, "DROP PROCEDURE IF EXISTS "+name)
+		}
+	}
+	return statements
+}
+
+func (k CheckKey) procedures(mariaDB bool, definer, probe string) []string {
 	table, admin, hashes := "mysql.user", mysqlAdmin, []string{mysqlHash, mysqlOldHash}
 	if mariaDB {
 		table, admin, hashes = "mysql.global_priv", mariaDBAdmin, []string{mariaDBHash, mariaDBOtherHash(0), mariaDBOtherHash(1)}
@@ -62,11 +98,16 @@ func Procedures(mariaDB bool, definer, probe string) []string {
 	create := func(name, parameters, body string) string {
 		return "CREATE DEFINER=" + definer + " PROCEDURE IF NOT EXISTS " + name + "(of_user VARBINARY(512)" + parameters + ") READS SQL DATA SQL SECURITY DEFINER " + body
 	}
-	const proof = ", of_host VARBINARY(1024), challenge VARBINARY(32), response VARBINARY(32)"
+	native, sha2, comment := nativeProcedure, sha2Procedure, ""
+	proof := ", of_host VARBINARY(1024), challenge VARBINARY(32), response VARBINARY(32)"
+	if k != "" {
+		native, sha2, comment = keyedNative, keyedSHA2, "COMMENT '"+k.ID()+"' "
+		proof, from = proof+", proof VARBINARY(32)", from+k.condition()+" AND "
+	}
 	return []string{
-		create(nativeProcedure, proof, "SELECT IF(mighty, '', UNHEX("+mask+"))"+from+
+		create(native, proof, comment+"SELECT IF(mighty, '', UNHEX("+mask+"))"+from+
 			"LENGTH(kept) = 41 AND UNHEX(SHA1(UNHEX(CONCAT("+strings.Join(unmasked, ", ")+")))) = UNHEX(SUBSTRING(kept, 2))"),
-		create(sha2Procedure, proof, "SELECT ''"+from+"LEFT(kept, 3) = '$A$' AND UNHEX(SHA2(CONCAT(challenge, kept), 256)) = response"),
+		create(sha2, proof, comment+"SELECT ''"+from+"LEFT(kept, 3) = '$A$' AND UNHEX(SHA2(CONCAT(challenge, kept), 256)) = response"),
 		create(listProcedure, "", "COMMENT 'by index' "+listingOf(mariaDB, "of_user", allowed)), // last, so that its answer shows that all exist
 	}
 }

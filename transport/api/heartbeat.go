@@ -70,6 +70,10 @@ type ProxyHeartbeatRequest struct {
 	Addresses []AddressReport `json:"addresses,omitempty"`
 	Behind    string          `json:"behind,omitempty"` // see Proxy.Behind
 
+	ReaderPort int `json:"readerPort,omitempty"` // see Proxy.ReaderPort
+	// Readers has the host groups whose reader port is in use, with only the servers' distances. It asks for Grant.Readers.
+	Readers map[string]ReadReport `json:"readers,omitempty"`
+
 	KnowsSites bool `json:"knowsSites,omitempty"` // the proxy obeys Grant.Site
 	// Certificate is the certificate that the proxy shows to a second site, and its CA, in PEM. It is empty if that CA is unknown.
 	Certificate string `json:"certificate,omitempty"`
@@ -228,6 +232,8 @@ type Grant struct {
 	PurgeForSpace bool `json:"purgeForSpace,omitempty"`
 	// ServerAccounts lets an agent create the procedures with which proxies check the logins of the server's accounts.
 	ServerAccounts bool `json:"serverAccounts,omitempty"`
+	// CheckKey says that those procedures ask for the key of ShareLoginKeys.
+	CheckKey bool `json:"checkKey,omitempty"`
 	// PrimaryMoved means that a replica's source may be a former address of the primary, even in a group that has never switched.
 	PrimaryMoved bool `json:"primaryMoved,omitempty"`
 
@@ -381,6 +387,8 @@ type AgentHeartbeatRequest struct {
 	Restart *Restart `json:"restart,omitempty"`
 
 	KnowsEdition int `json:"knowsEdition,omitempty"` // the newest edition of the configuration that the agent knows
+	// CheckKeyID identifies the key that the agent has from ShareLoginKeys, or is "none". It is empty if the agent takes no such order.
+	CheckKeyID string `json:"checkKeyId,omitempty"`
 
 	KnowsFlavor bool `json:"knowsFlavor,omitempty"` // false: the agent gets no grant for a MySQL group
 	// Flavor, ServerVersion and ServerUUID describe the server as last seen. They are empty if it never answered.

@@ -36,7 +36,8 @@ type Proxy struct {
 	InstanceOf string `json:"instanceOf,omitempty"`
 
 	ServiceAddress *AddressReport `json:"serviceAddress,omitempty"`
-	Behind         string         `json:"behind,omitempty"` // host:port of a load balancer or Service in front of the proxy
+	Behind         string         `json:"behind,omitempty"`     // host:port of a load balancer or Service in front of the proxy
+	ReaderPort     int            `json:"readerPort,omitempty"` // for read-only sessions; 0: it is not open
 
 	Accounts string `json:"accounts,omitempty"` // of a local proxy: see Identity
 }

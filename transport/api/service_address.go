@@ -40,4 +40,5 @@ type AddressReport struct {
 	Hears   []string     `json:"hears,omitempty"`  // the hosts whose VRRP packets arrive
 	Holder  string       `json:"holder,omitempty"` // one of them that has the address
 	Direct  string       `json:"direct,omitempty"` // the IP address of a recent client of port 3306, which bypasses the proxy
+	No3306  string       `json:"no3306,omitempty"` // why port 3306 does not reach the proxy, although the edition says so
 }

@@ -8,6 +8,7 @@ const (
 	SiteFollow  = "SiteFollow"
 	SitePromote = "SitePromote"
 	SiteForget  = "SiteForget"
+	SiteReturn  = "SiteReturn"
 	SiteCall    = "SiteCall" // from a keeper or an agent of the other site
 )
 
@@ -83,10 +84,12 @@ type Site struct {
 	Problem   string `json:"problem,omitempty"`
 	Broken    bool   `json:"broken,omitempty"` // Problem does not end without a person
 
-	Copying   string `json:"copying,omitempty"`   // id of the rewind that makes the first copy
-	Moving    string `json:"moving,omitempty"`    // what an open move waits for
-	MoveError string `json:"moveError,omitempty"` // why the last move was given up
-	MayBeLost string `json:"mayBeLost,omitempty"` // by the last promotion, if the source was lost
-	Extra     string `json:"extra,omitempty"`     // GTIDs that only this frozen site has, or that the outside source took after the move
-	ExtraFile string `json:"extraFile,omitempty"` // host:path of the saved extra writes
+	Copying   string   `json:"copying,omitempty"`   // id of the rewind that makes the first copy
+	Moving    string   `json:"moving,omitempty"`    // what an open move waits for
+	Returned  bool     `json:"returned,omitempty"`  // the former source has all writes after SiteReturn, and may open
+	OpenWith  []string `json:"openWith,omitempty"`  // the statements that then open it
+	MoveError string   `json:"moveError,omitempty"` // why the last move was given up
+	MayBeLost string   `json:"mayBeLost,omitempty"` // by the last promotion, if the source was lost
+	Extra     string   `json:"extra,omitempty"`     // GTIDs that only this frozen site has, or that the outside source took after the move
+	ExtraFile string   `json:"extraFile,omitempty"` // host:path of the saved extra writes
 }

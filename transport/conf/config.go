@@ -102,6 +102,8 @@ type HostGroup struct {
 	Flavor string
 	// ClientAddress tells the servers each client's address, with the PROXY protocol.
 	ClientAddress bool
+	// ClientAddressAuto limits ClientAddress to the proxies on database hosts, which the agents list in proxy_protocol_networks.
+	ClientAddressAuto bool
 	// Pool shares connections to the primary between clients. MaxConn and InitConn apply only with Pool.
 	Pool bool
 	// Backup is zero without that section.

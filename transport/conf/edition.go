@@ -3,7 +3,7 @@ package conf
 import "slices"
 
 // NewestEdition is the highest edition that this program knows. A document without the key has edition 0.
-const NewestEdition = 3
+const NewestEdition = 4
 
 // Default is a default that an edition changes.
 type Default struct {
@@ -44,6 +44,11 @@ var defaults = []Default{
 	{3, "host_groups[].server_accounts", "false", "true", admitAccounts, "Every ordinary account of the servers logs in through the proxies, from the hosts that the servers allow it."},
 	{3, "", "triggers and functions need SUPER", "applications create triggers and functions", "", "A host group whose servers all log rows gets log_bin_trust_function_creators=ON, unless its settings or their option files say otherwise."},
 	{3, "", "a refused replay disconnects", "a refused replay is a deadlock", "", "A transaction whose replay gets another answer ends with error 1213, and its session goes on."},
+	{4, "", "one port for clients", "a reader port", "", "Each proxy also listens on port 6034, where the same accounts get a read-only session on a replica."},
+	{4, "", "port 3306 reaches the holder's server", "port 3306 reaches the proxy", "", "The service address answers on port 3306 too. Clients that use it to reach a server directly are disconnected."},
+	{4, "", "the service address stays", "an unused service address avoids the primary", "", "While no client is connected, the service address moves from the primary's host to another."},
+	{4, "", "a standby is compared", "a standby follows", "", "A standby keeps taking its source's settings and users' keys, except where it has its own. A planned move refuses what a switchover refuses."},
+	{4, "", "the probe's password checks any password", "a local proxy checks only its own accounts", "", "The servers confirm a password only to a proxy that serves that account."},
 }
 
 // Defaults returns what each edition changes, the oldest edition first.

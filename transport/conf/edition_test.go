@@ -26,7 +26,10 @@ switch.failovers_per_hour 0 5
 planned work is critical planned work is a note
 an old file warns an old file is refused
 a clone needs room a clone makes room delete-data
-binary logs go by age binary logs also go for space delete-data`} {
+binary logs go by age binary logs also go for space delete-data`, 3: `
+host_groups[].server_accounts false true admit-accounts
+triggers and functions need SUPER applications create triggers and functions
+a refused replay disconnects a refused replay is a deadlock`} {
 		got := ""
 		for _, d := range defaults {
 			if d.Edition == edition {

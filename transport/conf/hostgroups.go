@@ -7,7 +7,6 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
-	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/literal"
 )
 
@@ -22,6 +21,7 @@ type placed struct {
 type groupReader struct {
 	*reader
 	servers map[string]placed
+	edition int
 }
 
 func (p *reader) hostGroups(root *mapping, c *Config, base account, global switchValues) {
@@ -30,7 +30,7 @@ func (p *reader) hostGroups(root *mapping, c *Config, base account, global switc
 	if n, ok := root.fields["host_groups"].(*ast.SequenceNode); ok && len(n.Values) == 0 {
 		root.fail("host_groups", "is empty; there must be at least one host group")
 	}
-	r := &groupReader{reader: p, servers: map[string]placed{}}
+	r := &groupReader{reader: p, servers: map[string]placed{}, edition: c.Edition}
 	p.readLists = map[string]*mapping{}
 	for i, m := range entries {
 		if m == nil {
@@ -90,10 +90,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 		m.fail("user", "is required: give user and password here or in basic")
 	}
 	g.User, g.Password = own.user, own.password
-	r.routing = r.routing || m.has("client_address")
-	if g.ClientAddress = m.boolean("client_address").or(false); g.ClientAddress && g.Flavor == api.FlavorMySQL {
-		m.fail("client_address", "needs MariaDB, because MySQL takes no PROXY header; limit each user with networks instead")
-	}
+	r.readClientAddress(m, &g)
 	readAuthority(m, &g)
 	g.TLS = m.boolean("tls").or(false)
 	g.TLSCA, _ = m.text("tls_ca")

@@ -128,7 +128,7 @@ var schema = []Key{
 	integer("host_groups[].init_conn", 0, 0, 1000000, "connections", "With pool, the connections to the primary that a proxy opens beforehand and keeps open; at most max_conn."),
 	text("host_groups[].user", "basic.user", userRange, "Backend account of the host group. Needs a password of its own."),
 	reference("host_groups[].password", "basic.password", "Password of the host group's user."),
-	boolean("host_groups[].client_address", "false", "Proxies tell the servers each client's address (PROXY protocol), so that accounts with hosts work. Needs MariaDB with proxy_protocol_networks."),
+	boolean("host_groups[].client_address", "false", "Proxies tell the servers each client's address (PROXY protocol), so that accounts with hosts work. Needs MariaDB. With true, list the proxies in proxy_protocol_networks yourself. With the value auto, only the proxies on database hosts do so, and zero lists those."),
 	boolean("host_groups[].server_accounts", "false", "The ordinary accounts of the servers log in through the proxies, without an entry in users. Older proxies admit only the users with a password."),
 	boolean("host_groups[].tls", "false", "Proxies encrypt their connections to the group's servers and verify each certificate against tls_ca. Without tls_ca, the server must prove its certificate with the account's password (MariaDB 11.4 and later)."),
 	text("host_groups[].tls_ca", "none", "an absolute path", "PEM file on the proxies' hosts with the servers' CA certificates, or a server's own certificate. Needs tls."),

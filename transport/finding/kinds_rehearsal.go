@@ -29,7 +29,7 @@ var (
 	PeerUnreachable      = warning("peer-unreachable", "Check the firewall, the agent's --listen and --advertise, and that all daemons have the same CAs or tokens.")
 	DonorUnreachable     = warning("donor-unreachable", "Check the firewall, the agent's --listen and --advertise, and that all agents are enrolled or have the same clone token.")
 	CloneUnready         = warning("clone-unready", "Fix what the text names.")
-	BackupUnready        = warning("backup-unready", "Run ALTER TABLE ... ENGINE=InnoDB on the primary.")
+	BackupUnready        = warning("backup-unready", "Run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC on the primary.")
 	BackupAccount        = warning("backup-account", "Run the SQL of `zeroagent init --print-sql` again, with --backup-password-ref.")
 )
 

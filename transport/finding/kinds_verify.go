@@ -16,5 +16,5 @@ var (
 	VerifyOverdue    = warning("verify-overdue", "Run a comparison, and fix what stops it or what it leaves out.")
 	VerifyIncomplete = note("verify-incomplete", "A difference there would go unnoticed. Remove the reason, and compare again.")
 
-	NontransactionalTables = note("nontransactional-tables", "Convert them with ALTER TABLE ... ENGINE=InnoDB.")
+	NontransactionalTables = note("nontransactional-tables", "Convert them with ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC.")
 )

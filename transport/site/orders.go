@@ -13,10 +13,29 @@ type InspectOrder struct {
 	StillMS int64 `json:"stillMs,omitempty"` // how long to watch the position
 	// OnlyEvents asks for Events and Scheduler alone. An agent of release 0.5 inspects everything.
 	OnlyEvents bool `json:"onlyEvents,omitempty"`
+	// Settings asks for Settings, OwnSettings and the Obstacles among settings. OnlySettings asks for nothing else.
+	Settings     bool `json:"settings,omitempty"`
+	OnlySettings bool `json:"onlySettings,omitempty"`
+	// Survey asks for all that a copy would meet.
+	Survey *Survey `json:"survey,omitempty"`
+	// Since is an earlier State. It asks for Housekeeping.
+	Since string `json:"since,omitempty"`
+	// Enable names scheduled events, and asks for Enable.
+	Enable []string `json:"enable,omitempty"`
+}
+
+// Survey describes the planned copy.
+type Survey struct {
+	Dump          bool     `json:"dump,omitempty"`
+	Proxies       []string `json:"proxies,omitempty"` // host:port
+	ClientAddress bool     `json:"clientAddress,omitempty"`
 }
 
 // Inspection compares a source with the agent's server.
 type Inspection struct {
+	// Enable has the statements that enable the order's events at the source, and keep their definers.
+	Enable []string `json:"enable,omitempty"`
+
 	Version   string   `json:"version"`
 	ServerIDs []string `json:"serverIds"` // the source's own first, then those in its GTIDs
 	Position  string   `json:"position"`
@@ -30,6 +49,14 @@ type Inspection struct {
 
 	Refusals []string `json:"refusals,omitempty"` // why no copy could follow it, each with its remedy
 	Warnings []string `json:"warnings,omitempty"`
+
+	Obstacles   []string          `json:"obstacles,omitempty"`   // why no copy should begin, each with its remedy
+	Settings    map[string]string `json:"settings,omitempty"`    // of the source, as fit.Carried returns them
+	OwnSettings map[string]string `json:"ownSettings,omitempty"` // the same of the agent's server
+
+	Has string `json:"has,omitempty"` // State, and what the source has applied without logging it
+	// Housekeeping is the source's server_id or UUID, if all its own transactions after Since change only its provider's tables.
+	Housekeeping string `json:"housekeeping,omitempty"`
 
 	NeedsCopy string   `json:"needsCopy,omitempty"` // why the server cannot follow with its present data
 	Extra     string   `json:"extra,omitempty"`     // the server's GTIDs that the source lacks

@@ -28,6 +28,8 @@ type FollowRequest struct {
 	Copy    Copy `json:"copy,omitzero"`
 	Replace bool `json:"replace,omitempty"` // the copy may replace tables that the group has
 	Apply   bool `json:"apply,omitempty"`   // false: nothing changes
+	// Lists asks for a Plan with Obstacles in place of an error. It needs Apply to be false.
+	Lists bool `json:"lists,omitempty"`
 }
 
 // PromoteRequest moves the right to write to this site. Repeating it joins the open move. The answer is a Plan.
@@ -35,7 +37,14 @@ type PromoteRequest struct {
 	HostGroup  string `json:"hostGroup"`
 	SourceLost bool   `json:"sourceLost,omitempty"`
 	Reason     string `json:"reason,omitempty"`
+	WaitMS     int64  `json:"waitMs,omitempty"` // how long a standby that receives may take to catch up; at least a minute
 	Apply      bool   `json:"apply,omitempty"`
+}
+
+// ReturnRequest stops the writes of a group that has moved in, so that its former source can take them again. The answer is a Plan.
+type ReturnRequest struct {
+	HostGroup string `json:"hostGroup"`
+	Apply     bool   `json:"apply,omitempty"`
 }
 
 // ForgetRequest ends a main site's tie to its standby or its former source. The answer is a Plan.
@@ -50,6 +59,10 @@ type Plan struct {
 	Warnings []string `json:"warnings,omitempty"`
 	Rewind   string   `json:"rewind,omitempty"` // id of the copy that has begun
 	Users    []Entry  `json:"users,omitempty"`  // which the caller puts into the configuration
+
+	Obstacles []string          `json:"obstacles,omitempty"` // each with its remedy; with any, nothing can begin
+	Settings  map[string]string `json:"settings,omitempty"`  // which the caller gives the group, like Users
+	Followed  *Followed         `json:"followed,omitempty"`  // which the caller notes there; nil: the note stays
 }
 
 // Entry is what a standby takes over of an entry in the main site's users. It has no password.

@@ -17,6 +17,9 @@ const BufferPool = "innodb_buffer_pool_size"
 // TrustCreators is the option without which only SUPER creates triggers and functions on a server with a binary log.
 const TrustCreators = "log_bin_trust_function_creators"
 
+// ProxyHosts lists the hosts from which MariaDB takes a client's address. Only the keepers set it, for client_address: auto.
+const ProxyHosts = "proxy_protocol_networks"
+
 type kind int
 
 const (
@@ -118,6 +121,7 @@ var table = func() map[string]option {
 			all[name] = option{row.flavor, row.kind, i >= len(rows)}
 		}
 	}
+	all[ProxyHosts] = option{flavor: api.FlavorMariaDB, kind: words}
 	return all
 }()
 
@@ -127,7 +131,7 @@ func (o option) of(flavor string) bool {
 
 // Names returns a flavor's options, sorted. The empty flavor is MariaDB.
 func Names(flavor string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(table)), func(name string) bool { return !table[name].of(flavor) })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(table)), func(name string) bool { return !table[name].of(flavor) || name == ProxyHosts })
 }
 
 // Name returns the table's spelling of a variable or an option, and whether the table has it for any flavor.
@@ -141,6 +145,7 @@ func Name(given string) (name string, listed bool) {
 // Allowed refuses a name that is not among a flavor's Names.
 func Allowed(flavor, name string) error {
 	o, listed := table[name]
+	listed = listed && name != ProxyHosts
 	if listed && o.of(flavor) {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package tuning
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -31,6 +32,7 @@ var (
 	decimal     = regexp.MustCompile(`^\d{1,10}(\.\d{1,6})?$`)
 	share       = regexp.MustCompile(`^(\d{1,3})%$`)
 	wordList    = regexp.MustCompile(`^(\w[\w,=-]*)?$`)
+	addressList = regexp.MustCompile(`^[0-9a-f.:,]*$`)
 	zone        = regexp.MustCompile(`^([+-]\d\d?:\d\d|[A-Za-z][\w/+-]*)$`)
 )
 
@@ -55,12 +57,12 @@ func switchOf(value string) string {
 // Check refuses what is wrong on every host.
 func Check(flavor, name, value string) error {
 	_, err := Resolve(flavor, name, value, math.MaxInt64)
-	return err
+	return cmp.Or(Allowed(flavor, name), err)
 }
 
 // Resolve checks a setting, and returns its value for a server that may use so many bytes of memory.
 func Resolve(flavor, name, value string, bytes int64) (string, error) {
-	if err := Allowed(flavor, name); err != nil {
+	if err := Allowed(flavor, name); err != nil && name != ProxyHosts {
 		return "", err
 	}
 	plain, want := spell(name, value, uint64(bytes))
@@ -101,6 +103,8 @@ func spell(name, value string, bytes uint64) (plain, want string) {
 		return "", "left out for the server's own value"
 	case name == "time_zone":
 		valid, want = zone.MatchString(value), "SYSTEM, an offset such as +02:00, or a name such as Europe/Paris"
+	case name == ProxyHosts:
+		valid, want = addressList.MatchString(value), "IP addresses with commas between them"
 	case name == "thread_handling": // no-threads serves one connection
 		valid, want = value == "one-thread-per-connection" || value == "pool-of-threads", "one-thread-per-connection or pool-of-threads"
 	}

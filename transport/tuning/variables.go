@@ -20,7 +20,7 @@ type Variables map[string]Variable
 
 // Query returns the statement whose rows VariablesOf reads.
 func Query(flavor string) string {
-	list := "('" + strings.Join(Names(flavor), "','") + "','tx_isolation','large_pages','binlog_format','innodb_buffer_pool_size_max','version','" + poolChunk + "')"
+	list := "('" + strings.Join(Names(flavor), "','") + "','tx_isolation','large_pages','binlog_format','innodb_buffer_pool_size_max','version','" + ProxyHosts + "','" + poolChunk + "')"
 	if flavor == api.FlavorMySQL {
 		return `SELECT VARIABLE_NAME AS name, g.VARIABLE_VALUE AS value, '' AS origin FROM performance_schema.global_variables g WHERE VARIABLE_NAME IN ` + list + `
 UNION ALL SELECT VARIABLE_NAME, '', VARIABLE_SOURCE FROM performance_schema.variables_info WHERE VARIABLE_SOURCE <> 'COMPILED'
