@@ -34,6 +34,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/tuner"
 	"github.com/zerokeeper/zero/agent/internal/upstream"
 	"github.com/zerokeeper/zero/transport/access"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -85,7 +86,8 @@ type Agent struct {
 	closedLog *shutdown.ClosedLog
 	aborted   *shutdown.AbortedStart
 	cutter    *binlogcut.Cutter
-	tuner     *tuner.Tuner // nil without ServeSettings
+	tuner     *tuner.Tuner                      // nil without ServeSettings
+	checkKey  atomic.Pointer[accounts.CheckKey] // nil: the agent keeps no procedures of logins
 	program   optionfiles.Program
 
 	contact    *keepers.Contact

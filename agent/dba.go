@@ -24,6 +24,7 @@ func ServeAccounts(a *Agent, db *mysql.Server, dba mysql.DBA) {
 		return api.AccountAnswer{Hosts: hosts}, convert.Error(err)
 	}
 	if dba.User != "" && mysql.AccountsOf(db).Strict() {
+		a.serveLoginKeys(db)
 		a.loops = append(a.loops, func(ctx context.Context) { a.keepLoginProcedures(ctx, db, dba) })
 	}
 	Answer(a, api.AccountChange, apply, "user", "action")

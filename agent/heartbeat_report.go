@@ -53,7 +53,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	beat.IgnoresSource = a.ignoring.Why(s) != ""
 	beat.KnowsApart, beat.KnowsRewind, beat.KnowsFlavor, beat.History = true, true, true, m.History()
 	beat.KnowsFencing, beat.Fencing = a.fences != nil, fencing || fenceDue && s.Reachable && !s.ReadOnly
-	beat.KnowsEdition = conf.NewestEdition
+	beat.KnowsEdition, beat.CheckKeyID = conf.NewestEdition, a.checkKeyID()
 	beat.Settings = a.tuner.Report()
 	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
 	if beat.Empty = now.Empty; beat.Empty { // R42

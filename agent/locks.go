@@ -44,3 +44,23 @@ func (a *Agent) watchOrphans(db *mysql.Server) {
 		}
 	})
 }
+
+// blockadeLook is the pause between two looks at a lagging applier's locks, and the lag at which they begin.
+const blockadeLook = time.Second
+
+// watchReports keeps a report that has come through a proxy from holding up the applier for long.
+func (a *Agent) watchReports(db *mysql.Server) {
+	a.loops = append(a.loops, func(ctx context.Context) {
+		var since time.Time
+		for wait.Tick(ctx, blockadeLook) {
+			if !a.serverAnswers() || a.server.State().Replication.Behind() <= blockadeLook {
+				since = time.Time{}
+				continue
+			}
+			var err error
+			if since, err = mysql.EndLongBlockade(ctx, db, since); err != nil {
+				a.log.Debug("cannot look whether a report holds up the applier", "error", err)
+			}
+		}
+	})
+}

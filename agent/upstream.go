@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/agent/internal/ownaccounts"
+	"github.com/zerokeeper/zero/agent/internal/sqlcopy"
 	"github.com/zerokeeper/zero/agent/internal/upstream"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -11,7 +12,7 @@ import (
 
 // wireUpstream has the agent watch its group's source, and serve the orders about it.
 func (a *Agent) wireUpstream(db *mysql.Server) {
-	cfg := upstream.Config{Database: db, Dir: a.cfg.DataDir, Scene: a.upstreamScene, Changed: a.reconciler.Wake, Log: a.log}
+	cfg := upstream.Config{Database: db, Dir: a.cfg.DataDir, Scene: a.upstreamScene, Changed: a.reconciler.Wake, CheckDump: sqlcopy.CheckAccount, Log: a.log}
 	a.upstream = upstream.NewWatcher(cfg)
 	saver := upstream.NewSaver(cfg)
 	a.loops = append(a.loops, a.upstream.Run, saver.Run)

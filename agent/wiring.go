@@ -72,6 +72,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		a.watchLocks(db)
 		a.loops = append(a.loops, func(ctx context.Context) { a.backlog.Watch(ctx, a.server.Status, db.Backlog, a.alarms) })
 		a.watchOrphans(db)
+		a.watchReports(db)
 		a.watchFences(fencer, db)
 		a.watchDumpThreads(db)
 		a.loops = append(a.loops, a.firstWriter(db).Run)

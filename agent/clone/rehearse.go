@@ -95,7 +95,7 @@ func (r *Readiness) checkPlugin(ctx context.Context, dataDir string) ([]api.Find
 		r.tables.Memory, r.engines = omitted.Names(memory), err
 		r.surveyed(began, time.Since(began))
 	}
-	all.note(r.engines, "Run ALTER TABLE ... ENGINE=InnoDB on the primary.")
+	all.note(r.engines, "Run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC on the primary.")
 	if r.StartCommand != "" {
 		all.note(r.commandsRun(ctx), correctCommand)
 		if err := unix.Access(dataDir, unix.W_OK); err != nil {

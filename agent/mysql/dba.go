@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -41,7 +42,17 @@ func (d DBA) Try(ctx context.Context, s *Server) error {
 // AddLoginProcedures creates the missing procedures with which proxies check the logins of the server's accounts, outside the
 // binary log. It needs strict accounts, and leaves replaced grant tables alone.
 func (d DBA) AddLoginProcedures(ctx context.Context, s *Server, flavor Flavor) error {
-	statements, err := s.shared.MissingLoginProcedures(ctx, flavor)
+	return d.KeepLoginProcedures(ctx, s, flavor, "")
+}
+
+// PasswordKey returns the private RSA key of MySQL's caching_sha2_password, in PEM.
+func (a Accounts) PasswordKey(ctx context.Context) (string, error) {
+	return a.s.shared.PasswordKey(ctx)
+}
+
+// KeepLoginProcedures is AddLoginProcedures for procedures that ask for a key.
+func (d DBA) KeepLoginProcedures(ctx context.Context, s *Server, flavor Flavor, key accounts.CheckKey) error {
+	statements, err := s.shared.MissingLoginProcedures(ctx, flavor, key)
 	if err != nil || len(statements) == 0 {
 		return err
 	}

@@ -65,6 +65,7 @@ type follower interface {
 	Follow(ctx context.Context, src Source) (Following, error)
 	LockHolders(ctx context.Context) ([]api.LockHolder, error)
 	EndOrphans(ctx context.Context) error
+	EndLongBlockade(ctx context.Context, since time.Time) (time.Time, error)
 	TendReceiver(ctx context.Context, may Turn) error
 	EndWrites(ctx context.Context, lossless bool) error
 	FencePending(ctx context.Context) (bool, error)

@@ -34,7 +34,7 @@ func (c counted) statement(ctx context.Context, text string, compound bool) erro
 	return c.loaded.statement(ctx, text, compound)
 }
 
-// Create makes an empty table from its text of SHOW CREATE TABLE.
+// Create makes an empty table from its text of SHOW CREATE TABLE. The Mirror stays usable after a refusal.
 func (m *Mirror) Create(ctx context.Context, name Name, text string) error {
 	text, err := m.d.exact(ctx, table{Name: name}, text)
 	if err != nil {
@@ -42,7 +42,8 @@ func (m *Mirror) Create(ctx context.Context, name Name, text string) error {
 	}
 	m.d.out.send(ctx, "USE "+Name{Database: name.Database}.sql())
 	m.d.out.send(ctx, text)
-	return m.d.out.err
+	err, m.d.out.err = m.d.out.err, nil
+	return err
 }
 
 // Fill copies a table's rows, and fails unless both servers compute the same checksum. tableType is that of information_schema.

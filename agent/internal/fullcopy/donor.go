@@ -91,7 +91,7 @@ func refuseEngines(tables []string) error {
 	if len(tables) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: CLONE copies only InnoDB's rows, and not those of %s: run ALTER TABLE ... ENGINE=InnoDB", ErrUncopyable, omitted.List(tables))
+	return fmt.Errorf("%w: CLONE copies only InnoDB's rows, and not those of %s: run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC", ErrUncopyable, omitted.List(tables))
 }
 
 // encrypted names the tablespaces and logs that need a master key.

@@ -1,6 +1,7 @@
 package sqlcopy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,6 +60,17 @@ func Examine(ctx context.Context, source site.Source, mysql bool, options map[st
 	return p, err
 }
 
+// CheckAccount refuses an account that cannot see all of its source.
+func CheckAccount(ctx context.Context, source site.Source) error {
+	s, err := open(ctx, source)
+	if err != nil {
+		return err
+	}
+	defer s.End()
+	grants, err := s.list(ctx, "SHOW GRANTS")
+	return cmp.Or(err, checkGrants(source.User, grants))
+}
+
 // checkGrants reads the lines of SHOW GRANTS, which include those of the session's roles.
 func checkGrants(user string, grants []string) error {
 	lacks := slices.Clone(needed)
@@ -103,7 +115,7 @@ func (s session) checkEngines(ctx context.Context) error {
 	tables, err := s.list(ctx, "SELECT CONCAT(table_schema, '.', table_name, ' (', IFNULL(engine, 'unreadable'), ')') FROM information_schema.tables "+
 		"WHERE table_type NOT IN ('VIEW', 'SEQUENCE', 'TEMPORARY') AND IFNULL(engine, '') NOT IN ('InnoDB', 'BLACKHOLE') AND BINARY table_schema"+notSystem+" ORDER BY 1")
 	if len(tables) > 0 {
-		return fmt.Errorf("a dump has no consistent rows of %s: at the source, run ALTER TABLE ... ENGINE=InnoDB", omitted.List(tables))
+		return fmt.Errorf("a dump has no consistent rows of %s: at the source, run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC", omitted.List(tables))
 	}
 	return err
 }

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strings"
+
+	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/agent/backup/dump"
 	"github.com/zerokeeper/zero/agent/internal/child"
@@ -68,6 +71,12 @@ func (l *loader) run(ctx context.Context) error {
 	if err := l.loadSystem(ctx, c); err != nil {
 		return err
 	}
+	// MySQL 8.0 allows a foreign key to a key that is not unique.
+	if l.side.mysql {
+		if err := child.Exec(ctx, l.to, "SET foreign_key_checks = 0 /*!80400 , restrict_fk_on_non_standard_key = 0 */"); err != nil {
+			return err
+		}
+	}
 	// Whatever this server refuses shows now, not after hours.
 	if err := l.createAll(ctx, c.of("DATABASE", "SEQUENCE", "TABLE", "FUNCTION", "PROCEDURE", "PACKAGE", "PACKAGE BODY")); err != nil {
 		return err
@@ -88,13 +97,22 @@ func (l *loader) run(ctx context.Context) error {
 	return l.warnOfRoutines(ctx)
 }
 
+// maxRefused bounds the objects that one error names.
+const maxRefused = 20
+
+// createAll goes on after the new server's refusal, so that one attempt names all that it refuses.
 func (l *loader) createAll(ctx context.Context, objects []object) error {
+	var refused []error
 	for _, o := range objects {
-		if err := l.create(ctx, o); err != nil {
-			return fmt.Errorf("create %s: %w", o, err)
+		err := l.create(ctx, o)
+		if err != nil {
+			refused = append(refused, fmt.Errorf("create %s: %w", o, err))
+		}
+		if _, answered := errors.AsType[*driver.MySQLError](err); err != nil && !answered || len(refused) == maxRefused {
+			break
 		}
 	}
-	return nil
+	return errors.Join(refused...)
 }
 
 func (l *loader) create(ctx context.Context, o object) error {
@@ -136,14 +154,14 @@ func (l *loader) create(ctx context.Context, o object) error {
 func (l *loader) createViews(ctx context.Context, views []object) error {
 	for len(views) > 0 {
 		var refused []object
-		var first error
+		var failures []error
 		for _, view := range views {
 			if err := l.create(ctx, view); err != nil {
-				refused, first = append(refused, view), cmp.Or(first, err)
+				refused, failures = append(refused, view), append(failures, fmt.Errorf("create %s: %w", view, err))
 			}
 		}
 		if len(refused) == len(views) {
-			return fmt.Errorf("create %s: %w: repair or drop that view at the source", refused[0], first)
+			return fmt.Errorf("%w: repair or drop that view at the source", errors.Join(failures[:min(len(failures), maxRefused)]...))
 		}
 		views = refused
 	}

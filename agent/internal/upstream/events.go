@@ -2,6 +2,8 @@ package upstream
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -35,4 +37,24 @@ func (i *inspection) listEvents(ctx context.Context) error {
 		i.Events = append(i.Events, r["db"]+"."+r["name"])
 	}
 	return nil
+}
+
+// listEnabling sets Enable. A former source has disabled each event whose change it has replicated.
+func (i *inspection) listEnabling(ctx context.Context) error {
+	if len(i.order.Enable) == 0 {
+		return nil
+	}
+	list, err := i.source.rows(ctx, "SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, DEFINER AS definer FROM information_schema.EVENTS WHERE STATUS <> 'ENABLED' ORDER BY 1, 2")
+	quote := func(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+	for _, r := range list {
+		if !slices.Contains(i.order.Enable, r["db"]+"."+r["name"]) {
+			continue
+		}
+		definer := quote(strings.TrimSuffix(r["definer"], "@")) // a role has no host
+		if at := strings.LastIndexByte(r["definer"], '@'); at >= 0 && at < len(r["definer"])-1 {
+			definer = quote(r["definer"][:at]) + "@" + quote(r["definer"][at+1:])
+		}
+		i.Enable = append(i.Enable, "ALTER DEFINER = "+definer+" EVENT "+quote(r["db"])+"."+quote(r["name"])+" ENABLE")
+	}
+	return err
 }

@@ -33,7 +33,9 @@ type inspection struct {
 	ours, theirs row // variables
 	flavor       mysql.Flavor
 	version      mysql.Version // the source's
-	fed          string        // how other servers' writes reach the source
+	bookmarks    *bookmarks
+	checkDump    func(context.Context, site.Source) error
+	fed          string // how other servers' writes reach the source
 }
 
 func (i *inspection) refuse(format string, args ...any) {
@@ -49,7 +51,11 @@ func (w *Watcher) Inspect(ctx context.Context, order site.InspectOrder) (none si
 	if len(order.Source.Addresses) == 0 || order.StillMS < 0 || order.StillMS > maxStill.Milliseconds() {
 		return none, api.Errorf(api.BadRequest, "an inspection needs the source's address, and watches it for %s at most", maxStill)
 	}
-	ctx, cancel := context.WithTimeout(ctx, inspectTimeout+time.Duration(order.StillMS)*time.Millisecond)
+	limit := inspectTimeout + time.Duration(order.StillMS)*time.Millisecond
+	if order.Survey != nil {
+		limit += surveyTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	local, end, err := mysql.AccountsOf(w.cfg.Database).DialAgent(ctx)
 	if err != nil {
@@ -64,28 +70,51 @@ func (w *Watcher) Inspect(ctx context.Context, order site.InspectOrder) (none si
 		return none, api.Errorf(api.NotReady, "the source does not answer the agent of %s: %v", w.cfg.Database.Address(), err)
 	}
 	defer source.End()
-	i := &inspection{order: order, scene: w.cfg.Scene(), db: w.cfg.Database, local: &Conn{Conn: local}, source: source}
-	steps := []func(context.Context) error{i.checkSettings, i.checkGrants, i.checkLog, i.compare, i.listBypass, i.listEvents, i.watchStill}
-	if order.OnlyEvents {
-		steps = []func(context.Context) error{i.listEvents}
-	}
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return none, api.Errorf(api.NotReady, "compare %s with the source %s: %v", i.db.Address(), source.Address, err)
-		}
-		if len(i.Refusals) > 0 {
-			break
-		}
-	}
-	if i.State == "" && !order.OnlyEvents { // a former source is watched for writes even if no copy could follow it
-		if now, err := source.sample(ctx, i.flavor); err == nil { // otherwise the refusals say why
-			i.record(now)
-		}
+	i := &inspection{order: order, scene: w.cfg.Scene(), db: w.cfg.Database, local: &Conn{Conn: local}, source: source, bookmarks: &w.bookmarks, checkDump: w.cfg.CheckDump}
+	if err := i.run(ctx); err != nil {
+		return none, api.Errorf(api.NotReady, "compare %s with the source %s: %v", i.db.Address(), source.Address, err)
 	}
 	if reused := w.reusedGTIDs(); reused != "" {
 		i.NeedsCopy = reused
 	}
 	return i.Inspection, nil
+}
+
+// run takes the steps that the order asks for. A survey goes on after a refusal, so that one run names all.
+func (i *inspection) run(ctx context.Context) error {
+	switch {
+	case i.order.OnlyEvents:
+		return i.listEvents(ctx)
+	case i.order.OnlySettings:
+		return i.readSettings(ctx)
+	}
+	for _, step := range []func(context.Context) error{
+		i.checkSettings, i.checkGrants, i.checkLog, i.compare, i.readSettings, i.checkRetention, i.listBypass, i.listEvents, i.watchStill, i.survey,
+	} {
+		err := step(ctx)
+		explained := len(i.Refusals) > 0 && ctx.Err() == nil
+		if err != nil && !explained {
+			return err
+		}
+		if explained && (i.order.Survey == nil || flavorOf(i.theirs) != i.flavor) {
+			break
+		}
+	}
+	if i.State == "" { // a former source is watched for writes even if no copy could follow it
+		if now, err := i.source.sample(ctx, i.flavor); err == nil { // otherwise the refusals say why
+			i.record(now)
+		}
+	}
+	if i.State == "" {
+		return nil
+	}
+	if err := i.listEnabling(ctx); err != nil {
+		return err
+	}
+	if err := i.watchFormer(ctx); errNumber(err) == 0 { // if the source refuses to show its log, all its writes count
+		return err
+	}
+	return nil
 }
 
 // loginRemedy is empty unless a login has failed for a reason that waiting does not end.
@@ -106,6 +135,7 @@ func loginRemedy(err error) string {
 // record notes the source's position.
 func (i *inspection) record(s sample) {
 	i.Position, i.State, i.ReadOnly = s.logged.Position().String(), s.logged.String(), s.readOnly
+	i.Has = s.has.String()
 	if !s.has.IsMariaDB() {
 		return
 	}

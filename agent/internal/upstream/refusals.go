@@ -114,7 +114,7 @@ func (i *inspection) checkLog(ctx context.Context) error {
 	if !i.order.Source.Outside {
 		return nil
 	}
-	logs, err := i.source.either(ctx, "SHOW BINARY LOG STATUS", "SHOW MASTER STATUS")
+	logs, err := i.source.logStatus(ctx)
 	if err != nil {
 		return err
 	}

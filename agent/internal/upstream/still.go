@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -71,31 +72,69 @@ func (i *inspection) bypass(ctx context.Context) (names []string, _ error) {
 	return names, err
 }
 
-// watchStill reads the position again after the order's time. The source counts as read-only if it was so at both ends.
+// watchStill reads the position before and after the order's time. The source counts as read-only if it was so at both ends.
 func (i *inspection) watchStill(ctx context.Context) error {
 	if i.order.StillMS == 0 {
 		return nil
 	}
+	before, _, err := i.markedSample(ctx)
+	if err != nil {
+		return err
+	}
 	if !wait.Sleep(ctx, time.Duration(i.order.StillMS)*time.Millisecond) {
 		return ctx.Err()
 	}
-	committing, err := i.source.committing(ctx, i.flavor)
+	now, committing, err := i.markedSample(ctx)
+	for tries := 1; err == nil && !committing.Empty() && tries < commitTries && wait.Sleep(ctx, commitPause); tries++ {
+		now, committing, err = i.markedSample(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	now, err := i.source.sample(ctx, i.flavor)
-	if err != nil {
+	if err := i.judgeWrites(ctx, cmp.Or(i.order.Since, before.logged.String()), now); err != nil {
 		return err
+	}
+	written := now.logged.Minus(before.logged)
+	if i.Housekeeping != "" {
+		written = written.Without(i.Housekeeping)
 	}
 	switch {
 	case i.fed != "":
 		i.warn("%s", i.fed)
-	case now.logged.String() != i.State || !committing.Empty():
+	case !written.Empty() || written.Err() != nil || !committing.Empty():
 		i.warn("still logs transactions: stop the sessions and events that write there")
 	default:
 		i.Still = true
 	}
-	now.readOnly = now.readOnly && i.ReadOnly
+	now.readOnly = now.readOnly && before.readOnly
 	i.record(now)
 	return nil
+}
+
+// A provider's heartbeat may be committing at the moment of a look.
+const commitTries, commitPause = 10, 50 * time.Millisecond
+
+// judgeWrites sets Housekeeping.
+func (i *inspection) judgeWrites(ctx context.Context, since string, now sample) error {
+	if since == now.logged.String() {
+		return nil
+	}
+	only, err := i.onlyHousekeeping(ctx, since, now.origin)
+	if only {
+		i.Housekeeping = now.origin
+	}
+	return err
+}
+
+// watchFormer judges what a former source has written since the cut-over. It needs nothing that a refusal could be about.
+func (i *inspection) watchFormer(ctx context.Context) error {
+	if i.order.Since == "" || i.order.StillMS != 0 {
+		return nil
+	}
+	now, _, err := i.markedSample(ctx)
+	if err != nil {
+		return err
+	}
+	i.record(now)
+	return i.judgeWrites(ctx, i.order.Since, now)
 }

@@ -46,11 +46,12 @@ func (s Scene) watches() bool {
 
 // Config is what a Watcher needs.
 type Config struct {
-	Database *mysql.Server
-	Dir      string       // the agent's
-	Scene    func() Scene // does no I/O
-	Changed  func()       // follows a change of Lost
-	Log      hclog.Logger
+	Database  *mysql.Server
+	Dir       string                                   // the agent's
+	Scene     func() Scene                             // does no I/O
+	Changed   func()                                   // follows a change of Lost
+	CheckDump func(context.Context, site.Source) error // says why the account could not dump the source
+	Log       hclog.Logger
 }
 
 // reuse is the content of statefile.SourceLoss. The source has lost transactions of its own, and gives their GTIDs to new ones.
@@ -69,6 +70,8 @@ type Watcher struct {
 	cfg    Config
 	file   statefile.File
 	filing sync.Mutex // held while file changes
+
+	bookmarks bookmarks
 
 	// These belong to Run.
 	conn         *Conn
@@ -242,6 +245,9 @@ func (w *Watcher) connect(ctx context.Context, source site.Source) (err error) {
 	if time.Since(w.variablesAt) >= variablesEvery {
 		w.variablesAt = time.Now()
 		w.variables, err = w.conn.variables(ctx)
+		if err == nil && source.Outside {
+			err = w.conn.addRetention(ctx, w.variables)
+		}
 	}
 	return err
 }

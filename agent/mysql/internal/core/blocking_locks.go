@@ -90,11 +90,38 @@ func (o *Roles) blockade(ctx context.Context, c *Session) (Blockade, error) {
 //
 // Unblock has a connection of its own, because STOP SLAVE waits for a blocked applier. It sends nothing during a short
 // operation.
-func (o *Roles) Unblock(ctx context.Context) (stop func()) {
+func (o *Roles) Unblock(ctx context.Context) (stop func()) { return o.unblock(ctx, unblocking{}) }
+
+// endBlockingReports is Unblock for the sessions of proxies, which only read on a replica. A planned switch spares all others.
+func (o *Roles) endBlockingReports(ctx context.Context) (stop func()) {
+	return o.unblock(ctx, unblocking{onlyOfProxies: true})
+}
+
+// A proxy's session may hold up the applier for reportLimit, and only for queueLimit while other clients wait for a lock too.
+const reportLimit, queueLimit = 30 * time.Second, 3 * time.Second
+
+// EndLongBlockade is one round outside a switch. since is when its rounds first saw the applier wait, or zero, and it returns that.
+func (o *Roles) EndLongBlockade(ctx context.Context, since time.Time) (time.Time, error) {
+	if len(o.s.changing) > 0 { // a fence needs a fresh INNODB_TRX, which each reading postpones
+		return since, nil
+	}
+	b, err := Ask(ctx, o.s, o.s.Orphans, o.blockade)
+	queue := slices.ContainsFunc(b.Clients, func(p Locker) bool { return p.waitsFor() != "" })
+	switch waited := time.Since(since); {
+	case err != nil || len(b.Locks) == 0:
+		return time.Time{}, err
+	case since.IsZero():
+		return time.Now(), nil
+	case waited < queueLimit, waited < reportLimit && !queue:
+		return since, nil
+	}
+	return time.Time{}, o.unblockOnce(ctx, &unblocking{onlyOfProxies: true, blocked: LockPatience})
+}
+
+func (o *Roles) unblock(ctx context.Context, u unblocking) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		var u unblocking
 		for pause := TransactionCache; wait.Sleep(ctx, pause); pause = LockLook {
 			if err := o.unblockOnce(ctx, &u); err != nil && ctx.Err() == nil && !u.failed {
 				u.failed = true
@@ -107,6 +134,8 @@ func (o *Roles) Unblock(ctx context.Context) (stop func()) {
 
 // unblocking is what Unblock has seen and done.
 type unblocking struct {
+	onlyOfProxies bool
+
 	blocked time.Duration // in all, so that a series of short locks counts too
 	killed  bool          // the likely holders were killed
 	failed  bool
@@ -132,14 +161,34 @@ func (o *Roles) unblockOnce(ctx context.Context, u *unblocking) error {
 		holders = o.steps.Holders(ctx, c, b)
 	}
 	u.killed = true
+	if u.onlyOfProxies {
+		if holders, err = o.ofProxies(ctx, c, holders); err != nil {
+			return err
+		}
+	}
 	list := make([]Killed, len(holders))
 	for i, p := range holders {
 		list[i] = Killed{ID: p.ID, User: p.User, Host: p.Host, Why: whyBlocksApplier}
 	}
 	if len(list) > 0 {
-		o.s.Log.Warn("killing sessions that may block the replica's applier, because writes wait for this replica", "applier", b.Locks, "sessions", list)
+		o.s.Log.Warn("killing sessions that may block the replica's applier", "applier", b.Locks, "sessions", list)
 	}
 	return c.Kill(ctx, list)
+}
+
+// ofProxies returns the sessions whose connections a proxy has opened.
+func (o *Roles) ofProxies(ctx context.Context, c *Session, sessions []Locker) ([]Locker, error) {
+	r, err := c.One(ctx, "ask for the port", "SELECT @@port AS port")
+	if err != nil {
+		return nil, err
+	}
+	links, peerPorts, err := o.orphans.ofProxies(uint16(r.Uint("port")))
+	var clients []Client
+	for _, p := range sessions {
+		clients = append(clients, p.Client)
+	}
+	found := linksOf(ctx, clients, links, peerPorts)
+	return slices.DeleteFunc(sessions, func(p Locker) bool { return !found[p.ID].Marked }), err
 }
 
 // lockInTheWay names the lock that the applier waits for and its possible holders, or returns "".

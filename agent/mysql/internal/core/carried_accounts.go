@@ -59,7 +59,7 @@ func (a Carried) Script(ctx context.Context, c *Session, tables ...string) (stri
 // agent may not read.
 func (c *Session) CarryRows(ctx context.Context, table, where string) (string, error) {
 	what := "read mysql." + table
-	columns, err := c.Query(ctx, what, "SELECT COLUMN_NAME AS name FROM information_schema.COLUMNS "+
+	columns, err := c.Query(ctx, what, "SELECT COLUMN_NAME AS name, DATA_TYPE AS type FROM information_schema.COLUMNS "+
 		"WHERE TABLE_SCHEMA='mysql' AND TABLE_NAME=? AND COLUMN_NAME <> 'Timestamp' ORDER BY ORDINAL_POSITION", table)
 	if err != nil || len(columns) == 0 {
 		return "", err
@@ -68,7 +68,11 @@ func (c *Session) CarryRows(ctx context.Context, table, where string) (string, e
 	for _, column := range columns {
 		name := Identifier(column["name"])
 		names = append(names, name)
-		values = append(values, "IF("+name+" IS NULL, 'NULL', CONCAT('_utf8mb4 X''', HEX(CONVERT("+name+" USING utf8mb4)), ''''))")
+		literal := "CONCAT('_utf8mb4 X''', HEX(CONVERT(" + name + " USING utf8mb4)), '''')"
+		if column["type"] == "timestamp" { // its text depends on time_zone, which a standby takes from its source
+			literal = "CONCAT('FROM_UNIXTIME(NULLIF(', UNIX_TIMESTAMP(" + name + "), ', 0))')"
+		}
+		values = append(values, "IF("+name+" IS NULL, 'NULL', "+literal+")")
 	}
 	rows, err := c.Query(ctx, what, "SELECT CONCAT_WS(',', "+strings.Join(values, ", ")+") AS v FROM mysql."+table+" WHERE "+where)
 	var lines []string

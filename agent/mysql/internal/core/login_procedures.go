@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/zerokeeper/zero/transport/accounts"
@@ -20,25 +19,33 @@ func LoginProcedures(flavor Flavor, p InitParams) []string {
 	return append(create, GrantChecks(Account(p.ProbeUser, p.ProbeHost)))
 }
 
-// MissingLoginProcedures returns what the server lacks of LoginProcedures. It is nothing on a server without ProbeUser.
+// MissingLoginProcedures returns what brings the server's LoginProcedures up to date for a key, which may be empty. It is nothing on a server without ProbeUser.
 // The agent needs strict accounts, with which it reads the grant tables.
-func (s *Server) MissingLoginProcedures(ctx context.Context, flavor Flavor) (statements []string, _ error) {
+func (s *Server) MissingLoginProcedures(ctx context.Context, flavor Flavor, key accounts.CheckKey) (statements []string, _ error) {
 	users := "mysql.user"
 	if flavor == MariaDB {
 		users = "mysql.global_priv"
 	}
-	const query = "SELECT Host AS host, (SELECT COUNT(*) FROM mysql.db d WHERE d.User = u.User AND d.Host = u.Host AND Db = '%[1]s' AND Execute_priv = 'Y') AS granted," +
-		" (SELECT COUNT(*) FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = '%[1]s' AND %[4]s) AS present FROM %[2]s u WHERE User = '%[3]s'"
+	const query = "SELECT Host AS host, (SELECT COUNT(*) FROM mysql.db d WHERE d.User = u.User AND d.Host = u.Host AND Db = '%[1]s' AND Execute_priv = 'Y') AS granted" +
+		" FROM %[2]s u WHERE User = '%[3]s'"
 	_, err := s.TryLocal(ctx, s.Cfg.User, s.Cfg.Password, func(own *Session) (Access, error) {
 		agent, _, err := own.Account(ctx, s.Cfg.User)
 		if err != nil {
 			return agent, err
 		}
-		probes, err := own.Query(ctx, "look for the procedures of logins", fmt.Sprintf(query, ChecksDatabase, users, ProbeUser, accounts.Current))
-		create := accounts.Procedures(flavor == MariaDB, Account(agent.User, agent.Host), ProbeUser)
-		if len(probes) > 0 && probes[0]["present"] != strconv.Itoa(len(create)) {
+		probes, err := own.Query(ctx, "look for the probe's accounts", fmt.Sprintf(query, ChecksDatabase, users, ProbeUser))
+		if err != nil || len(probes) == 0 {
+			return agent, err
+		}
+		routines, err := own.Query(ctx, "look for the procedures of logins",
+			"SELECT ROUTINE_NAME AS name, ROUTINE_COMMENT AS comment FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = '"+ChecksDatabase+"'")
+		present := map[string]string{}
+		for _, r := range routines {
+			present[r["name"]] = r["comment"]
+		}
+		if upkeep := key.Upkeep(flavor == MariaDB, Account(agent.User, agent.Host), ProbeUser, present); len(upkeep) > 0 {
 			prepare, _ := ChecksSQL(InitParams{AgentUser: agent.User, AgentHosts: []string{agent.Host}})
-			statements = slices.Concat(prepare, []string{accounts.DropOutdated}, create)
+			statements = slices.Concat(prepare, upkeep)
 		}
 		for _, probe := range probes {
 			if probe["granted"] == "0" {
@@ -58,4 +65,18 @@ func (d DBA) AddLoginProcedures(ctx context.Context, s *Server, flavor PasswordF
 	}
 	defer admin.End()
 	return s.writeUnlogged(ctx, admin.Session, flavor, "add the procedures of logins", statements)
+}
+
+// PasswordKey returns the private RSA key of MySQL's caching_sha2_password, in PEM.
+func (s *Server) PasswordKey(ctx context.Context) (string, error) {
+	c, err := s.WorkSession(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	rows, err := c.Query(ctx, "find the RSA key", "SELECT @@datadir AS dir, @@caching_sha2_password_private_key_path AS path")
+	if err != nil {
+		return "", err
+	}
+	return accounts.ReadPasswordKey(rows[0]["dir"], rows[0]["path"])
 }

@@ -36,6 +36,7 @@ type orphanWatch struct {
 	mu      sync.Mutex
 	sockets tcpalive.Lister
 	links   silence.Watch
+	latest  []tcpalive.Socket
 	port    uint16
 	asked   time.Time
 }
@@ -59,7 +60,37 @@ func (w *orphanWatch) look() (map[netip.AddrPort]silence.Link, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.latest = sockets
 	return w.links.Look(time.Now(), sockets), nil
+}
+
+// ofProxies returns the proxies' connections to a port without judging them, and peerPorts of all connections.
+func (w *orphanWatch) ofProxies(port uint16) (map[netip.AddrPort]silence.Link, map[uint16]int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sockets, err := w.sockets.Sockets(port)
+	links := map[netip.AddrPort]silence.Link{}
+	for _, s := range sockets {
+		if s.Marked {
+			links[s.Peer] = silence.Link{Socket: s}
+		}
+	}
+	return links, countPeerPorts(sockets), err
+}
+
+// peerPorts counts the connections of the last look by their peers' ports.
+func (w *orphanWatch) peerPorts() map[uint16]int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return countPeerPorts(w.latest)
+}
+
+func countPeerPorts(sockets []tcpalive.Socket) map[uint16]int {
+	counts := map[uint16]int{}
+	for _, s := range sockets {
+		counts[s.Peer.Port()]++
+	}
+	return counts
 }
 
 // EndOrphans kills the sessions of lost proxies. It reads no sessions while every proxy is heard.
@@ -89,7 +120,7 @@ func (o *Roles) endOrphans(ctx context.Context, c *Session, links map[netip.Addr
 	if err != nil {
 		return err
 	}
-	orphans := linksOf(ctx, clients, links)
+	orphans := linksOf(ctx, clients, links, o.orphans.peerPorts())
 	blockers, err := o.lostBlockers(ctx, c, clients, orphans)
 	maps.DeleteFunc(orphans, func(id uint64, l silence.Link) bool {
 		return l.Verdict != silence.Abandoned && !slices.Contains(blockers, id)
@@ -98,20 +129,24 @@ func (o *Roles) endOrphans(ctx context.Context, c *Session, links map[netip.Addr
 }
 
 // linksOf returns the links by session. It leaves out two sessions that show the same peer, as a PROXY header can cause.
-func linksOf(ctx context.Context, clients []Client, links map[netip.AddrPort]silence.Link) map[uint64]silence.Link {
+//
+// With such a header a session shows the client's address, but the port of the proxy's connection. That port names the link if
+// no other connection has it. peerPorts counts all connections by it.
+func linksOf(ctx context.Context, clients []Client, links map[netip.AddrPort]silence.Link, peerPorts map[uint16]int) map[uint64]silence.Link {
 	ctx, cancel := context.WithTimeout(ctx, namesWithin)
 	defer cancel()
 	ports := map[string]uint16{}
 	for peer := range links {
 		ports[strconv.Itoa(int(peer.Port()))] = peer.Port()
 	}
-	addresses, sessions := map[string][]netip.Addr{}, map[netip.AddrPort][]uint64{}
+	addresses, sessions, byPort := map[string][]netip.Addr{}, map[netip.AddrPort][]uint64{}, map[uint16][]uint64{}
 	for _, p := range clients {
 		colon := strings.LastIndexByte(p.Host, ':')
 		port, listed := ports[p.Host[colon+1:]]
 		if colon < 0 || !listed || p.Internal() {
 			continue
 		}
+		byPort[port] = append(byPort[port], p.ID)
 		host := p.Host[:colon] // a name, unless the server has skip_name_resolve
 		if _, asked := addresses[host]; !asked {
 			addresses[host], _ = net.DefaultResolver.LookupNetIP(ctx, "ip", host) // the sessions of an unknown host stay
@@ -123,7 +158,11 @@ func linksOf(ctx context.Context, clients []Client, links map[netip.AddrPort]sil
 	}
 	found := map[uint64]silence.Link{}
 	for peer, l := range links {
-		if ids := sessions[peer]; len(ids) == 1 {
+		ids := sessions[peer]
+		if len(ids) == 0 && l.Marked && peerPorts[peer.Port()] == 1 {
+			ids = byPort[peer.Port()]
+		}
+		if len(ids) == 1 {
 			found[ids[0]] = l
 		}
 	}

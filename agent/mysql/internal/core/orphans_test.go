@@ -18,7 +18,22 @@ func TestLinksOfSessions(t *testing.T) {
 	for id, host := range []string{"10.0.0.1:1", "fd00::1:2", "::ffff:10.0.0.1:3", "10.0.0.1:4", "10.0.0.1:4", "10.0.0.2:1", "10.0.0.1:5", "localhost", ""} {
 		clients = append(clients, Client{ID: uint64(id), Host: host})
 	}
-	if got := slices.Sorted(maps.Keys(linksOf(t.Context(), clients, links))); !slices.Equal(got, []uint64{0, 1, 2}) {
+	if got := slices.Sorted(maps.Keys(linksOf(t.Context(), clients, links, nil))); !slices.Equal(got, []uint64{0, 1, 2}) {
+		t.Errorf("the sessions %v have links", got)
+	}
+}
+
+// With a PROXY header a session shows its client's address, and the port of its proxy's connection.
+func TestLinksOfSessionsBehindAHeader(t *testing.T) {
+	var marked silence.Link
+	marked.Marked = true
+	links := map[netip.AddrPort]silence.Link{
+		netip.MustParseAddrPort("10.0.0.1:1"): marked,
+		netip.MustParseAddrPort("10.0.0.1:2"): marked, // another host has connected from that port too
+		netip.MustParseAddrPort("10.0.0.1:3"): {},     // no proxy's
+	}
+	clients := []Client{{ID: 1, Host: "10.9.9.9:1"}, {ID: 2, Host: "10.9.9.9:2"}, {ID: 3, Host: "10.9.9.9:3"}}
+	if got := slices.Sorted(maps.Keys(linksOf(t.Context(), clients, links, map[uint16]int{1: 1, 2: 2, 3: 1}))); !slices.Equal(got, []uint64{1}) {
 		t.Errorf("the sessions %v have links", got)
 	}
 }

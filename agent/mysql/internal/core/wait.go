@@ -20,6 +20,7 @@ func (o *Roles) WaitPosition(ctx context.Context, position string, timeout time.
 		return fmt.Errorf("wait for position: %w", err)
 	}
 	defer c.Close()
+	defer o.endBlockingReports(ctx)()
 	if err := o.AwaitPosition(ctx, c, want, timeout); err != nil {
 		return fmt.Errorf("wait for position at %s: %w", o.s.Cfg.Address, err)
 	}
