@@ -50,6 +50,8 @@ type Config struct {
 	// Addresses takes the orders about service addresses, or nil if they stay, and returns the latest reports. It must not wait.
 	Addresses func([]api.AddressOrder) []api.AddressReport
 
+	// ReaderPort returns the number of the open reader port, or why it could not be opened. It must not wait, and may be nil.
+	ReaderPort func() (int, error)
 	// Accounts returns those of the proxy's certificate: see api.Identity. It may be nil.
 	Accounts func() string
 }

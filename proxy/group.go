@@ -83,8 +83,9 @@ type group struct {
 	outage   atomic.Pointer[mysql.Outage]         // nil: the latest probe of the primary got in
 	markers  atomic.Pointer[[]api.Finding]        // from the latest test logins; nil: none yet
 	members  atomic.Pointer[[]api.Datasource]     // from the latest grant; nil: none yet
-	reads    atomic.Pointer[mysql.ReadServers]    // nil: no user has read_split; replaced under mu
-	site     atomic.Pointer[api.SiteRole]         // replaced under mu
+	readers  readers
+	reads    atomic.Pointer[mysql.ReadServers] // nil: no user has read_split; replaced under mu
+	site     atomic.Pointer[api.SiteRole]      // replaced under mu
 
 	confirmed mysql.Confirmed // follows the keepers under mu
 	replays   mysql.Replays   // likewise

@@ -238,6 +238,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 	}
 	beat.Beside, beat.Version, beat.AsksOthers = p.line.beside.Load(), p.cfg.Version, p.stopRule().Active
 	beat.Addresses, beat.Behind = p.addresses(nil), p.cfg.Behind
+	beat.Readers, beat.ReaderPort = readerReports(now), p.readerPort()
 	p.reportSites(&beat, now)
 	for name, g := range now.groups {
 		beat.Stamps[name] = g.snapshot().Stamp

@@ -136,8 +136,9 @@ func (p *Proxy) LookupGroup(name string) (mysql.Group, bool) {
 	if !ok {
 		return mysql.Group{}, false
 	}
-	a := now.accounts[name]
-	return mysql.Group{Name: name, ClientAddress: now.clientAddress[name], Gate: g.gate, Reads: g.reads.Load(), TLS: a.tls, EnforceRequireSSL: a.byAuthority,
+	a, address, keys := now.accounts[name], now.clientAddress[name], now.keys[name]
+	return mysql.Group{Name: name, ClientAddress: address.passed, AddressOptional: address.optional, CheckKey: keys.check, PasswordKey: keys.password,
+		Gate: g.gate, Reads: g.reads.Load(), TLS: a.tls, EnforceRequireSSL: a.byAuthority,
 		Greeting: g.greeting.Load(), Outage: g.outage.Load(), Flavor: now.flavors[name], User: a.user, Password: a.password,
 		RefusalAsDeadlock: now.refusalAsDeadlock, Site: g.role(),
 		Pool: now.pools[name], Feed: &g.feed, Confirmed: &g.confirmed, Replays: &g.replays, Fresh: &g.fresh, Distances: &g.distances}, true

@@ -49,12 +49,18 @@ func (g *group) keepReaders(grant api.Grant, until lease.Instant) {
 	if until != 0 {
 		g.fresh.Hear(until)
 	}
-	if g.reads.Load() != nil {
-		servers := weighted(grant.Readers, g.read)
+	listOf := func(sources []conf.ReadSource) *mysql.ReadServers {
+		servers := weighted(grant.Readers, sources)
 		for i := range servers {
 			servers[i].RoundTripUS = g.distances.To(servers[i].Address).Microseconds()
 		}
-		g.reads.Store(&mysql.ReadServers{Primary: g.state.Current.primary(), PrimaryID: grant.Primary.ServerID, Until: until, Servers: servers})
+		return &mysql.ReadServers{Primary: g.state.Current.primary(), PrimaryID: grant.Primary.ServerID, Until: until, Servers: servers}
+	}
+	if g.reads.Load() != nil {
+		g.reads.Store(listOf(g.read))
+	}
+	if grant.Readers != nil {
+		g.readers.list.Store(listOf(readerSources(g.read, grant)))
 	}
 }
 

@@ -34,6 +34,9 @@ func (p *Proxy) checks() []drill.Check {
 	list := append(drill.Routes(link, voters), drill.Check{Name: "its disk", Try: p.tryDisk})
 	list = append(list, drill.OwnUnit()...)
 	list = append(list, p.accountChecks()...)
+	if p.cfg.ReaderPort != nil {
+		list = append(list, drill.Check{Name: "its reader port", Prompt: true, Try: p.tryReaderPort})
+	}
 	if limited {
 		list = append(list, drill.Check{Name: "its limits", Prompt: true, Try: func(context.Context) ([]api.Finding, error) { return tryLimits(clients), nil }})
 	}

@@ -20,9 +20,10 @@ const secretsEvery = 2 * time.Second
 
 // secrets are the passwords and certificates that a configuration refers to.
 type secrets struct {
-	users             map[string]mysql.User // those who may log in
-	accounts          map[string]account    // of probes, by host group
-	clientAddress     map[string]bool       // by host group
+	users             map[string]mysql.User    // those who may log in
+	accounts          map[string]account       // of probes, by host group
+	clientAddress     map[string]clientAddress // by host group
+	keys              map[string]loginKeys     // by host group
 	refusalAsDeadlock bool
 	// unreadUsers and unreadGroups say why the latest reading failed, by name. A user who is not also
 	// in users is locked out.
@@ -32,7 +33,7 @@ type secrets struct {
 // readSecrets reads each secret on its own, so that one unreadable file affects only its user or host group.
 func (p *Proxy) readSecrets(c *conf.Config) secrets {
 	s := secrets{users: map[string]mysql.User{}, accounts: map[string]account{}, unreadUsers: map[string]error{}, unreadGroups: map[string]error{}}
-	s.clientAddress = map[string]bool{}
+	s.clientAddress, s.keys = map[string]clientAddress{}, map[string]loginKeys{}
 	s.refusalAsDeadlock = c.Edition >= 3
 	read := passwords{&p.cfg, map[conf.Ref]passwordTable{}}
 	for i := range c.Users {
@@ -48,7 +49,7 @@ func (p *Proxy) readSecrets(c *conf.Config) secrets {
 	}
 	for i := range c.HostGroups {
 		g := &c.HostGroups[i]
-		s.clientAddress[g.Name] = g.ClientAddress
+		s.clientAddress[g.Name], s.keys[g.Name] = p.clientAddressOf(c, g), p.readLoginKeys(c, g)
 		password, err := p.readPassword(g.Password, "host group "+g.Name)
 		encrypted, tlsErr := serversTLS(g)
 		if err := errors.Join(err, tlsErr); err != nil {
@@ -101,7 +102,11 @@ func unusable(now, next *live) error {
 // keepSecrets rereads the configuration's secrets until ctx ends, so that a changed password needs
 // no push.
 func (p *Proxy) keepSecrets(ctx context.Context) {
+	checked := "" // the version at which the keepers were last asked for the keys of logins
 	for wait.Tick(ctx, secretsEvery) {
+		if now := p.live.Load(); now.ConfigID != checked && p.refetchLoginKeys(ctx, now) {
+			checked = now.ConfigID
+		}
 		_ = p.renewSecrets() // logged when it begins, and reported in every heartbeat
 	}
 }
@@ -134,7 +139,7 @@ func (p *Proxy) renewSecrets() error {
 	}
 	sameError := func(a, b error) bool { return a.Error() == b.Error() }
 	changed := !maps.Equal(next.users, now.users) || !maps.EqualFunc(next.accounts, now.accounts, account.same)
-	if changed || !maps.EqualFunc(next.unreadUsers, now.unreadUsers, sameError) || !maps.EqualFunc(next.unreadGroups, now.unreadGroups, sameError) {
+	if changed || !maps.Equal(next.keys, now.keys) || !maps.EqualFunc(next.unreadUsers, now.unreadUsers, sameError) || !maps.EqualFunc(next.unreadGroups, now.unreadGroups, sameError) {
 		p.live.Store(&next)
 		p.logLockouts(now, &next)
 	}

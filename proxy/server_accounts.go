@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -66,12 +67,30 @@ func (p *Proxy) accountChecks() (list []drill.Check) {
 		if !g.ServerAccounts {
 			continue
 		}
+		if clients, ok := p.clients.(*mysql.Server); ok {
+			try := func(ctx context.Context) ([]api.Finding, error) { return refusedAccounts(ctx, clients, g.Name), nil }
+			list = append(list, drill.Check{Name: "the refused accounts of " + g.Name, Prompt: true, Try: try})
+		}
 		for _, address := range g.Addresses() {
 			try := func(ctx context.Context) ([]api.Finding, error) { return p.tryAccounts(ctx, g.Name, address) }
 			list = append(list, drill.Check{Name: "the accounts of " + address, Try: try})
 		}
 	}
 	return list
+}
+
+// accountsNamed bounds the findings about refused accounts.
+const accountsNamed = 10
+
+func refusedAccounts(ctx context.Context, clients *mysql.Server, group string) (found []api.Finding) {
+	reasons := clients.RefusedAccounts(ctx, group)
+	for _, reason := range reasons[:min(len(reasons), accountsNamed)] {
+		found = append(found, finding.AccountRefused.New("it has refused a login to host group %s despite the right password: %s", group, reason))
+	}
+	if more := len(reasons) - accountsNamed; more > 0 {
+		found = append(found, finding.AccountRefused.New("it has refused %d more accounts of host group %s, which are named once those are mended", more, group))
+	}
+	return found
 }
 
 // proceduresGrace lets an agent create the procedures after server_accounts is turned on.
@@ -90,4 +109,12 @@ func (p *Proxy) tryAccounts(ctx context.Context, group, address string) ([]api.F
 	}
 	return []api.Finding{finding.AccountsUnreadable.New(
 		"it cannot read the accounts of %s in host group %s, so only users with a configured password log in there: %s", address, group, because(refusal))}, nil
+}
+
+// clientAddress says whether this proxy tells a group's servers each client's address.
+type clientAddress struct{ passed, optional bool }
+
+func (p *Proxy) clientAddressOf(c *conf.Config, g *conf.HostGroup) clientAddress {
+	listed := !g.ClientAddressAuto || slices.Contains(c.DatabaseHosts(), hostOf(p.cfg.Address))
+	return clientAddress{g.ClientAddress && listed, g.ClientAddressAuto}
 }

@@ -287,5 +287,6 @@ func (pr *prober) tryUser(ctx context.Context, d mysql.Dialer, l userLogin, u my
 // dialer logs in to the servers of a host group.
 func (p *Proxy) dialer(group string) mysql.Dialer {
 	a := p.live.Load().accounts[group]
-	return mysql.Dialer{TLS: a.tls, ClientAddress: p.live.Load().clientAddress[group], Permit: p.permit, Vouch: p.Vouch, Dial: p.dial}
+	address := p.live.Load().clientAddress[group]
+	return mysql.Dialer{TLS: a.tls, ClientAddress: address.passed, AddressOptional: address.optional, Permit: p.permit, Vouch: p.Vouch, Dial: p.dial}
 }

@@ -14,23 +14,23 @@ import (
 	"github.com/zerokeeper/zero/transport/markers"
 )
 
-// accounts lets these log in to a server of package mysql.
-type accounts map[string]string
+// serverLogins lets these log in to a server of package mysql.
+type serverLogins map[string]string
 
-func (a accounts) LookupUser(name string) (mysql.User, bool) {
+func (a serverLogins) LookupUser(name string) (mysql.User, bool) {
 	password, known := a[name]
 	return mysql.User{Name: name, Password: password}, known
 }
-func (accounts) LookupGroup(string) (mysql.Group, bool) { return mysql.Group{}, false }
+func (serverLogins) LookupGroup(string) (mysql.Group, bool) { return mysql.Group{}, false }
 
 // TestUsersLogIn: heartbeats say which configured user a server refuses, and no more once that user can log in.
 func TestUsersLogIn(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		a, _ := datasource(t, func(c *mysql.Config) {
-			c.Directory = accounts{"probe": "probe-password", "app": "app-password", "web": "web-password"}
+			c.Directory = serverLogins{"probe": "probe-password", "app": "app-password", "web": "web-password"}
 		})
 		b, _ := datasource(t, func(c *mysql.Config) {
-			c.Directory = accounts{"probe": "probe-password", "app": "app-password"}
+			c.Directory = serverLogins{"probe": "probe-password", "app": "app-password"}
 		})
 		content := document("", "orders "+a+" "+b)
 		user := func(name string) string {

@@ -3,7 +3,10 @@ package mysql
 // Sever aborts the host group's sessions that hold a ticket, and returns their number. A client
 // with a running write gets "outcome unknown". Sever does not wait: drain the gate afterwards.
 func (srv *Server) Sever(group string) int {
-	return srv.endWhere(stopSevered, func(s *session) bool { return s.user.HostGroup == group && s.ctl.ticket != nil })
+	return srv.endWhere(stopSevered, func(s *session) bool {
+		onReplica := s.reader != nil && s.reader.replica != nil
+		return s.user.HostGroup == group && s.ctl.ticket != nil && !onReplica
+	})
 }
 
 // CloseGroup aborts every session of a host group and returns their number.

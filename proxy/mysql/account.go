@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
@@ -57,6 +58,9 @@ func (srv *Server) logInAs(ctx context.Context, server gate.Primary, user User, 
 	}
 	b := backend.NewConn(nc, res, server, srv.cfg.WriteTimeout)
 	login := params(user)
+	if res.OriginRefused {
+		login.Origin = netip.AddrPort{}
+	}
 	check := func(batch *backend.Batch) { srv.checkLogin(batch, login) }
 	if err := during(ctx, b, func() error { return b.Begin(login, check, srv.cfg.Dialer.Timeout) }); err != nil {
 		b.Leave()
@@ -79,7 +83,7 @@ func (srv *Server) loginParams(user User) backend.Login {
 	if g, ok := srv.cfg.Directory.LookupGroup(user.HostGroup); ok {
 		p.TLS = g.TLS
 		if g.ClientAddress {
-			p.Origin = user.from
+			p.Origin, p.OriginOptional = user.from, g.AddressOptional
 		}
 	}
 	return p

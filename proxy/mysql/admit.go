@@ -87,7 +87,7 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error)
 
 // tryAdmit is one try of admit. On failure a ticket may have been taken.
 func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, error) {
-	group, ok := s.srv.cfg.Directory.LookupGroup(s.user.HostGroup)
+	group, ok := s.lookUpGroup(ctx, x.Info.Reads != 0)
 	if !ok {
 		return nil, errGroupUnknown
 	}

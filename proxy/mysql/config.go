@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"crypto/rsa"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/owned"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/distance"
 	"github.com/zerokeeper/zero/transport/markers"
@@ -80,6 +82,12 @@ type Group struct {
 	Pool PoolLimits
 	// ClientAddress tells the servers each client's address, with the PROXY protocol. They must be MariaDB.
 	ClientAddress bool
+	// AddressOptional logs in without the address where a server does not list this proxy yet.
+	AddressOptional bool
+	// CheckKey opens the servers' procedures that confirm a password. It is empty where those ask for none.
+	CheckKey accounts.CheckKey
+	// PasswordKey decrypts the passwords of clients without TLS that have the primary's public key. It may be nil.
+	PasswordKey *rsa.PrivateKey
 	// Reads names the replicas for users with ReadSplit. Nil: the group has no such user.
 	Reads *ReadServers
 	// Confirmed records the commits whose OK a client gets. Nil: nothing is recorded.
@@ -121,8 +129,8 @@ type Dialer struct {
 	Granted func(Grants)
 	// Markers, if set, makes a probe check what the key replay needs for its account, and receives the result.
 	Markers func(markers.Problem)
-	// ClientAddress is Group.ClientAddress for probes.
-	ClientAddress bool
+	// ClientAddress and AddressOptional are the Group's, for probes.
+	ClientAddress, AddressOptional bool
 	// Vouch, if set, may refuse a connection to a host name before its login. Only with Vouch does the name's last good
 	// address serve while DNS fails. It does not see the connections of Dial.
 	Vouch func(ctx context.Context, address string, route resolve.Route) error

@@ -72,7 +72,7 @@ func (s *session) connection(ctx context.Context, primary gate.Primary) (*backen
 		}
 		var err error
 		if b, err = s.open(ctx, primary, false); err != nil {
-			return nil, err
+			return nil, s.leaveReplica(ctx, err)
 		}
 	}
 	if moves {

@@ -38,6 +38,7 @@
 // No part refers back to the session. Packages replay, outcome and snapshot act through it, by the adapters of adapters.go.
 //
 // Package packet holds the wire format, and internal/route chooses replicas.
+// reader.go keeps a session of the reader port on a replica, and reader_guard.go keeps it from writing.
 // feed.go hands a client that asks for the binary log to internal/feed.
 //
 // # Invariants

@@ -71,6 +71,9 @@ func (x *exchange) divert(sink *link.Link) { x.diverted, x.sink = true, sink }
 
 // exchange routes a command to a server, and its answer to the client. It returns an error only if the session is over.
 func (s *session) exchange(ctx context.Context, x *exchange) error {
+	if s.writesAtReader(x) {
+		return s.reject(x.Cmd, errReaderPort("write at the other port"))
+	}
 	if s.writesAtStandby(x) {
 		return s.reject(x.Cmd, errStandby())
 	}
@@ -101,6 +104,10 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 		if answered, err := s.tellDeadlock(x); answered {
 			return err
 		}
+	}
+	if s.reader != nil {
+		defer s.endReaderCommand(x)
+		return s.onPrimary(ctx, x)
 	}
 	if x.Info.Effects != nil || x.Info.Dynamic {
 		s.announceTableLocks(x)
@@ -149,7 +156,9 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 				return s.refuse(x, state.ErrUnmovable(s.group.Name, missing))
 			}
 		}
-		if err == nil {
+		if err == nil && s.reader != nil {
+			err = s.guardReader(b, x)
+		} else if err == nil {
 			err = s.forbidWrites(b, x)
 		}
 		if err == nil && s.user.Replay {

@@ -22,8 +22,10 @@ func readOnly(e *packet.Error) bool {
 	return e.Code == packet.CodeReadOnly && strings.Contains(e.Message, "read-only")
 }
 
-// fencedBy reports whether e comes from a primary that should be writable. A standby's refusal is an ordinary error.
-func (s *session) fencedBy(e *packet.Error) bool { return readOnly(e) && s.group.Site.Writes() }
+// fencedBy reports whether e comes from a primary that should be writable. At a standby or the reader port it is an ordinary error.
+func (s *session) fencedBy(e *packet.Error) bool {
+	return readOnly(e) && s.group.Site.Writes() && s.reader == nil
+}
 
 // waitsForFence reports whether to retry a statement that a read-only server refused. The refusal
 // is often temporary: the primary's agent lacks a lease, or a switch has not yet held the gate.

@@ -324,3 +324,19 @@ var eventually = testkit.Patience(10 * time.Second).Eventually
 func gateConfig(holdMillis int) gate.Config {
 	return gate.Config{HoldTimeout: time.Duration(holdMillis) * time.Millisecond}
 }
+
+// readerPort opens the proxy's reader port until the test ends.
+func (p *testProxy) readerPort(t testing.TB) (address string) {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = p.ServeReaders(t.Context(), ln) }) // it ends only with its listener
+	t.Cleanup(func() {
+		ln.Close()
+		serving.Wait()
+	})
+	return ln.Addr().String()
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -21,6 +22,11 @@ func (d Dialer) dial(ctx context.Context, address string, p backend.Login) (net.
 	ctx, cancel := context.WithTimeout(ctx, d.withDefaults().Timeout)
 	defer cancel()
 	nc, res, err := backend.Dial(ctx, d.connect, address, p)
+	if p.OriginOptional && errors.Is(err, backend.ErrHeaderRefused) {
+		p.Origin = netip.AddrPort{}
+		nc, res, err = backend.Dial(ctx, d.connect, address, p)
+		res.OriginRefused = true
+	}
 	if d.Greeted != nil && res.Greeting.Version != "" {
 		d.Greeted(greetingOf(res.Greeting))
 	}
@@ -75,7 +81,7 @@ func (d Dialer) dialTCP(ctx context.Context, network, address string) (nc net.Co
 func (d Dialer) Probe(ctx context.Context, address, user, password string) error {
 	login := accountOf(User{Name: user, Password: password})
 	login.TLS = d.TLS
-	if d.ClientAddress {
+	if d.ClientAddress && !d.AddressOptional {
 		return d.probeHeader(ctx, address, login)
 	}
 	return d.probe(ctx, address, login)

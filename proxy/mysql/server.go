@@ -29,7 +29,8 @@ var ErrServerClosed = errors.New("mysql: server is closed")
 type Server struct {
 	cfg Config
 
-	functions sync.Map // the results of functionsOf, by a server's version
+	functions    sync.Map // the results of functionsOf, by a server's version
+	replicaGates sync.Map // the results of gateOf, by poolName
 
 	tls    *tls.Config // nil: clients are not offered TLS
 	pinned atomic.Pointer[pinned]
@@ -115,6 +116,10 @@ func (srv *Server) warn(msg string, args ...any) {
 // Serve accepts clients until ctx ends or Shutdown is called. It then closes ln and returns
 // ErrServerClosed. Sessions continue until Shutdown. Serve may be called for several listeners.
 func (srv *Server) Serve(ctx context.Context, ln net.Listener) error {
+	return srv.serve(ctx, ln, func(nc net.Conn) { srv.welcome(nc, nil) })
+}
+
+func (srv *Server) serve(ctx context.Context, ln net.Listener, welcome func(net.Conn)) error {
 	if !srv.listen(ln) {
 		_ = ln.Close()
 		return ErrServerClosed
@@ -125,7 +130,7 @@ func (srv *Server) Serve(ctx context.Context, ln net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(srv.ctx, cancel)()
-	wait.Accept(ctx, wait.Backoff{Min: 5 * time.Millisecond, Max: time.Second}, ln.Accept, srv.welcome, func(err error, _ bool) {
+	wait.Accept(ctx, wait.Backoff{Min: 5 * time.Millisecond, Max: time.Second}, ln.Accept, welcome, func(err error, _ bool) {
 		srv.warn("cannot accept clients; trying again until it passes", "address", ln.Addr().String(), "error", err)
 	})
 	return ErrServerClosed
@@ -154,7 +159,7 @@ func (srv *Server) unlisten(ln net.Listener) {
 
 // welcome starts a client's session or refuses the client. At the limit, an unfinished login of
 // the source with the most is closed, so that silent connections cannot keep clients out.
-func (srv *Server) welcome(nc net.Conn) {
+func (srv *Server) welcome(nc net.Conn, r *reader) {
 	srv.stats.accepted.Add(1)
 	if tc, ok := nc.(*net.TCPConn); ok {
 		if err := tc.SetKeepAliveConfig(link.KeepAlive); err != nil {
@@ -162,6 +167,7 @@ func (srv *Server) welcome(nc net.Conn) {
 		}
 	}
 	s := newSession(srv, nc)
+	s.reader = r
 	var silent *session
 	source := newcomers.Source(nc.RemoteAddr())
 	srv.mu.Lock()

@@ -67,7 +67,7 @@ func (srv *Server) ownedGroup(name string) owned.Group {
 	}
 	primary, _, known := g.Gate.Current()
 	o := owned.Group{Name: name, Servers: d.Servers(name), MySQL: g.Flavor == api.FlavorMySQL, TLS: g.TLS != nil, ClientAddress: g.ClientAddress}
-	o.Down = g.outage() != nil
+	o.Down, o.CheckKey, o.PasswordKey = g.outage() != nil, g.CheckKey, g.PasswordKey
 	if known && (g.Outage == nil || g.Outage.Address != primary.Address) {
 		o.Primary = primary.Address
 		o.WhilePrimary = func(ctx context.Context) (context.Context, func()) { return whilePrimary(ctx, g.Gate, primary, false) }
@@ -177,6 +177,11 @@ func (srv *Server) ProvenUsers(group string) (list []User) {
 	}
 	slices.SortFunc(list, func(a, b User) int { return strings.Compare(a.Name, b.Name) })
 	return list
+}
+
+// RefusedAccounts describes the accounts of a group's servers that the proxy has lately refused despite their right passwords.
+func (srv *Server) RefusedAccounts(ctx context.Context, group string) []string {
+	return srv.book.Refused(ctx, group)
 }
 
 // probeOwned tests nothing once the account has changed on the primary, because that is no fault.

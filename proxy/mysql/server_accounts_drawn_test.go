@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
 var (
@@ -73,6 +75,15 @@ func rightsAt(t *testing.T, address, from string, login backend.Login) (account,
 	return string(row[0]), rights, nil
 }
 
+// withoutWrites turns an answer of rightsAt into that of the reader port.
+func withoutWrites(rights string) string {
+	codes := strings.Split(rights, " ")
+	if insert := 1 + slices.IndexFunc(drawnRights, func(s string) bool { return strings.HasPrefix(s, "INSERT") }); insert < len(codes) {
+		codes[insert] = fmt.Sprint(packet.CodeReadOnly)
+	}
+	return strings.Join(codes, " ")
+}
+
 func TestDrawnAccounts(t *testing.T)      { compareDrawnAccounts(t) }
 func TestMySQLDrawnAccounts(t *testing.T) { compareDrawnAccounts(t) }
 
@@ -93,7 +104,7 @@ func compareDrawnAccounts(t *testing.T) {
 		c.TLS = &tls.Config{Certificates: cert.Chain()}
 		c.MaxConnections = 1 // a full proxy delays no refusal
 	})
-	plugins := []string{""}
+	readers, plugins := p.readerPort(t), []string{""}
 	if onMySQL(t) && a.scalar(t, "SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'mysql_native_password'") == "1" {
 		plugins = append(plugins, "WITH mysql_native_password")
 	}
@@ -116,8 +127,12 @@ func compareDrawnAccounts(t *testing.T) {
 		for _, from := range drawnClients {
 			for _, password := range []string{"first", []string{"second", "", "wrong"}[r.IntN(3)]} {
 				login := backend.Login{User: user, Password: password, TLS: []*tls.Config{nil, encrypted}[r.IntN(2)]}
-				_, got, refusal := rightsAt(t, p.addr, from, login)
+				port := []string{p.addr, readers}[r.IntN(2)]
+				_, got, refusal := rightsAt(t, port, from, login)
 				account, want, direct := rightsAt(t, a.addr, from, login)
+				if port == readers {
+					want = withoutWrites(want)
+				}
 				p.waitSessions(t.Context())
 				terse, fault := refusal != nil && strings.Contains(refusal.Error(), "(using password"), ""
 				switch {
@@ -140,8 +155,8 @@ func compareDrawnAccounts(t *testing.T) {
 					}
 				}
 				if fault != "" {
-					t.Errorf("ZERO_SEED=%d: %s: password %q from %s, TLS %v, client_address %v\nproxy: %s %v\ndirect: %s %s %v\n%s", testkit.Seed(),
-						fault, password, from, login.TLS != nil, g.ClientAddress, got, refusal, account, want, direct, strings.Join(statements, "\n"))
+					t.Errorf("ZERO_SEED=%d: %s: password %q from %s, TLS %v, client_address %v, reader port %v\nproxy: %s %v\ndirect: %s %s %v\n%s", testkit.Seed(),
+						fault, password, from, login.TLS != nil, g.ClientAddress, port == readers, got, refusal, account, want, direct, strings.Join(statements, "\n"))
 				}
 			}
 		}

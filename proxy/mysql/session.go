@@ -31,6 +31,7 @@ type session struct {
 	ctl       control         // the server connection and the ticket, which other goroutines can abort
 	borrower  borrower        // the use of a pool
 	splitting splitting       // the use of replicas
+	reader    *reader         // nil unless the client has come to the reader port
 	activity  activity        // the figures of the running statement
 	recovery  replay.Recovery // the journal of the open transaction, and what follows its loss
 	commits   outcome.Session // what the markers of commits need between two commands

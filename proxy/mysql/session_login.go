@@ -100,6 +100,9 @@ func (s *session) authenticate(ctx context.Context, r packet.HandshakeResponse, 
 			"User %s already has more than 'max_user_connections' active connections", user.Name)
 		return seq, errors.Join(e, s.sendError(seq, e))
 	}
+	if s.reader != nil {
+		user = user.forReaders()
+	}
 	s.ctl.mu.Lock()
 	s.user, s.ctl.userName = user, user.Name
 	s.ctl.mu.Unlock()
@@ -172,7 +175,7 @@ func (s *session) finishLogin(ctx context.Context, seq byte) error {
 		w, b.Welcome = b.Welcome, backend.Welcome{}
 		server = b.Primary.Address
 	}
-	if s.group.Pool.Max == 0 && !s.srv.places.Take(s.client.ID, s.group.Name, server) { // pooled sessions own no connection
+	if s.group.Pool.Max == 0 && !s.reader.onReplica() && !s.srv.places.Take(s.client.ID, s.group.Name, server) { // pooled sessions own no connection
 		return errors.Join(reserve.ErrFull, s.sendError(seq, reserve.ErrFull))
 	}
 	return s.login.SendOK(seq, s.state.Status(), w)
@@ -187,7 +190,7 @@ const fullWait = time.Second
 func (s *session) connectEarly(ctx context.Context) *packet.Error {
 	s.state.SetFlagsTold(false)
 	defer s.state.SetFlagsTold(true)
-	group, ok := s.srv.cfg.Directory.LookupGroup(s.user.HostGroup)
+	group, ok := s.lookUpGroup(ctx, false)
 	if !ok {
 		return nil
 	}
@@ -205,11 +208,14 @@ func (s *session) connectEarly(ctx context.Context) *packet.Error {
 	defer stop()
 	err := reserve.Retry(ctx, fullWait, func() error {
 		_, err := s.connection(ctx, primary)
-		if errors.Is(err, reserve.ErrFull) {
+		if errors.Is(err, reserve.ErrFull) && !s.reader.onReplica() {
 			s.srv.places.Full(group.Name, primary.Address)
 		}
 		return err
 	})
+	if errors.Is(err, errReplicaUnusable) {
+		return s.connectEarly(ctx)
+	}
 	var e *packet.Error
 	if errors.As(err, &e) {
 		reportsFull := e == reserve.ErrFull || (group.Pool.Max > 0 || group.Outage != nil) && e.Code == packet.CodeConCount

@@ -97,6 +97,9 @@ func (s *session) startOver() {
 
 // forgetStatements drops what the session remembers of earlier statements outside its state.State.
 func (s *session) forgetStatements() {
+	if s.reader != nil {
+		s.reader.guard = readerGuard{}
+	}
 	s.splitting.losePrimary()
 	s.lastTicket, s.splitting.lastRead, s.splitting.settings = nil, lastRead{}, nil
 }

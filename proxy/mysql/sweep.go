@@ -25,6 +25,7 @@ func (srv *Server) sweep() {
 				needed[b.Primary.Address] = true
 			}
 			s.ctl.sweep()
+			s.reader.sweep(&s.ctl)
 			s.ctl.mu.Unlock()
 		}
 		srv.sweepPools(needed)

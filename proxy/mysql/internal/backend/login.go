@@ -38,9 +38,10 @@ type Login struct {
 	ClearClient    bool        // the client has no TLS, so the caller must check that the account needs none
 	Track          bool        // ask for session tracking, even if the client did not
 
-	Key       string         // replaces Password for mysql_native_password; see RecoverKey
-	Origin    netip.AddrPort // the client's address, sent in a PROXY header if it is valid
-	OwnOrigin bool           // send a PROXY header with this connection's own address
+	Key            string         // replaces Password for mysql_native_password; see RecoverKey
+	Origin         netip.AddrPort // the client's address, sent in a PROXY header if it is valid
+	OriginOptional bool           // log in again without it if the server refuses the header
+	OwnOrigin      bool           // send a PROXY header with this connection's own address
 
 	// These are for Conn.Begin.
 	Pooled bool                // prepare the connection for Renew
@@ -56,6 +57,8 @@ type LoginResult struct {
 	Caps     uint32 // agreed
 	Status   uint16
 	Welcome  Welcome
+
+	OriginRefused bool // the server sees the proxy's address after all
 
 	auth Authentication // for Renew
 }

@@ -17,11 +17,14 @@ const CodeHostRefused = 1130
 
 // ErrHeaderRefused is the refusal of a server that takes no PROXY header from this host.
 var ErrHeaderRefused = packet.Errorf(CodeHostRefused, packet.StateGeneral,
-	"Proxy header is not accepted by the server: add this proxy's address to its proxy_protocol_networks, or turn client_address off")
+	"Proxy header is not accepted by the server: add this proxy's address to its proxy_protocol_networks, or with client_address: auto run `zeroctl setup` on that server's host")
 
 // originHeader returns the PROXY header, version 2, that precedes the login's first packet. It is nil if the login names no origin.
 func originHeader(nc net.Conn, g packet.Greeting, p Login) ([]byte, error) {
 	from := p.Origin
+	if own := addressOf(nc.LocalAddr()); from.IsValid() && own.IsValid() {
+		from = netip.AddrPortFrom(from.Addr(), own.Port()) // by this port the agent finds the sessions of a lost proxy
+	}
 	if p.OwnOrigin {
 		from = addressOf(nc.LocalAddr())
 	}

@@ -35,7 +35,7 @@ type Variables map[string]string
 // ReadVariables asks the client's own connection, so that it does not matter how the client has set them.
 func ReadVariables(b *backend.Conn, timeout time.Duration) (Variables, error) {
 	names := slices.Concat(passedOn, []string{
-		"master_heartbeat_period", "source_heartbeat_period", "mariadb_slave_capability", "rpl_semi_sync_slave", "rpl_semi_sync_replica",
+		"master_heartbeat_period", "source_heartbeat_period", "mariadb_slave_capability", "rpl_semi_sync_slave", "rpl_semi_sync_replica", "slave_uuid",
 	})
 	var columns []string
 	for _, name := range names {

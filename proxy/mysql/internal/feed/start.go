@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
@@ -14,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -46,6 +48,8 @@ func (r *Reader) start(ctx context.Context, q request, v Variables) (_ *stream, 
 	has := q.has
 	if has.IsMariaDB() {
 		has = has.Drop(func(id gtid.ID) bool { return id.Seq == 0 }).State()
+	} else if !strings.HasPrefix(r.User, site.UserPrefix) { // another site must have nothing more than this one
+		has = has.Without(v["slave_uuid"]) // a replica may have writes of its own, such as its provider's heartbeats
 	}
 	logged, purged, err := r.historyWith(opening, b, now, has)
 	if err != nil {

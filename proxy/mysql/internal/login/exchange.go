@@ -2,6 +2,7 @@ package login
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/sha1"
@@ -20,7 +21,7 @@ const maxPassword = 256
 // ErrUnreadablePassword counts as a wrong password.
 var ErrUnreadablePassword = errors.New("the client's password is malformed, or encrypted with another key")
 
-// passwordKey encrypts the passwords of clients without TLS. It lasts as long as the process.
+// passwordKey encrypts the passwords of clients without TLS, unless their host group has a key. It lasts as long as the process.
 var passwordKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
 // Exchange gets the proof of a password that the proxy does not know.
@@ -58,16 +59,16 @@ func (x *Exchange) Challenge(plugin string) (challenge, response []byte, err err
 }
 
 // Password follows a Challenge of caching_sha2_password, and asks for the password itself. A client sends that over TLS or the
-// Unix socket, and otherwise encrypts it with the proxy's key.
-func (x *Exchange) Password() (string, error) {
+// Unix socket, and otherwise encrypts it: with one of the host groups' keys that it has in a file, or with a key that it asks for.
+func (x *Exchange) Password(keys []*rsa.PrivateKey) (string, error) {
 	x.attempt.full = true
 	text, err := x.more([]byte{packet.SHA2Full})
 	switch {
 	case err != nil:
 	case bytes.Equal(text, []byte{packet.SHA2RequestKey}):
-		text, err = x.decrypted()
+		text, err = x.withRequestedKey(keys)
 	case !x.h.Encrypted() && !x.h.client.Local:
-		err = ErrUnreadablePassword
+		text, err = x.decrypt(text, keys...)
 	}
 	if err != nil {
 		return "", err
@@ -79,10 +80,12 @@ func (x *Exchange) Password() (string, error) {
 	return string(text), nil
 }
 
-func (x *Exchange) decrypted() ([]byte, error) {
-	key, err := passwordKey()
-	if err != nil {
-		return nil, fmt.Errorf("make an RSA key: %w", err)
+func (x *Exchange) withRequestedKey(keys []*rsa.PrivateKey) (_ []byte, err error) {
+	key := cmp.Or(keys...)
+	if key == nil {
+		if key, err = passwordKey(); err != nil {
+			return nil, fmt.Errorf("make an RSA key: %w", err)
+		}
 	}
 	public, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
 	if err != nil {
@@ -92,14 +95,21 @@ func (x *Exchange) decrypted() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := rsa.DecryptOAEP(sha1.New(), nil, key, sealed, nil)
-	if err != nil {
-		return nil, ErrUnreadablePassword
+	return x.decrypt(sealed, key)
+}
+
+func (x *Exchange) decrypt(sealed []byte, keys ...*rsa.PrivateKey) ([]byte, error) {
+	for _, key := range keys {
+		text, err := rsa.DecryptOAEP(sha1.New(), nil, key, sealed, nil)
+		if err != nil {
+			continue
+		}
+		for i := range text {
+			text[i] ^= x.h.Salt[i%len(x.h.Salt)]
+		}
+		return text, nil
 	}
-	for i := range text {
-		text[i] ^= x.h.Salt[i%len(x.h.Salt)]
-	}
-	return text, nil
+	return nil, ErrUnreadablePassword
 }
 
 // more sends a plugin's data, and returns the client's answer.

@@ -2,6 +2,7 @@ package owned
 
 import (
 	"context"
+	"crypto/rsa"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // Secret logs in to a server. The zero value is the empty password.
@@ -37,7 +39,9 @@ type Group struct {
 	Servers            []string
 	Down               bool // the outage has lasted, so no login waits for a server
 	MySQL              bool
-	TLS, ClientAddress bool // of the proxy's connections to the servers
+	TLS, ClientAddress bool              // of the proxy's connections to the servers
+	CheckKey           accounts.CheckKey // empty: the servers ask for none
+	PasswordKey        *rsa.PrivateKey   // with which clients without TLS encrypt passwords; may be nil
 	// WhilePrimary returns a context that ends when Primary is replaced.
 	WhilePrimary func(context.Context) (_ context.Context, stop func())
 }
@@ -60,6 +64,7 @@ type Book struct {
 	sources map[inGroup]*source // by address
 	users   map[inGroup]memory  // by name
 	hosts   map[netip.Addr]hostName
+	refused map[knock]refusedLogin
 }
 
 type inGroup struct{ group, name string }
@@ -76,7 +81,7 @@ const maxCredentials = 16
 
 // NewBook returns a Book that knows nothing. Close ends it.
 func NewBook(cfg Config) *Book {
-	return &Book{Config: cfg, sources: map[inGroup]*source{}, users: map[inGroup]memory{}, hosts: map[netip.Addr]hostName{}}
+	return &Book{Config: cfg, sources: map[inGroup]*source{}, users: map[inGroup]memory{}, hosts: map[netip.Addr]hostName{}, refused: map[knock]refusedLogin{}}
 }
 
 func (b *Book) source(group, address string) *source {

@@ -144,3 +144,24 @@ func (l *lane) close() {
 		l.conn = nil
 	}
 }
+
+// passwordCheck asks a server whether a response fits an account's password.
+type passwordCheck struct {
+	account             *accounts.Account
+	challenge, response []byte
+}
+
+// confirm tries the procedure without a key second, because a server has only that one until its agent has got the key.
+func (s *source) confirm(b *backend.Conn, c passwordCheck) ([][]string, error) {
+	const codeNoProcedure = 1305
+	if key := s.book.Group(s.group).CheckKey; key != "" {
+		rows, err := call(b, key.Call(c.account, c.challenge, c.response))
+		if e, said := errors.AsType[*packet.Error](err); !said || e.Code != codeNoProcedure {
+			return rows, err
+		}
+	}
+	if c.account.Plugin == accounts.Native {
+		return call(b, accounts.CallNative(c.account, c.challenge, c.response))
+	}
+	return call(b, accounts.CallSHA2(c.account, c.challenge, c.response))
+}

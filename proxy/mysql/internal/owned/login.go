@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/subtle"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
@@ -37,6 +39,7 @@ type attempt struct {
 	exchange  *login.Exchange
 	inquiries []*inquiry // of the groups that have an account for the client
 	sha2      bool
+	keys      []*rsa.PrivateKey // of the groups
 	secret    Secret
 	failure   *UnansweredError // nil: all groups have answered
 }
@@ -73,6 +76,9 @@ func (t *attempt) lookUp(ctx context.Context, groups []string) {
 	for _, name := range groups {
 		q := &inquiry{book: t.book, Group: t.book.Group(name), memory: t.book.recall(name, t.client.User), patient: len(groups) == 1}
 		t.sha2 = t.sha2 || q.MySQL // an unknown name gets the usual plugin
+		if q.PasswordKey != nil {
+			t.keys = append(t.keys, q.PasswordKey)
+		}
 		if q.Primary != "" || len(q.memory.credentials) > 0 {
 			first = append(first, q)
 		} else {
@@ -111,8 +117,9 @@ func (t *attempt) prove(ctx context.Context) ([]*inquiry, error) {
 	case known:
 	case t.sha2 && t.failure != nil && len(t.inquiries) == 0:
 	case t.sha2:
-		t.secret.Password, err = t.exchange.Password()
+		t.secret.Password, err = t.exchange.Password(t.keys)
 		if errors.Is(err, login.ErrUnreadablePassword) {
+			t.book.Warn("a client without TLS has sent a password that this proxy cannot decrypt: give it the host group's public key, or let it use TLS", "client", t.client.From.Addr())
 			return nil, nil
 		} else if err != nil {
 			return nil, err
@@ -158,6 +165,9 @@ func (t *attempt) recognize(challenge, response []byte) bool {
 func (t *attempt) judge(ctx context.Context, q *inquiry) (*Pass, error) {
 	own := q.selected[0]
 	verdict, r := q.list.Judge(q.way(t.client))
+	if r != nil {
+		t.book.noteJudged(q.Name, t.client, r)
+	}
 	if r != nil && own.CountsFailures { // the cause would confirm a guess that no server has counted
 		t.book.Warn("an account cannot log in through a proxy", "host_group", q.Name, "reason", r)
 		return nil, ErrDenied
@@ -171,7 +181,9 @@ func (t *attempt) judge(ctx context.Context, q *inquiry) (*Pass, error) {
 		if found := q.accepts(ctx, other, t.secret); found.err != nil {
 			return nil, &UnansweredError{q.Name, found.err}
 		} else if !found.yes {
-			return nil, denied(own.User, "a server may choose %s or %s for this client, and their passwords differ; drop one of them", own, other)
+			why := fmt.Sprintf("a server may choose %s or %s for this client, and their passwords differ; give them the same one", own, other)
+			t.book.noteRefusal(q.Name, t.client, why, false)
+			return nil, denied(own.User, "%s", why)
 		}
 	}
 	return newPass(q, t.client, t.secret, verdict), nil

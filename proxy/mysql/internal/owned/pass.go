@@ -94,6 +94,9 @@ func (p *Pass) rule(ctx context.Context, q question) ruling {
 	}
 	v, r := l.Judge(p.client.way(l, q.tls, q.told))
 	if r != nil {
+		if p.verdict.Load() == nil { // and not a test login
+			p.book.noteJudged(p.Group, p.client, r)
+		}
 		return ruling{refusal: refusal(l, user, r)}
 	}
 	check := v.Unchecked
@@ -131,7 +134,13 @@ func (p *Pass) Explain(err error) error {
 	if p == nil || p.standIn == nil || p.verdict.Load() != nil || !said || e.Code != packet.CodeAccessDenied {
 		return err
 	}
-	return denied(p.client.User, "%s becomes another account through the proxy, such as %s, which refuses this login; give them the same password and REQUIRE clause", p.Account, p.standIn)
+	return p.refuse("%s becomes another account through the proxy, such as %s, which refuses this login; give them the same password and REQUIRE clause", p.Account, p.standIn)
+}
+
+// refuse denies a login that the server would admit directly.
+func (p *Pass) refuse(format string, args ...any) error {
+	p.book.noteRefusal(p.Group, p.client, fmt.Sprintf(format, args...), false)
+	return denied(p.client.User, format, args...)
 }
 
 // Check adds to the commands that follow a server login. They then fail unless the connection has the rights that this
@@ -174,10 +183,11 @@ func (p *Pass) admit(r ruling, address, current string) error {
 		return a.User+"@"+a.Host == current || a.Host == "" && a.User+"@%" == current
 	}
 	if !slices.ContainsFunc(r.Server, isCurrent) {
-		return denied(p.client.User, "the server gives the proxy the account %q in place of %s; keep one account whose host covers the clients and the proxies", current, p.Account)
+		return p.refuse("the server gives the proxy the account %q in place of %s; give the application's host a proxy of its own, with `zeroctl invite --application NAME`", current, p.Account)
 	}
 	if p.verdict.Swap(&r.Verdict) == nil {
 		p.book.edit(p.Group, p.client.User, p.enter)
+		p.book.forgetRefusal(knockOf(p.Group, p.client))
 	}
 	return nil
 }

@@ -110,7 +110,7 @@ func (s *source) accepts(ctx context.Context, a *accounts.Account, secret Secret
 	}
 	challenge := packet.NewSalt()
 	if a.Plugin == accounts.Native {
-		return s.prove(ctx, c, "", accounts.CallNative(a, challenge, secret.nativeResponse(challenge)), since)
+		return s.prove(ctx, c, "", passwordCheck{a, challenge, secret.nativeResponse(challenge)}, since)
 	}
 	for _, salt := range a.Salts {
 		hash := last.hash
@@ -118,21 +118,21 @@ func (s *source) accepts(ctx context.Context, a *accounts.Account, secret Secret
 			hash = accounts.HashSHA2(secret.Password, salt)
 		}
 		digest := sha256.Sum256([]byte(string(challenge) + hash))
-		if right, err := s.prove(ctx, c, hash, accounts.CallSHA2(a, challenge, digest[:]), since); right || err != nil {
+		if right, err := s.prove(ctx, c, hash, passwordCheck{a, challenge, digest[:]}, since); right || err != nil {
 			return right, err
 		}
 	}
 	return false, nil
 }
 
-func (s *source) prove(ctx context.Context, c credential, hash, question string, since time.Time) (right bool, _ error) {
+func (s *source) prove(ctx context.Context, c credential, hash string, check passwordCheck, since time.Time) (right bool, _ error) {
 	answered := func() bool {
 		right = load(&s.mu, s.proofs, c).asked.After(since)
 		return right
 	}
 	err := s.ask(ctx, c.user, answered, func(b *backend.Conn) error {
 		asked := time.Now()
-		rows, err := call(b, question)
+		rows, err := s.confirm(b, check)
 		right = len(rows) > 0
 		if right {
 			store(&s.mu, s.proofs, c, proof{asked, hash})
@@ -148,7 +148,7 @@ func (s *source) unmask(ctx context.Context, a *accounts.Account, challenge, res
 		return secret, false, nil
 	}
 	err := s.ask(ctx, a.User, func() bool { return false }, func(b *backend.Conn) error {
-		rows, err := call(b, accounts.CallNative(a, challenge, response))
+		rows, err := s.confirm(b, passwordCheck{a, challenge, response})
 		right = len(rows) > 0 && len(rows[0]) == 1
 		if right {
 			key := []byte(string(response))

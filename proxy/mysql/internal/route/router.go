@@ -63,6 +63,8 @@ type Router struct {
 	generation atomic.Pointer[generation]
 	mu         sync.Mutex // replaces generation
 
+	readers readerReplicas
+
 	questions     atomic.Uint64
 	onPrimary     [reasons]atomic.Uint64
 	served        sync.Map    // *atomic.Uint64 by address
