@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/trust"
 )
 
@@ -52,6 +53,8 @@ type Config struct {
 	Disks func() *api.Disks
 	// OtherSites calls the keepers of other fleets, over TLS and without a certificate. With nil, no group can have a second site.
 	OtherSites Peer
+	// FollowSource edits a standby's configuration as a plan says. With nil, a standby follows no change of its source's settings or users.
+	FollowSource func(document, group string, plan site.Plan) (string, error)
 }
 
 func (c Config) withDefaults() Config {

@@ -98,6 +98,7 @@ var requestSpecs = map[string]requestSpec{
 	api.SiteInvite:  {roles: operator, proved: true, body: `{}`},
 	api.SiteFollow:  {roles: operator, proved: true, body: `{}`},
 	api.SitePromote: {roles: operator, proved: true, body: `{}`},
+	api.SiteReturn:  {roles: operator, proved: true, body: `{}`},
 	api.SiteForget:  {roles: operator, proved: true, body: `{}`},
 	api.SiteCall:    {proved: true, body: `{}`},
 

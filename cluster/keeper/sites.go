@@ -27,12 +27,13 @@ type lentBackups struct {
 func (r components) connectSites(cfg Config, env *feature.Env, t *term) *sites.Sites {
 	s := sites.New(sites.Needs{
 		Env: env, Term: t.current, Presence: r.fleet.Presence, Connections: r.fleet.Connections,
-		Secrets: r.secrets, Switches: r.switches, Copies: r.rewinds,
+		Secrets: r.secrets, Switches: r.switches, Copies: r.rewinds, Edit: cfg.FollowSource, Publish: r.configs.PublishOwn,
 	})
 	if cfg.OtherSites != nil {
 		s.CallAt = cfg.OtherSites.CallAt
 	}
 	r.server.Withholds, r.rewinds.Sites.Source, r.switches.OfferHolds = s.Withholds, s.Source, s.OfferHolds
+	r.switches.WithoutHousekeeping = s.WithoutHousekeeping
 
 	s.Serve(callDonor, func(ctx context.Context, _ *fsm.State, g *fsm.HostGroup) (any, error) {
 		address, listen, token, err := tasks.OfferDonor(ctx, env, g.Name)

@@ -106,7 +106,7 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 		// One request from each block of names that proxies, agents or the connection itself answer.
 		others := []string{api.Hello, api.PushConfig, api.ActivateProxy, api.ProxyVoteFetch, api.LoadFetch, api.FenceDatasource, api.BorrowLease, api.CloneDatasource,
 			api.DebugFetch, api.RestartDatasource, api.RewindInspect, api.RewindRestore, api.AdoptDatasource, api.DonorInspect, api.CancelBackup,
-			api.CompareDatasource, api.RecentTablesFetch, api.FollowBackupPolicy, api.DoubtBackups, api.FollowSettings, api.SetPasswords, api.SiteStageCopy}
+			api.CompareDatasource, api.RecentTablesFetch, api.FollowBackupPolicy, api.DoubtBackups, api.FollowSettings, api.SetPasswords, api.SiteStageCopy, api.ShareLoginKeys}
 		named := map[string]bool{}
 		for _, file := range files {
 			for _, block := range constants(t, file) {

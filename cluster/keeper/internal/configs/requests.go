@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // Fetch returns the live configuration of the caller's cluster, with the version in the metadata.
@@ -246,4 +247,23 @@ func (pub *Publisher) carryOn(ctx context.Context, f func(ctx context.Context, t
 	case <-ctx.Done():
 		return none, api.Errorf(api.OutcomeUnknown, "the request's time is over: %v", ctx.Err())
 	}
+}
+
+// PublishOwn publishes the keepers' own edit of the live version expect, as push does an operator's.
+func (pub *Publisher) PublishOwn(ctx context.Context, content, expect, comment string) error {
+	const author = "the keepers"
+	parsed, err := conf.Parse([]byte(content), conf.Options{Dev: pub.Dev})
+	if err != nil {
+		return err
+	}
+	id, _, err := pub.publish(ctx, &wire.Request{}, func(*fsm.State) (draft, error) {
+		return draft{parsed: parsed, content: []byte(content), author: author, comment: comment, edit: true, expect: expect}, nil
+	})
+	if err != nil {
+		return err
+	}
+	_, err = pub.carryOn(ctx, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
+		return pub.deliverOrUndo(ctx, term, parsed.Name, id, author, 0, !parsed.PushWhenFail)
+	})
+	return err
 }

@@ -129,7 +129,7 @@ func (a *attempt) finish(req *wire.Request, err error) {
 		// site's request that proposed nothing was a preview, and the others were retries.
 		idle := []string{
 			api.KeeperJoin, api.GroupThaw, api.TrustEnrol, api.HostJoin, api.SecretCreate, api.SecretDelete,
-			api.SiteFollow, api.SitePromote, api.SiteForget,
+			api.SiteFollow, api.SitePromote, api.SiteReturn, api.SiteForget,
 		}
 		if _, again, _ := propose.Replied(l.store.State(), req); again || slices.Contains(idle, req.Name) {
 			return

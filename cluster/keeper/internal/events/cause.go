@@ -69,6 +69,7 @@ var subjects = map[string]string{
 	api.SiteInvite:  "hostGroup",
 	api.SiteFollow:  "hostGroup outside.addresses replace",
 	api.SitePromote: "hostGroup sourceLost reason",
+	api.SiteReturn:  "hostGroup",
 	api.SiteForget:  "hostGroup",
 
 	api.ServicePut:         "name open draining hosts",

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/markers"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -50,6 +51,8 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			one.Members = Members(state, g)
 			one.Stopping = s.stopping(g)
 			if report, splits := beat.Reads[g.Name]; splits {
+				one.Readers = s.readServers(state, g, report)
+			} else if report, asks := beat.Readers[g.Name]; asks {
 				one.Readers = s.readServers(state, g, report)
 			}
 			if slices.Contains(beat.Feeds, g.Name) && !fsm.Suspended(state) { // the reader may be the original site's standby
@@ -124,6 +127,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		}
 		one.PurgeForSpace = g.Settings.Edition >= PurgesForSpaceEdition && one.Apart != fsm.ApartHandsOff
 		one.ServerAccounts = g.Settings.ServerAccounts && one.Apart != fsm.ApartHandsOff && g.OpenSwitch == ""
+		one.CheckKey = g.Settings.Edition >= accounts.CheckKeyEdition && fsm.SecretNamed(state, g.Name+api.CheckKeySuffix) != nil
 		one.Acknowledge = replica == fsm.ReplicaJoining || replica == fsm.ReplicaMember    // R20
 		one.Degraded = g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1 // only a single server waits for no replica; an absent replica still counts
 		if one.Primary.Address == address {

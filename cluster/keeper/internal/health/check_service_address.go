@@ -86,6 +86,12 @@ func judgeWrongPort(address string, reports map[string]api.AddressReport) []api.
 				"a client at %s uses port 3306 instead of %s, so it bypasses the proxy, and its writes fail whenever the holder is not the primary", client, address)}
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(reports)) {
+		if r := reports[name]; r.No3306 != "" && (r.State == api.AddressHeld || r.State == api.AddressStandby) {
+			return []api.Finding{finding.ServiceAddressWrongPort.About(address,
+				"while %s holds the service address, port 3306 reaches that host's own server instead of its proxy: %s", name, r.No3306)}
+		}
+	}
 	return nil
 }
 

@@ -17,7 +17,7 @@ func (r *Reporter) viewProxies(state *fsm.State) []api.Proxy {
 		view := api.Proxy{
 			ID: row.ID, Cluster: row.Cluster, Address: row.Address, Status: row.Status, ConfVersion: row.ConfVersion, ConfError: row.ConfError,
 			Version: row.Version, Connected: connected, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact), Accounts: row.Accounts,
-			ServiceAddress: beat.About(fleet.ServiceAddress(state, row.Cluster)), Behind: beat.Behind,
+			ServiceAddress: beat.About(fleet.ServiceAddress(state, row.Cluster)), Behind: beat.Behind, ReaderPort: beat.ReaderPort,
 		}
 		if row.IsInstance() {
 			view.InstanceOf = row.Name()

@@ -141,7 +141,7 @@ var classes = []class{
 	{kinds: kinds{finding.ReplayUnprepared}, causes: noLogin, viaPrimary: true, hidden: Adopted, note: MovingIn},
 	{kinds: kinds{
 		finding.UserLockedOut, finding.SecretUnreadable, finding.HostGrantsMerged, finding.HostGrantsDiffer, finding.MarkersExposed,
-		finding.NoProxy, finding.LocalProxyTrouble, finding.ServiceAddressShared, finding.ServiceAddressWrongPort,
+		finding.NoProxy, finding.LocalProxyTrouble, finding.ServiceAddressShared, finding.ServiceAddressWrongPort, finding.ReaderPortClosed, finding.AccountRefused,
 	}},
 
 	// Backups. No fault of a server is their cause, because a new backup is still owed when that fault is mended.

@@ -13,8 +13,9 @@ import (
 )
 
 // mayRead gives a local proxy only the probe's password, and those of its own users in the live configuration.
+// Of a check key, get gives it only its own part.
 func mayRead(state *fsm.State, caller wire.Principal, secret string) error {
-	if !callers.IsLocal(caller) || secret == api.ProbeSecret {
+	if !callers.IsLocal(caller) || secret == api.ProbeSecret || isCheckKey(state, secret) {
 		return nil
 	}
 	refusal := api.Errorf(api.Forbidden, "the secret %s is not for the local proxy %s, which serves only %s", secret, caller.ID, callers.Accounts(caller))

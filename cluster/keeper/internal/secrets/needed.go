@@ -33,6 +33,9 @@ func (s *Store) mayDelete(state *fsm.State, row *fsm.Secret) error {
 	if s.keys()[row.Authority] == nil {
 		return nil
 	}
+	if group, _ := strings.CutSuffix(row.Name, api.CheckKeySuffix); isCheckKey(state, row.Name) && !state.Group(group).Removed {
+		return api.Errorf(api.Conflict, "the proxies need the secret %s to check the logins of host group %s", row.Name, group)
+	}
 	ofRotation := row.Name == rotationSecret || strings.HasPrefix(row.Name, nextPrefix)
 	if r, err := s.rotation(state); err == nil && r.open() && ofRotation {
 		return api.Errorf(api.Conflict, "the open change of zero's passwords needs the secret %s: `zeroctl secret rotate` says what it waits for", row.Name)

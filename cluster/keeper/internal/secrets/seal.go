@@ -146,6 +146,7 @@ func (s *Store) Lead(ctx context.Context, _ uint64) {
 	defer loops.Wait()
 	loops.Go(func() { s.drive(ctx) })
 	loops.Go(func() { s.shareAdmins(ctx) })
+	loops.Go(func() { s.shareLoginKeys(ctx) })
 	collected := time.Now()
 	for wait.Tick(ctx, resealEvery) {
 		var failed error

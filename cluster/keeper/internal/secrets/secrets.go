@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	callers "github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
@@ -82,7 +83,11 @@ func (s *Store) get(ctx context.Context, c *rpc.Request[api.SecretRequest]) (api
 	if err := mayRead(state, c.Caller, c.Body.Name); err != nil {
 		return api.Secret{}, err
 	}
-	return s.Read(state, c.Body.Name)
+	secret, err := s.Read(state, c.Body.Name)
+	if err == nil && callers.IsLocal(c.Caller) && isCheckKey(state, c.Body.Name) {
+		secret.Value = string(accounts.CheckKey(secret.Value).For(strings.Split(callers.Accounts(c.Caller), ",")))
+	}
+	return secret, err
 }
 
 // Read opens a secret. The error of an absent one has the code KeyMissing.

@@ -64,6 +64,9 @@ type rollout struct {
 	servers []server
 	primary int
 	trusts  bool // the orders have tuning.TrustCreators, although values lacks it
+
+	proxyHosts string // the orders' tuning.ProxyHosts; empty: none
+	unresolved bool   // that value is not known yet
 }
 
 // trustEdition is the first edition in which applications create triggers and functions.
@@ -101,6 +104,10 @@ func (r rollout) order(values map[string]string) api.SettingsOrder {
 	if r.trusts {
 		values = maps.Collect(maps.All(values))
 		values[tuning.TrustCreators] = "ON"
+	}
+	if r.proxyHosts != "" {
+		values = maps.Collect(maps.All(values))
+		values[tuning.ProxyHosts] = r.proxyHosts
 	}
 	order := api.SettingsOrder{Values: values, Held: slices.Sorted(maps.Keys(held))}
 	if len(values)+len(held) > 0 {

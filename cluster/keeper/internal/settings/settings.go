@@ -28,12 +28,15 @@ type Rollouts struct {
 	env *feature.Env
 
 	parsed      sync.Map // of parsedConfig, by cluster
+	listed      sync.Map // of proxyHosts, by cluster
 	undelivered sync.Map // of the last order's error, by datasource
 }
 
 type parsedConfig struct {
 	digest string
 	groups map[string]map[string]string
+	auto   map[string]bool // the groups with client_address: auto
+	hosts  []string        // the database hosts, if there is such a group
 }
 
 // New returns the feature.
@@ -56,16 +59,23 @@ func (f *Rollouts) of(state *fsm.State, g *fsm.HostGroup) (r rollout, known bool
 	cached, _ := f.parsed.Load(g.Cluster)
 	c, ok := cached.(parsedConfig)
 	if !ok || c.digest != live.Digest {
-		c = parsedConfig{live.Digest, map[string]map[string]string{}}
+		c = parsedConfig{digest: live.Digest, groups: map[string]map[string]string{}, auto: map[string]bool{}}
 		if parsed, err := conf.Parse(live.Content, conf.Options{Dev: true}); err == nil {
 			for _, g := range parsed.HostGroups {
-				c.groups[g.Name] = g.Settings
+				c.groups[g.Name], c.auto[g.Name] = g.Settings, g.ClientAddressAuto
+				if g.ClientAddressAuto {
+					c.hosts = parsed.DatabaseHosts()
+				}
 			}
 		}
 		f.parsed.Store(g.Cluster, c)
 	}
 	r = rollout{group: g.Name, primary: g.Writable}
 	r.values, known = c.groups[g.Name]
+	if c.auto[g.Name] {
+		list, resolved := f.listOf(g.Cluster, c.hosts)
+		r.proxyHosts, r.unresolved = list, !resolved
+	}
 	for _, address := range g.Datasources {
 		beat, fresh := f.env.Agents.Beat(address)
 		r.servers = append(r.servers, serverOf(address, beat, fresh))
@@ -82,7 +92,7 @@ func (f *Rollouts) of(state *fsm.State, g *fsm.HostGroup) (r rollout, known bool
 // due returns a group's orders. A frozen group's configuration may be older than what its agents have.
 func (f *Rollouts) due(state *fsm.State, g *fsm.HostGroup) map[string]api.SettingsOrder {
 	r, known := f.of(state, g)
-	if !known || g.IsFrozen() || g.OpenSwitch != "" {
+	if !known || r.unresolved || g.IsFrozen() || g.OpenSwitch != "" {
 		return nil
 	}
 	return r.due()
@@ -93,6 +103,7 @@ func (f *Rollouts) Lead(ctx context.Context, _ uint64) {
 	defer f.undelivered.Clear()
 	var orders sync.WaitGroup
 	defer orders.Wait()
+	orders.Go(func() { f.keepProxyHosts(ctx) })
 	var busy sync.Map
 	for wait.Tick(ctx, lookEvery) {
 		state := f.env.Store.State()

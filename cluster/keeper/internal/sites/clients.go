@@ -16,12 +16,18 @@ const compareEvery = 10 * time.Second
 
 // clients is what applications meet at a site, and replication does not carry to the other.
 type clients struct {
-	Settings map[string]string `json:"settings,omitempty"` // of the primary
-	Users    []entry           `json:"users,omitempty"`
-	Unlisted bool              `json:"unlisted,omitempty"` // the servers' accounts log in without an entry
+	Settings  map[string]string `json:"settings,omitempty"` // of the primary
+	Users     []entry           `json:"users,omitempty"`
+	Unlisted  bool              `json:"unlisted,omitempty"`  // the servers' accounts log in without an entry
+	Addresses bool              `json:"addresses,omitempty"` // the servers see the clients' addresses
+	Known     bool              `json:"known,omitempty"`     // Users is complete; false also from an older site
 
 	foreign map[string]bool // the users of other groups
 	shared  bool            // another group's accounts log in without an entry
+
+	configured map[string]string // the group's settings
+	followed   site.Followed
+	follows    bool // its edition is followsEdition or later
 }
 
 type entry struct {
@@ -46,7 +52,12 @@ func (s *Sites) clients(state *fsm.State, g *fsm.HostGroup) (clients, error) {
 	for _, group := range parsed.HostGroups {
 		c.Unlisted = c.Unlisted || group.ServerAccounts && group.Name == g.Name
 		c.shared = c.shared || group.ServerAccounts && group.Name != g.Name
+		if group.Name == g.Name {
+			c.configured, c.Addresses = group.Settings, group.ClientAddress
+		}
 	}
+	c.Known = true
+	c.followed, c.follows = site.FollowedIn(string(live.Content), g.Name), parsed.Edition >= followsEdition
 	var last *entry // if it has names
 	for _, u := range parsed.Users {
 		e := entry{site.Entry{Names: []string{u.Name}, Keys: userkeys.Of(u)}, u.Mapped, u.SecondPassword != ""}

@@ -23,6 +23,9 @@ type Differences struct {
 
 	changes []string // for each user of Entries
 	claims  []string // names whose new entry would hide another group's account
+
+	lockouts []string      // those of ByHand that keep clients out
+	followed *[]site.Entry // the new site.Followed.Users; nil: unknown
 }
 
 func (c clients) byName() map[string]entry {
@@ -43,6 +46,14 @@ func (c clients) differences(main clients, moving bool) (d Differences) {
 	if main.Unlisted && !c.Unlisted {
 		d.ByHand = append(d.ByHand, "only the main site has server_accounts, so accounts without an entry cannot log in here")
 	}
+	if main.Addresses && !c.Addresses {
+		d.ByHand = append(d.ByHand, "only the main site has client_address, so accounts for single hosts cannot log in here: run `zeroctl setup --client-address`")
+	}
+	var keeping []string
+	last := keysByName(c.followed.Users)
+	if c.follows && main.Known {
+		d.followed, main.Users = new(main.keyed()), slices.Concat(main.Users, main.removed(c.followed.Users, c.byName()))
+	}
 	users, left := c.byName(), map[string][]string{}
 	for _, want := range main.Users {
 		first := len(d.Entries)
@@ -54,7 +65,9 @@ func (c clients) differences(main clients, moving bool) (d Differences) {
 			}
 			keys := site.Keys{}
 			maps.Copy(keys, want.Keys)
-			if moving && hasOwnNetwork(own.Keys, keys) {
+			if c.follows && keepOwn(keys, own.Keys, last[name], known) {
+				keeping = append(keeping, name)
+			} else if !c.follows && moving && hasOwnNetwork(own.Keys, keys) {
 				const why = "keep their networks, which differ from the main site's"
 				keys[userkeys.Networks], left[why] = own.Keys[userkeys.Networks], append(left[why], name)
 			}
@@ -66,14 +79,70 @@ func (c clients) differences(main clients, moving bool) (d Differences) {
 			if len(d.Entries) == first || !maps.Equal(d.Entries[len(d.Entries)-1].Keys, keys) {
 				d.Entries = append(d.Entries, site.Entry{Keys: keys})
 			}
-			last := &d.Entries[len(d.Entries)-1]
-			last.Names, d.changes = append(last.Names, name), append(d.changes, changeOf(name, own.Keys, keys))
+			latest := &d.Entries[len(d.Entries)-1]
+			latest.Names, d.changes = append(latest.Names, name), append(d.changes, changeOf(name, own.Keys, keys))
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(left)) {
 		d.ByHand = append(d.ByHand, "these users "+why+": "+some(left[why]))
 	}
+	d.lockouts = slices.Clone(d.ByHand)
+	if len(keeping) > 0 {
+		d.ByHand = append(d.ByHand, "these users keep keys that this site has given them, which differ from the main site's: "+some(keeping))
+	}
 	return d
+}
+
+// keepOwn puts back the keys that the operator has changed since they were last taken over, and reports whether there is one.
+func keepOwn(wanted, own, last site.Keys, hasEntry bool) (kept bool) {
+	for _, key := range userkeys.Differing(own, last) {
+		if hasEntry && own[key] != wanted[key] {
+			wanted[key], kept = own[key], true
+		}
+	}
+	maps.DeleteFunc(wanted, func(_, value string) bool { return value == "" })
+	return kept
+}
+
+func keysByName(entries []site.Entry) map[string]site.Keys {
+	keys := map[string]site.Keys{}
+	for _, e := range entries {
+		for _, name := range e.Names {
+			keys[name] = e.Keys
+		}
+	}
+	return keys
+}
+
+// keyed returns the entries that have keys.
+func (c clients) keyed() (entries []site.Entry) {
+	for _, e := range c.Users {
+		if len(e.Keys) > 0 {
+			entries = append(entries, e.Entry)
+		}
+	}
+	return entries
+}
+
+// removed returns an entry without keys for each user that has lost its entry at this main site, and has one at the standby.
+func (c clients) removed(followed []site.Entry, standby map[string]entry) (entries []entry) {
+	present := c.byName()
+	for _, name := range slices.Sorted(maps.Keys(keysByName(followed))) {
+		if present[name].Names == nil && standby[name].Names != nil {
+			entries = append(entries, entry{Entry: site.Entry{Names: []string{name}}})
+		}
+	}
+	return entries
+}
+
+// refusal is the error of a planned move, for what would refuse a switchover too.
+func (d Differences) refusal(group string) error {
+	harmful := Differences{Settings: fit.Refusing(d.Settings), ByHand: d.lockouts}.Lines()
+	if len(harmful) == 0 {
+		return nil
+	}
+	return refused("applications would be served otherwise here: %s. `zeroctl site follow %s` takes over what it can; give both sites one value for the rest",
+		strings.Join(harmful, "; "), group)
 }
 
 // obstacle says why a user's entry cannot be taken over, or returns "".

@@ -44,9 +44,8 @@ func (s *Sites) watchEvents(ctx context.Context, state *fsm.State, g *fsm.HostGr
 	if err != nil {
 		return watchEvery, err
 	}
-	var found site.Inspection
-	order := site.InspectOrder{SourceOrder: site.SourceOrder{HostGroup: g.Name, Source: source}, OnlyEvents: true}
-	if err := s.orderPrimary(ctx, g, api.SiteInspectSource, order, &found); err != nil {
+	found, err := s.inspect(ctx, g, source, site.InspectOrder{OnlyEvents: true})
+	if err != nil {
 		return watchEvery, err
 	}
 	if found.Scheduler == "" { // an old agent has inspected everything, which costs the source more

@@ -1,6 +1,7 @@
 package sites_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,7 +50,8 @@ func TestEventsOfAnOutsideSource(t *testing.T) {
 						scheduler, events, _ := strings.Cut(look, " ")
 						f.set(func() { f.found.Scheduler, f.found.Events = scheduler, strings.Fields(events) })
 						if i == 0 {
-							if warnings := f.plan(api.SiteFollow, outside("old:3306", "p")).Warnings; (len(warnings) == 0) != (scheduler == "ON") {
+							warnings := f.plan(api.SiteFollow, outside("old:3306", "p")).Warnings
+							if !slices.Contains(warnings, "this group's own scheduled events stop: shop.nightly") || (len(warnings) == 1) != (scheduler == "ON") {
 								t.Errorf("the warnings of site follow: %q", warnings)
 							}
 						}

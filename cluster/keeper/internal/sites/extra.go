@@ -13,7 +13,11 @@ import (
 	"github.com/zerokeeper/zero/transport/site"
 )
 
-const watchEvery = 5 * time.Second
+const (
+	watchEvery = 5 * time.Second
+	// excuseEvery is how often the record moves past a provider's own transactions, whose binary logs that provider purges.
+	excuseEvery = 10 * time.Minute
+)
 
 // saveExtra has a frozen site's primary save what the other site lacks, before any binary log expires (R50).
 func (s *Sites) saveExtra(ctx context.Context, _ *fsm.State, g *fsm.HostGroup) (time.Duration, error) {
@@ -61,7 +65,7 @@ func (s *Sites) watchOutside(ctx context.Context, state *fsm.State, g *fsm.HostG
 		unwatched = words(err)
 		return watchEvery, err
 	}
-	found, err := s.inspect(ctx, g, source, 0)
+	found, err := s.inspect(ctx, g, source, site.InspectOrder{Since: g.Site.Outside.State})
 	final := position.State(g.Site.Outside.State)
 	extra := position.State(found.State).Minus(final)
 	switch {
@@ -72,6 +76,9 @@ func (s *Sites) watchOutside(ctx context.Context, state *fsm.State, g *fsm.HostG
 		return watchEvery, refused("%s", unwatched)
 	case extra.Empty():
 		return watchEvery, nil
+	}
+	if found.Housekeeping != "" {
+		extra = extra.Without(found.Housekeeping)
 	}
 	var own api.Binlog
 	if err := s.orderPrimary(ctx, g, api.BinlogFetch, api.BinlogFetchRequest{Role: api.BinlogMaster}, &own); err != nil {
@@ -86,10 +93,17 @@ func (s *Sites) watchOutside(ctx context.Context, state *fsm.State, g *fsm.HostG
 			extra = extra.Without(id)
 		}
 	}
-	if extra.Err() != nil || extra.Empty() {
-		return watchEvery, extra.Err()
-	}
 	to := g.Site
+	switch {
+	case extra.Err() != nil:
+		return watchEvery, extra.Err()
+	case extra.Empty() && found.Housekeeping != "" && time.Since(m.excused) > excuseEvery:
+		s.remember(g.Name, func(m *memory) { m.excused = time.Now() })
+		to.Outside.State = found.State
+		return watchEvery, s.change(ctx, g, to, "")
+	case extra.Empty():
+		return watchEvery, nil
+	}
 	to.Outside.Extra = position.Text(extra)
 	return time.Second, s.change(ctx, g, to, "the former source has writes that this group lacks: "+to.Outside.Extra)
 }

@@ -41,18 +41,17 @@ func (s *Sites) follow(ctx context.Context, c *rpc.Request[site.FollowRequest]) 
 	if err := f.findSource(ctx); err != nil {
 		return plan, err
 	}
-	here, err := s.clients(state, g)
-	if err != nil {
+	if f.here, err = s.clients(state, g); err != nil {
 		return plan, err
 	}
 	if plan, err = f.replicate(ctx, c.Caller.ID); err != nil {
 		return plan, err
 	}
-	d := here.differences(f.main, false)
-	if len(plan.Steps) > 0 { // a copy changes some, such as the time zone tables
+	d := f.here.differences(f.main, false)
+	if len(plan.Steps) > 0 { // the plan or the copy changes some, such as the time zone tables
 		d.Settings = nil
 	}
-	d.addTo(&plan)
+	f.here.takeUsers(&plan, d)
 	return plan, nil
 }
 
@@ -74,7 +73,14 @@ func (f *following) replicate(ctx context.Context, by string) (plan site.Plan, e
 		return site.Plan{Steps: []string{"wait for the running copy"}, Rewind: g.Rewind.ID}, nil
 	}
 	plan, copies, err := f.plan(ctx)
-	if err != nil || !f.Apply || len(plan.Steps) == 0 {
+	works := len(plan.Steps) > 0 // the caller gives the settings
+	if err == nil {
+		f.here.takeSettings(&plan, g, f.found, copies && g.Site.Writes())
+	}
+	if len(plan.Obstacles) > 0 && (f.Apply || !f.Lists) {
+		return site.Plan{}, refused("host group %s cannot follow %s: %s", g.Name, joined(f.source.Addresses), strings.Join(plan.Obstacles, "; "))
+	}
+	if err != nil || !f.Apply || !works {
 		return plan, err
 	}
 	if err := f.record(ctx); err != nil || !copies {
@@ -97,7 +103,8 @@ func (f *following) plan(ctx context.Context) (plan site.Plan, copies bool, _ er
 	if err := f.checkPrimary(); err != nil {
 		return plan, false, err
 	}
-	found, err := f.inspect(ctx, g, f.source, 0)
+	found, err := f.inspect(ctx, g, f.source, f.inspection())
+	f.found = found
 	switch {
 	case err != nil:
 		return plan, false, uninspected(g, err)
@@ -105,7 +112,7 @@ func (f *following) plan(ctx context.Context) (plan site.Plan, copies bool, _ er
 		return plan, false, refused("the server at %s has the id %s, like one of host group %s: a group cannot follow itself, so check the address; "+
 			"if that is another server, change server_id here", from, found.ServerIDs[0], g.Name)
 	case len(found.Refusals) > 0:
-		return plan, false, refused("host group %s cannot follow %s: %s", g.Name, from, strings.Join(found.Refusals, "; "))
+		return site.Plan{Obstacles: slices.Concat(found.Refusals, found.Obstacles), Warnings: found.Warnings}, true, nil
 	}
 	plan.Warnings = found.Warnings
 	if !f.source.Outside && f.source.CA == "" {
@@ -116,9 +123,14 @@ func (f *following) plan(ctx context.Context) (plan site.Plan, copies bool, _ er
 		plan.Steps = append(plan.Steps, fmt.Sprintf("make host group %s a standby, which serves reads and refuses writes", g.Name))
 	}
 	why := f.needsCopy(found)
-	if why != "" {
-		if err := f.planCopy(ctx, found, why); err != nil {
-			return plan, false, err
+	if why == "" {
+		plan.Warnings = append(plan.Warnings, found.Obstacles...)
+	} else {
+		plan.Obstacles = found.Obstacles
+		if err := f.planCopy(ctx, found, why); len(plan.Obstacles) > 0 && has(err, api.Conflict) {
+			plan.Obstacles = append(plan.Obstacles, words(err))
+		} else if err != nil {
+			return site.Plan{}, false, err
 		}
 		plan.Steps = append(plan.Steps, fmt.Sprintf("replace its data with a copy by %s (%s)", f.Copy.By, why))
 		if len(found.Databases) > 0 {
@@ -137,7 +149,30 @@ func (f *following) plan(ctx context.Context) (plan site.Plan, copies bool, _ er
 		warnOfEvents(&plan, noteOutsideEvents(&f.to, found))
 	}
 	warnOfEvents(&plan, without(f.other.Idle, f.to.SourceEvents()))
+	if running := slices.Concat(f.to.SourceEvents(), without(f.other.Events, f.other.Idle)); len(running) > 0 && why != "" {
+		plan.Steps = append(plan.Steps, "keep these scheduled events off until a promotion starts them here: "+strings.Join(sorted(running), ", "))
+	}
+	if view := f.primary(g).Clients; g.Site.Writes() && view != nil && len(view.Events) > 0 {
+		plan.Warnings = append(plan.Warnings, "this group's own scheduled events stop: "+strings.Join(view.Events, ", "))
+	}
 	return plan, why != "", nil
+}
+
+func (f *following) copyBy() string {
+	if f.source.Outside || f.other.Indirect {
+		return cmp.Or(f.Copy.By, site.ByDump)
+	}
+	return cmp.Or(f.Copy.By, site.ByClone)
+}
+
+// inspection surveys the source for a plan. The copy checks again what it depends on, so Apply spares the source that work.
+func (f *following) inspection() site.InspectOrder {
+	order := site.InspectOrder{Settings: true}
+	if !f.Apply {
+		_, proxies := addresses(f.state, f.g, fsm.SiteAddresses{})
+		order.Survey = &site.Survey{Dump: f.copyBy() == site.ByDump, Proxies: proxies, ClientAddress: f.here.Addresses}
+	}
+	return order
 }
 
 // checkPrimary waits until a group's data can neither be lost unseen (R50), nor follow a former source.
@@ -179,11 +214,8 @@ func (f *following) needsCopy(found site.Inspection) string {
 }
 
 func (f *following) planCopy(ctx context.Context, found site.Inspection, why string) error {
-	g, usual := f.g, site.ByClone
-	if f.source.Outside || f.other.Indirect {
-		usual = site.ByDump
-	}
-	f.Copy.By = cmp.Or(f.Copy.By, usual)
+	g := f.g
+	f.Copy.By = f.copyBy()
 	switch {
 	case f.source.Outside && f.Copy.By != site.ByDump:
 		return api.Errorf(api.BadRequest, "an outside source gives only SQL: copy it by dump")
@@ -218,5 +250,6 @@ func (f *following) record(ctx context.Context) error {
 	f.to.Role, f.to.Invited, f.to.Move, f.to.MayBeLost = fsm.SiteStandby, 0, fsm.SiteMove{}, ""
 	f.to.Extra = fsm.SiteExtra{File: f.to.Extra.File}
 	f.to.Revision++
+	f.to.Yielded = f.to.Yielded && f.to.Paired()
 	return f.change(ctx, f.g, f.to, "the group follows "+joined(f.source.Addresses))
 }

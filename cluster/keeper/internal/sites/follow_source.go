@@ -28,7 +28,9 @@ type following struct {
 	source site.Source
 	other  report  // of a source that is a fleet
 	main   clients // of that fleet
-	guest  *route  // set if an invitation is still to be spent
+	here   clients
+	found  site.Inspection
+	guest  *route // set if an invitation is still to be spent
 }
 
 // findSource fills in the source and its record, and changes nothing.

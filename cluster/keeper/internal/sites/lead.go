@@ -29,14 +29,16 @@ func (s *Sites) Lead(ctx context.Context, term uint64) {
 			}
 			tended[g.Name] = true
 			for what, round := range map[string]duty{
-				"calling the other site":       (&link{Sites: s, term: term, pauses: promotionPauses}).round,
-				"promoting this site":          s.move,
-				"giving agents their source":   s.deliver,
-				"saving the extra writes":      s.saveExtra,
-				"watching the former source":   s.watchOutside,
-				"watching the source's events": s.watchEvents,
-				"recording a divergence":       s.recordDivergence,
-				"comparing the sites":          s.watchClients,
+				"calling the other site":                    (&link{Sites: s, term: term, pauses: promotionPauses}).round,
+				"promoting this site":                       s.move,
+				"giving agents their source":                s.deliver,
+				"saving the extra writes":                   s.saveExtra,
+				"watching the former source":                s.watchOutside,
+				"watching the source's events":              s.watchEvents,
+				"recording a divergence":                    s.recordDivergence,
+				"following the source's settings and users": s.keepFollowing,
+				"returning to the former source":            s.watchReturn,
+				"comparing the sites":                       s.watchClients,
 			} {
 				loops.Go(func() { s.repeat(ctx, g.Name, what, round) })
 			}

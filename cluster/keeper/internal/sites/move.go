@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/clip"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/site"
 )
 
@@ -38,6 +39,7 @@ func (s *Sites) move(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (t
 func (s *Sites) advance(ctx context.Context, state *fsm.State, g *fsm.HostGroup) error {
 	move, m := g.Site.Move, s.recall(g.Name)
 	lost, late := move.MayBeLost != "", time.Duration(s.now()-move.Until)
+	waited := time.Duration(s.now() - int64(move.ID)) // the id is the time of the request
 	change := fsm.SiteChange{From: g.Site.Epoch, To: g.Site.Epoch + 1, Move: move.ID, MayBeLost: move.MayBeLost}
 	if open := state.Switch(g.OpenSwitch); open != nil && open.Kind == fsm.KindPromote {
 		if lost && open.Site.Move != move.ID && open.Abort == "" {
@@ -53,8 +55,8 @@ func (s *Sites) advance(ctx context.Context, state *fsm.State, g *fsm.HostGroup)
 	case move.Asks:
 		return s.giveUp(ctx, g, fmt.Sprintf("the other site has not given up the right to write within %s (%s); if it has done so unheard, "+
 			"this site opens at the next contact", moveTime, cmp.Or(m.silence, "`zeroctl status` there says why")))
-	case late > 0:
-		return s.giveUp(ctx, g, fmt.Sprintf("nothing has changed, because the move could not begin within %s: %s", moveTime, cmp.Or(m.waits, "the keepers had no leader")))
+	case late > 0, waited > moveTime && !s.progress(g).Receiving: // only a standby that catches up gets more time
+		return s.giveUp(ctx, g, fmt.Sprintf("nothing has changed, because the move could not begin within %s: %s", max(waited.Truncate(time.Minute), moveTime), cmp.Or(m.waits, "the keepers had no leader")))
 	case g.OpenSwitch != "":
 		s.waitFor(g, "switch "+g.OpenSwitch+" is open")
 		return nil
@@ -89,7 +91,7 @@ func (s *Sites) askForRight(ctx context.Context, g *fsm.HostGroup, change fsm.Si
 		return api.Errorf(api.NotReady, "%s", words(err)) // it passed when the operator asked
 	}
 	to := g.Site
-	to.Move.Asks = true
+	to.Move.Asks, to.Move.Until = true, min(to.Move.Until, s.now()+int64(moveTime))
 	return s.change(ctx, g, to, "")
 }
 
@@ -99,11 +101,15 @@ func (s *Sites) moveIn(ctx context.Context, state *fsm.State, g *fsm.HostGroup, 
 	if !position.OfPrimary(beat.Position, beat.Applied).Covers(final.Position()) {
 		return api.Errorf(api.NotReady, "%s", cmp.Or(s.progress(g).Problem, "this group has not applied "+position.Text(final.Position())+" yet"))
 	}
-	found, err := s.inspectStill(ctx, state, g)
+	found, err := s.inspectStill(ctx, state, g, site.InspectOrder{Since: g.Site.Outside.State})
 	if err != nil {
 		return err
 	}
-	if !position.State(found.State).Equal(final) {
+	now := position.State(found.State)
+	if found.Housekeeping != "" {
+		now, final = now.Without(found.Housekeeping), final.Without(found.Housekeeping)
+	}
+	if !now.Equal(final) {
 		return refused("the source has moved on to %s despite read_only: stop what writes there, and repeat the command", position.Brief(found.Position))
 	}
 	change.After = fsm.Position{GTIDPos: found.Position, GTIDState: found.State}
@@ -123,4 +129,18 @@ func (s *Sites) giveUp(ctx context.Context, g *fsm.HostGroup, why string) error 
 
 func (s *Sites) waitFor(g *fsm.HostGroup, what string) {
 	s.remember(g.Name, func(m *memory) { m.waits = what })
+}
+
+// WithoutHousekeeping judges what a standby has received since its outside source was found still. A source that cannot be asked
+// excuses nothing.
+func (s *Sites) WithoutHousekeeping(ctx context.Context, g *fsm.HostGroup, extra gtid.Set) gtid.Set {
+	var found site.Inspection
+	source, err := s.Source(s.Env.Store.State(), g)
+	if err == nil {
+		found, err = s.inspect(ctx, g, source, site.InspectOrder{Since: g.Site.Outside.State})
+	}
+	if err != nil || found.Housekeeping == "" {
+		return extra
+	}
+	return extra.Without(found.Housekeeping)
 }

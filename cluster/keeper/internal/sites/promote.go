@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	plannedReason = "planned move between sites"
-	stillTime     = time.Second
+	plannedReason  = "planned move between sites"
+	stillTime      = time.Second
+	longestCatchUp = 24 * time.Hour
 )
 
 // promote checks and records an operator's request. The leader's loops carry it out.
@@ -62,7 +63,11 @@ func (s *Sites) promote(ctx context.Context, c *rpc.Request[site.PromoteRequest]
 		return plan, err
 	}
 	s.waitFor(g, "")
-	to.Move.Until = s.now() + int64(moveTime)
+	patience := moveTime
+	if !req.SourceLost {
+		patience = max(moveTime, time.Duration(min(req.WaitMS, longestCatchUp.Milliseconds()))*time.Millisecond)
+	}
+	to.Move.Until = s.now() + int64(patience)
 	return plan, s.change(ctx, g, to, "an operator asks for this site's promotion")
 }
 
@@ -108,8 +113,12 @@ func (s *Sites) planMove(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	if err != nil {
 		return plan, err
 	}
-	here.differences(there, true).addTo(&plan)
-	return plan, here.checkPasswords(there)
+	d := here.differences(there, true)
+	here.takeUsers(&plan, d)
+	if here.follows {
+		err = d.refusal(g.Name)
+	}
+	return plan, cmp.Or(err, here.checkPasswords(there))
 }
 
 // silentTo reports whether the other site's calls keep failing. Its last one may have met an election here.
@@ -126,7 +135,7 @@ func (s *Sites) silentTo(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 }
 
 func (s *Sites) planMoveIn(ctx context.Context, state *fsm.State, g *fsm.HostGroup, to *fsm.Site) (plan site.Plan, _ error) {
-	found, err := s.inspectStill(ctx, state, g)
+	found, err := s.inspectStill(ctx, state, g, site.InspectOrder{Settings: true})
 	if why := found.NeedsCopy; why != "" { // before the operator stops the source's writes in vain
 		return plan, refused("this group cannot catch up (%s): `zeroctl site follow %s` copies it again", why, g.Name)
 	}
@@ -142,7 +151,12 @@ func (s *Sites) planMoveIn(ctx context.Context, state *fsm.State, g *fsm.HostGro
 		"check again that the source is read-only and has not moved",
 		"stop replicating, and open this group",
 	}
-	plan.Warnings = cautions(found)
+	plan.Warnings = cautions(found, found.Obstacles...)
+	here, err := s.clients(state, g)
+	if err != nil {
+		return plan, err
+	}
+	here.takeSettings(&plan, g, found, false)
 	off := noteOutsideEvents(to, found)
 	s.planEvents(&plan, g, *to, off)
 	return plan, nil
@@ -158,12 +172,13 @@ func cautions(found site.Inspection, lines ...string) []string {
 }
 
 // inspectStill demands that an outside source takes no writes.
-func (s *Sites) inspectStill(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (site.Inspection, error) {
+func (s *Sites) inspectStill(ctx context.Context, state *fsm.State, g *fsm.HostGroup, order site.InspectOrder) (site.Inspection, error) {
 	source, err := s.Source(state, g)
 	if err != nil {
 		return site.Inspection{}, err
 	}
-	found, err := s.inspect(ctx, g, source, stillTime)
+	order.StillMS = stillTime.Milliseconds()
+	found, err := s.inspect(ctx, g, source, order)
 	switch at := g.Site.Outside.Addresses; {
 	case err != nil:
 		return found, api.Errorf(api.NotReady, "%s; if the source is lost, add --source-lost", words(uninspected(g, err)))
@@ -188,7 +203,7 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	var err error
 	source, unknown := s.Source(state, g) // restored keepers may lack it
 	if unknown == nil {
-		found, err = s.inspect(ctx, g, source, 0)
+		found, err = s.inspect(ctx, g, source, site.InspectOrder{})
 	}
 	asking.Wait()
 	switch {
@@ -198,7 +213,7 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 	case err != nil && !has(err, api.NotReady) && !has(err, api.Deadline):
 		return plan, uninspected(g, err)
 	}
-	if silence := min(time.Since(s.recall(g.Name).heard), s.Presence.Age()); g.Site.Yielded && silence < offerEnded { // R48
+	if silence := min(time.Since(s.recall(g.Name).heard), s.Presence.Age()); g.Site.Yielded && g.Site.Paired() && silence < offerEnded { // R48
 		return plan, refused("the other site has the right to write, and may still open during the next %.0f s, even without the link: "+
 			"wait, make sure that it has not opened, and repeat the command. If it answers, leave out --source-lost", (offerEnded-silence).Seconds()+0.5)
 	}

@@ -33,7 +33,10 @@ type Needs struct {
 		CheckRole(ctx context.Context, group, kind string, change fsm.SiteChange) error
 		StartRole(ctx context.Context, term uint64, group, kind string, change fsm.SiteChange, by, reason string) (id string, err error)
 	}
-	Copies interface {
+	// Edit is keeper.Config.FollowSource, and may be nil. Publish makes its result live.
+	Edit    func(document, group string, plan site.Plan) (string, error)
+	Publish func(ctx context.Context, content, expect, comment string) error
+	Copies  interface {
 		LostCopy(*fsm.State, *fsm.HostGroup) bool
 		CheckCopy(ctx context.Context, state *fsm.State, g *fsm.HostGroup, how site.Copy) error
 		StartCopy(ctx context.Context, term uint64, group string, how site.Copy, by string) (id string, err error)
@@ -61,7 +64,11 @@ type memory struct {
 	silence  string    // why the last call failed
 
 	compared  comparison
-	scheduler string // the primary's event_scheduler, outside of switches
+	published string    // the last document that following the source has made
+	excused   time.Time // when the former source's housekeeping was last recorded
+	returned  bool      // the former source has all writes, after a return
+	enable    []string  // the statements that start its events
+	scheduler string    // the primary's event_scheduler, outside of switches
 
 	refusal     refusal
 	waits       string // what a promotion waits for
@@ -82,6 +89,7 @@ func (s *Sites) Handlers() wire.Handlers {
 		api.SiteInvite:  rpc.Handle(s.invite, group),
 		api.SiteFollow:  rpc.Handle(s.follow, group),
 		api.SitePromote: rpc.Handle(s.promote, group),
+		api.SiteReturn:  rpc.Handle(s.giveBack, group),
 		api.SiteForget:  rpc.Handle(s.forget, group),
 		api.SiteCall:    rpc.Handle(s.answer, []string{"hostGroup", "sealed"}),
 	}

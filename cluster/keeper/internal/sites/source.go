@@ -17,6 +17,7 @@ import (
 const (
 	orderTime   = 3 * time.Second
 	inspectTime = 20 * time.Second
+	surveyTime  = 55 * time.Second // zeroctl waits for a minute
 )
 
 // Source returns where a group replicates from while it is a standby, with the password.
@@ -54,9 +55,9 @@ func (s *Sites) withPassword(state *fsm.State, g *fsm.HostGroup, source site.Sou
 }
 
 // forAgents returns the source that a primary would follow as soon as it is a standby's. So it is none for data that may need a
-// copy first, and never the outside source that a main site has left.
+// copy first, and never the outside source that a main site has left, or that still catches up with it.
 func forAgents(g *fsm.HostGroup) site.Source {
-	if g.AwaitsCopy() || g.Site.Role == fsm.SiteFrozen || g.Site.Writes() && !g.Site.Paired() {
+	if g.AwaitsCopy() || g.Site.Role == fsm.SiteFrozen || !g.Site.Paired() && (g.Site.Writes() || g.Site.Yielded) {
 		return site.Source{}
 	}
 	return sourceOf(g.Name, g.Site)
@@ -103,9 +104,15 @@ func (s *Sites) deliver(ctx context.Context, state *fsm.State, g *fsm.HostGroup)
 }
 
 // inspect has the primary's agent log in to a source. The code NotReady means that the source does not answer.
-func (s *Sites) inspect(ctx context.Context, g *fsm.HostGroup, source site.Source, still time.Duration) (found site.Inspection, _ error) {
-	order := site.InspectOrder{SourceOrder: site.SourceOrder{HostGroup: g.Name, Source: source}, StillMS: still.Milliseconds()}
-	err := s.orderPrimary(ctx, g, api.SiteInspectSource, order, &found)
+func (s *Sites) inspect(ctx context.Context, g *fsm.HostGroup, source site.Source, order site.InspectOrder) (found site.Inspection, _ error) {
+	order.SourceOrder = site.SourceOrder{HostGroup: g.Name, Source: source}
+	limit := inspectTime
+	if order.Survey != nil {
+		limit = surveyTime
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := s.Connections.OrderAgent(ctx, g.Datasources[g.Writable], api.SiteInspectSource, nil, order, &found)
 	return found, err
 }
 

@@ -3,6 +3,7 @@ package sites
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
@@ -76,6 +77,9 @@ func (s *Sites) View(state *fsm.State, g *fsm.HostGroup) *api.Site {
 		Outside: !record.Paired(), Source: sourceOf(g.Name, record).Addresses, Keepers: listed(record.Peer.Addresses.Keepers),
 		Moving: s.moving(state, g), MayBeLost: record.MayBeLost, Extra: record.Outside.Extra, ExtraFile: record.Extra.File,
 	}
+	if v.Returned = returns(g) && m.returned; v.Returned {
+		v.OpenWith = slices.Concat([]string{"STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL read_only = 0"}, m.enable, []string{"SET GLOBAL event_scheduler = ON"})
+	}
 	if record.Role == fsm.SiteFrozen {
 		v.Extra = record.Extra.GTIDs
 	}
@@ -125,6 +129,8 @@ func (s *Sites) moving(state *fsm.State, g *fsm.HostGroup) string {
 	switch open := state.Switch(g.OpenSwitch); {
 	case open != nil && open.ChangesRole():
 		return fmt.Sprintf("switch %s (%s) is %s", open.ID, open.Kind, open.State)
+	case returns(g) && !g.Site.Moves():
+		return m.returning(g)
 	case offered(g, m.other) && m.waits != "":
 		return fmt.Sprintf("no site is writable, and the promotion is tried again (%s); `zeroctl site promote %s` at the other site opens that one", m.waits, g.Name)
 	case offered(g, m.other):

@@ -28,6 +28,8 @@ type Needs struct {
 	ReplayHolds ReplayHolds
 	// OfferHolds fails if the other site's consent to a promotion is too old. The keeper sets it before the first term.
 	OfferHolds func(*fsm.HostGroup) error
+	// WithoutHousekeeping takes from some transactions of an outside source those of its provider. The keeper sets it likewise.
+	WithoutHousekeeping func(context.Context, *fsm.HostGroup, gtid.Set) gtid.Set
 }
 
 // ReplayHolds says whether new writes wait for replays: see [fleet.ReplayHolds].

@@ -70,7 +70,7 @@ func (d *driver) awaitPosition(ctx context.Context, address, want string, has fu
 // secureTurn is the step catching-up of a demotion or promotion.
 func (d *driver) secureTurn(ctx context.Context, s *fsm.Switch) outcome {
 	g, second := d.Env.Store.State().Group(s.Group), ""
-	err := d.checkTurn(g, s)
+	err := d.checkTurn(ctx, g, s)
 	if err == nil && !d.survey.mayTurnAlone(g) {
 		second, err = d.awaitSecond(ctx, g, s)
 	}
@@ -87,7 +87,7 @@ func (d *driver) secureTurn(ctx context.Context, s *fsm.Switch) outcome {
 }
 
 // checkTurn judges the fenced primary's position.
-func (d *driver) checkTurn(g *fsm.HostGroup, s *fsm.Switch) error {
+func (d *driver) checkTurn(ctx context.Context, g *fsm.HostGroup, s *fsm.Switch) error {
 	if g == nil || s.Position.GTIDPos == "" { // a lease's end proves no position
 		return api.Errorf(api.FenceFailed, "%s did not confirm its fence with a position, so the site keeps its role: try again once the group has a working primary", s.FromAddress)
 	}
@@ -100,7 +100,11 @@ func (d *driver) checkTurn(g *fsm.HostGroup, s *fsm.Switch) error {
 	if s.Kind == fsm.KindDemote || sourceLost(s) {
 		return nil
 	}
-	switch lacks, extra := compareTurn(s.Position, s.Site.After); {
+	lacks, extra := compareTurn(s.Position, s.Site.After)
+	if !extra.Empty() && !g.Site.Paired() {
+		extra = d.WithoutHousekeeping(ctx, g, extra)
+	}
+	switch {
 	case lacks.Err() != nil || extra.Err() != nil:
 		return api.Errorf(api.BinlogInconsistent, "%s cannot be compared with its source's final position: %v", s.FromAddress, cmp.Or(lacks.Err(), extra.Err()))
 	case !extra.Empty():
