@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/disks"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
 	"github.com/zerokeeper/zero/cli/internal/link"
@@ -20,6 +21,7 @@ import (
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -104,6 +106,9 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		Lease: o.lease, LostAfter: o.lostAfter, RemoveAfter: o.removeAfter, SessionIdle: o.sessionIdle, Hooks: o.hooks,
 		Monitor: o.monitoring.config(o.data, o.diskReserve), DataDir: o.data, RehearseEvery: o.rehearse, StartEvents: true, Trust: o.network.Trust,
 		JoinCA: o.network.JoinCA, Disks: meter.Report, Trends: o.monitoring.trends, OtherSites: otherSites,
+		FollowSource: func(document, group string, plan site.Plan) (string, error) {
+			return confedit.Follow(group, plan)(document)
+		},
 	})
 	if err != nil {
 		return errors.Join(err, node.Close(ctx))

@@ -27,6 +27,8 @@ type clientPorts struct {
 	server  *mysql.Server
 	revoked func() error
 	listen  func(context.Context) ([]net.Listener, error)
+	// keepReader opens or closes the reader port, which also depends on the edition.
+	keepReader func(open bool)
 
 	listeners []net.Listener // nil: closed
 	accepting sync.WaitGroup
@@ -47,6 +49,7 @@ func (d *clientPorts) part(ctx context.Context, succeeds bool) reload.Part {
 			}
 			d.closeIfRevoked()
 			d.accept(ctx)
+			d.keepReader(d.listeners != nil)
 			watching, cancel := context.WithCancel(ctx)
 			var running sync.WaitGroup
 			running.Go(func() { d.watch(watching, ctx) })
@@ -92,6 +95,7 @@ func (d *clientPorts) close() {
 		_ = ln.Close() // a listener has nothing to flush
 	}
 	d.listeners = nil
+	d.keepReader(false)
 	d.accepting.Wait()
 }
 
@@ -136,5 +140,6 @@ func (d *clientPorts) watch(ctx, serving context.Context) {
 				d.accept(serving)
 			}
 		}
+		d.keepReader(d.listeners != nil)
 	}
 }

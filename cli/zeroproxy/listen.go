@@ -19,9 +19,7 @@ func (o *options) listen(ctx context.Context) (listeners []net.Listener, err err
 			}
 		}
 	}()
-	tcp := net.ListenConfig{KeepAlive: -1} // mysql.Server sets its own keep-alive on each connection
-	tcp.SetMultipathTCP(false)             // it cannot delay new clients while the service address moves
-	ln, err := o.process.Listen("mysql "+o.mysql, func() (net.Listener, error) { return tcp.Listen(ctx, "tcp", o.mysql) })
+	ln, err := o.process.Listen("mysql "+o.mysql, func() (net.Listener, error) { return listenTCP(ctx, o.mysql) })
 	if err != nil {
 		return nil, fmt.Errorf("listen for MySQL clients: %w", err)
 	}
@@ -37,6 +35,12 @@ func (o *options) listen(ctx context.Context) (listeners []net.Listener, err err
 		return listeners, err
 	}
 	return append(listeners, ln), nil
+}
+
+func listenTCP(ctx context.Context, address string) (net.Listener, error) {
+	tcp := net.ListenConfig{KeepAlive: -1} // mysql.Server sets its own keep-alive on each connection
+	tcp.SetMultipathTCP(false)             // it cannot delay new clients while the service address moves
+	return tcp.Listen(ctx, "tcp", address)
 }
 
 func (o *options) listenSocket(ctx context.Context) (net.Listener, error) {

@@ -76,6 +76,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 	})
 	running.Go(func() { p.Run(linked, client) })
 	ports := &clientPorts{log: env.Log, proxy: p, server: server, revoked: o.network.Revoked, listen: o.listen, listeners: listeners}
+	ports.keepReader = func(open bool) { o.keepReaderPort(linked, server, open && p.ExtraPorts()) }
 	o.process.Add(o.addressPart(linked, ports))
 	o.process.Add(ports.part(linked, o.process.Succeeds()))
 	o.process.Add(reload.Part{Export: server.ExportPasswords, Import: server.ImportPassword})

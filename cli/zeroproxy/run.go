@@ -45,7 +45,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		ID: o.name, Cluster: o.cluster, Address: o.advertise, DataDir: o.data, Version: daemon.Version, Dev: o.dev, Logger: env.Log.Named("proxy"),
 		ReadSecretFile: passwords.Read, StoreSecret: passwords.Store, RehearseEvery: o.rehearse, Locked: true, Successor: o.process.Succeeds(),
 		Accounts: o.localAccounts,
-		Behind:   o.behind, Addresses: o.address.Exchange,
+		Behind:   o.behind, Addresses: o.address.Exchange, ReaderPort: o.readerState,
 	})
 	if err != nil {
 		return final(err)

@@ -36,7 +36,9 @@ func addressCommand() *cobra.Command {
 func (o *options) addressPart(ctx context.Context, d *clientPorts) reload.Part {
 	return o.address.Part(floating.Proxy{
 		Log: d.log, DataDir: o.data, Advertise: o.advertise, Bound: d.listeners[0].Addr(), Process: o.process, Dismiss: d.server.Dismiss,
-		Serve: func(ln net.Listener) { _ = d.server.Serve(ctx, ln) }, // it ends only with its listener
+		Serve:  func(ln net.Listener) { _ = d.server.Serve(ctx, ln) }, // it ends only with its listener
+		Reader: o.readerAddress(), ExtraPorts: d.proxy.ExtraPorts, BesidePrimary: d.proxy.BesidePrimary,
+		ServeReaders: func(ln net.Listener) { _ = d.server.ServeReaders(ctx, ln) },
 		Fitness: func() int {
 			if d.revoked() != nil || d.proxy.PortClosed() {
 				return 0

@@ -22,10 +22,11 @@ func TestTheNetworkPolicyOpensOnlyWhatIsNamed(t *testing.T) {
 	objects := render(t, "zero", allOptions)
 	expect(t, objects["Service proxy"], map[string]any{"spec loadBalancerSourceRanges": []any{"192.0.2.0/24"}})
 	const own = "{from: [{podSelector: {matchLabels: {app.kubernetes.io/name: zero, app.kubernetes.io/instance: zero}}}]}"
+	const clients = ", {from: [{podSelector: {}}, {ipBlock: {cidr: 192.0.2.0/24}}, {ipBlock: {cidr: 10.9.0.0/16}}], ports: [{port: %d}]}"
 	const metrics = ", {from: [{namespaceSelector: {}}], ports: [{port: %d}]}"
 	for component, others := range map[string]string{
 		"keeper": ", {from: [{ipBlock: {cidr: 10.9.0.0/16}}], ports: [{port: 7001}]}" + fmt.Sprintf(metrics, 7101), "db": fmt.Sprintf(metrics, 7301), "console": "",
-		"proxy": ", {from: [{podSelector: {}}, {ipBlock: {cidr: 192.0.2.0/24}}, {ipBlock: {cidr: 10.9.0.0/16}}], ports: [{port: 3306}]}" + fmt.Sprintf(metrics, 7201),
+		"proxy": fmt.Sprintf(clients, 3306) + fmt.Sprintf(clients, 6034) + fmt.Sprintf(metrics, 7201),
 	} {
 		expect(t, objects["NetworkPolicy "+component], map[string]any{"spec ingress": parse(t, "["+own+others+"]")})
 	}

@@ -108,3 +108,21 @@ func keyValue(value string) string {
 	}
 	return quote(value)
 }
+
+// Follow gives a standby the settings and the users' keys of a plan.
+func Follow(group string, plan site.Plan) Edit {
+	note := edit(func(d *document, _ *conf.Config) error {
+		if plan.Followed != nil {
+			d.lines = plan.Followed.NoteIn(d.lines, group)
+		}
+		return nil
+	})
+	return func(text string) (_ string, err error) {
+		for _, step := range []Edit{SetSettings(group, plan.Settings), TakeEntries(group, plan.Users), note} {
+			if text, err = step(text); err != nil {
+				return "", err
+			}
+		}
+		return text, nil
+	}
+}

@@ -11,21 +11,12 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/fit"
 	"github.com/zerokeeper/zero/transport/tuning"
 )
 
-const (
-	// nativePassword is MySQL 8.4's option for that plugin. No variable shows it, so readVariables adds one.
-	nativePassword = "mysql_native_password"
-	// shownLength is where SHOW VARIABLES may cut a value.
-	shownLength = 1023
-)
-
-// inherited are options that clients notice, and that a host group cannot set. A joining server takes them from its primary.
-var inherited = strings.Fields(`init_connect local_infile require_secure_transport skip_name_resolve max_user_connections max_connect_errors
-	max_password_errors default_password_lifetime disconnect_on_expired_password mandatory_roles activate_all_roles_on_login partial_revokes
-	default_authentication_plugin default_storage_engine max_join_size max_binlog_cache_size max_binlog_stmt_cache_size
-	completion_type xa_detach_on_prepare restrict_fk_on_non_standard_key secure_file_priv ft_stopword_file innodb_ft_server_stopword_table ` + nativePassword)
+// shownLength is where SHOW VARIABLES may cut a value.
+const shownLength = 1023
 
 var (
 	plainText = regexp.MustCompile(`^[ -~\t\r\n]*$`)
@@ -54,9 +45,9 @@ func (s session) readVariables(ctx context.Context) (Variables, error) {
 	if err != nil || !strings.HasPrefix(v["version"], "8.") {
 		return v, err
 	}
-	rows, err = s.query(ctx, "SELECT IF(PLUGIN_STATUS = 'ACTIVE', 'ON', 'OFF') AS value FROM information_schema.PLUGINS WHERE PLUGIN_NAME = '"+nativePassword+"'")
+	rows, err = s.query(ctx, "SELECT IF(PLUGIN_STATUS = 'ACTIVE', 'ON', 'OFF') AS value FROM information_schema.PLUGINS WHERE PLUGIN_NAME = '"+fit.NativePassword+"'")
 	for _, r := range rows {
-		v[nativePassword] = r["value"]
+		v[fit.NativePassword] = r["value"]
 	}
 	return v, err
 }
@@ -76,7 +67,7 @@ func (a Admin) origins(ctx context.Context, v Variables) (tuning.Variables, erro
 func (s *Survey) bequest(ctx context.Context, a Admin, v Variables) error {
 	origins, err := a.origins(ctx, v)
 	var bound, fleeting []string
-	for _, name := range inherited {
+	for _, name := range fit.Inherited() {
 		switch o := origins[name]; {
 		case o.Given && !portable(name, v[name], true):
 			bound = append(bound, name)
@@ -107,7 +98,7 @@ func (s *Server) Inherit(ctx context.Context, a Admin, primary Variables) (Inher
 	if err != nil {
 		return in, err
 	}
-	for _, name := range inherited {
+	for _, name := range fit.Inherited() {
 		want, there := primary[name]
 		has, here := own[name]
 		fleeting := origins[name].Set && !origins[name].Persisted

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/transport/fit"
 )
 
 func TestPortableInitConnect(t *testing.T) {
@@ -29,12 +31,12 @@ func (s loadSite) inherits(t *testing.T) {
 		"default_password_lifetime": "900", "mandatory_roles": "`r`@`%`", "default_storage_engine": "MyISAM", "max_join_size": "4000000000",
 		"max_binlog_cache_size": "1073741824", "max_binlog_stmt_cache_size": "1073741824", "completion_type": "CHAIN", "secure_file_priv": "/absent/",
 	}
-	for _, name := range inherited {
+	for _, name := range fit.Inherited() {
 		if other := map[string]string{"ON": "OFF", "OFF": "ON"}[own[name]]; other != "" {
 			primary[name] = other
 		}
 	}
-	primary[nativePassword] = "ON" // MySQL 8.0 cannot turn it off
+	primary[fit.NativePassword] = "ON" // MySQL 8.0 cannot turn it off
 	in, err := server.Inherit(t.Context(), s.root, primary)
 	must(t, err)
 	if !slices.Equal(in.Left, []string{"max_connect_errors", "secure_file_priv"}) {

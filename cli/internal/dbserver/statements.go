@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/site"
+	"github.com/zerokeeper/zero/transport/tuning"
 )
 
 // zero's accounts have the daemons' default names.
@@ -113,6 +114,7 @@ type Release struct {
 	Managed  bool // semi-sync has zero's endless timeout, and is turned off
 	Detach   bool // forget the source
 	Writable bool
+	Unlist   bool `json:",omitempty"` // zero has set proxy_protocol_networks
 }
 
 // Release makes the server a plain one. Its agent and guard must have ended. The replication account stays while replicas are connected.
@@ -124,6 +126,9 @@ func (a Admin) Release(ctx context.Context, r Release) error {
 	var statements []string
 	if r.Managed {
 		statements = f.turnOff(slices.Concat(semiSyncSource, semiSyncReplica)...)
+	}
+	if r.Unlist {
+		statements = append(statements, "SET GLOBAL "+tuning.ProxyHosts+" = ''")
 	}
 	if f.Standby {
 		channel := f.pick("'", "FOR CHANNEL '") + site.Channel + "'"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/internal/sqlload"
-	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/requiredvars"
+	"github.com/zerokeeper/zero/transport/survey"
 )
 
 // Area is the part of an installation that a Remark is about.
@@ -38,6 +38,7 @@ type Remark struct {
 type Survey struct {
 	Obstacles []Remark `json:"obstacles,omitempty"`
 	Advice    []Remark `json:"advice,omitempty"`
+	ForHosts  bool     `json:"-"` // some accounts need the servers to see each client's address
 }
 
 // Stop adds an obstacle.
@@ -60,9 +61,10 @@ func about(area Area, names []string, format string) []Remark {
 
 // Prospect is what the installation will do with a server.
 type Prospect struct {
-	Restarts bool
-	Proxies  []netip.Addr // as far as they are known
-	ProxyTLS bool
+	Restarts      bool
+	Proxies       []netip.Addr // as far as they are known
+	ProxyTLS      bool
+	ClientAddress bool
 }
 
 // Examine adds what a server's settings, accounts and tables show. It only reads. What it cannot read is an obstacle.
@@ -77,9 +79,12 @@ func (s *Survey) Examine(ctx context.Context, a Admin, f Facts, p Prospect) {
 	if f.Empty() {
 		return
 	}
-	unread(OfTables, s.tables(ctx, a, f))
+	server := survey.Server{Query: a.table, MySQL: f.Flavor() == mysql.MySQL, Proxies: p.Proxies, ProxyTLS: p.ProxyTLS, Ignores: func(user string) bool {
+		return slices.ContainsFunc(f.Readers, func(c Client) bool { return c.User == user }) // replicas use no proxy
+	}}
+	unread(OfTables, s.take(ctx, OfTables, server.Tables, p))
 	if len(f.Sources) == 0 { // a replica has its primary's
-		unread(OfAccounts, s.accounts(ctx, a, f, p))
+		unread(OfAccounts, s.take(ctx, OfAccounts, server.Accounts, p))
 	}
 }
 
@@ -197,27 +202,21 @@ func (s *Survey) asAgent(ctx context.Context, a Admin, f Facts) error {
 		s.unsafe(f, "%s is %s, so a failover could lose the rows that it leaves out: remove it from the option files, and restart the server", name, view.Filters[name])
 	}
 	writers, err := db.Bypass(ctx)
-	s.Advice = append(s.Advice, about(OfAccounts, writers, "read_only does not stop %s, so zero will refuse switchovers: revoke READ_ONLY ADMIN and SUPER")...)
+	s.Advice = append(s.Advice, about(OfAccounts, writers, "read_only does not stop %s, so zero will refuse switchovers: REVOKE SUPER, READ_ONLY ADMIN ON *.* FROM each")...)
 	return err
 }
 
-func (s *Survey) accounts(ctx context.Context, a Admin, f Facts, p Prospect) error {
-	rows, err := a.table(ctx, accounts.Query(f.Flavor() == mysql.MariaDB))
-	if err != nil {
-		return err
-	}
-	list, err := accounts.Parse(rows)
-	if err != nil {
-		return err
-	}
-	var proxies []accounts.Origin
-	for _, ip := range p.Proxies {
-		proxies = append(proxies, accounts.Origin{Addr: ip})
-	}
-	for _, r := range list.Obstacles(proxies, p.ProxyTLS) {
-		if !slices.ContainsFunc(f.Readers, func(c Client) bool { return c.User == r.Account.User }) { // replicas use no proxy
-			s.Advice = append(s.Advice, Remark{OfAccounts, r.Error(), []string{r.Account.String()}})
+// take adds the remarks of package survey, and returns its error.
+func (s *Survey) take(ctx context.Context, area Area, look func(context.Context) ([]survey.Remark, error), p Prospect) error {
+	found, err := look(ctx)
+	for _, r := range found {
+		switch {
+		case r.ForHost && p.ClientAddress:
+		case r.Stops:
+			s.Obstacles = append(s.Obstacles, Remark{area, r.Text, r.Names})
+		default:
+			s.Advice, s.ForHosts = append(s.Advice, Remark{area, r.Text, r.Names}), s.ForHosts || r.ForHost
 		}
 	}
-	return nil
+	return err
 }

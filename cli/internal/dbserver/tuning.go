@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/tuning"
 )
@@ -91,11 +92,51 @@ func (s *Server) keepTuning() error {
 	}
 	var lines []string
 	for name, value := range tuning.ParseFile(text) {
-		lines = append(lines, "loose-"+tuning.Option(name)+` = "`+value+`"`)
+		if name != tuning.ProxyHosts {
+			lines = append(lines, "loose-"+tuning.Option(name)+` = "`+value+`"`)
+		}
 	}
 	slices.Sort(lines)
 	if err := s.setOptions(lines...); err != nil {
 		return err
 	}
 	return os.Remove(s.file(tuning.FileName))
+}
+
+// ListsProxies reports whether the group's option file has proxy_protocol_networks.
+func (s *Server) ListsProxies() (bool, error) {
+	text, err := os.ReadFile(s.file(tuning.FileName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return tuning.ParseFile(text)[tuning.ProxyHosts] != "", err
+}
+
+// ListProxies sets proxy_protocol_networks as the agent will, on a server that has none yet.
+func (s *Server) ListProxies(ctx context.Context, a Admin, hosts string) error {
+	text, err := os.ReadFile(s.file(tuning.FileName))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	values, ceiling := tuning.ParseFile(text), int64(0)
+	if s.Tuning != nil {
+		ceiling = s.Tuning.Ceiling
+	}
+	delete(values, tuning.ProxyHosts)
+	if hosts != "" {
+		values[tuning.ProxyHosts] = hosts
+	}
+	if err := durable.Write(s.file(tuning.FileName), tuning.File(values, ceiling), 0o644); err != nil {
+		return err
+	}
+	return a.Exec(ctx, "SET GLOBAL "+tuning.ProxyHosts+" = '"+hosts+"'")
+}
+
+// PasswordKey returns MySQL's private RSA key, with whose public key clients without TLS encrypt their passwords.
+func (a Admin) PasswordKey(ctx context.Context) (string, error) {
+	v, err := a.AllVariables(ctx)
+	if err != nil {
+		return "", err
+	}
+	return accounts.ReadPasswordKey(v["datadir"], v["caching_sha2_password_private_key_path"])
 }

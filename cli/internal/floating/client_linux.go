@@ -3,7 +3,6 @@ package floating
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math"
 	"net"
@@ -44,6 +43,11 @@ type Proxy struct {
 	Fitness   func() int         // 0: it takes no clients
 	Serve     func(net.Listener) // returns when the listener is closed
 	Dismiss   func()             // closes each session after its transaction
+
+	ExtraPorts    func() bool // the edition has port 3306 and the reader port, and keeps an unused address from the primary
+	BesidePrimary func() bool
+	Reader        string // where the reader port listens; empty: nowhere
+	ServeReaders  func(net.Listener)
 }
 
 // Client is a proxy's part in a service address. Its zero value takes orders, and acts on them once its Part has started.
@@ -51,15 +55,17 @@ type Client struct {
 	proxy Proxy
 	door  door
 
-	mu      sync.Mutex
-	orders  []api.AddressOrder // nil before the first
-	reports []api.AddressReport
+	mu       sync.Mutex
+	orders   []api.AddressOrder // nil before the first
+	reports  []api.AddressReport
+	noReader error // why the reader port is closed at the service address
 
 	// One goroutine at a time has these.
-	last      answer
-	port      net.Listener // at the service address, unless the proxy's own port serves there
-	portAt    netip.AddrPort
-	accepting sync.WaitGroup
+	last       answer
+	port       reload.Port // at the service address, unless the proxy's own port serves there
+	readerPort reload.Port // the same for the reader port
+	hiddenPort reload.Port // gets the clients of port 3306
+	noHidden   error       // why it is closed
 
 	stopCalls, stopWatch func()
 }
@@ -108,7 +114,7 @@ func (c *Client) Part(p Proxy) reload.Part {
 		Start: func() error {
 			stopStoring = repeat(c.restore())
 			_ = c.follow() // takes the predecessor's port; the first call reports a failure
-			stopCalls := repeat(func() { c.call(c.last.Outranked) })
+			stopCalls := repeat(func() { c.call(c.last.Outranked || c.last.Misplaced && c.door.unusedFor() >= lookEvery) })
 			c.stopCalls, c.stopWatch = func() { stopCalls(); stopStoring() }, repeat(c.cutOrphans)
 			return nil
 		},
@@ -116,7 +122,7 @@ func (c *Client) Part(p Proxy) reload.Part {
 		Retire: func() {
 			c.stopCalls()
 			c.delay(false)
-			c.closePort()
+			c.closePorts()
 			c.last = answer{}
 		},
 	}
@@ -172,43 +178,6 @@ func (c *Client) cutOrphans() {
 	}
 }
 
-// follow makes the proxy serve at the ordered address.
-func (c *Client) follow() error {
-	_, live := c.ordered()
-	at, _ := netip.ParseAddrPort(live.Address) // zero without an order
-	c.door.moveTo(at.Addr())
-	c.door.cut(at.Addr())
-	bound, _ := netip.ParseAddrPort(c.proxy.Bound.String()) // that of a TCP port
-	served := bound.Addr().IsUnspecified() && bound.Port() == at.Port()
-	if !at.IsValid() || served || bound.Addr().IsLoopback() || c.proxy.Fitness() == 0 {
-		c.closePort()
-		return nil
-	}
-	if at == c.portAt {
-		return nil
-	}
-	c.closePort()
-	ln, err := c.proxy.Process.Listen(portName(at), func() (net.Listener, error) { return listenAhead(at) })
-	if err != nil {
-		return fmt.Errorf("its proxy cannot open the port: %w", err)
-	}
-	ln = c.Watch(ln)
-	c.port, c.portAt = ln, at
-	c.accepting.Go(func() { c.proxy.Serve(ln) })
-	return nil
-}
-
-func portName(at netip.AddrPort) string { return "service " + at.String() }
-
-func (c *Client) closePort() {
-	if c.port != nil {
-		c.proxy.Process.Forget(portName(c.portAt))
-		_ = c.port.Close() // a listener has nothing to flush
-		c.accepting.Wait()
-		c.port, c.portAt = nil, netip.AddrPort{}
-	}
-}
-
 func (c *Client) delay(on bool) {
 	if err := c.door.delay(on); err != nil && on {
 		c.proxy.Log.Warn("new clients may fail while the service address moves", "error", err)
@@ -241,6 +210,11 @@ func (c *Client) call(release bool) {
 	if fault := errors.Join(unserved, err); fault != nil {
 		a.Reports = reportsOf(orders, api.AddressUnfit, fault.Error())
 	}
+	for i, r := range a.Reports {
+		if _, live := c.ordered(); r.Address == live.Address {
+			a.Reports[i].No3306 = c.why3306IsClosed(w, a, r.No3306)
+		}
+	}
 	c.last = a
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -249,14 +223,18 @@ func (c *Client) call(release bool) {
 
 func (c *Client) wish(orders []api.AddressOrder) wish {
 	own, _ := netip.ParseAddrPort(c.proxy.Advertise) // zero for a name
-	return wish{Orders: orders, Own: own.Addr(), Fitness: byte(min(c.proxy.Fitness(), math.MaxUint8))}
+	extra := c.proxy.ExtraPorts()
+	return wish{
+		Orders: orders, Own: own.Addr(), Fitness: byte(min(c.proxy.Fitness(), math.MaxUint8)),
+		Redirect: extra && c.noHidden == nil, BesidePrimary: extra && c.proxy.BesidePrimary(),
+	}
 }
 
 // Leave passes the address on before the proxy stops. If no other host could take it, it stays, and its sessions drain like all others.
 func (c *Client) Leave() {
 	c.stopCalls()
 	defer c.stopWatch()
-	defer c.closePort()
+	defer c.closePorts()
 	if c.last.Passable {
 		c.proxy.Log.Info("passing the service address to another host", "sessions", c.door.open())
 		c.delay(true)
@@ -267,7 +245,9 @@ func (c *Client) Leave() {
 			c.call(true)
 		}
 	} else if orders, _ := c.ordered(); len(c.last.Reports) > 0 && !ipOf(c.proxy.Bound).IsLoopback() {
-		_, _ = exchange(wish{Orders: orders}) // otherwise the silence says so
+		w := c.wish(orders)
+		w.Fitness = 0
+		_, _ = exchange(w) // otherwise the silence says so
 	}
 }
 

@@ -8,6 +8,7 @@
 //	2  the fitness of the sender's proxy
 //	3  0
 //	4  1: its keepalived stands by; 2: it holds the address; otherwise 0
-//	5  three times 0
+//	5  1: it has a primary, and so prefers not to hold an unused address; otherwise 0
+//	6  two times 0
 //	8  the service address, in 16 bytes
 package floating

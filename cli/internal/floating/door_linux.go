@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+	"time"
 )
 
 // ipv6MinHopCount is IPV6_MINHOPCOUNT.
@@ -19,6 +20,7 @@ type door struct {
 	ip       netip.Addr
 	ports    []*net.TCPListener
 	conns    []*net.TCPConn
+	used     time.Time // when the last one arrived
 	delaying bool
 	delayed  bool // at any time
 }
@@ -51,7 +53,7 @@ func (w watchedPort) Accept() (net.Conn, error) {
 		_ = demandTTL(conn, 0) // it may have inherited the option, unless its kind of socket has none
 	}
 	if ipOf(conn.LocalAddr()) == d.ip {
-		d.conns = append(d.conns, conn)
+		d.conns, d.used = append(d.conns, conn), time.Now()
 	}
 	return conn, nil
 }
@@ -93,6 +95,13 @@ func (d *door) open() int {
 	defer d.mu.Unlock()
 	d.conns = slices.DeleteFunc(d.conns, isClosed)
 	return len(d.conns)
+}
+
+// unusedFor returns the time since the last connection has arrived.
+func (d *door) unusedFor() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return time.Since(d.used)
 }
 
 // cut ends the connections, except those at these addresses. Their sessions then roll back.

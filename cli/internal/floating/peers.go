@@ -31,13 +31,18 @@ const (
 )
 
 type greeting struct {
-	fitness byte
-	role    role
+	fitness       byte
+	role          role
+	besidePrimary bool
 }
 
 func (g greeting) encode(ip netip.Addr) []byte {
 	address := ip.As16()
-	return append([]byte{0x30, 0, g.fitness, 0, byte(g.role), 0, 0, 0}, address[:]...)
+	packet := append([]byte{0x30, 0, g.fitness, 0, byte(g.role), 0, 0, 0}, address[:]...)
+	if g.besidePrimary {
+		packet[5] = 1
+	}
+	return packet
 }
 
 // decodeGreeting accepts only greetings about ip. A later release may append to them.
@@ -45,7 +50,7 @@ func decodeGreeting(packet []byte, ip netip.Addr) (_ greeting, ok bool) {
 	if len(packet) < 24 || packet[0] != 0x30 || packet[1] != 0 || [16]byte(packet[8:24]) != ip.As16() {
 		return greeting{}, false
 	}
-	return greeting{packet[2], role(packet[4])}, true
+	return greeting{packet[2], role(packet[4]), packet[5] == 1}, true
 }
 
 // peer has the times that are left, and for how long it has been fitter than this host.
@@ -102,13 +107,18 @@ func (ps peers) that(match func(peer) bool) []netip.Addr {
 func (ps peers) any(match func(peer) bool) bool { return len(ps.that(match)) > 0 }
 
 // priority decides who takes a free address: a host whose proxy can write. Its place among its peers keeps two from taking it
-// at the same moment.
+// at the same moment. A host with a primary comes last.
 //
 // It also decides which of two holders keeps the address after a gap: the one that the clients have been using. That is the one
 // that has kept hearing a peer, then the established one. Fitness comes last, because a gap at the primary lowers everyone else's.
-func (ps peers) priority(own netip.Addr, fitness byte, held, inTouch time.Duration) int {
-	place, _ := slices.BinarySearchFunc(ps.that(peer.isKnown), own, netip.Addr.Compare)
-	fit, early, claim := int(min(fitness, 2)), max(3-place, 0), 0
+func (ps peers) priority(own netip.Addr, g greeting, held, inTouch time.Duration) int {
+	place := 0
+	for ip, p := range ps {
+		if alike := p.besidePrimary == g.besidePrimary; p.isKnown() && (alike && ip.Less(own) || !alike && g.besidePrimary) {
+			place++
+		}
+	}
+	fit, early, claim := int(min(g.fitness, 2)), max(3-place, 0), 0
 	if held > 0 && inTouch >= rejoined {
 		claim += 2
 	}

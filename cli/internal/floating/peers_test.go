@@ -14,7 +14,7 @@ func TestHolderYieldsOnlyToALastinglyFitterSpare(t *testing.T) {
 		own    byte
 		other  *greeting // nil: silent
 	}
-	ready, unready := &greeting{2, standsBy}, &greeting{1, standsBy}
+	ready, unready := &greeting{fitness: 2, role: standsBy}, &greeting{fitness: 1, role: standsBy}
 	for name, c := range map[string]struct {
 		spans []span
 		want  bool
@@ -22,9 +22,9 @@ func TestHolderYieldsOnlyToALastinglyFitterSpare(t *testing.T) {
 		"all are ready":                   {[]span{{time.Minute, 2, ready}}, false},
 		"leases end and return in turn":   {[]span{{3 * time.Second, 1, ready}, {time.Minute, 1, unready}, {3 * time.Second, 1, ready}}, false},
 		"the fitter host falls silent":    {[]span{{time.Second, 1, ready}, {time.Minute, 1, nil}}, false},
-		"the fitter host runs no VRRP":    {[]span{{time.Minute, 1, &greeting{2, off}}}, false},
+		"the fitter host runs no VRRP":    {[]span{{time.Minute, 1, &greeting{fitness: 2, role: off}}}, false},
 		"only the holder has no lease":    {[]span{{patience, 1, ready}}, true},
-		"the holder lacks one host group": {[]span{{patience, 2, &greeting{3, standsBy}}}, true},
+		"the holder lacks one host group": {[]span{{patience, 2, &greeting{fitness: 3, role: standsBy}}}, true},
 	} {
 		ps, yields := peers{}, false
 		for _, s := range c.spans {
@@ -53,13 +53,25 @@ func TestPriorities(t *testing.T) {
 	} {
 		for fitness := range byte(3) {
 			for _, own := range []netip.Addr{second, first} {
-				got := ps.priority(own, fitness, c.held, c.inTouch)
+				got := ps.priority(own, greeting{fitness: fitness}, c.held, c.inTouch)
 				if got <= below || got > 253 {
 					t.Errorf("%s with fitness %d after %v: %d, after %d", own, fitness, c, got, below)
 				}
 				below = got
 			}
 		}
+	}
+}
+
+func TestHostOfThePrimaryTakesAFreeAddressLast(t *testing.T) {
+	primary, replica := greeting{fitness: 2, role: standsBy, besidePrimary: true}, greeting{fitness: 2, role: standsBy}
+	atFirst, atSecond := peers{}, peers{}
+	atFirst.know(second)
+	atFirst.hear(second, replica)
+	atSecond.know(first)
+	atSecond.hear(first, primary)
+	if p, r := atFirst.priority(first, primary, 0, time.Hour), atSecond.priority(second, replica, 0, time.Hour); p >= r {
+		t.Errorf("the primary's host has the priority %d, and the replica's %d", p, r)
 	}
 }
 
@@ -72,7 +84,7 @@ func TestIsHostOf(t *testing.T) {
 }
 
 func FuzzDecodeGreeting(f *testing.F) {
-	f.Add(greeting{2, holds}.encode(serviceIP))
+	f.Add(greeting{fitness: 2, role: holds}.encode(serviceIP))
 	f.Add([]byte{0x31, 200, 171, 1, 0, 50, 0, 0, 10, 0, 0, 100})
 	f.Fuzz(func(t *testing.T, packet []byte) {
 		g, ok := decodeGreeting(packet, serviceIP)

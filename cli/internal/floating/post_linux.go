@@ -33,7 +33,8 @@ type post struct {
 	fault  error
 
 	start     trialStart
-	bypass    bypass
+	usage     usage
+	redirect  redirect
 	inTouch   time.Duration // since this host last heard no peer
 	stranded  stranded
 	noted     bool // stranded has the connections from before the address left
@@ -61,7 +62,7 @@ func (p *post) round(order api.AddressOrder, w wish, local []netip.Addr) {
 	case yields:
 		p.fault, p.asked = why, 0
 	case p.k != nil:
-		p.fault = cmp.Or(p.tend(w.Fitness, slices.Contains(local, p.ip)), why)
+		p.fault = cmp.Or(p.tend(w, slices.Contains(local, p.ip)), why)
 	case p.rest == 0:
 		if err := p.enter(order.Trial, w); err != nil {
 			p.fault, p.rest, p.asked = err, retryAfter, 0
@@ -71,7 +72,7 @@ func (p *post) round(order api.AddressOrder, w wish, local []netip.Addr) {
 		return
 	}
 	for ip := range p.peers {
-		_ = send(p.conn, ip, greeting{w.Fitness, p.role}.encode(p.ip)) // the peer reports whom it does not hear
+		_ = send(p.conn, ip, greeting{w.Fitness, p.role, w.BesidePrimary}.encode(p.ip)) // the peer reports whom it does not hear
 	}
 }
 
@@ -136,7 +137,7 @@ func (p *post) enter(trial bool, w wish) (err error) {
 		return err
 	}
 	p.passed, p.asked = false, 0
-	p.k, err = startKeepalived(p.ip, p.settings(), p.peers.priority(p.own, w.Fitness, 0, 0))
+	p.k, err = startKeepalived(p.ip, p.settings(), p.peers.priority(p.own, w.greeting(), 0, 0))
 	return err
 }
 
@@ -170,7 +171,7 @@ func (p *post) isFree() (bool, error) {
 func (p *post) settings() string { return settings(p.ip, p.seat, p.peers.that(peer.isKnown)) }
 
 // tend follows a started keepalived. A host whose proxy takes no clients keeps the address only while no other could take it.
-func (p *post) tend(fitness byte, hasAddress bool) error {
+func (p *post) tend(w wish, hasAddress bool) error {
 	k := p.k
 	if k.hasExited() {
 		var crash error
@@ -181,7 +182,7 @@ func (p *post) tend(fitness byte, hasAddress bool) error {
 		return errors.Join(crash, k.close())
 	}
 	k.listen()
-	if fitness == 0 && (!hasAddress || p.peers.any(peer.isSpare)) {
+	if w.Fitness == 0 && (!hasAddress || p.peers.any(peer.isSpare)) {
 		k.stop()
 	}
 	var err error
@@ -202,7 +203,7 @@ func (p *post) tend(fitness byte, hasAddress bool) error {
 	if err != nil || k.state == "" || k.stopping != nil { // a keepalived that starts would miss a reload
 		return err
 	}
-	if err := k.configure(p.settings(), p.peers.priority(p.own, fitness, p.held, p.inTouch)); err != nil || k.standsBy() {
+	if err := k.configure(p.settings(), p.peers.priority(p.own, w.greeting(), p.held, p.inTouch)); err != nil || k.standsBy() {
 		return err
 	}
 	return fmt.Errorf("keepalived is in the state %s: check the link of %s", k.state, p.device)
@@ -211,10 +212,13 @@ func (p *post) tend(fitness byte, hasAddress bool) error {
 func (p *post) report(order api.AddressOrder) api.AddressReport {
 	r := api.AddressReport{
 		Address: order.Address, State: api.AddressChecking, Hears: texts(p.peers.that(peer.isHeard)), Holder: cmp.Or(texts(p.peers.that(peer.isHolder))...),
-		Direct: p.bypass.client,
+		Direct: p.usage.bypass,
 	}
 	if p.conn != nil {
 		r.Own = p.own.String()
+	}
+	if p.redirect.fault != nil {
+		r.No3306 = p.redirect.fault.Error()
 	}
 	switch {
 	case p.role == holds:
@@ -235,6 +239,7 @@ func (p *post) close() (err error) {
 	if p.k != nil {
 		err = errors.Join(err, p.k.close())
 	}
+	err = errors.Join(err, p.redirect.close()) // after the address has gone
 	if p.conn != nil {
 		err = errors.Join(err, p.conn.Close(), p.neighbours.close())
 	}

@@ -51,7 +51,7 @@ func Serve(ctx context.Context, ln net.Listener, log hclog.Logger) (err error) {
 		return err
 	}
 	s := &service{log: log, posts: map[netip.Addr]*post{}}
-	s.answer.Store(new(answer))
+	s.answer.Store(&answer{KnowsRedirect: true})
 	accepting.Go(func() { s.accept(ln) })
 	defer s.round(wish{}, nil)
 	var w wish
@@ -103,7 +103,7 @@ func (s *service) reply(conn net.Conn) error {
 }
 
 func (s *service) round(w wish, local []netip.Addr) {
-	var a answer
+	a := answer{KnowsRedirect: true}
 	ordered := map[netip.Addr]*post{}
 	for _, order := range w.Orders[:min(len(w.Orders), maxOrders)] {
 		at, err := netip.ParseAddrPort(order.Address)
@@ -116,11 +116,13 @@ func (s *service) round(w wish, local []netip.Addr) {
 			p = &post{ip: ip, peers: peers{}, stranded: stranded{}}
 		}
 		before, faulty := p.report(order), p.fault != nil
+		p.redirect.keep(ip, w.Redirect && !order.Trial && p.conn != nil && at.Port() != serverPort) // before the address comes
 		p.round(order, w, local)
+		better := p.peers.any(func(other peer) bool { return other.isSpare() && other.fitness >= w.Fitness && !other.besidePrimary })
 		if err := p.resetStranded(slices.Contains(local, ip)); err != nil {
 			s.log.Warn("clients may not learn that the service address has moved", "address", ip, "error", err)
 		}
-		if err := p.bypass.watch(at, p.role == holds); err != nil {
+		if err := p.usage.watch(at, p.role == holds, w.BesidePrimary && better); err != nil {
 			s.log.Warn("cannot look for clients that bypass the proxy", "address", ip, "error", err)
 		}
 		report := p.report(order)
@@ -129,7 +131,7 @@ func (s *service) round(w wish, local []netip.Addr) {
 		}
 		ordered[ip], a.Reports = p, append(a.Reports, report)
 		if p.role == holds {
-			a.Passable, a.Outranked = p.peers.any(peer.isSpare), p.peers.any(peer.outranks)
+			a.Passable, a.Outranked, a.Misplaced = p.peers.any(peer.isSpare), p.peers.any(peer.outranks), p.usage.unused
 		}
 	}
 	for ip, p := range s.posts {

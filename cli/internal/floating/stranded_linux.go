@@ -24,15 +24,19 @@ type stranded map[connection]time.Duration
 
 // note adds the connections that the kernel has at ip, including those whose FIN has not arrived.
 func (s stranded) note(ip netip.Addr) error {
-	filter := ip.String()
-	if ip.Is6() {
-		filter = "[" + filter + "]"
-	}
-	found, err := connections("exclude", "time-wait", "exclude", "fin-wait-2", "src", filter)
+	found, err := connections("exclude", "time-wait", "exclude", "fin-wait-2", "src", hostFilter(ip))
 	for _, c := range found[:min(len(found), maxStranded-len(s))] {
 		s[c] = 0
 	}
 	return err
+}
+
+// hostFilter spells an address without a port for ss(8).
+func hostFilter(ip netip.Addr) string {
+	if ip.Is6() {
+		return "[" + ip.String() + "]"
+	}
+	return ip.String()
 }
 
 // connections lists those that match a filter of ss(8).

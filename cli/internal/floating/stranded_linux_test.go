@@ -44,10 +44,10 @@ func TestPromptResetsOnlyForgottenConnections(t *testing.T) {
 		}
 		waiting, forgotten := connect()
 		working, known := connect()
-		var b bypass
-		must(b.watch(netip.AddrPortFrom(ip, 6033), true))
-		if b.client != ip.String() {
-			t.Errorf("the client of the server's port is %q", b.client)
+		var b usage
+		must(b.watch(netip.AddrPortFrom(ip, 6033), true, true))
+		if b.bypass != ip.String() || b.unused {
+			t.Errorf("the client of the server's port is %q, and the address is unused: %t", b.bypass, b.unused)
 		}
 
 		s := stranded{}

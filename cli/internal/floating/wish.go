@@ -23,12 +23,18 @@ type wish struct {
 	Orders  []api.AddressOrder `json:"orders"`
 	Own     netip.Addr         `json:"own"`     // the advertised IP address, if it is one
 	Fitness byte               `json:"fitness"` // 0: it takes no clients, so another host should have the address
+
+	Redirect      bool `json:"redirect"`      // give port 3306 to the proxy's hiddenPort
+	BesidePrimary bool `json:"besidePrimary"` // this host has a primary, so an unused address belongs elsewhere
 }
 
 type answer struct {
 	Reports   []api.AddressReport `json:"reports"`
 	Passable  bool                `json:"passable"`  // this host has the address, and another could take it
 	Outranked bool                `json:"outranked"` // and should
+	Misplaced bool                `json:"misplaced"` // or should if it stays unused, because that host has no primary
+
+	KnowsRedirect bool `json:"knowsRedirect"`
 }
 
 func exchange(w wish) (a answer, _ error) {
@@ -51,4 +57,8 @@ func Try(address string) (api.AddressReport, error) {
 		return api.AddressReport{Address: address, State: api.AddressChecking}, err
 	}
 	return a.Reports[0], nil
+}
+
+func (w wish) greeting() greeting {
+	return greeting{fitness: w.Fitness, besidePrimary: w.BesidePrimary}
 }

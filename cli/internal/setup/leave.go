@@ -89,6 +89,11 @@ func (h *host) surveyLeave(ctx context.Context, l Leaving) (*departure, error) {
 		}
 		// Without the keepers, nobody knows whether another server is the primary.
 		d.Release = &dbserver.Release{Managed: managed, Detach: !follows, Writable: managed && !follows && !(l.Local && h.reached(api.RoleAgent))}
+		listed, err := h.Server.ListsProxies()
+		if err != nil {
+			return nil, err
+		}
+		d.Release.Unlist = listed
 	}
 	if l.Local || !exists(settingsFile("ctl")) || h.First && !h.did(api.RoleKeeper) {
 		return d, nil

@@ -67,7 +67,7 @@ func (h *host) examine(ctx context.Context, f dbserver.Facts) {
 	if h.Restored {
 		return
 	}
-	p := dbserver.Prospect{Restarts: h.restarts(), ProxyTLS: h.restarts() && !f.OffersTLS() || f.CanRecertify()}
+	p := dbserver.Prospect{ClientAddress: h.ClientAddress != nil && *h.ClientAddress, Restarts: h.restarts(), ProxyTLS: h.restarts() && !f.OffersTLS() || f.CanRecertify()}
 	hosts := []string{h.Server.LocalIP}
 	for _, replica := range f.Readers { // their hosts get proxies too
 		hosts = append(hosts, replica.Host)

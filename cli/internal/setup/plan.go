@@ -38,6 +38,8 @@ type Session struct {
 	Say    func(format string, args ...any) // prints a line of the plan or the progress
 	// Confirm returns an error unless the operator answers yes.
 	Confirm func(ctx context.Context, question string) error
+	// Ask puts a question that --yes does not answer. It is nil if nobody can be asked.
+	Ask func(ctx context.Context, question string) (bool, error)
 	// Connect reaches keepers with an identity. Configured uses zeroctl's own settings, and its client is not closed here.
 	Connect    func(keepers []string, identity *trust.Holder) (Keepers, error)
 	Configured func() (Keepers, error)
@@ -144,9 +146,12 @@ func (h *host) knownKeepers() []string {
 	return slices.Compact(slices.Sorted(slices.Values(known)))
 }
 
+// recurringSteps are planned by what the fleet has, and not by the record.
+var recurringSteps = []string{stepWriteAlone, stepServiceAddress, stepClientAddress, stepListProxies}
+
 // carryOut proposes the steps that the record lacks, and records each one that ends.
 func (h *host) carryOut(ctx context.Context, question string, steps []step) error {
-	steps = slices.DeleteFunc(steps, func(s step) bool { return h.did(s.name) && s.name != stepWriteAlone && s.name != stepServiceAddress })
+	steps = slices.DeleteFunc(steps, func(s step) bool { return h.did(s.name) && !slices.Contains(recurringSteps, s.name) })
 	if agreed, err := h.propose(ctx, &h.result, h.title(), question, steps); !agreed {
 		return err
 	}

@@ -56,6 +56,7 @@ type Options struct {
 	Relay          bool           `json:"relay,omitempty"`
 	Restored       bool           `json:"restored,omitempty"` // the server has a frozen group's restored data
 	WriteAlone     *bool          `json:"-"`                  // nil: the group keeps its value
+	ClientAddress  *bool          `json:"-"`                  // the same
 	Console        *int           `json:"-"`                  // its port; 0: none; nil: it stays as it is
 	ServiceAddress string         `json:"-"`                  // an IP address, or none; empty: it stays as it is
 
@@ -156,7 +157,7 @@ func (r *record) resume(o Options) error {
 	}
 	r.takeLogin(o)
 	r.WriteAlone, r.Console, r.ServiceAddress = o.WriteAlone, o.Console, o.ServiceAddress
-	r.Relay = r.Relay || o.Relay
+	r.ClientAddress, r.Relay = o.ClientAddress, r.Relay || o.Relay
 	if o.Snapshot != "" && r.Snapshot == "" {
 		return refuse("--snapshot needs a host that is in no fleet: run `zeroctl leave` first")
 	}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -52,6 +54,7 @@ func follows(g api.Group, address string) error {
 // clone fills a server that does not replicate, or follows the clone of an interrupted run. It never forces, so the agent refuses a server with data.
 func (h *host) clone(ctx context.Context, address string) error {
 	var task api.Task
+	h.awaitSettings(ctx, address)
 	err := await(ctx, copyPatience, func() error { // a group runs one clone at a time
 		return finalUnless(await(ctx, patience, func() (err error) {
 			task, err = h.startClone(ctx, address)
@@ -77,6 +80,30 @@ func (h *host) clone(ctx context.Context, address string) error {
 		}
 		return fmt.Errorf("the clone into %s goes on: see `zeroctl clone status`", address)
 	})
+}
+
+// settingsPatience bounds the wait of a clone for its recipient's settings.
+const settingsPatience = 20 * time.Second
+
+// awaitSettings gives a new server the time to take its group's settings, because MySQL clones only between equal character sets.
+func (h *host) awaitSettings(ctx context.Context, address string) {
+	if h.Server.Found.Flavor() != mysql.MySQL {
+		return
+	}
+	err := await(ctx, settingsPatience, func() error {
+		var now api.SettingsAnswer
+		if err := h.fleet.read(ctx, api.SettingsShow, api.SettingsRequest{HostGroup: h.Group}, &now); err != nil {
+			return final{err}
+		}
+		settled := func(s api.ServerSettings) bool { return s.Address == address && (s.Done || s.Problem != "") }
+		if len(now.Values) > 0 && !slices.ContainsFunc(now.Servers, settled) {
+			return errors.New("its agent has not applied them")
+		}
+		return nil
+	})
+	if err != nil {
+		h.Say("      the clone begins although %s may lack the group's settings: %v", address, err)
+	}
 }
 
 // startClone returns the running clone, or no task if the server needs none.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/internal/apparmor"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
@@ -260,12 +261,32 @@ func (h *host) groupStep() step {
 		if err != nil {
 			return err
 		}
+		if err := h.sharePasswordKey(ctx); err != nil {
+			return err
+		}
 		encrypt, err := h.newGroupsEncryption(ctx, v)
 		if err != nil {
 			return err
 		}
 		return h.fleet.edit(ctx, h.Cluster, first, comment, append(h.newGroupsEdits(), encrypt...)...)
 	}}
+}
+
+// sharePasswordKey gives the proxies the RSA key of an adopted MySQL primary. Elsewhere its agent does, but this one has none yet.
+func (h *host) sharePasswordKey(ctx context.Context) error {
+	if h.Origin != adoptedPrimary || h.Server.Found.Flavor() != mysql.MySQL {
+		return nil
+	}
+	admin, _, err := h.running(ctx)
+	if err != nil {
+		return err
+	}
+	key, err := admin.PasswordKey(ctx)
+	if err != nil {
+		h.result.next("Clients that have this server's public key in a file need TLS at the proxies, because its private key is unreadable: %v.", err)
+		return nil
+	}
+	return h.fleet.write(ctx, api.SecretCreate, api.Secret{Name: h.Group + api.PasswordKeySuffix, Cluster: h.Cluster, Value: key}, nil)
 }
 
 // newGroup is the host group that this host founds.

@@ -90,6 +90,7 @@ func (h *host) serviceAddressSteps(ctx context.Context) (_ []step, err error) {
 		err := h.fleet.changeServiceAddress(ctx, h.Cluster, address)
 		if err == nil && address != "" {
 			h.result.next("Applications connect to %s. Try that from their host, because most clouds deliver nothing to an address that they have not assigned.", address)
+			h.result.next("From edition 4, port 3306 of that address reaches the proxy too, if your firewall lets it in.")
 		}
 		return err
 	}}}, nil

@@ -22,6 +22,9 @@ func (s Session) Setup(ctx context.Context, o Options) (Result, error) {
 		if err := h.surveyFirst(ctx); err != nil {
 			return h.result, err
 		}
+		if err := h.offerClientAddress(ctx); err != nil {
+			return h.result, err
+		}
 		if h.Group == "" { // a dry run
 			h.Say("The survey of %s has found no obstacle. Nothing was changed.", h.title())
 			return h.result, nil
@@ -105,6 +108,10 @@ func (h *host) install(ctx context.Context, token *trust.Join) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	passed, err := h.clientAddressSteps(ctx)
+	if err != nil {
+		return Result{}, err
+	}
 	service, err := h.serviceAddressSteps(ctx)
 	if err != nil {
 		return Result{}, err
@@ -113,7 +120,7 @@ func (h *host) install(ctx context.Context, token *trust.Join) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), h.moveSteps(), encrypt, relay, alone, service, console)); err != nil || h.DryRun {
+	if err := h.carryOut(ctx, goOn, slices.Concat(h.installSteps(token), h.moveSteps(), encrypt, relay, alone, passed, service, console)); err != nil || h.DryRun {
 		return h.result, err
 	}
 	err = h.conclude(ctx)
@@ -186,6 +193,9 @@ func (h *host) conclude(ctx context.Context) (err error) {
 		h.result.next("Nobody is told of an incident until `zeroctl notify add` has a mail address, a chat's webhook or a pager.")
 	}
 	h.offerAlone(v)
+	if err := h.tellOfClientAddress(ctx, g); err != nil {
+		return err
+	}
 	if err := h.tellOfConsole(); err != nil {
 		return err
 	}

@@ -273,6 +273,8 @@ func (l *loader) change(ctx context.Context, s *tokens, t target) (err error) {
 	switch {
 	case err == nil:
 		return nil
+	case hasNumber(err, rowTooLarge):
+		return fmt.Errorf("%s.%s is wider than a new table may be: run `zeroctl group set GROUP innodb_strict_mode=OFF`, which the replicas need too: %w", t.database, t.name, err)
 	case len(edits) > 0 && t.object.is("TABLE"):
 		return fmt.Errorf("%s.%s must become an InnoDB table, because MySQL's clones copy no other: %w", t.database, t.name, err)
 	}
@@ -319,6 +321,9 @@ func (l *loader) set(ctx context.Context, s *tokens) error {
 		return l.write(ctx, text)
 	case ofMode && l.mysql: // MySQL 8 refuses this default of 5.7
 		text = withoutAutoCreate.Replace(text)
+	}
+	if ofMode { // a dump's own mode would turn a stored date such as 2015-02-31 into a zero date
+		text = strings.Replace(text, "SQL_MODE='NO_AUTO_VALUE_ON_ZERO'", "SQL_MODE='NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES'", 1)
 	}
 	err := l.exec(ctx, text)
 	if l.trial { // it may lack a user variable, and the load itself reports any error

@@ -64,7 +64,7 @@ func (r Report) Lines() (lines []string) {
 		lines = append(lines, line)
 	}
 	say("These tables are InnoDB now, because MySQL's clones and backups copy no other engine: %s.", r.Converted)
-	say("A crash can lose rows of these tables, until you run ALTER TABLE ... ENGINE=InnoDB: %s.", r.Nontransactional)
+	say("A crash can lose rows of these tables, until you run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC: %s.", r.Nontransactional)
 	for _, kind := range r.Undumped {
 		lines = append(lines, "The dump was made without --"+kind+", so it has none that the old server may have.")
 	}

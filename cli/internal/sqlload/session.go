@@ -19,6 +19,7 @@ const statementTimeout = 24 * time.Hour
 // Errors of the server.
 const (
 	unknownDatabase = 1049
+	rowTooLarge     = 1118
 	inTransaction   = 1568
 )
 

@@ -141,22 +141,31 @@ func (e *Editor) showSettings(ctx context.Context, group string) (answer api.Set
 
 // ApplySettings publishes an edit of a group's settings, unless a server refuses what it changes. again is that of api.SettingsRequest.
 func (e *Editor) ApplySettings(ctx context.Context, group, comment string, edit confedit.Edit, again []string) error {
+	changes, err := e.TrySettings(ctx, group, edit, again)
+	if changes && err == nil {
+		_, err = e.Apply(ctx, comment, edit)
+	}
+	return err
+}
+
+// TrySettings is ApplySettings without the publication. It reports whether there is anything to publish.
+func (e *Editor) TrySettings(ctx context.Context, group string, edit confedit.Edit, again []string) (changes bool, _ error) {
 	live, _, err := e.Live(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	edited, err := edit(live.Content)
 	if err != nil {
-		return exit.BadInputf("%w", err)
+		return false, exit.BadInputf("%w", err)
 	}
 	next, err := conf.Parse([]byte(edited), conf.Options{Dev: true})
 	if err != nil || edited == live.Content && len(again) == 0 {
-		return err
+		return false, err
 	}
 	g, _ := next.HostGroup(group) // the edit has found it
 	var tried api.SettingsAnswer
 	if err := e.App.Conn.Write(ctx, tryWait, api.SettingsTry, api.SettingsRequest{HostGroup: group, Values: g.Settings, Again: again}, &tried); err != nil {
-		return err
+		return false, err
 	}
 	touched := slices.DeleteFunc(tuning.Names(g.Flavor), func(name string) bool {
 		return view.WantedSetting(tried, name) == view.WantedSetting(api.SettingsAnswer{Values: g.Settings}, name) && !slices.Contains(again, name)
@@ -164,10 +173,9 @@ func (e *Editor) ApplySettings(ctx context.Context, group, comment string, edit 
 	if refusals := settingRefusals(tried, touched); len(refusals) > 0 {
 		err := fmt.Errorf("nothing was changed: %s", strings.Join(refusals, "; "))
 		if slices.ContainsFunc(tried.Servers, func(s api.ServerSettings) bool { return s.Problem != "" }) { // it may pass
-			return &exit.Error{Code: exit.Refused, API: api.TaskRefused, Err: err}
+			return false, &exit.Error{Code: exit.Refused, API: api.TaskRefused, Err: err}
 		}
-		return exit.BadInputf("%w", err)
+		return false, exit.BadInputf("%w", err)
 	}
-	_, err = e.Apply(ctx, comment, edit)
-	return err
+	return true, nil
 }

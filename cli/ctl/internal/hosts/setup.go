@@ -61,6 +61,9 @@ without --group is that survey alone, also on a replica's host.`,
 		if arm && c.options.ServiceAddress != "" {
 			return setup.Result{}, exit.Usagef("give --arm and --service-address in two calls")
 		}
+		if arm && c.options.ClientAddress != nil {
+			return setup.Result{}, exit.Usagef("give --arm and --client-address in two calls")
+		}
 		if !arm && c.options.AcceptUncompared {
 			return setup.Result{}, exit.Usagef("--accept-uncompared needs --arm")
 		}
@@ -75,6 +78,7 @@ without --group is that survey alone, also on a replica's host.`,
 	f.BoolVar(&c.options.AcceptUncompared, "accept-uncompared", false, "with --arm: go on although some tables cannot be compared")
 	writeAloneFlag(cmd, &c.options.WriteAlone)
 	f.StringVar(&c.options.ServiceAddress, "service-address", "", "a free `IP` address for the applications, which one ready proxy holds; also later, on any host; none removes it")
+	choiceFlag(cmd, &c.options.ClientAddress, "client-address", "on MariaDB: the servers see each client's address, and believe the database hosts about it; =false turns that off")
 	f.IntVar(&c.options.Hosts, "hosts", 2, "how many hosts the printed line admits")
 	f.StringVar(&c.options.Snapshot, "snapshot", "", "rebuild a lost site from this `file` of its keepers; the server must have the restored data")
 	f.StringVar(&c.options.CAFile, "ca-file", "", "with --snapshot: the saved `file` zerokeeper.join")
@@ -242,7 +246,7 @@ func (c *hostCommand) session() setup.Session {
 		progress = a.Streams.Err
 	}
 	return setup.Session{
-		DryRun: c.dryRun, Confirm: c.confirm, Endpoints: a.Conn.Endpoints,
+		DryRun: c.dryRun, Confirm: c.confirm, Ask: c.asker(), Endpoints: a.Conn.Endpoints,
 		Say: func(format string, args ...any) {
 			fmt.Fprintln(progress, text.Printable(fmt.Sprintf(format, args...), false))
 		},
@@ -284,5 +288,18 @@ func hostResultText(t *text.Writer, r setup.Result) {
 	if r.Join != "" {
 		t.Line("Run this as root on each new host, before %s. The token is a secret.", text.Minute(r.Expires))
 		t.Raw("\n  " + r.Join + "\n")
+	}
+}
+
+// asker returns setup.Session.Ask.
+func (c *hostCommand) asker() func(context.Context, string) (bool, error) {
+	if c.yes || !c.app.Streams.InTTY {
+		return nil
+	}
+	return func(ctx context.Context, question string) (bool, error) {
+		fmt.Fprint(c.app.Streams.Err, question, " [y/N] ")
+		reply, err := input.Line(ctx, c.app)
+		yes, _ := literal.Bool(reply) // anything else is no
+		return yes, err
 	}
 }

@@ -37,7 +37,8 @@ read-only, and replicates from there. The source is another fleet, with the line
 
 Without a source, a frozen site becomes the standby, and a standby that cannot follow gets
 a new copy; new --keepers-at or --proxies-at then change only this site's addresses.
-The users of another fleet get the keys that they have there, also on a sound standby.
+The command first surveys the source, and lists all obstacles. The group then gets the
+source's settings, and another fleet's users their keys, also on a sound standby.
 The work continues if the command is interrupted; repeat it to finish.`,
 		Example: `  zeroctl site follow orders old-db:3306 --user mover --password-file mover.txt
   zeroctl site follow orders`,
@@ -54,6 +55,7 @@ The work continues if the command is interrupted; repeat it to finish.`,
 	f.StringVar(&outside.user, "user", "", "account at a server outside zero")
 	f.StringVar(&outside.passwordFile, "password-file", "", "`file` with the password of --user; - is the standard input")
 	f.StringVar(&outside.caFile, "ca", "", "`file` with the CAs that must sign that server's certificate (PEM; default: TLS without that check)")
+	f.BoolVar(&r.dryRun, "dry-run", false, "survey the source, show the plan, and change nothing")
 	r.reachedFlags(cmd)
 	return hangup.OutliveWaiting(r.a, cmd)
 }
@@ -111,19 +113,20 @@ func (r *run) follow(ctx context.Context, request site.FollowRequest) error {
 	if err != nil {
 		return err
 	}
-	if err := r.agree(ctx, api.SiteFollow, request, warnings...); err != nil {
+	request.Lists = true
+	if err := r.agree(ctx, api.SiteFollow, request, warnings...); err != nil || r.dryRun {
 		return err
 	}
-	request.Apply = true
+	// The settings and keys come first, so that the copy is made under them, and its accounts never log in without their limits.
+	if err := r.take(ctx, r.plan); err != nil {
+		return err
+	}
+	request.Apply, request.Lists = true, false
 	if err := r.apply(ctx, api.SiteFollow, request); err != nil {
 		return err
 	}
 	if err := r.reread(ctx); err != nil || r.site().Role != api.SiteStandby { // only its addresses have changed
 		return r.report(err, "")
-	}
-	// The keys come before the copy ends, so that its accounts never log in without their limits.
-	if err := r.users().Take(ctx, r.plan.Users); err != nil {
-		return r.report(unfinished(err), "")
 	}
 	if err := r.awaitCopy(ctx); err != nil {
 		return r.report(err, "")
@@ -136,6 +139,9 @@ func (r *run) follow(ctx context.Context, request site.FollowRequest) error {
 	})
 	if err == nil {
 		err = unfinished(r.users().Admit(ctx))
+	}
+	if err == nil && r.plan.Rewind != "" {
+		err = unfinished(r.takeRest(ctx))
 	}
 	return r.report(err, "`zeroctl site promote "+r.group.Name+"` moves the writes here.")
 }

@@ -2,6 +2,7 @@ package sites
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -29,8 +30,19 @@ func (r *run) agree(ctx context.Context, name string, request any, warnings ...s
 		return err
 	}
 	r.plan.Warnings = append(r.plan.Warnings, warnings...)
+	r.trySettings(ctx)
 	settled, asJSON := r.yes || len(r.plan.Steps) == 0, r.a.Printer.Format == printer.JSON
 	switch {
+	case len(r.plan.Obstacles) > 0:
+		if !r.dryRun {
+			r.plan.Steps = nil
+		}
+		return r.answer(api.Errorf(api.Conflict, "nothing was changed: host group %s cannot follow its source: %s", r.group.Name, r.obstacles()), r.planText)
+	case r.dryRun:
+		return r.answer(nil, func(t *text.Writer) {
+			r.planText(t)
+			t.Line("This was a dry run, and nothing was changed.")
+		})
 	case !settled && (asJSON || !r.a.Streams.InTTY):
 		return r.answer(exit.Usagef("nothing was changed: add --yes to carry this plan out"), r.planText)
 	case asJSON: // its one answer comes last
@@ -40,6 +52,18 @@ func (r *run) agree(ctx context.Context, name string, request any, warnings ...s
 		return err
 	}
 	return input.Confirm(ctx, r.a, "Go on?")
+}
+
+// obstacles numbers them if there are several.
+func (r *run) obstacles() string {
+	if len(r.plan.Obstacles) == 1 {
+		return r.plan.Obstacles[0]
+	}
+	list := fmt.Sprintf("remove these %d obstacles, and repeat the command:", len(r.plan.Obstacles))
+	for i, obstacle := range r.plan.Obstacles {
+		list += fmt.Sprintf("\n%3d. %s", i+1, obstacle)
+	}
+	return list
 }
 
 func (r *run) planText(t *text.Writer) {

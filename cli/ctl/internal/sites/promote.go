@@ -31,7 +31,7 @@ zero cannot fence a site that it cannot reach: keep the applications away from i
 		if limit <= 0 {
 			return exit.Usagef("--wait must be above 0")
 		}
-		request.HostGroup = r.group.Name
+		request.HostGroup, request.WaitMS = r.group.Name, limit.Milliseconds()
 		return r.promote(ctx, request, limit)
 	}))
 	cmd.Flags().BoolVar(&request.SourceLost, "source-lost", false, "the source is gone: open without it, and accept the loss")
@@ -44,7 +44,7 @@ func (r *run) promote(ctx context.Context, request site.PromoteRequest, limit ti
 	if err := r.agree(ctx, api.SitePromote, request); err != nil {
 		return err
 	}
-	if err := r.users().Take(ctx, r.plan.Users); err != nil {
+	if err := r.take(ctx, r.plan); err != nil {
 		return err
 	}
 	// An interrupted "site follow" has left the users undone. They come first only while another site surely serves.

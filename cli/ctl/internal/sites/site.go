@@ -25,6 +25,7 @@ import (
 type run struct {
 	a       *app.App
 	yes     bool
+	dryRun  bool
 	reached site.Reached
 
 	group api.Group // as last read
@@ -35,7 +36,7 @@ type run struct {
 func Command(a *app.App) *cobra.Command {
 	r := &run{a: a}
 	return command.Parent("site", "A second site, and moving in from another server",
-		r.inviteCommand(), r.followCommand(), r.promoteCommand(), r.showCommand(), r.forgetCommand())
+		r.inviteCommand(), r.followCommand(), r.promoteCommand(), r.returnCommand(), r.showCommand(), r.forgetCommand())
 }
 
 // command completes a command whose first argument is a host group. do gets the other arguments.

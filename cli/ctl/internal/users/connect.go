@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
@@ -20,6 +21,11 @@ type connectionStrings struct {
 	JDBC      string   `json:"jdbc"`
 	PDO       string   `json:"pdo"`
 	CLI       string   `json:"cli"`
+
+	// Readers are the addresses for read-only sessions.
+	Readers []string `json:"readers,omitempty"`
+
+	limitsQueries bool
 }
 
 // entrances returns where applications connect: the service address, or else what is in front of the proxies, or else those.
@@ -45,6 +51,22 @@ func entrances(serviceAddress string, proxies []api.Proxy) []string {
 	return append(up, away...)
 }
 
+// readerEntrances returns the reader port at each of the entrances. Behind a load balancer that port is unknown.
+func readerEntrances(addresses []string, proxies []api.Proxy) (readers []string) {
+	for _, address := range addresses {
+		i := slices.IndexFunc(proxies, func(p api.Proxy) bool { return p.Address == address })
+		if i < 0 { // the service address
+			i = slices.IndexFunc(proxies, func(p api.Proxy) bool {
+				return p.ReaderPort != 0 && p.ServiceAddress != nil && p.ServiceAddress.Address == address
+			})
+		}
+		if host, _, _ := net.SplitHostPort(address); i >= 0 && proxies[i].ReaderPort != 0 {
+			readers = append(readers, net.JoinHostPort(host, strconv.Itoa(proxies[i].ReaderPort)))
+		}
+	}
+	return readers
+}
+
 // connectTo returns nil without an address. client is mariadb or mysql.
 func connectTo(addresses []string, client, user, database string) *connectionStrings {
 	host, port, err := net.SplitHostPort(cmp.Or(addresses...))
@@ -56,13 +78,18 @@ func connectTo(addresses []string, client, user, database string) *connectionStr
 		URL:       (&url.URL{Scheme: "mysql", User: url.UserPassword(user, "PASSWORD"), Host: addresses[0], Path: "/" + database}).String(),
 		PDO:       "mysql:host=" + strings.TrimSuffix(addresses[0], ":"+port) + ";port=" + port,
 	}
-	mode, options := "", ""
+	// A host that dies closes no connection. Keepalives notice that, and limit no query. MySQL's connector cannot set their times.
+	mode, options := "", "&connectTimeout=2000&tcpKeepIdle=5&tcpKeepInterval=2&tcpKeepCount=10"
+	if c.limitsQueries = client == api.FlavorMySQL; c.limitsQueries {
+		options = "&connectTimeout=2000&socketTimeout=120000"
+	}
 	switch {
 	case len(addresses) == 1:
+		options = strings.Replace(options, "connectTimeout=2000", "connectTimeout=10000", 1) // outlasts a move of the address
 	case client == api.FlavorMySQL:
-		options = "&connectTimeout=2000&failOverReadOnly=false"
+		options += "&failOverReadOnly=false"
 	default:
-		mode, options = "sequential:", "&connectTimeout=2000"
+		mode = "sequential:"
 	}
 	c.JDBC = "jdbc:" + client + ":" + mode + "//" + strings.Join(addresses, ",") + "/" + url.PathEscape(database) + "?user=" + url.QueryEscape(user) + options
 	words := []string{client, "--host=" + host, "--port=" + port, "--user=" + user, "--password"}
@@ -88,6 +115,14 @@ func (c *connectionStrings) show(t *text.Writer) {
 	for _, line := range []string{"URL   " + c.URL, "JDBC  " + c.JDBC, "PDO   " + c.PDO, "CLI   " + c.CLI} {
 		t.Raw(text.Printable(line, false) + "\n") // unwrapped, for copying
 	}
+	if len(c.Readers) > 0 {
+		t.Raw("READ  " + strings.Join(c.Readers, ",") + "\n")
+		t.Line("READ is the reader endpoint: the same account, read-only, on a replica that lags by at most 5 s.")
+	}
+	if c.limitsQueries {
+		t.Line("JDBC's socketTimeout ends a wait for a dead host, and also a query of over 2 minutes. With the next setting you can leave it out.")
+	}
+	t.Line("Other clients notice a dead host by TCP keepalives: set net.ipv4.tcp_keepalive_time=10 and tcp_keepalive_intvl=2 with sysctl on their hosts.")
 	if len(c.Addresses) > 1 {
 		t.Line("Only JDBC goes on to another proxy. `zeroctl setup --service-address IP` gives all clients one address that outlives a host.")
 	}

@@ -16,10 +16,10 @@ func TestConnectionStrings(t *testing.T) {
 		want string
 	}{
 		{connectTo(entrances("[fd00::9]:6033", proxies), "mysql", "a@b", "x;y"), `mysql://a%40b:PASSWORD@[fd00::9]:6033/x;y
-jdbc:mysql://[fd00::9]:6033/x%3By?user=a%40b
+jdbc:mysql://[fd00::9]:6033/x%3By?user=a%40b&connectTimeout=10000&socketTimeout=120000
 mysql:host=[fd00::9];port=6033;dbname=x;;y
 mysql --host=fd00::9 --port=6033 '--user=a@b' --password '--database=x;y'`},
-		{connectTo(entrances("", proxies), "mariadb", "app", "shop"), "jdbc:mariadb:sequential://b:1,a:1/shop?user=app&connectTimeout=2000"},
+		{connectTo(entrances("", proxies), "mariadb", "app", "shop"), "jdbc:mariadb:sequential://b:1,a:1/shop?user=app&connectTimeout=2000&tcpKeepIdle=5&tcpKeepInterval=2&tcpKeepCount=10"},
 		{connectTo(entrances("", pods), "mariadb", "app", ""), "mysql:host=zero.shop.svc;port=3306"},
 	} {
 		for want := range strings.SplitSeq(c.want, "\n") {

@@ -70,6 +70,9 @@ func (u *editor) logIn(ctx context.Context, c *conf.Config, user *conf.User, pas
 		return r
 	}
 	r.Connect = connectTo(entrances(u.serviceAddress(ctx, c), proxies), r.client, r.User, r.Database)
+	if r.Connect != nil {
+		r.Connect.Readers = readerEntrances(r.Connect.Addresses, proxies)
+	}
 	defer u.App.Printer.Progress("logging in through the proxies")()
 	r.Proxies = lists.Map(proxies, func(p api.Proxy) proxyLogin { return proxyLogin{ID: p.ID, Address: p.Address} })
 	var trying sync.WaitGroup

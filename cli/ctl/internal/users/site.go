@@ -124,17 +124,6 @@ func (s OfSite) DropReader(ctx context.Context) error {
 	return s.a.Conn.Write(ctx, 0, api.SecretDelete, secret, nil)
 }
 
-// Take gives users the keys of the main site's entries.
-func (s OfSite) Take(ctx context.Context, entries []site.Entry) error {
-	if len(entries) == 0 {
-		return nil
-	}
-	if _, err := s.editor("").Apply(ctx, "site: take over the users' keys of "+s.group.Name, confedit.TakeEntries(s.group.Name, entries)); err != nil {
-		return fmt.Errorf("give the users their keys of the main site, which `zeroctl config edit` can do too: %w", err)
-	}
-	return nil
-}
-
 // Admit lets the accounts that came with the source's data log in. A configured password wins over the account's, so one that the
 // primary refuses is removed. The entry keeps its other keys, and keeps "containers apply" from setting the account's password.
 func (s OfSite) Admit(ctx context.Context) error {
@@ -220,7 +209,7 @@ func (u *editor) standbyLacks(user conf.User) string {
 	if !u.followed || !hasKeys {
 		return ""
 	}
-	return " The standby gets the account by itself, and the user's keys when you run `zeroctl site follow " + user.HostGroup + "` there."
+	return " The standby gets the account by itself. Below edition 4, it gets the user's keys when you run `zeroctl site follow " + user.HostGroup + "` there."
 }
 
 // grantChecks lets the account call zero's checks. A standby gets that grant from its source.

@@ -167,7 +167,7 @@ site:
 # Limits incoming connections to the release's own pods and these peers, which are written as in a NetworkPolicy's "from".
 networkPolicy:
   enabled: false
-  # Port 3306 of the proxies, which also admits loadBalancerSourceRanges. Empty: the pods of this namespace.
+  # Ports 3306 and 6034 of the proxies, which also admit loadBalancerSourceRanges. Empty: the pods of this namespace.
   clients: []
   # Ports 7101, 7201 and 7301.
   metrics: []

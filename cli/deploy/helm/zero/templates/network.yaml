@@ -7,7 +7,7 @@
 {{- $site := $policy.site | default list }}
 {{- range dig "service" "loadBalancerSourceRanges" list (.Values.site | default dict) }}{{ $site = append $site (dict "ipBlock" (dict "cidr" .)) }}{{ end }}
 {{- $clients = concat $clients $site }}
-{{- $open := dict "keeper" (dict "7001" $site "7101" $policy.metrics) "db" (dict "7301" $policy.metrics) "proxy" (dict "3306" $clients "7201" $policy.metrics) "console" (dict "7400" $policy.console) }}
+{{- $open := dict "keeper" (dict "7001" $site "7101" $policy.metrics) "db" (dict "7301" $policy.metrics) "proxy" (dict "3306" $clients "6034" $clients "7201" $policy.metrics) "console" (dict "7400" $policy.console) }}
 {{- range $component, $ports := $open }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -16,6 +16,7 @@ spec:
   selector: {{- include "zero.selector" $own | nindent 4 }}
   ports:
     - {name: mysql, port: 3306, targetPort: mysql}
+    - {name: reader, port: 6034, targetPort: reader}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -57,6 +58,7 @@ spec:
             {{- with $values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - {name: mysql, containerPort: 3306}
+            - {name: reader, containerPort: 6034}
             - {name: http, containerPort: 7201}
           {{- include "zero.probes" "/readyz" | nindent 10 }}
           lifecycle:
