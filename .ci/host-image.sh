@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the root file system of the hosts of jepsen/suites/hosts: a small Debian with systemd and sshd.
-# The hosts have no route out, so the image has a package archive of its own, with the database servers and keepalived.
+# The hosts have no route out, so the image has a package archive of its own, with the database servers, keepalived and nftables.
 #
 #	.ci/host-image.sh [12|13]
 #
@@ -22,7 +22,7 @@ readonly SYSTEM=systemd,systemd-sysv,systemd-container,dbus,iproute2,libcap2-bin
 # What MariaDB depends on. Each host would otherwise install it anew.
 readonly LIBRARIES=galera-4,gawk,libconfig-inifiles-perl,libdbi-perl,libncurses6,libnuma1,liburing2,lsof,psmisc,rsync,socat
 # The server recommends the providers, so a host gets them with --install-recommends.
-readonly PACKAGES=(mariadb-server mariadb-backup mariadb-plugin-provider-{bzip2,lz4,lzma,lzo,snappy} keepalived)
+readonly PACKAGES=(mariadb-server mariadb-backup mariadb-plugin-provider-{bzip2,lz4,lzma,lzo,snappy} keepalived nftables)
 
 recipe() { find .ci/host-image.sh $STAND_INS -type f | LC_ALL=C sort | xargs sha256sum; }
 

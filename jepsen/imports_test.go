@@ -116,7 +116,7 @@ var layers = []layer{
 	ctlPackage("receivers", "configs"),
 	ctlPackage("hosts", "backups", "configs", "switches", "users"),
 	ctlPackage("repairs", "groups", "hosts", "users"),
-	ctlPackage("sites", "users"),
+	ctlPackage("sites", "configs", "users"),
 	ctlPackage("vault", "configs", "users"),
 	ctlPackage("web", "backups", "groups", "proxies", "status"),
 	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
@@ -185,7 +185,7 @@ var exclusive = map[string][]string{
 }
 
 // forTests are the modules that only tests, and jepsen, may import.
-var forTests = []string{"go.uber.org/goleak", "github.com/anishathalye/porcupine", "github.com/google/nftables", "github.com/hanwen/go-fuse",
+var forTests = []string{"go.uber.org/goleak", "github.com/anishathalye/porcupine", "github.com/hanwen/go-fuse",
 	"github.com/vishvananda/netns", "github.com/grafana/grafana-foundation-sdk", "github.com/chromedp"}
 
 // at resolves a row for DIR/* to the folder that holds dir.

@@ -19,6 +19,8 @@ import (
 var foreignNames = []string{
 	// Flags of pt-online-schema-change, gh-ost, mariadb-dump and mariadb-binlog.
 	"--recursion-method", "--sleep", "--resume", "--skip-gtid-strict-mode", "--all-databases",
+	// A table of Amazon RDS, and a variable of MariaDB.
+	"rds_heartbeat2", "tcp_keepalive_time",
 	// Flags of Helm and of the database server.
 	"--show-only", "--defaults-file",
 	// The end of a Discord webhook's URL.

@@ -31,6 +31,7 @@ type textMatch struct{ place, pattern string }
 var noPhrases = []textMatch{
 	// Errors of libraries and servers, which have no type.
 	{"cluster/guard.go", `"not found"`},
+	{"transport/survey/tables.go", `"references invalid"`},
 	{"cluster/guard.go", `"file resize error: "`},
 	{"cluster/guard.go", "unix.ENOSPC.Error()"},
 	{"cluster/guard.go", "unix.EDQUOT.Error()"},

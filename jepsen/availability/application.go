@@ -23,6 +23,7 @@ const (
 	lifeEvery      = 50 * time.Millisecond // a life's commands and checks need the cores too
 	requestTimeout = 30 * time.Second
 	dialTimeout    = time.Second
+	readerPort     = "6034"
 )
 
 var (
@@ -38,6 +39,7 @@ type application struct {
 	addresses  []string
 	connectors []driver.Connector // one for each address
 	pools      []*sql.DB
+	readers    []*sql.DB // of the reader ports
 	stop       context.CancelFunc
 	running    sync.WaitGroup
 	every      time.Duration // between two requests
@@ -83,15 +85,25 @@ func (d *side) startApplication(ctx context.Context) (*application, error) {
 	if d.life {
 		a.every, a.varied = lifeEvery, true
 	}
+	port := d.port
 	if d.layout.is("address") {
 		a.addresses = []string{serviceIP}
+		if d.layout.is("port-3306") && d.layout.hasNewPorts() {
+			port = "3306"
+		}
 	}
 	for _, host := range a.addresses {
-		connector, err := d.connector(app, host, d.port)
+		connector, err := d.connector(app, host, port)
 		if err != nil {
 			return nil, err
 		}
 		a.connectors = append(a.connectors, connector)
+		if d.life && d.layout.hasNewPorts() {
+			if connector, err = d.connector(app, host, readerPort); err != nil {
+				return nil, err
+			}
+			a.readers = append(a.readers, sql.OpenDB(connector))
+		}
 	}
 	for _, connector := range a.connectors {
 		a.pools = append(a.pools, sql.OpenDB(connector))
@@ -104,7 +116,7 @@ func (d *side) startApplication(ctx context.Context) (*application, error) {
 func (a *application) close() error {
 	a.stop()
 	a.running.Wait()
-	return each(a.pools, (*sql.DB).Close)
+	return each(slices.Concat(a.pools, a.readers), (*sql.DB).Close)
 }
 
 func (a *application) serve(ctx context.Context) {
@@ -138,7 +150,24 @@ func (a *application) request(ctx context.Context, id int64) error {
 	if err == nil && a.varied && id%variety == 1 {
 		a.running.Go(func() { a.readBack(ctx, id) })
 	}
+	if len(a.readers) > 0 && id%(4*variety) == 2 {
+		a.running.Go(func() { a.writeAsReader(ctx, id) })
+	}
 	return err
+}
+
+// sneak is a procedure that does all it can to write in a read-only session.
+const sneak = `CREATE PROCEDURE sneak(n BIGINT) BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;
+	SET SESSION TRANSACTION READ WRITE; COMMIT; DO SLEEP(0.3); INSERT INTO writes (id) VALUES (n); COMMIT; END`
+
+// writeAsReader calls it at a reader port. Its row counts as refused, whatever the answer is.
+func (a *application) writeAsReader(ctx context.Context, id int64) {
+	ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
+	defer cancel()
+	_, _ = a.readers[int(id)%len(a.readers)].ExecContext(ctx, fmt.Sprintf("CALL sneak(%d)", -id))
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.refused = append(a.refused, -id)
 }
 
 // readBack counts a read that misses an acknowledged row. A read that fails shows nothing.

@@ -71,9 +71,13 @@ func (l *life) checkSettings(ctx context.Context) error {
 
 func (l *life) checkLogins(ctx context.Context) error {
 	const accessDenied = 1045
+	ports := []string{l.port}
+	if l.layout.hasNewPorts() {
+		ports = append(ports, readerPort)
+	}
 	for who, works := range l.chosen.logins {
-		for _, host := range l.hosts {
-			err := l.session(ctx, who, host, l.port, func(ctx context.Context, db *sql.DB) error {
+		for i, host := range l.hosts {
+			err := l.session(ctx, who, host, ports[i%len(ports)], func(ctx context.Context, db *sql.DB) error {
 				_, err := db.ExecContext(ctx, "SELECT id FROM t1")
 				return err
 			})

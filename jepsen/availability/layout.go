@@ -28,6 +28,7 @@ var layoutWords = [][]string{
 	{"no-replay", "replay"},
 	{"no-pool", "pool"},
 	{"no-split", "split"},
+	{"port-6033", "port-3306"}, // of the service address
 }
 
 func usualLayout() (l layout) {
@@ -76,6 +77,9 @@ func narrow(rows [][]string, word string) error {
 func (l layout) String() string { return strings.Join(l, ",") }
 
 func (l layout) is(word string) bool { return slices.Contains(l, word) }
+
+// hasNewPorts reports whether the site's edition has the reader port, and port 3306 at the service address.
+func (l layout) hasNewPorts() bool { return !l.is("upgraded") }
 
 func (l layout) debian() string { return strings.TrimPrefix(l[0], "debian-") }
 

@@ -58,6 +58,7 @@ func (l *life) begin(ctx context.Context) error {
 		l.following("backup/setup.md", "Setup"),
 		func(ctx context.Context) error {
 			return errors.Join(
+				l.app.exec(ctx, requestTimeout, 0, sneak),
 				l.app.exec(ctx, requestTimeout, 0, "CREATE TABLE "+tickEvent+" (id INT PRIMARY KEY, at BIGINT)"),
 				l.app.exec(ctx, requestTimeout, 0, "INSERT INTO "+tickEvent+" VALUES (1, 0)"),
 				l.app.exec(ctx, requestTimeout, 0, "CREATE EVENT "+tickEvent+" ON SCHEDULE EVERY 1 SECOND DO UPDATE "+tickEvent+" SET at = UNIX_TIMESTAMP()"))

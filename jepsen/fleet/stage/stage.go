@@ -39,6 +39,8 @@ type Config struct {
 	Features fleet.Features
 	// Replay gives the application the key replay, and its table of markers.
 	Replay bool
+	// Edition replaces the shipped edition.
+	Edition fleet.Edition
 	// NoClones leaves the agents without commands that start and stop their servers.
 	NoClones bool
 	// Lease replaces the shipped lease.
@@ -206,7 +208,7 @@ func (s *Stage) publish(ctx context.Context, cfg Config) error {
 	}
 	c := fleet.Configuration{
 		Cluster: Cluster, Group: Group, Servers: s.Servers, User: AppUser, PasswordRef: "${file:" + password + "}",
-		MaxConnections: cfg.AppConnections, Features: cfg.Features, Replay: cfg.Replay,
+		MaxConnections: cfg.AppConnections, Features: cfg.Features, Replay: cfg.Replay, Edition: cfg.Edition,
 		Switch: []string{"frequency: 1s"}, // one switch follows another
 	}
 	if cfg.Drain > 0 {

@@ -16,6 +16,7 @@ func (y *year) localProxy() {
 	y.types("proxy/addresses.md", "A proxy on the application's host")
 	y.on(webHost, `test "$(ls /etc/zero | grep -c 'operator\|\.join')" = 0; test "$(ss -Hltnp | grep zeroproxy | grep -vc 127.0.0.1:)" = 0`)
 	y.on(webHost, y.webQuery("localhost", "app", "CREATE TABLE web (id INT PRIMARY KEY)"))
+	y.on(webHost, "cd /var/lib/zero/proxy/fleet-secrets; test ! -e orders.password-key; grep -qx '617070=[0-9a-f]*' orders.check-key") // only for app
 	y.on(webHost, "systemctl reload zeroproxy")
 	y.whileWebWrites("a switchover", func() { y.switchTo(y.other(y.primary())) })
 	if *long {

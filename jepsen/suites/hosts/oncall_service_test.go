@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,9 +28,13 @@ func (y *year) serviceAddress() {
 		y.refusesAddress(serviceIP, "on db1 keepalived is missing.*on db3 keepalived is missing")
 	}
 	y.types("proxy/addresses.md", "The service address")
+	y.awaitHolderBesideReplica()
 	holder := y.holder()
 	y.on("db3", "zeroctl user add app --database shop | grep -x 'PDO   mysql:host="+serviceIP+";port=6033;dbname=shop'")
 	y.on(holder, "for to in "+serviceIP+" 10.0.0.254; do ip route get $to | grep 'src "+y.lab.Addr(holder)+" '; done")
+	y.everywhere("apt-get install --yes nftables")
+	y.atAddress("a reload of the firewall", stays, func(string) { y.everywhere("nft flush ruleset") })
+	y.behindFirewall()
 	y.atAddress("a reload", stays, func(holder string) { y.on(holder, "systemctl reload zeroproxy") })
 	y.atAddress("a restart", passes, func(holder string) { y.on(holder, "systemctl restart zeroproxy") })
 	if *long {
@@ -37,6 +42,34 @@ func (y *year) serviceAddress() {
 	}
 	y.on("db1", setService+"none")
 	y.nobodyHas(serviceIP)
+}
+
+// awaitHolderBesideReplica waits until the unused address has left the primary's host.
+func (y *year) awaitHolderBesideReplica() {
+	y.Helper()
+	primary := y.primary()
+	y.eventually(failoverWithin, "the address on a replica's host", func(context.Context) error {
+		if hosts := y.having(serviceIP); len(hosts) != 1 || hosts[0] == primary {
+			return fmt.Errorf("%v have it", hosts)
+		}
+		return nil
+	})
+}
+
+// behindFirewall expects the site's rules to decide on port 3306, and the proxy's two ports to reach the primary and a replica.
+func (y *year) behindFirewall() {
+	holder := y.holder()
+	client := y.other(holder)
+	logIn := func(port string) string {
+		return y.serverName() + " --connect-timeout=1 -h " + serviceIP + " -P " + port + " -u app -p'" + y.password + "' -Ne 'SELECT @@read_only'"
+	}
+	y.on(holder, "nft 'add table inet site; add chain inet site in { type filter hook input priority 0; }; add rule inet site in tcp dport 6035 drop'")
+	y.on(client, logIn("3306")+" | grep -x 0; timeout 30 sh -c \"until "+logIn("6034")+" | grep -x 1; do sleep 0.2; done\"")
+	y.on(holder, "nft flush chain inet site in; nft add rule inet site in ip daddr "+serviceIP+" tcp dport 3306 drop")
+	for _, port := range []string{"3306", "6035"} {
+		y.on(client, "if "+logIn(port)+"; then echo 'port "+port+" bypasses the firewall'; false; fi")
+	}
+	y.on(holder, "nft delete table inet site")
 }
 
 func (y *year) addressTroubles() {
@@ -178,11 +211,15 @@ type addressFate struct{ moves, fails bool }
 
 var stays, outlasts, passes, breaks = addressFate{}, addressFate{fails: true}, addressFate{moves: true}, addressFate{moves: true, fails: true}
 
-// atServiceAddress returns a client that connects for each request.
+// atServiceAddress returns a client that connects for each request, to each of the proxy's two ports for writes in turn.
 func (y *year) atServiceAddress() *sql.DB {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName = "app", y.password, "tcp", serviceIP+":6033", "shop"
+	var turn atomic.Int64
 	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		if turn.Add(1)%2 == 0 {
+			address = serviceIP + ":3306"
+		}
 		return (&net.Dialer{KeepAlive: time.Hour}).DialContext(ctx, network, address)
 	}
 	connector, err := mysql.NewConnector(cfg)
@@ -200,8 +237,11 @@ func (y *year) atAddress(what string, want addressFate, event func(holder string
 		_, err := db.ExecContext(ctx, "DO SLEEP(0.05)")
 		return err
 	}
-	before, after := y.holder(), ""
+	var before, after string
+	y.holder()
 	saw := y.visited(100*time.Millisecond, request, func() {
+		y.must(request(y.ctx)) // an unused address may move
+		before = y.holder()
 		event(before)
 		after = y.holder()
 	})

@@ -76,13 +76,13 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 		t.Error("today's proxies write no markers into the release's table")
 	}
 	i.on("db4", "zeroctl backup verify orders; zeroctl backup restore orders --table shop.kept >kept.sql; grep 'after the full backup' kept.sql")
-	if !release.HasSites(name) { // later releases install with TLS to the servers, and with edition 3
+	if !release.HasSites(name) { // later releases install with TLS to the servers
 		y.linkEncrypted(false)
 		i.on("db1", "zeroctl group encrypt orders --yes")
 	}
 	y.linkEncrypted(true)
-	if *long && !release.HasSites(name) {
-		i.raisesEdition(y)
+	if *long || release.HasSites(name) {
+		i.raisesEdition(y, release.HasSites(name))
 	}
 	if *long { // the release's settings bind the daemons to the address
 		y.moves("a host of the release boots with another address", "db4", func() {
@@ -105,10 +105,14 @@ func (i *installer) keepsStored(event func()) {
 }
 
 // raisesEdition gives the used fleet the newest defaults under load, on the release's servers and on the new one.
-func (i *installer) raisesEdition(y *year) {
+func (i *installer) raisesEdition(y *year, admitsAccounts bool) {
 	i.sql(i.primary(), "CREATE USER legacy IDENTIFIED BY 'x'; GRANT ALL ON shop.* TO legacy")
 	legacy := i.spell("mariadb -h db2 -P 6033 -u legacy -px shop -e ")
-	i.on("db3", "! "+legacy+"'DO 1'")
+	if admitsAccounts {
+		i.comesToPass("db3", legacy+"'DO 1'")
+	} else {
+		i.on("db3", "! "+legacy+"'DO 1'")
+	}
 	y.during("the edition is raised", cost{}, func() {
 		i.Log(i.on("db1", "zeroctl config edition --raise --allow delete-data,admit-accounts --yes"))
 		i.comesToPass("db3", legacy+"'CREATE TRIGGER noted BEFORE INSERT ON kept FOR EACH ROW SET NEW.note = 1'")
@@ -116,6 +120,8 @@ func (i *installer) raisesEdition(y *year) {
 		i.on("db3", legacy+"'DROP TRIGGER noted'")
 		y.switchTo("db4")
 	})
+	i.comesToPass("db2", i.spell(`mariadb -Ne "SHOW PROCEDURE STATUS" | grep zero_keyed`))
+	i.comesToPass("db3", strings.Replace(legacy, "6033", "6034", 1)+"'SELECT @@read_only' | grep -x 1")
 }
 
 // offerRelease gives hosts a release's package in the place of today's.

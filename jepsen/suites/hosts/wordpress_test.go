@@ -19,7 +19,7 @@ import (
 // servesWithin bounds the time from a power cut to the first request that began after it, and has written.
 const servesWithin = 5 * time.Second
 
-// TestWordPress adopts the server of a running site, which changes only DB_HOST.
+// TestWordPress adopts the server of a running site, which changes only the host in DB_HOST.
 func TestWordPress(t *testing.T)      { playWordPress(t, false) }
 func TestMySQLWordPress(t *testing.T) { playWordPress(t, true) }
 
@@ -111,11 +111,15 @@ func playWordPress(t *testing.T, mysql bool) {
 	y.onEach(threeServers, "apt-get install --yes keepalived")
 	i.run("db1", `printf '[mysqld]\nbind-address=0.0.0.0\nmax_connections=400\ninnodb_buffer_pool_size=256M\ndefault_time_zone=+02:00\n' >/etc/mysql/mariadb.conf.d/tuned.cnf
 		systemctl restart mariadb`)
-	i.sql("db1", "CREATE DATABASE blog; CREATE USER blog@'%' IDENTIFIED BY 'never-told-to-zero'; GRANT ALL ON blog.* TO blog@'%'")
+	account, forOneHost := "blog@'10.0.0.31'", " --client-address"
+	if mysql { // an account for one host needs a proxy on that host there
+		account, forOneHost = "blog@'%'", ""
+	}
+	i.sql("db1", "CREATE DATABASE blog; CREATE USER "+account+" IDENTIFIED BY 'never-told-to-zero'; GRANT ALL ON blog.* TO "+account)
 	i.must(b.get(i.ctx, "install.php"))
 	i.must(b.post(i.ctx))
 
-	i.Log(printedToken.ReplaceAllString(i.run("db1", "zeroctl setup --group orders --restart-primary --yes --service-address "+serviceIP), "TOKEN"))
+	i.Log(printedToken.ReplaceAllString(i.run("db1", "zeroctl setup --group orders --restart-primary --yes --service-address "+serviceIP+forOneHost), "TOKEN"))
 	unharmed := func(what string, event func()) {
 		saw, report := y.visited(500*time.Millisecond, b.post, event), t.Logf
 		if len(saw.failures) > 0 {
@@ -124,7 +128,8 @@ func playWordPress(t *testing.T, mysql bool) {
 		report("%s: %s", what, saw)
 	}
 	unharmed("two hosts join", func() { y.onEach(threeServers[1:], i.spell(joinFirst)) })
-	i.on("ops", "sed -i 's/10.0.0.21/"+serviceIP+":6033/' /etc/wordpress/config-default.php; systemctl restart apache2")
+	i.run("db1", "zeroctl setup --yes")
+	i.on("ops", "sed -i 's/10.0.0.21/"+serviceIP+"/' /etc/wordpress/config-default.php; systemctl restart apache2")
 	i.must(b.post(i.ctx))
 	unharmed("failover is armed", func() {
 		i.run("db1", "zeroctl setup --arm --yes")

@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// A user's keys reach the standby with the first copy, with a later follow, and with a planned move.
+// A user's keys and a setting reach the standby with the first copy, by themselves, and with a planned move.
 func TestUsersKeys(t *testing.T) {
 	fleet.Variant(t, "TestPlannedMove")
 	s := newScene(t, "", fleet.Core)
@@ -31,17 +31,21 @@ func TestUsersKeys(t *testing.T) {
 	for _, server := range s.a.Servers {
 		succeeds(t, server.Exec(t.Context(), "SET GLOBAL sql_mode = 'STRICT_ALL_TABLES'"))
 	}
-	patience.Await(t, "the finding", func(ctx context.Context) error {
-		if res, err := s.b.fleet.Zeroctl(ctx, "status"); !strings.Contains(res.Stdout, "sql_mode") {
+	before := s.pids()
+	s.b.awaitSetting("sql_mode", "STRICT_ALL_TABLES")
+	patience.Await(t, "the standby drops the key", func(ctx context.Context) error {
+		if res, err := s.b.fleet.Zeroctl(ctx, "config", "show"); err != nil || strings.Contains(res.Stdout, "replay: true") {
 			return fmt.Errorf("%s (%v)", res.Stdout, err)
 		}
 		return nil
 	})
-	says(t, s.b.ctl("status"), "zeroctl site follow", "sql_mode=STRICT_ALL_TABLES")
-	before := s.pids()
-	s.b.ctl(command("follow")...)
-	if strings.Contains(s.b.ctl("config", "show"), "replay: true") || !slices.Equal(before, s.pids()) {
-		t.Error("the standby has kept the key, or has restarted a server")
+	s.b.ctl("group", "set", stage.Group, "sql_mode=ANSI_QUOTES")
+	s.b.refuses("sql_mode", command("promote")...)
+	s.b.ctl("group", "set", stage.Group, "sql_mode=default")
+	s.b.awaitSetting("sql_mode", "STRICT_ALL_TABLES")
+	succeeds(t, s.b.Healthy(t.Context()))
+	if !slices.Equal(before, s.pids()) {
+		t.Error("a server has restarted")
 	}
 
 	s.a.ctl("user", "replay", appUser)

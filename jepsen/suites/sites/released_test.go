@@ -26,6 +26,7 @@ func TestReleasedSites(t *testing.T) {
 				succeeds(t, fleet.LinkPrograms(dir, release.Dir(today, name)))
 			}
 			s := newSceneWith(t, "", fleet.Core, programs)
+			s.edition = fleet.Released
 			s.pair(2)
 			says(t, s.b.ctl("version"), name)
 			c := write(t, 20, s.a.db, s.b.db)

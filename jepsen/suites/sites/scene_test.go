@@ -35,8 +35,9 @@ var farLink = fault.Rule{Delay: 20 * time.Millisecond}
 
 // scene has the hosts of two sites.
 type scene struct {
-	t    *testing.T
-	a, b *site
+	t       *testing.T
+	a, b    *site
+	edition fleet.Edition
 }
 
 // site is one fleet. Its Stage is nil until it has started.
@@ -96,7 +97,7 @@ func (s *scene) start(servers int, sites ...*site) {
 		go func() {
 			var err error
 			x.Stage, err = stage.Set(s.t.Context(), x.fleet, stage.Config{
-				Proxies: 1, Servers: servers, Switch: stage.Unattended, HostNames: true,
+				Proxies: 1, Servers: servers, Switch: stage.Unattended, HostNames: true, Edition: s.edition,
 			})
 			started <- err
 		}()
@@ -251,4 +252,17 @@ func (s *scene) pids() (pids []int) {
 		pids = append(pids, server.PID())
 	}
 	return pids
+}
+
+// awaitSetting waits until each server has that value.
+func (x *site) awaitSetting(name, want string) {
+	x.t.Helper()
+	for _, server := range x.Servers {
+		patience.Await(x.t, name+" of "+server.Name(), func(ctx context.Context) error {
+			if got, err := server.Value(ctx, "SELECT @@global."+name); got != want {
+				return fmt.Errorf("it is %q (%v)", got, err)
+			}
+			return nil
+		})
+	}
 }
