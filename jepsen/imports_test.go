@@ -21,7 +21,7 @@ type layer struct {
 // layers is the picture of the tree, and every directory with Go files must be in it.
 var layers = []layer{
 	{dir: "fsm", own: []string{"fsm"}, libs: []string{memdb}, noStd: impure},
-	{dir: "transport", own: []string{"transport"}, libs: []string{hclog}},
+	{dir: "transport", own: []string{"transport"}, tests: []string{"jepsen/fleet"}, libs: []string{hclog}},
 	// The compressors of the standard library need a megabyte for each dictionary.
 	{dir: "transport/wire", own: []string{"transport"}, libs: []string{hclog, "github.com/klauspost/compress/s2"}},
 	{dir: "transport/conf", own: []string{"transport"}, libs: []string{yaml}},
