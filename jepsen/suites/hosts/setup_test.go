@@ -164,7 +164,7 @@ func singleServer(t *testing.T, mysql bool) {
 	i.drill("the clones", 0, func() { i.interrupted("db1", "zeroctl setup --arm --yes") })
 	for _, host := range threeServers {
 		i.answers(host, "SELECT CONCAT_WS(',', @@sql_mode, @@time_zone, @@max_connections, @@innodb_buffer_pool_size)", ",+02:00,500,33554432")
-		i.answers(host, "SELECT CONCAT_WS(',', @@init_connect, @@local_infile)", "SET @site = 7,1")
+		i.answers(host, "SELECT CONCAT_WS(',', @@init_connect, @@local_infile + 0)", "SET @site = 7,1")
 	}
 	if !mysql {
 		i.answers("db1", "SELECT @@slave_parallel_threads", "4")
