@@ -139,6 +139,10 @@ func (r *redirect) close() error {
 		return nil
 	}
 	r.conn = nil
-	conn.DelTable(conn.AddTable(r.table))
-	return errors.Join(conn.Flush(), conn.CloseLasting())
+	conn.DelTable(r.table)
+	err := conn.Flush()
+	if errors.Is(err, unix.ENOENT) { // a flush has removed a table without an owner
+		err = nil
+	}
+	return errors.Join(err, conn.CloseLasting())
 }

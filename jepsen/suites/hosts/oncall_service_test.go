@@ -136,6 +136,7 @@ func TestLeaveWithServiceAddress(t *testing.T) {
 	leave := func(host string) {
 		y.on(host, "zeroctl leave --yes")
 		i.isPlain(host, "0")
+		y.prints(host, "journalctl -u zeroaddress | grep 'cannot give up' || :", "")
 		y.prints(host, "ip -o address show to "+serviceIP+"; pgrep -l keepalived || :; systemctl --failed --no-legend list-units 'zero*'", "")
 	}
 	db := y.atServiceAddress()
