@@ -33,6 +33,9 @@ func (r *Reporter) viewAgents(state *fsm.State) []api.Agent {
 	for _, row := range state.Agents() {
 		beat := r.Presence.Agent(row.Address)
 		connected := r.Connections.HasAgent(row.Address)
+		if g, _ := state.GroupOf(row.Address); g == nil && !connected { // its host has left
+			beat.Disks = nil
+		}
 		list = append(list, api.Agent{
 			ID: row.ID, Address: row.Address, Status: row.Status, Version: row.Version, ServerID: row.ServerID, Role: beat.Role, ReadOnly: beat.ReadOnly,
 			Alarm: beat.Alarm, Zone: row.Zone, Connected: connected, MySQL: beat.MySQL, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact),
