@@ -178,8 +178,8 @@ func (l *List) showClient(a *Account) string {
 	return local
 }
 
-// revoke returns the statements after which an account no longer bypasses read_only, and cannot keep a write from the replicas
-// with sql_log_bin=0.
+// revoke returns the REVOKE statements that make an account an ordinary one. It can then neither bypass read_only, nor set
+// sql_log_bin=0.
 func (l *List) revoke(a *Account) string {
 	privileges := "SUPER, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, SESSION_VARIABLES_ADMIN"
 	if l.MariaDB {

@@ -26,7 +26,7 @@ func TestMySQLReaderPort(t *testing.T) {
 	playReaderPort(t, testkit.FlavorMySQL)
 }
 
-// readerObjects each try to write into the table forbidden, but for the last.
+// readerObjects creates routines and a view that try to write into the table forbidden. The procedure report only reads.
 var readerObjects = []string{
 	"CREATE TABLE forbidden (way VARCHAR(40))",
 	"CREATE TABLE regs (id INT PRIMARY KEY, n BIGINT NOT NULL)",
