@@ -18,7 +18,7 @@ if [ "$flavor" = mariadb ]; then PATH=$server/bin:$PATH; else export ZERO_MYSQL_
 case $flavor:$share in
 mariadb:packages) make go-test PACKAGES='./agent/... ./proxy/...' ARGS='-skip ^TestMySQL' ;;
 mysql:packages) make mysql-unit ;;
-mysql:long-packages) make go-test PACKAGES='./proxy/mysql ./agent/mysql/internal/mysql8' LONG=1 TEST='TestMySQL.*' ;;
+mysql:long-packages) make go-test PACKAGES='./proxy/mysql ./agent/internal/database/mysql8' LONG=1 TEST='TestMySQL.*' ;;
 mysql:clients) ZERO_FLAVOR=mysql make deps-soak clients go-test FULL=1 PACKAGES='./proxy/mysql ./jepsen/suites/mirror' ;;
 mysql:endings) make jepsen ONLY="G19-full-${part%/*}" ;;
 *:demo) ZERO_FLAVOR=$flavor make demo ONCE=1 ;;

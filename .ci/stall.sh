@@ -23,7 +23,7 @@ if [ "${1:-}" = --exec ]; then
 fi
 
 cd "$(dirname "$0")/.." || exit 1
-read -ra packages <<<"${PACKAGES:-./cluster ./cluster/keeper/... ./agent ./agent/guard ./agent/internal/... ./proxy}"
+read -ra packages <<<"${PACKAGES:-./cluster ./cluster/keeper/... ./agent ./agent/guard $(go list ./agent/internal/... | grep -v /internal/database | xargs) ./proxy}"
 runs=${RUNS:-5}
 if [[ ! $runs =~ ^[1-9][0-9]*$ ]]; then
 	echo "stall: RUNS is '$runs', and must be a number above 0" >&2

@@ -20,7 +20,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/optionfiles"
 	"github.com/zerokeeper/zero/agent/internal/ownaccounts"
-	"github.com/zerokeeper/zero/agent/internal/passwords"
+	"github.com/zerokeeper/zero/agent/internal/passwordrotation"
 	"github.com/zerokeeper/zero/agent/internal/reconcile"
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/agent/internal/replication"
@@ -71,8 +71,8 @@ type Agent struct {
 	failsafe *failsafe.Failsafe
 	standby  *standby.Channel
 
-	upstream    *upstream.Watcher   // nil without a real server
-	ownAccounts *ownaccounts.Keeper // nil without KeepOwnAccounts
+	upstream    *upstream.Watcher     // nil without a real server
+	ownAccounts *ownaccounts.Restorer // nil without KeepOwnAccounts
 
 	follower  *replication.Follower
 	ignoring  replication.Ignoring
@@ -93,7 +93,7 @@ type Agent struct {
 	contact    *keepers.Contact
 	locator    keepers.Locator
 	reconciler *reconcile.Loop
-	passwords  *passwords.Host // nil without ServePasswords
+	passwords  *passwordrotation.Host // nil without ServePasswords
 	backups    *backuplock.Holders
 	suspender  *suspend.Suspender
 	reports    tasks.Reports

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	comparing "github.com/zerokeeper/zero/agent/internal/compare"
-	"github.com/zerokeeper/zero/agent/internal/recent"
+	"github.com/zerokeeper/zero/agent/internal/recenttables"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -34,7 +34,7 @@ func (a *Agent) serveComparisons() {
 	}}
 	Answer(a, api.CompareDatasource, engine.Compare, "hostGroup", "primary", "replicas")
 	Answer(a, api.RecentTablesFetch, func(ctx context.Context, r api.RecentTablesRequest) (api.RecentTables, error) {
-		return recent.Tables(ctx, db, r)
+		return recenttables.Tables(ctx, db, r)
 	})
 }
 

@@ -14,9 +14,9 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// database is a scripted server: it does what it is told at once, unless a test
+// fakeDatabase is a scripted server: it does what it is told at once, unless a test
 // gives an operation an error or lets it hang.
-type database struct {
+type fakeDatabase struct {
 	mu    sync.Mutex
 	state mysql.State
 	fail  map[string]error
@@ -59,7 +59,7 @@ func replicating(from string) *mysql.Replication {
 }
 
 // begin counts a call and says how it ends.
-func (d *database) begin(ctx context.Context, what string) error {
+func (d *fakeDatabase) begin(ctx context.Context, what string) error {
 	d.mu.Lock()
 	d.calls = append(d.calls, what)
 	err, hang := d.fail[what], d.hang[what]
@@ -73,13 +73,13 @@ func (d *database) begin(ctx context.Context, what string) error {
 	return err
 }
 
-func (d *database) set(f func()) {
+func (d *fakeDatabase) set(f func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f()
 }
 
-func (d *database) called(what string) int {
+func (d *fakeDatabase) called(what string) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	n := 0
@@ -91,9 +91,9 @@ func (d *database) called(what string) int {
 	return n
 }
 
-func (d *database) Address() string { return own }
+func (d *fakeDatabase) Address() string { return own }
 
-func (d *database) State(ctx context.Context) (mysql.State, error) {
+func (d *fakeDatabase) State(ctx context.Context) (mysql.State, error) {
 	if err := d.begin(ctx, "State"); err != nil {
 		return mysql.State{Address: own, Reachable: !errors.Is(err, mysql.ErrUnreachable)}, err
 	}
@@ -106,22 +106,22 @@ func (d *database) State(ctx context.Context) (mysql.State, error) {
 	return state, nil
 }
 
-func (d *database) Load(ctx context.Context) (mysql.Load, error) {
+func (d *fakeDatabase) Load(ctx context.Context) (mysql.Load, error) {
 	return mysql.Load{Load1: 0.5, Cores: 2, Connections: 3}, d.begin(ctx, "Load")
 }
 
-func (d *database) Binlog(ctx context.Context, role mysql.Role) (mysql.Binlog, error) {
+func (d *fakeDatabase) Binlog(ctx context.Context, role mysql.Role) (mysql.Binlog, error) {
 	err := d.begin(ctx, "Binlog "+string(role))
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return mysql.Binlog{File: "bin.000001", Position: 42, GTIDBinlogState: d.state.GTIDBinlogState, GTIDSlavePos: d.state.GTIDSlavePos}, err
 }
 
-func (d *database) Preflight(ctx context.Context, o mysql.PreflightOptions) ([]mysql.Finding, error) {
+func (d *fakeDatabase) Preflight(ctx context.Context, o mysql.PreflightOptions) ([]mysql.Finding, error) {
 	return []mysql.Finding{{Rule: mysql.RuleLogBin, OK: true, Input: string(o.Role)}}, d.begin(ctx, "Preflight")
 }
 
-func (d *database) Fence(ctx context.Context, o mysql.FenceOptions) (mysql.FenceResult, error) {
+func (d *fakeDatabase) Fence(ctx context.Context, o mysql.FenceOptions) (mysql.FenceResult, error) {
 	if o.Ready != nil {
 		if err := o.Ready(ctx); err != nil {
 			return mysql.FenceResult{}, err
@@ -137,7 +137,7 @@ func (d *database) Fence(ctx context.Context, o mysql.FenceOptions) (mysql.Fence
 		Binlog: mysql.Binlog{File: "bin.000001", Position: 42, GTIDBinlogPos: "0-1-5", GTIDBinlogState: d.state.GTIDBinlogState, GTIDSlavePos: d.state.GTIDSlavePos}}, nil
 }
 
-func (d *database) SetReadOnly(ctx context.Context) error {
+func (d *fakeDatabase) SetReadOnly(ctx context.Context) error {
 	if err := d.begin(ctx, "SetReadOnly"); err != nil {
 		return err
 	}
@@ -145,11 +145,11 @@ func (d *database) SetReadOnly(ctx context.Context) error {
 	return nil
 }
 
-func (d *database) WaitPosition(ctx context.Context, gtid string, _ time.Duration) error {
+func (d *fakeDatabase) WaitPosition(ctx context.Context, gtid string, _ time.Duration) error {
 	return d.begin(ctx, "WaitPosition")
 }
 
-func (d *database) Promote(ctx context.Context, may mysql.Permit) (mysql.Promoted, error) {
+func (d *fakeDatabase) Promote(ctx context.Context, may mysql.Permit) (mysql.Promoted, error) {
 	if err := may.Await(ctx); err != nil {
 		return mysql.Promoted{}, err
 	}
@@ -160,7 +160,7 @@ func (d *database) Promote(ctx context.Context, may mysql.Permit) (mysql.Promote
 	return mysql.Promoted{}, nil
 }
 
-func (d *database) Follow(ctx context.Context, s mysql.Source) (mysql.Following, error) {
+func (d *fakeDatabase) Follow(ctx context.Context, s mysql.Source) (mysql.Following, error) {
 	if s.Ready != nil {
 		if err := s.Ready(ctx); err != nil {
 			return mysql.Following{}, err
@@ -179,16 +179,16 @@ func (d *database) Follow(ctx context.Context, s mysql.Source) (mysql.Following,
 }
 
 // Rotate is counted, and is none of what a server is told: it changes nothing that it is.
-func (d *database) Rotate(context.Context, uint64) error {
+func (d *fakeDatabase) Rotate(context.Context, uint64) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.rotated++
 	return nil
 }
 
-func (d *database) StandBy(ctx context.Context) error { return d.begin(ctx, "StandBy") }
+func (d *fakeDatabase) StandBy(ctx context.Context) error { return d.begin(ctx, "StandBy") }
 
-func (d *database) StopReceiving(ctx context.Context) (mysql.Received, error) {
+func (d *fakeDatabase) StopReceiving(ctx context.Context) (mysql.Received, error) {
 	err := d.begin(ctx, "StopReceiving")
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -200,11 +200,11 @@ func (d *database) StopReceiving(ctx context.Context) (mysql.Received, error) {
 	return mysql.Received{GTID: "0-1-7", Applied: "0-1-5"}, err
 }
 
-func (d *database) Drain(ctx context.Context, _ time.Duration) (mysql.Received, error) {
+func (d *fakeDatabase) Drain(ctx context.Context, _ time.Duration) (mysql.Received, error) {
 	return mysql.Received{GTID: "0-1-7", Applied: "0-1-7"}, d.begin(ctx, "Drain")
 }
 
-func (d *database) Resume(ctx context.Context) error {
+func (d *fakeDatabase) Resume(ctx context.Context) error {
 	if err := d.begin(ctx, "Resume"); err != nil {
 		return err
 	}
@@ -212,9 +212,9 @@ func (d *database) Resume(ctx context.Context) error {
 	return nil
 }
 
-func (d *database) ManagesSemiSync() bool { return true }
+func (d *fakeDatabase) ManagesSemiSync() bool { return true }
 
-func (d *database) SemiSyncSource(ctx context.Context, on bool) error {
+func (d *fakeDatabase) SemiSyncSource(ctx context.Context, on bool) error {
 	if err := d.begin(ctx, "SemiSyncSource "+strconv.FormatBool(on)); err != nil {
 		return err
 	}
@@ -222,7 +222,7 @@ func (d *database) SemiSyncSource(ctx context.Context, on bool) error {
 	return nil
 }
 
-func (d *database) AcknowledgeReceived(ctx context.Context, may mysql.Turn) (mysql.Acknowledged, error) {
+func (d *fakeDatabase) AcknowledgeReceived(ctx context.Context, may mysql.Turn) (mysql.Acknowledged, error) {
 	if err := d.begin(ctx, "AcknowledgeReceived"); err != nil {
 		return mysql.Acknowledged{}, err
 	}
@@ -234,7 +234,7 @@ func (d *database) AcknowledgeReceived(ctx context.Context, may mysql.Turn) (mys
 	return mysql.Acknowledged{Waiting: 1, File: "bin.000001", Position: 42}, d.begin(ctx, "acknowledged")
 }
 
-func (d *database) SemiSyncReplica(ctx context.Context, on bool) error {
+func (d *fakeDatabase) SemiSyncReplica(ctx context.Context, on bool) error {
 	if err := d.begin(ctx, "SemiSyncReplica "+strconv.FormatBool(on)); err != nil {
 		return err
 	}
@@ -249,15 +249,17 @@ func source(on bool) mysql.SemiSync {
 	return s
 }
 
-func (d *database) SourceState(context.Context, mysql.Source) (string, error) { return "0-1-5", nil }
+func (d *fakeDatabase) SourceState(context.Context, mysql.Source) (string, error) {
+	return "0-1-5", nil
+}
 
-func (d *database) SaveErrant(_ context.Context, _, dir string) (string, error) {
+func (d *fakeDatabase) SaveErrant(_ context.Context, _, dir string) (string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return filepath.Join(dir, "errant-0-1-9"), d.fail["SaveErrant"]
 }
 
-func (d *database) Attach(context.Context, string) (mysql.Process, error) {
+func (d *fakeDatabase) Attach(context.Context, string) (mysql.Process, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.gone == nil || d.dead {
@@ -266,16 +268,16 @@ func (d *database) Attach(context.Context, string) (mysql.Process, error) {
 	return mysql.Process{PID: 42 + d.starts, Gone: d.gone}, nil
 }
 
-func (d *database) Greets(ctx context.Context) error { return d.begin(ctx, "Greets") }
+func (d *fakeDatabase) Greets(ctx context.Context) error { return d.begin(ctx, "Greets") }
 
-func (d *database) Bypass(ctx context.Context) ([]string, error) {
+func (d *fakeDatabase) Bypass(ctx context.Context) ([]string, error) {
 	err := d.begin(ctx, "Bypass")
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.bypass, err
 }
 
-func (d *database) Kill(ctx context.Context, _ string) error {
+func (d *fakeDatabase) Kill(ctx context.Context, _ string) error {
 	if err := d.begin(ctx, "Kill"); err != nil {
 		return err
 	}
@@ -283,14 +285,14 @@ func (d *database) Kill(ctx context.Context, _ string) error {
 	return nil
 }
 
-func (d *database) Dead(context.Context, string) bool {
+func (d *fakeDatabase) Dead(context.Context, string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.dead
 }
 
 // die is the end of the server's process. mu is held.
-func (d *database) die() {
+func (d *fakeDatabase) die() {
 	if !d.dead {
 		close(d.gone)
 	}

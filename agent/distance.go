@@ -1,6 +1,9 @@
 package agent
 
-import "github.com/zerokeeper/zero/agent/mysql"
+import (
+	"github.com/zerokeeper/zero/agent/internal/database"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
 
 // roundTrips returns the known round-trip times to the group's other servers, in microseconds.
 func (a *Agent) roundTrips() map[string]int64 {
@@ -11,7 +14,7 @@ func (a *Agent) roundTrips() map[string]int64 {
 	times := map[string]int64{}
 	for _, grant := range a.contact.Grants() {
 		for _, member := range grant.Members {
-			if roundTrip := mysql.RoundTrip(db, member.Address); roundTrip > 0 && member.Address != db.Address() {
+			if roundTrip := (*database.Server)(db).Shared().RoundTrip(member.Address); roundTrip > 0 && member.Address != db.Address() {
 				times[member.Address] = roundTrip.Microseconds()
 			}
 		}

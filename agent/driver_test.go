@@ -8,7 +8,7 @@ import (
 
 // An implementation with only the released methods gets none of the work that needs more.
 func TestAdapt(t *testing.T) {
-	bare, lacking := adapt(struct{ Database }{&database{}})
+	bare, lacking := adapt(struct{ Database }{&fakeDatabase{}})
 	if all := (lacks{true, true, true, true, true, true, true, true, true, true, true}); lacking != all {
 		t.Errorf("a bare Database lacks %+v", lacking)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/database"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -16,7 +17,7 @@ const (
 )
 
 // watchDumpThreads ends replaced dump threads. They count as acknowledging, and on MariaDB the new connection waits for them.
-func (a *Agent) watchDumpThreads(db *mysql.Server) {
+func (a *Agent) watchDumpThreads(db *database.Server) {
 	a.loops = append(a.loops, func(ctx context.Context) {
 		var before mysql.State
 		var looked time.Time
@@ -31,7 +32,7 @@ func (a *Agent) watchDumpThreads(db *mysql.Server) {
 				continue
 			}
 			looked = time.Now()
-			switch killed, err := mysql.EndReplacedDumps(ctx, db); {
+			switch killed, err := db.Shared().EndReplacedDumps(ctx); {
 			case err != nil:
 				a.log.Debug("cannot look for replaced dump threads", "error", err)
 			case killed > 0:

@@ -63,7 +63,7 @@ func TestEmptyPrimaryEndsFailsafe(t *testing.T) {
 }
 
 // emptySource is a replica whose source has no transactions.
-type emptySource struct{ *database }
+type emptySource struct{ *fakeDatabase }
 
 func (emptySource) SourceState(context.Context, mysql.Source) (string, error) { return "", nil }
 
@@ -72,7 +72,7 @@ func TestReplicaLeavesEmptySource(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		s := replica()
 		s.Replication.SourceServerID = 7
-		r := newLeased(t, s, func(c *Config) { c.Database = emptySource{c.Database.(*database)} })
+		r := newLeased(t, s, func(c *Config) { c.Database = emptySource{c.Database.(*fakeDatabase)} })
 		g := grant(stamp(1, api.StepIdle), 1, primary, true)
 		g.Primary.ServerID = "1"
 		ok(t, errors.Join(r.hear(g), r.hear(g)))

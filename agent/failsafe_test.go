@@ -19,7 +19,7 @@ import (
 
 // at is a scripted server at an address.
 type at struct {
-	*database
+	*fakeDatabase
 	address string
 }
 
@@ -102,13 +102,13 @@ func newTrio(t *testing.T) *trio {
 			state = fenced()
 		}
 		g.keepers = append(g.keepers, &keeper{grants: []api.Grant{g.grant}, length: brief})
-		g.open(i, dataDir(t), &database{state: state, fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}, address)
+		g.open(i, dataDir(t), &fakeDatabase{state: state, fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}, address)
 	}
 	return g
 }
 
 // open makes the agent of one server.
-func (g *trio) open(i int, dir string, db *database, address string) {
+func (g *trio) open(i int, dir string, db *fakeDatabase, address string) {
 	g.t.Helper()
 	r := reopen(g.t, dir, db, func(c *Config) { c.Database, c.Listen = at{db, address}, listens(address) })
 	r.Reach(view{g.mesh, asPeer(g.t, api.RoleAgent, address)})

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 
+	"github.com/zerokeeper/zero/agent/internal/database"
 	"github.com/zerokeeper/zero/agent/internal/fencewatch"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -12,7 +13,9 @@ import (
 func (a *Agent) watchFences(fencer *lease.Fencer, db *mysql.Server) {
 	a.fences = fencewatch.New(fencewatch.Config{
 		Database: fencer.Database, Witness: fenceWitness{a, db}, Term: a.lease.Term, Hurry: a.contact.Hurry, Log: a.log,
-		EndWrites: func(ctx context.Context, lossless bool) error { return mysql.EndWrites(ctx, db, lossless) },
+		EndWrites: func(ctx context.Context, lossless bool) error {
+			return (*database.Server)(db).Greeted().EndWrites(ctx, lossless)
+		},
 		Probe: func(ctx context.Context) error {
 			_, err := a.server.Probe(ctx)
 			return err

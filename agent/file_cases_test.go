@@ -148,7 +148,7 @@ var fileCases = map[*statefile.Row]fileCase{
 		stored: "shop.tick",
 	},
 
-	// This package cannot import the owners of these three. TestStateFiles in agent/mysql/internal/core drives them.
+	// This package cannot import the owners of these three. TestStateFiles in agent/internal/database/core drives them.
 	statefile.ReplicationTLS: withoutOwner(statefile.ReplicationTLS),
 	statefile.SourceNames:    withoutOwner(statefile.SourceNames),
 	statefile.KeptRelayLog:   withoutOwner(statefile.KeptRelayLog),
@@ -320,7 +320,7 @@ func claimant() mysql.State {
 }
 
 // onMySQL is a MySQL server whose source has claimedGTID.
-type onMySQL struct{ *database }
+type onMySQL struct{ *fakeDatabase }
 
 func (onMySQL) Flavor() mysql.Flavor                                      { return mysql.MySQL }
 func (onMySQL) EndIdleSessions(context.Context) error                     { return nil }

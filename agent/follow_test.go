@@ -15,12 +15,12 @@ import (
 
 // Replicates and TakeBack are scripted: "Replicates" and "TakeBack" of fail say what is wrong. Without a
 // position of the binary log there is nothing that could be taken back.
-func (d *database) Replicates(ctx context.Context, r *mysql.Replication, _ mysql.Source) (bool, error) {
+func (d *fakeDatabase) Replicates(ctx context.Context, r *mysql.Replication, _ mysql.Source) (bool, error) {
 	err := d.begin(ctx, "Replicates")
 	return err == nil && r.Source() == alias, err
 }
 
-func (d *database) TakeBack(ctx context.Context, _ string) error {
+func (d *fakeDatabase) TakeBack(ctx context.Context, _ string) error {
 	err := d.begin(ctx, "TakeBack")
 	if err == nil && d.state.GTIDBinlogPos == "" {
 		err = mysql.ErrErrantData
@@ -31,7 +31,7 @@ func (d *database) TakeBack(ctx context.Context, _ string) error {
 	return err
 }
 
-func (d *database) ReleaseApplier(ctx context.Context) error {
+func (d *fakeDatabase) ReleaseApplier(ctx context.Context) error {
 	err := d.begin(ctx, "ReleaseApplier")
 	if err == nil {
 		d.set(func() { d.state.SemiSync.SourceEnabled = false })
@@ -39,14 +39,14 @@ func (d *database) ReleaseApplier(ctx context.Context) error {
 	return err
 }
 
-func (d *database) UnblockHosts(ctx context.Context) (bool, error) {
+func (d *fakeDatabase) UnblockHosts(ctx context.Context) (bool, error) {
 	return false, d.begin(ctx, "UnblockHosts")
 }
 
-func (d *database) Login(ctx context.Context) error { return d.begin(ctx, "Login") }
+func (d *fakeDatabase) Login(ctx context.Context) error { return d.begin(ctx, "Login") }
 
 // Reach finds the server_id 7 everywhere.
-func (d *database) Reach(ctx context.Context, _ mysql.Source) (string, error) {
+func (d *fakeDatabase) Reach(ctx context.Context, _ mysql.Source) (string, error) {
 	return "7", d.begin(ctx, "Reach")
 }
 

@@ -118,7 +118,7 @@ func FuzzOrders(f *testing.F) {
 	}
 	f.Add(api.FenceDatasource, "1.2.9", []byte(`{"hostGroup":"","primary":{"address":1},"boundMs":-1}`))
 	f.Add("Nope", "", []byte(`[`))
-	a, err := Open(config(f.TempDir(), &database{state: replica(), fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}))
+	a, err := Open(config(f.TempDir(), &fakeDatabase{state: replica(), fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}))
 	ok(f, err)
 	a.lease.Secure()
 	f.Cleanup(func() { ok(f, a.Close()) })

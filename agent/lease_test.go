@@ -22,7 +22,7 @@ import (
 // brief is the shortest lease that the tests use. A busy machine can miss it, so a test that must keep it runs in simulated time.
 const brief = 1500 * time.Millisecond
 
-func (d *database) readOnly() bool {
+func (d *fakeDatabase) readOnly() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.state.ReadOnly

@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/agent/internal/database"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // watchLocks makes the heartbeats name the sessions that others wait for.
-func (a *Agent) watchLocks(db *mysql.Server) {
-	look := func(ctx context.Context) ([]api.LockHolder, error) { return mysql.LockHolders(ctx, db) }
+func (a *Agent) watchLocks(db *database.Server) {
+	look := func(ctx context.Context) ([]api.LockHolder, error) { return db.Greeted().LockHolders(ctx) }
 	a.loops = append(a.loops, func(ctx context.Context) { a.locks.Watch(ctx, a.serverAnswers, look, a.log) })
 }
 
@@ -28,14 +28,14 @@ const (
 )
 
 // watchOrphans ends the sessions that a proxy's lost host has left on the server.
-func (a *Agent) watchOrphans(db *mysql.Server) {
+func (a *Agent) watchOrphans(db *database.Server) {
 	a.loops = append(a.loops, func(ctx context.Context) {
 		for failures := 0; wait.Tick(ctx, orphanLook); {
 			if !a.serverAnswers() {
 				continue
 			}
 			failures++
-			switch err := mysql.EndOrphans(ctx, db); {
+			switch err := db.Greeted().EndOrphans(ctx); {
 			case err == nil:
 				failures = 0
 			case failures == orphanFailures:
@@ -49,7 +49,7 @@ func (a *Agent) watchOrphans(db *mysql.Server) {
 const blockadeLook = time.Second
 
 // watchReports keeps a report that has come through a proxy from holding up the applier for long.
-func (a *Agent) watchReports(db *mysql.Server) {
+func (a *Agent) watchReports(db *database.Server) {
 	a.loops = append(a.loops, func(ctx context.Context) {
 		var since time.Time
 		for wait.Tick(ctx, blockadeLook) {
@@ -58,7 +58,7 @@ func (a *Agent) watchReports(db *mysql.Server) {
 				continue
 			}
 			var err error
-			if since, err = mysql.EndLongBlockade(ctx, db, since); err != nil {
+			if since, err = db.Greeted().EndLongBlockade(ctx, since); err != nil {
 				a.log.Debug("cannot look whether a report holds up the applier", "error", err)
 			}
 		}

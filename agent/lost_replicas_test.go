@@ -11,7 +11,7 @@ import (
 )
 
 // Absent is what the test says of replicas of this server.
-func (d *database) Absent(ctx context.Context, id, host string, cut bool) (string, bool, error) {
+func (d *fakeDatabase) Absent(ctx context.Context, id, host string, cut bool) (string, bool, error) {
 	what := "Absent " + id
 	if cut {
 		what += " cut"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
-	"github.com/zerokeeper/zero/agent/internal/passwords"
+	"github.com/zerokeeper/zero/agent/internal/passwordrotation"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -33,7 +33,7 @@ type OwnPasswords struct {
 // ServePasswords lets the keepers rotate those passwords, and find the administrator's login of a cloned server. Call it before
 // the link to the keepers starts.
 func ServePasswords(a *Agent, db *mysql.Server, dba mysql.DBA, own OwnPasswords) {
-	h := &passwords.Host{
+	h := &passwordrotation.Host{
 		Dir: a.cfg.DataDir, Source: own.Source, InUse: own.InUse, Replace: own.Replace,
 		Alter: func(ctx context.Context, order api.PasswordOrder) error {
 			return a.ownAccounts.Change(ctx, func() error { return dba.SetPasswords(ctx, db, order) })
@@ -45,7 +45,7 @@ func ServePasswords(a *Agent, db *mysql.Server, dba mysql.DBA, own OwnPasswords)
 	}
 	a.passwords = h
 	if own.Package != nil {
-		login := &passwords.PackageLogin{Database: db, DBA: dba, Password: own.Package, Scene: a.packageScene, Log: a.log}
+		login := &passwordrotation.PackageLogin{Database: db, DBA: dba, Password: own.Package, Scene: a.packageScene, Log: a.log}
 		a.loops = append(a.loops, login.Run)
 	}
 	if !own.Source.Managed() {
@@ -58,7 +58,7 @@ func ServePasswords(a *Agent, db *mysql.Server, dba mysql.DBA, own OwnPasswords)
 	Answer(a, api.FindAdminLogin, func(ctx context.Context, offered api.AdminLogins) (api.AdminLogin, error) {
 		ctx, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
 		defer cancel()
-		login, err := passwords.FindAdmin(ctx, a.cfg.DataDir, db, dba, offered.Logins)
+		login, err := passwordrotation.FindAdmin(ctx, a.cfg.DataDir, db, dba, offered.Logins)
 		return login, convert.Error(err)
 	})
 }
@@ -136,6 +136,6 @@ func (a *Agent) awaitEvents(ctx context.Context) {
 
 // RotatedPasswords returns the passwords that replace those of read-only files. Both are empty before the first rotation.
 func (f Files) RotatedPasswords() (agent, replication string, _ error) {
-	stored, err := passwords.Read(string(f))
+	stored, err := passwordrotation.Read(string(f))
 	return stored.Agent, stored.Replication, err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/database"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -30,5 +31,5 @@ func (w fenceWitness) Known() (lease.Look, error) {
 
 func (w fenceWitness) Pending(ctx context.Context) (bool, error) {
 	defer w.server.Recheck()
-	return mysql.FencePending(ctx, w.own)
+	return (*database.Server)(w.own).Greeted().FencePending(ctx)
 }

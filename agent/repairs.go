@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/agent/internal/database"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 	"github.com/zerokeeper/zero/agent/internal/optionfiles"
 	"github.com/zerokeeper/zero/agent/internal/suspend"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -29,7 +31,7 @@ func ServeRepairs(a *Agent, db *mysql.Server, deleteOld func(context.Context) ([
 			}
 			return answer, err
 		case api.RepairTLS:
-			answer.Done, err = "its agent has forgotten the TLS settings of replication", mysql.ForgetTLS(db)
+			answer.Done, err = "its agent has forgotten the TLS settings of replication", core.ForgetTLS((*database.Server)(db).Shared())
 		case api.RepairOldData:
 			var dirs []string
 			dirs, err = deleteOld(ctx)

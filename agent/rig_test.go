@@ -42,7 +42,7 @@ type rig struct {
 	*Agent
 	t    *testing.T
 	dir  string
-	db   *database
+	db   *fakeDatabase
 	call context.Context // of a keeper's connection
 	skew *atomic.Int64   // of the clock that measures hangs
 }
@@ -64,7 +64,7 @@ func config(dir string, db Database) Config {
 
 func newRig(t *testing.T, state mysql.State, change ...func(*Config)) *rig {
 	t.Helper()
-	return reopen(t, dataDir(t), &database{state: state, fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}, change...)
+	return reopen(t, dataDir(t), &fakeDatabase{state: state, fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}, change...)
 }
 
 // newLeased is a rig whose agent is past its start and has a long lease.
@@ -84,7 +84,7 @@ func (r *rig) leaseEnd() clock.Instant {
 	return end
 }
 
-func reopen(t *testing.T, dir string, db *database, change ...func(*Config)) *rig {
+func reopen(t *testing.T, dir string, db *fakeDatabase, change ...func(*Config)) *rig {
 	t.Helper()
 	cfg := config(dir, db)
 	for _, f := range change {

@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/site"
 )
 
-func (d *database) Lead(ctx context.Context, may mysql.Permit) (mysql.Promoted, error) {
+func (d *fakeDatabase) Lead(ctx context.Context, may mysql.Permit) (mysql.Promoted, error) {
 	if err := may.Await(ctx); err != nil {
 		return mysql.Promoted{}, err
 	}
@@ -24,7 +24,7 @@ func (d *database) Lead(ctx context.Context, may mysql.Permit) (mysql.Promoted, 
 }
 
 // StartChannel leaves the channel with the error that fail has for the address.
-func (d *database) StartChannel(ctx context.Context, _ mysql.Permit, src mysql.ChannelLogin, address string) error {
+func (d *fakeDatabase) StartChannel(ctx context.Context, _ mysql.Permit, src mysql.ChannelLogin, address string) error {
 	r := replicating(address)
 	r.TLS, r.SourceUser, r.SourceFile = true, src.User, "bin.000001"
 	if err := d.begin(ctx, address); err != nil {
@@ -34,11 +34,11 @@ func (d *database) StartChannel(ctx context.Context, _ mysql.Permit, src mysql.C
 	return nil
 }
 
-func (*database) ApplyBacklog(context.Context, mysql.Permit) (bool, error) { return false, nil }
+func (*fakeDatabase) ApplyBacklog(context.Context, mysql.Permit) (bool, error) { return false, nil }
 
-func (d *database) HoldChannel(ctx context.Context) error { return d.begin(ctx, "HoldChannel") }
+func (d *fakeDatabase) HoldChannel(ctx context.Context) error { return d.begin(ctx, "HoldChannel") }
 
-func (d *database) DropChannel(ctx context.Context) error {
+func (d *fakeDatabase) DropChannel(ctx context.Context) error {
 	d.set(func() { d.state.Channel = nil })
 	return d.begin(ctx, "DropChannel")
 }

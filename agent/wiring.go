@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/activation"
 	"github.com/zerokeeper/zero/agent/internal/backuplock"
 	"github.com/zerokeeper/zero/agent/internal/clients"
+	"github.com/zerokeeper/zero/agent/internal/database"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/keepers"
@@ -69,12 +70,13 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	if db, own := cfg.Database.(*mysql.Server); own {
 		a.wireAdoption(db)
 		a.wireUpstream(db)
-		a.watchLocks(db)
+		inner := (*database.Server)(db)
+		a.watchLocks(inner)
 		a.loops = append(a.loops, func(ctx context.Context) { a.backlog.Watch(ctx, a.server.Status, db.Backlog, a.alarms) })
-		a.watchOrphans(db)
-		a.watchReports(db)
+		a.watchOrphans(inner)
+		a.watchReports(inner)
 		a.watchFences(fencer, db)
-		a.watchDumpThreads(db)
+		a.watchDumpThreads(inner)
 		a.loops = append(a.loops, a.firstWriter(db).Run)
 		a.wireSocketUnits(db.Socket())
 		fencer.Starting = func(ctx context.Context) bool {

@@ -8,7 +8,7 @@ import (
 )
 
 // unixDialers are the files that dial only Unix sockets.
-var unixDialers = []string{"cli/daemon/notify.go", "cli/internal/floating/wish.go", "cli/internal/reload/control.go", "cli/internal/supervise/control.go", "cli/zeroproxy/listen.go"}
+var unixDialers = []string{"cli/daemon/notify.go", "cli/internal/serviceaddress/wish.go", "cli/internal/reload/control.go", "cli/internal/supervise/control.go", "cli/zeroproxy/listen.go"}
 
 // bareDialers finds files that dial without transport/resolve. Their links would fail with DNS.
 func bareDialers(t *tree) (bad []string) {

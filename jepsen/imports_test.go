@@ -81,18 +81,19 @@ var layers = []layer{
 	// The agent's components import only those below them, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
 	{dir: "agent/internal/atrest", own: []string{"agent/internal/atrest", "agent/internal/fileowner", "transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
+	{dir: "agent/internal/database", own: []string{"agent/internal/atrest", "agent/internal/database", "agent/internal/fileowner", "agent/internal/statefile", "transport"}, tests: []string{"agent"}},
 	{dir: "agent/internal/statefile", own: []string{"transport/durable", "transport/wait"}},
 	{dir: "agent/internal/rolelock", own: []string{"transport/api", "transport/wait"}},
 	{dir: "agent/internal/lease", own: append([]string{"agent/guard", "agent/internal/diskwrite"}, agentGround...)},
 	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
 	{dir: "agent/internal/fencewatch", own: append([]string{"agent/internal/lease"}, agentGround...)},
 	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},
-	{dir: "agent/internal/rehearsal", own: append([]string{"agent/internal/activation", "agent/internal/convert", "agent/internal/omitted"}, agentGround...)},
-	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup", "agent/internal/capacity", "agent/internal/child", "agent/internal/mysqld", "agent/internal/omitted", "agent/internal/selinux"}, agentGround...)},
-	{dir: "agent/internal/sqlcopy", own: append([]string{"agent/backup/dump", "agent/internal/child", "agent/internal/omitted", "agent/internal/upstream"}, agentGround...)},
+	{dir: "agent/internal/rehearsal", own: append([]string{"agent/internal/activation", "agent/internal/convert", "agent/internal/omittedtables"}, agentGround...)},
+	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup", "agent/internal/capacity", "agent/internal/child", "agent/internal/mysqld", "agent/internal/omittedtables", "agent/internal/selinux"}, agentGround...)},
+	{dir: "agent/internal/sqlcopy", own: append([]string{"agent/backup/dump", "agent/internal/child", "agent/internal/omittedtables", "agent/internal/upstream"}, agentGround...)},
 	{dir: "agent/internal/mysqld", own: []string{"agent/internal/mysqld", "agent/internal/atrest", "agent/internal/child", "transport"}},
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert", "agent/internal/crashes"}, agentGround...)},
-	{dir: "agent/internal/recent", own: append([]string{"agent/backup/binlog"}, agentGround...)},
+	{dir: "agent/internal/recenttables", own: append([]string{"agent/backup/binlog"}, agentGround...)},
 	{dir: "agent/internal/upstream", own: append([]string{"agent/backup/binlog", "agent/internal/child"}, agentGround...)},
 	{dir: "agent/internal/ownaccounts", own: append([]string{"agent/internal/child"}, agentGround...)},
 	{dir: "agent/internal/shutdown", own: append([]string{"agent/backup/binlog", "agent/internal/crashes", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
@@ -117,7 +118,7 @@ var layers = []layer{
 	ctlPackage("hosts", "backups", "configs", "switches", "users"),
 	ctlPackage("repairs", "groups", "hosts", "users"),
 	ctlPackage("sites", "configs", "users"),
-	ctlPackage("vault", "configs", "users"),
+	ctlPackage("secrets", "configs", "users"),
 	ctlPackage("web", "backups", "groups", "proxies", "status"),
 	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
 	// The kit imports nothing of zero, so the tests of every layer may import it.
@@ -161,7 +162,7 @@ func ctlPackage(name string, families ...string) layer {
 }
 
 // agentGround is what every component of the agent may import.
-var agentGround = []string{"agent/internal/atrest", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/internal/statefile", "agent/mysql", "transport"}
+var agentGround = []string{"agent/internal/atrest", "agent/internal/database", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/internal/statefile", "agent/mysql", "transport"}
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}

@@ -229,10 +229,10 @@ func TestPhrasesBetweenPrograms(t *testing.T) {
 		{keeperPhrases, `"off"`, cliPhrases, `"off"`},
 		{keeperPhrases, `"version "`, cliPhrases, `"version "`},
 		{"agent/internal/replication", "or rebuild the server. Do not skip", keeperPhrases, `"rebuild"`},
-		{"agent/mysql/internal/mariadb", "CONCAT('UTC ',", keeperPhrases, "^UTC "},
-		{"agent/mysql/internal/mariadb", "', in July '", keeperPhrases, ", in July "},
-		{"agent/mysql/internal/mysql8", "CONCAT('UTC ',", keeperPhrases, "^UTC "},
-		{"agent/mysql/internal/mysql8", "', in July '", keeperPhrases, ", in July "},
+		{"agent/internal/database/mariadb", "CONCAT('UTC ',", keeperPhrases, "^UTC "},
+		{"agent/internal/database/mariadb", "', in July '", keeperPhrases, ", in July "},
+		{"agent/internal/database/mysql8", "CONCAT('UTC ',", keeperPhrases, "^UTC "},
+		{"agent/internal/database/mysql8", "', in July '", keeperPhrases, ", in July "},
 	} {
 		if !spells(p.writer, p.written) || !spells(p.reader, p.read) {
 			t.Errorf("%s must write %#q, and %s must read %#q, as released programs do", p.writer, p.written, p.reader, p.read)

@@ -13,6 +13,9 @@ import (
 
 // isStalled reports whether `make stall` runs the tests of a directory.
 func isStalled(dir string) bool {
+	if within(dir, "agent/internal/database") { // its tests run real servers
+		return false
+	}
 	return slices.Contains([]string{"cluster", "agent", "agent/guard", "proxy"}, dir) || anyWithin(dir, []string{"cluster/keeper", "agent/internal"})
 }
 

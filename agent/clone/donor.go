@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -205,7 +205,7 @@ func (d *Donor) donate(ctx context.Context, l *link, to caller) error {
 	}
 	if o.Plugin != nil {
 		if len(o.Plugin.Memory) > 0 && string(able) != namesMemory {
-			return fmt.Errorf("a clone of MySQL has no rows of MEMORY tables (%s): upgrade the recipient's agent", omitted.List(omitted.Names(o.Plugin.Memory)))
+			return fmt.Errorf("a clone of MySQL has no rows of MEMORY tables (%s): upgrade the recipient's agent", omittedtables.List(omittedtables.Names(o.Plugin.Memory)))
 		}
 		return d.lendServer(ctx, l, to)
 	}

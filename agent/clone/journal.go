@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -26,7 +26,7 @@ type record struct {
 	WasUp    bool    `json:"wasUp,omitempty"`    // the server ran before the swap
 	Plugin   *plugin `json:"plugin,omitempty"`   // MySQL may have been told to clone
 
-	Memory []omitted.MemoryTable `json:"memory,omitempty"` // of the running clone's MySQL donor
+	Memory []omittedtables.MemoryTable `json:"memory,omitempty"` // of the running clone's MySQL donor
 
 	Replaced bool `json:"replaced,omitempty"` // the swap is final, and the agent's files may still describe the old data
 	Deleted  bool `json:"deleted,omitempty"`  // a clone has put mysql.EmptyMark on the data, in order to delete it

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -63,7 +63,7 @@ func (r *Recipient) runPlugin(ctx context.Context, p plan) error {
 			return err
 		}
 		r.journal.note(func(rec *record) {
-			rec.Memory, rec.Status.Lacks = o.Plugin.Memory, omitted.Tables{Memory: omitted.Names(o.Plugin.Memory)}.Lacking()
+			rec.Memory, rec.Status.Lacks = o.Plugin.Memory, omittedtables.Tables{Memory: omittedtables.Names(o.Plugin.Memory)}.Lacking()
 		})
 		withdrawn := make(chan error, 1)
 		helpers.Go(func() { withdrawn <- awaitWithdrawal(l) })
@@ -281,7 +281,7 @@ func (c *pluginClone) settle(ctx context.Context) (complete bool, err error) {
 		}
 	}
 	rec := c.journal.read()
-	if err := omitted.Mark(rec.Layout.DataDir, rec.Memory); err != nil {
+	if err := omittedtables.Mark(rec.Layout.DataDir, rec.Memory); err != nil {
 		c.cfg.Logger.Warn("a clone of this server will not name its MEMORY tables", "error", err)
 	}
 	// The donor may have got such a table during the copy, and no agent checks an external donor.

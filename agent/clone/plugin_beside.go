@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/database"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -66,8 +67,8 @@ func (c *pluginClone) beside(ctx context.Context, p plan, donor mysql.CloneDonor
 	if err != nil {
 		return nil, err
 	}
-	mysql.IgnoreSource(c.cfg.Server, true)
-	defer mysql.IgnoreSource(c.cfg.Server, false)
+	(*database.Server)(c.cfg.Server).Shared().IgnoreSource(true)
+	defer (*database.Server)(c.cfg.Server).Shared().IgnoreSource(false)
 	return nil, s.swapIn(ctx)
 }
 
@@ -141,7 +142,7 @@ func (s *staged) unpack(copied string) error {
 	for _, e := range entries {
 		err = cmp.Or(err, os.Rename(filepath.Join(copied, e.Name()), filepath.Join(s.dir, e.Name())))
 	}
-	if err := cmp.Or(err, os.Remove(copied), onlyInnoDB(s.dir), omitted.Mark(s.dir, s.journal.read().Memory), s.places.clash()); err != nil {
+	if err := cmp.Or(err, os.Remove(copied), onlyInnoDB(s.dir), omittedtables.Mark(s.dir, s.journal.read().Memory), s.places.clash()); err != nil {
 		return err
 	}
 	return s.places.spread()

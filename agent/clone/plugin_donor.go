@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -29,8 +29,8 @@ const maxMemoryTables = 500
 
 // pluginOffer is an offer's part for MySQL.
 type pluginOffer struct {
-	Rate   int64                 `json:"rate"` // bytes a second
-	Memory []omitted.MemoryTable `json:"memory,omitempty"`
+	Rate   int64                       `json:"rate"` // bytes a second
+	Memory []omittedtables.MemoryTable `json:"memory,omitempty"`
 	login
 }
 
@@ -113,10 +113,10 @@ func onlyInnoDB(dataDir string) error {
 }
 
 // memoryTables is onlyInnoDB, and returns the MEMORY tables.
-func memoryTables(dataDir string) ([]omitted.MemoryTable, error) {
-	others, memory, err := omitted.OtherEngines(dataDir)
+func memoryTables(dataDir string) ([]omittedtables.MemoryTable, error) {
+	others, memory, err := omittedtables.OtherEngines(dataDir)
 	if err == nil && len(others) > 0 {
-		err = fmt.Errorf("a clone of MySQL has no rows of %s: convert these tables to InnoDB", omitted.List(others))
+		err = fmt.Errorf("a clone of MySQL has no rows of %s: convert these tables to InnoDB", omittedtables.List(others))
 	}
 	return memory, err
 }

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/database"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -237,7 +238,7 @@ func (s *staged) prepare(ctx context.Context) error {
 	if err := mariabackup.Bootstrap(ctx, s.dir, disableEvents+"FLUSH PRIVILEGES;\n"+sql); err != nil {
 		return fmt.Errorf("rebuild the tables with a DATA DIRECTORY, and restore zero's accounts: %w", err)
 	}
-	tables, err := omitted.Find(s.dir)
+	tables, err := omittedtables.Find(s.dir)
 	if err != nil {
 		return err
 	}
@@ -285,7 +286,7 @@ func (s *staged) follow(ctx context.Context) error {
 	if err := s.cfg.Server.ContinueAt(ctx, s.position, s.donorState); err != nil {
 		return err
 	}
-	mysql.IgnoreSource(s.cfg.Server, false)
+	(*database.Server)(s.cfg.Server).Shared().IgnoreSource(false)
 	if err := s.restoreDelay(ctx); err != nil {
 		return err
 	}

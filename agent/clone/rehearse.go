@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -27,7 +27,7 @@ type Readiness struct {
 	// StartCommand and StopCommand are those of Config. Without StartCommand the host only donates.
 	StartCommand, StopCommand string
 
-	tables   omitted.Tables
+	tables   omittedtables.Tables
 	engines  error // of onlyInnoDB
 	resurvey time.Time
 	walked   time.Duration // how long the last walk took
@@ -44,7 +44,7 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 		return r.checkPlugin(ctx, has.DataDir)
 	}
 	if began := time.Now(); began.After(r.resurvey) {
-		if r.tables, err = omitted.Find(has.DataDir); err != nil {
+		if r.tables, err = omittedtables.Find(has.DataDir); err != nil {
 			return nil, err
 		}
 		r.surveyed(began, time.Since(began))
@@ -71,10 +71,10 @@ func (r *Readiness) surveyed(began time.Time, took time.Duration) {
 func (r *Readiness) volatile() (found []api.Finding) {
 	var lacks []string
 	if len(r.tables.Memory) > 0 {
-		lacks = append(lacks, "has no rows of MEMORY tables ("+omitted.List(r.tables.Memory)+"), and stops replicating when one of those rows changes, as does a replica after a restart")
+		lacks = append(lacks, "has no rows of MEMORY tables ("+omittedtables.List(r.tables.Memory)+"), and stops replicating when one of those rows changes, as does a replica after a restart")
 	}
 	if len(r.tables.Archive) > 0 {
-		lacks = append(lacks, "can lack rows of ARCHIVE tables ("+omitted.List(r.tables.Archive)+") that are written during the copy")
+		lacks = append(lacks, "can lack rows of ARCHIVE tables ("+omittedtables.List(r.tables.Archive)+") that are written during the copy")
 	}
 	if len(lacks) > 0 {
 		found = append(found, finding.CloneVolatile.New("a clone of this server %s", strings.Join(lacks, "; it ")))
@@ -92,7 +92,7 @@ func (r *Readiness) checkPlugin(ctx context.Context, dataDir string) ([]api.Find
 	all.note(unfit, "Correct the server's settings.")
 	if began := time.Now(); began.After(r.resurvey) {
 		memory, err := memoryTables(dataDir)
-		r.tables.Memory, r.engines = omitted.Names(memory), err
+		r.tables.Memory, r.engines = omittedtables.Names(memory), err
 		r.surveyed(began, time.Since(began))
 	}
 	all.note(r.engines, "Run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC on the primary.")

@@ -13,7 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -158,10 +158,10 @@ func setEvents(ctx context.Context, conn *sql.Conn, before map[string]string) (n
 		}
 	}
 	if len(dropped) > 0 {
-		notes = append(notes, "these events are back, and stay disabled until ALTER EVENT ... ENABLE: "+omitted.List(dropped))
+		notes = append(notes, "these events are back, and stay disabled until ALTER EVENT ... ENABLE: "+omittedtables.List(dropped))
 	}
 	if len(asleep) > 0 {
-		notes = append(notes, "replication had disabled these events here, so check which should run: "+omitted.List(asleep))
+		notes = append(notes, "replication had disabled these events here, so check which should run: "+omittedtables.List(asleep))
 	}
 	return notes, nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/internal/sqlcopy"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -44,7 +44,7 @@ func (r *Recipient) fillByClone(ctx context.Context, s staging) (done filled, _ 
 		return s.prepareMariaDB(ctx, o, sum)
 	}
 	done.position = sum.Logged
-	done.warn(omitted.Tables{Memory: omitted.Names(o.Plugin.Memory)}.Lacking())
+	done.warn(omittedtables.Tables{Memory: omittedtables.Names(o.Plugin.Memory)}.Lacking())
 	_, options, err := r.ownOptions(ctx, has.Layout)
 	if err != nil {
 		return done, err
@@ -119,7 +119,7 @@ func (s staging) prepareMariaDB(ctx context.Context, o offer, sum summary) (done
 	if err := mariabackup.Prepare(ctx, s.dir); err != nil {
 		return done, err
 	}
-	tables, err := omitted.Find(s.dir)
+	tables, err := omittedtables.Find(s.dir)
 	done.warn(tables.Lacking())
 	return done, cmp.Or(err, mariabackup.Configure(s.dir, o.Options))
 }

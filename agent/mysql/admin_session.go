@@ -6,7 +6,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
 
 // AdminSession is a lasting session of the administrator. It writes no binary log, so a fence spares it.
@@ -22,7 +22,7 @@ type AdminSession struct {
 
 // Keep opens the server's one AdminSession. It does not need the agent's own account.
 func (d DBA) Keep(ctx context.Context, s *Server) (*AdminSession, error) {
-	remote, err := core.DBA(d).Open(ctx, s.shared)
+	remote, err := core.DBA(d).Open(ctx, s.shared())
 	if err != nil {
 		return nil, err
 	}
@@ -50,27 +50,27 @@ func (a *AdminSession) prepare(ctx context.Context) error {
 		a.Flavor = MariaDB
 	}
 	if a.Version, err = ParseVersion(self["version"]); err == nil {
-		a.s.shared.AdminSession.Store(self.Uint("id"))
+		a.s.shared().AdminSession.Store(self.Uint("id"))
 	}
 	return err
 }
 
 // End closes the session.
 func (a *AdminSession) End() {
-	a.s.shared.AdminSession.Store(0)
+	a.s.shared().AdminSession.Store(0)
 	a.remote.End()
 }
 
 // Write runs statements as one operation, also on a read-only server. Errors carry the label what, and no statement.
 func (a *AdminSession) Write(ctx context.Context, what string, statements []string) error {
-	end, err := a.s.shared.Begin(ctx, "change of zero's accounts")
+	end, err := a.s.shared().Begin(ctx, "change of zero's accounts")
 	if err != nil {
 		return err
 	}
 	defer end()
-	var flavor core.PasswordFlavor = a.s.mariadb
+	var flavor core.PasswordFlavor = a.s.mariadb()
 	if a.Flavor == MySQL {
-		flavor = a.s.mysql8
+		flavor = a.s.mysql8()
 	}
 	ctx = context.WithoutCancel(ctx) // each statement has its timeout, and a lifted fence must return
 	return flavor.Unfenced(ctx, a.remote.Session, func() error {

@@ -8,7 +8,9 @@ import (
 )
 
 // SetAdopter gives TakeBack its way to the primary on MySQL. adopt must lead to the primary's Adopt.
-func (s *Server) SetAdopter(adopt func(context.Context, gtid.Set) error) { s.mysql8.SetAdopter(adopt) }
+func (s *Server) SetAdopter(adopt func(context.Context, gtid.Set) error) {
+	s.mysql8().SetAdopter(adopt)
+}
 
 // Adopt makes a MySQL primary commit an empty transaction for each GTID of a set that it lacks. It returns
 // ErrFencedMeanwhile if the server is read-only or may does not hold, and ErrErrant for a GTID with the server's own UUID.
@@ -17,10 +19,10 @@ func (s *Server) Adopt(ctx context.Context, may Permit, set gtid.Set) error {
 	if err != nil {
 		return err
 	}
-	if f != s.mysql8 {
+	if f != s.mysql8() {
 		return fmt.Errorf("%w: only MySQL adopts GTIDs, because MariaDB's replicas take them back", ErrUnsupported)
 	}
-	return s.mysql8.Adopt(ctx, may, set)
+	return s.mysql8().Adopt(ctx, may, set)
 }
 
 // WriteFirst makes a primary without any GTID log one transaction that changes no data. It returns ErrFencedMeanwhile if

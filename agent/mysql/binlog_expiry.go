@@ -17,9 +17,9 @@ type BinlogExpiry struct {
 
 // ReadBinlogExpiry asks the server, within the statement timeout.
 func ReadBinlogExpiry(ctx context.Context, s *Server) (BinlogExpiry, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.shared.Cfg.StatementTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.shared().Cfg.StatementTimeout)
 	defer cancel()
-	c, err := s.shared.Session(ctx, s.shared.Work)
+	c, err := s.shared().Session(ctx, s.shared().Work)
 	if err != nil {
 		return BinlogExpiry{}, err
 	}

@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
-	"github.com/zerokeeper/zero/agent/mysql/internal/mariadb"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
+	"github.com/zerokeeper/zero/agent/internal/database/mariadb"
 )
 
 // MariaDBBypass names the accounts that can write in spite of read_only on any MariaDB server from 10.4 on. The session must be

@@ -3,7 +3,7 @@ package mysql
 import (
 	"context"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
 
 // CarryAccounts returns SQL for a copy of a standby's source, with one statement on each line. It gives the copy this
@@ -15,7 +15,7 @@ func CarryAccounts(ctx context.Context, s *Server, users, admins []string) (stri
 	}
 	own := core.Carried{Users: users, Admins: admins}
 	if s.Flavor() == MySQL {
-		return s.mysql8.CarryAccounts(ctx, own)
+		return s.mysql8().CarryAccounts(ctx, own)
 	}
-	return s.mariadb.CarryAccounts(ctx, own)
+	return s.mariadb().CarryAccounts(ctx, own)
 }

@@ -3,7 +3,7 @@ package mysql
 import (
 	"context"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
 
 // ErrChannelStopping means that replication from a standby's source still works on a transaction, or waits for its acknowledgement.
@@ -31,17 +31,21 @@ func (b Standby) Lead(ctx context.Context, may Permit) (Promoted, error) {
 // StartChannel starts replication from an address, and does not wait for the connection. The channel keeps its
 // present address while it has unapplied transactions. After a fence the error is ErrFencedMeanwhile.
 func (b Standby) StartChannel(ctx context.Context, may Permit, src ChannelLogin, address string) error {
-	return b.s.greeted().StartChannel(ctx, may, core.ChannelLogin(src), address)
+	return b.s.inner().Greeted().StartChannel(ctx, may, core.ChannelLogin(src), address)
 }
 
 // ApplyBacklog makes a channel that does not receive apply its relay log, and reports whether any of that is left. After a fence
 // or a restart of MariaDB, StartChannel would delete that log.
 func (b Standby) ApplyBacklog(ctx context.Context, may Permit) (left bool, err error) {
-	return b.s.greeted().ApplyBacklog(ctx, may)
+	return b.s.inner().Greeted().ApplyBacklog(ctx, may)
 }
 
 // HoldChannel stops the channel's receiver, and keeps the relay log.
-func (b Standby) HoldChannel(ctx context.Context) error { return b.s.greeted().HoldChannel(ctx) }
+func (b Standby) HoldChannel(ctx context.Context) error {
+	return b.s.inner().Greeted().HoldChannel(ctx)
+}
 
 // DropChannel removes the channel with its relay log and its password.
-func (b Standby) DropChannel(ctx context.Context) error { return b.s.greeted().DropChannel(ctx) }
+func (b Standby) DropChannel(ctx context.Context) error {
+	return b.s.inner().Greeted().DropChannel(ctx)
+}

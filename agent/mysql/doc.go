@@ -16,5 +16,6 @@
 //   - No password appears in a log or an error.
 //
 // The server is MariaDB 10.6 or later, or MySQL 8.0.33 or later. It has GTIDs and at most one source. [Server] forwards
-// each operation to the flavor of the server that greeted. DESIGN.md explains the SQL.
+// each operation to the flavor of the server that greeted. This package is the released front of
+// agent/internal/database, whose DESIGN.md explains the SQL.
 package mysql

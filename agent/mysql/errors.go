@@ -1,6 +1,6 @@
 package mysql
 
-import "github.com/zerokeeper/zero/agent/mysql/internal/core"
+import "github.com/zerokeeper/zero/agent/internal/database/core"
 
 // ErrNotReceived is returned by AcknowledgeReceived if the replica cannot vouch for its position. Nothing was
 // acknowledged.

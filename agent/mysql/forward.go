@@ -20,9 +20,9 @@ func (s *Server) State(ctx context.Context) (State, error) {
 	}
 	st, err := f.State(ctx)
 	if err == nil {
-		st.Empty, err = hasEmptyMark(st, &s.shared.Unmarked)
+		st.Empty, err = hasEmptyMark(st, &s.shared().Unmarked)
 	}
-	return st, s.shared.Screen(st, err)
+	return st, s.shared().Screen(st, err)
 }
 
 // Binlog reads the position of a role. It returns ErrBinlogOff for a master
@@ -90,7 +90,7 @@ func (s *Server) Filters(ctx context.Context) (map[string]string, error) {
 // ErrPreparedXA, ErrEventsEnabled and ErrWaitingForAck are refusals, the last possibly after read_only=1. ErrUnknown
 // means that even read_only is unknown.
 func (s *Server) Fence(ctx context.Context, o FenceOptions) (FenceResult, error) {
-	f, err := s.flavorThrough(ctx, s.shared.Urgent)
+	f, err := s.inner().Greet(ctx, s.shared().Urgent)
 	if err != nil {
 		return FenceResult{}, err
 	}
@@ -102,8 +102,8 @@ func (s *Server) Fence(ctx context.Context, o FenceOptions) (FenceResult, error)
 //
 // After ErrUnknown the statement may still take effect within about a second. After ErrUnsupported nothing was sent.
 func (s *Server) SetReadOnly(ctx context.Context) error {
-	f, err := s.flavorThrough(ctx, s.shared.Last)
-	if err = cmp.Or(err, s.shared.Unclaimed()); err != nil {
+	f, err := s.inner().Greet(ctx, s.shared().Last)
+	if err = cmp.Or(err, s.shared().Unclaimed()); err != nil {
 		return err
 	}
 	return f.SetReadOnly(ctx)
@@ -271,7 +271,7 @@ func (s *Server) SetDelay(ctx context.Context, seconds int64) error {
 // Unblock has a connection of its own, because STOP SLAVE waits for a blocked applier. It sends nothing during a short
 // operation.
 func (s *Server) Unblock(ctx context.Context) (stop func()) {
-	return s.greeted().Unblock(ctx)
+	return s.inner().Greeted().Unblock(ctx)
 }
 
 // SemiSyncSource turns the semi-sync source on or off. Off releases waiting commits with OK, so record the group as
@@ -288,7 +288,7 @@ func (s *Server) SemiSyncSource(ctx context.Context, on bool) error {
 // connect, so a running IO thread is restarted. The SQL thread is left alone.
 func (s *Server) SemiSyncReplica(ctx context.Context, on bool) error {
 	f, err := s.flavor(ctx)
-	if err = cmp.Or(err, s.shared.Unclaimed()); err != nil {
+	if err = cmp.Or(err, s.shared().Unclaimed()); err != nil {
 		return err
 	}
 	return f.SemiSyncReplica(ctx, on)

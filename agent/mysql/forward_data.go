@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 
+	"github.com/zerokeeper/zero/agent/internal/database"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -76,9 +77,9 @@ func (s *Server) SetAtStart(ctx context.Context) (gtid.Set, error) {
 		return gtid.Unknown(err), err
 	}
 	if s.Flavor() == MySQL {
-		return s.mysql8.SetAtStart(ctx)
+		return s.mysql8().SetAtStart(ctx)
 	}
-	pos, err := s.mariadb.PositionAtStart(ctx)
+	pos, err := s.mariadb().PositionAtStart(ctx)
 	return pos.Set(), err
 }
 
@@ -179,7 +180,7 @@ func (s *Server) Provenance(ctx context.Context) (Provenance, error) {
 
 // WriterExecuted returns the gtid_executed of a MySQL server if it is writable, and otherwise that of its writable source.
 func (s *Server) WriterExecuted(ctx context.Context) (gtid.Set, error) {
-	return s.mysql8.WriterExecuted(ctx)
+	return s.mysql8().WriterExecuted(ctx)
 }
 
 // LoggedAt returns the GTID position at an offset of a binary log file.
@@ -258,4 +259,10 @@ func (s *Server) CanBeginHistory(ctx context.Context) error {
 		return err
 	}
 	return f.CanBeginHistory(ctx)
+}
+
+// accountTester never fails. A trial only reads, and it must name its account and classify the failure even if no server greets.
+func (s *Server) accountTester(ctx context.Context) database.Operations {
+	_, _ = s.flavor(ctx) // the trial meets the same error
+	return s.inner().Greeted()
 }

@@ -4,7 +4,8 @@ import (
 	"context"
 	"syscall"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -15,7 +16,7 @@ func RefusalOf(err error) Refusal { return core.RefusalOf(err) }
 // that the primary could not be examined. The login needs the grants of the agent's account or the import account
 // (InitSQL).
 func Discover(ctx context.Context, address string, o DiscoverOptions) (Topology, error) {
-	return core.Discover(ctx, address, o, dialects)
+	return core.Discover(ctx, address, o, database.Dialects)
 }
 
 // Answered reports whether the server refused a statement or a login, which proves that the server is not hung. The end

@@ -3,9 +3,9 @@ package mysql
 import (
 	"fmt"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
-	"github.com/zerokeeper/zero/agent/mysql/internal/mariadb"
-	"github.com/zerokeeper/zero/agent/mysql/internal/mysql8"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
+	"github.com/zerokeeper/zero/agent/internal/database/mariadb"
+	"github.com/zerokeeper/zero/agent/internal/database/mysql8"
 )
 
 // InitSQL returns the SQL that an administrator runs on each server, with the server's settings as comments. The SQL

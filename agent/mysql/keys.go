@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/agent/internal/atrest"
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
 
 // KeyFinder returns a function that asks the server where it keeps its encryption keys. Each call has a deadline.
 func KeyFinder(ctx context.Context, s *Server) atrest.Finder {
-	return func() (atrest.Source, error) { return core.KeysOf(ctx, s.shared) }
+	return func() (atrest.Source, error) { return core.KeysOf(ctx, s.shared()) }
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
 
 // SetPackagePassword sets the password of debian-sys-maint@localhost, on a primary or a replica, and outside the binary log.
@@ -16,9 +16,9 @@ func (d DBA) SetPackagePassword(ctx context.Context, s *Server, password string,
 	if _, err := s.flavor(ctx); err != nil {
 		return err
 	}
-	var flavor core.PackageFlavor = s.mariadb
+	var flavor core.PackageFlavor = s.mariadb()
 	if s.Flavor() == MySQL {
-		flavor = s.mysql8
+		flavor = s.mysql8()
 	}
-	return core.DBA(d).SetPackagePassword(ctx, s.shared, flavor, password, mayCreate)
+	return core.DBA(d).SetPackagePassword(ctx, s.shared(), flavor, password, mayCreate)
 }

@@ -3,7 +3,7 @@ package mysql
 import (
 	"context"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
 
 // ErrNotParked is returned by Park if the replica or its next source is behind. The replica keeps its source.

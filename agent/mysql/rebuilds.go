@@ -3,7 +3,7 @@ package mysql
 import (
 	"context"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
 
 // ErrCloneDirectory means that a MySQL server cannot create the files of a copy in CloneDonor.Into.
@@ -18,9 +18,3 @@ func CloseAlone(ctx context.Context, s *Server) error {
 	}
 	return f.CloseAlone(ctx)
 }
-
-// ForgetTLS drops the TLS settings that the server last replicated with. It refuses settings that are in use or configured.
-func ForgetTLS(s *Server) error { return core.ForgetTLS(s.shared) }
-
-// IgnoreSource keeps the TLS settings of the server's source out of Config.TLSMemory, while that source is a donor's.
-func IgnoreSource(s *Server, on bool) { s.shared.IgnoreSource(on) }

@@ -10,7 +10,7 @@ var secretVariable = regexp.MustCompile(`(password|passwd|pwd|_auth|token|secret
 
 // ShownVariables returns the server's global variables, without the values of those that can hold a secret.
 func ShownVariables(ctx context.Context, s *Server) (map[string]string, error) {
-	c, err := s.shared.WorkSession(ctx)
+	c, err := s.shared().WorkSession(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
 
 // ShuttingDown reports whether an error shows a server in its shutdown: the server says so, or has removed its socket.
@@ -18,14 +18,14 @@ func (s *Server) FenceAtShutdown(ctx context.Context, wanted func() bool) (begun
 	if s.Flavor() != MySQL {
 		return false, fmt.Errorf("a fence in the shutdown of %s needs MySQL: %w", s.Address(), errors.ErrUnsupported)
 	}
-	if err := s.shared.Unclaimed(); err != nil {
+	if err := s.shared().Unclaimed(); err != nil {
 		return false, err
 	}
-	return s.shared.FenceAtShutdown(ctx, wanted)
+	return s.shared().FenceAtShutdown(ctx, wanted)
 }
 
 // EndIdleSessions kills the clients' sessions that have neither a statement nor a transaction. MySQL's shutdown would wait for them.
-func (s *Server) EndIdleSessions(ctx context.Context) error { return s.shared.EndIdleSessions(ctx) }
+func (s *Server) EndIdleSessions(ctx context.Context) error { return s.shared().EndIdleSessions(ctx) }
 
 // InterruptApplier stops a MariaDB replica's applier that does not catch up at once, and rolls its long transactions back, for
 // which a shutdown would wait. It does nothing to MySQL.
@@ -33,5 +33,5 @@ func (s *Server) InterruptApplier(ctx context.Context) (busy bool, err error) {
 	if s.Flavor() != MariaDB {
 		return false, nil
 	}
-	return s.mariadb.InterruptApplier(ctx)
+	return s.mariadb().InterruptApplier(ctx)
 }

@@ -3,7 +3,7 @@ package mysql
 import (
 	"context"
 
-	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 	"github.com/zerokeeper/zero/transport/tuning"
 )
 
@@ -21,25 +21,25 @@ type Tuning struct {
 
 // Variables reads them all.
 func (t Tuning) Variables(ctx context.Context) (tuning.Variables, error) {
-	return t.Server.shared.TuningVariables(ctx)
+	return t.Server.shared().TuningVariables(ctx)
 }
 
 // TryTimeZone fails for a zone that the server does not know.
 func (t Tuning) TryTimeZone(ctx context.Context, zone string) error {
-	return t.Server.shared.TryTimeZone(ctx, zone)
+	return t.Server.shared().TryTimeZone(ctx, zone)
 }
 
 // Set runs SET GLOBAL. Errors include ErrNeedsRestart and ErrNotNow.
 func (t Tuning) Set(ctx context.Context, name, value string) error {
-	return t.Server.shared.SetGlobal(ctx, name, value)
+	return t.Server.shared().SetGlobal(ctx, name, value)
 }
 
 // SetAppliers is Set for the number of the applier's threads. It stops a running applier for a moment.
 func (t Tuning) SetAppliers(ctx context.Context, name, value string) error {
-	return t.Server.shared.SetAppliers(ctx, name, value)
+	return t.Server.shared().SetAppliers(ctx, name, value)
 }
 
 // ResetPersist removes a value of MySQL's SET PERSIST, and leaves the running value.
 func (t Tuning) ResetPersist(ctx context.Context, name string) error {
-	return t.Server.shared.ResetPersist(ctx, core.DBA(t.DBA), name)
+	return t.Server.shared().ResetPersist(ctx, core.DBA(t.DBA), name)
 }

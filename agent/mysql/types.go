@@ -1,6 +1,6 @@
 package mysql
 
-import "github.com/zerokeeper/zero/agent/mysql/internal/core"
+import "github.com/zerokeeper/zero/agent/internal/database/core"
 
 // The types live in internal/core, where their fields and methods are documented.
 

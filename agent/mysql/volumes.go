@@ -4,9 +4,9 @@ import "context"
 
 // ReadPaths returns the variables that say where the server writes, within the statement timeout.
 func ReadPaths(ctx context.Context, s *Server) (map[string]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.shared.Cfg.StatementTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.shared().Cfg.StatementTimeout)
 	defer cancel()
-	c, err := s.shared.Session(ctx, s.shared.Work)
+	c, err := s.shared().Session(ctx, s.shared().Work)
 	if err != nil {
 		return nil, err
 	}

@@ -31,6 +31,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/proxies"
 	"github.com/zerokeeper/zero/cli/ctl/internal/receivers"
 	"github.com/zerokeeper/zero/cli/ctl/internal/repairs"
+	"github.com/zerokeeper/zero/cli/ctl/internal/secrets"
 	"github.com/zerokeeper/zero/cli/ctl/internal/sections"
 	"github.com/zerokeeper/zero/cli/ctl/internal/sites"
 	"github.com/zerokeeper/zero/cli/ctl/internal/status"
@@ -38,7 +39,6 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/terminal"
 	"github.com/zerokeeper/zero/cli/ctl/internal/tunnels"
 	"github.com/zerokeeper/zero/cli/ctl/internal/users"
-	"github.com/zerokeeper/zero/cli/ctl/internal/vault"
 	"github.com/zerokeeper/zero/cli/ctl/internal/web"
 	"github.com/zerokeeper/zero/cli/ctl/internal/works"
 	"github.com/zerokeeper/zero/cli/daemon"
@@ -174,7 +174,7 @@ and a key of /etc/zero/zeroctl.yaml.`,
 	addJob(root, "Move a primary", switches.SwitchoverCommand(a), switches.FailoverCommand(a), switches.Command(a), groups.BrakeCommand(a), sites.Command(a))
 	addJob(root, "Run the databases", configs.Command(a), configs.WithGroupEdits(a, hosts.WithEncrypt(a, groups.Command(a, p.discover.forImport))), configs.ServerCommand(a), users.Command(a), proxies.Command(a), agents.Command(a))
 	addJob(root, "Back up, restore and rebuild", backups.Command(a), hosts.LoadCommand(a), clones.Command(a), repairs.Command(a))
-	addJob(root, "Run the keepers", keepers.MemberCommand(a), keepers.LeaderCommand(a), keepers.SnapshotCommand(a), identities.Command(a), vault.Command(a))
+	addJob(root, "Run the keepers", keepers.MemberCommand(a), keepers.LeaderCommand(a), keepers.SnapshotCommand(a), identities.Command(a), secrets.Command(a))
 	addJob(root, "Relay other traffic", tunnels.ServiceCommand(a), tunnels.TunnelCommand(a), tunnels.NodeCommand(a), tunnels.ClientCommand(a), tunnels.TransferCommand(a))
 	addJob(root, "Store other data", monitor.Command(a), sections.Command(a))
 	addJob(root, otherJob, debug.Command(a), benchmark.Command(a), p.versionCommand())

@@ -11,9 +11,9 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
-	"github.com/zerokeeper/zero/cli/internal/floating"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cli/internal/reload"
+	"github.com/zerokeeper/zero/cli/internal/serviceaddress"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/drill"
 )
@@ -52,7 +52,7 @@ type options struct {
 	slowLogSize settings.Size
 
 	behind  string
-	address floating.Client
+	address serviceaddress.Client
 
 	mysqlReader string
 	reader      readerPort

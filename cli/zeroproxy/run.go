@@ -12,7 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
 	"github.com/zerokeeper/zero/cli/internal/link"
-	"github.com/zerokeeper/zero/cli/internal/secrets"
+	"github.com/zerokeeper/zero/cli/internal/proxysecrets"
 	"github.com/zerokeeper/zero/proxy"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -40,7 +40,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return err
 	}
 	defer keepers.Close()
-	passwords := &secrets.Files{DataDir: o.data, Keepers: keepers.Query, ReadFile: daemon.ReadSecretFile, Log: env.Log.Named("secrets")}
+	passwords := &proxysecrets.Files{DataDir: o.data, Keepers: keepers.Query, ReadFile: daemon.ReadSecretFile, Log: env.Log.Named("secrets")}
 	p, err := proxy.Open(proxy.Config{
 		ID: o.name, Cluster: o.cluster, Address: o.advertise, DataDir: o.data, Version: daemon.Version, Dev: o.dev, Logger: env.Log.Named("proxy"),
 		ReadSecretFile: passwords.Read, StoreSecret: passwords.Store, RehearseEvery: o.rehearse, Locked: true, Successor: o.process.Succeeds(),

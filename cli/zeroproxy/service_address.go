@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
-	"github.com/zerokeeper/zero/cli/internal/floating"
 	"github.com/zerokeeper/zero/cli/internal/reload"
+	"github.com/zerokeeper/zero/cli/internal/serviceaddress"
 )
 
 // addressCommand is the program of zeroaddress.service. It reads no settings.
@@ -27,14 +27,14 @@ func addressCommand() *cobra.Command {
 			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, os.Interrupt)
 			defer stop()
-			return floating.Serve(ctx, ln, hclog.New(&hclog.LoggerOptions{Name: "zeroaddress"}))
+			return serviceaddress.Serve(ctx, ln, hclog.New(&hclog.LoggerOptions{Name: "zeroaddress"}))
 		},
 	}
 }
 
 // addressPart lets the proxy hold a service address. Its sessions last until ctx ends.
 func (o *options) addressPart(ctx context.Context, d *clientPorts) reload.Part {
-	return o.address.Part(floating.Proxy{
+	return o.address.Part(serviceaddress.Proxy{
 		Log: d.log, DataDir: o.data, Advertise: o.advertise, Bound: d.listeners[0].Addr(), Process: o.process, Dismiss: d.server.Dismiss,
 		Serve:  func(ln net.Listener) { _ = d.server.Serve(ctx, ln) }, // it ends only with its listener
 		Reader: o.readerAddress(), ExtraPorts: d.proxy.ExtraPorts, BesidePrimary: d.proxy.BesidePrimary,

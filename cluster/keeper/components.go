@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/health"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/incident"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/keyrotation"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/listeners"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/locks"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/notify"
@@ -19,7 +20,6 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rewind"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/roster"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/rotation"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/secrets"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/settings"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/sites"
@@ -45,7 +45,7 @@ type components struct {
 	rewinds   *rewind.Driver
 	verify    *verify.Driver
 	rehearsal *rehearsal.Runner
-	rotation  *rotation.Rotator
+	rotation  *keyrotation.Rotator
 	roster    *roster.Registrar
 	secrets   *secrets.Store
 	backups   *backups.Policies
@@ -76,7 +76,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery, OwnDisks: cfg.Disks,
 		Rests: f.Attention.Rests})
-	r.rotation = rotation.New(env)
+	r.rotation = keyrotation.New(env)
 	r.locks = locks.New(env, f.Connections)
 	r.verify = verify.New(env)
 	r.secrets = secrets.New(env, f.Connections)

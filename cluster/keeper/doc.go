@@ -18,7 +18,7 @@
 //	internal/work        the list of long work, and rolling restarts
 //	internal/rehearsal   periodic checks of each keeper's disk, hooks and routes
 //	internal/roster      the fleet's certificates: enrolment, revocation, the trust mode
-//	internal/rotation    replacing keys and the CA
+//	internal/keyrotation replacing keys and the CA
 //	internal/listeners   the nodes' reports on the ports of transfers
 //	internal/health      views, findings and metrics
 //

@@ -77,7 +77,7 @@ func TestAllPodsDeleted(t *testing.T) {
 	for _, grace := range []string{"--grace-period=-1", "--now"} {
 		s.text(s.kubectl("delete", "pods", "--all", grace))
 		a.awaitWrites(time.Second)
-		s.text(s.kubectl("rollout", "status", "statefulset/zero-db", "--timeout="+patience.String()))
+		s.text(s.kubectl("wait", "statefulset/zero-db", "--for=jsonpath={.status.readyReplicas}=3", "--timeout="+patience.String()))
 	}
 	a.finish()
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/proxy/gate"
-	"github.com/zerokeeper/zero/proxy/mysql/internal/owned"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/serveraccounts"
 	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/distance"
@@ -56,9 +56,9 @@ type User struct {
 	ReadBinlog bool
 
 	// Of one client's login.
-	key  string         // of Password, if Hashed
-	from netip.AddrPort // not valid for the unix socket
-	pass *owned.Pass    // nil unless the servers own the account
+	key  string               // of Password, if Hashed
+	from netip.AddrPort       // not valid for the unix socket
+	pass *serveraccounts.Pass // nil unless the servers own the account
 }
 
 // Group is a host group.

@@ -14,9 +14,9 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
-	"github.com/zerokeeper/zero/proxy/mysql/internal/owned"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/replay"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/reserve"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/serveraccounts"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/newcomers"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -38,7 +38,7 @@ type Server struct {
 
 	failed  login.Throttle
 	visits  visits
-	book    *owned.Book
+	book    *serveraccounts.Book
 	clear   clearAccounts
 	queries queryWatch
 	pools   pools

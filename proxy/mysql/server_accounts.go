@@ -10,7 +10,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/login"
-	"github.com/zerokeeper/zero/proxy/mysql/internal/owned"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/serveraccounts"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -47,26 +47,26 @@ func inGroup(users []User, group string) (User, bool) {
 }
 
 // with returns an entry without a password as the user of a pass.
-func (u User) with(pass *owned.Pass) User {
+func (u User) with(pass *serveraccounts.Pass) User {
 	u.pass, u.Password, u.key, u.Hashed = pass, pass.Secret.Password, pass.Secret.Key, pass.Secret.Key != ""
 	return u
 }
 
-func (srv *Server) newBook() *owned.Book {
-	return owned.NewBook(owned.Config{
+func (srv *Server) newBook() *serveraccounts.Book {
+	return serveraccounts.NewBook(serveraccounts.Config{
 		Group: srv.ownedGroup, Dial: srv.dialForBook, Timeout: srv.cfg.Dialer.Timeout, Warn: srv.warn,
 		Go: func(work func(context.Context)) { srv.wg.Go(func() { work(srv.ctx) }) },
 	})
 }
 
-func (srv *Server) ownedGroup(name string) owned.Group {
+func (srv *Server) ownedGroup(name string) serveraccounts.Group {
 	g, exists := srv.cfg.Directory.LookupGroup(name)
 	d, admits := srv.cfg.Directory.(accountDirectory)
 	if !exists || !admits {
-		return owned.Group{Name: name}
+		return serveraccounts.Group{Name: name}
 	}
 	primary, _, known := g.Gate.Current()
-	o := owned.Group{Name: name, Servers: d.Servers(name), MySQL: g.Flavor == api.FlavorMySQL, TLS: g.TLS != nil, ClientAddress: g.ClientAddress}
+	o := serveraccounts.Group{Name: name, Servers: d.Servers(name), MySQL: g.Flavor == api.FlavorMySQL, TLS: g.TLS != nil, ClientAddress: g.ClientAddress}
 	o.Down, o.CheckKey, o.PasswordKey = g.outage() != nil, g.CheckKey, g.PasswordKey
 	if known && (g.Outage == nil || g.Outage.Address != primary.Address) {
 		o.Primary = primary.Address
@@ -100,7 +100,7 @@ func (d Dialer) dialForCalls(ctx context.Context, address string, p backend.Logi
 
 // verifyOwned is verify for a name without a configured password. entries has its keys in each host group that may have it.
 func (s *session) verifyOwned(ctx context.Context, entries []User, r packet.HandshakeResponse, seq byte) (User, login.Attempt, byte, error) {
-	client := owned.Client{User: r.User, From: s.client.Origin(), TLS: s.login.Encrypted()}
+	client := serveraccounts.Client{User: r.User, From: s.client.Origin(), TLS: s.login.Encrypted()}
 	var groups []string
 	for _, u := range entries {
 		if u.admits(client.From) {
@@ -111,11 +111,11 @@ func (s *session) verifyOwned(ctx context.Context, entries []User, r packet.Hand
 	defer cancel()
 	x := s.login.Exchange(r, seq)
 	pass, err := s.srv.book.LogIn(ctx, groups, client, x)
-	if silence, is := errors.AsType[*owned.UnansweredError](err); is {
+	if silence, is := errors.AsType[*serveraccounts.UnansweredError](err); is {
 		err = errUnchecked(silence)
 	}
 	switch e, refused := errors.AsType[*packet.Error](err); {
-	case errors.Is(err, owned.ErrDenied):
+	case errors.Is(err, serveraccounts.ErrDenied):
 		return User{}, x.Wrong(), x.Seq, nil
 	case refused:
 		s.srv.stats.denied.Add(1)
@@ -133,7 +133,7 @@ func (s *session) verifyOwned(ctx context.Context, entries []User, r packet.Hand
 }
 
 // errUnchecked names no server, because the client has proved nothing.
-func errUnchecked(silence *owned.UnansweredError) *packet.Error {
+func errUnchecked(silence *serveraccounts.UnansweredError) *packet.Error {
 	if codeOf(silence.Err) == packet.CodeConCount {
 		return packet.Errorf(packet.CodeConCount, "08004", "Too many connections")
 	}
@@ -207,8 +207,8 @@ func (d Dialer) RefusesAccounts(ctx context.Context, address, user, password str
 		return nil, nil // the probes report it
 	}
 	defer b.Leave()
-	err = during(ctx, b, func() error { return owned.Readable(b, d.withDefaults().Timeout) })
-	if err == nil || owned.Lasting(err) {
+	err = during(ctx, b, func() error { return serveraccounts.Readable(b, d.withDefaults().Timeout) })
+	if err == nil || serveraccounts.Lasting(err) {
 		return err, nil
 	}
 	return nil, fmt.Errorf("read the accounts of %s: %w", address, err)

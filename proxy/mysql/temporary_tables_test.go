@@ -14,7 +14,7 @@ import (
 // initsProcedure returns the procedure that zeroagent init installs. This layer may not import the agent's.
 func initsProcedure(t *testing.T) string {
 	t.Helper()
-	source, err := os.ReadFile("../../agent/mysql/internal/core/init_checks.go")
+	source, err := os.ReadFile("../../agent/internal/database/core/init_checks.go")
 	if err != nil {
 		t.Fatal(err)
 	}

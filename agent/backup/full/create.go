@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/internal/tablelist"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -71,8 +71,8 @@ func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, tas
 	}
 	m.Source = source
 	if len(tables.Memory) > 0 {
-		task.Lacks = "the rows of MEMORY tables (" + omitted.List(tables.Memory) + ")"
-		b.cfg.Logger.Warn("the full backup has no rows of MEMORY tables", "tables", omitted.List(tables.Memory))
+		task.Lacks = "the rows of MEMORY tables (" + omittedtables.List(tables.Memory) + ")"
+		b.cfg.Logger.Warn("the full backup has no rows of MEMORY tables", "tables", omittedtables.List(tables.Memory))
 	}
 	task.Phase, task.Bytes, task.Position = phaseVerify, m.Size, m.GTID
 	b.record(*task)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/backup"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -30,7 +30,7 @@ type Source struct {
 }
 
 // describe adds the server's settings to source, and the tables that no copy has.
-func (b *Backups) describe(ctx context.Context, a backup.Archive, source *Source) (tables omitted.Tables, _ error) {
+func (b *Backups) describe(ctx context.Context, a backup.Archive, source *Source) (tables omittedtables.Tables, _ error) {
 	settings, err := b.cfg.Server.DataSettings(ctx)
 	if err != nil {
 		return tables, err
@@ -39,14 +39,14 @@ func (b *Backups) describe(ctx context.Context, a backup.Archive, source *Source
 	if err != nil {
 		return tables, err
 	}
-	if tables, err = omitted.Find(has.DataDir); err != nil {
+	if tables, err = omittedtables.Find(has.DataDir); err != nil {
 		return tables, err
 	}
 	tables.Memory = append(tables.Memory, source.memory...)
 	source.Digest = SettingsDigest(settings)
 	if a.Keys.Recipients() == "" {
 		source.Settings = &settings
-		source.Memory, source.Foreign, source.Archive = omitted.List(tables.Memory), omitted.List(tables.Foreign), omitted.List(tables.Archive)
+		source.Memory, source.Foreign, source.Archive = omittedtables.List(tables.Memory), omittedtables.List(tables.Foreign), omittedtables.List(tables.Archive)
 		return tables, nil
 	}
 	source.Memory, source.Foreign, source.Archive = count(tables.Memory), count(tables.Foreign), count(tables.Archive)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -48,13 +48,13 @@ func (mariaDB) prepare(ctx context.Context, s *stage, t *settings) error {
 			t.set(name, value, value != fallback)
 		}
 	}
-	tables, err := omitted.Find(data)
+	tables, err := omittedtables.Find(data)
 	if err != nil {
 		return err
 	}
 	t.warnOfMemory(tables.Memory)
 	if len(tables.Archive) > 0 {
-		t.warn("the backup's ARCHIVE tables (%s) can lack rows if they were written while the backup ran", omitted.List(tables.Archive))
+		t.warn("the backup's ARCHIVE tables (%s) can lack rows if they were written while the backup ran", omittedtables.List(tables.Archive))
 	}
 	all := t.options(slices.Collect(maps.Keys(t.Options)))
 	return errors.Join(mariabackup.Configure(data, all), t.writeZone(s), t.writeOptionFile(data, all, engineDirectories))

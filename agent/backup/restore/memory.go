@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 )
 
 // skippedMemoryTables are the MEMORY tables whose changes the applier leaves out. A backup has none of their rows, so the change of
@@ -45,6 +45,6 @@ func (h *skippedMemoryTables) set(ctx context.Context, tables []string) error {
 
 func (t *settings) warnOfMemory(tables []string) {
 	if len(tables) > 0 {
-		t.warn("the backup has no rows of its MEMORY tables (%s), and a table that took rows from one of them can lack those rows", omitted.List(tables))
+		t.warn("the backup has no rows of its MEMORY tables (%s), and a table that took rows from one of them can lack those rows", omittedtables.List(tables))
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -33,11 +33,11 @@ func (mySQL) extract(ctx context.Context, stream io.Reader, dir string) error {
 
 // prepare has no log to apply, because the backup's copy has been started once.
 func (mySQL) prepare(_ context.Context, s *stage, t *settings) error {
-	_, memory, err := omitted.OtherEngines(s.path(dataDir))
+	_, memory, err := omittedtables.OtherEngines(s.path(dataDir))
 	if err != nil {
 		return err
 	}
-	t.warnOfMemory(omitted.Names(memory))
+	t.warnOfMemory(omittedtables.Names(memory))
 	options := t.options(slices.Collect(maps.Keys(t.Options)))
 	return errors.Join(t.writeZone(s), t.writeOptionFile(s.path(dataDir), options, innoDBDirectories))
 }

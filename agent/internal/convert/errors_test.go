@@ -24,7 +24,7 @@ func TestEveryErrorHasACode(t *testing.T) {
 	for _, e := range databaseErrors {
 		known[e.err.Error()] = true
 	}
-	files, err := filepath.Glob("../../mysql/internal/core/*.go")
+	files, err := filepath.Glob("../database/core/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}

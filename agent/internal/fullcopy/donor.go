@@ -13,7 +13,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -63,7 +63,7 @@ func (d donor) ask(ctx context.Context, limit time.Duration, f func(context.Cont
 
 // examine refuses a server that cannot be copied. It returns the server's basedir, and the size of a copy in bytes.
 func (d donor) examine(ctx context.Context, dataDir string) (basedir string, size int64, err error) {
-	tables, _, err := omitted.OtherEngines(dataDir)
+	tables, _, err := omittedtables.OtherEngines(dataDir)
 	if err = errors.Join(err, refuseEngines(tables)); err != nil {
 		return "", 0, err
 	}
@@ -91,7 +91,7 @@ func refuseEngines(tables []string) error {
 	if len(tables) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: CLONE copies only InnoDB's rows, and not those of %s: run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC", ErrUncopyable, omitted.List(tables))
+	return fmt.Errorf("%w: CLONE copies only InnoDB's rows, and not those of %s: run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC", ErrUncopyable, omittedtables.List(tables))
 }
 
 // encrypted names the tablespaces and logs that need a master key.
@@ -104,7 +104,7 @@ func refuseTablespaces(ctx context.Context, conn *sql.Conn) error {
 	outside, err := names(ctx, conn, "SELECT file_name AS name FROM information_schema.files WHERE file_type = 'TABLESPACE' AND engine = 'InnoDB' "+
 		"AND tablespace_name <> 'innodb_system' AND file_name LIKE '/%' ORDER BY 1")
 	if err == nil && len(outside) > 0 {
-		return fmt.Errorf("%w: CLONE LOCAL cannot copy the tablespaces outside the data directory, %s: move their tables into it", ErrUncopyable, omitted.List(outside))
+		return fmt.Errorf("%w: CLONE LOCAL cannot copy the tablespaces outside the data directory, %s: move their tables into it", ErrUncopyable, omittedtables.List(outside))
 	}
 	return err
 }

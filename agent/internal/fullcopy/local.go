@@ -19,7 +19,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/capacity"
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/internal/selinux"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -112,11 +112,11 @@ func (l *Local) examineEncryption(ctx context.Context, conn *sql.Conn) error {
 		return err
 	}
 	if !l.Seals {
-		return fmt.Errorf("%w: the server encrypts %s, and only an encrypted backup may hold the master keys: set --backup-recipients", ErrUncopyable, omitted.List(spaces))
+		return fmt.Errorf("%w: the server encrypts %s, and only an encrypted backup may hold the master keys: set --backup-recipients", ErrUncopyable, omittedtables.List(spaces))
 	}
 	ring, err := l.Keys.Keyring()
 	if err != nil {
-		return fmt.Errorf("%w: the server encrypts %s, and %w", ErrUncopyable, omitted.List(spaces), err)
+		return fmt.Errorf("%w: the server encrypts %s, and %w", ErrUncopyable, omittedtables.List(spaces), err)
 	}
 	l.MasterKeys = new(ring.InnoDB())
 	return l.program.TakesKeys(nil)
@@ -219,7 +219,7 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 				return true
 			}
 			name, _, _ := strings.Cut(t, " (")
-			return slices.Contains(omitted.LogTables, name)
+			return slices.Contains(omittedtables.LogTables, name)
 		})
 		if err = errors.Join(err, refuseEngines(tables), refuseTablespaces(ctx, conn)); err != nil {
 			return err
@@ -244,11 +244,11 @@ func (l *Local) Recover(ctx context.Context, options map[string]string) (set gti
 	if err != nil {
 		return set, fmt.Errorf("start the copy: %w", err)
 	}
-	_, memory, err := omitted.OtherEngines(l.dataDir)
+	_, memory, err := omittedtables.OtherEngines(l.dataDir)
 	if err != nil {
 		return set, err
 	}
-	return set, omitted.Mark(l.data(), memory)
+	return set, omittedtables.Mark(l.data(), memory)
 }
 
 // proveKeys opens each encrypted table of the copy. A server keeps its keys in memory, so it runs on with a keyring's file that
@@ -259,7 +259,7 @@ func (l *Local) proveKeys(ctx context.Context, conn *sql.Conn) error {
 		return err
 	}
 	if l.MasterKeys == nil {
-		return fmt.Errorf("%w: the encryption of %s changed during the backup: repeat it", ErrUncopyable, omitted.List(spaces))
+		return fmt.Errorf("%w: the encryption of %s changed during the backup: repeat it", ErrUncopyable, omittedtables.List(spaces))
 	}
 	tables, err := names(ctx, conn, "SELECT CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`') AS name "+
 		"FROM information_schema.tables WHERE UPPER(create_options) LIKE '%ENCRYPTION=_Y%'")

@@ -37,7 +37,7 @@ type stopped struct {
 	receiving              bool
 }
 
-func (k *Keeper) stoppedAppliers(ctx context.Context) (list []stopped, _ error) {
+func (k *Restorer) stoppedAppliers(ctx context.Context) (list []stopped, _ error) {
 	query := "SHOW ALL SLAVES STATUS"
 	if k.admin.Flavor == mysql.MySQL {
 		query = `SELECT CHANNEL_NAME AS Connection_name, w.LAST_ERROR_NUMBER AS Last_SQL_Errno, w.LAST_ERROR_MESSAGE AS Last_SQL_Error,
@@ -63,7 +63,7 @@ JOIN performance_schema.replication_connection_status c USING (CHANNEL_NAME) WHE
 func accountOf(m []string) account { return account{m[2], strings.ToLower(cmp.Or(m[3], "%"))} }
 
 // preparation returns the statements after which query works as it did at the source, as far as it concerns the kept accounts.
-func (k *Keeper) preparation(query string) (statements []string) {
+func (k *Restorer) preparation(query string) (statements []string) {
 	left := slices.Clone(k.kept.Rows)
 	for _, m := range named.FindAllStringSubmatch(query, -1) {
 		a := accountOf(m)
@@ -89,7 +89,7 @@ func (k *Keeper) preparation(query string) (statements []string) {
 
 // helpAppliers gets an applier past a statement that fails because this site has accounts of its own. done is false if the
 // next look must try again.
-func (k *Keeper) helpAppliers(ctx context.Context) (done bool, _ error) {
+func (k *Restorer) helpAppliers(ctx context.Context) (done bool, _ error) {
 	list, err := k.stoppedAppliers(ctx)
 	for _, s := range list {
 		if s == k.failed && time.Since(k.failedAt) < retryEvery {
@@ -114,7 +114,7 @@ func (k *Keeper) helpAppliers(ctx context.Context) (done bool, _ error) {
 }
 
 // help runs remedy under the role lock, if that is free and the applier is unchanged.
-func (k *Keeper) help(ctx context.Context, s stopped, remedy func(locked context.Context) error) (done bool, _ error) {
+func (k *Restorer) help(ctx context.Context, s stopped, remedy func(locked context.Context) error) (done bool, _ error) {
 	locked, release, ok := k.cfg.RoleLock.Try(ctx)
 	if !ok {
 		return false, nil
@@ -129,7 +129,7 @@ func (k *Keeper) help(ctx context.Context, s stopped, remedy func(locked context
 
 // repeat applies the failed statement to prepared accounts. Only its wait gives way to an order, because a cancelled statement
 // ends the session.
-func (k *Keeper) repeat(ctx, locked context.Context, s stopped, statements []string) error {
+func (k *Restorer) repeat(ctx, locked context.Context, s stopped, statements []string) error {
 	k.kept.Mark, k.earlier = mark{}, logEnd{} // the next process must not keep the prepared state
 	k.store()
 	err := k.admin.Write(ctx, "prepare an account for the source's statement", statements)
@@ -140,7 +140,7 @@ func (k *Keeper) repeat(ctx, locked context.Context, s stopped, statements []str
 }
 
 // apply starts the applier, and waits until it has applied a statement about accounts or has stopped again.
-func (k *Keeper) apply(ctx, waiting context.Context, s stopped) error {
+func (k *Restorer) apply(ctx, waiting context.Context, s stopped) error {
 	before, err := k.logEnd(ctx)
 	if err != nil {
 		return err

@@ -37,7 +37,7 @@ var (
 	grantTable       = regexp.MustCompile(`(?is)\bmysql\b.*\b(user|db|global_grants|\w+_priv)\b`)
 )
 
-func (k *Keeper) query(ctx context.Context, query string) ([]map[string]string, error) {
+func (k *Restorer) query(ctx context.Context, query string) ([]map[string]string, error) {
 	return child.Query(ctx, k.admin.Conn, query)
 }
 
@@ -50,7 +50,7 @@ type logEnd struct {
 // owner is the thread's id after each GTID of gtid_owned.
 var owner = regexp.MustCompile(`#\d+`)
 
-func (k *Keeper) logEnd(ctx context.Context) (end logEnd, _ error) {
+func (k *Restorer) logEnd(ctx context.Context) (end logEnd, _ error) {
 	show := "SHOW MASTER STATUS"
 	if k.admin.Flavor == mysql.MySQL && k.admin.Version.AtLeast(8, 2) {
 		show = "SHOW BINARY LOG STATUS"
@@ -72,7 +72,7 @@ func (k *Keeper) logEnd(ctx context.Context) (end logEnd, _ error) {
 }
 
 // advance moves the mark as far as the rows, which were read after end, show the binary log's effects.
-func (k *Keeper) advance(end logEnd) {
+func (k *Restorer) advance(end logEnd) {
 	switch {
 	case end.committing.Empty():
 		k.kept.Mark = end.mark
@@ -85,7 +85,7 @@ func (k *Keeper) advance(end logEnd) {
 }
 
 // causeSince searches the binary log. What it cannot search counts as a statement.
-func (k *Keeper) causeSince(ctx context.Context, from mark) (cause, error) {
+func (k *Restorer) causeSince(ctx context.Context, from mark) (cause, error) {
 	logs, err := k.query(ctx, "SHOW BINARY LOGS")
 	first := slices.IndexFunc(logs, func(log map[string]string) bool { return log["Log_name"] == from.File })
 	if err != nil || first < 0 {
@@ -120,7 +120,7 @@ type search struct {
 	left  int // events
 }
 
-func (s *search) read(ctx context.Context, k *Keeper, from mark) error {
+func (s *search) read(ctx context.Context, k *Restorer, from mark) error {
 	rows, err := k.admin.Conn.QueryContext(ctx, "SHOW BINLOG EVENTS IN ? FROM ? LIMIT ?", from.File, from.Offset, s.left)
 	if err != nil {
 		return err

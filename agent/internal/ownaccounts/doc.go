@@ -9,7 +9,7 @@
 //
 // A statement can also fail here, as CREATE USER does for an account that exists. The agent then gives the account the state that
 // the statement needs, and starts the applier again. Nothing is skipped, so the GTIDs stay equal to the source's. If MariaDB has
-// applied and logged it for its other accounts, only the applier's position moves. The reconcile loop asks [Keeper.Examines]
+// applied and logged it for its other accounts, only the applier's position moves. The reconcile loop asks [Restorer.Examines]
 // before it starts a failed applier.
 //
 // A person must help if the source locks the administrator out while the agent is down, or if the statement fails while the

@@ -22,7 +22,7 @@ const (
 const relayEvents = 100
 
 // pastLogged returns the position after such a statement if it names a kept account, and otherwise "".
-func (k *Keeper) pastLogged(ctx context.Context, s stopped) (_ string, err error) {
+func (k *Restorer) pastLogged(ctx context.Context, s stopped) (_ string, err error) {
 	known := s.errno == otherOutcome || s.errno == loggedBefore || slices.Contains(accountErrors, s.errno)
 	if k.admin.Flavor != mysql.MariaDB || !known {
 		return "", nil
@@ -49,7 +49,7 @@ func (k *Keeper) pastLogged(ctx context.Context, s stopped) (_ string, err error
 }
 
 // relayed returns the statement at which an applier stands, if it is outside a transaction and has one of these GTIDs.
-func (k *Keeper) relayed(ctx context.Context, s stopped, gtids []string) (string, error) {
+func (k *Restorer) relayed(ctx context.Context, s stopped, gtids []string) (string, error) {
 	offset, err := strconv.ParseUint(s.relayOffset, 10, 64)
 	if err != nil {
 		return "", fmt.Errorf("read Relay_Log_Pos: %w", err)
@@ -75,7 +75,7 @@ func (k *Keeper) relayed(ctx context.Context, s stopped, gtids []string) (string
 }
 
 // moveTo leaves both threads stopped and the relay log in place. The reconcile loop goes on from there as after a fence.
-func (k *Keeper) moveTo(ctx context.Context, s stopped, position string) error {
+func (k *Restorer) moveTo(ctx context.Context, s stopped, position string) error {
 	if _, err := k.admin.Conn.ExecContext(ctx, "STOP SLAVE ?", s.channel); err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (k *Keeper) moveTo(ctx context.Context, s stopped, position string) error {
 }
 
 // clearError names the applier's present place, because any other CHANGE MASTER deletes the relay log.
-func (k *Keeper) clearError(ctx context.Context, s stopped) error {
+func (k *Restorer) clearError(ctx context.Context, s stopped) error {
 	offset, err := strconv.ParseUint(s.relayOffset, 10, 64)
 	if err == nil {
 		_, err = k.admin.Conn.ExecContext(ctx, "CHANGE MASTER ? TO RELAY_LOG_FILE=?, RELAY_LOG_POS=?, MASTER_USE_GTID=slave_pos", s.channel, s.relayFile, offset)

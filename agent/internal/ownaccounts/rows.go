@@ -40,12 +40,12 @@ type grantRow struct {
 func literal(text string) string { return fmt.Sprintf("_utf8mb4 X'%x'", text) }
 
 // owns reports whether an account is kept. The administrator's name at another host may be an application's.
-func (k *Keeper) owns(a account) bool {
+func (k *Restorer) owns(a account) bool {
 	return a.Host != "" && (slices.Contains(k.cfg.Users, a.User) || a == account{k.admin.User, k.admin.Host})
 }
 
 // read returns the rows of the kept accounts, in a fixed order.
-func (k *Keeper) read(ctx context.Context) (all []grantRow, _ error) {
+func (k *Restorer) read(ctx context.Context) (all []grantRow, _ error) {
 	users := literal(k.admin.User)
 	for _, user := range k.cfg.Users {
 		users += ", " + literal(user)

@@ -16,7 +16,7 @@ type turn struct {
 
 // Examines reports whether r's applier has failed and must stay stopped for now, because a start can make the server seem
 // errant. That ends with the next look that concludes or fails. It does no I/O. k and r may be nil.
-func (k *Keeper) Examines(r *mysql.Replication) bool {
+func (k *Restorer) Examines(r *mysql.Replication) bool {
 	if k == nil {
 		return false
 	}

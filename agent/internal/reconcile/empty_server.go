@@ -47,7 +47,7 @@ func asEmpty(s mysql.State) plan {
 	case r != nil && r.IORunning != "No":
 		return plan{do: stopReceiving, why: health.IsEmpty, quiet: true}
 	}
-	return plan{alone: true}
+	return plan{unmanaged: true}
 }
 
 // withEmptySource keeps a replica from a new server without transactions at the primary's address (R42). The keepers may

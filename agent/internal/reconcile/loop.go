@@ -144,7 +144,7 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 			l.Log.Debug("init_rpl_role stays in the file of --server-conf", "error", err)
 		}
 	}
-	if p.alone {
+	if p.unmanaged {
 		retry.Ended(nil)
 		l.Alarms.SetAlarm("")
 		return nil

@@ -27,12 +27,12 @@ const (
 
 // plan is what the loop does about a server, after comparing it with a grant.
 type plan struct {
-	do    action
-	alarm string // empty: no alarm
-	why   string // for stopReceiving; empty: the grant or the server's state shows it
-	unfit bool   // the alarm keeps this server from becoming the primary
-	quiet bool   // keep the current alarm
-	alone bool   // the server is out of zero's hands, and needs no care
+	do        action
+	alarm     string // empty: no alarm
+	why       string // for stopReceiving; empty: the grant or the server's state shows it
+	unfit     bool   // the alarm keeps this server from becoming the primary
+	quiet     bool   // keep the current alarm
+	unmanaged bool   // the agent leaves the server's replication as it is
 
 	channel bool // the server leads a group that does not write, so its channel needs care
 }
@@ -77,7 +77,7 @@ func asAbandoned(grant api.Grant, s mysql.State) plan {
 	case !s.Fenced():
 		return plan{do: setReadOnly, quiet: true}
 	case r == nil, r.IORunning == "No", grant.Apart == api.ApartHandsOff, r.IORunning == "Yes" && r.Source() == grant.Primary.Address:
-		return plan{alone: true}
+		return plan{unmanaged: true}
 	}
 	return plan{do: stopReceiving, quiet: true}
 }
@@ -96,7 +96,7 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	case r != nil && replication.PrimaryBehind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
 		return plan{do: stopReceiving, quiet: true}
 	case grant.Apart == api.ApartHandsOff:
-		return plan{alone: true}
+		return plan{unmanaged: true}
 	case replication.PrimaryBehind(grant):
 		return plan{quiet: true}
 	case s.Channel != nil && r != nil: // Follow drops the channel

@@ -10,7 +10,7 @@ import (
 // withAddress amends the plan for a replica that needs its primary's last good address because DNS fails, or that can
 // return to the name.
 func withAddress(p plan, primary api.Datasource, r *mysql.Replication) plan {
-	if p.do != nothing || p.quiet || p.unfit || p.alone || r == nil || r.Source() != primary.Address || !r.Readdress {
+	if p.do != nothing || p.quiet || p.unfit || p.unmanaged || r == nil || r.Source() != primary.Address || !r.Readdress {
 		return p
 	}
 	p.do, p.alarm = renew, cmp.Or(p.alarm, "replication must change between the primary's name and its last good address")

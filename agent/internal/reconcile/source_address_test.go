@@ -18,7 +18,7 @@ func TestOnlyAManagedReplicaOfThePrimaryIsReaddressed(t *testing.T) {
 		"not due":         {plan{}, &mysql.Replication{SourceHost: "db1", SourcePort: 3306}, nothing},
 		"another source":  {plan{}, &mysql.Replication{SourceHost: "db2", SourcePort: 3306, Readdress: true}, nothing},
 		"during a switch": {plan{quiet: true}, due, nothing},
-		"hands off":       {plan{alone: true}, due, nothing},
+		"hands off":       {plan{unmanaged: true}, due, nothing},
 		"it must stop":    {plan{do: stopReceiving}, due, stopReceiving},
 	} {
 		if got := withAddress(c.p, api.Datasource{Address: "db1:3306"}, c.r).do; got != c.want {

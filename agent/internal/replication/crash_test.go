@@ -12,7 +12,7 @@ import (
 
 // stoppedDatabase is a server whose binary log says this about its previous process.
 type stoppedDatabase struct {
-	database
+	fakeDatabase
 	crashed  bool
 	recovery int64
 	err      error

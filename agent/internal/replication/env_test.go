@@ -44,19 +44,21 @@ func (s *scene) env() Env {
 	return Env{Address: own, Server: s, Keepers: s, Alarms: s, Log: hclog.NewNullLogger(), Now: time.Now}
 }
 
-// database is a server that has crashed, and whose source has that state.
-type database struct {
+// fakeDatabase is a server that has crashed, and whose source has that state.
+type fakeDatabase struct {
 	FollowDatabase
 	RestartDatabase
 	source string
 }
 
-func (d database) SourceState(context.Context, mysql.Source) (string, error) { return d.source, nil }
-func (database) SaveErrant(context.Context, string, string) (string, error) {
+func (d fakeDatabase) SourceState(context.Context, mysql.Source) (string, error) {
+	return d.source, nil
+}
+func (fakeDatabase) SaveErrant(context.Context, string, string) (string, error) {
 	return "errant-0-7-9", nil
 }
-func (database) SetAtStart(context.Context) (gtid.Set, error) { return gtid.Set{}, nil }
-func (database) Crashed(context.Context) (bool, error)        { return true, nil }
+func (fakeDatabase) SetAtStart(context.Context) (gtid.Set, error) { return gtid.Set{}, nil }
+func (fakeDatabase) Crashed(context.Context) (bool, error)        { return true, nil }
 
 func (s *scene) follower(t *testing.T, db database) *Follower {
 	return &Follower{Env: s.env(), Database: db, Restarts: &Restarts{Env: s.env(), Database: db, Memory: s, Dir: t.TempDir()}}

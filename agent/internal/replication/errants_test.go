@@ -10,7 +10,7 @@ import (
 // A job of root keeps writing on an errant server.
 func TestErrantCopiesAreBounded(t *testing.T) {
 	var state mysql.State
-	f := newScene(state).follower(t, database{})
+	f := newScene(state).follower(t, fakeDatabase{})
 	why := notTakenBack(&mysql.ErrantError{GTIDs: []mysql.GTID{{Server: 7, Seq: 9}}}, mysql.ErrErrantData)
 	for i := range 2 * maxCopies {
 		state.GTIDBinlogState = fmt.Sprintf("0-7-%d", 9+i)

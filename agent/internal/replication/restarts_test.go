@@ -12,7 +12,7 @@ func TestTwoStartsInOneSecond(t *testing.T) {
 	const older, current = 400, 600 // the ends of the redo log
 	for _, starts := range [][2]uint64{{older, current}, {current, older}} {
 		state := mysql.State{Reachable: true, ReadOnly: true, GTIDBinlogPos: "0-7-5", Started: 1000, RedoCurrent: starts[0]}
-		r := newScene(state).follower(t, database{}).Restarts
+		r := newScene(state).follower(t, fakeDatabase{}).Restarts
 		r.redo = Redo{Flushed: 500, Position: "0-7-5"}
 		r.Look(t.Context(), state)
 		if got := r.start.Report(health.Status{State: state}); !got.Unread && !got.Rewound {

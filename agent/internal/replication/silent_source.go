@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/database"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -42,7 +43,7 @@ func TendReceiver(ctx context.Context, env Env, db *mysql.Server, roles *roleloc
 		if !env.Server.State().Reachable || slices.ContainsFunc(env.Keepers.Grants(), handsOff) {
 			continue
 		}
-		err := mysql.TendReceiver(ctx, db, lock)
+		err := (*database.Server)(db).Greeted().TendReceiver(ctx, lock)
 		if err == nil || errors.Is(err, errNotMine) || errors.Is(err, context.Canceled) || time.Since(warned) < time.Minute {
 			continue
 		}

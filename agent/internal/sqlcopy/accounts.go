@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/internal/upstream"
 )
 
@@ -152,6 +152,6 @@ func (l *loader) warnOfGaps(ctx context.Context) error {
 
 func (l *loader) warn(text string, names []string) {
 	if len(names) > 0 {
-		l.Warnings = append(l.Warnings, text+omitted.List(names))
+		l.Warnings = append(l.Warnings, text+omittedtables.List(names))
 	}
 }

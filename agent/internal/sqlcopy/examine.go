@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/transport/site"
 )
 
@@ -115,7 +115,7 @@ func (s session) checkEngines(ctx context.Context) error {
 	tables, err := s.list(ctx, "SELECT CONCAT(table_schema, '.', table_name, ' (', IFNULL(engine, 'unreadable'), ')') FROM information_schema.tables "+
 		"WHERE table_type NOT IN ('VIEW', 'SEQUENCE', 'TEMPORARY') AND IFNULL(engine, '') NOT IN ('InnoDB', 'BLACKHOLE') AND BINARY table_schema"+notSystem+" ORDER BY 1")
 	if len(tables) > 0 {
-		return fmt.Errorf("a dump has no consistent rows of %s: at the source, run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC", omitted.List(tables))
+		return fmt.Errorf("a dump has no consistent rows of %s: at the source, run ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DYNAMIC", omittedtables.List(tables))
 	}
 	return err
 }

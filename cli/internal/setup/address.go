@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/cli/internal/floating"
 	"github.com/zerokeeper/zero/cli/internal/localnet"
+	"github.com/zerokeeper/zero/cli/internal/serviceaddress"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/resolve"
@@ -38,7 +38,7 @@ func (p place) ip() netip.Addr { return p.chosen[0].Addr() }
 
 // findPlace checks --address, which may be empty, against the host. An address that it had before is none of the others.
 func findPlace(ctx context.Context, given string, former ...string) (place, error) {
-	addresses, err := floating.HostAddresses()
+	addresses, err := serviceaddress.HostAddresses()
 	if err != nil {
 		return place{}, err
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
-	"github.com/zerokeeper/zero/cli/internal/secrets"
+	"github.com/zerokeeper/zero/cli/internal/proxysecrets"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -32,5 +32,5 @@ host_groups:
     flavor: %s
     write:
       - %q
-`, cluster, dbserver.ProbeUser, secrets.Ref(api.ProbeSecret), g.Name, g.Flavor, g.Servers[0])
+`, cluster, dbserver.ProbeUser, proxysecrets.Ref(api.ProbeSecret), g.Name, g.Flavor, g.Servers[0])
 }

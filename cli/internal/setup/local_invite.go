@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/cli/internal/secrets"
+	"github.com/zerokeeper/zero/cli/internal/proxysecrets"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -74,7 +74,7 @@ func checkLocalAccounts(c *conf.Config, names []string, r *Result) error {
 		refs = append(refs, u.Password, u.SecondPassword, u.BackendPassword)
 	}
 	for _, ref := range slices.Compact(slices.Sorted(slices.Values(refs))) {
-		if _, carried := secrets.NameIn(string(ref)); ref != "" && !carried {
+		if _, carried := proxysecrets.NameIn(string(ref)); ref != "" && !carried {
 			r.next("The keepers do not carry the password %s, so give it to the new host yourself.", ref)
 		}
 	}

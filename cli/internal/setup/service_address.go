@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cli/internal/confedit"
-	"github.com/zerokeeper/zero/cli/internal/floating"
+	"github.com/zerokeeper/zero/cli/internal/serviceaddress"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -49,8 +49,8 @@ func (h *host) surveyServiceAddress(groups []api.Group) error {
 	if !at.IsValid() || !h.has(api.RoleProxy) {
 		return nil
 	}
-	switch err := floating.CheckHost(at.Addr()); {
-	case errors.Is(err, floating.ErrOutside):
+	switch err := serviceaddress.CheckHost(at.Addr()); {
+	case errors.Is(err, serviceaddress.ErrOutside):
 		h.result.note("This host never holds the service address %s: %v.", at.Addr(), err)
 	case err != nil:
 		return refuse("the fleet has the service address %s, and %w", at.Addr(), err)
@@ -183,7 +183,7 @@ func (h *host) tryAddressHere(ctx context.Context, address string) (err error) {
 		err = errors.Join(err, systemctl(context.WithoutCancel(ctx), append([]string{"stop"}, started...)...))
 	}()
 	return await(ctx, trialTime, func() error {
-		report, err := floating.Try(address)
+		report, err := serviceaddress.Try(address)
 		if err != nil {
 			return fmt.Errorf("zeroaddress does not answer, and `journalctl -u zeroaddress` says why: %w", err)
 		}
@@ -223,7 +223,7 @@ func judgeTrial(proxies []api.Proxy) error {
 			unfit = append(unfit, "on "+p.ID+" "+r.Fault)
 		case r.State == api.AddressOutside:
 			outside = append(outside, "on "+p.ID+" "+r.Fault)
-			otherCause = otherCause || r.Fault != floating.ErrOutside.Error() // it only chooses the message
+			otherCause = otherCause || r.Fault != serviceaddress.ErrOutside.Error() // it only chooses the message
 		default:
 			inside++
 			for _, other := range proxies {

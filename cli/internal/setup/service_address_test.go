@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/zerokeeper/zero/cli/internal/floating"
+	"github.com/zerokeeper/zero/cli/internal/serviceaddress"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -19,7 +19,7 @@ func TestJudgeTrial(t *testing.T) {
 		return api.Proxy{ID: name, Connected: true, ServiceAddress: &api.AddressReport{Own: name, State: state, Hears: hears, Fault: "why"}}
 	}
 	good, outside := host("a", api.AddressStandby, "b"), host("", api.AddressOutside)
-	outside.ServiceAddress.Fault = floating.ErrOutside.Error()
+	outside.ServiceAddress.Fault = serviceaddress.ErrOutside.Error()
 	for _, c := range []struct {
 		proxies []api.Proxy
 		want    string

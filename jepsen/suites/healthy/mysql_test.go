@@ -16,7 +16,7 @@ func onlyMySQL(entries []*entry) []*entry {
 	return entries
 }
 
-// mysqlHarms are the harmful actions that only MySQL knows. The comments name the rows of agent/mysql/internal/mysql8/DESIGN.md.
+// mysqlHarms are the harmful actions that only MySQL knows. The comments name the rows of agent/internal/database/mysql8/DESIGN.md.
 var mysqlHarms = []*entry{
 	revoked("SYSTEM_USER", "SYSTEM_USER"),
 	{name: "revoked-performance-schema", kinds: kinds("agent-privileges"), do: func(_ *site, r *server) effect {

@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/configs"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
-	"github.com/zerokeeper/zero/cli/internal/secrets"
+	"github.com/zerokeeper/zero/cli/internal/proxysecrets"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -156,7 +156,7 @@ func (u *editor) configure(ctx context.Context, given *string) (origin userOrigi
 		if err != nil {
 			return false, err
 		}
-		text, err := confedit.AddUser(u.name, u.group, secrets.Ref(UnfinishedSuffix))(live.Content)
+		text, err := confedit.AddUser(u.name, u.group, proxysecrets.Ref(UnfinishedSuffix))(live.Content)
 		if err != nil {
 			return false, exit.BadInputf("%w", err)
 		}

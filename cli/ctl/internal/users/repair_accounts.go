@@ -18,7 +18,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
-	"github.com/zerokeeper/zero/cli/internal/secrets"
+	"github.com/zerokeeper/zero/cli/internal/proxysecrets"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -120,7 +120,7 @@ func (u *editor) completeAccount(ctx context.Context, c *conf.Config, user conf.
 	if err != nil || !u.logIn(ctx, c, &user, password).refused() {
 		return "", err
 	}
-	secret, _ := secrets.NameIn(string(user.Password))
+	secret, _ := proxysecrets.NameIn(string(user.Password))
 	return fmt.Sprintf("The account %s refuses the proxies. If it has the dump's password, `%s | %s` sets the former one.", user.Name,
 		finding.Zeroctl("secret", "show", secret).Shell, finding.Zeroctl("user", "password", user.Name, "--now", "--password-stdin").Shell), nil
 }
@@ -133,7 +133,7 @@ func (u *editor) accountGone(ctx context.Context, user conf.User) (bool, error) 
 
 // recreatable reports whether the keepers carry the password of the user's account.
 func recreatable(user conf.User) bool {
-	_, carried := secrets.NameIn(string(user.Password))
+	_, carried := proxysecrets.NameIn(string(user.Password))
 	return carried && !user.Mapped
 }
 

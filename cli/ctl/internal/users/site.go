@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
-	"github.com/zerokeeper/zero/cli/internal/secrets"
+	"github.com/zerokeeper/zero/cli/internal/proxysecrets"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -65,7 +65,7 @@ func (s OfSite) serversCheck(c *conf.Config) bool {
 // withPassword lists the applications' users that "user add" has given the password of their accounts.
 func (s OfSite) withPassword(c *conf.Config) (list []conf.User) {
 	for _, user := range c.Users {
-		_, carried := secrets.NameIn(string(user.Password))
+		_, carried := proxysecrets.NameIn(string(user.Password))
 		plain := !user.Mapped && !user.Listed && !user.PasswordHashed
 		if user.HostGroup == s.group.Name && user.Name != s.reader() && carried && plain {
 			list = append(list, user)
@@ -90,7 +90,7 @@ func (s OfSite) CreateReader(ctx context.Context) error {
 }
 
 func (s OfSite) addReader(ctx context.Context) error {
-	edit := confedit.AddFeedUser(s.reader(), s.group.Name, secrets.Ref(site.PasswordSecret(s.group.Name)))
+	edit := confedit.AddFeedUser(s.reader(), s.group.Name, proxysecrets.Ref(site.PasswordSecret(s.group.Name)))
 	_, err := s.editor(s.reader()).Apply(ctx, "site: add user "+s.reader(), edit)
 	return err
 }

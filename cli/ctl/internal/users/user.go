@@ -23,7 +23,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/terminal"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/cli/internal/confedit"
-	"github.com/zerokeeper/zero/cli/internal/secrets"
+	"github.com/zerokeeper/zero/cli/internal/proxysecrets"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/site"
@@ -143,12 +143,12 @@ func (u *editor) secretName(suffix string) string {
 // store gives the proxies a password under a name that was never used. The leader generates an empty one.
 func (u *editor) store(ctx context.Context, password string) (ref string, err error) {
 	secret := api.Secret{Name: u.secretName(strings.ToLower(rand.Text()[:10])), Cluster: u.Cluster, Value: password, WhileUsed: true}
-	return secrets.Ref(secret.Name), u.App.Conn.Write(ctx, 0, api.SecretCreate, secret, nil)
+	return proxysecrets.Ref(secret.Name), u.App.Conn.Write(ctx, 0, api.SecretCreate, secret, nil)
 }
 
 // stored returns the password that a reference names, or "" if the keepers do not carry it.
 func (u *editor) stored(ctx context.Context, ref conf.Ref) (string, error) {
-	name, carried := secrets.NameIn(string(ref))
+	name, carried := proxysecrets.NameIn(string(ref))
 	if !carried {
 		return "", nil
 	}
@@ -223,7 +223,7 @@ func (u *editor) list(ctx context.Context) error {
 	}
 	rows := lists.Map(c.Users, func(o conf.User) row { return row{o.Name, o.HostGroup, o.Password, o.SecondPassword, o.Replay} })
 	where := func(ref conf.Ref) string {
-		if name, carried := secrets.NameIn(string(ref)); carried {
+		if name, carried := proxysecrets.NameIn(string(ref)); carried {
 			return "secret " + name
 		} else if ref == "" {
 			return ""

@@ -1,0 +1,2 @@
+// Package lostproxies judges which of a server's connections come from a lost proxy, from the counts of package tcpalive.
+package lostproxies

@@ -1,5 +1,0 @@
-package mariadb
-
-import "github.com/zerokeeper/zero/agent/mysql/internal/core"
-
-func listOf(s core.GTIDState) []core.GTID { return core.Entries(s.Set()) }

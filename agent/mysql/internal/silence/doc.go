@@ -1,2 +1,0 @@
-// Package silence judges which of a server's connections come from a lost proxy, from the counts of package tcpalive.
-package silence

@@ -1,2 +1,0 @@
-// Package vault is "zeroctl secret": it lists, shows, deletes and recovers the secrets that the keepers store.
-package vault
