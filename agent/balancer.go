@@ -69,7 +69,7 @@ func servesReads(now health.Status, primary string, maxLag, probeAge time.Durati
 		return errors.New("no keeper has named the server's host group")
 	case r.Source() != primary:
 		return fmt.Errorf("the server replicates from %s, and the primary is %s", r.Source(), primary)
-	case r.IORunning != "Yes" || r.SQLRunning != "Yes" || r.SecondsBehind < 0:
+	case !r.Running() || r.SecondsBehind < 0:
 		return fmt.Errorf("the lag is unknown: receiving is %s, applying is %s", r.IORunning, r.SQLRunning)
 	case now.SourceHeardMS < 0 || time.Duration(now.SourceHeardMS)*time.Millisecond > sourceSilence+time.Since(now.ProbedAt):
 		return fmt.Errorf("the lag is unknown: the server hears nothing from %s", primary)

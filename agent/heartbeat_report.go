@@ -97,7 +97,7 @@ func (a *Agent) reportSource(beat *api.AgentHeartbeatRequest, now health.Status)
 	case r == nil:
 		a.lag = -1 // not a replica
 	default:
-		beat.Source, beat.Receiving, beat.Received = r.Source(), r.IORunning == "Yes", r.GtidIOPos
+		beat.Source, beat.Receiving, beat.Received = r.Source(), r.Receiving(), r.GtidIOPos
 		beat.HeardMS, beat.DelayS = now.SourceHeardMS, r.SQLDelay
 		if r.SecondsBehind >= 0 {
 			beat.LagMS = r.SecondsBehind * 1000

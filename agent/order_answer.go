@@ -26,7 +26,7 @@ func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 	answer.Following = standby.Following(now.Memory.Site, s)
 	answer.Dead, answer.ClosedLog = a.death(now)
 	if r := s.Replication; r != nil {
-		answer.Receiving, answer.Received = r.IORunning != "No", r.GtidIOPos
+		answer.Receiving, answer.Received = r.ReceiverRuns(), r.GtidIOPos
 		answer.Source, answer.IORunning, answer.SQLRunning, answer.LagSeconds = r.Source(), r.IORunning, r.SQLRunning, r.SecondsBehind
 		if err := r.Err(); err != nil {
 			answer.Error = err.Error()

@@ -160,7 +160,7 @@ func (a *Agent) ResumeDatasourceProcessor(ctx context.Context, req *wire.Request
 	if unfit := a.server.Status().Unfit; unfit != "" && s.Flavor == mysql.MySQL { // MySQL lets an errant server acknowledge
 		return api.AgentState{}, api.Errorf(api.NotReplica, "%s stays stopped until its agent has compared it with the primary: %s", a.db.Address(), unfit)
 	}
-	if r := s.Replication; s.Flavor != mysql.MySQL && r.IORunning == "No" && (r.SQLRunning == "No" || r.UsingGTID == "No") {
+	if r := s.Replication; s.Flavor != mysql.MySQL && !r.ReceiverRuns() && (!r.Applying() || r.UsingGTID == "No") {
 		return a.returnTo(o, body.Primary) // R53: Resume would apply the backlog first
 	}
 	if err := a.db.Resume(o.ctx); err != nil {

@@ -79,13 +79,13 @@ func (a *Agent) reconnect(ctx context.Context, accounts mysql.Accounts) error {
 	grants := a.contact.Last().Grants
 	unrecorded := slices.ContainsFunc(grants, func(g api.Grant) bool { return replication.Unrecorded(g, a.db.Address()) })
 	switch r := s.Replication; {
-	case r == nil || r.IORunning != "Yes" && !connectsToPrimary(r, grants):
+	case r == nil || !r.Receiving() && !connectsToPrimary(r, grants):
 		return nil
 	case r.SQLDelay > 0 && !unrecorded: // it would have to apply its relay log early
 		return nil
 	case slices.ContainsFunc(grants, func(g api.Grant) bool { return g.Apart == api.ApartHandsOff }):
 		return errors.New("it is in server maintenance, and must connect to its source again: end the maintenance")
-	case r.IORunning != "Yes": // it may get in with the old password, and would keep that
+	case !r.Receiving(): // it may get in with the old password, and would keep that
 		return errors.New("it is connecting to its source, and connects again with the new password after that")
 	case r.SQLDelay == 0 && r.SecondsBehind > 1: // it would acknowledge nothing while it applies the rest
 		return errors.New("it lags, and connects to its source again once it has caught up")
@@ -110,7 +110,7 @@ func (a *Agent) reconnect(ctx context.Context, accounts mysql.Accounts) error {
 
 // connectsToPrimary reports whether a replica's IO thread is on its way to its group's primary.
 func connectsToPrimary(r *mysql.Replication, grants []api.Grant) bool {
-	connecting := r.IORunning == "Connecting" || r.IORunning == "Preparing"
+	connecting := r.ReceiverRuns() && !r.Receiving()
 	return connecting && slices.ContainsFunc(grants, func(g api.Grant) bool { return g.Primary.Address == r.Source() })
 }
 

@@ -70,14 +70,14 @@ func (o *Offline) load(write bool, log hclog.Logger) error {
 	if o.logs, err = openEntries(o.dir, logs, walFiles{readOnly: !write, room: func() bool { return false }}, log); err != nil {
 		return err
 	}
-	if err := o.settle(write); err != nil {
+	if err := o.resolveRecovery(write); err != nil {
 		return errors.Join(err, o.logs.close())
 	}
 	return nil
 }
 
-// settle resolves an interrupted recovery; without write, only in memory.
-func (o *Offline) settle(write bool) error {
+// resolveRecovery resolves an interrupted recovery; without write, only in memory.
+func (o *Offline) resolveRecovery(write bool) error {
 	if !write || o.id.Next == "" {
 		id, err := o.id.settled(nil, o.snapshots)
 		o.id = id

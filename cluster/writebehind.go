@@ -46,7 +46,7 @@ func (w *writeBehind) StoreLogs(logs []*raft.Log) error {
 	if w.leads() && w.take(logs) {
 		return nil
 	}
-	if err := w.settle(); err != nil {
+	if err := w.awaitStored(); err != nil {
 		return err
 	}
 	return w.LogStore.StoreLogs(logs)
@@ -140,8 +140,8 @@ func (w *writeBehind) storedHere(req *raft.AppendEntriesRequest, resp *raft.Appe
 	return n == 0 || !resp.Success || w.await(req.Entries[n-1].Index, stop)
 }
 
-// settle waits until all entries queued so far are stored.
-func (w *writeBehind) settle() error {
+// awaitStored waits until all entries queued so far are stored.
+func (w *writeBehind) awaitStored() error {
 	w.mu.Lock()
 	var last uint64
 	if n := len(w.entries); n > 0 {
@@ -164,7 +164,7 @@ func (w *writeBehind) GetLog(index uint64, log *raft.Log) error {
 		if w.leads() {
 			return nil
 		}
-		if err := w.settle(); err != nil {
+		if err := w.awaitStored(); err != nil {
 			return err
 		}
 	}
@@ -183,7 +183,7 @@ func (w *writeBehind) pending(index uint64, log *raft.Log) bool {
 
 // LastIndex is 0 when there is no entry.
 func (w *writeBehind) LastIndex() (uint64, error) {
-	if err := w.settle(); err != nil {
+	if err := w.awaitStored(); err != nil {
 		return 0, err
 	}
 	return w.LogStore.LastIndex()

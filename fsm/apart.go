@@ -56,7 +56,7 @@ func zoneOf(a *Agent) string {
 
 // Apart returns why a replica stays outside the record, or "".
 func (s *State) Apart(g *HostGroup, address string) string {
-	return s.ApartFrom(g, g.Datasources[g.Writable], address)
+	return s.ApartFrom(g, g.Primary(), address)
 }
 
 // ApartFrom is Apart under another primary.
@@ -72,7 +72,7 @@ func (s *State) ApartAfterRebuild(g *HostGroup, primary, address string) string 
 }
 
 func (t *txn) apart(g *HostGroup, address string) string {
-	return g.apart(g.Datasources[g.Writable], address, t.zone)
+	return g.apart(g.Primary(), address, t.zone)
 }
 
 func (g *HostGroup) apart(primary, address string, zone func(address string) string) string {
@@ -94,7 +94,7 @@ func (g *HostGroup) apart(primary, address string, zone func(address string) str
 
 // Neighbour reports whether a replica is apart only because it shares the primary's known zone. A planned switch may promote it.
 func (s *State) Neighbour(g *HostGroup, address string) bool {
-	return s.Apart(g, address) == ApartZone && s.Zone(address) != "" && s.Zone(address) == s.Zone(g.Datasources[g.Writable])
+	return s.Apart(g, address) == ApartZone && s.Zone(address) != "" && s.Zone(address) == s.Zone(g.Primary())
 }
 
 // fallsOnNeighbour reports whether the commit of s may promote a neighbour, which no failsafe round asks (R17). The fenced
@@ -136,7 +136,7 @@ func (t *txn) recordApart(g *HostGroup, primary string) {
 // setApart applies a change of who is apart, from old to g. It refuses to leave commits without a replica that acknowledges.
 func (t *txn) setApart(old, g *HostGroup) *Refusal {
 	stays := func(r Recorded) bool { return r.State != ReplicaLeaving }
-	t.recordApart(g, g.Datasources[g.Writable])
+	t.recordApart(g, g.Primary())
 	switch {
 	case old.OpenSwitch != "": // R17
 		return errApartInSwitch(old) // a switch relies on who is apart
@@ -165,7 +165,7 @@ func (t *txn) configureApart(old, g *HostGroup) *Refusal {
 	if slices.Equal(old.Settings.Observers, g.Settings.Observers) && old.ZoneRule() == g.ZoneRule() {
 		return nil
 	}
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	t.relieveStandIns(g, primary)
 	if slices.Contains(g.Settings.Observers, primary) && !slices.Contains(g.StandIns, primary) {
 		return refuse(CodeConfigCheck, "host group %s: %s is the primary; switch away from it before you make it an observer", g.Name, primary)
@@ -201,7 +201,7 @@ func (c *SetHandsOff) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeStaleGeneration, "the hold on %s has changed since entry %d", c.Address, c.Index)
 	case c.On && old.IsFrozen():
 		return nil, refuse(CodeGroupFrozen, "host group %s is frozen, so its primary is not known: %s", c.Group, old.Frozen)
-	case c.On && c.Address == old.Datasources[old.Writable]:
+	case c.On && c.Address == old.Primary():
 		return nil, refuse(CodeInvalidSwitch, "%s is the primary of host group %s: switch to another server first", c.Address, c.Group)
 	}
 	g := *old

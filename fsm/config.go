@@ -200,7 +200,7 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 		if gone := slices.IndexFunc(old.Datasources, func(a string) bool { return !slices.Contains(spec.Datasources, a) }); old.IsFrozen() && gone >= 0 {
 			return refuse(CodeGroupFrozen, "host group %s is frozen: %s cannot leave it, its agent may know who the primary is", spec.Name, old.Datasources[gone])
 		}
-		writable := old.Datasources[old.Writable]
+		writable := old.Primary()
 		if g.Writable = slices.Index(spec.Datasources, writable); g.Writable < 0 {
 			return refuse(CodeConfigCheck, "host group %s: %s is the writable datasource; switch away from it before you remove it", spec.Name, writable)
 		}

@@ -26,7 +26,7 @@ func (v Verification) Doubted(address string, at int64) bool {
 // differs reports whether a server has drifted, or differs from the primary where no server counts as drifted.
 func (v Verification) differs(g *HostGroup, address string) bool {
 	return slices.Contains(g.Datasources, address) && slices.ContainsFunc(v.Differences, func(d Difference) bool {
-		own, primary := d.SideOf(address), d.SideOf(g.Datasources[g.Writable])
+		own, primary := d.SideOf(address), d.SideOf(g.Primary())
 		return slices.Contains(d.Drifted, address) || len(d.Drifted) == 0 && min(own, primary) >= 0 && own != primary
 	})
 }

@@ -39,7 +39,7 @@ func (t *txn) moveServer(c *PublishConfig) *Refusal {
 	// Earlier orders name the former address, and the primary's agent must store the new set.
 	g.Generation++
 	g.Step, g.RecordVersion = StepIdle, t.index
-	g.PrimaryMoved = g.PrimaryMoved || g.Datasources[g.Writable] == to
+	g.PrimaryMoved = g.PrimaryMoved || g.Primary() == to
 	t.put(tableGroups, g)
 	readdressRows[Agent](t, tableAgents, from, to)
 	readdressRows[Switch](t, tableSwitches, from, to)

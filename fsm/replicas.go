@@ -136,7 +136,7 @@ func (c *SetReplica) apply(t *txn) ([]byte, *Refusal) {
 	default:
 		g.Recorded[i] = row
 	}
-	t.relieveStandIns(&g, g.Datasources[g.Writable])
+	t.relieveStandIns(&g, g.Primary())
 	if c.Force {
 		t.noteGap(&g)
 	}
@@ -297,7 +297,7 @@ func (t *txn) recordThaw(g *HostGroup) {
 		}
 	}
 	g.Recorded, g.RecordVersion = rows, t.index
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	g.giveBack(func(address string) bool { return address == primary })
 	t.recordApart(g, primary)
 	if g.MayWriteAlone() { // R44

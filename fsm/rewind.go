@@ -180,7 +180,7 @@ func (c *StartRewind) apply(t *txn) ([]byte, *Refusal) {
 		return nil, errRewinding(old)
 	case old.OpenSwitch != "" || old.Generation != c.Generation:
 		return nil, refuse(CodeSwitchInProgress, "a switch of host group %s has begun: try again after the switch", c.Group)
-	case c.Address != old.Datasources[old.Writable] && !old.Alone():
+	case c.Address != old.Primary() && !old.Alone():
 		return nil, refuse(CodeInvalidSwitch, "%s is not the primary of host group %s, which has a replica to fail over to", c.Address, c.Group)
 	}
 	for _, task := range t.tasks(old) {

@@ -14,7 +14,7 @@ func (c *SetStopping) apply(t *txn) ([]byte, *Refusal) {
 	switch {
 	case old == nil || old.Removed:
 		return nil, refuse(CodeKeyMissing, "no host group %q", c.Group)
-	case c.Address != "" && c.Address != old.Datasources[old.Writable]:
+	case c.Address != "" && c.Address != old.Primary():
 		return nil, refuse(CodeStaleGeneration, "%s is not the primary of host group %s", clip(c.Address), c.Group)
 	}
 	g := *old

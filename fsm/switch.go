@@ -71,6 +71,9 @@ func (s *Switch) Committed() bool {
 	return false
 }
 
+// Primary returns the address of the server that the record names as writable.
+func (g *HostGroup) Primary() string { return g.Datasources[g.Writable] }
+
 // Open reports whether writes are allowed on the group (R4).
 func (g *HostGroup) Open() bool {
 	return !g.IsFrozen() && !g.Rewind.Closed && (g.Step == StepRequested || g.Step == StepIdle)
@@ -226,7 +229,7 @@ func (c *RequestSwitch) check(g *HostGroup, superseding, cools bool, now int64) 
 	case !ofRole && c.From == c.To:
 		return refuse(CodeInvalidSwitch, "host group %s: from and to are both %d", g.Name, c.To)
 	case c.From != g.Writable:
-		return refuse(CodeInvalidSwitch, "host group %s: the writable index is %d (%s), not %d", g.Name, g.Writable, g.Datasources[g.Writable], c.From)
+		return refuse(CodeInvalidSwitch, "host group %s: the writable index is %d (%s), not %d", g.Name, g.Writable, g.Primary(), c.From)
 	case c.Kind == KindFailover && !g.Settings.AutoFailover && !c.ByOperator:
 		return refuse(CodeInvalidSwitch, "host group %s: auto_failover is false, only an operator may fail over", g.Name)
 	case !g.Settings.EnableSwitch && !c.ByOperator:

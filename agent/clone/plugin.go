@@ -184,7 +184,7 @@ func (c *pluginClone) complete(ctx context.Context) error {
 		return err
 	}
 	c.hangUp()
-	complete, err := c.settle(ctx)
+	complete, err := c.awaitOutcome(ctx)
 	if err != nil && c.life.Err() != nil {
 		return err // the next agent settles the clone
 	}
@@ -242,9 +242,9 @@ func (c *pluginClone) watch(ctx context.Context) error {
 	}
 }
 
-// settle waits for the server's restart, and judges the outcome. complete is true if the server has the whole copy, or
+// awaitOutcome waits for the server's restart, and judges the outcome. complete is true if the server has the whole copy, or
 // still its old data.
-func (c *pluginClone) settle(ctx context.Context) (complete bool, err error) {
+func (c *pluginClone) awaitOutcome(ctx context.Context) (complete bool, err error) {
 	note := c.journal.read().Plugin
 	admin := c.cfg.Server
 	if c.refusal == nil {

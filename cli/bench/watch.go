@@ -88,7 +88,7 @@ func (w *Watch) Run(ctx context.Context, live func(Progress)) (*Report, error) {
 	}
 	written, err := r.write(ctx, conn)
 	if err == nil {
-		err = r.settle(ctx, written*int64(w.Clients), lateTimeout)
+		err = r.awaitLastEvents(ctx, written*int64(w.Clients), lateTimeout)
 	}
 	close(done)
 	watcher.Wait()
@@ -164,8 +164,8 @@ func (r *watchRun) write(ctx context.Context, conn Conn) (written int64, err err
 	}
 }
 
-// settle waits for the last events and counts those that are missing then.
-func (r *watchRun) settle(ctx context.Context, want int64, timeout time.Duration) error {
+// awaitLastEvents waits for the last events and counts those that are missing then.
+func (r *watchRun) awaitLastEvents(ctx context.Context, want int64, timeout time.Duration) error {
 	for end := time.Now().Add(timeout); r.arrived.Load() < want && time.Now().Before(end); {
 		if !wait.Sleep(ctx, errorPause) {
 			return ctx.Err()

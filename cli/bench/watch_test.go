@@ -90,7 +90,7 @@ func TestMissingEventsAreErrors(t *testing.T) {
 	r := new(watchRun)
 	r.arrived.Store(7)
 	for _, want := range []int64{7, 9} {
-		if err := r.settle(t.Context(), want, 20*time.Millisecond); err != nil {
+		if err := r.awaitLastEvents(t.Context(), want, 20*time.Millisecond); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -61,7 +61,7 @@ older than a rotation of the CA.`,
 			out.line("alone", "keeper %s at %s is the only member of the new cluster %s, with cluster epoch %d", o.name, o.advertise, r.ClusterID, r.Epoch)
 			for _, g := range saved.Groups() {
 				if !g.Removed {
-					out.line("frozen", "host group %s, whose primary was %s", g.Name, g.Datasources[g.Writable])
+					out.line("frozen", "host group %s, whose primary was %s", g.Name, g.Primary())
 				}
 			}
 			if roster := saved.Trust(); roster != nil {

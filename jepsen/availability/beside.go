@@ -66,7 +66,7 @@ func (k *strike) moveLeader(ctx context.Context) (err error) {
 	if err := k.do(ctx, k.at.primary, "zeroctl leader transfer --to "+k.at.replicas[0]); err != nil {
 		return err
 	}
-	if _, err := k.settle(ctx, k.cost, comparing); err != nil {
+	if _, err := k.awaitHealthOf(ctx, k.cost, comparing); err != nil {
 		return err
 	}
 	k.at, err = k.roles(ctx)

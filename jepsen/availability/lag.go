@@ -74,7 +74,7 @@ func (k *strike) endLag(ctx context.Context, mark int64) error {
 	defer cancel()
 	err := each(k.at.replicas, func(host string) error { return k.hurry(ctx, host, mark) })
 	if err != nil {
-		k.cost.note("the lag did not end: %v", err) // settle calls a person
+		k.cost.note("the lag did not end: %v", err) // awaitHealthOf calls a person
 	}
 	return nil
 }

@@ -99,7 +99,7 @@ func (l *life) play(ctx context.Context, number int, s step, c *cost) error {
 			return err
 		}
 		ended := time.Now()
-		recovered, err := l.settle(ctx, c, whole)
+		recovered, err := l.awaitHealthOf(ctx, c, whole)
 		c.Recovery = recovered.Sub(ended).Seconds()
 		l.app.measure(c, began, ended)
 		l.judgeRecovery(c)

@@ -108,8 +108,8 @@ func (k *strike) prepare(ctx context.Context) (err error) {
 	if err := k.wear(ctx); err != nil {
 		return err
 	}
-	if h, _, _ := k.look(ctx); h < comparing { // settle reports a complaint that lasts
-		if _, err := k.settle(ctx, k.cost, comparing); err != nil {
+	if h, _, _ := k.look(ctx); h < comparing { // awaitHealthOf reports a complaint that lasts
+		if _, err := k.awaitHealthOf(ctx, k.cost, comparing); err != nil {
 			return err
 		}
 	}
@@ -135,7 +135,7 @@ func (k *strike) endure(ctx context.Context) error {
 			return err
 		}
 	}
-	recovered, err := k.settle(ctx, k.cost, want)
+	recovered, err := k.awaitHealthOf(ctx, k.cost, want)
 	k.cost.Recovery = recovered.Sub(ended).Seconds()
 	k.app.measure(k.cost, k.began, ended)
 	return err

@@ -34,8 +34,8 @@ func (d *side) look(ctx context.Context) (health, status, error) {
 	return h, now, nil
 }
 
-// settle waits until the side has at least the wanted health, calls a person where that takes too long, and returns since when it has it.
-func (d *side) settle(ctx context.Context, c *cost, want health) (time.Time, error) {
+// awaitHealthOf waits until the side has at least the wanted health, calls a person where that takes too long, and returns since when it has it.
+func (d *side) awaitHealthOf(ctx context.Context, c *cost, want health) (time.Time, error) {
 	spent, last, since := map[health]time.Duration{}, time.Now(), time.Now()
 	for visits := 0; ; {
 		h, now, complaint := d.look(ctx)
@@ -75,7 +75,7 @@ func (d *side) settle(ctx context.Context, c *cost, want health) (time.Time, err
 // mustBeWhole fails unless the side becomes whole without a person.
 func (d *side) mustBeWhole(ctx context.Context) error {
 	var c cost
-	_, err := d.settle(ctx, &c, whole)
+	_, err := d.awaitHealthOf(ctx, &c, whole)
 	if c.Calls > 0 {
 		return fmt.Errorf("the fleet has needed a person: %q", c.Notes)
 	}
@@ -108,7 +108,7 @@ func (d *side) visit(ctx context.Context, c *cost, now status, slow, again bool)
 			}
 		}
 	}
-	h, now, _ := d.look(ctx) // settle reports a complaint that lasts
+	h, now, _ := d.look(ctx) // awaitHealthOf reports a complaint that lasts
 	d.acknowledge(ctx, c, now)
 	if slow {
 		c.note("the person compares the rows without pauses")

@@ -46,5 +46,5 @@ func (r *Run) playSet(ctx context.Context, all []nemesis, p pace) error {
 	if err := r.disturb(ctx, all, p); err != nil {
 		return err
 	}
-	return r.settle(ctx, w)
+	return r.healAndCheck(ctx, w)
 }

@@ -27,7 +27,7 @@ func init() {
 			if err := r.disturb(ctx, all, pace{on: time.Second, off: 200 * time.Millisecond}); err != nil {
 				return err
 			}
-			return r.settle(ctx, w)
+			return r.healAndCheck(ctx, w)
 		},
 		Judge: func(_ context.Context, r *Run) { r.take("I1", check.Transactions(r.History.Ops(), r.log, checkTime)) },
 	})

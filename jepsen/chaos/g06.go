@@ -65,7 +65,7 @@ func (r *Run) playWatches(ctx context.Context, all []nemesis, p pace) error {
 	if err := r.disturb(ctx, all, p); err != nil {
 		return err
 	}
-	if err := r.settle(ctx, w); err != nil {
+	if err := r.healAndCheck(ctx, w); err != nil {
 		return err
 	}
 	hurry()

@@ -58,7 +58,7 @@ func playCounters(ctx context.Context, r *Run) error {
 	if n > 0 {
 		r.Timeline.Bite(lost, fmt.Sprintf("%d answers", n))
 	}
-	return r.settle(ctx, w)
+	return r.healAndCheck(ctx, w)
 }
 
 // countOnce retries one unique write with the same session and sequence until it is answered, and records each attempt. One write in five

@@ -81,7 +81,7 @@ func playUpgrade(ctx context.Context, r *Run) error {
 			r.Violation("I12: no write was acknowledged within %v of a step: %v", settleTime, err)
 		}
 	}
-	return r.settle(ctx, w)
+	return r.healAndCheck(ctx, w)
 }
 
 // replace stops a keeper cleanly and starts another program on its directory.

@@ -20,8 +20,8 @@ const checkTime = 20 * time.Second
 // mostUnknown is the share of unknown outcomes above which a run is void.
 const mostUnknown = 0.1
 
-// settle heals all faults under load. The quorum must then acknowledge writes, become ready (I12) and agree on the state (I3).
-func (r *Run) settle(ctx context.Context, w *workload) error {
+// healAndCheck heals all faults under load. The quorum must then acknowledge writes, become ready (I12) and agree on the state (I3).
+func (r *Run) healAndCheck(ctx context.Context, w *workload) error {
 	defer w.stop()
 	if err := r.Quorum.heal(); err != nil {
 		return fmt.Errorf("heal: %w", err)

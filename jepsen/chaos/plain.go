@@ -97,5 +97,5 @@ func (r *Run) playPausedReads(ctx context.Context, pauses int, p pace) error {
 	}
 	wait(ctx, p.off)
 	readers.stop()
-	return r.settle(ctx, w)
+	return r.healAndCheck(ctx, w)
 }

@@ -83,7 +83,7 @@ func (d *demo) run(ctx context.Context, opts fleet.Options, reportFile string, o
 		f.Fail()
 	}
 	if err == nil && !once {
-		d.settle(ctx)
+		d.awaitReadiness(ctx)
 		d.lookAround(os.Stdout)
 		<-ctx.Done()
 		fmt.Println("\nstopping everything")

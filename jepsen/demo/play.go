@@ -277,9 +277,9 @@ func (d *demo) examine(ctx context.Context, r *report) error {
 	return nil
 }
 
-// settle waits until nothing needs a look, so that the newcomer's first status is healthy. The agents
+// awaitReadiness waits until nothing needs a look, so that the newcomer's first status is healthy. The agents
 // notice the returned server at their next rehearsal.
-func (d *demo) settle(ctx context.Context) {
+func (d *demo) awaitReadiness(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, verifyLimit)
 	defer cancel()
 	err := testkit.Poll(ctx, 10*lookEvery, func(ctx context.Context) error {

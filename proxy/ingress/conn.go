@@ -53,7 +53,7 @@ func (c *Conn) Local() netip.AddrPort {
 
 // Established ends the handshake. The connection loses its deadline and can no longer be evicted.
 func (c *Conn) Established() {
-	c.settle()
+	c.endHandshake()
 	_ = c.SetDeadline(time.Time{}) // fails only on a closed connection
 }
 
@@ -64,7 +64,7 @@ func (c *Conn) Retain() (release func()) {
 	return c.server.workers.Done
 }
 
-func (c *Conn) settle() {
+func (c *Conn) endHandshake() {
 	if !c.settled.Swap(true) {
 		c.server.mu.Lock()
 		defer c.server.mu.Unlock()
@@ -77,7 +77,7 @@ func (c *Conn) Close() error {
 	if c.closed.Swap(true) {
 		return nil
 	}
-	c.settle()
+	c.endHandshake()
 	err := c.TCPConn.Close()
 	c.server.release()
 	return err

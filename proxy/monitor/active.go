@@ -37,7 +37,7 @@ func (r *Reporter) runActive(ctx context.Context) {
 		if answer.Upload != "" {
 			upload = answer.Upload != zabbix.UploadDisabled
 		}
-		if err := r.settle(report, answer); err != nil || report.More == 1 {
+		if err := r.takeAnswer(report, answer); err != nil || report.More == 1 {
 			return 0, err
 		}
 		return reportInterval, nil

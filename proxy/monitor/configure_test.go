@@ -113,7 +113,7 @@ func TestRefusalsWithoutAReasonAreAMismatch(t *testing.T) {
 	r := newReporter(t, Config{})
 	for _, answer := range []zabbix.Message{{Info: "not found"}, {}, {Upload: zabbix.UploadDisabled}, {}, {Response: zabbix.Success}} {
 		for range maxRefusals {
-			same(t, "acknowledged", r.settle(&zabbix.Message{}, &answer) == nil, answer.Response == zabbix.Success)
+			same(t, "acknowledged", r.takeAnswer(&zabbix.Message{}, &answer) == nil, answer.Response == zabbix.Success)
 		}
 		report, err := r.dialect.mismatch()
 		same(t, fmt.Sprintf("after %+v", answer), err != nil && report.Refuses, answer.Info+answer.Upload+answer.Response == "")
@@ -164,7 +164,7 @@ func TestTheKeepersLearnOfAServerThatAcceptsNothing(t *testing.T) {
 		go r.complain(t.Context())
 		for _, answer := range []zabbix.Message{{Info: "proxy not found"}, {Response: zabbix.Success}} {
 			began := time.Now()
-			err := r.settle(&zabbix.Message{}, &answer)
+			err := r.takeAnswer(&zabbix.Message{}, &answer)
 			same(t, "acknowledged", err == nil, answer.Response == zabbix.Success)
 			same(t, "report", <-keepers.reports, `{"speaks":"6.0","silent":true}`)
 			same(t, "patience", time.Since(began).Truncate(time.Minute), pollPatience)
@@ -176,6 +176,6 @@ func TestTheServerOrdersAReload(t *testing.T) {
 	r := newReporter(t, Config{})
 	answer, err := zabbix.Parse([]byte(`{"response":"success","tasks":[{"type":7,"datatype":4},{"type":7,"datatype":4}]}`))
 	must(t, err)
-	must(t, r.settle(&zabbix.Message{}, answer))
+	must(t, r.takeAnswer(&zabbix.Message{}, answer))
 	same(t, "reloads and refusals", []int{len(r.reload), len(r.outbox.results)}, []int{1, 0})
 }

@@ -103,5 +103,5 @@ func (r *Reporter) offer(conn net.Conn, report *zabbix.Message) error {
 	if err != nil {
 		return fmt.Errorf("%s did not acknowledge the report: %w", conn.RemoteAddr(), err)
 	}
-	return r.settle(report, answer)
+	return r.takeAnswer(report, answer)
 }

@@ -98,8 +98,8 @@ func (r *Reporter) Run(ctx context.Context) {
 	}
 }
 
-// settle handles the server's answer to a report.
-func (r *Reporter) settle(report, answer *zabbix.Message) error {
+// takeAnswer handles the server's answer to a report.
+func (r *Reporter) takeAnswer(report, answer *zabbix.Message) error {
 	r.dialect.answered(answer)
 	if answer.Response != zabbix.Success {
 		return refusal{answer}

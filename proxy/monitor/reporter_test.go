@@ -161,7 +161,7 @@ func TestSchedule(t *testing.T) {
 	same(t, "unsupported", reading(t, r.metrics.unsupported), 6)
 	same(t, "in the same second", round(0), []int{0, 0, 0})
 	same(t, "a second later", round(1), []int{1, 0, 0})
-	must(t, r.settle(&zabbix.Message{}, &zabbix.Message{Response: zabbix.Success, Tasks: []zabbix.Task{{Type: zabbix.TaskCheckNow, ItemID: 4}}}))
+	must(t, r.takeAnswer(&zabbix.Message{}, &zabbix.Message{Response: zabbix.Success, Tasks: []zabbix.Task{{Type: zabbix.TaskCheckNow, ItemID: 4}}}))
 	same(t, "after check now", round(1), []int{1, 0, 0})
 	same(t, "after the refresh interval", round(3600), []int{7, 1, 9})
 	same(t, "after the clock is set back", round(-1)[0], 9)

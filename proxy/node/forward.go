@@ -50,11 +50,11 @@ func (w *web) forward1(f *flow, answer http.ResponseWriter, req *http.Request) {
 	ctx, cancel := outlast(req.Context(), halfCloseGrace)
 	defer cancel()
 	proxy.ServeHTTP(upgradable{answer}, req.WithContext(ctx))
-	complete = body == nil || v.settle(x, answer)
+	complete = body == nil || v.finishUpload(x, answer)
 }
 
-// settle deals with the rest of an upload after its answer. It returns false if the visitor must see a reset.
-func (v *webVisitor) settle(x *exchange, answer http.ResponseWriter) bool {
+// finishUpload deals with the rest of an upload after its answer. It returns false if the visitor must see a reset.
+func (v *webVisitor) finishUpload(x *exchange, answer http.ResponseWriter) bool {
 	body, early := x.body, x.body.unfinished()
 	interrupt := func() { _ = v.socket.SetReadDeadline(time.Now()) } // fails only on a closed connection
 	switch {

@@ -149,7 +149,7 @@ func (inv *Invoker) Serve(ctx context.Context) error {
 	var writer sync.WaitGroup
 	writer.Go(inv.writeLoop)
 	inv.Stop(inv.readLoop())
-	inv.loseCalls(inv.out.settle())
+	inv.loseCalls(inv.out.awaitWrite())
 	writer.Wait()
 	if inv.oneWay != nil {
 		close(inv.oneWay)

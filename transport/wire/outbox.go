@@ -213,8 +213,8 @@ func (o *outbox) fail(err error) {
 	o.broadcast()
 }
 
-// settle waits for any write in flight and returns the bytes written. Call fail and close the connection first.
-func (o *outbox) settle() (written uint64) {
+// awaitWrite waits for any write in flight and returns the bytes written. Call fail and close the connection first.
+func (o *outbox) awaitWrite() (written uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for o.flushing {

@@ -62,7 +62,7 @@ func (s *scheduler) round(ctx context.Context) error {
 		if time.Since(s.due) < min(primaryDelay, s.cfg.Every/2) {
 			return nil
 		}
-	} else if r == nil || r.IORunning != "Yes" || r.SQLRunning != "Yes" {
+	} else if !r.Running() {
 		return errors.New("the server does not replicate, so its data may be stale")
 	}
 	if err := s.cfg.Unfiltered(ctx); err != nil { // without a claim, so that another server takes the backup

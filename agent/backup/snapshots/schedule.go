@@ -104,7 +104,7 @@ func (s *Schedule) Run(ctx context.Context) {
 func (s *Schedule) round(ctx context.Context) time.Duration {
 	group, primary, err := s.cfg.Group()
 	if err != nil { // the server is in no group, or is being cloned
-		s.settle(Manifest{})
+		s.noteNothingDue(Manifest{})
 		return step
 	}
 	if group != s.group {
@@ -116,7 +116,7 @@ func (s *Schedule) round(ctx context.Context) time.Duration {
 	}
 	l, err := s.source.live(ctx, group)
 	if s.recent(s.newest) && (err != nil || l.heldBy(s.newest)) {
-		s.settle(s.newest)
+		s.noteNothingDue(s.newest)
 		return look
 	}
 	if s.noticed.IsZero() {
@@ -135,7 +135,7 @@ func (s *Schedule) round(ctx context.Context) time.Duration {
 		s.fail(ctx, err)
 		return wait.Jitter(s.retry.Next())
 	}
-	s.settle(newest)
+	s.noteNothingDue(newest)
 	return look
 }
 
@@ -190,8 +190,8 @@ func (s *Schedule) fail(ctx context.Context, err error) {
 	s.failure = err
 }
 
-// settle notes that nothing is due.
-func (s *Schedule) settle(newest Manifest) {
+// noteNothingDue notes that nothing is due.
+func (s *Schedule) noteNothingDue(newest Manifest) {
 	s.newest, s.noticed = newest, time.Time{}
 	s.retry.Reset()
 	s.mu.Lock()

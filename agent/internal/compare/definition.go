@@ -53,9 +53,9 @@ func (d definition) depends() (names []string) {
 	return names
 }
 
-// settle compares the definitions of the object in work. If they are unequal, it reads them again in a period without DDL on that
+// compareDefinitions compares the definitions of the object in work. If they are unequal, it reads them again in a period without DDL on that
 // object, and reports a difference that remains.
-func (c *slice) settle(ctx context.Context, seen []definition, read func(*server) (definition, error)) error {
+func (c *slice) compareDefinitions(ctx context.Context, seen []definition, read func(*server) (definition, error)) error {
 	if allEqual(digests(seen, definition.all)) {
 		return nil
 	}

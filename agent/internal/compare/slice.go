@@ -257,7 +257,7 @@ func (c *slice) compareObject(ctx context.Context, e entry) error {
 	if err != nil {
 		return err
 	}
-	return c.settle(ctx, seen, define)
+	return c.compareDefinitions(ctx, seen, define)
 }
 
 func (c *slice) compareTable(ctx context.Context, o object) error {
@@ -279,7 +279,7 @@ func (c *slice) compareTable(ctx context.Context, o object) error {
 	}
 	seen, err := onAll(c.servers, describe)
 	if err == nil {
-		err = c.settle(ctx, seen, describe)
+		err = c.compareDefinitions(ctx, seen, describe)
 	}
 	if err != nil || !tables[0].exists() || tables[0].rowless() {
 		return err

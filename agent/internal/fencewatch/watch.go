@@ -136,7 +136,7 @@ func (w *Watch) settleAll(ctx context.Context) {
 		case <-w.wake:
 		}
 		ended := w.ended.Load()
-		if err := w.settle(ctx); err != nil {
+		if err := w.awaitFences(ctx); err != nil {
 			w.cfg.Log.Debug("whether read_only=1 has taken effect is not known", "error", err)
 		}
 		w.settled.Store(ended)
@@ -144,8 +144,8 @@ func (w *Watch) settleAll(ctx context.Context) {
 	}
 }
 
-// settle waits until no read_only=1 of the agent or its guard waits in the server, and then reads the server's state.
-func (w *Watch) settle(ctx context.Context) error {
+// awaitFences waits until no read_only=1 of the agent or its guard waits in the server, and then reads the server's state.
+func (w *Watch) awaitFences(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, longestDoubt)
 	defer cancel()
 	for {

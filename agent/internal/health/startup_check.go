@@ -36,7 +36,7 @@ func (s *Server) checkStart(ctx context.Context, seen mysql.State) {
 			s.Acted(Fenced)
 		}
 	}
-	if r := seen.Replication; r != nil && (r.IORunning != "No" || r.SQLRunning != "No") {
+	if r := seen.Replication; r != nil && (r.ReceiverRuns() || r.Applying()) {
 		wrong = append(wrong, "it began to replicate automatically"+replicates)
 	}
 	if seen.SemiSync.ReplicaEnabled {

@@ -20,7 +20,7 @@ const (
 func (s Status) reconnects() bool {
 	r := s.State.Replication
 	lately := s.SourceHeardMS >= 0 && s.SourceHeardMS < reconnectUrgent.Milliseconds()
-	return lately && r != nil && r.IORunning != "Yes" && r.IORunning != "No"
+	return lately && r != nil && !r.Receiving() && r.ReceiverRuns()
 }
 
 // Watch checks the server after each Recheck, and periodically without one, until ctx ends.

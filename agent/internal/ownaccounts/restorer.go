@@ -134,7 +134,7 @@ func (k *Restorer) Look(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	done, err := k.settle(ctx)
+	done, err := k.undoOrAccept(ctx)
 	switch {
 	case !done:
 	case scene.Standby || scene.Behind:
@@ -165,7 +165,7 @@ func (k *Restorer) Change(ctx context.Context, change func() error) error {
 	if !k.works(k.cfg.Scene()) {
 		return errors.Join(k.end(), change())
 	}
-	if same, err := k.settle(ctx); !same {
+	if same, err := k.undoOrAccept(ctx); !same {
 		return cmp.Or(err, errMeanwhile)
 	}
 	if err := change(); err != nil {
@@ -190,8 +190,8 @@ func (k *Restorer) store() {
 	}
 }
 
-// settle undoes or accepts a change of the rows. same means that there was none.
-func (k *Restorer) settle(ctx context.Context) (same bool, err error) {
+// undoOrAccept undoes or accepts a change of the rows. same means that there was none.
+func (k *Restorer) undoOrAccept(ctx context.Context) (same bool, err error) {
 	if k.admin == nil {
 		if k.admin, err = k.cfg.DBA.Keep(ctx, k.cfg.Database); err != nil {
 			return false, err

@@ -82,7 +82,7 @@ func (n *node) settled(ctx context.Context, position string) error {
 		}
 		return fmt.Errorf("server %d is at %s, want %s: %v %v", n.ServerID(), has, position, stopped["Last_SQL_Error"], err)
 	}
-	if same, err := n.restorer.settle(ctx); !same || !slices.Equal(n.restorer.kept.Rows, n.want) {
+	if same, err := n.restorer.undoOrAccept(ctx); !same || !slices.Equal(n.restorer.kept.Rows, n.want) {
 		return fmt.Errorf("server %d has other accounts: %v", n.ServerID(), err)
 	}
 	cfg := n.restorer.cfg
@@ -123,7 +123,7 @@ func accountsReturn(t *testing.T, programs testkit.Programs, args ...string) {
 		t.Helper()
 		for _, statement := range statements {
 			ok(t, source.Exec(ctx, statement))
-			settle(statement)
+			undoOrAccept(statement)
 		}
 	}
 	run("CREATE USER zero_agent@localhost IDENTIFIED BY 'theirs'",
@@ -174,7 +174,7 @@ func accountsReturn(t *testing.T, programs testkit.Programs, args ...string) {
 	ok(t, replica.Exec(ctx, mysql.Unlogged(mysql.Flavor(replica.Flavor()), "GRANT PROCESS ON *.* TO zero_probe")))
 	replica.want, err = replica.restorer.read(ctx)
 	ok(t, err)
-	settle("a local change")
+	undoOrAccept("a local change")
 
 	// The next process undoes what happened while no agent ran.
 	primary.restorer.hangUp()
@@ -184,7 +184,7 @@ func accountsReturn(t *testing.T, programs testkit.Programs, args ...string) {
 		return count == "0"
 	})
 	primary.restorer = New(cfg)
-	settle("a new process")
+	undoOrAccept("a new process")
 	ok(t, mysql.DBA{User: "zero_agent", Password: password("a2")}.Try(ctx, cfg.Database))
 	if fenced, err := primary.Value(ctx, "SELECT @@"+primary.Pick("read_only", "super_read_only")); fenced != "1" && fenced != "ON" {
 		t.Errorf("the fence is gone (%v)", err)

@@ -21,7 +21,7 @@ func (k *Restorer) Examines(r *mysql.Replication) bool {
 		return false
 	}
 	failure := ""
-	if r != nil && r.SQLRunning == "No" {
+	if r != nil && !r.Applying() {
 		failure = r.SQLError
 	}
 	standby := k.cfg.Scene().Standby // also before the first look

@@ -44,7 +44,7 @@ func asEmpty(s mysql.State) plan {
 	switch r := s.Replication; {
 	case !s.Fenced():
 		return plan{do: setReadOnly, quiet: true}
-	case r != nil && r.IORunning != "No":
+	case r.ReceiverRuns():
 		return plan{do: stopReceiving, why: health.IsEmpty, quiet: true}
 	}
 	return plan{unmanaged: true}
@@ -58,7 +58,7 @@ func (l *Loop) withEmptySource(ctx context.Context, p plan, primary api.Datasour
 	if l.Logins == nil || primary.ServerID == "" || p.quiet || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
 		return p, nil
 	}
-	connected := r != nil && r.Source() == primary.Address && r.IORunning == "Yes" && replication.OtherSource(r, primary)
+	connected := r != nil && r.Source() == primary.Address && r.Receiving() && replication.OtherSource(r, primary)
 	if !connected && (p.do != follow || !errors.Is(l.Logins.Reach(ctx, primary), health.ErrOtherServer)) {
 		return p, nil
 	}

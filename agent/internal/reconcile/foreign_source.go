@@ -27,7 +27,7 @@ func (p *primarySource) foreign(grant api.Grant, s mysql.State) bool {
 		return false
 	}
 	outside := len(grant.Members) > 0 && !slices.ContainsFunc(grant.Members, func(d api.Datasource) bool { return d.Address == r.Source() })
-	receives := r.IORunning != "No"
+	receives := r.ReceiverRuns()
 	if p.droppedIn == grant.Committed {
 		return outside || receives || r.SourceFile == ""
 	}

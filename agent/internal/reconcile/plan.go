@@ -76,16 +76,15 @@ func asAbandoned(grant api.Grant, s mysql.State) plan {
 	switch r := s.Replication; {
 	case !s.Fenced():
 		return plan{do: setReadOnly, quiet: true}
-	case r == nil, r.IORunning == "No", grant.Apart == api.ApartHandsOff, r.IORunning == "Yes" && r.Source() == grant.Primary.Address:
+	case r == nil, !r.ReceiverRuns(), grant.Apart == api.ApartHandsOff, r.Receiving() && r.Source() == grant.Primary.Address:
 		return plan{unmanaged: true}
 	}
 	return plan{do: stopReceiving, quiet: true}
 }
 
+// asReplica plans for a server that the grant does not name as the primary.
 func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
-	r := s.Replication
-	primary := grant.Primary.Address
-	firstPrimary := grant.Committed == 0 && !grant.PrimaryMoved // no other source can be one that zero has set
+	r, primary := s.Replication, grant.Primary.Address
 	switch {
 	case !s.Fenced():
 		return plan{do: setReadOnly, quiet: true}
@@ -93,52 +92,47 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 		return plan{quiet: true} // R19: replication that an order stopped stays stopped
 	case grant.Stamp.Step == api.StepRollingBack && !leftByFailover(m, r, primary):
 		return plan{quiet: true}
-	case r != nil && replication.PrimaryBehind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
+	case replication.PrimaryBehind(grant) && r.ReceiverRuns(): // R29: the primary's next GTIDs name other transactions
 		return plan{do: stopReceiving, quiet: true}
 	case grant.Apart == api.ApartHandsOff:
 		return plan{unmanaged: true}
 	case replication.PrimaryBehind(grant):
 		return plan{quiet: true}
-	case s.Channel != nil && r != nil: // Follow drops the channel
-		return plan{do: follow}
-	case grant.Apart == "" && r != nil && r.Source() == primary && replication.IgnoresSource(s) != "":
-		if r.IORunning != "No" {
-			return plan{do: stopReceiving, quiet: true}
-		}
-		return plan{unfit: true, alarm: replication.IgnoresSource(s)}
-	case r != nil && r.Source() == primary && r.IORunning == "Yes" && replication.OtherSource(r, grant.Primary): // R24
-		return plan{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: "+
-			"fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
-	case r != nil && r.Source() == primary && r.IORunning != "No" && r.SQLRunning == "Yes" && !positionRefused(r):
-		if err := r.Err(); err != nil { // the server keeps retrying
-			p := plan{alarm: fmt.Sprintf("this server does not receive from %s: %v%s", primary, err, replication.Remedy(err))}
-			if errors.Is(err, mysql.ErrReplicationLogin) || errors.Is(err, mysql.ErrSourceUnreachable) && r.ConnectRetry > 1 {
-				p.do = renew
-			}
-			return p
-		}
+	}
+
+	switch replicaStateOf(m, grant, s) {
+	case replicates:
 		return plan{}
-	case r == nil && m.Host.Crashed && m.Acks && hadGroupData(m, s): // R36: a power cut can empty master.info
+	case stoppedOrRefused, lostItsSource, hasFormerSource, hasStandbyChannel:
 		return plan{do: follow}
-	case r == nil && (grant.Committed == 0 || !hadGroupData(m, s)):
+	case retriesWithError:
+		return plan{alarm: notReceiving(r, primary)}
+	case retriesWithStaleOptions:
+		return plan{do: renew, alarm: notReceiving(r, primary)}
+	case neverHadTheData:
 		return plan{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: "+
 			"clone it, or set replication up", primary)}
-	case r != nil && r.Source() != primary && r.Source() != m.Detour && !m.IsParked(r) && firstPrimary:
+	case hasSourceSetByHand:
 		return plan{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
+	case reachesWrongServer:
+		return plan{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: "+
+			"fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
+	case dropsTransactions:
+		return plan{do: stopReceiving, quiet: true}
+	case wouldDropTransactions:
+		return plan{unfit: true, alarm: replication.IgnoresSource(s)}
 	}
-	return plan{do: follow}
+	return plan{quiet: true}
+}
+
+func notReceiving(r *mysql.Replication, primary string) string {
+	return fmt.Sprintf("this server does not receive from %s: %v%s", primary, r.Err(), replication.Remedy(r.Err()))
 }
 
 // leftByFailover reports whether a replica is as a failover leaves it: stopped, or fetching from another replica. The primary's
 // commits wait for it, so it waits neither for an order nor for the rollback's end (R53).
 func leftByFailover(m rolestate.Memory, r *mysql.Replication, primary string) bool {
-	return r != nil && (r.Source() == primary && r.IORunning == "No" || r.Source() == m.Detour)
-}
-
-// positionRefused reports an error that ends replication. The server shows it a moment before the thread has stopped. Only
-// Follow can tell whether this server needs a rebuild, or has the only copy of what the primary has lost (R29).
-func positionRefused(r *mysql.Replication) bool {
-	return errors.Is(r.Err(), mysql.ErrErrant) || errors.Is(r.Err(), mysql.ErrPurged)
+	return r != nil && (r.Source() == primary && !r.ReceiverRuns() || r.Source() == m.Detour)
 }
 
 // refine settles the plans that need a query or a test login: rename and renew.

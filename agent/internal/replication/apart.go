@@ -38,7 +38,7 @@ func (f *Follower) lacksOwnWrites(source mysql.Source) error {
 // stopUnapplied stops the IO thread of an acknowledging replica whose applier stands still. Turning acknowledgements off
 // would restart that thread, which deletes the relay log.
 func (ss *SemiSync) stopUnapplied(ctx context.Context, grant api.Grant, s mysql.State) error {
-	if r := s.Replication; grant.Apart == "" || r == nil || !s.SemiSync.ReplicaActive || r.IORunning == "No" || r.SQLRunning == "Yes" {
+	if r := s.Replication; grant.Apart == "" || r == nil || !s.SemiSync.ReplicaActive || !r.ReceiverRuns() || r.Applying() {
 		return nil
 	}
 	ss.Log.Info("stopping the IO thread: this replica must not acknowledge, and its applier does not run", "datasource", ss.Address)

@@ -22,7 +22,7 @@ import (
 func (f *Follower) vet(ctx context.Context, source *mysql.Source) (err error) {
 	s := f.Server.State()
 	defer func() { // a server that cannot follow the new primary must not go on acknowledging to the old one
-		if r := s.Replication; err != nil && r != nil && r.IORunning != "No" && r.Source() != addressOf(*source) && !source.Known {
+		if r := s.Replication; err != nil && r.ReceiverRuns() && r.Source() != addressOf(*source) && !source.Known {
 			_, unstopped := f.Database.StopReceiving(ctx)
 			err = errors.Join(err, unstopped)
 		}
@@ -74,7 +74,7 @@ const vouchPause = 5 * time.Second
 func (f *Follower) StopErrant(ctx context.Context, primary api.Datasource, s mysql.State) (stopped bool) {
 	source, err := convert.Source(primary)
 	r := s.Replication
-	if err != nil || s.Flavor != mysql.MySQL || r == nil || r.Source() != primary.Address || r.IORunning != "Yes" {
+	if err != nil || s.Flavor != mysql.MySQL || r == nil || r.Source() != primary.Address || !r.Receiving() {
 		return false
 	}
 	if f.onPrimary.source != primary.Address || f.onPrimary.started != s.Started || !f.onPrimary.until.IsZero() && f.Now().After(f.onPrimary.until) {

@@ -126,7 +126,7 @@ func (f *Follower) admitted(source mysql.Source) func(started int64) bool {
 // silence stops the receiver of a MySQL replica that needs a rebuild. With a stopped applier such a replica would go on
 // acknowledging, and could never leave the record.
 func (f *Follower) silence(ctx context.Context) {
-	if s := f.Server.State(); s.Flavor != mysql.MySQL || s.Replication == nil || s.Replication.IORunning == "No" {
+	if s := f.Server.State(); s.Flavor != mysql.MySQL || !s.Replication.ReceiverRuns() {
 		return
 	}
 	defer f.Server.Recheck()
@@ -214,7 +214,7 @@ func (f *Follower) KeepApplying(ctx context.Context, primary api.Datasource, s m
 			named(s, "Set rpl_semi_sync_master_enabled=0 in my.cnf"), "datasource", f.Address)
 	}
 	source, err := convert.Source(primary)
-	if err != nil || !s.OwnWrites() || s.Replication.IORunning != "Yes" {
+	if err != nil || !s.OwnWrites() || !s.Replication.Receiving() {
 		return
 	}
 	if err := f.takeBack(ctx, source); err == nil {

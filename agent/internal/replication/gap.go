@@ -23,13 +23,13 @@ func (ss *SemiSync) inGap(s mysql.State) bool {
 
 // resumable reports whether the receiver can stop and start without a change of the relay log or the source.
 func resumable(grant api.Grant, r *mysql.Replication) bool {
-	return r != nil && r.Source() == grant.Primary.Address && r.SQLRunning == "Yes" && r.UsingGTID == "Slave_Pos"
+	return r != nil && r.Source() == grant.Primary.Address && r.Applying() && r.UsingGTID == "Slave_Pos"
 }
 
 // pauseInGap stops the connecting receiver of a recorded replica that is cut off.
 func (ss *SemiSync) pauseInGap(ctx context.Context, grant api.Grant, s mysql.State) error {
 	r := s.Replication
-	if !grant.Acknowledge || !s.Reachable || !ss.inGap(s) || !resumable(grant, r) || r.IORunning != "Connecting" {
+	if !grant.Acknowledge || !s.Reachable || !ss.inGap(s) || !resumable(grant, r) || !r.Connecting() {
 		return nil
 	}
 	defer ss.Server.Recheck()
@@ -42,7 +42,7 @@ func (ss *SemiSync) pauseInGap(ctx context.Context, grant api.Grant, s mysql.Sta
 // role lock, and has found that the grant lets the replica follow.
 func (ss *SemiSync) TendPause(ctx context.Context, grant api.Grant, s mysql.State) (paused bool, err error) {
 	r := s.Replication
-	paused = ss.paused && ss.pausedAt == grant.Stamp && resumable(grant, r) && r.IORunning == "No"
+	paused = ss.paused && ss.pausedAt == grant.Stamp && resumable(grant, r) && !r.ReceiverRuns()
 	ss.paused = paused && ss.inGap(s)
 	if !paused || ss.paused {
 		return paused, nil

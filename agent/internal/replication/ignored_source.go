@@ -63,7 +63,7 @@ func (i *Ignoring) Why(s mysql.State) string {
 	was := i.why
 	if why := IgnoresSource(s); why != "" {
 		i.why = dropReason(why)
-	} else if s.Reachable && (s.Replication == nil || s.Replication.IORunning == "Yes") {
+	} else if s.Reachable && (s.Replication == nil || s.Replication.Receiving()) {
 		i.why = ""
 	}
 	if i.why != was && i.dir != "" {

@@ -81,7 +81,7 @@ func (o *ackCheck) due(r *mysql.Replication, now time.Time) bool {
 // acknowledgement was lost would otherwise wait forever.
 func (ss *SemiSync) AcknowledgeAgain(ctx context.Context, grants []api.Grant, s mysql.State) {
 	r := s.Replication
-	if r != nil && (r.IORunning != "Yes" || !s.SemiSync.ReplicaActive) {
+	if r != nil && (!r.Receiving() || !s.SemiSync.ReplicaActive) {
 		ss.ackCheck.interrupted()
 		return
 	}

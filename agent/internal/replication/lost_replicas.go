@@ -70,5 +70,5 @@ const cutOffAfter = 2500 * time.Millisecond
 // must not acknowledge after reconnecting (R20). A replica with a live promise is exempt, because the primary relies on
 // it.
 func (ss *SemiSync) cutOff(s mysql.State) bool {
-	return ss.Keepers.Silence() > cutOffAfter && s.Replication != nil && s.Replication.IORunning != "Yes" && ss.Promised() == 0
+	return ss.Keepers.Silence() > cutOffAfter && s.Replication != nil && !s.Replication.Receiving() && ss.Promised() == 0
 }

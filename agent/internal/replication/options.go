@@ -63,7 +63,7 @@ func (f *Follower) ReportOptions(grant api.Grant, s mysql.State) {
 // needsOptions reports whether the options differ, and can be set now without a change of the position or the delay.
 func needsOptions(s mysql.State, grant api.Grant, address string) bool {
 	switch r := s.Replication; {
-	case r == nil || r.OtherOptions == "" || r.Source() != grant.Primary.Address || r.IORunning == "No" || r.SQLRunning != "Yes":
+	case r == nil || r.OtherOptions == "" || r.Source() != grant.Primary.Address || !r.ReceiverRuns() || !r.Applying():
 		return false
 	case r.UsingGTID == "No" || s.NamedConnections > 0: // an operator must decide
 		return false

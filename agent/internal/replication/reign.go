@@ -60,7 +60,7 @@ func noteRelayLog(h rolestate.Host, s mysql.State) rolestate.Host {
 // NoteReign updates the memory's reign and high-water mark from a grant (R27).
 func NoteReign(m rolestate.Memory, grant api.Grant, now health.Status) rolestate.Memory {
 	r := now.State.Replication
-	hears := now.State.Reachable && r != nil && r.Source() == grant.Primary.Address && r.IORunning == "Yes" &&
+	hears := now.State.Reachable && r != nil && r.Source() == grant.Primary.Address && r.Receiving() &&
 		now.SourceHeardMS <= sourceSilence.Milliseconds()
 	m.Reign, m.Host = grant.Reign, noteRelayLog(m.Host, now.State)
 	if now.Empty { // R42: a memory that has outlived the data may lack the last acknowledgements

@@ -41,7 +41,7 @@ func lostRelayLog(h rolestate.Host, s mysql.State) bool {
 	switch r := s.Replication; {
 	case r == nil || r.RelayFile == "":
 		return true
-	case r.IORunning != "No" || r.SQLRunning != "No":
+	case r.ReceiverRuns() || r.Applying():
 		return false
 	default:
 		_, err := os.Stat(filepath.Join(filepath.Dir(h.RelayLog), filepath.Base(r.RelayFile)))

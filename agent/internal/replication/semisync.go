@@ -180,7 +180,7 @@ func replicating(grant api.Grant, s mysql.State) mysql.State {
 // dead server the memory must be written.
 func (ss *SemiSync) setReplicaSide(ctx context.Context, want bool, s mysql.State, dead bool) (bool, error) {
 	r := s.Replication
-	connecting := r != nil && r.IORunning == "Connecting" // the status is then that of the last connection
+	connecting := r.Connecting() // the status is then that of the last connection
 	on := s.SemiSync.ReplicaEnabled || s.SemiSync.ReplicaActive && !connecting
 	m := ss.Memory.Get()
 	if want {
@@ -191,7 +191,7 @@ func (ss *SemiSync) setReplicaSide(ctx context.Context, want bool, s mysql.State
 				return false, err
 			}
 		}
-		runs := !dead && r != nil && (r.IORunning == "Yes" || connecting) && r.SQLRunning == "Yes"
+		runs := !dead && r != nil && (r.Receiving() || connecting) && r.Applying()
 		if !runs || s.SemiSync.ReplicaEnabled && (s.SemiSync.ReplicaActive || connecting) {
 			return true, nil // already on, or deferred until the replica receives
 		}

@@ -21,7 +21,7 @@ const tendEvery = 100 * time.Millisecond
 func awaitsPermission(env Env) bool {
 	recorded := slices.ContainsFunc(env.Keepers.Grants(), func(g api.Grant) bool { return g.Acknowledge })
 	s := env.Server.State()
-	return recorded && !s.SemiSync.ReplicaEnabled && s.Replication != nil && s.Replication.IORunning == "Connecting"
+	return recorded && !s.SemiSync.ReplicaEnabled && s.Replication.Connecting()
 }
 
 // TendReceiver keeps the receiver waiting for a source that searches its binary logs, and not for a lost one, until ctx ends.

@@ -126,7 +126,7 @@ func shortenShutdown(ctx context.Context, db Database, log hclog.Logger) {
 func safe(s mysql.State) bool { return s.Fenced() && !applies(s) && s.SemiSync.WaitSessions == 0 }
 
 // applies reports whether a standby's primary still commits its source's transactions.
-func applies(s mysql.State) bool { return s.Channel != nil && s.Channel.SQLRunning != "No" }
+func applies(s mysql.State) bool { return s.Channel.Applying() }
 
 func state(ctx context.Context, db Database) (mysql.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)

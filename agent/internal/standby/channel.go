@@ -148,7 +148,7 @@ func (c *Channel) Tend(ctx context.Context, grant api.Grant, s mysql.State) {
 		c.note(errSilent)
 	}
 	c.attempt(ctx, func() error {
-		if r != nil && r.IORunning == "No" && !c.cfg.Answers() { // the relay log may be all that is left of the source
+		if r != nil && !r.ReceiverRuns() && !c.cfg.Answers() { // the relay log may be all that is left of the source
 			if left, err := c.cfg.Database.ApplyBacklog(ctx, c.cfg.Permit); left || err != nil {
 				return cmp.Or(err, errSilent)
 			}
@@ -165,7 +165,7 @@ func (c *Channel) hold(ctx context.Context, r *mysql.Replication) {
 		return
 	}
 	c.attempt(ctx, func() error {
-		if r.IORunning != "No" {
+		if r.ReceiverRuns() {
 			return c.cfg.Database.HoldChannel(ctx)
 		}
 		_, err := c.cfg.Database.ApplyBacklog(ctx, c.cfg.Permit)
@@ -192,7 +192,7 @@ func (c *Channel) attempt(ctx context.Context, change func() error) {
 func runs(r *mysql.Replication) bool { return r != nil && r.Running() && r.Err() == nil }
 
 func logsIn(r *mysql.Replication) bool {
-	return r != nil && r.IORunning != "No" && r.IORunning != "Yes" && r.SQLRunning == "Yes"
+	return r.ReceiverRuns() && !r.Receiving() && r.Applying()
 }
 
 // matches leaves out the password and the CA's content. They matter only at a login, whose failure brings an attempt.

@@ -100,7 +100,7 @@ func (c *Channel) Report(role api.SiteRole, s mysql.State) *api.SiteReport {
 	report := &api.SiteReport{SiteRole: role, Source: c.order.Source.Digest(), Following: Following(role, s)}
 	if r := s.Channel; r != nil {
 		report.Address, report.Received = r.Source(), r.GtidIOPos
-		report.Receiving = report.Following && r.IORunning == "Yes" && r.IOErrno == 0 && r.SourceFile != ""
+		report.Receiving = report.Following && r.Receiving() && r.IOErrno == 0 && r.SourceFile != ""
 	}
 	if p := c.problem; report.Following {
 		report.Problem, report.Broken = p.text, p.broken

@@ -49,7 +49,7 @@ func (p *Process) Serve(ctx context.Context, d Daemon) error {
 	ln, err := p.listenControl(ctx)
 	p.closeUnused()
 	d.Ready()
-	p.settle(ctx)
+	p.tellPredecessor(ctx)
 	if err != nil {
 		d.Log.Warn("this process cannot be reloaded, because it has no socket in its data directory", "error", err)
 		<-ctx.Done()
@@ -156,8 +156,8 @@ func (p *Process) closeUnused() {
 	clear(p.inherited)
 }
 
-// settle tells a predecessor how far this process is. A dead predecessor needs no word.
-func (p *Process) settle(ctx context.Context) {
+// tellPredecessor tells a predecessor how far this process is. A dead predecessor needs no word.
+func (p *Process) tellPredecessor(ctx context.Context) {
 	if !p.Succeeds() {
 		return
 	}

@@ -60,7 +60,7 @@ func (s Session) Arm(ctx context.Context, o Options) (Result, error) {
 	if h.result.Changed && h.Server.Protection == dbserver.Clear {
 		h.result.next("To encrypt replication, run `zeroctl group restart %s`, and then `zeroctl setup` on each database host in turn. `zeroctl group encrypt %[1]s` then does so for the proxies.", h.Group)
 	}
-	h.result.Findings, err = h.fleet.settle(ctx)
+	h.result.Findings, err = h.fleet.awaitHealth(ctx)
 	return h.result, err
 }
 

@@ -149,8 +149,8 @@ func (f *fleet) current(ctx context.Context, check func(view) error) (view, erro
 
 var errUnsettled = errors.New("the fleet has findings")
 
-// settle gives a complete fleet the time to become healthy, and returns the findings that stay.
-func (f *fleet) settle(ctx context.Context) (left []api.Finding, _ error) {
+// awaitHealth gives a complete fleet the time to become healthy, and returns the findings that stay.
+func (f *fleet) awaitHealth(ctx context.Context) (left []api.Finding, _ error) {
 	err := f.until(ctx, settleTime, func(v view) error {
 		left = nil
 		incomplete := func(g api.Group) bool { return awaitsArming(g) || g.Frozen != "" || len(g.Datasources) == 1 }

@@ -168,7 +168,7 @@ func (h *host) startFirstKeeper(ctx context.Context, expect int) error {
 
 // conclude tells the operator where the fleet stands, and what comes next.
 func (h *host) conclude(ctx context.Context) (err error) {
-	if h.result.Findings, err = h.fleet.settle(ctx); err != nil {
+	if h.result.Findings, err = h.fleet.awaitHealth(ctx); err != nil {
 		return err
 	}
 	v, err := h.fleet.view(ctx)

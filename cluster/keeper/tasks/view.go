@@ -96,7 +96,7 @@ func views(env *feature.Env, state *fsm.State) (list []view) {
 	return list
 }
 
-func (v view) primary() string { return v.group.Datasources[v.group.Writable] }
+func (v view) primary() string { return v.group.Primary() }
 
 // stops returns the facts that say what a stop costs, and which work is in the way.
 func (v view) stops() stops.Group {

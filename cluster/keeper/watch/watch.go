@@ -195,7 +195,7 @@ func viewEvent(c fsm.Change) (api.WatchEvent, bool) {
 	case *fsm.HostGroup:
 		e.Kind, e.Key, e.Deleted = api.WatchGroup, row.Name, c.Deleted || row.Removed
 		if row.Writable < len(row.Datasources) {
-			e.Status = row.Datasources[row.Writable]
+			e.Status = row.Primary()
 		}
 	case *fsm.Proxy:
 		e.Kind, e.Key, e.Status = api.WatchProxy, row.Cluster+"/"+row.ID, row.Status

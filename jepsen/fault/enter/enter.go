@@ -59,7 +59,7 @@ func enter(want fault.Tier) (fault.Tier, error) {
 		if err != nil {
 			return 0, err
 		}
-		return tier, settle()
+		return tier, setUpNamespaces()
 	}
 	tier, why := possible()
 	if tier < want {

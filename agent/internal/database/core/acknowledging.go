@@ -44,15 +44,15 @@ func (o *Roles) SemiSyncReplica(ctx context.Context, on bool) error {
 			return err
 		}
 		active, err := o.Acknowledges(ctx, c)
-		if err != nil || active == on || r.IORunning == "No" {
+		if err != nil || active == on || !r.ReceiverRuns() {
 			return err
 		}
-		if !on || r.IORunning == "Connecting" {
-			if r, err = c.Replica(ctx); err != nil || r.IORunning != "Yes" {
+		if !on || r.Connecting() {
+			if r, err = c.Replica(ctx); err != nil || !r.Receiving() {
 				return err // disconnected: the change applies on reconnect
 			}
 		}
-		if r.SQLRunning != "Yes" { // stopping the IO thread too would put the relay log at risk
+		if !r.Applying() { // stopping the IO thread too would put the relay log at risk
 			return fmt.Errorf("%w: the sql thread does not run: resume it first", ErrReplication)
 		}
 		if err := o.steps.StopReceiver(ctx, c); err != nil {
@@ -168,7 +168,7 @@ func (o *Roles) receiving(ctx context.Context) (r *Replication, id uint32, err e
 	if r, err = c.Replica(ctx); err != nil {
 		return nil, 0, err
 	}
-	if !active || r.IORunning != "Yes" || r.UsingGTID != UsingSlavePos || r.SourceFile == "" {
+	if !active || !r.Receiving() || r.UsingGTID != UsingSlavePos || r.SourceFile == "" {
 		return nil, 0, fmt.Errorf("%w: io thread %q, acknowledging %s, gtid %s", ErrNotReceived, r.IORunning, OnOff(active), r.UsingGTID)
 	}
 	own, err := c.Value(ctx, "read server_id", "SELECT @@global.server_id")

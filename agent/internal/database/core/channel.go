@@ -51,11 +51,8 @@ func (ch *channelState) judge(st *State) {
 		ch.following.Store(false)
 		ch.keptTo.Store(nil) // outside GTID mode, a crash can leave the applier at a wrong place
 	}
-	st.Following = ch.following.Load() || st.Channel.receives()
+	st.Following = ch.following.Load() || st.Channel.ReceiverRuns()
 }
-
-func (r *Replication) receives() bool { return r != nil && r.IORunning != "No" }
-func (r *Replication) applies() bool  { return r != nil && r.SQLRunning != "No" }
 
 // keepsLog reports whether MariaDB's channel has left GTID mode to keep its relay log. It cannot receive before PointChannel.
 func (r *Replication) keepsLog() bool { return r != nil && r.UsingGTID == "No" }
@@ -159,7 +156,7 @@ func (o *Roles) ApplyBacklog(ctx context.Context, may Permit) (left bool, _ erro
 
 func (o *Roles) keepChannelLog(ctx context.Context, c *Session, r *Replication) error {
 	endUnknown := r.keepsLog() && o.s.channel.keptTo.Load() == nil // the previous agent began it
-	if r == nil || r.receives() || r.applies() && !endUnknown {
+	if r == nil || r.ReceiverRuns() || r.Applying() && !endUnknown {
 		return nil
 	}
 	if err := o.stopChannel(ctx, c, o.HopelessAck); err != nil {
@@ -184,7 +181,7 @@ func (o *Roles) startOnBacklog(ctx context.Context, c *Session) (bool, error) {
 		return false, err
 	}
 	backlog, err := o.hasBacklog(ctx, c, r)
-	if err == nil && backlog && !r.applies() {
+	if err == nil && backlog && !r.Applying() {
 		err = c.Exec(context.WithoutCancel(ctx), "start the channel's applier", o.sql.Channel.StartApplier)
 	}
 	return backlog, err
@@ -252,7 +249,7 @@ func (o *Roles) hasBacklog(ctx context.Context, c *Session, r *Replication) (boo
 	if r == nil || slices.Contains(unreadableRelayLog, r.SQLErrno) {
 		return false, nil
 	}
-	if o.s.Flavor() == MariaDB && !r.receives() && !r.applies() && !r.keepsLog() {
+	if o.s.Flavor() == MariaDB && !r.ReceiverRuns() && !r.Applying() && !r.keepsLog() {
 		return false, nil
 	}
 	applied, err := o.steps.Applied(ctx, c)

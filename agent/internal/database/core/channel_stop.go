@@ -40,7 +40,7 @@ func (o *Roles) haltThreads(ctx context.Context) error {
 	}
 	defer c.Close()
 	r, err := o.endChannelReceiver(ctx, c)
-	if err != nil || !r.applies() {
+	if err != nil || !r.Applying() {
 		return err
 	}
 	if pending, err := o.applierStopPending(ctx, c); pending || err != nil {
@@ -52,7 +52,7 @@ func (o *Roles) haltThreads(ctx context.Context) error {
 // endChannelReceiver returns the channel's status afterwards.
 func (o *Roles) endChannelReceiver(ctx context.Context, c *Session) (*Replication, error) {
 	r, err := c.Channel(ctx)
-	if err != nil || !r.receives() {
+	if err != nil || !r.ReceiverRuns() {
 		return r, err
 	}
 	if err := o.steps.StopChannelReceiver(ctx, c); err != nil {
@@ -105,14 +105,14 @@ func (o *Roles) stopChannel(ctx context.Context, c *Session, meanwhile func(cont
 		if err != nil {
 			return err
 		}
-		runs := r.receives() || r.applies()
+		runs := r.ReceiverRuns() || r.Applying()
 		if !runs && !o.s.channel.halting.Load() {
 			return nil
 		}
 		if runs && halted == nil {
 			halted = o.haltChannel()
 		}
-		if runs && !r.receives() {
+		if runs && !r.ReceiverRuns() {
 			if err := meanwhile(ctx, c); err != nil {
 				return err
 			}
@@ -167,7 +167,7 @@ func (o *Roles) drainChannel(ctx context.Context, c *Session, was *Replication, 
 		if err != nil {
 			return err
 		}
-		if !r.applies() {
+		if !r.Applying() {
 			return o.keepUnapplied(ctx, c, r, res)
 		}
 		if backlog, err := o.hasBacklog(ctx, c, r); !backlog || err != nil {

@@ -105,14 +105,14 @@ func (c *Session) AwaitConnected(ctx context.Context, timeout time.Duration) (*R
 		}
 		// The thread shows Yes before the source accepts the position. The source's first event, the file name, proves the
 		// connection.
-		if r.IORunning == "Yes" && r.IOErrno == 0 && r.SourceFile != "" {
+		if r.Receiving() && r.IOErrno == 0 && r.SourceFile != "" {
 			return r, nil
 		}
 		late := time.Since(start) >= timeout
-		if r.IOErrno != 0 && (late || r.IORunning == "No" || !Retried(r.IOErrno)) {
+		if r.IOErrno != 0 && (late || !r.ReceiverRuns() || !Retried(r.IOErrno)) {
 			return r, &ReplicationError{Thread: "io", Errno: r.IOErrno, Text: r.IOError}
 		}
-		if late && r.IORunning == "Yes" {
+		if late && r.Receiving() {
 			return r, fmt.Errorf("%w: it has sent nothing within %s, and may still be searching its binary logs; the receiver keeps waiting", ErrSourceUnreachable, timeout)
 		}
 		if late {

@@ -86,7 +86,7 @@ func (o *Roles) awaitApplied(ctx context.Context, c *Session, src Source) (err e
 
 // receiveAgain starts the receiver, unless the applier has stopped meanwhile. MariaDB would then delete the relay log (R27).
 func (o *Roles) receiveAgain(ctx context.Context, c *Session) error {
-	if r, err := c.Replica(ctx); err != nil || r.SQLRunning != "Yes" {
+	if r, err := c.Replica(ctx); err != nil || !r.Applying() {
 		return err
 	}
 	return c.Exec(ctx, "start the receiver", o.sql.StartReceiver)
@@ -104,7 +104,7 @@ func (o *Roles) unpark(ctx context.Context, c *Session, src Source, f *Following
 		}
 	}()
 	r, err := c.Replica(ctx)
-	if err != nil || r.Source() != src.Address() || r.IORunning != "Yes" || r.SQLRunning != "No" {
+	if err != nil || r.Source() != src.Address() || !r.Receiving() || r.Applying() {
 		return false, nil // Follow meets the same error
 	}
 	if fenced, err := o.steps.Fenced(ctx, c); err != nil || !fenced {
@@ -138,7 +138,7 @@ func (o *Roles) unpark(ctx context.Context, c *Session, src Source, f *Following
 func (o *Roles) EndParking(ctx context.Context, now bool) (parked, promoted bool, err error) {
 	err = o.s.Change(ctx, "end of parking", func(c *Session) error {
 		r, err := c.SingleSource(ctx)
-		if parked = err == nil && r != nil && r.IORunning == "Yes" && r.SQLRunning == "No" && r.Err() == nil; !parked {
+		if parked = err == nil && r.Receiving() && !r.Applying() && r.Err() == nil; !parked {
 			return err
 		}
 		source, err := o.s.DialSource(ctx, r.SourceHost, r.SourcePort)

@@ -92,7 +92,7 @@ func (o *Roles) open(ctx context.Context, c *Session, may Permit, fences uint64,
 	}
 	replicated = r != nil
 	switch {
-	case replicated && o.s.follows(o.s.standingBy) && r.IORunning == "No" && r.SQLRunning == "Yes":
+	case replicated && o.s.follows(o.s.standingBy) && !r.ReceiverRuns() && r.Applying():
 		// The applier has nothing left to apply, and forget stops it.
 	case replicated:
 		if err = o.endReceivingDrained(ctx, c); err == nil {

@@ -5,7 +5,7 @@ import "context"
 // OnlyStopped reports whether a start of its threads is all that a replica needs to receive from src. Options that merely
 // differ from zero's can wait until it has caught up.
 func (s *Server) OnlyStopped(r *Replication, src Source) bool {
-	if r == nil || r.Source() != src.Address() || r.IORunning != "No" || r.UsingGTID != UsingSlavePos {
+	if r == nil || r.Source() != src.Address() || r.ReceiverRuns() || r.UsingGTID != UsingSlavePos {
 		return false
 	}
 	failed := r.SQLErrno != 0 || r.IOErrno != 0 && !Retried(r.IOErrno)

@@ -14,7 +14,7 @@ import (
 // It does nothing where the receiver must stop anyway: to lift a delay, to turn GTIDs on, or to end the acknowledgements.
 // For an errant server it stops the receiver, so that the server can leave the record.
 func (o *Roles) ApplyWhileReceiving(ctx context.Context, c *Session, r *Replication, src Source) error {
-	if r.IORunning == "No" || r.UsingGTID == "No" || r.SQLDelay > 0 && r.SQLErrno == 0 {
+	if !r.ReceiverRuns() || r.UsingGTID == "No" || r.SQLDelay > 0 && r.SQLErrno == 0 {
 		return nil
 	}
 	if src.Async && o.s.Cfg.SemiSync { // R20

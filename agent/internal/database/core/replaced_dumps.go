@@ -64,8 +64,8 @@ func (o *dumpOwners) replaced(threads []DumpThread, registered []Record) (found 
 	return found
 }
 
-// settle stores a summary, and returns the one before.
-func (o *dumpOwners) settle(summary string) (before string) {
+// swapSummary stores a summary, and returns the one before.
+func (o *dumpOwners) swapSummary(summary string) (before string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	before, o.settled = o.settled, summary
@@ -87,11 +87,11 @@ func (s *Server) replacedDumps(ctx context.Context, c *Session) ([]replacedDump,
 // replacedDumpsIfChanged spares a server with many clients the list of its threads while no replica comes or goes.
 func (s *Server) replacedDumpsIfChanged(ctx context.Context, c *Session, acknowledging int, registered []Record) (found []replacedDump, err error) {
 	summary := fmt.Sprint(acknowledging, registered)
-	if s.dumpOwners.settle("") != summary || acknowledging > len(registered) {
+	if s.dumpOwners.swapSummary("") != summary || acknowledging > len(registered) {
 		found, err = s.replacedDumps(ctx, c)
 	}
 	if err == nil && len(found) == 0 {
-		s.dumpOwners.settle(summary)
+		s.dumpOwners.swapSummary(summary)
 	}
 	if ErrNumber(err) == NumTableAccess {
 		return nil, nil // the missing grant has its own alarm, and strangers must still be found

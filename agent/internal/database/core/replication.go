@@ -64,8 +64,20 @@ func (r *Replication) Source() string {
 	return net.JoinHostPort(r.SourceHost, strconv.Itoa(int(r.SourcePort)))
 }
 
-// Running reports whether both threads run.
-func (r *Replication) Running() bool { return r.IORunning == "Yes" && r.SQLRunning == "Yes" }
+// ReceiverRuns reports whether the IO thread is started. It may have no connection. Like the next four, it is false for nil.
+func (r *Replication) ReceiverRuns() bool { return r != nil && r.IORunning != "No" }
+
+// Connecting reports whether the IO thread tries to log in. Between that and Receiving, it prepares the dump.
+func (r *Replication) Connecting() bool { return r != nil && r.IORunning == "Connecting" }
+
+// Receiving reports whether the IO thread reads its source's binary log.
+func (r *Replication) Receiving() bool { return r != nil && r.IORunning == "Yes" }
+
+// Applying reports whether the SQL thread runs.
+func (r *Replication) Applying() bool { return r != nil && r.SQLRunning == "Yes" }
+
+// Running reports whether the replica is Receiving and Applying.
+func (r *Replication) Running() bool { return r.Receiving() && r.Applying() }
 
 // Err returns the SQL thread's error, otherwise the IO thread's, as a *ReplicationError.
 func (r *Replication) Err() error {

@@ -37,7 +37,7 @@ func (o *Roles) endReceiver(ctx context.Context, c *Session) (*Replication, erro
 		return nil, err
 	}
 	r, err := c.Replica(ctx)
-	if err == nil && r.IORunning != "No" {
+	if err == nil && r.ReceiverRuns() {
 		err = fmt.Errorf("io thread is %q after it was stopped", r.IORunning)
 	}
 	return r, err

@@ -36,7 +36,7 @@ func (o *Roles) hurryReceiver(ctx context.Context, h hearing, may Turn) error {
 	}
 	return o.reconnect(ctx, h, may, func(r *Replication) bool {
 		w.cutOff, w.reached = false, true
-		if r.IORunning != "Connecting" { // MariaDB shows Preparing between its login and its dump
+		if !r.Connecting() { // MariaDB shows Preparing between its login and its dump
 			return false
 		}
 		o.s.Log.Info("the source can be reached again: connecting at once", "source", r.Source())

@@ -69,7 +69,7 @@ func (w *sourceWatch) saw(r *Replication, asked time.Time) {
 	defer w.mu.Unlock()
 	was := w.now
 	w.now = hearing{seen: asked, moved: time.Now()}
-	if r == nil || r.IORunning == "No" {
+	if !r.ReceiverRuns() {
 		return
 	}
 	w.now.Replication = *r
@@ -97,7 +97,7 @@ func (o *Roles) TendReceiver(ctx context.Context, may Turn) error {
 		w.raised, w.cutOff, w.reached = false, false, false
 		return o.restoreTimeout(ctx)
 	}
-	if h.IORunning != "Yes" && !w.raised && w.normal {
+	if !h.Receiving() && !w.raised && w.normal {
 		return o.hurryReceiver(ctx, h, may)
 	}
 	w.looked = time.Now()
@@ -111,7 +111,7 @@ func (o *Roles) TendReceiver(ctx context.Context, may Turn) error {
 	if !silent {
 		return err
 	}
-	waits := w.raised || before.IORunning == "Yes" && after.IORunning == "Yes"
+	waits := w.raised || before.Receiving() && after.Receiving()
 	if waits && (failure == nil || Answered(failure)) {
 		return o.raiseTimeout(ctx, after)
 	}
@@ -223,7 +223,7 @@ func (o *Roles) reconnect(ctx context.Context, h hearing, may Turn, needed func(
 	defer release()
 	return o.s.Change(ctx, "reconnection", func(c *Session) error {
 		r, err := c.Replica(ctx)
-		if err != nil || r.Source() != h.Source() || r.IORunning == "No" || r.SQLRunning != "Yes" || !needed(r) {
+		if err != nil || r.Source() != h.Source() || !r.ReceiverRuns() || !r.Applying() || !needed(r) {
 			return err
 		}
 		if err := o.steps.StopReceiver(ctx, c); err != nil {

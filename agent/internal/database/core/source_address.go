@@ -71,7 +71,7 @@ func (s *Server) nameSource(r *Replication) {
 		r.SourceHost = name
 	}
 	server, known := s.namedServer(r.Source())
-	if connecting := r.IORunning == "Connecting"; name == "" {
+	if connecting := r.Connecting(); name == "" {
 		r.Readdress = known && !server.resolves && connecting
 	} else {
 		r.Readdress = server.resolves && (connecting || r.SecondsBehind == 0)

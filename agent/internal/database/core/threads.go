@@ -10,7 +10,7 @@ func (r *Replication) Threads() Threads {
 	if r == nil {
 		return Threads{}
 	}
-	return Threads{IOError: r.IORunning != "Yes" || r.IOErrno != 0, SQLError: r.SQLRunning != "Yes" || r.SQLErrno != 0}
+	return Threads{IOError: !r.Receiving() || r.IOErrno != 0, SQLError: !r.Applying() || r.SQLErrno != 0}
 }
 
 // MySQLThreads judges the threads of a MySQL server, which State does not support.

@@ -111,18 +111,18 @@ func (s *Server) SetAppliers(ctx context.Context, name, value string) error {
 		if err != nil {
 			return err
 		}
-		if all.Channel.applies() { // a standby's primary takes the value while it is a replica
+		if all.Channel.Applying() { // a standby's primary takes the value while it is a replica
 			return ErrNeedsRestart
 		}
 		r := all.Default
-		if r == nil || r.SQLRunning == "No" {
+		if !r.Applying() {
 			return c.setGlobal(ctx, name, value)
 		}
 		slow, err := ApplierBusy(ctx, c)
 		if err != nil {
 			return err
 		}
-		if slow || r.IORunning != "Yes" {
+		if slow || !r.Receiving() {
 			return ErrNotNow
 		}
 		if err := c.Exec(ctx, "stop applying", "STOP REPLICA SQL_THREAD"); err != nil {

@@ -44,7 +44,7 @@ func (o *Roles) AwaitPosition(ctx context.Context, c *Session, want gtid.Set, ti
 		if reached {
 			return o.steps.Reached(ctx, c, r)
 		}
-		if r != nil && r.SQLErrno != 0 && r.SQLRunning == "No" {
+		if r != nil && r.SQLErrno != 0 && !r.Applying() {
 			return &ReplicationError{Thread: "sql", Errno: r.SQLErrno, Text: r.SQLError}
 		}
 		if waited := time.Since(start); waited >= timeout {

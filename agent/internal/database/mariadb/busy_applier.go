@@ -24,7 +24,7 @@ OR p.STATE LIKE '%rows_log_event::%' AND x.trx_state = 'RUNNING' AND x.trx_rows_
 func (s *Server) InterruptApplier(ctx context.Context) (busy bool, err error) {
 	err = s.change(ctx, "interrupt the applier", func(c *session) error {
 		r, err := c.SingleSource(ctx)
-		if err != nil || r == nil || r.SQLRunning != "Yes" {
+		if err != nil || !r.Applying() {
 			return err
 		}
 		received, err := core.ParseGTIDPos(r.GtidIOPos)

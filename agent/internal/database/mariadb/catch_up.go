@@ -141,9 +141,9 @@ func (c *session) awaitFetching(ctx context.Context, end time.Time) error {
 		switch {
 		case err != nil:
 			return err
-		case r.IOErrno != 0 && (late || r.IORunning == "No" || !core.Retried(r.IOErrno)):
+		case r.IOErrno != 0 && (late || !r.ReceiverRuns() || !core.Retried(r.IOErrno)):
 			return &core.ReplicationError{Thread: "io", Errno: r.IOErrno, Text: r.IOError}
-		case r.IOErrno == 0 && (r.IORunning == "No" || r.SourceFile != ""):
+		case r.IOErrno == 0 && (!r.ReceiverRuns() || r.SourceFile != ""):
 			return nil
 		case late:
 			return fmt.Errorf("%w: io thread is %q", core.ErrSourceUnreachable, r.IORunning)

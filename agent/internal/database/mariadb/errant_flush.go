@@ -40,7 +40,7 @@ func (s *Server) takeBack(ctx context.Context, c *session, source core.GTIDState
 	if err := c.skipped(ctx, r); err != nil { // restarting the thread would hide the gap
 		return err
 	}
-	receives := r != nil && r.IORunning != "No"
+	receives := r.ReceiverRuns()
 	errant, _, _, err := c.errant(ctx, source, receives)
 	if err != nil {
 		return err

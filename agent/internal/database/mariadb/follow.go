@@ -47,7 +47,7 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 	if err := s.demote(ctx, c, r, f); err != nil {
 		return err
 	}
-	if s.OnlyStopped(r, src) && r.SQLRunning == "Yes" {
+	if s.OnlyStopped(r, src) && r.Applying() {
 		if started, err := s.ReceiveBesideBacklog(ctx, c.Session, src, f); started || err != nil {
 			return err
 		}
@@ -242,7 +242,7 @@ func (c *session) adoptOwn(ctx context.Context) error {
 // applyReceived applies the relay log before it is deleted. If a start of the failed SQL thread was all that the replica
 // needed, it returns the new status, and the IO thread was never stopped.
 func (s *Server) applyReceived(ctx context.Context, c *session, was *core.Replication, src core.Source) (*core.Replication, error) {
-	if was.SQLRunning != "Yes" && was.IORunning != "No" {
+	if !was.Applying() && was.ReceiverRuns() {
 		// A running IO thread keeps the relay log while the SQL thread starts.
 		if err := c.Exec(ctx, "start sql thread", "START SLAVE SQL_THREAD"); err != nil {
 			return nil, err
@@ -261,11 +261,11 @@ func (s *Server) applyReceived(ctx context.Context, c *session, was *core.Replic
 		}
 	}
 	_, failure := c.drain(ctx, s.Cfg.StatementTimeout)
-	if failure == nil || was.IORunning == "No" {
+	if failure == nil || !was.ReceiverRuns() {
 		return nil, failure
 	}
 	// With both threads stopped, a start of the IO thread would delete the relay log.
-	if r, err := c.Replica(ctx); err != nil || r.SQLRunning != "Yes" || r.UsingGTID == "No" {
+	if r, err := c.Replica(ctx); err != nil || !r.Applying() || r.UsingGTID == "No" {
 		return nil, errors.Join(failure, err)
 	}
 	return nil, s.ReceiveAgain(ctx, c.Session, src, failure)

@@ -61,7 +61,7 @@ func (s *Server) State(ctx context.Context) (core.State, error) {
 	if err == nil {
 		r.GtidIOPos, _, err = withKept(r.GtidIOPos, kept)
 	}
-	if r.IORunning == "Yes" && len(kept.Files) == 0 {
+	if r.Receiving() && len(kept.Files) == 0 {
 		s.refetchFails.Store(false)
 	}
 	return st, err
@@ -74,7 +74,7 @@ func (s *Server) keptIsSpare(r *core.Replication, applied string) (bool, error) 
 		return false, err
 	}
 	has := applied
-	if r != nil && r.IORunning == "Yes" && r.UsingGTID == core.UsingSlavePos {
+	if r.Receiving() && r.UsingGTID == core.UsingSlavePos {
 		has = r.GtidIOPos
 	}
 	_, more, err := withKept(has, kept)

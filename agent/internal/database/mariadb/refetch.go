@@ -28,11 +28,11 @@ var (
 
 // beforeReconnecting saves the backlog of a replica that stays with its source. Unless kept, the relay log must be applied.
 func (s *Server) beforeReconnecting(ctx context.Context, c *session, r *core.Replication, src core.Source) (kept bool, err error) {
-	stopped := r.IORunning == "No"
+	stopped := !r.ReceiverRuns()
 	if stopped && r.UsingGTID == core.UsingSlavePos && r.IOErrno != 0 && !core.Retried(r.IOErrno) {
 		s.refetchFails.Store(true)
 	}
-	lockedOut := r.IORunning == "Connecting" && r.IOErrno != 0 && r.SQLRunning == "Yes"
+	lockedOut := r.Connecting() && r.IOErrno != 0 && r.Applying()
 	if s.Cfg.KeptRelayLog == "" || !stopped && !lockedOut || s.refetchFails.Load() {
 		return false, nil
 	}
@@ -113,7 +113,7 @@ func (c *session) backlog(ctx context.Context, r *core.Replication) (scan relayS
 	if err := cmp.Or(err, err1, err2); err != nil || applied.Covers(received) {
 		return scan, nil, err
 	}
-	if r.SQLRunning == "Yes" {
+	if r.Applying() {
 		if done, err := (steps{}).Await(ctx, c.Session, received.Set(), shortBacklog); done || err != nil {
 			return scan, nil, err
 		}

@@ -28,7 +28,7 @@ func (s *Server) Resume(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if r.UsingGTID != core.UsingSlavePos && r.IORunning != "No" { // Drain turns GTIDs off too, but stops the IO thread
+		if r.UsingGTID != core.UsingSlavePos && r.ReceiverRuns() { // Drain turns GTIDs off too, but stops the IO thread
 			return fmt.Errorf("%w: it uses %q: make it follow its source again", core.ErrNotGTID, r.UsingGTID)
 		}
 		return c.restart(ctx, r, s.Cfg.StatementTimeout)
@@ -41,7 +41,7 @@ func (c *session) restart(ctx context.Context, r *core.Replication, timeout time
 	if err := c.stopSource(ctx); err != nil {
 		return err
 	}
-	if r.UsingGTID == core.UsingSlavePos && (r.IORunning != "No" || r.SQLRunning != "No") {
+	if r.UsingGTID == core.UsingSlavePos && (r.ReceiverRuns() || r.Applying()) {
 		return c.Exec(ctx, "start slave", "START SLAVE")
 	}
 	if _, err := c.drain(ctx, timeout); err != nil {
@@ -104,7 +104,7 @@ func (c *session) drainRelayLog(ctx context.Context, timeout time.Duration) (cor
 	if r, err = c.Replica(ctx); err != nil {
 		return rec, err
 	}
-	if r.SQLRunning == "Yes" && r.SQLDelay > 0 { // the delay only guards against mistakes on a live primary
+	if r.Applying() && r.SQLDelay > 0 { // the delay only guards against mistakes on a live primary
 		if r, err = c.stopApplying(ctx); err != nil {
 			return rec, err
 		}
@@ -112,7 +112,7 @@ func (c *session) drainRelayLog(ctx context.Context, timeout time.Duration) (cor
 			return rec, err
 		}
 	}
-	if r.SQLRunning != "Yes" {
+	if !r.Applying() {
 		if err := c.applyRelayLog(ctx, r, scan, 0); err != nil {
 			return rec, err
 		}
@@ -207,12 +207,12 @@ func (c *session) inRelayLog(ctx context.Context) (scan relayScan, _ error) {
 			return scan, err
 		}
 		putBack := kept.GTID != "" && r.UsingGTID == "No"
-		if r.GtidIOPos != "" && !putBack && (r.IORunning != "No" || r.SQLRunning != "No") {
+		if r.GtidIOPos != "" && !putBack && (r.ReceiverRuns() || r.Applying()) {
 			return relayScan{Received: core.Received{GTID: r.GtidIOPos, Applied: applied}, kept: kept}, nil
 		}
 		scan, err = c.scanRelayLog(ctx, r, applied)
 		scan.kept = kept
-		if err != nil || r.SQLRunning == "No" || scan.missing == "" {
+		if err != nil || !r.Applying() || scan.missing == "" {
 			return scan, err
 		}
 	}

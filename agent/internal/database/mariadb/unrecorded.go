@@ -26,10 +26,10 @@ func (s *Server) keepUnserved(ctx context.Context, c *session, r *core.Replicati
 		return err // replication itself reports what src lacks
 	}
 	switch {
-	case r.SQLRunning == "Yes":
+	case r.Applying():
 	case r.SQLErrno != 0:
 		return r.Err()
-	case r.IORunning != "No": // a running IO thread keeps the relay log while the SQL thread starts
+	case r.ReceiverRuns(): // a running IO thread keeps the relay log while the SQL thread starts
 		err = c.Exec(ctx, "start sql thread", "START SLAVE SQL_THREAD")
 	default:
 		err = c.applyRelayLog(ctx, r, scan, r.SQLDelay)

@@ -71,7 +71,7 @@ func (s *Server) PrepareDonor(ctx context.Context) error {
 	waiting, cancel := context.WithTimeout(ctx, donorCatchUp)
 	defer cancel()
 	for earlier := source.executed.Without(source.uuid); !own.executed.Covers(earlier); {
-		if r.SQLRunning != "Yes" || !wait.Sleep(waiting, core.WaitSlice) {
+		if !r.Applying() || !wait.Sleep(waiting, core.WaitSlice) {
 			return fmt.Errorf("it has not applied %s of earlier primaries, and the recipient would skip those that it wrote itself: clone from the primary",
 				core.Clip(earlier.Minus(own.executed).String()))
 		}

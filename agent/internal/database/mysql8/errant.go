@@ -42,7 +42,7 @@ func errantSet(ctx context.Context, c *core.Session, sourceState string) (gtid.S
 		return gtid.Unknown(err), err
 	}
 	errant := h.executed.Minus(source)
-	if r != nil && r.IORunning == "Yes" {
+	if r.Receiving() {
 		sent, _ := parseSet(r.Retrieved) // an error makes errant unknown
 		errant = errant.Minus(sent)
 	}

@@ -139,7 +139,7 @@ func (s *Server) compareWithSource(ctx context.Context, c *core.Session, src cor
 			return theirs, fmt.Errorf("%w, or the same server_uuid: change this server's, and restart it", core.ErrSameServerID)
 		}
 		theirs = source.logged(nil)
-	} else if same && r.IORunning != "No" { // transactions may have arrived since the source's state was read
+	} else if same && r.ReceiverRuns() { // transactions may have arrived since the source's state was read
 		now, err := c.Replica(ctx)
 		if err != nil {
 			return theirs, err
@@ -195,11 +195,11 @@ func (s *Server) leaveSource(ctx context.Context, c *core.Session, src core.Sour
 	// Another source is the new primary. It has every transaction that counts, and the rest would be errant.
 	if r.UsingGTID == core.UsingSlavePos && (same || theirs.Covers(r.received)) {
 		switch {
-		case r.SQLRunning == "Yes" && r.drained():
+		case r.Applying() && r.drained():
 			if half, err := endsWithHalf(ctx, c, r); !half || err != nil {
 				return true, err
 			}
-		case r.SQLRunning == "Yes":
+		case r.Applying():
 			return true, nil
 		case r.SQLErrno == 0 && !r.drained(): // the source may have purged these transactions
 			return true, s.startApplying(ctx, c)
@@ -214,7 +214,7 @@ func (s *Server) leaveSource(ctx context.Context, c *core.Session, src core.Sour
 // keepReceived applies the relay log of a replica of src, and stops the receiver. If the applier fails, the receiver runs.
 func (s *Server) keepReceived(ctx context.Context, c *core.Session, src core.Source) error {
 	was, err := c.Replica(ctx)
-	if err == nil && was.IORunning != "No" && was.SQLRunning != "Yes" && (was.SQLErrno != 0 || was.SQLDelay == 0) {
+	if err == nil && was.ReceiverRuns() && !was.Applying() && (was.SQLErrno != 0 || was.SQLDelay == 0) {
 		err = s.startApplying(ctx, c)
 	}
 	if err == nil {
@@ -225,7 +225,7 @@ func (s *Server) keepReceived(ctx context.Context, c *core.Session, src core.Sou
 	}
 	_, err = s.drain(ctx, c, s.Cfg.StatementTimeout)
 	// A crash may have torn the end of the relay log, and 8.0 could not apply what is received after that end.
-	if v, _ := s.Greeted(); err == nil || was.UsingGTID != core.UsingSlavePos || was.IORunning == "No" && !v.AtLeast(8, 4) {
+	if v, _ := s.Greeted(); err == nil || was.UsingGTID != core.UsingSlavePos || !was.ReceiverRuns() && !v.AtLeast(8, 4) {
 		return err
 	}
 	return s.ReceiveAgain(ctx, c, src, err)
@@ -263,7 +263,7 @@ func (s *Server) finishFollowing(ctx context.Context, c *core.Session, src core.
 			return err
 		}
 	}
-	if r.SQLRunning != "Yes" {
+	if !r.Applying() {
 		if err := s.startApplying(ctx, c); err != nil {
 			return err
 		}

@@ -66,7 +66,7 @@ func readHistory(ctx context.Context, c *core.Session) (h history, err error) {
 // logged returns the transactions that the binary log has or had. gtid_executed omits the commits that wait for an
 // acknowledgement, although replicas may have them (L11). What a running applier owns is not logged yet. r may be nil.
 func (h history) logged(r *core.Replication) gtid.Set {
-	if r != nil && r.SQLRunning == "Yes" {
+	if r.Applying() {
 		return h.executed
 	}
 	return h.executed.Union(h.owned)

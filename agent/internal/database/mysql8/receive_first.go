@@ -18,7 +18,7 @@ func (s *Server) receiveFirst(ctx context.Context, c *core.Session, src core.Sou
 	if err != nil || r.drained() || !s.readsOn(ctx, c) {
 		return false, err
 	}
-	if r.SQLRunning != "Yes" {
+	if !r.Applying() {
 		if err := s.startApplying(ctx, c); err != nil {
 			return false, err
 		}

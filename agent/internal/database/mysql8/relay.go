@@ -133,7 +133,7 @@ func (s *Server) changeDelay(ctx context.Context, c *core.Session, seconds int64
 	if err != nil {
 		return err
 	}
-	if r.IORunning == "No" {
+	if !r.ReceiverRuns() {
 		return fmt.Errorf("%w: the receiver has stopped, so changing the delay would delete the relay log: %s", core.ErrReplication, r.IOError)
 	}
 	return c.Exec(ctx, "change the delay", changeSource+"SOURCE_DELAY="+strconv.FormatInt(seconds, 10))
@@ -150,7 +150,7 @@ func (s *Server) restoreDelay(ctx context.Context, c *core.Session) error {
 		if err == nil {
 			err = s.changeDelay(ctx, c, seconds)
 		}
-		if err == nil && was.SQLRunning == "Yes" {
+		if err == nil && was.Applying() {
 			err = s.startApplying(ctx, c)
 		}
 		if err != nil {
@@ -186,16 +186,16 @@ const errLockedForBackup = 3857
 // A KILL in its place stops the applier at once and rolls the half back. The applier then shows an error until its next start.
 func (s *Server) stopApplying(ctx context.Context, c *core.Session) (relay, error) {
 	r, err := awaitApplier(ctx, c, time.Second, func(r relay) bool { // only then a half from before a restart shows
-		return r.SQLRunning == "No" || !r.drained() || strings.Contains(r.SQLState, "has read all relay log")
+		return !r.Applying() || !r.drained() || strings.Contains(r.SQLState, "has read all relay log")
 	})
-	if err != nil || r.SQLRunning == "No" {
+	if err != nil || !r.Applying() {
 		return r, err
 	}
 	if err := s.endApplier(ctx, c, r, ""); err != nil {
 		return r, err
 	}
-	r, err = awaitApplier(ctx, c, s.Cfg.StatementTimeout, func(r relay) bool { return r.SQLRunning == "No" })
-	if err == nil && r.SQLRunning != "No" {
+	r, err = awaitApplier(ctx, c, s.Cfg.StatementTimeout, func(r relay) bool { return !r.Applying() })
+	if err == nil && r.Applying() {
 		err = fmt.Errorf("stop the applier: %w: it still rolls half a transaction back", core.ErrUnknown)
 	}
 	return r, err
@@ -272,7 +272,7 @@ func (s *Server) Resume(ctx context.Context) error {
 			return fmt.Errorf("%w: SOURCE_AUTO_POSITION is 0: make it follow its source again", core.ErrNotGTID)
 		case r.SourceUser == nobody: // an agent ended within changeDelay
 			err = steps{s}.StopReceiver(ctx, c)
-		case r.IORunning == "No" && r.SQLRunning == "No" && r.SQLDelay == 0 && !s.readsOn(ctx, c):
+		case !r.ReceiverRuns() && !r.Applying() && r.SQLDelay == 0 && !s.readsOn(ctx, c):
 			if _, err = s.drain(ctx, c, s.Cfg.StatementTimeout); err == nil {
 				err = s.discardRelayLog(ctx, c)
 			}

@@ -174,7 +174,7 @@ func (t steps) SetReplica(ctx context.Context, c *core.Session, on bool) error {
 		return err
 	}
 	r, err := c.SingleSource(ctx)
-	if err != nil || r == nil || r.IORunning == "Yes" || r.IORunning == "No" {
+	if err != nil || r == nil || r.Receiving() || !r.ReceiverRuns() {
 		return err
 	}
 	if err := t.StopReceiver(ctx, c); err != nil {

@@ -206,10 +206,10 @@ func parseReplication(row core.Record) (*core.Replication, error) {
 	if n, err := strconv.ParseInt(row["Seconds_Behind_Source"], 10, 64); err == nil {
 		r.SecondsBehind = n
 	}
-	if doing, _, _ := strings.Cut(row["Replica_IO_State"], " "); r.IORunning == "Yes" && slices.Contains(preparing, doing) {
+	if doing, _, _ := strings.Cut(row["Replica_IO_State"], " "); r.Receiving() && slices.Contains(preparing, doing) {
 		r.IORunning = "Preparing"
 	}
-	if r.IORunning == "No" && strings.Contains(r.IOError, "'"+nobody+"@") { // the refusal was intended
+	if !r.ReceiverRuns() && strings.Contains(r.IOError, "'"+nobody+"@") { // the refusal was intended
 		r.IOErrno, r.IOError = 0, ""
 	}
 	return r, nil

@@ -28,7 +28,7 @@ func (d *doubter) look(ctx context.Context, orders *sync.WaitGroup, state *fsm.S
 	if len(doubts) == 0 || g.Removed {
 		return
 	}
-	primary, _ := d.env.Agents.Beat(g.Datasources[g.Writable])
+	primary, _ := d.env.Agents.Beat(g.Primary())
 	for _, address := range g.Datasources {
 		beat, fresh := d.env.Agents.Beat(address)
 		if !fresh || !beat.Tasks.CanBackup || beat.Archive.Policy == "" { // an older agent reports no policy

@@ -32,7 +32,7 @@ func (pub *Publisher) checkMove(state *fsm.State, m move) error {
 		return api.Errorf(api.NotReady, "%s cannot move to %s while an agent reports on it: if this host is a copy, turn it or the original off", m.from, m.to)
 	}
 	for _, address := range g.Datasources {
-		if beat := pub.Presence.Agent(address); g.Datasources[g.Writable] == m.from && beat.Fresh() && beat.KnowsEdition < followsMoves {
+		if beat := pub.Presence.Agent(address); g.Primary() == m.from && beat.Fresh() && beat.KnowsEdition < followsMoves {
 			return api.Errorf(api.Conflict, "the agent of %s is too old to follow a primary that moves: upgrade it first", address)
 		}
 	}

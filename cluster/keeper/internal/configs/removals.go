@@ -44,7 +44,7 @@ func (e *draft) keepPrimaries(state *fsm.State, specs []fsm.GroupSpec) (warnings
 		if former == nil {
 			continue
 		}
-		primary, named := former.Datasources[former.Writable], spec.Datasources[spec.ActiveWrite]
+		primary, named := former.Primary(), spec.Datasources[spec.ActiveWrite]
 		at := slices.Index(spec.Datasources, primary)
 		switch {
 		case at < 0 && e.of != "":
@@ -69,7 +69,7 @@ func formerRow(state *fsm.State, spec *fsm.GroupSpec) *fsm.HostGroup {
 	if own != nil && !own.Removed {
 		return nil
 	}
-	renamed := slices.DeleteFunc(state.Groups(), func(g *fsm.HostGroup) bool { return !slices.Contains(spec.Datasources, g.Datasources[g.Writable]) })
+	renamed := slices.DeleteFunc(state.Groups(), func(g *fsm.HostGroup) bool { return !slices.Contains(spec.Datasources, g.Primary()) })
 	if len(renamed) == 1 {
 		return renamed[0]
 	}

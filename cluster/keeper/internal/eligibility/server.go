@@ -59,7 +59,7 @@ func (s *Server) Stopped(answer api.AgentState, received, applied string) {
 	s.Unfit = answer.Unfit
 }
 
-func (s *Server) primaryAddress() string { return s.Group.Datasources[s.Group.Writable] }
+func (s *Server) primaryAddress() string { return s.Group.Primary() }
 
 func (s *Server) isMember() bool { return s.Group.Replica(s.Address) == fsm.ReplicaMember }
 

@@ -23,5 +23,5 @@ func (s *Server) closedForClone(state *fsm.State, g *fsm.HostGroup) (proxies, se
 	if clone.Running() && !relieved {
 		return true, since(clone.Started).Abs() >= s.times.HeartbeatInterval*5/4
 	}
-	return (clone.Running() || since(clone.Ended) < s.times.Lease) && !s.fleet.Presence.Agent(g.Datasources[g.Writable]).Open(g), false
+	return (clone.Running() || since(clone.Ended) < s.times.Lease) && !s.fleet.Presence.Agent(g.Primary()).Open(g), false
 }

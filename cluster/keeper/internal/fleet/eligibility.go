@@ -18,10 +18,10 @@ type Heartbeats interface {
 
 // Describe gathers the facts by which the table of eligibility judges a server.
 func Describe(beats Heartbeats, times Timing, state *fsm.State, g *fsm.HostGroup, address string) *eligibility.Server {
-	primary, zone := beats.Agent(g.Datasources[g.Writable]), state.Zone(address)
+	primary, zone := beats.Agent(g.Primary()), state.Zone(address)
 	s := &eligibility.Server{
 		Address: address, Report: beats.Agent(address).report(), Group: g, Settings: g.Settings,
-		Apart: state.Apart(g, address), Near: zone != "" && zone == state.Zone(g.Datasources[g.Writable]),
+		Apart: state.Apart(g, address), Near: zone != "" && zone == state.Zone(g.Primary()),
 		Drift: fsm.Drift(state, address), Uncompared: fsm.Uncompared(state, address), Compared: fsm.VerificationOf(state, g),
 		Primary: primary.report(), PrimaryHad: cmp.Or(primary.PositionBefore, primary.Position), StallLimit: times.Lease,
 	}
@@ -32,7 +32,7 @@ func Describe(beats Heartbeats, times Timing, state *fsm.State, g *fsm.HostGroup
 		s.SetViews = append(s.SetViews, beats.Agent(replica).Clients)
 	}
 	for _, other := range g.Datasources {
-		roundTrip := RoundTrip(beats, other, g.Datasources[g.Writable])
+		roundTrip := RoundTrip(beats, other, g.Primary())
 		s.RoundTrips = append(s.RoundTrips, roundTrip)
 		if other == address {
 			s.RoundTrip = roundTrip

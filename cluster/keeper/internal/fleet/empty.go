@@ -14,7 +14,7 @@ func withoutData(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) api.AgentHear
 		return beat
 	}
 	beat.Position, beat.Received, beat.Applied, beat.Restart, beat.Acknowledgers = "", "", "", nil, nil
-	if beat.Address == g.Datasources[g.Writable] {
+	if beat.Address == g.Primary() {
 		beat.MySQL.Status, beat.ServerID, beat.ServerUUID, beat.Clients = 0, "", "", nil
 		beat.ReplicaSet, beat.ReplicaVersion = nil, 0
 	}

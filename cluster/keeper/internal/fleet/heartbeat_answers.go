@@ -62,7 +62,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			if beat.Confirmed != nil {
 				one.Confirmed = s.Replicas.Confirmed(g)
 				// A marker that a filter has left out would say that its transaction never committed.
-				if view := s.fleet.Presence.Agent(g.Datasources[g.Writable]).Clients; view == nil || markers.Filtered(view.Filters) == "" {
+				if view := s.fleet.Presence.Agent(g.Primary()).Clients; view == nil || markers.Filtered(view.Filters) == "" {
 					one.Confirmed.Lossless = g.Lossless(state)
 					one.Confirmed.Alone = g.Degraded.Alone && !g.Degraded.Restoring
 				}
@@ -163,7 +163,7 @@ func (s *Server) mayShowPhantoms(g *fsm.HostGroup) bool {
 	if !g.IsMySQL() || len(g.Recorded) == 0 {
 		return false
 	}
-	beat := s.fleet.Presence.Agent(g.Datasources[g.Writable])
+	beat := s.fleet.Presence.Agent(g.Primary())
 	verdict, held := s.Replicas.Admission(g)
 	// When the server is back, its first heartbeat is stored before the leader has compared it with the replicas.
 	unjudged := beat.Restart != nil && beat.Primary == beat.Address && verdict.Started != beat.Started
@@ -183,7 +183,7 @@ func baseGrant(state *fsm.State, g *fsm.HostGroup) api.Grant {
 		Stamp:     StampOf(state, g),
 		Committed: g.Committed, PrimaryMoved: g.PrimaryMoved,
 		Index:   g.Writable,
-		Primary: Datasource(state, g.Datasources[g.Writable]),
+		Primary: Datasource(state, g.Primary()),
 		Open:    g.Open(),
 		Flavor:  g.Flavor,
 		Site:    SiteRole(g),
@@ -227,7 +227,7 @@ func (p *Presence) lostReplicas(state *fsm.State, g *fsm.HostGroup) (list []api.
 	slices.Sort(addresses)
 	for _, address := range slices.Compact(addresses) {
 		recorded := g.Replica(address)
-		if address == g.Datasources[g.Writable] || recorded != "" && recorded != fsm.ReplicaLeaving {
+		if address == g.Primary() || recorded != "" && recorded != fsm.ReplicaLeaving {
 			continue
 		}
 		switch a, beat := state.Agent(address), p.Agent(address); {

@@ -21,7 +21,7 @@ func (s *Server) mayStaySwapped(state *fsm.State, g *fsm.HostGroup) bool {
 	if r.State != fsm.RewindUndone || !phrase.IsUndoneWhile(r.Error, fsm.RewindSwapping) {
 		return false
 	}
-	if r.Address != g.Datasources[g.Writable] || g.Committed >= r.Generation { // a switch has committed since
+	if r.Address != g.Primary() || g.Committed >= r.Generation { // a switch has committed since
 		return false
 	}
 	if beat := s.fleet.Presence.Agent(r.Address); beat.Heard {

@@ -173,7 +173,7 @@ func (l *Leases) grantAs(ctx context.Context, by process, received lease.Instant
 // clientsWait reports whether held clients wait for this holder's lease, because a switch is making its server writable.
 func (l *Leases) clientsWait(by process) bool {
 	return slices.ContainsFunc(l.env.Store.State().Groups(), func(g *fsm.HostGroup) bool {
-		return g.OpenSwitch != "" && (g.Step == fsm.StepPromoting || g.Step == fsm.StepRollingBack) && by.holder == agentHolder(g.Datasources[g.Writable])
+		return g.OpenSwitch != "" && (g.Step == fsm.StepPromoting || g.Step == fsm.StepRollingBack) && by.holder == agentHolder(g.Primary())
 	})
 }
 

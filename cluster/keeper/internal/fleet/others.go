@@ -27,7 +27,7 @@ func (s *Server) others(who wire.Principal) *api.OtherProxies {
 
 func reachesPrimaries(state *fsm.State, cluster string, probes map[string]api.Probe) bool {
 	for _, g := range state.Groups() {
-		if probe := probes[g.Name]; g.Cluster == cluster && !g.Removed && (probe.Address != g.Datasources[g.Writable] || probe.Failures > 0) {
+		if probe := probes[g.Name]; g.Cluster == cluster && !g.Removed && (probe.Address != g.Primary() || probe.Failures > 0) {
 			return false
 		}
 	}

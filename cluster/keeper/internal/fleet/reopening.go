@@ -17,7 +17,7 @@ const longestGap = 10 * time.Second
 // pause returns how long work may outlive a proxy's lease, and whether running writes may (R12d). They may not where the agent
 // kills a server whose read_only=1 is pending at the end of its lease.
 func (s *Server) pause(g *fsm.HostGroup) (milliseconds int64, writes bool) {
-	beat := s.fleet.Presence.Agent(g.Datasources[g.Writable])
+	beat := s.fleet.Presence.Agent(g.Primary())
 	lossless := cmp.Or(g.Settings.Policy, fsm.PolicyLossless) == fsm.PolicyLossless && !g.Degraded.On() && len(g.Datasources) > 1
 	commitsWait := beat.SemiSync.Managed && (beat.SemiSync.Source || !beat.SemiSync.Known)
 	return max(longestGap-s.times.Lease, time.Second).Milliseconds(), beat.KnowsFencing && lossless && commitsWait
@@ -30,7 +30,7 @@ func (s *Server) pause(g *fsm.HostGroup) (milliseconds int64, writes bool) {
 // Where the agent cannot say, the proxy's own probe decides. So a silent agent delays the writes to a writable server for one
 // lease at most.
 func (s *Server) awaitsWritable(state *fsm.State, g *fsm.HostGroup, proxy *fsm.Proxy, probe api.Probe) bool {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	if state.Agent(primary) == nil || !g.Site.Writes() {
 		return false
 	}

@@ -102,7 +102,7 @@ func (h *ReplayHolds) notePrimary(group, address string, down bool) {
 	defer h.mu.Unlock()
 	state := h.env.Store.State()
 	g := state.Group(group)
-	if g == nil || g.Datasources[g.Writable] != address {
+	if g == nil || g.Primary() != address {
 		return
 	}
 	seen, beat := h.follow(state, g), h.presence.Agent(address)
@@ -147,7 +147,7 @@ func (h *ReplayHolds) follow(state *fsm.State, g *fsm.HostGroup) *groupHold {
 	if seen.hold == nil {
 		return seen
 	}
-	unheard := h.presence.Agent(g.Datasources[g.Writable]).Age >= h.times.Silence()
+	unheard := h.presence.Agent(g.Primary()).Age >= h.times.Silence()
 	switch {
 	case unheard && seen.outage == primaryDown, !h.needs(state, g, seen.hold): // failsafe may have opened that server
 		seen.hold = nil

@@ -12,7 +12,7 @@ import (
 // Before a site's promotion, that was the source. If this leader has not heard a former primary's agent, the list decides
 // that the new primary's agent has kept from its time as a replica.
 func (s *Server) eventsToWake(state *fsm.State, g *fsm.HostGroup) []string {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	beat := s.fleet.Presence.Agent(primary)
 	if !g.Site.Writes() || beat.Clients == nil || len(beat.Clients.Asleep) == 0 {
 		return nil
@@ -43,7 +43,7 @@ func among(names, others []string) []string {
 // primaryEvents returns Grant.PrimaryEvents for a replica. It includes the events that the primary has yet to enable. In a
 // standby site the list is empty, because the site's record has the source's events.
 func (s *Server) primaryEvents(state *fsm.State, g *fsm.HostGroup, replica string) []string {
-	primary, own := s.fleet.Presence.Agent(g.Datasources[g.Writable]).Clients, s.fleet.Presence.Agent(replica).Clients
+	primary, own := s.fleet.Presence.Agent(g.Primary()).Clients, s.fleet.Presence.Agent(replica).Clients
 	if primary == nil || own == nil {
 		return nil
 	}
@@ -69,7 +69,7 @@ func formerPrimaries(state *fsm.State, g *fsm.HostGroup) []string {
 		if sw.Kind == fsm.KindPromote {
 			break
 		}
-		if sw.FromAddress != g.Datasources[g.Writable] && !slices.Contains(list, sw.FromAddress) {
+		if sw.FromAddress != g.Primary() && !slices.Contains(list, sw.FromAddress) {
 			list = append(list, sw.FromAddress)
 		}
 	}

@@ -45,7 +45,7 @@ type adoption struct {
 // A second agent or a proxy must confirm a commit, so that one wrong report cannot choose the primary. The orders of a real commit
 // went to the candidate, the other replicas and every proxy.
 func adopt(g *fsm.HostGroup, reports []agentReport, seen []api.Stamp) adoption {
-	a := adoption{primary: g.Datasources[g.Writable], committed: g.Committed, generation: max(g.Generation, g.Heard), reason: "no agent knows of a later commit than the record"}
+	a := adoption{primary: g.Primary(), committed: g.Committed, generation: max(g.Generation, g.Heard), reason: "no agent knows of a later commit than the record"}
 	var best []agentReport // of the highest commit
 	newest := func(w, v agentReport) int {
 		return cmp.Or(cmp.Compare(w.stamp.Epoch, v.stamp.Epoch), cmp.Compare(w.committed, v.committed))

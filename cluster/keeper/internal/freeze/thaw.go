@@ -43,7 +43,7 @@ func (f *Freezer) thawIfKnown(ctx context.Context, term uint64, state *fsm.State
 	})
 	switch {
 	case err == nil:
-		f.Env.Log.Warn("host group thawed", "group", g.Name, "primary", a.primary, "was", g.Datasources[g.Writable], "reason", a.reason)
+		f.Env.Log.Warn("host group thawed", "group", g.Name, "primary", a.primary, "was", g.Primary(), "reason", a.reason)
 	case ctx.Err() == nil && !errors.Is(err, api.ErrStaleGeneration):
 		f.Env.Log.Warn("a host group cannot be thawed now", "group", g.Name, "error", err)
 	}

@@ -207,7 +207,7 @@ func (r *Reporter) progress(state *fsm.State, a fsm.Absence) incident.Progress {
 		failed = beat.Fresh() && beat.Stopping == "" && lastRestart(beat) == api.TaskFailed
 	case incident.Join, incident.Clone:
 		clone := lastClone(state, g, a)
-		inRole := beat.Receiving || a.Subject == g.Datasources[g.Writable]
+		inRole := beat.Receiving || a.Subject == g.Primary()
 		back = beat.Answers() && inRole && (clone == nil || clone.Ended != 0)
 		ended := clone != nil && clone.Ended != 0
 		failed = ended && (clone.Outcome.State != fsm.TaskDone || r.Env.Now().Sub(time.Unix(0, clone.Ended)) > time.Minute)

@@ -38,7 +38,7 @@ func (r *Reporter) adoptions(state *fsm.State) (list []adoption) {
 		if mark == nil {
 			continue
 		}
-		primary := g.Datasources[g.Writable]
+		primary := g.Primary()
 		a := adoption{
 			group: g.Name, primary: primary, since: time.Unix(0, mark.Created),
 			lone: len(g.Datasources) == 1, unguarded: state.Agent(primary) == nil, onlyGroup: len(state.Groups()) == 1,
@@ -54,7 +54,7 @@ func (r *Reporter) adoptions(state *fsm.State) (list []adoption) {
 }
 
 func (r *Reporter) awaitsClone(g *fsm.HostGroup, address string) bool {
-	return address != g.Datasources[g.Writable] && r.Presence.Agent(address).Source == "" && g.Replica(address) == ""
+	return address != g.Primary() && r.Presence.Agent(address).Source == "" && g.Replica(address) == ""
 }
 
 func (a adoption) situation(f api.Finding) incident.Situation {

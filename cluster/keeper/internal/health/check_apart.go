@@ -29,7 +29,7 @@ func (r *Reporter) checkApart(state *fsm.State, g *fsm.HostGroup, out *report) {
 }
 
 func (r *Reporter) checkApartServer(state *fsm.State, g *fsm.HostGroup, address, apart string, out *report) {
-	beat, primary, name := r.Presence.Agent(address), g.Datasources[g.Writable], datasource(g, address)
+	beat, primary, name := r.Presence.Agent(address), g.Primary(), datasource(g, address)
 	if g.Replica(address) != "" {
 		out.add(finding.ApartRecorded.About(address, "%s is still in the semi-sync set, although %s: %s", name, fsm.WhyApart(apart), r.Replicas.Awaited(state, g, address)))
 	}
@@ -52,7 +52,7 @@ func (r *Reporter) checkZones(state *fsm.State, g *fsm.HostGroup, out *report) {
 	if !g.Settings.CrossZoneAck {
 		return
 	}
-	zone, outside, neighbour := state.Zone(g.Datasources[g.Writable]), false, false
+	zone, outside, neighbour := state.Zone(g.Primary()), false, false
 	for _, address := range g.Datasources {
 		own, beat, recorded := state.Zone(address), r.Presence.Agent(address), g.Replica(address)
 		if own == "" && state.Agent(address) != nil && !slices.Contains(g.Settings.Observers, address) {
@@ -92,7 +92,7 @@ func zoneUnacknowledged(g *fsm.HostGroup, zone string, neighbour bool) api.Findi
 // checkSuccession reports a group whose next primary would wait for the old one, because all other replicas are apart. It is
 // only a note if no command helps, as in a group of two.
 func checkSuccession(state *fsm.State, g *fsm.HostGroup, out *report) {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	alone := loneSuccessors(state, g, primary)
 	if len(alone) == 0 || len(g.Datasources) < 3 || g.MayDegrade() {
 		return

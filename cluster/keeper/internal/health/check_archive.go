@@ -25,7 +25,7 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 		}
 	}
 	r.checkDrills(g, out)
-	beat := r.Presence.Agent(g.Datasources[g.Writable])
+	beat := r.Presence.Agent(g.Primary())
 	if !beat.Fresh() {
 		return
 	}

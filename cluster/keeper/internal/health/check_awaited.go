@@ -12,7 +12,7 @@ import (
 // checkAwaited adds a finding if the primary is still down after its replicas' hosts have restarted (R36). It returns whether it added
 // one.
 func (r *Reporter) checkAwaited(state *fsm.State, g *fsm.HostGroup, out *report) bool {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	if !r.leading() || g.IsFrozen() || g.OpenSwitch != "" {
 		return false
 	}

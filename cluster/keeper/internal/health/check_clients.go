@@ -31,7 +31,7 @@ func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
 					"`ALTER USER … WITH MAX_USER_CONNECTIONS 100000`. An agent with --dba-user does that for a zero_probe that has none.")
 			}
 			out.add(f)
-			if address == g.Datasources[g.Writable] && r.Survey.CutOff(state, g) {
+			if address == g.Primary() && r.Survey.CutOff(state, g) {
 				out.add(finding.PrimaryCutOff.About(g.Name, "host group %s: no proxy gets through to its primary, which lives, so nobody can write", g.Name).
 					With(failOver(g, "no proxy reaches the primary")))
 			}
@@ -44,7 +44,7 @@ func (r *Reporter) checkFit(state *fsm.State, g *fsm.HostGroup, out *report) {
 	if g.OpenSwitch != "" {
 		return
 	}
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	for _, address := range g.Datasources {
 		if address == primary || r.Presence.Agent(address).FellSilent() {
 			continue

@@ -111,7 +111,7 @@ func holdingServers(g *fsm.HostGroup, servers []api.BinlogNeed) (why, remedy str
 		default:
 			reasons = append(reasons, datasource(g, s.Address)+" has not applied them")
 		}
-		if s.Address != g.Datasources[g.Writable] {
+		if s.Address != g.Primary() {
 			commands = append(commands, "`"+finding.Zeroctl("server", "remove", s.Address).Shell+"`")
 		}
 	}

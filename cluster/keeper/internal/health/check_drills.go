@@ -54,7 +54,7 @@ func (r *Reporter) checkDrills(g *fsm.HostGroup, out *report) {
 		f := finding.DrillFailed.About(g.Name, "the backups of host group %s failed the restore test on %s at %s: %s", g.Name, d.Server, stamp(d.EndedMS), d.Error)
 		if !d.Scheduled {
 			f = f.Advise("Fix the cause, turn the restore tests on again, and take a full backup.")
-			if policy := r.Presence.Agent(g.Datasources[g.Writable]).Archive.Policy; policy == "" || policy == api.NoBackupPolicy {
+			if policy := r.Presence.Agent(g.Primary()).Archive.Policy; policy == "" || policy == api.NoBackupPolicy {
 				f.Severity = api.SeverityNote // status keeps its exit code for agents with flags alone
 			}
 		}
@@ -78,7 +78,7 @@ func (r *Reporter) checkDrills(g *fsm.HostGroup, out *report) {
 
 // restores exports the state of the drills, and a gap.
 func (c *collector) restores(out samples, g *fsm.HostGroup) {
-	if primary := c.r.Presence.Agent(g.Datasources[g.Writable]); primary.Fresh() && primary.Tasks.CanBackup {
+	if primary := c.r.Presence.Agent(g.Primary()); primary.Fresh() && primary.Tasks.CanBackup {
 		out.flag(metricArchiveGap, primary.Archive.Gap != "", g.Name)
 	}
 	if d := c.r.drills(g); d.Scheduled || d.Error != "" {

@@ -10,7 +10,7 @@ import (
 // checkErrants reports the replicas that have begun transactions of their own, and still replicate. MariaDB stops at
 // such a transaction only when the primary next writes in the same GTID domain, which may be never. MySQL never stops.
 func (r *Reporter) checkErrants(state *fsm.State, g *fsm.HostGroup, out *report) {
-	primary := r.Presence.Agent(g.Datasources[g.Writable])
+	primary := r.Presence.Agent(g.Primary())
 	if g.OpenSwitch != "" || !primary.Fresh() {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 // checkEvents reports enabled events on a primary whose scheduler is off. A restart or a promotion leaves such a primary
 // unless its agent manages events.
 func (r *Reporter) checkEvents(g *fsm.HostGroup, out *report) {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	if beat := r.Presence.Agent(primary); beat.Answers() && !beat.ReadOnly && g.OpenSwitch == "" {
 		out.add(located(g, primary, idleEvents(beat.Clients))...)
 		out.add(located(g, primary, undecidedEvents(g, beat.Clients))...)

@@ -34,7 +34,7 @@ func (r *Reporter) checkSets(state *fsm.State, g *fsm.HostGroup, out *report) {
 	if !g.IsMySQL() || g.OpenSwitch != "" {
 		return
 	}
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	beat := r.Presence.Agent(primary)
 	if limit := position.Limit(len(g.Datasources)); len(beat.Position) > limit/2 {
 		out.add(finding.GTIDSetLong.About(g.Name, "host group %s: gtid_executed has %d bytes, and above %d no switch or failover runs", g.Name, len(beat.Position), limit))
@@ -60,7 +60,7 @@ func (r *Reporter) checkSets(state *fsm.State, g *fsm.HostGroup, out *report) {
 // checkUnlogged reports a MySQL primary that no replica can follow, because all of them lack what its binary logs lack too.
 // A lossless group then writes nothing, and the primary's waiting commits block the clone that would end that.
 func (r *Reporter) checkUnlogged(g *fsm.HostGroup, out *report) {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	lacks, heard := position.Read(r.Presence.Agent(primary).GTIDPurged), false
 	for _, address := range g.Datasources {
 		switch beat := r.Presence.Agent(address); {

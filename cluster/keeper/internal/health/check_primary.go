@@ -18,7 +18,7 @@ func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report)
 	if !r.leading() || g.IsFrozen() || g.Rewind.Holds() {
 		return
 	}
-	if r.Presence.Agent(g.Datasources[g.Writable]).Empty {
+	if r.Presence.Agent(g.Primary()).Empty {
 		out.add(r.emptyPrimary(state, g))
 		return
 	}
@@ -26,7 +26,7 @@ func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report)
 	if !down {
 		return
 	}
-	primary, condition := g.Datasources[g.Writable], "down"
+	primary, condition := g.Primary(), "down"
 	if agent := state.Agent(primary); agent != nil && agent.ID != primary {
 		primary = agent.ID + " (" + primary + ")"
 	}
@@ -50,7 +50,7 @@ func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report)
 
 // emptyPrimary reports a primary without data (R42). The remedy depends on where the data still is.
 func (r *Reporter) emptyPrimary(state *fsm.State, g *fsm.HostGroup) api.Finding {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	f := finding.PrimaryEmpty.About(g.Name, "host group %s serves no client: its primary %s is empty, because its data directory was newly initialised", g.Name, primary)
 	f.Group = g.Name
 	other := func(is func(fleet.AgentBeat) bool) bool {
@@ -88,7 +88,7 @@ func (r *Reporter) withFailover(state *fsm.State, g *fsm.HostGroup, f api.Findin
 
 // replacePrimary names the present primary, so that the command is refused once another server has taken over.
 func replacePrimary(g *fsm.HostGroup, flags ...string) api.RemedyCommand {
-	return finding.Zeroctl(append([]string{"failover", g.Name, "--from", g.Datasources[g.Writable], "--reason", "primary down"}, flags...)...)
+	return finding.Zeroctl(append([]string{"failover", g.Name, "--from", g.Primary(), "--reason", "primary down"}, flags...)...)
 }
 
 // withholdRebuild takes the advice to rebuild out of replication-broken while the group's primary is down, or may

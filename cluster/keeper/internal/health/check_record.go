@@ -17,7 +17,7 @@ import (
 func (r *Reporter) checkRecord(state *fsm.State, g *fsm.HostGroup, out *report) {
 	if g.Degraded.On() {
 		f := finding.GroupDegraded.About(g.Name, "host group %s is %s; what is written now may be lost with %s",
-			g.Name, replicas.Degradation(g), g.Datasources[g.Writable])
+			g.Name, replicas.Degradation(g), g.Primary())
 		if g.Degraded.Alone { // the operator has chosen that
 			f.Severity = api.SeverityWarning
 		}
@@ -34,7 +34,7 @@ func (r *Reporter) checkRecord(state *fsm.State, g *fsm.HostGroup, out *report) 
 	gone := slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return slices.Contains(g.Datasources, a) })
 	for _, address := range slices.Concat(g.Datasources, gone) {
 		switch recorded := g.Replica(address); {
-		case address == g.Datasources[g.Writable] || recorded == fsm.ReplicaMember || g.OpenSwitch != "":
+		case address == g.Primary() || recorded == fsm.ReplicaMember || g.OpenSwitch != "":
 		case !slices.Contains(g.Datasources, address):
 			out.add(finding.ReplicaRemoved.About(address, "%s is not in host group %s any more, and has not confirmed that it acknowledges nothing", address, g.Name))
 		case r.Presence.Agent(address).Fresh() || !r.leading(): // a silent agent is already reported
@@ -60,7 +60,7 @@ func (r *Reporter) checkStranger(state *fsm.State, g *fsm.HostGroup, out *report
 	case mark.Marked():
 		out.add(finding.Stranger.About(g.Name, "host group %s: %s acknowledges writes since %s and is not in the semi-sync set, so no failover is lossless",
 			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339)).
-			With(stopAcknowledging(r.Presence.Agent(g.Datasources[g.Writable]).Acknowledgers, mark.Hosts)...))
+			With(stopAcknowledging(r.Presence.Agent(g.Primary()).Acknowledgers, mark.Hosts)...))
 	}
 }
 
@@ -83,7 +83,7 @@ func (r *Reporter) checkRestart(g *fsm.HostGroup, out *report) {
 	if !held {
 		return
 	}
-	primary, reopen := g.Datasources[g.Writable], finding.Zeroctl("group", "reopen", g.Name, "--reason", "TEXT").Shell
+	primary, reopen := g.Primary(), finding.Zeroctl("group", "reopen", g.Name, "--reason", "TEXT").Shell
 	f := finding.PrimaryRestarted.About(g.Name, "host group %s: %s was restarted", g.Name, primary)
 	switch {
 	case hold.Rewound:

@@ -150,7 +150,7 @@ func notRetried(who string) api.Finding {
 
 // differences compares s with the primary and with the servers that would follow s.
 func differences(g *fsm.HostGroup, s liveServer, up []liveServer) (list []api.Finding) {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	if s.Address == primary || !s.mayLead || s.Rehearsal == nil {
 		return nil
 	}

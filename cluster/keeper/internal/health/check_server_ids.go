@@ -38,7 +38,7 @@ func yields(g *fsm.HostGroup, s, twin liveServer) bool {
 	if changed := s.formerID() != 0; changed != (twin.formerID() != 0) {
 		return changed
 	}
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	return twin.Address == primary || s.Address != primary && s.Address > twin.Address
 }
 

@@ -52,7 +52,7 @@ func reported(g *fsm.HostGroup, address string, beat fleet.AgentBeat) []api.Find
 	list := located(g, address, own)
 	for i, f := range list {
 		if f.Kind == string(finding.ReplicationBroken) && !beat.Receiving {
-			list[i].Peers = []string{cmp.Or(beat.Source, g.Datasources[g.Writable])}
+			list[i].Peers = []string{cmp.Or(beat.Source, g.Primary())}
 		}
 	}
 	return list
@@ -76,7 +76,7 @@ func located(g *fsm.HostGroup, address string, findings []api.Finding) (list []a
 
 // checkRole compares a server with its place in the group. A switch or a rewind changes roles on purpose.
 func checkRole(g *fsm.HostGroup, address string, beat fleet.AgentBeat, out *report) {
-	primary := address == g.Datasources[g.Writable]
+	primary := address == g.Primary()
 	rolesChange := g.OpenSwitch != "" || g.Rewind.Disturbs()
 	hasOwnFinding := beat.MySQL.Unsupported || primary && beat.Empty
 	switch {

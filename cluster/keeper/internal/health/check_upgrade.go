@@ -28,7 +28,7 @@ func upgradeStep(g *fsm.HostGroup, s liveServer, up []liveServer) []api.Finding 
 		}
 		return liveServer{}
 	}
-	primary := find(g.Datasources[g.Writable])
+	primary := find(g.Primary())
 	order := slices.Compare(s.series(), primary.series())
 	if order == 0 || s.series() == nil || primary.series() == nil || !s.mayLead { // an observer may try another version for long
 		return nil

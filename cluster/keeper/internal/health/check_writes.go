@@ -14,7 +14,7 @@ import (
 
 // checkWrites reports why clients cannot write although the primary is writable, or could not after a standby's promotion.
 func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	frozen := g.IsFrozen() || g.Site.Role == fsm.SiteFrozen
 	if beat := r.Presence.Agent(primary); !beat.Answers() || !beat.Open(g) || g.OpenSwitch != "" || frozen {
 		return // other findings say why

@@ -17,7 +17,7 @@ func (r *Reporter) checkXA(g *fsm.HostGroup, out *report) {
 	for _, address := range g.Datasources {
 		beats = append(beats, r.Presence.Agent(address))
 	}
-	if n, address := unreplicatedXA(beats, g.Writable), g.Datasources[g.Writable]; n > 0 && g.OpenSwitch == "" {
+	if n, address := unreplicatedXA(beats, g.Writable), g.Primary(); n > 0 && g.OpenSwitch == "" {
 		out.add(finding.XAUnreplicated.About(address, "%s: no replica has %d of the transactions in its XA RECOVER. Their rows stay locked, "+
 			"and a logged XA COMMIT or XA ROLLBACK would stop the replicas", datasource(g, address), n))
 	}

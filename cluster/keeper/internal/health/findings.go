@@ -65,7 +65,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkEvidence(state, g, out)
 			r.checkWrites(state, g, out)
 			r.checkReplay(state, g, out)
-			out.add(r.proxied.mergedGrants(state.LiveConfig(g.Cluster), g, r.Presence.Agent(g.Datasources[g.Writable]).Rehearsal)...)
+			out.add(r.proxied.mergedGrants(state.LiveConfig(g.Cluster), g, r.Presence.Agent(g.Primary()).Rehearsal)...)
 			r.checkLag(state, g, out)
 			r.checkDelays(state, g, out)
 			r.checkArchive(g, out)

@@ -50,7 +50,7 @@ func (r *Reporter) fold(state *fsm.State, absences []fsm.Absence, list []api.Fin
 }
 
 func (r *Reporter) groupFacts(state *fsm.State, g *fsm.HostGroup, absences []fsm.Absence) incident.Group {
-	facts := incident.Group{Servers: g.Datasources, Primary: g.Datasources[g.Writable], Announces: announces(g)}
+	facts := incident.Group{Servers: g.Datasources, Primary: g.Primary(), Announces: announces(g)}
 	facts.WritesElsewhere, facts.Apart = !g.Site.Writes(), apartSituations(state, g)
 	for _, p := range state.Proxies(g.Cluster) {
 		facts.Proxies = append(facts.Proxies, p.ID)

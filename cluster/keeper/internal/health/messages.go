@@ -23,7 +23,7 @@ func (r *Reporter) ShowSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 // Reports returns what a group's primary and proxies have last said. The findings add the two facts that need a past: a service
 // address and a site's role may be on the move.
 func (r *Reporter) Reports(state *fsm.State, g *fsm.HostGroup, findings []api.Finding) incident.Reports {
-	primary, open := g.Datasources[g.Writable], state.Switch(g.OpenSwitch)
+	primary, open := g.Primary(), state.Switch(g.OpenSwitch)
 	agent := r.Presence.Agent(primary)
 	reports := incident.Reports{
 		Group: g, Agentless: state.Agent(primary) == nil,

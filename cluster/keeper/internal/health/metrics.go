@@ -102,7 +102,7 @@ func (out samples) flag(d *prometheus.Desc, on bool, labels ...string) {
 }
 
 func (c *collector) group(out samples, state *fsm.State, g *fsm.HostGroup) {
-	out.gauge(metricPrimary, 1, g.Name, g.Datasources[g.Writable])
+	out.gauge(metricPrimary, 1, g.Name, g.Primary())
 	out.gauge(metricGeneration, float64(g.Generation), g.Name)
 	out.flag(metricFrozen, g.IsFrozen(), g.Name)
 	out.flag(metricDegraded, g.Degraded.On(), g.Name)

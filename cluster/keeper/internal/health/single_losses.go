@@ -14,7 +14,7 @@ func (r *Reporter) singleLosses(state *fsm.State, g *fsm.HostGroup, failover api
 		list = append(list, api.SingleLoss{Kind: api.LossOfServer, Name: address, Why: why, Remedy: remedy})
 	}
 	const noReplica = "no replica would be left to acknowledge commits"
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	group := stops.Describe(r.Env.Agents, state, g)
 	switch {
 	case len(g.Datasources) == 1:

@@ -15,7 +15,7 @@ import (
 
 func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 	view := api.Group{
-		Name: g.Name, Cluster: g.Cluster, Writable: g.Writable, Primary: g.Datasources[g.Writable], Datasources: []api.GroupMember{},
+		Name: g.Name, Cluster: g.Cluster, Writable: g.Writable, Primary: g.Primary(), Datasources: []api.GroupMember{},
 		Stamp: fleet.StampOf(state, g), Committed: g.Committed, OpenSwitch: g.OpenSwitch, LastSwitch: g.LastSwitch,
 		Failsafe: g.Settings.Failsafe, Flavor: g.Flavor, Verify: verify.Summary(state, g), Suspended: fsm.Suspended(state),
 		Policy: cmp.Or(g.Settings.Policy, fsm.PolicyLossless), WriteAlone: g.MayWriteAlone(), ServiceAddress: g.Settings.ServiceAddress,

@@ -19,7 +19,7 @@ type routes struct {
 
 func (r Reports) routes() (ways routes) {
 	g := r.Group
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	for _, p := range r.Proxies {
 		if p.Extra {
 			ways.extra = ways.extra || p.Up

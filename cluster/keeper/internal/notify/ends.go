@@ -113,7 +113,7 @@ func (v view) hears(row fsm.Incident) bool {
 	if g == nil || g.Removed {
 		return true
 	}
-	server := g.Datasources[g.Writable]
+	server := g.Primary()
 	if slices.Contains(g.Datasources, row.Subject) {
 		server = row.Subject
 	}

@@ -28,7 +28,7 @@ func clock(nanos int64) string { return display.Time(nanos).Format(time.DateTime
 
 // writes says what the heartbeats show of a group's writes, and whether they go on.
 func (v view) writes(g *fsm.HostGroup) (_ string, confirmed bool) {
-	seen, primary := v.groups[g.Name].writes, display.Servers(v.state).Of(g.Datasources[g.Writable])
+	seen, primary := v.groups[g.Name].writes, display.Servers(v.state).Of(g.Primary())
 	serving, proxies := seen.Serving, seen.Proxies
 	switch open := v.state.Switch(g.OpenSwitch); {
 	case seen.Flow == incident.Stopped:
@@ -44,7 +44,7 @@ func (v view) writes(g *fsm.HostGroup) (_ string, confirmed bool) {
 		return fmt.Sprintf("Host group %s has committed writes in the last seconds, but %s.", g.Name, seen.Why), false
 	}
 	line := fmt.Sprintf("Host group %s takes writes: its primary %s is writable, and %d of %d proxies reach it.", g.Name, primary, serving, proxies)
-	if v.about(finding.LockQueue, g.Datasources[g.Writable]) != "" {
+	if v.about(finding.LockQueue, g.Primary()) != "" {
 		line += " But some statements WAIT for a lock."
 	}
 	if slices.ContainsFunc(v.state.Proxies(g.Cluster), func(p *fsm.Proxy) bool { return v.about(finding.ProxyFull, p.ID) != "" }) {

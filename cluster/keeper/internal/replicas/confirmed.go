@@ -206,7 +206,7 @@ func (r *Record) confirmedGone(ctx context.Context, g *fsm.HostGroup, aged map[s
 	}
 	now := r.confirmed(g)
 	aged[g.Name] = agedConfirmation{now, time.Now()}
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	beat := r.Presence.Agent(primary)
 	admitted := beat.Restart == nil && beat.Started != 0 && beat.Committed == g.Committed
 	writable := beat.Answers() && !beat.ReadOnly && admitted && g.Open() && g.OpenSwitch == ""

@@ -27,7 +27,7 @@ func (r *Record) replicaDrop(ctx context.Context, c *rpc.Request[api.ReplicaDrop
 		return api.ReplicaDropAnswer{}, err
 	}
 	beat := r.Presence.Agent(c.Body.Address)
-	if g := r.Env.Store.State().Group(c.Body.HostGroup); g != nil && beat.Fresh() && !beat.Dead && beat.Receiving && beat.Source == g.Datasources[g.Writable] {
+	if g := r.Env.Store.State().Group(c.Body.HostGroup); g != nil && beat.Fresh() && !beat.Dead && beat.Receiving && beat.Source == g.Primary() {
 		return api.ReplicaDropAnswer{}, api.Errorf(api.InvalidSwitch, "%s follows the primary, its agent was heard %v ago: it would be recorded again at once. Stop its server, or take it out of the configuration", c.Body.Address, beat.Age.Round(time.Millisecond))
 	}
 	others, forgone := r.marksWithout(c.Body.HostGroup, c.Body.Address)
@@ -61,7 +61,7 @@ func (r *Record) marksWithout(group, address string) (others []fsm.Received, for
 	if len(others) == 0 { // R39: only an entry with a mark begins the first reign, which ends the confirmed position
 		others = []fsm.Received{{Address: clientsOf + confirmed.Era}}
 	}
-	primary := r.Presence.Agent(g.Datasources[g.Writable])
+	primary := r.Presence.Agent(g.Primary())
 	if lacks := LacksConfirmed(confirmed.Position, rest); lacks != "" && (primary.Dead || primary.Silent) {
 		forgone = strings.TrimPrefix(forgone+"; no other replica has "+lacks+", which clients saw confirmed", "; ")
 	}

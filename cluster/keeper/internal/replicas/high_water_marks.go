@@ -57,7 +57,7 @@ func (r *highestPositions) forget(address string) {
 // note raises a server's highest position. It ignores a replica's own writes, and writes from another source or reign.
 // A replica's unreadable position makes its mark unknown for the rest of the reign.
 func (r *highestPositions) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	if beat.Committed != g.Committed {
 		return
 	}
@@ -177,7 +177,7 @@ func (r *highestPositions) last(address string) highestPosition {
 // Reminder returns the running primary's position for an agent that lost its high-water mark or whose host has restarted,
 // otherwise "".
 func (r *Record) Reminder(g *fsm.HostGroup, address string) string {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	replica := r.Presence.Agent(address)
 	booted := time.Duration(replica.BootedMS) * time.Millisecond
 	if !replica.Heard || !replica.Forgot && booted == 0 || address == primary {
@@ -218,17 +218,17 @@ func (r *Record) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string, er
 	ctx, cancel := context.WithTimeout(ctx, r.Times.CallTimeout)
 	defer cancel()
 	var has api.Binlog
-	if err := r.Connections.OrderAgent(ctx, g.Datasources[g.Writable], api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &has); err != nil {
+	if err := r.Connections.OrderAgent(ctx, g.Primary(), api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &has); err != nil {
 		return "", err
 	}
-	beat := r.Presence.Agent(g.Datasources[g.Writable])
+	beat := r.Presence.Agent(g.Primary())
 	return Missing(marks, position.OfPrimary(has.GTIDBinlogPos, beat.Applied)), nil
 }
 
 // ofThisReign removes the writes of earlier primaries from the replicas' marks. An errant replica reports such writes
 // as received, although a failover has given them up. The primary's own mark covers the writes that survived.
 func (r *Record) ofThisReign(g *fsm.HostGroup, marks []fsm.Received) []fsm.Received {
-	state, primary := r.Env.Store.State(), g.Datasources[g.Writable]
+	state, primary := r.Env.Store.State(), g.Primary()
 	if g.IsMySQL() {
 		for i, m := range marks {
 			if m.Address != primary {

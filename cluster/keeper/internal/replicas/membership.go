@@ -24,7 +24,7 @@ type recordView struct {
 }
 
 func (r *Record) viewRecord(state *fsm.State, g *fsm.HostGroup) recordView {
-	v := recordView{group: g, epoch: state.Epoch(), primary: g.Datasources[g.Writable], beats: map[string]fleet.AgentBeat{}, lost: map[string]bool{}}
+	v := recordView{group: g, epoch: state.Epoch(), primary: g.Primary(), beats: map[string]fleet.AgentBeat{}, lost: map[string]bool{}}
 	v.apart = map[string]string{}
 	v.stays = func(address string) bool { return stops.Describe(r.Env.Agents, state, g).AtTurn().Stays(address) }
 	for _, address := range slices.Concat(g.Datasources, g.ReplicaSet()) {

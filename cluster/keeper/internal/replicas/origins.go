@@ -25,7 +25,7 @@ func UUID(state *fsm.State, address string) string {
 // WithoutReplicas removes from a MySQL set what the group's replicas wrote. Such a transaction is either errant, or older
 // than the reign and then part of the reign's first mark. A MariaDB position stays as it is.
 func WithoutReplicas(state *fsm.State, g *fsm.HostGroup, set gtid.Set) gtid.Set {
-	primary := UUID(state, g.Datasources[g.Writable])
+	primary := UUID(state, g.Primary())
 	for _, address := range g.Datasources {
 		if uuid := UUID(state, address); set.IsMySQL() && uuid != "" && uuid != primary {
 			set = set.Without(uuid)
@@ -36,7 +36,7 @@ func WithoutReplicas(state *fsm.State, g *fsm.HostGroup, set gtid.Set) gtid.Set 
 
 // PrimaryHad returns what the primary is known to have had in this reign. The empty set means that nothing is known.
 func (r *Record) PrimaryHad(g *fsm.HostGroup) gtid.Set {
-	primary, had := g.Datasources[g.Writable], gtid.Set{}
+	primary, had := g.Primary(), gtid.Set{}
 	if i := slices.IndexFunc(g.Received, func(m fsm.Received) bool { return m.Address == primary }); i >= 0 {
 		had = position.Read(g.Received[i].Position)
 	}

@@ -166,7 +166,7 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, departures map[s
 	if g.Rewind.Disturbs() || g.Rewind.Undecided() && g.Rewind.Holds() {
 		return nil // R17, as during a switch
 	}
-	last := r.highestPositions.last(g.Datasources[g.Writable]) // read before the heartbeats: compared with a newer mark, their position would seem to have fallen
+	last := r.highestPositions.last(g.Primary()) // read before the heartbeats: compared with a newer mark, their position would seem to have fallen
 	v := r.viewRecord(state, g)
 	v.departures, v.target, v.uncopied = departures, reach, r.restarts.get(g).verdict.uncopied
 	if c := v.degraded(); c != nil {

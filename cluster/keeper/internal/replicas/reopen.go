@@ -25,7 +25,7 @@ func (r *Record) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 	if g == nil || g.Removed {
 		return answer, api.Errorf(api.KeyMissing, "no host group %q", c.Body.HostGroup)
 	}
-	p, primary := r.restarts.get(g), g.Datasources[g.Writable]
+	p, primary := r.restarts.get(g), g.Primary()
 	beat := r.Presence.Agent(primary)
 	has := position.OfPrimary(beat.Position, beat.Applied)
 	switch {

@@ -172,7 +172,7 @@ func (r *Record) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat api.AgentHeartbeatRequest, f *restartFacts) {
 	ctx, cancel := context.WithTimeout(ctx, min(r.Times.HeartbeatInterval, restartAsking))
 	defer cancel()
-	state, primary := r.Env.Store.State(), g.Datasources[g.Writable]
+	state, primary := r.Env.Store.State(), g.Primary()
 	addresses := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.Datasources, g.ReplicaSet())))), func(a string) bool {
 		return a == primary || g.History.Abandons(a) || state.Agent(a) == nil && g.Replica(a) == ""
 	})
@@ -305,7 +305,7 @@ func (r *Record) Complete(g *fsm.HostGroup, primary api.AgentHeartbeatRequest) b
 // Admission returns the verdict for a group's agents. held means that the primary's agent gets no lease.
 func (r *Record) Admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 	p := r.restarts.get(g)
-	switch beat := r.Presence.Agent(g.Datasources[g.Writable]); {
+	switch beat := r.Presence.Agent(g.Primary()); {
 	case beat.Empty || r.Shortfall(g) != "" || p.checking && p.verdict.lacks != "": // R42
 		return api.Admission{Behind: true}, true
 	case p.checking && p.verdict.admitted:
@@ -316,7 +316,7 @@ func (r *Record) Admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 	case beat.Answers() && beat.Restart == nil:
 		a.Started = beat.Started
 	}
-	if i := slices.IndexFunc(g.Received, func(r fsm.Received) bool { return r.Address == g.Datasources[g.Writable] }); i >= 0 && g.Shortfall.Waived != 0 {
+	if i := slices.IndexFunc(g.Received, func(r fsm.Received) bool { return r.Address == g.Primary() }); i >= 0 && g.Shortfall.Waived != 0 {
 		a.Kept, a.Waived = g.Received[i].Position, g.Shortfall.Position
 	}
 	return a, false
@@ -333,7 +333,7 @@ type Hold struct {
 
 // Hold reports whether a group's primary is held back after a restart, and why.
 func (r *Record) Hold(g *fsm.HostGroup) (_ Hold, held bool) {
-	p, restart := r.restarts.get(g), r.Presence.Agent(g.Datasources[g.Writable]).Restart
+	p, restart := r.restarts.get(g), r.Presence.Agent(g.Primary()).Restart
 	switch short := r.Shortfall(g); {
 	case short != "":
 		return Hold{Alone: p.verdict.alone, Rewound: restart != nil && restart.Rewound, Lacks: cmp.Or(p.verdict.lacks, "the transactions up to "+position.Brief(short))}, true

@@ -48,7 +48,7 @@ func (r *Record) NoteShutdown(ctx context.Context, g *fsm.HostGroup, closedLog s
 
 // ShutdownRisk describes what a shutdown of the primary may have confirmed beyond the set has, or returns "".
 func (r *Record) ShutdownRisk(g *fsm.HostGroup, has gtid.Set) string {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	owed := position.Read(afterShutdown(g.Shutdown.Position, r.Presence.Agent(primary).ClosedLog)) // the record may lag behind the heartbeat
 	switch lacks := owed.Minus(has); {
 	case owed.Empty() || lacks.Empty():

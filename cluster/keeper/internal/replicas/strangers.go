@@ -126,7 +126,7 @@ func (r *Record) noteStranger(ctx context.Context, state *fsm.State, g *fsm.Host
 // store the mark.
 func (r *Record) Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger {
 	mark := g.Stranger
-	beat := r.Presence.Agent(g.Datasources[g.Writable])
+	beat := r.Presence.Agent(g.Primary())
 	if hosts := r.strangersIn(state, g, beat.AgentHeartbeatRequest); hosts != "" {
 		mark.Hosts = hosts
 		mark.Until = ""

@@ -38,7 +38,7 @@ func (d *Driver) CheckCopy(ctx context.Context, state *fsm.State, g *fsm.HostGro
 
 // copyServer returns the primary, unless that was lost before any server was rebuilt from it. No failover is possible then.
 func (d *Driver) copyServer(state *fsm.State, g *fsm.HostGroup) string {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	if beat := d.Presence.Agent(primary); g.Alone() && (beat.Silent || beat.Dead) {
 		for _, address := range g.Datasources {
 			if g.History.Abandons(address) && d.Presence.Agent(address).Answers() && state.ApartAfterRebuild(g, primary, address) == "" {
@@ -52,7 +52,7 @@ func (d *Driver) copyServer(state *fsm.State, g *fsm.HostGroup) string {
 // LostCopy reports whether the only server with a standby's copy is lost, and StartCopy would take another.
 func (d *Driver) LostCopy(state *fsm.State, g *fsm.HostGroup) bool {
 	copied := g.Site.Role == fsm.SiteStandby && g.Rewind.Target.IsCopy() && !g.Rewind.Undecided()
-	return copied && d.copyServer(state, g) != g.Datasources[g.Writable]
+	return copied && d.copyServer(state, g) != g.Primary()
 }
 
 func copyTarget(how site.Copy) fsm.RewindTarget {

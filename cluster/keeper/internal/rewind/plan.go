@@ -46,7 +46,7 @@ func (d *Driver) admit(ctx context.Context, state *fsm.State, g *fsm.HostGroup, 
 	if err := check(request); err != nil {
 		return "", err
 	}
-	address, target := cmp.Or(request.Address, g.Datasources[g.Writable]), storedTarget(request.Target)
+	address, target := cmp.Or(request.Address, g.Primary()), storedTarget(request.Target)
 	if why := g.RoleBarsRewind(target); why != "" {
 		return "", refused("%s", why)
 	}
@@ -55,7 +55,7 @@ func (d *Driver) admit(ctx context.Context, state *fsm.State, g *fsm.HostGroup, 
 
 // canStart says why a server's data cannot be replaced now.
 func (d *Driver) canStart(ctx context.Context, state *fsm.State, g *fsm.HostGroup, address string, target fsm.RewindTarget) error {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	beat := d.Presence.Agent(address)
 	switch {
 	case !propose.Supported(d.Env, &fsm.StartRewind{Target: target}):
@@ -86,7 +86,7 @@ func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string, ta
 	if err := stops.Describe(d.Env.Agents, state, g).Obstacle(stops.Rewind, address); err != nil {
 		return err
 	}
-	switch primary := g.Datasources[g.Writable]; {
+	switch primary := g.Primary(); {
 	case !d.Presence.Agent(address).Answers():
 		return refused("%s or its agent does not answer: repair it, or fail over first", address)
 	case address != primary && !g.Rewind.Closed && d.Presence.Agent(primary).Answers(): // only a rewind of the primary archives its last writes
@@ -171,7 +171,7 @@ func (d *Driver) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest
 	}
 	closed, basis := closedFor(state.Tasks(g), answer.Bytes, needsReplica(g))
 	answer.ClosedMS, answer.ClosedBasis = closed.Milliseconds(), basis
-	answer.HostGroup, answer.Address, answer.Now = g.Name, address, d.position(ctx, g.Datasources[g.Writable])
+	answer.HostGroup, answer.Address, answer.Now = g.Name, address, d.position(ctx, g.Primary())
 	found := d.inspectRebuilds(ctx, state, g, address, answer.Bytes, true)
 	answer.Waits, answer.Replicas = needsReplica(g), found.servers
 	return answer, found.closed

@@ -98,7 +98,7 @@ func (r round) undo(format string, args ...any) outcome {
 	return out
 }
 
-func (r round) primary() string { return r.group.Datasources[r.group.Writable] }
+func (r round) primary() string { return r.group.Primary() }
 
 func (r round) meta() wire.Meta {
 	return wire.Meta{{Key: api.MetaStamp, Value: fleet.StampOf(r.state, r.group).String()}, {Key: api.MetaSwitchID, Value: r.rewind.ID}}

@@ -38,6 +38,6 @@ func (s *Store) account(ctx context.Context, c *rpc.Request[api.AccountRequest])
 	}
 	ctx, cancel := context.WithTimeout(ctx, accountTimeout)
 	defer cancel()
-	err = s.orderAsAdmin(ctx, g, g.Datasources[g.Writable], c.Raw.Name, c.Body, &answer)
+	err = s.orderAsAdmin(ctx, g, g.Primary(), c.Raw.Name, c.Body, &answer)
 	return answer, err
 }

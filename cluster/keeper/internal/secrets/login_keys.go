@@ -71,7 +71,7 @@ func (s *Store) shareCheckKey(ctx context.Context, state *fsm.State, g *fsm.Host
 
 // adoptPasswordKey stores the RSA key of MySQL's primary once, because clients may have its public key in a file.
 func (s *Store) adoptPasswordKey(ctx context.Context, state *fsm.State, g *fsm.HostGroup) error {
-	name, primary := g.Name+api.PasswordKeySuffix, g.Datasources[g.Writable]
+	name, primary := g.Name+api.PasswordKeySuffix, g.Primary()
 	beat, fresh := s.env.Agents.Beat(primary)
 	if g.Flavor != api.FlavorMySQL || fsm.SecretNamed(state, name) != nil || !fresh || beat.CheckKeyID == "" || beat.MySQL.Status != 1 {
 		return nil

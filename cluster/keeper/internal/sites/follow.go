@@ -180,7 +180,7 @@ func (f *following) checkPrimary() error {
 	g, beat, unsaved := f.g, f.primary(f.g), f.recall(f.g.Name).unsaved
 	switch saves := g.Site.Role == fsm.SiteFrozen && !g.Site.Extra.Saved; {
 	case !beat.Answers() || beat.Site == nil:
-		return refused("the primary %s or its agent does not answer: `zeroctl status` says what to do", g.Datasources[g.Writable])
+		return refused("the primary %s or its agent does not answer: `zeroctl status` says what to do", g.Primary())
 	case saves && unsaved == "":
 		return api.Errorf(api.NotReady, "%s is still saving the writes that the other site lacks: try again", beat.Address)
 	case saves && !f.Replace:

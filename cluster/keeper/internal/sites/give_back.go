@@ -67,7 +67,7 @@ func (s *Sites) giveBack(ctx context.Context, c *rpc.Request[site.ReturnRequest]
 func (s *Sites) checkReturn(ctx context.Context, state *fsm.State, g *fsm.HostGroup) error {
 	former, beat := g.Site.Outside.Addresses, s.primary(g)
 	if !beat.Answers() {
-		return refused("the primary %s or its agent does not answer: `zeroctl status` says what to do", g.Datasources[g.Writable])
+		return refused("the primary %s or its agent does not answer: `zeroctl status` says what to do", g.Primary())
 	}
 	own := position.OfPrimary(beat.Position, beat.Applied)
 	for end := time.Now().Add(nearReturn); ; {

@@ -62,15 +62,15 @@ func (s *Sites) advance(ctx context.Context, state *fsm.State, g *fsm.HostGroup)
 		return nil
 	case lost:
 		change.To = site.ForcedEpoch(max(g.Site.Epoch, m.other.Epoch), g.Site.Peer.Side)
-		return s.settle(ctx, g, s.startPromotion(ctx, g, change))
+		return s.giveUpOrWait(ctx, g, s.startPromotion(ctx, g, change))
 	case g.Site.Paired():
-		return s.settle(ctx, g, s.askForRight(ctx, g, change))
+		return s.giveUpOrWait(ctx, g, s.askForRight(ctx, g, change))
 	}
-	return s.settle(ctx, g, s.moveIn(ctx, state, g, change))
+	return s.giveUpOrWait(ctx, g, s.moveIn(ctx, state, g, change))
 }
 
-// settle gives the move up after a lasting refusal, and otherwise shows what it waits for.
-func (s *Sites) settle(ctx context.Context, g *fsm.HostGroup, err error) error {
+// giveUpOrWait gives the move up after a lasting refusal, and otherwise shows what it waits for.
+func (s *Sites) giveUpOrWait(ctx context.Context, g *fsm.HostGroup, err error) error {
 	if lasting(err) {
 		return s.giveUp(ctx, g, words(err))
 	}

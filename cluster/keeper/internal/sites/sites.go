@@ -158,7 +158,7 @@ func (s *Sites) keep(ctx context.Context, name, cluster, value string) error {
 }
 
 func (s *Sites) primary(g *fsm.HostGroup) fleet.AgentBeat {
-	return s.Presence.Agent(g.Datasources[g.Writable])
+	return s.Presence.Agent(g.Primary())
 }
 
 func (s *Sites) now() int64 { return s.Env.Now().UnixNano() }

@@ -112,17 +112,17 @@ func (s *Sites) inspect(ctx context.Context, g *fsm.HostGroup, source site.Sourc
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err := s.Connections.OrderAgent(ctx, g.Datasources[g.Writable], api.SiteInspectSource, nil, order, &found)
+	err := s.Connections.OrderAgent(ctx, g.Primary(), api.SiteInspectSource, nil, order, &found)
 	return found, err
 }
 
 func (s *Sites) orderPrimary(ctx context.Context, g *fsm.HostGroup, name string, order, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, inspectTime)
 	defer cancel()
-	return s.Connections.OrderAgent(ctx, g.Datasources[g.Writable], name, nil, order, answer)
+	return s.Connections.OrderAgent(ctx, g.Primary(), name, nil, order, answer)
 }
 
 // uninspected is an operator's answer after a failed inspection. zeroctl would repeat the request for the original codes.
 func uninspected(g *fsm.HostGroup, err error) error {
-	return api.Errorf(api.Conflict, "the agent of %s cannot inspect the source: %s", g.Datasources[g.Writable], words(err))
+	return api.Errorf(api.Conflict, "the agent of %s cannot inspect the source: %s", g.Primary(), words(err))
 }

@@ -23,7 +23,7 @@ type Cost struct {
 // Cost says what the clean stop of one of the group's servers would cost now.
 func (g Group) Cost(address string) Cost {
 	cost := g.ofReplica(address)
-	if address == g.primary() {
+	if address == g.Primary() {
 		cost = g.ofPrimary()
 	}
 	for _, j := range g.jobs() {
@@ -53,7 +53,7 @@ func (g Group) ofReplica(address string) Cost {
 
 func (g Group) ofPrimary() Cost {
 	stopped := func(why string) Cost {
-		return Cost{Level: Writes, Text: why + ", so writes wait while " + g.primary() + " is away"}
+		return Cost{Level: Writes, Text: why + ", so writes wait while " + g.Primary() + " is away"}
 	}
 	switch remaining := len(g.Remaining()); {
 	case remaining == 0:
@@ -63,7 +63,7 @@ func (g Group) ofPrimary() Cost {
 	case remaining == 1 && g.NeedsReplica():
 		return stopped("no replica would be left to acknowledge commits")
 	}
-	return Cost{Level: Redundancy, Text: "a replica takes over from " + g.primary()}
+	return Cost{Level: Redundancy, Text: "a replica takes over from " + g.Primary()}
 }
 
 // NeedsReplica reports whether the group's policy lets no primary commit without a replica.
@@ -71,7 +71,7 @@ func (g Group) NeedsReplica() bool { return !g.MayDegrade() && !g.AwaitsFirstRep
 
 // CommitsWait reports whether the present primary's commits wait for as long as no replica acknowledges.
 func (g Group) CommitsWait() bool {
-	if p := g.Servers[g.primary()]; p.answers() {
+	if p := g.Servers[g.Primary()]; p.answers() {
 		return p.SemiSync.Source && !g.MayDegrade()
 	}
 	return g.NeedsReplica()

@@ -48,12 +48,10 @@ func (g Group) AtTurn() Group {
 	return g
 }
 
-func (g Group) primary() string { return g.Datasources[g.Writable] }
-
 // Acknowledges reports whether a replica acknowledges the primary's commits now.
 func (g Group) Acknowledges(address string) bool {
 	s := g.Servers[address]
-	follows := address != g.primary() && s.answers() && s.Receiving && s.Source == g.primary()
+	follows := address != g.Primary() && s.answers() && s.Receiving && s.Source == g.Primary()
 	return follows && s.HungMS == 0 && s.SemiSync.Replica && s.Unfit == "" && s.Apart != fsm.ApartAbandoned
 }
 
@@ -76,6 +74,6 @@ func (g Group) Remaining() []string {
 	return slices.DeleteFunc(slices.Clone(g.Datasources), func(address string) bool {
 		s := g.Servers[address]
 		keptOut := s.Apart != "" && !s.Neighbour
-		return address == g.primary() || !g.Stays(address) || s.Unfit != "" || keptOut
+		return address == g.Primary() || !g.Stays(address) || s.Unfit != "" || keptOut
 	})
 }

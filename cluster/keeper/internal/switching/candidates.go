@@ -17,7 +17,7 @@ import (
 // contenders lists a group's member replicas as their heartbeats describe them. With joining it includes joining replicas.
 func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 	var list []contender
-	state, primary := v.Env.Store.State(), g.Datasources[g.Writable]
+	state, primary := v.Env.Store.State(), g.Primary()
 	for _, address := range g.Datasources {
 		if r := g.Replica(address); address == primary || r != fsm.ReplicaMember && !(joining && r == fsm.ReplicaJoining) { // R17
 			continue

@@ -114,8 +114,8 @@ func (c *cleanStop) step(ctx context.Context, beat fleet.AgentBeat) (ready bool,
 	case time.Since(c.began) < stopReaders && fleet.InUse(c.Presence.Proxy, state, g, c.address):
 		return false, "the proxies' read-only transactions on it are ending"
 	case g.Replica(c.address) == "": // the proxies learn with their next heartbeat that it serves no reads
-		return time.Since(c.began) > c.Times.HeartbeatInterval, "it is a replica outside the semi-sync set, and " + g.Datasources[g.Writable] + " is the primary"
-	case !c.atTurn(state, g).Stays(g.Datasources[g.Writable]) && len(c.others(state, g)) == 0:
+		return time.Since(c.began) > c.Times.HeartbeatInterval, "it is a replica outside the semi-sync set, and " + g.Primary() + " is the primary"
+	case !c.atTurn(state, g).Stays(g.Primary()) && len(c.others(state, g)) == 0:
 		if c.primaryCommits(g) {
 			return false, "it acknowledges the last commits of the primary, which stops too"
 		}
@@ -129,13 +129,13 @@ func (c *cleanStop) step(ctx context.Context, beat fleet.AgentBeat) (ready bool,
 // primaryCommits reports whether a stopping primary still takes writes. Without a replica its commits would wait, and on MySQL
 // its stop would end with a kill.
 func (c *cleanStop) primaryCommits(g *fsm.HostGroup) bool {
-	primary := c.Presence.Agent(g.Datasources[g.Writable])
+	primary := c.Presence.Agent(g.Primary())
 	return primary.Stopping != "" && primary.Answers() && !primary.ReadOnly && time.Since(c.began) < stopPrimary
 }
 
 // lastReplica is step for the only replica that acknowledges.
 func (c *cleanStop) lastReplica(g *fsm.HostGroup, cost stops.Cost) (ready bool, text string) {
-	primary := c.Presence.Agent(g.Datasources[g.Writable])
+	primary := c.Presence.Agent(g.Primary())
 	if !g.MayWriteAlone() || !primary.SemiSync.Managed {
 		return c.heardAll(g), "it is the last replica, and stays in the semi-sync set: " + cost.Text
 	}
@@ -147,7 +147,7 @@ func (c *cleanStop) lastReplica(g *fsm.HostGroup, cost stops.Cost) (ready bool, 
 // has had the time to report.
 func (c *cleanStop) heardAll(g *fsm.HostGroup) bool {
 	unheard := func(address string) bool { return !c.Presence.Agent(address).Heard }
-	searching := c.Presence.Age() < staleNames && slices.ContainsFunc(append(g.ReplicaSet(), g.Datasources[g.Writable]), unheard)
+	searching := c.Presence.Age() < staleNames && slices.ContainsFunc(append(g.ReplicaSet(), g.Primary()), unheard)
 	return time.Since(c.began) > c.Times.Lease && !searching
 }
 

@@ -62,10 +62,10 @@ func (sw *Switches) watchPrimary(ctx context.Context, term uint64, state *fsm.St
 	if !g.Settings.AutoFailover || !g.Settings.EnableSwitch || planned == nil && !replaceable(state, g) {
 		return
 	}
-	if state.Agent(g.Datasources[g.Writable]) == nil {
+	if state.Agent(g.Primary()) == nil {
 		return // nothing can fence the primary; status reports it as unfenceable
 	}
-	if sw.Presence.Agent(g.Datasources[g.Writable]).Empty && len(g.Recorded) == 0 {
+	if sw.Presence.Agent(g.Primary()).Empty && len(g.Recorded) == 0 {
 		return // as in every new group; status reports the primary as empty
 	}
 	gone, why := sw.Survey.evidenceOf(state, g).gone()
@@ -85,7 +85,7 @@ func (sw *Switches) watchPrimary(ctx context.Context, term uint64, state *fsm.St
 	last.pause = wait.Backoff{Min: detectPauseMin, Max: detectPauseMax}.After(last.pause)
 	last.next = time.Now().Add(last.pause)
 	tried[g.Name] = last
-	log := sw.Env.Log.With("group", g.Name, "primary", g.Datasources[g.Writable], "why", why)
+	log := sw.Env.Log.With("group", g.Name, "primary", g.Primary(), "why", why)
 	if planned != nil {
 		log.Warn("the primary is gone: a planned switch gives way", "switch", planned.ID)
 		if err := propose.InTerm(ctx, sw.Env, term, &fsm.AbortSwitch{ID: planned.ID, Reason: "the primary is gone: " + why}); err != nil && ctx.Err() == nil {

@@ -194,7 +194,7 @@ func (d *driver) advance(ctx context.Context, s *fsm.Switch, out outcome, took t
 		return
 	case errors.Is(err, api.ErrOutcomeUnknown): // R9
 		log.Warn("the outcome of a step's entry is unknown, asking", "error", err)
-		d.settle(ctx)
+		d.awaitUnknownEntries(ctx)
 		return
 	}
 	// A refusal is expected after an entry in doubt was applied, after an abort at the commit point, and after loss of leadership.
@@ -205,9 +205,9 @@ func (d *driver) advance(ctx context.Context, s *fsm.Switch, out outcome, took t
 	wait.Sleep(ctx, refusedPause)
 }
 
-// settle waits until every entry of this term whose outcome was unknown has been applied or lost. The driver can then read the outcome
+// awaitUnknownEntries waits until every entry of this term whose outcome was unknown has been applied or lost. The driver can then read the outcome
 // from the record (R9).
-func (d *driver) settle(ctx context.Context) {
+func (d *driver) awaitUnknownEntries(ctx context.Context) {
 	for ctx.Err() == nil {
 		attempt, cancel := context.WithTimeout(ctx, d.Times.CallTimeout)
 		_, err := d.Entries.Settled(attempt)

@@ -162,7 +162,7 @@ func (e evidence) sharedGap(witness fleet.Contact) bool {
 
 // evidenceOf gathers the evidence on a group's primary from heartbeats.
 func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	e := evidence{lease: v.Times.Lease, probes: g.Settings.Probes, unused: g.Step == fsm.StepPromoting, patient: time.Duration(g.Settings.HungAfter)}
 	e.behind = v.Replicas.Shortfall(g) != ""
 	e.waits = g.Settings.Policy == fsm.PolicyLossless && replicas.Degradation(g) == ""
@@ -225,7 +225,7 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 func (v Survey) leftUnfenced(state *fsm.State, g *fsm.HostGroup) bool {
 	return !g.Degraded.On() && slices.ContainsFunc(state.Absences(), func(a fsm.Absence) bool {
 		away := a.Back == 0 && v.Env.Now().UnixNano() < a.Deadline
-		return away && incident.Work(a.Work) == incident.AgentStop && a.Subject == g.Datasources[g.Writable]
+		return away && incident.Work(a.Work) == incident.AgentStop && a.Subject == g.Primary()
 	})
 }
 
@@ -239,7 +239,7 @@ type Diagnosis struct {
 
 // Diagnose judges a group's primary as the detector does.
 func (v Survey) Diagnose(state *fsm.State, g *fsm.HostGroup) Diagnosis {
-	e, beat := v.evidenceOf(state, g), v.Presence.Agent(g.Datasources[g.Writable])
+	e, beat := v.evidenceOf(state, g), v.Presence.Agent(g.Primary())
 	gone, why := e.gone()
 	return Diagnosis{Awaited: v.AwaitsPrimary(g), Gone: gone, Why: why, ReadOnly: beat.ReadOnly && !beat.Open(g) && !beat.Silent || e.closed*2 > e.proxies}
 }

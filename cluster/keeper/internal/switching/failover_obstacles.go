@@ -18,7 +18,7 @@ func (v Survey) Obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 	if v.Env.Leads() != nil || g.IsFrozen() || g.OpenSwitch != "" {
 		return nil
 	}
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	if state.Agent(primary) == nil {
 		return []string{primary + ": " + Unfenceable}
 	}
@@ -68,7 +68,7 @@ func (v Survey) Obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 
 // unasked reports the recorded replicas whose positions a failover could not get (R19).
 func (v Survey) unasked(g *fsm.HostGroup) []string {
-	recorded := slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return a == g.Datasources[g.Writable] })
+	recorded := slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return a == g.Primary() })
 	var silent []string
 	for _, address := range recorded {
 		if !v.Connections.HasAgent(address) || v.Presence.Agent(address).FellSilent() {

@@ -72,7 +72,7 @@ func (v Survey) adviceWithoutMembers(g *fsm.HostGroup) string {
 		return advice
 	}
 	joining := slices.ContainsFunc(g.Recorded, func(r fsm.Recorded) bool { return r.State == fsm.ReplicaJoining })
-	if beat := v.Presence.Agent(g.Datasources[g.Writable]); !joining || !beat.Silent || !g.TakesJoining(true, fsm.PolicyAvailable) {
+	if beat := v.Presence.Agent(g.Primary()); !joining || !beat.Silent || !g.TakesJoining(true, fsm.PolicyAvailable) {
 		return ""
 	}
 	return "; that agent is silent. If its server is lost, this promotes the replica that has most: " + display.FailoverCommand(g.Name)

@@ -18,7 +18,7 @@ type Outage struct {
 
 // Outage reports whether a group's primary is down. Unlike the detector it needs no proxy, if the replicas have lost the primary too.
 func (v Survey) Outage(state *fsm.State, g *fsm.HostGroup) (_ Outage, down bool) {
-	primary, e := g.Datasources[g.Writable], v.evidenceOf(state, g)
+	primary, e := g.Primary(), v.evidenceOf(state, g)
 	e.behind = false // such a primary is held back on purpose, which has its own finding
 	down, why := e.gone()
 	silent := e.silent > e.lease

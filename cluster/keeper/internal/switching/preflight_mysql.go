@@ -79,7 +79,7 @@ func (v Survey) foreseeShutdown(g *fsm.HostGroup, policy string) []fsm.Check {
 	for _, address := range g.ReplicaSet() {
 		left = left.Union(position.Read(v.Presence.Agent(address).Received))
 	}
-	risk, primary := v.Replicas.ShutdownRisk(g, left), v.Presence.Agent(g.Datasources[g.Writable])
+	risk, primary := v.Replicas.ShutdownRisk(g, left), v.Presence.Agent(g.Primary())
 	if risk == "" || primary.Answers() {
 		return nil
 	}

@@ -110,7 +110,7 @@ const secondRemedy = "repair a replica, or run `zeroctl group write-alone`"
 func (v Survey) seconds(g *fsm.HostGroup) []string {
 	return slices.DeleteFunc(g.ReplicaSet(), func(address string) bool {
 		beat := v.Presence.Agent(address)
-		receives := beat.Answers() && beat.Receiving && beat.Source == g.Datasources[g.Writable]
+		receives := beat.Answers() && beat.Receiving && beat.Source == g.Primary()
 		return !receives || g.Replica(address) != fsm.ReplicaMember
 	})
 }

@@ -39,7 +39,7 @@ func (sw *Switches) recordWhole(ctx context.Context, term uint64, state *fsm.Sta
 // NotBack lists the servers that keep a group from being whole. Lag and a comparison of rows do not count: they can last
 // for hours, and the next failover weighs them when it chooses its candidate.
 func (v Survey) NotBack(state *fsm.State, g *fsm.HostGroup) []string {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	return slices.DeleteFunc(slices.Clone(g.Datasources), func(address string) bool {
 		beat := v.Presence.Agent(address)
 		follows := beat.Answers() && beat.Unfit == "" && beat.Source == primary && beat.Receiving
@@ -60,7 +60,7 @@ func (v Survey) NotBack(state *fsm.State, g *fsm.HostGroup) []string {
 func (sw *Switches) recordStop(ctx context.Context, term uint64, state *fsm.State, g *fsm.HostGroup) {
 	change := &fsm.SetStopping{Group: g.Name}
 	if sw.Survey.announcedStop(g) {
-		change.Address = g.Datasources[g.Writable]
+		change.Address = g.Primary()
 	}
 	if change.Address == g.Stopping {
 		return
@@ -76,7 +76,7 @@ func (sw *Switches) recordStop(ctx context.Context, term uint64, state *fsm.Stat
 // announcedStop reports whether the last word of the primary's agent, to this leader or an earlier one, announced a stop.
 // An old heartbeat counts, because a reboot also stops the agent.
 func (v Survey) announcedStop(g *fsm.HostGroup) bool {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	if beat := v.Presence.Agent(primary); beat.Heard {
 		return beat.Stopping != ""
 	}

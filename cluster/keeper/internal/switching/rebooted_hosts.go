@@ -24,14 +24,14 @@ const (
 func (v Survey) unsynced(g *fsm.HostGroup) []string {
 	return slices.DeleteFunc(g.ReplicaSet(), func(address string) bool {
 		beat := v.Presence.Agent(address)
-		return address == g.Datasources[g.Writable] || !beat.HostCrashed || !beat.Forgot
+		return address == g.Primary() || !beat.HostCrashed || !beat.Forgot
 	})
 }
 
 // AwaitsPrimary says why no automatic failover begins although the primary is gone, or returns nil (R36). No switch is
 // opened meanwhile, because the primary's agent would hold back the start of its server for it.
 func (v Survey) AwaitsPrimary(g *fsm.HostGroup) error {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	if v.Replicas.Shortfall(g) != "" || v.Presence.Agent(primary).Empty {
 		return nil // the primary is back, and cannot open
 	}
@@ -73,7 +73,7 @@ func (v Survey) onlyDriftedCandidates(g *fsm.HostGroup) bool {
 // coldStartLeft is positive while every host that answers has restarted, and the primary still has time to start. One
 // host that kept running shows an ordinary failure, which waits for nothing.
 func (v Survey) coldStartLeft(g *fsm.HostGroup) time.Duration {
-	primary := g.Datasources[g.Writable]
+	primary := g.Primary()
 	hurried := g.Settings.Policy == fsm.PolicyAvailable
 	var ages []time.Duration
 	for _, address := range append(g.ReplicaSet(), primary) {
@@ -100,7 +100,7 @@ func (v Survey) excuseCrashed(g *fsm.HostGroup, list []contender) (lost string) 
 	if g == nil || v.Replicas.Shortfall(g) == "" {
 		return ""
 	}
-	primary := v.Presence.Agent(g.Datasources[g.Writable])
+	primary := v.Presence.Agent(g.Primary())
 	has := position.OfPrimary(primary.Position, primary.Applied)
 	covers := func(c contender) bool { return c.stopped && position.Required(c.received).Covers(has) }
 	if has.Empty() || primary.Restart == nil || primary.Restart.SyncBinlog || !slices.ContainsFunc(list, covers) {

@@ -82,7 +82,7 @@ func (sw *Switches) refuted(request *fsm.RequestSwitch) error {
 	if _, refusal := state.Preview(&asked, sw.Env.Now().UnixNano()); refusal != nil {
 		return nil // requestSwitch reports this more lasting reason
 	}
-	err := api.Errorf(api.PrimaryAlive, "%s is not gone: %s", g.Datasources[g.Writable], why)
+	err := api.Errorf(api.PrimaryAlive, "%s is not gone: %s", g.Primary(), why)
 	sw.memory.refusals.note(state, sw.Env.Now(), request, err)
 	return err
 }

@@ -61,7 +61,7 @@ func (t *turns) set(address, id string) {
 // observe follows a server through its stop. One that has asked for no turn takes one all the same.
 func (t *turns) observe(g *fsm.HostGroup, address string, beat fleet.AgentBeat) {
 	acknowledges := g.Replica(address) == fsm.ReplicaMember && beat.Receiving && (beat.SemiSync.Replica || !beat.SemiSync.Managed)
-	serves := acknowledges && !g.Degraded.Alone || address == g.Datasources[g.Writable] && beat.Open(g)
+	serves := acknowledges && !g.Degraded.Alone || address == g.Primary() && beat.Open(g)
 	held, _ := t.get(address)
 	granted := held.id != "" && held.id == beat.AwaitsTurn
 	switch id := cmp.Or(beat.Stopping, runningRestart(beat)); {
@@ -115,7 +115,7 @@ func (sw *Switches) goesFirst(g stops.Group, address string) string {
 	if !g.Settings.AutoFailover || g.Servers[address].Apart != "" {
 		return ""
 	}
-	primary := address == g.Datasources[g.Writable]
+	primary := address == g.Primary()
 	away := slices.DeleteFunc(slices.Clone(g.Datasources), func(other string) bool {
 		beat := sw.Presence.Agent(other)
 		yields := primary && beat.Fresh() && beat.AwaitsTurn != "" // the primary goes last, so that one switchover is enough

@@ -44,14 +44,14 @@ func (g group) primaryRestarted(v fsm.Verification) bool {
 
 // awaitingPass returns the servers whose recently written tables can be compared now, and have not been since their crash.
 func (g group) awaitingPass(v fsm.Verification) (list []fsm.ServerStart) {
-	if !g.comparesRecent(g.primary()) || !slices.ContainsFunc(g.replicas(), g.present) {
+	if !g.comparesRecent(g.Primary()) || !slices.ContainsFunc(g.replicas(), g.present) {
 		return nil
 	}
 	for _, address := range g.Datasources {
 		beat, _ := g.agents.Beat(address)
 		waits := fsm.Uncompared(g.state, address) || eligibility.CrashUncompared(v, address, &beat)
 		ready := g.present(address) && beat.Tasks.CanCompareRecent && beat.LagMS < behindPatience.Milliseconds()
-		if waits && ready && !v.Disputed(g.primary(), address) {
+		if waits && ready && !v.Disputed(g.Primary(), address) {
 			list = append(list, fsm.ServerStart{Address: address, Started: beat.Started})
 		}
 	}

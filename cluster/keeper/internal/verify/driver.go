@@ -130,7 +130,7 @@ func (w *worker) save(ctx context.Context) error {
 
 // order has the primary's agent compare one slice. It stops waiting when a switch or another change outdates the order.
 func (w *worker) order(ctx context.Context, g group, request api.CompareRequest) (answer api.CompareAnswer, err error) {
-	request.HostGroup, request.Primary, request.SliceMS = g.Name, g.primary(), slice.Milliseconds()
+	request.HostGroup, request.Primary, request.SliceMS = g.Name, g.Primary(), slice.Milliseconds()
 	outdated := func() bool {
 		state := w.env.Store.State()
 		now := state.Group(g.Name)
@@ -145,7 +145,7 @@ func (w *worker) order(ctx context.Context, g group, request api.CompareRequest)
 			}
 		}
 	})
-	err = w.env.Agents.Order(ctx, g.primary(), api.CompareDatasource, request, &answer)
+	err = w.env.Agents.Order(ctx, g.Primary(), api.CompareDatasource, request, &answer)
 	cancel()
 	watcher.Wait()
 	switch {

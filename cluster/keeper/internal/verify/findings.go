@@ -85,7 +85,7 @@ func differenceFindings(g group, v fsm.Verification) (list []api.Finding) {
 	}
 	for _, address := range g.Datasources {
 		drifted := func(d fsm.Difference) bool { return slices.Contains(d.Drifted, address) }
-		if address == g.primary() {
+		if address == g.Primary() {
 			add(finding.PrimaryDrifted, address, "server %s became the primary of host group %s after it had drifted, so clients may miss rows of %s", drifted)
 		} else {
 			add(finding.ReplicaDrifted, address, "server %s of host group %s differs from the majority in %s: it still acknowledges, "+

@@ -162,7 +162,7 @@ func eachAlone(addresses []string) (sides []fsm.Side) {
 func finish(v *fsm.Verification, g *fsm.HostGroup, now int64) {
 	r := &v.Run
 	r.State, r.Ended, r.Cursor, r.Table = fsm.TaskDone, now, "", ""
-	settle(v, g)
+	keepStandingDifferences(v, g)
 	if !r.Whole() {
 		amendFull(v)
 	}

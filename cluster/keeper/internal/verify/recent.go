@@ -144,12 +144,12 @@ func (w *worker) advancePass(ctx context.Context, g group) (time.Duration, error
 		return 0, w.save(ctx)
 	}
 	request := w.passRequest(g)
-	if len(request.Replicas) == 0 || !g.comparesRecent(g.primary()) {
+	if len(request.Replicas) == 0 || !g.comparesRecent(g.Primary()) {
 		return w.giveUp(ctx, "no replica can take part, or the primary's agent is too old", pass.Servers...)
 	}
 	answer, err := w.order(ctx, g, request)
 	if err != nil {
-		return w.awaitInPass(ctx, g.primary(), err.Error(), behindPatience)
+		return w.awaitInPass(ctx, g.Primary(), err.Error(), behindPatience)
 	}
 	moved, news := answer.Cursor != pass.Cursor, w.takeDifferences(g, answer)
 	if moved || answer.Done {
@@ -199,7 +199,7 @@ func (w *worker) meetInPass(ctx context.Context, g group, o api.CompareObstacle)
 // finishPass ends a pass that has reached its last table, and records the servers that agree with the primary.
 func finishPass(v *fsm.Verification, g group) {
 	for _, s := range v.Run.Recent.Servers {
-		if v.Disputed(g.primary(), s.Address) {
+		if v.Disputed(g.Primary(), s.Address) {
 			continue
 		}
 		others := slices.DeleteFunc(slices.Clone(v.RecentChecks), func(c fsm.RecentCheck) bool {

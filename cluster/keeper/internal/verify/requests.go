@@ -49,7 +49,7 @@ func (d *Driver) start(ctx context.Context, c *request, g group) error {
 	if _, again, err := propose.Replied(g.state, c.Raw); again || err != nil {
 		return err
 	}
-	if a := g.absence(g.primary()); a.lasting {
+	if a := g.absence(g.Primary()); a.lasting {
 		return api.Errorf(api.TaskRefused, "the primary %s: %s; upgrade it", a.Name, a.Reason)
 	}
 	if why := g.impossible(); why != "" {

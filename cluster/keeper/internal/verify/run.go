@@ -49,7 +49,7 @@ func (w *worker) advance(ctx context.Context, g group) (time.Duration, error) {
 	if code, _ := api.CodeOf(err); code == api.BadRequest || code == api.UnknownRequest {
 		return 0, w.fail(ctx, err.Error())
 	} else if err != nil {
-		return w.stall(ctx, fmt.Sprintf("the primary %s: %v", g.primary(), err))
+		return w.stall(ctx, fmt.Sprintf("the primary %s: %v", g.Primary(), err))
 	}
 	moved := answer.Cursor != r.Cursor
 	if moved {
@@ -181,7 +181,7 @@ func (w *worker) take(g group, a api.CompareAnswer) (news bool) {
 func (w *worker) takeDifferences(g group, a api.CompareAnswer) (news bool) {
 	v := &w.record
 	for _, reported := range a.Differences {
-		d := withClones(judge(reported, g.primary(), v.Copies), v.Copies, v.Run)
+		d := withClones(judge(reported, g.Primary(), v.Copies), v.Copies, v.Run)
 		d.Found = w.env.Now().UnixNano()
 		if addDifference(v, d) {
 			w.env.Log.Warn("the servers' data differs", "group", g.Name, "kind", d.Kind, "object", d.Table, "drifted", d.Drifted)

@@ -16,8 +16,6 @@ type group struct {
 	agents feature.Agents
 }
 
-func (g group) primary() string { return g.Datasources[g.Writable] }
-
 func (g group) replicas() []string {
 	return slices.Delete(slices.Clone(g.Datasources), g.Writable, g.Writable+1)
 }
@@ -30,7 +28,7 @@ type absence struct {
 
 func (g group) absence(address string) absence {
 	beat, fresh := g.agents.Beat(address)
-	a, replica := absence{Omission: fsm.Omission{Name: address}}, address != g.primary()
+	a, replica := absence{Omission: fsm.Omission{Name: address}}, address != g.Primary()
 	switch apart := g.state.Apart(g.HostGroup, address); {
 	case apart == fsm.ApartHandsOff:
 		a.Reason, a.lasting = "it is in server maintenance", true
@@ -61,8 +59,8 @@ func (g group) busy() string {
 	if code, why := api.CodeOf(stops.Describe(g.agents, g.state, g.HostGroup).Obstacle(stops.Verify, "")); code != api.OK {
 		return why
 	}
-	if !g.present(g.primary()) {
-		return "the primary " + g.primary() + ": " + g.absence(g.primary()).Reason
+	if !g.present(g.Primary()) {
+		return "the primary " + g.Primary() + ": " + g.absence(g.Primary()).Reason
 	}
 	return ""
 }

@@ -146,7 +146,7 @@ func (f *Feature) view(state *fsm.State, row *fsm.RollingRestart) api.RollingRes
 		view.Skipped = append(view.Skipped, api.SkippedServer{Address: s.Address, Reason: s.Why})
 	}
 	if g := state.Group(row.Group); g != nil && !g.Removed {
-		view.Primary = g.Datasources[g.Writable]
+		view.Primary = g.Primary()
 	}
 	stored, _ := f.driven.Load(row.Group)
 	if w, ok := stored.(waiting); ok && w.version == row.Version {

@@ -103,7 +103,7 @@ func (s *Sender) review(ctx context.Context) (some, ok bool) {
 
 // retryHeld returns how many of a series' first samples are now stored or dropped.
 func (s *Sender) retryHeld(ctx context.Context, h *hold) (settled int, ok bool) {
-	failure, ok := s.settle(ctx, h.samples[:1])
+	failure, ok := s.sendOrDrop(ctx, h.samples[:1])
 	if failure == nil {
 		return 1, ok
 	}
@@ -126,10 +126,10 @@ func (s *Sender) retryHeld(ctx context.Context, h *hold) (settled int, ok bool) 
 // overtake sends a series' second sample. If the receiver stores or clearly refuses that one and still fails on the first, the first
 // is the cause, and is dropped.
 func (s *Sender) overtake(ctx context.Context, h *hold) (settled int, ok bool) {
-	if failure, ok := s.settle(ctx, h.samples[1:2]); !ok || failure != nil {
+	if failure, ok := s.sendOrDrop(ctx, h.samples[1:2]); !ok || failure != nil {
 		return 0, ok
 	}
-	failure, ok := s.settle(ctx, h.samples[:1])
+	failure, ok := s.sendOrDrop(ctx, h.samples[:1])
 	if failure != nil {
 		s.drop(h.samples[:1], failure)
 	}
@@ -143,14 +143,14 @@ func (s *Sender) abandon(ctx context.Context, h *hold, failure *refusal) (settle
 		if i == len(h.samples) {
 			return i, true
 		}
-		if failure, ok = s.settle(ctx, h.samples[i:i+1]); failure == nil {
+		if failure, ok = s.sendOrDrop(ctx, h.samples[i:i+1]); failure == nil {
 			return i + 1, ok
 		}
 	}
 }
 
-// settle sends one sample, and drops it if it is refused for good. It returns an unexplained failure, or nil.
-func (s *Sender) settle(ctx context.Context, one []sample) (failure *refusal, ok bool) {
+// sendOrDrop sends one sample, and drops it if it is refused for good. It returns an unexplained failure, or nil.
+func (s *Sender) sendOrDrop(ctx context.Context, one []sample) (failure *refusal, ok bool) {
 	refused, ok := s.send(ctx, one)
 	if refused == nil || refused.unexplained() {
 		return refused, ok

@@ -12,8 +12,8 @@ import (
 // namesDir is where iproute2 keeps named network namespaces.
 const namesDir = "/run/netns"
 
-// settle sets up the new namespaces.
-func settle() error {
+// setUpNamespaces sets up the new namespaces.
+func setUpNamespaces() error {
 	// Slave mounts propagate nothing out, but follow outside unmounts. Private copies would keep those file systems busy.
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return fmt.Errorf("keep this run's mounts to itself: %w", err)

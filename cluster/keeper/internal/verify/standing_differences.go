@@ -12,8 +12,8 @@ import (
 // majority has outvoted. While a run is open, addDifference enters what it finds, under the run's ID. A run reports no
 // agreement, so only its end shows which differences of earlier runs are gone.
 
-// settle keeps of v.Differences what still stands after the finished run v.Run.
-func settle(v *fsm.Verification, g *fsm.HostGroup) {
+// keepStandingDifferences keeps of v.Differences what still stands after the finished run v.Run.
+func keepStandingDifferences(v *fsm.Verification, g *fsm.HostGroup) {
 	var standing []fsm.Difference
 	for _, d := range v.Differences {
 		d = amongMembers(d, g)
