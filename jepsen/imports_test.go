@@ -32,6 +32,12 @@ var layers = []layer{
 	{dir: "transport/markers", own: []string{"transport"}, libs: []string{"github.com/go-sql-driver/mysql"}},
 	{dir: "transport/resolve", own: []string{}, libs: []string{}},
 	{dir: "transport/sqlquote", own: []string{}, libs: []string{}},
+	// One reader for each of MySQL's formats. The tests of sqlconn run them all against real servers.
+	{dir: "transport/binlogevent", own: []string{}, libs: []string{}},
+	{dir: "transport/grants", own: []string{"transport/sqlquote"}, libs: []string{}},
+	{dir: "transport/serveroptions", own: []string{}, libs: []string{}},
+	{dir: "transport/sqlconn", own: []string{}, tests: []string{"transport"}, libs: []string{"github.com/go-sql-driver/mysql"}},
+	{dir: "transport/sqlscan", own: []string{"transport/sqlquote"}, libs: []string{}},
 	{dir: "transport/wait", own: []string{}, libs: []string{}},
 	// Package syscall lacks some of epoll's and TCP's constants.
 	{dir: "transport/relay", own: []string{"transport/resolve"}, libs: []string{"golang.org/x/sys/unix"}},
@@ -45,7 +51,7 @@ var layers = []layer{
 	{dir: "transport/requiredvars", own: []string{"transport/api", "transport/finding"}, libs: []string{}},
 	{dir: "transport/site", own: []string{"transport/api"}, libs: []string{}},
 	{dir: "transport/site/userkeys", own: []string{"transport/site", "transport/conf"}, libs: []string{}},
-	{dir: "transport/accounts", own: []string{}, libs: []string{}},
+	{dir: "transport/accounts", own: []string{"transport/sqlquote"}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},
 	// The keeper's duties see the node through interfaces of their own; a test may bring both together.
 	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest, envtest}, tests: []string{"cluster"}},
@@ -80,7 +86,7 @@ var layers = []layer{
 	{dir: "agent", own: []string{"agent", "transport"}},
 	// The agent's components import only those below them, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
-	{dir: "agent/internal/atrest", own: []string{"agent/internal/atrest", "agent/internal/fileowner", "transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
+	{dir: "agent/internal/atrest", own: []string{"agent/internal/atrest", "agent/internal/fileowner", "transport/binlogevent", "transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
 	{dir: "agent/internal/database", own: []string{"agent/internal/atrest", "agent/internal/database", "agent/internal/fileowner", "agent/internal/statefile", "transport"}, tests: []string{"agent"}},
 	{dir: "agent/internal/statefile", own: []string{"transport/durable", "transport/wait"}},
 	{dir: "agent/internal/rolelock", own: []string{"transport/api", "transport/wait"}},

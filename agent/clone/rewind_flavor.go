@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // rewindFlavor is the part of a rewind that differs between MariaDB, MySQL, and a copy of a standby's source.
@@ -123,10 +124,9 @@ const listEvents = "SELECT event_schema AS db, event_name AS name, definer AS de
 
 // alterEvent sets the status of a row of listEvents, and keeps its definer.
 func alterEvent(ctx context.Context, conn *sql.Conn, e map[string]string, status string) error {
-	quote := func(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 	at := strings.LastIndexByte(e["definer"], '@')
-	definer := quote(e["definer"][:max(at, 0)]) + "@" + quote(e["definer"][at+1:])
-	return child.Exec(ctx, conn, fmt.Sprintf("ALTER DEFINER=%s EVENT %s.%s %s", definer, quote(e["db"]), quote(e["name"]), status))
+	definer := sqlquote.Name(e["definer"][:max(at, 0)]) + "@" + sqlquote.Name(e["definer"][at+1:])
+	return child.Exec(ctx, conn, fmt.Sprintf("ALTER DEFINER=%s EVENT %s.%s %s", definer, sqlquote.Name(e["db"]), sqlquote.Name(e["name"]), status))
 }
 
 // setEvents enables the events that are enabled in before, and disables those that are disabled there or dropped.

@@ -64,7 +64,7 @@ func confine(dir string) error {
 	return Configure(dir, local)
 }
 
-// HostOptions returns what this host's option files give to a server, by name with underscores. A value ends at its first space.
+// HostOptions returns what this host's option files give to a server, by name with underscores.
 func HostOptions(ctx context.Context) (map[string]string, error) {
 	path, err := find("mariadbd")
 	if err != nil {

@@ -3,7 +3,6 @@ package mariabackup
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -14,10 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-sql-driver/mysql"
 	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/agent/internal/child"
+	"github.com/zerokeeper/zero/transport/sqlconn"
 )
 
 // WorkDir names a directory inside a data directory that is no database. A backup omits its subdirectories.
@@ -72,16 +71,10 @@ const flushLimit = 5 * time.Minute
 // flush closes the server's idle tables. When replication fills an empty Aria table, MariaDB 10.11.14 keeps the last rows
 // only in memory until the table closes. mariadb-backup silently omits those rows.
 func (l Login) flush(ctx context.Context, password string) error {
-	cfg := mysql.NewConfig()
-	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.Logger = l.User, password, "unix", l.Socket, &mysql.NopLogger{}
-	if l.Socket == "" {
-		cfg.Net, cfg.Addr = "tcp", l.Address
-	}
-	connector, err := mysql.NewConnector(cfg)
+	db, err := sqlconn.Open(sqlconn.Config(l.User, password, l.Socket, l.Address))
 	if err != nil {
 		return err
 	}
-	db := sql.OpenDB(connector)
 	defer db.Close()
 	ctx, cancel := context.WithTimeout(ctx, flushLimit)
 	defer cancel()

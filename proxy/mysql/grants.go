@@ -2,12 +2,13 @@ package mysql
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/grants"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // Grant is one privilege on one object, both as SHOW GRANTS writes them.
@@ -23,25 +24,15 @@ const (
 	codePasswordExpired = 1820 // ER_MUST_CHANGE_PASSWORD
 )
 
-var (
-	// grantLine ends before the account and its password's hash.
-	grantLine = regexp.MustCompile("^(?:GRANT|REVOKE) ((?:[A-Z_, ]|\\(.*?\\))+?) ON ((?:[A-Z ]+ )?(?:\\*|" + quotedName + ")\\.(?:\\*|" + quotedName + ")) (?:TO|FROM) ")
-	privilege = regexp.MustCompile(`[A-Z][A-Z_ ]*(?:\(.*?\))?`)
-	// onDatabase finds the database of a table or routine.
-	onDatabase = regexp.MustCompile(quotedName)
-)
-
 // revoked precedes the privilege of a partial revoke, with which MySQL takes one database out of a global privilege.
 const revoked = "REVOKE "
-
-const quotedName = "(?:`(?:[^`]|``)*`|\"(?:[^\"]|\"\")*\")"
 
 // askGrants runs SHOW GRANTS. Only an expired password is an error, because such an account logs in and may run nothing.
 func askGrants(l *link.Link, granted func(Grants)) error {
 	if err := l.Write(packet.AppendQuery(nil, 0, "SHOW GRANTS")); err != nil {
 		return err
 	}
-	grants := Grants{}
+	held := Grants{}
 	for i := range maxGrantLines { // the number of columns, the column and the end of the columns come before the rows
 		payload, _, err := l.ReadPayload(maxGrantLine)
 		switch {
@@ -58,11 +49,11 @@ func askGrants(l *link.Link, granted func(Grants)) error {
 			return nil
 		case i < 3:
 		case payload[0] == packet.HeadEOF:
-			granted(grants)
+			granted(held)
 			return nil
 		default:
 			for _, line := range packet.SplitRow(payload) {
-				grants.add(string(line))
+				held.add(string(line))
 			}
 		}
 	}
@@ -70,14 +61,11 @@ func askGrants(l *link.Link, granted func(Grants)) error {
 }
 
 func (g Grants) add(line string) {
-	prefix := ""
-	if strings.HasPrefix(line, revoked) {
-		prefix = revoked
-	}
-	if m := grantLine.FindStringSubmatch(line); m != nil && m[1] != "USAGE" {
-		for _, p := range privilege.FindAllString(m[1], -1) {
-			g[Grant{prefix + strings.ReplaceAll(p, `"`, "`"), strings.ReplaceAll(m[2], `"`, "`")}] = true // ANSI_QUOTES changes only the spelling
+	for _, one := range grants.Read(line) {
+		if one.Revoked {
+			one.Privilege = revoked + one.Privilege
 		}
+		g[Grant{one.Privilege, one.On}] = true
 	}
 }
 
@@ -88,7 +76,7 @@ func (g Grants) Lack(other Grants) (lacks []string) {
 	}
 	for want := range other {
 		whole, _, _ := strings.Cut(want.Privilege, " (") // without its columns
-		database := onDatabase.FindString(want.On) + ".*"
+		database := sqlquote.Name(grants.Grant{On: want.On}.Database()) + ".*"
 		wider := []string{want.On, database, "*.*"}
 		if g[Grant{revoked + whole, database}] {
 			wider = wider[:2]

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // The plugins whose passwords a proxy can check.
@@ -54,7 +56,7 @@ func (a *Account) String() string { return quote(a.User) + "@" + quote(a.Host) }
 
 func quote(text string) string {
 	if strings.ContainsAny(text, `'\`) {
-		return "`" + strings.ReplaceAll(text, "`", "``") + "`"
+		return sqlquote.Name(text)
 	}
 	return "'" + text + "'"
 }

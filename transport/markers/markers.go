@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 const (
@@ -49,7 +51,7 @@ func Grants(account string, hosts ...string) []string {
 	for _, host := range hosts {
 		// Without CREATE, a server refuses a grant on a table that does not exist yet. A dump that bypasses the proxy needs
 		// LOCK TABLES, which covers only the tables that the account may read.
-		to := " TO " + quoted(account) + "@" + quoted(host)
+		to := " TO " + sqlquote.Name(account) + "@" + sqlquote.Name(host)
 		list = append(list, "GRANT SELECT, INSERT, UPDATE, CREATE ON "+Table(account)+to, "GRANT EXECUTE, LOCK TABLES ON "+Database+".*"+to)
 	}
 	return list
@@ -58,7 +60,7 @@ func Grants(account string, hosts ...string) []string {
 // ReaderGrant returns the grant for an account that reads the binary log, and thus has the markers' rows anyway. Such readers
 // look the columns of each logged table up, and stop at one that they cannot see. The database need not exist yet.
 func ReaderGrant(account, host string) string {
-	return "GRANT SELECT ON " + Database + ".* TO " + quoted(account) + "@" + quoted(host)
+	return "GRANT SELECT ON " + Database + ".* TO " + sqlquote.Name(account) + "@" + sqlquote.Name(host)
 }
 
 // Drop returns the statements that drop an account's table. Its commits in doubt stay unknown.
@@ -66,6 +68,3 @@ func Drop(account string) []string { return []string{use, "DROP TABLE IF EXISTS 
 
 // use precedes DDL, because database filters judge that by the current database.
 const use = "USE " + Database
-
-// quoted uses backticks, which mean the same under every sql_mode.
-func quoted(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }

@@ -1,3 +1,3 @@
-// Package sqlquote finds the ends of strings, quoted names and comments in the SQL of MySQL and MariaDB.
-// The proxy's classifier, its digests and the agent's backup scanner all use these rules. Nothing here allocates.
+// Package sqlquote finds the ends of strings, quoted names and comments in the SQL of MySQL and MariaDB, without allocating.
+// It also quotes names. The proxy's classifier, its digests and package sqlscan all use these rules.
 package sqlquote

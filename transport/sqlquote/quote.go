@@ -1,6 +1,9 @@
 package sqlquote
 
-import "unicode/utf8"
+import (
+	"strings"
+	"unicode/utf8"
+)
 
 // Mode has the parts of sql_mode that change where a quoted text ends.
 type Mode struct {
@@ -32,6 +35,15 @@ func Quoted[T string | []byte](text T, m Mode) (size int, doubtful bool) {
 		}
 	}
 	return -1, doubtful
+}
+
+// Name writes a name in backticks.
+func Name(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+
+// Unquote returns the name that a whole quoted name spells.
+func Unquote(quoted string) string {
+	quote := quoted[:1]
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], quote+quote, quote)
 }
 
 // at is text[i], or 0 beyond the end.

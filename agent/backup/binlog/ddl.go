@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
 // changesSchema is a flag of a GTID.
@@ -17,16 +19,17 @@ func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 	opened := int64(-1) // if the last event began a later transaction of MySQL, the end of the one before
 	for first, end := true, offset; offset < size; {
 		b, _ := in.Peek(headerSize + 13) // the last event may be shorter
-		if len(b) < headerSize || le.Uint32(b[9:]) < headerSize {
+		if len(b) < headerSize || binlogevent.HeaderOf(b).Size < headerSize {
 			return 0, fmt.Errorf("%w: no event at byte %d", ErrCorrupt, offset)
 		}
-		if b[4] == gtidEvent && len(b) > headerSize+12 {
+		h := binlogevent.HeaderOf(b)
+		kind, length := h.Type, int(h.Size)
+		if kind == gtidEvent && len(b) > headerSize+12 {
 			if !first && b[headerSize+12]&changesSchema != 0 {
 				return end, nil
 			}
 			first = false
 		}
-		kind, length := b[4], int(le.Uint32(b[9:]))
 		if opened >= 0 && kind == queryEvent {
 			if query, _ := in.Peek(min(length, window)); !opensTransaction(query[headerSize:]) { // Discard reports a short event
 				return opened, nil
@@ -54,9 +57,6 @@ func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 
 // opensTransaction reports whether a query's body is BEGIN or an XA statement. MySQL's GTIDs have no flag for the others.
 func opensTransaction(body []byte) bool {
-	if len(body) < 13 {
-		return false
-	}
-	statement := body[min(13+int(le.Uint16(body[11:]))+int(body[8])+1, len(body)):]
+	_, _, statement := binlogevent.Query(body, false)
 	return bytes.HasPrefix(statement, []byte("BEGIN")) || bytes.HasPrefix(statement, []byte("XA "))
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
 // maxUnzipWindow is what MySQL's highest compression level needs.
@@ -60,7 +62,8 @@ func (v *visitor) read(in io.Reader, size int64) (int64, error) {
 	if _, err := io.ReadFull(in, header[:]); err != nil {
 		return 0, err
 	}
-	if size = cmp.Or(size, int64(le.Uint32(header[9:]))); size < headerSize {
+	h := binlogevent.HeaderOf(header[:])
+	if size = cmp.Or(size, int64(h.Size)); size < headerSize {
 		return 0, io.ErrUnexpectedEOF
 	}
 	kept := min(size-headerSize, v.limit)
@@ -72,7 +75,7 @@ func (v *visitor) read(in io.Reader, size int64) (int64, error) {
 	}
 	dropped, err := io.CopyN(io.Discard, in, size-headerSize-kept)
 	if err == nil {
-		v.visit(Event{header[4], v.buf[:kept], dropped > 0})
+		v.visit(Event{h.Type, v.buf[:kept], dropped > 0})
 	}
 	return size, err
 }

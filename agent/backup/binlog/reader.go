@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -40,7 +41,7 @@ const (
 
 const (
 	magic      = "\xfebin"
-	headerSize = 19
+	headerSize = binlogevent.HeaderSize
 	window     = 64 << 10 // the part of an event that can be decoded
 	inUse      = 1        // a flag of the format description, which the server clears at close
 	standalone = 1        // a flag of a GTID
@@ -94,8 +95,9 @@ func NewReader(in io.Reader) (*Reader, error) {
 	if string(start[:len(magic)]) == encryptedMagic {
 		return nil, encryptedMySQL{}
 	}
-	size := le.Uint32(start[len(magic)+9:])
-	if string(start[:len(magic)]) != magic || start[len(magic)+4] != formatEvent || size < headerSize+5 || size > window/2 {
+	h := binlogevent.HeaderOf(start[len(magic):])
+	size := h.Size
+	if string(start[:len(magic)]) != magic || h.Type != formatEvent || size < headerSize+5 || size > window/2 {
 		return nil, r.corrupt("no format description")
 	}
 	if start, err = r.peek(len(magic) + int(size)); err != nil {
@@ -103,8 +105,9 @@ func NewReader(in io.Reader) (*Reader, error) {
 	}
 	r.header = bytes.Clone(start)
 	format := r.header[len(magic):]
-	r.inUse, r.mySQL = format[17]&inUse != 0, describesMySQL(size)
-	format[17] &^= inUse
+	r.inUse, r.mySQL = h.Flags&inUse != 0, describesMySQL(size)
+	h.Flags &^= inUse
+	h.Put(format)
 	if format[size-5] != 0 {
 		r.trailer = crc32.Size
 		if crc32.ChecksumIEEE(format[:size-4]) != le.Uint32(format[size-4:]) {
@@ -122,8 +125,8 @@ func (r *Reader) Header() []byte { return r.header }
 
 // Created returns when and by which server_id the file was created.
 func (r *Reader) Created() (at time.Time, server uint32) {
-	format := r.header[len(magic):]
-	return time.Unix(int64(le.Uint32(format)), 0).UTC(), le.Uint32(format[5:])
+	h := binlogevent.HeaderOf(r.header[len(magic):])
+	return time.Unix(int64(h.Time), 0).UTC(), h.Server
 }
 
 // MySQL reports whether MySQL wrote the log.
@@ -277,7 +280,8 @@ func (r *Reader) event() (event, error) {
 	if err != nil {
 		return event{}, err
 	}
-	e := event{time: le.Uint32(b), kind: b[4], server: le.Uint32(b[5:]), size: int64(le.Uint32(b[9:])) - int64(r.trailer)}
+	h := binlogevent.HeaderOf(b)
+	e := event{time: h.Time, kind: h.Type, server: h.Server, size: int64(h.Size) - int64(r.trailer)}
 	if e.size < headerSize {
 		return e, r.corrupt("impossible event size")
 	}
@@ -296,11 +300,8 @@ func (e event) ends(single bool) bool {
 	case compressedQueryEvent, incidentEvent:
 		return single
 	case queryEvent:
-		if single || len(e.body) < 13 {
-			return single
-		}
-		statement := e.body[min(13+int(le.Uint16(e.body[11:]))+int(e.body[8])+1, len(e.body)):]
-		return string(statement) == "COMMIT" || string(statement) == "ROLLBACK"
+		_, _, statement := binlogevent.Query(e.body, false)
+		return single || string(statement) == "COMMIT" || string(statement) == "ROLLBACK"
 	}
 	return false
 }

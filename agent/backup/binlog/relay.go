@@ -3,6 +3,8 @@ package binlog
 import (
 	"bytes"
 	"hash/crc32"
+
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
 // RelayHeader returns what must precede the stream's transactions in a relay log. begins means that nothing else does.
@@ -43,12 +45,10 @@ func (r *Reader) noPrevious() []byte {
 
 // newEvent builds an event that has no position in a binary log.
 func (r *Reader) newEvent(kind byte, flags uint16, body []byte) []byte {
-	event := bytes.Clone(r.header[len(magic):][:headerSize]) // keeps the time and the server's id
-	event[4] = kind
-	le.PutUint32(event[9:], uint32(headerSize+len(body)+r.trailer))
-	le.PutUint32(event[13:], 0)
-	le.PutUint16(event[17:], flags)
-	event = append(event, body...)
+	h := binlogevent.HeaderOf(r.header[len(magic):]) // keeps the time and the server's id
+	h.Type, h.Size, h.End, h.Flags = kind, uint32(headerSize+len(body)+r.trailer), 0, flags
+	event := append(make([]byte, headerSize), body...)
+	h.Put(event)
 	if r.trailer > 0 {
 		event = le.AppendUint32(event, crc32.ChecksumIEEE(event))
 	}

@@ -3,7 +3,7 @@ package dump
 import (
 	"context"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // liveTrigger says, by event, what a trigger of the live table means for rows that are copied back.
@@ -23,7 +23,7 @@ func (d *dumper) warnOfCopyingBack(ctx context.Context, t table) error {
 		return err
 	}
 	for _, c := range columns {
-		d.warn("the column %s of %s is invisible, so SELECT * omits it: name it when you copy rows back", sqlscan.Quote(c["name"]), t.Name)
+		d.warn("the column %s of %s is invisible, so SELECT * omits it: name it when you copy rows back", sqlquote.Name(c["name"]), t.Name)
 	}
 	children, err := d.from.all(ctx, "SELECT DISTINCT constraint_schema AS db, table_name AS name, delete_rule AS rule FROM information_schema.referential_constraints WHERE "+
 		t.matches("unique_constraint_schema", "referenced_table_name")+" AND delete_rule IN ('CASCADE', 'SET NULL') ORDER BY 1, 2, 3")

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
+	"github.com/zerokeeper/zero/transport/sqlscan"
 )
 
 // exact mends the text of SHOW CREATE TABLE. That text has six digits of a FLOAT's default,
@@ -15,7 +16,7 @@ func (d *dumper) exact(ctx context.Context, t table, text string) (string, error
 	if err != nil {
 		return "", err
 	}
-	e := newEditor(text, sqlscan.Mode{})
+	e := newEditor(text, sqlquote.Mode{})
 	e.seek("(")
 	for e.Peek().Kind == sqlscan.Quoted { // the columns come before the keys
 		if err := d.exactColumn(ctx, t, e); err != nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // quoteForeignKeys mends MariaDB's text of SHOW CREATE TABLE, in which InnoDB does not double the backticks in the names of a
@@ -27,8 +27,8 @@ func (d *dumper) quoteForeignKeys(ctx context.Context, t table, text string) (st
 	var pairs []string
 	for _, columns := range keys {
 		parent := Name{columns[0]["db"], columns[0]["parent"]}
-		for _, spelling := range []string{parent.sql(), sqlscan.Quote(parent.Table)} {
-			pairs = append(pairs, foreignKey(columns, spelling, undoubled), foreignKey(columns, spelling, sqlscan.Quote))
+		for _, spelling := range []string{parent.sql(), sqlquote.Name(parent.Table)} {
+			pairs = append(pairs, foreignKey(columns, spelling, undoubled), foreignKey(columns, spelling, sqlquote.Name))
 		}
 	}
 	return strings.NewReplacer(pairs...).Replace(text), nil

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 const maxName = 64 // characters
@@ -26,7 +26,7 @@ func ParseName(text string) (Name, error) {
 	}
 	for i, part := range parts[1:] {
 		if strings.HasPrefix(part, "`") {
-			part = strings.ReplaceAll(part[1:len(part)-1], "``", "`")
+			part = sqlquote.Unquote(part)
 		}
 		if utf8.RuneCountInString(part) > maxName || strings.HasSuffix(part, " ") || !utf8.ValidString(part) {
 			return Name{}, errors.New("a name has at most 64 characters of UTF-8, and ends with no space")
@@ -40,7 +40,7 @@ func ParseName(text string) (Name, error) {
 func (n Name) String() string {
 	part := func(name string) string {
 		if strings.ContainsAny(name, ".` ") {
-			return sqlscan.Quote(name)
+			return sqlquote.Name(name)
 		}
 		return name
 	}
@@ -52,7 +52,7 @@ func (n Name) String() string {
 
 func (n Name) sql() string {
 	if n.Table == "" {
-		return sqlscan.Quote(n.Database)
+		return sqlquote.Name(n.Database)
 	}
-	return sqlscan.Quote(n.Database) + "." + sqlscan.Quote(n.Table)
+	return sqlquote.Name(n.Database) + "." + sqlquote.Name(n.Table)
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlscan"
 )
 
 // inOneCharset mends a stored program's text of SHOW CREATE. The body has the character set of the client that wrote it, but

@@ -9,12 +9,12 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // modeOf returns the mode in which a stored program was written. row is that of SHOW CREATE.
-func modeOf(row record) sqlscan.Mode {
-	return sqlscan.Mode{ANSIQuotes: strings.Contains(row["sql_mode"], "ANSI_QUOTES"), NoBackslashEscapes: strings.Contains(row["sql_mode"], "NO_BACKSLASH_ESCAPES")}
+func modeOf(row record) sqlquote.Mode {
+	return sqlquote.Mode{ANSIQuotes: strings.Contains(row["sql_mode"], "ANSI_QUOTES"), NoBackslashEscapes: strings.Contains(row["sql_mode"], "NO_BACKSLASH_ESCAPES")}
 }
 
 // triggers follow the rows, so that none fires during the load. They move with the partial table when it gets its name.
@@ -50,7 +50,7 @@ func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
 		e.seek("ON")
 		_, from, to := e.name(t.Database)
 		before, after := strings.TrimSuffix(e.String(), e.text[from:]), e.text[to:]
-		d.out.tryProgram(ctx, before+sqlscan.Quote(partial.Table)+after, row)
+		d.out.tryProgram(ctx, before+sqlquote.Name(partial.Table)+after, row)
 		d.hasTriggers = true
 		on, outcome := t.Table, "the table arrives without it"
 		if d.NeedTriggers {
@@ -58,7 +58,7 @@ func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
 		}
 		d.warnIf(ctx, "@zero_why IS NOT NULL", fmt.Sprintf("CONCAT(%s, CONVERT(@zero_why USING utf8mb4), %s, CONVERT(CONVERT(_binary%s USING %s) USING utf8mb4))",
 			literal("the trigger "+name.String()+" is missing: "), literal(". Create it with sql_mode="+literal(row["sql_mode"])+": "),
-			literal(before+sqlscan.Quote(on)+after), row["character_set_client"]))
+			literal(before+sqlquote.Name(on)+after), row["character_set_client"]))
 		if _, prints := d.out.sink.(printed); prints && d.out.mysql {
 			outcome = "the client stops there, and with --force " + outcome
 			d.out.send(ctx, "SET @zero_refused = @zero_refused + (SELECT COUNT(*) = 0 FROM information_schema.triggers WHERE "+

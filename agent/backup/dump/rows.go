@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // batchSize is the size of an INSERT in bytes, and of each piece of a larger value.
@@ -100,7 +100,7 @@ func (d *dumper) layout(ctx context.Context, t table) (l layout, err error) {
 	}
 	var period []column
 	for _, row := range rows {
-		switch c := (column{sqlscan.Quote(row["name"]), row["type"], row["charset"], row["declared"] == "float"}); row["computed"] {
+		switch c := (column{sqlquote.Name(row["name"]), row["type"], row["charset"], row["declared"] == "float"}); row["computed"] {
 		case "":
 			l.columns = append(l.columns, c)
 		case "ROW START", "ROW END":

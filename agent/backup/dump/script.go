@@ -11,7 +11,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
+	"github.com/zerokeeper/zero/transport/sqlscan"
 )
 
 // sessionMode is not strict, because a table may hold values that a strict session refuses. The checksum notices a changed value.
@@ -38,7 +39,7 @@ func checkLineEnds(text string) error {
 	if !strings.Contains(text, dropped) {
 		return nil
 	}
-	scanner := sqlscan.New(text, sqlscan.Mode{})
+	scanner := sqlscan.New(text, sqlquote.Mode{})
 	for token := scanner.Next(); token.Kind != sqlscan.End; token = scanner.Next() {
 		if token.Kind == sqlscan.Quoted && strings.Contains(token.Text, dropped) {
 			return fmt.Errorf("the client mysql would drop the backslash before the line break in the name %q: load it with --into instead", token.Text)

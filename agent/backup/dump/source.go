@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/sqlconn"
 )
 
 // source is the restored server. It is private, so a statement ends with the server and needs no deadline.
@@ -22,18 +24,7 @@ func (s source) each(ctx context.Context, query string, visit func(columns []str
 	if err != nil {
 		return fmt.Errorf("read the server that is dumped: %w", err)
 	}
-	defer rows.Close()
-	columns, err := rows.Columns()
-	values, targets := make([]sql.RawBytes, len(columns)), make([]any, len(columns))
-	for i := range values {
-		targets[i] = &values[i]
-	}
-	for err == nil && rows.Next() {
-		if err = rows.Scan(targets...); err == nil {
-			err = visit(columns, values)
-		}
-	}
-	return errors.Join(err, rows.Err())
+	return sqlconn.Each(rows, visit)
 }
 
 func (s source) all(ctx context.Context, query string) (list []record, err error) {

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
+	"github.com/zerokeeper/zero/transport/sqlscan"
 )
 
 // table creates and fills one table under its partial name.
@@ -71,7 +72,7 @@ type editor struct {
 	out  strings.Builder
 }
 
-func newEditor(text string, mode sqlscan.Mode) *editor {
+func newEditor(text string, mode sqlquote.Mode) *editor {
 	return &editor{Scanner: sqlscan.New(text, mode), text: text}
 }
 
@@ -105,7 +106,7 @@ func (e *editor) name(database string) (n Name, from, to int) {
 
 // definition turns the text of SHOW CREATE into the statement for the partial table.
 func (d *dumper) definition(t table, text string, partial Name) string {
-	e := newEditor(text, sqlscan.Mode{})
+	e := newEditor(text, sqlquote.Mode{})
 	e.seek("TABLE", "SEQUENCE")
 	_, from, to := e.name(t.Database)
 	e.replace(from, to, partial.sql())

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // memoryFilter is skippedMemoryTables for MySQL. A filtered transaction still takes its GTID.
@@ -36,7 +36,7 @@ func (m *memoryFilter) add(ctx context.Context, status map[string]string, file s
 		m.own = nil
 		for name := range strings.SplitSeq(status["Replicate_Ignore_Table"], ",") {
 			if database, table, ok := strings.Cut(name, "."); ok {
-				m.own = append(m.own, sqlscan.Quote(database)+"."+sqlscan.Quote(table))
+				m.own = append(m.own, sqlquote.Name(database)+"."+sqlquote.Name(table))
 			}
 		}
 	}
@@ -69,7 +69,7 @@ func (m *memoryFilter) failedTable(ctx context.Context, why string) (string, err
 	tables, err := m.db.query(ctx, "SELECT table_schema AS s, table_name AS n FROM information_schema.tables WHERE engine = 'MEMORY'")
 	for _, t := range tables {
 		if strings.Contains(why, " event on table "+t["s"]+"."+t["n"]+"; ") {
-			return sqlscan.Quote(t["s"]) + "." + sqlscan.Quote(t["n"]), err
+			return sqlquote.Name(t["s"]) + "." + sqlquote.Name(t["n"]), err
 		}
 	}
 	return "", err

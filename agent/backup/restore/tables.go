@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // ErrTable means that a restored table fails CHECK TABLE.
@@ -29,7 +29,7 @@ func (s session) checkTables(ctx context.Context) (tables []Table, err error) {
 	for i, row := range names {
 		s.meter.set(int64(i), int64(len(names)))
 		t := Table{Schema: row["s"], Name: row["n"]}
-		name := sqlscan.Quote(t.Schema) + "." + sqlscan.Quote(t.Name)
+		name := sqlquote.Name(t.Schema) + "." + sqlquote.Name(t.Name)
 		messages, err := s.query(ctx, "CHECK TABLE "+name)
 		if err != nil {
 			return nil, err

@@ -9,15 +9,13 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
-// The places in an event's header.
 const (
-	typeAt      = 4
-	sizeAt      = 9
-	endAt       = 13
-	flagsAt     = 17
-	eventHeader = 19
+	eventHeader = binlogevent.HeaderSize
+	timeSize    = 4 // of the header's first field
 )
 
 const (
@@ -45,18 +43,19 @@ func eventCipherOf(start []byte) *eventCipher {
 	if len(start) < len(plainMagic)+eventHeader {
 		return nil
 	}
-	at := int64(len(plainMagic)) + int64(le.Uint32(start[len(plainMagic)+sizeAt:]))
-	if at+bareSize > int64(len(start)) || start[at+typeAt] != encryptionEvent {
+	at := int64(len(plainMagic)) + int64(binlogevent.HeaderOf(start[len(plainMagic):]).Size)
+	if at+bareSize > int64(len(start)) || binlogevent.HeaderOf(start[at:]).Type != encryptionEvent {
 		return nil
 	}
 	event := start[at:]
-	size := int64(le.Uint32(event[sizeAt:]))
+	h := binlogevent.HeaderOf(event)
+	size := int64(h.Size)
 	if size != bareSize && size != bareSize+crc32.Size || size > int64(len(event)) {
 		return nil
 	}
 	c := &eventCipher{head: start[:at+size], nonce: [12]byte(event[nonceAt:])}
-	event[typeAt] = ignorableEvent
-	event[flagsAt] |= ignorableFlag
+	h.Type, h.Flags = ignorableEvent, h.Flags|ignorableFlag
+	h.Put(event)
 	clear(event[eventHeader:size])
 	if size > bareSize {
 		le.PutUint32(event[bareSize:], crc32.ChecksumIEEE(event[:bareSize]))
@@ -73,14 +72,15 @@ func (c *eventCipher) unlock(file io.ReaderAt, find Finder) error {
 	if c.key, err = source.systemKey(); err != nil {
 		return err
 	}
-	at, first := int64(len(c.head)), make([]byte, typeAt+aes.BlockSize)
+	at, first := int64(len(c.head)), make([]byte, timeSize+aes.BlockSize)
 	for _, c.ctr = range []bool{false, true} {
-		switch _, err := io.ReadFull(c.section(file, at, at+int64(len(first))), first); {
+		_, err := io.ReadFull(c.section(file, at, at+int64(len(first))), first)
+		switch h := binlogevent.HeaderOf(first); {
 		case err == io.EOF || err == io.ErrUnexpectedEOF: // a crash has left no event
 			return nil
 		case err != nil:
 			return err
-		case first[typeAt] == gtidListEvent && le.Uint32(first[endAt:]) == uint32(at)+le.Uint32(first[sizeAt:]):
+		case h.Type == gtidListEvent && h.End == uint32(at)+h.Size:
 			return nil
 		}
 	}
@@ -133,7 +133,7 @@ func (r *eventReader) fill() error {
 		r.ready = header
 		return err
 	}
-	size := le.Uint32(header[sizeAt:])
+	size := binlogevent.HeaderOf(header).Size
 	r.left = max(int64(size), eventHeader) // the reader of the events refuses a smaller size
 	copy(r.iv[:], r.nonce[:])
 	le.PutUint32(r.iv[len(r.nonce):], uint32(r.at))
@@ -142,11 +142,15 @@ func (r *eventReader) fill() error {
 	} else {
 		r.apply = cipher.NewCBCDecrypter(r.key, r.iv[:]).CryptBlocks
 	}
-	b, err := r.take(typeAt + chunk)
-	copy(b[sizeAt:], b[:typeAt])
-	r.decrypt(b[typeAt:])
-	copy(b[:typeAt], b[sizeAt:])
-	le.PutUint32(b[sizeAt:], size)
+	b, err := r.take(timeSize + chunk)
+	// MariaDB keeps the size readable. It encrypts from the type on, with the time in the size's place.
+	h := binlogevent.HeaderOf(b)
+	h.Size = h.Time
+	h.Put(b)
+	r.decrypt(b[timeSize:])
+	h = binlogevent.HeaderOf(b)
+	h.Time, h.Size = h.Size, size
+	h.Put(b)
 	return err
 }
 

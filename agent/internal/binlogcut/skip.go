@@ -2,12 +2,12 @@ package binlogcut
 
 import (
 	"bytes"
-	"encoding/binary"
 	"io"
 	"slices"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/internal/atrest"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -42,16 +42,16 @@ func skipShared(log *atrest.Log, header []byte, end int64, primary gtid.Set) (in
 // transactionStarts follows the sizes in the events' headers, and returns a GTID event's offset for about each stride.
 // It stops at an impossible size.
 func transactionStarts(log *atrest.Log, at, end int64) (starts []int64, _ error) {
-	const headerSize, typeAt, sizeAt = 19, 4, 9
 	buffer, due := make([]byte, stride), at
-	for end-at >= headerSize {
+	for end-at >= binlogevent.HeaderSize {
 		block := buffer[:min(stride, end-at)]
 		if _, err := log.ReadAt(block, at); err != nil {
 			return nil, err
 		}
-		for len(block) >= headerSize {
-			kind, size := block[typeAt], int64(binary.LittleEndian.Uint32(block[sizeAt:]))
-			if size < headerSize {
+		for len(block) >= binlogevent.HeaderSize {
+			h := binlogevent.HeaderOf(block)
+			kind, size := h.Type, int64(h.Size)
+			if size < binlogevent.HeaderSize {
 				return starts, nil
 			}
 			if at >= due && (kind == gtidEvent || kind == taggedGTIDEvent) {

@@ -3,7 +3,6 @@ package binlogcut
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/internal/atrest"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -149,19 +149,9 @@ func (c *contents) add(e binlog.Event) {
 	switch e.Type {
 	case gtidEvent, taggedGTIDEvent, tableMapEvent, rowsQueryEvent, writeRowsEvent, updateRowsEvent, deleteRowsEvent, partialRowsEvent, xidEvent:
 	case queryEvent:
-		text := statementOf(e.Body)
+		_, _, text := binlogevent.Query(e.Body, false)
 		c.other = c.other || string(text) != "BEGIN" && !bytes.HasPrefix(text, []byte("SAVEPOINT "))
 	default:
 		c.other = true
 	}
-}
-
-// statementOf returns the text of a query event, whose layout package binlog describes.
-func statementOf(body []byte) []byte {
-	const fixed, databaseLengthAt, statusLengthAt = 13, 8, 11
-	if len(body) < fixed {
-		return nil
-	}
-	start := fixed + int(binary.LittleEndian.Uint16(body[statusLengthAt:])) + int(body[databaseLengthAt]) + 1
-	return body[min(start, len(body)):]
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -16,6 +15,8 @@ import (
 
 	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/progress"
+	"github.com/zerokeeper/zero/transport/serveroptions"
+	"github.com/zerokeeper/zero/transport/sqlconn"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -42,9 +43,8 @@ func (s Server) Visit(ctx context.Context, work func(ctx context.Context, conn *
 		return err
 	}
 	defer dir.Close()
-	login := mysql.NewConfig()
-	login.Net, login.Addr = "unix", fmt.Sprintf("/proc/self/fd/%d/socket", dir.Fd()) // a socket's path must be short
-	login.User, login.Passwd, login.Logger = "zero_restore_"+rand.Text()[:8], accounts.NewPassword(), &mysql.NopLogger{}
+	socket := fmt.Sprintf("/proc/self/fd/%d/socket", dir.Fd()) // a socket's path must be short
+	login := sqlconn.Config("zero_restore_"+rand.Text()[:8], accounts.NewPassword(), socket, "")
 	account, init := login.User+"@localhost", filepath.Join(s.Dir, "init.sql")
 	if err := os.WriteFile(init, fmt.Appendf(nil, s.Grant, account, login.Passwd), 0o600); err != nil {
 		return err
@@ -78,11 +78,10 @@ func (s Server) Visit(ctx context.Context, work func(ctx context.Context, conn *
 
 // connect waits for the server to start.
 func connect(ctx context.Context, login *mysql.Config, work func(*sql.Conn) error) error {
-	connector, err := mysql.NewConnector(login)
+	db, err := sqlconn.Open(login)
 	if err != nil {
 		return err
 	}
-	db := sql.OpenDB(connector)
 	defer db.Close()
 	for {
 		conn, err := db.Conn(ctx)
@@ -107,37 +106,30 @@ func Exec(ctx context.Context, conn *sql.Conn, statements ...string) error {
 }
 
 // Query returns rows by column name.
-func Query(ctx context.Context, conn *sql.Conn, query string) (list []map[string]string, err error) {
-	rows, err := conn.QueryContext(ctx, query)
+func Query(ctx context.Context, conn *sql.Conn, query string) (list []map[string]string, _ error) {
+	columns, table, err := sqlconn.Table(ctx, conn, query)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", query, err)
 	}
-	defer rows.Close()
-	columns, err := rows.Columns()
-	values := make([]any, len(columns))
-	for i := range values {
-		values[i] = new(sql.NullString)
-	}
-	for err == nil && rows.Next() {
-		err = rows.Scan(values...)
+	for _, values := range table {
 		row := map[string]string{}
 		for i, name := range columns {
-			row[name] = values[i].(*sql.NullString).String
+			row[name] = values[i]
 		}
 		list = append(list, row)
 	}
-	return list, errors.Join(err, rows.Err())
+	return list, nil
 }
 
-var printedOption = regexp.MustCompile(`(?:^| )--(?:loose[-_])?([\w-]+)=(\S*)`)
-
-// HostOptions returns what this host's option files give to a server program, by name with underscores. A value ends at its first space.
+// HostOptions returns what this host's option files give to a server program, by name with underscores.
 func HostOptions(ctx context.Context, name, path string) (map[string]string, error) {
 	var out strings.Builder
 	err := Command{Name: name, Path: path, Args: []string{"--print-defaults"}, Stdout: &out, Log: &Log{}}.Run(ctx)
 	options := map[string]string{}
-	for _, m := range printedOption.FindAllStringSubmatch(strings.ReplaceAll(out.String(), "\n", " "), -1) {
-		options[strings.ReplaceAll(m[1], "-", "_")] = m[2]
+	for _, option := range serveroptions.Split(out.String()) {
+		if name, value, valued := serveroptions.Cut(option); valued {
+			options[name] = value
+		}
 	}
 	return options, err
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // The kinds of objects.
@@ -33,7 +34,7 @@ func (o object) String() string {
 	return o.Schema + "." + o.Name
 }
 
-func (o object) identifier() string { return identifier(o.Schema) + "." + identifier(o.Name) }
+func (o object) identifier() string { return sqlquote.Name(o.Schema) + "." + sqlquote.Name(o.Name) }
 
 // compare gives the order of a comparison.
 func (o object) compare(p object) int {
@@ -79,7 +80,7 @@ func (s *server) listQuery(l nameList, schema string) (query, kind string) {
 	in := quote(schema)
 	switch l {
 	case listTablesAndViews: // MariaDB's information_schema would parse each table's definition
-		return s.pick("SHOW FULL TABLES FROM "+identifier(schema), selectVia("tbl")+"table_name, table_type FROM information_schema.tables WHERE table_schema="+in), kindTable
+		return s.pick("SHOW FULL TABLES FROM "+sqlquote.Name(schema), selectVia("tbl")+"table_name, table_type FROM information_schema.tables WHERE table_schema="+in), kindTable
 	case listNontransactional:
 		return selectVia("tbl") + "table_name, table_type" + nontransactionalTables + " AND table_schema=" + in, kindTable
 	case listTriggers:

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // The sizes of chunks, in rows.
@@ -60,7 +62,7 @@ func (t *table) from(where string) string {
 		from += " FOR SYSTEM_TIME ALL"
 	}
 	if t.keyed() {
-		from += " FORCE INDEX (" + identifier(t.key.index) + ")"
+		from += " FORCE INDEX (" + sqlquote.Name(t.key.index) + ")"
 	}
 	return from + " WHERE " + where
 }
@@ -85,7 +87,7 @@ func (t *table) border(ctx context.Context, s *server, after point, n int) (poin
 	if !t.keyed() {
 		return "", nil
 	}
-	columns := t.key.list(",", func(_ int, c column) string { return identifier(c.name) })
+	columns := t.key.list(",", func(_ int, c column) string { return sqlquote.Name(c.name) })
 	rows, err := s.rows(ctx, s.within(t.readLimit(),
 		fmt.Sprintf("SELECT %s FROM (SELECT %s%s%s LIMIT %d,1) border", t.key.expression(), columns, t.from(t.key.between(after, "")), t.key.order(), n-1)))
 	if err != nil || len(rows) == 0 {

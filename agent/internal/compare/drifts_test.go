@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // drift is an object, and a change that one server gets. In the statements, ~ is the object's name.
@@ -73,7 +74,7 @@ func (g *group) driftCases() []drift {
 }
 
 func (d drift) statements(script string) []string {
-	return strings.Split("USE drifts; "+strings.ReplaceAll(script, "~", identifier(d.name)), "; ")
+	return strings.Split("USE drifts; "+strings.ReplaceAll(script, "~", sqlquote.Name(d.name)), "; ")
 }
 
 // populate creates the objects of the drifts, and differences that do not count.

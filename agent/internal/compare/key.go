@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/clip"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // key is the leading columns of the index along which a table is divided. It need not be unique, and may have no column.
@@ -51,9 +52,9 @@ func (k key) expression() string {
 func (k key) order() string {
 	return " ORDER BY " + k.list(",", func(_ int, c column) string {
 		if c.descending {
-			return identifier(c.name) + " DESC"
+			return sqlquote.Name(c.name) + " DESC"
 		}
-		return identifier(c.name)
+		return sqlquote.Name(c.name)
 	})
 }
 
@@ -80,14 +81,14 @@ func (c column) literal(value string) string {
 
 func (c column) equals(value string, isNull bool) string {
 	if isNull {
-		return identifier(c.name) + " IS NULL"
+		return sqlquote.Name(c.name) + " IS NULL"
 	}
-	return identifier(c.name) + "=" + c.literal(value)
+	return sqlquote.Name(c.name) + "=" + c.literal(value)
 }
 
 // beyond is the condition for greater or for smaller values. NULL is the smallest.
 func (c column) beyond(value string, isNull, greater bool) (condition string) {
-	name := identifier(c.name)
+	name := sqlquote.Name(c.name)
 	switch at, err := strconv.Atoi(value); {
 	case isNull && greater:
 		return name + " IS NOT NULL"

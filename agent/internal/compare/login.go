@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/grants"
 )
 
 // Logins opens sessions. mysql.Accounts implements it.
@@ -26,12 +27,13 @@ func (s *server) open(ctx context.Context, logins Logins) (err error) {
 	if s.conn, s.end, err = logins.DialVerify(ctx, s.address); err == nil {
 		err = s.prepare(ctx)
 	}
-	var grants [][]string
+	var rows [][]string
 	if err == nil {
-		grants, err = s.rows(ctx, "SHOW GRANTS")
+		rows, err = s.rows(ctx, "SHOW GRANTS")
 	}
+	held := grants.Read(slices.Concat(rows...)...)
 	var fault string
-	switch lacks := lacking(grants, mysql.VerifyGrants(logins.Flavor())); {
+	switch lacks := slices.DeleteFunc(slices.Clone(mysql.VerifyGrants(logins.Flavor())), held.Everywhere); {
 	case isOneOf(err, refused):
 		fault = "is missing or locked, or the group's agents have different passwords (" + reason(err) + ")"
 	case err != nil:
@@ -49,22 +51,6 @@ func (s *server) open(ctx context.Context, logins Logins) (err error) {
 	}
 	return &obstacle{Server: s.address, Kind: api.ObstacleAccount,
 		Reason: fmt.Sprintf("the account %s %s. Run as root on the host of %s: %s", mysql.VerifyUser, fault, s.address, command)}
-}
-
-// lacking returns the privileges that SHOW GRANTS does not give for all databases. MySQL shows a partial revoke as REVOKE.
-func lacking(grants [][]string, needed []string) []string {
-	has := map[string]bool{}
-	for _, row := range grants {
-		verb, rest, _ := strings.Cut(row[0], " ")
-		list, on, _ := strings.Cut(rest, " ON ")
-		for _, privilege := range needed {
-			named := list == "ALL PRIVILEGES" || slices.Contains(strings.Split(list, ", "), privilege)
-			if named && (verb == "REVOKE" || strings.HasPrefix(on, "*.* ")) {
-				has[privilege] = verb == "GRANT"
-			}
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(needed), func(privilege string) bool { return has[privilege] })
 }
 
 // close ends the session. A server does not notice that during a statement, which would keep its metadata lock. So close kills it.

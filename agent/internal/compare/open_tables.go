@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/clip"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -141,7 +142,7 @@ func (o *Opener) fault(ctx context.Context, s *server, table object) (string, er
 		return o.damaged[table], nil
 	}
 	begin := time.Now()
-	err := s.exec(ctx, "SELECT 1 FROM "+identifier(table.Schema)+"."+identifier(table.Name)+" LIMIT 0")
+	err := s.exec(ctx, "SELECT 1 FROM "+sqlquote.Name(table.Schema)+"."+sqlquote.Name(table.Name)+" LIMIT 0")
 	if !wait.Sleep(ctx, time.Since(begin)) {
 		return "", ctx.Err()
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/clip"
+	"github.com/zerokeeper/zero/transport/sqlconn"
 )
 
 const (
@@ -125,25 +126,19 @@ func (s *server) each(ctx context.Context, query string, visit func(columns, row
 	took := time.Since(began)
 	s.fastest = min(cmp.Or(s.fastest, took), took)
 	s.statements++
-	defer rows.Close()
-	columns, err := rows.Columns()
-	values, targets, row := make([]sql.NullString, len(columns)), make([]any, len(columns)), make([]string, len(columns))
-	for i := range values {
-		targets[i] = &values[i]
-	}
-	for err == nil && rows.Next() {
-		if err = rows.Scan(targets...); err != nil {
-			break
-		}
-		for i, v := range values {
-			row[i] = v.String
-			if !v.Valid {
-				row[i] = null
+	var row []string
+	return s.failed(sqlconn.Each(rows, func(columns []string, values []sql.RawBytes) error {
+		row = row[:0]
+		for _, value := range values {
+			text := null
+			if value != nil {
+				text = string(value)
 			}
+			row = append(row, text)
 		}
 		visit(columns, row)
-	}
-	return s.failed(cmp.Or(err, rows.Err()))
+		return nil
+	}))
 }
 
 func (s *server) failed(err error) error {
@@ -229,8 +224,6 @@ func sidesOf[T comparable](servers []*server, values []T) (sides [][]string) {
 	}
 	return sides
 }
-
-func identifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
 // quote needs NO_BACKSLASH_ESCAPES.
 func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // class says how a column's values are read and written in SQL.
@@ -54,16 +56,16 @@ func classOf(dataType, charset string) class {
 func (c column) value() string {
 	switch c.class {
 	case numbered:
-		return "CAST(" + identifier(c.name) + " AS UNSIGNED)"
+		return "CAST(" + sqlquote.Name(c.name) + " AS UNSIGNED)"
 	case float:
 		if c.mysql {
-			return "CAST(" + identifier(c.name) + "*1e0 AS JSON)"
+			return "CAST(" + sqlquote.Name(c.name) + "*1e0 AS JSON)"
 		}
-		return identifier(c.name) + "*1e0"
+		return sqlquote.Name(c.name) + "*1e0"
 	case periodEnd: // a current row has the greatest TIMESTAMP, which MariaDB 11.5 has raised
-		return strings.ReplaceAll("IF(UNIX_TIMESTAMP(~) IN (2147483647.999999, 4294967295.999999), 0, UNIX_TIMESTAMP(~))", "~", identifier(c.name))
+		return strings.ReplaceAll("IF(UNIX_TIMESTAMP(~) IN (2147483647.999999, 4294967295.999999), 0, UNIX_TIMESTAMP(~))", "~", sqlquote.Name(c.name))
 	default:
-		return identifier(c.name)
+		return sqlquote.Name(c.name)
 	}
 }
 
@@ -136,11 +138,11 @@ func (t *table) readColumns(ctx context.Context, s *server, where string) error 
 		t.printed = append(t.printed, part{"the collation of column " + c.name, c.collation})
 		if !s.mysql && strings.HasSuffix(r[1], "char") && lossyLiteral.MatchString(r[8]) {
 			// DEFAULT() needs a row, which COUNT(*) gives even an empty table.
-			exact, err := s.row(ctx, "SELECT HEX(DEFAULT("+identifier(c.name)+")) FROM (SELECT "+identifier(c.name)+", COUNT(*) FROM "+t.name+" WHERE FALSE) one")
+			exact, err := s.row(ctx, "SELECT HEX(DEFAULT("+sqlquote.Name(c.name)+")) FROM (SELECT "+sqlquote.Name(c.name)+", COUNT(*) FROM "+t.name+" WHERE FALSE) one")
 			if err != nil {
 				return err
 			}
-			t.printed = append(t.printed, part{identifier(c.name), exact[0]})
+			t.printed = append(t.printed, part{sqlquote.Name(c.name), exact[0]})
 		}
 		period := r[7] == "ROW START" || r[7] == "ROW END"
 		hiddenPeriod = hiddenPeriod && !period

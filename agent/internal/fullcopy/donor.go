@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/transport/sqlconn"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -36,18 +37,13 @@ func openDonor(login mariabackup.Login) (donor, error) {
 	if err != nil {
 		return donor{}, fmt.Errorf("read password of %s: %w", login.User, err)
 	}
-	cfg := driver.NewConfig()
-	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.Logger = login.User, password, "unix", login.Socket, &driver.NopLogger{}
-	cfg.Timeout = askTimeout
-	cfg.InterpolateParams = true
+	cfg := sqlconn.Config(login.User, password, login.Socket, login.Address)
+	cfg.Timeout, cfg.InterpolateParams = askTimeout, true
 	if login.Socket == "" {
-		cfg.Net, cfg.Addr, cfg.TLSConfig = "tcp", login.Address, "preferred"
+		cfg.TLSConfig = "preferred"
 	}
-	connector, err := driver.NewConnector(cfg)
-	if err != nil {
-		return donor{}, err
-	}
-	return donor{sql.OpenDB(connector)}, nil
+	db, err := sqlconn.Open(cfg)
+	return donor{db}, err
 }
 
 func (d donor) ask(ctx context.Context, limit time.Duration, f func(context.Context, *sql.Conn) error) error {

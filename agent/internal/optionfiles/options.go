@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/series"
+	"github.com/zerokeeper/zero/transport/serveroptions"
 )
 
 // Start is how a server would start now.
@@ -55,7 +56,7 @@ func printDefaults(ctx context.Context, path string, args []string) ([]string, e
 		}
 	}
 	out, err := run(ctx, path, append(files, "--print-defaults")...)
-	return append(strings.Fields(out), args...), err
+	return append(serveroptions.Split(out), args...), err
 }
 
 // refusesFiles reports whether printDefaults has failed because of the option files. A program that fails without them too,
@@ -124,7 +125,7 @@ func unreachable(options []string, address string) []string {
 	}
 	var bound string
 	for _, option := range options {
-		if name, value, _ := strings.Cut(option, "="); strings.ReplaceAll(name, "_", "-") == "--bind-address" {
+		if name, value, _ := serveroptions.Cut(option); name == "bind_address" {
 			bound = value
 		}
 	}
@@ -144,11 +145,10 @@ func isOn(options []string, names ...string) bool {
 func lastValue(options []string, names ...string) string {
 	last := "off"
 	for _, option := range options {
-		given, value, valued := strings.Cut(strings.ToLower(option), "=")
-		given = strings.Replace(strings.ReplaceAll(given, "-", "_"), "__loose_", "__", 1)
+		given, value, valued := serveroptions.Cut(strings.ToLower(option))
 		for _, name := range names {
-			sets := given == "__"+name || given == "__enable_"+name
-			negates := given == "__skip_"+name || given == "__disable_"+name
+			sets := given == name || given == "enable_"+name
+			negates := given == "skip_"+name || given == "disable_"+name
 			switch {
 			case sets && valued:
 				last = value

@@ -116,7 +116,7 @@ func Harmless(options []string) (kept []string) {
 		given, dashed := strings.CutPrefix(given, "--")
 		name, listed := tuning.Name(given)
 		_, switched := tuning.Name(modifier.ReplaceAllString(name, ""))
-		whole := i+1 == len(options) || options[i+1] == "" || strings.HasPrefix(options[i+1], "-")
+		whole := !strings.ContainsAny(value, " \t\n") && (i+1 == len(options) || options[i+1] == "" || strings.HasPrefix(options[i+1], "-"))
 		pathless := !strings.ContainsAny(value, "/~") && !strings.Contains(value, "..")
 		if dashed && whole && (listed || switched || valued && pathless && ofServer.MatchString(name)) {
 			kept = append(kept, option)

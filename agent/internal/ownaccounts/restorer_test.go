@@ -123,7 +123,7 @@ func accountsReturn(t *testing.T, programs testkit.Programs, args ...string) {
 		t.Helper()
 		for _, statement := range statements {
 			ok(t, source.Exec(ctx, statement))
-			undoOrAccept(statement)
+			settle(statement)
 		}
 	}
 	run("CREATE USER zero_agent@localhost IDENTIFIED BY 'theirs'",
@@ -174,7 +174,7 @@ func accountsReturn(t *testing.T, programs testkit.Programs, args ...string) {
 	ok(t, replica.Exec(ctx, mysql.Unlogged(mysql.Flavor(replica.Flavor()), "GRANT PROCESS ON *.* TO zero_probe")))
 	replica.want, err = replica.restorer.read(ctx)
 	ok(t, err)
-	undoOrAccept("a local change")
+	settle("a local change")
 
 	// The next process undoes what happened while no agent ran.
 	primary.restorer.hangUp()
@@ -184,7 +184,7 @@ func accountsReturn(t *testing.T, programs testkit.Programs, args ...string) {
 		return count == "0"
 	})
 	primary.restorer = New(cfg)
-	undoOrAccept("a new process")
+	settle("a new process")
 	ok(t, mysql.DBA{User: "zero_agent", Password: password("a2")}.Try(ctx, cfg.Database))
 	if fenced, err := primary.Value(ctx, "SELECT @@"+primary.Pick("read_only", "super_read_only")); fenced != "1" && fenced != "ON" {
 		t.Errorf("the fence is gone (%v)", err)

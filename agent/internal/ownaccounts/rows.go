@@ -3,12 +3,13 @@ package ownaccounts
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/sqlconn"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // grantTables have the columns User and Host. The first has the accounts themselves.
@@ -66,37 +67,31 @@ func readTable(ctx context.Context, conn *sql.Conn, table, users string) (list [
 	if err != nil {
 		return nil, err
 	}
-	defer rows.Close()
-	columns, err := rows.Columns()
-	values, into := make([]sql.NullString, len(columns)), make([]any, len(columns))
-	for i := range values {
-		into[i] = &values[i]
-	}
-	for err == nil && rows.Next() {
-		err = rows.Scan(into...)
+	err = sqlconn.Each(rows, func(columns []string, values []sql.RawBytes) error {
 		list = append(list, rowOf(table, columns, values))
-	}
-	return list, errors.Join(err, rows.Err())
+		return nil
+	})
+	return list, err
 }
 
-func rowOf(table string, columns []string, values []sql.NullString) grantRow {
+func rowOf(table string, columns []string, values []sql.RawBytes) grantRow {
 	r := grantRow{Table: table}
 	var key, all []string
 	for i, column := range columns {
 		value := "NULL"
-		if values[i].Valid {
-			value = literal(values[i].String)
+		if values[i] != nil {
+			value = literal(string(values[i]))
 		}
-		pair := "`" + strings.ReplaceAll(column, "`", "``") + "`=" + value
+		pair := sqlquote.Name(column) + "=" + value
 		all = append(all, pair)
 		if slices.Contains(keyColumns, column) {
 			key = append(key, pair)
 		}
 		switch strings.ToLower(column) {
 		case "user":
-			r.Account.User = values[i].String
+			r.Account.User = string(values[i])
 		case "host":
-			r.Account.Host = values[i].String
+			r.Account.Host = string(values[i])
 		}
 	}
 	r.Key, r.Values = strings.Join(key, " AND "), strings.Join(all, ", ")

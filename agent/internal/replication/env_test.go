@@ -60,6 +60,6 @@ func (fakeDatabase) SaveErrant(context.Context, string, string) (string, error) 
 func (fakeDatabase) SetAtStart(context.Context) (gtid.Set, error) { return gtid.Set{}, nil }
 func (fakeDatabase) Crashed(context.Context) (bool, error)        { return true, nil }
 
-func (s *scene) follower(t *testing.T, db database) *Follower {
+func (s *scene) follower(t *testing.T, db fakeDatabase) *Follower {
 	return &Follower{Env: s.env(), Database: db, Restarts: &Restarts{Env: s.env(), Database: db, Memory: s, Dir: t.TempDir()}}
 }

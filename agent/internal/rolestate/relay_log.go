@@ -1,7 +1,6 @@
 package rolestate
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -10,16 +9,14 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/internal/atrest"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
 // A Stop event has only a header, and a checksum if the server writes those.
 const (
 	stopEvent      = 3
-	eventHeader    = 19
 	eventChecksum  = 4
-	eventTypeAt    = 4
-	eventLengthAt  = 9
-	longestStopLen = eventHeader + eventChecksum
+	longestStopLen = binlogevent.HeaderSize + eventChecksum
 )
 
 // syncRelayLog syncs the files base.NUMBER, and returns the newest.
@@ -78,7 +75,7 @@ func closedByShutdown(path, keyring string) error {
 	}
 	for _, event := range [][]byte{tail, tail[eventChecksum:]} {
 		// MariaDB encrypts the type, but no other event is so short.
-		if (event[eventTypeAt] == stopEvent || f.EventsEncrypted()) && int(binary.LittleEndian.Uint32(event[eventLengthAt:])) == len(event) {
+		if h := binlogevent.HeaderOf(event); (h.Type == stopEvent || f.EventsEncrypted()) && int(h.Size) == len(event) {
 			return nil
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/internal/upstream"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // Accounts are copied as rows. Statements would fail on a grant for a dropped table, or on a provider's own privilege.
@@ -41,7 +42,7 @@ func (l *loader) findSystemTables(ctx context.Context) error {
 	for _, c := range own {
 		columns := l.system[c["tab"]]
 		if slices.ContainsFunc(theirs, func(t record) bool { return t["tab"] == c["tab"] && t["col"] == c["col"] }) {
-			columns = append(columns, quote(c["col"]))
+			columns = append(columns, sqlquote.Name(c["col"]))
 		}
 		l.system[c["tab"]] = columns
 	}

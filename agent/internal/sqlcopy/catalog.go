@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/backup/dump"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // object is a database, or something in one.
@@ -23,9 +24,9 @@ func (o object) String() string { return "the " + strings.ToLower(o.kind) + " " 
 
 func (o object) quoted() string {
 	if o.Table == "" {
-		return quote(o.Database)
+		return sqlquote.Name(o.Database)
 	}
-	return quote(o.Database) + "." + quote(o.Table)
+	return sqlquote.Name(o.Database) + "." + sqlquote.Name(o.Table)
 }
 
 // counter matches the only part of a table's definition that an INSERT changes.

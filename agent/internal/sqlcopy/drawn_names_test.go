@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // namedObjects has a word in braces for each name.
@@ -68,7 +70,7 @@ func (d *drawing) copyNamed(part func() string) {
 			names[object] = fmt.Sprintf("%s%02dx%s", part(), number, part())
 		}
 		d.unprintable = d.unprintable || d.from.Pick("", "mysql") != "" && strings.Contains(names[object], "\\\n")
-		return quote(names[object])
+		return sqlquote.Name(names[object])
 	}
 	spell := func(templates []string) (statements []string) {
 		for _, text := range templates {

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/dump"
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // drawing is a drawn database at the source. Moving in and restoring tables share the dump, so it is copied in both ways.
@@ -68,12 +69,14 @@ func (d *drawing) exec(s *testkit.Server, statements ...string) {
 	must(d.t, d.visit(s, func(ctx context.Context, conn *sql.Conn) error { return child.Exec(ctx, conn, statements...) }))
 }
 
-func (d *drawing) drop(s *testkit.Server) { d.exec(s, "DROP DATABASE IF EXISTS "+quote(d.database)) }
+func (d *drawing) drop(s *testkit.Server) {
+	d.exec(s, "DROP DATABASE IF EXISTS "+sqlquote.Name(d.database))
+}
 
 // answers has a line for each row of the probes.
 func (d *drawing) answers(s *testkit.Server) (lines []string, _ error) {
 	err := d.visit(s, func(ctx context.Context, conn *sql.Conn) error {
-		for _, probe := range append([]string{"USE " + quote(d.database)}, d.probes...) {
+		for _, probe := range append([]string{"USE " + sqlquote.Name(d.database)}, d.probes...) {
 			rows, err := child.Query(ctx, conn, probe)
 			if err != nil {
 				return err
@@ -124,7 +127,7 @@ func (d *drawing) copyInEveryWay() {
 		typed, err := dump.ParseName(name.String())
 		must(d.t, err)
 		must(d.t, d.load(dump.Selection{Source: typed, As: dump.Name{Database: d.database, Table: "beside"}}))
-		d.exec(d.to, "USE "+quote(d.database), "SET foreign_key_checks=0", "DROP TABLE beside, "+quote(table))
+		d.exec(d.to, "USE "+sqlquote.Name(d.database), "SET foreign_key_checks=0", "DROP TABLE beside, "+sqlquote.Name(table))
 		judge("a table's restore", d.load(dump.Selection{Source: typed, As: name}))
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 const drawnRows = 40
@@ -36,8 +38,8 @@ func (r rig) drawnValues(t *testing.T) {
 func (d *drawing) fill(table string, v values) []string {
 	var columns, rows []string
 	for _, kind := range v.types {
-		columns = append(columns, quote(kind)+" "+kind+" NULL")
-		d.probe(table, quote(kind), kind)
+		columns = append(columns, sqlquote.Name(kind)+" "+kind+" NULL")
+		d.probe(table, sqlquote.Name(kind), kind)
 	}
 	all := append([]string{"NULL"}, v.edges...)
 	for range drawnRows {

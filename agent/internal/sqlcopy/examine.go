@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/internal/omittedtables"
+	"github.com/zerokeeper/zero/transport/grants"
 	"github.com/zerokeeper/zero/transport/site"
 )
 
@@ -19,11 +19,6 @@ const notSystem = " NOT IN ('mysql', 'sys', 'information_schema', 'performance_s
 
 // needed are the global privileges without which the source hides objects or waiting statements, and reports no error.
 var needed = []string{"SELECT", "SHOW VIEW", "TRIGGER", "EVENT", "PROCESS"}
-
-var (
-	globalGrant   = regexp.MustCompile(`^GRANT ([A-Z_, ]+) ON \*\.\* TO `)
-	partialRevoke = regexp.MustCompile("^REVOKE ([A-Z_, ]+) ON `(.+)`\\.\\* FROM ")
-)
 
 // Plan describes a source that can be copied. The sizes are the source's estimates.
 type Plan struct {
@@ -43,11 +38,11 @@ func Examine(ctx context.Context, source site.Source, mysql bool, options map[st
 	if s.mysql != mysql {
 		return p, fmt.Errorf("the source runs %s, and this server does not: set up this site with %[1]s", s.pick("MariaDB", "MySQL"))
 	}
-	grants, err := s.list(ctx, "SHOW GRANTS")
+	lines, err := s.list(ctx, "SHOW GRANTS")
 	if err != nil {
 		return p, err
 	}
-	if err := errors.Join(checkGrants(source.User, grants), s.checkOptions(ctx, options), s.checkEngines(ctx)); err != nil {
+	if err := errors.Join(checkGrants(source.User, lines), s.checkOptions(ctx, options), s.checkEngines(ctx)); err != nil {
 		return p, err
 	}
 	sizes, err := s.query(ctx, "SELECT IFNULL(SUM(data_length), 0) AS data, IFNULL(SUM(data_length + index_length), 0) AS disk "+
@@ -67,31 +62,22 @@ func CheckAccount(ctx context.Context, source site.Source) error {
 		return err
 	}
 	defer s.End()
-	grants, err := s.list(ctx, "SHOW GRANTS")
-	return cmp.Or(err, checkGrants(source.User, grants))
+	lines, err := s.list(ctx, "SHOW GRANTS")
+	return cmp.Or(err, checkGrants(source.User, lines))
 }
 
 // checkGrants reads the lines of SHOW GRANTS, which include those of the session's roles.
-func checkGrants(user string, grants []string) error {
-	lacks := slices.Clone(needed)
-	for _, line := range grants {
-		if m := globalGrant.FindStringSubmatch(line); m != nil {
-			lacks = slices.DeleteFunc(lacks, among(m[1]))
-		}
-		if m := partialRevoke.FindStringSubmatch(line); m != nil && m[2] != "mysql" && m[2] != "sys" && slices.ContainsFunc(needed, among(m[1])) {
-			return fmt.Errorf("a partial revoke hides parts of the database %s from %s: at the source, grant it SELECT, SHOW VIEW, TRIGGER, EVENT there", m[2], user)
+func checkGrants(user string, lines []string) error {
+	held := slices.DeleteFunc(grants.Read(lines...), func(g grants.Grant) bool { return g.Database() == "mysql" || g.Database() == "sys" })
+	for _, g := range held {
+		if g.Revoked && (g.Privilege == "ALL PRIVILEGES" || slices.Contains(needed, g.Privilege)) {
+			return fmt.Errorf("a partial revoke hides parts of the database %s from %s: at the source, grant it SELECT, SHOW VIEW, TRIGGER, EVENT there", g.Database(), user)
 		}
 	}
-	if len(lacks) > 0 {
+	if lacks := slices.DeleteFunc(slices.Clone(needed), held.Everywhere); len(lacks) > 0 {
 		return fmt.Errorf("%s cannot see all that a dump needs: at the source, grant it %s ON *.*", user, strings.Join(lacks, ", "))
 	}
 	return nil
-}
-
-func among(privileges string) func(string) bool {
-	return func(one string) bool {
-		return privileges == "ALL PRIVILEGES" || slices.Contains(strings.Split(privileges, ", "), one)
-	}
 }
 
 // checkOptions compares the settings that decide what names and grants mean, and demands a position.

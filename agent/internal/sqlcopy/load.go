@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/dump"
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // Copy describes what Load has written.
@@ -118,7 +119,7 @@ func (l *loader) createAll(ctx context.Context, objects []object) error {
 func (l *loader) create(ctx context.Context, o object) error {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
-	use := "USE " + quote(o.Database)
+	use := "USE " + sqlquote.Name(o.Database)
 	switch o.kind {
 	case "DATABASE":
 		return child.Exec(ctx, l.to, o.text)
@@ -143,11 +144,11 @@ func (l *loader) create(ctx context.Context, o object) error {
 		return l.mirror.Define(ctx, o.text, o.shown)
 	}
 	// A program's variables have the collation that its database had at its creation.
-	alter := "ALTER DATABASE " + quote(o.Database) + " COLLATE "
-	if err := child.Exec(ctx, l.to, alter+quote(then)); err != nil {
+	alter := "ALTER DATABASE " + sqlquote.Name(o.Database) + " COLLATE "
+	if err := child.Exec(ctx, l.to, alter+sqlquote.Name(then)); err != nil {
 		return err
 	}
-	return cmp.Or(l.mirror.Define(ctx, o.text, o.shown), child.Exec(ctx, l.to, alter+quote(now)))
+	return cmp.Or(l.mirror.Define(ctx, o.text, o.shown), child.Exec(ctx, l.to, alter+sqlquote.Name(now)))
 }
 
 // createViews repeats the refused views for as long as others succeed, because a view may read views of any database.

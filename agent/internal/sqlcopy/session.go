@@ -81,5 +81,3 @@ func (s session) value(ctx context.Context, query string) (string, error) {
 	values, err := s.list(ctx, query)
 	return strings.Join(values, ""), err
 }
-
-func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/resolve"
 	"github.com/zerokeeper/zero/transport/site"
+	"github.com/zerokeeper/zero/transport/sqlconn"
 )
 
 // loginTimeout bounds the login at one address.
@@ -88,23 +89,20 @@ func dialAt(ctx context.Context, source site.Source, address string, tune []func
 	if err != nil {
 		return nil, err
 	}
-	cfg := driver.NewConfig()
-	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd = "tcp", address, source.User, source.Password
+	cfg := sqlconn.Config(source.User, source.Password, "", address)
 	cfg.DialFunc = resolve.Dialer{}.DialContext
 	cfg.InterpolateParams = true
 	cfg.ConnectionAttributes = "program_name:zeroagent"
-	cfg.Logger = &driver.NopLogger{} // the caller gets the errors
 	cfg.TLS = tlsFor(source, host)
 	for _, change := range tune {
 		change(cfg)
 	}
-	connector, err := driver.NewConnector(cfg)
+	db, err := sqlconn.Open(cfg)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	db := sql.OpenDB(connector)
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		_ = db.Close() // nothing is open

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // listEvents names the enabled events of an outside source. A replica cannot tell them from those that the DBA has disabled.
@@ -45,16 +46,15 @@ func (i *inspection) listEnabling(ctx context.Context) error {
 		return nil
 	}
 	list, err := i.source.rows(ctx, "SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, DEFINER AS definer FROM information_schema.EVENTS WHERE STATUS <> 'ENABLED' ORDER BY 1, 2")
-	quote := func(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 	for _, r := range list {
 		if !slices.Contains(i.order.Enable, r["db"]+"."+r["name"]) {
 			continue
 		}
-		definer := quote(strings.TrimSuffix(r["definer"], "@")) // a role has no host
+		definer := sqlquote.Name(strings.TrimSuffix(r["definer"], "@")) // a role has no host
 		if at := strings.LastIndexByte(r["definer"], '@'); at >= 0 && at < len(r["definer"])-1 {
-			definer = quote(r["definer"][:at]) + "@" + quote(r["definer"][at+1:])
+			definer = sqlquote.Name(r["definer"][:at]) + "@" + sqlquote.Name(r["definer"][at+1:])
 		}
-		i.Enable = append(i.Enable, "ALTER DEFINER = "+definer+" EVENT "+quote(r["db"])+"."+quote(r["name"])+" ENABLE")
+		i.Enable = append(i.Enable, "ALTER DEFINER = "+definer+" EVENT "+sqlquote.Name(r["db"])+"."+sqlquote.Name(r["name"])+" ENABLE")
 	}
 	return err
 }

@@ -3,11 +3,12 @@ package upstream
 import (
 	"cmp"
 	"context"
+	"maps"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/grants"
 	"github.com/zerokeeper/zero/transport/series"
 )
 
@@ -75,25 +76,17 @@ func (i *inspection) logsReplicated() bool {
 	return i.theirs.on("log_slave_updates") || i.theirs.on("log_replica_updates")
 }
 
-var globalGrant = regexp.MustCompile(`^GRANT ([A-Z_, ]+) ON \*\.\* TO `)
-
-// checkGrants reads SHOW GRANTS, which includes the active roles. Its lines hold a password's hash.
 func (i *inspection) checkGrants(ctx context.Context) error {
 	list, err := i.source.rows(ctx, "SHOW GRANTS")
 	if err != nil {
 		return err
 	}
-	var held []string
+	var held grants.List
 	for _, r := range list {
-		for _, line := range r {
-			if m := globalGrant.FindStringSubmatch(line); m != nil {
-				held = append(held, strings.Split(m[1], ", ")...)
-			}
-		}
+		held = append(held, grants.Read(slices.Collect(maps.Values(r))...)...)
 	}
-	has := func(privilege string) bool { return slices.Contains(held, privilege) }
-	monitors := has("REPLICATION CLIENT") || has("BINLOG MONITOR")
-	if !has("ALL PRIVILEGES") && !(has("REPLICATION SLAVE") && monitors) {
+	monitors := held.Everywhere("REPLICATION CLIENT") || held.Everywhere("BINLOG MONITOR")
+	if !held.Everywhere("REPLICATION SLAVE") || !monitors {
 		i.refuse("does not let %s replicate: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* to that account", i.order.Source.User)
 	}
 	return nil

@@ -2,8 +2,6 @@ package upstream
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"net"
 	"net/netip"
 	"strings"
@@ -11,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/resolve"
+	"github.com/zerokeeper/zero/transport/sqlconn"
 	"github.com/zerokeeper/zero/transport/survey"
 )
 
@@ -76,27 +75,10 @@ func addressesOf(ctx context.Context, proxies []string) (list []netip.Addr) {
 }
 
 // table is survey.Server.Query.
-func (c *Conn) table(ctx context.Context, statement string) (table [][]string, _ error) {
-	if _, err := c.ExecContext(ctx, "SET sql_mode = '', sql_big_selects = 1, sql_select_limit = 18446744073709551615 /*M! , max_statement_time = 0 */ /*!80000 , max_execution_time = 0 */"); err != nil {
+func (c *Conn) table(ctx context.Context, statement string) ([][]string, error) {
+	if _, err := c.ExecContext(ctx, "SET sql_mode = '', "+sqlconn.NoLimits); err != nil {
 		return nil, err
 	}
-	rows, err := c.QueryContext(ctx, statement)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	columns, err := rows.Columns()
-	values := make([]any, len(columns))
-	for n := range values {
-		values[n] = new(sql.NullString)
-	}
-	for err == nil && rows.Next() {
-		err = rows.Scan(values...)
-		texts := make([]string, len(values))
-		for n, value := range values {
-			texts[n] = value.(*sql.NullString).String
-		}
-		table = append(table, texts)
-	}
-	return table, errors.Join(err, rows.Err())
+	_, table, err := sqlconn.Table(ctx, c.Conn, statement)
+	return table, err
 }

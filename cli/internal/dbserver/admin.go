@@ -12,6 +12,8 @@ import (
 	"time"
 
 	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/transport/sqlconn"
 )
 
 // sessionTimeout bounds one session of the administrator.
@@ -59,12 +61,10 @@ type session struct{ conn *sql.Conn }
 
 // connect calls use with a session that ends after timeout at the latest.
 func connect(ctx context.Context, cfg *driver.Config, timeout time.Duration, use func(context.Context, session) error) error {
-	cfg.Logger = &driver.NopLogger{}
-	connector, err := driver.NewConnector(cfg)
+	db, err := sqlconn.Open(cfg)
 	if err != nil {
 		return err
 	}
-	db := sql.OpenDB(connector)
 	defer db.Close()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -77,8 +77,8 @@ func connect(ctx context.Context, cfg *driver.Config, timeout time.Duration, use
 }
 
 func (a Admin) config() *driver.Config {
-	cfg := driver.NewConfig()
-	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd, cfg.MultiStatements = "unix", a.Socket, a.User, a.Password, true
+	cfg := sqlconn.Config(a.User, a.Password, a.Socket, "")
+	cfg.Net, cfg.MultiStatements = "unix", true // never TCP, even without a socket
 	return cfg
 }
 
@@ -123,9 +123,9 @@ func (a Admin) query(ctx context.Context, statements ...string) (results [][]row
 // table returns the rows of a query that may take long, by position.
 func (a Admin) table(ctx context.Context, statement string) (rows [][]string, _ error) {
 	err := connect(ctx, a.config(), dictionaryTimeout, func(ctx context.Context, s session) error {
-		_, err := s.conn.ExecContext(ctx, "SET sql_mode = '', sql_big_selects = 1 /*M! , max_statement_time = 0 */ /*!80000 , max_execution_time = 0 */")
+		_, err := s.conn.ExecContext(ctx, "SET sql_mode = '', "+sqlconn.NoLimits)
 		if err == nil {
-			_, rows, err = s.table(ctx, statement)
+			_, rows, err = sqlconn.Table(ctx, s.conn, statement)
 		}
 		return err
 	})
@@ -133,7 +133,7 @@ func (a Admin) table(ctx context.Context, statement string) (rows [][]string, _ 
 }
 
 func (s session) query(ctx context.Context, statement string) (result []row, _ error) {
-	columns, rows, err := s.table(ctx, statement)
+	columns, rows, err := sqlconn.Table(ctx, s.conn, statement)
 	for _, values := range rows {
 		r := row{}
 		for i, column := range columns {
@@ -142,30 +142,4 @@ func (s session) query(ctx context.Context, statement string) (result []row, _ e
 		result = append(result, r)
 	}
 	return result, err
-}
-
-func (s session) table(ctx context.Context, statement string) (columns []string, result [][]string, _ error) {
-	rows, err := s.conn.QueryContext(ctx, statement)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer rows.Close()
-	if columns, err = rows.Columns(); err != nil {
-		return nil, nil, err
-	}
-	values, targets := make([]sql.NullString, len(columns)), make([]any, len(columns))
-	for i := range values {
-		targets[i] = &values[i]
-	}
-	for rows.Next() {
-		if err := rows.Scan(targets...); err != nil {
-			return nil, nil, err
-		}
-		texts := make([]string, len(values))
-		for i, value := range values {
-			texts[i] = value.String
-		}
-		result = append(result, texts)
-	}
-	return columns, result, rows.Err()
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 const listEnabledEvents = "SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, DEFINER AS definer, SQL_MODE AS mode, CHARACTER_SET_CLIENT AS cs, " +
@@ -47,13 +48,12 @@ func (a Admin) DisableEvents(ctx context.Context, f Facts) (names []string, _ er
 
 // disableEvent restates what ALTER EVENT otherwise takes from the session.
 func (a Admin) disableEvent(ctx context.Context, f Facts, event row) error {
-	quote := func(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 	at := strings.LastIndexByte(event["definer"], '@')
-	definer := quote(event["definer"][:max(at, 0)])
+	definer := sqlquote.Name(event["definer"][:max(at, 0)])
 	if host := event["definer"][at+1:]; host != "" { // a role has none
-		definer += "@" + quote(host)
+		definer += "@" + sqlquote.Name(host)
 	}
-	alter := fmt.Sprintf("ALTER DEFINER = %s EVENT %s.%s %s", definer, quote(event["db"]), quote(event["name"]), f.disabledStatus())
+	alter := fmt.Sprintf("ALTER DEFINER = %s EVENT %s.%s %s", definer, sqlquote.Name(event["db"]), sqlquote.Name(event["name"]), f.disabledStatus())
 	encoded, err := a.query(ctx, fmt.Sprintf("SELECT CAST(CONVERT(_utf8mb4 X'%x' USING %s) AS BINARY) AS text", alter, event["cs"]))
 	if err != nil {
 		return err

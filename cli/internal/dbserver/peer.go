@@ -10,9 +10,8 @@ import (
 	"strings"
 	"time"
 
-	driver "github.com/go-sql-driver/mysql"
-
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/sqlconn"
 )
 
 // visitTimeout bounds the login and the queries of one Visit.
@@ -33,8 +32,7 @@ func Visit(ctx context.Context, address, probePassword string) (Peer, error) {
 
 func visitAs(ctx context.Context, address, user, password string, needTLS bool) (Peer, error) {
 	p := Peer{Address: address}
-	cfg := driver.NewConfig()
-	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd = "tcp", address, user, password
+	cfg := sqlconn.Config(user, password, "", address)
 	cfg.AllowFallbackToPlaintext = !needTLS
 	cfg.TLS = &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error {
 		p.Certificate = s.PeerCertificates[0] // Authority.Protection judges it

@@ -44,20 +44,20 @@ var (
 
 func classify(s *tokens) target {
 	switch verb, second := s.at(0), s.at(1); {
-	case verb.is("INSERT", "REPLACE", "UPDATE", "DELETE", "TRUNCATE"):
+	case verb.Is("INSERT", "REPLACE", "UPDATE", "DELETE", "TRUNCATE"):
 		return named(s, 1)
-	case verb.is("CREATE", "ALTER", "DROP", "RENAME"):
+	case verb.Is("CREATE", "ALTER", "DROP", "RENAME"):
 		return classifyDDL(s)
-	case verb.is("GRANT", "REVOKE"), verb.is("SET") && second.is("PASSWORD", "DEFAULT", "ROLE"):
+	case verb.Is("GRANT", "REVOKE"), verb.Is("SET") && second.Is("PASSWORD", "DEFAULT", "ROLE"):
 		return target{class: onAccounts}
-	case verb.is("SET"):
+	case verb.Is("SET"):
 		return target{class: setsVariables}
-	case verb.is("USE"):
+	case verb.Is("USE"):
 		return target{class: usesDatabase, database: second.value()}
-	case verb.is("LOCK", "UNLOCK"):
+	case verb.Is("LOCK", "UNLOCK"):
 		return target{class: onLocks}
-	case verb.is("CHANGE", "STOP", "RESET", "PURGE", "FLUSH", "INSTALL", "UNINSTALL", "SHUTDOWN", "RESTART", "CLONE"),
-		verb.is("START") && !second.is("TRANSACTION"):
+	case verb.Is("CHANGE", "STOP", "RESET", "PURGE", "FLUSH", "INSTALL", "UNINSTALL", "SHUTDOWN", "RESTART", "CLONE"),
+		verb.Is("START") && !second.Is("TRANSACTION"):
 		return target{class: onServer}
 	}
 	return target{}
@@ -65,21 +65,21 @@ func classify(s *tokens) target {
 
 func classifyDDL(s *tokens) target {
 	i := s.find(1, objects...)
-	for s.has(i) && s.at(i-1).is("=", "@") { // a definer without quotes
+	for s.has(i) && s.at(i-1).Is("=", "@") { // a definer without quotes
 		i = s.find(i+1, objects...)
 	}
 	t := named(s, i+1)
 	t.object = s.at(i)
 	switch {
-	case t.object.is("USER", "ROLE"):
+	case t.object.Is("USER", "ROLE"):
 		t.class = onAccounts
-	case t.object.is("SERVER", "INSTANCE"):
+	case t.object.Is("SERVER", "INSTANCE"):
 		t.class = onServer
-	case t.object.is("TABLESPACE", ""):
+	case t.object.Is("TABLESPACE", ""):
 		t.class = onOther
-	case t.object.is("INDEX"):
+	case t.object.Is("INDEX"):
 		return named(s, s.find(i, "ON")+1)
-	case t.object.is("DATABASE", "SCHEMA") && !s.at(i+1).is("DEFAULT", "CHARACTER", "CHARSET", "COLLATE"):
+	case t.object.Is("DATABASE", "SCHEMA") && !s.at(i+1).Is("DEFAULT", "CHARACTER", "CHARSET", "COLLATE"):
 		t.class, t.database, t.name = onDatabase, t.name, ""
 	}
 	return t
@@ -87,7 +87,7 @@ func classifyDDL(s *tokens) target {
 
 func named(s *tokens, i int) target {
 	i = s.skip(i, beforeName...)
-	if s.at(i + 1).is(".") {
+	if s.at(i + 1).Is(".") {
 		return target{class: onObject, database: s.at(i).value(), name: s.at(i + 2).value()}
 	}
 	return target{class: onObject, name: s.at(i).value()}
@@ -97,14 +97,14 @@ func named(s *tokens, i int) target {
 func namesOwnAccount(s *tokens) bool {
 	for i := 1; s.has(i); i++ {
 		name := s.at(i).value()
-		ofZero := strings.HasPrefix(name, "zero_") && !s.at(i+1).is(".") && !s.at(i-1).is("BY", ".")
-		root := name == "root" && s.at(i+1).is("@") && s.at(i+2).value() == "localhost"
-		itself := s.at(i).is("CURRENT_USER") || s.at(i).is("USER") && s.at(i+1).is("(")
+		ofZero := strings.HasPrefix(name, "zero_") && !s.at(i+1).Is(".") && !s.at(i-1).Is("BY", ".")
+		root := name == "root" && s.at(i+1).Is("@") && s.at(i+2).value() == "localhost"
+		itself := s.at(i).Is("CURRENT_USER") || s.at(i).Is("USER") && s.at(i+1).Is("(")
 		if ofZero || root || itself {
 			return true
 		}
 	}
-	return s.at(1).is("PASSWORD") && !s.at(2).is("FOR")
+	return s.at(1).Is("PASSWORD") && !s.at(2).Is("FOR")
 }
 
 // assignment is one part of a SET statement.
@@ -121,12 +121,12 @@ func assignments(s *tokens) (list []assignment) {
 	globals := []string{"GLOBAL", "PERSIST", "PERSIST_ONLY"}
 	global := false // a keyword also counts for the parts after it
 	for i := 1; s.has(i); i = s.find(i, ",") + 1 {
-		global = s.at(i).is(globals...) || global && !s.at(i).is("SESSION", "LOCAL")
+		global = s.at(i).Is(globals...) || global && !s.at(i).Is("SESSION", "LOCAL")
 		name := s.skip(i, append(globals, "SESSION", "LOCAL", "@", ".")...)
 		a := assignment{name: strings.ToLower(s.at(name).value()), global: global, first: i, last: s.find(i, ",") - 1}
-		if s.at(i).is("@") && s.at(i+1).is("@") {
-			a.global = s.at(i + 2).is(globals...)
-		} else if s.at(i).is("@") {
+		if s.at(i).Is("@") && s.at(i+1).Is("@") {
+			a.global = s.at(i + 2).Is(globals...)
+		} else if s.at(i).Is("@") {
 			a.name, a.global = "@"+a.name, false
 		}
 		if a.last >= a.first {

@@ -24,7 +24,7 @@ func (l *loader) noteHistory(on bool) {
 
 // checkHistory notes a system-versioned table, and refuses rows that the server would hide.
 func (l *loader) checkHistory(ctx context.Context, s *tokens, t target) error {
-	if l.inDump && s.at(0).is("CREATE") && t.object.is("TABLE") && s.has(s.find(0, "VERSIONING")) {
+	if l.inDump && s.at(0).Is("CREATE") && t.object.Is("TABLE") && s.has(s.find(0, "VERSIONING")) {
 		l.versioned = t.database + "." + t.name
 		add(&l.report.withoutHistory, l.versioned)
 	}

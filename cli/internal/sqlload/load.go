@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // Options are the choices for one file.
@@ -98,7 +100,7 @@ func (l *loader) run(ctx context.Context, in io.Reader) error {
 		case p.kind == comment:
 			l.readComment([]byte(p.text))
 		case err == nil:
-			err = l.take(ctx, &tokens{text: p.text, mode: l.mode})
+			err = l.take(ctx, tokensOf(p.text, l.mode))
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return &LineError{p.line, err}
@@ -158,19 +160,19 @@ func (l *loader) take(ctx context.Context, s *tokens) error {
 	case t.class == setsVariables:
 		return l.set(ctx, s)
 	case t.class == onServer:
-		add(&l.report.LeftOut, strings.ToUpper(strings.TrimSpace(s.at(0).raw+" "+s.at(1).raw)))
+		add(&l.report.LeftOut, strings.ToUpper(strings.TrimSpace(s.at(0).Text+" "+s.at(1).Text)))
 	case t.class == onAccounts && l.Script && namesOwnAccount(s):
 		add(&l.report.LeftOut, "changes of root@localhost and zero's accounts")
 	case t.class == onAccounts && !l.Script:
 		add(&l.report.LeftOut, "accounts and grants")
-		if i := s.find(0, "@"); s.at(0).is("CREATE") && s.has(i) {
+		if i := s.find(0, "@"); s.at(0).Is("CREATE") && s.has(i) {
 			l.report.noteAccount(s.at(i-1).value(), s.at(i+1).value())
 		}
 	case t.class == usesDatabase:
 		return l.use(ctx, database)
 	case t.class != onAccounts && isSystem(database):
 		add(&l.report.LeftOut, "the database "+database)
-		if database == "mysql" && s.at(0).is("INSERT", "REPLACE") {
+		if database == "mysql" && s.at(0).Is("INSERT", "REPLACE") {
 			l.readSystemTable(t.name, s)
 		}
 	case t.class == onDatabase:
@@ -236,11 +238,11 @@ func (l *loader) enter(ctx context.Context) error {
 		return err
 	}
 	l.selected = l.current
-	err := l.exec(ctx, "USE "+identifier(l.current))
+	err := l.exec(ctx, "USE "+sqlquote.Name(l.current))
 	if !hasNumber(err, unknownDatabase) {
 		return err
 	}
-	return l.write(ctx, "CREATE DATABASE "+identifier(l.current), "USE "+identifier(l.current))
+	return l.write(ctx, "CREATE DATABASE "+sqlquote.Name(l.current), "USE "+sqlquote.Name(l.current))
 }
 
 func (l *loader) change(ctx context.Context, s *tokens, t target) (err error) {
@@ -255,8 +257,8 @@ func (l *loader) change(ctx context.Context, s *tokens, t target) (err error) {
 	}
 	var edits []edit
 	switch {
-	case !s.at(0).is("CREATE"):
-	case t.object.is("TABLE"):
+	case !s.at(0).Is("CREATE"):
+	case t.object.Is("TABLE"):
 		edits, err = l.chooseEngine(s, t)
 	case !l.trial:
 		edits, err = l.chooseDefiner(ctx, s, t)
@@ -265,9 +267,9 @@ func (l *loader) change(ctx context.Context, s *tokens, t target) (err error) {
 		return err
 	}
 	text := s.edited(edits...)
-	if s.at(0).is("CREATE") && t.object.is("EVENT") && !l.Script {
-		text = withoutDefaultCompletion(&tokens{text: text, mode: l.mode})
-		text = l.disableEvent(&tokens{text: text, mode: l.mode}, t)
+	if s.at(0).Is("CREATE") && t.object.Is("EVENT") && !l.Script {
+		text = withoutDefaultCompletion(tokensOf(text, l.mode))
+		text = l.disableEvent(tokensOf(text, l.mode), t)
 	}
 	err = l.write(ctx, text)
 	switch {
@@ -275,7 +277,7 @@ func (l *loader) change(ctx context.Context, s *tokens, t target) (err error) {
 		return nil
 	case hasNumber(err, rowTooLarge):
 		return fmt.Errorf("%s.%s is wider than a new table may be: run `zeroctl group set GROUP innodb_strict_mode=OFF`, which the replicas need too: %w", t.database, t.name, err)
-	case len(edits) > 0 && t.object.is("TABLE"):
+	case len(edits) > 0 && t.object.Is("TABLE"):
 		return fmt.Errorf("%s.%s must become an InnoDB table, because MySQL's clones copy no other: %w", t.database, t.name, err)
 	}
 	return fmt.Errorf("%s.%s: %w", t.database, t.name, err)
@@ -289,10 +291,10 @@ func (l *loader) set(ctx context.Context, s *tokens) error {
 	parts, ofMode := assignments(s), false
 	for _, a := range parts {
 		// A dump without comments still saves the time zone first, and restores it last.
-		l.inDump = a.name == "@old_time_zone" || l.inDump && !s.at(a.last).is("old_time_zone")
-		ofMode = ofMode || a.name == "sql_mode" || s.at(a.last).is("sql_mode")
+		l.inDump = a.name == "@old_time_zone" || l.inDump && !s.at(a.last).Is("old_time_zone")
+		ofMode = ofMode || a.name == "sql_mode" || s.at(a.last).Is("sql_mode")
 		if a.name == "system_versioning_insert_history" {
-			l.noteHistory(s.at(a.last).is("1", "ON"))
+			l.noteHistory(s.at(a.last).Is("1", "ON"))
 		}
 		switch {
 		case a.global:
@@ -301,7 +303,7 @@ func (l *loader) set(ctx context.Context, s *tokens) error {
 			add(&l.report.LeftOut, "SET "+a.name)
 		case a.name == "autocommit" && l.inDump: // a whole table in one transaction would hold up all other commits
 		default:
-			kept = append(kept, s.text[s.at(a.first).from:s.at(a.last).to()])
+			kept = append(kept, s.text[s.at(a.first).From:s.at(a.last).To()])
 		}
 	}
 	writes := s.has(s.find(0, "(")) && !ofMode && !l.inDump // it may call a function
@@ -310,7 +312,7 @@ func (l *loader) set(ctx context.Context, s *tokens) error {
 		text = "SET " + strings.Join(kept, ", ")
 	}
 	switch {
-	case s.at(1).is("STATEMENT"):
+	case s.at(1).Is("STATEMENT"):
 		return errors.New("SET STATEMENT is not loaded: write the SET and the statement apart")
 	case len(kept) == 0, l.trial && !ofMode:
 		return nil

@@ -7,15 +7,16 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/transport/accounts"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // chooseEngine makes a table InnoDB's on MySQL, where one table of another engine fails every clone and backup.
 func (l *loader) chooseEngine(s *tokens, t target) (edits []edit, _ error) {
 	engine, table := s.at(s.skip(s.find(0, "ENGINE")+1, "=")), t.database+"."+t.name
 	switch {
-	case l.mysql && engine.is("MRG_MyISAM", "MERGE"):
+	case l.mysql && engine.Is("MRG_MyISAM", "MERGE"):
 		return nil, fmt.Errorf("%s is a MERGE table, which MySQL's clones cannot copy: dump with --ignore-table=%[1]s, and use a view", table)
-	case !engine.is("MyISAM", "Aria", "ARCHIVE", "CSV"):
+	case !engine.Is("MyISAM", "Aria", "ARCHIVE", "CSV"):
 		return nil, nil
 	case !l.mysql:
 		l.report.Nontransactional = append(l.report.Nontransactional, table)
@@ -24,10 +25,10 @@ func (l *loader) chooseEngine(s *tokens, t target) (edits []edit, _ error) {
 	l.report.Converted = append(l.report.Converted, table)
 	for i := 0; s.has(i); i++ {
 		option, value := s.at(i), s.at(s.skip(i+1, "="))
-		if option.is("ENGINE") && value.is(engine.raw) { // also of partitions
-			edits = append(edits, edit{value.from, value.to(), "InnoDB"})
-		} else if option.is("ROW_FORMAT") && value.is("FIXED") && option.depth == 0 {
-			edits = append(edits, edit{value.from, value.to(), "DYNAMIC"})
+		if option.Is("ENGINE") && value.Is(engine.Text) { // also of partitions
+			edits = append(edits, edit{value.From, value.To(), "InnoDB"})
+		} else if option.Is("ROW_FORMAT") && value.Is("FIXED") && option.depth == 0 {
+			edits = append(edits, edit{value.From, value.To(), "DYNAMIC"})
 		}
 	}
 	return edits, nil
@@ -36,12 +37,12 @@ func (l *loader) chooseEngine(s *tokens, t target) (edits []edit, _ error) {
 // chooseDefiner replaces a DEFINER that the server lacks, because each use of the object would fail with error 1449.
 // It takes the same user's account at another host, or else a stand-in.
 func (l *loader) chooseDefiner(ctx context.Context, s *tokens, t target) ([]edit, error) {
-	i := s.find(0, "DEFINER", t.object.raw)
-	if !s.at(i).is("DEFINER") || !s.at(i+1).is("=") || !s.has(i+4) || s.at(i+2).is("CURRENT_USER") {
+	i := s.find(0, "DEFINER", t.object.Text)
+	if !s.at(i).Is("DEFINER") || !s.at(i+1).Is("=") || !s.has(i+4) || s.at(i+2).Is("CURRENT_USER") {
 		return nil, nil
 	}
 	user, host, last := s.at(i+2).value(), "", s.at(i+2) // a role has no host
-	if s.at(i + 3).is("@") {
+	if s.at(i + 3).Is("@") {
 		host, last = s.at(i+4).value(), s.at(i+4)
 	}
 	was := user + "@" + host
@@ -56,7 +57,7 @@ func (l *loader) chooseDefiner(ctx context.Context, s *tokens, t target) ([]edit
 		}
 	}
 	add(&l.report.Definers, Definer{Was: was, Now: user + "@" + other, Created: !found})
-	return []edit{{s.at(i + 2).from, last.to(), identifier(user) + "@" + identifier(other)}}, nil
+	return []edit{{s.at(i + 2).From, last.To(), sqlquote.Name(user) + "@" + sqlquote.Name(other)}}, nil
 }
 
 // standIn differs from the user's own name, because a locked account could hide one that an operator adds later.
@@ -84,7 +85,7 @@ func (l *loader) createStandIn(ctx context.Context, user, database string) (err 
 	if err != nil || granted {
 		return err
 	}
-	account := identifier(user) + "@localhost"
+	account := sqlquote.Name(user) + "@localhost"
 	return l.write(ctx, "CREATE USER IF NOT EXISTS "+account+" IDENTIFIED BY '"+accounts.NewPassword()+"' ACCOUNT LOCK",
-		"GRANT ALL PRIVILEGES ON "+identifier(database)+".* TO "+account)
+		"GRANT ALL PRIVILEGES ON "+sqlquote.Name(database)+".* TO "+account)
 }

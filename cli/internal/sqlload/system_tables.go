@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // The first columns of the tables of the database mysql that the loader reads.
@@ -91,14 +93,14 @@ func (r row) program(kind, head string) program {
 		}
 	}
 	at := max(strings.LastIndexByte(r["definer"], '@'), 0)
-	create := "CREATE DEFINER=" + identifier(r["definer"][:at])
+	create := "CREATE DEFINER=" + sqlquote.Name(r["definer"][:at])
 	if host := strings.TrimPrefix(r["definer"][at:], "@"); host != "" {
-		create += "@" + identifier(host)
+		create += "@" + sqlquote.Name(host)
 	}
 	if r["aggregate"] == "GROUP" {
 		create += " AGGREGATE"
 	}
-	name := identifier(r["name"])
+	name := sqlquote.Name(r["name"])
 	return program{r["db"], []string{
 		"SET " + strings.Join(set, ", "), "DROP " + kind + " IF EXISTS " + name,
 		create + " " + kind + " " + name + head + "\n" + r["body"], "SET " + strings.Join(restore, ", "),
@@ -113,7 +115,7 @@ func (l *loader) createPrograms(ctx context.Context, database string) error {
 			continue
 		}
 		for _, text := range p.statements {
-			if err := l.take(ctx, &tokens{text: text, mode: l.mode}); err != nil {
+			if err := l.take(ctx, tokensOf(text, l.mode)); err != nil {
 				return fmt.Errorf("a row of mysql.proc: %w", err)
 			}
 		}

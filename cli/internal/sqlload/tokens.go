@@ -6,89 +6,67 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/transport/sqlquote"
+	"github.com/zerokeeper/zero/transport/sqlscan"
 )
 
 // token is a word, a quoted text or a sign. The zero value stands for the end of the statement.
 type token struct {
-	raw   string
-	from  int
+	sqlscan.Token
 	depth int // of the parentheses around it
-}
-
-func (t token) to() int { return t.from + len(t.raw) }
-
-func (t token) is(words ...string) bool {
-	return slices.ContainsFunc(words, func(word string) bool { return strings.EqualFold(t.raw, word) })
 }
 
 var unescape = strings.NewReplacer(`\0`, "\x00", `\n`, "\n", `\r`, "\r", `\t`, "\t", `\Z`, "\x1a", `\\`, `\`, `\'`, `'`, `\"`, `"`, `''`, `'`)
 
 // value returns a name or a string without its quotes.
 func (t token) value() string {
-	if digits, ok := strings.CutPrefix(t.raw, "0x"); ok {
+	if digits, ok := strings.CutPrefix(t.Text, "0x"); ok {
 		if decoded, err := hex.DecodeString(digits); err == nil {
 			return string(decoded)
 		}
 	}
-	if len(t.raw) < 2 || !isQuote(t.raw[0]) {
-		return t.raw
+	switch {
+	case len(t.Text) < 2 || !isQuote(t.Text[0]):
+		return t.Text
+	case t.Text[0] == '\'':
+		return unescape.Replace(t.Text[1 : len(t.Text)-1])
 	}
-	quote, inner := t.raw[:1], t.raw[1:len(t.raw)-1]
-	if quote == "'" {
-		return unescape.Replace(inner)
-	}
-	return strings.ReplaceAll(inner, quote+quote, quote)
+	return sqlquote.Unquote(t.Text)
 }
 
 // tokens reads a statement only as far as it is asked, because most of a dump is rows. Executable comments count as SQL.
 type tokens struct {
-	text       string
-	mode       sqlquote.Mode
-	read       []token
-	end, depth int
-	executable bool
+	text    string
+	scanner sqlscan.Scanner
+	read    []token
+	depth   int
 }
 
-func (s *tokens) has(i int) bool { return s.at(i).raw != "" }
+func tokensOf(text string, mode sqlquote.Mode) *tokens {
+	return &tokens{text: text, scanner: sqlscan.New(text, mode)}
+}
+
+func (s *tokens) has(i int) bool { return s.at(i).Kind != sqlscan.End }
 
 func (s *tokens) at(i int) token {
-	for len(s.read) <= i && s.end < len(s.text) {
-		s.advance()
-	}
-	if i < len(s.read) {
-		return s.read[i]
-	}
-	return token{}
-}
-
-func (s *tokens) advance() {
-	rest, size := s.text[s.end:], 1
-	skipped, _ := sqlquote.Comment(rest, &s.executable)
-	switch c := rest[0]; {
-	case skipped > 0 || c <= ' ':
-		s.end += max(skipped, 1)
-		return
-	case isQuote(c):
-		size = quotedSize(rest, s.mode)
-	case inWord(c):
-		for size < len(rest) && inWord(rest[size]) {
-			size++
+	for len(s.read) <= i {
+		t := s.scanner.Next()
+		if t.Kind == sqlscan.End {
+			return token{}
 		}
-	case c == ')':
-		s.depth--
+		if t.Is(")") {
+			s.depth--
+		}
+		s.read = append(s.read, token{t, s.depth})
+		if t.Is("(") {
+			s.depth++
+		}
 	}
-	s.read = append(s.read, token{rest[:size], s.end, s.depth})
-	s.end += size
-	if rest[0] == '(' {
-		s.depth++
-	}
+	return s.read[i]
 }
-
-func inWord(c byte) bool { return c|0x20-'a' < 26 || c-'0' < 10 || c == '_' || c == '$' || c >= 0x80 }
 
 // skip returns the first index from i on that has none of the words.
 func (s *tokens) skip(i int, words ...string) int {
-	for s.at(i).is(words...) {
+	for s.at(i).Is(words...) {
 		i++
 	}
 	return i
@@ -96,7 +74,7 @@ func (s *tokens) skip(i int, words ...string) int {
 
 // find returns the first index from i on that has one of the words outside parentheses, or else the end.
 func (s *tokens) find(i int, words ...string) int {
-	for s.has(i) && (s.at(i).depth > 0 || !s.at(i).is(words...)) {
+	for s.has(i) && (s.at(i).depth > 0 || !s.at(i).Is(words...)) {
 		i++
 	}
 	return i
@@ -107,10 +85,10 @@ func (s *tokens) rows() (rows [][]string) {
 	var row []string
 	for i := s.find(0, "VALUES") + 1; s.has(i); i++ {
 		switch t := s.at(i); {
-		case t.depth == 0 && t.is(")"):
+		case t.depth == 0 && t.Is(")"):
 			rows, row = append(rows, row), nil
-		case t.depth != 1 || !s.at(i+1).is(",", ")"):
-		case t.is("NULL"):
+		case t.depth != 1 || !s.at(i+1).Is(",", ")"):
+		case t.Is("NULL"):
 			row = append(row, "")
 		default:
 			row = append(row, t.value())
@@ -133,8 +111,6 @@ func (s *tokens) edited(edits ...edit) string {
 	}
 	return text
 }
-
-func identifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
 // literal means the same under every sql_mode and character set.
 func literal(text string) string { return "_utf8mb4 X'" + hex.EncodeToString([]byte(text)) + "'" }

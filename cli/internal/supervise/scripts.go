@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cli/internal/dbserver"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // runScripts runs the first SQL scripts, if `zeroctl containers seed` has found this to be the first server of a new group.
@@ -31,7 +32,7 @@ func (s *supervisor) runScripts(ctx context.Context, root dbserver.Admin, output
 	if err := errors.Join(err, unlisted); err != nil {
 		return err
 	}
-	if err := root.Exec(ctx, "CREATE DATABASE `"+strings.ReplaceAll(string(database), "`", "``")+"`"); err != nil {
+	if err := root.Exec(ctx, "CREATE DATABASE "+sqlquote.Name(string(database))); err != nil {
 		return err
 	}
 	for _, entry := range entries {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/serveroptions"
 )
 
 // serverOptions has the last value of each option of the server, by a name such as sync_binlog.
@@ -26,14 +28,12 @@ func (p Program) readOptions(ctx context.Context, files ...string) (serverOption
 		if err != nil {
 			return nil, refuse("the server cannot read %s: %w: %s", file, err, complaint.String())
 		}
-		_, printed, _ := strings.Cut(string(out), "\n") // after a heading
-		given = append(given, printed)
+		given = append(given, serveroptions.Split(string(out))...)
 	}
 	options := serverOptions{}
-	for _, option := range strings.Split(" "+strings.Join(append(given, p.options...), " "), " --")[1:] {
-		name, value, _ := strings.Cut(option, "=")
-		name, _, _ = strings.Cut(strings.TrimSpace(name), " ") // the value may also be the next argument
-		options[strings.TrimPrefix(strings.ReplaceAll(name, "-", "_"), "loose_")] = strings.TrimSpace(value)
+	for _, option := range append(given, serveroptions.Split(strings.Join(p.options, " "))...) { // a value may be the next argument
+		name, value, _ := serveroptions.Cut(option)
+		options[name] = value
 	}
 	return options, nil
 }

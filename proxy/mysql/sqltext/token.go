@@ -187,7 +187,7 @@ func unquote(b []byte) string {
 }
 
 // QuoteName writes an identifier between backticks.
-func QuoteName(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+func QuoteName(name string) string { return sqlquote.Name(name) }
 
 // Abbreviate shortens a statement for messages.
 func Abbreviate(text string) string {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 func describe(changes []Change) string {
@@ -94,7 +94,7 @@ func TestStatements(t *testing.T) {
 		}
 	}
 	for want, s := range map[string]statement{
-		`truncate x/a"b`:   {text: `TRUNCATE x."a""b"`, mode: sqlscan.Mode{ANSIQuotes: true}},
+		`truncate x/a"b`:   {text: `TRUNCATE x."a""b"`, mode: sqlquote.Mode{ANSIQuotes: true}},
 		"drop x/a, drop ?": {text: "DROP TABLE x.a", cut: true},
 		"drop ?":           {text: "DROP TABLE a"},
 	} {

@@ -8,7 +8,8 @@ import (
 	"io"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/binlogevent"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // Event types.
@@ -117,7 +118,7 @@ func (d *decoder) rows(kind Kind, body []byte) bool {
 
 // fragment reads the start of the row event in its first piece. A piece begins with the count of pieces, its number and flags.
 func (d *decoder) fragment(body []byte) bool {
-	const fixed, hasSize, sizeBytes, eventHeader, typeAt = 9, 1, 8, 19, 4
+	const fixed, hasSize, sizeBytes = 9, 1, 8
 	if len(body) < fixed {
 		return false
 	}
@@ -128,11 +129,11 @@ func (d *decoder) fragment(body []byte) bool {
 	if body[fixed-1]&hasSize != 0 {
 		event = event[min(sizeBytes, len(event)):]
 	}
-	if len(event) < eventHeader {
+	if len(event) < binlogevent.HeaderSize {
 		return false
 	}
-	kind, rows := rowEvents[event[typeAt]]
-	return rows && d.rows(kind, event[eventHeader:])
+	kind, rows := rowEvents[binlogevent.HeaderOf(event).Type]
+	return rows && d.rows(kind, event[binlogevent.HeaderSize:])
 }
 
 func (d *decoder) add(c Change) {
@@ -151,26 +152,18 @@ func (d *decoder) add(c Change) {
 }
 
 func readQuery(kind byte, body []byte, cut bool) (s statement, ok bool) {
-	fixed := 13
-	if kind == loadQueryEvent {
-		fixed += 13
-	}
-	if len(body) < fixed {
+	status, database, text := binlogevent.Query(body, kind == loadQueryEvent)
+	if text == nil {
 		return s, false
 	}
-	database := fixed + int(le.Uint16(body[11:]))
-	text := database + int(body[8]) + 1
-	if text > len(body) {
-		return s, false
-	}
-	s = statement{database: string(body[database : text-1]), text: string(body[text:]), mode: readMode(body[fixed:database]), cut: cut}
+	s = statement{database: string(database), text: string(text), mode: readMode(status), cut: cut}
 	if kind != compressedQueryEvent {
 		return s, true
 	}
-	if text == len(body) {
+	if len(text) == 0 {
 		return s, false
 	}
-	packed, err := zlib.NewReader(bytes.NewReader(body[min(text+1+int(body[text]&7), len(body)):]))
+	packed, err := zlib.NewReader(bytes.NewReader(text[min(1+int(text[0]&7), len(text)):]))
 	if err != nil {
 		return s, false
 	}
@@ -180,14 +173,14 @@ func readQuery(kind byte, body []byte, cut bool) (s statement, ok bool) {
 }
 
 // readMode finds sql_mode, which only the flags precede.
-func readMode(status []byte) sqlscan.Mode {
+func readMode(status []byte) sqlquote.Mode {
 	const ansiQuotes, noBackslashEscapes = 1 << 2, 1 << 20
 	if len(status) >= 5 && status[0] == 0 {
 		status = status[5:]
 	}
 	if len(status) < 9 || status[0] != 1 {
-		return sqlscan.Mode{}
+		return sqlquote.Mode{}
 	}
 	mode := le.Uint64(status[1:])
-	return sqlscan.Mode{ANSIQuotes: mode&ansiQuotes != 0, NoBackslashEscapes: mode&noBackslashEscapes != 0}
+	return sqlquote.Mode{ANSIQuotes: mode&ansiQuotes != 0, NoBackslashEscapes: mode&noBackslashEscapes != 0}
 }

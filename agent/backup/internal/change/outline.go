@@ -3,7 +3,8 @@ package change
 import (
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
+	"github.com/zerokeeper/zero/transport/sqlscan"
 )
 
 const maxOutline = 120 // bytes
@@ -11,7 +12,7 @@ const maxOutline = 120 // bytes
 // outline returns the statement's start without comments, and with ? for each value. Any of those may be a password.
 func (s statement) outline() string {
 	var b strings.Builder
-	scanner, end := sqlscan.New(s.text, sqlscan.Mode{}), 0 // text in double quotes counts as a value, whatever the logged mode says
+	scanner, end := sqlscan.New(s.text, sqlquote.Mode{}), 0 // text in double quotes counts as a value, whatever the logged mode says
 	for t := scanner.Next(); t.Kind != sqlscan.End; t = scanner.Next() {
 		if t.From > end && b.Len() > 0 {
 			b.WriteByte(' ')

@@ -4,14 +4,15 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+	"github.com/zerokeeper/zero/transport/sqlquote"
+	"github.com/zerokeeper/zero/transport/sqlscan"
 )
 
 // statement is a logged statement.
 type statement struct {
 	text     string
 	database string // the session's default
-	mode     sqlscan.Mode
+	mode     sqlquote.Mode
 	cut      bool // text lacks its end
 }
 

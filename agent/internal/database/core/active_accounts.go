@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/grants"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // numNoSuchGrant is the answer of SHOW GRANTS for an account or role that does not exist.
@@ -27,7 +30,6 @@ const quotedName = "`(?:[^`]|``)*`"
 
 var (
 	grantee      = regexp.MustCompile(`(?s)^'(.*)'@'(.*)'$`)
-	grantedRole  = regexp.MustCompile("^GRANT (" + quotedName + ") TO ")
 	defaultRoles = regexp.MustCompile(" DEFAULT ROLE (?:,?" + quotedName + "@" + quotedName + ")+")
 	// emptyPassword matches an account of MySQL whose password is empty.
 	emptyPassword = regexp.MustCompile(` IDENTIFIED WITH '(?:caching_sha2|sha256|mysql_native)_password' REQUIRE `)
@@ -44,7 +46,7 @@ func (c accountChange) activeAccounts(ctx context.Context) (accounts []activeAcc
 		if parts == nil {
 			return nil, fmt.Errorf("information_schema.USER_PRIVILEGES has the grantee %q, which is no account", Clip(row["grantee"]))
 		}
-		a := activeAccount{user: parts[1], name: Identifier(parts[1]) + "@" + Identifier(parts[2])}
+		a := activeAccount{user: parts[1], name: sqlquote.Name(parts[1]) + "@" + sqlquote.Name(parts[2])}
 		if slices.Contains([]string{"mariadb.sys", "mysql.infoschema", "mysql.session", "mysql.sys"}, a.user) {
 			continue
 		}
@@ -70,10 +72,10 @@ func (c accountChange) activeAccounts(ctx context.Context) (accounts []activeAcc
 // withRoles adds MariaDB's roles, which only the grants of their holders show.
 func (c accountChange) withRoles(ctx context.Context, accounts []activeAccount) ([]activeAccount, error) {
 	roles := []string{publicRole}
-	collect := func(grants []string) {
-		for _, grant := range grants {
-			if m := grantedRole.FindStringSubmatch(grant); m != nil && !slices.Contains(roles, m[1]) {
-				roles = append(roles, m[1])
+	collect := func(lines []string) {
+		for _, line := range lines {
+			if role := grants.Role(line); role != "" && !slices.Contains(roles, role) {
+				roles = append(roles, role)
 			}
 		}
 	}
@@ -81,26 +83,26 @@ func (c accountChange) withRoles(ctx context.Context, accounts []activeAccount) 
 		collect(a.grants)
 	}
 	for i := 0; i < len(roles); i++ {
-		grants, err := c.grantsOf(ctx, roles[i])
+		lines, err := c.grantsOf(ctx, roles[i])
 		if err != nil {
 			return nil, err
 		}
-		collect(grants)
-		accounts = append(accounts, activeAccount{name: roles[i], grants: grants})
+		collect(lines)
+		accounts = append(accounts, activeAccount{name: roles[i], grants: lines})
 	}
 	return accounts, nil
 }
 
 // grantsOf returns nothing for an account that does not exist.
-func (c accountChange) grantsOf(ctx context.Context, name string) (grants []string, _ error) {
+func (c accountChange) grantsOf(ctx context.Context, name string) (lines []string, _ error) {
 	err := c.Each(ctx, "read the grants of "+name, "SHOW GRANTS FOR "+name, func(r Record) error {
 		for _, grant := range r {
-			grants = append(grants, grant)
+			lines = append(lines, grant)
 		}
 		return nil
 	})
 	if ErrNumber(err) == numNoSuchGrant {
 		return nil, nil
 	}
-	return grants, err
+	return lines, err
 }

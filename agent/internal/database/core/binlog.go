@@ -2,8 +2,10 @@ package core
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 
 	"github.com/zerokeeper/zero/agent/internal/atrest"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
 // Role selects the side of replication that Binlog or Preflight examines.
@@ -29,7 +31,7 @@ type Binlog struct {
 
 // EndsWithStop looks for a shutdown's event, which is only a header and perhaps a checksum. MariaDB never encrypts its length.
 func EndsWithStop(path string, keys atrest.Finder) (bool, error) {
-	const header, lengthAt, checksum = 19, 9, 4
+	const header, checksum = binlogevent.HeaderSize, crc32.Size
 	f, err := atrest.OpenBytes(path, keys)
 	if err != nil {
 		return false, err
@@ -39,7 +41,7 @@ func EndsWithStop(path string, keys atrest.Finder) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return binary.LittleEndian.Uint32(tail[lengthAt:]) == header+checksum || binary.LittleEndian.Uint32(tail[checksum+lengthAt:]) == header, nil
+	return binlogevent.HeaderOf(tail).Size == header+checksum || binlogevent.HeaderOf(tail[checksum:]).Size == header, nil
 }
 
 // RotatedInto reports whether a binary log began with a rotation. An unreadable file counts as a server's start.
@@ -50,7 +52,7 @@ func RotatedInto(path string, keys atrest.Finder) bool {
 
 // serverStartIn returns when a starting server created a binary log, in unix seconds, or 0 if a rotation created it.
 func serverStartIn(path string, keys atrest.Finder) (int64, error) {
-	const createdAt = 4 + 19 + 2 + 50 // in the format description; only a start sets this time
+	const createdAt = 4 + binlogevent.HeaderSize + 2 + 50 // in the format description; only a start sets this time
 	f, err := atrest.OpenBytes(path, keys)
 	if err != nil {
 		return 0, err

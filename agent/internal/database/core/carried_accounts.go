@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // A copy of another fleet's data gets this server's accounts as rows of the grant tables. Unlike SHOW GRANTS, the rows have
@@ -66,7 +68,7 @@ func (c *Session) CarryRows(ctx context.Context, table, where string) (string, e
 	}
 	var names, values []string
 	for _, column := range columns {
-		name := Identifier(column["name"])
+		name := sqlquote.Name(column["name"])
 		names = append(names, name)
 		literal := "CONCAT('_utf8mb4 X''', HEX(CONVERT(" + name + " USING utf8mb4)), '''')"
 		if column["type"] == "timestamp" { // its text depends on time_zone, which a standby takes from its source

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/markers"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // Refusals of CREATE USER.
@@ -146,7 +147,7 @@ func (c accountChange) literal() string { return "'" + strings.ReplaceAll(c.Pass
 
 func (c accountChange) create(ctx context.Context, exists bool) (err error) {
 	if c.Database != "" {
-		if err := c.write(ctx, "create the database "+c.Database, "CREATE DATABASE IF NOT EXISTS "+Identifier(c.Database)); err != nil {
+		if err := c.write(ctx, "create the database "+c.Database, "CREATE DATABASE IF NOT EXISTS "+sqlquote.Name(c.Database)); err != nil {
 			return err
 		}
 	}
@@ -160,7 +161,7 @@ func (c accountChange) create(ctx context.Context, exists bool) (err error) {
 		if !c.variables.On("partial_revokes") { // GRANT otherwise reads these as wildcards
 			pattern = strings.NewReplacer("_", `\_`, "%", `\%`).Replace(pattern)
 		}
-		err = c.write(ctx, "grant "+c.Database+" to "+account, "GRANT ALL PRIVILEGES ON "+Identifier(pattern)+".* TO "+account)
+		err = c.write(ctx, "grant "+c.Database+" to "+account, "GRANT ALL PRIVILEGES ON "+sqlquote.Name(pattern)+".* TO "+account)
 	}
 	if err == nil && ofSite(c.AccountRequest) {
 		err = c.completeSite(ctx, account, exists)

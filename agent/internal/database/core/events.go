@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // WakeEvents enables the named events that replication disabled, and keeps their definers. The change replicates and
@@ -90,11 +92,11 @@ func (c *Session) AlterEvent(ctx context.Context, may func() error, r Record, st
 	if at < 0 {
 		return fmt.Errorf("definer %q is no account", Clip(r["definer"]))
 	}
-	definer := Identifier(r["definer"][:at]) + "@" + Identifier(r["definer"][at+1:])
+	definer := sqlquote.Name(r["definer"][:at]) + "@" + sqlquote.Name(r["definer"][at+1:])
 	if err := may(); err != nil {
 		return err
 	}
-	err = c.Exec(ctx, strings.ToLower(status)+" event", "ALTER DEFINER="+definer+" EVENT "+Identifier(r["db"])+"."+Identifier(r["name"])+" "+status)
+	err = c.Exec(ctx, strings.ToLower(status)+" event", "ALTER DEFINER="+definer+" EVENT "+sqlquote.Name(r["db"])+"."+sqlquote.Name(r["name"])+" "+status)
 	if Answered(err) {
 		err = fmt.Errorf("%w: %s.%s: %w", ErrEventsAsleep, r["db"], r["name"], err)
 	}

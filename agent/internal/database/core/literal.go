@@ -44,9 +44,6 @@ func QuoteMax(what, s string, limit int) (string, error) {
 	return q, nil
 }
 
-// Identifier quotes a name.
-func Identifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
-
 // Literals quotes the values of one statement, and collects the errors.
 type Literals struct{ Err error }
 

@@ -7,7 +7,9 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -15,8 +17,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/distance"
+	"github.com/zerokeeper/zero/transport/grants"
 	"github.com/zerokeeper/zero/transport/resolve"
 	"github.com/zerokeeper/zero/transport/series"
+	"github.com/zerokeeper/zero/transport/sqlconn"
 )
 
 // maxRows bounds every answer: more connections, accounts or events than any
@@ -43,19 +47,16 @@ type dialConfig struct {
 // newConnector makes connections whose sessions are all alike: utf8mb4,
 // NO_BACKSLASH_ESCAPES (see Quote), autocommit.
 func newConnector(d dialConfig) (driver.Connector, error) {
-	c := mysql.NewConfig()
-	c.User = d.user
-	c.Net, c.Addr, c.TLS = "tcp", d.address, d.tls
-	if d.socket != "" {
-		c.Net, c.Addr, c.TLS = "unix", d.socket, nil
+	c := sqlconn.Config(d.user, "", d.socket, d.address)
+	if d.socket == "" {
+		c.TLS = d.tls
 	}
 	c.DialFunc = d.dial
 	c.Timeout = d.timeout
 	c.InterpolateParams = true
 	c.Collation = "utf8mb4_general_ci"
-	c.Params = map[string]string{ // a site's global limits must cut no list of sessions short, and end no wait
-		"sql_mode": "'NO_BACKSLASH_ESCAPES'", "autocommit": "1", "sql_big_selects": "1", "group_concat_max_len": "1048576",
-		"sql_select_limit": "18446744073709551615 /*!80000 , max_execution_time=0 */ /*M! , max_statement_time=0 */", // each flavor reads one comment
+	c.Params = map[string]string{ // the driver joins these in one SET
+		"sql_mode": "'NO_BACKSLASH_ESCAPES'", "group_concat_max_len": "1048576", "autocommit": "1, " + sqlconn.NoLimits,
 	}
 	c.ConnectionAttributes = "program_name:zeroagent"
 	c.Logger = driverLog{d.log}
@@ -184,34 +185,18 @@ func (c *Session) Each(ctx context.Context, what, query string, f func(Record) e
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	rows, err := c.Conn.QueryContext(ctx, query, args...)
-	if err != nil {
-		return fmt.Errorf("%s: %w", what, err)
-	}
-	defer rows.Close()
-	columns, err := rows.Columns()
-	if err != nil {
-		return fmt.Errorf("%s: %w", what, err)
-	}
-	values := make([]sql.NullString, len(columns))
-	into := make([]any, len(columns))
-	for i := range values {
-		into[i] = &values[i]
-	}
-	for rows.Next() {
-		if err := rows.Scan(into...); err != nil {
-			return fmt.Errorf("%s: %w", what, err)
-		}
-		r := make(Record, len(columns))
-		for i, v := range values {
-			if v.Valid {
-				r[columns[i]] = v.String
+	if err == nil {
+		err = sqlconn.Each(rows, func(columns []string, values []sql.RawBytes) error {
+			r := make(Record, len(columns))
+			for i, value := range values {
+				if value != nil {
+					r[columns[i]] = string(value)
+				}
 			}
-		}
-		if err := f(r); err != nil {
-			return fmt.Errorf("%s: %w", what, err)
-		}
+			return f(r)
+		})
 	}
-	if err := rows.Err(); err != nil {
+	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
@@ -252,6 +237,15 @@ func (c *Session) Settings(ctx context.Context, what, query string) (Record, err
 		all[r["Variable_name"]] = r["Value"]
 	}
 	return all, nil
+}
+
+// Grants reads the privileges of the session's account and of its active roles.
+func (c *Session) Grants(ctx context.Context) (held grants.List, _ error) {
+	err := c.Each(ctx, "show grants", "SHOW GRANTS", func(r Record) error {
+		held = append(held, grants.Read(slices.Collect(maps.Values(r))...)...)
+		return nil
+	})
+	return held, err
 }
 
 func (c *Session) ReadOnly(ctx context.Context) (bool, error) {

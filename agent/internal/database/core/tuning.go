@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/sqlquote"
 	"github.com/zerokeeper/zero/transport/tuning"
 )
 
@@ -77,7 +78,7 @@ func (c *Session) setGlobal(ctx context.Context, name, value string) (err error)
 			return err
 		}
 	}
-	err = c.ExecWithin(ctx, resizeTimeout, "SET GLOBAL "+name, "SET GLOBAL "+Identifier(name)+" = "+value)
+	err = c.ExecWithin(ctx, resizeTimeout, "SET GLOBAL "+name, "SET GLOBAL "+sqlquote.Name(name)+" = "+value)
 	if n := ErrNumber(err); n == numReadOnlyVariable || n == numNeedsPrivilege || n == numExpiryInDays {
 		return fmt.Errorf("%w: %w", ErrNeedsRestart, err)
 	} else if err != nil {
@@ -134,7 +135,7 @@ func (s *Server) SetAppliers(ctx context.Context, name, value string) error {
 
 // ResetPersist removes a value of MySQL's SET PERSIST. That of a read-only variable needs the administrator.
 func (s *Server) ResetPersist(ctx context.Context, dba DBA, name string) error {
-	statement := "RESET PERSIST IF EXISTS " + Identifier(name)
+	statement := "RESET PERSIST IF EXISTS " + sqlquote.Name(name)
 	err := s.aside(ctx, func(c *Session) error { return c.Exec(ctx, statement, statement) })
 	if !Answered(err) || dba.User == "" {
 		return err

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/transport/sqlquote"
+	"github.com/zerokeeper/zero/transport/sqlscan"
 )
 
 // words are a statement's keywords, names and dots, in lower case.
@@ -12,36 +13,13 @@ type words []string
 
 // wordsOf skips strings and comments. The statement may be cut anywhere.
 func wordsOf(statement string) (list words) {
-	executable := false
-	for rest := strings.ToLower(statement); rest != ""; {
-		size, broken := sqlquote.Comment(rest, &executable)
-		switch {
-		case broken:
-			return list
-		case size > 0:
-		case rest[0] == '.':
-			list = append(list, ".")
-		case strings.ContainsAny(rest[:1], "'\"`"):
-			size, _ = sqlquote.Quoted(rest, sqlquote.Mode{})
-			if size < 2 {
-				return list
-			}
-			if rest[0] == '`' {
-				list = append(list, strings.ReplaceAll(rest[1:size-1], "``", "`"))
-			}
-		default:
-			size = len(rest) - len(strings.TrimLeftFunc(rest, inName))
-			if size > 0 {
-				list = append(list, rest[:size])
-			}
+	s := sqlscan.New(strings.ToLower(statement), sqlquote.Mode{})
+	for t := s.Next(); t.Kind != sqlscan.End; t = s.Next() {
+		if name, named := t.Name(); named || t.Kind == sqlscan.Number || t.Is(".") {
+			list = append(list, name)
 		}
-		rest = rest[max(size, 1):]
 	}
 	return list
-}
-
-func inName(r rune) bool {
-	return r >= 0x80 || r == '_' || r == '$' || 'a' <= r && r <= 'z' || '0' <= r && r <= '9'
 }
 
 // name reports whether the words name an object, in a session with that default database.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/database/core"
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // rewindRole lends the agent's account what only BeginHistory needs. It exists in restored data until the rewind is complete.
@@ -43,7 +44,7 @@ func (s *Server) RewindAccounts(ctx context.Context, users ...string) (string, e
 	if at < 0 {
 		return "", fmt.Errorf("the agent is logged in as %q, which is no account", core.Clip(self))
 	}
-	fmt.Fprintf(&b, "FLUSH PRIVILEGES;\nCREATE OR REPLACE ROLE %s WITH ADMIN %s@%s;\n", rewindRole, core.Identifier(self[:at]), core.Identifier(self[at+1:]))
+	fmt.Fprintf(&b, "FLUSH PRIVILEGES;\nCREATE OR REPLACE ROLE %s WITH ADMIN %s@%s;\n", rewindRole, sqlquote.Name(self[:at]), sqlquote.Name(self[at+1:]))
 	fmt.Fprintf(&b, "GRANT BINLOG REPLAY, CREATE USER, EVENT, SET USER ON *.* TO %s;\n", rewindRole)
 	return b.String(), nil
 }

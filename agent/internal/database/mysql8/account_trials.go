@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
@@ -96,25 +95,12 @@ func access(ctx context.Context, c *core.Session, user string, needed []string) 
 // lacking returns those global privileges that the session lacks. SHOW GRANTS includes the active roles. A privilege that is
 // revoked for one schema counts as lacking, and a global GRANT ends that partial revoke.
 func lacking(ctx context.Context, c *core.Session, needed []string) ([]string, error) {
-	var held, revoked []string
-	err := c.Each(ctx, "show grants", "SHOW GRANTS", func(r core.Record) error {
-		for _, line := range r {
-			verb, rest, _ := strings.Cut(line, " ")
-			list, scope, _ := strings.Cut(rest, " ON ")
-			switch names := strings.Split(strings.ReplaceAll(list, ", ", ","), ","); {
-			case verb == "REVOKE":
-				revoked = append(revoked, names...)
-			case strings.HasPrefix(scope, "*.* "):
-				held = append(held, names...)
-			}
-		}
-		return nil
-	})
+	held, err := c.Grants(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(slices.Clone(needed), func(p string) bool {
-		return !slices.Contains(revoked, p) && (slices.Contains(held, p) || slices.Contains(held, "SUPER") && slices.Contains(withinSuper, p))
+		return held.Everywhere(p) || held.Everywhere("SUPER") && slices.Contains(withinSuper, p)
 	}), nil
 }
 

@@ -15,13 +15,13 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/internal/database/core"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // The layout of a binary log.
 const (
-	firstEventAt    = 4 // after the magic number
-	eventHeaderSize = 19
+	firstEventAt    = 4  // after the magic number
 	gtidEvent       = 33 // its body begins with a byte of flags, the UUID and the number
 	taggedGTIDEvent = 42
 )
@@ -142,12 +142,13 @@ func skipOthers(ctx context.Context, path string, keys atrest.Finder, at uint64,
 	tagged := slices.ContainsFunc(ranges, func(r gtid.Range) bool { return r.Tag != "" })
 	in := bufio.NewReaderSize(io.NewSectionReader(file, int64(at), math.MaxInt64), 1<<20)
 	for ctx.Err() == nil {
-		event, err := in.Peek(eventHeaderSize + 1 + 16 + 8)
+		event, err := in.Peek(binlogevent.HeaderSize + 1 + 16 + 8)
 		if err != nil {
 			break
 		}
-		kind, size := event[4], binary.LittleEndian.Uint32(event[9:])
-		if size < eventHeaderSize || kind == taggedGTIDEvent && tagged || kind == gtidEvent && names(event[eventHeaderSize+1:], ranges) {
+		h := binlogevent.HeaderOf(event)
+		kind, size := h.Type, h.Size
+		if size < binlogevent.HeaderSize || kind == taggedGTIDEvent && tagged || kind == gtidEvent && names(event[binlogevent.HeaderSize+1:], ranges) {
 			break
 		}
 		if _, err := in.Discard(int(size)); err != nil {

@@ -2,7 +2,6 @@ package users
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"net"
 	"slices"
@@ -20,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/sqlconn"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -133,15 +133,13 @@ func (u *editor) awaitProxies(ctx context.Context) (proxies []api.Proxy, version
 func (u *editor) try(ctx context.Context, l *proxyLogin, password string) {
 	ctx, cancel := context.WithTimeout(ctx, u.App.Conn.Timeout)
 	defer cancel()
-	c := mysql.NewConfig()
-	c.Net, c.Addr, c.User, c.Passwd, c.DBName = "tcp", l.Address, u.name, password, u.database
-	c.TLSConfig, c.Timeout, c.Logger = "preferred", connection.NodeTimeout, &mysql.NopLogger{}
-	connector, err := mysql.NewConnector(c)
+	c := sqlconn.Config(u.name, password, "", l.Address)
+	c.DBName, c.TLSConfig, c.Timeout = u.database, "preferred", connection.NodeTimeout
+	db, err := sqlconn.Open(c)
 	if err != nil {
 		l.Error, l.failed = err.Error(), true
 		return
 	}
-	db := sql.OpenDB(connector)
 	defer db.Close()
 	for again := true; again; again = l.failed && !l.refused && wait.Sleep(ctx, command.PollEvery) {
 		err := db.QueryRowContext(ctx, "SELECT CURRENT_USER()").Scan(new(string))

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -28,7 +29,7 @@ const (
 )
 
 const (
-	headerSize   = 19
+	headerSize   = binlogevent.HeaderSize
 	checksumSize = 4
 	firstOffset  = 4       // of a file's first event
 	maxRead      = 4 << 20 // bytes of an event that the proxy must read whole
@@ -39,10 +40,8 @@ var le = binary.LittleEndian
 // event is an event's header, and as much of its body as was read.
 type event []byte
 
-func (e event) kind() byte     { return e[4] }
-func (e event) server() uint32 { return le.Uint32(e[5:]) }
-func (e event) size() uint32   { return le.Uint32(e[9:]) }
-func (e event) end() uint32    { return le.Uint32(e[13:]) }
+func (e event) header() binlogevent.Header { return binlogevent.HeaderOf(e) }
+func (e event) kind() byte                 { return e.header().Type }
 
 // namesGTIDs reports whether a reader adds GTIDs of the event to its position.
 func (e event) namesGTIDs() bool {
@@ -70,7 +69,7 @@ func (e event) gtids() gtid.Set {
 	var set gtid.Set
 	switch e.kind() {
 	case mariaDBGTID:
-		set = gtid.PositionOf(gtid.ID{Seq: c.number(8), Domain: uint32(c.number(4)), Server: e.server()})
+		set = gtid.PositionOf(gtid.ID{Seq: c.number(8), Domain: uint32(c.number(4)), Server: e.header().Server})
 		c.take(1) // the flags
 	case mariaDBGTIDList:
 		var ids []gtid.ID

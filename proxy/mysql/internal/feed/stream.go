@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -88,7 +89,7 @@ func (s *stream) hold(ctx context.Context, e event) error {
 		return nil
 	case e.namesGTIDs():
 		if want = e.gtids(); want.Err() != nil {
-			return refusal("The proxy cannot read the GTIDs before offset %d of %s: %v", e.end(), s.at.file, want.Err())
+			return refusal("The proxy cannot read the GTIDs before offset %d of %s: %v", e.header().End, s.at.file, want.Err())
 		}
 		if e.begins() {
 			s.unnamed = gtid.Set{}
@@ -117,12 +118,12 @@ func (s *stream) advance(e event) error {
 		if len(body) < 8 {
 			return fmt.Errorf("%w: rotate event", packet.ErrMalformed)
 		}
-		s.at, s.sourceID = place{string(body[8:]), le.Uint64(body)}, e.server()
+		s.at, s.sourceID = place{string(body[8:]), le.Uint64(body)}, e.header().Server
 	case formatEvent: // ends with the algorithm, and always has room for a checksum
 		s.checksum = e[len(e)-checksumSize-1] == 1
 		fallthrough
 	default:
-		s.at.offset = max(s.at.offset, uint64(e.end()))
+		s.at.offset = max(s.at.offset, uint64(e.header().End))
 	}
 	if s.span != nil {
 		s.offsets.extend(s.span, s.at)
@@ -144,7 +145,7 @@ func (s *stream) beginEvent(size int64) error {
 func (s *stream) copy(h link.Head, e event) error {
 	size := int64(h.Size - 1)
 	if h.Size == packet.MaxPayload {
-		size = int64(e.size())
+		size = int64(e.header().Size)
 	}
 	err := s.beginEvent(size)
 	for skip := 1; err == nil; skip = 0 {
@@ -172,7 +173,7 @@ func (s *stream) copy(h link.Head, e event) error {
 func (s *stream) translate(h link.Head, e event) error {
 	const flagsAt, standsAlone, queryHeader = headerSize + 12, 1, 13
 	if e.kind() == mariaDBGTID && e[flagsAt]&standsAlone == 0 {
-		if err := s.compose(queryEvent, le.Uint32(e), e.server(), append(make([]byte, queryHeader+1), "BEGIN"...)); err != nil {
+		if err := s.compose(queryEvent, e.header().Time, e.header().Server, append(make([]byte, queryHeader+1), "BEGIN"...)); err != nil {
 			return err
 		}
 	}
@@ -186,11 +187,8 @@ func (s *stream) compose(kind byte, when, server uint32, body []byte) error {
 	if s.checksum {
 		size += checksumSize
 	}
-	e := append(le.AppendUint32(nil, when), kind)
-	for _, field := range []uint32{server, uint32(size), uint32(s.at.offset)} {
-		e = le.AppendUint32(e, field)
-	}
-	e = append(append(e, 0, 0), body...)
+	e := append(make([]byte, headerSize), body...)
+	binlogevent.Header{Time: when, Type: kind, Server: server, Size: uint32(size), End: uint32(s.at.offset)}.Put(e)
 	if s.checksum {
 		e = le.AppendUint32(e, crc32.ChecksumIEEE(e))
 	}

@@ -19,9 +19,6 @@ const (
 	Symbol // any other byte
 )
 
-// Mode has the parts of sql_mode that change tokens.
-type Mode = sqlquote.Mode
-
 // Token is a part of the scanned text.
 type Token struct {
 	Kind Kind
@@ -47,23 +44,19 @@ func (t Token) Name() (name string, ok bool) {
 	if t.Kind != Quoted {
 		return t.Text, t.Kind == Word
 	}
-	quote := t.Text[:1]
-	return strings.ReplaceAll(t.Text[1:len(t.Text)-1], quote+quote, quote), len(t.Text) > 2
+	return sqlquote.Unquote(t.Text), len(t.Text) > 2
 }
-
-// Quote writes a name in backticks.
-func Quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
 // Scanner reads tokens. It skips comments, and enters executable ones. A copy of a Scanner keeps its place.
 type Scanner struct {
 	text       string
-	mode       Mode
+	mode       sqlquote.Mode
 	at         int
 	executable bool // inside /*! */
 }
 
 // New returns a scanner at the start of text.
-func New(text string, mode Mode) Scanner { return Scanner{text: text, mode: mode} }
+func New(text string, mode sqlquote.Mode) Scanner { return Scanner{text: text, mode: mode} }
 
 // Peek returns the next token without passing it.
 func (s Scanner) Peek() Token { return s.Next() }

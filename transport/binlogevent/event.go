@@ -1,0 +1,55 @@
+// Package binlogevent has the two layouts that all readers of MySQL's and MariaDB's binary logs need: an event's header, and the
+// body of a query event.
+package binlogevent
+
+import "encoding/binary"
+
+// HeaderSize is the size of a Header, in bytes.
+const HeaderSize = 19
+
+var le = binary.LittleEndian
+
+// Header begins every event.
+type Header struct {
+	Time   uint32 // unix seconds
+	Type   byte
+	Server uint32 // the server_id that first logged the event
+	Size   uint32 // with the header and any checksum
+	End    uint32 // the offset after the event in its binary log
+	Flags  uint16
+}
+
+// HeaderOf reads the first HeaderSize bytes, which must exist.
+func HeaderOf(event []byte) Header {
+	b := (*[HeaderSize]byte)(event)
+	return Header{le.Uint32(b[:]), b[4], le.Uint32(b[5:]), le.Uint32(b[9:]), le.Uint32(b[13:]), le.Uint16(b[17:])}
+}
+
+// Put overwrites the first HeaderSize bytes.
+func (h Header) Put(event []byte) {
+	le.PutUint32(event, h.Time)
+	event[4] = h.Type
+	le.PutUint32(event[5:], h.Server)
+	le.PutUint32(event[9:], h.Size)
+	le.PutUint32(event[13:], h.End)
+	le.PutUint16(event[17:], h.Flags)
+}
+
+// Query splits the body of a query event, or with load that of LOAD DATA, into its status variables, its default database and
+// its statement. All are nil if the body ends before the statement begins.
+func Query(body []byte, load bool) (status, database, statement []byte) {
+	const databaseSizeAt, statusSizeAt, loadFields = 8, 11, 13
+	statusAt := 13
+	if load {
+		statusAt += loadFields
+	}
+	if len(body) < statusAt {
+		return nil, nil, nil
+	}
+	databaseAt := statusAt + int(le.Uint16(body[statusSizeAt:]))
+	statementAt := databaseAt + int(body[databaseSizeAt]) + 1 // the name ends with a zero
+	if statementAt > len(body) {
+		return nil, nil, nil
+	}
+	return body[statusAt:databaseAt], body[databaseAt : statementAt-1], body[statementAt:]
+}
