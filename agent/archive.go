@@ -26,9 +26,9 @@ func (a *Agent) standsForGroup(ctx context.Context, objection func(fit.Verdict) 
 	case a.server.Status().Empty: // R42
 		return fmt.Errorf("%w: %s is empty", mysql.ErrFiltered, a.db.Address())
 	case apart == api.ApartHandsOff:
-		return fmt.Errorf("%w: %s is out of zero's hands", mysql.ErrFiltered, a.db.Address())
+		return fmt.Errorf("%w: %s is in maintenance mode", mysql.ErrFiltered, a.db.Address())
 	case apart == api.ApartObserver && r != nil && r.SQLDelay > 0:
-		return fmt.Errorf("%w: %s is a delayed observer", mysql.ErrFiltered, a.db.Address())
+		return fmt.Errorf("%w: %s is a delayed read replica", mysql.ErrFiltered, a.db.Address())
 	}
 	if a.locator.Place().Primary == a.db.Address() {
 		return nil

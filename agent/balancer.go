@@ -25,12 +25,12 @@ func (a *Agent) ServesReads(maxLag time.Duration) error {
 	verdict, filtersRead := a.clients.Verdict()
 	switch r := now.State.Replication; {
 	case p.Grant.Apart == api.ApartHandsOff:
-		return errors.New("the server is out of zero's hands")
+		return errors.New("the server is in maintenance mode")
 	case p.Grant.Apart != api.ApartObserver:
 	case r != nil && r.SQLDelay > 0:
-		return errors.New("the server is a delayed observer")
+		return errors.New("the server is a delayed read replica")
 	case len(verdict.Filters) > 0:
-		return errors.New("the server is a filtered observer")
+		return errors.New("the server is a filtered read replica")
 	}
 	switch err := servesReads(now, p.Primary, maxLag, a.probeAge()); {
 	case err != nil:

@@ -68,7 +68,7 @@ func mayRestart(latest keepers.Answer, server health.Status, now time.Time) erro
 	case latest.NoFailover: // R52
 		return nil
 	case !settled:
-		return fmt.Errorf("a switch is open, and takes the role away or gives it back (stamp %s)", m.Stamp)
+		return fmt.Errorf("a switch is open, and takes the role away or gives it back (fencing token %s)", m.Stamp)
 	case known < startAfter && !alone:
 		return fmt.Errorf("the keepers have known for %v that the server is dead, and may take another within %v", known.Round(time.Millisecond), startAfter)
 	}

@@ -29,7 +29,7 @@ type order struct {
 func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, hostGroup string, d api.Datasource, steps ...uint8) (*order, error) {
 	text, ok := req.Meta.Lookup(api.MetaStamp)
 	if !ok {
-		return nil, api.Errorf(api.BadRequest, "%s without a stamp: an order says which switch it belongs to", req.Name)
+		return nil, api.Errorf(api.BadRequest, "%s without a fencing token: an order says which switch it belongs to", req.Name)
 	}
 	stamp, err := api.ParseStamp(text)
 	if err != nil {
@@ -46,9 +46,9 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 	case m.HostGroup != "" && m.HostGroup != hostGroup:
 		err = api.Errorf(api.IdentityMismatch, "%s: %s belongs to host group %s, not %s", req.Name, a.db.Address(), m.HostGroup, hostGroup)
 	case m.Stale(stamp): // R8
-		err = api.Errorf(api.StaleGeneration, "%s: this agent has seen stamp %s, the order has %s", req.Name, m.Stamp, stamp)
+		err = api.Errorf(api.StaleGeneration, "%s: this agent has seen fencing token %s, the order has %s", req.Name, m.Stamp, stamp)
 	case !slices.Contains(steps, stamp.Step):
-		err = api.Errorf(api.BadRequest, "%s: this order is not given in the step of stamp %s", req.Name, stamp)
+		err = api.Errorf(api.BadRequest, "%s: this order is not given in the step of fencing token %s", req.Name, stamp)
 	case clone.Suspended || clone.Runs() && req.Name == api.PrepareDatasource:
 		err = api.Errorf(api.NotRecorded, "%s: %s: %s", req.Name, a.db.Address(), clone.Why())
 	case m.IsAbandoned() && req.Name != api.FenceDatasource && req.Name != api.StopReceivingDatasource: // R31
@@ -95,7 +95,7 @@ func errEmpty(code api.Code, address string) error {
 // failed adds the wire code to the error of an order's action.
 func (o *order) failed(err error) error {
 	if cause := context.Cause(o.ctx); cause == rolelock.ErrSwitchOver {
-		return api.Errorf(api.StaleGeneration, "the order with stamp %s was given up, because %v", o.Stamp, cause)
+		return api.Errorf(api.StaleGeneration, "the order with fencing token %s was given up, because %v", o.Stamp, cause)
 	}
 	if rolelock.GaveWay(o.ctx) {
 		err = fmt.Errorf("%w: %w", rolelock.ErrGaveWay, err)

@@ -84,7 +84,7 @@ func (a *Agent) reconnect(ctx context.Context, accounts mysql.Accounts) error {
 	case r.SQLDelay > 0 && !unrecorded: // it would have to apply its relay log early
 		return nil
 	case slices.ContainsFunc(grants, func(g api.Grant) bool { return g.Apart == api.ApartHandsOff }):
-		return errors.New("it is in server maintenance, and must connect to its source again: end the maintenance")
+		return errors.New("it is in maintenance mode, and must connect to its source again: end maintenance mode")
 	case r.IORunning != "Yes": // it may get in with the old password, and would keep that
 		return errors.New("it is connecting to its source, and connects again with the new password after that")
 	case r.SQLDelay == 0 && r.SecondsBehind > 1: // it would acknowledge nothing while it applies the rest

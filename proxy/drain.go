@@ -30,7 +30,7 @@ func (g *group) stopWriting(ctx context.Context, stamp api.Stamp, req api.StopWr
 			abort = g.gate.Sever
 		}
 		if n := abort(); n > 0 {
-			g.log.Warn("severed what was in flight to a datasource that failed", "group", g.name, "count", n)
+			g.log.Warn("closed the connections in flight to a server that failed", "group", g.name, "count", n)
 		}
 	} else {
 		g.gate.StopPaused()

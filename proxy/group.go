@@ -120,10 +120,10 @@ type group struct {
 // steps. The caller holds g.mu.
 func (g *group) admit(stamp api.Stamp, steps ...uint8) error {
 	if stamp.Compare(g.state.Stamp) < 0 && !ignoreStamps { // R8: stamps only rise
-		return api.Errorf(api.StaleGeneration, "host group %s has seen stamp %s, this order has %s", g.name, g.state.Stamp, stamp)
+		return api.Errorf(api.StaleGeneration, "host group %s has seen fencing token %s, this order has %s", g.name, g.state.Stamp, stamp)
 	}
 	if !slices.Contains(steps, stamp.Step) {
-		return api.Errorf(api.BadRequest, "host group %s: this order is not given in the step of stamp %s", g.name, stamp)
+		return api.Errorf(api.BadRequest, "host group %s: this order is not given in the step of fencing token %s", g.name, stamp)
 	}
 	return nil
 }
@@ -132,10 +132,10 @@ func (g *group) admit(stamp api.Stamp, steps ...uint8) error {
 // order without an address is taken by its index alone.
 func (g *group) named(index int, d api.Datasource) (string, error) {
 	if index < 0 || index >= len(g.write) {
-		return "", api.Errorf(api.IdentityMismatch, "host group %s has no datasource %d here, it has %d", g.name, index, len(g.write))
+		return "", api.Errorf(api.IdentityMismatch, "host group %s has no server %d here, it has %d", g.name, index, len(g.write))
 	}
 	if d.Address != "" && d.Address != g.write[index] { // R24: the index may mean another server in this proxy's configuration
-		return "", api.Errorf(api.IdentityMismatch, "datasource %d of host group %s is %s here, not %s: this proxy runs another configuration", index, g.name, g.write[index], d.Address)
+		return "", api.Errorf(api.IdentityMismatch, "server %d of host group %s is %s here, not %s: this proxy runs another configuration", index, g.name, g.write[index], d.Address)
 	}
 	return g.write[index], nil
 }
@@ -182,7 +182,7 @@ func (g *group) rollback(stamp api.Stamp) error {
 		return err
 	}
 	if !g.state.known() {
-		return api.Errorf(api.NothingToUndo, "host group %s has no datasource yet, and none to return to", g.name)
+		return api.Errorf(api.NothingToUndo, "host group %s has no server yet, and none to return to", g.name)
 	}
 	g.gate.Hold() // even without a StopWriting; the keeper reopens the group
 	next := g.state
@@ -225,7 +225,7 @@ func (g *group) recoverWriting(stamp api.Stamp, req api.RecoverWritingProxyDatas
 	case err != nil:
 		return err
 	case !g.state.known():
-		return api.Errorf(api.NotReady, "host group %s has no datasource here yet: the next heartbeat names it", g.name)
+		return api.Errorf(api.NotReady, "host group %s has no server here yet: the next heartbeat names it", g.name)
 	case g.state.Current.Address != address:
 		return api.Errorf(api.IdentityMismatch, "host group %s points at %s here, not at %s", g.name, g.state.Current.Address, address)
 	case !g.serving.Load():
@@ -339,7 +339,7 @@ func (g *group) leaveHistory(grant api.Grant) uint64 {
 	}
 	if g.state.known() { // a new proxy has served no earlier history
 		g.gate.Hold()
-		g.log.Warn("the host group was rewound: its sessions are closed", "group", g.name, "sessions", g.rewound(), "stamp", grant.Stamp) // R31
+		g.log.Warn("the host group was restored in place: its sessions are closed", "group", g.name, "sessions", g.rewound(), "stamp", grant.Stamp) // R31
 	}
 	return grant.History.Rewound
 }
@@ -382,7 +382,7 @@ func (g *group) start(hg *conf.HostGroup) error {
 	reads := g.state.Current
 	if !slices.Contains(g.write, reads.Address) {
 		if hg.ActiveWrite >= len(g.write) {
-			return errors.New("active_write names no datasource")
+			return errors.New("active_write names no server")
 		}
 		reads = target{Address: g.write[hg.ActiveWrite]}
 	}

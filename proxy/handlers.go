@@ -52,7 +52,7 @@ func point(order, when string) string { return "proxy/" + order + "/" + when }
 func (p *Proxy) orderFor(req *wire.Request, name string) (*group, api.Stamp, error) {
 	text, ok := req.Meta.Lookup(api.MetaStamp)
 	if !ok {
-		return nil, api.Stamp{}, api.Errorf(api.BadRequest, "%s without a stamp: an order says which switch it belongs to", req.Name)
+		return nil, api.Stamp{}, api.Errorf(api.BadRequest, "%s without a fencing token: an order says which switch it belongs to", req.Name)
 	}
 	stamp, err := api.ParseStamp(text)
 	if err != nil {

@@ -122,7 +122,7 @@ func (pr *prober) noteLogin(address string, err error) (changed bool) {
 	}
 	pr.mu.Unlock()
 	if err != nil && !known {
-		pr.group.log.Warn("no login to this datasource: this proxy votes for no failover to it", "datasource", address, "error", because(err))
+		pr.group.log.Warn("no login to this server: this proxy votes for no failover to it", "datasource", address, "error", because(err))
 	}
 	return known != (err != nil)
 }

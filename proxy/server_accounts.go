@@ -88,7 +88,7 @@ func refusedAccounts(ctx context.Context, clients *mysql.Server, group string) (
 		found = append(found, finding.AccountRefused.New("it has refused a login to host group %s despite the right password: %s", group, reason))
 	}
 	if more := len(reasons) - accountsNamed; more > 0 {
-		found = append(found, finding.AccountRefused.New("it has refused %d more accounts of host group %s, which are named once those are mended", more, group))
+		found = append(found, finding.AccountRefused.New("it has refused %d more accounts of host group %s, which are named once those are fixed", more, group))
 	}
 	return found
 }

@@ -275,7 +275,7 @@ func (pr *prober) tryUser(ctx context.Context, d mysql.Dialer, l userLogin, u my
 	case mysql.Refused(err):
 		now.refused = because(err)
 		if before.refused == "" {
-			pr.group.log.Warn("a configured user cannot log in to this datasource", "datasource", l.address, "user", l.name, "error", now.refused)
+			pr.group.log.Warn("a configured user cannot log in to this server", "datasource", l.address, "user", l.name, "error", now.refused)
 		}
 	case err != nil:
 		now.refused, now.known, now.grants, silent = before.refused, before.known, before.grants, !untested

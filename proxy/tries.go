@@ -91,7 +91,7 @@ func (g *group) beginPassage(stamp api.Stamp, req api.LetWritesThroughRequest) (
 	began := g.tries.enter(stamp, req.Try)
 	// R35: only under a try above every order to stop, and once.
 	if req.Try.Compare(g.tries.stopped) <= 0 || req.Try.Compare(g.tries.let) <= 0 {
-		return drainLimits{}, api.Errorf(api.StaleGeneration, "host group %s is past try %d of term %d in stamp %s", g.name, req.Try.Number, req.Try.Term, stamp)
+		return drainLimits{}, api.Errorf(api.StaleGeneration, "host group %s is past try %d of term %d in fencing token %s", g.name, req.Try.Number, req.Try.Term, stamp)
 	}
 	g.gate.ExpectFence(true)
 	g.gate.Hold()

@@ -29,7 +29,7 @@ func (p *Proxy) ProxyVoteFetchProcessor(ctx context.Context, _ *wire.Request, bo
 	}
 	current := g.snapshot().Current.Address
 	if current == "" {
-		return nil, api.Errorf(api.NotReady, "host group %s has no datasource here yet", body.HostGroup)
+		return nil, api.Errorf(api.NotReady, "host group %s has no server here yet", body.HostGroup)
 	}
 	vote := api.ProxyVote{HostGroup: body.HostGroup, FromIndex: g.indexOf(current), ToIndex: body.ToIndex}
 	p.mu.Lock()

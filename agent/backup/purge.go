@@ -106,7 +106,7 @@ func (j *job) neededBy(ctx context.Context, f *logFile, keep keeping) string {
 	defer cancel()
 	needs, err := j.Needs(ctx)
 	if err != nil {
-		return "the positions of the other datasources are unknown: " + err.Error()
+		return "the positions of the other servers are unknown: " + err.Error()
 	}
 	if !keep.standby {
 		needs = withinGroup(needs)

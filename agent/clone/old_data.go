@@ -20,7 +20,7 @@ func (r *Recipient) DeleteOld(ctx context.Context) (deleted []string, _ error) {
 	r.starting.Lock()
 	defer r.starting.Unlock()
 	if r.running() != nil || r.rewinding.Load() {
-		return nil, fmt.Errorf("%w: a clone or a rewind of this server has not ended", ErrRefused)
+		return nil, fmt.Errorf("%w: a clone or an in-place PITR of this server has not ended", ErrRefused)
 	}
 	has, err := r.cfg.Server.Contents(ctx)
 	if err != nil {

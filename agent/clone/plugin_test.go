@@ -60,7 +60,7 @@ func TestDonorsOfferIsRefused(t *testing.T) {
 		{release(4, 2), release(4, 5), &pluginOffer{login: same}, "<nil>"},
 		{release(0, 37), release(0, 40), &pluginOffer{login: same}, "<nil>"},
 		{release(0, 36), release(0, 40), &pluginOffer{login: same}, "before 8.0.37 a clone needs one release"},
-		{release(0, 40), release(4, 2), &pluginOffer{login: same}, "one release series"},
+		{release(0, 40), release(4, 2), &pluginOffer{login: same}, "the same major version"},
 		{release(4, 2), release(4, 2), &pluginOffer{login: other}, errLogins.Error()},
 		{release(4, 2), release(4, 2), nil, "upgrade it"},
 	} {

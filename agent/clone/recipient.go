@@ -201,7 +201,7 @@ func (r *Recipient) Start(ctx context.Context, req Request) (Status, error) {
 	case r.journal.read().Replaced:
 		return Status{}, fmt.Errorf("%w: %w", ErrRefused, errUnforgotten)
 	case r.rewinding.Load():
-		return Status{}, fmt.Errorf("%w: a rewind of this server has not ended", ErrRefused)
+		return Status{}, fmt.Errorf("%w: an in-place PITR of this server has not ended", ErrRefused)
 	case r.stopped:
 		return Status{}, fmt.Errorf("%w: the agent is stopping", ErrRefused)
 	}

@@ -100,7 +100,7 @@ func (j rewind) noun() string {
 	if j.Copy != "" {
 		return "copy"
 	}
-	return "rewind"
+	return "in-place PITR"
 }
 
 func (j rewind) runs() bool { return j.State == api.TaskRunning }
@@ -133,7 +133,7 @@ func (r *Recipient) OpenRewinder(cfg RewindConfig) (*Rewinder, error) {
 		w.resume, err = cfg.Suspend(context.Background(), nil)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("resume the last rewind: %w", err)
+		return nil, fmt.Errorf("resume the last in-place PITR: %w", err)
 	}
 	r.rewinding.Store(w.now.runs())
 	if found {
@@ -187,7 +187,7 @@ func (w *Rewinder) Commit(_ context.Context, order api.RewindOrder) error {
 		case next.Stage == stageCommitting:
 			return nil
 		case next.Stage != stageSwapped || next.Undo != "":
-			return api.Errorf(api.TaskRefused, "the rewind %s cannot be committed in the phase %s", order.ID, next.report().Phase)
+			return api.Errorf(api.TaskRefused, "the in-place PITR %s cannot be committed in the phase %s", order.ID, next.report().Phase)
 		default:
 			past, err := union(next.Past, order.Past)
 			if err != nil {
@@ -204,7 +204,7 @@ func (w *Rewinder) accept(order api.RewindOrder, note func() error) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if order.ID != w.now.ID {
-		return api.Errorf(api.TaskRefused, "this agent does not know the rewind %.64q", order.ID)
+		return api.Errorf(api.TaskRefused, "this agent does not know the in-place PITR %.64q", order.ID)
 	}
 	if !w.now.runs() {
 		return nil // the heartbeats have the outcome
@@ -239,7 +239,7 @@ func nudge(wake chan<- struct{}) {
 
 func (w *Rewinder) save(next rewind) error {
 	if err := w.file.Write(next); err != nil {
-		return fmt.Errorf("write the rewind's journal: %w", err)
+		return fmt.Errorf("write the in-place PITR's journal: %w", err)
 	}
 	return nil
 }
@@ -259,7 +259,7 @@ func (w *Rewinder) storeOrNote(next rewind) error {
 	err := w.file.WriteOrRepeat(next)
 	w.note(next)
 	if err != nil {
-		return fmt.Errorf("write the rewind's journal: %w", err)
+		return fmt.Errorf("write the in-place PITR's journal: %w", err)
 	}
 	return nil
 }
@@ -345,7 +345,7 @@ func (w *Rewinder) step(life context.Context) {
 	if next := w.now; next.Undo == "" {
 		next.Undo = err.Error()
 		if err := w.storeOrNote(next); err != nil {
-			w.cfg.Logger.Warn("the failure of the rewind cannot be stored", "error", err)
+			w.cfg.Logger.Warn("the failure of the in-place PITR cannot be stored", "error", err)
 		}
 	}
 }

@@ -112,7 +112,7 @@ func (s setting) reserve() (int64, error) {
 func (w *Rewinder) request(order api.RewindRestoreRequest, s setting) (r restore.Request, err error) {
 	r.Keyring = s.keyring.waitingFile()
 	if r.Target, err = targetOf(order.Target); err != nil {
-		return r, api.Errorf(api.BadRequest, "the target of the rewind: %v", err)
+		return r, api.Errorf(api.BadRequest, "the target of the in-place PITR: %v", err)
 	}
 	if r.Reserve, err = s.reserve(); err != nil {
 		return r, err
@@ -216,7 +216,7 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	if err := w.makePlaces(j, s); err != nil {
 		return err
 	}
-	w.cfg.Logger.Info("restoring for a rewind", "rewind", j.ID, "directory", s.places[0].work(dirNew))
+	w.cfg.Logger.Info("restoring for an in-place PITR", "rewind", j.ID, "directory", s.places[0].work(dirNew))
 	r.Progress = func(p restore.Progress) { w.progress(j, p) }
 	restored, err := r.Restore(ctx, s.places[0].work(dirNew), -1, -1)
 	if err != nil {
@@ -235,7 +235,7 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	}
 	restored.Warnings = slices.Concat(s.warnings, restored.Warnings, notes)
 	for _, warning := range restored.Warnings {
-		w.cfg.Logger.Warn("the restore for the rewind warns", "rewind", j.ID, "warning", warning)
+		w.cfg.Logger.Warn("the restore for the in-place PITR has a warning", "rewind", j.ID, "warning", warning)
 	}
 	return w.write(func(j *rewind) {
 		j.Stage, j.Position, j.Archived, j.Notes = stageRestored, restored.Position, archived, restored.Warnings
@@ -258,7 +258,7 @@ func (w *Rewinder) makePlaces(j rewind, s setting) error {
 // unrestorable explains why the history that the rewind gives up could not be restored later. It returns nil for nil.
 func unrestorable(err error) error {
 	if errors.Is(err, restore.ErrNotReached) || errors.Is(err, restore.ErrNoBackup) {
-		return fmt.Errorf("the present history would not stay restorable: %w: take a full backup, and repeat the rewind", err)
+		return fmt.Errorf("the present history would not stay restorable: %w: take a full backup, and repeat the in-place PITR", err)
 	}
 	if err != nil {
 		return fmt.Errorf("check the archive of the present history: %w", err)

@@ -141,7 +141,7 @@ func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 		return err
 	}
 	if err := also(j.Places.discard(), j.Keyring.discard()); err != nil {
-		w.cfg.Logger.Warn("the rewind's work directory cannot be tidied", "error", err)
+		w.cfg.Logger.Warn("the in-place PITR's work directory cannot be tidied", "error", err)
 	}
 	j.State, j.Position, j.Notes = api.TaskDone, position, append(notes, j.Notes...)
 	if j.Copy != "" {
@@ -155,9 +155,9 @@ func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 		w.cfg.Logger.Info("the server runs on the copy", "copy", j.ID, "position", position, "old", j.Places[0].work(dirOld))
 		return nil
 	}
-	w.cfg.Logger.Info("the server is rewound", "rewind", j.ID, "to", from, "position", position, "old", j.Places[0].work(dirOld))
+	w.cfg.Logger.Info("the server is restored in place", "rewind", j.ID, "to", from, "position", position, "old", j.Places[0].work(dirOld))
 	for _, note := range notes {
-		w.cfg.Logger.Warn("the rewind has a note for the operator", "note", note)
+		w.cfg.Logger.Warn("the in-place PITR has a note for the operator", "note", note)
 	}
 	if j.Fenced.IsZero() {
 		w.takeOver(ctx, j, from)

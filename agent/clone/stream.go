@@ -43,7 +43,7 @@ const goUrgent = "links urgent"
 
 func (o offer) fits(l mysql.Layout) error {
 	if o.Version.Series() != l.Version.Series() {
-		return fmt.Errorf("the donor runs %s and this server %s: a clone needs one release series", o.Version.Series(), l.Version.Series())
+		return fmt.Errorf("the donor runs %s and this server %s: a clone needs the same major version on both", o.Version.Series(), l.Version.Series())
 	}
 	for name, mine := range l.Format {
 		if theirs, ok := o.Format[name]; ok && theirs != mine {

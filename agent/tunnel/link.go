@@ -162,7 +162,7 @@ func (c *Client) handlers(l *link) wire.Handlers {
 		protocol.TargetCheck: rpc.Handle(func(_ context.Context, r *rpc.Request[protocol.Targets]) (answer protocol.Targets, _ error) {
 			for _, address := range r.Body.Addresses {
 				if c.policy.excludes(address) {
-					c.report.warn("the allow-list excludes a transfer's target", "target", address)
+					c.report.warn("the allow-list excludes a port forward's target", "target", address)
 					answer.Addresses = append(answer.Addresses, address)
 				}
 			}

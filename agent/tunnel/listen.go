@@ -93,7 +93,7 @@ func (l *listener) serve() error {
 	case api.TransferUDP:
 		return l.serveUDP("udp"+family, address)
 	}
-	return fmt.Errorf("the transfer type %q is unknown: upgrade this client", l.Type)
+	return fmt.Errorf("the port forward type %q is unknown: upgrade this client", l.Type)
 }
 
 // hold announces an open port, and closes the port when the transfer ends or release is called.

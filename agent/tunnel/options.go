@@ -65,9 +65,9 @@ func (e Event) String() string {
 	case Offline:
 		return fmt.Sprintf("offline from node %s: %s", e.NodeID, e.Reason)
 	case Listening:
-		return fmt.Sprintf("listening on %s for transfer %s", e.Address, e.Transfer)
+		return fmt.Sprintf("listening on %s for port forward %s", e.Address, e.Transfer)
 	}
-	return fmt.Sprintf("closed %s of transfer %s", e.Address, e.Transfer)
+	return fmt.Sprintf("closed %s of port forward %s", e.Address, e.Transfer)
 }
 
 // normalize checks the nodes and their fingerprints, and fills in defaults.

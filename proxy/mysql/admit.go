@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	errNoPrimary    = errors.New("it has no writable datasource yet")
-	errRewinding    = errors.New("a rewind is replacing its data")
+	errNoPrimary    = errors.New("it has no writable server yet")
+	errRewinding    = errors.New("an in-place PITR is replacing its data")
 	errUnsettled    = fmt.Errorf("its primary is down or not yet admitted after a restart, or %w", errRewinding)
 	errGroupUnknown = errors.New("unknown host group")
 	errClientGone   = errors.New("the client has gone")

@@ -38,7 +38,7 @@ func TestOnlyAPossibleCommitIsInDoubt(t *testing.T) {
 			return a.scalar(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='User sleep' AND ID="+thread) == "1"
 		})
 		p.CloseRewound("main")
-		if e := c.result().err; e == nil || !strings.Contains(e.Message, want) || !strings.Contains(e.Message, "rewound") {
+		if e := c.result().err; e == nil || !strings.Contains(e.Message, want) || !strings.Contains(e.Message, "was restored") {
 			t.Errorf("%s: %v, want %s", script, e, want)
 		}
 		a.killUser(t)

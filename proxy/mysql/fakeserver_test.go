@@ -203,7 +203,7 @@ func TestReadsAreHeld(t *testing.T) {
 	p.gate.Hold()
 	p.gate.HoldReads(true)
 	_, err := c.ExecContext(t.Context(), "SELECT a FROM t")
-	wantError(t, err, packet.CodeReadOnly, "a rewind is replacing its data")
+	wantError(t, err, packet.CodeReadOnly, "an in-place PITR is replacing its data")
 	p.gate.HoldReads(false)
 	mustExec(t, c, "SELECT b FROM t")
 	if got := f.seen(); got != "1:SELECT b FROM t" {

@@ -45,12 +45,12 @@ func errUserRemoved() *packet.Error {
 
 func errRewound(group string) *packet.Error {
 	return packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure,
-		"Connection was closed: host group [%s] was rewound to an earlier time, and the statement was not executed", group)
+		"Connection was closed: host group [%s] was restored to an earlier time, and the statement was not executed", group)
 }
 
 func errUnreachable(group string, err error) *packet.Error {
 	return packet.Errorf(packet.CodeCannotReach, packet.StateGeneral,
-		"host group [%s]: cannot reach its writable datasource: %v; nothing was executed", group, err)
+		"host group [%s]: cannot reach its writable server: %v; nothing was executed", group, err)
 }
 
 func errNoGroup(group string) *packet.Error {

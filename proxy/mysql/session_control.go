@@ -66,7 +66,7 @@ const (
 )
 
 func (r stopReason) String() string {
-	return [stopReasons]string{"none", "shutdown", "severed", "killed", "shutdown", "the user was removed", "the host group was rewound",
+	return [stopReasons]string{"none", "shutdown", "severed", "killed", "shutdown", "the user was removed", "the host group was restored in place",
 		"this site has become a standby", "this site is frozen"}[r]
 }
 

@@ -91,7 +91,7 @@ func (c *stopCase) wantRefusal() {
 	c.t.Helper()
 	if text, ok := map[stopReason]string{stopDemoted: "is a standby", stopFrozen: "is frozen"}[c.reason]; ok {
 		c.wantError(packet.CodeReadOnly, text)
-	} else if text, ok := map[stopReason]string{stopKilled: "killed", stopRemoved: "user was removed", stopRewound: "was rewound"}[c.reason]; ok {
+	} else if text, ok := map[stopReason]string{stopKilled: "killed", stopRemoved: "user was removed", stopRewound: "was restored to an earlier time"}[c.reason]; ok {
 		c.wantError(packet.CodeConnectionKilled, text)
 	} else {
 		c.wantError(packet.CodeServerShutdown, "shutdown")

@@ -120,7 +120,7 @@ func (n *Node) identifyClient(from *caller) ([]byte, error) {
 	}
 	// A target without transfers may serve users. The node keeps only those of its connections that it has asked for.
 	if from.Type == wire.ConnectionListen && !n.recheck(func() bool { return n.dir.HasTransfers(id) }) {
-		return nil, fmt.Errorf("client %s has no transfers", id)
+		return nil, fmt.Errorf("client %s has no port forwards", id)
 	}
 	return from.login.key, nil
 }

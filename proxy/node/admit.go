@@ -16,7 +16,7 @@ func (n *Node) admit(f *flow, visitor netip.AddrPort) error {
 	if !f.networks.Admit(visitor.Addr()) {
 		n.flows.visitors.Refused(n.log, f.ID, visitor)
 		n.metrics.streams.WithLabelValues(resultRefused).Inc()
-		return refusal(stream.Forbidden, "transfer %s admits no visitor from %s", f.ID, visitor.Addr())
+		return refusal(stream.Forbidden, "port forward %s admits no visitor from %s", f.ID, visitor.Addr())
 	}
 	n.flows.visitors.Admitted(n.log, f.ID, visitor)
 	return nil

@@ -127,7 +127,7 @@ func (p *ports) keep(ctx context.Context, t *api.Transfer) {
 
 func (p *ports) opened(t *api.Transfer, address net.Addr) {
 	p.node.listeners.set(t, 0, address.String(), "")
-	p.node.log.Info("listening for a transfer", "transfer", t.ID, "type", t.Kind, "address", address)
+	p.node.log.Info("listening for a port forward", "transfer", t.ID, "type", t.Kind, "address", address)
 }
 
 // flow returns nil if the transfer has just been deleted.

@@ -91,7 +91,7 @@ func (n *Node) permit(from *caller, header []byte) (f *flow, open tunnel.Open, e
 		return nil, open, refusal(stream.Forbidden, "node %s is revoked", from.TerminalID)
 	}
 	if !n.recheck(func() bool { f = n.flows.get(open.Transfer); return f != nil && from.mayOpen(f.Transfer, open) }) {
-		return nil, open, refusal(stream.Forbidden, "%s has no transfer %.64q for this connection", from.TerminalID, open.Transfer)
+		return nil, open, refusal(stream.Forbidden, "%s has no port forward %.64q for this connection", from.TerminalID, open.Transfer)
 	}
 	return f, open, nil
 }
@@ -194,7 +194,7 @@ func (n *Node) attempt(ctx context.Context, f *flow, open tunnel.Open, first []b
 	}
 	switch {
 	case next == "":
-		return nil, refusal(stream.Offline, "the target %s of transfer %s is offline", f.TargetTunnelID, f.ID)
+		return nil, refusal(stream.Offline, "the target %s of port forward %s is offline", f.TargetTunnelID, f.ID)
 	case next == n.cfg.ID, open.Hops >= maxHops, open.Hops > 0 && !again:
 		return nil, refusal(stream.Moved, "the target %s is not connected to node %s", f.TargetTunnelID, n.cfg.ID)
 	}

@@ -128,7 +128,7 @@ func ruling(transfers []*api.Transfer, address string, source netip.Addr) (id st
 	example := ruled[0]
 	ruled = slices.DeleteFunc(ruled, func(t *api.Transfer) bool { return t.TargetAddr != address })
 	if len(ruled) == 0 {
-		return "", refusal(stream.Forbidden, "transfer %s has rules for port %d: name its target, %s", example.ID, port, example.TargetAddr)
+		return "", refusal(stream.Forbidden, "port forward %s has rules for port %d: name its target, %s", example.ID, port, example.TargetAddr)
 	}
 	i := slices.IndexFunc(ruled, func(t *api.Transfer) bool {
 		return t.AllowFrom != "" && tunnel.ParseNetworks(t.AllowFrom).Admit(source)

@@ -31,7 +31,7 @@ func (n *Node) byHost(kind, host string) (f *flow) {
 		return f
 	}
 	n.metrics.streams.WithLabelValues(resultUnknownHost).Inc()
-	n.log.Debug("no transfer serves a host name", "type", kind, "host", host)
+	n.log.Debug("no port forward serves a host name", "type", kind, "host", host)
 	return nil
 }
 

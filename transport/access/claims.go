@@ -30,7 +30,7 @@ func Claims(id api.Identity, hello api.HelloRequest) error {
 	case (role == proxy || hello.Cluster != "") && hello.Cluster != id.Cluster:
 		return mismatch(id, "cluster", id.Cluster, hello.Cluster)
 	case role == agent && hello.Address != id.Datasource:
-		return mismatch(id, "datasource", id.Datasource, hello.Address)
+		return mismatch(id, "server", id.Datasource, hello.Address)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ var published = map[Code]string{
 	2019: "the candidate does not have all of the primary's writes", 2020: "the switch is not valid", 100: "bad request",
 	101: "unknown request", 102: "not authenticated", 103: "not allowed for this role", 104: "deadline exceeded", 105: "busy, try again later",
 	106: "too large", 107: "cancelled", 2101: "this keeper is not the leader", 2102: "no leader", 2103: "outcome unknown",
-	2104: "the order's stamp is older than one already seen", 2105: "the index was compacted; read a snapshot and resume", 2106: "not ready",
+	2104: "the order's fencing token is older than one already seen", 2105: "the index was compacted; read a snapshot and resume", 2106: "not ready",
 	2107: "too many requests",
 }
 

@@ -54,7 +54,7 @@ func (h *MonitorHost) Normalize() error {
 	return invalid("host", h.Name, checkName("name", h.Name), checkLine("proxy", h.Proxy, 128),
 		fillAddress(&h.Address, "10050"), fillAllow(&h.Allow, h.Proxy == ""), checkLine("datasource", h.Datasource, 300),
 		require(h.Proxy == "" || len(strings.Join(h.Allow, ",")) <= 255, "a proxy takes an allow-list of at most 255 characters: use wider prefixes"),
-		require(h.Datasource == "" || h.Proxy != "" && h.Address != "", "a host with a datasource needs a proxy and an address, because only a proxy reports availability"))
+		require(h.Datasource == "" || h.Proxy != "" && h.Address != "", "a host with a database server needs a proxy and an address, because only a proxy reports availability"))
 }
 
 // Normalize fills in defaults and checks the syntax.

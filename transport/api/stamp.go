@@ -40,13 +40,13 @@ func (s Stamp) String() string {
 func ParseStamp(text string) (Stamp, error) {
 	parts := strings.Split(text, ".")
 	if len(parts) != 3 {
-		return Stamp{}, Errorf(BadRequest, "stamp %q: want epoch.generation.step", text)
+		return Stamp{}, Errorf(BadRequest, "fencing token %q: want epoch.generation.step", text)
 	}
 	epoch, err1 := strconv.ParseUint(parts[0], 10, 64)
 	generation, err2 := strconv.ParseUint(parts[1], 10, 64)
 	step, err3 := strconv.ParseUint(parts[2], 10, 8)
 	if err1 != nil || err2 != nil || err3 != nil || step > uint64(StepIdle) {
-		return Stamp{}, Errorf(BadRequest, "stamp %q: want three numbers, the last at most %d", text, StepIdle)
+		return Stamp{}, Errorf(BadRequest, "fencing token %q: want three numbers, the last at most %d", text, StepIdle)
 	}
 	return Stamp{Epoch: epoch, Generation: generation, Step: uint8(step)}, nil
 }

@@ -22,7 +22,7 @@ func (r *groupReader) readClientAddress(m *mapping, g *HostGroup) {
 	case g.ClientAddress && g.Flavor == api.FlavorMySQL:
 		m.fail(key, "needs MariaDB, because MySQL takes no PROXY header; limit each user with networks instead")
 	case g.ClientAddressAuto && r.edition < autoEdition:
-		m.fail(key, "is auto, which needs edition %d; run `zeroctl config edition` first", autoEdition)
+		m.fail(key, "is auto, which needs defaults version %d; run `zeroctl config edition` first", autoEdition)
 	}
 }
 

@@ -77,7 +77,7 @@ func editionRemovals(live, next *Config) []string {
 	if next.Edition >= live.Edition {
 		return nil
 	}
-	lines := []string{fmt.Sprintf("lowers the edition from %d to %d: the line `edition: %[1]d` keeps it", live.Edition, next.Edition)}
+	lines := []string{fmt.Sprintf("lowers the defaults version from %d to %d: the line `edition: %[1]d` keeps it", live.Edition, next.Edition)}
 	changed, _ := EditionEffects(live, next)
 	for _, e := range changed {
 		if e.Edition > next.Edition {

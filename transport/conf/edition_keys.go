@@ -18,9 +18,9 @@ func readEdition(root *mapping) int {
 	switch {
 	case !ok:
 	case edition < 1:
-		root.fail(editionKey, "is %d; must be at least 1, or be left out for the defaults from before edition 1", edition)
+		root.fail(editionKey, "is %d; must be at least 1, or be left out for the defaults from before version 1", edition)
 	case edition > NewestEdition:
-		root.fail(editionKey, "is %d, but this program knows no edition after %d; upgrade it, or correct the number", edition, NewestEdition)
+		root.fail(editionKey, "is %d, but this program knows no defaults version after %d; upgrade it, or correct the number", edition, NewestEdition)
 	default:
 		root.respell(n, strconv.FormatInt(edition, 10))
 		return int(edition)

@@ -79,7 +79,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 		m.fail("init_conn", "is %d; must not be above max_conn %d", g.InitConn, g.MaxConn)
 	}
 	if len(g.Write) > 0 && g.ActiveWrite >= len(g.Write) {
-		m.fail("active_write", "is %d, but write has %d datasources; must be 0 to %d", g.ActiveWrite, len(g.Write), len(g.Write)-1)
+		m.fail("active_write", "is %d, but write has %d servers; must be 0 to %d", g.ActiveWrite, len(g.Write), len(g.Write)-1)
 	}
 
 	own := r.account(m)
@@ -107,7 +107,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 	checkCandidates(section, g.Switch, []HostGroup{g}, "this host group")
 	g.Observers = readObservers(m, &g)
 	if len(g.Write) == 1 && (g.EnableSwitch || g.Switch.Policy == PolicyLossless) {
-		m.warnf(m.where("write"), m.keyPath("write"), "there is one datasource: nothing can be switched to, and writes cannot be lossless")
+		m.warnf(m.where("write"), m.keyPath("write"), "there is one server: nothing can be switched to, and writes cannot be lossless")
 	}
 	return g
 }
@@ -171,7 +171,7 @@ func (m *mapping) addresses(name string) []entry {
 		m.fail(name, "has %d entries; at most %d are allowed", len(entries), MaxDatasources)
 		return nil
 	case len(entries) == 0 && name == "write":
-		m.fail(name, "is empty; there must be at least one datasource")
+		m.fail(name, "is empty; there must be at least one server")
 	}
 	return entries
 }

@@ -19,13 +19,13 @@ func readObservers(m *mapping, g *HostGroup) (list []string) {
 	switch others := len(g.Write) - len(list); {
 	case len(list) == 0:
 	case others == 0:
-		m.fail("observers", "names every datasource; one must be the primary")
+		m.fail("observers", "names every server; one must be the primary")
 	case others == 1 && g.Switch.Policy == PolicyLossless:
 		m.fail("observers", "leaves no replica that acknowledges, so every write would wait; add a replica, or set policy: %s", PolicyAvailable)
 	}
 	for _, address := range g.Switch.candidates("prefer") {
 		if slices.Contains(list, address) {
-			m.warnf(m.where("observers"), m.keyPath("observers"), "%s is in prefer, which has no effect on an observer", address)
+			m.warnf(m.where("observers"), m.keyPath("observers"), "%s is in prefer, which has no effect on a read replica", address)
 		}
 	}
 	return list

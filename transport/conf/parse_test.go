@@ -203,8 +203,8 @@ host_groups:
 `)
 	want := []string{
 		`line 1:1: users: there are none: no client can log in`,
-		`line 3:20: host_groups[0].write: there is one datasource: nothing can be switched to, and writes cannot be lossless`,
-		`line 4:20: host_groups[1].write: there is one datasource: nothing can be switched to, and writes cannot be lossless`,
+		`line 3:20: host_groups[0].write: there is one server: nothing can be switched to, and writes cannot be lossless`,
+		`line 4:20: host_groups[1].write: there is one server: nothing can be switched to, and writes cannot be lossless`,
 		`line 4:79: host_groups[1].switch.need_vote: one proxy that cannot reach the primary is enough for a switch`,
 	}
 	var got []string

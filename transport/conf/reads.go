@@ -44,7 +44,7 @@ func (p *reader) readSplit(m *mapping, c *Config, u *User) {
 	}
 	if i := slices.IndexFunc(g.Read, func(s ReadSource) bool { return g.IndexOf(s.Address) < 0 }); i >= 0 {
 		m.warnf(m.where("read_split"), m.keyPath("read_split"),
-			"%s serves no reads, because the keepers watch only the servers in write; list it there too, and in observers", g.Read[i].Address)
+			"%s serves no reads, because the keepers watch only the servers in write; list it there too, and in `observers`", g.Read[i].Address)
 	}
 }
 

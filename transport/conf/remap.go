@@ -25,15 +25,15 @@ var (
 // [ErrWritableRemoved] (switch away first), or a report of inconsistent arguments.
 func Remap(oldAddrs []string, writable int, openSwitch bool, newAddrs []string, newActive int) (newWritable int, warnings []string, err error) {
 	if writable < 0 || writable >= len(oldAddrs) {
-		return 0, nil, fmt.Errorf("remap: the writable index is %d, but the list in force has %d datasources", writable, len(oldAddrs))
+		return 0, nil, fmt.Errorf("remap: the writable index is %d, but the list in force has %d servers", writable, len(oldAddrs))
 	}
 	if openSwitch && !slices.Equal(oldAddrs, newAddrs) {
-		return 0, nil, fmt.Errorf("remap: %w; its list of datasources cannot change until it ends", ErrSwitchInProgress)
+		return 0, nil, fmt.Errorf("remap: %w; its list of servers cannot change until it ends", ErrSwitchInProgress)
 	}
 	primary := oldAddrs[writable]
 	newWritable = slices.Index(newAddrs, primary)
 	if newWritable < 0 {
-		return 0, nil, fmt.Errorf("remap: %w: %s; switch to another datasource first", ErrWritableRemoved, primary)
+		return 0, nil, fmt.Errorf("remap: %w: %s; switch to another server first", ErrWritableRemoved, primary)
 	}
 	if slices.Contains(newAddrs[newWritable+1:], primary) {
 		return 0, nil, fmt.Errorf("remap: the new list has %s twice", primary)

@@ -48,7 +48,7 @@ func userRemovals(live, next *Config) []string {
 	var removed, replaced []string
 	for _, u := range live.Users {
 		if kept[u.Name] == nil && next.serverAccountsIn(u.HostGroup) {
-			removed = append(removed, fmt.Sprintf("removes user %s of host group %s: its sessions end, and an account of that name then logs in without the entry's keys", u.Name, u.HostGroup))
+			removed = append(removed, fmt.Sprintf("removes user %s of host group %s: its sessions end, and an account of that name then logs in without the entry's options", u.Name, u.HostGroup))
 		} else if kept[u.Name] == nil {
 			removed = append(removed, fmt.Sprintf("removes user %s of host group %s: its clients can no longer log in", u.Name, u.HostGroup))
 		} else if line := replacedPassword(&u, kept[u.Name]); line != "" {

@@ -49,14 +49,14 @@ func Schema() []Key { return slices.Clone(schema) }
 var schema = []Key{
 	{
 		Path: editionKey, Kind: KindInteger, Default: "none, which counts as 0", Range: fmt.Sprintf("from 1; the newest is %d", NewestEdition),
-		Doc: "Selects the defaults of this edition and of all earlier ones. An explicit key always wins.",
+		Doc: "The defaults version. It selects the defaults of this version and of all earlier ones. An explicit key always wins.",
 	},
 
 	section("basic", "required", "The cluster and its defaults."),
 	text("basic.config_name", "required", nameRange, "Name of the cluster. A push with another name configures another cluster."),
 	text("basic.user", "none", userRange, "Default backend account of the host groups. Proxies probe the servers with this account. Needs basic.password."),
 	reference("basic.password", "none", "Password of basic.user."),
-	text("basic.service_address", "none", "IP:port", "The address that one ready proxy holds. zeroctl setup --service-address checks the hosts, and writes it."),
+	text("basic.service_address", "none", "IP:port", "The virtual IP (VIP), which one ready proxy holds. zeroctl setup --service-address checks the hosts, and writes it."),
 	duration("basic.slow_log_time", time.Second, time.Millisecond, time.Hour, "A proxy that runs with --slow-log logs statements that take at least this long."),
 	boolean("basic.push_when_fail", "false", "Keep a pushed version live even if a proxy refuses it. By default the keepers roll the push back."),
 	{
@@ -111,7 +111,7 @@ var schema = []Key{
 	boolean("switch.failsafe", "false", "Keep the primary writable while no keeper is reachable, provided that the agents of all replicas promise to refuse promotion. Every agent of the group then needs --listen, and every proxy a join file or --lend-token-ref."),
 	boolean("switch.auto_clone", "false", "Rebuild a replica automatically when it cannot rejoin, because it has errant transactions or needs purged binary logs. The agents must be set up for clones."),
 	boolean("switch.clone_alone", "false", "A lossless primary without a replica can donate one. Writes go on until a single server has its first replica, and wait in the proxies during a later rebuild."),
-	boolean("switch.write_alone", "false", "The primary goes on when no replica acknowledges, and no replica is promoted until one has caught up. What is written meanwhile is lost if the primary's disk is lost. It has no effect under the policy available."),
+	boolean("switch.write_alone", "false", "Asynchronous fallback: the primary goes on when no replica acknowledges, and no replica is promoted until one has caught up. What is written meanwhile is lost if the primary's disk is lost. It has no effect under the policy available."),
 	boolean("switch.cross_zone_ack", "false", "Only replicas outside the primary's zone acknowledge writes, so the loss of a zone loses none. Every agent needs --zone."),
 	duration("switch.verify_every", 0, 0, 365*24*time.Hour, "Compare the definitions and rows of all servers this long after the last comparison, and the tables without transactions after each clone or restart. 0 disables both."),
 
@@ -119,7 +119,7 @@ var schema = []Key{
 	text("host_groups[].name", "required", nameRange+", unique", "Name of the host group."),
 	text("host_groups[].flavor", api.FlavorMariaDB, api.FlavorMariaDB+" or "+api.FlavorMySQL, "The kind of the group's servers. Percona Server counts as mysql. An agent changes nothing on a server of another kind."),
 	addresses("host_groups[].write", "required", fmt.Sprintf("1 to %d servers, each in one host group only", MaxDatasources), "The servers that can be the primary, as ip:port, name:port or [ipv6]:port. A server's index is its position in this list, from 0."),
-	addresses("host_groups[].observers", "none", "servers of write", "Replicas that follow the primary, but acknowledge nothing until a person promotes one. They may be delayed or filtered."),
+	addresses("host_groups[].observers", "none", "servers of write", "Read replicas, which follow the primary, but acknowledge nothing until a person promotes one. They may be delayed or filtered."),
 	addresses("host_groups[].read", "none", fmt.Sprintf("at most %d servers", MaxDatasources), "The servers of write that serve the reads of users with read_split, each with @weight (1 to 1000, default 1). The current primary is passed over."),
 	integer("host_groups[].active_write", 0, 0, MaxDatasources-1, "", "Index into write of the first primary of a new host group. An existing or returning group keeps its primary, and a different value causes a warning."),
 	boolean("host_groups[].enable_switch", "true", "Let proxies and the failure detector request a switch of the host group. An operator can always switch."),
@@ -133,7 +133,7 @@ var schema = []Key{
 	boolean("host_groups[].tls", "false", "Proxies encrypt their connections to the group's servers and verify each certificate against tls_ca. Without tls_ca, the server must prove its certificate with the account's password (MariaDB 11.4 and later)."),
 	text("host_groups[].tls_ca", "none", "an absolute path", "PEM file on the proxies' hosts with the servers' CA certificates, or a server's own certificate. Needs tls."),
 	text("host_groups[].tls_authority", "none", "a certificate in base64", "Proxies encrypt their connections to the group's servers, verify them against this CA, and apply an account's REQUIRE SSL to its clients. zeroctl group encrypt writes it. tls_ca takes the place of this CA."),
-	section("host_groups[].switch", "the switch section", "Overrides of single keys of the switch section for this host group."),
+	section("host_groups[].switch", "the switch section", "Overrides of single options of the switch section for this host group."),
 
 	section("host_groups[]."+settingsKey, "none", "Options of all servers of the host group, such as max_connections: 500. zeroctl group set checks and writes them."),
 
@@ -149,7 +149,7 @@ var schema = []Key{
 	text(backupPath+".s3_credentials", "none", "environment, file, web-identity, container or instance", "A credential source in place of an access key."),
 	text(backupPath+".s3_credentials_from", "none", "a path, or http[s]://host[:port]", "The credential source's file or service."),
 	text(backupPath+".recipients", "no encryption", "up to 16 public keys with commas between them, or none", "The keys to which backups are encrypted."),
-	text(backupPath+".identity", "none", backupSecrets, "Private keys, for restore tests and rewinds of encrypted backups."),
+	text(backupPath+".identity", "none", backupSecrets, "Private keys, for restore tests and in-place PITRs of encrypted backups."),
 	duration(backupPath+".every", 24*time.Hour, time.Second, backupLongest, "Time between full backups."),
 	duration(backupPath+".offset", 3*time.Hour, 0, backupLongest, "Shift of that schedule: 3h means 03:00 UTC for daily backups."),
 	duration(backupPath+".retention", 14*24*time.Hour, 0, backupLongest, "How far back restores stay possible. 0 deletes nothing, and neither does a new value below 24h until it is confirmed."),
@@ -160,7 +160,7 @@ var schema = []Key{
 	{Path: "users", Kind: KindList, Default: "none", Range: fmt.Sprintf("at most %d entries for %d users", MaxUsers, maxAllUsers), Doc: "The users that clients log in with."},
 	text("users[].name", "required without names", userRange+", unique", "User name."),
 	text("users[].names", "none", "a list of user names", "Replaces name for many users with the same settings. password and second_password then refer to tables with a name and a password on each line."),
-	reference("users[].password", "required without server_accounts", "Password of the user. Without it the servers check the password, and the entry only sets the other keys."),
+	reference("users[].password", "required without server_accounts", "Password of the user. Without it the servers check the password, and the entry only sets the user's options."),
 	reference("users[].second_password", "none", "Another password that clients may use, and that proxies try on the servers. A missing or empty file means none."),
 	boolean("users[].password_hashed", "false", "password and second_password hold hashes of mysql_native_password, as the servers store them."),
 	text("users[].networks", "anywhere", fmt.Sprintf("a list of at most %d addresses, networks or socket", maxNetworks), "Where the user's clients may connect from. A push closes the sessions outside."),

@@ -21,5 +21,5 @@ func serviceAddressRemovals(live, next *Config) []string {
 	if live.ServiceAddress == "" || live.ServiceAddress == next.ServiceAddress {
 		return nil
 	}
-	return []string{"gives up the service address " + live.ServiceAddress + ": its clients reach no proxy any more"}
+	return []string{"gives up the virtual IP " + live.ServiceAddress + ": its clients reach no proxy any more"}
 }

@@ -21,7 +21,7 @@ var (
 	ServerHangs        = critical("server-hangs", "Restart the server, or fail over if it is the primary. auto_failover does that after hung_after.")
 	ServerUnsupported  = critical("server-unsupported", "For a MySQL server, correct the host group's flavor. Otherwise upgrade to MariaDB 10.6 or newer, or take the server out of the group.")
 	ServerUnkillable   = critical("server-unkillable", "Give the agent --socket and the right to signal the server.")
-	ReplicationOptions = warning("replication-options", "End the replica's lag or delay, or make it an observer. Otherwise fix the error in its agent's log.")
+	ReplicationOptions = warning("replication-options", "End the replica's lag or delay, or make it a read replica. Otherwise fix the error in its agent's log.")
 	SocketActivation   = critical("socket-activation", "Run systemctl disable --now for the named socket units. The server keeps running.")
 	CommitsStalled     = critical("commits-stalled", "End the named lock, or free or repair the disk. Otherwise fail over.")
 	StartUnsafe        = warning("start-unsafe", "Put the named settings into my.cnf. The finding clears at the server's next start.")

@@ -4,7 +4,7 @@ package finding
 var (
 	GroupFrozen        = critical("group-frozen", "Start the agents that the group waits for. If one is lost for good, thaw the group.")
 	GroupDegraded      = critical("group-degraded", "Bring back a replica and its agent. Semi-sync resumes when the replica has caught up.")
-	WritesWait         = critical("writes-wait", "Bring back a replica and its agent. `zeroctl group write-alone GROUP --for 2h` writes without one, on a single copy.")
+	WritesWait         = critical("writes-wait", "Bring back a replica and its agent. `zeroctl group write-alone GROUP --for 2h` allows asynchronous fallback, in which writes have a single copy.")
 	WriteAloneEnds     = note("write-alone-ends", "Bring back a replica before that time, or repeat `zeroctl group write-alone`.")
 	PrimaryCutOff      = critical("primary-cut-off", "Fix the network between the proxies and the primary, or fail over.")
 	PrimaryRestarted   = critical("primary-restarted", "Wait until the keepers have asked the replicas.")
@@ -20,7 +20,7 @@ var (
 	FailoverRearming   = note("failover-rearming", "Nothing: failover arms itself when all servers are back.")
 	FailoverLimited    = warning("failover-limited", "Find out why the primaries keep failing. Failover arms itself at the named time.")
 	SwitchHookFailed   = warning("switch-hook-failed", "Read the switch's record, do the hook's work by hand, and acknowledge the switch.")
-	Maintenance        = warning("maintenance", "End the maintenance when the work is done.")
+	Maintenance        = warning("maintenance", "Resume automatic failover of the group when the work is done.")
 	NoReplica          = note("no-replica", "Add a replica to the group's write list.")
 	UserRefused        = critical("user-refused", "Create or unlock the account, or give it and the proxies the same password. Or remove the user. After a loaded dump, run `zeroctl repair accounts`.")
 	ProxyLeaseless     = critical("proxy-leaseless", "Fix the network between those proxies and the keepers, or take them out of the load balancer.")

@@ -10,7 +10,7 @@ var (
 
 // Kinds about one identity. The subject is its role and name.
 var (
-	TrustRotationFailed     = warning("trust-rotation-failed", "Start the daemon, or mend what its log names. If it is gone for good, revoke it.")
+	TrustRotationFailed     = warning("trust-rotation-failed", "Start the daemon, or fix what its log names. If it is gone for good, revoke it.")
 	TrustCertificateExpires = warning("trust-certificate-expires", "Replace the daemon's PEM files with new ones from your PKI. It needs no restart.")
 	TrustIdentityExpires    = note("trust-identity-expires", "Run `zeroctl trust renew` with that identity file, or have your own PKI issue a new one.")
 )

@@ -9,5 +9,5 @@ var (
 	SecretMissing = warning("secret-missing",
 		"Run `zeroctl secret rotate`, which stores new passwords, or store a copy with `zeroctl secret recover --name NAME FILE`.")
 	PasswordsPending = warning("passwords-pending",
-		"Mend what the text names, or remove a host that is gone for good. The keepers then go on by themselves.")
+		"Fix what the text names, or remove a host that is gone for good. The keepers then go on by themselves.")
 )

@@ -2,9 +2,9 @@ package finding
 
 // Kinds about the comparison of rows. The subject of the first five is a server's address, and otherwise a host group's name.
 var (
-	RowsUncompared = warning("rows-uncompared", "Wait for the comparison, which starts by itself when the server replicates and the group is not in maintenance. "+
+	RowsUncompared = warning("rows-uncompared", "Wait for the comparison, which starts by itself when the server replicates and the group's automatic failover is not paused. "+
 		"`zeroctl group verify` also starts it.")
-	CrashUncompared = note("crash-uncompared", "Wait for the comparison, which starts by itself when the server has caught up and the group is not in maintenance.")
+	CrashUncompared = note("crash-uncompared", "Wait for the comparison, which starts by itself when the server has caught up and the group's automatic failover is not paused.")
 	ReplicaDrifted  = warning("replica-drifted", "Look at the rows that differ, and save those that you need. Then rebuild the replica with a clone.")
 	PrimaryDrifted  = critical("primary-drifted", "The replicas may have rows that the primary lacks, so rebuild none of them yet. "+
 		"Correct the rows or switch over, and compare again.")

@@ -96,7 +96,7 @@ func (h *Holder) SetRoster(r api.Roster) error {
 	}
 	s.roster = r
 	if err := s.derive(); err != nil {
-		return fmt.Errorf("roster %d was not taken: %w", r.Version, err)
+		return fmt.Errorf("certificate list %d was not taken: %w", r.Version, err)
 	}
 	h.unstored = true
 	err := h.storeRoster(&s)
@@ -179,7 +179,7 @@ func (h *Holder) Install(der []byte, r api.Roster) error {
 		return err
 	}
 	if _, err := verify([]*x509.Certificate{c.Certificate}, s.roots); err != nil {
-		return api.Errorf(api.ForeignIdentity, "no CA of the roster has signed the new certificate: %v", err)
+		return api.Errorf(api.ForeignIdentity, "no CA of the certificate list has signed the new certificate: %v", err)
 	}
 	s.add(c.Certificate)
 	if err := s.derive(); err != nil {

@@ -27,7 +27,7 @@ func (h *Holder) Seal(r api.Roster) (api.Roster, error) {
 	_, hash := schemeOf(s.key.Public())
 	signature, err := crypto.SignMessage(s.key, rand.Reader, []byte(sealContext+r.Seal.Digest), hash)
 	if err != nil {
-		return r, fmt.Errorf("seal roster %d: %w", r.Version, err)
+		return r, fmt.Errorf("seal certificate list %d: %w", r.Version, err)
 	}
 	r.Seal.Signature = signature
 	for _, c := range s.chain {
@@ -39,26 +39,26 @@ func (h *Holder) Seal(r api.Roster) (api.Roster, error) {
 // CheckSeal returns nil if a keeper of this fleet has sealed exactly this roster.
 func (h *Holder) CheckSeal(r api.Roster) error {
 	if r.Seal == nil || len(r.Seal.Chain) == 0 || len(r.Seal.Chain) > maxChain {
-		return errors.New("no keeper has sealed the roster")
+		return errors.New("no keeper has sealed the certificate list")
 	}
 	var chain []*x509.Certificate
 	for _, der := range r.Seal.Chain {
 		c, err := x509.ParseCertificate(der)
 		if err != nil {
-			return fmt.Errorf("the roster's seal cannot be read: %w", err)
+			return fmt.Errorf("the certificate list's seal cannot be read: %w", err)
 		}
 		chain = append(chain, c)
 	}
 	signer, err := h.judge(chain)
 	if err != nil {
-		return fmt.Errorf("the roster's seal: %w", err)
+		return fmt.Errorf("the certificate list's seal: %w", err)
 	}
 	if signer.identity.Role != api.RoleKeeper {
-		return fmt.Errorf("%s %s has sealed the roster, and is no keeper", signer.identity.Role, signer.identity.Name)
+		return fmt.Errorf("%s %s has sealed the certificate list, and is no keeper", signer.identity.Role, signer.identity.Name)
 	}
 	algorithm, _ := schemeOf(signer.PublicKey)
 	if err := signer.CheckSignature(algorithm, []byte(sealContext+h.digestOf(r)), r.Seal.Signature); err != nil {
-		return fmt.Errorf("the roster is not the one that keeper %s sealed: %w", signer.identity.Name, err)
+		return fmt.Errorf("the certificate list is not the one that keeper %s sealed: %w", signer.identity.Name, err)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func (s *state) derive() (err error) {
 	for _, der := range s.roster.Authorities {
 		c, err := x509.ParseCertificate(der)
 		if err != nil {
-			return fmt.Errorf("a CA of the roster cannot be read: %w", err)
+			return fmt.Errorf("a CA of the certificate list cannot be read: %w", err)
 		}
 		s.trusted = append(s.trusted, c)
 	}
@@ -57,7 +57,7 @@ func (s *state) derive() (err error) {
 	case len(s.trusted) == 0:
 		return errors.New("no CA is trusted")
 	case s.roster.Fleet != s.own.identity.Fleet:
-		return api.Errorf(api.ForeignIdentity, "the roster is of the fleet %q, and the certificate of %q", s.roster.Fleet, s.own.identity.Fleet)
+		return api.Errorf(api.ForeignIdentity, "the certificate list is of the fleet %q, and the certificate of %q", s.roster.Fleet, s.own.identity.Fleet)
 	}
 	// A snapshot from before the CA was replaced brings back a roster without it. The daemons must still get in, and they bring the newer roster.
 	if !slices.ContainsFunc(s.trusted, func(ca *x509.Certificate) bool { return signedBy(s.chain, ca) }) {

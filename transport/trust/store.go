@@ -29,7 +29,7 @@ func Open(dir string) (*Holder, error) {
 	h := New()
 	h.dir = dir
 	if err := h.open(); err != nil {
-		return nil, fmt.Errorf("the trust directory %s cannot be used: %w; mend or restore it, "+
+		return nil, fmt.Errorf("the trust directory %s cannot be used: %w; fix or restore it, "+
 			"or run this program's command `trust reset` and join again with a new token", dir, err)
 	}
 	return h, nil
@@ -50,7 +50,7 @@ func (h *Holder) open() error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if hasRoster && !waiting { // with a waiting key, a crash has interrupted the enrolment
-			return fmt.Errorf("it has a roster and no %s (an own PKI needs its flags at each start)", identityFile)
+			return fmt.Errorf("it has a certificate list and no %s (an own PKI needs its flags at each start)", identityFile)
 		}
 	case err != nil:
 		return err
@@ -152,7 +152,7 @@ func (h *Holder) storeRoster(s *state) error {
 		err = h.store(rosterFile, data)
 	}
 	if err != nil {
-		return fmt.Errorf("roster %d was not stored: %w", s.roster.Version, err)
+		return fmt.Errorf("certificate list %d was not stored: %w", s.roster.Version, err)
 	}
 	h.unstored = false
 	return nil

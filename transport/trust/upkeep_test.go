@@ -140,7 +140,7 @@ func TestADirectoryThatFailsTheNextStartIsReported(t *testing.T) {
 		if h.SetRoster(next) == nil {
 			t.Fatal("the roster was stored")
 		}
-		reports("roster 7 was not stored")
+		reports("certificate list 7 was not stored")
 		succeeds(t, os.RemoveAll(roster))
 		reports("")
 		if got(Open(h.dir))(t).Roster().Version != 7 {

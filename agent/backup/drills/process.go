@@ -67,7 +67,7 @@ func (c Config) scratch() string { return filepath.Join(c.Dir, "zero-drills-"+st
 
 func (c Config) clear() {
 	if err := os.RemoveAll(c.scratch()); err != nil {
-		c.Logger.Warn("cannot remove the files of a drill", "error", err)
+		c.Logger.Warn("cannot remove the files of a restore test", "error", err)
 	}
 }
 
@@ -102,10 +102,10 @@ func (c Config) spawn(ctx context.Context, group string) (out outcome) {
 	cmd.Stdout = answer
 	err = cmd.Run()
 	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-		return outcome{Error: fmt.Sprint("the drill made no progress for ", longestStall)}
+		return outcome{Error: fmt.Sprint("the restore test made no progress for ", longestStall)}
 	}
 	if err = cmp.Or(err, json.Unmarshal(answer.text, &out)); err != nil {
-		return unable(fmt.Errorf("the drill's process ended without a result: %w: %.1000s", err, complaints.String()))
+		return unable(fmt.Errorf("the restore test's process ended without a result: %w: %.1000s", err, complaints.String()))
 	}
 	out.NotCompared = whyNot
 	return out
@@ -151,7 +151,7 @@ func Serve(ctx context.Context, a backup.Archive, in io.Reader, out io.Writer) e
 		return fmt.Errorf("read the agent's order: %w", err)
 	}
 	if err := giveWay(); err != nil {
-		return fmt.Errorf("lower the drill's priority: %w", err)
+		return fmt.Errorf("lower the restore test's priority: %w", err)
 	}
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
 	defer stop()

@@ -32,7 +32,7 @@ const (
 	roleInterval = 500 * time.Millisecond
 )
 
-var errGaveWay = errors.New("the drill gave way")
+var errGaveWay = errors.New("the restore test gave way to other work")
 
 // Config connects a Schedule to its agent. Only Keys, Checksums, Every, Offset and Reserve may be zero.
 type Config struct {
@@ -103,7 +103,7 @@ func (s *Schedule) Run(ctx context.Context) {
 	for poll := min(pollInterval, s.cfg.Every/8); wait.Sleep(ctx, poll/2+rand.N(poll)); {
 		err := s.round(ctx)
 		if err != nil && err.Error() != last && ctx.Err() == nil {
-			s.cfg.Logger.Warn("cannot follow the schedule of drills", "error", err)
+			s.cfg.Logger.Warn("cannot follow the schedule of restore tests", "error", err)
 		}
 		last = fmt.Sprint(err)
 	}
@@ -182,25 +182,25 @@ func (s *Schedule) perform(ctx context.Context, a backup.Archive, newest string,
 			return err
 		}
 	}
-	s.cfg.Logger.Info("a drill begins", "group", a.Group)
+	s.cfg.Logger.Info("a restore test begins", "group", a.Group)
 	out, interrupted := s.attend(ctx, a.Group, primary)
 	encrypted := a.Keys.Recipients() != "" || a.Keys.Identities() != ""
 	switch {
 	case interrupted != nil:
-		s.cfg.Logger.Info("the drill was stopped, and stays due", "reason", interrupted)
+		s.cfg.Logger.Info("the restore test was stopped, and stays due", "reason", interrupted)
 		return nil
 	case out.Unable:
-		s.cfg.Logger.Warn("this host cannot finish the drill, so another agent may", "error", out.Error)
+		s.cfg.Logger.Warn("this host cannot finish the restore test, so another agent may", "error", out.Error)
 		s.retry, s.trouble = time.Now().Add(min(retryDelay, s.cfg.Every)), brief(out.Error)
 		return nil
 	case out.Error != "":
-		s.cfg.Logger.Error("the drill failed", "phase", out.Phase, "error", out.Error)
+		s.cfg.Logger.Error("the restore test failed", "phase", out.Phase, "error", out.Error)
 		last.Error = brief(out.Error)
 		if encrypted { // the error may quote names and rows
 			last.Error = "the archive is encrypted, so only that agent's log has the error"
 		}
 	default:
-		s.cfg.Logger.Info("the drill passed", "backup", out.Backup, "position", out.Position, "tables", out.Tables, "rows", out.rows(true), "warnings", out.Warnings)
+		s.cfg.Logger.Info("the restore test passed", "backup", out.Backup, "position", out.Position, "tables", out.Tables, "rows", out.rows(true), "warnings", out.Warnings)
 		last.Rows = brief("from backup " + out.Backup + ", " + out.rows(!encrypted))
 		last.Backup, last.Position, last.Point = out.Backup, out.Position, out.Point
 	}

@@ -20,7 +20,7 @@ func (t *Tree) readRewinds(ctx context.Context, asOf time.Time) error {
 		var r Rewind
 		err := store.GetJSON(ctx, t.archive.Store, o.Key, &r)
 		if err == nil && (!r.Abandoned.valid() || r.key(t.archive) != o.Key) {
-			err = fmt.Errorf("%s: %w: it is not the record of a rewind", o.Key, store.ErrCorrupt)
+			err = fmt.Errorf("%s: %w: it is not the record of an in-place PITR", o.Key, store.ErrCorrupt)
 		}
 		switch {
 		case errors.Is(err, store.ErrNotFound): // it has just expired

@@ -55,7 +55,7 @@ func (p plan) warningsRewound(w history.Progress) (list []string) {
 		opened := r.Origin != "" && w.Position.Covers(r.Opening()) && !p.target.Time.IsZero() && !p.target.Time.After(r.Abandoned.Time)
 		begins := w.Next.GTID.Server == r.Writer || opened
 		if at := stamp(r.Abandoned.Time); begins && r.Abandoned.Set().String() != r.To {
-			list = append(list, fmt.Sprintf("the result is the point to which the group was rewound at %s; add --as-of %[1]s for the history that it abandoned", at))
+			list = append(list, fmt.Sprintf("the result is the point to which the group was restored in place at %s; add --as-of %[1]s for the history that it abandoned", at))
 		}
 	}
 	return list

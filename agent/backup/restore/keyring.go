@@ -9,7 +9,7 @@ import (
 )
 
 var errNoKeyring = fmt.Errorf("%w: the data is encrypted, and its server will need the master keys: "+
-	"name the file of that server's component_keyring_file with --keyring; for a rewind, load that component", ErrDirectory)
+	"name the file of that server's component_keyring_file with --keyring; for an in-place PITR, load that component", ErrDirectory)
 
 // unsealKeyring gives the private MySQL server the backup's master keys. It fails if the result's keys would have no place.
 func (r *Request) unsealKeyring(base full.Manifest) error {

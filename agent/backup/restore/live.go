@@ -206,7 +206,7 @@ func (l *liveCheck) at(ctx context.Context, db session, offset int64) error {
 		case difference == "":
 			l.rows, w.stops = l.rows+w.Sum.Rows, nil
 		case w.stops[0] < offset:
-			l.uncompared[l.live.Tables[w.Table].Name], w.stops = "the replay did not pause at the position of its checksum", nil
+			l.uncompared[l.live.Tables[w.Table].Name], w.stops = "applying the binary logs did not pause at the position of its checksum", nil
 		case len(w.stops) == 1:
 			l.differences, w.stops = append(l.differences, difference), nil
 		default:
@@ -232,7 +232,7 @@ func (l *liveCheck) result(restored []Table) (*Comparison, error) {
 		return nil, l.failure()
 	}
 	for _, w := range l.windows {
-		l.uncompared[l.live.Tables[w.Table].Name] = "the replay has ended before the position of its checksum"
+		l.uncompared[l.live.Tables[w.Table].Name] = "applying the binary logs ended before the position of its checksum"
 	}
 	sampled := map[string]bool{}
 	for _, t := range l.live.Tables {

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrReplay means that the private server did not apply exactly the planned transactions.
-var ErrReplay = errors.New("the replay failed")
+var ErrReplay = errors.New("applying the binary logs failed")
 
 var errPreparedLock = errors.New("a prepared XA transaction locks such a table: choose a target after that transaction's end")
 

@@ -167,7 +167,7 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	if err := r.flavor.prepare(ctx, s, settings); err != nil {
 		return report, err
 	}
-	r.Phase(fmt.Sprintf("replaying %d transactions up to %q", w.Transactions, w.Position))
+	r.Phase(fmt.Sprintf("applying %d transactions up to %q", w.Transactions, w.Position))
 	course := p.replayRange(w, s.path(relayLog))
 	if course.pauses, err = newLiveCheck(ctx, r.Live, course); err != nil {
 		return report, err

@@ -44,7 +44,7 @@ func (r Request) settingsOf(base full.Manifest) (*settings, error) {
 	t := &settings{}
 	if recorded == nil {
 		recorded = &mysql.DataSettings{}
-		t.warn("backup %s does not record its server's settings: the replay used this host's time zone, "+
+		t.warn("backup %s does not record its server's settings: the binary logs were applied with this host's time zone, "+
 			"and MariaDB's defaults unless --server-option gave others", base.ID)
 	}
 	t.DataSettings = *recorded

@@ -131,7 +131,7 @@ func (s *search) choose(c full.Catalog) history.Path {
 	}
 	for _, r := range c.Rewinds() {
 		if old := r.Abandoned; !old.Time.Before(s.Since) && !line.Passes(old.Set(), old.Time) {
-			s.warn("the history that the rewind of %s abandoned is left out: --as-of %[1]s searches it", stamp(old.Time))
+			s.warn("the history that the in-place PITR of %s abandoned is left out: --as-of %[1]s searches it", stamp(old.Time))
 		}
 	}
 	return line

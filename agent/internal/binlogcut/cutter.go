@@ -31,7 +31,7 @@ const (
 var (
 	errPending     = errors.New("the agent first cuts unacknowledged transactions from the binary log of this replaced primary")
 	errNotLossless = errors.New("the keepers name no lossless failover that has replaced this server")
-	errHandsOff    = errors.New("the server is in maintenance, or has an abandoned history")
+	errHandsOff    = errors.New("the server is in maintenance mode, or has an abandoned history")
 )
 
 // Config is what a Cutter needs of the agent.

@@ -16,7 +16,7 @@ import (
 // maxSampleBytes bounds a Sample's memory.
 const maxSampleBytes = 32 << 20
 
-var errSampleFull = errors.New("the time or the memory for the primary's checksums was used up; the next drill begins with other tables")
+var errSampleFull = errors.New("the time or the memory for the primary's checksums was used up; the next restore test begins with other tables")
 
 // Sample has checksums of a live primary's rows. A drill compares each with the restored rows, while its replay passes the
 // position at which that checksum was read. A Sample holds keys of users' rows.

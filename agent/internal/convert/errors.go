@@ -73,5 +73,5 @@ func Error(err error) error {
 
 // Abandoned refuses a request to the server at address, whose data belongs to a history that a rewind gave up (R31).
 func Abandoned(code api.Code, address string) error {
-	return api.Errorf(code, "%s has the history that a rewind abandoned, and needs a clone", address)
+	return api.Errorf(code, "%s has the history that an in-place PITR abandoned, and needs a clone", address)
 }

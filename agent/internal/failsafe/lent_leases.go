@@ -33,7 +33,7 @@ func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, err
 		stamp = body.Stamp
 	}
 	if body.Stamp.Compare(stamp) > 0 {
-		return answer, api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the proxy %s", stamp, body.Stamp)
+		return answer, api.Errorf(api.StaleGeneration, "this agent has seen fencing token %s, the proxy %s", stamp, body.Stamp)
 	}
 	fencing := m.Site.Writes() && f.cfg.Fencing != nil && f.cfg.Fencing()
 	if s := f.cfg.Server.State(); fencing || !s.Reachable || !s.Leads() {
@@ -62,7 +62,7 @@ func (f *Failsafe) lend(group string, stamp api.Stamp, times clock.Times) (time.
 	case clock.Since(f.heard) < times.Silence():
 		return 0, api.Errorf(api.NoFailsafe, "nothing is lent: a keeper answered a moment ago, ask the keepers")
 	case f.newestOf(group).Compare(stamp) > 0:
-		return 0, api.Errorf(api.NoFailsafe, "nothing is lent: stamp %s was heard of", f.stamp)
+		return 0, api.Errorf(api.NoFailsafe, "no lease is lent: this agent has heard of fencing token %s", f.stamp)
 	}
 	now := clock.Now()
 	length := times.Lent(f.until.Sub(now)).Truncate(time.Millisecond)

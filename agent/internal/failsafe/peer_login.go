@@ -38,7 +38,7 @@ func Hello(name string, agents, proxies func() (string, error)) transport.HelloH
 			proof = "token"
 		}
 		if caller.Hello.ID == "" || caller.Role == api.RoleAgent && caller.Hello.Address == "" {
-			return caller, nil, api.Errorf(api.BadRequest, "Hello: an id is needed, of an agent its datasource's address too")
+			return caller, nil, api.Errorf(api.BadRequest, "Hello: an id is needed, and from an agent also its server's address")
 		}
 		caller.Auth = proof
 		data, err := json.Marshal(api.HelloAnswer{Version: api.ProtocolVersion, Name: name})

@@ -93,7 +93,7 @@ func (p *Promises) RefuseWhileAlive(leaseMS int64) error {
 	defer p.mu.Unlock()
 	wait, why := p.left(), "it promised "+p.To+" to accept no promotion"
 	if unknown := p.unknown(timesOf(leaseMS).Promise); unknown > wait {
-		wait, why = unknown, "its memory was begun a moment ago, and what it promised before is not known"
+		wait, why = unknown, "its state file was created a moment ago, so its earlier promises are unknown"
 	}
 	if wait == 0 {
 		return nil
@@ -114,7 +114,7 @@ func (p *Promises) give(received clock.Instant, to string, stamp api.Stamp, leng
 		return err
 	}
 	if wait := p.unknown(length); wait > 0 {
-		return api.Errorf(api.NoPromise, "the memory of this agent was begun a moment ago: no promise for %v", wait.Round(time.Millisecond))
+		return api.Errorf(api.NoPromise, "this agent's state file was created a moment ago: no promise for %v", wait.Round(time.Millisecond))
 	}
 	next := promise{To: to, Stamp: stamp, Boot: p.boot, End: max(p.End, received.Add(length)), Length: length}
 	if err := p.write(next); err != nil { // R16

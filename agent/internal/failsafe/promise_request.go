@@ -67,13 +67,13 @@ func refuses(m rolestate.Memory, body api.PromiseFailsafeRequest, newest api.Sta
 	case !m.Failsafe:
 		return api.Errorf(api.NoPromise, "host group %s does not use failsafe, as far as is known here", m.HostGroup)
 	case body.Stamp.Compare(newest) < 0: // R18c
-		return api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the primary %s", newest, body.Stamp)
+		return api.Errorf(api.StaleGeneration, "this agent has seen fencing token %s, the primary %s", newest, body.Stamp)
 	case m.IsAbandoned(): // R31
-		return api.Errorf(api.NoPromise, "%s has the history that a rewind abandoned", m.Address)
+		return api.Errorf(api.NoPromise, "%s has the history that an in-place PITR abandoned", m.Address)
 	case m.Role != rolestate.RoleNotPrimary:
 		return api.Errorf(api.NoPromise, "%s is the primary itself, or nobody has said that it is not", m.Address)
 	case rolestate.InSwitch(newest.Step):
-		return api.Errorf(api.NoPromise, "a switch of host group %s is open: stamp %s", m.HostGroup, newest)
+		return api.Errorf(api.NoPromise, "a switch of host group %s is open: fencing token %s", m.HostGroup, newest)
 	case m.Prepared != 0 && m.Prepared >= newest.Generation && newest.Step != api.StepIdle:
 		return api.Errorf(api.NoPromise, "%s is prepared to become the primary in generation %d", m.Address, m.Prepared)
 	}

@@ -99,13 +99,13 @@ func (f *Failsafe) mayAsk(m rolestate.Memory) (api.Stamp, error) {
 	case !m.Failsafe || f.peers == nil:
 		return m.Stamp, fmt.Errorf("%w: it is off", errNotNow)
 	case f.refused.Load():
-		return m.Stamp, fmt.Errorf("%w: the keepers know another agent for this datasource", errNotNow)
+		return m.Stamp, fmt.Errorf("%w: the keepers know another agent for this server", errNotNow)
 	case m.Role != rolestate.RolePrimary || m.ReplicaSet == "": // R18a
 		return m.Stamp, fmt.Errorf("%w: this server is not the primary, or its replicas are not known", errNotNow)
 	case newest.Compare(m.Stamp) > 0:
-		return m.Stamp, fmt.Errorf("%w: stamp %s was heard of, and is not on the disk yet", errNotNow, newest)
+		return m.Stamp, fmt.Errorf("%w: this agent has heard of fencing token %s, and has not stored it yet", errNotNow, newest)
 	case rolestate.InSwitch(m.Stamp.Step): // R18f
-		return m.Stamp, fmt.Errorf("%w: a switch is open (stamp %s)", errNotNow, m.Stamp)
+		return m.Stamp, fmt.Errorf("%w: a switch is open (fencing token %s)", errNotNow, m.Stamp)
 	case f.cfg.Server.Dead():
 		return m.Stamp, fmt.Errorf("%w: the database server is dead", errNotNow)
 	case f.cfg.Server.Empty(): // R42

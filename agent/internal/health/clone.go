@@ -4,7 +4,7 @@ package health
 const (
 	UnderClone   = "a clone replaces this server's data"
 	UnderRestart = "this server is being restarted by its agent"
-	UnderRewind  = "a rewind replaces this server's data"
+	UnderRewind  = "an in-place PITR replaces this server's data"
 )
 
 // Clone is how far a clone, or an ordered restart, has taken over the server.

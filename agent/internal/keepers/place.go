@@ -52,7 +52,7 @@ func (p Place) Switching() bool { return p.Stamp.Generation != 0 && p.Stamp.Step
 
 // ErrSwitch refuses a task because a switch is open.
 func (p Place) ErrSwitch() error {
-	return api.Errorf(api.SwitchInProgress, "host group %s is switching (stamp %s): try again afterwards", p.Group, p.Stamp)
+	return api.Errorf(api.SwitchInProgress, "host group %s is switching (fencing token %s): try again afterwards", p.Group, p.Stamp)
 }
 
 // ErrPrimary refuses a task that would stop the primary.

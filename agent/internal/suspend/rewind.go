@@ -28,7 +28,7 @@ func (s *Suspender) SuspendForRewind(ctx context.Context, stamp *api.Stamp) (res
 	s.Backups.Cancel(backuplock.ErrSwitch)
 	return sync.OnceFunc(func() {
 		if _, err := s.Server.Probe(context.Background()); err != nil { // no heartbeat may show the other data's position
-			s.Log.Warn("the database server does not answer after the rewind", "error", err)
+			s.Log.Warn("the database server does not answer after the in-place PITR", "error", err)
 		}
 		s.Server.SetRewinding(false)
 		s.Server.Recheck()
@@ -42,7 +42,7 @@ func (s *Suspender) mayRewind(ctx context.Context, stamp api.Stamp) error {
 	case err != nil:
 		return err
 	case m.Stale(stamp): // R8
-		return api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the rewind has %s", m.Stamp, stamp)
+		return api.Errorf(api.StaleGeneration, "this agent has seen fencing token %s, the in-place PITR has %s", m.Stamp, stamp)
 	case clone.Runs():
 		return api.Errorf(api.TaskInProgress, "%s: %s", s.Database.Address(), clone.Why())
 	case !state.ReadOnly:

@@ -76,7 +76,7 @@ func (s *Suspender) unrecorded() error {
 	case p.Switching():
 		return p.ErrSwitch()
 	case p.Grant.Acknowledge || s.Memory.Get().Acks || s.Database.ManagesSemiSync() && slices.Contains(p.Grant.ReplicaSet, s.Database.Address()):
-		return api.Errorf(api.NotReady, "%s is still a recorded replica of %s, and a failover would wait for it: "+
+		return api.Errorf(api.NotReady, "%s is still a semi-sync replica of %s, and a failover would wait for it: "+
 			"check the keepers, and kill the server if it hangs", s.Database.Address(), p.Group)
 	}
 	return nil

@@ -38,12 +38,12 @@ func (i *inspection) survey(ctx context.Context) error {
 		found, err := look(ctx)
 		switch {
 		case err != nil && ctx.Err() != nil:
-			i.warn("has too many tables for a survey within %s, so only the copy itself will find their obstacles", surveyTimeout)
+			i.warn("has too many tables for a preflight check within %s, so only the copy itself will find their obstacles", surveyTimeout)
 			return nil
 		case err != nil && errNumber(err) == 0:
 			return err
 		case err != nil:
-			i.obstacle("cannot be surveyed (%s): grant %s SELECT and SHOW VIEW ON *.*", mysql.Plain(err), i.order.Source.User)
+			i.obstacle("cannot be checked (%s): grant %s SELECT and SHOW VIEW ON *.*", mysql.Plain(err), i.order.Source.User)
 		}
 		for _, r := range found {
 			switch {

@@ -10,7 +10,7 @@
 #   ${env:NAME}              an environment variable of the daemon
 # Indent with spaces. Anchors, aliases, tags and block text are not used.
 
-# edition: 1                         # better defaults than those below; `zeroctl config edition` shows them
+# edition: 1                         # the defaults version: better defaults than those below; `zeroctl config edition` shows them
 
 basic:
   config_name: shop                  # the cluster's name; required
@@ -20,7 +20,7 @@ basic:
   push_when_fail: false              # keep a push live even if a proxy refuses it (default false)
   # reads_without_lease: 10s         # how long a cut-off proxy serves reads (default: forever)
   # unpin_after_routines: true       # pool and split again after a harmless CALL (default false)
-  # service_address: 10.0.0.100:6033 # which keepalived moves to a ready proxy (default: none)
+  # service_address: 10.0.0.100:6033 # the virtual IP, which keepalived moves to a ready proxy (default: none)
 
 # When a proxy takes itself out of service.
 stop_service:
@@ -30,7 +30,7 @@ stop_service:
   offline_down_host_num: 1           # groups that must be down (default 1)
   offline_recover: true              # return when all groups answer again (default true)
 
-# Rules and times of the datasource switch. All are optional, and a host group
+# Rules and times of switchover and failover. All are optional, and a host group
 # can override any of them.
 switch:
   need_vote: true                    # proxies vote, unless an operator asked (default true)
@@ -54,11 +54,11 @@ switch:
   failsafe: false                     # stay writable without keepers while all replicas promise to refuse promotion (default false)
   auto_clone: false                   # rebuild a replica that cannot rejoin (default false)
   clone_alone: false                  # a lossless primary without a replica can donate one (default false)
-  write_alone: false                  # the primary goes on when no replica acknowledges (default false)
+  write_alone: false                  # asynchronous fallback: the primary goes on when no replica acknowledges (default false)
   verify_every: 0                     # pause between two comparisons of the servers' rows (default 0: none)
   cross_zone_ack: false               # only replicas outside the primary's zone acknowledge (default false)
   hung_after: 10s                     # a primary that runs and answers nobody is killed and replaced; 0: never (default 10s)
-  # Preferred failover candidates, and datasources that only an operator may promote:
+  # Preferred failover candidates, and servers that only an operator may promote:
   # prefer: 10.0.1.12:3306
   # never: 10.0.1.13:3306,10.0.1.14:3306
   safe_lag: 10s                       # skip a replica with more lag if another is eligible (default 10s; 0: any)
@@ -69,16 +69,16 @@ switch:
 host_groups:
   - name: orders
     # flavor: mysql                  # the kind of the servers (default mariadb)
-    # The datasources that can be the primary; the position is the index. Also
+    # The servers that can be the primary; the position is the index. Also
     # host names and [ipv6]:port, in quotes.
     write: 10.0.1.11:3306, 10.0.1.12:3306
     # The servers that serve reads, with @weight (default 1), if write lists them too (no effect without read_split).
     read: 10.0.1.12:3306@10, 10.0.1.13:3306@5
     active_write: 0                  # the primary of a NEW group (default 0); later it is ignored
-    observers: []                    # those of write that never acknowledge and are never promoted
+    observers: []                    # read replicas: those of write that never acknowledge, and that no automatic failover promotes
     enable_switch: true              # proxies and the detector may switch (default true)
     # pool: true                     # reuse server connections between clients (default false)
-    max_conn: 2048                   # connections of one proxy to one datasource (no effect without pool; default 1024)
+    max_conn: 2048                   # connections of one proxy to one server (no effect without pool; default 1024)
     init_conn: 16                    # of them opened beforehand (no effect without pool; default 0)
     switch:                          # overrides for this group
       frequency: 30

@@ -27,7 +27,7 @@ func (o *Roles) keepUnapplied(ctx context.Context, c *Session, r *Replication, r
 	}
 	prefix := filepath.Join(filepath.Dir(base), site.Unapplied+time.Now().UTC().Format("20060102T150405.000Z"))
 	if err := linkRelayLog(prefix); err != nil {
-		return fmt.Errorf("the applier has failed with error %d, and its relay log cannot be kept: %w. Mend the applier; or copy the files *-%s.* of %s, "+
+		return fmt.Errorf("the applier has failed with error %d, and its relay log cannot be kept: %w. Fix the applier; or copy the files *-%s.* of %s, "+
 			"and run %s on that server. Then promote again", r.SQLErrno, err, site.Channel, filepath.Dir(base), o.sql.Channel.Reset)
 	}
 	res.Unapplied = fmt.Sprintf("the applier of %s has failed with error %d, and that host keeps the unapplied relay log in %s.*: "+

@@ -247,7 +247,7 @@ func (o DiscoverOptions) examine(ctx context.Context, dialects Dialects, m *Memb
 			fmt.Sprintf("report_host leads to another server than the one that reads with server_id %d", m.ServerID)),
 		Check(RuleReadOnly, st.ReadOnly, OnOff(st.ReadOnly), "a replica must be read-only"+fence),
 		Check(RuleVersion, st.Parsed.Series() == primary.State.Parsed.Series(), st.Version+", primary "+primary.State.Version,
-			"the servers of a group must be of one series"))
+			"the servers of a group must have the same major version"))
 	if o.SemiSync {
 		m.Findings = append(m.Findings, Check(RuleSemiSync, st.SemiSync.ReplicaActive, "replica "+OnOff(st.SemiSync.ReplicaActive),
 			"the replica is asynchronous: zero turns it on when the group is imported"))

@@ -156,7 +156,7 @@ func (c *session) beginHistory(ctx context.Context, h core.NewHistory) (notes []
 	if !begun {
 		stray := slices.DeleteFunc(core.Entries(state.Set().Minus(h.From.Set().State())), func(g core.GTID) bool { return g.Server == h.Writer })
 		if len(stray) > 0 {
-			notes = append(notes, fmt.Sprintf("a privileged account wrote %s during the rewind: only a later full backup has those changes", core.JoinGTIDs(stray)))
+			notes = append(notes, fmt.Sprintf("a privileged account wrote %s during the in-place PITR: only a later full backup has those changes", core.JoinGTIDs(stray)))
 		}
 		if err := c.logFirst(ctx, h.From, first); err != nil {
 			return nil, err

@@ -130,7 +130,7 @@ func channelHazards(options core.Record) (list []core.Hazard) {
 	if options.On("SOURCE_CONNECTION_AUTO_FAILOVER") {
 		// This option needs both threads stopped, so the server must first leave the record.
 		list = append(list, core.Hazard{Name: "SOURCE_CONNECTION_AUTO_FAILOVER", Value: "1", Effect: "the replica chooses its own source",
-			Remedy: "Take the server out of zero's hands with `zeroctl group hands-off`. " +
+			Remedy: "Put the server into maintenance mode with `zeroctl group hands-off`. " +
 				"Run STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_CONNECTION_AUTO_FAILOVER=0 there, and give the server back."})
 	}
 	return list

@@ -82,7 +82,7 @@ func (r *Reader) historyWith(ctx context.Context, b *backend.Conn, now view, has
 			err = errReplaced
 		case logged.Covers(has):
 		case !now.standby:
-			err = refusal("The reader has transactions that the primary %s lacks (%.200s). A rewind or a failover has given them up, "+
+			err = refusal("The reader has transactions that the primary %s lacks (%.200s). An in-place PITR or a failover has given them up, "+
 				"or they are not of host group %s. Take a new snapshot", now.primary.Address, has.Minus(logged), r.Gate.Name())
 		case wait.Sleep(ctx, watchEvery) && !link.Gone(r.Client.Net):
 			continue

@@ -20,7 +20,7 @@ var (
 	// ErrCancelled is a Host's report that the client has left, or has killed its statement.
 	ErrCancelled = errors.New("the statement was cancelled")
 
-	errHistoryEnded = errors.New("the host group was rewound, or may have lost writes")
+	errHistoryEnded = errors.New("the host group was restored in place, or may have lost writes")
 	errNotProven    = errors.New("the keepers have not confirmed that no write was lost")
 
 	pauses = wait.Backoff{Min: 20 * time.Millisecond, Max: 500 * time.Millisecond}

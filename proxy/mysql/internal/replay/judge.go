@@ -87,7 +87,7 @@ func (scan *effectScan) step(s *Step) *Refusal {
 	}
 	for _, words := range statements {
 		if what := lastsByText(words, scan.statements == 0); what != "" {
-			return Refuse(Lasting, "it has "+what+", which may have lasted")
+			return Refuse(Lasting, "it has "+what+", which cannot be rolled back")
 		}
 		// A dump ties such a snapshot to a binary log position, or to its other connections. No answer would show a newer one.
 		if words[0] == "start" && slices.Contains(words, "consistent") {

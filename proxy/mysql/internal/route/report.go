@@ -64,7 +64,7 @@ func (g *generation) objection(list *List, s *api.ReadServer) string {
 			return ""
 		}
 	}
-	return "it is not recorded, and no recorded replica can vouch for its rows"
+	return "it is not in the semi-sync set, and no semi-sync replica can confirm its rows"
 }
 
 // UnreadFilters lists the read servers whose replication filters the group's account could not read.
