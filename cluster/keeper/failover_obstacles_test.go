@@ -62,7 +62,7 @@ func TestObstacles(t *testing.T) {
 		for _, a := range f.agents[1:] {
 			a.set(func(a *actor) { a.unfit = "it is errant" })
 		}
-		eventually(t, "why nobody can take over is said", said("no replica is recorded"))
+		eventually(t, "why nobody can take over is said", said("there is no semi-sync replica"))
 		for _, a := range f.agents[1:] {
 			a.set(func(a *actor) { a.unfit = "" })
 		}
@@ -71,7 +71,7 @@ func TestObstacles(t *testing.T) {
 		eventually(t, "the agent without a memory is said", said(db1+" may have received more than it has"))
 		f.agents[1].set(func(a *actor) { a.forgot = false })
 		silence(f.agents[2])
-		eventually(t, "the silent replica is said", said("the agent of the recorded replica "+db2+" is silent"))
+		eventually(t, "the silent replica is said", said("the agent of the semi-sync replica "+db2+" is silent"))
 	})
 }
 

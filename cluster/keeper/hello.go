@@ -36,7 +36,7 @@ func (k *Keeper) Hello(_ context.Context, caller wire.Principal, _ *wire.Request
 	case strings.Contains(hello.Cluster, "/"):
 		return caller, nil, api.Errorf(api.BadRequest, "Hello: cluster %q: the name of a cluster has no /", hello.Cluster)
 	case caller.Role == api.RoleAgent && (hello.Address == "" || hello.Incarnation == ""):
-		return caller, nil, api.Errorf(api.BadRequest, "Hello: an agent says its datasource's address and its incarnation")
+		return caller, nil, api.Errorf(api.BadRequest, "Hello: an agent must give its server's address and its incarnation")
 	}
 	if err := k.roster.Hello(caller); err != nil {
 		return caller, nil, err

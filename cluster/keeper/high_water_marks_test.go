@@ -92,7 +92,7 @@ func TestAgentRemembersWhatWasReceived(t *testing.T) {
 		want string
 	}{
 		"it remembers": {func(s *api.AgentState) { s.HighWater = "0-1-120" }, "had received up to 0-1-120"},
-		"it forgot":    {func(s *api.AgentState) { s.Forgot = true }, "its agent lost its memory"},
+		"it forgot":    {func(s *api.AgentState) { s.Forgot = true }, "its agent's state file is lost"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

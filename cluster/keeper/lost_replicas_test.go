@@ -46,7 +46,7 @@ func TestDeadReplicaLeaves(t *testing.T) {
 					}
 				}
 				stays("its connection stands")
-				if text := strings.Join(f.group().Detail.Obstacles, "; "); !strings.Contains(text, "the agent of the recorded replica "+db2+" is silent") {
+				if text := strings.Join(f.group().Detail.Obstacles, "; "); !strings.Contains(text, "the agent of the semi-sync replica "+db2+" is silent") {
 					t.Errorf("obstacles: %s", text)
 				}
 				f.agents[0].set(func(a *actor) { a.absent = map[string]string{db2: "0-1-100"} })

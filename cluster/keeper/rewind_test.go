@@ -381,7 +381,7 @@ func TestAbandonedServerStaysOut(t *testing.T) {
 		w.must(api.GroupMaintenance, api.GroupMaintenanceRequest{HostGroup: "orders", On: true, Reason: "r"}, nil)
 		away.set(func(a *actor) { a.dead = false })
 		w.absent = nil
-		w.wantFinding("history-abandoned", "maintenance")
+		w.wantFinding("history-abandoned", "automatic failover of host group orders is paused")
 		if grant := away.beat().Grants[0]; grant.Acknowledge || grant.Apart != api.ApartAbandoned || w.record().Replica(db2) != "" {
 			t.Errorf("its grant is %+v", grant)
 		}

@@ -19,7 +19,7 @@ func ballot(yes bool, last *time.Time) answer {
 func TestVoting(t *testing.T) {
 	last := time.Now().UTC().Truncate(time.Millisecond)
 	no, yes := ballot(false, &last), ballot(true, nil)
-	refuse := refuses(api.NotReady, "no datasource yet")
+	refuse := refuses(api.NotReady, "no server yet")
 	other := says(api.ProxyVote{Vote: true, HostGroup: "orders", FromIndex: 2, ToIndex: 1})
 	tests := []struct {
 		name    string

@@ -36,7 +36,7 @@ func (f *Feature) transferAdd(ctx context.Context, c *rpc.Request[api.TransferAd
 		return api.Written{}, err
 	}
 	if written.ID == "" {
-		f.env.Log.Warn("a transfer was refused: the AuthCode is wrong", "tunnel", b.TargetTunnelID, "by", c.Caller.ID)
+		f.env.Log.Warn("a port forward was refused: the AuthCode is wrong", "tunnel", b.TargetTunnelID, "by", c.Caller.ID)
 		return api.Written{}, api.Errorf(api.Unauthenticated, "the AuthCode of tunnel %s is wrong: `zeroctl tunnel show` prints it on the target's host", b.TargetTunnelID)
 	}
 	f.audit(ctx, c.Raw, written.Index, "transfer", written.ID, "listen", address, "tunnel", b.TargetTunnelID, "target", b.TargetAddr)
@@ -56,7 +56,7 @@ func (f *Feature) refuseLoop(ctx context.Context, t api.TransferSpec, listen str
 		return err
 	}
 	if client, missing := state.FindClient(t.ListenClientID); missing == nil && (client.TunnelID == t.TargetTunnelID || client.ID == t.TargetTunnelID) {
-		return bad("the target %s is the transfer's own listener: name another client or another port", t.TargetAddr)
+		return bad("the target %s is the port forward's own listener: name another client or another port", t.TargetAddr)
 	}
 	return nil
 }
@@ -79,14 +79,14 @@ func listenerOf(t api.TransferSpec) (address, claim string, err error) {
 	case api.TransferHTTP, api.TransferTLS:
 		return nodeListener(t)
 	}
-	return "", "", bad("no kind of transfer %.80q: want tcp, udp, socks5, http or tls", t.Kind)
+	return "", "", bad("unknown port forward type %.80q: want tcp, udp, socks5, http or tls", t.Kind)
 }
 
 func clientListener(t api.TransferSpec, network string) (address, claim string, err error) {
 	at, err := parseLocal(t.ListenAddr)
 	switch {
 	case t.ListenClientID == "":
-		return "", "", bad("a %s transfer needs a client that listens", t.Kind)
+		return "", "", bad("a %s port forward needs a client that listens", t.Kind)
 	case err != nil || at.Addr().Zone() != "":
 		return "", "", bad("listen address %.80q: want IP:port, such as 127.0.0.1:8080 or [::1]:8080", t.ListenAddr)
 	}
@@ -110,7 +110,7 @@ func nodePort(t api.TransferSpec) (address, claim string, err error) {
 func nodeListener(t api.TransferSpec) (host, claim string, err error) {
 	switch {
 	case t.ListenClientID != "":
-		return "", "", bad("the nodes listen for %s transfers: name no listening client", t.Kind)
+		return "", "", bad("the nodes listen for %s port forwards: name no listening client", t.Kind)
 	case !isHostName(strings.TrimPrefix(t.ListenAddr, "*.")):
 		return "", "", bad("host %.80q: want an ASCII host name without a port, such as app.example.com or *.example.com", t.ListenAddr)
 	}
@@ -123,7 +123,7 @@ func checkTransferTarget(t api.TransferSpec) error {
 		return checkAddress("target", t.TargetAddr)
 	}
 	if t.TargetAddr != "" {
-		return bad("a socks5 transfer takes no target: each connection names its own")
+		return bad("a socks5 port forward takes no target: each connection names its own")
 	}
 	return nil
 }

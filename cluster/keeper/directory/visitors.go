@@ -37,7 +37,7 @@ func checkProxyProtocol(version int) error {
 // visitorRules checks a transfer's rules for visitors, and returns the canonical AllowFrom.
 func visitorRules(t api.TransferSpec) (allowFrom string, err error) {
 	if t.ProxyProtocol != 0 && (t.Kind == api.TransferUDP || t.Kind == api.TransferSOCKS5) {
-		return "", bad("a %s transfer sends no PROXY header: only tcp, http and tls do", t.Kind)
+		return "", bad("a %s port forward sends no PROXY header: only tcp, http and tls do", t.Kind)
 	}
 	if err := checkProxyProtocol(t.ProxyProtocol); err != nil || t.AllowFrom == "" {
 		return "", err
@@ -57,7 +57,7 @@ func (f *Feature) withhold(u *update, node string) {
 		}
 	}
 	if hidden > 0 {
-		f.env.Log.Warn("a node is too old for --allow-from and --proxy-protocol, and serves no transfer that has them: upgrade the node",
+		f.env.Log.Warn("a node is too old for --allow-from and --proxy-protocol, and serves no port forward that has them: upgrade the node",
 			"node", node, "transfers", hidden, "example", example)
 	}
 }

@@ -113,7 +113,7 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 	}
 	if f.cfg.Feed > 0 {
 		duties.Go(func() {
-			f.repeat(ctx, f.cfg.Feed, "zero's own figures were not all stored", (&feeder{Feature: f}).feed)
+			f.repeat(ctx, f.cfg.Feed, "zero's own metrics were not all stored", (&feeder{Feature: f}).feed)
 		})
 	}
 	duties.Wait()

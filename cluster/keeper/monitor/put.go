@@ -62,7 +62,7 @@ func (f *Feature) admit(state *fsm.State, r *api.MonitorPutRequest) error {
 			continue
 		}
 		if g, _ := state.GroupOf(h.Datasource); g == nil {
-			return api.Errorf(api.KeyMissing, "host %s: no host group has the datasource %s: write the address as in the configuration", h.Name, h.Datasource)
+			return api.Errorf(api.KeyMissing, "host %s: no host group has the server %s: write the address as in the configuration", h.Name, h.Datasource)
 		}
 	}
 	for _, rule := range r.Rules {

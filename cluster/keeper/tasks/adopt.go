@@ -22,7 +22,7 @@ func (f *Feature) adopt(ctx context.Context, c *rpc.Request[api.AdoptRequest]) (
 	case replica == v.primary():
 		err = refused("%s is the primary of host group %s", replica, v.group.Name)
 	case v.group.History.Abandons(replica): // R31
-		err = refused("%s has the history that a rewind has abandoned: clone it", replica)
+		err = refused("%s has the history that an in-place PITR has abandoned: clone it", replica)
 	case !v.group.Site.Writes(): // R49
 		err = refused("host group %s is a %s site, whose primary logs nothing of its own: clone %s", v.group.Name, v.group.Site.Role, replica)
 	default:

@@ -53,9 +53,9 @@ func (v view) automatic(address string) error {
 func (v view) unheld() error {
 	switch g, now := v.group, v.now.UnixNano(); {
 	case g.Maintenance.Active(now):
-		return api.Errorf(api.Maintenance, "host group %s is in maintenance", g.Name)
+		return api.Errorf(api.Maintenance, "automatic failover of host group %s is paused", g.Name)
 	case v.brake.Active(now):
-		return api.Errorf(api.Braked, "the brake is on")
+		return api.Errorf(api.Braked, "automatic failover is paused in the whole cluster")
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (v view) operatorsOwn(address string) error {
 	case s.DelayS > 0:
 		return refused("%s is a delayed replica, whose older data may be wanted", address)
 	case (s.apart == fsm.ApartObserver || s.apartAfterRebuild == fsm.ApartObserver) && s.Clients != nil && len(s.Clients.Filters) > 0:
-		return refused("%s is a filtered observer, and a clone would bring what its filters keep out", address)
+		return refused("%s is a filtered read replica, and a clone would bring what its filters keep out", address)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (v view) closingAgain(address string) view {
 func (v view) holders(address string) ([]string, error) {
 	switch {
 	case v.group.Settings.Edition < makesRoomEdition:
-		return nil, refused("the configuration's edition is below %d", makesRoomEdition)
+		return nil, refused("the configuration's defaults version is below %d", makesRoomEdition)
 	case v.group.Replica(address) != "":
 		return nil, api.Errorf(api.Busy, "%s has not left the semi-sync set", address)
 	case v.compared.Disputed(v.primary(), address):

@@ -30,7 +30,7 @@ func TestOnlyRedundantDataIsDeletedFirst(t *testing.T) {
 		return "x", f.redundant(t.Context(), v, "x", v.servers["x"].Position)
 	}, []decision{
 		{"two others", on("b", dead), "x"},
-		{"an older edition", func(v *view) { v.group.Settings.Edition = -1 }, "edition"},
+		{"an older edition", func(v *view) { v.group.Settings.Edition = -1 }, "defaults version"},
 		{"still leaving", func(v *view) { v.group.Recorded[0] = fsm.Recorded{Address: "x", State: fsm.ReplicaLeaving} }, "semi-sync set"},
 		{"one other", all(on("b", dead), on("c", silent)), "no two other"},
 		{"the others have drifted", on("bc", func(s *server) { s.drift = "app.t" }), "no two other"},
@@ -48,6 +48,6 @@ func TestCloneResumesAfterDeleting(t *testing.T) {
 		{"without auto_clone", all(deleted, had("x", fsm.TaskClone, fsm.TaskFailed, emptyPause)), "c"},
 		{"refused before", all(deleted, had("x", fsm.TaskClone, fsm.TaskFailed, emptyPause), had("x", fsm.TaskClone, fsm.TaskFailed, time.Minute)), "c"},
 		{"cancelled", all(deleted, had("x", fsm.TaskClone, fsm.TaskCancelled, time.Hour)), "the next starts"},
-		{"in maintenance", all(deleted, maintenance), "maintenance"},
+		{"in maintenance", all(deleted, maintenance), "of host group g is paused"},
 	})
 }

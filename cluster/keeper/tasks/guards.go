@@ -48,9 +48,9 @@ func (v view) mayReplace(address string) error {
 	case address == v.primary():
 		return refused("%s is the primary of host group %s: switch to another server first", address, v.group.Name)
 	case v.servers[address].apart == fsm.ApartHandsOff:
-		return refused("%s is out of zero's hands: run `zeroctl group hands-off %s %s off` first", address, v.group.Name, address)
+		return refused("%s is in maintenance mode: run `zeroctl group hands-off %s %s off` first", address, v.group.Name, address)
 	case !p.alive() && v.group.Alone() && v.group.History.Abandons(address):
-		return api.Errorf(api.NotWritable, "the primary %s does not answer: repair it, or if it is lost, repeat the rewind with `--on %s`", v.primary(), address)
+		return api.Errorf(api.NotWritable, "the primary %s does not answer: repair it, or if it is lost, repeat the in-place PITR with `--on %s`", v.primary(), address)
 	case !p.alive() || !v.primaryOpen() && !v.group.Rewind.Closed && !v.closedFor(address): // a rewound primary opens after the first clone
 		return api.Errorf(api.NotWritable, "the primary %s is not known to be alive and writable (%s), so %s may have the last copy of a write: repair the primary or fail over first",
 			v.primary(), cmp.Or(p.trouble(), "it is read-only"), address)
@@ -89,7 +89,7 @@ func (v view) maySwap(address string, task *fsm.Task, switches []*fsm.Switch) er
 		return err
 	}
 	if task.Committed < v.group.History.Rewound { // R31
-		return refused("a rewind happened during the clone, so the copy belongs to the old history: clone again")
+		return refused("an in-place PITR ran during the clone, so the copy belongs to the old history: clone again")
 	}
 	for _, s := range switches {
 		if s.Group == v.group.Name && s.Kind == fsm.KindFailover && s.Generation > task.Committed && s.State != fsm.StateRolledBack {

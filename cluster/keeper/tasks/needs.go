@@ -48,7 +48,7 @@ func (v view) need(address string) api.BinlogNeed {
 	case v.running(address, api.TaskClone) != "":
 		need.Unknown = "the server is being rebuilt"
 	case v.group.History.Abandons(address):
-		need.Unknown = "the server has the history that a rewind gave up"
+		need.Unknown = "the server has the history that an in-place PITR gave up"
 	case !s.alive():
 		need.Unknown = "the server or its agent does not answer"
 	case address == v.primary():

@@ -76,7 +76,7 @@ func (f *Feature) begin(v view, address string, r api.ClonePermitRequest) (peer 
 func recordedElsewhere(state *fsm.State, own *fsm.HostGroup, address string) error {
 	for _, g := range state.Groups() {
 		if g != own && g.Replica(address) != "" {
-			return refused("%s is still a recorded replica of host group %s: wait, or see `zeroctl group drop-replica --help`", address, g.Name)
+			return refused("%s is still a semi-sync replica of host group %s: wait, or see `zeroctl group drop-replica --help`", address, g.Name)
 		}
 	}
 	return nil

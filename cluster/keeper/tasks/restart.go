@@ -141,7 +141,7 @@ func (r restartView) mayRestart(address string, allowLast bool) error {
 	case address == r.primary():
 		return refused("%s is the primary of host group %s: switch to another server first", address, r.group.Name)
 	case r.apart[address] == fsm.ApartHandsOff:
-		return refused("%s is out of zero's hands", address)
+		return refused("%s is in maintenance mode", address)
 	case r.unable(address) != "":
 		return refused("%s", r.unable(address))
 	}
@@ -200,7 +200,7 @@ func (r restartView) unsettled(address string, reach gtid.Set) string {
 	case !s.Receiving || s.Source != r.primary() || s.LagMS < 0:
 		return address + " does not replicate from " + r.primary()
 	case r.apart[address] == "" && r.group.Replica(address) != fsm.ReplicaMember:
-		return address + " is not a recorded replica yet"
+		return address + " is not a semi-sync replica yet"
 	case r.apart[address] == "" && s.SemiSync.Managed && !s.SemiSync.Replica:
 		return address + " does not acknowledge yet"
 	}

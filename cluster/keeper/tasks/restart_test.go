@@ -29,7 +29,7 @@ func TestMayRestart(t *testing.T) {
 		{"dead primary", all(able, on("a", dead)), "a does not answer"},
 		{"silent replica", all(able, on("c", silent)), "c is silent"},
 		{"stopped replica", all(able, on("c", func(s *server) { s.LagMS = -1 })), "c does not replicate"},
-		{"joining replica", all(able, observer), "c is not a recorded replica"},
+		{"joining replica", all(able, observer), "c is not a semi-sync replica"},
 		{"another restart", all(able, on("c", busy(api.TaskRestart))), "a restart of c"},
 		{"backup", all(able, on("b", busy(api.TaskBackup))), "a backup of b"},
 	})

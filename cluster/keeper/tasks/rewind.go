@@ -84,7 +84,7 @@ func (v view) abandoned() []string {
 func (v view) rebuildable(address string) error {
 	switch s := v.servers[address]; {
 	case s.apart == fsm.ApartHandsOff:
-		return refused("%s is out of zero's hands", address)
+		return refused("%s is in maintenance mode", address)
 	case !s.fresh:
 		return refused("the agent of %s is silent: start it, or remove the server with `zeroctl server remove`", address)
 	case !s.Tasks.CanClone:

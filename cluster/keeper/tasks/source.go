@@ -71,7 +71,7 @@ func (v view) source(job, named, recipient string, unable func(address string, s
 	candidates := v.group.Datasources
 	if named != "" {
 		if !slices.Contains(candidates, named) {
-			return "", api.Errorf(api.KeyMissing, "host group %s has no datasource %q, only %s", v.group.Name, named, strings.Join(candidates, ", "))
+			return "", api.Errorf(api.KeyMissing, "host group %s has no server %q, only %s", v.group.Name, named, strings.Join(candidates, ", "))
 		}
 		candidates = []string{named}
 	}

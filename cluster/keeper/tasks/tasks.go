@@ -75,7 +75,7 @@ func (f *Feature) groupIn(state *fsm.State, address string) (view, error) {
 }
 
 func noDatasource(address string) error {
-	return api.Errorf(api.KeyMissing, "no host group has the datasource %q: `zeroctl status` shows the addresses", address)
+	return api.Errorf(api.KeyMissing, "no host group has the server %q: `zeroctl status` shows the addresses", address)
 }
 
 func groupNamed(state *fsm.State, name string) (*fsm.HostGroup, error) {

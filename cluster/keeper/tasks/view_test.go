@@ -146,7 +146,7 @@ func TestPlan(t *testing.T) {
 		{"named", all(), "c"},
 		{"named and drifted", on("c", func(s *server) { s.drift = "app.t differs" }), "c: it has drifted (app.t differs)"},
 		{"named and unfit", on("c", func(s *server) { s.Unfit = "it is errant" }), "c: it is errant"},
-		{"named stranger", func(v *view) { v.group.Datasources = []string{"a", "x"} }, "no datasource"},
+		{"named stranger", func(v *view) { v.group.Datasources = []string{"a", "x"} }, "no server"},
 	})
 }
 
@@ -169,8 +169,8 @@ func TestPlanAuto(t *testing.T) {
 	decide(t, func(v view) (string, error) { return v.planAuto("x") }, slices.Concat(dataGuards, []decision{
 		{"on", all(), "b"},
 		{"off", func(v *view) { v.group.Settings.AutoClone = false }, "is off"},
-		{"maintenance", maintenance, "maintenance"},
-		{"brake", func(v *view) { v.brake.On = true }, "brake"},
+		{"maintenance", maintenance, "of host group g is paused"},
+		{"brake", func(v *view) { v.brake.On = true }, "paused in the whole cluster"},
 		{"unsaved", on("x", func(s *server) { s.Tasks.Unsaved = true }), "not saved"},
 		{"stopped", on("x", dead), "does not answer"},
 		{"delayed", on("x", func(s *server) { s.DelayS = 1 }), "delayed"},
@@ -208,7 +208,7 @@ func TestMaySwap(t *testing.T) {
 		}
 	}
 	decide(t, swap(false, fsm.Switch{}), dataGuards)
-	decide(t, swap(true, fsm.Switch{}), []decision{{"maintenance began", maintenance, "maintenance"}})
+	decide(t, swap(true, fsm.Switch{}), []decision{{"maintenance began", maintenance, "of host group g is paused"}})
 	decide(t, swap(false, fsm.Switch{Kind: fsm.KindFailover, Generation: 5}), []decision{{"failover", all(), "clone again"}})
 	for _, harmless := range []fsm.Switch{{Kind: fsm.KindPlanned, Generation: 5}, {Kind: fsm.KindFailover, Generation: 4}, {Kind: fsm.KindFailover, Generation: 5, State: fsm.StateRolledBack}} {
 		decide(t, swap(false, harmless), []decision{{fmt.Sprint(harmless.Kind, harmless.Generation), maintenance, ""}})
@@ -292,7 +292,7 @@ func TestProblems(t *testing.T) {
 		{"backups ended long ago", all(old, on("abcx", bare)), "auto_clone is starting"},
 		{"only the primary's agent lacks it", all(old, on("a", bare)), "has no backup repository now"},
 		{"off", func(v *view) { v.group.Settings.AutoClone = false }, "run `zeroctl clone start x --force`"},
-		{"held", maintenance, "auto_clone waits: host group g is in maintenance"},
+		{"held", maintenance, "auto_clone waits: automatic failover of host group g is paused"},
 		{"failed", had("x", fsm.TaskClone, fsm.TaskFailed, 0), "error: disk full"},
 		{"running", on("x", reports("t", api.TaskRunning)), "shows the progress"},
 		{"backup failed", failed, "on b: disk full"},

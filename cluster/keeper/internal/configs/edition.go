@@ -23,11 +23,11 @@ func (pub *Publisher) checkEdition(state *fsm.State, e *draft, p *fsm.PublishCon
 	}
 	live, err := conf.Parse(version.Content, conf.Options{Dev: true})
 	if err != nil {
-		return api.Errorf(api.DataRead, "the edition of the live version %s is unknown, so first push a version without that key: %v", version.ConfigID, err)
+		return api.Errorf(api.DataRead, "the defaults version of the live configuration %s is unknown, so first push a configuration without `edition`: %v", version.ConfigID, err)
 	}
 	if e.parsed.Edition > live.Edition {
 		if steps := pub.stepsBefore(state, p, e.parsed.Edition); len(steps) > 0 {
-			return api.Errorf(api.UpgradeFirst, "every keeper, proxy and agent of cluster %s must know edition %d: %s", p.Cluster, e.parsed.Edition, strings.Join(steps, "; "))
+			return api.Errorf(api.UpgradeFirst, "every keeper, proxy and agent of cluster %s must know defaults version %d: %s", p.Cluster, e.parsed.Edition, strings.Join(steps, "; "))
 		}
 	}
 	changed, _ := conf.EditionEffects(live, e.parsed)
@@ -78,7 +78,7 @@ func checkConsent(changed []conf.Effect, allowed []string) error {
 		if e.Consent == "" || slices.Contains(allowed, e.Consent) {
 			continue
 		}
-		text := fmt.Sprintf("edition %d changes %s. %s To agree, give zeroctl `--allow %s`", e.Edition, e, e.Doc, e.Consent)
+		text := fmt.Sprintf("defaults version %d changes %s. %s To agree, give zeroctl `--allow %s`", e.Edition, e, e.Doc, e.Consent)
 		if e.Key != "" {
 			text += fmt.Sprintf(". To decline, set %s to %s in the configuration", e.Key, e.Old)
 		}

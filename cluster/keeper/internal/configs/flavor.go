@@ -48,7 +48,7 @@ func untilUpgraded(p *fsm.PublishConfig) string {
 		return "leave out the list notify"
 	}
 	if p.Groups[0].Settings.Edition > 0 {
-		return "leave the key edition out"
+		return "leave the key `edition` out"
 	}
 	if p.Sessions {
 		return "leave out the keys of level 17, such as replay"

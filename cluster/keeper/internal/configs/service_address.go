@@ -45,11 +45,11 @@ func (pub *Publisher) checkServiceAddress(ctx context.Context, state *fsm.State,
 		over := time.Now().After(end) || !pending && !inherited
 		switch {
 		case over && !pending && len(faults) > 0:
-			return nil, api.Errorf(api.ConfigCheck, "nothing was published, because no host can hold the service address %s: %s", trial.Address, strings.Join(faults, "; "))
+			return nil, api.Errorf(api.ConfigCheck, "nothing was published, because no host can hold the virtual IP %s: %s", trial.Address, strings.Join(faults, "; "))
 		case over:
-			return []string{"no host has shown that it can hold the service address " + trial.Address + ": `zeroctl status` says whether one takes it"}, nil
+			return []string{"no host has shown that it can hold the virtual IP " + trial.Address + ": `zeroctl status` says whether one takes it"}, nil
 		case !wait.Sleep(ctx, addressLook):
-			return nil, api.Errorf(api.Deadline, "nothing was published, because the hosts still check the service address %s: try again with a longer --wait", trial.Address)
+			return nil, api.Errorf(api.Deadline, "nothing was published, because the hosts still check the virtual IP %s: try again with a longer --wait", trial.Address)
 		}
 	}
 }

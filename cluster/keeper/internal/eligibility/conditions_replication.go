@@ -40,7 +40,7 @@ var (
 	})
 	degraded = when("commits do not wait for an acknowledgement yet", func(s *Server) bool { return s.Group.Degraded.On() })
 	// LeftBehind is waived by a failover under the policy available, which records the loss.
-	LeftBehind = when("it may lack what the primary has written alone", func(s *Server) bool { return s.Group.Degraded.Alone })
+	LeftBehind = when("it may lack what the primary has written in asynchronous fallback", func(s *Server) bool { return s.Group.Degraded.Alone })
 )
 
 func lagging(s *Server) string {

@@ -41,12 +41,12 @@ var (
 		return s.Address == s.primaryAddress() && s.Restart != nil
 	}).alsoOfPrimary()
 
-	inMaintenance = &Condition{summary: "it is in server maintenance", holds: func(s *Server) string {
+	inMaintenance = &Condition{summary: "it is in maintenance mode", holds: func(s *Server) string {
 		return textIf(s.Apart == fsm.ApartHandsOff, fsm.WhyApart(fsm.ApartHandsOff))
 	}}
-	abandoned       = when("it has the history that a rewind gave up", func(s *Server) bool { return s.Apart == fsm.ApartAbandoned }) // R31
-	Observer        = when("it is an observer", func(s *Server) bool { return s.Apart == fsm.ApartObserver })
-	delayedObserver = when("it is a delayed observer", func(s *Server) bool { return s.Apart == fsm.ApartObserver && s.DelayS > 0 })
+	abandoned       = when("it has the history that an in-place PITR gave up", func(s *Server) bool { return s.Apart == fsm.ApartAbandoned }) // R31
+	Observer        = when("it is a read replica", func(s *Server) bool { return s.Apart == fsm.ApartObserver })
+	delayedObserver = when("it is a delayed read replica", func(s *Server) bool { return s.Apart == fsm.ApartObserver && s.DelayS > 0 })
 	InNever         = when("it is in never", func(s *Server) bool { return slices.Contains(s.Settings.Never, s.Address) })
 	zoneUnknown     = when("cross_zone_ack is on, and its zone or the primary's is unknown", func(s *Server) bool {
 		return s.Apart == fsm.ApartZone && !s.Near && s.Group.Replica(s.Address) == ""

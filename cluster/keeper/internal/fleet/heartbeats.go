@@ -121,7 +121,7 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 	}
 	hello := c.Caller.Hello
 	if c.Body.Address != hello.Address {
-		return api.HeartbeatAnswer{}, api.Errorf(api.BadRequest, "agent %s said Hello for datasource %s and beats for %s", c.Caller.ID, hello.Address, c.Body.Address)
+		return api.HeartbeatAnswer{}, api.Errorf(api.BadRequest, "agent %s said Hello for server %s, but sends heartbeats for %s", c.Caller.ID, hello.Address, c.Body.Address)
 	}
 	if err := s.fleet.Names.claim(ctx, c.Caller, c.Body.Twin); err != nil {
 		return api.HeartbeatAnswer{}, err
@@ -193,7 +193,7 @@ func (s *Server) followAgent(ctx context.Context, who wire.Principal, beat api.A
 	}
 	if row == nil || want != registered(row) {
 		if row != nil && row.ServerID != "" && want.ServerID != row.ServerID {
-			s.env.Log.Warn("another server answers at a datasource's address", "datasource", row.Address, "was", row.ServerID, "is", want.ServerID)
+			s.env.Log.Warn("another server answers at a configured server's address", "datasource", row.Address, "was", row.ServerID, "is", want.ServerID)
 		}
 		if err := propose.Report(ctx, s.env, &want); err != nil {
 			return err

@@ -174,7 +174,7 @@ func (n *Names) refuse(who wire.Principal, first *wire.Invoker) error {
 	}
 	if who.Role == api.RoleAgent {
 		n.NoteTwin(who, "")
-		return api.Errorf(api.Conflict, "another agent runs for the datasource %s%s: stop this one, or correct its --mysql", who.Hello.Address, at)
+		return api.Errorf(api.Conflict, "another agent runs for the server %s%s: stop this one, or correct its --mysql", who.Hello.Address, at)
 	}
 	n.NoteTwin(who, who.Hello.Address)
 	return api.Errorf(api.Conflict, "another proxy named %s runs%s: stop this one, or give it another --name", who.ID, at)

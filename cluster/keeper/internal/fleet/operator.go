@@ -118,7 +118,7 @@ func (s *Server) askAgent(ctx context.Context, address, name string, body any) (
 		return "", err
 	}
 	if s.env.Store.State().Agent(address) == nil {
-		return "", api.Errorf(api.KeyMissing, "no agent for the datasource %s: `zeroctl agent list` shows them", address)
+		return "", api.Errorf(api.KeyMissing, "no agent for the server %s: `zeroctl agent list` shows them", address)
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.times.CallTimeout)
 	defer cancel()

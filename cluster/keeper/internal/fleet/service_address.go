@@ -79,7 +79,7 @@ func (s *Server) addressTry(_ context.Context, c *rpc.Request[api.AddressTryRequ
 	if at, err := netip.ParseAddrPort(c.Body.Address); err != nil || at.Addr().Zone() != "" {
 		return answer, api.Errorf(api.BadRequest, "%s: the address %.80q: want IP:port", api.AddressTry, c.Body.Address)
 	}
-	if err := suspension.Refuse(s.env.Store.State(), "takes no service address"); err != nil {
+	if err := suspension.Refuse(s.env.Store.State(), "takes no virtual IP"); err != nil {
 		return answer, err
 	}
 	answer.Proxies = append(answer.Proxies, s.TryAddress(c.Body)...)

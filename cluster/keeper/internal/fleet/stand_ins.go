@@ -34,5 +34,5 @@ func ObserverAdvice(beatOf func(address string) AgentBeat, state *fsm.State, g *
 	if len(list) == 0 || slices.ContainsFunc(g.Datasources, ordinary) {
 		return ""
 	}
-	return "; only observers answer. If the other servers are lost, this promotes one, and may lose writes: " + display.ObserverCommand(g.Name, list[0])
+	return "; only read replicas answer. If the other servers are lost, this promotes one, and may lose writes: " + display.ObserverCommand(g.Name, list[0])
 }

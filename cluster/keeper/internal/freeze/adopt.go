@@ -26,7 +26,7 @@ func (w agentReport) String() string {
 	if w.missing != "" {
 		return w.missing
 	}
-	return fmt.Sprintf("stamp %s, %s is the primary since generation %d", w.stamp, cmp.Or(w.primary, "it does not know who"), w.committed)
+	return fmt.Sprintf("fencing token %s, %s is the primary since generation %d", w.stamp, cmp.Or(w.primary, "it does not know who"), w.committed)
 }
 
 // adoption is a frozen group's primary according to its agents.

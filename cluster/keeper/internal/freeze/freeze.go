@@ -126,7 +126,7 @@ func (f *Freezer) Heard(ctx context.Context, group string, stamp api.Stamp, by s
 		return nil
 	case !sensible:
 		if f.frozen.mayLog(by + group) {
-			f.Env.Log.Error("a stamp is reported that no restore explains; it is not believed",
+			f.Env.Log.Error("a reported fencing token is ignored, because no restore explains it",
 				"group", group, "by", by, "stamp", stamp, "record", fleet.StampOf(state, g))
 		}
 		return nil

@@ -40,7 +40,7 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 	case !g.IsFrozen():
 		return answer, api.Errorf(api.NotFrozen, "host group %s is not frozen", g.Name)
 	case !slices.Contains(g.Datasources, c.Body.Primary):
-		return answer, api.Errorf(api.BadRequest, "host group %s has no datasource %q: one of %s", g.Name, c.Body.Primary, strings.Join(g.Datasources, ", "))
+		return answer, api.Errorf(api.BadRequest, "host group %s has no server %q: one of %s", g.Name, c.Body.Primary, strings.Join(g.Datasources, ", "))
 	case g.History.Newest(f.history(g)).Abandons(c.Body.Primary):
 		return answer, api.Errorf(api.InvalidSwitch, "%s cannot be the primary of host group %s: %s", c.Body.Primary, g.Name, fsm.WhyApart(fsm.ApartAbandoned))
 	case c.Body.Apply && c.Body.Reason == "":

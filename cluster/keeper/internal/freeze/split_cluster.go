@@ -60,7 +60,7 @@ func (f *Freezer) watchRivals(ctx context.Context) {
 		for _, keeper := range foreign[:min(len(foreign), maxRivals)] {
 			asking.Go(func() {
 				if err := f.askRival(ctx, keeper); err != nil && ctx.Err() == nil {
-					f.Env.Log.Debug("cannot ask a keeper of another group for its stamps", "address", keeper.Address, "error", err)
+					f.Env.Log.Debug("cannot ask a keeper of another group for its fencing tokens", "address", keeper.Address, "error", err)
 				}
 			})
 		}

@@ -14,7 +14,7 @@ import (
 // checkApart reports the replicas that stay outside the record, and what their absence means for the group.
 func (r *Reporter) checkApart(state *fsm.State, g *fsm.HostGroup, out *report) {
 	for _, h := range g.HandsOff {
-		out.add(finding.HandsOff.About(h.Address, "%s is in server maintenance, %s", datasource(g, h.Address), h.Hold).With(giveBack(g, h.Address)))
+		out.add(finding.HandsOff.About(h.Address, "%s is in maintenance mode, %s", datasource(g, h.Address), h.Hold).With(giveBack(g, h.Address)))
 	}
 	if g.OpenSwitch != "" || g.IsFrozen() || !r.leading() {
 		return
@@ -39,7 +39,7 @@ func (r *Reporter) checkApartServer(state *fsm.State, g *fsm.HostGroup, address,
 	case !beat.KnowsApart && apart == fsm.ApartHandsOff:
 		out.add(finding.ApartAgentOld.About(address, "%s: its agent is too old to leave it alone, and restarts its replication", name))
 	case !beat.KnowsApart && apart == fsm.ApartObserver:
-		out.add(finding.ApartAgentOld.About(address, "%s: its agent is too old for an observer: it may lift the delay, or back up delayed data", name))
+		out.add(finding.ApartAgentOld.About(address, "%s: its agent is too old for a read replica: it may lift the delay, or back up delayed data", name))
 	case !beat.KnowsApart && beat.Source == "":
 		out.add(finding.ApartAgentOld.About(address, "%s: its agent is too old to let a former primary replicate outside the semi-sync set", name))
 	case !follows && apart != fsm.ApartHandsOff:

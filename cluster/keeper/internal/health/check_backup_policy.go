@@ -48,7 +48,7 @@ func checkLogs(g *fsm.HostGroup, address string, policy bool, a api.Archive, ser
 		return list
 	}
 	if server.LogFormat == "MIXED" { // the agent reports STATEMENT as a risky setting
-		f := finding.BinlogFormat.About(address, "%s: binlog_format is MIXED, so a temporary table can spoil a backup, and a replayed statement can change other rows",
+		f := finding.BinlogFormat.About(address, "%s: binlog_format is MIXED, so a temporary table can spoil a backup, and a statement that a restore applies can change other rows",
 			datasource(g, address))
 		if !policy {
 			f.Severity = api.SeverityNote

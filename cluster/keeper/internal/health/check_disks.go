@@ -89,14 +89,14 @@ func holder(g *fsm.HostGroup, hold api.LogHold) (why, remedy string) {
 		return holdingServers(g, hold.Servers)
 	case api.HeldByArchive:
 		return "the archive lacks them: " + hold.Why,
-			fmt.Sprintf("Mend the archive, and zero purges the logs. `%s` frees them too, but ends the backups.", finding.Zeroctl("backup", "disable", g.Name).Shell)
+			fmt.Sprintf("Fix the archive, and zero purges the logs. `%s` frees them too, but ends the backups.", finding.Zeroctl("backup", "disable", g.Name).Shell)
 	case api.HeldByRequests:
 		return "no requested backup has them", "Call FlushAndBackupBinlog on its agent, and zero purges the logs."
 	case api.HeldByReader:
 		return "a connected reader, such as a change feed, has not finished " + hold.Why,
 			"Let the reader catch up, or stop it, after which it needs a new snapshot. `SHOW PROCESSLIST` lists it as Binlog Dump, and `KILL` ends it."
 	}
-	return "the purge failed: " + hold.Why, "Mend that error, and zero purges the logs."
+	return "the purge failed: " + hold.Why, "Fix that error, and zero purges the logs."
 }
 
 func holdingServers(g *fsm.HostGroup, servers []api.BinlogNeed) (why, remedy string) {
@@ -117,7 +117,7 @@ func holdingServers(g *fsm.HostGroup, servers []api.BinlogNeed) (why, remedy str
 	}
 	why = strings.Join(reasons, ", and ")
 	if len(commands) < len(servers) { // the primary is down, or this server has errant transactions
-		return why, "Mend the group's other findings, and zero purges the logs."
+		return why, "Fix the group's other findings, and zero purges the logs."
 	}
 	return why, "zero purges the logs once every server has caught up. To give a server up instead, run " + strings.Join(commands, " and ") + "."
 }

@@ -13,7 +13,7 @@ import (
 func (r *Reporter) checkHolds(state *fsm.State, g *fsm.HostGroup, out *report) {
 	now := r.Env.Now().UnixNano()
 	if g.Maintenance.Active(now) {
-		out.add(finding.Maintenance.About(g.Name, "host group %s is in maintenance, %s", g.Name, g.Maintenance).
+		out.add(finding.Maintenance.About(g.Name, "automatic failover of host group %s is paused, %s", g.Name, g.Maintenance).
 			With(finding.Zeroctl("group", "maintenance", g.Name, "off")))
 	}
 	r.checkBlock(state, g, out)

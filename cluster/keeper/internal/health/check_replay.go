@@ -33,8 +33,8 @@ func (r *Reporter) checkReplay(state *fsm.State, g *fsm.HostGroup, out *report) 
 // judgeReplay takes the proxies that ignore the key, and the filters of the servers that leave the markers out.
 func judgeReplay(g *fsm.HostGroup, old, filtered map[string]string) (list []api.Finding) {
 	add := func(why, remedy string) {
-		f := finding.ReplayImpossible.About(g.Name, "host group %s: its users' key replay cannot work, because %s", g.Name, why)
-		f.Remedy = remedy + " Or remove the key with `zeroctl user replay USER --off`."
+		f := finding.ReplayImpossible.About(g.Name, "host group %s: its users' option replay cannot work, because %s", g.Name, why)
+		f.Remedy = remedy + " Or remove the option with `zeroctl user replay USER --off`."
 		list = append(list, f)
 	}
 	switch {

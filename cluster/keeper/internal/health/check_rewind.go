@@ -20,7 +20,7 @@ func (r *Reporter) checkRewind(state *fsm.State, g *fsm.HostGroup, out *report) 
 		if g.Rewind.Holds() {
 			kind, writes = finding.RewindHolds, "closed"
 		}
-		f := kind.About(g.Name, "rewind %s of host group %s is %s since %s, and writes are %s",
+		f := kind.About(g.Name, "in-place PITR %s of host group %s is %s since %s, and writes are %s",
 			view.ID, g.Name, view.State, time.UnixMilli(view.SinceMS).UTC().Format(time.RFC3339), writes)
 		if g.Rewind.Target.IsCopy() { // it holds no write, because a standby takes none
 			f = finding.RewindOpen.About(g.Name, "host group %s copies its source, and is %s since %s",
@@ -63,7 +63,7 @@ func (r *Reporter) checkForgottenRewind(g *fsm.HostGroup, out *report) {
 		reports := beat.Fresh() && beat.HostGroup == g.Name
 		knowsLaterRewind := beat.History != nil && beat.History.Rewound > g.History.Rewound
 		if !g.IsFrozen() && reports && knowsLaterRewind && fsm.History(*beat.History).Abandons(address) {
-			out.add(finding.HistoryAbandoned.About(address, "%s has the timeline that a rewind gave up, and the keepers were restored from before that rewind: "+
+			out.add(finding.HistoryAbandoned.About(address, "%s has the timeline that an in-place PITR gave up, and the keepers were restored from before it: "+
 				"clone the server, then stop its agent, run `zeroagent reset`, and start the agent", datasource(g, address)))
 		}
 	}

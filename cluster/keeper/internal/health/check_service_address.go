@@ -64,13 +64,13 @@ func judgeServiceAddress(address string, reports map[string]api.AddressReport) [
 	case len(reports) == 0:
 		return nil
 	case len(holders) > 1:
-		f = finding.ServiceAddressShared.About(address, "%s each hold the service address %s, so its connections break", strings.Join(holders, " and "), address)
+		f = finding.ServiceAddressShared.About(address, "%s each hold the virtual IP %s, so its connections break", strings.Join(holders, " and "), address)
 	case len(holders) == 0 && !heard:
-		f = finding.ServiceAddressUnheld.About(address, "no host holds the service address %s, so its clients reach no proxy%s", address, faults)
+		f = finding.ServiceAddressUnheld.About(address, "no host holds the virtual IP %s, so its clients reach no proxy%s", address, faults)
 	case spares == 0:
-		f = finding.ServiceAddressNoSpare.About(address, "no other host could take the service address %s%s", address, faults)
+		f = finding.ServiceAddressNoSpare.About(address, "no other host could take the virtual IP %s%s", address, faults)
 	case faults != "":
-		f = finding.ServiceAddressNoSpare.About(address, "not every host could take the service address %s%s", address, faults)
+		f = finding.ServiceAddressNoSpare.About(address, "not every host could take the virtual IP %s%s", address, faults)
 		f.Severity = api.SeverityNote
 	default:
 		return nil
@@ -89,7 +89,7 @@ func judgeWrongPort(address string, reports map[string]api.AddressReport) []api.
 	for _, name := range slices.Sorted(maps.Keys(reports)) {
 		if r := reports[name]; r.No3306 != "" && (r.State == api.AddressHeld || r.State == api.AddressStandby) {
 			return []api.Finding{finding.ServiceAddressWrongPort.About(address,
-				"while %s holds the service address, port 3306 reaches that host's own server instead of its proxy: %s", name, r.No3306)}
+				"while %s holds the virtual IP, port 3306 reaches that host's own server instead of its proxy: %s", name, r.No3306)}
 		}
 	}
 	return nil

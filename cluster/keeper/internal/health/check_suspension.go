@@ -15,7 +15,7 @@ func (r *Reporter) checkSuspension(state *fsm.State, out *report) {
 		return
 	}
 	f := finding.SiteSuspended.About("this site",
-		"this site was restored from backups, and leaves the archive, the service address, the receivers, hooks and other sites alone until `zeroctl backup adopt`").
+		"this site was restored from backups, and leaves the archive, the virtual IP, the receivers, hooks and other sites alone until `zeroctl backup adopt`").
 		Advise("In a rehearsal, do nothing. If the original site is gone for good, run `zeroctl backup adopt %s --yes`.", groups[0].Name)
 	if fsm.RestorationOf(state).Stage == fsm.RestoreUndecided {
 		f.Remedy += " If only the keepers were restored, start the agents and their servers, which ends this."

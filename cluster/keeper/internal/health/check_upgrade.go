@@ -45,7 +45,7 @@ func upgradeStep(g *fsm.HostGroup, s liveServer, up []liveServer) []api.Finding 
 		switch other := find(address); {
 		case address == primary.Address:
 		case other.series() == nil:
-			f.Remedy = fmt.Sprintf("Next step: bring %s back, on %s and out of server maintenance.", address, own)
+			f.Remedy = fmt.Sprintf("Next step: bring %s back, on %s and out of maintenance mode.", address, own)
 			return located(g, s.Address, []api.Finding{f})
 		case !other.Receiving || other.LagMS < 0: // the next server may be the only one that acknowledges
 			f.Remedy = fmt.Sprintf("Next step: wait until %s replicates again.", address)

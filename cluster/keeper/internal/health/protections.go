@@ -59,7 +59,7 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 	return []api.Protection{
 		unless("automatic failover", when(!g.Settings.AutoFailover || !g.Settings.EnableSwitch, phrase.Off), alone, when(g.OpenSwitch != "", "a switch runs"),
 			found(finding.GroupFrozen, finding.Brake, finding.Maintenance, finding.FailoverRefused), string(blockKind(view.AckPending)),
-			when(g.Rewind.Holds(), "a rewind runs"), when(len(r.Survey.Obstacles(state, g)) > 0, string(finding.FailoverObstacle)),
+			when(g.Rewind.Holds(), "an in-place PITR is running"), when(len(r.Survey.Obstacles(state, g)) > 0, string(finding.FailoverObstacle)),
 			when(allBroken(g.ReplicaSet(), view.Primary, findings), string(finding.ReplicationBroken))),
 		unless("lossless", when(view.Policy != api.PolicyLossless, phrase.Off), alone, unheard,
 			found(finding.GroupDegraded, finding.SemiSyncOff, finding.Stranger, finding.StrangerWrites, finding.StrangersUnchecked),
@@ -74,7 +74,7 @@ func (r *Reporter) protections(state *fsm.State, g *fsm.HostGroup, view api.Grou
 			when(primary.Archive.BaseStartedMS == 0, "not confirmed"),
 			when(tasks.BaseDoubt(primary.Archive, fsm.VerificationOf(state, g)) != "", "doubted")),
 		unless("restore test", found(finding.DrillFailed, finding.DrillOverdue, finding.DrillImpossible), when(!drills.Scheduled, phrase.Off), when(drills.ProvenMS == 0, "none yet"),
-			when(g.Rewind.Committed() && drills.EndedMS < time.Unix(0, g.Rewind.Started).UnixMilli(), "none since the rewind")),
+			when(g.Rewind.Committed() && drills.EndedMS < time.Unix(0, g.Rewind.Started).UnixMilli(), "none since the in-place PITR")),
 		unless("verified rows", alone, unverified(view.Verify, r.Env.Now()), found(finding.RowsUncompared, finding.CrashUncompared)),
 		unless(api.ProtectionMessages, r.Receivers.Untold(state, g.Cluster)),
 		unless("TLS to servers", when(proxies == 0, "unknown"), when(encrypting == 0, phrase.Off), when(encrypting < proxies, "not at every proxy")),

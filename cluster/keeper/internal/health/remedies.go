@@ -67,7 +67,7 @@ func align(f api.Finding, address string, differences []api.Difference) api.Find
 		return f.With(alignSettings(address, differences)...)
 	}
 	// The clone restarts the server, which ends a filter of SET GLOBAL.
-	return f.Advise("Take the filter out of my.cnf and rebuild the server, which lacks what the filter left out. To keep the filter, make it an observer.").
+	return f.Advise("Take the filter out of my.cnf and rebuild the server, which lacks what the filter left out. To keep the filter, make it a read replica.").
 		With(finding.Zeroctl("clone", "start", address, "--force"))
 }
 

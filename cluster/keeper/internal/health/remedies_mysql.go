@@ -20,7 +20,7 @@ var mysqlRemedies = map[finding.Kind]string{
 		"The old plugin calls that rpl_semi_sync_slave_enabled. Or add it to the group with an agent. " +
 		"A replica of the semi-sync set shows here after another has used its server_id: only restart its IO thread.",
 	finding.ReplicaDelayed: "Run STOP REPLICA SQL_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0; START REPLICA SQL_THREAD there. " +
-		"To keep the delay, make it an observer.",
+		"To keep the delay, make it a read replica.",
 	finding.StartUnsafe: "Put the named settings into my.cnf, and undo any SET PERSIST of them. The finding clears at the server's next start.",
 
 	finding.HostGrantsMerged: separateUsers,

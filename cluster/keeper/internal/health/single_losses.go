@@ -6,7 +6,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-const thirdServer = "Add a replica, or let the survivor write alone with `write_alone: true` (`zeroctl setup --write-alone`)."
+const thirdServer = "Add a replica, or allow the survivor asynchronous fallback with `write_alone: true` (`zeroctl setup --write-alone`)."
 
 // singleLosses lists the servers without which a group would take no writes now. failover is its protection by automatic failover.
 func (r *Reporter) singleLosses(state *fsm.State, g *fsm.HostGroup, failover api.Protection) (list []api.SingleLoss) {
@@ -20,7 +20,7 @@ func (r *Reporter) singleLosses(state *fsm.State, g *fsm.HostGroup, failover api
 	case len(g.Datasources) == 1:
 		add(primary, "it is the only server", "Add a replica.")
 	case g.Degraded.Alone:
-		add(primary, "it writes alone, so no replica may be promoted", "Bring a replica back, and let it catch up.")
+		add(primary, "it is in asynchronous fallback, so no replica may be promoted", "Bring a replica back, and let it catch up.")
 	case adoptionMark(state, g) != nil:
 		add(primary, "the adoption is unfinished", "`zeroctl setup --arm` ends it.")
 	case !g.Settings.AutoFailover || !g.Settings.EnableSwitch:

@@ -174,7 +174,7 @@ func (r Reports) hindrance(ways routes, statementsFail bool) string {
 	global := func(h api.LockHolder) bool { return h.Lock == api.LockGlobal }
 	switch {
 	case r.AddressUnheld:
-		return "no host holds the service address"
+		return "no host holds the virtual IP"
 	case ways.open == 0 && ways.usersRefused > 0:
 		return "no user of the proxies can log in"
 	case ways.allBlocked():

@@ -34,11 +34,11 @@ func forbiddenTargets(state *fsm.State, current map[api.NodeRef]*reports) (list 
 	slices.Sort(ids)
 	for _, id := range ids[:min(len(ids), maxFindings)] {
 		t := state.Transfer(id)
-		list = append(list, finding.TargetForbidden.About(id, "every visitor of transfer %s fails: client %s does not allow %s",
+		list = append(list, finding.TargetForbidden.About(id, "every visitor of port forward %s fails: client %s does not allow %s",
 			id, t.TargetTunnel, cmp.Or(t.TargetAddr, "any target")))
 	}
 	if more := len(ids) - maxFindings; more > 0 {
-		list = append(list, finding.TargetForbidden.About("cluster", "the targets of %d more transfers are forbidden: `zeroctl transfer list` shows them", more))
+		list = append(list, finding.TargetForbidden.About("cluster", "the targets of %d more port forwards are forbidden: `zeroctl transfer list` shows them", more))
 	}
 	return list
 }
@@ -78,11 +78,11 @@ func (r *Registry) closedPorts(state *fsm.State, current map[api.NodeRef]*report
 			if l.NodeID == "" {
 				who = "client " + t.ListenTunnel
 			}
-			list = append(list, finding.ListenerDown.About(id, "%s cannot listen on %s for transfer %s: %s", who, t.ListenAddr, id, l.Error))
+			list = append(list, finding.ListenerDown.About(id, "%s cannot listen on %s for port forward %s: %s", who, t.ListenAddr, id, l.Error))
 		}
 	}
 	if more := len(ids) - maxFindings; more > 0 {
-		list = append(list, finding.ListenerDown.About("cluster", "the ports of %d more transfers are not open: `zeroctl transfer list` shows them", more))
+		list = append(list, finding.ListenerDown.About("cluster", "the ports of %d more port forwards are not open: `zeroctl transfer list` shows them", more))
 	}
 	return list
 }

@@ -157,7 +157,7 @@ func short(text string) string {
 
 func (r *Registry) list(ctx context.Context, c *rpc.Request[api.ListenerListRequest]) (answer api.ListenerListAnswer, err error) {
 	if n := len(c.Body.Transfers); n > api.MaxListeners {
-		return answer, api.Errorf(api.BadRequest, "a request for %d transfers: want at most %d", n, api.MaxListeners)
+		return answer, api.Errorf(api.BadRequest, "a request for %d port forwards: want at most %d", n, api.MaxListeners)
 	}
 	state, err := feature.Read(ctx, r.env, c)
 	if err != nil {

@@ -20,7 +20,7 @@ const longestAlone = 7 * 24 * time.Hour
 func (r *Record) groupWriteAlone(ctx context.Context, c *rpc.Request[api.GroupWriteAloneRequest]) (rpc.None, error) {
 	body := c.Body
 	if body.ForMS < 0 || body.ForMS > longestAlone.Milliseconds() {
-		return rpc.None{}, api.Errorf(api.BadRequest, "a group may write alone for up to 7 days: for longer, set write_alone in its configuration")
+		return rpc.None{}, api.Errorf(api.BadRequest, "asynchronous fallback can be allowed for up to 7 days: for longer, set write_alone in its configuration")
 	}
 	allow := &fsm.AllowAlone{Group: body.HostGroup, For: body.ForMS * int64(time.Millisecond), By: c.Caller.ID, Reason: body.Reason}
 	_, err := r.Env.Propose(ctx, c.Raw, allow)

@@ -32,7 +32,7 @@ func (v recordView) degraded() *fsm.SetDegraded {
 		}
 	case d.Alone:
 		if who := v.hasLoneWrites(); who != "" {
-			return &fsm.SetDegraded{To: fsm.SemiSyncOn, Why: who + " acknowledges, and has all that the primary wrote alone"}
+			return &fsm.SetDegraded{To: fsm.SemiSyncOn, Why: who + " acknowledges, and has all that the primary wrote in asynchronous fallback"}
 		}
 	case d.Restoring && v.acted(p, d.Index) && p.SemiSync.Source && (p.SemiSync.Clients > 0 || !allowed): // R20: semi-sync is on
 		return &fsm.SetDegraded{To: fsm.SemiSyncOn, Why: "commits wait for an acknowledgement"}
@@ -48,7 +48,7 @@ func (v recordView) stuck() string {
 	}
 	who := "none of " + strings.Join(v.group.ReplicaSet(), ", ") + " acknowledges"
 	if len(v.group.Recorded) == 0 {
-		who = "no replica is recorded that may acknowledge"
+		who = "the semi-sync set has no replica that may acknowledge"
 	}
 	return fmt.Sprintf("%d commits wait for an acknowledgement: %s", s.Waiting, who)
 }

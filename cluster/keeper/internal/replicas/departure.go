@@ -57,7 +57,7 @@ func (r *Record) readDepartures(ctx context.Context, group string, departures ma
 		}
 		logged, err := r.loggedPosition(ctx, v.primary)
 		if err != nil {
-			r.Env.Log.Debug("a replica stays recorded until the primary gives its position", "group", v.group.Name, "datasource", row.Address, "error", err)
+			r.Env.Log.Debug("a replica stays in the semi-sync set until the primary gives its position", "group", v.group.Name, "datasource", row.Address, "error", err)
 			return
 		}
 		now.position = logged

@@ -28,13 +28,13 @@ func (r *Record) replicaDrop(ctx context.Context, c *rpc.Request[api.ReplicaDrop
 	}
 	beat := r.Presence.Agent(c.Body.Address)
 	if g := r.Env.Store.State().Group(c.Body.HostGroup); g != nil && beat.Fresh() && !beat.Dead && beat.Receiving && beat.Source == g.Datasources[g.Writable] {
-		return api.ReplicaDropAnswer{}, api.Errorf(api.InvalidSwitch, "%s follows the primary, its agent was heard %v ago: it would be recorded again at once. Stop its server, or take it out of the configuration", c.Body.Address, beat.Age.Round(time.Millisecond))
+		return api.ReplicaDropAnswer{}, api.Errorf(api.InvalidSwitch, "%s follows the primary, its agent was heard %v ago: it would rejoin the semi-sync set at once. Stop its server, or take it out of the configuration", c.Body.Address, beat.Age.Round(time.Millisecond))
 	}
 	others, forgone := r.marksWithout(c.Body.HostGroup, c.Body.Address)
 	_, err := r.Env.Propose(ctx, c.Raw, &fsm.SetReplica{Group: c.Body.HostGroup, Address: c.Body.Address, Force: true, Why: c.Body.Reason, Received: Storable(r.Env, others...)})
 	if err == nil {
 		r.highestPositions.forget(c.Body.Address)
-		r.Env.Log.Warn("a replica was dropped from the record by force: what it alone has acknowledged is not counted any more",
+		r.Env.Log.Warn("a replica was dropped from the semi-sync set by force: what it alone has acknowledged is not counted any more",
 			"group", c.Body.HostGroup, "datasource", c.Body.Address, "alone", cmp.Or(forgone, "nothing is known"), "by", c.Caller.ID, "reason", c.Body.Reason)
 	}
 	return api.ReplicaDropAnswer{GivenUp: forgone}, err

@@ -42,7 +42,7 @@ func (r *Record) groupHandsOff(ctx context.Context, c *rpc.Request[api.GroupHand
 		if _, err := r.Env.Propose(ctx, c.Raw, change); err != nil {
 			return rpc.None{}, err
 		}
-		r.Env.Log.Info("hands off", "group", body.HostGroup, "datasource", body.Address, "on", body.On, "by", c.Caller.ID, "reason", body.Reason)
+		r.Env.Log.Info("maintenance mode", "group", body.HostGroup, "datasource", body.Address, "on", body.On, "by", c.Caller.ID, "reason", body.Reason)
 	}
 	if !body.On {
 		return rpc.None{}, nil
@@ -91,7 +91,7 @@ func (r *Record) awaitHandsOff(ctx context.Context, group, address string) error
 			return nil
 		}
 		if !wait.Sleep(ctx, recordGap) {
-			return api.Errorf(api.InvalidSwitch, "%s is not out of zero's hands yet: %s. The hold stays: repeat the command before you change the server", address, awaited)
+			return api.Errorf(api.InvalidSwitch, "%s is not in maintenance mode yet: %s. The request stays in force: repeat the command before you change the server", address, awaited)
 		}
 	}
 }

@@ -131,9 +131,9 @@ func NotMember(state string) string {
 	case fsm.ReplicaMember:
 		return ""
 	case fsm.ReplicaJoining:
-		return "it is joining the recorded replicas: the primary's agent has not stored the set with it yet"
+		return "it is joining the semi-sync set: the primary's agent has not stored the set with it yet"
 	case fsm.ReplicaLeaving:
-		return "it is leaving the recorded replicas"
+		return "it is leaving the semi-sync set"
 	}
-	return "it is not a recorded replica"
+	return "it is not a semi-sync replica"
 }

@@ -138,16 +138,16 @@ func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 	case *fsm.BeginReign:
 		r.Env.Log.Warn("what replicas had received before does not count any more", "group", c.Group, "why", c.Why)
 	case *fsm.MarkStranger:
-		r.Env.Log.Info("a recorded replica has all that a stranger may have acknowledged", "group", c.Group, "stranger", g.Stranger.Hosts)
+		r.Env.Log.Info("a semi-sync replica has all that an unmanaged replica may have acknowledged", "group", c.Group, "stranger", g.Stranger.Hosts)
 	case *fsm.SetShutdown:
-		r.Env.Log.Info("a recorded replica has all that the primary's shutdown confirmed", "group", c.Group)
+		r.Env.Log.Info("a semi-sync replica has all that the primary's shutdown confirmed", "group", c.Group)
 	case *fsm.SetHandsOff:
-		r.Env.Log.Info("a server is in zero's hands again: its time is over", "group", c.Group, "datasource", c.Address)
+		r.Env.Log.Info("a server has left maintenance mode, because its time is over", "group", c.Group, "datasource", c.Address)
 	case *fsm.SetReplica:
-		r.Env.Log.Info("replica", "group", c.Group, "datasource", c.Address, "was", cmp.Or(c.From, "not recorded"), "is", cmp.Or(c.To, "not recorded"),
+		r.Env.Log.Info("replica", "group", c.Group, "datasource", c.Address, "was", cmp.Or(c.From, "not in the semi-sync set"), "is", cmp.Or(c.To, "not in the semi-sync set"),
 			"why", c.Why)
 	case *fsm.AllowAlone:
-		r.Env.Log.Info("the time of write-alone is over, so commits wait for a replica again", "group", c.Group)
+		r.Env.Log.Info("the time allowed for asynchronous fallback is over, so commits wait for a replica again", "group", c.Group)
 	case *fsm.WriteAlone:
 		r.logChange(g, &c.Off)
 	case *fsm.SetDegraded:

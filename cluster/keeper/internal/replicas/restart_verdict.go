@@ -66,7 +66,7 @@ func (f restartFacts) judge() restartVerdict {
 	case f.unbroken:
 		v.admitted = true
 	case f.uncopied:
-		v.doubt = "its recovery may have committed unacknowledged transactions, and no recorded replica has all that it started with"
+		v.doubt = "its recovery may have committed unacknowledged transactions, and no semi-sync replica has all that it started with"
 		f.uncopied = false
 		v.complete = f.judge().admitted
 		v.uncopied = !f.patient && v.complete
@@ -75,7 +75,7 @@ func (f restartFacts) judge() restartVerdict {
 	case silent == "":
 		v.admitted, v.skip = true, f.unsure
 		if f.wroteAlone && !f.synced && len(f.unchecked) > 0 {
-			v.risk = "it wrote alone without sync_binlog=1, and these proxies are unchecked: " + strings.Join(f.unchecked, ", ")
+			v.risk = "it wrote in asynchronous fallback without sync_binlog=1, and these proxies are unchecked: " + strings.Join(f.unchecked, ", ")
 		}
 	case f.wroteAlone && f.synced && f.stranger == "": // R44: a replica gets only what is on the primary's disk
 		v.admitted, v.skip = true, true

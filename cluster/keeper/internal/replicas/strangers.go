@@ -115,7 +115,7 @@ func (r *Record) noteStranger(ctx context.Context, state *fsm.State, g *fsm.Host
 	case errors.Is(err, api.ErrStaleGeneration):
 		return err // the agent repeats its report
 	case err != nil: // such as full disks, which must not cost the primary its lease
-		r.Env.Log.Warn("a stranger cannot be recorded", "group", g.Name, "stranger", cmp.Or(change.Hosts, mark.Hosts), "error", err)
+		r.Env.Log.Warn("an unmanaged replica cannot be recorded", "group", g.Name, "stranger", cmp.Or(change.Hosts, mark.Hosts), "error", err)
 	case hosts != "":
 		r.Env.Log.Warn("a server outside the record acknowledges writes", "group", g.Name, "stranger", hosts)
 	}
@@ -160,5 +160,5 @@ func (r *Record) StrangerRisk(group, received string) string {
 	if position.Required(received).Covers(position.Required(mark.Until)) {
 		return ""
 	}
-	return DescribeStranger(mark) + ", and no recorded replica is known to have them"
+	return DescribeStranger(mark) + ", and no semi-sync replica is known to have them"
 }

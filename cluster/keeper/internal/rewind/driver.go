@@ -154,7 +154,7 @@ func (d *Driver) cancelStrays(ctx context.Context, g *fsm.HostGroup) {
 		}
 		order := api.RewindOrder{ID: s.id, HostGroup: g.Name, Stamp: fleet.StampOf(state, g)}
 		if err := d.Connections.OrderAgent(ctx, s.address, api.RewindCancel, nil, order, nil); err != nil {
-			d.Env.Log.Debug("an agent has not taken the cancellation of a rewind", "datasource", s.address, "rewind", s.id, "error", err)
+			d.Env.Log.Debug("an agent has not taken the cancellation of an in-place PITR", "datasource", s.address, "rewind", s.id, "error", err)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func check(request api.RewindStartRequest) error {
 	t := request.Target
 	switch given := slices.DeleteFunc([]string{t.ToTime, t.ToGTID, t.BeforeGTID}, func(s string) bool { return s == "" }); {
 	case len(given) != 1:
-		return api.Errorf(api.BadRequest, "a rewind needs one target: a time, a position, or the transaction to stop before")
+		return api.Errorf(api.BadRequest, "an in-place PITR needs one target: a time, a position, or the transaction to stop before")
 	case max(len(given[0]), len(t.Backup), len(t.AsOf), len(request.KeyRef), len(request.PlanID)) > maxText:
 		return api.Errorf(api.BadRequest, "a text of the request has more than %d bytes", maxText)
 	case request.KeyRef != "" && !reference.MatchString(request.KeyRef):
@@ -61,7 +61,7 @@ func (d *Driver) canStart(ctx context.Context, state *fsm.State, g *fsm.HostGrou
 	case !propose.Supported(d.Env, &fsm.StartRewind{Target: target}):
 		return api.Errorf(api.UpgradeFirst, "a keeper is too old for a %s: upgrade all keepers first", target.Noun())
 	case !slices.Contains(g.Datasources, address):
-		return api.Errorf(api.KeyMissing, "host group %s has no datasource %q, only %s", g.Name, address, strings.Join(g.Datasources, ", "))
+		return api.Errorf(api.KeyMissing, "host group %s has no server %q, only %s", g.Name, address, strings.Join(g.Datasources, ", "))
 	case g.Rewind.Undecided():
 		return api.Errorf(api.TaskInProgress, "%s %s of host group %s is %s: wait for it, or abort it", g.Rewind.Target.Noun(), g.Rewind.ID, g.Name, g.Rewind.State)
 	case beat.Fresh() && running(beat.AgentHeartbeatRequest, api.TaskRewind):
@@ -90,7 +90,7 @@ func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string, ta
 	case !d.Presence.Agent(address).Answers():
 		return refused("%s or its agent does not answer: repair it, or fail over first", address)
 	case address != primary && !g.Rewind.Closed && d.Presence.Agent(primary).Answers(): // only a rewind of the primary archives its last writes
-		return refused("the primary %s serves: rewind it instead of %s", primary, address)
+		return refused("the primary %s serves: restore it in place instead of %s", primary, address)
 	}
 	if err := cmp.Or(d.agentsReady(g, address, target), d.proxiesReady(state, g)); err != nil {
 		return err
@@ -121,7 +121,7 @@ func (d *Driver) agentsReady(g *fsm.HostGroup, restored string, target fsm.Rewin
 		case !beat.Heard && !beat.Silent:
 			return api.Errorf(api.Busy, "this leader has no heartbeat of %s yet", address)
 		case beat.Heard && !beat.KnowsRewind:
-			return api.Errorf(api.UpgradeFirst, "the agent of %s (version %s) is too old for a rewind: upgrade it", address, beat.Version)
+			return api.Errorf(api.UpgradeFirst, "the agent of %s (version %s) is too old for an in-place PITR: upgrade it", address, beat.Version)
 		case address != restored:
 		case target.IsCopy() && !beat.Tasks.CanClone:
 			return refused("the agent of %s needs the set-up for clones: see docs/by-hand/features.md", address)
@@ -139,7 +139,7 @@ func (d *Driver) proxiesReady(state *fsm.State, g *fsm.HostGroup) error {
 		case !beat.Heard && !beat.Silent:
 			return api.Errorf(api.Busy, "this leader has no heartbeat of proxy %s yet", p.ID)
 		case beat.Heard && !beat.KnowsRewind:
-			return api.Errorf(api.UpgradeFirst, "proxy %s (version %s) is too old for a rewind: upgrade it", p.ID, p.Version)
+			return api.Errorf(api.UpgradeFirst, "proxy %s (version %s) is too old for an in-place PITR: upgrade it", p.ID, p.Version)
 		}
 	}
 	return nil
@@ -167,7 +167,7 @@ func (d *Driver) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest
 	}
 	if g.Site.Paired() {
 		answer.Warnings = append(answer.Warnings,
-			"the standby site cannot follow a rewind, and protects nothing until it has a new copy: afterwards run `zeroctl site follow "+g.Name+"` there")
+			"the standby site cannot follow an in-place PITR, and protects nothing until it has a new copy: afterwards run `zeroctl site follow "+g.Name+"` there")
 	}
 	closed, basis := closedFor(state.Tasks(g), answer.Bytes, needsReplica(g))
 	answer.ClosedMS, answer.ClosedBasis = closed.Milliseconds(), basis

@@ -39,7 +39,7 @@ func (d *Driver) inspectRebuilds(ctx context.Context, state *fsm.State, g *fsm.H
 	donor := d.Presence.Agent(restored)
 	offer := d.inspectDonor(ctx, restored, donor)
 	if offer.Obstacle != "" {
-		why := restored + " could not donate a clone after the rewind: " + offer.Obstacle
+		why := restored + " could not donate a clone after the in-place PITR: " + offer.Obstacle
 		for i := range found.servers {
 			found.servers[i].Waits = cmp.Or(found.servers[i].Waits, why)
 		}

@@ -80,7 +80,7 @@ func (d *Driver) change(ctx context.Context, req *wire.Request, group string, c 
 	}
 	state := d.Env.Store.State()
 	view := d.View(state, state.Group(group))
-	d.Env.Log.Warn("an operator has ordered a rewind, or its abort", "request", req.Name, "group", group, "rewind", view.ID, "target", view.Target)
+	d.Env.Log.Warn("an operator has started or aborted an in-place PITR", "request", req.Name, "group", group, "rewind", view.ID, "target", view.Target)
 	return view, nil
 }
 
@@ -90,7 +90,7 @@ func (d *Driver) show(ctx context.Context, c *rpc.Request[api.RewindRef]) (api.R
 	case err != nil:
 		return api.Rewind{}, err
 	case g.Rewind.ID == "":
-		return api.Rewind{}, api.Errorf(api.KeyMissing, "the keepers know no rewind of host group %s", g.Name)
+		return api.Rewind{}, api.Errorf(api.KeyMissing, "the keepers know no in-place PITR of host group %s", g.Name)
 	}
 	return d.View(state, g), nil
 }
@@ -118,7 +118,7 @@ func (d *Driver) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 		}
 	}
 	if w.Closed && w.Committed() && len(view.Replicas) > 0 && lost {
-		again := "the rewind with `--on " + view.Replicas[0].Address + "`"
+		again := "the in-place PITR with `--on " + view.Replicas[0].Address + "`"
 		if w.Target.IsCopy() {
 			again = "the copy with `zeroctl site follow " + g.Name + "`"
 		}

@@ -156,7 +156,7 @@ func (r round) restoring(ctx context.Context) outcome {
 	// An agent that has not heard of the last commit would try to archive its abandoned server.
 	if known := r.Presence.Agent(r.rewind.Address).History; r.group.History.Abandons(r.rewind.Address) &&
 		(known == nil || known.Rewound < r.group.History.Rewound) {
-		return waiting("the agent of %s has not heard of the last rewind yet", r.rewind.Address)
+		return waiting("the agent of %s has not heard of the last in-place PITR yet", r.rewind.Address)
 	}
 	report, out, reached := r.awaitData(ctx)
 	if !reached {

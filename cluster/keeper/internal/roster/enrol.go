@@ -110,7 +110,7 @@ func daemonOf(claim api.Identity) (api.Identity, error) {
 		}
 	case api.RoleAgent:
 		if id.Datasource = claim.Datasource; id.Datasource == "" {
-			return id, api.Errorf(api.BadRequest, "an agent enrols with its datasource")
+			return id, api.Errorf(api.BadRequest, "an agent must name its server to enrol")
 		}
 	case api.RoleKeeper, api.RoleNode:
 	default:
@@ -137,7 +137,7 @@ func (r *Registrar) token(ctx context.Context, c *rpc.Request[api.TokenRequest])
 	case req.Role != api.RoleProxy && (req.Cluster != "" || req.Node):
 		return api.TokenAnswer{}, api.Errorf(api.BadRequest, "only a proxy's token names a cluster or grants node")
 	case req.Role != api.RoleAgent && req.Datasource != "":
-		return api.TokenAnswer{}, api.Errorf(api.BadRequest, "only an agent's token names a datasource")
+		return api.TokenAnswer{}, api.Errorf(api.BadRequest, "only an agent's token names a server")
 	case req.ValidMs < 0 || req.ValidMs > longestTokenLife.Milliseconds():
 		return api.TokenAnswer{}, api.Errorf(api.BadRequest, "a join token is valid for at most 30 days")
 	}

@@ -35,7 +35,7 @@ func (r *Registrar) Findings(state *fsm.State) (list []api.Finding) {
 		list = append(list, finding.TrustNotBegun.About(finding.Cluster, "no proxy or agent can enrol, because trust has not begun: %s", term.hindrance))
 	}
 	if v.unheld != nil {
-		list = append(list, finding.TrustBehind.About(r.env.Name(), "keeper %s cannot use or store the roster: %v", r.env.Name(), v.unheld))
+		list = append(list, finding.TrustBehind.About(r.env.Name(), "keeper %s cannot use or store the certificate list: %v", r.env.Name(), v.unheld))
 	}
 	if v.row == nil || term.since.IsZero() {
 		return list
@@ -113,7 +113,7 @@ func (k report) uses(c *fsm.Credential) bool {
 
 // stragglers finds the running daemons that have not confirmed the roster.
 func (r *Registrar) stragglers(state *fsm.State, v *view, daemons []daemon, keepers []report) (list []api.Finding) {
-	const text = "%s runs and has not confirmed version %d of the roster, so it may accept a revoked certificate or refuse a valid one"
+	const text = "%s runs and has not confirmed version %d of the certificate list, so it may accept a revoked certificate or refuse a valid one"
 	behind, _ := r.behind(state, v)
 	replaced := r.replaced(state)
 	current := func(c *fsm.Credential) bool { return !replaced[c.Key] && !slices.Contains(behind, c) }

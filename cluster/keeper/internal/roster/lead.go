@@ -117,7 +117,7 @@ func (r *Registrar) Lead(ctx context.Context, _ uint64) {
 		changed := r.env.Trust.Changed()
 		if err := r.round(ctx); err != nil && ctx.Err() == nil && err.Error() != logged {
 			logged = err.Error()
-			r.env.Log.Warn("the roster lacks a change, which the leader tries again", "error", err)
+			r.env.Log.Warn("the certificate list lacks a change, which the leader tries again", "error", err)
 		}
 		select {
 		case <-ctx.Done():

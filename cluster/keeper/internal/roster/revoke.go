@@ -111,7 +111,7 @@ func nothingToRevoke(req api.RevokeRequest) error {
 	if req.Name == "" {
 		return api.Errorf(api.KeyMissing, "the role %.64q has no valid first join file: name the identity to revoke", req.Role)
 	}
-	return api.Errorf(api.KeyMissing, "the roster has no %.64s %.64q: `zeroctl trust list` shows the identities; "+
+	return api.Errorf(api.KeyMissing, "the certificate list has no %.64s %.64q: `zeroctl trust list` shows the identities; "+
 		"a certificate that no keeper has seen is revoked by its key, or ends with `zeroctl trust rotate-ca`", req.Role, req.Name)
 }
 
@@ -142,7 +142,7 @@ func keysOf(state *fsm.State, req api.RevokeRequest) ([]fsm.Credential, error) {
 		return nil, api.Errorf(api.BadRequest, "the key belongs to %s %s, not to %.64s %.64s", other.Role, other.Name, req.Role, req.Name)
 	}
 	if raw, err := hex.DecodeString(req.Key); err != nil || len(raw) != 32 || req.Key != strings.ToLower(req.Key) {
-		return nil, api.Errorf(api.BadRequest, "the roster has no such key of that name, so give all its 64 hex digits, in lower case")
+		return nil, api.Errorf(api.BadRequest, "the certificate list has no such key of that name, so give all its 64 hex digits, in lower case")
 	}
 	return []fsm.Credential{{Key: req.Key, Role: req.Role, Name: req.Name, Cluster: req.Cluster, Adopted: true}}, nil
 }

@@ -92,7 +92,7 @@ func TestKeepersTakeBackOnlyASealedRoster(t *testing.T) {
 			}
 		}
 		changed.Version = 1 << 63
-		after.refused(after.call(after.ClientAs(stolen.Holder, stolen.hello()), api.TrustSync, api.SyncRequest{Holds: changed}, nil), api.Conflict, "do not believe")
+		after.refused(after.call(after.ClientAs(stolen.Holder, stolen.hello()), api.TrustSync, api.SyncRequest{Holds: changed}, nil), api.Conflict, "do not trust")
 
 		var answer api.SyncAnswer
 		must(0, after.call(after.ClientAs(p1.Holder, p1.hello()), api.TrustSync, api.SyncRequest{Holds: genuine}, &answer))

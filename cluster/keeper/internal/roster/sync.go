@@ -115,7 +115,7 @@ func (r *Registrar) takeBack(ctx context.Context, caller wire.Principal, held ap
 	}
 	r.refusals.Log(api.TrustSync, caller, err)
 	if own := r.refresh().row.Version; held.Version > own {
-		return api.Errorf(api.Conflict, "the keepers have roster %d, and do not believe this daemon's roster %d (%v): stop the daemon, "+
+		return api.Errorf(api.Conflict, "the keepers have version %d of the certificate list, and do not trust this daemon's version %d (%v): stop the daemon, "+
 			"run its command `trust reset`, and give it a token made with --replace", own, held.Version, err)
 	}
 	return nil
@@ -134,7 +134,7 @@ func (r *Registrar) merge(ctx context.Context, held api.Roster, from string) err
 		return err
 	}
 	if now := r.refresh().row; now.Version != before.Version {
-		r.env.Log.Warn("the keepers had forgotten a part of the roster, and took it back", "from", from, "held", held.Version, "version", now.Version)
+		r.env.Log.Warn("the keepers had forgotten a part of the certificate list, and took it back", "from", from, "held", held.Version, "version", now.Version)
 	}
 	return nil
 }

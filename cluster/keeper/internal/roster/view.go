@@ -98,7 +98,7 @@ func (r *Registrar) rebuild(always bool) *view {
 	}
 	roster, err := r.env.Trust.Seal(rosterOf(row, credentials))
 	if err != nil {
-		r.env.Log.Error("the roster goes out unsealed, so keepers that lose their state will not take it back", "error", err)
+		r.env.Log.Error("the certificate list goes out unsealed, so keepers that lose their state will not take it back", "error", err)
 	}
 	v.row, v.roster = row, roster
 	if old.row != nil && old.roster.Seal.Digest == roster.Seal.Digest {
@@ -108,7 +108,7 @@ func (r *Registrar) rebuild(always bool) *view {
 		}
 	}
 	if v.unheld = r.env.Trust.SetRoster(v.roster); v.unheld != nil {
-		r.env.Log.Error("this keeper cannot use or store the roster", "version", row.Version, "error", v.unheld)
+		r.env.Log.Error("this keeper cannot use or store the certificate list", "version", row.Version, "error", v.unheld)
 	}
 	if old.row == nil || old.row.Mode != row.Mode {
 		r.env.Log.Info("the mode of trust", "mode", row.Mode, "fleet", row.Fleet, "version", row.Version)

@@ -120,7 +120,7 @@ func (r *Rotator) withOldCA(state *fsm.State) []api.Straggler {
 		if !slices.ContainsFunc(credentials, func(c *fsm.Credential) bool {
 			return c.Role == api.RoleKeeper && (c.Name == m.Name || c.Member == m.ID)
 		}) {
-			list = append(list, api.Straggler{Identity: api.Identity{Role: api.RoleKeeper, Name: m.Name}, Problem: "the roster has no key of this member"})
+			list = append(list, api.Straggler{Identity: api.Identity{Role: api.RoleKeeper, Name: m.Name}, Problem: "the certificate list has no key of this member"})
 		}
 	}
 	return list

@@ -15,7 +15,7 @@ func AgentGroup(state *fsm.State, caller wire.Principal) (*fsm.HostGroup, error)
 	}
 	g, _ := state.GroupOf(id.Datasource)
 	if g == nil || g.Removed {
-		return nil, api.Errorf(api.Forbidden, "the datasource %s of the agent %q is in no host group: push a configuration that lists it", id.Datasource, id.Name)
+		return nil, api.Errorf(api.Forbidden, "the server %s of the agent %q is in no host group: push a configuration that lists it", id.Datasource, id.Name)
 	}
 	return g, nil
 }

@@ -88,7 +88,7 @@ func (c clients) differences(main clients, moving bool) (d Differences) {
 	}
 	d.lockouts = slices.Clone(d.ByHand)
 	if len(keeping) > 0 {
-		d.ByHand = append(d.ByHand, "these users keep keys that this site has given them, which differ from the main site's: "+some(keeping))
+		d.ByHand = append(d.ByHand, "these users keep options that this site has given them, which differ from the main site's: "+some(keeping))
 	}
 	return d
 }
@@ -184,7 +184,7 @@ func some(names []string) string {
 // Lines says each difference in a sentence.
 func (d Differences) Lines() (lines []string) {
 	if len(d.Entries) > 0 {
-		lines = append(lines, "users have other keys at the main site: "+some(d.changes))
+		lines = append(lines, "users have other options at the main site: "+some(d.changes))
 	}
 	lines = append(lines, d.ByHand...)
 	for _, s := range d.Settings {
@@ -196,7 +196,7 @@ func (d Differences) Lines() (lines []string) {
 // addTo has a plan take over the entries, and warn of the rest.
 func (d Differences) addTo(plan *site.Plan) {
 	if plan.Users, d.Entries = d.Entries, nil; len(plan.Users) > 0 {
-		plan.Steps = slices.Insert(plan.Steps, 0, "give users the keys that they have at the main site: "+some(d.changes))
+		plan.Steps = slices.Insert(plan.Steps, 0, "copy each user's options from the main site: "+some(d.changes))
 	}
 	if len(d.claims) > 0 {
 		plan.Warnings = append(plan.Warnings, "these names then reach only this host group, even if another has such an account: "+some(d.claims))

@@ -184,7 +184,7 @@ func (f *following) checkPrimary() error {
 	case saves && unsaved == "":
 		return api.Errorf(api.NotReady, "%s is still saving the writes that the other site lacks: try again", beat.Address)
 	case saves && !f.Replace:
-		return refused("the writes that the other site lacks are not saved (%s): mend that, or save them yourself and add --replace", unsaved)
+		return refused("the writes that the other site lacks are not saved (%s): fix that, or save them yourself and add --replace", unsaved)
 	case g.Site.Role != fsm.SiteStandby && beat.Site.Source != "":
 		return api.Errorf(api.NotReady, "the agent of %s still has the former source: try again", beat.Address)
 	}

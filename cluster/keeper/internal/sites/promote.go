@@ -225,7 +225,7 @@ func (s *Sites) planLost(ctx context.Context, state *fsm.State, g *fsm.HostGroup
 		"zero cannot fence a site that it cannot reach: if the source still runs, its clients go on writing there; switch it off, or keep them away",
 	}
 	if beat := s.primary(g); beat.Site != nil && !position.OfPrimary(beat.Position, beat.Applied).Covers(position.Read(beat.Site.Received)) {
-		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s has not applied all that it has received (%s). If its applier has failed, mend that first; "+
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s has not applied all that it has received (%s). If its applier has failed, fix that first; "+
 			"otherwise the rest stays unapplied. Its agent then keeps the relay log as %s* in the same directory",
 			beat.Address, cmp.Or(beat.Site.Problem, "it reports no error"), site.Unapplied))
 	}

@@ -90,7 +90,7 @@ func (j Job) words(g *fsm.HostGroup) (code api.Code, fact, advice string) {
 	case HostStop:
 		return api.TaskInProgress, j.Address + " is being stopped", "try again when it is back"
 	case HandsOff:
-		return api.TaskInProgress, j.Address + " is entering server maintenance", later
+		return api.TaskInProgress, j.Address + " is entering maintenance mode", later
 	default:
 		return api.TaskRefused, fmt.Sprintf("%s %s of host group %s is %s", g.Rewind.Target.Noun(), g.Rewind.ID, g.Name, g.Rewind.State), later
 	}

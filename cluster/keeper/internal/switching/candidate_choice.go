@@ -56,7 +56,7 @@ func (c contender) forgetful() string {
 	if c.hostCrashed { // R36
 		return c.address + " may have acknowledged more than it has: its host went down uncleanly, and it has not caught up with the primary since"
 	}
-	return c.address + " may have received more than it has: its agent lost its memory"
+	return c.address + " may have received more than it has: its agent's state file is lost"
 }
 
 // choice is the new primary of a failover.

@@ -166,7 +166,7 @@ func deadEnds(list []contender) (obstacles []string) {
 		}
 		if c.excluded.Condition == eligibility.InNever && why != "" {
 			obstacles = append(obstacles, fmt.Sprintf("%s may be the only replica with an acknowledged write, is in never, and no replica can catch up from it (%s): "+
-				"mend that, or make it an observer", c.address, why))
+				"fix that, or make it a read replica", c.address, why))
 		}
 	}
 	return obstacles

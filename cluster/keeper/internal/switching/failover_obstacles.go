@@ -77,12 +77,12 @@ func (v Survey) unasked(g *fsm.HostGroup) []string {
 	}
 	switch {
 	case len(recorded) == 0:
-		return []string{"no replica is recorded: nobody but the primary is known to have what it acknowledged"}
+		return []string{"there is no semi-sync replica: nobody but the primary is known to have what it acknowledged"}
 	case len(silent) == 0, g.Settings.Policy == fsm.PolicyAvailable && len(silent) < len(recorded):
 		return nil
 	}
 	who := strings.Join(silent, ", ")
-	return []string{fmt.Sprintf("the agent of the recorded replica %s is silent, and writes that only this replica received would be lost: bring it back, or `zeroctl group drop-replica %s %s --reason lost` if it is permanently lost", who, g.Name, silent[0])}
+	return []string{fmt.Sprintf("the agent of the semi-sync replica %s is silent, and writes that only this replica received would be lost: bring it back, or `zeroctl group drop-replica %s %s --reason lost` if it is permanently lost", who, g.Name, silent[0])}
 }
 
 // whyTooFewVotes says why the proxies could not vote for a failover; empty when they could.

@@ -34,7 +34,7 @@ func filteredObstacles(list []contender) (obstacles []string) {
 	for _, c := range list {
 		if c.excluded.Condition != eligibility.InNever && c.filtered() { // deadEnds has the others
 			obstacles = append(obstacles, c.address+" may be the only replica with an acknowledged write, and "+c.verdict.Reason(eligibility.OwnFilters).Text+
-				": rebuild it without them, or make it an observer")
+				": rebuild it without them, or make it a read replica")
 		}
 	}
 	return obstacles

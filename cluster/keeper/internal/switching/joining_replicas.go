@@ -36,7 +36,7 @@ func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
 		return d.checkObserver(s)
 	}
 	state := d.survey.membership(s.Group, s.ToAddress)
-	check := fsm.Check{Rule: ruleMember, OK: state == fsm.ReplicaMember, Input: s.ToAddress + " is " + cmp.Or(state, "not recorded")}
+	check := fsm.Check{Rule: ruleMember, OK: state == fsm.ReplicaMember, Input: s.ToAddress + " is " + cmp.Or(state, "not in the semi-sync set")}
 	check.Detail = d.survey.notMember(s.Group, s.ToAddress)
 	if state != fsm.ReplicaJoining {
 		return check
@@ -54,7 +54,7 @@ func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
 	case !propose.Supported(d.Env, &fsm.AdvanceSwitch{Joining: true}):
 		check.Detail += "; an operator's failover may take it when every keeper runs this version"
 	default:
-		check.OK, check.Detail = true, "an operator takes it though the primary's agent has not stored the set with it: every recorded replica is asked to promise that primary nothing"
+		check.OK, check.Detail = true, "an operator takes it though the primary's agent has not stored the set with it: every semi-sync replica is asked to promise that primary nothing"
 	}
 	return check
 }
@@ -84,11 +84,11 @@ func (d *driver) lostByJoining(s *fsm.Switch, address string) string {
 		return ""
 	}
 	if len(s.StandIns) > 0 {
-		return fmt.Sprintf("the last writes of %s, because no commit has waited for the observer %s", s.FromAddress, address)
+		return fmt.Sprintf("the last writes of %s, because no commit has waited for the read replica %s", s.FromAddress, address)
 	}
 	g := d.Env.Store.State().Group(s.Group)
 	if g != nil && g.Degraded.Alone {
-		return "what " + s.FromAddress + " has written alone"
+		return "what " + s.FromAddress + " has written in asynchronous fallback"
 	}
 	if g != nil && g.ZonesRelaxed.On {
 		return fmt.Sprintf("what only %s and the replicas outside its zone have", s.FromAddress)
@@ -104,7 +104,7 @@ func (v Survey) whyNoMember(g *fsm.HostGroup) string {
 			why = append(why, address+": "+v.notMember(g.Name, address))
 		}
 	}
-	return cmp.Or(strings.Join(why, "; "), "the host group has no other datasource") + v.adviceWithoutMembers(g)
+	return cmp.Or(strings.Join(why, "; "), "the host group has no other server") + v.adviceWithoutMembers(g)
 }
 
 // allPrepared fails unless every recorded replica is prepared (R13).

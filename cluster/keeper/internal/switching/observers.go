@@ -27,7 +27,7 @@ func (v Survey) fillStandIns(state *fsm.State, request *fsm.RequestSwitch) error
 		return nil
 	}
 	if why := v.Presence.Agent(to).WhyNoStandIn(); why != "" {
-		return api.Errorf(api.NoCandidate, "the observer %s cannot become the primary: %s", to, why)
+		return api.Errorf(api.NoCandidate, "the read replica %s cannot become the primary: %s", to, why)
 	}
 	request.StandIns = strings.Join(fleet.StandIns(v.Presence.Agent, state, g), ",")
 	return nil
@@ -35,15 +35,15 @@ func (v Survey) fillStandIns(state *fsm.State, request *fsm.RequestSwitch) error
 
 // checkObserver takes the place of checkMember in a failover to an observer.
 func (d *driver) checkObserver(s *fsm.Switch) fsm.Check {
-	check := fsm.Check{Rule: ruleMember, Input: s.ToAddress + " is an observer"}
+	check := fsm.Check{Rule: ruleMember, Input: s.ToAddress + " is a read replica"}
 	switch silent := slices.DeleteFunc(d.survey.recorded(s), d.Connections.HasAgent); {
 	case len(s.StandIns) == 0:
-		check.Detail = "it is an observer, and may lack confirmed writes. To accept that: " + display.ObserverCommand(s.Group, s.ToAddress)
+		check.Detail = "it is a read replica, and may lack confirmed writes. To accept that: " + display.ObserverCommand(s.Group, s.ToAddress)
 	case len(silent) > 0:
 		check.Detail = stillPromises(s.Group, silent)
 	default:
 		check.Rule, check.OK = ruleObserver, true
-		check.Detail = fmt.Sprintf("the observer %s may lack confirmed writes. If %s is only cut off, make sure that no client still writes there", s.ToAddress, s.FromAddress)
+		check.Detail = fmt.Sprintf("the read replica %s may lack confirmed writes. If %s is only cut off, make sure that no client still writes there", s.ToAddress, s.FromAddress)
 	}
 	return check
 }

@@ -54,7 +54,7 @@ func (v Survey) OperatorObstacles(state *fsm.State, g *fsm.HostGroup, policy str
 		return list
 	}
 	if mark := v.Replicas.Stranger(state, g); mark.Marked() && mark.Until == "" {
-		list = append(list, mark.Hosts+" acknowledged writes, and is not a recorded replica")
+		list = append(list, mark.Hosts+" acknowledged writes, and is not a semi-sync replica")
 	}
 	if len(list) == 0 {
 		if _, err := foresee(v.contenders(g, false), v.Replicas.Marks(g), fsm.PolicyLossless); err != nil {

@@ -114,10 +114,10 @@ func (d *driver) checkReplicas(s *fsm.Switch) fsm.Check {
 			missing = append(missing, address)
 		}
 	}
-	check := fsm.Check{Rule: ruleReplicas, OK: len(missing) == 0, Input: fmt.Sprintf("%d of %d recorded replicas, policy %s", len(recorded)-len(missing), len(recorded), s.Policy)}
+	check := fsm.Check{Rule: ruleReplicas, OK: len(missing) == 0, Input: fmt.Sprintf("%d of %d semi-sync replicas, policy %s", len(recorded)-len(missing), len(recorded), s.Policy)}
 	switch {
 	case len(recorded) == 0:
-		check.OK, check.Detail = false, "no replica is recorded: nobody but the primary is known to have what it acknowledged"
+		check.OK, check.Detail = false, "there is no semi-sync replica: nobody but the primary is known to have what it acknowledged"
 	case len(missing) > 0:
 		check.Detail = "what only these have received would be lost: " + strings.Join(missing, ", ")
 		check.OK = s.Policy == fsm.PolicyAvailable && len(missing) < len(recorded)
@@ -206,7 +206,7 @@ const strangerRemedy = "bring the primary back, or fail over with policy " + fsm
 // checkStranger refuses a lossless failover that cannot account for a stranger. A running primary has all that the stranger
 // acknowledged. gatherReceived compares the candidate with a stranger that has stopped.
 func (d *driver) checkStranger(state *fsm.State, s *fsm.Switch) fsm.Check {
-	check := fsm.Check{Rule: ruleStranger, OK: true, Input: "no stranger is known"}
+	check := fsm.Check{Rule: ruleStranger, OK: true, Input: "no unmanaged replica is known"}
 	g := state.Group(s.Group)
 	if g == nil {
 		return check

@@ -31,7 +31,7 @@ func checkDistinct(state *fsm.State, s *fsm.Switch) fsm.Check {
 		seen[a.ServerID], uuids[a.ServerUUID] = address, address
 	}
 	return fsm.Check{
-		Rule: ruleDistinct, OK: len(twice) == 0, Input: fmt.Sprintf("%d datasources, %d identities", len(s.Members), len(seen)),
+		Rule: ruleDistinct, OK: len(twice) == 0, Input: fmt.Sprintf("%d servers, %d identities", len(s.Members), len(seen)),
 		Detail: strings.Join(twice, "; "),
 	}
 }

@@ -96,7 +96,7 @@ func (d *driver) checkKnowSites(state *fsm.State, g *fsm.HostGroup) fsm.Check {
 
 func (d *driver) checkSecond(g *fsm.HostGroup) fsm.Check {
 	if d.survey.mayTurnAlone(g) {
-		return fsm.Check{Rule: ruleSecond, OK: true, Input: "skipped: the primary may write alone"}
+		return fsm.Check{Rule: ruleSecond, OK: true, Input: "skipped: the primary may use asynchronous fallback"}
 	}
 	if seconds := d.survey.seconds(g); len(seconds) > 0 {
 		return fsm.Check{Rule: ruleSecond, OK: true, Input: strings.Join(seconds, ", ")}

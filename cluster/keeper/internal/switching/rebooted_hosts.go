@@ -36,7 +36,7 @@ func (v Survey) AwaitsPrimary(g *fsm.HostGroup) error {
 		return nil // the primary is back, and cannot open
 	}
 	if g.Degraded.Alone { // R44
-		return api.Errorf(api.MayLoseWrites, "%s has written alone since %s, and no replica has caught up", primary, display.Time(g.Degraded.Since).Format(time.RFC3339))
+		return api.Errorf(api.MayLoseWrites, "%s has written in asynchronous fallback since %s, and no replica has caught up", primary, display.Time(g.Degraded.Since).Format(time.RFC3339))
 	}
 	if unsynced := v.unsynced(g); len(unsynced) > 0 && g.Settings.Policy != fsm.PolicyAvailable {
 		return api.Errorf(api.MayLoseWrites, "%s went down uncleanly without sync_relay_log=1, so the last acknowledged writes may be only on %s",

@@ -81,7 +81,7 @@ func (d *driver) secureTurn(ctx context.Context, s *fsm.Switch) outcome {
 		return undo(fsm.StateRollingBack, err)
 	}
 	if second == "" {
-		return next(fsm.StatePromoting, "the primary may write alone, so no second server is awaited")
+		return next(fsm.StatePromoting, "the primary may use asynchronous fallback, so no second server is awaited")
 	}
 	return next(fsm.StatePromoting, second+" has all of it too")
 }

@@ -60,7 +60,7 @@ func (v Survey) fillSuccessor(ctx context.Context, state *fsm.State, g *fsm.Host
 	for _, c := range list {
 		why = sentences(why, c.address+": "+c.excluded.Text)
 	}
-	return viewOf(list, ""), api.Errorf(api.NoCandidate, "no replica can become the primary: %s", cmp.Or(why, "the host group has no other datasource"))
+	return viewOf(list, ""), api.Errorf(api.NoCandidate, "no replica can become the primary: %s", cmp.Or(why, "the host group has no other server"))
 }
 
 // awaitFirstHeartbeats gives the agents a lease's time to find a new leader, which would otherwise take them for silent.

@@ -44,7 +44,7 @@ func itemOf(group string) uint64 {
 func parseRow(v api.HistoryValue) (*row, error) {
 	r := &row{start: v.Clock}
 	if err := json.Unmarshal([]byte(v.Value), r); err != nil {
-		return nil, fmt.Errorf("the figures of %s are unreadable: %w", v.Time(), err)
+		return nil, fmt.Errorf("the metrics of %s are unreadable: %w", v.Time(), err)
 	}
 	return r, nil
 }
@@ -86,7 +86,7 @@ func (all rows) encode() (values []api.HistoryValue, size int64, _ error) {
 	for item, r := range all {
 		text, err := json.Marshal(r)
 		if err != nil {
-			return nil, 0, fmt.Errorf("encode a host group's figures: %w", err)
+			return nil, 0, fmt.Errorf("encode a host group's metrics: %w", err)
 		}
 		values = append(values, api.HistoryValue{Item: item, Clock: r.start, Value: string(text)})
 		size += int64(len(text)) + recordBytes

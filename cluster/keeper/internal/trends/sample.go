@@ -34,7 +34,7 @@ func (s *Store) sample(ctx context.Context) {
 				err = s.recent.Append(ctx, values)
 			}
 			if err != nil {
-				s.Env.Log.Debug("the last seconds' figures were not stored", "error", err)
+				s.Env.Log.Debug("the metrics of the last seconds were not stored", "error", err)
 			}
 			step, pending = now, rows{}
 		}

@@ -21,7 +21,7 @@ func (s *Store) thin(ctx context.Context) {
 	for wait.Sleep(ctx, compareEvery/2) {
 		if s.used() {
 			err := s.thinFromCursor(ctx)
-			s.Env.Log.Debug("the recent figures are not being thinned", "error", err)
+			s.Env.Log.Debug("the recent metrics are not being thinned", "error", err)
 		}
 	}
 }

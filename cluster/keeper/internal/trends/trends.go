@@ -80,7 +80,7 @@ func (s *Store) open(file string, age time.Duration, bytes int64) *history.Store
 	return store
 }
 
-var errOff = api.Errorf(api.Conflict, "this keeper keeps no past figures, because it runs with --trends=false")
+var errOff = api.Errorf(api.Conflict, "this keeper keeps no past metrics, because it runs with --trends=false")
 
 // unavailable says why the keepers store no trends, or returns nil.
 func (s *Store) unavailable() error {
@@ -89,7 +89,7 @@ func (s *Store) unavailable() error {
 	}
 	older := func(m api.Member) bool { return m.Name != "" && m.FeatureLevel < knownFrom }
 	if slices.ContainsFunc(s.Env.Members(), older) {
-		return api.Errorf(api.UpgradeFirst, "the keepers keep past figures once all of them are upgraded")
+		return api.Errorf(api.UpgradeFirst, "the keepers keep past metrics once all of them are upgraded")
 	}
 	return nil
 }

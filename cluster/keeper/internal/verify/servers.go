@@ -33,7 +33,7 @@ func (g group) absence(address string) absence {
 	a, replica := absence{Omission: fsm.Omission{Name: address}}, address != g.primary()
 	switch apart := g.state.Apart(g.HostGroup, address); {
 	case apart == fsm.ApartHandsOff:
-		a.Reason, a.lasting = "it is in server maintenance", true
+		a.Reason, a.lasting = "it is in maintenance mode", true
 	case apart == fsm.ApartAbandoned:
 		a.Reason, a.lasting = fsm.WhyApart(apart), true
 	case !fresh:

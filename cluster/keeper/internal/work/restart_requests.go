@@ -14,7 +14,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-const inMaintenance = "it is in server maintenance"
+const inMaintenance = "it is in maintenance mode"
 
 func (f *Feature) beginRestart(ctx context.Context, c *rpc.Request[api.GroupRestartRequest]) (api.RollingRestart, error) {
 	return f.change(ctx, c.Raw, c.Body.HostGroup, func(*fsm.State) (fsm.RollingRestart, error) {

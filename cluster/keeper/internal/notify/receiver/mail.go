@@ -36,7 +36,7 @@ func checkMail(r api.Receiver) error {
 	case r.From != "" && badFrom != nil:
 		return Failure("--from must be name@domain")
 	case host == "" || badPort != nil:
-		return Failure("--smtp must name the mail server as host:port")
+		return Failure("--smtp must name the SMTP server as host:port")
 	case !slices.Contains([]string{"", startTLS, implicitTLS, noTLS}, r.TLS):
 		return Failure("--smtp-tls must be starttls, tls or none")
 	case (r.User == "") != (r.Password == ""):
@@ -106,13 +106,13 @@ func submit(ctx context.Context, r api.Receiver, mails ...*mail.Msg) error {
 func mailRefusal(refused *mail.SendError) Failure {
 	switch {
 	case refused.ErrorCode() == 0:
-		return Failure("the mail server broke the session off")
+		return Failure("the SMTP server broke off the session")
 	case refused.Reason == mail.ErrSMTPMailFrom:
 		return smtpRefusal(refused.ErrorCode(), "the sender (--from)")
 	case refused.Reason == mail.ErrSMTPRcptTo:
 		return smtpRefusal(refused.ErrorCode(), "the recipient")
 	}
-	return smtpRefusal(refused.ErrorCode(), "the mail")
+	return smtpRefusal(refused.ErrorCode(), "the email")
 }
 
 func mailClient(ctx context.Context, r api.Receiver) (*mail.Client, error) {
@@ -145,5 +145,5 @@ func smtpRefusal(code int, what string) Failure {
 	case 534, 535:
 		what = "the login"
 	}
-	return Failure(fmt.Sprintf("the mail server refused %s with code %d", what, code))
+	return Failure(fmt.Sprintf("the SMTP server refused %s with code %d", what, code))
 }
