@@ -19,7 +19,7 @@ func TestConfigEdition(t *testing.T) {
 		{old, "edition", "", ExitOK, "KEPT BY EXPLICIT KEYS\nswitch.failsafe for orders: false\n", ""},
 		{old, "edition -o json", "", ExitOK, `"consent": "delete-data"`, ""},
 		{old, "edition --raise", "n\n", ExitFailed, "from 10s to 5s", ""},
-		{old, "edition --raise", "y\n", ExitOK, "has edition 4 now", `{"content":"` + strings.ReplaceAll(raised, "\n", `\n`) + `"`},
+		{old, "edition --raise", "y\n", ExitOK, "has defaults version 4 now", `{"content":"` + strings.ReplaceAll(raised, "\n", `\n`) + `"`},
 		{old, "edition --raise --yes -o json", "", ExitOK, `"raised": true`, `"expect":"1.0.3"}`},
 		{old, "edition --raise --yes --allow delete-data", "", ExitOK, "", `"allow":"delete-data"`},
 		{old, "edition --raise --allow all", "", ExitUsage, "want admit-accounts or delete-data", ""},

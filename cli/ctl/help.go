@@ -15,7 +15,7 @@ const shortHelp = `Usage: zeroctl COMMAND [flags]
   user add        Give an application an account, and print how to connect
   group set       Show or change the database servers' settings
   config edit     Change zero's configuration in an editor
-  notify add      Send incidents by mail, to a chat or to a pager
+  notify add      Send incidents by email, to a chat or to a pager
   load            Load a dump
   backup          Turn backups on, or restore a table to a point in time
 
@@ -23,7 +23,7 @@ const shortHelp = `Usage: zeroctl COMMAND [flags]
   group restart   Restart the database servers in turn
   clone start     Rebuild a replica
 
-  setup           Start a fleet on this host, or adopt its running server
+  setup           Create a cluster on this host, or adopt its running server
   invite          Print the "zeroctl join" line for a further host
 
 "zeroctl COMMAND --help" explains a command, and "-o json" prints JSON.

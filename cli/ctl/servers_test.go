@@ -104,6 +104,7 @@ func TestMistakesAreRefusedInPlainWords(t *testing.T) {
 		{"clone start db2 --from log1", ExitBadInput, `host group shop has no server "log1"`},
 		{"group hands-off shop db2", ExitUsage, "on|off is missing"},
 		{"group drop-replica shop db2", ExitUsage, "--reason is missing"},
+		{"notify add email dba@example.net --smtp localhost:25", ExitUsage, "the kind for email is `mail`"},
 		{"stauts", ExitUsage, `did you mean "zeroctl status"?`},
 		{"rollback", ExitUsage, `did you mean "zeroctl config rollback"?`},
 		{"switch list --limit many", ExitUsage, `"many"`},

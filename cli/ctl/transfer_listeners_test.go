@@ -12,7 +12,7 @@ func TestATargetThatFailsEveryVisitorIsShown(t *testing.T) {
 		exit         int
 		added, state string
 	}{
-		api.TargetOnline:    {ExitOK, "transfer wiki added\n", "  by host name"},
+		api.TargetOnline:    {ExitOK, "port forward wiki added\n", "  by host name"},
 		api.TargetOffline:   {ExitOK, "until client OFFICE is online", "target offline; by host name"},
 		api.TargetForbidden: {ExitUnhealthy, "client OFFICE does not allow web:80", "target forbidden; by host name"},
 	} {

@@ -69,7 +69,7 @@ func openRun(parent *host, o *options, id string) (_ *backupRun, err error) {
 	var gap func()
 	guard := h.archiveGuard(o)
 	if err := o.backup.keyless; err != nil {
-		h.Log.Named("backup").Warn("this agent cannot drill encrypted backups until it restarts with its private key", "error", err)
+		h.Log.Named("backup").Warn("this agent cannot run restore tests of encrypted backups until it restarts with its private key", "error", err)
 	}
 	if o.backup.policy.Enabled {
 		if h.secrets, err = o.backup.storage.Fingerprint(os.LookupEnv, o.dev); err != nil {

@@ -59,7 +59,7 @@ With --replication-tls the replication account requires TLS, and with
 Use --strict-accounts for a new installation, and give it to the agents too. The accounts
 then need different passwords, MySQL's replication account may not clone, and the SQL
 installs the procedure with which proxies look for temporary tables. It also creates
-zero_verify, with which agents read all tables for "zeroctl group verify" and for drills.
+zero_verify, with which agents read all tables for "zeroctl group verify" and restore tests.
 --only-verify-account adds that account to an existing installation.
 
 The settings appear as comments in the SQL. If the SQL goes to a pipe or a file, init

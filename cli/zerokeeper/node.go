@@ -40,7 +40,7 @@ type nodeOptions struct {
 
 func (o *nodeOptions) flags() []settings.Flag {
 	return append([]settings.Flag{
-		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses of a tunnel node in this process, usually port 4885; without --join, a new keeper founds its own fleet, with mTLS required (default: off)"},
+		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses of a tunnel node in this process, usually port 4885; without --join, a new keeper creates its own fleet, with mTLS required (default: off)"},
 		{Name: "frame-advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which tunnel clients and other nodes reach that node (default: the first of --frame-listen)"},
 	}, o.visitors.Flags()...)
 }
@@ -66,7 +66,7 @@ func (o *options) found(env *daemon.Env) error {
 	identity := filepath.Join(o.data, operatorFile)
 	founded, err := o.network.Found(o.data, identity)
 	if founded {
-		env.Log.Info("this keeper has founded a closed fleet: give zeroctl the operator's file as --identity", "file", identity)
+		env.Log.Info("this keeper has created a closed fleet: give zeroctl the operator's file as --identity", "file", identity)
 	}
 	return err
 }

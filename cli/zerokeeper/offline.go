@@ -254,7 +254,7 @@ func (o *options) alone(ctx context.Context, w io.Writer, dir *cluster.Offline, 
 func (o *options) recertify(out *printer) error {
 	ca, err := o.network.Recertify()
 	if err != nil {
-		return fmt.Errorf("the log is recovered, and the keeper has no new key, so the daemons may refuse it: mend that, and run recover again: %w", err)
+		return fmt.Errorf("the log is recovered, and the keeper has no new key, so the daemons may refuse it: fix that, and run recover again: %w", err)
 	}
 	if ca != "" {
 		out.line("trust", "this keeper has a new key, signed by the CA %.12s; the other keepers need that CA's join file, or a token", ca)

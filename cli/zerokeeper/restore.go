@@ -87,6 +87,6 @@ func tellSuspension(out *printer, saved *fsm.State) {
 	if saved == nil || !fsm.Suspended(saved) {
 		return
 	}
-	out.line("rebuilt", "a site on new hosts leaves the archive, the service address and the receivers alone until zeroctl backup adopt; skip that in a rehearsal")
+	out.line("rebuilt", "a site on new hosts leaves the archive, the virtual IP and the receivers alone until zeroctl backup adopt; skip that in a rehearsal")
 	out.line("living", "a fleet that has lost only its keepers needs no such command")
 }

@@ -30,7 +30,7 @@ func (m *monitoring) flags() []settings.Flag {
 		{Name: "zabbix-max-frame", Value: &m.maxFrame, Arg: "size", Usage: "largest Zabbix message after decompression, from 1MiB to 1GiB; a proxy's larger batch of values is stored in parts"},
 		{Name: "monitor-commands", Value: &m.Exchange.AllowCommands, Usage: "send remote commands and system.run items to the Zabbix proxies that permit them; the same on each keeper"},
 		{Name: "monitor-secrets-dir", Value: &m.Exchange.SecretsDir, Arg: "dir", Usage: "directory with one file for each secret of a macro or task; the same files on each keeper"},
-		{Name: "monitor-feed", Value: &m.Feed, Arg: "duration", Usage: "how often the leader stores zero's own figures, such as load and lag, as Zabbix items; 0 for never; the same on each keeper"},
+		{Name: "monitor-feed", Value: &m.Feed, Arg: "duration", Usage: "how often the leader stores zero's own metrics, such as load and lag, as Zabbix items; 0 for never; the same on each keeper"},
 		{Name: "trends", Value: &m.trends, Usage: "keep 14 days of lag, load, connections, queries and disks for the charts, in up to 160MiB; the same on each keeper"},
 		{Name: "history-max-age", Value: &m.History.MaxAge, Arg: "duration", Usage: "how long monitored values are kept; the same on each keeper"},
 		{Name: "history-max-size", Value: &m.historySize, Arg: "size", Usage: "size of the history at which the oldest values are deleted; the same on each keeper"},

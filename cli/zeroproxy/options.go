@@ -79,7 +79,7 @@ func (o *options) app() daemon.App {
 			{Name: "data", Value: &o.data, Arg: "dir", Usage: "this proxy's own data directory; required"},
 			{Name: "keepers", Value: &o.keepers, Arg: "host:port,…", Usage: "control ports (--listen) of the keepers; required"},
 			{Name: "mysql", Value: &o.mysql, Arg: "host:port", Usage: "listen address for MySQL clients"},
-			{Name: "mysql-reader", Value: &o.mysqlReader, Arg: "host:port", Usage: "listen address for read-only sessions on a replica, from edition 4, or none (default: port 6034 beside --mysql, unless that is an unusual port on loopback)"},
+			{Name: "mysql-reader", Value: &o.mysqlReader, Arg: "host:port", Usage: "listen address for read-only sessions on a replica, from defaults version 4, or none (default: port 6034 beside --mysql, unless that is an unusual port on loopback)"},
 			{Name: "mysql-socket", Value: &o.socket, Arg: "path", Usage: "additional unix socket for MySQL clients on this host"},
 			{Name: "proxy-protocol", Value: &o.balancers, Arg: "network,…", Usage: "networks of load balancers that send the client's address (PROXY protocol 1 or 2)"},
 			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "address that clients connect to, as shown to operators (default: --mysql)"},

@@ -66,7 +66,7 @@ func (o *options) keepTrust(ctx context.Context, env *daemon.Env, hello api.Hell
 		Pause: func() func() error { stop(); return start },
 		Release: func() {
 			if err := begin(o.network.FollowTrust); err != nil {
-				env.Log.Warn("this process keeps its roster until it ends", "error", err)
+				env.Log.Warn("this process keeps its certificate list until it ends", "error", err)
 			}
 		},
 		Busy: func() (int, error) { return 0, o.network.Revoked() },

@@ -18,7 +18,7 @@ import (
 // addressCommand is the program of zeroaddress.service. It reads no settings.
 func addressCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "hold-address", Short: "Run keepalived for the service address", Args: cobra.NoArgs, Hidden: true,
+		Use: "hold-address", Short: "Run keepalived for the virtual IP (VIP)", Args: cobra.NoArgs, Hidden: true,
 		Annotations: map[string]string{"zero/unread": "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ln, err := net.FileListener(os.Stdin)

@@ -67,18 +67,18 @@ func planMaintenance(r *request, params url.Values) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	on, saw, err := wanted(params, "the maintenance of "+g.Name, g.Maintenance)
+	on, saw, err := wanted(params, "the pause of automatic failover of "+g.Name, g.Maintenance)
 	if err != nil {
 		return nil, err
 	}
 	p := &plan{Back: link("group", "name", g.Name), words: []string{"group", "maintenance", g.Name, params.Get("to")}, saw: saw}
-	notice := g.Name + " is in maintenance."
+	notice := "Automatic failover of " + g.Name + " is paused."
 	if on {
-		p.Title, p.Button, p.Reason = "Put "+g.Name+" into maintenance", "Begin maintenance", reasonRequired
-		p.Effect = "The keepers start no automatic failover of the group until somebody ends the maintenance. An operator can still switch."
+		p.Title, p.Button, p.Reason = "Pause automatic failover of "+g.Name, "Pause failover", reasonRequired
+		p.Effect = "The keepers start no automatic failover of the group until somebody resumes it. An operator can still switch."
 	} else {
-		p.Title, p.Button, notice = "End the maintenance of "+g.Name, "End maintenance", "The maintenance of "+g.Name+" has ended."
-		p.Effect = fmt.Sprintf("The group's rules for automatic failover hold again. %s began the maintenance: %s", g.Maintenance.By, g.Maintenance.Reason)
+		p.Title, p.Button, notice = "Resume automatic failover of "+g.Name, "Resume failover", "Automatic failover of "+g.Name+" is resumed."
+		p.Effect = fmt.Sprintf("The group's rules for automatic failover hold again. %s paused it: %s", g.Maintenance.By, g.Maintenance.Reason)
 	}
 	return p.sends(api.GroupMaintenance, notice, func(reason string) any { return api.GroupMaintenanceRequest{HostGroup: g.Name, On: on, Reason: reason} }), nil
 }

@@ -120,7 +120,7 @@ func TestPush(t *testing.T) {
 	}
 	preview(liveConfig).says("equals the live version")
 	preview(liveConfig+"nonsense: 1\n").says("cannot be published", "line 15", "nonsense: 1")
-	preview(strings.Replace(liveConfig, "10.1.0.1:3306,", "", 1)).says("cannot be published", "switch to another datasource first")
+	preview(strings.Replace(liveConfig, "10.1.0.1:3306,", "", 1)).says("cannot be published", "switch to another server first")
 	preview(strings.Replace(liveConfig, "prod", "test", 1)).says("cannot be published", "this cluster is prod")
 
 	next := strings.Replace(firstConfig, "10.1.0.3", "10.1.0.4", 1)

@@ -53,7 +53,7 @@ func (f *fake) spoil() {
 	orders.Datasources[1].Differences = []api.Difference{{Name: "time_zone", Primary: "UTC", Candidate: "SYSTEM", Effect: "times shift", Refuses: true}}
 	billing.Maintenance = &api.Hold{By: "anna", Reason: "new disks", Since: f.now}
 	f.view.Proxies[2].Status, f.view.Proxies[2].Connected = api.StatusLost, false
-	f.refusals = []string{"the agent of the recorded replica " + lost + " is silent: bring it back, or run `zeroctl group drop-replica`"}
+	f.refusals = []string{"the agent of the semi-sync replica " + lost + " is silent: bring it back, or run `zeroctl group drop-replica`"}
 	in := func(g *api.Group, found api.Finding) api.Finding { found.Group = g.Name; return found }
 	f.view.Findings = []api.Finding{
 		in(orders, finding.ServerDown.About(lost, "the server at %s is down", lost).With(finding.Shell(lost, "systemctl", "start", "mariadb"))),

@@ -24,6 +24,7 @@ var templateFuncs = template.FuncMap{
 	"list":     func(items ...any) []any { return items },
 	"sentence": sentence,
 	"prose":    prose,
+	"check":    phrase.CheckTitle,
 	"plural":   view.Count,
 	"kinds":    kindsOf,
 	"runbook":  runbook,

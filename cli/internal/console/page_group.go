@@ -23,7 +23,7 @@ type Group struct {
 	Proxies     []api.Proxy        `json:"proxies"`
 	Settings    *api.GroupSettings `json:"settings,omitempty"`
 	Switches    List[api.Switch]   `json:"switches" doc:"the newest"`
-	Uncounted   []Silent           `json:"uncounted,omitempty" doc:"the proxies whose queries the figures lack"`
+	Uncounted   []Silent           `json:"uncounted,omitempty" doc:"the proxies whose queries the metrics lack"`
 	Protections []api.Protection   `json:"protections,omitempty" doc:"what the group has and lacks; absent without a leader"`
 
 	SingleLosses []api.SingleLoss  `json:"singleLosses,omitempty" doc:"the servers and hosts whose loss would stop writes; absent without a leader"`

@@ -76,19 +76,19 @@ func planHandsOff(r *request, params url.Values) (*plan, error) {
 	}
 	name, hold := r.observer.names().of(ask.Address), g.Datasources[at].HandsOff
 	p := &plan{Back: link("server", "address", ask.Address), words: []string{"group", "hands-off", g.Name, ask.Address, params.Get("to")}}
-	if ask.On, p.saw, err = wanted(params, "the maintenance of "+name, hold); err != nil {
+	if ask.On, p.saw, err = wanted(params, "maintenance mode of "+name, hold); err != nil {
 		return nil, err
 	}
 	body := func(reason string) any { ask.Reason = reason; return ask }
 	if !ask.On {
-		p.Title, p.Button = "End the maintenance of "+name, "End maintenance"
-		p.Effect = fmt.Sprintf("The server replicates from the primary again. %s began the maintenance: %s", hold.By, hold.Reason)
-		return p.sends(api.GroupHandsOff, "The maintenance of "+name+" has ended.", body), nil
+		p.Title, p.Button = "End maintenance mode of "+name, "End maintenance mode"
+		p.Effect = fmt.Sprintf("The server replicates from the primary again. %s began maintenance mode: %s", hold.By, hold.Reason)
+		return p.sends(api.GroupHandsOff, name+" has left maintenance mode.", body), nil
 	}
 	if ask.Address == g.Primary {
 		return nil, api.Errorf(api.Conflict, "%s is the primary of %s: switch to another server first", name, g.Name)
 	}
-	p.Title, p.Button, p.Reason, p.Effect = "Put "+name+" into maintenance", "Begin maintenance", reasonRequired, "It lasts until somebody ends it."
+	p.Title, p.Button, p.Reason, p.Effect = "Put "+name+" into maintenance mode", "Begin maintenance mode", reasonRequired, "It lasts until somebody ends it."
 	p.Effects = []string{
 		"the server stops acknowledging, and leaves the semi-sync set; the keepers refuse that for the last replica that acknowledges",
 		"its replication is neither started nor repointed, and it is neither cloned nor promoted", "its agent still keeps it read-only",
@@ -96,9 +96,9 @@ func planHandsOff(r *request, params url.Values) (*plan, error) {
 	if text := params.Get("for"); text != "" {
 		length, err := literal.Duration(text)
 		if err != nil || length < time.Second {
-			return nil, api.Errorf(api.BadRequest, "%q is no length of a maintenance: want at least 1s, such as 2h", text)
+			return nil, api.Errorf(api.BadRequest, "%q is not a duration for maintenance mode: want at least 1s, such as 2h", text)
 		}
 		ask.ForMS, p.words, p.Effect = length.Milliseconds(), append(p.words, "--for", text), "It ends by itself after "+text+"."
 	}
-	return p.sends(api.GroupHandsOff, name+" is in maintenance.", body), nil
+	return p.sends(api.GroupHandsOff, name+" is in maintenance mode.", body), nil
 }

@@ -14,8 +14,8 @@ const handsOff = "act?do=hands-off&group=orders&address=10.1.0.2:3306"
 
 func TestServerPage(t *testing.T) {
 	b := newBench(t, newFake(2))
-	b.get("server?address=db1").says("Primary of orders", "move the primary first", "orders-2", "!Begin maintenance")
-	b.get("server?address=10.1.0.2:3306").says("db2 · zero", "Semi-sync acknowledges", "Begin maintenance", "Make it the primary")
+	b.get("server?address=db1").says("Primary of orders", "move the primary first", "orders-2", "!Begin maintenance mode")
+	b.get("server?address=10.1.0.2:3306").says("db2 · zero", "Semi-sync acknowledges", "Begin maintenance mode", "Make it the primary")
 	b.get("server?address=db9").is(http.StatusNotFound)
 	b.with(b.spoil)
 	b.broken[api.TaskList], b.broken[api.SwitchList] = errors.New("no list of tasks"), errors.New("no list of switches")
@@ -39,7 +39,7 @@ func TestServerMaintenance(t *testing.T) {
 	hold := &api.Hold{By: "anna", Reason: "new disks", Since: b.now, Until: new(b.now.Add(time.Hour))}
 	b.view.Groups[0].Datasources[1].HandsOff = hold
 	b.tick()
-	b.get("server?address=db2").says("new disks", "until 2026-03-01 15:30:02 UTC", "End maintenance", "!Make it the primary")
+	b.get("server?address=db2").says("new disks", "until 2026-03-01 15:30:02 UTC", "End maintenance mode", "!Make it the primary")
 	form = b.get(handsOff + "&to=off").form("")
 	hold.Since = b.now
 	b.post("act", form).says("outdated")

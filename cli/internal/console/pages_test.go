@@ -90,7 +90,7 @@ func TestFleetAndGroup(t *testing.T) {
 
 	b.with(b.spoil)
 	b.tick()
-	b.get(home).says("!Fleet healthy", "1 critical finding, 1 warning", "4 of 6 OK", "17 of 18 up", "server-down", "systemctl start mariadb", "billing Maintenance")
+	b.get(home).says("!Fleet healthy", "1 critical finding, 1 warning", "4 of 6 OK", "17 of 18 up", "server-down", "systemctl start mariadb", "billing Failover paused")
 	b.get("group?name=orders").says("!would work now", "would be refused now", "is silent", "down", "time_zone", "!billing")
 }
 

@@ -61,7 +61,7 @@ var routes = []route{
 		params: []param{groupName}},
 	{name: "settings", page: "settings", section: "Fleet", summary: "A host group's settings, and how each server stands to them", loader: loads(loadSettings),
 		params: []param{{"group", "the host group", true}}},
-	{name: "server", page: "server", section: "Fleet", summary: "One database server, with its maintenance, findings and history", loader: loads(loadServer),
+	{name: "server", page: "server", section: "Fleet", summary: "One database server, with its maintenance mode, findings and history", loader: loads(loadServer),
 		params: []param{serverAddress}},
 	{name: "server-charts", summary: "A server's lag, connections, host load and disks: the highest value of each step", loader: loads(loadServerCharts),
 		params: []param{serverAddress, chartSpan}},

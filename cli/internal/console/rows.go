@@ -130,7 +130,7 @@ func (m *rowMaker) group(g *api.Group) GroupRow {
 	case g.OpenSwitch != "":
 		row.Tone, row.Condition = toneBusy, "Switching"
 	case g.Maintenance != nil:
-		row.Tone, row.Condition = toneWarning, "Maintenance"
+		row.Tone, row.Condition = toneWarning, "Failover paused"
 	case row.Tone == toneWarning:
 		row.Condition = "Warning"
 	case row.Tone == toneBusy:
@@ -197,9 +197,9 @@ func (m *rowMaker) duringOutage(s *Server) {
 func (m *rowMaker) replication(g *api.Group, d api.GroupMember, s *Server) (acknowledges bool, words string) {
 	switch {
 	case d.HandsOff != nil:
-		return false, "in maintenance"
+		return false, "in maintenance mode"
 	case d.Apart != "":
-		return false, "asynchronous: " + d.Apart
+		return false, "asynchronous: " + view.Apart(d.Apart)
 	case d.Replica == "":
 		return false, "not semi-sync"
 	case d.Replica != api.ReplicaMember:
@@ -207,7 +207,7 @@ func (m *rowMaker) replication(g *api.Group, d api.GroupMember, s *Server) (ackn
 	case g.Degraded != nil:
 		return false, "not awaited"
 	case !s.Up || s.Tone == toneCritical:
-		return false, "recorded"
+		return false, "in the semi-sync set"
 	}
 	return true, "acknowledges"
 }

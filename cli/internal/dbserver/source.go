@@ -15,7 +15,7 @@ import (
 func (a Admin) VisitSource(ctx context.Context, f Facts) (Peer, error) {
 	source := f.Sources[0]
 	if source.Verifies {
-		return Peer{}, errors.New("the replica verifies its source's certificate, and the survey cannot")
+		return Peer{}, errors.New("the replica verifies its source's certificate, and the preflight check cannot")
 	}
 	user, password, err := a.sourceLogin(ctx, f)
 	if err != nil {

@@ -71,7 +71,7 @@ type Prospect struct {
 func (s *Survey) Examine(ctx context.Context, a Admin, f Facts, p Prospect) {
 	unread := func(area Area, err error) {
 		if err != nil {
-			s.Stop(area, "the survey is incomplete: %v: check that %s has all privileges, and repeat it", err, a.User)
+			s.Stop(area, "the preflight check is incomplete: %v: check that %s has all privileges, and repeat it", err, a.User)
 		}
 	}
 	unread(OfServer, s.settings(ctx, a, f, p))

@@ -145,7 +145,7 @@ func (c *Client) restore() (store func()) {
 	var stored api.AddressOrder
 	file := filepath.Join(c.proxy.DataDir, ordersFile)
 	if _, err := durable.ReadJSON(file, &stored); err != nil {
-		c.proxy.Log.Warn("the service address waits for a keeper", "error", err)
+		c.proxy.Log.Warn("the virtual IP waits for a keeper", "error", err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -162,7 +162,7 @@ func (c *Client) restore() (store func()) {
 		if err == nil {
 			stored = live
 		} else if !failed {
-			c.proxy.Log.Warn("cannot store the service address for a start without keepers", "error", err)
+			c.proxy.Log.Warn("cannot store the virtual IP for a start without keepers", "error", err)
 		}
 		failed = err != nil
 	}
@@ -180,7 +180,7 @@ func (c *Client) cutOrphans() {
 
 func (c *Client) delay(on bool) {
 	if err := c.door.delay(on); err != nil && on {
-		c.proxy.Log.Warn("new clients may fail while the service address moves", "error", err)
+		c.proxy.Log.Warn("new clients may fail while the virtual IP moves", "error", err)
 	}
 }
 
@@ -236,7 +236,7 @@ func (c *Client) Leave() {
 	defer c.stopWatch()
 	defer c.closePorts()
 	if c.last.Passable {
-		c.proxy.Log.Info("passing the service address to another host", "sessions", c.door.open())
+		c.proxy.Log.Info("passing the virtual IP to another host", "sessions", c.door.open())
 		c.delay(true)
 		c.awaitSessions(requestTime)
 		c.proxy.Dismiss()

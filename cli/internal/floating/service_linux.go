@@ -120,14 +120,14 @@ func (s *service) round(w wish, local []netip.Addr) {
 		p.round(order, w, local)
 		better := p.peers.any(func(other peer) bool { return other.isSpare() && other.fitness >= w.Fitness && !other.besidePrimary })
 		if err := p.resetStranded(slices.Contains(local, ip)); err != nil {
-			s.log.Warn("clients may not learn that the service address has moved", "address", ip, "error", err)
+			s.log.Warn("clients may not learn that the virtual IP has moved", "address", ip, "error", err)
 		}
 		if err := p.usage.watch(at, p.role == holds, w.BesidePrimary && better); err != nil {
 			s.log.Warn("cannot look for clients that bypass the proxy", "address", ip, "error", err)
 		}
 		report := p.report(order)
 		if report.State != before.State || p.fault != nil && !faulty {
-			s.log.Info("service address", "address", ip, "state", report.State, "trial", order.Trial, "fault", p.fault)
+			s.log.Info("virtual IP", "address", ip, "state", report.State, "trial", order.Trial, "fault", p.fault)
 		}
 		ordered[ip], a.Reports = p, append(a.Reports, report)
 		if p.role == holds {
@@ -139,7 +139,7 @@ func (s *service) round(w wish, local []netip.Addr) {
 			continue
 		}
 		if err := p.close(); err != nil {
-			s.log.Error("cannot give up a service address", "address", ip, "error", err)
+			s.log.Error("cannot give up a virtual IP", "address", ip, "error", err)
 		}
 	}
 	s.posts = ordered

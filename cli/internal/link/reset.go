@@ -31,8 +31,8 @@ func ResetCommand(dataDir *string, stopped func(dir string) error) *cobra.Comman
 	cmd := &cobra.Command{
 		Use: "reset", Short: "Give up the stopped daemon's identity, so that it can enrol anew", Args: cobra.NoArgs,
 		Long: `reset is for an identity that is damaged, or of a retired CA or another fleet. Run it as the
-daemon's user and with its settings. It sets the key and the roster aside, and keeps all other
-state. A daemon of a fleet that requires mTLS still requires it, unless you give --open.`,
+daemon's user and with its settings. It sets the key and the certificate list aside, and keeps
+all other state. A daemon of a fleet that requires mTLS still requires it, unless you give --open.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !exists(*dataDir) {
 				return fmt.Errorf("trust reset: --data %q is no daemon's data directory", *dataDir)

@@ -149,7 +149,7 @@ func (n Network) followRoster(ctx context.Context, keepers *transport.Client) {
 		}
 		// The other links report keepers that are away.
 		if ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, ErrNoTLS) {
-			m.warn("this daemon cannot follow the roster, and keeps the one that it has", err)
+			m.warn("this daemon cannot update its certificate list, and keeps the one that it has", err)
 		}
 		wait.Sleep(ctx, retry.Next())
 	}
@@ -178,7 +178,7 @@ func (n Network) syncRoster(ctx context.Context, leader rpc.Sender) error {
 	case err != nil || next == nil:
 		return err
 	case next.Version < holds.Version:
-		return api.Errorf(api.Conflict, "the keepers have roster %d, and this daemon has %d", next.Version, holds.Version)
+		return api.Errorf(api.Conflict, "the keepers have version %d of the certificate list, and this daemon has version %d", next.Version, holds.Version)
 	}
 	return n.Trust.SetRoster(*next)
 }

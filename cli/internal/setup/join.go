@@ -72,7 +72,7 @@ func (s Session) Join(ctx context.Context, address string, tokenText []byte, o O
 	case !stored:
 		err = h.surveyJoin(ctx, address, token)
 	case h.First:
-		err = refuse("this host has founded a fleet: run the line on the other hosts, or run `zeroctl leave` first")
+		err = refuse("this host has created a cluster: run the line on the other hosts, or run `zeroctl leave` first")
 	case h.did(stepIdentity):
 		err = sameFleet(token)
 	}

@@ -48,7 +48,7 @@ func (h *host) savedCA() (*trust.Join, error) {
 func (h *host) lostSiteSteps() []step {
 	return []step{
 		{stepIdentity, "Make the operator " + operatorOf(h.Name) + " with the CA of " + h.CAFile + ".", h.restoreIdentity},
-		{"snapshot", "Restore the configuration, the passwords and the roster from " + h.Snapshot + ".", h.restoreKeeper},
+		{"snapshot", "Restore the configuration, the passwords and the certificate list from " + h.Snapshot + ".", h.restoreKeeper},
 		{api.RoleKeeper, "Start the first keeper on " + h.listen(api.RoleKeeper) + ".", func(ctx context.Context) error { return h.startFirstKeeper(ctx, 0) }},
 		{"lost hosts", "Revoke the identities of all former hosts, and unregister their proxies.", h.forgetSite},
 	}
@@ -147,7 +147,7 @@ func (h *host) tellOfSuspension(v view) {
 	if len(v.Groups) == 0 || !v.Groups[0].Suspended {
 		return
 	}
-	h.result.next("This site leaves the archive, the service address and the receivers alone: it takes no backups, and tells nobody of an incident.")
+	h.result.next("This site leaves the archive, the virtual IP and the receivers alone: it takes no backups, and tells nobody of an incident.")
 	h.result.next("If the old site is gone for good, resume them with `zeroctl backup adopt %s --yes`. In a rehearsal, do not.", cmp.Or(h.Group, v.Groups[0].Name))
 	if slices.ContainsFunc(v.Groups, func(g api.Group) bool { return g.Site != nil && !g.Site.Writes() }) {
 		h.result.next("The backups are a standby's. `zeroctl site promote GROUP --source-lost` makes this site writable, and changes nothing at the source.")

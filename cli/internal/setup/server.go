@@ -235,7 +235,7 @@ func (h *host) groupStep() step {
 	if h.Origin != newPrimary && h.Origin != adoptedPrimary {
 		text, observer := "Add the server to host group "+h.Group, h.Origin == adoptedReplica && h.Server.Found.Sources[0].Partial
 		if observer {
-			text += ", as an observer because it is delayed or filtered"
+			text += ", as a read replica because it is delayed or filtered"
 		}
 		return step{name, text + ".", func(ctx context.Context) error {
 			if h.Origin == adoptedReplica { // the plan may be old, and from here on auto_clone may rebuild the server

@@ -51,9 +51,9 @@ func (h *host) surveyServiceAddress(groups []api.Group) error {
 	}
 	switch err := floating.CheckHost(at.Addr()); {
 	case errors.Is(err, floating.ErrOutside):
-		h.result.note("This host never holds the service address %s: %v.", at.Addr(), err)
+		h.result.note("This host never holds the virtual IP %s: %v.", at.Addr(), err)
 	case err != nil:
-		return refuse("the fleet has the service address %s, and %w", at.Addr(), err)
+		return refuse("the fleet has the virtual IP %s, and %w", at.Addr(), err)
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func (h *host) serviceAddressSteps(ctx context.Context) (_ []step, err error) {
 	if was.IsValid() {
 		h.result.note("Applications that still use %s lose their connections.", was.Addr())
 	}
-	address, text := "", "Give up the service address."
+	address, text := "", "Give up the virtual IP."
 	if ip.IsValid() {
 		address = netip.AddrPortFrom(ip, cmp.Or(was.Port(), uint16(h.port(api.RoleProxy)))).String()
 		text = "Let one ready proxy hold " + address + ". zero's own keepalived moves that address between the hosts."
@@ -90,7 +90,7 @@ func (h *host) serviceAddressSteps(ctx context.Context) (_ []step, err error) {
 		err := h.fleet.changeServiceAddress(ctx, h.Cluster, address)
 		if err == nil && address != "" {
 			h.result.next("Applications connect to %s. Try that from their host, because most clouds deliver nothing to an address that they have not assigned.", address)
-			h.result.next("From edition 4, port 3306 of that address reaches the proxy too, if your firewall lets it in.")
+			h.result.next("From defaults version 4, port 3306 of that address reaches the proxy too, if your firewall lets it in.")
 		}
 		return err
 	}}}, nil

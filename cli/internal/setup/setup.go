@@ -26,7 +26,7 @@ func (s Session) Setup(ctx context.Context, o Options) (Result, error) {
 			return h.result, err
 		}
 		if h.Group == "" { // a dry run
-			h.Say("The survey of %s has found no obstacle. Nothing was changed.", h.title())
+			h.Say("The preflight check of %s has found no obstacle. Nothing was changed.", h.title())
 			return h.result, nil
 		}
 	} else if h.Local != nil {
@@ -179,7 +179,7 @@ func (h *host) conclude(ctx context.Context) (err error) {
 	defer h.tellOfSuspension(v)
 	switch {
 	case awaitsArming(g):
-		h.result.next("Once all hosts have joined, point the applications at the proxies. They keep their accounts; before edition 3, add each with `zeroctl user add NAME --existing`.")
+		h.result.next("Once all hosts have joined, point the applications at the proxies. They keep their accounts; before defaults version 3, add each with `zeroctl user add NAME --existing`.")
 		h.result.next("Then run `zeroctl setup --arm` on the host of %s. Until then nothing fails over.", g.Primary)
 	case len(v.Members) < fullQuorum:
 		h.result.next("The fleet survives the loss of a host once it has %d keepers. It has %d.", fullQuorum, len(v.Members))
@@ -190,7 +190,7 @@ func (h *host) conclude(ctx context.Context) (err error) {
 		}
 	}
 	if !g.Suspended && slices.ContainsFunc(g.Protections, func(p api.Protection) bool { return p.Name == api.ProtectionMessages && !p.Has }) {
-		h.result.next("Nobody is told of an incident until `zeroctl notify add` has a mail address, a chat's webhook or a pager.")
+		h.result.next("Nobody is told of an incident until `zeroctl notify add` has an email address, a chat's webhook or a pager.")
 	}
 	h.offerAlone(v)
 	if err := h.tellOfClientAddress(ctx, g); err != nil {

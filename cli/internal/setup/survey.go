@@ -237,7 +237,7 @@ func (h *host) asPrimary(ctx context.Context) {
 		h.surveyReplica(ctx)
 	case len(f.Sources) > 0:
 		h.result.Stop(dbserver.OfReplication, "this server replicates from %s: begin %s on the primary's host, and join here afterwards; on a former replica, run RESET REPLICA ALL; "+
-			"if that primary cannot run zero, set up an empty server, and move in with `zeroctl site follow %[2]s %[1]s`",
+			"if that primary cannot run zero, set up an empty server, and migrate with `zeroctl site follow %[2]s %[1]s`",
 			f.Sources[0].Address, h.Group)
 		h.surveyReplica(ctx)
 	case h.Restored && f.Empty():
@@ -264,7 +264,7 @@ func (h *host) asAdopted() {
 		h.result.Stop(dbserver.OfServer, "this server has data, and needs a restart to get %s: add --restart-primary when its clients can bear that", strings.Join(lacks, ", "))
 	}
 	for _, replica := range f.Readers {
-		h.result.Advise(dbserver.OfReplication, "%s replicates from this server, and has a survey of its own: run `zeroctl setup --dry-run` there first", replica.Host)
+		h.result.Advise(dbserver.OfReplication, "%s replicates from this server, and needs its own preflight check: run `zeroctl setup --dry-run` there first", replica.Host)
 	}
 	h.Origin = adoptedPrimary
 	h.result.note("The server keeps its data and its clients. It gets its agent, and the group automatic failover, with `zeroctl setup --arm`.")

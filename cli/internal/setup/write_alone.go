@@ -12,7 +12,7 @@ import (
 // stepWriteAlone can be due again after it was done.
 const stepWriteAlone = "write-alone"
 
-const aloneRisk = "What a primary writes alone has one copy. If it fails too, writes wait for its return, and if its disk is lost, so are those writes."
+const aloneRisk = "What a primary writes in asynchronous fallback has one copy. If it fails too, writes wait for its return, and if its disk is lost, so are those writes."
 
 // aloneSteps carries out --write-alone, unless the group has that value already.
 func (h *host) aloneSteps(ctx context.Context) ([]step, error) {
@@ -43,7 +43,7 @@ func (h *host) offerAlone(v view) {
 	for _, g := range v.Groups {
 		undecided := h.WriteAlone == nil && !g.WriteAlone && g.Policy != api.PolicyAvailable
 		if undecided && len(g.Datasources) <= 2 && (h.Group == "" || h.Group == g.Name) {
-			h.result.next("With only two servers in %s, the loss of either stops writes. `zeroctl setup --write-alone` on a database host lets the survivor go on. %s",
+			h.result.next("With only two servers in %s, the loss of either stops writes. `zeroctl setup --write-alone` on a database host lets the survivor go on in asynchronous fallback. %s",
 				g.Name, aloneRisk)
 		}
 	}

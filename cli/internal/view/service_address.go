@@ -21,10 +21,10 @@ func ServiceAddresses(groups []api.Group, proxies []api.Proxy) (lines []string) 
 				names[r.State], heard = append(names[r.State], p.ID), cmp.Or(heard, r.Holder)
 			}
 		}
-		line := fmt.Sprintf("service address %s: held by %s; standing by: %s", g.ServiceAddress,
+		line := fmt.Sprintf("virtual IP %s: held by %s; standing by: %s", g.ServiceAddress,
 			cmp.Or(strings.Join(names[api.AddressHeld], " and "), heard, "no known host"), cmp.Or(strings.Join(names[api.AddressStandby], ", "), "none"))
 		if g.Suspended && len(names) == 0 {
-			line = fmt.Sprintf("service address %s: suspended until `zeroctl backup adopt`", g.ServiceAddress)
+			line = fmt.Sprintf("virtual IP %s: suspended until `zeroctl backup adopt`", g.ServiceAddress)
 		}
 		if !slices.Contains(lines, line) {
 			lines = append(lines, line)

@@ -21,7 +21,7 @@ type Item struct {
 	Outcome string    `json:"outcome,omitempty"`
 
 	Step     string   `json:"step,omitempty"`
-	Progress string   `json:"progress,omitempty" doc:"the running figures of the step"`
+	Progress string   `json:"progress,omitempty" doc:"the step's progress, in numbers"`
 	Waits    []string `json:"waits,omitempty"`
 	Cancel   string   `json:"cancel,omitempty" doc:"the command that cancels it"`
 	NoCancel string   `json:"noCancel,omitempty" doc:"why there is no such command"`

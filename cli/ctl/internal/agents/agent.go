@@ -63,14 +63,14 @@ them. Each column has the highest value of its time, and a dot is unknown.`,
 			return a.Printer.Answer(printer.Output{JSON: load, Text: func(t *text.Writer) { hostText(t, args[0], &load) }})
 		},
 	}
-	cmd.Flags().Func("since", "draw the figures from this `time` on, or from this long ago", command.TimeSetter(a, &since))
+	cmd.Flags().Func("since", "draw the metrics from this `time` on, or from this long ago", command.TimeSetter(a, &since))
 	cmd.Flags().Func("until", "end `time`; written like --since", command.TimeSetter(a, &until))
 	complete.Arg(a, cmd, lookup.AgentAddresses)
 	return cmd
 }
 
 func hostText(t *text.Writer, address string, l *api.Load) {
-	t.Fields("datasource", address,
+	t.Fields("server", address,
 		"load", fmt.Sprintf("%.2f %.2f %.2f (1, 5, 15 minutes; %s)", l.Load1, l.Load5, l.Load15, view.Count(l.Cores, "core", "cores")),
 		"memory", fmt.Sprintf("%s available of %s", view.Size(l.MemAvailable), view.Size(l.MemTotal)),
 		"disk free", view.Size(l.DiskFree),
@@ -99,7 +99,7 @@ server's own binlog. --role slave shows how far it has executed its source's bin
 			}
 			done()
 			return a.Printer.Answer(printer.Output{JSON: position, Text: func(t *text.Writer) {
-				t.Fields("datasource", args[0], "role", role)
+				t.Fields("server", args[0], "role", role)
 				describe.Binlog(t, &position)
 			}})
 		},

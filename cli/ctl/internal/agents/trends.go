@@ -37,7 +37,7 @@ func showTrends(ctx context.Context, a *app.App, word string, since, until time.
 	request.HostGroup = server.Group
 	var answer api.TrendsAnswer
 	if err := a.Conn.Read(ctx, api.TrendsRead, request, &answer); err != nil {
-		return upgradeFor("keep past figures", err)
+		return upgradeFor("keep past metrics", err)
 	}
 	answer.Trends = slices.DeleteFunc(answer.Trends, func(t api.Trend) bool { return t.Server != "" && t.Server != server.Address })
 	if answer.Partial != "" {
@@ -58,11 +58,11 @@ func trendsText(t *text.Writer, group string, answer api.TrendsAnswer) {
 		}
 	}
 	if len(rows) == 0 {
-		t.Line("the keepers have no figures of this period")
+		t.Line("the keepers have no metrics for this period")
 		return
 	}
 	period := clockOf(answer.Times[0]) + " TO " + clockOf(answer.Times[len(answer.Times)-1]+answer.StepS) + " UTC"
-	t.Table([]string{"OF", "FIGURE", "PEAK", "AT", period}, rows)
+	t.Table([]string{"OF", "METRIC", "PEAK", "AT", period}, rows)
 }
 
 func clockOf(second int64) string { return time.Unix(second, 0).UTC().Format(time.DateTime) }

@@ -39,7 +39,7 @@ Agents adopt an archive themselves if their server provably continues it. Under
 --backup-exclusive, a restored server never does. adopt is for the other cases.
 It shows the owner, and with --yes gives the archive to the keepers' cluster.
 
-At a site that was rebuilt from backups, --yes also resumes the service address, the receivers
+At a site that was rebuilt from backups, --yes also resumes the virtual IP, the receivers
 and the hooks, even if the repository cannot be written. Do not run it in a rehearsal.
 
 The former owner's backups then stop, and this cluster's retention deletes the old backups.
@@ -54,7 +54,7 @@ For a directory, run the command as the user of the agents.`,
 		}
 		err := inRepository(cmd, args)
 		if err != nil && d.suspended && d.yes {
-			a.Printer.Warn("the service address and the receivers are resumed, but not the archive: repeat the command when the repository can be written")
+			a.Printer.Warn("the virtual IP and the receivers are resumed, but not the archive: repeat the command when the repository can be written")
 		}
 		return err
 	}
@@ -115,9 +115,9 @@ func (d *adopter) adoptArchive(ctx context.Context, archive backup.Archive) erro
 			t.Line("Nothing was changed. With --yes this cluster takes the archive, and its retention deletes the old backups.")
 		}
 		if result.Resumed {
-			t.Line("The service address and the receivers are resumed. This site takes the address once no other machine answers there.")
+			t.Line("The virtual IP and the receivers are resumed. This site takes the address once no other machine answers there.")
 		} else if d.suspended {
-			t.Line("This site was restored from backups, so --yes also resumes the service address and the receivers. Do not give it in a rehearsal.")
+			t.Line("This site was restored from backups, so --yes also resumes the virtual IP and the receivers. Do not give it in a rehearsal.")
 		}
 	}})
 }

@@ -22,7 +22,7 @@ func drillCommand(a *app.App) *cobra.Command {
 	var scratch, primary string
 	var account serverAccount
 	cmd := restoring(a, &cobra.Command{
-		Use: "drill GROUP", Short: "Test a restore in a scratch directory, and check every table",
+		Use: "drill GROUP", Short: "Run a restore test in a scratch directory, and check every table",
 		Long: `Restores into a temporary directory, checks and counts every table, and removes the
 directory. It changes no backup and no running server, and needs no keeper. With
 --compare it fails unless the restored rows equal those of the live primary, and exits

@@ -105,10 +105,19 @@ func policyFlags() *pflag.FlagSet {
 	f.String("identity-ref", "", "`reference` to a private key of --recipients, for restore tests")
 	for _, key := range conf.Schema() {
 		if name, inside := strings.CutPrefix(key.Path, "host_groups[].backup."); inside && key.Kind == conf.KindDuration {
-			f.String(strings.ReplaceAll(name, "_", "-"), "", fmt.Sprintf("%s (at first %s)", scheduleUsage[name], key.Default))
+			f.String(strings.ReplaceAll(name, "_", "-"), "", fmt.Sprintf("%s (default %s)", scheduleUsage[name], inDays(key.Default)))
 		}
 	}
 	return f
+}
+
+// inDays writes a duration of several whole days as days, and returns any other text unchanged.
+func inDays(duration string) string {
+	const day = 24 * time.Hour
+	if d, err := time.ParseDuration(duration); err == nil && d > day && d%day == 0 {
+		return fmt.Sprintf("%dd", d/day)
+	}
+	return duration
 }
 
 var scheduleUsage = map[string]string{

@@ -41,22 +41,23 @@ func rewindCommand(a *app.App) *cobra.Command {
 		abort               string
 	)
 	cmd := &cobra.Command{
-		Use: "rewind GROUP", Short: "Recover a live host group in place, to a point in time", Args: command.OneName,
-		Long: `Shows the plan and what would be given up. With --yes, the primary's agent restores the
-target while the group serves. The keepers then stop writes, swap the data, rebuild the
-other servers, reopen writes and take a full backup. The rewind continues if the command
-is interrupted. The old data stays on disk, and the old timeline in the archive.`,
+		Use: "rewind GROUP", Short: "Restore a live host group to a point in time (in-place PITR)", Args: command.OneName,
+		Long: `Shows the plan of an in-place point-in-time recovery (PITR), and what it would give up.
+With --yes, the primary's agent restores the target while the group serves. The keepers
+then stop writes, swap the data, rebuild the other servers, reopen writes and take a full
+backup. The recovery continues if the command is interrupted.
+The old data stays on disk, and the old timeline in the archive.`,
 		Example: `  zeroctl backup rewind orders --before-gtid 0-1-4712
   zeroctl backup rewind orders --to-time 2026-03-01T14:30:00Z --yes
   zeroctl backup rewind orders --status`,
 	}
 	target, flags := targetFlags(a, cmd), cmd.Flags()
 	flags.BoolVar(&yes, "yes", false, "carry the plan out")
-	flags.BoolVar(&noWait, "no-wait", false, "return once the rewind has started")
-	flags.BoolVar(&status, "status", false, "show the group's last rewind, and watch it if it is running")
-	flags.StringVar(&abort, "abort", "", "undo the running rewind for this `reason`, if it has not passed its commit point")
+	flags.BoolVar(&noWait, "no-wait", false, "return once the in-place PITR has started")
+	flags.BoolVar(&status, "status", false, "show the group's last in-place PITR, and watch it if it is running")
+	flags.StringVar(&abort, "abort", "", "undo the running in-place PITR for this `reason`, if it has not passed its commit point")
 	flags.StringVar(&request.KeyRef, "identity-ref", "", "`reference` to the key of an encrypted repository, which the primary's agent reads on its own host")
-	flags.StringVar(&request.Address, "on", "", "`server` to restore, if a rewound primary is lost before any replica is rebuilt")
+	flags.StringVar(&request.Address, "on", "", "`server` to restore, if the restored primary is lost before any replica is rebuilt")
 	complete.Server(a, cmd, "on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, group := cmd.Context(), args[0]
@@ -90,7 +91,7 @@ is interrupted. The old data stays on disk, and the old timeline in the archive.
 		}
 		if !noWait {
 			if err := tasks.FollowRewind(ctx, a, &rewind); err != nil {
-				return exit.Failedf(api.OutcomeUnknown, "stopped watching, but the rewind continues: see `zeroctl backup rewind %s --status`: %v", group, err)
+				return exit.Failedf(api.OutcomeUnknown, "stopped watching, but the in-place PITR continues: see `zeroctl backup rewind %s --status`: %v", group, err)
 			}
 		}
 		return showRewind(a, rewind, abort != "")
@@ -176,7 +177,7 @@ func planRewind(ctx context.Context, a *app.App, request api.RewindStartRequest,
 		}
 		t.Line("")
 		if !yes {
-			t.Line("Nothing was changed. Repeat the command with --yes to rewind.")
+			t.Line("Nothing was changed. Repeat the command with --yes to restore in place.")
 		}
 	}})
 }
@@ -204,7 +205,7 @@ func showRewind(a *app.App, r api.Rewind, aborted bool) error {
 		if r.WritesOpen {
 			writes = "open"
 		}
-		fields := []string{"rewind", r.ID, "host group", r.HostGroup, "datasource", r.Address, "started", text.Clock(time.UnixMilli(r.StartedMS)) + " by " + r.By,
+		fields := []string{"in-place PITR", r.ID, "host group", r.HostGroup, "server", r.Address, "started", text.Clock(time.UnixMilli(r.StartedMS)) + " by " + r.By,
 			"state", state, "writes", writes, "reason", r.Error}
 		if r.Committed {
 			fields = append(fields, "position", r.Position, "old timeline", "ends at "+cmp.Or(r.Abandoned, "an unknown position"), "old data", r.OldData,
@@ -216,7 +217,7 @@ func showRewind(a *app.App, r api.Rewind, aborted bool) error {
 		}
 	}}
 	if !r.Open && !r.Committed && !aborted {
-		v.Err = exit.Failedf(api.Common, "the rewind of %s was undone: %s", r.HostGroup, r.Error)
+		v.Err = exit.Failedf(api.Common, "the in-place PITR of %s was undone: %s", r.HostGroup, r.Error)
 	}
 	return a.Printer.Answer(v)
 }

@@ -229,7 +229,7 @@ func surveyText(t *text.Writer, s restore.Survey) {
 	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, view.Size(uint64(s.Stored))),
 		"primary", primary, "lost timelines", strings.Join(s.Branches, " ")}
 	for _, a := range s.Abandoned {
-		fields = append(fields, "abandoned", fmt.Sprintf("after %s, by the rewind of %s: restore or rewind with --as-of %[2]s, or with --to-gtid %s",
+		fields = append(fields, "abandoned", fmt.Sprintf("after %s, by the in-place PITR of %s: restore, also in place, with --as-of %[2]s, or with --to-gtid %s",
 			a.After, targetTime(a.Time), a.End))
 	}
 	for _, b := range s.Breaks {

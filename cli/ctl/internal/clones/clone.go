@@ -35,8 +35,8 @@ continues if the command is interrupted. MySQL deletes the old data when the cop
 unless its agent has --clone-beside and room for both.
 
 Without room for both, --delete-first deletes what earlier clones have kept, and then the
-server's data. The keepers repeat such a clone until it succeeds. From edition 2 the flag
-is needed only if no two other servers have all the server's writes.
+server's data. The keepers repeat such a clone until it succeeds. From defaults version 2,
+the flag is needed only if no two other servers have all the server's writes.
 
 The keepers never replace a primary or the last copy of a received write, even with
 --force. They also refuse during a switch, and while the primary is down.`,

@@ -15,7 +15,7 @@ import (
 type consents []string
 
 func allowFlag(cmd *cobra.Command, allow *consents) {
-	cmd.Flags().Var(allow, "allow", "consent to an edition's defaults of these kinds: "+strings.Join(conf.Consents(), ", "))
+	cmd.Flags().Var(allow, "allow", "consent to new defaults of these kinds: "+strings.Join(conf.Consents(), ", "))
 }
 
 func (c *consents) String() string { return strings.Join(*c, ",") }

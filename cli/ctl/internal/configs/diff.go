@@ -76,7 +76,7 @@ func configDiff(ctx context.Context, a *app.App, cluster, from, to string) error
 				return
 			}
 			diffText(t, diff, from, to)
-			changesText(t, "CHANGES THROUGH THE EDITION", changes, edition)
+			changesText(t, "CHANGES FROM THE DEFAULTS VERSION", changes, edition)
 		},
 	})
 }

@@ -156,7 +156,7 @@ func (d *draft) review(ctx context.Context, next *conf.Config, request *api.Conf
 	t := text.NewWriter(d.app.Streams.Err, d.app.Streams.Color(d.app.Streams.ErrTTY))
 	diffText(t, conf.Diff([]byte(d.base.Content), []byte(request.Content)), d.base.ConfigID, "your edit")
 	changes, _ := conf.EditionEffects(was, next)
-	changesText(t, "CHANGES THROUGH THE EDITION", changes, next.Edition)
+	changesText(t, "CHANGES FROM THE DEFAULTS VERSION", changes, next.Edition)
 	for _, w := range next.Warnings {
 		t.Line("warning: %s", w)
 	}

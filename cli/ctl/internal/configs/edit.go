@@ -169,7 +169,7 @@ func ServerCommand(a *app.App) *cobra.Command {
 		},
 	}, &e.Flags)
 	e.GroupFlag(add, &hostGroup)
-	add.Flags().BoolVar(&observer, "observer", false, "the server does not acknowledge, and only a person promotes it")
+	add.Flags().BoolVar(&observer, "observer", false, "add it as a read replica, which never acknowledges and which no automatic failover promotes")
 	remove := ClusterFlag(&cobra.Command{
 		Use: "remove SERVER", Short: "Remove a replica from its host group", Args: command.OneName,
 		Long: `Removes the server from every list of the configuration, and leaves its data alone. Switch

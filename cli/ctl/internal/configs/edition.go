@@ -25,11 +25,11 @@ func editionCommand(a *app.App) *cobra.Command {
 	var raise bool
 	var allow consents
 	cmd := ClusterFlag(&cobra.Command{
-		Use: "edition", Short: "Show what the newest edition's defaults would change, or raise the edition", Args: cobra.NoArgs,
-		Long: `Shows the edition of the live configuration, what the newest edition would change in it, and
-what its explicit keys keep. --raise publishes the same text with the newest edition, and
-asks first on a terminal. The keepers refuse that until every keeper, proxy and agent knows
-the edition. A change that admits accounts or deletes data also needs --allow.`,
+		Use: "edition", Short: "Show what the newest defaults version would change, or raise it", Args: cobra.NoArgs,
+		Long: `Shows the live configuration's defaults version (its key "edition"), what the newest one
+would change, and what its explicit keys keep. --raise publishes the same text with the newest
+defaults version, and asks first on a terminal. The keepers refuse that until every keeper,
+proxy and agent knows it. A change that admits accounts or deletes data also needs --allow.`,
 		Example: "  zeroctl config edition\n  zeroctl config edition --raise --allow delete-data,admit-accounts",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !raise && len(allow) > 0 {
@@ -45,7 +45,7 @@ the edition. A change that admits accounts or deletes data also needs --allow.`,
 			return a.Printer.Answer(printer.Output{JSON: plan, Text: plan.preview})
 		},
 	}, &e.Flags)
-	cmd.Flags().BoolVar(&raise, "raise", false, "publish the configuration with the newest edition")
+	cmd.Flags().BoolVar(&raise, "raise", false, "publish the configuration with the newest defaults version")
 	cmd.Flags().BoolVar(&e.Yes, "yes", false, "raise without asking; this does not replace --allow")
 	allowFlag(cmd, &allow)
 	return cmd
@@ -103,7 +103,7 @@ func (p *editionPlan) raise(ctx context.Context, e *Editor, allow consents) erro
 	}
 	p.ConfigID, p.Edition, p.Raised = pushed.ConfigID, p.Newest, true
 	return a.Printer.Answer(printer.Output{JSON: p, Text: func(t *text.Writer) {
-		t.Line("Cluster %s has edition %d now, in version %s. `zeroctl config rollback` takes that back.", p.Cluster, p.Edition, p.ConfigID)
+		t.Line("Cluster %s has defaults version %d now, in configuration version %s. `zeroctl config rollback` takes that back.", p.Cluster, p.Edition, p.ConfigID)
 		if !asks {
 			p.effects(t)
 		}
@@ -112,7 +112,7 @@ func (p *editionPlan) raise(ctx context.Context, e *Editor, allow consents) erro
 
 func (p *editionPlan) confirm(ctx context.Context, a *app.App) error {
 	t := text.NewWriter(a.Streams.Err, a.Streams.Color(a.Streams.ErrTTY))
-	t.Line("Cluster %s has edition %d.", p.Cluster, p.Edition)
+	t.Line("Cluster %s has defaults version %d.", p.Cluster, p.Edition)
 	p.effects(t)
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("write the question: %w", err)
@@ -122,11 +122,11 @@ func (p *editionPlan) confirm(ctx context.Context, a *app.App) error {
 
 func (p *editionPlan) preview(t *text.Writer) {
 	if p.Edition == p.Newest {
-		t.Line("Cluster %s has edition %d, the newest that this zeroctl knows.", p.Cluster, p.Edition)
+		t.Line("Cluster %s has defaults version %d, the newest that this zeroctl knows.", p.Cluster, p.Edition)
 		p.effects(t)
 		return
 	}
-	t.Line("Cluster %s has edition %d. The newest is %d.", p.Cluster, p.Edition, p.Newest)
+	t.Line("Cluster %s has defaults version %d. The newest is %d.", p.Cluster, p.Edition, p.Newest)
 	if len(p.Changes) == 0 {
 		t.Line("It would change no behaviour of this configuration.")
 	}
@@ -141,11 +141,11 @@ func (p *editionPlan) preview(t *text.Writer) {
 	if len(p.Changes) > 0 {
 		t.Line("To keep a value, first write its key into the configuration.")
 	}
-	t.Line("To raise the edition, run `%s`.", command)
+	t.Line("To raise the defaults version, run `%s`.", command)
 }
 
 func (p *editionPlan) effects(t *text.Writer) {
-	changesText(t, fmt.Sprint("CHANGES WITH EDITION ", p.Newest), p.Changes, p.Newest)
+	changesText(t, fmt.Sprint("CHANGES WITH DEFAULTS VERSION ", p.Newest), p.Changes, p.Newest)
 	if len(p.Kept) > 0 {
 		t.Title("KEPT BY EXPLICIT KEYS")
 	}
@@ -193,5 +193,5 @@ func explainOldLeader(ctx context.Context, a *app.App, edition int, refusal erro
 	if len(older) == 0 {
 		return refusal
 	}
-	return api.Errorf(api.UpgradeFirst, "every keeper, proxy and agent must know edition %d: %s. The leader answered: %v", edition, strings.Join(older, "; "), refusal)
+	return api.Errorf(api.UpgradeFirst, "every keeper, proxy and agent must know defaults version %d: %s. The leader answered: %v", edition, strings.Join(older, "; "), refusal)
 }

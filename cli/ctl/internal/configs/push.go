@@ -44,12 +44,12 @@ a primary: use "zeroctl switchover".
 
 The file replaces the cluster's whole configuration. The command names every host group,
 server and user that the file lacks, and every password that it replaces, as a file from
-before "zeroctl user password" does. It also names what a lower or missing edition changes.
-If the standard input is a terminal, it asks first.
+before "zeroctl user password" does. It also names what a lower or missing defaults version
+changes. If the standard input is a terminal, it asks first.
 
 The command also names the later versions that an old file would undo. Without a terminal it
-warns. From edition 2 on, it then refuses to undo the change of a command such as "zeroctl user
-password", unless --yes or --expect is given.`,
+warns. From defaults version 2 on, it then refuses to undo the change of a command such as
+"zeroctl user password", unless --yes or --expect is given.`,
 		Example: `  zeroctl config push zero.yaml --comment "two more replicas"
   zeroctl config show | sed s/1024/2048/ | zeroctl config push - --edit --expect 1.0.3`,
 		RunE: func(cmd *cobra.Command, args []string) error { return push(cmd.Context(), a, args[0], f) },

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -70,7 +71,7 @@ func Agent(status string) text.Cell {
 func Replica(d api.GroupMember) text.Cell {
 	switch {
 	case d.Replica == "" && d.Apart != "":
-		return text.Cell{Text: "no: " + d.Apart, Style: text.Plain}
+		return text.Cell{Text: "no: " + view.Apart(d.Apart), Style: text.Plain}
 	case d.Replica == "" || d.Replica == api.ReplicaMember:
 		return text.Cell{Text: d.Replica, Style: text.Plain}
 	}

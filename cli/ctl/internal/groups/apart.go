@@ -20,7 +20,7 @@ func handsOffCommand(a *app.App) *cobra.Command {
 	var why string
 	var length time.Duration
 	cmd := &cobra.Command{
-		Use: "hands-off GROUP SERVER on|off [--reason TEXT] [--for DURATION]", Short: "Start or end a replica's server maintenance",
+		Use: "hands-off GROUP SERVER on|off [--reason TEXT] [--for DURATION]", Short: "Start or end a replica's maintenance mode",
 		Args: cobra.ExactArgs(3),
 		Long: `With "on", the replica stops acknowledging and leaves the semi-sync set. Once the command has
 returned, zero neither starts nor repoints its replication, and does not clone or promote it.
@@ -46,15 +46,15 @@ After --for, or with "off", the server replicates from the current primary again
 			}
 			switch {
 			case !on:
-				return a.Printer.Done("replica", args[1], "has left server maintenance")
+				return a.Printer.Done("replica", args[1], "has left maintenance mode")
 			case length > 0:
-				return a.Printer.Done("replica", args[1], "is in server maintenance for "+length.String())
+				return a.Printer.Done("replica", args[1], "is in maintenance mode for "+length.String())
 			}
-			return a.Printer.Done("replica", args[1], "is in server maintenance until that is turned off")
+			return a.Printer.Done("replica", args[1], "is in maintenance mode until that is turned off")
 		},
 	}
 	cmd.Flags().StringVar(&why, "reason", "", "reason, shown to other operators; required with on")
-	cmd.Flags().DurationVar(&length, "for", 0, "length of the maintenance (default: until turned off)")
+	cmd.Flags().DurationVar(&length, "for", 0, "how long maintenance mode lasts (default: until turned off)")
 	complete.GroupAndServer(a, cmd)
 	return cmd
 }

@@ -27,7 +27,7 @@ func groupDetailText(t *text.Writer, g *api.Group) {
 	} else if len(d.Vetoes) > 0 {
 		byItself = "yes, unless a hook vetoes it: " + strings.Join(d.Vetoes, ", ")
 	}
-	t.Fields("automatic failover", byItself, "brake", describe.Hold(g.Brake), "maintenance", describe.Hold(g.Maintenance), "cooldown left", cooldownText(g.CooldownLeftMS))
+	t.Fields("automatic failover", byItself, "paused for the cluster", describe.Hold(g.Brake), "paused for the group", describe.Hold(g.Maintenance), "cooldown left", cooldownText(g.CooldownLeftMS))
 	for _, one := range []struct {
 		title string
 		s     *api.Switch
@@ -67,7 +67,7 @@ func RefusesFailover(g *api.Group) []string {
 	say(!g.Detail.Settings.AutoFailover, "auto_failover is false")
 	say(g.Frozen != "", "it is frozen, "+g.Frozen)
 	say(g.Brake != nil, "automatic failover is paused, "+describe.Hold(g.Brake))
-	say(g.Maintenance != nil, "it is in maintenance, "+describe.Hold(g.Maintenance))
+	say(g.Maintenance != nil, "automatic failover of the group is paused, "+describe.Hold(g.Maintenance))
 	switch a := g.AckPending; {
 	case a == nil:
 	case !a.LimitedUntil.IsZero():

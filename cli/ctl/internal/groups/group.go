@@ -65,7 +65,7 @@ func groupTable(t *text.Writer, groups []api.Group) {
 			describe.Behind(g.LagMS), describe.Behind(g.ArchiveAgeMS), g.OpenSwitch, g.LastSwitch,
 		})
 	}
-	t.Table([]string{"NAME", "CLUSTER", "INDEX", "PRIMARY", "DATASOURCES", "GENERATION", "LAG", "ARCHIVE", "OPEN SWITCH", "LAST SWITCH"}, rows)
+	t.Table([]string{"NAME", "CLUSTER", "INDEX", "PRIMARY", "SERVERS", "GENERATION", "LAG", "ARCHIVE", "OPEN SWITCH", "LAST SWITCH"}, rows)
 }
 
 // groupText shows groups with everything that is known.
@@ -80,7 +80,7 @@ func groupText(t *text.Writer, groups []api.Group) {
 		}
 		t.Fields("group", g.Name, "cluster", g.Cluster, "flavor", g.Flavor, "site", view.SiteLine(g.Site),
 			primary, fmt.Sprintf("%d, %s", g.Writable, g.Primary),
-			"stamp", fmt.Sprintf("%s (epoch.generation.step), last committed generation %d", g.Stamp, g.Committed),
+			"fencing token", fmt.Sprintf("%s (epoch.generation.step), last committed generation %d", g.Stamp, g.Committed),
 			"open switch", g.OpenSwitch, "last switch", g.LastSwitch, "policy", g.Policy, "failsafe", failsafeText(g), "hung after", hungAfter(g))
 		frozenText(t, g)
 		recordText(t, g)
@@ -104,7 +104,7 @@ func datasourceTable(t *text.Writer, g api.Group) {
 	if g.Detail != nil {
 		agentOf = lookup.AgentsByAddress(g.Detail.Agents)
 	}
-	head := []string{"GROUP", "INDEX", "NAME", "ADDRESS", "ROLE", "ACCESS", "LAG", "RECORDED", "AGENT", "SERVER ID", "ALARM"}
+	head := []string{"GROUP", "INDEX", "NAME", "ADDRESS", "ROLE", "ACCESS", "LAG", "SEMI-SYNC", "AGENT", "SERVER ID", "ALARM"}
 	t.Table(head, lists.Map(g.Datasources, func(d api.GroupMember) []any {
 		return []any{
 			g.Name, d.Index, agentOf[d.Address].ID, d.Address, describe.Role(d, d.Index == g.Writable), describe.Access(d.Role, d.ReadOnly),

@@ -27,9 +27,9 @@ func maintenanceCommand(a *app.App) *cobra.Command {
 	var length time.Duration
 	cmd := &cobra.Command{
 		Use: "maintenance NAME on|off [--reason TEXT] [--for DURATION]", Short: "Pause automatic failover of a host group", Args: cobra.ExactArgs(2),
-		Long: `During maintenance the keepers start no automatic failover of the group and refuse the
+		Long: `With "on", the keepers start no automatic failover of the group and refuse the
 proxies' switch requests. An operator can still switch; the switch record then notes the
-maintenance. Maintenance ends after --for, or with "off".`,
+pause. The pause ends after --for, or with "off".`,
 		Example: "  zeroctl group maintenance orders on --reason \"new disks in db1\" --for 2h\n  zeroctl group maintenance orders off",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			on, err := onOff(args[1])
@@ -45,18 +45,18 @@ maintenance. Maintenance ends after --for, or with "off".`,
 			if err := a.Conn.Write(cmd.Context(), 0, api.GroupMaintenance, request, nil); err != nil {
 				return err
 			}
-			said := "is in maintenance until it is taken off"
+			said := "has automatic failover paused until the pause is turned off"
 			if length > 0 {
-				said = "is in maintenance for " + length.String()
+				said = "has automatic failover paused for " + length.String()
 			}
 			if !on {
-				said = "is not in maintenance any more"
+				said = "no longer has automatic failover paused"
 			}
 			return a.Printer.Done("group", args[0], said)
 		},
 	}
 	cmd.Flags().StringVar(&why, "reason", "", "reason, shown to other operators; required with on")
-	cmd.Flags().DurationVar(&length, "for", 0, "length of the maintenance (default: until turned off)")
+	cmd.Flags().DurationVar(&length, "for", 0, "length of the pause (default: until turned off)")
 	complete.Arg(a, cmd, lookup.GroupNames)
 	return cmd
 }
@@ -82,9 +82,9 @@ and exits with 5.`,
 				return err
 			}
 			if on {
-				return a.Printer.Done("brake", "on:", "nothing is switched by itself")
+				return a.Printer.Done("brake", "on:", "automatic failover is paused")
 			}
-			return a.Printer.Done("brake", "off:", "host groups are switched by their rules again")
+			return a.Printer.Done("brake", "off:", "automatic failover follows each host group's rules again")
 		},
 	}
 	cmd.Flags().StringVar(&why, "reason", "", "reason, shown to other operators; required with on")

@@ -31,7 +31,7 @@ func restartCommand(a *app.App) *cobra.Command {
 		Use: "restart GROUP", Short: "Restart a host group's servers in turn", Args: command.OneName,
 		Long: `Restarts each replica, and waits until it has rejoined and caught up. A switchover then
 moves the primary, and the old primary restarts last. Each agent needs --clone-start-command.
-A server that is in server maintenance is skipped.
+A server that is in maintenance mode is skipped.
 
 The keepers check the group before each server, and stop at the first failure. They go on if
 this command ends, and a second run meanwhile follows the same restart. --cancel stops it.
@@ -100,7 +100,7 @@ func (r *rollingRestart) check(ctx context.Context, plan api.RestartPlanAnswer) 
 	for _, s := range plan.Servers {
 		switch {
 		case s.HandsOff:
-			r.skip(s.Address, "it is in server maintenance")
+			r.skip(s.Address, "it is in maintenance mode")
 			continue
 		case r.resumed && time.Duration(s.UptimeS)*time.Second <= r.app.Now().Sub(r.since):
 			r.skip(s.Address, "it has started since "+r.since.UTC().Format(time.RFC3339))

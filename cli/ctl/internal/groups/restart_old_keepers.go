@@ -21,7 +21,7 @@ func (r *rollingRestart) driveHere(ctx context.Context) error {
 		case s.Address == "":
 			r.skip(address, "it has left the host group")
 		case s.HandsOff:
-			r.skip(address, "it is in server maintenance")
+			r.skip(address, "it is in maintenance mode")
 		case s.Primary && len(r.Left) > 1: // somebody else has switched
 			r.Left = append(r.Left, address)
 		case s.Primary && r.Switch != "":

@@ -17,7 +17,7 @@ func writeAloneCommand(a *app.App) *cobra.Command {
 	var why string
 	var length time.Duration
 	cmd := &cobra.Command{
-		Use: "write-alone NAME --for DURATION", Short: "Let a group write without replicas for a time", Args: cobra.ExactArgs(1),
+		Use: "write-alone NAME --for DURATION", Short: "Allow asynchronous fallback for a time: writes go on without replicas", Args: cobra.ExactArgs(1),
 		Long: `During that time the primary goes on whenever no replica acknowledges. Those writes have
 one copy, and are lost if its disk is lost. No replica is promoted until one has caught up.
 Afterwards commits wait for a replica again. Repeat the command to change the end.`,

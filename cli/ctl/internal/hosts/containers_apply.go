@@ -79,7 +79,7 @@ in --dir, unless you give --identity.`,
 	f.BoolVar(&p.replay, "replay", true, "turn replay on for the user; false leaves it as it is")
 	writeAloneFlag(cmd, &p.group.WriteAlone)
 	choiceFlag(cmd, &p.group.Encrypt, "encrypt", "use TLS between the proxies and the servers, as a new group does; =false turns that off")
-	f.BoolVar(&p.group.Restored, "restored", false, "the first server starts from a backup, so a new group gets its settings and the newest edition")
+	f.BoolVar(&p.group.Restored, "restored", false, "the first server starts from a backup, so a new group gets its settings and the newest defaults version")
 	f.BoolVar(&p.onlyShrink, "only-shrink", false, "only remove servers")
 	f.DurationVar(&p.limit, "wait", 10*time.Minute, "how long to wait for the fleet")
 	return cmd

@@ -40,7 +40,7 @@ func Commands(a *app.App) []*cobra.Command {
 func (c *hostCommand) setup() *cobra.Command {
 	var arm bool
 	cmd := c.planned(&cobra.Command{
-		Use: "setup", Short: "Found a fleet on this host, and print the line for the next hosts", Args: cobra.NoArgs,
+		Use: "setup", Short: "Create a cluster on this host, and print the line for the next hosts", Args: cobra.NoArgs,
 		Long: `Run it as root on the primary's host. It finds the server, writes all settings, generates
 the passwords and starts the daemons. A second run does only what is left.
 
@@ -48,8 +48,8 @@ A server with data is adopted: it keeps its clients, and is not restarted. When 
 hosts have joined and the applications use the proxies, --arm compares the rows and turns
 automatic failover on.
 
-Each run begins with a survey of the host, the server, its accounts and its tables. --dry-run
-without --group is that survey alone, also on a replica's host.`,
+Each run begins with a preflight check of the host, the server, its accounts and its tables.
+--dry-run without --group runs only that check, also on a replica's host.`,
 		Example: "  zeroctl setup --dry-run\n  zeroctl setup --group orders\n  zeroctl setup --arm",
 	}, func(ctx context.Context, s setup.Session, _ []string) (setup.Result, error) {
 		if c.options.Hosts < 0 || c.options.Hosts > maxInvited {
@@ -77,7 +77,7 @@ without --group is that survey alone, also on a replica's host.`,
 	f.BoolVar(&arm, "arm", false, "end an adoption: the applications use the proxies, so start the primary's agent and automatic failover")
 	f.BoolVar(&c.options.AcceptUncompared, "accept-uncompared", false, "with --arm: go on although some tables cannot be compared")
 	writeAloneFlag(cmd, &c.options.WriteAlone)
-	f.StringVar(&c.options.ServiceAddress, "service-address", "", "a free `IP` address for the applications, which one ready proxy holds; also later, on any host; none removes it")
+	f.StringVar(&c.options.ServiceAddress, "service-address", "", "the virtual IP (VIP): a free `IP` address for the applications, which one ready proxy holds; also later, on any host; none removes it")
 	choiceFlag(cmd, &c.options.ClientAddress, "client-address", "on MariaDB: the servers see each client's address, and believe the database hosts about it; =false turns that off")
 	f.IntVar(&c.options.Hosts, "hosts", 2, "how many hosts the printed line admits")
 	f.StringVar(&c.options.Snapshot, "snapshot", "", "rebuild a lost site from this `file` of its keepers; the server must have the restored data")
@@ -196,7 +196,7 @@ func (c *hostCommand) hostFlags(cmd *cobra.Command) {
 }
 
 func writeAloneFlag(cmd *cobra.Command, choice **bool) {
-	choiceFlag(cmd, choice, "write-alone", "for two servers: the survivor goes on writing, with one copy of those writes; =false turns that off")
+	choiceFlag(cmd, choice, "write-alone", "asynchronous fallback, for two servers: the survivor goes on writing, with one copy of those writes; =false turns that off")
 }
 
 // choiceFlag leaves the choice nil unless the flag is given.

@@ -71,7 +71,7 @@ for keepers, proxies and agents. It needs no keeper, and overwrites nothing.`,
 			err = createAll(secretFile{identity, files.Operator}, secretFile{identity + connection.UnusedSuffix, []byte(unusedMark)},
 				secretFile{f.Keeper, files.Keeper}, secretFile{f.Proxy, files.Proxy}, secretFile{f.Agent, files.Agent})
 			if errors.Is(err, fs.ErrExist) {
-				return exit.BadInputf(`%w, so nothing was made: a fleet is founded once, and later hosts use "zeroctl trust token"; `+
+				return exit.BadInputf(`%w, so nothing was made: a fleet is created only once, and later hosts use "zeroctl trust token"; `+
 					"for another fleet, give --identity and --dir", err)
 			} else if err != nil {
 				return exit.BadInputf("nothing was made: %w", err)

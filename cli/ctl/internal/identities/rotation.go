@@ -248,7 +248,7 @@ func renewIdentity(ctx context.Context, a *app.App, current func(trusted []strin
 			trusted = append(trusted, trust.Hash(der))
 		}
 		if err == nil && current != nil && !current(trusted) {
-			err = api.Errorf(api.NotReady, "the leader's roster is not up to date yet")
+			err = api.Errorf(api.NotReady, "the leader's certificate list is not up to date yet")
 		}
 		if err == nil {
 			id, _ := holder.Identity()

@@ -72,7 +72,7 @@ func (s *trustStatus) text(t *text.Writer) {
 		"identities", fmt.Sprintf("%d enrolled, %d revoked", enrolled, len(s.Identities)-enrolled))
 	if len(s.Keepers) > 0 {
 		t.Title("KEEPERS")
-		t.Table([]string{"NAME", "CERTIFICATE", "CA", "CA KEY", "ROSTER", "ERROR"}, lists.Map(s.Keepers, func(k api.KeeperTrust) []any {
+		t.Table([]string{"NAME", "CERTIFICATE", "CA", "CA KEY", "CERTIFICATE LIST", "ERROR"}, lists.Map(s.Keepers, func(k api.KeeperTrust) []any {
 			if k.Error != "" {
 				return []any{k.Name, "unknown", "", "unknown", "", text.Cell{Text: k.Error, Style: text.Bad}}
 			}

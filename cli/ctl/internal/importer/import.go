@@ -191,7 +191,7 @@ func importYAML(f importFlags, found *Topology, now time.Time) string {
 		fmt.Fprintf(&b, "      %s- %q%s\n", mark, r.Address, comment(r.Version))
 	}
 	if observers := observersOf(found.Replicas); len(observers) > 0 {
-		b.WriteString("    # These have a " + found.Primary.delayOption() + ". An observer keeps it, and is never promoted.\n    observers:\n")
+		b.WriteString("    # These have a " + found.Primary.delayOption() + ". A read replica keeps it, and is never promoted.\n    observers:\n")
 		for _, address := range observers {
 			fmt.Fprintf(&b, "      - %q\n", address)
 		}
@@ -223,7 +223,7 @@ func (s Server) delayOption() string {
 
 // delayFindings says what becomes of each delayed replica.
 func delayFindings(replicas []Server) (list []Finding) {
-	problem, detail := false, "the configuration makes it an observer, which keeps its delay and is never promoted"
+	problem, detail := false, "the configuration makes it a read replica, which keeps its delay and is never promoted"
 	if len(observersOf(replicas)) == 0 {
 		problem, detail = true, "no switchover goes to a delayed replica, and there is no other: lift the delay, or add a replica"
 	}

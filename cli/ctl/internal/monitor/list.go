@@ -98,7 +98,7 @@ func lastErrorCell(c api.MonitorContact) text.Cell {
 
 var monitorHosts = monitorList[api.MonitorHostView]{
 	api.MonitorKindHost, "hosts", func(l api.MonitorListAnswer) []api.MonitorHostView { return l.Hosts },
-	"NAME PROXY ADDRESS ALLOW DATASOURCE ITEMS STATE",
+	"NAME PROXY ADDRESS ALLOW SERVER ITEMS STATE",
 	func(h api.MonitorHostView) []any {
 		return []any{h.Name, h.Proxy, h.Address, strings.Join(h.Allow, ","), h.Datasource, h.Items, availabilityCell(h)}
 	},

@@ -46,7 +46,7 @@ func topCommand(a *app.App) *cobra.Command {
 	var f topFlags
 	cmd := &cobra.Command{
 		Use: "top", Short: "Show the statements that take the most time", Args: cobra.NoArgs,
-		Long: `Shows statements without their literals, summed over the proxies. The figures count from
+		Long: `Shows statements without their literals, summed over the proxies. The metrics count from
 each proxy's start, or with --for during that time. If a proxy does not answer, the command
 names it and exits with 5.`,
 		Example: "  zeroctl proxy top --for 10s\n  zeroctl proxy top --group orders --sort errors --full",

@@ -40,8 +40,8 @@ func addCommand(e *configs.Editor) *cobra.Command {
 	p := &addition{Editor: e}
 	cmd := &cobra.Command{
 		Use: "add KIND [ADDRESS]", Short: "Test a receiver, and add it", Args: p.checkArguments, ValidArgs: slices.Sorted(maps.Keys(gets)),
-		Long: `KIND is mail, slack, webhook, pagerduty or ping. ADDRESS is a mail address, a URL, or
-PagerDuty's integration key. To keep it out of the shell's history, give --file, or - for the
+		Long: `KIND is mail (for email), slack, webhook, pagerduty or ping. ADDRESS is an email address, a URL,
+or PagerDuty's integration key. To keep it out of the shell's history, give --file, or - for the
 standard input. The keepers store it as a secret, once the receiver has taken a test.
 
 The kind slack also suits a Teams workflow, and Discord with /slack after its URL.`,
@@ -62,18 +62,20 @@ The kind slack also suits a Teams workflow, and Discord with /slack after its UR
 	f.StringVar(&p.caFile, "ca", "", "PEM `file` with the receiver's CA (default: the system's CAs)")
 	f.StringVar(&r.Proxy, "proxy", "", "`URL` of an HTTP proxy (default: the keepers' HTTPS_PROXY)")
 	f.StringVar(&r.Server, "endpoint", "", "`URL` of PagerDuty's Events API v2, as for its EU region")
-	f.StringVar(&r.Server, "smtp", "", "the mail server, as `host:port`")
+	f.StringVar(&r.Server, "smtp", "", "the SMTP server, as `host:port`")
 	f.StringVar(&r.TLS, "smtp-tls", "", "starttls, tls or none (default: starttls, or tls on port 465)")
-	f.StringVar(&r.User, "smtp-user", "", "user name at the mail server")
+	f.StringVar(&r.User, "smtp-user", "", "user name at the SMTP server")
 	f.StringVar(&p.passwordRef, "smtp-password-ref", "", "its password, as ${file:/path} or ${env:NAME}")
-	f.StringVar(&r.From, "from", "", "the sender's mail `address` (default: ADDRESS)")
+	f.StringVar(&r.From, "from", "", "the sender's email `address` (default: ADDRESS)")
 	return cmd
 }
 
 func (p *addition) checkArguments(cmd *cobra.Command, args []string) error {
 	switch {
-	case len(args) == 0 || gets[args[0]] == "":
-		return exit.Usagef("KIND is missing: mail, slack, webhook, pagerduty or ping")
+	case len(args) > 0 && args[0] == "email":
+		return exit.Usagef("the kind for email is `mail`: use `zeroctl notify add mail`")
+	case len(args) == 0 || gets[args[0]] == "": // the argument may be a secret address, so the error does not quote it
+		return exit.Usagef("KIND is missing or unknown: want mail, slack, webhook, pagerduty or ping")
 	case len(args) > 2 || (len(args) == 2) == (p.file != ""):
 		return exit.Usagef("give one ADDRESS, or - for the standard input, or --file")
 	}
@@ -88,7 +90,7 @@ func (p *addition) checkArguments(cmd *cobra.Command, args []string) error {
 		}
 	}
 	if mail && p.receiver.Server == "" {
-		return exit.Usagef("--smtp is missing: the keepers hand mail to a mail server, such as localhost:25")
+		return exit.Usagef("--smtp is missing: the keepers send email through an SMTP server, such as localhost:25")
 	}
 	return nil
 }

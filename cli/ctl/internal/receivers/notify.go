@@ -61,7 +61,7 @@ fails, the command exits with 5.`,
 	for _, cmd := range all {
 		configs.ClusterFlag(cmd, &e.Flags)
 	}
-	return command.Parent("notify", "Send messages about incidents by mail, to a chat or to a pager", all...)
+	return command.Parent("notify", "Send messages about incidents by email, to a chat or to a pager", all...)
 }
 
 // configured returns the receivers with these names, or all.

@@ -43,6 +43,6 @@ func Command(a *app.App) *cobra.Command {
 			"Restarts a replica, or a primary that has stayed read-only since its start, under a new\nserver_uuid. Its agent needs --clone-start-command."),
 		kind(api.RepairTLS, "Forget the TLS settings that a server last replicated with",
 			"A primary's agent remembers how its server last replicated, and uses TLS again after a\nswitchover. Run this once the replicas have stopped using TLS."),
-		kind(api.RepairOldData, "Delete the data that clones and rewinds have replaced",
-			"Deletes the data that clones and rewinds have replaced on the host of SERVER. This cannot\nbe undone. The server must run, and no clone or rewind may."))
+		kind(api.RepairOldData, "Delete the data that clones and in-place PITRs have replaced",
+			"Deletes the data that clones and in-place PITRs have replaced on the host of SERVER. This\ncannot be undone. The server must be running, and no clone or in-place PITR may be."))
 }

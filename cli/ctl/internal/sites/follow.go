@@ -37,8 +37,8 @@ read-only, and replicates from there. The source is another fleet, with the line
 
 Without a source, a frozen site becomes the standby, and a standby that cannot follow gets
 a new copy; new --keepers-at or --proxies-at then change only this site's addresses.
-The command first surveys the source, and lists all obstacles. The group then gets the
-source's settings, and another fleet's users their keys, also on a sound standby.
+The command first runs a preflight check of the source, and lists all obstacles. It then
+copies the source's settings, and from another fleet each user's options, also to a sound standby.
 The work continues if the command is interrupted; repeat it to finish.`,
 		Example: `  zeroctl site follow orders old-db:3306 --user mover --password-file mover.txt
   zeroctl site follow orders`,
@@ -55,7 +55,7 @@ The work continues if the command is interrupted; repeat it to finish.`,
 	f.StringVar(&outside.user, "user", "", "account at a server outside zero")
 	f.StringVar(&outside.passwordFile, "password-file", "", "`file` with the password of --user; - is the standard input")
 	f.StringVar(&outside.caFile, "ca", "", "`file` with the CAs that must sign that server's certificate (PEM; default: TLS without that check)")
-	f.BoolVar(&r.dryRun, "dry-run", false, "survey the source, show the plan, and change nothing")
+	f.BoolVar(&r.dryRun, "dry-run", false, "run the preflight check of the source, show the plan, and change nothing")
 	r.reachedFlags(cmd)
 	return hangup.OutliveWaiting(r.a, cmd)
 }

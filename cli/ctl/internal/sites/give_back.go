@@ -17,7 +17,7 @@ import (
 func (r *run) returnCommand() *cobra.Command {
 	var limit time.Duration
 	cmd := r.asking(r.command(&cobra.Command{
-		Use: "return GROUP", Short: "Give the writes back to the server that the group has moved in from", Args: command.OneName,
+		Use: "return GROUP", Short: "Give the writes back to the server that the group has migrated from", Args: command.OneName,
 		Long: `That server must be read-only, and replicate from this group through a proxy. The group stops
 its writes and its scheduled events, and the command ends when that server has every write.
 You then open it, and the group becomes its standby again.`,

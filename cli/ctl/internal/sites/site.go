@@ -35,7 +35,7 @@ type run struct {
 // Command is "zeroctl site".
 func Command(a *app.App) *cobra.Command {
 	r := &run{a: a}
-	return command.Parent("site", "A second site, and moving in from another server",
+	return command.Parent("site", "A second site, and migration from another server",
 		r.inviteCommand(), r.followCommand(), r.promoteCommand(), r.returnCommand(), r.showCommand(), r.forgetCommand())
 }
 

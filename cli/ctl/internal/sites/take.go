@@ -40,10 +40,10 @@ func (r *run) take(ctx context.Context, plan site.Plan) error {
 		return nil
 	}
 	e := r.editor()
-	comment, edit := "site: take over the source's settings and users' keys of "+r.group.Name, confedit.Follow(r.group.Name, plan)
+	comment, edit := "site: take over the source's settings and users' options of "+r.group.Name, confedit.Follow(r.group.Name, plan)
 	if len(plan.Settings) == 0 {
 		if _, err := e.Apply(ctx, comment, edit); err != nil {
-			return fmt.Errorf("give the users their keys of the main site, which `zeroctl config edit` can do too: %w", err)
+			return fmt.Errorf("copy each user's options from the main site, which `zeroctl config edit` can do too: %w", err)
 		}
 		return nil
 	}

@@ -148,7 +148,7 @@ func serverTable(t *text.Writer, cluster *api.ClusterViewAnswer) {
 			})
 		}
 	}
-	t.Table([]string{"GROUP", "INDEX", "NAME", "ADDRESS", "ROLE", "STATE", "ACCESS", "LAG", "RECORDED", "AGENT", "ALARM"}, rows)
+	t.Table([]string{"GROUP", "INDEX", "NAME", "ADDRESS", "ROLE", "STATE", "ACCESS", "LAG", "SEMI-SYNC", "AGENT", "ALARM"}, rows)
 }
 
 // levelText names the keepers that hold the feature level back, if any.

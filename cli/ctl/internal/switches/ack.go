@@ -17,8 +17,8 @@ func ackCommand(a *app.App) *cobra.Command {
 		Use: "ack ID [--reason TEXT]", Short: "Acknowledge a switch and allow the next automatic failover", Args: cobra.ExactArgs(1),
 		Long: `An automatic failover blocks the host group's next automatic failover until an operator
 acknowledges it. The block also ends after auto_ack_after (default 1h). The switch
-record names the operator. From edition 2, a failover that lost nothing needs no
-acknowledgement: its block ends when all servers are back, up to failovers_per_hour.`,
+record names the operator. From defaults version 2, a failover that lost nothing needs
+no acknowledgement: its block ends when all servers are back, up to failovers_per_hour.`,
 		Example: "  zeroctl switch ack orders-7 --reason \"power supply of db1, replaced\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.Conn.Write(cmd.Context(), 0, api.SwitchAck, api.SwitchRef{ID: args[0], Reason: why}, nil); err != nil {

@@ -91,7 +91,7 @@ func candidateTable(t *text.Writer, candidates []api.SwitchCandidate) {
 		}
 		rows = append(rows, []any{c.Address, mark, common.Cell(c.Received), common.Cell(c.Applied), behind, c.Zone, cmp.Or(c.Excluded, c.Drawback)})
 	}
-	t.Table([]string{"DATASOURCE", "CHOICE", "RECEIVED", "APPLIED", "WAS BEHIND", "ZONE", "WHY NOT"}, rows)
+	t.Table([]string{"SERVER", "CHOICE", "RECEIVED", "APPLIED", "WAS BEHIND", "ZONE", "WHY NOT"}, rows)
 	common.Explain(t)
 }
 

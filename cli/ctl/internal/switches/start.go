@@ -105,7 +105,7 @@ means that the switch would proceed to hold writes; 4 means that it would be ref
 
 Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
 		Example: `  zeroctl switch start orders --to db2 --reason "kernel update of db1"
-  zeroctl switch start --group orders --from 0 --to 1 --reason "drill" -o json
+  zeroctl switch start --group orders --from 0 --to 1 --reason "test" -o json
   zeroctl switch start orders --failover --reason "db1 burns"
   zeroctl switch start orders --to db2 --dry-run`,
 	})

@@ -35,14 +35,14 @@ the command waits up to 2 s until status shows the group as healthy.
 
 Without --to, zeroctl takes the first replica in the keepers' ranking that passes a dry
 run. Replicas with doubtful rows or other drawbacks come last. Otherwise those in prefer
-come first, then those in the primary's zone, then those with the least lag. Observers,
-replicas in never and replicas in server maintenance are skipped. --dry-run --all shows
+come first, then those in the primary's zone, then those with the least lag. Read replicas,
+replicas in never and replicas in maintenance mode are skipped. --dry-run --all shows
 the ranking.
 
 Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
 		Example: `  zeroctl switchover orders --dry-run
   zeroctl switchover orders --reason "kernel update of db1"
-  zeroctl switchover orders --from db1 --to db2 --reason drill`,
+  zeroctl switchover orders --from db1 --to db2 --reason test`,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/describe"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/phrase"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -220,7 +221,7 @@ func checkTable(t *text.Writer, checks []api.Check) {
 		if !c.OK {
 			result = text.Cell{Text: "FAILED", Style: text.Bad}
 		}
-		rows = append(rows, []any{c.Rule, result, c.Input, printer.PlainWords(c.Detail)})
+		rows = append(rows, []any{phrase.CheckTitle(c.Rule), result, c.Input, printer.PlainWords(c.Detail)})
 	}
 	t.Table([]string{"RULE", "VERDICT", "INPUT", "DETAIL"}, rows)
 }

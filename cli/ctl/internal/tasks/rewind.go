@@ -17,7 +17,7 @@ func FollowRewind(ctx context.Context, a *app.App, rewind *api.Rewind) error {
 			return work.Item{}, err
 		}
 		if now.ID != rewind.ID {
-			return work.Item{}, fmt.Errorf("rewind %s has taken its place", now.ID)
+			return work.Item{}, fmt.Errorf("in-place PITR %s has taken its place", now.ID)
 		}
 		*rewind = now
 		return work.OfRewind(now), nil

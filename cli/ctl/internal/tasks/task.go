@@ -64,7 +64,7 @@ func Show(a *app.App, task api.Task, want string) error {
 		if task.Kind == api.TaskClone {
 			place = "old data"
 		}
-		t.Fields(task.Kind, task.ID, "datasource", task.Address, "donor", task.Donor, "started", text.Clock(time.UnixMilli(task.StartedMS))+" by "+task.By,
+		t.Fields(task.Kind, task.ID, "server", task.Address, "donor", task.Donor, "started", text.Clock(time.UnixMilli(task.StartedMS))+" by "+task.By,
 			"state", task.State, "progress", Text(task), "position", task.Position, place, task.Location)
 	}}
 	if task.State != want && task.State != api.TaskRunning {
@@ -89,7 +89,7 @@ func List(ctx context.Context, a *app.App, request api.TaskListRequest) error {
 		return err
 	}
 	return a.Printer.Answer(printer.Output{JSON: api.TaskListAnswer{Tasks: tasks}, Text: func(t *text.Writer) {
-		t.Table([]string{"STARTED", "KIND", "GROUP", "DATASOURCE", "BY", "STATE", "PROGRESS"}, lists.Map(tasks, func(task api.Task) []any {
+		t.Table([]string{"STARTED", "KIND", "GROUP", "SERVER", "BY", "STATE", "PROGRESS"}, lists.Map(tasks, func(task api.Task) []any {
 			state := text.Cell{Text: task.State, Style: text.Plain}
 			if task.State == api.TaskFailed || task.State == api.TaskLost {
 				state = text.Cell{Text: task.State, Style: text.Bad}

@@ -66,7 +66,7 @@ func clientShowCommand(a *app.App) *cobra.Command {
 			return a.Printer.Answer(printer.Output{JSON: map[string]any{"client": c, "transfers": transfers}, Text: func(t *text.Writer) {
 				clientText(t, c, a.Now())
 				if len(transfers) > 0 {
-					t.Title("TRANSFERS")
+					t.Title("PORT FORWARDS")
 					transferTable(t, transfers)
 				}
 			}})

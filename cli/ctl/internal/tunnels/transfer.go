@@ -33,7 +33,7 @@ var transferFlags = map[string][]string{
 
 // TransferCommand is "zeroctl transfer".
 func TransferCommand(a *app.App) *cobra.Command {
-	return command.Parent("transfer", "The listeners and targets of tunnels", transferListCommand(a), transferAddCommand(a),
+	return command.Parent("transfer", "Port forwards: the listeners and targets of tunnels", transferListCommand(a), transferAddCommand(a),
 		command.ByName(a, "delete NAME", "Delete a port forward and cut its connections", transferIDs, "transfer", "deleted",
 			api.TransferDelete, func(id string) any { return api.TransferRequest{ID: id} }))
 }

@@ -106,7 +106,7 @@ func transferAdded(ctx context.Context, a *app.App, spec api.TransferSpec) error
 		result["targetStatus"] = target
 	}
 	err = a.Printer.Answer(printer.Output{JSON: result, Text: func(t *text.Writer) {
-		t.Line("transfer %s added%s", spec.ID, portsOutcome(listeners))
+		t.Line("port forward %s added%s", spec.ID, portsOutcome(listeners))
 		if target == api.TargetOffline {
 			t.Line("its visitors fail until client %s is online", spec.TargetTunnelID)
 		}

@@ -32,7 +32,7 @@ that nor its rights on your data. A second run prints the same again. With --dat
 it also creates the account anew if the primary has lost it.
 
 With server_accounts, an existing account logs in without this command. --existing then needs
-no password, and adds an entry for keys such as replay.`,
+no password, and adds an entry for options such as replay.`,
 		Example: "  zeroctl user add app --database shop\n  zeroctl user add legacy --existing --replay",
 	})
 	cmd.Flags().StringVar(&u.database, "database", "", "database of the application; it is created with a new account")

@@ -124,6 +124,6 @@ func (c *connectionStrings) show(t *text.Writer) {
 	}
 	t.Line("Other clients notice a dead host by TCP keepalives: set net.ipv4.tcp_keepalive_time=10 and tcp_keepalive_intvl=2 with sysctl on their hosts.")
 	if len(c.Addresses) > 1 {
-		t.Line("Only JDBC goes on to another proxy. `zeroctl setup --service-address IP` gives all clients one address that outlives a host.")
+		t.Line("Only JDBC goes on to another proxy. `zeroctl setup --service-address IP` gives all clients a virtual IP that outlives a host.")
 	}
 }

@@ -24,8 +24,8 @@ func (u *editor) replayCommand() *cobra.Command {
 	var hosts []string
 	cmd := &cobra.Command{
 		Use: "replay [USER...]", Short: "Let the transactions of users survive a failover",
-		Long: `Creates and grants each user's table of markers on the primary, and then sets the key replay.
-Without a name, it does so for every user that has the key. A second run repairs what is missing.
+		Long: `Creates and grants each user's table of markers on the primary, and then sets the option replay.
+Without a name, it does so for every user that has the option. A second run repairs what is missing.
 
 If the primary's agent manages no accounts, run the output of --print-sql on the primary, and
 then add --existing.`,
@@ -48,10 +48,10 @@ then add --existing.`,
 			return u.setReplay(cmd.Context(), users, !off)
 		},
 	}
-	cmd.Flags().BoolVar(&off, "off", false, "remove the key; the tables stay")
+	cmd.Flags().BoolVar(&off, "off", false, "remove the option; the tables stay")
 	cmd.Flags().BoolVar(&printSQL, "print-sql", false, "change nothing, and print the SQL for the primary")
 	cmd.Flags().StringSliceVar(&hosts, "host", []string{"%"}, "hosts of the accounts, for --print-sql")
-	cmd.Flags().BoolVar(&u.existing, "existing", false, "only set the key, because the tables exist")
+	cmd.Flags().BoolVar(&u.existing, "existing", false, "only set the option, because the tables exist")
 	return configs.ClusterFlag(cmd, &u.Flags)
 }
 
@@ -135,7 +135,7 @@ func (u *editor) binlogReaders(ctx context.Context, group string) (accounts []st
 // addReplay is the last step of user add. With --existing the primary may have no agent yet.
 func (u *editor) addReplay(ctx context.Context, user conf.User) error {
 	if u.standby {
-		u.App.Printer.Note("A standby gets its markers from `zeroctl user replay %s` at the main site, or with its promotion after a move in.", u.name)
+		u.App.Printer.Note("A standby gets its markers from `zeroctl user replay %s` at the main site, or with its promotion after a migration.", u.name)
 	} else if err := u.createMarkers(ctx, user); err != nil {
 		if !u.existing && u.proxyRef == "" || exit.APICode(err) == api.Conflict {
 			return err

@@ -209,7 +209,7 @@ func (u *editor) standbyLacks(user conf.User) string {
 	if !u.followed || !hasKeys {
 		return ""
 	}
-	return " The standby gets the account by itself. Below edition 4, it gets the user's keys when you run `zeroctl site follow " + user.HostGroup + "` there."
+	return " The standby gets the account by itself. Below defaults version 4, it gets the user's options when you run `zeroctl site follow " + user.HostGroup + "` there."
 }
 
 // grantChecks lets the account call zero's checks. A standby gets that grant from its source.

@@ -29,8 +29,8 @@ func Command(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "work", Short: "Show long work, how to cancel it, and how it ended", Args: cobra.NoArgs,
 		Long: `Lists what runs, and the last outcome of each kind: rolling restarts, clones, backups,
-switches, rewinds, comparisons and rotations. It adds the restores and loads that you have
-started on this host, also without keepers. All of them go on when their terminal closes.`,
+switches, in-place PITRs, comparisons and rotations. It adds the restores and loads that you
+have started on this host, also without keepers. All of them go on when their terminal closes.`,
 		Example: "  zeroctl work\n  zeroctl work --follow",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			now, err := read(cmd.Context(), a)

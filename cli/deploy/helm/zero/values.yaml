@@ -39,7 +39,7 @@ database:
   flavor: mariadb
   # Empty: mariadb:10.11 or mysql:8.4.
   image: ""
-  # Servers, including the primary. With 2, writes wait while either restarts, unless writeAlone is true.
+  # Servers, including the primary. With 2, writes wait while either restarts, unless writeAlone (asynchronous fallback) is true.
   # 1 is for development. It can grow later, but a group never shrinks to 1.
   replicas: 3
   # true: the primary goes on while no replica acknowledges. Those writes are lost if its volume is lost.
