@@ -91,7 +91,7 @@ func (r *Run) playSplits(ctx context.Context, all []nemesis, p pace) error {
 // failsafeRefused is expected of a primary without keepers while a switch is under way, while its server is dead, while a replica's
 // agent does not promise, or before a new group's first replica is recorded (R18).
 const failsafeRefused = `\[ERROR\] zeroagent\.agent: no keeper answers, and failsafe does not hold: .*` +
-	`(does not promise|have promised within|a switch is open|is not on the disk yet|the database server is dead|its replicas are not known)`
+	`(does not promise|have promised within|a switch is open|has not stored it yet|the database server is dead|its replicas are not known)`
 
 // fencing are the log lines expected in partitions. An agent kills a server that does not become read-only in time. Agents also raise
 // alarms while primary and replicas cannot reach each other.

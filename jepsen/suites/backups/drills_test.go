@@ -75,7 +75,7 @@ func TestScheduledDrills(t *testing.T) {
 	s.fullBackup()
 	stop()
 	s.shows("a restore test has restored host group orders up to", `zero_keeper_group_restore_proven_timestamp_seconds{host_group="orders"} 1.`)
-	s.must(expect(strings.Contains(s.agents[1].LogTail(100), "the drill passed"), "the replica's agent has not drilled"))
+	s.must(expect(strings.Contains(s.agents[1].LogTail(100), "the restore test passed"), "the replica's agent has not drilled"))
 	s.shows("rows equal the primary's")
 	if !*long {
 		return

@@ -52,7 +52,7 @@ func replaySpeed(t *testing.T, flavor, redo string) {
 	var began, ended time.Time
 	report, err := restore.Request{Archive: s.archive, Phase: func(phase string) {
 		ended = time.Now()
-		if strings.HasPrefix(phase, "replaying") {
+		if strings.HasPrefix(phase, "applying") {
 			began = ended
 		}
 	}}.Restore(s.Context(), s.path("restored"), -1, -1)

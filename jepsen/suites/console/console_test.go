@@ -145,8 +145,8 @@ func (s *scene) otherPages(p *tab) {
 func (s *scene) serverMaintenance(p *tab) {
 	p.open(groupPage).click(".replicas a.named").shows("Replica of orders", "Semi-sync acknowledges", "orders-1").judge("server")
 	p.click("#hands-off").shows("zeroctl group hands-off orders " + s.Servers[0].Addr() + " on").confirm("new disks")
-	p.shows("Semi-sync in maintenance", "oncall began it", "new disks").judgeDarkPhone("server")
-	p.click("#hands-on").confirm("").shows("has ended.", "Semi-sync acknowledges", "Fleet healthy")
+	p.shows("Semi-sync in maintenance mode", "oncall began it", "new disks").judgeDarkPhone("server")
+	p.click("#hands-on").confirm("").shows("has left maintenance mode.", "Semi-sync acknowledges", "Fleet healthy")
 	p.click(`a[href^="log"]`).shows("ready for connections").judge("log")
 }
 

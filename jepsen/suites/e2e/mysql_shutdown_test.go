@@ -79,7 +79,7 @@ func (s *scene) hookKillsAndRestartWaits(t *testing.T, ctx context.Context) {
 	succeeds(t, s.Servers[primary].Kill()) // waits
 	s.startServer(t, ctx, primary)
 	s.says(t, ctx, primary, countOf("recovered"), "1")
-	s.complains(t, ctx, "no recorded replica has all that it started with")
+	s.complains(t, ctx, "no semi-sync replica has all that it started with")
 	s.says(t, ctx, primary, "SELECT @@global.read_only", "1")
 
 	db, err := s.Open(s.Proxies[0])
@@ -108,7 +108,7 @@ func (s *scene) shutdownConfirms(t *testing.T, ctx context.Context) {
 	// The keepers try the failover again and again. An attempt that meets the server's return rightly succeeds, with the row.
 	s.ctl(t, ctx, exitOK, "group", "maintenance", stage.Group, "on", "--reason", "no failover")
 	s.startServer(t, ctx, primary)
-	s.complains(t, ctx, "no recorded replica has all that it started with")
+	s.complains(t, ctx, "no semi-sync replica has all that it started with")
 	s.letReplicasIn(t, ctx, primary)
 	s.says(t, ctx, primary, "SELECT @@global.read_only", "0")
 	s.ctl(t, ctx, exitOK, "group", "maintenance", stage.Group, "off")

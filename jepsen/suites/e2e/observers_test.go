@@ -44,7 +44,7 @@ func observersTakeOver(t *testing.T, flavor string, count int) {
 	s.writes(t, ctx, "far", 3)
 	record, err := s.record(ctx, s.group(t, ctx).LastSwitch)
 	succeeds(t, err)
-	has(t, "the possible loss", record.MayBeLost, "no commit has waited for the observer")
+	has(t, "the possible loss", record.MayBeLost, "no commit has waited for the read replica")
 
 	for i := range 2 {
 		succeeds(t, s.Agents[i].Launch())

@@ -194,7 +194,7 @@ func (in *inbox) addReceivers(url string) {
 	in.on("db2", prelude+fmt.Sprintf(`echo '%s' >mail-ca.pem; umask 077; echo %s >/etc/zero/smtp.password; echo $url/ping >address
 		{ zeroctl status -o json || true; } | grep 'no receiver'
 		refused 'status 404' slack $url-gone
-		refused 'KIND is missing' $url
+		refused 'KIND is missing or unknown' $url
 		refused 'one line' slack "$url"$'\nmore'
 		zeroctl notify list | grep Nobody`, in.mail.CA, mailbox.Password))
 	own := strings.NewReplacer("zeroctl", "2>&1 zeroctl", "dba@", inboxToken+"@", "mail.example.net:587", in.mail.StartTLS+" --ca mail-ca.pem",

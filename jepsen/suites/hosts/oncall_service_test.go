@@ -188,7 +188,7 @@ func (y *year) standing(ip, holder string) (found string) {
 	y.Helper()
 	y.eventually(failoverWithin, "a holder and two spares", func(context.Context) (err error) {
 		found, err = y.lab.Run(y.ctx, y.at(), `zeroctl status >status || true
-			grep -oP 'service address `+ip+`:6033: held by \K`+holder+`(?=; standing by: db., db.)' status || { cat status; journalctl -n 30 -u zeroaddress; exit 1; }`)
+			grep -oP 'virtual IP `+ip+`:6033: held by \K`+holder+`(?=; standing by: db., db.)' status || { cat status; journalctl -n 30 -u zeroaddress; exit 1; }`)
 		return err
 	})
 	return strings.TrimSpace(found)

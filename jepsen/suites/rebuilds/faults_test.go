@@ -203,7 +203,7 @@ func TestUnusualDonors(t *testing.T) {
 	external := &agentpb.CloneRequest{External: true}
 
 	s.must(donor.db.Restart(s.Context(), "--version=12.9.1-MariaDB"))
-	s.fails(h.clone(external), "one release series")
+	s.fails(h.clone(external), "the same major version")
 	s.must(donor.db.Restart(s.Context()))
 	donor.db.ExpectEnd()
 	donor.sql("CREATE TABLE app.far (i INT) DATA DIRECTORY='" + donor.file("tmp") + "'")

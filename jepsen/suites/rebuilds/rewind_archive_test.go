@@ -81,7 +81,7 @@ func TestRewindLeavesAQuietArchive(t *testing.T) {
 	}
 	s.must(expect(err == nil && lists(target) && !lists(survey.Abandoned[0].End), "find: %s, %v", found, err))
 	texts := s.sh("find . -name '*.log' -o -name '*.json' | xargs cat")
-	s.must(expect(strings.Contains(texts, "the server is rewound"), "the agents' logs were not read"))
+	s.must(expect(strings.Contains(texts, "the server is restored in place"), "the agents' logs were not read"))
 	s.must(expect(!strings.Contains(texts, "AGE-SECRET-KEY-1"), "the key is in a log or a journal"))
 	s.must(expect(!strings.Contains(texts, "archive has a gap"), "an agent has logged a gap"))
 }

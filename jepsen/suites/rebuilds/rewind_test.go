@@ -135,7 +135,7 @@ func TestRewindLeaderKilled(t *testing.T) {
 	a.start()
 	kills()
 	done := a.reaches("done")
-	a.fails(<-held, "was rewound")
+	a.fails(<-held, "was restored")
 	a.must(expect(idle.PingContext(a.Context()) != nil, "a session has outlived the commit point"))
 	a.must(expect(len(done.Replicas) == 1 && done.Replicas[0].Address == away.db.Addr(), "not rebuilt: %+v", done.Replicas))
 	a.sh("test -d %s/app", done.OldData)

@@ -71,7 +71,7 @@ func (s *twoServers) crashes() {
 	s.survives("the replica's crash", func() { s.must(s.Servers[1].Kill()) })
 	s.must(s.Servers[0].Kill())
 	s.must(s.RestartServer(s.Context(), 1))
-	s.says("has written alone", "status")
+	s.says("has written in asynchronous fallback", "status")
 	s.must(s.RestartServer(s.Context(), 0))
 	s.paired(0)
 	s.survives("the primary's crash", func() { s.must(s.Servers[0].Kill()) })
@@ -143,7 +143,7 @@ func (s *twoServers) survives(what string, loss func()) {
 		s.says("spare server;", "status") // the end of what the group has
 		loss()
 	})
-	s.says("would stop writes, because it writes alone", "status")
+	s.says("would stop writes, because it is in asynchronous fallback", "status")
 }
 
 // underLoad writes during an event and after it. The client must see no error.
