@@ -8,7 +8,7 @@
 //	data.go, crash.go what heartbeats and the last comparison say about a replica's rows
 //
 // To add a reason, declare a [Condition], give it a row in the table and a case in table_test.go, and run this package's
-// tests with -update, which rewrites docs/reference/eligibility.md. No caller changes, unless the condition needs a new fact.
+// tests with -update, which rewrites the table in DESIGN.md. No caller changes, unless the condition needs a new fact.
 // A bar also holds against an operator who names the server, except for those that waivedBy in package switching lists.
 //
 // The table does not prove that a switch loses no write. For that, choose in package switching compares the positions of

@@ -8,15 +8,15 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the table in "+manualPage)
+var update = flag.Bool("update", false, "rewrite the table in "+designPage)
 
 const (
-	manualPage = "../../../../docs/reference/eligibility.md"
+	designPage = "DESIGN.md"
 	tableHead  = "| condition | failover | switchover | split reads | donor | readiness |\n|---|---|---|---|---|---|\n"
 )
 
-func TestManualHasTheTable(t *testing.T) {
-	page, err := os.ReadFile(manualPage)
+func TestDesignHasTheTable(t *testing.T) {
+	page, err := os.ReadFile(designPage)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,10 +32,10 @@ func TestManualHasTheTable(t *testing.T) {
 		want += "\n"
 	}
 	if *update {
-		if err := os.WriteFile(manualPage, []byte(want), 0o644); err != nil {
+		if err := os.WriteFile(designPage, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	} else if string(page) != want {
-		t.Errorf("%s is out of date: run this test with -update", manualPage)
+		t.Errorf("%s is out of date: run this test with -update", designPage)
 	}
 }
