@@ -67,12 +67,12 @@ func (d *side) found(ctx context.Context) error {
 
 // adopt begins with servers that replicate without zero. Their application's account is for one subnet.
 func (d *side) adopt(ctx context.Context) error {
-	byHand := "by-hand/install.md"
+	servers := "New database servers"
 	if d.flavor == testkit.FlavorMySQL {
-		byHand = "by-hand/mysql.md"
+		servers += " on MySQL"
 	}
 	err := inOrder(ctx,
-		d.following(byHand, "New database servers"),
+		d.following("by-hand/install.md", servers),
 		d.loadData,
 		d.following("start/adopt.md", "The primary", "The replicas"),
 		d.joinThirdKeeper,

@@ -43,12 +43,12 @@ func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...strin
 	}
 }
 
-// TestManual installs the package as docs/by-hand/install.md says, injects faults, and follows docs/by-hand/hosts.md and docs/runbook.md.
+// TestManual installs the package and changes hosts as docs/by-hand/install.md says, injects faults, and follows docs/runbook.md.
 // An application writes throughout and must lose nothing, except what one of the nights gives up.
 func TestManual(t *testing.T) {
 	fleet.Variant(t, "make life-short")
 	ctx := limit(t, 20*time.Minute)
-	install, operating := page(t, "by-hand/install.md"), page(t, "by-hand/hosts.md")
+	install, operating := page(t, "by-hand/install.md#install-on-mariadb"), page(t, "by-hand/install.md#add-and-remove-hosts")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")
 	o := &operator{T: t, ctx: ctx, lab: l}
 	typed(t, ctx, l, install, "Package")
@@ -62,7 +62,7 @@ func TestManual(t *testing.T) {
 	o.write("p1", "p2")
 	direct.saw(t, "until it moved to the proxies", began, 0)
 	o.drill("the agents come", 0, func() { typed(t, ctx, l, install, "Agents") })
-	o.drill("a planned switch", 0, func() { typed(t, ctx, l, install, "First switch", "Clean-up") })
+	o.drill("a planned switch", 0, func() { typed(t, ctx, l, install, "First switchover", "Clean-up") })
 	for _, b := range install.Untyped() {
 		t.Errorf("nobody ran the commands of %s", b)
 	}

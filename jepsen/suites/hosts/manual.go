@@ -18,8 +18,9 @@ var ErrPage = errors.New("this page cannot be followed")
 type Page struct {
 	Name   string
 	Blocks []*Block
-	// Variant is another flavour's page. Its sections replace those of install.md that a block's first line names. It may be nil.
-	Variant *Page
+	// Variant ends the headings of another flavour, such as " on MySQL". Where a block's first line names a section of install.md,
+	// that flavour's section replaces it, if there is one.
+	Variant string
 	dir     string
 }
 
@@ -202,11 +203,10 @@ func (p *Page) before(b *Block) ([]*Block, error) {
 	}
 	var list []*Block
 	for _, heading := range b.After {
-		from := install
-		if p.Variant != nil && slices.ContainsFunc(p.Variant.Blocks, func(b *Block) bool { return b.Section == heading }) {
-			from = p.Variant
+		if slices.ContainsFunc(install.Blocks, func(b *Block) bool { return b.Section == heading+p.Variant }) {
+			heading += p.Variant
 		}
-		blocks, err := from.Section(heading)
+		blocks, err := install.Section(heading)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", b, err)
 		}

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// siteNight loses every host, and rebuilds the site from the storage as docs/by-hand/lost-site.md says.
+// siteNight loses every host, and rebuilds the site from the storage as docs/by-hand/install.md says.
 func (o *operator) siteNight() {
 	const remark = "# pushed just before the fire"
-	p := page(o.T, "by-hand/lost-site.md")
-	client, executed, servers, others := "mariadb", "@@gtid_binlog_pos", "Database servers", "Database servers on MySQL"
+	p := page(o.T, "by-hand/install.md#recover-a-lost-site")
+	client, executed, servers, others := "mariadb", "@@gtid_binlog_pos", "Restore the servers", "Restore the servers on MySQL"
 	if o.mysql {
-		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, page(o.T, "by-hand/mysql.md")
+		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, " on MySQL"
 	}
 	rows := client + " -N -e 'CHECKSUM TABLE shop.writes'"
 	// The push makes an agent store a snapshot, which has the section too.
@@ -47,7 +47,7 @@ func (o *operator) siteNight() {
 	o.app.Stop()
 	o.apps = nil
 	o.on("ops", "cat > zerokeeper.join <<'END'\n"+offline+"\nEND")
-	typed(o.T, o.ctx, o.lab, p, "Inspect the repository", "Keepers", servers, "Agents and proxies")
+	typed(o.T, o.ctx, o.lab, p, "Inspect the repository", "Restore the keepers", servers, "Agents and proxies")
 	o.names("frozen")
 	o.prints("db1", client+" -N -e 'SELECT @@read_only + 0'", "1")
 	typed(o.T, o.ctx, o.lab, p, "Name the primary")

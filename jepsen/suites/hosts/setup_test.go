@@ -25,7 +25,7 @@ func TestMySQLAdoption(t *testing.T) {
 func adoption(t *testing.T, mysql bool) {
 	i := newInstaller(t, mysql, threeServers...)
 	if mysql {
-		i.follow("by-hand/mysql.md", "New database servers")
+		i.follow("by-hand/install.md", "New database servers on MySQL")
 		i.sql("db1", "SET PERSIST read_only = 0; CREATE USER careful IDENTIFIED BY 'x' REQUIRE SSL")
 	} else {
 		i.follow("by-hand/install.md", "New database servers")
