@@ -10,7 +10,7 @@ import (
 )
 
 // Files is the path of an agent's data directory. It gives the program around the agent its part of the files that
-// docs/reference/agent-files.md lists.
+// internal/statefile/DESIGN.md lists.
 type Files string
 
 // ClearedByReset names the files that a reset sets aside. In this order, an interrupted reset is safe.

@@ -15,12 +15,12 @@ import (
 var updateRules = flag.Bool("update-rules", false, "regenerate "+rulesPath)
 
 const (
-	rulesPath    = "docs/internals/rules.md"
+	rulesPath    = "jepsen/model/RULES.md"
 	rulesCommand = "go test ./jepsen -run TestRulesPage -update-rules"
 	rulesIntro   = "<!-- Generated from jepsen/model/rules.go and assumptions.go by: " + rulesCommand + ` -->
 # Safety rules
 
-Keepers, proxies and agents follow these rules to keep five guarantees. [Concepts](../start/concepts.md#glossary) explains the terms.
+Keepers, proxies and agents follow these rules to keep five guarantees. [Concepts](../../docs/start/concepts.md#glossary) explains the terms.
 
 - **S1** Proxies send writes only to the recorded primary. No other server with a running agent is writable.
 - **S2** A switchover loses no acknowledged write.
@@ -30,12 +30,12 @@ Keepers, proxies and agents follow these rules to keep five guarantees. [Concept
 
 ` + "A comment such as `// R12c` marks the code that enforces a rule. `go test ./jepsen -v -run TestRulesOfTheSwitch` lists each rule's code and tests.\n" +
 		"`make model` checks a model of the protocol, and checks that removing a rule breaks a guarantee.\n" +
-		"[rules.go](../../jepsen/model/rules.go) has each rule's further conditions and exceptions.\n"
+		"[rules.go](rules.go) has each rule's further conditions and exceptions.\n"
 	assumptionsIntro = `
 ## Assumptions
 
 A *finding* is what ` + "`zeroctl status`" + ` reports when an assumption is broken. Most come from the readiness checks, so they appear some seconds after their cause.
-[assumptions.go](../../jepsen/model/assumptions.go) names the entries of ` + "`make healthy`" + ` that break each assumption.
+[assumptions.go](assumptions.go) names the entries of ` + "`make healthy`" + ` that break each assumption.
 
 | rules | assumption | findings |
 |---|---|---|
@@ -62,7 +62,7 @@ func rulesPage(rules []model.Rule) string {
 	for _, a := range model.Assumptions() {
 		var kinds []string
 		for _, kind := range a.Kinds {
-			kinds = append(kinds, fmt.Sprintf("[`%s`](../runbook.md#%[1]s)", kind))
+			kinds = append(kinds, fmt.Sprintf("[`%s`](../../docs/runbook.md#%[1]s)", kind))
 		}
 		fmt.Fprintf(&page, "| %s | %s | %s |\n", strings.Join(a.Rules, ", "), strings.TrimSpace(a.Text+" "+a.Note),
 			cmp.Or(strings.Join(kinds, ", "), "none"))

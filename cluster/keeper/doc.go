@@ -27,7 +27,7 @@
 // # Invariants
 //
 // W is the time after a grant at which the leader may count the lease as expired (lease.Times.Wait).
-// docs/internals/rules.md explains the rules R1 to R38.
+// jepsen/model/RULES.md explains the rules R1 to R51.
 //
 //   - Durable state lives in package fsm. The leader keeps heartbeats and connections only in memory.
 //   - The leader records a decision before acting on it (R6), in the term of the decision (R7).

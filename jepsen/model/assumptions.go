@@ -9,7 +9,7 @@ type Assumption struct {
 	Note    string   // what else holds the assumption, or why nothing can check it
 }
 
-// Assumptions returns the assumptions of all rules. docs/internals/rules.md lists them, and jepsen/suites/healthy checks their names.
+// Assumptions returns the assumptions of all rules. RULES.md lists them, and jepsen/suites/healthy checks their names.
 func Assumptions() []Assumption {
 	list := func(names ...string) []string { return names }
 	return []Assumption{
@@ -96,7 +96,7 @@ func Assumptions() []Assumption {
 		{
 			Rules: list("R19", "R27", "R36", "R41", "R53"), Text: "A replica keeps what it has acknowledged while its host runs.",
 			Kinds: list("setting-risky", "start-unsafe"), Entries: list("replica-crashed-once", "replica-from-old-image", "stop-slave"),
-			Note: "After a power cut only the primary has the last writes, unless the replica [syncs its relay log](../start/concepts.md#acknowledged-writes).",
+			Note: "After a power cut only the primary has the last writes, unless the replica [syncs its relay log](../../docs/start/concepts.md#acknowledged-writes).",
 		},
 		{
 			Rules: list("R19"), Text: "A candidate can apply what it has received, and soon.",
@@ -115,7 +115,7 @@ func Assumptions() []Assumption {
 		{
 			Rules: list("R19", "R27"), Text: "Equal GTIDs mean equal rows.",
 			Kinds: list("replica-drifted", "primary-drifted"),
-			Note:  "Only a [comparison](../ha/verify.md) shows a skipped transaction or a write with `sql_log_bin=0`.",
+			Note:  "Only a [comparison](../../docs/ha/verify.md) shows a skipped transaction or a write with `sql_log_bin=0`.",
 		},
 		{
 			Rules: list("R19", "R23"), Text: "Every replica can replicate from every other server.",
@@ -184,7 +184,7 @@ func Assumptions() []Assumption {
 			Kinds: list("server-empty", "primary-empty"),
 		},
 		{
-			Rules: list("R31"), Text: "After an in-place recovery, every other server can be rebuilt.",
+			Rules: list("R31"), Text: "After an in-place PITR, every other server can be rebuilt.",
 			Kinds: list("history-abandoned", "rewind-open", "rewind-holds-writes"),
 		},
 		{

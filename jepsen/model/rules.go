@@ -18,7 +18,7 @@ type Rule struct {
 }
 
 // Rules returns R1 to R51 in order. The caller owns the slices.
-// After a change, regenerate docs/internals/rules.md: go test ./jepsen -run TestRulesPage -update-rules
+// After a change, regenerate RULES.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
 		{
@@ -122,7 +122,7 @@ func Rules() []Rule {
 			Text: "A replica can be promoted only after the primary's agent has stored a replica set that includes the replica.",
 			Details: []string{
 				"The agent confirms the new set only after every failsafe lease under the old set has ended.",
-				"An operator may promote an observer under the policy available, once every replica of the set is prepared or dropped. The model leaves that out.",
+				"An operator may promote a read replica under the policy available, once every replica of the set is prepared or dropped. The model leaves that out.",
 			},
 			Without: "The leader promotes a replica that was never asked for a promise.",
 		},
@@ -222,24 +222,24 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R30", Title: "An asynchronous replica leaves the semi-sync set first", Modelled: true, Mutants: zoneGuards,
-			Text: "An observer, a server in server maintenance, and under the zone rule a replica not known to be in another zone stay outside the semi-sync set.",
+			Text: "A read replica, a server in maintenance mode, and under the zone rule a replica not known to be in another zone stay outside the semi-sync set.",
 			Details: []string{
 				"The entry that makes a replica asynchronous marks it as leaving. So does the commit of a switch for the new primary's zone.",
 				"The replica has left once it has stopped acknowledging, and a member has all that the primary had after that.",
 				"A switchover may promote a replica in the primary's zone, after a confirmed fence and with a prepared member.",
-				"After an observer's promotion, the observers count as ordinary servers, until the primary and a member are no observers.",
+				"After a read replica's promotion, the read replicas count as ordinary servers, until the primary and a member are not read replicas.",
 			},
 			Without: "A write is acknowledged only by a server that no failover asks, or that is lost with the primary's zone.",
 		},
 		{
 			ID: "R31", Title: "An abandoned server stays out until it is rebuilt",
-			Text: "The entry that commits an in-place recovery raises the generation, empties the semi-sync set, and marks every other server as abandoned.",
+			Text: "The entry that commits an in-place point-in-time recovery (PITR) raises the generation, empties the semi-sync set, and marks every other server as abandoned.",
 			Details: []string{
 				"An abandoned server does not replicate, acknowledge, donate or become the primary, whatever its GTID position says.",
 				"Only a clone that the keepers ordered after that entry ends the mark. Agents remember the marks for restored keepers.",
 				"A proxy closes its sessions and fails its held writes before it admits a write to the new timeline.",
 			},
-			Without: "A replica that was down during an in-place recovery replicates on top of the old rows, and a failover repeats the accident.",
+			Without: "A replica that was down during an in-place PITR replicates on top of the old rows, and a failover repeats the accident.",
 		},
 		{
 			ID: "R32", Title: "A shutdown's binary log counts as acknowledged", Modelled: true, Mutants: shutdownGuards,
@@ -253,7 +253,7 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R33", Title: "The keepers compare whole sets", Modelled: true, Mutants: setGuards,
-			Text: "A MySQL replica is recorded or promoted only if its GTID set has what is needed, without a hole, and nothing errant.",
+			Text: "A MySQL replica joins the semi-sync set or is promoted only if its GTID set has what is needed, without a hole, and nothing errant.",
 			Details: []string{
 				"A replica joins the semi-sync set when its set covers the primary's. It leaves the semi-sync set when it has skipped a transaction.",
 				"A candidate fetches from every sound replica that has something more, even if neither set covers the other.",
@@ -367,16 +367,16 @@ func Rules() []Rule {
 				"The guard kills when the agent stops watching.",
 				"A failover that an operator forces with the policy available may miss a running write of a direct client.",
 			},
-			Without: "A short gap in the network kills a healthy primary. Without its conditions, a replaced primary confirms a write.",
+			Without: "A short network partition kills a healthy primary. Without its conditions, a replaced primary confirms a write.",
 		},
 		{
-			ID: "R44", Title: "A primary writes alone only while no replica can be promoted", Modelled: true, Mutants: aloneGuards,
+			ID: "R44", Title: "A primary is in asynchronous fallback only while no replica can be promoted", Modelled: true, Mutants: aloneGuards,
 			Text: "Under write_alone, the keepers record that no lossless failover may promote a replica before the primary turns semi-sync off.",
 			Details: []string{
 				"The record is cleared when semi-sync is on again, and a member has a position that was read from the same server process after that.",
 				"A switchover needs the primary's fenced position. An operator's failover under policy available records the loss.",
 				"The restarted primary keeps its binary log. With sync_binlog=1 it waits for no silent replica, but needs all that replicas and proxies have reported.",
-				"A marker counts without an acknowledgement if the keepers say after the bar that the primary writes alone.",
+				"A marker counts without an acknowledgement if the keepers say after the bar that the primary is in asynchronous fallback.",
 				"Restored keepers assume that the primary has written alone.",
 			},
 			Without: "The primary writes while its replica is down and then dies, and a failover promotes the replica without those writes.",
@@ -403,7 +403,7 @@ func Rules() []Rule {
 				"It is asked for no vote, and cannot request a switch.",
 				"A push, a rotation of passwords and the retirement of a CA wait for it only for a bounded time.",
 			},
-			Without: "Dead web hosts outvote the proxies that see a dead primary, or a frozen one wakes up and confirms a write of the old primary.",
+			Without: "Dead web hosts outvote the proxies that see a dead primary, or a hung one wakes up and confirms a write of the old primary.",
 		},
 		{
 			ID: "R47", Title: "A proxy gives no more than the server would",

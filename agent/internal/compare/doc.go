@@ -5,7 +5,7 @@
 //
 // Whatever is equal on all servers has passed, whenever each was read. Whatever is unequal may only be in transit, so it is read
 // again at one point of history: rows under a short lock on the primary (still.go), and definitions in a period without DDL
-// (ddl.go). docs/internals/comparing.md gives the method and its limits.
+// (ddl.go). DESIGN.md gives the method and its limits.
 //
 // Opener uses the same account to find the tables of one server that do not open.
 package compare

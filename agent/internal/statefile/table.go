@@ -142,7 +142,7 @@ var (
 		Damage: Refuse, Consequence: "The agent does not start.",
 	})
 	RewindJournal = declare(Row{
-		Name: "rewind.json", Content: "the last rewind's progress",
+		Name: "rewind.json", Content: "the progress of the last in-place PITR",
 		Storage: Synced, Failure: FailsOperation,
 		Damage: Refuse, Consequence: "The agent does not start.",
 	})
@@ -242,7 +242,7 @@ var (
 	_            = declare(Row{Name: "fleet-secrets", Content: "secrets that the keepers have sent"})
 	_            = declare(Row{Name: "lock", Content: "the lock that keeps a second agent out"})
 	_            = declare(Row{Name: "before-reset", Content: "what `zeroagent reset` has set aside"})
-	_            = declare(Row{Name: "zero-drills-*", Content: "the data of a running restore drill"})
+	_            = declare(Row{Name: "zero-drills-*", Content: "the data of a running restore test"})
 	_            = declare(Row{Name: ".snapshot-*", Content: "a keepers' snapshot on its way to the repository"})
 	_            = declare(Row{Name: ".probe.*", Content: "a test of whether the disk takes writes"})
 	_            = declare(Row{Name: "lost+found", Content: "the file system's own directory, on a volume for the agent alone"})

@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the manual's list of the agent's files")
+var update = flag.Bool("update", false, "rewrite the list of the agent's files in DESIGN.md")
 
 // The page is generated from its heading "State files" on.
 func TestManual(t *testing.T) {
-	const page, heading = "../../../docs/reference/agent-files.md", "## State files\n"
+	const page, heading = "DESIGN.md", "## State files\n"
 	synced := map[Storage]string{Synced: "yes", SyncedPublic: "yes", Unsynced: "no", InPlace: "no"}
 	damage := map[Damage]string{Refuse: "Refused", AssumeWorst: "Worst case", Discard: "Discarded", Ignore: "Ignored"}
 	failure := map[Failure]string{FailsOperation: "fails", Repeated: "repeated", OwnerRepeats: "next update"}

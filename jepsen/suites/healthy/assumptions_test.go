@@ -8,7 +8,7 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// TestAssumptions holds the names in the table of docs/internals/rules.md to the code.
+// TestAssumptions holds the names in the table of jepsen/model/RULES.md to the code.
 func TestAssumptions(t *testing.T) {
 	assumed := map[string]bool{}
 	for _, a := range model.Assumptions() {
