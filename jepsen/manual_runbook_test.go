@@ -20,19 +20,32 @@ const runbookPath = "docs/runbook.md"
 var (
 	codeSpan   = regexp.MustCompile("`([^`]+)`")
 	formatVerb = regexp.MustCompile(`%[.\d]*[a-z]`)
-	kindRow    = regexp.MustCompile("(?m)^\\| <a id=\"([^\"]+)\"></a>`([^`]+)` \\| (\\w+) \\|")
+	kindRow    = regexp.MustCompile(`(?m)^\| (<a id=[^|]+) \| ([^|]+) \|`)
+	kindName   = regexp.MustCompile("^<a id=\"([^\"]+)\"></a>`([^`]+)`$")
 	// reasonWriters are the keeper's functions that word why a failover would be refused.
 	reasonWriters = regexp.MustCompile(`^(Obstacles|unasked)$`)
 )
 
-// kindGaps holds each kind to one row of the runbook, with its anchor and severity, and each row to a kind.
+// kindGaps holds each kind to one row of the runbook, with its anchor and severity, and each row to its kinds.
+// A row with several kinds has <br> between them, and gives one severity for all or one for each.
 func kindGaps(page string, kinds []finding.Kind) (bad []string) {
 	rows := map[string]string{}
-	for _, m := range kindRow.FindAllStringSubmatch(page, -1) {
-		if m[1] != m[2] || rows[m[1]] != "" || !slices.Contains(kinds, finding.Kind(m[1])) {
-			bad = append(bad, fmt.Sprintf("the row of %s is a second one, has another anchor, or has no kind", m[2]))
+	for _, row := range kindRow.FindAllStringSubmatch(page, -1) {
+		names, severities := strings.Split(row[1], "<br>"), strings.Split(row[2], "<br>")
+		if len(severities) == 1 {
+			severities = slices.Repeat(severities, len(names))
 		}
-		rows[m[1]] = m[3]
+		for i, name := range names {
+			m := kindName.FindStringSubmatch(name)
+			if m == nil || len(severities) != len(names) {
+				bad = append(bad, fmt.Sprintf("%s needs an anchor and one severity", name))
+				continue
+			}
+			if m[1] != m[2] || rows[m[1]] != "" || !slices.Contains(kinds, finding.Kind(m[1])) {
+				bad = append(bad, fmt.Sprintf("the row of %s is a second one, has another anchor, or has no kind", m[2]))
+			}
+			rows[m[1]] = severities[i]
+		}
 	}
 	for _, kind := range kinds {
 		f := kind.New("text")
@@ -59,6 +72,16 @@ func TestRunbookHasEveryKind(t *testing.T) {
 		row: 0, "": 1, row + row: 1, strings.Replace(row, "warning", "note", 1): 1, strings.Replace(row, "brake", "break", 1): 2,
 	} {
 		if got := kindGaps(page, []finding.Kind{finding.Brake}); len(got) != gaps {
+			t.Errorf("%q: %q, want %d gaps", page, got, gaps)
+		}
+	}
+	const shared = "| <a id=\"brake\"></a>`brake`<br><a id=\"no-proxy\"></a>`no-proxy` | warning<br>note | Do both. |\n"
+	with := func(old, fresh string) string { return strings.Replace(shared, old, fresh, 1) }
+	for page, gaps := range map[string]int{
+		shared: 0, shared + row: 1, with("<br>note", ""): 1, with("warning<br>note", "note<br>warning"): 2,
+		with("note", "note<br>note"): 4, with(`<a id="no-proxy"></a>`, ""): 2,
+	} {
+		if got := kindGaps(page, []finding.Kind{finding.Brake, finding.NoProxy}); len(got) != gaps {
 			t.Errorf("%q: %q, want %d gaps", page, got, gaps)
 		}
 	}
