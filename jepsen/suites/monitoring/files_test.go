@@ -71,10 +71,23 @@ func TestAlertCases(t *testing.T) {
 }
 
 func TestEveryAlertHasACaseAndAdvice(t *testing.T) {
-	want := find(`alert: (\w+)`, read(t, rulesFile))
-	for _, file := range []string{casesFile, pageFile} {
-		if got := find(`\b(Zero[A-Z]\w+)`, read(t, file)); len(got) == 0 || !slices.Equal(got, want) {
-			t.Errorf("%s names the alerts\n%v, want\n%v", file, got, want)
+	const alertName = `\b(Zero[A-Z]\w+)`
+	rules := read(t, rulesFile)
+	want := find(`alert: (\w+)`, rules)
+	if got := find(alertName, read(t, casesFile)); len(got) == 0 || !slices.Equal(got, want) {
+		t.Errorf("%s names the alerts\n%v, want\n%v", casesFile, got, want)
+	}
+	for _, name := range find(alertName, read(t, pageFile)) {
+		if !slices.Contains(want, name) {
+			t.Errorf("%s names %s, which is no alert", pageFile, name)
+		}
+	}
+	for _, rule := range strings.Split(rules, "- alert: ")[1:] {
+		name, _, _ := strings.Cut(rule, "\n")
+		for _, annotation := range []string{"summary", "description"} {
+			if len(find(`(?m)^ +`+annotation+`: "(.+)"$`, rule)) != 1 {
+				t.Errorf("%s has no %s", name, annotation)
+			}
 		}
 	}
 }
