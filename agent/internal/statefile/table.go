@@ -142,7 +142,7 @@ var (
 		Damage: Refuse, Consequence: "The agent does not start.",
 	})
 	RewindJournal = declare(Row{
-		Name: "rewind.json", Content: "the last in-place PITR's progress",
+		Name: "rewind.json", Content: "the progress of the last in-place PITR",
 		Storage: Synced, Failure: FailsOperation,
 		Damage: Refuse, Consequence: "The agent does not start.",
 	})
