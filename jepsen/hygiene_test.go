@@ -21,7 +21,7 @@ const (
 var written = []string{".go", ".sh", ".py", ".md", ".proto", ".yml", ".yaml", ".mod"}
 
 // growing are the files that only ever get longer. The page of zeroctl is generated, with a part for each command.
-var growing = []string{"CHANGELOG.md", "docs/reference/zeroctl.md"}
+var growing = []string{"CHANGELOG.md"}
 
 // shortFiles: a file holds one concept. Generated files and test data are not written.
 func shortFiles(t *tree) []string {

@@ -47,6 +47,9 @@ var noPhrases = []textMatch{
 	{components + "health", `"my.cnf"`},
 	{components + "health", `"PERSIST"`},
 
+	// Tokens of SQL.
+	{"transport/sqlscan", "w"},
+	{"cli/internal/sqlload", `"0x"`},
 	// Names of tables and rows.
 	{"fsm/change.go", `"monitor "`},
 	{components + "replicas", "clientsOf"},

@@ -71,7 +71,7 @@ func defaultsOf(key conf.Key) string {
 	text := key.Default
 	for _, d := range conf.Defaults() {
 		if d.Key == key.Path {
-			text += fmt.Sprintf("; %s from [edition](#edition) %d", d.New, d.Edition)
+			text += fmt.Sprintf("; %s from [defaults version](#edition) %d", d.New, d.Edition)
 		}
 	}
 	return text
@@ -84,7 +84,7 @@ func editionsTable() string {
 		}
 		return "`" + word + "`"
 	}
-	table := "| edition | key | old | new | consent | effect |\n|---|---|---|---|---|---|\n"
+	table := "| version | key | old | new | consent | effect |\n|---|---|---|---|---|---|\n"
 	for _, d := range conf.Defaults() {
 		table += fmt.Sprintf("| %d | %s | %s | %s | %s | %s |\n", d.Edition, code(d.Key), d.Old, d.New, code(d.Consent), markCode(d.Doc))
 	}

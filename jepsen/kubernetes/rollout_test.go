@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"strings"
@@ -30,11 +31,18 @@ func (s *scene) keepAway(name string) (release func()) {
 	return release
 }
 
+// chartVersion is the tag of this build's image. The released chart would ask for the image of its own version.
+func chartVersion(s *scene) string {
+	_, rest, _ := strings.Cut(s.text(s.helm("show", "chart", chart)), "appVersion: ")
+	version, _, _ := strings.Cut(rest, "\n")
+	return strings.Trim(version, `"`)
+}
+
 // TestAbsentPod also upgrades the released chart, so that the first rollout under this one is covered.
 func TestAbsentPod(t *testing.T) {
 	s := newScene(t, *namespace)
 	s.emptyNamespace()
-	s.text(s.helm(append([]string{"install", "zero", releasedChart}, labValues("minReadySeconds=0", "image.tag="+*earlierTag)...)...))
+	s.text(s.helm(append([]string{"install", "zero", releasedChart}, labValues("minReadySeconds=0", "image.tag="+cmp.Or(*earlierTag, chartVersion(s)))...)...))
 	s.awaitHealth()
 	release := s.keepAway("zero-db-0")
 	before, proxies := s.containers("db"), s.pods("proxy")

@@ -1,4 +1,3 @@
-// Package serveroptions reads the options that mysqld and mariadbd print with --print-defaults.
 package serveroptions
 
 import (

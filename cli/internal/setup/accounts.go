@@ -27,7 +27,7 @@ func (s Session) RestoreAccounts(ctx context.Context, o Options) (Result, error)
 		return Result{}, err
 	}
 	if r == nil || r.Server == nil || !r.did(stepLast) || r.Leaving != nil {
-		return Result{}, refuse("this host has no server that `zeroctl setup` or `zeroctl join` has installed: see docs/operate/importing.md for other hosts")
+		return Result{}, refuse("this host has no server that `zeroctl setup` or `zeroctl join` has installed: see docs/start/migrating.md#after-the-lock-out for other hosts")
 	}
 	r.takeLogin(o)
 	h := s.on(r)

@@ -127,7 +127,7 @@ func (h *host) locateServer(ctx context.Context) {
 
 // bind returns the address at which one of defaultPorts is opened. Networks limit one without a host.
 func (r *record) bind(port string) string {
-	if len(r.Networks) == 0 || port == "agent-http" { // an earlier release has begun this record
+	if len(r.Networks) == 0 { // an earlier release has begun this record
 		return r.listen(port)
 	}
 	return fmt.Sprint(":", r.port(port))

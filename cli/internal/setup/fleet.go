@@ -252,7 +252,7 @@ func (f *fleet) secretsOf(ctx context.Context, cluster, group string, create boo
 	return s, err
 }
 
-const addByHand = "add the host as docs/by-hand/hosts.md says for an installation by hand"
+const addByHand = "add the host as docs/by-hand/operate.md#add-and-remove-hosts says for an installation by hand"
 
 // visit reads a group's replicas, and then its primary. silent has the errors of the replicas that did not answer.
 func visit(ctx context.Context, g api.Group, probePassword string) (primary dbserver.Peer, replicas []dbserver.Peer, silent []error, err error) {

@@ -40,7 +40,7 @@ func (s Session) Leave(ctx context.Context, l Leaving, o Options) (Result, error
 	}
 	if r == nil {
 		if role := find(allRoles, func(role string) bool { return exists(settingsFile(role)) }); role != "" {
-			return Result{}, refuse("%s was not written by setup or join: remove the host as docs/by-hand/hosts.md says", settingsFile(role))
+			return Result{}, refuse("%s was not written by setup or join: remove the host as docs/by-hand/operate.md#add-and-remove-hosts says", settingsFile(role))
 		}
 		s.Say("Nothing to do: this host is in no fleet.")
 		return Result{Plan: []string{}}, nil

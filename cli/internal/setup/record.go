@@ -126,7 +126,7 @@ func (r *record) reached(step string) bool { return r.did(step) || r.Begun == st
 // listen returns the address at which others reach one of defaultPorts.
 func (r *record) listen(port string) string {
 	host := r.IP
-	if port == "agent-http" { // the server's unit asks there, also before the network is up
+	if port == "agent-http" { // the server's unit asks there, also before the network is up; bind opens it to the networks too
 		host = "127.0.0.1"
 	}
 	return net.JoinHostPort(host, strconv.Itoa(r.port(port)))

@@ -109,7 +109,7 @@ func (v view) plan(address, donor string) (string, error) {
 	case v.running(address, api.TaskClone) != "":
 		own = v.oneAtATime(address)
 	case !v.servers[address].Tasks.CanClone:
-		own = refused("the agent of %s is not set up for clones: see docs/by-hand/features.md", address)
+		own = refused("the agent of %s is not set up for clones: see docs/by-hand/operate.md#features-without-setup", address)
 	case v.awaitsPasswords(address):
 		own = api.Errorf(api.NotReady, "the agent of %s does not have the group's rotated passwords yet: try again", address)
 	}

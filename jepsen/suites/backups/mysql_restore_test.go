@@ -59,7 +59,7 @@ func mysqlRestores(s *scene) {
 	s.must(expect(strings.Contains(want, "checksum:"+sum+" "), "the table has the checksum %s, want %s", sum, want))
 }
 
-// The servers lose their data, and the agents their memory. The steps are those of a lost site in docs/by-hand/install.md.
+// The servers lose their data, and the agents their memory. The steps are those of a lost site in docs/by-hand/operate.md.
 func TestMySQLLostSite(t *testing.T) {
 	onlyLong(t)
 	s := newMySQLScene(t, 2, "--backup-continuous", "--backup-drill-every", "1h", "--backup-drill-dir", t.TempDir(), "--backup-drill-reserve", "64MiB")

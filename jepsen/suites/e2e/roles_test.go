@@ -12,7 +12,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// A closed keeper keeps a viewer, a client and a plain caller of op 0 to what docs/reference/roles.md gives them.
+// A closed keeper keeps a viewer, a client and a plain caller of op 0 to what docs/operate/security.md#roles gives them.
 func TestRolesInAClosedFleet(t *testing.T) {
 	t.Parallel()
 	ctx, f := limit(t, 2*time.Minute), fleet.ForTest(t, fleet.Options{Trust: api.TrustClosed})

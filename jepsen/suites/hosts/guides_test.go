@@ -10,7 +10,8 @@ import (
 
 // The guides name the hosts of zeroctl setup. These give the hosts, ports and flags of an installation by hand.
 var (
-	onKeepers = strings.NewReplacer("db1", "k1", "db2", "k2", "db3", "k3")
+	// Keepers that were installed by hand still have their join files, and need no tokens.
+	onKeepers = strings.NewReplacer("for host in db2 db3", "for host in", "db1", "k1", "db2", "k2", "db3", "k3")
 	onOps     = strings.NewReplacer("db2", "ops", "10.0.0.22", "10.0.0.11", "6033", "3306",
 		"find orders", "find orders --storage "+storageMount, "restore orders", "restore orders --storage "+storageMount)
 )
@@ -56,7 +57,6 @@ func TestGuides(t *testing.T) {
 	i.write(i.proxies()...)
 	i.green()
 
-	i.drill("the agents open their port", 0, func() { i.follow("operate/monitoring.md#scrape-configuration", "Scrape configuration") })
 	for _, port := range []string{":7101", ":7201", ":7301"} {
 		code, _, err := fleet.Get(i.ctx, "http://"+i.lab.Addr("db3")+port+"/metrics")
 		if err != nil || code != http.StatusOK {

@@ -26,7 +26,7 @@ func lockout(t *testing.T, mysql bool) {
 	}
 	i.sql("db1", "ALTER USER root@localhost IDENTIFIED "+password+"; FLUSH PRIVILEGES")
 	i.names("zeroctl repair lockout")
-	i.follow("operate/importing.md", "After the lock-out")
+	i.follow("start/migrating.md", "After the lock-out")
 	i.green()
 	i.write("db2:6033")
 	i.whole(threeServers...)

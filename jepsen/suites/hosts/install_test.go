@@ -48,7 +48,7 @@ func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...strin
 func TestManual(t *testing.T) {
 	fleet.Variant(t, "make life-short")
 	ctx := limit(t, 20*time.Minute)
-	install, operating := page(t, "by-hand/install.md#install-on-mariadb"), page(t, "by-hand/install.md#add-and-remove-hosts")
+	install, operating := page(t, "by-hand/install.md#install-on-mariadb"), page(t, "by-hand/operate.md#add-and-remove-hosts")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")
 	o := &operator{T: t, ctx: ctx, lab: l}
 	typed(t, ctx, l, install, "Package")

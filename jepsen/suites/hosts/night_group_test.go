@@ -25,7 +25,7 @@ func (o *operator) groupNight() {
 	}
 	typed(o.T, o.ctx, o.lab, p, "Find the target", "Read the plan")
 	o.prints(primary, `mariadb -N -e "SELECT GROUP_CONCAT(id) FROM shop.customers"`, "3")
-	typed(o.T, o.ctx, o.lab, p, "Rewind")
+	typed(o.T, o.ctx, o.lab, p, "Restore in place")
 	if left := p.Untyped(); len(left) > 0 || o.primary() != primary {
 		o.Errorf("the primary was %s and is %s; not typed: %v", primary, o.primary(), left)
 	}

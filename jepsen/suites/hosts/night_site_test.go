@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// siteNight loses every host, and rebuilds the site from the storage as docs/by-hand/install.md says.
+// siteNight loses every host, and rebuilds the site from the storage as docs/by-hand/operate.md says.
 func (o *operator) siteNight() {
 	const remark = "# pushed just before the fire"
-	p := page(o.T, "by-hand/install.md#recover-a-lost-site")
+	p := page(o.T, "by-hand/operate.md#recover-a-lost-site")
 	client, executed, servers, others := "mariadb", "@@gtid_binlog_pos", "Restore the servers", "Restore the servers on MySQL"
 	if o.mysql {
 		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, " on MySQL"

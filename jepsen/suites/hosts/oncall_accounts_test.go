@@ -29,7 +29,7 @@ func (y *year) existingAccounts() {
 
 	logIn := client + " -h db2 -P 6033 -u legacy$i -psecret-$i shop -Ne 'SELECT CURRENT_USER()'"
 	y.on("db3", "for i in $(seq 40); do "+logIn+" | grep -x legacy$i@%; done")
-	y.types("proxy/users.md", "Keys for an existing account")
+	y.types("proxy/users.md", "Options for an existing account")
 	// Without TLS this client sends no password, so the new process must have it from the old one.
 	clear := map[string]string{"mariadb": " --skip-ssl", "mysql": " --ssl-mode=DISABLED"}[client]
 	y.on("db2", "systemctl reload zeroproxy; i=1; "+logIn+clear)

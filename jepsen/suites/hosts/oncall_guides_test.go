@@ -51,7 +51,7 @@ func (y *year) otherGuides() {
 		EDITOR="sed -i -e 's/^  - name: .*orders.*/&\n    pool: true\n    read: db1, db2@3, db3/' -e 's/^  - name: .*app.*/&\n    read_split: true/'" zeroctl config edit --yes
 		zeroctl group reads orders | grep -E 'db2 +3'; zeroctl config rollback; zeroctl user replay app --off; rm before.yaml`)
 	y.types("operate/schema-changes.md", "Schema changes")
-	y.types("proxy/change-feeds.md", "Change feeds")
+	y.types("proxy/change-feeds.md", "Change feeds (CDC)")
 	y.on("db2", "for user in migrate cdc; do zeroctl user remove $user --drop-account --yes; done")
 	y.typesWith(strings.NewReplacer("10.0.2.5", y.lab.Addr("db3")), "extras/zabbix.md", "Zabbix proxies", "Zabbix agents and senders", "Access and TLS")
 	y.on("db2", "for host in db1 app1; do zeroctl monitor host remove $host; done; for proxy in dc1 dmz; do zeroctl monitor proxy remove $proxy; done")

@@ -24,7 +24,7 @@ func (y *year) migrationsAndDump() {
 			continue
 		}
 		y.on("db1", "mysqldump --single-transaction --routines --events --flush-privileges --databases mysql blog | gzip >all.sql.gz; mysql -e 'DROP DATABASE blog'")
-		loaded := y.types("operate/importing.md", "Loading a dump")
+		loaded := y.types("start/migrating.md", "Loading a dump")
 		y.finds(loaded, "Loaded blog", "the database mysql", "not loaded: .*blog@%", "events are disabled")
 		y.on("db1", "mysql -e '"+strings.Join(regexp.MustCompile(`ALTER .* ENABLE;`).FindAllString(loaded, -1), " ")+"'")
 		y.on("db3", "{ echo 'DO 1;' | zeroctl load - 2>&1 || true; } | grep 'container of "+y.lab.Addr("db1")+"'")

@@ -200,7 +200,7 @@ func (in *inbox) addReceivers(url string) {
 	own := strings.NewReplacer("zeroctl", "2>&1 zeroctl", "dba@", inboxToken+"@", "mail.example.net:587", in.mail.StartTLS+" --ca mail-ca.pem",
 		"--smtp-user zero", "--smtp-user "+mailbox.User, "https://chat.example.net/hook", url+"/slack",
 		"INTEGRATION-KEY", inboxToken+" --endpoint "+url+"/pagerduty", "https://watch.example.net/ping/orders", "--file address")
-	said := in.typesWith(own, "operate/notifications.md", "Mail", "A chat or a pager", "An outside check")
+	said := in.typesWith(own, "operate/notifications.md", "Email", "A chat or a pager", "A dead man's switch")
 	if strings.Contains(said, "could not send") {
 		in.Errorf("a keeper does not reach a receiver: %s", said)
 	}

@@ -13,7 +13,7 @@ func (y *year) addressInGaps() {
 	if !*long && *onlyEvents == "" {
 		return
 	}
-	y.types("proxy/addresses.md", "The service address")
+	y.types("proxy/addresses.md", "The virtual IP")
 	holder := y.holder()
 	if holder == y.primary() {
 		y.switchTo(y.other(holder))

@@ -27,7 +27,7 @@ func (y *year) serviceAddress() {
 	if *long {
 		y.refusesAddress(serviceIP, "on db1 keepalived is missing.*on db3 keepalived is missing")
 	}
-	y.types("proxy/addresses.md", "The service address")
+	y.types("proxy/addresses.md", "The virtual IP")
 	y.awaitHolderBesideReplica()
 	holder := y.holder()
 	y.on("db3", "zeroctl user add app --database shop | grep -x 'PDO   mysql:host="+serviceIP+";port=6033;dbname=shop'")
@@ -127,7 +127,7 @@ func TestLeaveWithServiceAddress(t *testing.T) {
 	y := &year{operator: i.operator, hosts: threeServers, page: page(t, "start/install.md")}
 	y.install()
 	y.clients.stop()
-	y.types("proxy/addresses.md", "The service address")
+	y.types("proxy/addresses.md", "The virtual IP")
 	holder := y.holder()
 	if holder == y.primary() {
 		y.switchTo(y.other(holder))

@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-const sitesPage = "ha/sites.md"
+const sitesPage, migratingPage = "ha/sites.md", "start/migrating.md"
 
 var (
 	farServers        = []string{"far1", "far2", "far3"}
@@ -62,11 +62,11 @@ func (y *year) moveIn() {
 	y.on("db1", "zeroctl user add app --database shop --replay") // with another password, as the chart does
 	y.must(y.clients.start(y.operator, "old"))
 	y.writing()
-	y.Log(y.types(sitesPage, "Move in"))
+	y.Log(y.types(migratingPage, "Migrate by replication"))
 	y.green()
 	y.must(y.clients.start(y.operator, "old", "db2:6033"))
 	y.writing("db2")
-	y.Log(y.types(sitesPage, "Cut over"))
+	y.Log(y.types(migratingPage, "Cut over"))
 	y.writing("old")
 	y.green()
 	y.must(y.clients.start(y.operator, "db2:6033"))
@@ -114,7 +114,7 @@ func (y *year) writesOnlyAt(main, standby string) {
 func (y *year) moveThereAndBack() {
 	y.Log(y.types(sitesPage, "Move there and back"))
 	y.writesOnlyAt("far2", "db2")
-	y.types(sitesPage, "The way back")
+	y.types(sitesPage, "Failback")
 	y.writesOnlyAt("db2", "far2")
 	y.sitesAgree()
 }

@@ -39,7 +39,7 @@ func adoption(t *testing.T, mysql bool) {
 
 	i.sql("db1", "CREATE TABLE shop.drift (n INT)")
 	i.manyObstacles()
-	i.follow("start/adopt.md", "The survey")
+	i.follow("start/adopt.md", "Preflight check")
 	i.changesNothing("db2", "zeroctl setup --group orders --yes", 3, "replicates from 10.0.0.21:3306", "primary's host")
 	i.changesNothing("db1", "zeroctl setup --group orders --dry-run", 0, "Create host group orders", "--arm")
 	i.changesNothing("db1", "zeroctl setup --group orders", 64, "--yes")

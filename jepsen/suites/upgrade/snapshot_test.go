@@ -17,7 +17,7 @@ import (
 )
 
 // TestSavedSnapshots restores a keeper from a file that a release has saved.
-// The host group then moves to other addresses, as docs/by-hand/install.md says. No server runs at any of them.
+// The host group then moves to other addresses, as docs/by-hand/operate.md says. No server runs at any of them.
 func TestSavedSnapshots(t *testing.T) {
 	today := todaysPrograms(t)
 	for _, name := range release.Names() {

@@ -89,7 +89,7 @@ func (u *editor) restoreAccounts(ctx context.Context, c *conf.Config) error {
 	request := api.AccountRequest{Action: api.AccountRestore, HostGroup: g.Name, User: g.User}
 	if err := u.App.Conn.Write(ctx, configs.PushWait, api.AccountChange, request, new(api.AccountAnswer)); err != nil {
 		return fmt.Errorf("restore the accounts of host group %s: %w; if a server refuses its agent, first run `zeroctl repair lockout` on its host, "+
-			"or restart its container (see docs/operate/importing.md)", g.Name, err)
+			"or restart its container (see docs/start/migrating.md#after-the-lock-out)", g.Name, err)
 	}
 	return nil
 }

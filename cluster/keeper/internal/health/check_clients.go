@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/fit"
 )
 
 // checkReach reports the proxies that cannot reach a running server.
@@ -56,6 +57,10 @@ func (r *Reporter) checkFit(state *fsm.State, g *fsm.HostGroup, out *report) {
 			}
 			f := finding.ReplicaDiffers.About(address, "%s is not fit for clients, so no switchover goes to it: %s %s",
 				datasource(g, address), how, misfit)
+			if refusing := fit.Refusing(differences); len(refusing) > 0 && !slices.ContainsFunc(refusing, func(d api.Difference) bool { return !fit.Rolls(d) }) {
+				f = f.Advise("If you are changing such a setting in my.cnf, do so on every server, and run `zeroctl group restart %s --accept-differences`. "+
+					"Otherwise correct the differences that `zeroctl group show` lists, also in my.cnf.", g.Name)
+			}
 			f, differences = alignByGroup(f, g.Name, r.Presence.Agent(primary).Settings, r.Presence.Agent(address).Settings, differences)
 			out.add(align(f, address, differences))
 		}

@@ -100,7 +100,7 @@ func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string, ta
 		return err
 	}
 	if beat := d.Presence.Agent(address); len(others) > 0 && (!beat.Tasks.CanDonate || beat.Listen == "") {
-		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/by-hand/features.md", address)
+		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/by-hand/operate.md#features-without-setup", address)
 	}
 	return nil
 }
@@ -124,9 +124,9 @@ func (d *Driver) agentsReady(g *fsm.HostGroup, restored string, target fsm.Rewin
 			return api.Errorf(api.UpgradeFirst, "the agent of %s (version %s) is too old for an in-place PITR: upgrade it", address, beat.Version)
 		case address != restored:
 		case target.IsCopy() && !beat.Tasks.CanClone:
-			return refused("the agent of %s needs the set-up for clones: see docs/by-hand/features.md", address)
+			return refused("the agent of %s needs the set-up for clones: see docs/by-hand/operate.md#features-without-setup", address)
 		case !target.IsCopy() && !beat.Tasks.CanRewind:
-			return refused("the agent of %s needs a backup storage, and the set-up for clones: see docs/by-hand/features.md", address)
+			return refused("the agent of %s needs a backup storage, and the set-up for clones: see docs/by-hand/operate.md#features-without-setup", address)
 		}
 	}
 	return nil

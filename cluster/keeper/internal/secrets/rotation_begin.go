@@ -15,7 +15,7 @@ import (
 // rotationLevel is the feature level of the first keepers that go on with a rotation.
 const rotationLevel = 20
 
-const byHand = "change the passwords as docs/by-hand/features.md says for an installation by hand"
+const byHand = "change the passwords as docs/by-hand/operate.md#zeros-own-passwords says for an installation by hand"
 
 func (s *Store) rotate(ctx context.Context, c *rpc.Request[struct{}]) (api.PasswordRotation, error) {
 	state, err := s.env.Store.Linearizable(ctx)
