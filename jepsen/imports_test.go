@@ -87,7 +87,7 @@ var layers = []layer{
 	// The agent's components import only those below them, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
 	{dir: "agent/internal/atrest", own: []string{"agent/internal/atrest", "agent/internal/fileowner", "transport/binlogevent", "transport/durable"}, tests: []string{"agent/backup/binlog", "agent/mysql"}},
-	{dir: "agent/internal/database", own: []string{"agent/internal/atrest", "agent/internal/database", "agent/internal/omittedtables", "agent/internal/redact", "transport"}, tests: []string{"agent"}},
+	{dir: "agent/internal/database", own: []string{"agent/internal/atrest", "agent/internal/database", "agent/internal/omittedtables", "agent/internal/redact", "agent/internal/statefile", "transport"}, tests: []string{"agent"}},
 	{dir: "agent/internal/statefile", own: []string{"transport/durable", "transport/wait"}},
 	{dir: "agent/internal/rolelock", own: []string{"transport/api", "transport/wait"}},
 	{dir: "agent/internal/lease", own: append([]string{"agent/guard", "agent/internal/diskwrite"}, agentGround...)},
