@@ -1,3 +1,3 @@
-// Package binlogevent has the two layouts that all readers of MySQL's and MariaDB's binary logs need: an event's header, and the
+// Package binlogevent has what all readers of MySQL's and MariaDB's binary logs need: the events' types, their header, and the
 // body of a query event.
 package binlogevent

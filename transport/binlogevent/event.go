@@ -5,6 +5,39 @@ import "encoding/binary"
 // HeaderSize is the size of a Header, in bytes.
 const HeaderSize = 19
 
+// The types of events. Those from 160 on are MariaDB's.
+const (
+	Query              = 2
+	Stop               = 3
+	Rotate             = 4
+	FormatDescription  = 15
+	XID                = 16
+	LoadQuery          = 18
+	TableMap           = 19
+	Incident           = 26
+	Heartbeat          = 27
+	Ignorable          = 28
+	RowsQuery          = 29 // MySQL's AnnotateRows
+	WriteRows          = 30
+	UpdateRows         = 31
+	DeleteRows         = 32
+	GTID               = 33 // MySQL's; its body begins with a byte of flags, the UUID and the number
+	AnonymousGTID      = 34
+	PreviousGTIDs      = 35
+	XAPrepare          = 38
+	PartialUpdateRows  = 39
+	TransactionPayload = 40
+	Heartbeat2         = 41
+	TaggedGTID         = 42
+	AnnotateRows       = 160
+	Checkpoint         = 161
+	MariaDBGTID        = 162
+	GTIDList           = 163
+	StartEncryption    = 164
+	CompressedQuery    = 165
+	RowsFragment       = 172 // a piece of a large row event, from MariaDB 12.3 on
+)
+
 var le = binary.LittleEndian
 
 // Header begins every event.
@@ -33,9 +66,9 @@ func (h Header) Put(event []byte) {
 	le.PutUint16(event[17:], h.Flags)
 }
 
-// Query splits the body of a query event, or with load that of LOAD DATA, into its status variables, its default database and
+// SplitQuery splits the body of a query event, or with load that of LOAD DATA, into its status variables, its default database and
 // its statement. All are nil if the body ends before the statement begins.
-func Query(body []byte, load bool) (status, database, statement []byte) {
+func SplitQuery(body []byte, load bool) (status, database, statement []byte) {
 	const databaseSizeAt, statusSizeAt, loadFields = 8, 11, 13
 	statusAt := 13
 	if load {

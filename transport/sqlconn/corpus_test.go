@@ -93,7 +93,7 @@ func (c corpus) exec(conn *sql.Conn, statements ...string) {
 
 func (c corpus) table(conn *sql.Conn, query string) [][]string {
 	c.Helper()
-	_, rows, err := sqlconn.Table(c.Context(), conn, query)
+	rows, err := sqlconn.Table(c.Context(), conn, query)
 	c.must(err)
 	return rows
 }
@@ -102,10 +102,10 @@ func (c corpus) rows() {
 	const query = "SELECT 'a b' AS text, '' AS none, NULL AS absent, 18446744073709551615 AS number UNION ALL SELECT 'c', '', NULL, 1"
 	conn := c.login("root")
 	c.exec(conn, "SET sql_select_limit=1", "SET "+sqlconn.NoLimits)
-	columns, all, err := sqlconn.Table(c.Context(), conn, query)
+	records, err := sqlconn.Records(c.Context(), conn, query)
 	c.must(err)
-	c.equal("columns", columns, []string{"text", "none", "absent", "number"})
-	c.equal("rows", all, [][]string{{"a b", "", "", "18446744073709551615"}, {"c", "", "", "1"}})
+	c.equal("the second record", records[1], map[string]string{"text": "c", "none": "", "absent": "", "number": "1"})
+	c.equal("rows", c.table(conn, query), [][]string{{"a b", "", "", "18446744073709551615"}, {"c", "", "", "1"}})
 
 	rows, err := conn.QueryContext(c.Context(), query)
 	c.must(err)
@@ -170,7 +170,7 @@ func (c corpus) grants() {
 
 // events follows the first binary log from header to header.
 func (c corpus) events() {
-	const firstEvent, queryEvent, checksum = 4, 2, 4
+	const firstEvent, checksum = 4, 4
 	log, err := os.ReadFile(filepath.Join(c.server.DataDir(), "binlog.000001"))
 	c.must(err)
 	var statements []string
@@ -182,10 +182,10 @@ func (c corpus) events() {
 		again := make([]byte, binlogevent.HeaderSize)
 		h.Put(again)
 		c.equal("a rewritten header", again, log[at:][:binlogevent.HeaderSize])
-		if body := log[at+binlogevent.HeaderSize : h.End-checksum]; h.Type == queryEvent {
-			_, in, statement := binlogevent.Query(body, false)
+		if body := log[at+binlogevent.HeaderSize : h.End-checksum]; h.Type == binlogevent.Query {
+			_, in, statement := binlogevent.SplitQuery(body, false)
 			statements = append(statements, string(in)+": "+string(statement))
-			_, _, cut := binlogevent.Query(body[:len(body)-len(statement)-1], false)
+			_, _, cut := binlogevent.SplitQuery(body[:len(body)-len(statement)-1], false)
 			c.equal("the statement of a cut event", cut, []byte(nil))
 		}
 		at = h.End

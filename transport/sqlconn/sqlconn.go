@@ -48,19 +48,36 @@ func Each(rows *sql.Rows, visit func(columns []string, values []sql.RawBytes) er
 	return rows.Err()
 }
 
-// Table returns a whole result by position. NULL is empty. A result without rows has no columns.
-func Table(ctx context.Context, conn *sql.Conn, query string) (columns []string, table [][]string, _ error) {
+// Table returns a whole result by position. NULL is empty.
+func Table(ctx context.Context, conn *sql.Conn, query string) (table [][]string, _ error) {
 	rows, err := conn.QueryContext(ctx, query)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	err = Each(rows, func(names []string, values []sql.RawBytes) error {
+	err = Each(rows, func(_ []string, values []sql.RawBytes) error {
 		row := make([]string, len(values))
 		for i, value := range values {
 			row[i] = string(value)
 		}
-		columns, table = names, append(table, row)
+		table = append(table, row)
 		return nil
 	})
-	return columns, table, err
+	return table, err
+}
+
+// Records returns a whole result by column name. NULL is empty.
+func Records(ctx context.Context, conn *sql.Conn, query string) (list []map[string]string, _ error) {
+	rows, err := conn.QueryContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	err = Each(rows, func(columns []string, values []sql.RawBytes) error {
+		record := map[string]string{}
+		for i, name := range columns {
+			record[name] = string(values[i])
+		}
+		list = append(list, record)
+		return nil
+	})
+	return list, err
 }

@@ -24,25 +24,25 @@ func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 		}
 		h := binlogevent.HeaderOf(b)
 		kind, length := h.Type, int(h.Size)
-		if kind == gtidEvent && len(b) > headerSize+12 {
+		if kind == binlogevent.MariaDBGTID && len(b) > headerSize+12 {
 			if !first && b[headerSize+12]&changesSchema != 0 {
 				return end, nil
 			}
 			first = false
 		}
-		if opened >= 0 && kind == queryEvent {
+		if opened >= 0 && kind == binlogevent.Query {
 			if query, _ := in.Peek(min(length, window)); !opensTransaction(query[headerSize:]) { // Discard reports a short event
 				return opened, nil
 			}
 		}
 		opened = -1
-		if kind == untaggedEvent || kind == taggedEvent {
+		if kind == binlogevent.GTID || kind == binlogevent.TaggedGTID {
 			if !first {
 				opened = end
 			}
 			first = false
 		}
-		between := kind == formatEvent || kind == rotateEvent
+		between := kind == binlogevent.FormatDescription || kind == binlogevent.Rotate
 		n, err := in.Discard(length)
 		if err != nil {
 			return 0, err
@@ -57,6 +57,6 @@ func NextDDL(log io.ReaderAt, offset, size int64) (int64, error) {
 
 // opensTransaction reports whether a query's body is BEGIN or an XA statement. MySQL's GTIDs have no flag for the others.
 func opensTransaction(body []byte) bool {
-	_, _, statement := binlogevent.Query(body, false)
+	_, _, statement := binlogevent.SplitQuery(body, false)
 	return bytes.HasPrefix(statement, []byte("BEGIN")) || bytes.HasPrefix(statement, []byte("XA "))
 }

@@ -29,13 +29,13 @@ func (r *Reader) Events(limit int, visit func(Event)) (Transaction, error) {
 	}
 	incident := false
 	v := visitor{limit: int64(limit), visit: func(e Event) {
-		incident = incident || e.Type == incidentEvent
+		incident = incident || e.Type == binlogevent.Incident
 		visit(e)
 	}}
 	t, err = r.walk(t, func(e event) error {
 		in := &eventReader{r: r, left: e.size}
 		var err error
-		if r.mySQL && e.kind == payloadEvent {
+		if r.mySQL && e.kind == binlogevent.TransactionPayload {
 			err = r.unpack(e, in, &v)
 		} else {
 			_, err = v.read(in, e.size)

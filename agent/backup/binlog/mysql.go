@@ -8,16 +8,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/binlogevent"
 	"github.com/zerokeeper/zero/transport/gtid"
-)
-
-// MySQL's event types.
-const (
-	untaggedEvent  = 33
-	anonymousEvent = 34
-	previousEvent  = 35
-	payloadEvent   = 40
-	taggedEvent    = 42
 )
 
 const (
@@ -38,7 +30,7 @@ func (encryptedMySQL) Is(target error) bool { return target == ErrEncrypted }
 // and MariaDB's types go beyond 160. The version's text would not do, because MariaDB lets an operator replace it.
 func describesMySQL(size uint32) bool {
 	const fixed = headerSize + 57 + 5
-	return fixed+previousEvent <= size && size < fixed+160
+	return fixed+binlogevent.PreviousGTIDs <= size && size < fixed+160
 }
 
 // MySQLGTID names a MySQL transaction. An anonymous transaction has the Number 0.
@@ -74,11 +66,11 @@ type beginning struct {
 // beginMySQL completes t from a GTID event.
 func (r *Reader) beginMySQL(e event, t *Transaction) error {
 	decode := decodeUntagged
-	if e.kind == taggedEvent {
+	if e.kind == binlogevent.TaggedGTID {
 		decode = decodeTagged
 	}
 	b, ok := decode(e.body)
-	if !ok || (b.number == 0) != (e.kind == anonymousEvent) || max(b.number, b.length, b.commit, b.original) > math.MaxInt64 {
+	if !ok || (b.number == 0) != (e.kind == binlogevent.AnonymousGTID) || max(b.number, b.length, b.commit, b.original) > math.MaxInt64 {
 		return r.corrupt("bad GTID")
 	}
 	// A session can set the original time, and mysqlbinlog's output does. So the writer's own log counts for more.
@@ -93,11 +85,11 @@ func (r *Reader) beginMySQL(e event, t *Transaction) error {
 // passMySQL consumes an event between two transactions.
 func (r *Reader) passMySQL(e event, t *Transaction) error {
 	switch e.kind {
-	case previousEvent:
+	case binlogevent.PreviousGTIDs:
 		return r.readPrevious(e)
-	case incidentEvent:
+	case binlogevent.Incident:
 		t.Incident, t.Time = true, time.Unix(int64(e.time), 0).UTC()
-	case queryEvent, xidEvent, xaPrepareEvent, payloadEvent:
+	case binlogevent.Query, binlogevent.XID, binlogevent.XAPrepare, binlogevent.TransactionPayload:
 		return r.corrupt("a statement without a GTID event")
 	}
 	return r.consume(io.Discard, e)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
 const madeUp = "aaaaaaaa-0000-4000-8000-000000000001"
@@ -97,7 +99,7 @@ func TestAnonymousTransaction(t *testing.T) {
 	data := sample(t, "mysql.bin")
 	all, _ := transactions(data)
 	first := data[all[0].From:]
-	first[4] = anonymousEvent
+	first[4] = binlogevent.AnonymousGTID
 	clear(first[headerSize+1:][:24])
 	if s, err := ReadSets(bytes.NewReader(reseal(data))); err != nil || s.Anonymous != 1 || s.Own.Count() != uint64(len(all)-1) {
 		t.Fatalf("%+v, %v", s, err)

@@ -24,21 +24,6 @@ var (
 	ErrEncrypted = errors.New("the binary log is still encrypted (encrypt_binlog)")
 )
 
-// Event types.
-const (
-	queryEvent           = 2
-	rotateEvent          = 4
-	formatEvent          = 15
-	xidEvent             = 16
-	incidentEvent        = 26
-	xaPrepareEvent       = 38
-	checkpointEvent      = 161
-	gtidEvent            = 162
-	gtidListEvent        = 163
-	encryptionEvent      = 164
-	compressedQueryEvent = 165
-)
-
 const (
 	magic      = "\xfebin"
 	headerSize = binlogevent.HeaderSize
@@ -97,7 +82,7 @@ func NewReader(in io.Reader) (*Reader, error) {
 	}
 	h := binlogevent.HeaderOf(start[len(magic):])
 	size := h.Size
-	if string(start[:len(magic)]) != magic || h.Type != formatEvent || size < headerSize+5 || size > window/2 {
+	if string(start[:len(magic)]) != magic || h.Type != binlogevent.FormatDescription || size < headerSize+5 || size > window/2 {
 		return nil, r.corrupt("no format description")
 	}
 	if start, err = r.peek(len(magic) + int(size)); err != nil {
@@ -189,7 +174,7 @@ func (r *Reader) walk(t Transaction, take func(event) error) (Transaction, error
 				return t, r.corrupt("transaction " + t.ID() + " exceeds its length")
 			}
 		}
-		t.Incident = t.Incident || e.kind == incidentEvent
+		t.Incident = t.Incident || e.kind == binlogevent.Incident
 		if err := take(e); err != nil {
 			return t, err
 		}
@@ -201,9 +186,9 @@ func (r *Reader) walk(t Transaction, take func(event) error) (Transaction, error
 // begins reports whether e is a transaction's first event.
 func (r *Reader) begins(e event) bool {
 	if r.mySQL {
-		return e.kind == untaggedEvent || e.kind == taggedEvent || e.kind == anonymousEvent
+		return e.kind == binlogevent.GTID || e.kind == binlogevent.TaggedGTID || e.kind == binlogevent.AnonymousGTID
 	}
-	return e.kind == gtidEvent
+	return e.kind == binlogevent.MariaDBGTID
 }
 
 // Peek advances to the start of the next transaction, and returns that transaction without To.
@@ -228,22 +213,22 @@ func (r *Reader) Peek() (Transaction, error) {
 			continue
 		}
 		switch e.kind {
-		case gtidEvent:
+		case binlogevent.MariaDBGTID:
 			if len(e.body) < 13 {
 				return t, r.corrupt("short GTID")
 			}
 			t.GTID = mysql.GTID{Domain: le.Uint32(e.body[8:]), Server: e.server, Seq: le.Uint64(e.body)}
 			t.Time, t.From = time.Unix(int64(e.time), 0).UTC(), r.offset
 			return t, nil
-		case gtidListEvent:
+		case binlogevent.GTIDList:
 			err = r.readList(e.body)
-		case checkpointEvent:
+		case binlogevent.Checkpoint:
 			r.checkpoint = string(e.body[min(4, len(e.body)):])
-		case incidentEvent:
+		case binlogevent.Incident:
 			t.Incident, t.Time = true, time.Unix(int64(e.time), 0).UTC()
-		case encryptionEvent:
+		case binlogevent.StartEncryption:
 			err = ErrEncrypted
-		case queryEvent, compressedQueryEvent, xidEvent:
+		case binlogevent.Query, binlogevent.CompressedQuery, binlogevent.XID:
 			err = r.corrupt("a statement without a MariaDB GTID")
 		}
 		if err == nil {
@@ -295,12 +280,12 @@ func (r *Reader) event() (event, error) {
 // ends reports whether e is a transaction's last event. single means a standalone transaction.
 func (e event) ends(single bool) bool {
 	switch e.kind {
-	case xidEvent, xaPrepareEvent:
+	case binlogevent.XID, binlogevent.XAPrepare:
 		return true
-	case compressedQueryEvent, incidentEvent:
+	case binlogevent.CompressedQuery, binlogevent.Incident:
 		return single
-	case queryEvent:
-		_, _, statement := binlogevent.Query(e.body, false)
+	case binlogevent.Query:
+		_, _, statement := binlogevent.SplitQuery(e.body, false)
 		return single || string(statement) == "COMMIT" || string(statement) == "ROLLBACK"
 	}
 	return false

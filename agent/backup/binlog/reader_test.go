@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
 func sample(t testing.TB, name string) []byte {
@@ -60,7 +62,7 @@ func TestEveryCutAndFlip(t *testing.T) {
 func TestEncryptedLog(t *testing.T) {
 	data := sample(t, "kinds.bin")
 	r, _ := NewReader(bytes.NewReader(data))
-	data[len(r.Header())+4] = encryptionEvent
+	data[len(r.Header())+4] = binlogevent.StartEncryption
 	if _, err := transactions(data); !errors.Is(err, ErrEncrypted) {
 		t.Fatal(err)
 	}

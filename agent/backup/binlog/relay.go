@@ -34,13 +34,13 @@ func (r *Reader) RelayHeader(begins, top bool) []byte {
 // a lower number only after such an event. Nothing reads the file's name.
 func (r *Reader) rotation() []byte {
 	const artificial = 0x20
-	return r.newEvent(rotateEvent, artificial, append(le.AppendUint64(nil, uint64(len(magic))), "archive.000001"...))
+	return r.newEvent(binlogevent.Rotate, artificial, append(le.AppendUint64(nil, uint64(len(magic))), "archive.000001"...))
 }
 
 // noPrevious returns an empty Previous-GTIDs event. MySQL refuses a relay log whose first GTID precedes such an event.
 func (r *Reader) noPrevious() []byte {
 	const ignorable, emptySet = 0x80, 8
-	return r.newEvent(previousEvent, ignorable, make([]byte, emptySet))
+	return r.newEvent(binlogevent.PreviousGTIDs, ignorable, make([]byte, emptySet))
 }
 
 // newEvent builds an event that has no position in a binary log.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"hash/crc32"
 	"testing"
+
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
 func TestOnlyAFilesTopKeepsTheStartTime(t *testing.T) {
@@ -32,7 +34,7 @@ func TestMySQLsLaterPartsBeginWithARotation(t *testing.T) {
 	}
 	event := r.RelayHeader(false, true)[len(r.header)-len(magic):]
 	end := len(event) - crc32.Size
-	if end < headerSize || event[4] != rotateEvent || int(le.Uint32(event[9:])) != len(event) || le.Uint32(event[end:]) != crc32.ChecksumIEEE(event[:end]) {
+	if end < headerSize || event[4] != binlogevent.Rotate || int(le.Uint32(event[9:])) != len(event) || le.Uint32(event[end:]) != crc32.ChecksumIEEE(event[:end]) {
 		t.Errorf("after the format description: %x", event)
 	}
 }

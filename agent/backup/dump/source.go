@@ -16,7 +16,7 @@ import (
 type source struct{ conn *sql.Conn }
 
 // record is a row by column name.
-type record map[string]string
+type record = map[string]string
 
 // each calls visit for each row. NULL is nil, and the values are valid only during the call.
 func (s source) each(ctx context.Context, query string, visit func(columns []string, values []sql.RawBytes) error) error {
@@ -27,16 +27,12 @@ func (s source) each(ctx context.Context, query string, visit func(columns []str
 	return sqlconn.Each(rows, visit)
 }
 
-func (s source) all(ctx context.Context, query string) (list []record, err error) {
-	err = s.each(ctx, query, func(columns []string, values []sql.RawBytes) error {
-		row := record{}
-		for i, name := range columns {
-			row[name] = string(values[i])
-		}
-		list = append(list, row)
-		return nil
-	})
-	return list, err
+func (s source) all(ctx context.Context, query string) ([]record, error) {
+	list, err := sqlconn.Records(ctx, s.conn, query)
+	if err != nil {
+		return nil, fmt.Errorf("read the server that is dumped: %w", err)
+	}
+	return list, nil
 }
 
 func (s source) one(ctx context.Context, query string) (record, error) {

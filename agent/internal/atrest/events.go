@@ -14,17 +14,10 @@ import (
 )
 
 const (
-	eventHeader = binlogevent.HeaderSize
-	timeSize    = 4 // of the header's first field
-)
-
-const (
-	ignorableEvent  = 28
-	gtidListEvent   = 163
-	encryptionEvent = 164
-	ignorableFlag   = 0x80
-
-	chunk = 64 << 10 // a multiple of the block size
+	eventHeader   = binlogevent.HeaderSize
+	timeSize      = 4 // of the header's first field
+	ignorableFlag = 0x80
+	chunk         = 64 << 10 // a multiple of the block size
 )
 
 // eventCipher decrypts the events of a MariaDB log.
@@ -44,7 +37,7 @@ func eventCipherOf(start []byte) *eventCipher {
 		return nil
 	}
 	at := int64(len(plainMagic)) + int64(binlogevent.HeaderOf(start[len(plainMagic):]).Size)
-	if at+bareSize > int64(len(start)) || binlogevent.HeaderOf(start[at:]).Type != encryptionEvent {
+	if at+bareSize > int64(len(start)) || binlogevent.HeaderOf(start[at:]).Type != binlogevent.StartEncryption {
 		return nil
 	}
 	event := start[at:]
@@ -54,7 +47,7 @@ func eventCipherOf(start []byte) *eventCipher {
 		return nil
 	}
 	c := &eventCipher{head: start[:at+size], nonce: [12]byte(event[nonceAt:])}
-	h.Type, h.Flags = ignorableEvent, h.Flags|ignorableFlag
+	h.Type, h.Flags = binlogevent.Ignorable, h.Flags|ignorableFlag
 	h.Put(event)
 	clear(event[eventHeader:size])
 	if size > bareSize {
@@ -80,7 +73,7 @@ func (c *eventCipher) unlock(file io.ReaderAt, find Finder) error {
 			return nil
 		case err != nil:
 			return err
-		case h.Type == gtidListEvent && h.End == uint32(at)+h.Size:
+		case h.Type == binlogevent.GTIDList && h.End == uint32(at)+h.Size:
 			return nil
 		}
 	}

@@ -54,7 +54,7 @@ func transactionStarts(log *atrest.Log, at, end int64) (starts []int64, _ error)
 			if size < binlogevent.HeaderSize {
 				return starts, nil
 			}
-			if at >= due && (kind == gtidEvent || kind == taggedGTIDEvent) {
+			if at >= due && (kind == binlogevent.GTID || kind == binlogevent.TaggedGTID) {
 				starts, due = append(starts, at), at+stride
 			}
 			at, block = at+size, block[min(size, int64(len(block))):]

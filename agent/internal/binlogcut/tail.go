@@ -120,20 +120,6 @@ func (t *tail) examineWithoutZeros(log *atrest.Log, end int64) error {
 	return t.examine(log, end)
 }
 
-// The events of a transaction in the row format.
-const (
-	queryEvent       = 2
-	xidEvent         = 16
-	tableMapEvent    = 19
-	rowsQueryEvent   = 29
-	writeRowsEvent   = 30
-	updateRowsEvent  = 31
-	deleteRowsEvent  = 32
-	gtidEvent        = 33
-	partialRowsEvent = 39
-	taggedGTIDEvent  = 42
-)
-
 // queryHead is enough of a query event to reach its statement's first word.
 const queryHead = 8 << 10
 
@@ -145,11 +131,11 @@ type contents struct {
 }
 
 func (c *contents) add(e binlog.Event) {
-	c.xid = e.Type == xidEvent
+	c.xid = e.Type == binlogevent.XID
 	switch e.Type {
-	case gtidEvent, taggedGTIDEvent, tableMapEvent, rowsQueryEvent, writeRowsEvent, updateRowsEvent, deleteRowsEvent, partialRowsEvent, xidEvent:
-	case queryEvent:
-		_, _, text := binlogevent.Query(e.Body, false)
+	case binlogevent.GTID, binlogevent.TaggedGTID, binlogevent.TableMap, binlogevent.RowsQuery, binlogevent.WriteRows, binlogevent.UpdateRows, binlogevent.DeleteRows, binlogevent.PartialUpdateRows, binlogevent.XID:
+	case binlogevent.Query:
+		_, _, text := binlogevent.SplitQuery(e.Body, false)
 		c.other = c.other || string(text) != "BEGIN" && !bytes.HasPrefix(text, []byte("SAVEPOINT "))
 	default:
 		c.other = true

@@ -106,17 +106,10 @@ func Exec(ctx context.Context, conn *sql.Conn, statements ...string) error {
 }
 
 // Query returns rows by column name.
-func Query(ctx context.Context, conn *sql.Conn, query string) (list []map[string]string, _ error) {
-	columns, table, err := sqlconn.Table(ctx, conn, query)
+func Query(ctx context.Context, conn *sql.Conn, query string) ([]map[string]string, error) {
+	list, err := sqlconn.Records(ctx, conn, query)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", query, err)
-	}
-	for _, values := range table {
-		row := map[string]string{}
-		for i, name := range columns {
-			row[name] = values[i]
-		}
-		list = append(list, row)
 	}
 	return list, nil
 }

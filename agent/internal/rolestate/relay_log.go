@@ -3,6 +3,7 @@ package rolestate
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -13,11 +14,7 @@ import (
 )
 
 // A Stop event has only a header, and a checksum if the server writes those.
-const (
-	stopEvent      = 3
-	eventChecksum  = 4
-	longestStopLen = binlogevent.HeaderSize + eventChecksum
-)
+const longestStopLen = binlogevent.HeaderSize + crc32.Size
 
 // syncRelayLog syncs the files base.NUMBER, and returns the newest.
 func syncRelayLog(base string) (newest string, err error) {
@@ -73,9 +70,9 @@ func closedByShutdown(path, keyring string) error {
 	if err != nil {
 		return err
 	}
-	for _, event := range [][]byte{tail, tail[eventChecksum:]} {
+	for _, event := range [][]byte{tail, tail[crc32.Size:]} {
 		// MariaDB encrypts the type, but no other event is so short.
-		if h := binlogevent.HeaderOf(event); (h.Type == stopEvent || f.EventsEncrypted()) && int(h.Size) == len(event) {
+		if h := binlogevent.HeaderOf(event); (h.Type == binlogevent.Stop || f.EventsEncrypted()) && int(h.Size) == len(event) {
 			return nil
 		}
 	}

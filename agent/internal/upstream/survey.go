@@ -79,6 +79,5 @@ func (c *Conn) table(ctx context.Context, statement string) ([][]string, error) 
 	if _, err := c.ExecContext(ctx, "SET sql_mode = '', "+sqlconn.NoLimits); err != nil {
 		return nil, err
 	}
-	_, table, err := sqlconn.Table(ctx, c.Conn, statement)
-	return table, err
+	return sqlconn.Table(ctx, c.Conn, statement)
 }

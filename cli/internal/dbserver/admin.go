@@ -125,7 +125,7 @@ func (a Admin) table(ctx context.Context, statement string) (rows [][]string, _ 
 	err := connect(ctx, a.config(), dictionaryTimeout, func(ctx context.Context, s session) error {
 		_, err := s.conn.ExecContext(ctx, "SET sql_mode = '', "+sqlconn.NoLimits)
 		if err == nil {
-			_, rows, err = sqlconn.Table(ctx, s.conn, statement)
+			rows, err = sqlconn.Table(ctx, s.conn, statement)
 		}
 		return err
 	})
@@ -133,11 +133,11 @@ func (a Admin) table(ctx context.Context, statement string) (rows [][]string, _ 
 }
 
 func (s session) query(ctx context.Context, statement string) (result []row, _ error) {
-	columns, rows, err := sqlconn.Table(ctx, s.conn, statement)
-	for _, values := range rows {
+	records, err := sqlconn.Records(ctx, s.conn, statement)
+	for _, record := range records {
 		r := row{}
-		for i, column := range columns {
-			r[formerNames.Replace(column)] = values[i]
+		for column, value := range record {
+			r[formerNames.Replace(column)] = value
 		}
 		result = append(result, r)
 	}

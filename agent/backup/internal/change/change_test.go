@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
@@ -74,9 +75,9 @@ func TestFragmentsOfMariaDB12(t *testing.T) {
 	first := "\x02\x00\x00\x00\x01\x00\x00\x00\x01" + "its size" + "time\x19" + strings.Repeat("h", 14) + table
 	for size := range len(first) + 1 {
 		var d decoder
-		d.decode(tableMapEvent, []byte(table+"\x00\x00\x01d\x00\x01t\x00"), false)
-		d.decode(fragmentEvent, []byte(first[:size]), false)
-		d.decode(fragmentEvent, []byte("\x02\x00\x00\x00\x02\x00\x00\x00\x00rows"), false)
+		d.decode(binlogevent.TableMap, []byte(table+"\x00\x00\x01d\x00\x01t\x00"), false)
+		d.decode(binlogevent.RowsFragment, []byte(first[:size]), false)
+		d.decode(binlogevent.RowsFragment, []byte("\x02\x00\x00\x00\x02\x00\x00\x00\x00rows"), false)
 		want := "other ?"
 		if size == len(first) {
 			want = "delete d/t"
@@ -159,8 +160,8 @@ func FuzzStatement(f *testing.F) {
 }
 
 func FuzzEvent(f *testing.F) {
-	f.Add(byte(queryEvent), append(make([]byte, 14), "DROP TABLE a.b"...))
-	f.Add(byte(compressedQueryEvent), append(make([]byte, 14), 0x81, 1, 0x78, 0x9c))
-	f.Add(byte(tableMapEvent), []byte("\x01\x00\x00\x00\x00\x00\x00\x00\x01d\x00\x01t\x00"))
+	f.Add(byte(binlogevent.Query), append(make([]byte, 14), "DROP TABLE a.b"...))
+	f.Add(byte(binlogevent.CompressedQuery), append(make([]byte, 14), 0x81, 1, 0x78, 0x9c))
+	f.Add(byte(binlogevent.TableMap), []byte("\x01\x00\x00\x00\x00\x00\x00\x00\x01d\x00\x01t\x00"))
 	f.Fuzz(func(_ *testing.T, kind byte, body []byte) { new(decoder).decode(kind, body, false) })
 }

@@ -12,18 +12,6 @@ import (
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
-// Event types.
-const (
-	queryEvent           = 2
-	loadQueryEvent       = 18
-	tableMapEvent        = 19
-	incidentEvent        = 26
-	rowsQueryEvent       = 29 // MySQL's annotation
-	annotateEvent        = 160
-	compressedQueryEvent = 165
-	fragmentEvent        = 172 // a piece of a large row event, from MariaDB 12.3 on
-)
-
 var (
 	rowEvents = map[byte]Kind{
 		23: Insert, 24: Update, 25: Delete, 30: Insert, 31: Update, 32: Delete, 39: Update,
@@ -65,16 +53,16 @@ func (d *decoder) decode(kind byte, body []byte, cut bool) {
 	switch change, rows := rowEvents[kind]; {
 	case rows:
 		understood = d.rows(change, body)
-	case kind == fragmentEvent:
+	case kind == binlogevent.RowsFragment:
 		understood = d.fragment(body)
-	case kind == tableMapEvent:
+	case kind == binlogevent.TableMap:
 		understood = d.tableMap(body)
-	case kind == annotateEvent, kind == rowsQueryEvent:
-		if kind == rowsQueryEvent {
+	case kind == binlogevent.AnnotateRows, kind == binlogevent.RowsQuery:
+		if kind == binlogevent.RowsQuery {
 			body = body[min(1, len(body)):]
 		}
 		d.annotation = statement{text: string(body[:min(len(body), maxAnnotation)]), cut: cut || len(body) > maxAnnotation}.outline()
-	case kind == queryEvent, kind == compressedQueryEvent, kind == loadQueryEvent:
+	case kind == binlogevent.Query, kind == binlogevent.CompressedQuery, kind == binlogevent.LoadQuery:
 		var s statement
 		if s, understood = readQuery(kind, body, cut); understood {
 			for _, c := range s.changes() {
@@ -83,7 +71,7 @@ func (d *decoder) decode(kind byte, body []byte, cut bool) {
 		}
 		d.annotation = ""
 	default:
-		understood = quietEvents[kind] || kind == incidentEvent
+		understood = quietEvents[kind] || kind == binlogevent.Incident
 	}
 	if !understood {
 		d.add(Change{Kind: Other, Unknown: true, Statement: fmt.Sprintf("(an unreadable event of type %d)", kind)})
@@ -152,12 +140,12 @@ func (d *decoder) add(c Change) {
 }
 
 func readQuery(kind byte, body []byte, cut bool) (s statement, ok bool) {
-	status, database, text := binlogevent.Query(body, kind == loadQueryEvent)
+	status, database, text := binlogevent.SplitQuery(body, kind == binlogevent.LoadQuery)
 	if text == nil {
 		return s, false
 	}
 	s = statement{database: string(database), text: string(text), mode: readMode(status), cut: cut}
-	if kind != compressedQueryEvent {
+	if kind != binlogevent.CompressedQuery {
 		return s, true
 	}
 	if len(text) == 0 {

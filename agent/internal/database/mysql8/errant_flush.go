@@ -19,12 +19,8 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// The layout of a binary log.
-const (
-	firstEventAt    = 4  // after the magic number
-	gtidEvent       = 33 // its body begins with a byte of flags, the UUID and the number
-	taggedGTIDEvent = 42
-)
+// firstEventAt is the offset after a binary log's magic number.
+const firstEventAt = 4
 
 // eventsPerPage bounds one listing of events, so that each statement is short.
 const eventsPerPage = 2000
@@ -148,7 +144,7 @@ func skipOthers(ctx context.Context, path string, keys atrest.Finder, at uint64,
 		}
 		h := binlogevent.HeaderOf(event)
 		kind, size := h.Type, h.Size
-		if size < binlogevent.HeaderSize || kind == taggedGTIDEvent && tagged || kind == gtidEvent && names(event[binlogevent.HeaderSize+1:], ranges) {
+		if size < binlogevent.HeaderSize || kind == binlogevent.TaggedGTID && tagged || kind == binlogevent.GTID && names(event[binlogevent.HeaderSize+1:], ranges) {
 			break
 		}
 		if _, err := in.Discard(int(size)); err != nil {

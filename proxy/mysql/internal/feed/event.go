@@ -10,24 +10,6 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// Types of events.
-const (
-	queryEvent      = 2
-	stopEvent       = 3
-	rotateEvent     = 4
-	formatEvent     = 15
-	heartbeatEvent  = 27
-	mysqlGTID       = 33
-	anonymousGTID   = 34
-	previousGTIDs   = 35
-	heartbeat2Event = 41
-	taggedGTID      = 42
-	checkpointEvent = 161
-	mariaDBGTID     = 162
-	mariaDBGTIDList = 163
-	encryptionEvent = 164
-)
-
 const (
 	headerSize   = binlogevent.HeaderSize
 	checksumSize = 4
@@ -45,19 +27,19 @@ func (e event) kind() byte                 { return e.header().Type }
 
 // namesGTIDs reports whether a reader adds GTIDs of the event to its position.
 func (e event) namesGTIDs() bool {
-	return e.begins() || e.kind() == previousGTIDs || e.kind() == mariaDBGTIDList
+	return e.begins() || e.kind() == binlogevent.PreviousGTIDs || e.kind() == binlogevent.GTIDList
 }
 
 // begins reports whether the event is the first of a transaction.
 func (e event) begins() bool {
 	k := e.kind()
-	return k == mysqlGTID || k == anonymousGTID || k == taggedGTID || k == mariaDBGTID
+	return k == binlogevent.GTID || k == binlogevent.AnonymousGTID || k == binlogevent.TaggedGTID || k == binlogevent.MariaDBGTID
 }
 
 // aboutFiles reports whether the event says nothing about any transaction.
 func (e event) aboutFiles() bool {
 	switch e.kind() {
-	case stopEvent, rotateEvent, formatEvent, heartbeatEvent, heartbeat2Event, checkpointEvent, encryptionEvent:
+	case binlogevent.Stop, binlogevent.Rotate, binlogevent.FormatDescription, binlogevent.Heartbeat, binlogevent.Heartbeat2, binlogevent.Checkpoint, binlogevent.StartEncryption:
 		return true
 	}
 	return false
@@ -68,21 +50,21 @@ func (e event) gtids() gtid.Set {
 	c := cursor{rest: e[headerSize:]}
 	var set gtid.Set
 	switch e.kind() {
-	case mariaDBGTID:
+	case binlogevent.MariaDBGTID:
 		set = gtid.PositionOf(gtid.ID{Seq: c.number(8), Domain: uint32(c.number(4)), Server: e.header().Server})
 		c.take(1) // the flags
-	case mariaDBGTIDList:
+	case binlogevent.GTIDList:
 		var ids []gtid.ID
 		for n := c.number(4) & (1<<28 - 1); n > 0 && !c.bad; n-- {
 			ids = append(ids, gtid.ID{Domain: uint32(c.number(4)), Server: uint32(c.number(4)), Seq: c.number(8)})
 		}
 		set = gtid.PositionOf(ids...)
-	case mysqlGTID:
+	case binlogevent.GTID:
 		c.take(1)
 		set = gtid.Transaction(uuidText(c.take(16)), "", c.number(8))
-	case taggedGTID:
+	case binlogevent.TaggedGTID:
 		set = c.tagged()
-	case previousGTIDs:
+	case binlogevent.PreviousGTIDs:
 		set = c.set()
 	}
 	if c.bad {

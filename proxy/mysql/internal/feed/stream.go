@@ -58,9 +58,9 @@ func (s *stream) run(ctx context.Context) error {
 			return err
 		}
 		switch k := e.kind(); {
-		case s.plain && (k == mariaDBGTID || k == mariaDBGTIDList || k == checkpointEvent):
+		case s.plain && (k == binlogevent.MariaDBGTID || k == binlogevent.GTIDList || k == binlogevent.Checkpoint):
 			err = s.translate(h, e)
-		case s.heartbeat == 0 && (k == heartbeatEvent || k == heartbeat2Event):
+		case s.heartbeat == 0 && (k == binlogevent.Heartbeat || k == binlogevent.Heartbeat2):
 			_, err = s.server.SkipPacket(h)
 		default:
 			err = s.copy(h, e)
@@ -103,7 +103,7 @@ func (s *stream) hold(ctx context.Context, e event) error {
 		return err
 	}
 	return s.proof.await(ctx, want, &s.request, func() error {
-		return errors.Join(s.compose(heartbeatEvent, 0, s.sourceID, []byte(s.at.file)), s.out.flush())
+		return errors.Join(s.compose(binlogevent.Heartbeat, 0, s.sourceID, []byte(s.at.file)), s.out.flush())
 	})
 }
 
@@ -111,7 +111,7 @@ func (s *stream) hold(ctx context.Context, e event) error {
 func (s *stream) advance(e event) error {
 	body := e[headerSize:]
 	switch e.kind() {
-	case rotateEvent:
+	case binlogevent.Rotate:
 		if s.checksum {
 			body = body[:max(len(body)-checksumSize, 0)]
 		}
@@ -119,7 +119,7 @@ func (s *stream) advance(e event) error {
 			return fmt.Errorf("%w: rotate event", packet.ErrMalformed)
 		}
 		s.at, s.sourceID = place{string(body[8:]), le.Uint64(body)}, e.header().Server
-	case formatEvent: // ends with the algorithm, and always has room for a checksum
+	case binlogevent.FormatDescription: // ends with the algorithm, and always has room for a checksum
 		s.checksum = e[len(e)-checksumSize-1] == 1
 		fallthrough
 	default:
@@ -172,8 +172,8 @@ func (s *stream) copy(h link.Head, e event) error {
 // GTIDs. A GTID event becomes BEGIN, unless its statement stands alone.
 func (s *stream) translate(h link.Head, e event) error {
 	const flagsAt, standsAlone, queryHeader = headerSize + 12, 1, 13
-	if e.kind() == mariaDBGTID && e[flagsAt]&standsAlone == 0 {
-		if err := s.compose(queryEvent, e.header().Time, e.header().Server, append(make([]byte, queryHeader+1), "BEGIN"...)); err != nil {
+	if e.kind() == binlogevent.MariaDBGTID && e[flagsAt]&standsAlone == 0 {
+		if err := s.compose(binlogevent.Query, e.header().Time, e.header().Server, append(make([]byte, queryHeader+1), "BEGIN"...)); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/binlogevent"
 )
 
 // buffered is a connection in memory.
@@ -30,7 +31,7 @@ func (buffered) SetReadDeadline(time.Time) error { return nil }
 func TestLargeEvents(t *testing.T) {
 	for _, size := range []int{packet.MaxPayload - 3, packet.MaxPayload - 1} { // the client's, then the server's last packet is empty
 		e := make([]byte, size)
-		e[4], e[size-1] = queryEvent, 7
+		e[4], e[size-1] = binlogevent.Query, 7
 		le.PutUint32(e[9:], uint32(size))
 		from := buffered{data: bytes.NewBuffer(packet.AppendPackets(nil, append([]byte{0}, e...)))}
 		to := buffered{data: bytes.NewBuffer(make([]byte, 0, size+100))}
@@ -63,7 +64,7 @@ func FuzzDump(f *testing.F) {
 		if q, err := parseRequest(data, nil, false); err == nil && (q.has.Err() != nil || le.Uint32(q.command[q.idAt:]) != q.serverID) {
 			t.Errorf("accepted as %+v", q)
 		}
-		for _, kind := range []byte{mysqlGTID, taggedGTID, previousGTIDs, mariaDBGTID, mariaDBGTIDList} {
+		for _, kind := range []byte{binlogevent.GTID, binlogevent.TaggedGTID, binlogevent.PreviousGTIDs, binlogevent.MariaDBGTID, binlogevent.GTIDList} {
 			e := event(append(make([]byte, headerSize), data...))
 			e[4] = kind
 			if e.gtids().Empty() && e.begins() {
