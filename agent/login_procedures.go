@@ -16,6 +16,9 @@ import (
 const (
 	proceduresLook  = 500 * time.Millisecond // between two looks at the grant
 	proceduresEvery = 10 * time.Second       // between two looks at the server
+
+	// proceduresFailures is how many looks in a row fail before the log says so. A replica refuses one while its applier is busy.
+	proceduresFailures = 3
 )
 
 // keepLoginProcedures gives the server of a group with server_accounts the procedures that the proxies call. An earlier
@@ -23,7 +26,7 @@ const (
 func (a *Agent) keepLoginProcedures(ctx context.Context, db *mysql.Server, dba mysql.DBA) {
 	var looked wait.Window
 	var started int64 // of the server, whose new data may have another site's procedures
-	failing := false
+	failures := 0
 	for wait.Tick(ctx, proceduresLook) {
 		wanted := slices.ContainsFunc(a.contact.Grants(), func(g api.Grant) bool { return g.ServerAccounts })
 		keyed := slices.ContainsFunc(a.contact.Grants(), func(g api.Grant) bool { return g.CheckKey })
@@ -38,10 +41,13 @@ func (a *Agent) keepLoginProcedures(ctx context.Context, db *mysql.Server, dba m
 		limited, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
 		err := dba.KeepLoginProcedures(limited, db, state.Flavor, key)
 		cancel()
-		if err != nil && !failing && ctx.Err() == nil {
+		failures++
+		switch {
+		case err == nil:
+			failures = 0
+		case failures == proceduresFailures && ctx.Err() == nil:
 			a.log.Warn("cannot make sure that the server has the procedures with which proxies check logins", "error", err)
 		}
-		failing = err != nil
 	}
 }
 

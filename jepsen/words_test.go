@@ -56,9 +56,7 @@ var keptPhrases = []keptPhrase{
 	{components + "switching", "every datasource is a server of its own"},
 	{components + "switching", "an operator promotes an observer"},
 
-	// Other released values: two behaviours of a defaults version, a step of setup, and a configuration's comment.
-	{"transport/conf/edition.go", "the service address stays"},
-	{"transport/conf/edition.go", "an unused service address avoids the primary"},
+	// Other released values: a step of setup, and a configuration's comment.
 	{"cli/internal/setup/service_address.go", "service address"},
 	{"cli/ctl/internal/configs/edition.go", "edition "},
 
@@ -179,8 +177,8 @@ func TestWordRuleCanFail(t *testing.T) {
 		{name: "a description", files: in("cli/a.go", `json:"n" doc:"the roster's size"`), want: "certificate list"},
 		{name: "a template", files: page(`<th>Datasource</th>`), want: `cli/a.html: write "server"`},
 		{name: "a template's argument", files: page(`{{template "tag" list "note" "own figures"}}`), want: "metrics"},
-		{name: "kept for another place", files: in("cli/a.go", "the service address stays"), want: "virtual IP"},
-		{name: "kept", files: in("transport/conf/edition.go", "the service address stays")},
+		{name: "kept for another place", files: in("cli/a.go", "service address"), want: "virtual IP"},
+		{name: "kept", files: in("cli/internal/setup/service_address.go", "service address")},
 		{name: "commands", files: in("cli/a.go", "run zeroctl backup rewind orders, or `brake off`")},
 		{name: "a usage line", files: in("cli/a.go", "drill GROUP")},
 		{name: "flags and keys", files: in("cli/a.go", "give --observer, --backup-drill-dir, drill_every or `edition`")},

@@ -46,7 +46,7 @@ var defaults = []Default{
 	{3, "", "a refused replay disconnects", "a refused replay is a deadlock", "", "A transaction whose replay gets another answer ends with error 1213, and its session goes on."},
 	{4, "", "one port for clients", "a reader port", "", "Each proxy also listens on port 6034, where the same accounts get a read-only session on a replica."},
 	{4, "", "port 3306 reaches the holder's server", "port 3306 reaches the proxy", "", "The virtual IP answers on port 3306 too. Clients that use it to reach a server directly are disconnected."},
-	{4, "", "the service address stays", "an unused service address avoids the primary", "", "While no client is connected, the virtual IP moves from the primary's host to another."},
+	{4, "", "the virtual IP stays", "an unused virtual IP avoids the primary", "", "While no client is connected, the virtual IP moves from the primary's host to another."},
 	{4, "", "a standby is compared", "a standby follows", "", "A standby keeps taking its source's settings and users' options, except where it has its own. A planned move refuses what a switchover refuses."},
 	{4, "", "the probe's password checks any password", "a local proxy checks only its own accounts", "", "The servers confirm a password only to a proxy that serves that account."},
 }

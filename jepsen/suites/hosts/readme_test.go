@@ -23,15 +23,38 @@ const (
 	mendKeepalived = "rm /usr/local/sbin/keepalived"
 )
 
-var readmeCommand = regexp.MustCompile(`(?m)^(any|db\d(?:, db\d)*): +(zeroctl [^#\n]*)`)
+var (
+	readmeCommand = regexp.MustCompile(`(?m)^(any|db\d(?:, db\d)*): +(zeroctl [^#\n]*)`)
+	// firstCommand matches the last cell of a row in the README's table of systems.
+	firstCommand = regexp.MustCompile("(?m)\\| `(zeroctl [^`]*)` \\|$")
+)
 
-// readmeBlocks returns the README's commands. Each gets a terminal, on which its question is answered with yes.
+// answeringYes gives a command a terminal, on which its question is answered with yes.
+func answeringYes(command string) string {
+	return "script -qec '" + command + `' /dev/null <<<yes | tr -d '\r'`
+}
+
+// beginEachSystem types the command with which the README begins each of zero's systems.
+func (y *year) beginEachSystem() {
+	text, err := os.ReadFile("../../../README.md")
+	y.must(err)
+	commands := firstCommand.FindAllStringSubmatch(string(text), -1)
+	if len(commands) != 4 {
+		y.Fatalf("the README's table has %d commands, want 4", len(commands))
+	}
+	for _, command := range commands {
+		y.typeBlock(&Block{Section: "the README", Hosts: []string{"db3"}, Script: answeringYes(command[1])})
+		y.green()
+	}
+}
+
+// readmeBlocks returns the commands of the README's installation.
 func (y *year) readmeBlocks() (blocks []*Block) {
 	text, err := os.ReadFile("../../../README.md")
 	y.must(err)
 	for _, line := range readmeCommand.FindAllStringSubmatch(string(text), -1) {
 		hosts := strings.Split(strings.Replace(line[1], "any", "db3", 1), ", ")
-		blocks = append(blocks, &Block{Section: "the README", Hosts: hosts, Script: "script -qec '" + line[2] + `' /dev/null <<<yes | tr -d '\r'`})
+		blocks = append(blocks, &Block{Section: "the README", Hosts: hosts, Script: answeringYes(line[2])})
 	}
 	if len(blocks) != 3 {
 		y.Fatalf("the README's installation has %d lines, want setup, join and user add", len(blocks))
@@ -60,6 +83,7 @@ func playReadme(t *testing.T, mysql bool) {
 	y.transactionSurvivesCrash()
 	if *long {
 		y.failedAddresses()
+		y.beginEachSystem()
 	}
 }
 

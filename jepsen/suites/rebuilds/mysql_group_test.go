@@ -130,7 +130,7 @@ func TestMySQLCloneFaults(t *testing.T) {
 		h.shows("SELECT @@gtid_executed", "")
 	}
 	s.run("a refused login leaves the data", func() {
-		const account = "BACKUP_ADMIN ON *.* %s zero_repl"
+		const account = "BACKUP_ADMIN ON *.* %s zero_clone"
 		s.must(donor.db.Force(s.Context(), "SET sql_log_bin=0", "REVOKE "+fmt.Sprintf(account, "FROM")))
 		h.start(donor)
 		h.ends("failed copy: .*BACKUP_ADMIN[^;]*$")

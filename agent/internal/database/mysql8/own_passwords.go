@@ -83,7 +83,7 @@ func (s *Server) Unfenced(ctx context.Context, c *core.Session, write func() err
 		return err
 	}
 	if busy { // super_read_only could not be set again, because that needs the global read lock
-		return errors.New("it applies a long transaction, and changes its passwords afterwards")
+		return errors.New("it applies a long transaction, and changes its accounts afterwards")
 	}
 	s.Unfencing.Add(1)
 	defer s.Unfencing.Add(1)
