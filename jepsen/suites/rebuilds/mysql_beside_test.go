@@ -6,6 +6,7 @@ import "testing"
 func TestMySQLCloneBeside(t *testing.T) {
 	onlyLong(t)
 	s, primary, donor, h := newMySQLGroup(t, "--clone-beside", "--clone-rate", "8MiB")
+	s.lengthenClones(primary)
 	for _, c := range []struct {
 		name, outcome string
 		interrupt     func()
@@ -40,6 +41,6 @@ func TestMySQLCloneBeside(t *testing.T) {
 		s.must(s.zeroctl("repair", "rebuilt", h.db.Addr()))
 		s.must(s.zeroctl("group", "maintenance", "orders", "off"))
 		s.settled(primary)
-		s.must(s.zeroctl("repair", "replication-tls", primary.db.Addr()))
+		s.fails(s.zeroctl("repair", "replication-tls", primary.db.Addr()), "turn those off first")
 	})
 }

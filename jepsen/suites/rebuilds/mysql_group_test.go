@@ -27,6 +27,15 @@ func newMySQLGroup(t *testing.T, agentArgs ...string) (s *scene, a, b, c *host) 
 	return s, a, b, c
 }
 
+// lengthenClones adds 60 MiB. MySQL 9 copies a new server's files within a second, whatever the rate, and shows no progress.
+func (s *scene) lengthenClones(primary *host) {
+	primary.sql("CREATE TABLE app.docs (id SERIAL, b LONGBLOB)")
+	for range 12 {
+		primary.sql("INSERT INTO app.docs (b) VALUES (REPEAT('x', 5 << 20))")
+	}
+	s.sameRows(primary, s.hosts[1:]...)
+}
+
 // start begins a forced clone once the keepers permit it.
 func (h *host) start(from *host) {
 	h.Helper()
@@ -112,7 +121,8 @@ func TestMySQLAutoClone(t *testing.T) {
 // The plugin deletes the data before it copies, so a failed clone must keep the server out of the group.
 func TestMySQLCloneFaults(t *testing.T) {
 	onlyLong(t)
-	s, primary, donor, h := newMySQLGroup(t, "--clone-rate", "24MiB")
+	s, primary, donor, h := newMySQLGroup(t, "--clone-beside=false", "--clone-rate", "24MiB")
+	s.lengthenClones(primary)
 	stop := s.write(primary)
 	const guarded = "SELECT @@super_read_only AND NOT @@offline_mode"
 	begin := func(from *host) {

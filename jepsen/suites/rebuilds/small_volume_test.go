@@ -27,7 +27,7 @@ func newSmallVolume(t *testing.T, flavor string) smallVolume {
 	s.sh("mv db3 seed; mkdir db3; mount -t tmpfs -o size=1g,mode=755 tmpfs db3; cp -a seed/. db3; rm -r seed")
 	s.Cleanup(func() { s.must(unix.Unmount(h.file(""), unix.MNT_DETACH)) })
 	h.boot()
-	s.group([]string{"auto_clone: false"}, "--clone-rate", "64MiB")
+	s.group([]string{"auto_clone: false"}, "--clone-rate", h.db.Pick("64MiB", "16MiB")) // MySQL reports its progress only once a second
 	primary.sql("CREATE TABLE app.docs (id SERIAL, b LONGBLOB)")
 	for range 8 {
 		primary.sql("INSERT INTO app.docs (b) VALUES (REPEAT('x', 5 << 20))")

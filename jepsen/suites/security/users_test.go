@@ -244,12 +244,12 @@ func TestSecretsOutliveTheKeepers(t *testing.T) {
 	restore("--snapshot", "before.snap", "--forget-trust")
 	s.says(4, "zeroctl secret recover", "", show)
 	s.says(5, "secrets-unreadable", "", "status -o json")
-	s.says(0, "1 secret recovered", "", "secret recover "+former)
+	s.says(0, "2 secrets recovered", "", "secret recover "+former) // the other is the group's check key
 	s.says(0, password, "", show)
 
 	restore("--snapshot", "before.snap", "--forget-trust")
 	name := strings.Fields(show)[2]
-	s.says(0, "1 secret recovered", "", "secret recover --name "+name+" "+filepath.Join(late.Dir(), "data", "fleet-secrets", name))
+	s.says(5, "1 secret is still unreadable", "", "secret recover --name "+name+" "+filepath.Join(late.Dir(), "data", "fleet-secrets", name))
 	s.says(4, "another value", "other", "secret recover --name "+name+" -")
 	s.says(0, password, "", show)
 }
