@@ -12,24 +12,39 @@ import (
 
 var onlyEvents = flag.String("events", "", "after the installation, play only these scenes of TestOnCall, such as locks,disks")
 
-// TestOnCall plays what a DBA meets on call, on one fleet of setup.
+// TestOnCall plays the first half of what a DBA meets on call, on one fleet of setup. With -events it plays any scenes.
 func TestOnCall(t *testing.T) {
 	fleet.Lengthy(t)
-	playOnCall(t, false)
+	playOnCall(t, false, onCallScenes[:firstHalf])
+}
+
+func TestOnCallSecondHalf(t *testing.T) {
+	onlyLong(t)
+	playOnCall(t, false, onCallScenes[firstHalf:])
 }
 
 func TestMySQLOnCall(t *testing.T) {
 	if !*long && *onlyEvents == "" {
 		t.Skip("takes minutes: run with -long")
 	}
-	playOnCall(t, true)
+	playOnCall(t, true, onCallScenes[:firstHalf])
+}
+
+func TestMySQLOnCallSecondHalf(t *testing.T) {
+	onlyLong(t)
+	playOnCall(t, true, onCallScenes[firstHalf:])
+}
+
+// firstHalf is a number of scenes. All of them take too long for one row of the ledger.
+const firstHalf = 12
+
+type onCallScene struct {
+	name string
+	play func(*year)
 }
 
 // onCallScenes play in this order. Each finds the fleet healthy, with any host as its primary, and leaves it so.
-var onCallScenes = []struct {
-	name string
-	play func(*year)
-}{
+var onCallScenes = []onCallScene{
 	{"messages", (*year).messages},
 	{"patches", (*year).silentPatches},
 	{"outages", (*year).outagesInARow},
@@ -55,18 +70,19 @@ var onCallScenes = []struct {
 	{"address", (*year).changedAddress}, // last, because hosts keep their new addresses
 }
 
-func playOnCall(t *testing.T, mysql bool) {
+func playOnCall(t *testing.T, mysql bool, scenes []onCallScene) {
+	if *onlyEvents != "" {
+		scenes = slices.DeleteFunc(slices.Clone(onCallScenes), func(s onCallScene) bool { return !slices.Contains(strings.Split(*onlyEvents, ","), s.name) })
+	}
 	y := &year{hosts: []string{"db1", "db2", "db3"}, page: page(t, "start/install.md")}
 	y.operator = newSite(t, mysql, y.hosts...)
 	y.install()
 	y.clients.stop()
-	for _, scene := range onCallScenes {
-		if *onlyEvents == "" || slices.Contains(strings.Split(*onlyEvents, ","), scene.name) {
-			began := time.Now()
-			scene.play(y)
-			y.green()
-			y.Logf("the scene %s took %.0f s", scene.name, time.Since(began).Seconds())
-		}
+	for _, scene := range scenes {
+		began := time.Now()
+		scene.play(y)
+		y.green()
+		y.Logf("the scene %s took %.0f s", scene.name, time.Since(began).Seconds())
 	}
 	y.whole(y.hosts...)
 }
