@@ -43,9 +43,9 @@ func hadGroupData(m rolestate.Memory, s mysql.State) bool {
 func asEmpty(s mysql.State) plan {
 	switch r := s.Replication; {
 	case !s.Fenced():
-		return plan{do: setReadOnly, quiet: true}
+		return plan{do: setReadOnly, paused: true}
 	case r.ReceiverRuns():
-		return plan{do: stopReceiving, why: health.IsEmpty, quiet: true}
+		return plan{do: stopReceiving, why: health.IsEmpty, paused: true}
 	}
 	return plan{unmanaged: true}
 }
@@ -55,7 +55,7 @@ func asEmpty(s mysql.State) plan {
 // the primary would seem alive and the replica unfit, and no failover would begin.
 func (l *Loop) withEmptySource(ctx context.Context, p plan, primary api.Datasource, s mysql.State) (plan, error) {
 	r := s.Replication
-	if l.Logins == nil || primary.ServerID == "" || p.quiet || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
+	if l.Logins == nil || primary.ServerID == "" || p.paused || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
 		return p, nil
 	}
 	connected := r != nil && r.Source() == primary.Address && r.Receiving() && replication.OtherSource(r, primary)

@@ -164,7 +164,7 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 			defer cancel()
 			l.Standby.Tend(bounded, grant, seen)
 		}
-		if !p.quiet {
+		if !p.paused {
 			l.keepRole(taken, p, grant.Primary, seen)
 			l.Follower.SetOptions(taken, grant, l.RoleTimeout)
 		}
@@ -192,7 +192,7 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		if l.CloseAlone == nil {
 			return nil
 		}
-	case setReadOnly, stopReceiving, rename, renew: // needs no further check
+	case setReadOnly, stopReceiving, followIfSameServer, followIfLoginWorks: // needs no further check
 	}
 	err = l.changeRole(ctx, taken, p, grant)
 	if !rolelock.GaveWay(taken) {
@@ -322,7 +322,7 @@ func (l *Loop) changeRole(ctx, yielding context.Context, p plan, grant api.Grant
 			// R22: no replica will acknowledge an old primary's commits. Only killing the process ends them without an OK.
 			err = errors.Join(err, l.Server.Kill(ctx, "sessions wait for an acknowledgement that never comes"))
 		}
-	case nothing, rename, renew: // no change of role
+	case nothing, followIfSameServer, followIfLoginWorks: // no change of role
 	}
 	late, _ := errors.AsType[*mysql.PositionTimeoutError](err)
 	switch {

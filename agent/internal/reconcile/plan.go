@@ -20,18 +20,20 @@ const (
 	setReadOnly
 	closeForClone
 	stopReceiving
+	// follow points replication at the primary and starts stopped threads. It refuses errant transactions, and skips no failed one.
 	follow
-	rename // follow, if the source is the primary under another name
-	renew  // follow, if the agent can log in while replication is refused or retries too rarely
+	followIfSameServer // the source may be the primary under another name
+	followIfLoginWorks // replication is refused or retries too rarely, so it gets new options once the agent can log in
 )
 
-// plan is what the loop does about a server, after comparing it with a grant.
+// plan is what the loop does about a server, after comparing it with a grant. The zero plan changes no role: the loop clears the
+// alarm and does its routine checks.
 type plan struct {
 	do        action
 	alarm     string // empty: no alarm
 	why       string // for stopReceiving; empty: the grant or the server's state shows it
 	unfit     bool   // the alarm keeps this server from becoming the primary
-	quiet     bool   // keep the current alarm
+	paused    bool   // keep the current alarm, and skip the routine checks and the repair of options
 	unmanaged bool   // the agent leaves the server's replication as it is
 
 	channel bool // the server leads a group that does not write, so its channel needs care
@@ -52,11 +54,11 @@ func compareWith(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	}
 	switch {
 	case !grant.Site.Writes() && !s.ReadOnly: // R48
-		return plan{do: setReadOnly, quiet: true}
+		return plan{do: setReadOnly, paused: true}
 	case !grant.Open || rolestate.InSwitch(grant.Stamp.Step):
-		return plan{quiet: true}
+		return plan{paused: true}
 	case grant.ClosedForClone && s.Fenced():
-		return plan{quiet: true}
+		return plan{paused: true}
 	case grant.ClosedForClone:
 		return plan{do: closeForClone}
 	case r == nil && s.Following && !grant.Site.Writes():
@@ -75,29 +77,29 @@ func compareWith(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 func asAbandoned(grant api.Grant, s mysql.State) plan {
 	switch r := s.Replication; {
 	case !s.Fenced():
-		return plan{do: setReadOnly, quiet: true}
+		return plan{do: setReadOnly, paused: true}
 	case r == nil, !r.ReceiverRuns(), grant.Apart == api.ApartHandsOff, r.Receiving() && r.Source() == grant.Primary.Address:
 		return plan{unmanaged: true}
 	}
-	return plan{do: stopReceiving, quiet: true}
+	return plan{do: stopReceiving, paused: true}
 }
 
 // asReplica plans for a server that the grant does not name as the primary.
 func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	r, primary := s.Replication, grant.Primary.Address
 	switch {
-	case !s.Fenced():
-		return plan{do: setReadOnly, quiet: true}
+	case !s.Fenced(): // a later pass sets up replication
+		return plan{do: setReadOnly, paused: true}
 	case rolestate.InSwitch(grant.Stamp.Step) || m.StoppedAt(grant.Stamp):
-		return plan{quiet: true} // R19: replication that an order stopped stays stopped
+		return plan{paused: true} // R19: replication that an order stopped stays stopped
 	case grant.Stamp.Step == api.StepRollingBack && !leftByFailover(m, r, primary):
-		return plan{quiet: true}
+		return plan{paused: true} // a rollback repairs only the replicas that the failover has stopped or repointed
 	case replication.PrimaryBehind(grant) && r.ReceiverRuns(): // R29: the primary's next GTIDs name other transactions
-		return plan{do: stopReceiving, quiet: true}
+		return plan{do: stopReceiving, paused: true}
 	case grant.Apart == api.ApartHandsOff:
 		return plan{unmanaged: true}
 	case replication.PrimaryBehind(grant):
-		return plan{quiet: true}
+		return plan{paused: true}
 	}
 
 	switch replicaStateOf(m, grant, s) {
@@ -108,21 +110,21 @@ func asReplica(m rolestate.Memory, grant api.Grant, s mysql.State) plan {
 	case retriesWithError:
 		return plan{alarm: notReceiving(r, primary)}
 	case retriesWithStaleOptions:
-		return plan{do: renew, alarm: notReceiving(r, primary)}
-	case neverHadTheData:
+		return plan{do: followIfLoginWorks, alarm: notReceiving(r, primary)}
+	case needsSetup:
 		return plan{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: "+
 			"clone it, or set replication up", primary)}
 	case hasSourceSetByHand:
-		return plan{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
+		return plan{do: followIfSameServer, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
 	case reachesWrongServer:
 		return plan{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: "+
 			"fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
 	case dropsTransactions:
-		return plan{do: stopReceiving, quiet: true}
+		return plan{do: stopReceiving, paused: true}
 	case wouldDropTransactions:
 		return plan{unfit: true, alarm: replication.IgnoresSource(s)}
 	}
-	return plan{quiet: true}
+	return plan{paused: true}
 }
 
 func notReceiving(r *mysql.Replication, primary string) string {
@@ -135,19 +137,19 @@ func leftByFailover(m rolestate.Memory, r *mysql.Replication, primary string) bo
 	return r != nil && (r.Source() == primary && !r.ReceiverRuns() || r.Source() == m.Detour)
 }
 
-// refine settles the plans that need a query or a test login: rename and renew.
+// refine decides the actions that need a query or a test login: followIfSameServer and followIfLoginWorks.
 func (l *Loop) refine(ctx context.Context, p plan, primary api.Datasource, s mysql.State) (_ plan, err error) {
 	if p, err = l.withEmptySource(ctx, p, primary, s); err != nil {
 		return p, err
 	}
-	if p.do == rename {
+	if p.do == followIfSameServer {
 		if p, err = l.renamed(ctx, p, primary, s); err != nil {
 			return p, err
 		}
 	}
 	p = withAddress(p, primary, s.Replication)
 	p = withLogin(p, primary, s.Replication)
-	if p = l.withTLS(p, primary, s.Replication); p.do == renew {
+	if p = l.withTLS(p, primary, s.Replication); p.do == followIfLoginWorks {
 		return l.renewed(ctx, p, primary)
 	}
 	return p, nil

@@ -45,7 +45,7 @@ func TestCompareWith(t *testing.T) {
 		prepared uint64
 		do       action
 		alarm    string // part of it
-		quiet    bool
+		paused   bool
 	}{
 		{name: "the primary, as it is to be", grant: idle(3, own), state: writable()},
 		{name: "the primary, after a start", grant: idle(3, own), state: fenced(), do: promote},
@@ -53,14 +53,14 @@ func TestCompareWith(t *testing.T) {
 		{name: "committed and prepared", grant: grant(stamp(5, api.StepPromoting), 5, own, true), state: replica(), prepared: 5, do: promote},
 		{name: "committed, prepared for another", grant: idle(5, own), state: replica(), prepared: 4, alarm: "it replicates from " + primary},
 		{name: "a replica named by active_write", grant: idle(0, own), state: replica(), alarm: "correct active_write"},
-		{name: "the primary while it is held", grant: grant(stamp(5, api.StepFencing), 3, own, false), state: fenced(), quiet: true},
-		{name: "the primary in stopping", grant: grant(stamp(5, api.StepStopping), 3, own, true), state: fenced(), quiet: true},
-		{name: "the primary in catching-up", grant: grant(stamp(5, api.StepCatchingUp), 3, own, true), state: fenced(), quiet: true},
+		{name: "the primary while it is held", grant: grant(stamp(5, api.StepFencing), 3, own, false), state: fenced(), paused: true},
+		{name: "the primary in stopping", grant: grant(stamp(5, api.StepStopping), 3, own, true), state: fenced(), paused: true},
+		{name: "the primary in catching-up", grant: grant(stamp(5, api.StepCatchingUp), 3, own, true), state: fenced(), paused: true},
 		{name: "the primary of a switch that is rolled back", grant: grant(stamp(5, api.StepRollingBack), 3, own, true), state: fenced(), do: promote},
 
 		{name: "a replica, as it is to be", grant: idle(3, primary), state: replica()},
-		{name: "not the primary, writable", grant: idle(3, primary), state: writable(), do: setReadOnly, quiet: true},
-		{name: "not the primary, writable in a switch", grant: grant(stamp(5, api.StepCatchingUp), 3, primary, false), state: writable(), do: setReadOnly, quiet: true},
+		{name: "not the primary, writable", grant: idle(3, primary), state: writable(), do: setReadOnly, paused: true},
+		{name: "not the primary, writable in a switch", grant: grant(stamp(5, api.StepCatchingUp), 3, primary, false), state: writable(), do: setReadOnly, paused: true},
 		{name: "the old primary", grant: idle(3, primary), state: fenced(), do: follow},
 		{name: "the old primary, right after the commit", grant: grant(stamp(5, api.StepPromoting), 5, primary, true), state: fenced(), do: follow},
 		{name: "a replica of another", grant: idle(3, primary), state: with(replica(), source(other, "Yes", "Yes")), do: follow},
@@ -78,22 +78,22 @@ func TestCompareWith(t *testing.T) {
 			s.Replication.IOErrno, s.Replication.IOError = 1236, "required binlog files have been purged"
 		}), do: follow},
 		{name: "no replica of a new group", grant: idle(0, primary), state: fenced(), alarm: "does not replicate from " + primary},
-		{name: "a replica of another in a new group", grant: idle(0, primary), state: with(replica(), source(other, "Yes", "Yes")), do: rename, alarm: "replicates from " + other},
+		{name: "a replica of another in a new group", grant: idle(0, primary), state: with(replica(), source(other, "Yes", "Yes")), do: followIfSameServer, alarm: "replicates from " + other},
 		{name: "another server under the primary's name", grant: known, state: with(replica(), func(s *mysql.State) { s.Replication.SourceServerID = 9 }), alarm: "has the server_id 9"},
 		{name: "a replica of the server that is known", grant: known, state: with(replica(), func(s *mysql.State) { s.Replication.SourceServerID = 2 })},
-		{name: "a replica that ignores the primary", grant: known, state: ignoring("Yes", "12, 2", 3), do: stopReceiving, quiet: true},
+		{name: "a replica that ignores the primary", grant: known, state: ignoring("Yes", "12, 2", 3), do: stopReceiving, paused: true},
 		{name: "the same, stopped", grant: known, state: ignoring("No", "12, 2", 3), alarm: "IGNORE_SERVER_IDS=()"},
 		{name: "a replica that ignores others", grant: known, state: ignoring("Yes", "12, 22", 3)},
-		{name: "a replica that took the primary's server_id", grant: known, state: ignoring("Yes", "", 2), do: stopReceiving, quiet: true},
+		{name: "a replica that took the primary's server_id", grant: known, state: ignoring("Yes", "", 2), do: stopReceiving, paused: true},
 		{name: "an empty server", grant: idle(3, primary), state: with(fenced(), func(s *mysql.State) { s.GTIDBinlogState = "" }), alarm: "clone it"},
-		{name: "the old primary, before the commit", grant: grant(stamp(5, api.StepFencing), 3, primary, false), state: fenced(), quiet: true},
-		{name: "a broken replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "Yes", "No")), quiet: true},
+		{name: "the old primary, before the commit", grant: grant(stamp(5, api.StepFencing), 3, primary, false), state: fenced(), paused: true},
+		{name: "a broken replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "Yes", "No")), paused: true},
 		{name: "a stopped replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "No", "No")), do: follow},
 	} {
 		m := rolestate.Memory{Address: own, HostGroup: "orders", Prepared: test.prepared}
 		p := compareWith(m, test.grant, test.state)
-		if p.do != test.do || p.quiet != test.quiet || (p.alarm == "") != (test.alarm == "") || !strings.Contains(p.alarm, test.alarm) {
-			t.Errorf("%s: %+v, want action %d, quiet %v, alarm %q", test.name, p, test.do, test.quiet, test.alarm)
+		if p.do != test.do || p.paused != test.paused || (p.alarm == "") != (test.alarm == "") || !strings.Contains(p.alarm, test.alarm) {
+			t.Errorf("%s: %+v, want action %d, paused %v, alarm %q", test.name, p, test.do, test.paused, test.alarm)
 		}
 	}
 }

@@ -14,7 +14,7 @@ type replicaState int
 
 const (
 	// The source is the primary's address.
-	replicates              replicaState = iota // both threads run without an error; the receiver may still connect
+	replicates              replicaState = iota // both threads run without an error; the I/O thread may still be Connecting
 	retriesWithError                            // both run, and the receiver tries again by itself
 	retriesWithStaleOptions                     // as before, but its stored password is refused, or it tries too rarely
 	stoppedOrRefused                            // a thread has stopped, or the primary refuses the position
@@ -27,7 +27,7 @@ const (
 	hasSourceSetByHand // before the group's first switch; perhaps the primary under another name
 	hasStandbyChannel  // it also replicates from a standby's source; Follow drops that channel
 	lostItsSource      // such as a former primary
-	neverHadTheData    // no source, and no sign of the group's data
+	needsSetup         // no source, and no sign of the group's data or no switch yet
 )
 
 func replicaStateOf(m rolestate.Memory, grant api.Grant, s mysql.State) replicaState {
@@ -38,7 +38,7 @@ func replicaStateOf(m rolestate.Memory, grant api.Grant, s mysql.State) replicaS
 	case r == nil && hadGroupData(m, s) && (grant.Committed != 0 || lostInCrash):
 		return lostItsSource
 	case r == nil:
-		return neverHadTheData
+		return needsSetup
 	case s.Channel != nil:
 		return hasStandbyChannel
 	case r.Source() == grant.Primary.Address:

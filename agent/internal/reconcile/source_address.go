@@ -10,9 +10,9 @@ import (
 // withAddress amends the plan for a replica that needs its primary's last good address because DNS fails, or that can
 // return to the name.
 func withAddress(p plan, primary api.Datasource, r *mysql.Replication) plan {
-	if p.do != nothing || p.quiet || p.unfit || p.unmanaged || r == nil || r.Source() != primary.Address || !r.Readdress {
+	if p.do != nothing || p.paused || p.unfit || p.unmanaged || r == nil || r.Source() != primary.Address || !r.Readdress {
 		return p
 	}
-	p.do, p.alarm = renew, cmp.Or(p.alarm, "replication must change between the primary's name and its last good address")
+	p.do, p.alarm = followIfLoginWorks, cmp.Or(p.alarm, "replication must change between the primary's name and its last good address")
 	return p
 }

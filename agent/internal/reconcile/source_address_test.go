@@ -14,10 +14,10 @@ func TestOnlyAManagedReplicaOfThePrimaryIsReaddressed(t *testing.T) {
 		r    *mysql.Replication
 		want action
 	}{
-		"due":             {plan{}, due, renew},
+		"due":             {plan{}, due, followIfLoginWorks},
 		"not due":         {plan{}, &mysql.Replication{SourceHost: "db1", SourcePort: 3306}, nothing},
 		"another source":  {plan{}, &mysql.Replication{SourceHost: "db2", SourcePort: 3306, Readdress: true}, nothing},
-		"during a switch": {plan{quiet: true}, due, nothing},
+		"during a switch": {plan{paused: true}, due, nothing},
 		"hands off":       {plan{unmanaged: true}, due, nothing},
 		"it must stop":    {plan{do: stopReceiving}, due, stopReceiving},
 	} {
