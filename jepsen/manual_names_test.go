@@ -25,8 +25,8 @@ var foreignNames = []string{
 	"--show-only", "--defaults-file",
 	// The end of a Discord webhook's URL.
 	"/slack",
-	// A value of a metric's label.
-	"not_committed",
+	// A value of a metric's label, and a metric of mysqld_exporter.
+	"not_committed", "mysql_global_variables_read_only",
 	// Variables and plugins of the database server.
 	"session_track_transaction_info", "metadata_lock_info", "replicate_do_db", "replicate_wild_do_table",
 	"validate_password", "simple_password_check", "cracklib_password_check", "password_reuse_check", "strict_password_validation",
