@@ -21,12 +21,15 @@ func Split(printed string) (options []string) {
 	return options
 }
 
-// Cut splits an option at its first "=" or space. The name has underscores, and neither "--" nor "loose_".
+// Cut splits an option at its first "=" or space. The name has underscores, and neither "--" nor "loose_". An argument without
+// "--" is a value or a short option, and has no name.
 func Cut(option string) (name, value string, valued bool) {
-	name = option
-	if at := strings.IndexAny(option, "= "); at >= 0 {
-		name, value, valued = option[:at], option[at+1:], true
+	name, dashed := strings.CutPrefix(option, "--")
+	if !dashed {
+		return "", "", false
 	}
-	name = strings.ReplaceAll(name, "-", "_")
-	return strings.TrimPrefix(strings.TrimPrefix(name, "__"), "loose_"), value, valued
+	if at := strings.IndexAny(name, "= "); at >= 0 {
+		name, value, valued = name[:at], name[at+1:], true
+	}
+	return strings.TrimPrefix(strings.ReplaceAll(name, "-", "_"), "loose_"), value, valued
 }

@@ -29,10 +29,10 @@ type Token struct {
 // To returns the offset after the token.
 func (t Token) To() int { return t.From + len(t.Text) }
 
-// Is reports whether the token is one of the keywords or symbols.
+// Is reports whether the token is one of the keywords, numbers or symbols. "" stands for the end, and quoted text is no keyword.
 func (t Token) Is(words ...string) bool {
 	for _, w := range words {
-		if (t.Kind == Word || t.Kind == Symbol) && strings.EqualFold(t.Text, w) {
+		if strings.EqualFold(t.Text, w) {
 			return true
 		}
 	}

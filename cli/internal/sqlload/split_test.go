@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 const sample = "\ufeff/*M!999999\\- enable the sandbox mode */ \n-- it's\nDO ';\\';', `;` /* ; */ # ;\n;\r\ndelimiter ;;\r\n/*!5 a; b */;;\nDELIMITER ;\nDO 1--1;DO '"
@@ -32,7 +34,7 @@ func TestSplit(t *testing.T) {
 
 func TestAssignments(t *testing.T) {
 	got := ""
-	for _, a := range assignments(&tokens{text: "/*!40101 SET @a=IF(1,2,3), @@GLOBAL.b=/*!80000 '+'*/ ',', c=1, GLOBAL d=1, e=1, SESSION `F`=1 */"}) {
+	for _, a := range assignments(tokensOf("/*!40101 SET @a=IF(1,2,3), @@GLOBAL.b=/*!80000 '+'*/ ',', c=1, GLOBAL d=1, e=1, SESSION `F`=1 */", sqlquote.Mode{})) {
 		got += fmt.Sprint(a.name, ":", a.global, " ")
 	}
 	if got != "@a:false b:true c:false d:true e:true f:false " {
@@ -45,7 +47,7 @@ func FuzzDump(f *testing.F) {
 	f.Add("INSERT INTO proc VALUES ('a',0x41,_binary 'b',NULL);CREATE TABLE t (a INT) ENGINE=MyISAM ROW_FORMAT=FIXED;SET @a=1,,@@global.b=2;")
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, p := range pieces(text, 7) {
-			s, l := &tokens{text: p.text}, loader{session: session{mysql: true}}
+			s, l := tokensOf(p.text, sqlquote.Mode{}), loader{session: session{mysql: true}}
 			if edits, err := l.chooseEngine(s, classify(s)); err == nil {
 				s.edited(edits...)
 			}
