@@ -73,6 +73,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	})
 	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs, Stops: r.switches.StopVerdict})
 	r.configs.TryAddress = r.server.TryAddress
+	r.configs.AddressIsHeld = r.server.AddressIsHeld
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery, OwnDisks: cfg.Disks,
 		Rests: f.Attention.Rests})

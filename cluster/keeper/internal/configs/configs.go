@@ -25,6 +25,8 @@ type Needs struct {
 	Background func(task func(ctx context.Context, term uint64)) bool
 	// TryAddress is [fleet.Server.TryAddress].
 	TryAddress func(api.AddressTryRequest) []api.Proxy
+	// AddressIsHeld is [fleet.Server.AddressIsHeld].
+	AddressIsHeld func(cluster string) bool
 }
 
 // Voters is the part of [fleet.Voters] that says who gets a version.

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -25,6 +26,9 @@ func (pub *Publisher) checkServiceAddress(ctx context.Context, state *fsm.State,
 	isNew := trial.Address != "" && ipOf(trial.Address) != ipOf(fleet.ServiceAddress(state, trial.Cluster))
 	if !isNew || e.undo || fsm.Suspended(state) { // a suspended site's hosts get no orders
 		return nil, nil
+	}
+	if pub.wasFormerAddress(state, trial) && !pub.AddressIsHeld(trial.Cluster) {
+		return nil, nil // a refusal would keep an address that has failed, instead of the one that the applications know
 	}
 	// A fault at the start is from an earlier trial, and may have been mended. The hosts check again while the trial lasts.
 	inherited := slices.ContainsFunc(pub.TryAddress(trial), func(p api.Proxy) bool { return p.ServiceAddress != nil && p.ServiceAddress.State == api.AddressUnfit })
@@ -52,6 +56,16 @@ func (pub *Publisher) checkServiceAddress(ctx context.Context, state *fsm.State,
 			return nil, api.Errorf(api.Deadline, "nothing was published, because the hosts still check the virtual IP %s: try again with a longer --wait", trial.Address)
 		}
 	}
+}
+
+// wasFormerAddress reports whether the live version has replaced this address by another.
+func (pub *Publisher) wasFormerAddress(state *fsm.State, trial api.AddressTryRequest) bool {
+	versions := state.Configs(trial.Cluster)
+	if len(versions) < 2 || fleet.ServiceAddress(state, trial.Cluster) == "" {
+		return false
+	}
+	former, err := conf.Parse(versions[len(versions)-2].Content, conf.Options{Dev: pub.Dev})
+	return err == nil && former.ServiceAddress == trial.Address
 }
 
 // ipOf takes an address that conf has checked, or "".

@@ -51,6 +51,29 @@ func TestNewServiceAddressIsTried(t *testing.T) {
 	})
 }
 
+func TestFormerAddressNeedsNoTrialUnlessThePresentOneIsHeld(t *testing.T) {
+	const first, second = "10.0.0.100:6033", "10.0.0.101:6033"
+	with := func(address string) string {
+		return strings.Replace(noEdition, "probe", "probe, service_address: '"+address+"'", 1)
+	}
+	for held, want := range map[bool]string{false: first, true: second} {
+		simnet.Bubble(t, func(t *testing.T) {
+			s, state := newSite(t, noEdition), api.AddressStandby
+			s.AddressIsHeld = func(string) bool { return held }
+			s.TryAddress = func(api.AddressTryRequest) []api.Proxy {
+				return []api.Proxy{{Connected: true, ServiceAddress: &api.AddressReport{State: state}}}
+			}
+			s.tryPush(t, with(first), "", nil)
+			s.tryPush(t, with(second), "", nil)
+			state = api.AddressUnfit
+			_, err := s.push(t.Context(), &rpc.Request[api.ConfigPushRequest]{Raw: &wire.Request{}, Body: api.ConfigPushRequest{Content: with(first)}})
+			if stored := fleet.ServiceAddress(s.store.State(), "site"); stored != want || (err != nil) != held {
+				t.Errorf("with held=%v, the return stores %q and says %v; want %q", held, stored, err, want)
+			}
+		})
+	}
+}
+
 func TestMendedHostPassesARepeatedPush(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		s, began := newSite(t, noEdition), time.Now()

@@ -98,3 +98,12 @@ func (s *Server) TryAddress(r api.AddressTryRequest) (proxies []api.Proxy) {
 	}
 	return proxies
 }
+
+// AddressIsHeld reports whether a host of the cluster holds its virtual IP now.
+func (s *Server) AddressIsHeld(cluster string) bool {
+	state := s.env.Store.State()
+	return slices.ContainsFunc(state.Proxies(cluster), func(p *fsm.Proxy) bool {
+		report := s.fleet.Presence.Proxy(p).About(ServiceAddress(state, cluster))
+		return report != nil && report.State == api.AddressHeld
+	})
+}
