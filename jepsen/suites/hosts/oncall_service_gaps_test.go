@@ -45,13 +45,15 @@ func (y *year) addressInGaps() {
 	y.nobodyHas(serviceIP)
 }
 
-// wrongPort plays an application that has changed only its host name.
+// wrongPort plays an application that has changed only its host name, before the defaults version that redirects port 3306.
 func (y *year) wrongPort() {
-	y.holder()
+	y.on("db1", "zeroctl config push <(zeroctl config show | sed 's/^edition: .*/edition: 3/') --yes")
+	y.soon(y.holder(), "! nft list tables | grep zero_address")
 	conn, err := (&net.Dialer{Timeout: failoverWithin}).DialContext(y.ctx, "tcp", serviceIP+":3306")
 	y.must(err)
 	defer conn.Close()
 	y.names("uses port 3306 instead of")
+	y.on("db1", "zeroctl config edition --raise --allow delete-data,admit-accounts --yes")
 }
 
 // resetsClient requires that a waiting client learns of a move. Like many connectors, it sends no keepalive in that time.
