@@ -78,7 +78,7 @@ func (f *Fleet) newDaemon(ctx context.Context, j *joiner, name string, httpPort 
 		j.fleet, j.file = f, f.trustFile("of-"+name+".join")
 		shared, prepare = append(shared, "--join-file", j.file), j.prepare
 	}
-	if !isOlderRelease(filepath.Base(filepath.Dir(p.Path))) {
+	if !p.ofOlderRelease() {
 		shared = append(shared, f.shippedFlags(j.role)...)
 	}
 	command := slices.Concat(p.Wrapper, shared, slices.Concat(args...))

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -56,6 +57,8 @@ func (f *Fleet) Shipped() bool { return f.opts.Legacy == "" }
 func isOlderRelease(name string) bool {
 	return name != release.Newest() && slices.Contains(release.Names(), name)
 }
+
+func (p Process) ofOlderRelease() bool { return isOlderRelease(filepath.Base(filepath.Dir(p.Path))) }
 
 // shippedFlags returns the settings that setup gives a daemon.
 func (f *Fleet) shippedFlags(role string) (flags []string) {
