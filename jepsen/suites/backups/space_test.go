@@ -26,7 +26,7 @@ func TestMySQLShortOfSpace(t *testing.T) {
 	shortOfSpace(newHosts(t, testkit.FlavorMySQL, 2))
 }
 
-// shortOfSpace has its logs on volumes that are much smaller than max_binlog_size.
+// shortOfSpace has its logs on volumes that are smaller than max_binlog_size.
 func shortOfSpace(s *scene) {
 	s.startOnSmallVolumes()
 	s.sql(0, "CREATE DATABASE app", "CREATE TABLE app.wide (n INT PRIMARY KEY, pad LONGBLOB)", "INSERT INTO app.wide VALUES (0, REPEAT('x', 500000))")
@@ -99,7 +99,7 @@ func (s *scene) startOnSmallVolumes() {
 		logs := s.smallVolume(fmt.Sprint("logs", i))
 		db, err := s.fleet.NewMaria(s.Context(), fleet.MariaConfig{
 			Name: fmt.Sprint("db", i+1), Host: s.fleet.Host(firstDBHost + i),
-			Args: []string{"--log-bin=" + logs + "/binlog", "--relay-log=" + logs + "/relay", "--max-binlog-size=1G"},
+			Args: []string{"--log-bin=" + logs + "/binlog", "--relay-log=" + logs + "/relay"},
 		})
 		s.must(err)
 		s.dbs = append(s.dbs, db)
