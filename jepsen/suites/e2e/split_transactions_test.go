@@ -23,7 +23,8 @@ func TestSplitTransactions(t *testing.T) {
 	}
 	t.Parallel()
 	ctx := limit(t, 6*time.Minute)
-	s := newScene(t, ctx, stage.Config{Proxies: 1})
+	// With failsafe, the primary's agent would renew the proxy's lease while the keepers are paused.
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Switch: []string{"failsafe: false"}})
 	succeeds(t, s.Servers[0].Exec(ctx, "CREATE TABLE "+stage.Database+".regs (id INT PRIMARY KEY, n BIGINT NOT NULL)",
 		"INSERT INTO "+stage.Database+".regs VALUES (0,0),(1,0)"))
 	s.Config = strings.Replace(s.Config, "basic:\n", "basic:\n  reads_without_lease: 8s\n", 1)
