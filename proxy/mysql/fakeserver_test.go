@@ -236,6 +236,15 @@ func TestUnusableServers(t *testing.T) {
 	}
 }
 
+// MySQL asks for sha256_password for a third of the names that it does not know.
+func TestUnknownAccountIsDenied(t *testing.T) {
+	f := &fakeServer{login: func(int) []byte {
+		return packet.AppendAuthSwitch(nil, packet.AuthSwitch{Plugin: "sha256_password", Salt: packet.NewSalt()})
+	}}
+	p := newProxy(t, f.start(t).addr)
+	says(t, tryLogin(t, p.addr, testUser, testPassword), "ERROR 1045 (28000): Access denied: the server may not have the account")
+}
+
 // TestRestoreFails: a server that will not take the session's state does not get the session.
 func TestRestoreFails(t *testing.T) {
 	good := (&fakeServer{}).start(t)

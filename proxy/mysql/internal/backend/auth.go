@@ -20,6 +20,8 @@ var ErrUntrusted = errors.New("the server's certificate is not trusted")
 // ErrPlugin is the ErrUnsupported of a server that asks for a plugin which the proxy cannot answer.
 var ErrPlugin = fmt.Errorf("%w: the account uses plugin", ErrUnsupported)
 
+const pluginSHA256 = "sha256_password"
+
 // Authentication is the proxy's side of a login to a server.
 type Authentication struct {
 	Password string
@@ -62,6 +64,15 @@ func (a *Authentication) response() ([]byte, error) {
 	return nil, fmt.Errorf("%w %s; give it %s, ed25519 or %s", ErrPlugin, a.Plugin, packet.PluginNative, packet.PluginCachingSHA2)
 }
 
+// perhapsUnknown turns an ErrPlugin into error 1045 if the account may not exist. MySQL hides an unknown name by asking for one of
+// its three plugins at random, and gives that error only after the answer.
+func (a *Authentication) perhapsUnknown(unsupported error) error {
+	if a.Plugin != pluginSHA256 && a.Plugin != packet.PluginCachingSHA2 {
+		return unsupported
+	}
+	return packet.Errorf(packet.CodeAccessDenied, "28000", "Access denied: the server may not have the account. If it does, the login is %v", unsupported)
+}
+
 // Run answers the server's challenges until the login succeeds or fails.
 func (a *Authentication) Run(l *link.Link) (status uint16, err error) {
 	a.answers = 0
@@ -97,7 +108,7 @@ func (a *Authentication) Run(l *link.Link) (status uint16, err error) {
 			}
 			a.Plugin, a.salt = s.Plugin, s.Salt
 			if answer, err = a.response(); err != nil {
-				return 0, err
+				return 0, a.perhapsUnknown(err)
 			}
 		case packet.HeadAuthMore:
 			if a.Plugin == packet.PluginCachingSHA2 && len(payload) == 2 && payload[1] == packet.SHA2FastDone {

@@ -127,7 +127,7 @@ func (p *Pass) Before(ctx context.Context, address string) error {
 
 // Explain adds the cause to a server's refusal of a login, if the server does not give it.
 func (p *Pass) Explain(err error) error {
-	if p != nil && errors.Is(err, backend.ErrPlugin) { // MySQL asks for a random plugin if it does not know the name
+	if p != nil && errors.Is(err, backend.ErrPlugin) { // a server may ask for any of its plugins if it does not know the name
 		return denied(p.client.User, "the server does not have the account %s, or has it with another plugin", p.Account)
 	}
 	e, said := errors.AsType[*packet.Error](err)
