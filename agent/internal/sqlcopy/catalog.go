@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/backup/dump"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
@@ -34,6 +35,10 @@ var counter = regexp.MustCompile(`(?m)^(\)(?: /\*[^*]*\*/)? ENGINE=\w+)( AUTO_IN
 
 func (o object) definition() string { return counter.ReplaceAllString(o.text, "$1") }
 
+// notOfLogins leaves out the procedures with which proxies check logins. Each agent writes them for its own fleet's key, outside
+// the binary log and at any time.
+const notOfLogins = " AND NOT (BINARY routine_schema = '" + core.ChecksDatabase + "' AND LEFT(routine_name, 5) = 'zero_')"
+
 // objectLists are in the order of creation. Tables use sequences, views use functions, and triggers fire in that order.
 var objectLists = []string{
 	"SELECT 'DATABASE' AS kind, schema_name AS db FROM information_schema.schemata WHERE schema_name NOT LIKE '#mysql50#%' AND BINARY schema_name" + notSystem,
@@ -42,7 +47,7 @@ var objectLists = []string{
 	// A provider's own tables in mysql, such as its heartbeat, are written through the binary log too.
 	"SELECT 'TABLE' AS kind, table_schema AS db, table_name AS name, table_type AS type FROM information_schema.tables " +
 		"WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND (table_schema = 'mysql' AND engine = 'InnoDB' OR BINARY table_schema" + notSystem + ") ORDER BY 2, 3",
-	"SELECT routine_type AS kind, routine_schema AS db, routine_name AS name FROM information_schema.routines WHERE BINARY routine_schema" + notSystem + " ORDER BY 1",
+	"SELECT routine_type AS kind, routine_schema AS db, routine_name AS name FROM information_schema.routines WHERE BINARY routine_schema" + notSystem + notOfLogins + " ORDER BY 1",
 	"SELECT 'VIEW' AS kind, table_schema AS db, table_name AS name FROM information_schema.tables WHERE table_type = 'VIEW' AND BINARY table_schema" + notSystem,
 	"SELECT 'TRIGGER' AS kind, trigger_schema AS db, trigger_name AS name FROM information_schema.triggers WHERE BINARY trigger_schema" + notSystem + " ORDER BY action_order",
 	"SELECT 'EVENT' AS kind, event_schema AS db, event_name AS name FROM information_schema.events WHERE BINARY event_schema" + notSystem,

@@ -49,6 +49,7 @@ func testLiveSource(t *testing.T, programs testkit.Programs, args ...string) {
 	t.Run("positions under load", r.positions)
 	t.Run("schema changes", r.schemaChanges)
 	t.Run("routines in mysql", r.systemRoutines)
+	t.Run("procedures of logins", r.loginProcedures)
 	t.Run("a waiting commit", r.waitingCommit)
 }
 
@@ -127,6 +128,25 @@ func (r rig) systemRoutines(t *testing.T) {
 	must(t, err)
 	if !strings.HasSuffix(strings.Join(copied.Warnings, "\n"), ": mysql.answer, mysql.tidy") {
 		t.Errorf("want a warning of exactly the two routines, got %q", copied.Warnings)
+	}
+}
+
+// loginProcedures lets the source's agent replace a procedure during the dump.
+func (r rig) loginProcedures(t *testing.T) {
+	r.reset(t)
+	must(t, r.from.Exec(t.Context(), "CREATE DATABASE zero_checks", "CREATE PROCEDURE zero_checks.temporary_tables() DO 1",
+		"CREATE PROCEDURE zero_checks.zero_login_native() DO 1"))
+	to, err := r.to.DB().Conn(t.Context())
+	must(t, err)
+	defer to.Close()
+	replace := sync.OnceValue(func() error {
+		return r.from.Exec(t.Context(), "DROP PROCEDURE zero_checks.zero_login_native", "CREATE PROCEDURE zero_checks.zero_keyed_native() DO 1")
+	})
+	_, err = Plan{source: r.source}.Load(t.Context(), to, func(int64) error { return replace() })
+	must(t, err)
+	copied, err := r.to.Value(t.Context(), "SELECT GROUP_CONCAT(routine_name) FROM information_schema.routines WHERE routine_schema = 'zero_checks'")
+	if copied != "temporary_tables" {
+		t.Errorf("the copy has the procedures %q: %v", copied, err)
 	}
 }
 
