@@ -242,7 +242,9 @@ func TestUnknownAccountIsDenied(t *testing.T) {
 		return packet.AppendAuthSwitch(nil, packet.AuthSwitch{Plugin: "sha256_password", Salt: packet.NewSalt()})
 	}}
 	p := newProxy(t, f.start(t).addr)
-	says(t, tryLogin(t, p.addr, testUser, testPassword), "ERROR 1045 (28000): Access denied: the server may not have the account")
+	if err := tryLogin(t, p.addr, testUser, testPassword); codeOf(err) != packet.CodeAccessDenied || !strings.Contains(err.Error(), "may not have the account") {
+		t.Errorf("got %v", err)
+	}
 }
 
 // TestRestoreFails: a server that will not take the session's state does not get the session.
