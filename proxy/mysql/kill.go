@@ -5,12 +5,15 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync"
+	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // The proxy's connection ids are 0x70000000 to 0x7fffffff. They stay below 2^31, because many
@@ -199,6 +202,31 @@ func (srv *Server) killThread(ctx context.Context, p backend.Login, t serverThre
 		return e
 	}
 	return nil
+}
+
+// repeatKill sends KILL QUERY for the session's own statement, at most killRepeats times, because a server forgets one that comes
+// before the statement has begun. stop waits for the KILL that is underway, so that it cannot hit the next statement.
+func (s *session) repeatKill(b *backend.Conn) (stop func()) {
+	const killRepeats, pause = 10, time.Second
+	login := s.loginParams(s.srv.account(s.user))
+	thread := serverThread{address: b.Primary.Address, id: b.ThreadID, mariaDB: b.MariaDB, kills: &s.ctl.kills}
+	running, ended := context.WithCancel(s.srv.ctx)
+	var killer sync.WaitGroup
+	killer.Go(func() {
+		for range killRepeats {
+			// Not with running: the server counts an abandoned login against max_connect_errors.
+			if e := s.srv.killThread(s.srv.ctx, login, thread, true); e != nil {
+				s.log.Debug("cannot repeat a KILL QUERY", "address", thread.address, "error", e)
+			}
+			if !wait.Sleep(running, pause) {
+				return
+			}
+		}
+	})
+	return func() {
+		ended()
+		killer.Wait()
+	}
 }
 
 func killError(err error) *packet.Error {

@@ -231,10 +231,7 @@ func (s *session) hideMarker(b *backend.Conn, x *exchange) error {
 		return err
 	}
 	s.ctl.awaiting.Store(!s.client.Pipelined(x.Cmd))
-	err := s.awaitUpdate(b, m)
-	if err == nil {
-		err = m.Answer.Read(b, &s.client.Link)
-	}
+	err := s.readWrapped(b, m)
 	s.ctl.awaiting.Store(false)
 	if m.Answer.Streamed {
 		x.began, x.seq, x.answer = true, m.Answer.Seq, answerRows
@@ -257,19 +254,16 @@ func (s *session) hideMarker(b *backend.Conn, x *exchange) error {
 	return nil
 }
 
-// awaitUpdate reads the marker's answer, which precedes a wrapped write's. A KILL QUERY that has come meanwhile may have ended that
+// readWrapped reads the marker's answer, and then the write's. A KILL QUERY that has come meanwhile may have ended the marker's
 // update. It was meant for the write, which may now wait for the same lock, so the proxy repeats it.
-func (s *session) awaitUpdate(b *backend.Conn, m *outcome.Attempt) error {
+func (s *session) readWrapped(b *backend.Conn, m *outcome.Attempt) error {
 	if err := m.AwaitUpdate(b); err != nil {
 		return err
 	}
 	m.Killed = s.ctl.kills.take() || m.Killed
-	if !m.Killed {
-		return nil
+	if m.Killed {
+		stop := s.repeatKill(b)
+		defer stop()
 	}
-	thread := serverThread{address: b.Primary.Address, id: b.ThreadID, mariaDB: b.MariaDB, kills: &s.ctl.kills}
-	if e := s.srv.killThread(s.srv.ctx, s.loginParams(s.srv.account(s.user)), thread, true); e != nil {
-		s.log.Debug("cannot repeat a KILL QUERY, so the write is rolled back when it ends", "address", thread.address, "error", e)
-	}
-	return nil
+	return m.Answer.Read(b, &s.client.Link)
 }

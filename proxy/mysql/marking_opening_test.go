@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -80,6 +81,29 @@ func (r outcomeRig) opening() {
 			r.want(r.c.result(), packet.CodeQueryInterrupted, 0, "0 0 0")
 			r.wantAutocommit()
 		}
+	})
+	r.run("a repeated KILL QUERY comes before the write has begun", func(t *testing.T, r outcomeRig) {
+		rival := raw(t, r.a.addr, markingCaps)
+		rival.play([]string{"BEGIN", "SELECT COUNT(*) FROM " + markers.Table(testUser) + " FOR UPDATE"}, nil)
+		defer rival.must("ROLLBACK")
+		const write = "INSERT paid (n) VALUES (SLEEP(600))"
+		held, release := context.WithCancel(t.Context())
+		defer release()
+		r.link.play(linkFault{write, delayCommand, func() { <-held.Done() }})
+		kills := func() (n int) {
+			if err := r.a.root.QueryRow("SHOW GLOBAL STATUS LIKE 'Com_kill'").Scan(new(string), &n); err != nil {
+				t.Fatal(err)
+			}
+			return n
+		}
+		before := kills()
+		r.c.send(packet.ComQuery, []byte(write)...)
+		r.awaitThread("INFO LIKE 'UPDATE%' AND STATE='updating'")
+		raw(t, r.addr, markingCaps).must(fmt.Sprint("KILL QUERY ", r.c.id))
+		eventually(t, "the proxy repeats the KILL", func() bool { return kills() >= before+2 })
+		release()
+		r.want(r.c.result(), packet.CodeQueryInterrupted, 0, "0 0 0")
+		r.wantAutocommit()
 	})
 }
 
