@@ -42,7 +42,9 @@ func TestHost(t *testing.T) {
 func TestBackupAccount(t *testing.T) {
 	onlyLong(t)
 	s := newScene(t, 2)
-	account := "--backup-password-ref=" + s.passwordRef
+	ref, err := s.fleet.Secret("backup", "backup-"+password)
+	s.must(err)
+	account := "--backup-password-ref=" + ref
 	s.must(s.fleet.InitAccounts(s.Context(), s.dbs[1], s.agentAccount, s.replicationAccount, account))
 	s.sql(1, "SET GLOBAL general_log_file='general.log', GLOBAL general_log=1")
 	s.must(s.agents[1].Restart(s.Context(), account))
