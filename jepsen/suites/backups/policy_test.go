@@ -162,6 +162,6 @@ func TestPolicyChanges(t *testing.T) {
 		s.enable(0, "its own --backup-storage", "--force", "--retention", "30d")
 	})
 	s.step("the changed setting starts a backup of the server that has it", func(s *scene) {
-		s.comesToSay("backup status", "agent1      backup-outdated  done")
+		s.comesToSay("backup status", "agent1  backup-outdated  done")
 	})
 }
