@@ -96,6 +96,7 @@ func TestMySQLLostSite(t *testing.T) {
 		thaw := s.zeroctl("group", "thaw", group, "--primary", s.dbs[0].Addr(), "--reason", "the site was lost", "--yes")
 		return expect(s.value(0, "SELECT @@read_only") == "0", "the thaw: %+v", thaw)
 	})
+	s.awaitZeroctl(s.backupArgs("adopt", "--yes")...)
 	s.note(0)
 	s.caughtUp(1, 0)
 	s.awaitEnd(0)
