@@ -32,7 +32,7 @@ func (s *Server) SaveErrant(ctx context.Context, sourceState, dir string) (path 
 
 // TakeBack makes a read-only server forget errant transactions that carry no data. A FLUSH without LOCAL is such a
 // transaction, and its GTID breaks replication. TakeBack deletes the binary log but keeps the remaining GTID state and
-// the relay log. ErrErrantData names a statement with data, and means that nothing changed.
+// the relay log. ErrErrantData names a statement with data, or a transaction that it has displaced, and means that nothing changed.
 func (s *Server) TakeBack(ctx context.Context, sourceState string) error {
 	f, err := s.flavor(ctx)
 	if err != nil {

@@ -20,7 +20,7 @@ const takeBackTimeout = 20 * time.Second
 
 // TakeBack makes a read-only server forget errant transactions that carry no data. A FLUSH without LOCAL is such a
 // transaction, and its GTID breaks replication. TakeBack deletes the binary log but keeps the remaining GTID state and
-// the relay log. ErrErrantData names a statement with data, and means that nothing changed.
+// the relay log. ErrErrantData names a statement with data, or a transaction that it has displaced, and means that nothing changed.
 func (s *Server) TakeBack(ctx context.Context, sourceState string) error {
 	source, err := core.ParseGTIDState(sourceState)
 	if err != nil {
@@ -37,8 +37,8 @@ func (s *Server) takeBack(ctx context.Context, c *session, source core.GTIDState
 	if err != nil {
 		return err
 	}
-	if err := c.skipped(ctx, r); err != nil { // restarting the thread would hide the gap
-		return err
+	if gap := c.skipped(ctx, r); gap != nil { // restarting the thread would hide the gap
+		return c.judgeGap(ctx, gap, source)
 	}
 	receives := r.ReceiverRuns()
 	errant, _, _, err := c.errant(ctx, source, receives)

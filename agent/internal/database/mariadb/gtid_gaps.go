@@ -2,6 +2,7 @@ package mariadb
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 
@@ -51,4 +52,25 @@ func (c *session) skipped(ctx context.Context, r *core.Replication) error {
 		return err
 	}
 	return fmt.Errorf("%s is missing here, though %s counts as applied: %w", failed, text, r.Err())
+}
+
+// loggedGap is a gap on a replica whose errant transactions are all in its binary log. As with ErrErrantData, only a rebuild
+// helps, and SaveErrant can save all that the rebuild would lose.
+type loggedGap struct{ error }
+
+func (g loggedGap) Unwrap() []error { return []error{g.error, core.ErrErrantData} }
+
+// judgeGap returns an error of skipped, as a loggedGap if it is one.
+func (c *session) judgeGap(ctx context.Context, gap error, source core.GTIDState) error {
+	if !errors.Is(gap, core.ErrErrant) { // the positions could not be read
+		return gap
+	}
+	errant, _, _, err := c.errant(ctx, source, false)
+	if err == nil {
+		_, err = c.errantStatements(ctx, errant, source)
+	}
+	if err == nil || errors.Is(err, core.ErrErrantData) {
+		return loggedGap{gap}
+	}
+	return fmt.Errorf("%w; %w", gap, err)
 }

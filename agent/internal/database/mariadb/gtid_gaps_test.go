@@ -88,7 +88,11 @@ func TestSkippedIsNotApplied(t *testing.T) {
 	refused("resume", s.Resume(t.Context()))
 	_, err = s.Drain(t.Context(), time.Second)
 	refused("drain", err)
-	refused("take back", s.TakeBack(t.Context(), a.value(t, "SELECT @@gtid_binlog_state")))
+	err = s.TakeBack(t.Context(), a.value(t, "SELECT @@gtid_binlog_state"))
+	refused("take back", err)
+	if !errors.Is(err, core.ErrErrantData) {
+		t.Errorf("auto_clone would wait for an operator, though the FLUSH is in the binary log: %v", err)
+	}
 	if have, want := b.value(t, "SELECT SUM(n) FROM app.visits"), a.value(t, "SELECT SUM(n) FROM app.visits"); have == want {
 		t.Error("the update is there: this server skips nothing any more, and nobody has to refuse it")
 	}
