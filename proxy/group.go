@@ -253,7 +253,7 @@ func (g *group) recoverWriting(stamp api.Stamp, req api.RecoverWritingProxyDatas
 	// remains, the next heartbeat opens the group instead. Held writes must not start only to be
 	// aborted.
 	g.poke()
-	if g.awaitsGrant() {
+	if g.awaitsGrant() && !ignoreStamps { // this would also stop a late order, and hide from the control that R8 is missing
 		return nil
 	}
 	if g.gate.Until().Sub(lease.Now()) < max(renewal, 2*time.Duration(g.beatTook.Load())) { // one heartbeat may be under way
