@@ -105,3 +105,11 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestAccountNamesStayText(t *testing.T) {
+	for user, want := range map[string]string{"app": "'app'@'%'", "o'brien": "`o'brien`@'%'", "a\\`b": "`a\\``b`@'%'"} {
+		if got := (&Account{User: user, Host: "%"}).String(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

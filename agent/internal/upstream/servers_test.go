@@ -155,6 +155,7 @@ func (r *rig) logsIn() {
 func (r *rig) movesIn() {
 	r.exec(r.source, "GRANT SELECT, EVENT"+r.source.Pick(", SLAVE MONITOR", "")+" ON *.* TO feed", "CREATE ROLE ops", "CREATE USER cron", "GRANT ops TO cron",
 		"GRANT "+r.source.Pick("READ_ONLY ADMIN", "CONNECTION_ADMIN")+" ON *.* TO ops",
+		"CREATE DEFINER=cron EVENT shop.`back``tick` ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1",
 		"CREATE EVENT shop.nightly ON SCHEDULE EVERY 1 DAY DO DO 1", "SET GLOBAL event_scheduler=ON, read_only=1")
 	r.follow(r.local, r.source)
 	r.ok(r.local.WaitCaughtUp(r.Context(), r.source.Instance))
@@ -174,6 +175,11 @@ func (r *rig) movesIn() {
 	r.says(found.Scheduler, "OFF")
 	r.says(found.Events, "shop.nightly")
 	r.says(found.Databases, "")
+	testkit.Await(r, "an inspection", func(context.Context) (err error) {
+		found, err = r.w.Inspect(r.Context(), site.InspectOrder{SourceOrder: site.SourceOrder{Source: r.scene.Source}, Enable: []string{"shop.back`tick"}})
+		return err
+	})
+	r.says(found.Enable, "ALTER DEFINER = `cron`@`%` EVENT `shop`.`back``tick` ENABLE")
 
 	r.exec(r.source, r.source.Pick("SET GLOBAL gtid_slave_pos=@@gtid_binlog_pos", "DO 0"))
 	r.follow(r.source, r.local)
