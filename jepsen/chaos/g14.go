@@ -76,6 +76,7 @@ func init() {
 // interventionLines are the log lines expected about dead primaries and refused failovers.
 var interventionLines = slices.Concat(errantAlarms, deadLines, []string{
 	`zeroagent\.agent: this server needs a person: .*sql thread: replication error: 1964 Commit failed due to failure of an earlier commit`,
+	`zeroagent\.agent: this server needs a person: .*it may be errant, and the primary does not say what it has`,
 })
 
 // namesMissing matches a refusal with the GTID that a replica has lost, or cannot apply behind a FLUSH. An agent needs the

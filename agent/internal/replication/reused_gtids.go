@@ -126,7 +126,7 @@ func (f *Follower) sourceBehind(ctx context.Context, source mysql.Source) error 
 	}
 	text, err := f.Database.SourceState(ctx, source)
 	if err != nil {
-		return fmt.Errorf("the primary refuses this replica's position, and does not say what it has: %w", err)
+		return fmt.Errorf("it may be errant, and the primary does not say what it has: %w", err)
 	}
 	state, err := gtid.ParseState(text)
 	missing := received.State().Minus(state)
