@@ -245,6 +245,19 @@ func TestScheduledRunsThatGoWrong(t *testing.T) {
 	})
 }
 
+func TestARunThatLostItsReplicasToRebuildsIsRepeatedAtOnce(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, 24*time.Hour)
+		s.locked(func() { s.tables = int(5 * time.Minute / slice) })
+		first := s.after(longestDelay + time.Minute)
+		s.store.Must(&fsm.ForgetDrift{Group: "orders", Address: db2})
+		s.store.Must(&fsm.ForgetDrift{Group: "orders", Address: db3})
+		if v := s.after(10 * time.Minute); v.Run.ID == first.Run.ID || v.Summary.Result != api.VerifyEqual {
+			t.Errorf("got %+v", v.Run)
+		}
+	})
+}
+
 func TestTablesWithoutTransactionsAreComparedAfterARestart(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {
 		s := newSite(t, 24*time.Hour)

@@ -49,7 +49,7 @@ func (w *worker) schedule(ctx context.Context, g group) error {
 		return w.save(ctx)
 	case g.busy() != "" || g.Maintenance.Active(now):
 		return nil
-	case scheduled && w.firstPassDue(g, now):
+	case scheduled && (w.firstPassDue(g, now) || g.regainedReplica(v.Run)):
 		return w.startScheduled(ctx, g)
 	case now < notBefore(g.HostGroup, *v):
 		return nil
@@ -61,6 +61,16 @@ func (w *worker) schedule(ctx context.Context, g group) error {
 		return w.startScheduled(ctx, g)
 	}
 	return w.afterRestarts(ctx, g)
+}
+
+// regainedReplica reports whether an automatic run has failed without a replica that was since rebuilt or restarted.
+func (g group) regainedReplica(r fsm.VerifyRun) bool {
+	if !r.Auto || !r.Whole() || r.State != fsm.TaskFailed {
+		return false
+	}
+	return slices.ContainsFunc(g.starts(), func(s fsm.ServerStart) bool {
+		return r.Skips(s.Address) && !r.Missed(s) && slices.Contains(g.replicas(), s.Address) && g.present(s.Address)
+	})
 }
 
 func (w *worker) startScheduled(ctx context.Context, g group) error {
