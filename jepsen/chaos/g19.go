@@ -85,6 +85,7 @@ func init() {
 			return g.play(ctx, g.Data.startDirectReaders(ctx), lonelyCrash)
 		})
 	phantoms.Control, phantoms.Finds = "direct readers", phantom
+	phantoms.Data.RestartAtOnce = true // an agent that is asked first cuts the unacknowledged commits from the binary log
 }
 
 // schedule draws the order of endings. Each six of them have five kills and a shutdown. Every tenth kill, and every second
