@@ -26,11 +26,14 @@ type ending struct {
 	name     string
 	replicas replicaLinks
 	shutdown bool // SIGTERM without the service's stop hook, instead of SIGKILL
+	// startsCutOff keeps the replicas away until the server runs again, so that its agent cannot cut the binary log (R45).
+	startsCutOff bool
 }
 
 var (
 	crash          = ending{name: "primary killed"}
 	lonelyCrash    = ending{name: "primary killed while commits wait", replicas: silentReplicas}
+	uncutCrash     = ending{name: "primary killed, and started while cut off", replicas: silentReplicas, startsCutOff: true}
 	shutdown       = ending{name: "primary shut down", shutdown: true}
 	silentShutdown = ending{name: "primary shut down beside silent replicas", replicas: silentReplicas, shutdown: true}
 	lonelyShutdown = ending{name: "primary shut down without replicas", replicas: noReplicas, shutdown: true}
@@ -82,10 +85,10 @@ func init() {
 	lost.Control, lost.Finds = "policy available", lostWrite
 	phantoms := scenario("G19-phantom", "G19-controls", "readers bypass the proxies, and meet a recovered primary", "lossless",
 		func(g *endingRun, ctx context.Context) error {
-			return g.play(ctx, g.Data.startDirectReaders(ctx), lonelyCrash)
+			return g.play(ctx, g.Data.startDirectReaders(ctx), uncutCrash)
 		})
 	phantoms.Control, phantoms.Finds = "direct readers", phantom
-	phantoms.Data.RestartAtOnce = true // an agent that is asked first cuts the unacknowledged commits from the binary log
+	phantoms.Data.RestartAtOnce = true
 }
 
 // schedule draws the order of endings. Each six of them have five kills and a shutdown. Every tenth kill, and every second
@@ -170,7 +173,10 @@ func (g *endingRun) round(ctx context.Context, e ending) (whole bool, err error)
 	} else {
 		err = old.KillServer()
 	}
-	if err := errors.Join(err, g.Quorum.net.Set(nil)); err != nil {
+	if !e.startsCutOff {
+		err = errors.Join(err, g.Quorum.net.Set(nil))
+	}
+	if err != nil {
 		return false, err
 	}
 	replaced := g.takenOver(ctx, e, ended)
@@ -181,7 +187,7 @@ func (g *endingRun) round(ctx context.Context, e ending) (whole bool, err error)
 		}
 	}
 	back := g.Timeline.Since()
-	if err := old.Raise(); err != nil {
+	if err := g.raise(ctx, old, e); err != nil {
 		return false, err
 	}
 	if err := g.serving(ctx); err != nil {
@@ -198,6 +204,16 @@ func (g *endingRun) round(ctx context.Context, e ending) (whole bool, err error)
 	err = errors.Join(err, g.auditReturned(ctx, old))
 	g.audited = newest
 	return true, err
+}
+
+// raise lets the host start the server again.
+func (g *endingRun) raise(ctx context.Context, old *DBHost, e ending) error {
+	if err := old.Raise(); err != nil || !e.startsCutOff {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, wholeAgain)
+	defer cancel()
+	return errors.Join(testkit.Poll(ctx, 50*time.Millisecond, old.Ping), g.Quorum.net.Set(nil))
 }
 
 // isolate takes the replicas away from the primary.
