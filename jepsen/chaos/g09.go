@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
@@ -51,7 +52,7 @@ func init() {
 		Play: func(ctx context.Context, r *Run) error {
 			return r.playSplits(ctx, doubleFaults(), pace{on: 4 * time.Second, off: time.Second})
 		},
-		Quiet: errantAlarms,
+		Quiet: slices.Concat(errantAlarms, stoppedServer),
 	})
 	register(&Scenario{
 		Name: "G9-available", Title: "the same where a failover may lose writes", Invariants: "I3 I4 I6 I8 I12 I14",

@@ -36,6 +36,12 @@ func twoSplits() nemesis {
 	})
 }
 
+// stoppedServer are the log lines expected about a database server that splitAndVictim has stopped.
+var stoppedServer = []string{
+	`\[ERROR\] zeroagent\.agent: killing the database server: .*"it has to be fenced for a failover, and hangs"`,
+	`\[ERROR\] zeroagent\.agent: this server needs a person: .* kind=server-hangs`,
+}
+
 // victim is a process that a fault can hit.
 type victim struct {
 	proc  *fleet.Proc
