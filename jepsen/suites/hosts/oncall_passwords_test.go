@@ -68,6 +68,7 @@ func (y *year) restoresAfterRotation() {
 		drop = "SET @before = @@global.gtid_executed; DROP TABLE shop.rotated; SELECT GTID_SUBTRACT(@@global.gtid_executed, @before)"
 	}
 	dropped := y.on(y.primary(), y.serverName()+" -Ne 'CREATE TABLE shop.rotated (id INT PRIMARY KEY); "+drop+"'")
+	y.on(y.at(), `timeout 60 sh -c "until zeroctl backup find orders --table shop.rotated --kind drop | grep -q 'DROP TABLE'; do sleep 0.2; done"`)
 	y.on(y.at(), "zeroctl backup rewind orders --yes --before-gtid "+strings.TrimSpace(dropped))
 	y.on(y.primary(), y.serverName()+" -e 'DROP TABLE shop.rotated'")
 	y.green()
