@@ -49,7 +49,8 @@ func (y *year) otherGuides() {
 	y.types("proxy/replay.md", "Replay of transactions")
 	y.on("db2", `zeroctl config show >before.yaml; grep 'replay: true' before.yaml
 		EDITOR="sed -i -e 's/^  - name: .*orders.*/&\n    pool: true\n    read: db1, db2@3, db3/' -e 's/^  - name: .*app.*/&\n    read_split: true/'" zeroctl config edit --yes
-		zeroctl group reads orders | grep -E 'db2 +3'; zeroctl config rollback; zeroctl user replay app --off; rm before.yaml`)
+		timeout 60 sh -c "until zeroctl group reads orders | grep -E 'db2 +3'; do sleep 0.2; done" # the proxies report with a later heartbeat
+		zeroctl config rollback; zeroctl user replay app --off; rm before.yaml`)
 	y.types("operate/schema-changes.md", "Schema changes")
 	y.types("proxy/change-feeds.md", "Change feeds (CDC)")
 	y.on("db2", "for user in migrate cdc; do zeroctl user remove $user --drop-account --yes; done")
