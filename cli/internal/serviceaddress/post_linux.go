@@ -212,7 +212,9 @@ func (p *post) tend(w wish, hasAddress bool) error {
 func (p *post) report(order api.AddressOrder) api.AddressReport {
 	r := api.AddressReport{
 		Address: order.Address, State: api.AddressChecking, Hears: texts(p.peers.that(peer.isHeard)), Holder: cmp.Or(texts(p.peers.that(peer.isHolder))...),
-		Direct: p.usage.bypass,
+	}
+	if p.redirect.conn == nil { // behind a redirect no packet reaches such a socket, so it is left over from an earlier time
+		r.Direct = p.usage.bypass
 	}
 	if p.conn != nil {
 		r.Own = p.own.String()
