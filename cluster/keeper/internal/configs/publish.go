@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -69,7 +70,7 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 	if again { // already published, so err is irrelevant
 		return string(result.Data), warnings, nil
 	}
-	if err != nil {
+	if err := cmp.Or(e.checkExpected(state), err); err != nil { // an outdated edit is made again, whatever else is wrong with it
 		return "", nil, err
 	}
 	p, err := e.command(state)
@@ -130,6 +131,21 @@ func notBusy(result fsm.Result, err error) error {
 	return err
 }
 
+// checkExpected refuses a draft that was made from another version than the live one. The draft may have failed.
+func (e *draft) checkExpected(state *fsm.State) error {
+	if e.expect == "" || e.parsed == nil {
+		return nil
+	}
+	id := ""
+	if live := state.LiveConfig(e.parsed.Name); live != nil {
+		id = live.ConfigID
+	}
+	if id != e.expect {
+		return api.Errorf(api.StaleGeneration, "the live version of cluster %s is %q, not %q: look at it and try again", e.parsed.Name, id, e.expect)
+	}
+	return nil
+}
+
 // command gives the draft its number.
 func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 	p := &fsm.PublishConfig{
@@ -154,9 +170,6 @@ func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 			return nil, api.Errorf(api.DataRead, "the live version of cluster %s: %v", p.Cluster, err)
 		}
 		version, p.Previous = v, live.ConfigID
-	}
-	if e.expect != "" && e.expect != p.Previous {
-		return nil, api.Errorf(api.StaleGeneration, "the live version of cluster %s is %q, not %q: look at it and try again", p.Cluster, p.Previous, e.expect)
 	}
 	p.ConfigID = version.NextFull().String()
 	if e.edit && p.Previous != "" {
