@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
@@ -78,10 +78,6 @@ var interventionLines = slices.Concat(errantAlarms, deadLines, []string{
 	`zeroagent\.agent: this server needs a person: .*sql thread: replication error: 1964 Commit failed due to failure of an earlier commit`,
 	`zeroagent\.agent: this server needs a person: .*it may be errant, and the primary does not say what it has`,
 })
-
-// namesMissing matches a refusal with the GTID that a replica has lost, or cannot apply behind a FLUSH. An agent needs the
-// primary to tell that such a replica is errant, so it stays a candidate.
-var namesMissing = regexp.MustCompile(`had received up to|did not apply what it has received: .*binlog GTID \d+-\d+-\d+ `)
 
 // round is one death of the primary. The early intervention comes before the death, and the late intervention while the failover waits.
 type round struct{ early, late intervention }
@@ -176,7 +172,7 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 			primary.errant = r.Scenario.Control != "" // the old primary has the lost writes
 			break
 		}
-		if try > 0 && !namesMissing.MatchString(s.Error) && s.Code != api.NoCandidate {
+		if try > 0 && !strings.Contains(s.Error, "had received up to") && s.Code != api.NoCandidate {
 			r.Violation("I8: a failover was refused and does not say what is missing: %s", s.Error)
 		}
 	}
