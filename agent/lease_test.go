@@ -203,6 +203,26 @@ func TestDeath(t *testing.T) {
 	})
 }
 
+// A replica that has skipped a transaction tells the failover so, though its dead primary cannot be asked.
+func TestStoppedReplicaNamesItsGap(t *testing.T) {
+	for applied, gap := range map[string]bool{"0-1-2": false, "0-1-5": true} {
+		simnet.Bubble(t, func(t *testing.T) {
+			s := replica()
+			s.GTIDSlavePos = applied
+			s.Replication.SQLRunning, s.Replication.SQLErrno = "No", 1950
+			s.Replication.SQLError = "An attempt was made to binlog GTID 0-1-3 which would create an out-of-order sequence number"
+			r := newLeased(t, s)
+			_, err := r.server.Probe(t.Context())
+			ok(t, err)
+			stopped, err := r.give(stamp(2, api.StepFencing), api.StopReceivingDatasource, api.StopReceivingDatasourceRequest{HostGroup: "orders"})
+			ok(t, err)
+			if strings.Contains(stopped.Unfit, "0-1-3 is missing here") != gap {
+				t.Errorf("at %s it is unfit for %q", applied, stopped.Unfit)
+			}
+		})
+	}
+}
+
 // TestFailoverOrders: the replica's part of a failover.
 func TestFailoverOrders(t *testing.T) {
 	simnet.Bubble(t, func(t *testing.T) {

@@ -1,10 +1,12 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/database/core"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -70,9 +72,30 @@ func (a *Agent) StopReceivingDatasourceProcessor(ctx context.Context, req *wire.
 	if err := a.countsAcknowledged(o); err != nil {
 		return api.AgentState{}, err
 	}
+	gap, err := a.gap(o)
+	if err != nil {
+		return api.AgentState{}, err
+	}
 	answer, err := a.received(o, "receives nothing more", got)
+	answer.Unfit = cmp.Or(answer.Unfit, gap)
 	answer.HighWater = a.memory.ReceivedFrom(body.Primary.Address).String() // R27: a parked replica may not have heard of the commit
 	return answer, err
+}
+
+// gap says why a MariaDB replica that has skipped a transaction needs a rebuild, or returns "". The reconcile loop asks the
+// primary before it finds a server unfit, and a failover cannot wait for that.
+func (a *Agent) gap(o *order) (string, error) {
+	if r := a.server.State().Replication; r == nil || r.SQLErrno != core.NumGTIDOrder {
+		return "", nil
+	}
+	s, err := a.server.Probe(o.ctx) // the applier may have been restarted since the last check
+	if err != nil {
+		return "", err
+	}
+	if gap := core.Gap(s.Replication, s.GTIDSlavePos); gap != nil {
+		return "it needs a rebuild: " + gap.Error(), nil
+	}
+	return "", nil
 }
 
 // countsAcknowledged refuses to answer for a MySQL replica whose received set may lack what it has acknowledged (R27).

@@ -164,21 +164,12 @@ func (c *session) errantStatements(ctx context.Context, errant []core.GTID, sour
 	if err != nil {
 		return "", err
 	}
-	timeout := c.Timeout
-	c.Timeout = takeBackTimeout
-	defer func() { c.Timeout = timeout }()
 	e := errantReader{source: source, origins: map[core.Origin]bool{}, emptied: map[[2]string]core.GTID{}}
 	for _, g := range errant {
 		e.origins[core.Origin{Domain: g.Domain, Server: g.Server}] = true
 	}
-	for _, file := range files { // newest first
-		quoted, err := core.QuoteMax("binary log", filepath.Base(file), core.MaxPathLiteral)
-		if err == nil {
-			err = c.Each(ctx, "read the binary log", "SHOW BINLOG EVENTS IN "+quoted, e.event)
-		}
-		if err != nil {
-			return "", err
-		}
+	if err := c.eachBinlogEvent(ctx, files, e.event); err != nil { // newest first
+		return "", err
 	}
 	for table, g := range e.emptied {
 		if memory, err := c.isMemoryTable(ctx, table); err != nil || !memory {
@@ -189,6 +180,29 @@ func (c *session) errantStatements(ctx context.Context, errant []core.GTID, sour
 		return "", fmt.Errorf("%w: %s is not in the binary log any more: what it did is not known", core.ErrErrant, core.JoinGTIDs(errant))
 	}
 	return core.Listed(e.found), nil
+}
+
+func (c *session) eachBinlogEvent(ctx context.Context, files []string, event func(core.Record) error) error {
+	defer func(usual time.Duration) { c.Timeout = usual }(c.Timeout)
+	c.Timeout = takeBackTimeout
+	for _, file := range files {
+		quoted, err := core.QuoteMax("binary log", filepath.Base(file), core.MaxPathLiteral)
+		if err == nil {
+			err = c.Each(ctx, "read the binary log", "SHOW BINLOG EVENTS IN "+quoted, event)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseGTIDEvent takes the Info of a Gtid event. begin is BEGIN or XA START, and empty before a single statement.
+func parseGTIDEvent(info string) (begin string, _ core.GTID, _ error) {
+	begin, text, _ := strings.Cut(info, "GTID ")
+	text, _, _ = strings.Cut(text, " ") // a commit id may follow
+	g, err := core.ParseGTID(text)
+	return begin, g, err
 }
 
 // emptying matches what a server logs when it first opens a MEMORY table after its start. The rows were gone before, and a
@@ -218,14 +232,12 @@ func (e *errantReader) event(row core.Record) (err error) {
 		e.began, err = core.ParseGTIDState(strings.Trim(info, "[]"))
 	case "Gtid":
 		e.open = nil
-		kind, text, _ := strings.Cut(info, "GTID ")
-		text, _, _ = strings.Cut(text, " ") // a commit id may follow
-		g, err := core.ParseGTID(text)
+		begin, g, err := parseGTIDEvent(info)
 		if err != nil {
 			return err
 		}
 		if o := (core.Origin{Domain: g.Domain, Server: g.Server}); e.origins[o] && g.Seq > e.source[o] {
-			if kind != "" { // BEGIN, XA START
+			if begin != "" {
 				return fmt.Errorf("%w: %s changes rows", core.ErrErrantData, g)
 			}
 			e.open = &g

@@ -3,8 +3,10 @@ package mariadb
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
@@ -69,6 +71,62 @@ func TestTakeBackFlush(t *testing.T) {
 	}
 	b.exec(t, "INSERT INTO app.t(v) VALUES (3)")
 	caughtUp(t, b, a, c)
+}
+
+// TestFailoverAfterFlush: a FLUSH has stopped each replica at another transaction, and the primary dies before anybody asks it.
+// The candidate is a former primary, so it has GTIDs of its own that must stay.
+func TestFailoverAfterFlush(t *testing.T) {
+	t.Parallel()
+	a, b, c := servers(t)
+	a.exec(t, "SET SESSION server_id=9; INSERT INTO app.t(v) VALUES (0); SET SESSION server_id=@@global.server_id")
+	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
+	caughtUp(t, a, b, c)
+	b.exec(t, "SET GLOBAL server_id=9")
+	for _, n := range []*node{c, b} {
+		caughtUp(t, a, n)
+		n.exec(t, "FLUSH HOSTS; FLUSH PRIVILEGES")
+		a.exec(t, "INSERT INTO app.t(v) VALUES (2)")
+		awaitErrant(t, n.server(t))
+	}
+	hasReceived(t, a, b)
+	hasReceived(t, a, c)
+	want := a.state(t)
+	a.kill()
+
+	s := b.server(t)
+	must[core.Received](t)(s.Drain(t.Context(), time.Minute))
+	if got := b.state(t); got != want {
+		t.Errorf("the candidate has %s, and the primary had %s", got, want)
+	}
+	must[core.Promoted](t)(s.Promote(t.Context(), free{}))
+	follower := c.server(t, func(cfg *core.Config) { cfg.KeptRelayLog = filepath.Join(t.TempDir(), "kept.json") })
+	eventually(t, "the other replica follows", func() bool {
+		_, err := follower.Follow(t.Context(), b.source())
+		if _, applying := errors.AsType[*core.PositionTimeoutError](err); err != nil && !applying {
+			t.Fatal(err)
+		}
+		return err == nil
+	})
+	b.exec(t, "INSERT INTO app.t(v) VALUES (3)")
+	caughtUp(t, b, c)
+	for _, n := range []*node{b, c} {
+		if n.rows(t) != "5" {
+			t.Errorf("server %d has %s rows of 5", n.id, n.rows(t))
+		}
+	}
+}
+
+// TestDrainKeepsLocalRows: a local write with data is no FLUSH, and stays in the binary log.
+func TestDrainKeepsLocalRows(t *testing.T) {
+	t.Parallel()
+	a, b, _ := servers(t)
+	b.exec(t, "FLUSH HOSTS; INSERT INTO app.t(id, v) VALUES (1000, 9)")
+	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
+	hasReceived(t, a, b)
+	before := b.state(t)
+	if _, err := b.server(t).Drain(t.Context(), time.Minute); !errors.Is(err, core.ErrErrant) || b.state(t) != before {
+		t.Errorf("%v, and the state went from %s to %s", err, before, b.state(t))
+	}
 }
 
 // The same between the fence of a planned switch and the time at which the old primary follows, which also a sibling heard.

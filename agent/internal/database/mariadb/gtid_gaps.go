@@ -4,13 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 
 	"github.com/zerokeeper/zero/agent/internal/database/core"
 )
-
-// outOfOrder names the transaction that was not logged.
-var outOfOrder = regexp.MustCompile(`binlog GTID (\d+-\d+-\d+) `)
 
 // stopApplying stops the SQL thread, and refuses a replica whose last transactions have left a gap (see skipped).
 // The next START SLAVE or CHANGE MASTER would erase the error that reveals the gap.
@@ -28,30 +24,16 @@ func (c *session) stopApplying(ctx context.Context) (*core.Replication, error) {
 	return r, err
 }
 
-// skipped refuses a replica that counts a rolled-back transaction as applied. This happens when a local write, even a
-// FLUSH, takes the number of a transaction being applied. Parallel threads still commit later transactions and advance
-// gtid_slave_pos, so restarted replication would skip the gap.
+// skipped refuses a replica that has a [core.Gap], because restarted replication would skip the missing transaction.
 func (c *session) skipped(ctx context.Context, r *core.Replication) error {
 	if r == nil || r.SQLErrno != core.NumGTIDOrder {
 		return nil
 	}
-	found := outOfOrder.FindStringSubmatch(r.SQLError)
-	if found == nil {
-		return nil
-	}
-	failed, err := core.ParseGTID(found[1])
+	_, _, applied, err := c.gtids(ctx)
 	if err != nil {
 		return err
 	}
-	_, _, text, err := c.gtids(ctx)
-	if err != nil {
-		return err
-	}
-	applied, err := core.ParseGTIDPos(text)
-	if err != nil || !applied.Covers(core.GTIDPos{failed.Domain: failed}) {
-		return err
-	}
-	return fmt.Errorf("%s is missing here, though %s counts as applied: %w", failed, text, r.Err())
+	return core.Gap(r, applied)
 }
 
 // loggedGap is a gap on a replica whose errant transactions are all in its binary log. As with ErrErrantData, only a rebuild

@@ -66,6 +66,12 @@ func (s *Server) beforeNewSource(ctx context.Context, c *session, r *core.Replic
 	if err := s.interrupting(ctx, src, c.stopIO); err != nil {
 		return false, err
 	}
+	// The same FLUSH may have cost the new primary its binary log, and then only this relay log has the backlog.
+	if r.SQLErrno != 0 && s.takeBackAlone(ctx, c) {
+		mended := *r
+		mended.SQLErrno = 0 // the server shows the error until the thread starts
+		r = &mended
+	}
 	scan, backlog, err := c.backlog(ctx, r)
 	if err != nil || len(backlog) == 0 {
 		return false, err

@@ -2,6 +2,7 @@ package mariadb
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -64,13 +65,18 @@ func (c *session) restart(ctx context.Context, r *core.Replication, timeout time
 
 // Drain stops receiving and applies the relay log. Call it before promoting a replica whose source is gone: after a
 // restart, a plain START SLAVE would delete the relay log. Drain lifts MASTER_DELAY and kills sessions that block the
-// applier. After timeout it returns a *PositionTimeoutError, and the server keeps applying.
+// applier, and takes back a local FLUSH that has stopped it. After timeout it returns a *PositionTimeoutError, and the
+// server keeps applying.
 func (s *Server) Drain(ctx context.Context, timeout time.Duration) (core.Received, error) {
 	var rec core.Received
 	err := s.change(ctx, "drain relay log", func(c *session) error {
 		defer s.Unblock(ctx)()
+		end := time.Now().Add(timeout)
 		var err error
 		rec, err = c.drain(ctx, timeout)
+		if _, stopped := errors.AsType[*core.ReplicationError](err); stopped && s.takeBackAlone(ctx, c) {
+			rec, err = c.drain(ctx, max(time.Until(end), core.LeastWait))
+		}
 		return err
 	})
 	return rec, err
