@@ -69,7 +69,7 @@ func copyByBackup(t *testing.T, source, standby *lone) {
 	source.sql("INSERT INTO app.t VALUES (1)")
 	source.secure()
 	must(t, owner.Assign(ctx, source.archive, "main"))
-	const own = "SELECT MD5(GROUP_CONCAT(User, Host, MD5(authentication_string), Super_priv ORDER BY User, Host)) FROM mysql.user " +
+	const own = "SELECT SHA2(GROUP_CONCAT(User, Host, SHA2(authentication_string, 224), Super_priv ORDER BY User, Host), 256) FROM mysql.user " +
 		"WHERE User LIKE 'zero%' AND User <> 'zero_site' OR User = 'boss' AND Host = 'localhost'"
 	accounts := standby.value(own)
 	standby.follows.Store(true)

@@ -100,7 +100,7 @@ func (s *scene) workInGap(t *testing.T, ctx context.Context) {
 // writeInLongGap: a write that does not notice its closed connection is ended, and its server lives.
 func (s *scene) writeInLongGap(t *testing.T, ctx context.Context) {
 	checkDump := s.startDump(t, ctx)
-	batch := s.startBatch(t, ctx, "BENCHMARK(100000000000, MD5(n))")
+	batch := s.startBatch(t, ctx, "BENCHMARK(100000000000, SHA2(n, 256))")
 	resume := s.endLeases(t, ctx)
 	if err := <-batch; err == nil {
 		t.Error("the batch got an OK")
