@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"math"
@@ -223,11 +224,15 @@ func (r *Run) intervene(ctx context.Context, h intervention, replicas []*DBHost,
 		if h.name == "" {
 			return nil
 		}
-		r.Timeline.Inject(h.name, "%s", replica.Name())
 		state, err := replica.Row(ctx, "SHOW SLAVE STATUS")
+		if late && errors.Is(err, sql.ErrNoRows) {
+			r.Timeline.Note("%s was promoted before the intervention", replica.Name())
+			continue
+		}
 		if err != nil {
 			return err
 		}
+		r.Timeline.Inject(h.name, "%s", replica.Name())
 		applied, err := replica.Value(ctx, "SELECT @@global.gtid_slave_pos")
 		if err != nil {
 			return err
