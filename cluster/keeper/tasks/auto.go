@@ -18,6 +18,10 @@ const (
 	remembered   = 24 * time.Hour // how long a clone lengthens the pause, and how long a cancellation holds
 )
 
+// unstartedPause replaces firstPause after a clone that never began, because no donor has worked. A primary whose commits have
+// just begun to wait reports no position, and its writes stand still until the next attempt.
+const unstartedPause = 2 * time.Second
+
 // An empty server loses nothing in a clone, and its group lacks a replica meanwhile. So only failures delay its next clone,
 // and at most the last emptyFailures of them count.
 const (
@@ -130,9 +134,13 @@ func (v view) backOff(address string) error {
 		}
 		return v.pauseAfter(recent[:min(len(recent), emptyFailures)], emptyPause)
 	}
-	return v.pauseAfter(slices.DeleteFunc(v.recent(address), func(t *fsm.Task) bool {
+	counted := slices.DeleteFunc(v.recent(address), func(t *fsm.Task) bool {
 		return t.By == byFilling && t.Outcome.State != fsm.TaskCancelled || v.group.Flavor == api.FlavorMySQL && t.Outcome.State == fsm.TaskDone && t.Ended < v.group.LastEnd
-	}), firstPause)
+	})
+	if len(counted) > 0 && counted[0].Outcome.State == fsm.TaskFailed && !counted[0].Reported {
+		return v.pauseAfter(counted, unstartedPause)
+	}
+	return v.pauseAfter(counted, firstPause)
 }
 
 // pauseAfter fails during the pause after the newest task. Each older task makes the pause four times longer.

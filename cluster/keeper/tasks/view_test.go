@@ -166,6 +166,7 @@ func TestPlanAuto(t *testing.T) {
 	clones := func(n int, state string, ago time.Duration) change {
 		return all(slices.Repeat([]change{had("x", fsm.TaskClone, state, ago)}, n)...)
 	}
+	unstarted := func(v *view) { v.tasks[0].Reported = false }
 	decide(t, func(v view) (string, error) { return v.planAuto("x") }, slices.Concat(dataGuards, []decision{
 		{"on", all(), "b"},
 		{"off", func(v *view) { v.group.Settings.AutoClone = false }, "is off"},
@@ -180,6 +181,8 @@ func TestPlanAuto(t *testing.T) {
 		{"another clone", had("c", fsm.TaskClone, fsm.TaskRunning, 0), "one at a time"},
 		{"another clone is lost", all(had("c", fsm.TaskClone, fsm.TaskLost, time.Hour), on("c", silent)), "unknown"},
 		{"just failed", clones(1, fsm.TaskFailed, 59*time.Second), "the next starts"},
+		{"never began", all(clones(1, fsm.TaskFailed, unstartedPause), unstarted), "c"},
+		{"never began again", all(clones(2, fsm.TaskFailed, unstartedPause), unstarted), "the next starts"},
 		{"failure not recorded yet", all(clones(1, fsm.TaskRunning, remembered), on("x", reports("t", api.TaskFailed))), "one at a time"},
 		{"retry with another donor", clones(1, fsm.TaskFailed, time.Minute), "c"},
 		{"breaks again and again", clones(3, fsm.TaskDone, 15*time.Minute), "the next starts"},
