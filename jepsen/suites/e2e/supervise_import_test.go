@@ -78,6 +78,9 @@ func loadedDump(t *testing.T, flavor, client string, dumper ...string) {
 			}
 			return err
 		})
+		if flavor == testkit.FlavorMySQL { // MariaDB's replicas may get through
+			s.replicasHaveStopped(t, ctx, donor)
+		}
 		for _, p := range s.pods {
 			if p != s.primary(t, ctx) {
 				s.ctl(t, ctx, "clone", "start", p.address, "--force")
@@ -87,6 +90,21 @@ func loadedDump(t *testing.T, flavor, client string, dumper ...string) {
 		s.healthy(t, ctx)
 	})
 	s.nothingLost(t, ctx)
+}
+
+// replicasHaveStopped waits until the keepers know that. Until then they may choose a donor that is in the middle of the dump.
+func (s *supervised) replicasHaveStopped(t *testing.T, ctx context.Context, primary string) {
+	t.Helper()
+	eventually(t, ctx, settled, "stopped replicas", func(ctx context.Context) error {
+		found, err := s.findings(ctx)
+		for _, p := range s.pods {
+			stopped := func(f api.Finding) bool { return f.Kind == string(finding.ReplicationBroken) && f.Subject == p.address }
+			if err == nil && p.address != primary && !slices.ContainsFunc(found, stopped) {
+				return fmt.Errorf("not %s: %+v", p.address, found)
+			}
+		}
+		return err
+	})
 }
 
 // plainDumps also returns a dump without the tables of replication, whose DROP can stop any replica.
