@@ -235,10 +235,6 @@ func (e *ReplicationError) kind() error {
 	case NumAccessDenied, NumDBAccess, NumHostForbidden, numAuthPlugin, numPluginNotLoaded:
 		return ErrReplicationLogin
 	case NumTLS, NumInsecure:
-		// OpenSSL has no reason to give if the connection ends within the handshake, as when the source dies.
-		if strings.Contains(e.Text, ":reason(0)") || strings.Contains(e.Text, "unexpected eof") {
-			return ErrSourceUnreachable
-		}
 		return ErrTLS
 	case NumHostBlocked:
 		return ErrHostBlocked

@@ -169,7 +169,7 @@ func (s *Server) CheckOffersTLS(ctx context.Context, src Source, t *ReplicationT
 	return nil
 }
 
-// Explained replaces a replica's error by its cause, if that cause is TLS.
+// Explained replaces a replica's error by its cause, if that cause is TLS or only looks like it.
 func (s *Server) Explained(ctx context.Context, src Source, failure error) error {
 	if !errors.Is(failure, ErrReplicationLogin) && !errors.Is(failure, ErrTLS) {
 		return failure
@@ -180,6 +180,10 @@ func (s *Server) Explained(ctx context.Context, src Source, failure error) error
 	}
 	if cause, ok := errors.AsType[*tlsError](err); ok {
 		return &tlsError{address: cause.address, fault: cause.fault, answer: failure}
+	}
+	// A source that dies within the handshake gives the IO thread the same 2026 as a refused certificate can.
+	if gone, ok := errors.AsType[*net.OpError](err); ok && gone.Op == "dial" && errors.Is(failure, ErrTLS) {
+		return fmt.Errorf("%w: %w", ErrSourceUnreachable, err)
 	}
 	return failure
 }

@@ -18,13 +18,14 @@ func TestApplierErrorHoldsNoPassword(t *testing.T) {
 
 func TestSourceThatDiesInTheHandshakeIsUnreachable(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string]error{
-		"error:00000000:lib(0)::reason(0)":                          core.ErrSourceUnreachable,
-		"error:0A000126:SSL routines::unexpected eof while reading": core.ErrSourceUnreachable,
-		"error:0A000086:SSL routines::certificate verify failed":    core.ErrTLS,
-	} {
-		if err := (&core.ReplicationError{Thread: "io", Errno: core.NumTLS, Text: "SSL connection error: " + text}); !errors.Is(err, want) {
-			t.Errorf("%v, want %v", err, want)
-		}
+	a, b, _ := servers(t)
+	s := b.server(t)
+	failure := &core.ReplicationError{Thread: "io", Errno: core.NumTLS, Text: "SSL connection error: error:00000000:lib(0)::reason(0)"}
+	if err := s.Explained(t.Context(), a.source(), failure); !errors.Is(err, core.ErrTLS) {
+		t.Errorf("of a source that runs: %v", err)
+	}
+	a.kill()
+	if err := s.Explained(t.Context(), a.source(), failure); !errors.Is(err, core.ErrSourceUnreachable) || errors.Is(err, core.ErrTLS) {
+		t.Errorf("of a dead source: %v", err)
 	}
 }
