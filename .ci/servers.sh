@@ -36,7 +36,7 @@ debian() {
 			echo 'first=(); while [[ ${1:-} == --*defaults* ]]; do first+=("$1"); shift; done # such options must come first'
 			printf 'exec '
 			case $name in
-			mysqld | mariadbd) "${loader[@]}" "$root/usr/bin/patchelf" --set-interpreter "${loader[0]}" --force-rpath --set-rpath "$lib" "$program" >&2 || die "patchelf could not change $program" ;;
+			mysqld | mariadbd | mariadb-binlog) "${loader[@]}" "$root/usr/bin/patchelf" --set-interpreter "${loader[0]}" --force-rpath --set-rpath "$lib" "$program" >&2 || die "patchelf could not change $program" ;;
 			mariadb-upgrade) printf '%q ' "${loader[@]}" --argv0 "$to/bin/$name" ;; # it runs the clients that lie beside it
 			*) printf '%q ' "${loader[@]}" ;;
 			esac

@@ -70,7 +70,7 @@ func crashBehindMyISAM(t *testing.T, a, b *node) {
 				t.Errorf("%s was acknowledged", write)
 			}
 		})
-		eventually(t, "the write is logged", func() bool { return a.logSize(t) != before })
+		eventually(t, write+" is logged", func() bool { return a.logSize(t) != before })
 	}
 	a.mariadb.Kill()
 	writes.Wait()
@@ -83,7 +83,7 @@ func crashBehindMyISAM(t *testing.T, a, b *node) {
 
 // logSize returns the bytes in the server's newest binary log. The server's own answer would wait behind the commits.
 func (n *node) logSize(t *testing.T) int64 {
-	logs, err := filepath.Glob(filepath.Join(n.mariadb.DataDir(), "bin.0*"))
+	logs, err := filepath.Glob(filepath.Join(n.mariadb.DataDir(), "bin.??????")) // not the .idx files of MariaDB 11.4
 	ok(t, err)
 	info, err := os.Stat(logs[len(logs)-1])
 	ok(t, err)

@@ -11,7 +11,7 @@ import (
 )
 
 func TestMariaDB12ReplicaTakesNoLoad(t *testing.T) {
-	b := bench{t, testkit.StartServer(t, testkit.ServerConfig{})}
+	b := bench{t, testkit.StartServer(t, testkit.ServerConfig{Args: []string{"--skip-ssl"}})} // the imitation reads the packets
 	b.must(b.db.Exec(t.Context(), "CREATE DATABASE shop; CREATE TABLE shop.t (v INT); CREATE USER loader@localhost, loader@'127.0.0.1'; "+
 		"GRANT ALL ON *.* TO loader@localhost, loader@'127.0.0.1'; SET GLOBAL read_only=1"))
 	twelve := testkit.MariaDB12("ON").Before(t, b.db.Socket())
