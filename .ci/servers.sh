@@ -21,9 +21,9 @@ conda() {
 }
 
 # debian unpacks a server of another suite: debian DIRECTORY SUITE PACKAGE …. Its programs need the suite's loader and libraries.
-# patchelf writes their paths into the server's program, because an agent finds that program through /proc/PID/exe, and runs it.
+# patchelf writes their paths into the server and its binlog reader, because an agent finds those through /proc/PID/exe and @@basedir.
 debian() {
-	local to=$1 root=$1/unpacked program name lib loader
+	local to=$1 root=$1/unpacked program name lib loader own
 	.ci/debian-unpack.sh "$root" "${@:2}" patchelf
 	lib=$root/usr/lib/$(uname -m)-linux-gnu
 	loader=("$lib"/ld-linux-*.so.? --library-path "$lib")
@@ -34,18 +34,19 @@ debian() {
 		{
 			echo '#!/usr/bin/env bash'
 			echo 'first=(); while [[ ${1:-} == --*defaults* ]]; do first+=("$1"); shift; done # such options must come first'
+			case $name in
+			mysqld) own=("--basedir=$root/usr" "--plugin-dir=$root/usr/lib/mysql/plugin" --secure-file-priv=NULL) ;;
+			mariadbd) own=("--basedir=$root/usr" "--plugin-dir=$root/usr/lib/mysql/plugin" "--lc-messages-dir=$root/usr/share/mariadb") ;;
+			*) own=() ;;
+			esac
+			[ ${#own[@]} = 0 ] || echo "[[ \${first[*]} == *--print-defaults* ]] || first+=(${own[*]@Q}) # it would print these too"
 			printf 'exec '
 			case $name in
-			mysqld | mariadbd | mariadb-binlog) "${loader[@]}" "$root/usr/bin/patchelf" --set-interpreter "${loader[0]}" --force-rpath --set-rpath "$lib" "$program" >&2 || die "patchelf could not change $program" ;;
+			mysqld | mariadbd | mysqlbinlog | mariadb-binlog) "${loader[@]}" "$root/usr/bin/patchelf" --set-interpreter "${loader[0]}" --force-rpath --set-rpath "$lib" "$program" >&2 || die "patchelf could not change $program" ;;
 			mariadb-upgrade) printf '%q ' "${loader[@]}" --argv0 "$to/bin/$name" ;; # it runs the clients that lie beside it
 			*) printf '%q ' "${loader[@]}" ;;
 			esac
-			printf '%q "${first[@]}" ' "$program"
-			case $name in
-			mysqld) printf '%q ' "--basedir=$root/usr" "--plugin-dir=$root/usr/lib/mysql/plugin" --secure-file-priv=NULL ;;
-			mariadbd) printf '%q ' "--basedir=$root/usr" "--plugin-dir=$root/usr/lib/mysql/plugin" "--lc-messages-dir=$root/usr/share/mariadb" ;;
-			esac
-			echo '"$@"'
+			printf '%q "${first[@]}" "$@"\n' "$program"
 		} >"$to/bin/$name"
 		chmod +x "$to/bin/$name"
 	done
