@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 // ownPasswords rotates zero's passwords under load.
@@ -121,7 +123,9 @@ func (y *year) joinsAfterRotation() {
 	y.green()
 	y.on("db4", "zeroctl leave --yes")
 	former = strings.Replace(former, "_password' REQUIRE", "_password' BY '' REQUIRE", 1) // MySQL would expire an unnamed password
-	y.on(told, client+" -padopted <<'SQL'\n"+strings.Replace(former, "CREATE", "ALTER", 1)+"\nSQL")
+	// MySQL leaves an empty password out of the binary log, so replicas would expire it too.
+	restore := mysql.Unlogged(mysql.Flavor(client), strings.Replace(former, "CREATE", "ALTER", 1))
+	y.everywhere(client + " -padopted <<'SQL'\n" + restore + "\nSQL")
 	y.switchTo(y.other(told))
 	y.on(told, "sed -i /^dba-password-ref/d /etc/zero/zeroagent.yaml; systemctl restart zeroagent")
 }
