@@ -41,7 +41,8 @@ type login struct {
 	Digest string `json:"login"`
 }
 
-var errLogins = errors.New("the agents log in with different accounts, and a copy has the donor's: give the agents of a MySQL group one user and password")
+var errLogins = errors.New("the agents log in with different accounts, and a copy has the donor's: " +
+	"give the agents of a MySQL group one user and password, or let a running `zeroctl secret rotate` finish")
 
 func loginOf(server *mysql.Server) (l login, err error) {
 	l.Salt = rand.Text()
