@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 )
 
 // storeOnCall has a release store a dynamic and a pending setting, and a receiver. check requires all three to be in force
@@ -29,21 +30,31 @@ func (y *year) storeOnCall() (check func()) {
 	}
 }
 
-// amidRotation leaves a rotation of passwords open, with db1 on the new ones and db3 on the old. The event must reboot db3,
+// amidRotation leaves a rotation of passwords open, with some agents on the old ones. The event must reboot the hosts,
 // and that same rotation must then end by itself.
 func (y *year) amidRotation(event func()) {
 	const file = "/etc/zero/agent.password"
+	held := []string{"db3"}
+	if y.mysql { // agents with different passwords refuse to clone each other, and status warns of that
+		held = y.hosts
+	}
 	y.rotates(func() {
 		y.everywhere("cp " + file + " former.password")
-		y.on("db3", "mount --bind -o ro "+file+" "+file) // its agent cannot replace a mount point
+		for _, host := range held {
+			y.on(host, "mount --bind -o ro "+file+" "+file) // its agent cannot replace a mount point
+		}
 		y.on("db1", "zeroctl secret rotate --wait 0 || [ $? = 5 ]")
-		y.comesToPass("db1", "! cmp -s former.password "+file)
+		y.comesToPass("db1", `zeroctl secret show orders.agent >drawn.password && ! grep -qxFf former.password drawn.password`)
+		for _, host := range y.hosts {
+			if !slices.Contains(held, host) {
+				y.comesToPass(host, "! cmp -s former.password "+file)
+			}
+		}
 		y.comesToPass("db1", "{ zeroctl secret rotate --wait 1s || [ $? = 5 ]; } | grep 'Waiting for db3'")
-		y.on("db1", "cp "+file+" drawn.password")
 		event()
 		for _, host := range y.hosts {
 			y.comesToPass(host, "{ "+y.serverName()+" -e 'DO 1' -uzero_agent -p$(cat former.password) 2>&1 || true; } | grep 'Access denied'")
 		}
-		y.on("db1", "cmp drawn.password "+file)
+		y.on("db1", "grep -qxFf drawn.password "+file)
 	})
 }
