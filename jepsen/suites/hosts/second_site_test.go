@@ -103,7 +103,7 @@ func (y *year) writesOnlyAt(main, standby string) {
 	before, _ := refused.Acknowledged()
 	for _, at := range [][2]string{{standby, "standby, read-only"}, {main, "main site"}} {
 		y.desk = at[0]
-		y.shows("zeroctl status >status; grep 'orders: " + at[1] + "; possible loss.*the last' status")
+		y.shows("zeroctl status | tee status; grep 'orders: " + at[1] + "; possible loss.*the last' status")
 	}
 	y.writing(standby)
 	if now, _ := refused.Acknowledged(); now != before {
