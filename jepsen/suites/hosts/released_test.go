@@ -94,9 +94,10 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 	y.whole(y.hosts...)
 }
 
-// keepsStored requires the same configuration, users and secrets after an event, apart from the secrets of a rotation.
+// keepsStored requires the same configuration, users and secrets after an event. The secrets of a rotation may differ, and
+// today's keepers add the RSA key that MySQL's servers share.
 func (i *installer) keepsStored(event func()) {
-	const stored = "zeroctl config show; zeroctl secret list | cut -d' ' -f1 | grep -v ^rotation; zeroctl user list | cut -d' ' -f1"
+	const stored = "zeroctl config show; zeroctl secret list | cut -d' ' -f1 | grep -v -e ^rotation -e '[.]password-key$'; zeroctl user list | cut -d' ' -f1"
 	before := i.on("db2", stored)
 	event()
 	if after := i.on("db2", stored); after != before {
@@ -108,6 +109,7 @@ func (i *installer) keepsStored(event func()) {
 func (i *installer) raisesEdition(y *year, admitsAccounts bool) {
 	i.sql(i.primary(), "CREATE USER legacy IDENTIFIED BY 'x'; GRANT ALL ON shop.* TO legacy")
 	legacy := i.spell("mariadb -h db2 -P 6033 -u legacy -px shop -e ")
+	keyed := i.spell(`mariadb -Ne "SHOW PROCEDURE STATUS" | grep zero_keyed`)
 	if admitsAccounts {
 		i.comesToPass("db3", legacy+"'DO 1'")
 	} else {
@@ -116,11 +118,12 @@ func (i *installer) raisesEdition(y *year, admitsAccounts bool) {
 	y.during("the edition is raised", cost{}, func() {
 		i.Log(i.on("db1", "zeroctl config edition --raise --allow delete-data,admit-accounts --yes"))
 		i.comesToPass("db3", legacy+"'CREATE TRIGGER noted BEFORE INSERT ON kept FOR EACH ROW SET NEW.note = 1'")
+		i.comesToPass("db1", keyed) // the agents get the key some seconds after the proxies
 		y.switchTo("db1")
 		i.on("db3", legacy+"'DROP TRIGGER noted'")
 		y.switchTo("db4")
 	})
-	i.comesToPass("db2", i.spell(`mariadb -Ne "SHOW PROCEDURE STATUS" | grep zero_keyed`))
+	i.comesToPass("db2", keyed)
 	i.comesToPass("db3", strings.Replace(legacy, "6033", "6034", 1)+"'SELECT @@read_only' | grep -x 1")
 }
 
