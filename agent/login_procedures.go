@@ -26,6 +26,7 @@ const (
 func (a *Agent) keepLoginProcedures(ctx context.Context, db *mysql.Server, dba mysql.DBA) {
 	var looked wait.Window
 	var started int64 // of the server, whose new data may have another site's procedures
+	var given accounts.CheckKey
 	failures := 0
 	for wait.Tick(ctx, proceduresLook) {
 		wanted := slices.ContainsFunc(a.contact.Grants(), func(g api.Grant) bool { return g.ServerAccounts })
@@ -34,10 +35,13 @@ func (a *Agent) keepLoginProcedures(ctx context.Context, db *mysql.Server, dba m
 		if !keyed {
 			key = ""
 		}
-		if !wanted || !state.Reachable || keyed && key == "" || !looked.Allow(time.Now(), 1, proceduresEvery) && state.Started == started {
+		if !wanted || !state.Reachable || keyed && key == "" {
 			continue
 		}
-		started = state.Started
+		if !looked.Allow(time.Now(), 1, proceduresEvery) && state.Started == started && key == given {
+			continue
+		}
+		started, given = state.Started, key
 		limited, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
 		err := dba.KeepLoginProcedures(limited, db, state.Flavor, key)
 		cancel()

@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // indexedLogs is the number of binary logs from which an archive has an index.
@@ -97,10 +98,15 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 // keepsStored requires the same configuration, users and secrets after an event. The secrets of a rotation may differ, and
 // today's keepers add the RSA key that MySQL's servers share.
 func (i *installer) keepsStored(event func()) {
-	const stored = "zeroctl config show; zeroctl secret list | cut -d' ' -f1 | grep -v -e ^rotation -e '[.]password-key$'; zeroctl user list | cut -d' ' -f1"
+	const stored = "zeroctl config show; zeroctl secret list | cut -d' ' -f1 | grep -v ^rotation; zeroctl user list | cut -d' ' -f1"
+	const sharedKey = "orders" + api.PasswordKeySuffix + "\n"
 	before := i.on("db2", stored)
 	event()
-	if after := i.on("db2", stored); after != before {
+	after := i.on("db2", stored)
+	if !strings.Contains(before, sharedKey) {
+		after = strings.Replace(after, sharedKey, "", 1)
+	}
+	if after != before {
 		i.Errorf("the release had stored\n%s\nand now there is\n%s", before, after)
 	}
 }
@@ -118,7 +124,6 @@ func (i *installer) raisesEdition(y *year, admitsAccounts bool) {
 	y.during("the edition is raised", cost{}, func() {
 		i.Log(i.on("db1", "zeroctl config edition --raise --allow delete-data,admit-accounts --yes"))
 		i.comesToPass("db3", legacy+"'CREATE TRIGGER noted BEFORE INSERT ON kept FOR EACH ROW SET NEW.note = 1'")
-		i.comesToPass("db1", keyed) // the agents get the key some seconds after the proxies
 		y.switchTo("db1")
 		i.on("db3", legacy+"'DROP TRIGGER noted'")
 		y.switchTo("db4")

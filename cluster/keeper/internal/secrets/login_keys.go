@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
@@ -17,8 +18,6 @@ const (
 	keysEvery = time.Second
 	// keysRetry follows a failure, such as that of a server without an RSA key.
 	keysRetry = 10 * time.Second
-	// proxiesFirst lets the proxies fetch a new check key before the servers ask for it.
-	proxiesFirst = 5 * time.Second
 )
 
 // shareLoginKeys keeps the keys that logins of the servers' own accounts need.
@@ -54,7 +53,7 @@ func (s *Store) shareCheckKey(ctx context.Context, state *fsm.State, g *fsm.Host
 		return nil
 	case row == nil:
 		return s.put(ctx, fsm.Secret{Name: g.Name + api.CheckKeySuffix, Cluster: g.Cluster}, rand.Text())
-	case s.env.Now().Sub(time.Unix(0, row.Created)).Abs() < proxiesFirst:
+	case !fleet.CheckKeyDue(state, g, s.env.Now()):
 		return nil
 	}
 	key, err := s.Unseal(row)
