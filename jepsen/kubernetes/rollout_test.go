@@ -90,9 +90,10 @@ func (s *scene) sync(from string, args ...string) {
 func TestRenderedManifests(t *testing.T) {
 	s := newScene(t, *namespace)
 	s.emptyNamespace()
-	s.sync(releasedChart, append(labValues(), "--show-only=templates/secrets.yaml")...)
+	thisBuild := labValues("image.tag=" + chartVersion(s))
+	s.sync(releasedChart, append(thisBuild, "--show-only=templates/secrets.yaml")...)
 	s.text(s.kubectl("wait", "job", "--all", "--for=condition=Complete", "--timeout="+patience.String()))
-	s.sync(releasedChart, labValues()...)
+	s.sync(releasedChart, thisBuild...)
 	s.awaitHealth()
 	s.keepsContainers("keeper", func() {
 		for _, want := range []int{200, 300, 200} {
