@@ -214,6 +214,15 @@ func TestMembership(t *testing.T) {
 		}
 		lacks(f.proxies[0], refusedBy(db1), "refuses a user of proxy p1")
 		lacks(f.proxies[0], refusedBy(db0, db1), "")
+		alsoSays := func(more func(*api.AgentHeartbeatRequest)) func(*actor) {
+			return func(a *actor) {
+				before := a.says
+				a.says = func(b *api.AgentHeartbeatRequest) { before(b); more(b) }
+			}
+		}
+		f.agents[1].set(alsoSays(func(b *api.AgentHeartbeatRequest) { b.Started, b.UptimeS = 1, 1 }))
+		lacks(f.agents[0], alsoSays(func(b *api.AgentHeartbeatRequest) { b.NoFollow = map[string]string{db1: "refused"} }), "has just started")
+		lacks(f.agents[1], alsoSays(func(b *api.AgentHeartbeatRequest) { b.UptimeS = 60 }), "")
 		lacks(f.proxies[0], func(p *actor) { p.noLogin = map[string]string{db1: "no route"} }, "proxy p1")
 		lacks(f.agents[1], func(a *actor) { a.forgot = true }, "caught up")
 		lacks(f.agents[1], func(a *actor) { a.unfit = "errant" }, "no member")

@@ -35,6 +35,8 @@ var (
 	}}
 	// DNS may still give the replica's old address, or a user's last test may be from before the replica's clone.
 	unreached = &Condition{summary: "a proxy or one of its users logs in to the primary, but not to it", holds: unreachedByProxy}
+	// A rollout or an install would otherwise end while `zeroctl status` still warns of that.
+	awaitsRetry = when("it has just started, and another agent has not reached it since", func(s *Server) bool { return s.AwaitsRetry })
 	// Those proxies would vote against it, as when it has too many clients.
 	refusesProxies = when("at least half of the proxies cannot log in to it", func(s *Server) bool {
 		probes := s.probes()

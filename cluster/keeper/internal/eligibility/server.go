@@ -46,6 +46,9 @@ type Server struct {
 	RoundTrip  time.Duration     // between it and the primary; 0: unknown
 	RoundTrips []time.Duration   // the same for each replica of the group
 
+	// AwaitsRetry says that it has just started, and that another agent's last attempt to reach it has failed.
+	AwaitsRetry bool
+
 	stopped *relayLog // see Stopped
 }
 

@@ -80,6 +80,7 @@ var table = []struct {
 	{otherAnswers, effects{ignored, ignored, bars, ignored, ignored}},
 	{harmfulDifference, effects{ignored, checked, ignored, ignored, bars}},
 	{unreached, effects{ignored, checked, ignored, ignored, bars}},
+	{awaitsRetry, effects{ignored, checked, ignored, ignored, bars}},
 
 	{refusesProxies, effects{demotes, checked, ignored, ignored, ignored}},
 	{Strands, effects{demotes, checked, ignored, ignored, ignored}},

@@ -88,6 +88,7 @@ var causes = map[*Condition]func(*Server){
 		probe := api.Probe{Failures: 3, NoLogin: map[string]string{"b": "secret"}}
 		s.Probes = func() []Probe { return []Probe{{"p1", probe}, {Proxy: "p2"}} }
 	},
+	awaitsRetry:      func(s *Server) { s.AwaitsRetry = true },
 	UnfitForClients:  func(s *Server) { s.Clients.Settings["sql_mode"] = "ANSI" },
 	olderSeries:      func(s *Server) { s.ServerVersion = "10.11.9" },
 	Lagging:          func(s *Server) { s.LastLagMS, s.Applied = 2000, "0-1-1" },

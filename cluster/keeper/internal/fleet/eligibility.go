@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,9 +19,9 @@ type Heartbeats interface {
 
 // Describe gathers the facts by which the table of eligibility judges a server.
 func Describe(beats Heartbeats, times Timing, state *fsm.State, g *fsm.HostGroup, address string) *eligibility.Server {
-	primary, zone := beats.Agent(g.Primary()), state.Zone(address)
+	own, primary, zone := beats.Agent(address), beats.Agent(g.Primary()), state.Zone(address)
 	s := &eligibility.Server{
-		Address: address, Report: beats.Agent(address).report(), Group: g, Settings: g.Settings,
+		Address: address, Report: own.report(), Group: g, Settings: g.Settings,
 		Apart: state.Apart(g, address), Near: zone != "" && zone == state.Zone(g.Primary()),
 		Drift: fsm.Drift(state, address), Uncompared: fsm.Uncompared(state, address), Compared: fsm.VerificationOf(state, g),
 		Primary: primary.report(), PrimaryHad: cmp.Or(primary.PositionBefore, primary.Position), StallLimit: times.Lease,
@@ -38,6 +39,10 @@ func Describe(beats Heartbeats, times Timing, state *fsm.State, g *fsm.HostGroup
 			s.RoundTrip = roundTrip
 		}
 	}
+	s.AwaitsRetry = own.JustStarted() && slices.ContainsFunc(g.Datasources, func(other string) bool {
+		beat := beats.Agent(other)
+		return beat.Answers() && beat.failedToReach(address)
+	})
 	s.Probes = sync.OnceValue(func() []eligibility.Probe { return probes(beats, state, g) })
 	return s
 }

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -102,6 +103,19 @@ type AgentBeat struct {
 
 // Answers reports whether a fresh heartbeat says that the server answers its agent.
 func (b AgentBeat) Answers() bool { return b.Fresh() && b.MySQL.Status == 1 }
+
+// JustStarted reports whether a failed login to the server may be older than its start. Proxies and agents repeat one within seconds.
+func (b AgentBeat) JustStarted() bool {
+	const within = 5 * time.Second
+	young := b.Started != 0 && time.Duration(b.UptimeS)*time.Second < within
+	return young || time.Since(b.Returned) < within
+}
+
+// failedToReach reports whether the agent's last attempt on another server, or on its agent, has failed.
+func (b AgentBeat) failedToReach(address string) bool {
+	failed := func(t api.Trial) bool { return t.Address == address && t.Error != "" }
+	return b.NoFollow[address] != "" || b.Rehearsal != nil && slices.ContainsFunc(b.Rehearsal.Trials, failed)
+}
 
 // now is the clock for silence.
 func now() time.Time {

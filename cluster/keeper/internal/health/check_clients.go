@@ -19,7 +19,7 @@ func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
 			continue // already reported as a server or agent problem
 		}
 		unreached := r.Survey.UnreachedBy(state, g, address)
-		if who, why := display.Names(unreached); who != "" && justReturned(r.Presence.Agent(address)) {
+		if who, why := display.Names(unreached); who != "" && r.Presence.Agent(address).JustStarted() {
 			out.add(located(g, address, []api.Finding{notRetried(who)})...)
 		} else if who != "" {
 			f := finding.ProbeRefused.About(address, "%s: the probes of proxies cannot log in from %s: %s", datasource(g, address), who, why)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
@@ -124,7 +123,7 @@ func failedTrials(g *fsm.HostGroup, s liveServer, up []liveServer) (list []api.F
 				}
 			}
 		}
-		if who, why := display.Names(failed); who != "" && justReturned(s.AgentBeat) {
+		if who, why := display.Names(failed); who != "" && s.JustStarted() {
 			return located(g, s.Address, []api.Finding{notRetried(who)})
 		} else if who != "" {
 			f := t.kind.New("%s %s: %s", t.failure, who, why)
@@ -137,13 +136,7 @@ func failedTrials(g *fsm.HostGroup, s liveServer, up []liveServer) (list []api.F
 	return located(g, s.Address, list)
 }
 
-// justReturned reports whether a failed login may be older than the server's start. Proxies and agents repeat one within seconds.
-func justReturned(beat fleet.AgentBeat) bool {
-	young := beat.Started != 0 && time.Duration(beat.UptimeS)*time.Second < settling
-	return young || time.Since(beat.Returned) < settling
-}
-
-// notRetried stands in for such a login.
+// notRetried stands in for a failed login that may be older than the server's start.
 func notRetried(who string) api.Finding {
 	return finding.RehearsalUnknown.New("it has just started, and has not been reached from %s since", who)
 }
