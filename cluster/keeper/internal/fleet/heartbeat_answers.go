@@ -126,7 +126,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		}
 		one.PurgeForSpace = g.Settings.Edition >= PurgesForSpaceEdition && one.Apart != fsm.ApartHandsOff
 		one.ServerAccounts = g.Settings.ServerAccounts && one.Apart != fsm.ApartHandsOff && g.OpenSwitch == ""
-		one.CheckKey = CheckKeyDue(state, g, s.env.Now())
+		one.CheckKey = s.CheckKeyDue != nil && s.CheckKeyDue(state, g)
 		one.Acknowledge = replica == fsm.ReplicaJoining || replica == fsm.ReplicaMember    // R20
 		one.Degraded = g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1 // only a single server waits for no replica; an absent replica still counts
 		if one.Primary.Address == address {

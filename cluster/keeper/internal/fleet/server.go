@@ -21,6 +21,8 @@ type Server struct {
 	Observers
 	// Withholds reports whether a primary may not become writable yet (R50). It may be nil.
 	Withholds func(*fsm.HostGroup) bool
+	// CheckKeyDue reports whether a group's login procedures must ask for its check key. It may be nil.
+	CheckKeyDue func(*fsm.State, *fsm.HostGroup) bool
 
 	trial atomic.Pointer[addressTrial]
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
@@ -18,6 +17,8 @@ const (
 	keysEvery = time.Second
 	// keysRetry follows a failure, such as that of a server without an RSA key.
 	keysRetry = 10 * time.Second
+	// proxiesFirst lets the proxies fetch a new check key before the servers ask for it.
+	proxiesFirst = 5 * time.Second
 )
 
 // shareLoginKeys keeps the keys that logins of the servers' own accounts need.
@@ -46,6 +47,13 @@ func (s *Store) shareLoginKeys(ctx context.Context) {
 	}
 }
 
+// CheckKeyDue reports whether the login procedures of a group's servers must ask for its check key. Until then the agents keep
+// the procedures without a key, so that a server which had none admits its accounts at once.
+func (s *Store) CheckKeyDue(state *fsm.State, g *fsm.HostGroup) bool {
+	row := fsm.SecretNamed(state, g.Name+api.CheckKeySuffix)
+	return g.Settings.Edition >= accounts.CheckKeyEdition && row != nil && s.env.Now().Sub(time.Unix(0, row.Created)).Abs() >= proxiesFirst
+}
+
 func (s *Store) shareCheckKey(ctx context.Context, state *fsm.State, g *fsm.HostGroup) (failures error) {
 	row := fsm.SecretNamed(state, g.Name+api.CheckKeySuffix)
 	switch {
@@ -53,7 +61,7 @@ func (s *Store) shareCheckKey(ctx context.Context, state *fsm.State, g *fsm.Host
 		return nil
 	case row == nil:
 		return s.put(ctx, fsm.Secret{Name: g.Name + api.CheckKeySuffix, Cluster: g.Cluster}, rand.Text())
-	case !fleet.CheckKeyDue(state, g, s.env.Now()):
+	case !s.CheckKeyDue(state, g):
 		return nil
 	}
 	key, err := s.Unseal(row)
