@@ -82,6 +82,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.verify = verify.New(env)
 	r.secrets = secrets.New(env, f.Connections)
 	r.roster.ReadSecret = r.secrets.Read
+	r.server.CheckKeyDue = r.secrets.CheckKeyDue
 	r.backups = backups.New(env, r.secrets.Read)
 	r.settings = settings.New(env)
 	r.sites = r.connectSites(cfg, env, t)
