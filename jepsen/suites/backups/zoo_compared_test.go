@@ -24,6 +24,10 @@ func (z *zoo) compared() (v api.Verification) {
 func TestZooCompared(t *testing.T) {
 	onlyLong(t)
 	z := newZoo(t, 1)
+	for i := range z.dbs { // as in a group that was installed without strict accounts
+		accounts := z.value(i, "SELECT GROUP_CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM mysql.global_priv WHERE User = 'zero_verify'")
+		z.sql(i, "SET sql_log_bin = 0", "DROP USER "+accounts)
+	}
 	z.await(func() error {
 		result := z.zeroctl("group", "verify", group)
 		return expect(result.Code != 0 && strings.Contains(result.Stdout+result.Stderr, "zeroagent init --print-sql --only-verify-account"), "%+v", result)
