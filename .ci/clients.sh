@@ -17,10 +17,14 @@ packages() {
 	if cmp -s "$from/package-lock.json" "$to/installed.json"; then
 		return
 	fi
+	if ! command -v npm >/dev/null; then
+		say "Node.js 26 or newer is needed and there is no npm in PATH: see https://nodejs.org/en/download" >&2
+		exit 1
+	fi
 	say "installing the npm packages of $from"
 	mkdir -p "$to"
 	cp "$from/package.json" "$from/package-lock.json" "$to/"
-	(cd "$to" && npm ci --prefer-offline --no-audit --no-fund --ignore-scripts)
+	(cd "$to" && npm ci --engine-strict --prefer-offline --no-audit --no-fund --ignore-scripts)
 	cp "$from/package-lock.json" "$to/installed.json"
 }
 

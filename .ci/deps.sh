@@ -6,7 +6,7 @@
 # --only covers nothing but those arguments.
 set -euo pipefail
 
-readonly GO_WANTED=1.26
+readonly GO_WANTED=1.27
 # What a package is wanted for, as "package:test"; the test is a program to be found, a file, or "dpkg" for the package's status.
 readonly DEMO=(
 	mariadb-server:mariadbd
@@ -46,8 +46,6 @@ readonly MORE=(
 	iperf3:iperf3
 	netcat-openbsd:nc.openbsd
 	# the clients of jepsen/suites/mirror
-	nodejs:node
-	npm:npm
 	php-cli:php
 	php-mysql:/var/lib/dpkg/info/php-mysql.list # a name without a version
 	python3-pymysql:/usr/lib/python3/dist-packages/pymysql

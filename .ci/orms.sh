@@ -9,7 +9,7 @@ readonly INSTALLED=(php-cli php-mysql python3-pymysql python3-sqlalchemy libhibe
 readonly JARS=(antlr commons-collections3 dom4j geronimo-jpa_2.0_spec geronimo-jta-1.2-spec hibernate-commons-annotations hibernate-core
 	HikariCP javassist jaxen mariadb-java-client slf4j-api slf4j-nop)
 
-.ci/deps.sh --only nodejs:node npm:npm default-jdk-headless:javac "${INSTALLED[@]/%/:dpkg}"
+.ci/deps.sh --only default-jdk-headless:javac "${INSTALLED[@]/%/:dpkg}"
 .ci/clients.sh orm
 
 if [ ! -e "$TO/wordpress/unpacked" ]; then

@@ -65,7 +65,7 @@ func ThisBuild() Build {
 	return b
 }
 
-// String is one line: "0.6.0 (commit 0123456789ab, go1.26.0, linux/amd64)".
+// String is one line: "0.6.0 (commit 0123456789ab, go1.27.0, linux/amd64)".
 func (b Build) String() string {
 	commit := ""
 	if b.Commit != "" {

@@ -1,6 +1,6 @@
 module github.com/zerokeeper/zero/jepsen/peers/feed
 
-go 1.26.0
+go 1.27.0
 
 require github.com/go-mysql-org/go-mysql v1.17.1
 

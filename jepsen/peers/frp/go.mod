@@ -1,6 +1,6 @@
 module github.com/zerokeeper/zero/jepsen/peers/frp
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/fatedier/frp/cmd/frpc
