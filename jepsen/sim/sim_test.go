@@ -31,17 +31,6 @@ func fromEnv(name string, preset uint64) uint64 {
 	return preset
 }
 
-// TestMain lets stack traces name the seed of each goroutine: a panic of a
-// simulated node ends the whole process.
-func TestMain(m *testing.M) {
-	settings := strings.TrimPrefix(os.Getenv("GODEBUG")+",tracebacklabels=1", ",")
-	if err := os.Setenv("GODEBUG", settings); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Exit(m.Run())
-}
-
 // tally adds up what the runs of a test were.
 type tally struct {
 	mu                                  sync.Mutex

@@ -70,7 +70,6 @@ func Run(t *testing.T, name string, test func(*testing.T)) {
 
 // Leaks runs test in a bubble. If goroutines never end, it returns the runtime's complaint and their stacks.
 func Leaks(t *testing.T, test func(*testing.T)) (why string, leaks []string) {
-	defer oneProcessor()()
 	numbers := make(chan string, 1)
 	defer func() {
 		var number string

@@ -1,5 +1,0 @@
-//go:build !race
-
-package simnet
-
-func oneProcessor() (release func()) { return func() {} }
