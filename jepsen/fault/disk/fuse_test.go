@@ -192,6 +192,16 @@ func TestFUSEUnsupported(t *testing.T) {
 }
 
 // TestFUSEPasses: without a fault it is a directory like others.
+func TestFUSERefusesFilesWithoutName(t *testing.T) {
+	fd, err := unix.Open(newFUSE(t).Dir(), unix.O_TMPFILE|unix.O_RDWR, 0o600)
+	if err == nil {
+		must(t, unix.Close(fd))
+	}
+	if !errors.Is(err, unix.EOPNOTSUPP) {
+		t.Errorf("O_TMPFILE: got %v, want EOPNOTSUPP", err)
+	}
+}
+
 func TestFUSEPasses(t *testing.T) {
 	f := newFUSE(t)
 	in := func(name string) string { return filepath.Join(f.Dir(), name) }

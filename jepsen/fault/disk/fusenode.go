@@ -28,12 +28,14 @@ func newRoot(backing string, g *gate) (*node, error) {
 		return nil, fmt.Errorf("backing %s: %w", backing, syscall.ENOTDIR)
 	}
 	data := &fs.LoopbackRoot{Path: backing, Dev: st.Dev}
-	data.NewNode = func(data *fs.LoopbackRoot, _ *fs.Inode, _ string, _ *syscall.Stat_t) fs.InodeEmbedder {
-		return &node{LoopbackNode: fs.LoopbackNode{RootData: data}, gate: g}
-	}
-	root := &node{LoopbackNode: fs.LoopbackNode{RootData: data}, gate: g}
+	root := &node{RootData: data, gate: g}
 	data.RootNode = root
 	return root, nil
+}
+
+// WrapChild puts each new node behind the gate too.
+func (n *node) WrapChild(context.Context, fs.InodeEmbedder) fs.InodeEmbedder {
+	return &node{RootData: n.RootData, gate: n.gate}
 }
 
 // path is where the node is in the backing directory.
@@ -59,6 +61,18 @@ func (n *node) Getattr(ctx context.Context, f fs.FileHandle, out *fuse.AttrOut) 
 		return errno
 	}
 	return n.LoopbackNode.Getattr(ctx, f, out)
+}
+
+func (n *node) Statx(ctx context.Context, f fs.FileHandle, flags, mask uint32, out *fuse.StatxOut) syscall.Errno {
+	if errno := n.check(ctx, opRead); errno != 0 {
+		return errno
+	}
+	return n.LoopbackNode.Statx(ctx, f, flags, mask, out)
+}
+
+// Tmpfile refuses O_TMPFILE, because go-fuse's handle would bypass the faults. Servers then create a file with a name.
+func (n *node) Tmpfile(context.Context, uint32, uint32, *fuse.EntryOut) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
+	return nil, nil, 0, syscall.EOPNOTSUPP
 }
 
 func (n *node) Readlink(ctx context.Context) ([]byte, syscall.Errno) {
