@@ -100,7 +100,6 @@ func (n *Node) heartbeat(s raft.Server, term uint64, committed *raft.Log) (resp 
 	req := raft.AppendEntriesRequest{
 		RPCHeader:         raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.ID()), Addr: self},
 		Term:              term,
-		Leader:            self,
 		PrevLogEntry:      committed.Index,
 		PrevLogTerm:       committed.Term,
 		LeaderCommitIndex: committed.Index,

@@ -46,7 +46,7 @@ func halfAVote(t *testing.T) {
 			t.Helper()
 			req := &raft.RequestVoteRequest{
 				RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(candidate.ID()), Addr: self},
-				Term:      term, Candidate: self, LastLogIndex: lastIndex, LastLogTerm: lastTerm,
+				Term:      term, LastLogIndex: lastIndex, LastLogTerm: lastTerm,
 			}
 			var resp raft.RequestVoteResponse
 			if err := candidate.trans.RequestVote(raft.ServerID(voter.ID()), raft.ServerAddress(voter.cfg.Advertise), req, &resp); err != nil {

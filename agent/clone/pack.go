@@ -25,6 +25,7 @@ func (p *packer) waited(d time.Duration) { p.spare = max(-maxSpare, min(p.spare+
 // pack encodes a block that is not empty into a buffer of maxFrame bytes.
 func (p *packer) pack(buffer, block []byte) []byte {
 	if p.spare > 0 {
+		//lint:ignore SA1019 S2 is the format of the stream, which older agents read too.
 		return s2.Encode(buffer[:maxFrame], block)
 	}
 	const literal = 63 << 2 // S2's tag for plain bytes with a length of 32 bits

@@ -60,7 +60,8 @@ func TestOnlyBreakingChangesFail(t *testing.T) {
 		{"G[T any]", "G[T comparable]", true},
 		{"A int", "A int64", true},
 		{"A int", "A int; B []int", true},
-		{"struct{ A int }", "struct{ E }; type E struct{ A int }", true},
+		{"struct{ A int }", "struct{ E }; type E struct{ A int }", false}, // a literal may name a promoted field
+		{"struct{ A int }", "struct{ *E }; type E struct{ A int }", true},
 		{"(S) Value", "(*S) Value", true},
 		{"Pointer(int)", "Pointer()", true},
 		{"M()", "M(); More()", true},

@@ -45,8 +45,8 @@ func TestUnseen(t *testing.T) {
 		"insert ignore into `shop`.`t` (`a`) values (1) on duplicate key update a=values(a)": "",
 		"insert low_priority t partition (p0) (a) values row(1, 2)":                          "",
 		"insert into t (a) values (1) as new (b) on duplicate key update a=new.b":            "",
-		"replace t (a) values (1)":                                                                           "",
-		"insert into t () values () returning (id)":                                                          "",
+		"replace t (a) values (1)":                  "",
+		"insert into t () values () returning (id)": "",
 		"update t use index (i) set a = (select max(b) from u), c = if(a in (1,2), 3, 4)":                    "",
 		"delete from t partition (p0) where (a, b) in ((1,2)) and not (c) limit 1":                           "",
 		"load data local infile 'x' into table t character set utf8mb4 ignore 1 lines (a, b)":                "",
@@ -57,9 +57,9 @@ func TestUnseen(t *testing.T) {
 		"select sum(a) over (partition by b order by c), rank() over w from t window w as (order by a)":      "",
 		"create table t (a int(11), b varchar(9), key k (a), constraint c foreign key (a) references u(id))": "",
 		"create table t (a bit(1) default (f())) engine=innodb":                                              "",
-		"create procedure p() call q()":                                                                      "",
-		"create function g() returns int return f()":                                                         "",
-		"create index i on t (a)": "", "alter table t add key k (a)": "", "grant select (a), update (b) on t to u": "",
+		"create procedure p() call q()":              "",
+		"create function g() returns int return f()": "",
+		"create index i on t (a)":                    "", "alter table t add key k (a)": "", "grant select (a), update (b) on t to u": "",
 		"drop table t": "", "truncate table t": "", "analyze table t": "", "prepare s from 'call p()'": "",
 	} {
 		if got := sqltext.Classify([]byte(sql), false, false, sqltext.FunctionSet("KNOWN_PURE")).Unseen; got != want {

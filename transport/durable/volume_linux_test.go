@@ -13,7 +13,7 @@ import (
 func TestVolumeUnits(t *testing.T) {
 	for stat, want := range map[syscall.Statfs_t]Volume{
 		{Bsize: 512, Blocks: 10, Bfree: 4, Bavail: 2, Files: 9, Ffree: 3}: {Total: 5120, Free: 1024, FreeFiles: 3},
-		{Flags: syscall.MS_RDONLY}:                                        {FreeFiles: math.MaxUint64, ReadOnly: true},
+		{Flags: syscall.MS_RDONLY}: {FreeFiles: math.MaxUint64, ReadOnly: true},
 	} {
 		if got := volumeFrom(&stat); got != want {
 			t.Errorf("got %+v, want %+v", got, want)

@@ -105,8 +105,10 @@ func (inv *Invoker) handleRepeated(ctx context.Context, req *Request) (_ *Respon
 // compress returns an S2 block with base as its dictionary. A base of less than 16 bytes is none.
 func compress(whole, base []byte) []byte {
 	if dict := s2.MakeDict(base, nil); dict != nil {
+		//lint:ignore SA1019 S2 is the format on the wire, which older peers read too.
 		return dict.Encode(nil, whole)
 	}
+	//lint:ignore SA1019 As above.
 	return s2.Encode(nil, whole)
 }
 

@@ -51,6 +51,7 @@ func New(recipients []string) (*Keys, error) {
 		if strings.Contains(strings.ToUpper(text), secretPrefix) {
 			return nil, fmt.Errorf("key %d is a private key: give its public key, which begins with age1", i+1)
 		}
+		//lint:ignore SA1019 Existing fleets have X25519 keys.
 		r, err := age.ParseX25519Recipient(strings.TrimSpace(text))
 		if err == nil {
 			_, err = r.Wrap(make([]byte, 16)) // refuses a point of low order
@@ -92,6 +93,7 @@ func (k *Keys) With(keyFile string) (*Keys, error) {
 
 // Generate makes a key pair. keyFile is the text that With and the program age read.
 func Generate() (keyFile, recipient string, err error) {
+	//lint:ignore SA1019 Released agents and Debian's age read only X25519 keys.
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", "", err
