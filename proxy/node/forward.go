@@ -20,6 +20,9 @@ import (
 // The server cannot tell a visitor that has left from `nc -N`, which still reads.
 const halfCloseGrace = 2 * time.Second
 
+// errEarlyAnswer makes the reverse proxy leave an answer to answerEarly.
+var errEarlyAnswer = errors.New("the target has answered during the upload")
+
 // forward1 relays one request of HTTP/1 and its answer.
 func (w *web) forward1(f *flow, answer http.ResponseWriter, req *http.Request) {
 	v, body := visitorOf(req.Context()), newUpload(req)
@@ -38,48 +41,63 @@ func (w *web) forward1(f *flow, answer http.ResponseWriter, req *http.Request) {
 	x := &exchange{pool: v.pool(f, w.pool(f), req), body: body}
 	defer x.close()
 
-	proxy := w.proxy(f, x, body)
+	proxy, early := w.proxy(f, x, body), false
 	proxy.FlushInterval = 10 * time.Millisecond
 	proxy.ModifyResponse = func(resp *http.Response) error {
 		answer.Header()["Content-Type"] = nil // the server would guess a missing type
-		if body.unfinished() && resp.StatusCode != http.StatusSwitchingProtocols {
-			answer.Header().Set("Connection", "close") // in full duplex, the server panics if it reads on after an unfinished body
+		if early = body.unfinished() && resp.StatusCode != http.StatusSwitchingProtocols; early {
+			return errEarlyAnswer
 		}
-		return http.NewResponseController(answer).EnableFullDuplex()
+		return nil
 	}
 	ctx, cancel := outlast(req.Context(), halfCloseGrace)
 	defer cancel()
-	proxy.ServeHTTP(upgradable{answer}, req.WithContext(ctx))
+	proxy.ServeHTTP(upgradable{answer}, withUpload(ctx, req, body))
+	if early {
+		complete = v.answerEarly(x, answer)
+		return
+	}
 	complete = body == nil || v.finishUpload(x, answer)
 }
 
-// finishUpload deals with the rest of an upload after its answer. It returns false if the visitor must see a reset.
+// answerEarly passes on an answer that has begun before the upload's end, and then the rest of the upload. It closes the socket, so
+// that the server adds no answer of its own. It returns false if the visitor must see a reset.
+func (v *webVisitor) answerEarly(x *exchange, answer http.ResponseWriter) bool {
+	body, accepted := x.body, x.answer.StatusCode < http.StatusMultipleChoices
+	if accepted {
+		body.invite(answer)
+	}
+	answer.WriteHeader(x.answer.StatusCode) // is never flushed, but keeps the server from sending a 100 later
+	if writeAnswer(v.socket, body.req, x.answer) != nil {
+		return false
+	}
+	x.finishUpload(v.interrupt)
+	if accepted && !x.delivered() && !body.broken.Load() {
+		return false // not all of the request's bytes have reached the target
+	}
+	body.discard(v.socket)
+	relay.Finished(v.socket)
+	v.socket.Close()
+	return true
+}
+
+// interrupt ends a read of the upload.
+func (v *webVisitor) interrupt() { _ = v.socket.SetReadDeadline(time.Now()) } // fails only on a closed connection
+
+// finishUpload deals with the rest of an upload after any other answer. It returns false if the visitor must see a reset.
 func (v *webVisitor) finishUpload(x *exchange, answer http.ResponseWriter) bool {
-	body, early := x.body, x.body.unfinished()
-	interrupt := func() { _ = v.socket.SetReadDeadline(time.Now()) } // fails only on a closed connection
 	switch {
-	case x.answered && early:
-		if endAnswer(answer, body.req, x.answer, v.socket) != nil {
-			return false
-		}
-		x.finishUpload(interrupt)
-		if !x.delivered() && !body.broken.Load() && x.answer.StatusCode < http.StatusMultipleChoices {
-			return false // the target has accepted the request, but not all of its bytes
-		}
-		body.discard(v.socket)
-		relay.Finished(v.socket)
-		v.socket.Close()
 	case x.answered && !x.delivered(): // the last bytes are on their way
 		if http.NewResponseController(answer).Flush() != nil {
 			return false
 		}
 		x.finishUpload(func() {})
-	case early && x.answer == nil: // the node has answered with an error
+	case x.body.unfinished() && x.answer == nil: // the node has answered with an error
 		if x.conn != nil {
 			x.conn.stream.Close()
-			x.finishUpload(interrupt)
+			x.finishUpload(v.interrupt)
 		}
-		body.discard(v.socket)
+		x.body.discard(v.socket)
 	}
 	return true
 }
@@ -95,7 +113,7 @@ func (w *web) forward2(f *flow, answer http.ResponseWriter, req *http.Request) {
 		answer.Header()["Content-Type"] = nil
 		return nil
 	}
-	proxy.ServeHTTP(answer, req.WithContext(ctx))
+	proxy.ServeHTTP(answer, withUpload(ctx, req, body))
 }
 
 // proxy returns what both versions of HTTP share.
@@ -105,10 +123,13 @@ func (w *web) proxy(f *flow, transport http.RoundTripper, body *upload) *httputi
 		Rewrite: func(r *httputil.ProxyRequest) {
 			rewrite(r)
 			if body != nil {
-				r.Out.Body, r.Out.Trailer = body, r.In.Trailer // the values arrive in that map with the body's end
+				r.Out.Trailer = r.In.Trailer // the values arrive in that map with the body's end
 			}
 		},
 		ErrorHandler: func(answer http.ResponseWriter, req *http.Request, err error) {
+			if errors.Is(err, errEarlyAnswer) {
+				return
+			}
 			if req.Context().Err() == nil && !errors.Is(err, stream.ErrNotOpened) {
 				w.node.warn("transfer "+f.ID, "an HTTP request failed", "transfer", f.ID, "protocol", req.Proto, "error", err)
 			}

@@ -1,7 +1,9 @@
 package node
 
 import (
-	"bytes"
+	"bufio"
+	"context"
+	"errors"
 	"io"
 	"maps"
 	"net/http"
@@ -40,16 +42,33 @@ func newUpload(req *http.Request) *upload {
 		req.Trailer = http.Header{} // the server then adds the fields that were not announced to this map
 	}
 	u := &upload{req: req}
-	if req.ProtoMajor == 1 && httpguts.HeaderValuesContainsToken(req.Header["Expect"], "100-continue") {
+	if req.ProtoMajor == 1 && req.ProtoMinor > 0 && httpguts.HeaderValuesContainsToken(req.Header["Expect"], "100-continue") {
 		u.wanted = make(chan struct{})
 	}
 	return u
+}
+
+// withUpload returns the request for the reverse proxy. That closes the body once the answer is complete, so it must not get the server's own.
+func withUpload(ctx context.Context, req *http.Request, body *upload) *http.Request {
+	out := req.WithContext(ctx)
+	if body != nil {
+		out.Body = body
+	}
+	return out
 }
 
 // proceed ends the wait for the target's 100.
 func (u *upload) proceed() {
 	if u != nil && u.wanted != nil {
 		u.once.Do(func() { close(u.wanted) })
+	}
+}
+
+// invite sends the 100 that a target has left out, because without one the server reads no upload after the answer.
+func (u *upload) invite(answer http.ResponseWriter) {
+	if u.wanted != nil && u.bytes.Load() == 0 {
+		answer.WriteHeader(http.StatusContinue)
+		u.proceed()
 	}
 }
 
@@ -68,7 +87,7 @@ func (u *upload) Read(b []byte) (int, error) {
 	if err == io.EOF {
 		maps.DeleteFunc(u.req.Trailer, forbiddenInTrailer)
 		u.ended.Store(true)
-	} else if err != nil {
+	} else if err != nil && !errors.Is(err, http.ErrBodyReadAfterClose) { // the visitor is not at fault if it has got no 100
 		u.broken.Store(true)
 	}
 	return n, err
@@ -92,27 +111,48 @@ func (u *upload) Close() error {
 func (u *upload) discard(socket *ingress.Conn) {
 	u.proceed()
 	_ = socket.SetReadDeadline(time.Now().Add(lingerTime)) // fails only on a closed connection
-	_, _ = io.Copy(io.Discard, u)                          // the connection closes in any case
+	if _, err := io.Copy(io.Discard, u); !errors.Is(err, http.ErrBodyReadAfterClose) {
+		return // the connection closes in any case
+	}
+	// The visitor has got no 100, but may not have waited for one.
+	relay.Finished(socket)
+	if socket.CloseWrite() == nil {
+		_, _ = io.Copy(io.Discard, socket) // as above
+	}
 }
 
-// endAnswer completes an HTTP/1 answer before the handler returns, because a visitor may stop its upload and wait for that end.
-// The caller closes the socket, so that the server adds no second end.
-func endAnswer(answer http.ResponseWriter, req *http.Request, resp *http.Response, socket *ingress.Conn) error {
-	if err := http.NewResponseController(answer).Flush(); err != nil {
+// writeAnswer writes a whole HTTP/1 answer past the server. The server would end it only when the handler returns, and after
+// "Expect: 100-continue" its head waits for a running read of the upload. A visitor may pause its upload until it has the answer.
+func writeAnswer(socket *ingress.Conn, req *http.Request, resp *http.Response) error {
+	if resp.Trailer == nil {
+		resp.Trailer = http.Header{} // gets the fields that were not announced
+	}
+	out, last := bufio.NewWriter(socket), *resp
+	last.ProtoMajor, last.ProtoMinor, last.Close = 1, req.ProtoMinor, true
+	last.Body, last.TransferEncoding = flushedBody{resp.Body, out}, nil
+	endsWithClose := resp.ContentLength < 0 && req.ProtoMinor == 0
+	if resp.ContentLength < 0 && !endsWithClose {
+		last.TransferEncoding = []string{"chunked"}
+	}
+	if err := last.Write(struct{ io.Writer }{out}); err != nil { // out's ReadFrom would read into the buffer that flushedBody empties
 		return err
 	}
-	switch {
-	case req.Method == http.MethodHead, resp.StatusCode == http.StatusNoContent, resp.StatusCode == http.StatusNotModified:
-	case resp.Header.Get("Content-Length") != "":
-	case !req.ProtoAtLeast(1, 1):
-		relay.Finished(socket)
-		return socket.CloseWrite()
-	default:
-		last := bytes.NewBufferString("0\r\n")
-		_ = resp.Trailer.Write(last) // a buffer takes everything
-		last.WriteString("\r\n")
-		_, err := last.WriteTo(socket)
+	if err := out.Flush(); err != nil || !endsWithClose {
 		return err
 	}
-	return nil
+	relay.Finished(socket)
+	return socket.CloseWrite()
+}
+
+// flushedBody sends what is buffered before it waits for more of an answer.
+type flushedBody struct {
+	io.ReadCloser
+	out *bufio.Writer
+}
+
+func (f flushedBody) Read(b []byte) (int, error) {
+	if err := f.out.Flush(); err != nil {
+		return 0, err
+	}
+	return f.ReadCloser.Read(b)
 }

@@ -30,13 +30,20 @@ func (r *rig) rawSite(host string, target *terminal, serve func(net.Conn, *http.
 }
 
 // put sends a whole upload before it reads, as Python's http.client does.
-func (v visitor) put(host, path string, size int) (*http.Response, error) {
-	head := fmt.Sprintf("PUT %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n", path, host, size)
+func (v visitor) put(host, path, field string, size int) (*http.Response, error) {
+	head := fmt.Sprintf("PUT %s HTTP/1.1\r\nHost: %s\r\n%s\r\nContent-Length: %d\r\n\r\n", path, host, field, size)
 	if _, err := v.conn.Write(append([]byte(head), make([]byte, size)...)); err != nil {
 		return nil, err
 	}
-	return http.ReadResponse(v.in, nil)
+	for {
+		if resp, err := http.ReadResponse(v.in, nil); err != nil || resp.StatusCode != http.StatusContinue {
+			return resp, err
+		}
+	}
 }
+
+// These are fields for put, which waits for no 100.
+const plainField, expectField = "Accept: */*", "Expect: 100-continue"
 
 // large exceeds the buffers of all sockets on the way.
 const large = 40 << 20
@@ -51,7 +58,7 @@ func TestAnUploadContinuesAfterAnEarlyAnswer(t *testing.T) {
 	})
 	for status, size := range map[int]int{413: large, 202: large, 401: 1 << 20, 200: 1 << 20, 201: 100} {
 		v := r.visit(n)
-		resp, err := v.put("one.test", fmt.Sprint("/", status), size)
+		resp, err := v.put("one.test", fmt.Sprint("/", status), plainField, size)
 		r.must(err)
 		if resp.StatusCode != status {
 			t.Errorf("the status is %d, want %d", resp.StatusCode, status)
@@ -63,6 +70,27 @@ func TestAnUploadContinuesAfterAnEarlyAnswer(t *testing.T) {
 	}
 }
 
+func TestAnUploaderThatWaitsForNo100(t *testing.T) {
+	r := newRig(t)
+	n, arrived := r.node("a"), make(chan error, 1)
+	r.rawSite("one.test", r.join(n), func(c net.Conn, req *http.Request) {
+		fmt.Fprintf(c, "HTTP/1.1 %s Early\r\nContent-Length: 0\r\n\r\n", req.URL.Path[1:])
+		_, err := io.Copy(io.Discard, req.Body)
+		arrived <- err
+	})
+	for _, status := range []int{202, 413} {
+		v := r.visit(n)
+		resp, err := v.put("one.test", fmt.Sprint("/", status), expectField, large)
+		if err != nil || resp.StatusCode != status {
+			t.Fatalf("%v, %v; want status %d", resp, err, status)
+		}
+		v.conn.Close()
+		if err := next(r, arrived); err != nil && status == 202 {
+			t.Errorf("the accepted upload was cut: %v", err)
+		}
+	}
+}
+
 func TestTheNodesOwnAnswerReachesAnUploader(t *testing.T) {
 	r := newRig(t)
 	n := r.node("a")
@@ -70,8 +98,10 @@ func TestTheNodesOwnAnswerReachesAnUploader(t *testing.T) {
 	r.transfer(api.TransferSpec{ID: "down", Kind: api.TransferHTTP, ListenAddr: "down.test", TargetAddr: "no address"}, target)
 	r.transfer(api.TransferSpec{ID: "closed", Kind: api.TransferHTTP, ListenAddr: "closed.test", TargetAddr: "no address", AllowFrom: "10.0.0.0/8"}, target)
 	for host, status := range map[string]int{"down.test": 502, "closed.test": 403, "other.test": 404} {
-		if resp, err := r.visit(n).put(host, "/", large); err != nil || resp.StatusCode != status {
-			t.Errorf("%s: %v, %v; want status %d", host, resp, err, status)
+		for _, field := range []string{plainField, expectField} {
+			if resp, err := r.visit(n).put(host, "/", field, large); err != nil || resp.StatusCode != status {
+				t.Errorf("%s with %s: %v, %v; want status %d", host, field, resp, err, status)
+			}
 		}
 	}
 }
