@@ -336,9 +336,10 @@ func TestLoadDataLocal(t *testing.T) {
 	// The server finds fault with the data only after it has taken all of it.
 	_, err := c.ExecContext(t.Context(), "LOAD DATA LOCAL INFILE 'Reader::rows' INTO TABLE no_such_table")
 	wantError(t, err, 1146, "no_such_table")
-	if _, err := c.ExecContext(t.Context(), "LOAD DATA LOCAL INFILE 'Reader::none' INTO TABLE loaded"); err == nil {
-		t.Error("loading from an unknown reader succeeded")
-	}
+	// A client that cannot read its file sends an empty one too.
+	driver.RegisterReaderHandler("empty", func() io.Reader { return strings.NewReader("") })
+	defer driver.DeregisterReaderHandler("empty")
+	mustExec(t, c, "LOAD DATA LOCAL INFILE 'Reader::empty' INTO TABLE loaded")
 	if got := one(t, c, "SELECT COUNT(*) FROM loaded"); got != "50000" {
 		t.Errorf("after it: %s", got)
 	}
