@@ -108,6 +108,8 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 	switch {
 	case !x.sent && !x.InTx && forbidden == nil:
 		e = errUnreachable(s.group.Name, err)
+	case refused != nil && errors.Is(err, errKilledUnderway) && errors.Is(forbidden, resend.ErrKilled):
+		e = refused // the server's own error, which was kept back for another try
 	case !errors.Is(err, errUnconfirmed) && (!x.sent || uncommitted):
 		e = errTransactionLost(s.group.Name, why)
 	case x.Info.Class <= sqltext.ClassBegin && !x.InTx && !errors.Is(err, errReadWrites):

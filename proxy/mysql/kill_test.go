@@ -71,6 +71,16 @@ func TestKilledReadIsNotRepeated(t *testing.T) {
 	}
 }
 
+func TestKilledSessionGetsTheServersError(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	const kill = "KILL CONNECTION_ID()"
+	want, got := raw(t, a.addr, replayCaps).query(kill).err, raw(t, newProxy(t, a.addr).addr, replayCaps).query(kill).err
+	if want == nil || got == nil || *got != *want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestKilledWhileHeld(t *testing.T) {
 	p := newProxy(t, (&fakeServer{}).start(t).addr)
 	victim := raw(t, p.addr, rawCaps)

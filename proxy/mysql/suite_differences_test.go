@@ -20,9 +20,9 @@ var statusCounter = regexp.MustCompile(`(?im)^((?:Handler|Column|Sort|Created_tm
 // difference, with the lines before it.
 var inherent = []struct{ cause, sign, files string }{
 	{"status counters", `(?i)_STATUS|SHOW .*STATUS|should be true|_PASSES|_statistics|key reads|Handler_reads`, "greedy_optimizer information_schema_parameters information_schema_routines " +
-		"information_schema_stats partition_key_cache memory_used myisam_mrr status status2 win_big win_big-mdev-11697"},
+		"information_schema_stats partition_key_cache aborted_clients memory_used myisam_mrr status status2 win_big win_big-mdev-11697"},
 	{"a read on a replica", `Timeout in wait_condition|\.par file|t1\.MYI`, "myisam-system partition_myisam query_cache_28249"},
-	{"a closed server connection", `the server closed the connection|the running server has ended the connection`, "aborted_clients transaction_timeout"},
+	{"a closed server connection", `the server closed the connection`, "transaction_timeout"},
 	{"SET GLOBAL", `(?i)in boolean mode|globally disabled|SHOW PROFILES|repeat\(`, "packet cache_innodb fulltext_var nested_profiling query_cache_innodb"},
 	{"a later login", `(?i)Access denied|mysql_old_password`, "change_user change_user_notembedded grant5 invisible_field_grant_system"},
 	{"the server's threads", `(?i)kill .*user|information_schema\.processlist|Too many connections`, "kill grant_kill mdev375 public_privileges"},
