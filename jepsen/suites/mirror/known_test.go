@@ -19,6 +19,7 @@ const (
 	ownCompression    = "the proxy compresses towards the client, and the server's status tells of the connection behind it"
 	ownIDs            = "the proxy tells a client an id of its own, and CONNECTION_ID() is the server's"
 	anotherConnection = "a server that closes a connection between two statements, by wait_timeout or KILL, does not end the client's: the proxy opens another"
+	closeAfterKill    = "the connection closes after the same error, and timing decides how the client notices that"
 	ownRefusal        = "the proxy refuses a wrong password at once, while MySQL first asks for the password itself, and the connector reports that otherwise"
 	laterChange       = "the proxy keeps a session after a refused change of user, as MariaDB does"
 	ownPing           = "the proxy answers pings itself, so ROW_COUNT() survives those that the connector sends before each statement"
@@ -33,9 +34,8 @@ var knownDifferences = []difference{
 	{check: "counts.inserted", clients: []string{"connector-python"}, why: ownPing},
 	{check: "counts.identity", clients: []string{"connector-python"}, why: ownPing},
 	{check: "refused.idle", why: anotherConnection},
-	{check: "refused.kill", why: anotherConnection, clients: []string{"go-sql-driver", "mysql2", "mariadb-node", "mysqli", "pdo", "pymysql", "mysqlclient",
-		"mariadb-10.11", "mariadb-11.8", "connector-python", "mysql"}}, // Connector/J ends it automatically
-	{check: "refused.kill", why: anotherConnection, flavor: testkit.FlavorMySQL, clients: []string{"connector-j", "mysql-connector-j"}},
+	{check: "refused.kill", why: anotherConnection, flavor: testkit.FlavorMySQL},
+	{check: "refused.kill", why: closeAfterKill, flavor: testkit.FlavorMariaDB, drawn: true},
 	{check: "refused.login-password", why: ownRefusal, flavor: testkit.FlavorMySQL, clients: []string{"connector-j", "mariadb-node", "mysql2"}},
 	// MySQL draws an authentication plugin for an unknown user, so as not to reveal that the account is missing.
 	{check: "refused.login-user", why: ownRefusal, flavor: testkit.FlavorMySQL, clients: []string{"mariadb-node", "mysql2"}, drawn: true},
