@@ -110,7 +110,7 @@ func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hol
 	if why != route.None {
 		return why
 	}
-	c, why := router.Conns.Take(s.replicaOrder(ctx, choice))
+	c, why := router.Conns.Take(s.replicaOrder(ctx, choice), func() (route.Choice, route.Reason) { return choice, route.None })
 	if why != route.None {
 		return why
 	}
@@ -178,6 +178,7 @@ func (s *session) replicaOrder(ctx context.Context, choice route.Choice) route.O
 	if s.group.Pool.Max > 0 { // clients share connections
 		order.Since, order.Limit = order.Since.Add(-route.SharedLogin), s.group.Pool.Max
 	}
+	order.Granted = order.Since.Add(-s.splitting.user.MaxStaleness)
 	order.Since = max(order.Since, choice.DefaultsSince())
 	return order
 }
@@ -223,6 +224,7 @@ func (s *session) openReplica(ctx context.Context, choice route.Choice, first *r
 	setUp := state.NewReplicaSetUp(&s.state, s.replicaSettings().Settings)
 	b, err := s.srv.openAs(ctx, server, s.user, reserve.New, func(user User) backend.Login {
 		p := s.replicaLogin(user)
+		p.BeforeAuth = first.AwaitPrivileges
 		p.SetUp = func(batch *backend.Batch) {
 			if setUp.Begin(batch) {
 				first.Ask(batch)

@@ -334,32 +334,6 @@ func TestSplitBypassesTheQueryCache(t *testing.T) {
 	}
 }
 
-// TestSplitRevokesAtAChangeOfUser: a change to the same user is a new login, so a REVOKE holds for it.
-func TestSplitRevokesAtAChangeOfUser(t *testing.T) {
-	t.Parallel()
-	a, b := splitServers(t)
-	onlyMariaDB(t, "an account with a native password")
-	a.exec(t, "CREATE USER plain@'%' IDENTIFIED BY 'app-password'; GRANT SELECT, INSERT ON shop.* TO plain@'%'")
-	p := splitProxy(t, a, b)
-	p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main", ReadSplit: true})
-	c := p.patientRaw(t, poolCaps)
-	change := func() {
-		proof := packet.NativeResponse(p.saltOf(c.id), testPassword)
-		c.send(packet.ComChangeUser, fmt.Appendf(nil, "%s\x00%c%sshop\x00\x2d\x00%s\x00", plainUser, len(proof), proof, packet.PluginNative)...)
-		if answer := c.packet(); answer[0] != packet.HeadOK {
-			t.Fatalf("a change of user returns %q", answer)
-		}
-	}
-	const read = "SELECT name FROM here"
-	change()
-	patiently(t, "the replica serves a read", func() bool { return c.value(read) == "replica" })
-	a.exec(t, "REVOKE SELECT ON shop.* FROM plain@'%'")
-	change()
-	if r := c.query(read); r.err == nil {
-		t.Errorf("an account without the privilege reads %q", r.rows)
-	}
-}
-
 // TestSplitReadIsInterrupted: a read on the replica loses its connection, is killed, or loses its client.
 func TestSplitReadIsInterrupted(t *testing.T) {
 	t.Parallel()

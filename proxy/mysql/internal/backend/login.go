@@ -43,6 +43,8 @@ type Login struct {
 	OriginOptional bool           // log in again without it if the server refuses the header
 	OwnOrigin      bool           // send a PROXY header with this connection's own address
 
+	BeforeAuth func() // may delay the packet with which the server looks the account up; may be nil
+
 	// These are for Conn.Begin.
 	Pooled bool                // prepare the connection for Renew
 	SetUp  func(*Batch)        // adds a session's first statements; nil: Status stays that of the login
@@ -146,6 +148,9 @@ func login(ctx context.Context, l *link.Link, p Login) (LoginResult, error) {
 	}
 	if r.Auth, err = a.response(); err != nil {
 		return res, err
+	}
+	if p.BeforeAuth != nil {
+		p.BeforeAuth()
 	}
 	if err := l.Write(packet.AppendPacket(header, seq+1, packet.AppendHandshakeResponse(nil, r))); err != nil {
 		return res, fmt.Errorf("send handshake response: %w", err)

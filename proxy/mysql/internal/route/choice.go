@@ -11,7 +11,7 @@ import (
 // Choice is the replica for one read.
 type Choice struct {
 	replica *replica
-	want    *position
+	want    *sample // of the primary
 }
 
 // Address is the replica's.
@@ -22,7 +22,7 @@ func (c Choice) DefaultsSince() lease.Instant { return lease.Instant(c.replica.d
 
 // Admit returns None if the read may run on a connection. A replica can restart with less than it had, so its position
 // counts only if it was read after the connection was opened. An answer on that connection then comes from the same process.
-func (c Choice) Admit(conn *Conn) Reason { return c.replica.reach(c.want, conn.Opened) }
+func (c Choice) Admit(conn *Conn) Reason { return c.replica.reach(c.want.position, conn.Opened) }
 
 // Vouch returns None if the client may see the rows that the replica has sent. list is the keepers' latest.
 //

@@ -43,7 +43,8 @@ type Conn struct {
 	// Snapshot is when the open transaction took its snapshot; 0: there is none.
 	Snapshot lease.Instant
 
-	isolation string // of the session; "": not asked yet
+	isolation string        // of the session; "": not asked yet
+	granted   lease.Instant // at the login, the replica had applied every GRANT and REVOKE from before this moment
 	key       Key
 	idleSince lease.Instant
 	ids       map[string]uint32 // of the prepared statements, by the key of StatementFor
@@ -107,15 +108,20 @@ type Order struct {
 	Address string
 	Key     Key
 	Since   lease.Instant // the connection must have logged in after this moment
+	Granted lease.Instant // that login must have followed every GRANT and REVOKE from before this moment
 	Limit   int           // of connections to the server
 	// Open logs in and sets the connection up.
 	Open func(*FirstQuestions) (*backend.Conn, Reason)
 
-	more func(*backend.Batch) // adds to the FirstQuestions; may be nil
+	more    func(*backend.Batch) // adds to the FirstQuestions; may be nil
+	overlap bool                 // the greeting and TLS do not wait for the replica to catch up
 }
 
 // Take returns an unused connection, or opens one. It never waits for another read. The caller must call Put or Drop.
-func (p *ConnPool) Take(o Order) (*Conn, Reason) {
+//
+// A login first waits for caughtUp, which returns once the replica has reached a position of the primary. A connection keeps
+// the global and database privileges of its login, so an earlier login would escape a REVOKE that the replica applies next.
+func (p *ConnPool) Take(o Order, caughtUp func() (Choice, Reason)) (*Conn, Reason) {
 	for {
 		c, replaced, why := p.take(o)
 		switch {
@@ -125,7 +131,7 @@ func (p *ConnPool) Take(o Order) (*Conn, Reason) {
 			if replaced != nil {
 				replaced.Leave()
 			}
-			return p.open(o)
+			return p.open(o, caughtUp)
 		case link.Quiet(c.Net):
 			return c, None
 		}
@@ -138,11 +144,16 @@ func (p *ConnPool) hasSpare(o Order) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r, since := p.servers[o.Address], o.oldest()
-	return r != nil && slices.ContainsFunc(r.spare, func(c *Conn) bool { return c.Opened >= since && c.key == o.Key })
+	return r != nil && slices.ContainsFunc(r.spare, func(c *Conn) bool { return c.key == o.Key && o.recent(c, since) })
 }
 
 // oldest returns the earliest login that serves.
 func (o Order) oldest() lease.Instant { return max(o.Since, lease.Now().Add(-maxAge)) }
+
+// recent reports whether a connection's login is late enough. since is oldest.
+func (o Order) recent(c *Conn, since lease.Instant) bool {
+	return c.Opened >= since && c.granted >= o.Granted
+}
 
 // take returns a spare connection, or else books a place for a new one. That place may be taken from replaced.
 func (p *ConnPool) take(o Order) (c, replaced *Conn, _ Reason) {
@@ -162,7 +173,7 @@ func (p *ConnPool) take(o Order) (c, replaced *Conn, _ Reason) {
 			continue
 		}
 		victim = i
-		if c.Opened >= since {
+		if o.recent(c, since) {
 			r.spare = slices.Delete(r.spare, i, i+1)
 			return c, nil, None
 		}
@@ -187,11 +198,10 @@ func (p *ConnPool) take(o Order) (c, replaced *Conn, _ Reason) {
 }
 
 // open fills a booked place.
-func (p *ConnPool) open(o Order) (*Conn, Reason) {
-	first := FirstQuestions{more: o.more}
-	b, why := o.Open(&first)
+func (p *ConnPool) open(o Order, caughtUp func() (Choice, Reason)) (*Conn, Reason) {
+	c, why := o.logIn(sync.OnceValues(caughtUp))
 	if why == None {
-		return &Conn{Conn: b, key: o.Key, isolation: first.isolation}, None
+		return c, None
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -200,6 +210,26 @@ func (p *ConnPool) open(o Order) (*Conn, Reason) {
 	}
 	p.free(o.Address)
 	return nil, why
+}
+
+// logIn calls caughtUp repeatedly.
+func (o Order) logIn(caughtUp func() (Choice, Reason)) (*Conn, Reason) {
+	if !o.overlap {
+		if _, why := caughtUp(); why != None {
+			return nil, why
+		}
+	}
+	first := FirstQuestions{caughtUp: caughtUp, more: o.more}
+	b, why := o.Open(&first)
+	if why != None {
+		return nil, why
+	}
+	choice, why := caughtUp()
+	if why != None {
+		b.Leave()
+		return nil, why
+	}
+	return &Conn{Conn: b, key: o.Key, isolation: first.isolation, granted: choice.want.sent}, None
 }
 
 // free gives a place back. The caller holds mu.

@@ -4,19 +4,26 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
-// A read that needs a new connection would wait in turn for the primary's position, the replica's, the login, the set-up, the
-// replica's position after that login, and each table's engine. This file overlaps those steps, and omits none.
+// A read that needs a new connection would wait in turn for the primary's position, the replica's, the greeting and TLS, the login,
+// the set-up, the replica's position after that login, and each table's engine. This file overlaps those steps, and omits none.
 
 // FirstQuestions are what a read asks of a new connection.
 type FirstQuestions struct {
+	caughtUp  func() (Choice, Reason)
 	more      func(*backend.Batch)
 	isolation string
 }
+
+// AwaitPrivileges must run before the replica gets the account's name; see ConnPool.Take. If the replica lags, the login goes
+// on and is dropped afterwards, because a server counts each aborted handshake towards max_connect_errors.
+func (q *FirstQuestions) AwaitPrivileges() { _, _ = q.caughtUp() }
 
 // Ask adds the questions to the login's batch, behind the session's settings.
 func (q *FirstQuestions) Ask(batch *backend.Batch) {
@@ -61,26 +68,44 @@ func (r *Router) ChooseAndConnect(ctx context.Context, list *List, read FirstRea
 	}
 	var choice Choice
 	var unfit Reason
+	var greeted atomic.Bool
 	chosen := make(chan struct{})
 	r.cfg.Go(func() {
 		defer close(chosen)
 		choice, unfit = p.choose(list, read.Need)
-		if unfit != None {
-			cancel() // the read must not wait for a login to a silent host
+		switch {
+		case unfit == None:
+		case greeted.Load(): // see AwaitPrivileges
+			time.AfterFunc(p.waitLimit(), cancel)
+		default: // the read must not wait for a login to a silent host
+			cancel()
 		}
 	})
 	var keepEngines func()
+	var caughtUp bool
 	admitted := make(chan Reason, 1)
 	order.more = func(batch *backend.Batch) {
-		<-chosen // only then has the replica the primary's definitions
-		if opened := batch.Conn.Opened; unfit == None && keepEngines == nil {
+		if opened := batch.Conn.Opened; caughtUp && keepEngines == nil {
 			keepEngines = r.Views.lookAhead(batch, read.By, read.Tables)
-			r.cfg.Go(func() { admitted <- p.reach(choice.want, opened) }) // as in Admit, which then finds this answer
+			r.cfg.Go(func() { admitted <- p.reach(choice.want.position, opened) }) // as in Admit, which then finds this answer
 		}
 	}
-	c, why := r.Conns.Take(order)
+	order.overlap = true
+	c, why := r.Conns.Take(order, func() (Choice, Reason) {
+		greeted.Store(true)
+		select {
+		case <-chosen: // only then has the replica the primary's accounts and definitions
+			caughtUp = unfit == None
+			return choice, unfit
+		case <-time.After(longestWait): // a slow primary must not use up the login's timeout
+			return Choice{}, Doubt
+		}
+	})
 	<-chosen
-	if why != None {
+	switch {
+	case why == Doubt: // the read logs in again
+		return choice, unfit
+	case why != None:
 		return choice, cmp.Or(unfit, why)
 	}
 	defer r.Conns.Put(c)
@@ -116,5 +141,5 @@ func (p *replica) choose(list *List, need Need) (Choice, Reason) {
 	if why != None {
 		return Choice{}, why
 	}
-	return Choice{p, want.position}, p.reach(want.position, 0)
+	return Choice{p, want}, p.reach(want.position, 0)
 }

@@ -140,12 +140,17 @@ func (p *replica) known(want *position, since lease.Instant) Reason {
 	return p.judge(s, want)
 }
 
+// waitLimit is longestWait for a replica at this distance.
+func (p *replica) waitLimit() time.Duration {
+	return longestWait + waitTrips*time.Duration(p.roundTripUS.Load())*time.Microsecond
+}
+
 // reach returns None once a sample from since on shows that the replica has want.
 func (p *replica) reach(want *position, since lease.Instant) Reason {
 	if why := p.known(want, since); why != Lag {
 		return why
 	}
-	timer := time.NewTimer(longestWait + waitTrips*time.Duration(p.roundTripUS.Load())*time.Microsecond)
+	timer := time.NewTimer(p.waitLimit())
 	defer timer.Stop()
 	for {
 		q := p.poller.join(want, false)

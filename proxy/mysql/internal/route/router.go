@@ -175,7 +175,7 @@ func (r *Router) Choose(list *List, need Need) (Choice, Reason) {
 		return Choice{}, Lag
 	}
 	p := draw(nearest(found))
-	return Choice{p, want.position}, p.reach(want.position, 0)
+	return Choice{p, want}, p.reach(want.position, 0)
 }
 
 // wanted is target, unless the primary's answer rules replicas out.

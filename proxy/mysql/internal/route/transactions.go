@@ -49,8 +49,8 @@ func (c *Choice) Refresh(list *List, opened lease.Instant) Reason {
 	case want.serverID != list.PrimaryID: // R24
 		return Doubt
 	}
-	c.want = want.position
-	return c.replica.reach(c.want, opened)
+	c.want = want
+	return c.replica.reach(want.position, opened)
 }
 
 // Quiet reports whether the primary has logged nothing since Refresh.

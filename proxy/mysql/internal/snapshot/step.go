@@ -152,7 +152,10 @@ func (t *Step) begin(ctx context.Context, read sqltext.Read) route.Reason {
 	if why != route.None {
 		return why
 	}
-	c, why := router.Conns.Take(t.Session.Order(ctx, choice))
+	c, why := router.Conns.Take(t.Session.Order(ctx, choice), func() (route.Choice, route.Reason) {
+		why := choice.Refresh(t.Session.Servers(), 0)
+		return choice, why
+	})
 	if why != route.None {
 		return why
 	}
