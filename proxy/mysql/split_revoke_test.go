@@ -65,7 +65,7 @@ func TestSplitRevokesDuringLag(t *testing.T) {
 					if err != nil || address != b.addr {
 						return nc, err
 					}
-					return &watchedLogin{TCPConn: nc.(*net.TCPConn), answered: catchUp}, nil
+					return &watchedLogin{Conn: nc, answered: catchUp}, nil
 				}
 			})
 			p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main", ReadSplit: true, SplitTransactions: true})
@@ -85,18 +85,18 @@ func TestSplitRevokesDuringLag(t *testing.T) {
 
 // watchedLogin calls answered when a server has answered a login of plainUser.
 type watchedLogin struct {
-	*net.TCPConn
+	net.Conn
 	answered func()
 	sent     bool
 }
 
 func (c *watchedLogin) Write(p []byte) (int, error) {
 	c.sent = c.sent || bytes.Contains(p, []byte(plainUser+"\x00"))
-	return c.TCPConn.Write(p)
+	return c.Conn.Write(p)
 }
 
 func (c *watchedLogin) Read(p []byte) (int, error) {
-	n, err := c.TCPConn.Read(p)
+	n, err := c.Conn.Read(p)
 	if c.sent {
 		c.answered()
 	}
