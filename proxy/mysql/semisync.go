@@ -99,7 +99,7 @@ func (s *session) killedThread(x *exchange) (thread uint32, kills bool) {
 	case x.Cmd.Code() == packet.ComProcessKill && len(x.Cmd.Data) >= 5:
 		return binary.LittleEndian.Uint32(x.Cmd.Data[1:5]), true
 	case x.Info.Kill != nil:
-		return uint32(x.Info.Kill.ID), true
+		return uint32(x.Info.Kill.ID), !x.Info.Kill.Self // a thread that runs a KILL is not committing
 	case x.Info.Kills:
 		return unknownThread, true
 	}

@@ -70,6 +70,10 @@ func TestKillSparesAWaitingCommit(t *testing.T) {
 	_, err = blind.ExecContext(t.Context(), fmt.Sprint("KILL ", leader.id))
 	wantError(t, err, packet.CodeUnknownError, "KILL was not sent")
 
+	if r := raw(t, p.addr, replayCaps).query("KILL CONNECTION_ID()"); r.err == nil || r.err.Code != packet.CodeConnectionKilled {
+		t.Errorf("a session that kills itself gets %+v", r)
+	}
+
 	reader := raw(t, p.addr, rawCaps)
 	reader.send(packet.ComQuery, []byte("SELECT SLEEP(61)")...)
 	eventually(t, "the read runs", func() bool {

@@ -70,6 +70,7 @@ type Effect struct {
 type killTarget struct {
 	ID         uint64
 	Query      bool // KILL QUERY: the connection stays
+	Self       bool // the id is CONNECTION_ID(), and ID is 0
 	start, end int  // position of the number in the text
 }
 

@@ -217,18 +217,32 @@ func (c *classifier) killStatement() {
 	if c.is("ID") { // KILL QUERY ID n: a query id, which only the server knows
 		return
 	}
-	if c.tok.kind != tokNumber {
+	if c.tok.kind == tokNumber {
+		id, err := strconv.ParseUint(string(c.text[c.tok.start:c.tok.end]), 10, 64)
+		if err != nil || id > math.MaxUint32 {
+			return
+		}
+		k.ID, k.start, k.end = id, c.tok.start, c.tok.end
+		c.advance()
+	} else if k.Self = c.acceptCall("CONNECTION_ID"); !k.Self {
 		return
 	}
-	id, err := strconv.ParseUint(string(c.text[c.tok.start:c.tok.end]), 10, 64)
-	if err != nil || id > math.MaxUint32 {
-		return
-	}
-	k.ID, k.start, k.end = id, c.tok.start, c.tok.end
-	c.advance()
-	if c.atEnd() { // otherwise the number starts an expression
+	if c.atEnd() { // otherwise the id starts an expression
 		c.out.Kill = &k
 	}
+}
+
+// acceptCall steps over a call of a function without arguments. It may also step over the beginning of something else.
+func (c *classifier) acceptCall(function string) bool {
+	if !c.accept(function) || !c.isOther('(') {
+		return false
+	}
+	c.advance()
+	if !c.isOther(')') {
+		return false
+	}
+	c.advance()
+	return true
 }
 
 // flushLocks finds the locks of a FLUSH. With a list of tables, they are those of LOCK TABLES: BEGIN releases them, and UNLOCK

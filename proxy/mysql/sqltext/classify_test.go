@@ -304,12 +304,18 @@ func TestKill(t *testing.T) {
 		{"kill 99999999999", ""},
 		{"kill 1; kill 2", ""},
 		{"kill 1 + 1", ""},
+		{"kill query connection_id ( );", "self true"},
+		{"kill connection_id()-1", ""},
+		{"kill connection_id(1)", ""},
+		{"kill connection_id(); kill 2", ""},
 		{"select 1", ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.sql, func(t *testing.T) {
 			got := ""
-			if k := Classify([]byte(tt.sql), false, false, nil).Kill; k != nil {
+			if k := Classify([]byte(tt.sql), false, false, nil).Kill; k != nil && k.Self {
+				got = fmt.Sprint("self ", k.Query)
+			} else if k != nil {
 				got = fmt.Sprintf("%d %v", k.ID, k.Query)
 				if s := tt.sql[k.start:k.end]; s != fmt.Sprint(k.ID) {
 					t.Errorf("the number is said to be at %q", s)
