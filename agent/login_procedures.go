@@ -35,7 +35,8 @@ func (a *Agent) keepLoginProcedures(ctx context.Context, db *mysql.Server, dba m
 		if !keyed {
 			key = ""
 		}
-		if !wanted || !state.Reachable || keyed && key == "" {
+		away := !state.Reachable || a.server.Status().Clone.Suspended
+		if !wanted || away || keyed && key == "" {
 			continue
 		}
 		if !looked.Allow(time.Now(), 1, proceduresEvery) && state.Started == started && key == given {

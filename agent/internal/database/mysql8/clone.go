@@ -47,16 +47,7 @@ func (s *Server) CloneFrom(ctx context.Context, d core.CloneDonor) error {
 		return err
 	}
 	defer c.Discard()
-	was, err := c.Settings(ctx, "read the clone's settings", `SHOW GLOBAL VARIABLES WHERE Variable_name IN
-('read_only','super_read_only','event_scheduler','clone_max_data_bandwidth','clone_ssl_ca','clone_ssl_cert','clone_ssl_key')`)
-	if err != nil {
-		return err
-	}
-	changes, err := s.cloneSettings(ctx, d, was)
-	if err != nil {
-		return err
-	}
-	err = setGlobals(ctx, c, "allow the clone", append(changes, global{"clone_valid_donor_list", d.Address}))
+	former, err := s.allowClone(ctx, c, d)
 	if err == nil && d.Into != "" {
 		_, err = c.Conn.ExecContext(ctx, "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY=? REQUIRE SSL", d.User, host, port, d.Password, d.Into)
 		switch core.ErrNumber(err) {
@@ -70,11 +61,30 @@ func (s *Server) CloneFrom(ctx context.Context, d core.CloneDonor) error {
 		}
 		err = fmt.Errorf("clone instance: %w", err)
 	}
-	slices.Reverse(changes)
-	for i, g := range changes {
-		changes[i].value = was[g.name]
+	return errors.Join(err, setGlobals(ctx, c, "restore the settings", former))
+}
+
+// allowClone changes the settings for a clone. It returns those that undo that, also with an error.
+// It takes the change lock, because an Unfenced that is under way would set super_read_only again during the deletion.
+func (s *Server) allowClone(ctx context.Context, c *core.Session, d core.CloneDonor) (former []global, _ error) {
+	end, err := s.Begin(ctx, "allow the clone")
+	if err != nil {
+		return nil, err
 	}
-	return errors.Join(err, setGlobals(ctx, c, "restore the settings", changes))
+	defer end()
+	was, err := c.Settings(ctx, "read the clone's settings", `SHOW GLOBAL VARIABLES WHERE Variable_name IN
+('read_only','super_read_only','event_scheduler','clone_max_data_bandwidth','clone_ssl_ca','clone_ssl_cert','clone_ssl_key')`)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := s.cloneSettings(ctx, d, was)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range slices.Backward(changes) {
+		former = append(former, global{g.name, was[g.name]})
+	}
+	return former, setGlobals(ctx, c, "allow the clone", append(changes, global{"clone_valid_donor_list", d.Address}))
 }
 
 // global is a value of a global variable.

@@ -1,6 +1,13 @@
 package mysql8
 
-import "testing"
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/database/core"
+)
 
 func TestMySQLUnfencedReplicaStaysReadOnly(t *testing.T) {
 	a, b, _ := servers(t)
@@ -29,5 +36,19 @@ func TestMySQLUnfencedReplicaStaysReadOnly(t *testing.T) {
 	b.do(b.Unfenced(t.Context(), c, write))
 	if writes != 1 || b.value("SELECT @@super_read_only") != "1" {
 		t.Errorf("after %d writes the replica is not fenced", writes)
+	}
+}
+
+// TestMySQLCloneWaitsForAChangeOfAccounts: that change ends by setting super_read_only, under which the clone's deletion fails halfway.
+func TestMySQLCloneWaitsForAChangeOfAccounts(t *testing.T) {
+	a, b, _ := servers(t)
+	end, err := b.Begin(t.Context(), "change of zero's accounts")
+	b.do(err)
+	defer end()
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	err = b.CloneFrom(ctx, core.CloneDonor{Address: a.Cfg.Address, User: "nobody"})
+	if !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("the clone has not waited: %v", err)
 	}
 }
