@@ -4,7 +4,8 @@ import "testing"
 
 // ownMySQLProgram gives a host a copy of mysqld that can have capabilities. The loader ignores $ORIGIN for such a program,
 // so the server's unit gets a cache of its own with the libraries.
-const ownMySQLProgram = `cp ` + mysqlMount + `/bin/mysqld /opt; mount --bind /opt/mysqld ` + mysqlMount + `/bin/mysqld
+// It copies the running program, because bin/mysqld may be a script.
+const ownMySQLProgram = `program=$(readlink /proc/$(pidof mysqld)/exe); cp "$program" /opt; mount --bind /opt/mysqld "$program"
 ldconfig -X -C /opt/ld.so.cache ` + mysqlMount + `/lib
 mkdir -p /etc/systemd/system/mysql.service.d
 printf '[Service]\nBindReadOnlyPaths=/opt/ld.so.cache:/etc/ld.so.cache\n' >/etc/systemd/system/mysql.service.d/libraries.conf
