@@ -16,4 +16,4 @@ chmod -R a+rX "$dir"
 as=()
 [ "$(id -u)" -ne 0 ] || as=(setpriv --reuid nobody --regid nogroup --clear-groups)
 cd "$dir"
-env -u ZERO_CHAOS_TIER "${as[@]}" ./test -test.v -test.run "^$2\$"
+env -u CI -u ZERO_CHAOS_TIER "${as[@]}" ./test -test.v -test.run "^$2\$"
