@@ -24,7 +24,8 @@ import (
 const (
 	commitPatience = 200 * time.Millisecond // how long a KILL waits for a commit to end
 	commitPoll     = 5 * time.Millisecond
-	unknownThread  = 0 // no session of a server has this id
+	planColumns    = 10 // of SHOW EXPLAIN
+	unknownThread  = 0  // no session of a server has this id
 )
 
 // commitQuery reads a thread's state and the progress of semi-sync. The state is NULL if the account
@@ -83,6 +84,11 @@ func awaitKillable(ctx context.Context, b *backend.Conn, thread uint32, timeout 
 		case on && !seen && waiting && (before == "" || before == acknowledged):
 			refusal = errCommitsWait
 		}
+		if refusal == errCommitsWait && before == "" && thread != unknownThread {
+			if absent, err := threadAbsent(b, thread, timeout); absent || err != nil {
+				return false, err
+			}
+		}
 		if refusal == nil || time.Now().After(giveUp) {
 			return seen, refusal
 		}
@@ -91,6 +97,22 @@ func awaitKillable(ctx context.Context, b *backend.Conn, thread uint32, timeout 
 			return seen, refusal
 		}
 	}
+}
+
+// threadAbsent reports whether a thread that the account does not see is known not to exist, as after its client has left.
+// For another account's thread, SHOW EXPLAIN is refused with a different error.
+func threadAbsent(b *backend.Conn, thread uint32, timeout time.Duration) (bool, error) {
+	if err := b.ReadWithin(timeout); err != nil {
+		return false, err
+	}
+	if err := b.Write(packet.AppendQuery(nil, b.Caps, fmt.Sprint("SHOW EXPLAIN FOR ", thread))); err != nil {
+		return false, err
+	}
+	_, _, err := b.ReadRows(planColumns)
+	if e, refused := errors.AsType[*packet.Error](err); refused {
+		return e.Code == packet.CodeNoSuchThread, nil
+	}
+	return false, err
 }
 
 // killedThread reports whether the command may run a KILL on the server, and of which thread.

@@ -70,6 +70,8 @@ func TestKillSparesAWaitingCommit(t *testing.T) {
 	_, err = blind.ExecContext(t.Context(), fmt.Sprint("KILL ", leader.id))
 	wantError(t, err, packet.CodeUnknownError, "KILL was not sent")
 
+	_, err = blind.ExecContext(t.Context(), "KILL 99999999")
+	wantError(t, err, packet.CodeNoSuchThread, "Unknown thread id")
 	if r := raw(t, p.addr, replayCaps).query("KILL CONNECTION_ID()"); r.err == nil || r.err.Code != packet.CodeConnectionKilled {
 		t.Errorf("a session that kills itself gets %+v", r)
 	}
