@@ -6,6 +6,7 @@ import "testing"
 // so the server's unit gets a cache of its own with the libraries.
 // It copies the running program, because bin/mysqld may be a script.
 const ownMySQLProgram = `program=$(readlink /proc/$(pidof mysqld)/exe); cp "$program" /opt; mount --bind /opt/mysqld "$program"
+ln -sf "$program" /usr/sbin/mysqld
 ldconfig -X -C /opt/ld.so.cache ` + mysqlMount + `/lib
 mkdir -p /etc/systemd/system/mysql.service.d
 printf '[Service]\nBindReadOnlyPaths=/opt/ld.so.cache:/etc/ld.so.cache\n' >/etc/systemd/system/mysql.service.d/libraries.conf
