@@ -79,7 +79,8 @@ func (p *Program) ask(ctx context.Context, path string, args []string) (r Readin
 			r.Refusal = fmt.Sprintf("%.300s", dashedName.ReplaceAllStringFunc(said, strings.NewReplacer("-", "_").Replace))
 		}
 	}}
-	help, err := runWith(ctx, log, path, append([]string{"--no-defaults", "--datadir=" + dir}, args...))
+	// MySQL's --validate-config fails if the built-in secure_file_priv is missing, as on a host whose my.cnf names another directory.
+	help, err := runWith(ctx, log, path, append([]string{"--no-defaults", "--datadir=" + dir, "--secure-file-priv="}, args...))
 	if err != nil && r.Refusal == "" {
 		return r, err
 	}
