@@ -22,7 +22,9 @@ const (
 
 // Status is the server, its alarms and the agent's memory at one instant.
 type Status struct {
-	State    mysql.State // from the last probe or action
+	// State comes from the last probe or action. After a failed probe and then an action it is reachable, but holds only
+	// what the action has shown: Seen has the flavor and the version.
+	State    mysql.State
 	Probed   bool        // State comes from a probe
 	ProbedAt time.Time   // when the server last answered a probe
 	Trouble  error       // why the last probe failed
