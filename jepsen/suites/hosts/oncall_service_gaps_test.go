@@ -14,11 +14,8 @@ func (y *year) addressInGaps() {
 		return
 	}
 	y.types("proxy/addresses.md", "The virtual IP")
-	holder := y.holder()
-	if holder == y.primary() {
-		y.switchTo(y.other(holder))
-	}
-	primary := y.primary()
+	y.awaitHolderBesideReplica()
+	holder, primary := y.holder(), y.primary()
 	y.must(y.lab.Cut(primary))
 	y.on(primary, "timeout 30 sh -c 'until ip address | grep "+serviceIP+"/; do sleep 0.05; done'")
 	y.must(y.lab.Cut())

@@ -128,11 +128,8 @@ func TestLeaveWithServiceAddress(t *testing.T) {
 	y.install()
 	y.clients.stop()
 	y.types("proxy/addresses.md", "The virtual IP")
-	holder := y.holder()
-	if holder == y.primary() {
-		y.switchTo(y.other(holder))
-	}
-	primary := y.primary()
+	y.awaitHolderBesideReplica()
+	holder, primary := y.holder(), y.primary()
 	leave := func(host string) {
 		y.on(host, "zeroctl leave --yes")
 		i.isPlain(host, "0")
