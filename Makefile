@@ -199,7 +199,7 @@ unit-build:
 unit-more: build gotestsum helm unit-build ## the other packages
 	@$(RACE_TEST) $(NO_MYSQL) -p 3 $(UNIT_MORE)
 
-stall: ## the in-process tests, stopped for 2.5 s of every 4 s; PACKAGES picks, RUNS (5) repeats
+stall: mysql-server ## the in-process tests, stopped for 2.5 s of every 4 s; PACKAGES picks, RUNS (5) repeats
 	PACKAGES='$(PACKAGES)' RUNS=$(if $(filter file,$(origin RUNS)),5,$(RUNS)) .ci/stall.sh
 
 unit-norace: gotestsum ## the tests that need a build tag, or skip themselves under the race detector
