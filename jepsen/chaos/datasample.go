@@ -74,6 +74,10 @@ func (s *sampler) look(ctx context.Context, i int, h *DBHost) {
 
 // isFenced reports whether read_only is on, or is pending under the conditions of R43.
 func isFenced(ctx context.Context, server *testkit.Instance, lossless bool) (bool, error) {
+	const readOnlyQuery = "SELECT @@global.read_only"
+	if readOnly, err := server.Value(ctx, readOnlyQuery); readOnly != "0" || err != nil { // PROCESSLIST costs several times as much
+		return true, err
+	}
 	pending, err := server.Value(ctx, `SELECT COUNT(*) FROM information_schema.PROCESSLIST
 		WHERE INFO LIKE 'SET GLOBAL %read_only=1%' AND STATE LIKE 'Waiting for % lock'`)
 	if err != nil {
@@ -84,7 +88,7 @@ func isFenced(ctx context.Context, server *testkit.Instance, lossless bool) (boo
 			return waits, err
 		}
 	}
-	readOnly, err := server.Value(ctx, "SELECT @@global.read_only") // last, because the pending statement may just have ended
+	readOnly, err := server.Value(ctx, readOnlyQuery) // again, because the pending statement may just have ended
 	return readOnly != "0", err
 }
 

@@ -71,7 +71,7 @@ func init() {
 	for lane := range lanesPerKind {
 		register(&Scenario{
 			Name: fmt.Sprintf("%s-%d", family, lane+1), Family: family, Title: title, Invariants: "I3 I4 I5 I8 I12 I14",
-			Nodes: 3, Fabric: bridged, Limit: 2 * time.Hour, Most: 0.3, Longer: true, Quiet: deadLines, Data: pointed(nil),
+			Nodes: 3, Fabric: bridged, Limit: 2 * time.Hour, Most: 0.3, Longer: true, TimedOnMySQL: true, Quiet: deadLines, Data: pointed(nil),
 			Play: func(ctx context.Context, r *Run) error {
 				return r.playStrikes(ctx, r.chosen(Part{lane + 1, lanesPerKind}))
 			},

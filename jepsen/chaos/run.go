@@ -166,10 +166,11 @@ func (r *Run) take(invariant string, v check.Verdict) {
 
 // cost is the share of the machine that a run needs. MySQL servers that are killed and cloned under load keep a core busy.
 func (s *Scenario) cost(opts Options) fleet.Cost {
-	if s.Timed {
+	onMySQL := s.Data != nil && cmp.Or(s.Data.Flavor, opts.Flavor, testkit.DefaultFlavor()) == testkit.FlavorMySQL
+	switch {
+	case s.Timed, onMySQL && s.TimedOnMySQL:
 		return fleet.Machine
-	}
-	if s.Data != nil && cmp.Or(s.Data.Flavor, opts.Flavor, testkit.DefaultFlavor()) == testkit.FlavorMySQL {
+	case onMySQL:
 		return fleet.Core
 	}
 	return fleet.Standard

@@ -28,27 +28,28 @@ const (
 
 // Scenario is a workload, the faults it runs under and what must hold.
 type Scenario struct {
-	Name       string // G1
-	Family     string // a name that picks this scenario together with its siblings; may be empty
-	Title      string
-	Invariants string // the checked invariants: "I1 I3"
-	Nodes      int    // in the smoke run
-	AlsoNodes  []int  // other sizes for soaks
-	Spare      int    // places for keepers that join
-	Fabric     fabric
-	Volume     volume
-	Released   string        // the release whose keepers begin; may be empty
-	Clock      bool          // with a wall clock that can be moved
-	Args       []string      // of the keepers
-	Control    string        // the deliberate bug that the run must find
-	Finds      string        // with Control: the prefix of the expected problem
-	Quiet      []string      // regular expressions for expected log lines
-	Most       float64       // share of unknown outcomes above which the run is void; 0: 0.1
-	Limit      time.Duration // of the whole run; 0: 90 s
-	Longer     bool          // runs only in soaks or by name
-	Timed      bool          // has limits of a few seconds, so no other fleet runs beside it
-	Variant    bool          // varies another scenario, so a short run leaves it out
-	Data       *dataPlan     // proxies and databases behind the keepers; nil: none
+	Name         string // G1
+	Family       string // a name that picks this scenario together with its siblings; may be empty
+	Title        string
+	Invariants   string // the checked invariants: "I1 I3"
+	Nodes        int    // in the smoke run
+	AlsoNodes    []int  // other sizes for soaks
+	Spare        int    // places for keepers that join
+	Fabric       fabric
+	Volume       volume
+	Released     string        // the release whose keepers begin; may be empty
+	Clock        bool          // with a wall clock that can be moved
+	Args         []string      // of the keepers
+	Control      string        // the deliberate bug that the run must find
+	Finds        string        // with Control: the prefix of the expected problem
+	Quiet        []string      // regular expressions for expected log lines
+	Most         float64       // share of unknown outcomes above which the run is void; 0: 0.1
+	Limit        time.Duration // of the whole run; 0: 90 s
+	Longer       bool          // runs only in soaks or by name
+	Timed        bool          // has limits of a few seconds, so no other fleet runs beside it
+	TimedOnMySQL bool          // the same, but MariaDB keeps the limits beside another fleet
+	Variant      bool          // varies another scenario, so a short run leaves it out
+	Data         *dataPlan     // proxies and databases behind the keepers; nil: none
 
 	// Play runs the workload and the faults. An error means that the run could not continue. Violations go to r.Violation.
 	Play func(ctx context.Context, r *Run) error
