@@ -26,6 +26,7 @@ type group struct {
 	servers []*testkit.Server // the primary first
 	params  mysql.InitParams
 	engine  *Engine
+	writing *sync.RWMutex // each writer holds a read lock during its statement
 }
 
 var replication = testkit.Account{User: "repl", Password: "r"}
@@ -38,7 +39,7 @@ func (g *group) must(err error) {
 }
 
 func newGroup(t testing.TB, programs [3]testkit.Programs, args ...string) *group {
-	g := &group{TB: t, servers: make([]*testkit.Server, 3), params: mysql.InitParams{
+	g := &group{TB: t, writing: new(sync.RWMutex), servers: make([]*testkit.Server, 3), params: mysql.InitParams{
 		Flavor: mysql.Flavor(programs[0].Flavor), AgentUser: "agent", AgentPassword: "a", ReplicationUser: replication.User, ReplicationPassword: replication.Password, Strict: true,
 	}}
 	accounts, err := mysql.InitStatements(g.params)
@@ -83,9 +84,12 @@ func (g *group) sql(statements ...string) {
 	g.must(g.servers[0].Exec(g.Context(), statements...))
 }
 
-// alone changes one server only.
+// alone changes one server only. The writers pause meanwhile, because a write on a replica can wait for a parallel worker
+// whose commit waits for another, which waits for that write. InnoDB does not detect this deadlock.
 func (g *group) alone(i int, statements ...string) {
 	g.Helper()
+	g.writing.Lock()
+	defer g.writing.Unlock()
 	g.caughtUp()
 	g.must(g.servers[i].Force(g.Context(), append([]string{"SET sql_log_bin=0, time_zone='+00:00'"}, statements...)...))
 }
@@ -146,7 +150,9 @@ func (g *group) write(sources ...func(*rand.Rand) string) (done *atomic.Int64, s
 		writers.Go(func() {
 			for n := 1; ctx.Err() == nil; n++ {
 				statement := source(r)
+				g.writing.RLock()
 				_, err := db.Exec(statement)
+				g.writing.RUnlock()
 				done.Add(1)
 				if err == nil && (n%50 == 0 || ddlWord.MatchString(statement)) {
 					err = errors.Join(g.servers[1].WaitCaughtUp(ctx, g.servers[0].Instance), g.servers[2].WaitCaughtUp(ctx, g.servers[0].Instance))
