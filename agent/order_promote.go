@@ -22,8 +22,12 @@ func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Reques
 		return api.AgentState{}, err
 	}
 	defer o.release()
+	process, err := a.server.StateOrProbe(o.ctx)
+	if err != nil {
+		return api.AgentState{}, err
+	}
 	o.Prepared, o.Role = o.Stamp.Generation, rolestate.RoleNotPrimary
-	o.Admitted = a.server.State().Started        // R29: the switch compares this process with the others
+	o.Admitted = process.Started                 // R29: the switch compares this process with the others
 	if err := a.remember(o.Memory); err != nil { // R13, R16
 		return api.AgentState{}, err
 	}
@@ -139,7 +143,11 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if o.Prepared != o.Stamp.Generation && (body.Site.Role == "" || !o.KeepsRole()) {
 		return api.AgentState{}, api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
 	}
-	if err := a.restarts.Admit(o.ctx, a.server.State()); err != nil { // R29: the candidate may have restarted
+	s, err := a.server.StateOrProbe(o.ctx)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	if err := a.restarts.Admit(o.ctx, s); err != nil { // R29: the candidate may have restarted
 		return api.AgentState{}, err
 	}
 	o.Admitted = a.memory.Get().Admitted

@@ -77,6 +77,7 @@ type Server struct {
 	state      mysql.State    // from the last probe or action
 	changes    uint64         // counts the actions that changed state
 	probed     bool           // state comes from a probe
+	unread     bool           // a failed probe has emptied state, and none has filled it since
 	probedAt   time.Time      // when the server last answered a probe
 	usedAt     time.Time      // when a probe last saw a commit
 	semiSync   mysql.SemiSync // of that answer
@@ -125,7 +126,7 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 	s.trouble = err
 	if err != nil {
 		state.Reachable, state.DataDir = false, s.state.DataDir
-		s.state = state
+		s.state, s.unread = state, true
 		return state, convert.Error(err)
 	}
 	s.identity, s.empty, s.probedAt = state.Identity, state.Empty, time.Now()
@@ -140,7 +141,7 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 	if s.changes != before {
 		return state, nil
 	}
-	s.state, s.probed = state, true
+	s.state, s.probed, s.unread = state, true, false
 	s.unacked.look(state.SemiSync, time.Now())
 	if s.dead {
 		s.dead, s.shutDown, s.wasDead = false, false, true // the server is back
@@ -175,14 +176,30 @@ func (s *Server) State() mysql.State {
 	return s.state
 }
 
-// Acted applies an action's effect to the cached state, which saves a probe. change must take no lock.
+// StateOrProbe returns the cached state, or probes if that is unreachable and so shows nothing of the server.
+func (s *Server) StateOrProbe(ctx context.Context) (mysql.State, error) {
+	if state := s.State(); state.Reachable {
+		return state, nil
+	}
+	return s.Probe(ctx)
+}
+
+// Acted applies an action's effect to the cached state, which saves a probe, and returns the result. change must take no lock.
+//
+// After a failed probe the cached state stays unreachable until the next one, because its empty fields would
+// otherwise pass for facts, such as read_only=0 or semi-sync turned off.
 func (s *Server) Acted(change func(*mysql.State)) mysql.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.changes++
 	s.probed = false
 	change(&s.state)
-	return s.state
+	result := s.state
+	if s.unread && result.Reachable {
+		s.state.Reachable = false
+		s.Recheck()
+	}
+	return result
 }
 
 // StoppedWaiting records that semi-sync was turned off on a primary, which released its waiting commits.

@@ -22,9 +22,7 @@ const (
 
 // Status is the server, its alarms and the agent's memory at one instant.
 type Status struct {
-	// State comes from the last probe or action. After a failed probe and then an action it is reachable, but holds only
-	// what the action has shown: Seen has the flavor and the version.
-	State    mysql.State
+	State    mysql.State // from the last probe or action
 	Probed   bool        // State comes from a probe
 	ProbedAt time.Time   // when the server last answered a probe
 	Trouble  error       // why the last probe failed

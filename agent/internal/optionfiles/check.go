@@ -53,8 +53,7 @@ func (c *Check) Now(ctx context.Context) error {
 // look updates the finding and returns its text. Without a result, the last finding stays.
 func (c *Check) look(ctx context.Context) (text string) {
 	now := c.Server.Status()
-	version, unseen := mysql.ParseVersion(now.Seen.Version)
-	if !now.State.Reachable || unseen != nil {
+	if !now.State.Reachable {
 		return ""
 	}
 	bounded, cancel := context.WithTimeout(ctx, checkTimeout)
@@ -67,8 +66,8 @@ func (c *Check) look(ctx context.Context) (text string) {
 	}
 	if err == nil {
 		var wrong []string
-		wrong, err = c.fatal(bounded, next, version.Flavor) // without the program's word, the other checks still count
-		wrong = slices.Concat(wrong, judge(next.Options, version), unreachable(next.Options, now.State.Address))
+		wrong, err = c.fatal(bounded, next, now.State.Flavor) // without the program's word, the other checks still count
+		wrong = slices.Concat(wrong, judge(next.Options, now.State.Parsed), unreachable(next.Options, now.State.Address))
 		if len(wrong) > 0 {
 			text = "my.cnf: at its next start, the server would " + strings.Join(wrong, ", and ")
 		}

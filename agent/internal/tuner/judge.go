@@ -31,7 +31,7 @@ type host struct {
 }
 
 func (t *Tuner) survey(ctx context.Context, now health.Status) (h *host, err error) {
-	h = &host{cfg: &t.cfg, flavor: string(now.Seen.Flavor), later: values{}}
+	h = &host{cfg: &t.cfg, flavor: string(now.State.Flavor), later: values{}}
 	if h.variables, err = t.cfg.Database.Variables(ctx); err != nil {
 		return nil, err
 	}

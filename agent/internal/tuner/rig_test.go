@@ -63,7 +63,7 @@ func (r *rig) BeginRestart() bool { return true }
 func (r *rig) EndRestart()        {}
 
 func (r *rig) Status() health.Status {
-	return health.Status{PID: r.PID(), State: mysql.State{Reachable: r.Running(), Started: r.started}, Seen: health.Description{Flavor: mysql.Flavor(r.Flavor())}}
+	return health.Status{PID: r.PID(), State: mysql.State{Reachable: r.Running(), Flavor: mysql.Flavor(r.Flavor()), Started: r.started}}
 }
 
 func (r *rig) restart(ctx context.Context, _ string) error {
