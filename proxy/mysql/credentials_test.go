@@ -45,12 +45,10 @@ func TestServersSeeTheClientsAddress(t *testing.T) {
 		p.dir.setGroup(Group{Name: "main", Gate: p.gate, ClientAddress: true, TLS: encrypted, Pool: PoolLimits{Max: 5}})
 		probe := Dialer{ClientAddress: true, TLS: encrypted, Timeout: time.Minute}
 		a.exec(t, "SET GLOBAL proxy_protocol_networks=''")
-		if encrypted == nil { // with TLS, the refusal may arrive as a broken connection
-			wantError(t, loginError(t, p.db(t, as("report", "pw", "127.0.0.4"))), backend.CodeHostRefused, "proxy_protocol_networks")
+		wantError(t, loginError(t, p.db(t, as("report", "pw", "127.0.0.4"))), backend.CodeHostRefused, "proxy_protocol_networks")
+		if err := probe.Probe(t.Context(), a.addr, testUser, testPassword); !errors.Is(err, backend.ErrHeaderRefused) {
+			t.Errorf("a probe whose header is refused: %v", err)
 		}
-		eventually(t, "a probe finds that the header is refused", func() bool {
-			return errors.Is(probe.Probe(t.Context(), a.addr, testUser, testPassword), backend.ErrHeaderRefused)
-		})
 		a.exec(t, "SET GLOBAL proxy_protocol_networks='127.0.0.1'")
 		for _, from := range []string{"127.0.0.2", "127.0.0.1", "127.0.0.2"} { // the pool must not pass a connection to another address
 			db := p.db(t, as("report", "pw", from))

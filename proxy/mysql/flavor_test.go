@@ -62,7 +62,7 @@ var mariaDBOnly = map[string]string{
 	"TestLoginWithoutAServer": outdatedAutocommit,
 	"TestCommandLineClient":   "MariaDB's SQL in the script; jepsen/suites/mirror has MySQL's client",
 
-	"TestServersSeeTheClientsAddress": "the PROXY protocol", "TestInitConnLogsInLikeAClient": "the PROXY protocol",
+	"TestServersSeeTheClientsAddress": "the PROXY protocol", "TestInitConnLogsInLikeAClient": "the PROXY protocol", "TestHeaderIsRefusedBeforeTLSBegins": "the PROXY protocol",
 	"TestConfirmedUnderServerDefaults": "last_gtid", "TestGTIDTrackingIsInvisible": "last_gtid", "TestUntoldCommit": "RETURNING",
 	"TestRenewalInOneRoundTrip": "ed25519, and mysql_native_password by default", "TestSplitListsADesertedRead": "sequence tables of any length",
 	"TestTwoPasswords": "PASSWORD(), and mysql_native_password by default",

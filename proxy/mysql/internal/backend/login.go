@@ -80,12 +80,13 @@ func Dial(ctx context.Context, connect func(ctx context.Context, network, addres
 		p.TLS = serverTLS(p.TLS, address)
 	}
 	res, err := login(ctx, &l, p)
+	err = explainHeader(&l, p, err)
 	if !stop() && err == nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		_ = nc.Close() // err is the failure to report
-		return nil, res, fmt.Errorf("log in to %s: %w", address, explainHeader(p, err))
+		return nil, res, fmt.Errorf("log in to %s: %w", address, err)
 	}
 	return l.Net, res, nil
 }

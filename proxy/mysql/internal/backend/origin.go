@@ -8,7 +8,9 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"syscall"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -55,15 +57,37 @@ func addressOf(a net.Addr) netip.AddrPort {
 }
 
 // explainHeader replaces the error of a server that has refused the header. Where TLS was to begin, that error arrives as a bad record.
-func explainHeader(p Login, err error) error {
-	if !p.OwnOrigin && !p.Origin.IsValid() {
+func explainHeader(l *link.Link, p Login, err error) error {
+	if err == nil || !p.OwnOrigin && !p.Origin.IsValid() {
 		return err
 	}
-	if e, ok := errors.AsType[*packet.Error](err); ok && e.Code == CodeHostRefused && strings.HasPrefix(e.Message, "Proxy header") {
+	if refusesHeader(err) || refusesHeader(errorBeforeReset(l, err)) {
 		return ErrHeaderRefused
 	}
 	if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && e.RecordHeader[packet.HeaderSize] == packet.HeadERR {
 		return ErrHeaderRefused
 	}
 	return err
+}
+
+func refusesHeader(err error) bool {
+	e, ok := errors.AsType[*packet.Error](err)
+	return ok && e.Code == CodeHostRefused && strings.HasPrefix(e.Message, "Proxy header")
+}
+
+// errorBeforeReset returns the unread error packet of a server whose reset has broken a write, or else err. A slow host sends
+// its first TLS message only after that reset.
+func errorBeforeReset(l *link.Link, err error) error {
+	if !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
+		return err
+	}
+	payload, _, unread := l.ReadPayload(packet.MaxLoginPacket)
+	if unread != nil {
+		return err
+	}
+	said, malformed := packet.ParseERR(payload)
+	if malformed != nil {
+		return err
+	}
+	return said
 }
