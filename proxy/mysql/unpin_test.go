@@ -1,10 +1,13 @@
 package mysql
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // listLocks prepares a server as zeroagent init does, for the host group's account repl.
@@ -48,10 +51,14 @@ func (r *rivalry) keeps(c sequenceClient) bool {
 
 // fromReplica repeats a read of the table here until the replica serves it, and returns that answer.
 func (p *testProxy) fromReplica(c sequenceClient, read string) (answer string) {
-	patiently(c.t, "the replica serves "+read, func() bool {
+	c.t.Helper()
+	testkit.Patience(time.Minute).Await(c.t, "the replica serves "+read, func(context.Context) error {
 		p.sweepRouters(false)
-		answer = c.do(read)
-		return strings.Contains(answer, "replica")
+		if answer = c.do(read); !strings.Contains(answer, "replica") {
+			report, _ := p.Reads("main")
+			return fmt.Errorf("the answer is %s, and the reads went to %+v", answer, report)
+		}
+		return nil
 	})
 	return answer
 }
