@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 )
 
 // listLocks prepares a server as zeroagent init does, for the host group's account repl.
@@ -55,6 +56,7 @@ func (p *testProxy) fromReplica(c sequenceClient, read string) (answer string) {
 	testkit.Patience(time.Minute).Await(c.t, "the replica serves "+read, func(context.Context) error {
 		p.sweepRouters(false)
 		if answer = c.do(read); !strings.Contains(answer, "replica") {
+			c.must(backend.ClearWarnings) // a read that warns on the primary would keep the session there
 			report, _ := p.Reads("main")
 			return fmt.Errorf("the answer is %s, and the reads went to %+v", answer, report)
 		}
