@@ -75,7 +75,7 @@ func newSite(t *testing.T, open bool, features fleet.Features) *site {
 		testkit.NeedMaria(t)
 		testkit.Need(t, "mariadb", "mariadb-backup")
 	}
-	fleet.Reserve(t, fleet.Loaded)
+	fleet.Reserve(t, pick(fleet.Loaded, fleet.Core))
 	s := &site{T: t, features: features, begun: time.Now(), rules: map[fault.Pair]fault.Rule{}, settings: map[string]string{
 		"frequency": "1s", "safe_lag": "3s",
 	}}
