@@ -56,7 +56,7 @@ func (t *Tuner) tune(ctx context.Context, now health.Status) (report api.Setting
 func (m *memory) note(h *host, started int64) {
 	m.Flavor, m.Path, m.Ceiling = h.flavor, h.path, h.variables.Ceiling(h.bytes)
 	m.Pool = h.pool(m.values())
-	if started != m.Started && started != 0 { // 0 is unknown: a promotion after a failed probe makes a server count as reachable
+	if started != m.Started && started != 0 { // 0 is unknown
 		m.Started, m.Applied, m.Settled = started, values{}, values{}
 		if info, err := os.Stat(h.path); err != nil || info.ModTime().Unix() <= started+1 { // started is rounded
 			m.Good, m.Applied = maps.Clone(h.file), maps.Clone(h.file)
@@ -144,7 +144,7 @@ func (h *host) target(ctx context.Context, name string) (string, error) {
 }
 
 // set changes a variable, and reads all again, because one can change another.
-func (t *Tuner) set(ctx context.Context, h *host, name, value string) (err error) {
+func (t *Tuner) set(ctx context.Context, h *host, name, value string) error {
 	v, known := h.variables[name]
 	switch {
 	case name == tuning.BufferPool && h.poolNeedsRestart(value, t.memory.wanted(name)):
@@ -155,9 +155,14 @@ func (t *Tuner) set(ctx context.Context, h *host, name, value string) (err error
 		return mysql.ErrNeedsRestart
 	case t.cfg.Switching():
 		return mysql.ErrNotNow
-	case name == "slave_parallel_threads", name == "replica_parallel_workers":
+	}
+	before, err := t.cfg.Database.Variables(ctx) // an operator's SET GLOBAL since the survey must not count as the agent's
+	if err != nil {
+		return err
+	}
+	if name == "slave_parallel_threads" || name == "replica_parallel_workers" {
 		err = t.setAppliers(ctx, v.Name, value)
-	default:
+	} else {
 		err = t.cfg.Database.Set(ctx, v.Name, value)
 	}
 	if err != nil {
@@ -168,7 +173,7 @@ func (t *Tuner) set(ctx context.Context, h *host, name, value string) (err error
 		return err
 	}
 	for other, now := range after {
-		if now.Value != h.variables[other].Value {
+		if now.Value != before[other].Value {
 			t.memory.Settled[other] = now.Value
 		}
 	}

@@ -31,6 +31,7 @@ func (r *rig) play() {
 	r.advised()
 	r.refusals()
 	r.setGlobal()
+	r.setGlobalDuringARound()
 	r.appliers()
 	if !testing.Short() || r.Flavor() != api.FlavorMySQL {
 		r.unattendedStart()
@@ -64,6 +65,20 @@ func (r *rig) dynamic() {
 	r.calm(r.look())
 	r.calm(r.order(""))
 	r.runs(names, "200 "+before+" 0")
+}
+
+// setGlobalDuringARound: the operator's statement comes after the round's survey, and before the agent's own SET GLOBAL.
+func (r *rig) setGlobalDuringARound() {
+	usual := r.tuner.cfg.Switching
+	r.tuner.cfg.Switching = func() bool {
+		r.must(r.Exec(r.t.Context(), "SET GLOBAL net_read_timeout=77"))
+		return false
+	}
+	r.order("max_connections=321")
+	r.tuner.cfg.Switching = usual
+	r.is("what a restart would undo", r.look().Changed, "net_read_timeout=77")
+	r.must(r.Exec(r.t.Context(), "SET GLOBAL net_read_timeout=DEFAULT"))
+	r.calm(r.order(""))
 }
 
 func (r *rig) refusals() {
