@@ -28,8 +28,10 @@ type action struct {
 	reported bool
 }
 
+// reportedBy takes a running rebuild for a needed one, because auto_clone may start it between two looks at status.
 func (d *action) reportedBy(f api.Finding) bool {
-	return slices.Contains(d.kinds, f.Kind) && f.Subject == d.subject
+	begun := f.Kind == "rebuild-running" && slices.Contains(d.kinds, "rebuild-needed")
+	return (slices.Contains(d.kinds, f.Kind) || begun) && f.Subject == d.subject
 }
 
 // undoneFor reports whether the finding tells an operator to undo the action by hand.
