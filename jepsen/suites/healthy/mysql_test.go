@@ -2,6 +2,7 @@ package healthy
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -84,14 +85,23 @@ var mysqlHarms = []*entry{
 		s.primary().sql(createMyISAM, fillMyISAM)
 		return effect{undo: func() { s.primary().sql("ALTER TABLE shop.isam ENGINE=InnoDB") }}
 	}},
-	{name: "scheduled-event", kinds: kinds("replica-differs"), do: func(s *site, _ *server) effect { // MySQL's scheduler is on by default
-		s.primary().sql("CREATE EVENT shop.nightly ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DELETE FROM shop.stock WHERE id = 0")
-		return effect{undo: func() { s.primary().sql("DROP EVENT shop.nightly") }}
-	}},
 }
 
 // mysqlOddities are the harmless actions that only MySQL knows.
 var mysqlOddities = []*entry{
+	{name: "scheduled-event", do: func(s *site, r *server) effect { // MySQL's scheduler is on by default
+		s.primary().sql("CREATE EVENT shop.nightly ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DELETE FROM shop.stock WHERE id = 0")
+		s.must(s.poll(lookEvery, func() error { // the primary's agent reads the events every 5 s
+			known, err := os.ReadFile(filepath.Join(s.volumeOf(r.agent), "events.json"))
+			return errors.Join(err, expect(strings.Contains(string(known), "nightly"), "the replica's agent does not know the event"))
+		}))
+		return effect{afterFailover: func(promoted *server) {
+			s.must(s.poll(lookEvery, func() error {
+				state := promoted.value("SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME = 'nightly'")
+				return expect(state == "ENABLED", "the event is %s on the new primary", state)
+			}))
+		}}
+	}},
 	global("replica-without-super-read-only", nil, onReplica, "super_read_only=0"),
 	routine("administrator-account", "CREATE USER batch IDENTIFIED BY 'batch'", "GRANT INSERT, SUPER, CONNECTION_ADMIN ON *.* TO batch"), // L6
 	routine("compressed-transaction", "SET SESSION binlog_transaction_compression=1", "UPDATE shop.stock SET amount = 2 WHERE id <= 2"),
