@@ -249,6 +249,9 @@ func (s *site) startLoad() {
 		pools = append(pools, pool)
 	}
 	s.must(load.Prepare(s.Context(), pools[0]))
+	for _, r := range s.servers[1:] { // an entry may read or lock the table on a replica
+		s.must(r.WaitCaughtUp(s.Context(), s.servers[0].Maria))
+	}
 	for i, p := range s.proxies {
 		s.must(s.features.AwaitUse(s.Context(), p, pools[i], load.Table))
 	}
