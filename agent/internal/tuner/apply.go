@@ -160,9 +160,12 @@ func (t *Tuner) set(ctx context.Context, h *host, name, value string) error {
 	if err != nil {
 		return err
 	}
-	if name == "slave_parallel_threads" || name == "replica_parallel_workers" {
+	switch {
+	case t.cfg.Switching(): // one may have begun while a slow server answered
+		return mysql.ErrNotNow
+	case name == "slave_parallel_threads", name == "replica_parallel_workers":
 		err = t.setAppliers(ctx, v.Name, value)
-	} else {
+	default:
 		err = t.cfg.Database.Set(ctx, v.Name, value)
 	}
 	if err != nil {
