@@ -23,7 +23,7 @@ func (o *Roles) State(ctx context.Context) (State, error) {
 		}
 		// read_only has stayed on, and a switch's fence waits for that statement.
 		if lifted := unfencing%2 == 1 || o.s.Unfencing.Load() != unfencing; lifted && st.HalfOpen {
-			st.ReadOnly, st.HalfOpen = true, false
+			st.ReadOnly, st.HalfOpen, st.Scripted = true, false, false
 		}
 		if forgetting || o.s.forgetting.Load() { // the promotion has answered that the server is no replica
 			st.Replication = nil

@@ -37,7 +37,7 @@ const (
 	maxUser                = 32 // characters
 	maxReplicationPassword = 32 // bytes; CHANGE REPLICATION SOURCE refuses more
 
-	// scriptLock is the named lock that a script holds while it has lifted super_read_only.
+	// scriptLock is the named lock that a script, or the agent, holds while it has lifted super_read_only.
 	scriptLock = "'zero.accounts'"
 )
 

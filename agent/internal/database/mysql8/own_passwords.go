@@ -85,9 +85,22 @@ func (s *Server) Unfenced(ctx context.Context, c *core.Session, write func() err
 	if busy { // super_read_only could not be set again, because that needs the global read lock
 		return errors.New("it applies a long transaction, and changes its accounts afterwards")
 	}
+	// A script would fail halfway if the agent set super_read_only under it. With the lock, a script that begins now waits.
+	got, err := c.Value(ctx, "take the lock of zero's accounts", "SELECT GET_LOCK("+scriptLock+", 0)")
+	if err != nil {
+		return err
+	}
+	if got != "1" {
+		return errors.New("the SQL of zeroagent init runs on it, and it changes its accounts afterwards")
+	}
+	err = s.withoutSuperReadOnly(ctx, c, write)
+	return errors.Join(err, c.Exec(ctx, "release the lock of zero's accounts", "DO RELEASE_LOCK("+scriptLock+")"))
+}
+
+func (s *Server) withoutSuperReadOnly(ctx context.Context, c *core.Session, write func() error) error {
 	s.Unfencing.Add(1)
 	defer s.Unfencing.Add(1)
-	err = c.Exec(ctx, "lift super_read_only", "SET GLOBAL super_read_only=0")
+	err := c.Exec(ctx, "lift super_read_only", "SET GLOBAL super_read_only=0")
 	if err == nil {
 		err = write()
 	}

@@ -39,6 +39,34 @@ func TestMySQLUnfencedReplicaStaysReadOnly(t *testing.T) {
 	}
 }
 
+// TestMySQLUnfencedTakesTurnsWithAScript: whichever ends first would set super_read_only under the other.
+func TestMySQLUnfencedTakesTurnsWithAScript(t *testing.T) {
+	a, b, _ := servers(t)
+	a.reaches(b)
+	c, err := b.Session(t.Context(), b.Urgent)
+	b.do(err)
+	defer c.Close()
+	const free = "SELECT IS_FREE_LOCK(" + scriptLock + ")"
+	writes := 0
+	write := func() error {
+		writes++
+		if b.value(free) != "0" {
+			t.Error("a script could begin while the agent has lifted super_read_only")
+		}
+		return nil
+	}
+
+	script := b.login("app", "DO GET_LOCK("+scriptLock+", 0)")
+	if err := b.Unfenced(t.Context(), c, write); err == nil || writes != 0 {
+		t.Errorf("the agent has written %d times during a script: %v", writes, err)
+	}
+	b.do(script.try("DO RELEASE_LOCK(" + scriptLock + ")"))
+	b.do(b.Unfenced(t.Context(), c, write))
+	if writes != 1 || b.value(free) != "1" {
+		t.Errorf("after %d writes the next script would wait for the agent's lock", writes)
+	}
+}
+
 // TestMySQLCloneWaitsForAChangeOfAccounts: that change ends by setting super_read_only, under which the clone's deletion fails halfway.
 func TestMySQLCloneWaitsForAChangeOfAccounts(t *testing.T) {
 	a, b, _ := servers(t)
