@@ -91,7 +91,8 @@ func (s *Server) Unfenced(ctx context.Context, c *core.Session, write func() err
 		return err
 	}
 	if got != "1" {
-		return errors.New("the SQL of zeroagent init runs on it, and it changes its accounts afterwards")
+		return errors.New("another session holds the lock " + scriptLock + ", as the SQL of zeroagent init does while it runs: " +
+			"if this lasts, KILL the session that SELECT IS_USED_LOCK(" + scriptLock + ") names")
 	}
 	err = s.withoutSuperReadOnly(ctx, c, write)
 	return errors.Join(err, c.Exec(ctx, "release the lock of zero's accounts", "DO RELEASE_LOCK("+scriptLock+")"))
