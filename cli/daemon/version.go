@@ -9,12 +9,12 @@ import (
 )
 
 // release is the version of this source tree. It ends in "-dev" between releases. .ci/version.sh reads this line.
-const release = "0.6.0-dev"
+const release = "0.7.0-dev"
 
-// Version is the release, such as "0.6.0-dev". `make build` and `go install …@commit` add the commit after a plus sign.
+// Version is the release, such as "0.7.0-dev". `make build` and `go install …@commit` add the commit after a plus sign.
 // The linker can set another version:
 //
-//	go build -ldflags "-X github.com/zerokeeper/zero/cli/daemon.Version=0.6.0+site1"
+//	go build -ldflags "-X github.com/zerokeeper/zero/cli/daemon.Version=0.7.0+site1"
 var Version = release
 
 func init() {
@@ -65,7 +65,7 @@ func ThisBuild() Build {
 	return b
 }
 
-// String is one line: "0.6.0 (commit 0123456789ab, go1.27.0, linux/amd64)".
+// String is one line: "0.7.0 (commit 0123456789ab, go1.27.0, linux/amd64)".
 func (b Build) String() string {
 	commit := ""
 	if b.Commit != "" {
