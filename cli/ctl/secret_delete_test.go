@@ -24,7 +24,7 @@ func TestSecretDeleteSaysWhatBreaks(t *testing.T) {
 		for _, c := range []struct {
 			typed, flags     string
 			terminal, agrees bool
-		}{{"n\n", "", true, false}, {"y\n", "", true, true}, {"", " --yes", true, true}, {"n\n", "", false, true}} {
+		}{{"n\n", "", true, false}, {"y\n", "", true, true}, {"", " --yes", true, true}, {"y\n", "", false, false}, {"", " --yes", false, true}} {
 			got, written := typing(t.Context(), withSecret(name), strings.NewReader(c.typed), c.terminal, "secret delete "+name+c.flags)
 			deletes := c.agrees || breaks == ""
 			if (written != "") != deletes || (got.code == ExitOK) != deletes || !strings.Contains(got.err, breaks) || (got.err == "") != (breaks == "") {
@@ -34,10 +34,13 @@ func TestSecretDeleteSaysWhatBreaks(t *testing.T) {
 	}
 }
 
-func TestFailedLookStopsNoUnattendedDeletion(t *testing.T) {
+func TestASecretOfUnknownUseNeedsYes(t *testing.T) {
 	f := withSecret("orders.agent")
 	f.handlers[api.SecretList] = refuse(api.Forbidden, "no list")
-	if got, written := typing(t.Context(), f, nil, false, "secret delete orders.agent"); got.code != ExitOK || written == "" || !strings.Contains(got.err, "cannot tell") {
+	if got, written := typing(t.Context(), f, nil, false, "secret delete orders.agent"); written != "" || !strings.Contains(got.err, "needs --yes") {
+		t.Errorf("%+v, wrote %q", got, written)
+	}
+	if got, written := typing(t.Context(), f, nil, false, "secret delete orders.agent --yes"); got.code != ExitOK || written == "" || !strings.Contains(got.err, "cannot tell") {
 		t.Errorf("%+v, wrote %q", got, written)
 	}
 }

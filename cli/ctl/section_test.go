@@ -130,9 +130,11 @@ func TestBadSections(t *testing.T) {
 		{"two objects", `{"changes":[]}{}`, []string{"section", "apply", "-"}, ExitBadInput, "behind the object"},
 		{"an unknown member", `{"changes":[{"do":"put","id":"a","section":"b","if":3}]}`, []string{"section", "apply", "-"}, ExitBadInput, "unknown field"},
 		{"no section", `{"changes":[{"do":"put","id":"a"}]}`, []string{"section", "apply", "-"}, ExitBadInput, "change 1: id or section is missing"},
+		{"no data", `{"changes":[{"do":"put","id":"a","section":"b"}]}`, []string{"section", "apply", "-"}, ExitBadInput, "data is missing"},
+		{"null data", `{"changes":[{"do":"put","id":"a","section":"b","data":null}]}`, []string{"section", "apply", "-"}, ExitBadInput, "data is missing"},
 		{"an unknown change", `{"changes":[{"do":"move","id":"a","section":"b"}]}`, []string{"section", "apply", "-"}, ExitBadInput, "want put, delete or check"},
 		{"both conditions", `{"changes":[{"do":"check","id":"a","section":"b","ifIndex":0,"ifVersion":0}]}`, []string{"section", "apply", "-"}, ExitBadInput, "not both"},
-		{"a TTL of no unit", `{"changes":[{"do":"put","id":"a","section":"b","ttl":"30"}]}`, []string{"section", "apply", "-"}, ExitBadInput, "missing unit"},
+		{"a TTL of no unit", `{"changes":[{"do":"put","id":"a","section":"b","data":"","ttl":"30"}]}`, []string{"section", "apply", "-"}, ExitBadInput, "missing unit"},
 		{"data that is no hex", `{"changes":[{"do":"put","id":"00","section":"00","data":"x"}]}`, []string{"section", "apply", "--hex", "-"}, ExitBadInput, "data is not hexadecimal"},
 		{"too many", "", []string{"section", "put", "id", "s", "a", "b"}, ExitUsage, "one too many"},
 	} {

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/command"
 	"github.com/zerokeeper/zero/cli/ctl/internal/configs"
+	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/input"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lookup"
@@ -25,10 +26,10 @@ func deleteCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete NAME", Short: "Delete a secret that the live configuration does not name", Args: command.OneName,
 		Long: `The command first says what still needs the secret, such as "zeroctl join" or older backups.
-If the standard input is a terminal, it then asks.`,
+It then asks on a terminal, and otherwise needs --yes.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, name := cmd.Context(), args[0]
-			if err := confirmDeletion(ctx, a, name, a.Streams.InTTY && !yes); err != nil {
+			if err := confirmDeletion(ctx, a, name, yes); err != nil {
 				return err
 			}
 			if err := a.Conn.Write(ctx, 0, api.SecretDelete, api.SecretRequest{Name: name}, nil); err != nil {
@@ -41,8 +42,8 @@ If the standard input is a terminal, it then asks.`,
 	return cmd
 }
 
-// confirmDeletion warns of what a deletion breaks. Only an operator's answer stops it, so that scripts keep their exit codes.
-func confirmDeletion(ctx context.Context, a *app.App, name string, ask bool) error {
+// confirmDeletion warns of what a deletion breaks, and then returns an error unless the operator agrees.
+func confirmDeletion(ctx context.Context, a *app.App, name string, yes bool) error {
 	switch breaks, err := brokenWithout(ctx, a, name); {
 	case err != nil:
 		a.Printer.Warn("cannot tell what needs the secret %s: %v", name, err)
@@ -51,8 +52,11 @@ func confirmDeletion(ctx context.Context, a *app.App, name string, ask bool) err
 	default:
 		a.Printer.Warn("without the secret %s, %s", name, breaks)
 	}
-	if !ask {
+	switch {
+	case yes:
 		return nil
+	case !a.Streams.InTTY:
+		return exit.Usagef("nothing was deleted: without a terminal, deleting the secret %s needs --yes", name)
 	}
 	if err := input.Confirm(ctx, a, "Delete it?"); err != nil {
 		return fmt.Errorf("nothing was deleted: %w", err)

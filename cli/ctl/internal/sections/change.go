@@ -2,6 +2,7 @@ package sections
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -117,7 +118,7 @@ type fileChange struct {
 	Do        string  `json:"do"`
 	ID        *string `json:"id"`
 	Section   *string `json:"section"`
-	Data      string  `json:"data"`
+	Data      *string `json:"data"`
 	TTL       string  `json:"ttl"`
 	IfVersion *uint64 `json:"ifVersion"`
 	IfIndex   *uint64 `json:"ifIndex"`
@@ -137,7 +138,7 @@ func applyCommand(a *app.App) *cobra.Command {
   ]}
 
 The changes apply atomically. If any ifVersion or ifIndex fails, nothing changes.
-The value 0 requires that the entry does not exist. "check" only compares.`,
+The value 0 requires that the entry does not exist. "put" needs data, and "check" only compares.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			changes, err := readChanges(a, args[0], asHex)
 			if err != nil {
@@ -206,13 +207,15 @@ func (c fileChange) change(asHex bool) (api.SectionChange, error) {
 		return change, errors.New("id or section is missing")
 	case c.IfVersion != nil && c.IfIndex != nil:
 		return change, errors.New("want ifVersion or ifIndex, not both")
+	case c.Do == api.DoPut && c.Data == nil:
+		return change, errors.New(`data is missing or null: write "data": "" to store the empty value`)
 	}
 	key, err := keyOf([]string{*c.ID, *c.Section}, asHex)
 	if err != nil {
 		return change, err
 	}
 	change.ID, change.Section = key.ID, key.Section
-	if change.Data, err = bytesOf("data", c.Data, asHex); err != nil || c.TTL == "" {
+	if change.Data, err = bytesOf("data", *cmp.Or(c.Data, new("")), asHex); err != nil || c.TTL == "" {
 		return change, err
 	}
 	ttl, err := literal.Duration(c.TTL)
