@@ -87,16 +87,42 @@ func TestBackupBadInput(t *testing.T) {
 func TestBackupEnableAsksOfAShortRetention(t *testing.T) {
 	f := versioned(validConfig, retaining("14d"))
 	f.handlers[api.BackupExpiry] = say(api.ExpiryCount{Backups: 14, Expired: 13})
-	got, written := typing(t.Context(), f, strings.NewReader("n\n"), true, "backup enable orders --retention 30")
+	got, written := typing(t.Context(), f, strings.NewReader("n\n"), true, "backup enable orders --retention 30s")
 	if written != "" || !strings.Contains(got.err, "30 seconds: 13 of 14") || !strings.Contains(got.err, "[y/N]") {
 		t.Errorf("%+v, wrote %q", got, written)
+	}
+}
+
+func TestYesAloneConfirmsNoShortRetention(t *testing.T) {
+	for _, c := range []struct {
+		flags, says         string
+		publishes, confirms bool
+	}{
+		{"--retention 30 --yes", "write 30d for 30 days, or 30s for 30 seconds", false, false},
+		{"--every 24 --yes", "write 24h", false, false},
+		{"--retention 6h --yes", "13 of 14", true, false},
+		{"--retention 6h --retention-confirmed 6h", "13 of 14", true, true},
+		{"--retention 6m --retention-confirmed 6h --yes", "the same time", false, false},
+	} {
+		f, sent := versioned(validConfig, retaining("14d")), ""
+		keepersAt(f, 25)
+		f.handlers[api.BackupExpiry] = say(api.ExpiryCount{Backups: 14, Expired: 13})
+		f.handlers[api.BackupCheck] = say(api.BackupCheckAnswer{Servers: []api.BackupVerdict{{Address: "db:3306"}}})
+		f.handlers[api.ConfigPush] = func(body []byte) (any, error) {
+			sent = string(body)
+			return nil, api.Errorf(api.Conflict, "enough")
+		}
+		got, _ := typing(t.Context(), f, nil, false, "backup enable orders "+c.flags)
+		if !strings.Contains(got.err, c.says) || (sent != "") != c.publishes || strings.Contains(sent, `"confirmRetention":"orders"`) != c.confirms {
+			t.Errorf("%s: %+v, sent %s", c.flags, got, sent)
+		}
 	}
 }
 
 func TestBackupEnableWritesWhatIsMeant(t *testing.T) {
 	for flag, want := range map[string]string{
 		"--offset=03:00": " offset: 3h0m0s", "--offset=0:00:03": " offset: 3s", "--drill-offset=23:30 UTC": "drill_offset: 23h30m0s", "--offset=4h": " offset: 4h",
-		"--retention=30": "retention: 336h0m0s", // these keepers are too old for an unconfirmed one
+		"--retention=30s": "retention: 336h0m0s", // these keepers are too old for an unconfirmed one
 	} {
 		f, sent := versioned(validConfig, retaining("14d")), ""
 		f.handlers[api.BackupCheck] = say(api.BackupCheckAnswer{Servers: []api.BackupVerdict{{Address: "db:3306"}}})

@@ -65,7 +65,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.freezer = freeze.New(freeze.Needs{Env: env, Times: times, Presence: f.Presence, Term: t.current, Foreign: foreignOf(cfg.Group)})
 	r.configs = configs.New(configs.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Voters: f.Voters, Connections: f.Connections, Settled: cfg.Store.Settled, Background: t.background,
-		Presence: f.Presence,
+		Presence: f.Presence, KeepSections: cfg.KeepSections,
 	})
 	r.switches = switching.New(switching.Needs{
 		Env: env, Times: times, Waits: switching.DefaultWaits, Entries: cfg.Store, Replicas: r.replicas, Hooks: r.hooks,

@@ -55,6 +55,9 @@ type Config struct {
 	OtherSites Peer
 	// FollowSource edits a standby's configuration as a plan says. With nil, a standby follows no change of its source's settings or users.
 	FollowSource func(document, group string, plan site.Plan) (string, error)
+	// KeepSections gives an older configuration the backup policies and receivers of the live one that it lacks, and has a note for each.
+	// With nil, a rollback removes them.
+	KeepSections func(document, live string) (kept string, notes []string, err error)
 }
 
 func (c Config) withDefaults() Config {

@@ -45,11 +45,12 @@ type Config struct {
 	// ServiceAddress is the IP:port that one proxy holds, or "". It needs feature level 21.
 	ServiceAddress string
 
-	digest  string
-	routing bool    // the document has a switch of feature level 13. Older programs cannot parse it even if it is false
-	newer   bool    // the same for newerKeys
-	later   bool    // see HasLaterValues
-	doubts  []Issue // see Doubts
+	digest    string
+	routing   bool    // the document has a switch of feature level 13. Older programs cannot parse it even if it is false
+	newer     bool    // the same for newerKeys
+	later     bool    // see HasLaterValues
+	doubts    []Issue // see Doubts
+	ambiguous []Issue // see CheckUnits
 
 	explicit map[string]explicitValues // by Default.Key
 }

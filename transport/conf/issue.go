@@ -65,11 +65,12 @@ type position struct{ line, column int }
 type findings struct {
 	serverOwned map[ast.Node]bool // the values of host_group in the entries of users without a password
 
-	errors   []Issue
-	dropped  int
-	warnings []Issue
-	doubts   []Issue // those of the warnings that are about a unit
-	later    bool    // see Config.HasLaterValues
+	errors    []Issue
+	dropped   int
+	warnings  []Issue
+	doubts    []Issue // see Doubts
+	ambiguous []Issue // see CheckUnits
+	later     bool    // see Config.HasLaterValues
 	// respelled has the basic spelling of each value that is written in the extended syntax.
 	respelled map[ast.Node]string
 	// tabs reports that the document has tabs, which belong to the extended syntax too.

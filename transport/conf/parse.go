@@ -18,7 +18,7 @@ func Parse(content []byte, opts Options) (*Config, error) {
 		return nil, err
 	}
 	sortIssues(p.warnings)
-	c.Warnings, c.doubts, c.later = p.warnings, p.doubts, p.later
+	c.Warnings, c.doubts, c.ambiguous, c.later = p.warnings, p.doubts, p.ambiguous, p.later
 	c.digest = Digest(content)
 	return c, nil
 }

@@ -101,7 +101,7 @@ func proxiesView(content []byte) *Config {
 		s.WriteAlone = false
 	} // only keepers act on these
 	c.Warnings, c.digest, c.explicit = nil, "", nil
-	c.doubts, c.later = nil, false
+	c.doubts, c.ambiguous, c.later = nil, nil, false
 	c.Notify, c.ServiceAddress = nil, ""
 	forget(&c.Switch)
 	for i := range c.HostGroups {

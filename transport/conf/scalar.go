@@ -129,7 +129,7 @@ func (m *mapping) integer(name string) (o optional[int64]) {
 // duration is a key's duration, in the range of the schema.
 func (m *mapping) duration(name string) (o optional[time.Duration]) {
 	want := "an integer (seconds) or a duration such as 250ms or 1m30s"
-	if usualUnits[name].long {
+	if longTimes[name].months {
 		want = "a duration such as 12h, 30d or 52w; months and years have no unit"
 	}
 	n, d, ok := scalar(m, name, want, literal.Seconds)
@@ -152,7 +152,7 @@ func (m *mapping) duration(name string) (o optional[time.Duration]) {
 		m.fail(name, "is %s; must be %s", formatDuration(d), key.Range)
 		return o
 	}
-	m.doubt(m.where(name), m.keyPath(name), doubtOfDuration(name, n.GetToken().Value))
+	m.judgeDuration(name, n.GetToken().Value)
 	m.later = m.later || unitWord.MatchString(n.GetToken().Value)
 	return given(d)
 }

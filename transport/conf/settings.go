@@ -42,7 +42,9 @@ func readSettings(group *mapping, flavor string) map[string]string {
 		}
 		values[name] = tuning.Basic(name, value) // older agents get it too
 		group.later = group.later || tuning.Advised(name) || values[name] != value
-		group.doubt(positionOf(entry.Key), group.keyPath(settingsKey)+"."+name, tuning.Doubt(name, value))
+		at, path := positionOf(entry.Key), group.keyPath(settingsKey)+"."+name
+		group.ambiguity(at, path, tuning.Misread(name, value))
+		group.doubt(at, path, tuning.Doubt(name, value))
 	}
 	return values
 }

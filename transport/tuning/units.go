@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // fewBytes is the size below which a number without a unit is probably meant as MiB or GiB.
@@ -39,17 +42,37 @@ func Basic(name, value string) string {
 	return Short(name, fmt.Sprint(n))
 }
 
-// Doubt says how a valid value is read if hardly anyone means that, and otherwise returns "".
+// Misread offers both readings of a valid value whose letter the server takes for that of a size, and returns "" for any other.
+func Misread(name, value string) string {
+	n, _ := Number(value)
+	unit := timeUnit(name)
+	if name == "innodb_autoextend_increment" {
+		unit = "MiB"
+	}
+	if unit == "" || n == 0 || isBare(value) {
+		return ""
+	}
+	advice := fmt.Sprintf("the server counts in %s, and reads %s as %d", unit, value, n)
+	minutes, err := literal.Duration(strings.ToLower(value))
+	switch tick, timed := timeUnits[unit]; {
+	case timed && err == nil:
+		return fmt.Sprintf("%s: write %d for %d minutes, or %d if you mean that", advice, int64(minutes/tick), int64(minutes/time.Minute), n)
+	case !timed && n%(1<<20) == 0:
+		return fmt.Sprintf("%s: write %d for %[2]d MiB, or %d if you mean that", advice, n>>20, n)
+	}
+	return advice + ": write the number without a letter"
+}
+
+var timeUnits = map[string]time.Duration{"seconds": time.Second, "milliseconds": time.Millisecond, "microseconds": time.Microsecond}
+
+func isBare(value string) bool { return strings.Trim(value, "0123456789") == "" }
+
+// Doubt says how a valid size is read if hardly anyone means that, and otherwise returns "".
 func Doubt(name, value string) string {
 	n, _ := Number(value)
-	bare := strings.Trim(value, "0123456789") == ""
 	inBytes := table[name].kind == memory || slices.Contains(otherSizes, name)
-	switch unit := timeUnit(name); {
-	case n == 0:
-	case unit != "" && !bare:
-		return fmt.Sprintf("%s means %d %s, because the server reads the letter as that of a size; write the number of %[3]s", value, n, unit)
-	case inBytes && bare && n < fewBytes:
-		return fmt.Sprintf("%s has no unit, so it means %d bytes; write %[2]dM or %[2]dG for more", value, n)
+	if !inBytes || !isBare(value) || n == 0 || n >= fewBytes {
+		return ""
 	}
-	return ""
+	return fmt.Sprintf("%s has no unit, so it means %d bytes; write %[2]dM or %[2]dG for more", value, n)
 }

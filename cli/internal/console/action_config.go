@@ -67,13 +67,24 @@ func planPush(r *request, params url.Values) (*plan, error) {
 	if err != nil {
 		return nil, api.Errorf(api.ConfigCheck, "%v", err)
 	}
-	if content == live.Content {
-		return nil, api.Errorf(api.BadRequest, "the text equals the live version %s", live.ConfigID)
+	if err := checkTyped(&live, content); err != nil {
+		return nil, err
 	}
-	p, err := r.planPublishing(&live, content, conf.Options{})
+	content, notes, err := confedit.KeepSections(content, live.Content)
+	if err != nil {
+		return nil, api.Errorf(api.ConfigCheck, "%v", err)
+	}
+	for i, note := range notes {
+		notes[i] = "the text " + note
+	}
+	if content == live.Content {
+		return nil, api.Errorf(api.BadRequest, "%s", strings.Join(append(notes, "the text equals the live version "+live.ConfigID), "\n"))
+	}
+	p, err := r.planPublishing(&live, content)
 	if err != nil {
 		return nil, err
 	}
+	p.Warnings = append(p.Warnings, notes...)
 	p.Title, p.Button = "Publish a new version of "+live.Cluster, "Publish"
 	p.words = []string{"config", "push", "zero.yaml", "--expect", live.ConfigID}
 	return p.publishes(api.ConfigPush, func(comment string) any {
@@ -86,14 +97,14 @@ func planRollback(r *request, params url.Values) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	old, err := readNow[api.ConfigShowAnswer](r, api.ConfigShow, api.ConfigShowRequest{Cluster: live.Cluster, ConfigID: params.Get("version")})
+	old, err := readNow[api.ConfigShowAnswer](r, api.ConfigShow, api.ConfigShowRequest{Cluster: live.Cluster, ConfigID: params.Get("version"), ForRollback: true})
 	if err != nil {
 		return nil, err
 	}
 	if old.Content == live.Content {
 		return nil, api.Errorf(api.Conflict, "the live version %s has the content of version %s already", live.ConfigID, old.ConfigID)
 	}
-	p, err := r.planPublishing(&live, old.Content, conf.Options{Dev: true})
+	p, err := r.planPublishing(&live, old.Content)
 	if err != nil {
 		return nil, err
 	}
@@ -106,15 +117,34 @@ func planRollback(r *request, params url.Values) (*plan, error) {
 	}), nil
 }
 
-// planPublishing says what would follow if content replaced the live version.
-func (r *request) planPublishing(live *api.ConfigShowAnswer, content string, options conf.Options) (*plan, error) {
-	was, err := conf.Parse([]byte(live.Content), conf.Options{Dev: true})
-	if err != nil {
-		return nil, api.Errorf(api.ConfigCheck, "this zeroctl cannot read the live version %s, so upgrade it: %v", live.ConfigID, err)
+// parseBoth returns the meaning of the live version and of a text that would replace it.
+func parseBoth(live *api.ConfigShowAnswer, content string, options conf.Options) (was, next *conf.Config, err error) {
+	if was, err = conf.Parse([]byte(live.Content), conf.Options{Dev: true}); err != nil {
+		return nil, nil, api.Errorf(api.ConfigCheck, "this zeroctl cannot read the live version %s, so upgrade it: %v", live.ConfigID, err)
 	}
-	next, err := conf.Parse([]byte(content), options)
+	if next, err = conf.Parse([]byte(content), options); err != nil {
+		return nil, nil, api.Errorf(api.ConfigCheck, "%v", err)
+	}
+	return was, next, nil
+}
+
+// checkTyped refuses what only a stored version may have: a literal password, or a value with two readings.
+func checkTyped(live *api.ConfigShowAnswer, content string) error {
+	was, next, err := parseBoth(live, content, conf.Options{})
 	if err != nil {
-		return nil, api.Errorf(api.ConfigCheck, "%v", err)
+		return err
+	}
+	if err := conf.CheckUnits(was, next); err != nil {
+		return api.Errorf(api.ConfigCheck, "%v", err)
+	}
+	return nil
+}
+
+// planPublishing says what would follow if content replaced the live version.
+func (r *request) planPublishing(live *api.ConfigShowAnswer, content string) (*plan, error) {
+	was, next, err := parseBoth(live, content, conf.Options{Dev: true})
+	if err != nil {
+		return nil, err
 	}
 	if next.Name != live.Cluster {
 		return nil, api.Errorf(api.ConfigCheck, "config_name is %s, and this cluster is %s: add a cluster with `zeroctl config push`", next.Name, live.Cluster)

@@ -241,9 +241,11 @@ func TestHostAndPrefix(t *testing.T) {
 
 func TestPushConfirmsTheRetentionThatItShows(t *testing.T) {
 	b := asOperator(t, newFake(1))
-	next := strings.Replace(liveConfig, "    write:", "    backup: {storage: /b, retention: 30}\n    write:", 1)
+	next := strings.Replace(liveConfig, "    write:", "    backup: {storage: /b, retention: 30s}\n    write:", 1)
 	form := b.get("edit").form("")
+	form.Set("content", strings.Replace(next, "30s}", "30}", 1))
+	b.post("act", form).says("30 has no unit", "write 30d")
 	form.Set("content", next)
-	b.post("act", b.post("act", form).says("to 30 seconds", "write 30d").form("why")).is(http.StatusSeeOther)
+	b.post("act", b.post("act", form).says("to 30 seconds").form("why")).is(http.StatusSeeOther)
 	b.wrote(written{"anna", api.ConfigPush, api.ConfigPushRequest{Content: next, Comment: "why", Expect: "3.0.0", WaitMS: 10000, ConfirmRetention: "orders"}})
 }

@@ -33,12 +33,12 @@ func confirmRetention(s *scene) {
 	succeeds("backup", "create", group)
 	first := stored()[0]
 
-	s.enable(0, "1 of 2 full backups will go", "--retention", "1")
+	s.enable(0, "1 of 2 full backups will go", "--retention", "1s", "--yes")
 	s.comesToSay("status -o json", "expiry-failed", "not confirmed")
 	succeeds("backup", "create", group)
-	s.enable(0, "for ever, until --yes confirms 1 second")
+	s.enable(0, "for ever, until --retention-confirmed repeats 1 second")
 
-	s.enable(0, "2 of 3 full backups will go", "--yes")
+	s.enable(0, "2 of 3 full backups will go", "--retention-confirmed", "1s")
 	succeeds("backup", "create", group)
 	s.await(func() error { return expect(stored()[0] != first, "%s is still there", first) })
 }

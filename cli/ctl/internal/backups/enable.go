@@ -41,6 +41,7 @@ type policyEditor struct {
 	configs.Editor
 	keyFile                string
 	onHosts, force, noWait bool
+	confirmed              time.Duration // --retention-confirmed
 
 	group   string
 	text    string // of the live configuration
@@ -86,7 +87,8 @@ a setting or a key: what you leave out stays as it is.`,
 	f.StringVar(&e.keyFile, "key-file", "", "encrypt with the private key in this `file`, which is created if it is missing")
 	f.BoolVar(&e.onHosts, "on-hosts", false, "each agent reads the references on its own host, and the keepers carry no secret")
 	f.BoolVar(&e.force, "force", false, "go on although some servers fail the check; they get the policy once they pass it")
-	f.BoolVar(&e.Yes, "yes", false, "shorten the retention without asking, and confirm one below a day")
+	f.BoolVar(&e.Yes, "yes", false, "shorten the retention without asking")
+	f.DurationVar(&e.confirmed, "retention-confirmed", 0, "repeat a new retention below one day here, or it deletes nothing")
 	f.BoolVar(&e.noWait, "no-wait", false, "do not wait for the end of a full backup")
 	complete.Arg(a, cmd, lookup.GroupNames)
 	return cmd
@@ -150,7 +152,7 @@ func (e *policyEditor) enable(ctx context.Context) (err error) {
 		return err
 	}
 	edit := confedit.SetBackup(e.group, e.values)
-	confirmed, kept, err := e.ReviewPolicy(ctx, "this command", e.group, edit)
+	confirmed, kept, err := e.ReviewPolicy(ctx, "this command", e.group, edit, e.confirmed)
 	if err != nil {
 		return err
 	}
@@ -382,7 +384,7 @@ func (e *policyEditor) show(t *text.Writer, r enabledPolicy, passed []string) {
 	}
 	kept := cmp.Or(periodText("for", p.Retention), "for ever")
 	if r.Unconfirmed {
-		kept = "for ever, until --yes confirms " + retention.Words(p.Retention)
+		kept = "for ever, until --retention-confirmed repeats " + retention.Words(p.Retention)
 	}
 	t.Fields("repository", p.Storage, "archived by", strings.Join(passed, ", "), "encryption", encryption,
 		"full backups", scheduleText(p.Every, p.Offset), "kept", kept,

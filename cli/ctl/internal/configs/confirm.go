@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/lists"
+	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -36,6 +38,9 @@ func confirmPush(ctx context.Context, a *app.App, name string, f pushFlags, next
 	case request.Expect != "" && request.Expect != live.ConfigID:
 		return nil // the keepers refuse the push
 	}
+	if next, err = keepSections(a, name, live, next, request); err != nil {
+		return err
+	}
 	lost, err := undoneBy(ctx, a, live, request.Content)
 	if err != nil {
 		return err
@@ -49,6 +54,26 @@ func confirmPush(ctx context.Context, a *app.App, name string, f pushFlags, next
 	request.Expect = live.ConfigID
 	request.ConfirmRetention, err = confirmChange(ctx, a, name, live, next, lost...)
 	return err
+}
+
+// keepSections gives the request the live backup policies and receivers that its file lacks, and returns what it then means.
+func keepSections(a *app.App, name string, live *api.ConfigShowAnswer, file *conf.Config, request *api.ConfigPushRequest) (*conf.Config, error) {
+	if _, err := parseStored(live); err != nil {
+		if strings.Contains(live.Content, "backup:") && !file.HasBackup() || strings.Contains(live.Content, "notify:") && file.Notify == nil {
+			return nil, exit.BadInputf("nothing was published, because %s lacks backup or notify, and this zeroctl cannot read those of version %s: "+
+				"upgrade zeroctl, or copy them from `zeroctl config show`", name, live.ConfigID)
+		}
+		return file, nil
+	}
+	content, notes, err := confedit.KeepSections(request.Content, live.Content)
+	if err != nil {
+		return nil, exit.BadInputf("nothing was published, because %s lacks backup or notify, and cannot take the live ones: copy them from `zeroctl config show`: %w", name, err)
+	}
+	for _, note := range notes {
+		a.Printer.Warn("%s %s", name, note)
+	}
+	request.Content = content
+	return conf.Parse([]byte(content), conf.Options{Dev: true})
 }
 
 // aimRollback fills in the version before the live one. It refuses if the live version is a rollback itself, because

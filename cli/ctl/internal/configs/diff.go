@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/input"
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -61,6 +62,11 @@ func configDiff(ctx context.Context, a *app.App, cluster, from, to string) error
 	after, err := contentOf(ctx, a, cluster, to)
 	if err != nil {
 		return err
+	}
+	if _, err := conf.ParseVersion(to); err != nil && from == liveName {
+		if kept, _, err := confedit.KeepSections(string(after), string(before)); err == nil { // an invalid text is compared as it is
+			after = []byte(kept)
+		}
 	}
 	diff := conf.Diff(before, after)
 	answer := map[string]any{"from": from, "to": to, "equal": diff == "", "diff": diff}

@@ -62,8 +62,9 @@ func validateCommand(a *app.App) *cobra.Command {
 	return devFlag(&cobra.Command{
 		Use: "validate FILE", Short: "Check a configuration file, without a keeper", Args: cobra.ExactArgs(1),
 		Long: `Checks the whole file and lists every error with its line. The command needs the
-keepers only for a server that the file gives by name. Only a push checks the file against
-the current primaries. FILE may be - for the standard input.`,
+keepers only for a server that the file gives by name, and for a time without its unit,
+which passes if it is stored already. Only a push checks the file against the current
+primaries. FILE may be - for the standard input.`,
 		Example: "  zeroctl config validate zero.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			content, err := input.File(a, args[0])

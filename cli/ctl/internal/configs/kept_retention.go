@@ -44,7 +44,7 @@ func keptRetentions(ctx context.Context, a *app.App, r retention.Review) (retent
 			period = retention.Words(former)
 		}
 		a.Printer.Warn("host group %s keeps its backups for %s instead, because a keeper is too old to store an unconfirmed retention below one day: "+
-			"correct it, or run `zeroctl backup enable %[1]s --retention TIME --yes`", group, period)
+			"correct it, or run `zeroctl backup enable %[1]s --retention TIME --retention-confirmed TIME`", group, period)
 	}
 	return r.Former, nil
 }

@@ -32,13 +32,16 @@ func withAddresses(ctx context.Context, a *app.App, content []byte) ([]byte, err
 	return []byte(text), err
 }
 
-// parseFile returns an operator's text as the keepers store it, and its meaning.
+// parseFile returns an operator's text with addresses, and its meaning. It refuses a new value that has two readings.
 func parseFile(ctx context.Context, a *app.App, content []byte, dev bool) ([]byte, *conf.Config, error) {
 	content, err := withAddresses(ctx, a, content)
 	if err != nil {
 		return nil, nil, err
 	}
 	parsed, err := conf.Parse(content, conf.Options{Dev: dev})
+	if err == nil {
+		err = checkFileUnits(ctx, a, parsed)
+	}
 	return content, parsed, err
 }
 

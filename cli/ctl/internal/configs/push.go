@@ -42,10 +42,11 @@ applied it. If a proxy refuses the version, the keepers roll back and the exit c
 4. With push_when_fail the version stays live and the exit code is 5. A push never moves
 a primary: use "zeroctl switchover".
 
-The file replaces the cluster's whole configuration. The command names every host group,
-server and user that the file lacks, and every password that it replaces, as a file from
-before "zeroctl user password" does. It also names what a lower or missing defaults version
-changes. If the standard input is a terminal, it asks first.
+The file replaces the cluster's configuration, but a file without backup or notify keeps the
+live ones: "zeroctl backup disable" and "zeroctl notify remove" end those. The command names
+every host group, server and user that the file lacks, and every password that it replaces,
+as a file from before "zeroctl user password" does. It also names what a lower or missing
+defaults version changes. If the standard input is a terminal, it asks first.
 
 The command also names the later versions that an old file would undo. Without a terminal it
 warns. From defaults version 2 on, it then refuses to undo the change of a command such as
@@ -164,6 +165,7 @@ func rollbackCommand(a *app.App, f *Flags) *cobra.Command {
 		Long: `Publishes the content of VERSION, or of the version before the live one, as a new
 version. A rollback never moves the primary of a host group. A removed group returns
 with the primary that it had. A server that has changed its address keeps the new one.
+A version without backup or notify keeps the live ones.
 
 If the live version is a rollback itself, the command needs VERSION. The version before
 the live one is then the one that was taken back.

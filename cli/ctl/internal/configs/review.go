@@ -86,15 +86,18 @@ func (r review) warn(ctx context.Context, a *app.App, confirmed bool) (retention
 }
 
 // ReviewPolicy says what an edit of a group's backup policy deletes, and how its times were read. On a terminal it asks, unless
-// Yes is set. After either consent, Apply confirms a short retention, also one that is stored already. The caller
-// must publish a retention of kept in place of the edit's.
-func (e *Editor) ReviewPolicy(ctx context.Context, change, group string, edit confedit.Edit) (confirmed bool, kept map[string]time.Duration, _ error) {
+// Yes is set. Apply then confirms a short retention, also one that is stored already, if the operator has answered, or has repeated it
+// in repeated. The caller must publish a retention of kept in place of the edit's.
+func (e *Editor) ReviewPolicy(ctx context.Context, change, group string, edit confedit.Edit, repeated time.Duration) (confirmed bool, kept map[string]time.Duration, _ error) {
 	live, was, next, err := e.preview(ctx, edit)
 	if err != nil {
 		return false, nil, err
 	}
 	old, _ := was.HostGroup(group) // the edit has found it
 	g, _ := next.HostGroup(group)
+	if repeated != 0 && repeated != g.Backup.Retention {
+		return false, nil, exit.Usagef("--retention-confirmed is %s, but the retention is %s: give both the same time", retention.Words(repeated), retention.Words(g.Backup.Retention))
+	}
 	inForce := old.Backup
 	inForce.Retention = was.RetentionOf(group, live.UnconfirmedRetention)
 	r := review{change: change, doubts: conf.Doubts(was, next)}
@@ -102,9 +105,9 @@ func (e *Editor) ReviewPolicy(ctx context.Context, change, group string, edit co
 	if e.asks() {
 		err = r.ask(ctx, e.App, live)
 	} else {
-		kept, err = r.warn(ctx, e.App, e.Yes)
+		kept, err = r.warn(ctx, e.App, repeated != 0)
 	}
-	if err == nil && (e.Yes || e.asks()) {
+	if err == nil && (repeated != 0 || e.asks()) {
 		e.confirmed = confirmation{r.backups.Confirmation(), g.Backup.Retention}
 	}
 	return e.confirmed.group != "", kept, err
@@ -140,7 +143,7 @@ func (e *Editor) askOfDoubts(ctx context.Context, edit confedit.Edit) error {
 	return review{doubts: conf.Doubts(was, next)}.ask(ctx, e.App, live)
 }
 
-// preview returns the live version, and its configuration before and after an edit.
+// preview returns the live version, and its configuration before and after an edit. It refuses a new value that has two readings.
 func (e *Editor) preview(ctx context.Context, edit confedit.Edit) (live *api.ConfigShowAnswer, was, next *conf.Config, err error) {
 	if live, was, err = e.Live(ctx); err != nil {
 		return nil, nil, nil, err
@@ -149,6 +152,8 @@ func (e *Editor) preview(ctx context.Context, edit confedit.Edit) (live *api.Con
 	if err != nil {
 		return nil, nil, nil, exit.BadInputf("%w", err)
 	}
-	next, err = conf.Parse([]byte(edited), conf.Options{Dev: true})
-	return live, was, next, err
+	if next, err = conf.Parse([]byte(edited), conf.Options{Dev: true}); err != nil {
+		return nil, nil, nil, err
+	}
+	return live, was, next, checkEditUnits(was, next)
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/view"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/tuning"
 )
 
@@ -150,16 +149,8 @@ func (e *Editor) ApplySettings(ctx context.Context, group, comment string, edit 
 
 // TrySettings is ApplySettings without the publication. It reports whether there is anything to publish.
 func (e *Editor) TrySettings(ctx context.Context, group string, edit confedit.Edit, again []string) (changes bool, _ error) {
-	live, _, err := e.Live(ctx)
-	if err != nil {
-		return false, err
-	}
-	edited, err := edit(live.Content)
-	if err != nil {
-		return false, exit.BadInputf("%w", err)
-	}
-	next, err := conf.Parse([]byte(edited), conf.Options{Dev: true})
-	if err != nil || edited == live.Content && len(again) == 0 {
+	_, was, next, err := e.preview(ctx, edit)
+	if err != nil || next.Digest() == was.Digest() && len(again) == 0 {
 		return false, err
 	}
 	g, _ := next.HostGroup(group) // the edit has found it

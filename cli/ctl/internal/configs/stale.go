@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/app"
 	"github.com/zerokeeper/zero/cli/ctl/internal/exit"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
+	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -76,6 +77,7 @@ func (u undone) String() string {
 }
 
 // undoneBy takes the version that is nearest to a file as its origin, and returns the later ones whose changes the file lacks.
+// The file has got the sections that a push keeps, so each version gets them too.
 func undoneBy(ctx context.Context, a *app.App, live *api.ConfigShowAnswer, content string) (list []undone, _ error) {
 	versions, err := listConfigs(ctx, a, live.Cluster, 0)
 	if err != nil {
@@ -88,6 +90,9 @@ func undoneBy(ctx context.Context, a *app.App, live *api.ConfigShowAnswer, conte
 		older, err := Version(ctx, a, api.ConfigShowRequest{Cluster: live.Cluster, ConfigID: versions[i].ConfigID})
 		if err != nil {
 			return nil, err
+		}
+		if kept, _, err := confedit.KeepSections(older.Content, live.Content); err == nil { // an unreadable version is compared as it is
+			older.Content = kept
 		}
 		differences = append(differences, countLines(older.Content).minus(file))
 		if differences[i].size() < differences[origin].size() {

@@ -27,6 +27,8 @@ type Needs struct {
 	TryAddress func(api.AddressTryRequest) []api.Proxy
 	// AddressIsHeld is [fleet.Server.AddressIsHeld].
 	AddressIsHeld func(cluster string) bool
+	// KeepSections is keeper.Config.KeepSections, and may be nil.
+	KeepSections func(document, live string) (kept string, notes []string, err error)
 }
 
 // Voters is the part of [fleet.Voters] that says who gets a version.

@@ -33,7 +33,7 @@ func (pub *Publisher) checkFlavors(state *fsm.State, p *fsm.PublishConfig) error
 // untilUpgraded says how to write a configuration that older keepers accept, or returns "".
 func untilUpgraded(p *fsm.PublishConfig) string {
 	if len(p.UnconfirmedRetention) > 0 {
-		return "a new backup retention below one day must be confirmed at once, with `zeroctl backup enable GROUP --retention TIME --yes`"
+		return "a new backup retention below one day must be confirmed at once, with `zeroctl backup enable GROUP --retention TIME --retention-confirmed TIME`"
 	}
 	if p.LaterValues {
 		return "keep settings such as binlog_expire_logs_seconds in my.cnf, and write sizes as 1536M and durations as 14d"

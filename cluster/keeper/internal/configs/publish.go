@@ -33,12 +33,28 @@ type draft struct {
 	move    move
 }
 
-// draftOf makes a draft from an older version's content.
-func (pub *Publisher) draftOf(target *fsm.Config, author, comment string) (draft, error) {
-	content, err := rollbackContent(pub.Env.Store.State(), target)
-	if err != nil {
-		return draft{}, err
+// contentFor returns what an operator's rollback to a version publishes, and says which live sections stay.
+func (pub *Publisher) contentFor(state *fsm.State, target *fsm.Config) (content []byte, warnings []string, err error) {
+	content, err = rollbackContent(state, target)
+	live := state.LiveConfig(target.Cluster)
+	if err != nil || pub.KeepSections == nil {
+		return content, nil, err
 	}
+	if _, err := conf.Parse(live.Content, conf.Options{Dev: true}); err != nil {
+		return content, nil, nil // a rollback is the way out of a version that nobody can read, and removalsOf warns of it
+	}
+	kept, notes, err := pub.KeepSections(string(content), string(live.Content))
+	if err != nil {
+		return nil, nil, api.Errorf(api.ConfigCheck, "version %s cannot take the live backup policies and receivers, so edit its text and push that: %v", target.ConfigID, err)
+	}
+	for _, note := range notes {
+		warnings = append(warnings, "version "+target.ConfigID+" "+note)
+	}
+	return []byte(kept), warnings, nil
+}
+
+// draftOf makes a draft that returns to an older version, with that content.
+func (pub *Publisher) draftOf(target *fsm.Config, content []byte, author, comment string) (draft, error) {
 	parsed, err := conf.Parse(content, conf.Options{Dev: pub.Dev})
 	if err != nil {
 		return draft{}, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}

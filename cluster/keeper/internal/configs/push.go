@@ -217,7 +217,11 @@ func (pub *Publisher) deliverOrUndo(ctx context.Context, term uint64, cluster, i
 		if target == nil {
 			return draft{}, api.Errorf(api.KeyMissing, "there is no version before %s", id)
 		}
-		e, err := pub.draftOf(target, author, phrase.ConfigRefused(id))
+		content, err := rollbackContent(state, target)
+		if err != nil {
+			return draft{}, err
+		}
+		e, err := pub.draftOf(target, content, author, phrase.ConfigRefused(id))
 		e.expect, e.undo = id, true
 		return e, err
 	})

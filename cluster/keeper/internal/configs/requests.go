@@ -78,6 +78,7 @@ func (pub *Publisher) rollback(ctx context.Context, c *rpc.Request[api.ConfigRol
 		return api.ConfigPushAnswer{}, err
 	}
 	cluster := c.Body.Cluster
+	var kept []string
 	id, warnings, err := pub.publish(ctx, c.Raw, func(state *fsm.State) (draft, error) {
 		var err error
 		if cluster, err = onlyCluster(state, c.Body.Cluster); err != nil {
@@ -90,14 +91,18 @@ func (pub *Publisher) rollback(ctx context.Context, c *rpc.Request[api.ConfigRol
 		if target == nil {
 			return draft{}, api.Errorf(api.KeyMissing, "cluster %s has no version %q to return to: `zeroctl config list` shows them", cluster, c.Body.ConfigID)
 		}
-		e, err := pub.draftOf(target, c.Caller.ID, c.Body.Comment)
+		var content []byte
+		if content, kept, err = pub.contentFor(state, target); err != nil {
+			return draft{}, err
+		}
+		e, err := pub.draftOf(target, content, c.Caller.ID, c.Body.Comment)
 		e.expect, e.allow, e.confirm = c.Body.Expect, c.Body.Allow, c.Body.ConfirmRetention
 		return e, err
 	})
 	if err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
-	warnings = append(warnings, removalsOf(pub.Env.Store.State(), cluster, id)...)
+	warnings = slices.Concat(warnings, kept, removalsOf(pub.Env.Store.State(), cluster, id))
 	warnings = append(warnings, retentionWarnings(pub.Env.Store.State(), cluster, id)...)
 	answer, err := pub.carryOn(ctx, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
 		return pub.deliverOrUndo(ctx, term, cluster, id, c.Caller.ID, c.Body.WaitMS, false)
@@ -192,7 +197,7 @@ func (pub *Publisher) show(ctx context.Context, c *rpc.Request[api.ConfigShowReq
 	}
 	content := v.Content
 	if c.Body.ForRollback {
-		if content, err = rollbackContent(state, v); err != nil {
+		if content, _, err = pub.contentFor(state, v); err != nil {
 			return api.ConfigShowAnswer{}, err
 		}
 	}

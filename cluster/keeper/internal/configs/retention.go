@@ -40,5 +40,5 @@ func retentionWarnings(state *fsm.State, cluster, id string) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("the backup retention of %.500s is below one day, and deletes nothing until it is confirmed: "+
-		"correct it, or run `zeroctl backup enable %s --yes`", strings.Join(v.UnconfirmedRetention, ", "), v.UnconfirmedRetention[0])}
+		"correct it, or run `zeroctl backup enable %s --retention-confirmed TIME` with that time", strings.Join(v.UnconfirmedRetention, ", "), v.UnconfirmedRetention[0])}
 }

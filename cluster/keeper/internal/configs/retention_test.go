@@ -47,3 +47,27 @@ func TestAShortRetentionWaitsForItsConfirmation(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyAnOperatorsRollbackKeepsTheLiveSections(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		s := newSite(t, noEdition)
+		s.KeepSections = func(_, live string) (string, []string, error) { return live + "# kept\n", []string{"keeps them"}, nil }
+		pushed := func() string {
+			t.Helper()
+			if _, err := s.push(t.Context(), &rpc.Request[api.ConfigPushRequest]{Raw: new(wire.Request), Body: api.ConfigPushRequest{Content: retaining("30d")}}); err != nil {
+				t.Fatal(err)
+			}
+			return string(s.store.State().LiveConfig("site").Content)
+		}
+		s.refusal = api.Errorf(api.ConfigCheck, "no")
+		if live := pushed(); live != noEdition {
+			t.Fatalf("a refused version was not taken back whole:\n%s", live)
+		}
+		s.refusal = nil
+		want := pushed() + "# kept\n"
+		answer, err := s.rollback(t.Context(), &rpc.Request[api.ConfigRollbackRequest]{Raw: new(wire.Request), Body: api.ConfigRollbackRequest{Cluster: "site", ConfigID: "1.0.0"}})
+		if live := string(s.store.State().LiveConfig("site").Content); err != nil || live != want || !strings.Contains(strings.Join(answer.Warnings, " "), "version 1.0.0 keeps them") {
+			t.Errorf("%v, %q:\n%s", err, answer.Warnings, live)
+		}
+	})
+}

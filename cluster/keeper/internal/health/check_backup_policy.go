@@ -27,7 +27,7 @@ func (r *Reporter) checkBackupPolicy(state *fsm.State, g *fsm.HostGroup, out *re
 	policy, _ := r.Policies.Of(state, g)
 	if live := state.LiveConfig(g.Cluster); policy.Enabled && live != nil && slices.Contains(live.UnconfirmedRetention, g.Name) {
 		f := finding.ExpiryFailed.About(g.Name, "host group %s: its backup retention is below one day and not confirmed, so no backup expires", g.Name)
-		out.add(f.Advise("Run `zeroctl backup enable %s` with the right --retention, or with --yes to confirm this one.", g.Name))
+		out.add(f.Advise("Run `zeroctl backup enable %s` with the right --retention, or repeat this one in --retention-confirmed.", g.Name))
 	}
 	for _, address := range g.Datasources {
 		if why := r.Policies.Problem(policy, address); why != "" {
