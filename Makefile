@@ -94,7 +94,7 @@ export ZERO_DEBIAN := $(DEBIAN)
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
-COMPILERS := build demo-build control-build bank-controls suites-build package image-context dist tools gotestsum lint lint-more cross compat released released-packages jepsen-build backup-peers
+COMPILERS := build demo-build control-build bank-controls suites-build package image-context dist tools gotestsum lint lint-more cross compat released released-packages old-programs old-packages jepsen-build backup-peers
 $(COMPILERS): export GOGC = 400
 $(COMPILERS): export GOMEMLIMIT = 2GiB
 
@@ -213,7 +213,7 @@ go-test: build gotestsum mysql-server helm ## the tests of PACKAGES on both flav
 $(SUITES): build gotestsum $(if $(TEST),mysql-server)
 	$(SUITE_TEST) -run '$(ONLY)' $(if $(TEST),,$(NO_MYSQL)) ./jepsen/suites/$@ $(if $(call on,$(LONG)),-long) $(SUITE_FLAGS) $(PICK_TEST) $(ARGS)
 
-suites: build gotestsum released backup-peers zabbix-programs clients bank-controls suites-build ## every suite but e2e and hosts, side by side
+suites: build gotestsum old-programs backup-peers zabbix-programs clients bank-controls suites-build ## every suite but e2e and hosts, side by side
 	$(SUITE_TEST) -p $(words $(SUITES)) $(NO_MYSQL) $(filter-out %/e2e %/hosts,$(SUITE_DIRS))
 
 e2e: control-build ## the end-to-end tests, with real processes; ONLY=Failover picks
@@ -232,15 +232,15 @@ bank-controls:
 
 monitoring: ## a real Prometheus scrapes a fleet, and evaluates the alerts and the dashboard
 
-upgrade: released ## today's programs open what released programs stored
+upgrade: old-programs ## today's programs open what released programs stored
 
 security: ## a closed fleet shows nothing on the wire, and refuses bad certificates, tokens and keepers
 
 distance: ## fleets whose hosts are far apart; LONG=1 counts the round trips of a switchover
 
-sites: released ## two fleets and an outside source: copies, moves and a lost site; LONG=1 measures at 40 ms between the sites
+sites: old-programs ## two fleets and an outside source: copies, moves and a lost site; LONG=1 measures at 40 ms between the sites
 
-hosts: package released-packages host-image $(if $(call on,$(LONG)),wordpress) ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills, DEBIAN=13 picks that release
+hosts: package old-packages host-image $(if $(call on,$(LONG)),wordpress) ## install the package and run the commands of the manual on hosts with systemd; LONG=1 adds the long drills, DEBIAN=13 picks that release
 
 host-image: ## bin/_image: the Debian system of those hosts; DEBIAN=13 makes bin/_image-13; needs root
 	.ci/host-image.sh $(DEBIAN)
@@ -251,11 +251,11 @@ wordpress: host-image ## bin/_wordpress: the packages that the long tests of the
 lab: package host-image ## keeps three such hosts up until Ctrl-C; bin/lab runs commands on them, reboots them and cuts their power; DEBIAN=13
 	cd jepsen/suites/hosts && ZERO_BIN=$(CURDIR)/bin go test -v -timeout 0 -run '^TestKeep$$' -keep $(CURDIR)/bin/lab
 
-availability: $(if $(RELEASE),released-packages,package) $(if $(BESIDE),released-packages) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## the same troubles on a fleet and on one plain server; SEED, COUNT, FLAVOR, ONLY=nightly or gap-all:3s,crash+lag, RELEASE=677c246c, BESIDE=a77332a7; bin/availability.json
+availability: $(if $(RELEASE),released-packages,package) $(if $(BESIDE),released-packages) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## the same troubles on a fleet and on one plain server; SEED, COUNT, FLAVOR, ONLY=nightly or gap-all:3s,crash+lag, RELEASE=446beafc, BESIDE=446beafc; bin/availability.json
 	go build -o bin/zeroavailability ./jepsen/availability
 	bin/zeroavailability -seed $(SEED) $(if $(filter file,$(origin COUNT)),,-count $(COUNT)) -flavor '$(FLAVOR)' -only '$(ONLY)' -release '$(RELEASE)' -beside '$(BESIDE)' $(ARGS)
 
-life: released-packages $(if $(RELEASE),,package) ## a drawn site meets drawn commands and faults that overlap; SEED, COUNT, FLAVOR, SITE=adopted,two, ONLY=STEP,STEP, PART=3-5, RELEASE=a77332a7; bin/life.json
+life: released-packages $(if $(RELEASE),,package) ## a drawn site meets drawn commands and faults that overlap; SEED, COUNT, FLAVOR, SITE=adopted,two, ONLY=STEP,STEP, PART=3-5, RELEASE=446beafc; bin/life.json
 	go build -o bin/zeroavailability ./jepsen/availability
 	$(LIFE) -seed $(SEED) $(if $(filter file,$(origin COUNT)),,-count $(COUNT)) -flavor '$(FLAVOR)' -site '$(SITE)' -only '$(ONLY)' -part '$(PART)' -release '$(RELEASE)' $(ARGS)
 
@@ -300,8 +300,9 @@ rebuilds: ## clones on separate hosts, with faults; LONG=1 adds the kill matrix 
 healthy: ## if status exits with 0, a failover works; SEEDS=1,5-9 or ENTRIES=brake,stop-slave picks, ONLY=. runs each entry alone, TURNS=6 lets them share fleets
 healthy: SUITE_FLAGS = -test.run= -seeds '$(SEEDS)' -entries '$(ENTRIES)' -each '$(ONLY)' -death $(DEATH) -turns $(TURNS)
 
-healthy-control: released ## that test with the programs of e8d12b4: ok only if status exits with 0 and rows are lost
-	ZERO_BIN=$(CURDIR)/bin/released/e8d12b4 go test -count=1 ./jepsen/suites/healthy -entries stranger-acknowledges | grep 'status exited with 0, but .*Lost:.[0-9]'
+healthy-control: build ## that test with keepers that overlook unmanaged replicas: ok only if status exits with 0 and rows are lost
+	mkdir -p bin/nostrangers && ln -sf ../zeroproxy ../zeroagent ../zeroctl bin/nostrangers/ && $(GOBUILD) -tags control -o bin/nostrangers/ ./cli/zerokeeper
+	ZERO_CONTROL=nostrangers,nomarks ZERO_BIN=$(CURDIR)/bin/nostrangers go test -count=1 ./jepsen/suites/healthy -entries stranger-acknowledges | grep 'status exited with 0, but .*Lost:.[0-9]'
 
 backups: backup-peers released ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
 
@@ -349,7 +350,7 @@ mysql: mysql-unit mysql-fleets mysql-endings ## the tests on MySQL
 mysql-unit: mysql-server build gotestsum ## the contract suite, and the packages' tests on MySQL servers
 	$(RACE_TEST) -run '$(ON_MYSQL)' $(filter-out $(SUITE_DIRS),$(MYSQL))
 
-mysql-fleets: mysql-server build gotestsum package host-image released backup-peers clients bank-controls ## switches, failovers, clones and restores on MySQL
+mysql-fleets: mysql-server build gotestsum package host-image old-programs backup-peers clients bank-controls ## switches, failovers, clones and restores on MySQL
 	$(SUITE_TEST) -p $(words $(SUITES)) -run '$(ON_MYSQL)' $(filter $(SUITE_DIRS),$(MYSQL))
 
 mysql-endings: mysql-server jepsen-build ## a MySQL primary is killed and shut down under load; FULL=1: 100 kills and 20 shutdowns
@@ -365,11 +366,18 @@ deploy-linters: ## bin/docker-compose and bin/actionlint, which check compose.ya
 	@.ci/program.sh docker-compose docker-compose=5.5.1
 	@.ci/program.sh actionlint actionlint=1.7.12
 
-released: ## bin/released: the programs of each release, built from git history
+released: ## bin/released: the programs of the last release, built from git history
 	.ci/released.sh programs
 
-released-packages: ## bin/released/*/zero.deb: the package of each release that has zeroctl setup
+released-packages: ## bin/released/*/zero.deb: the package of the last release
 	.ci/released.sh package
+
+# The older releases only make old data. SHORT=1 skips those tests, so the two tiers build one release.
+old-programs:
+	.ci/released.sh programs $(if $(call on,$(SHORT)),,all)
+
+old-packages:
+	.ci/released.sh package $(if $(call on,$(SHORT)),,all)
 
 jepsen-build: build released
 	go build -o bin/zerojepsen ./jepsen/zerojepsen
@@ -378,7 +386,7 @@ jepsen-build: build released
 jepsen: deps jepsen-build ## partitions, kills and power cuts under load; ONLY=G2 picks, SEED=7 repeats; more in jepsen/README.md
 	bin/zerojepsen -bin bin -only '$(ONLY)' -seed $(SEED) -count $(RUNS) $(if $(call on,$(SHORT)),-short) $(if $(call on,$(FULL)),-full) $(if $(call on,$(ALONE)),-alone) -log-store '$(LOGSTORE)' -report jepsen-report.json $(ARGS)
 
-compat: ## another module compiles a use of every exported name of each release
+compat: ## another module compiles a use of every exported name of the last release
 	.ci/compat.sh
 
 model: ## search the model of the datasource switch: every scope must hold, every rule's removal be caught
@@ -420,7 +428,7 @@ bench-mysql: build ## sysbench directly, through HAProxy, MySQL Router and zerop
 	go build -o bin/zeromysqlbench ./jepsen/bench/mysqlbench
 	bin/zeromysqlbench -bin bin -router bin/router -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),2s,$(POINT)) -only '$(ONLY)' -with '$(WITH)' -report bench-mysql.json
 
-bench-idle: package $(if $(BESIDE),released-packages) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## what each daemon of an idle fleet of setup uses; POINT=1m is the sample, FLAVOR picks, BESIDE=a77332a7 compares; bin/bench-idle.json
+bench-idle: package $(if $(BESIDE),released-packages) host-image $(if $(filter mariadb,$(FLAVOR)),,mysql-server) ## what each daemon of an idle fleet of setup uses; POINT=1m is the sample, FLAVOR picks, BESIDE=446beafc compares; bin/bench-idle.json
 	go build -o bin/zeroavailability ./jepsen/availability
 	bin/zeroavailability -idle $(if $(filter file,$(origin POINT)),1m,$(POINT)) -tables 0 -flavor '$(FLAVOR)' -beside '$(BESIDE)' -report bin/bench-idle.json $(ARGS)
 

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Builds what the tests need of each release from git history, once for each machine, and links it into bin/released/NAME.
+# Builds what the tests need of the last release from git history, once for each machine, and links it into bin/released/NAME.
 #
 #	.ci/released.sh programs    the four programs, which report NAME as their version
 #	.ci/released.sh package     zero.deb, with the release's own Makefile, units and scripts, if it has zeroctl setup
 #	.ci/released.sh uses        uses.txt, Go code that uses every exported name
+#
+# With "all" as the second argument, it also builds the older releases, which make old data.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -18,7 +20,7 @@ package() {
 }
 uses() {
 	go build -C "$checkout" -o "$PWD/compat" ./jepsen/compat
-	./compat -release "$1" ./{agent,cli,cluster,fsm,proxy,transport}/... >"$2/uses.txt"
+	./compat ./{agent,cli,cluster,fsm,proxy,transport}/... >"$2/uses.txt"
 }
 
 # fill is what cached.sh calls: fill FUNCTION COMMIT DIRECTORY.
@@ -43,11 +45,12 @@ fill)
 programs | package) recipe=$(declare -f "$1") ;;
 uses) recipe=$(declare -f uses; cat jepsen/compat/*.go | sha256sum) ;;
 *)
-	echo "usage: .ci/released.sh programs|package|uses" >&2
+	echo "usage: .ci/released.sh programs|package|uses [all]" >&2
 	exit 64
 	;;
 esac
-for commit in $(<jepsen/release/commits.txt); do
+if [ "${2:-}" = all ]; then commits=$(<jepsen/release/commits.txt); else commits=$(tail -n 1 jepsen/release/commits.txt); fi
+for commit in $commits; do
 	name=${commit:0:7}
 	kept=$(.ci/cached.sh "$name-$1" "$commit $(go version) $recipe" .ci/released.sh fill "$1" "$commit")
 	mkdir -p "bin/released/$name"

@@ -88,7 +88,7 @@ func (d *side) startApplication(ctx context.Context) (*application, error) {
 	port := d.port
 	if d.layout.is("address") {
 		a.addresses = []string{serviceIP}
-		if d.layout.is("port-3306") && d.layout.hasNewPorts() {
+		if d.layout.is("port-3306") {
 			port = "3306"
 		}
 	}
@@ -98,7 +98,7 @@ func (d *side) startApplication(ctx context.Context) (*application, error) {
 			return nil, err
 		}
 		a.connectors = append(a.connectors, connector)
-		if d.life && d.layout.hasNewPorts() {
+		if d.life {
 			if connector, err = d.connector(app, host, readerPort); err != nil {
 				return nil, err
 			}

@@ -71,10 +71,7 @@ func (l *life) checkSettings(ctx context.Context) error {
 
 func (l *life) checkLogins(ctx context.Context) error {
 	const accessDenied = 1045
-	ports := []string{l.port}
-	if l.layout.hasNewPorts() {
-		ports = append(ports, readerPort)
-	}
+	ports := []string{l.port, readerPort}
 	for who, works := range l.chosen.logins {
 		for i, host := range l.hosts {
 			err := l.session(ctx, who, host, ports[i%len(ports)], func(ctx context.Context, db *sql.DB) error {

@@ -82,7 +82,7 @@ func TestPlainServerStandsForThePrimary(t *testing.T) {
 }
 
 func TestOptionsDecideTheNumberOfTroubles(t *testing.T) {
-	for o, want := range map[options]int{{}: 58, {count: 12}: 13, {only: "nightly"}: 7, {only: "crash", count: 3}: 3, {beside: "a77332a7"}: 10} {
+	for o, want := range map[options]int{{}: 58, {count: 12}: 13, {only: "nightly"}: 7, {only: "crash", count: 3}: 3, {beside: "446beafc"}: 10} {
 		if list, err := o.troubles(); err != nil || len(list) != want {
 			t.Errorf("%+v: %d troubles, %v; want %d", o, len(list), err, want)
 		}

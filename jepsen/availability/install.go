@@ -101,8 +101,8 @@ func (d *side) turnOnFeatures(ctx context.Context) error {
 		{(d.layout.is("split") || d.layout.is("replay")) && d.layout.is("create-user"), addApp + " --existing"},
 		{d.layout.is("split"), editScript(setInGroup("read", strings.Join(d.servers, ", ")), `s/^  - name: .*app.*/&\n    read_split: true/`)},
 		{d.layout.is("replay"), "zeroctl user replay app"},
-		// A run beside the plain server has the troubles of years. Releases without sites lack the key.
-		{!d.life && (d.release == "" || release.HasSites(d.release)), editScript(`$ s/$/\nswitch:\n  failovers_per_hour: 1000/`)},
+		// A run beside the plain server has the troubles of years.
+		{!d.life, editScript(`$ s/$/\nswitch:\n  failovers_per_hour: 1000/`)},
 	} {
 		if feature.wanted {
 			script += feature.script + "\n"

@@ -50,9 +50,6 @@ func drawLayout(seed uint64, given ...string) (layout, error) {
 	for _, row := range rows {
 		l = append(l, row[int(rng.Float64()*float64(len(row)))]) // one number for each row, so that a given word changes no other
 	}
-	if l.is("upgraded") && l.is("debian-13") { // the last release cannot hold an address there
-		l[slices.IndexFunc(layoutWords, func(row []string) bool { return row[0] == "host-list" })] = "host-list"
-	}
 	return l, nil
 }
 
@@ -77,9 +74,6 @@ func narrow(rows [][]string, word string) error {
 func (l layout) String() string { return strings.Join(l, ",") }
 
 func (l layout) is(word string) bool { return slices.Contains(l, word) }
-
-// hasNewPorts reports whether the site's edition has the reader port, and port 3306 at the service address.
-func (l layout) hasNewPorts() bool { return !l.is("upgraded") }
 
 func (l layout) debian() string { return strings.TrimPrefix(l[0], "debian-") }
 

@@ -54,7 +54,7 @@ func TestPartOfALife(t *testing.T) {
 		{words: "new", only: "set,reboot@primary,load", part: "2-3"}:    "reboot@primary,load",
 		{words: "upgraded", only: "set,load"}:                           "upgrade,set,load",
 		{words: "upgraded", only: "upgrade,set,load", part: "3"}:        "upgrade,load",
-		{words: "upgraded", only: "set", release: "a77332a7"}:           "set",
+		{words: "upgraded", only: "set", release: "446beafc"}:           "set",
 		{words: "new", only: "crash@primary+lost-host@replica:2s~1.5s"}: "crash@primary+lost-host@replica:2s~1.5s",
 	} {
 		if _, steps, err := o.plan(); err != nil || namesOf(steps) != want {

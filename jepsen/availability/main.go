@@ -40,7 +40,7 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.bin, "bin", "bin", "directory with the package, the released packages and the hosts' image")
-	flag.StringVar(&o.release, "release", "", "released commit whose package is installed; empty: this tree's")
+	flag.StringVar(&o.release, "release", "", "the last release's commit, whose package is installed; empty: this tree's")
 	flag.StringVar(&o.beside, "beside", "", "released commit whose package plays the same troubles first, to compare the pauses")
 	flag.StringVar(&o.flavor, "flavor", "", "mariadb or mysql; empty: both in turn")
 	flag.StringVar(&o.only, "only", "", "play these troubles instead of drawn ones: KIND[@TARGET][:LENGTH][+BACKGROUND],..., or the sets nightly and failovers")
@@ -146,13 +146,11 @@ func (o options) packages() ([]debianPackage, error) {
 func (o options) packageOf(commit string) (p debianPackage, _ error) {
 	pattern := filepath.Join(o.bin, "zero_*.deb")
 	if commit != "" {
-		names := slices.DeleteFunc(release.Names(), func(name string) bool { return !release.HasSetup(name) })
-		i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(commit, name) })
-		if i < 0 {
-			return p, fmt.Errorf("the release %q: want one that has zeroctl setup: %v", commit, names)
+		p.release = release.Newest()
+		if !strings.HasPrefix(commit, p.release) {
+			return p, fmt.Errorf("the release %q: want the last one, %s", commit, p.release)
 		}
-		p.release = names[i]
-		pattern = filepath.Join(release.Dir(o.bin, names[i]), "zero.deb")
+		pattern = filepath.Join(release.Dir(o.bin, p.release), "zero.deb")
 	}
 	found, err := filepath.Glob(pattern)
 	if err != nil {

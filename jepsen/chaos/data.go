@@ -140,9 +140,6 @@ func (d *Data) newHost(ctx context.Context, i, place int) (_ *DBHost, err error)
 	cfg := fleet.AgentConfig{Name: fmt.Sprint("agent", i+1), Maria: h.Maria, ServerConf: true, NoService: true}
 	cfg.Process = d.process("zeroagent", cfg.Name, place)
 	cfg.Account, cfg.Replication = d.fleet.Accounts(dataSecret)
-	if d.plan.Released == release.First { // its agents do not know Debian's mysql account
-		cfg.Args = append(cfg.Args, "--admin-users", "root,mysql")
-	}
 	if d.plan.Unguarded {
 		cfg.Args = append(cfg.Args, "--guard=false")
 	}
@@ -247,11 +244,11 @@ func (d *Data) zeroctl(ctx context.Context, args ...string) error {
 	return err
 }
 
+// status returns nil if `zeroctl status` exits with 0.
+func (d *Data) status(ctx context.Context) error { return d.zeroctl(ctx, "status") }
+
 // healthy waits until `zeroctl status` is content.
 func (d *Data) healthy(ctx context.Context) error {
-	if d.plan.Released != "" {
-		return testkit.Poll(ctx, 100*time.Millisecond, d.status)
-	}
 	return d.fleet.WaitHealthy(ctx)
 }
 

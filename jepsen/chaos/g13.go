@@ -16,23 +16,18 @@ import (
 )
 
 func init() {
-	for _, from := range release.Names() {
-		older := from != release.Newest()
-		for family, store := range map[string]string{"G13": "boltdb", "G13-wal": "wal"} {
-			register(&Scenario{
-				Name: family + "-" + from, Family: family, Title: "released keepers are upgraded one by one, and back", Invariants: "I1 I2 I3 I12 I14",
-				Nodes: 3, Fabric: bridged, Released: from, Args: append([]string{"--log-store", store}, smallLogs...), Longer: store == "wal",
-				Variant: older && from != release.First, // no other test opens the directories of the first release's keepers
-				Play:    playUpgrade,
-			})
-		}
+	for name, store := range map[string]string{"G13": "boltdb", "G13-wal": "wal"} {
 		register(&Scenario{
-			Name: "G13-fleet-" + from, Family: "G13-fleet",
-			Title: "planned switches of released proxies and agents by new keepers", Invariants: "I3 I4 I5 I6 I8 I12 I14",
-			Nodes: 3, Fabric: bridged, Limit: 4 * time.Minute, Play: playCalm, Variant: older,
-			Data: &dataPlan{Proxies: 2, Databases: 2, Switch: []string{"auto_failover: true", "policy: lossless"}, Released: from},
+			Name: name, Title: "released keepers are upgraded one by one, and back", Invariants: "I1 I2 I3 I12 I14",
+			Nodes: 3, Fabric: bridged, Released: release.Newest(), Args: append([]string{"--log-store", store}, smallLogs...), Longer: store == "wal",
+			Play: playUpgrade,
 		})
 	}
+	register(&Scenario{
+		Name: "G13-fleet", Title: "planned switches of released proxies and agents by new keepers", Invariants: "I3 I4 I5 I6 I8 I12 I14",
+		Nodes: 3, Fabric: bridged, Limit: 4 * time.Minute, Play: playCalm,
+		Data: &dataPlan{Proxies: 2, Databases: 2, Switch: []string{"auto_failover: true", "policy: lossless"}, Released: release.Newest()},
+	})
 }
 
 // What happens to keepers during an upgrade.
@@ -222,7 +217,7 @@ func (r *Run) clusterView(ctx context.Context) (view api.ClusterViewAnswer, err 
 	return view, err
 }
 
-// featureLevel returns the level that the group uses. The first release reports none.
+// featureLevel returns the level that the group uses.
 func (r *Run) featureLevel(ctx context.Context) (uint32, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()
@@ -234,7 +229,7 @@ func (r *Run) featureLevel(ctx context.Context) (uint32, error) {
 		}
 		return err
 	})
-	return max(view.FeatureLevel, fsm.BaseLevel), err
+	return view.FeatureLevel, err
 }
 
 // wayBackOpen checks that the group's feature level is unchanged, so that a rollback remains possible.

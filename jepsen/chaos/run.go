@@ -18,7 +18,6 @@ import (
 	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
-	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -225,10 +224,7 @@ func (r *Run) execute(ctx context.Context) (kept string, err error) {
 		opts.Legacy = p.Legacy
 	}
 	if s := r.Scenario; s.Released != "" || s.Data != nil && s.Data.Released != "" {
-		opts.Legacy = "every release can run edition 0"
-	}
-	if s := r.Scenario; release.Early(s.Released) || s.Data != nil && release.Early(s.Data.Released) {
-		opts.Trust = api.TrustOpen
+		opts.Legacy = "a fleet of the last release can have edition 0"
 	}
 	f, err := fleet.New(opts)
 	if err != nil {

@@ -1,8 +1,8 @@
 // Command compat prints a Go file that uses every exported name of some packages, each with its exact type.
 //
-//	compat -release COMMIT PACKAGE …
+//	compat PACKAGE …
 //
-// `make compat` runs the command in the sources of each release. A separate module then compiles the file against the current sources.
+// `make compat` runs the command in the sources of the last release. A separate module then compiles the file against the current sources.
 // The file covers constants, variables, functions, types, fields, methods, comparisons and implementations of interfaces.
 // A type that another module cannot name is covered by what that module can do with its values.
 // The values of constants and struct literals without field names are not covered.
@@ -10,7 +10,6 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"go/importer"
 	"go/token"
@@ -25,11 +24,9 @@ import (
 )
 
 func main() {
-	release := flag.String("release", "", "the first seven digits of the sources' commit")
-	flag.Parse()
-	packages, err := load(flag.Args())
+	packages, err := load(os.Args[1:])
 	if err == nil {
-		_, err = fmt.Print(uses(packages, notComparable[*release]))
+		_, err = fmt.Print(uses(packages, withdrawn))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "compat:", err)
@@ -72,19 +69,16 @@ var (
 	qualified = regexp.MustCompile(`\w+\.\w+`) // in a printed type
 )
 
-// notComparable lists the known breaks by release: structs that have gained a slice, map or function field since. Callers cannot use ==
-// on them. The list is closed.
-var notComparable = map[string][]string{"a4829d8": {
-	"zero_agent.Config", "zero_fsm.SetReplica",
-	"zero_transport_api.GroupMember", "zero_transport_api.NodeStatusAnswer", "zero_transport_api.Probe", "zero_transport_api.SemiSync",
-}}
+// withdrawn lists the names of the last release that are gone or have changed, spelled as in testdata/names.txt. "NAME ==" is a struct
+// that has gained a slice, map or function field. Only a name that the manual does not show may be here. Naming a release empties the list.
+var withdrawn = []string{}
 
 // source is the file that is being written.
 type source struct {
 	body    strings.Builder
 	imports map[string]string // paths by local name
 	aliases map[string]string // the public names of internal types
-	exempt  []string          // structs that need not stay comparable
+	exempt  []string          // see withdrawn
 
 	splitters []string        // generic functions; see split
 	variables int             // declared so far
@@ -92,7 +86,7 @@ type source struct {
 	leaks     map[string]bool // likewise, the internal types that public names show or alias
 }
 
-// newSource uses every exported name of the packages. The exempt structs need not stay comparable.
+// newSource uses every exported name of the packages. The exempt ones are left out; see withdrawn.
 func newSource(packages []*types.Package, exempt []string) *source {
 	s := &source{imports: map[string]string{}, aliases: map[string]string{}, exempt: exempt, opened: map[string]bool{}, leaks: map[string]bool{}}
 	var exported []types.Object
@@ -111,7 +105,9 @@ func newSource(packages []*types.Package, exempt []string) *source {
 		}
 	}
 	for _, o := range exported {
-		s.object(o)
+		if s.promises(s.nameOf(o)) {
+			s.object(o)
+		}
 	}
 	return s
 }
@@ -126,6 +122,13 @@ func uses(packages []*types.Package, exempt []string) string {
 		}
 	}
 	return head + strings.Join(s.splitters, "") + body
+}
+
+// promises reports whether a name, as the file spells it, must go on compiling.
+func (s *source) promises(name string) bool {
+	pkg, rest, _ := strings.Cut(name, ".")
+	listed := strings.TrimPrefix(s.imports[pkg], "github.com/zerokeeper/zero/") + "." + rest
+	return !slices.Contains(s.exempt, listed)
 }
 
 func (s *source) line(format string, args ...any) { fmt.Fprintf(&s.body, format+"\n", args...) }
@@ -203,7 +206,7 @@ func (s *source) members(t types.Type, name string) {
 	switch u := t.Underlying().(type) {
 	case *types.Struct:
 		for f := range u.Fields() {
-			if f.Exported() {
+			if f.Exported() && s.promises(name+"."+f.Name()) {
 				s.assign(name+"."+f.Name(), types.NewPointer(f.Type()), "&"+pointer+"."+f.Name())
 				s.line("\t_ = %s{%s: %s.%[2]s}", name, f.Name(), pointer)
 			}
@@ -213,7 +216,7 @@ func (s *source) members(t types.Type, name string) {
 	default:
 		s.underlying(name, u, s.declare("*"+pointer))
 	}
-	if types.Comparable(t) && !opaque(t) && !slices.Contains(s.exempt, name) {
+	if types.Comparable(t) && !opaque(t) && s.promises(name+" ==") {
 		s.line("\tvar _ map[%s]bool", name)
 	}
 	s.methods(t, name)
@@ -247,8 +250,9 @@ func opaque(t types.Type) bool {
 
 func (s *source) methods(t types.Type, name string) {
 	for m := range types.NewMethodSet(t).Methods() {
-		if m.Obj().Exported() { // a conversion is not addressable, so a value method must stay a value method
-			s.assign(strings.TrimPrefix(name, "*")+"."+m.Obj().Name(), m.Type(), fmt.Sprintf("(%s)(*new(%[1]s)).%s", name, m.Obj().Name()))
+		member := strings.TrimPrefix(name, "*") + "." + m.Obj().Name()
+		if m.Obj().Exported() && s.promises(member) { // a conversion is not addressable, so a value method must stay a value method
+			s.assign(member, m.Type(), fmt.Sprintf("(%s)(*new(%[1]s)).%s", name, m.Obj().Name()))
 		}
 	}
 }

@@ -80,3 +80,25 @@ func TestOnlyBreakingChangesFail(t *testing.T) {
 		}
 	}
 }
+
+func TestWithdrawnNamesMayChange(t *testing.T) {
+	old, err := compile(released, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	changes := map[string][2]string{
+		".H": {"func H", "func h"}, ".S.A": {"A int", "a int"}, ".S.Pointer": {"Pointer(int)", "Pointer()"}, ".S ==": {"A int", "A int; B []int"},
+	}
+	for listed := range changes {
+		file := uses([]*types.Package{old}, []string{old.Path() + listed})
+		for name, change := range changes {
+			changed, err := compile(strings.Replace(released, change[0], change[1], 1), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := compile(file, changed); (err == nil) != (name == listed) {
+				t.Errorf("%s is withdrawn, and %s changes: got %v", listed, name, err)
+			}
+		}
+	}
+}

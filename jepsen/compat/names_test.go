@@ -51,7 +51,7 @@ func TestExportedNames(t *testing.T) {
 		t.Errorf("%s is a new public name. Move it below internal/, or accept it with `%s`.", name, accept)
 	}
 	for _, name := range without(listed, exported) {
-		t.Errorf("%s is gone. Keep a released name in compat.go. Drop any other with `%s`.", name, accept)
+		t.Errorf("%s is gone. Keep a name that the manual shows in compat.go. Drop any other with `%s`.", name, accept)
 	}
 }
 

@@ -90,7 +90,7 @@ func (f *Fleet) serverFlags(cfg AgentConfig) ([]string, error) {
 	if !cfg.NoService {
 		flags = append(flags, f.serviceFlags(cfg.Maria)...)
 	}
-	if f.Shipped() && !cfg.ofOlderRelease() {
+	if f.Shipped() {
 		flags = append(flags, "--replication-tls-ca", cfg.Maria.CAFile())
 	}
 	return flags, err

@@ -78,10 +78,7 @@ func (f *Fleet) newDaemon(ctx context.Context, j *joiner, name string, httpPort 
 		j.fleet, j.file = f, f.trustFile("of-"+name+".join")
 		shared, prepare = append(shared, "--join-file", j.file), j.prepare
 	}
-	if !p.ofOlderRelease() {
-		shared = append(shared, f.shippedFlags(j.role)...)
-	}
-	command := slices.Concat(p.Wrapper, shared, slices.Concat(args...))
+	command := slices.Concat(p.Wrapper, shared, f.shippedFlags(j.role), slices.Concat(args...))
 	d.Proc, err = f.NewProc(ProcConfig{
 		Name: name, Path: command[0], Args: command[1:], Env: p.Env, NetNS: p.Host.netNS, Ready: p.Ready, KillOnClose: p.KillOnClose, prepare: prepare,
 	})

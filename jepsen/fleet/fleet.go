@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,9 +60,6 @@ type Options struct {
 	Logger hclog.Logger
 }
 
-// programsName is the last part of the programs' directory, which for a release is its name.
-func (o Options) programsName() string { return filepath.Base(cmp.Or(o.BinDir, os.Getenv("ZERO_BIN"))) }
-
 // Fleet is a set of child processes and their directory. It is safe for concurrent use.
 type Fleet struct {
 	opts    Options
@@ -114,9 +110,6 @@ func New(opts Options) (*Fleet, error) {
 	var err error
 	if opts.Trust, err = trustMode(opts); err != nil {
 		return nil, err
-	}
-	if name := opts.programsName(); isOlderRelease(name) {
-		opts.Legacy = "release " + name + " lacks some of today's flags"
 	}
 	authority, err := newAuthority()
 	if err != nil {

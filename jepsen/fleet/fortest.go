@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -26,6 +27,14 @@ func Variant(t Test, of string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skipf("a variant of %s: runs without -short", of)
+	}
+}
+
+// OldData skips a test of an older release than the last under -short, so that the gate builds only one release.
+func OldData(t Test, name string) {
+	t.Helper()
+	if name != release.Newest() {
+		Variant(t, "the last release's test")
 	}
 }
 

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -105,8 +104,8 @@ func (c Configuration) YAML() string {
 	topKeys, basicKeys := "", ""
 	if len(c.Servers) > 0 && c.Servers[0].authority != nil {
 		top := maps.Clone(shipped.Configuration)
-		if edition := cmp.Or(c.Edition, c.Servers[0].edition); edition.Because != "" {
-			top["edition"] = edition.Number
+		if c.Edition.Because != "" {
+			top["edition"] = c.Edition.Number
 		}
 		topKeys = shippedKeys(top, "", "basic", "host_groups")
 		basicKeys = shippedKeys(shipped.Configuration["basic"].(keys), "  ", "config_name", "user", "password")
@@ -160,6 +159,3 @@ func (f *Fleet) Push(ctx context.Context, c Configuration) error {
 	_, err := f.Ctl(ctx, "config", "push", file)
 	return err
 }
-
-// Released is the newest edition that the last release knows.
-var Released = Edition{Number: 3, Because: "a program of the last release runs"}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -40,7 +39,6 @@ type Maria struct {
 	*testkit.Instance
 	host      Host
 	authority *testkit.Certificate // nil in a legacy fleet
-	edition   Edition              // of its fleet, if that is not the shipped one
 }
 
 // Host is where the server runs.
@@ -111,9 +109,6 @@ func (f *Fleet) newMaria(ctx context.Context, cfg MariaConfig) (*Maria, error) {
 	m := &Maria{Proc: proc, Instance: instance, host: cfg.Host}
 	if !f.Shipped() {
 		return m, nil
-	}
-	if f.opts.programsName() == release.Newest() {
-		m.edition = Released
 	}
 	return m, m.prepareAsSetup(f.authority)
 }

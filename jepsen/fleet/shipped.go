@@ -5,11 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/tuning"
 )
@@ -52,13 +50,6 @@ func (s setupsChoices) group() keys { return s.Configuration["host_groups"].([]a
 
 // Shipped reports whether the fleet has what `zeroctl setup` ships. See Options.Legacy.
 func (f *Fleet) Shipped() bool { return f.opts.Legacy == "" }
-
-// isOlderRelease reports whether programs in a directory of that name lack some of setup's flags.
-func isOlderRelease(name string) bool {
-	return name != release.Newest() && slices.Contains(release.Names(), name)
-}
-
-func (p Process) ofOlderRelease() bool { return isOlderRelease(filepath.Base(filepath.Dir(p.Path))) }
 
 // shippedFlags returns the settings that setup gives a daemon.
 func (f *Fleet) shippedFlags(role string) (flags []string) {

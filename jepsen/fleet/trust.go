@@ -11,7 +11,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -20,11 +19,7 @@ const Operator = "lab"
 
 // trustMode resolves Options.Trust.
 func trustMode(opts Options) (api.TrustMode, error) {
-	mode := opts.Trust
-	if mode == "" && release.Early(opts.programsName()) {
-		mode = api.TrustOpen
-	}
-	mode = cmp.Or(mode, api.TrustMode(os.Getenv("TRUST")), api.TrustClosed)
+	mode := cmp.Or(opts.Trust, api.TrustMode(os.Getenv("TRUST")), api.TrustClosed)
 	if mode != api.TrustOpen && mode != api.TrustClosed {
 		return "", fmt.Errorf("a fleet cannot begin as %q: want %s or %s", mode, api.TrustOpen, api.TrustClosed)
 	}

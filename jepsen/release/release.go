@@ -8,14 +8,14 @@ import (
 
 // The names of the first four releases.
 const (
-	First  = "a4829d8"
-	Second = "e8d12b4"
+	first  = "a4829d8"
+	second = "e8d12b4"
 	third  = "60f2ae5"
 	fourth = "677c246"
 )
 
 // Early reports whether name is a release without certificates, MySQL groups, encrypted backups and rewinds.
-func Early(name string) bool { return name == First || name == Second }
+func Early(name string) bool { return name == first || name == second }
 
 // HasSetup reports whether name is a release with zeroctl setup, carried secrets, replay, backup policies and an archive's index.
 func HasSetup(name string) bool { return !Early(name) && name != third }
@@ -24,7 +24,7 @@ func HasSetup(name string) bool { return !Early(name) && name != third }
 func HasSites(name string) bool { return HasSetup(name) && name != fourth }
 
 // nameLength is the number of a commit's digits that name its release.
-const nameLength = len(First)
+const nameLength = len(first)
 
 //go:embed commits.txt
 var commits string
@@ -38,7 +38,7 @@ func Names() []string {
 	return names
 }
 
-// Newest returns the last release.
+// Newest returns the last release. Only its programs may run beside today's: the older ones make old data, and stop.
 func Newest() string {
 	names := Names()
 	return names[len(names)-1]

@@ -12,10 +12,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/restore"
-	"github.com/zerokeeper/zero/jepsen/fleet"
-	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -159,54 +156,6 @@ func TestEncryption(t *testing.T) {
 		}
 		s.must(expect(len(s.objectsWith("covert")) == 0, "plain text in %q", s.objectsWith("covert")))
 	})
-	s.step("a released agent destroys nothing", func(s *scene) {
-		onlyLong(s.T)
-		s.meetReleases()
-	})
-}
-
-// meetReleases lets each release with backups work on the first server's archive.
-func (s *scene) meetReleases() {
-	objects := func() (names []string) {
-		s.eachObject(func(name string, data []byte) {
-			if strings.Contains(name, "/binlog/") || strings.Contains(name, "/parts/") || strings.Contains(name, "/full/") {
-				names = append(names, name+"\n"+string(data))
-			}
-		})
-		return names
-	}
-	s.must(expect(slices.ContainsFunc(s.segmentsOf(0), func(seg backup.Segment) bool { return seg.Recipients != "" }), "no encrypted segment"))
-	before := objects()
-	if s.fleet.Closed() { // that release has no certificate
-		s.awaitZeroctl("trust", "reopen", "--to", "open")
-	}
-	const name = release.Second // the one release with backups and without encryption
-	dir := release.Dir(s.bin, name)
-	if _, err := os.Stat(dir); err != nil {
-		testkit.Missing(s, "the release "+name+" (make released)", err)
-	}
-	result, err := s.fleet.Run(s.Context(), filepath.Join(dir, "zeroctl"), s.backupArgs("verify")...)
-	s.must(expect(err == nil && strings.Contains(result.Stdout, "upgrade zero"), "%s: %+v, %v", name, result, err))
-	process := s.process(firstDBHost)
-	process.Path, process.NoJoinFile = filepath.Join(dir, "zeroagent"), true
-	agent, err := s.fleet.StartAgent(s.Context(), fleet.AgentConfig{
-		Name: "released-" + name, Process: process, Maria: s.dbs[0], Account: s.agentAccount, Replication: s.replicationAccount,
-		Args: append(s.storageFlags("backup-"), "--backup-continuous", "--backup-retention=1ms", "--listen="),
-	})
-	s.must(err)
-	stop := s.tally(0)
-	s.awaitZeroctl("backup", "create", group, "--from", s.dbs[0].Addr())
-	stop()
-	s.await(func() error {
-		log := agent.LogTail(100)
-		return expect(strings.Contains(log, "cannot remove old backups") && strings.Contains(log, "upgrade zero"), "%s", log)
-	})
-	s.must(agent.Kill())
-	after := objects()
-	for _, object := range before {
-		key, _, _ := strings.Cut(object, "\n")
-		s.must(expect(slices.Contains(after, object), "%s has changed or removed %s", name, key))
-	}
 }
 
 // TestEncryptedMemory runs all of an agent's uploads at once.

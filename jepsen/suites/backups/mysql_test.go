@@ -25,7 +25,7 @@ func TestMySQLBackups(t *testing.T) {
 	s.step("flushes, backups and purges of binary logs", mysqlBinlogs)
 	s.step("a switch", mysqlSwitch)
 	s.step("a restore to the moment before an accident", mysqlRestores)
-	s.step("a release without MySQL refuses the archive", mysqlReleases)
+	s.step("the last release lists the archive", mysqlRelease)
 	s.step("an old primary's errant write reaches no restore", mysqlErrant)
 }
 
@@ -85,20 +85,13 @@ func mysqlSwitch(s *scene) {
 	s.healthy()
 }
 
-func mysqlReleases(s *scene) {
-	for _, name := range release.Names()[1:] { // the first release has no backups
-		zeroctl := filepath.Join(release.Dir(s.bin, name), "zeroctl")
-		if _, err := os.Stat(zeroctl); err != nil {
-			testkit.Missing(s, "the release "+name+" (make released)", err)
-		}
-		result, err := s.fleet.Run(s.Context(), zeroctl, s.backupArgs("list")...)
-		s.must(err)
-		if release.Early(name) {
-			s.must(expect(result.Code != 0 && strings.Contains(result.Stdout+result.Stderr, "has format 3: upgrade zero"), "%s: %+v", name, result))
-		} else {
-			s.must(expect(result.Code == 0, "%s cannot list today's archive: %+v", name, result))
-		}
+func mysqlRelease(s *scene) {
+	zeroctl := filepath.Join(release.Dir(s.bin, release.Newest()), "zeroctl")
+	if _, err := os.Stat(zeroctl); err != nil {
+		testkit.Missing(s, "the last release (make released)", err)
 	}
+	result, err := s.fleet.Run(s.Context(), zeroctl, s.backupArgs("list")...)
+	s.must(expect(err == nil && result.Code == 0, "the last release cannot list today's archive: %+v, %v", result, err))
 }
 
 // primary returns the writable server.

@@ -22,6 +22,7 @@ import (
 const indexedLogs = 100
 
 // TestReleasedFleet upgrades a fleet that a release's package and its zeroctl setup have made, and uses all that it has stored.
+// The fleet of the last release is upgraded under load. That of an older one is stopped first.
 func TestReleasedFleet(t *testing.T) { releasedFleets(t, false) }
 
 func TestMySQLReleasedFleet(t *testing.T) {
@@ -38,9 +39,7 @@ func releasedFleets(t *testing.T, mysql bool) {
 }
 
 func releasedFleet(t *testing.T, name string, mysql bool) {
-	if name != release.Newest() {
-		fleet.Variant(t, "the newest release's test")
-	}
+	fleet.OldData(t, name)
 	i := &installer{operator: newBareSite(t, mysql, "db1", "db2", "db3", "db4")}
 	y := &year{operator: i.operator, hosts: threeServers}
 	i.offerRelease(name, threeServers...)
@@ -53,7 +52,11 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 	y.password = i.fillReleased()
 	i.readsIndex()
 	upgrade := func() {
-		y.upgradeTo(filepath.Join(sharedMount, packageFile))
+		if next := filepath.Join(sharedMount, packageFile); name == release.Newest() {
+			y.upgradeTo(next)
+		} else {
+			y.upgradeStopped(next)
+		}
 		i.prints("db1", version, today)
 		// The servers start with the release's option files, and the daemons with nothing but their directories.
 		y.siteShutdown()
@@ -93,6 +96,15 @@ func releasedFleet(t *testing.T, name string, mysql bool) {
 		})
 	}
 	y.whole(y.hosts...)
+}
+
+// upgradeStopped stops zero's daemons on every host, installs a package, and starts them again. The servers keep running.
+func (y *year) upgradeStopped(next string) {
+	y.everywhere("systemctl stop zerokeeper") // first, so that no failover begins
+	y.everywhere("systemctl stop zeroproxy zeroagent")
+	y.everywhere("apt-get install --yes " + next)
+	y.everywhere("systemctl start --no-block zerokeeper zeroproxy zeroagent")
+	y.settled()
 }
 
 // keepsStored requires the same configuration, users and secrets after an event. The secrets of a rotation may differ, and

@@ -9,8 +9,8 @@ import (
 	"github.com/zerokeeper/zero/jepsen/release"
 )
 
-// TestReleasedSites upgrades a pair that a release has made, one site at a time. Each standby starts from its directories alone,
-// follows without a new copy, and takes over the writes.
+// TestReleasedSites upgrades a pair that the last release has made one site at a time, and that of an older release at once.
+// Each standby starts from its directories alone, follows without a new copy, and takes over the writes.
 func TestReleasedSites(t *testing.T) {
 	today := os.Getenv("ZERO_BIN")
 	if today == "" {
@@ -21,19 +21,32 @@ func TestReleasedSites(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
+			fleet.OldData(t, name)
+			inTurn := name == release.Newest()
 			programs := [2]string{t.TempDir(), t.TempDir()}
 			for _, dir := range programs {
 				succeeds(t, fleet.LinkPrograms(dir, release.Dir(today, name)))
 			}
 			s := newSceneWith(t, "", fleet.Core, programs)
-			s.edition = fleet.Released
+			if !inTurn {
+				s.edition = fleet.Edition{Number: 3, Because: "every release with sites knows it"}
+			}
 			s.pair(2)
 			says(t, s.b.ctl("version"), name)
-			c := write(t, 20, s.a.db, s.b.db)
 			before := s.pids()
+			if !inTurn {
+				s.a.stopDaemons()
+				s.b.stopDaemons()
+				s.a.startDaemons(today)
+				s.b.startDaemons(today)
+			}
+			c := write(t, 20, s.a.db, s.b.db)
 			for _, way := range [][2]*site{{s.a, s.b}, {s.b, s.a}} {
 				from, to := way[0], way[1]
-				to.restartWith(today)
+				if inTurn {
+					to.stopDaemons()
+					to.startDaemons(today)
+				}
 				to.awaitFollowing()
 				succeeds(t, to.Healthy(t.Context()))
 				to.onlyReads()
@@ -49,8 +62,8 @@ func TestReleasedSites(t *testing.T) {
 	}
 }
 
-// restartWith stops all of zero's daemons before it starts other programs, so that no state survives in memory.
-func (x *site) restartWith(programs string) {
+// stopDaemons stops all of zero's daemons, so that no state survives in memory.
+func (x *site) stopDaemons() {
 	ctx := x.t.Context()
 	for _, p := range x.Proxies {
 		succeeds(x.t, p.Stop(ctx))
@@ -61,6 +74,10 @@ func (x *site) restartWith(programs string) {
 	for _, a := range x.Agents {
 		succeeds(x.t, a.Stop(ctx))
 	}
+}
+
+func (x *site) startDaemons(programs string) {
+	ctx := x.t.Context()
 	links, err := x.fleet.BinDir(ctx)
 	succeeds(x.t, err)
 	succeeds(x.t, fleet.LinkPrograms(links, programs))

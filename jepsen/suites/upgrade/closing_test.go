@@ -16,10 +16,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// beforeTrust is the last release without certificates.
-const beforeTrust = "e8d12b4"
-
-// closing is a site on its way from a release to a closed fleet.
+// closing is a site on its way from an open fleet of the last release to a closed one.
 type closing struct {
 	*site
 	released string // the directory of the release's programs
@@ -31,16 +28,18 @@ func TestUpgradeAndClose(t *testing.T) {
 	testkit.NeedMaria(t)
 	today := todaysPrograms(t)
 	t.Parallel()
-	c := &closing{released: release.Dir(today, beforeTrust)}
-	c.site = newSite(t, beforeTrust, testkit.FlavorMariaDB, stage.Config{Servers: 2, Switch: []string{"failsafe: true"}})
-	c.runsRelease(beforeTrust, true)
+	from := release.Newest()
+	c := &closing{released: release.Dir(today, from)}
+	open := fleet.Options{Flavor: testkit.FlavorMariaDB, Trust: api.TrustOpen, Legacy: everyRelease}
+	c.site = newSite(t, from, open, stage.Config{Servers: 2, Switch: []string{"failsafe: true"}})
+	c.runsRelease(from, true)
 
 	c.install(today)
 	c.failsNoWrite("upgrade the keepers", c.upgradeKeepers)
 	failures := c.underLoad(c.upgradeProxies)
 	t.Logf("the proxies' restarts failed %d writes", len(failures))
 	c.failsNoWrite("upgrade the agents", c.upgradeAgents)
-	c.runsRelease(beforeTrust, false)
+	c.runsRelease(from, false)
 
 	c.failsNoWrite("the keepers get their join file", c.beginTrust)
 	c.failsNoWrite("the others get theirs, and the fleet closes", func() { c.enrolTheRest(); c.close() })
@@ -134,11 +133,12 @@ func (c *closing) reachesMode(want api.TrustMode) {
 	})
 }
 
-// releasedCtl runs the release's zeroctl.
+// releasedCtl runs the release's zeroctl without an identity.
 func (c *closing) releasedCtl(args ...string) (fleet.Result, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, patience)
 	defer cancel()
-	return c.Fleet.Run(ctx, filepath.Join(c.released, "zeroctl"), append([]string{"--keepers", c.Fleet.KeeperAddrs()}, args...)...)
+	command := []string{"ZERO_IDENTITY=none", filepath.Join(c.released, "zeroctl"), "--keepers", c.Fleet.KeeperAddrs()}
+	return c.Fleet.Run(ctx, "env", append(command, args...)...)
 }
 
 // releaseWrites is the control of releaseChangesNothing.
@@ -161,15 +161,10 @@ func (c *closing) releaseChangesNothing() {
 		"section put release note refused", "config push --wait 1s " + file, "leader transfer", "member remove k3", "proxy unregister p1 --reason refused",
 		"switch start --group " + stage.Group + " --to 1 --reason refused", "monitor host add refused", "status",
 	}
-	// The release does not know the code, so each command tries again until its timeout.
 	c.must(c.together(len(lines), func(i int) error {
-		told := func(r fleet.Result) bool { return strings.Contains(r.Stdout+r.Stderr, "certificate") }
-		result, err := c.releasedCtl(append(strings.Fields(lines[i]), "--timeout", "2s")...)
-		if err == nil && result.Code != 0 && !told(result) { // on a busy machine the timeout may precede the first answer
-			result, err = c.releasedCtl(append(strings.Fields(lines[i]), "--timeout", "15s")...)
-		}
-		if err == nil && (result.Code == 0 || !told(result)) {
-			err = fmt.Errorf("zeroctl %s of %s must fail, and say that it needs a certificate: %+v", lines[i], beforeTrust, result)
+		result, err := c.releasedCtl(strings.Fields(lines[i])...)
+		if err == nil && (result.Code == 0 || !strings.Contains(result.Stdout+result.Stderr, "certificate")) {
+			err = fmt.Errorf("zeroctl %s of the release must fail, and say that it needs a certificate: %+v", lines[i], result)
 		}
 		return err
 	})())

@@ -52,18 +52,23 @@ func todaysPrograms(t *testing.T) string {
 	return dir
 }
 
-// newSite sets a stage with the programs of a release. The fleet is closed if the release has certificates.
-func newSite(t *testing.T, from, flavor string, cfg stage.Config) *site {
+// byHand describes a fleet with edition 0. It is closed if the release has certificates.
+func byHand(from, flavor string) fleet.Options {
+	opts := fleet.Options{Flavor: flavor, Trust: api.TrustClosed, Legacy: everyRelease}
+	if release.Early(from) {
+		opts.Trust = api.TrustOpen
+	}
+	return opts
+}
+
+// newSite sets a stage with the programs of a release.
+func newSite(t *testing.T, from string, opts fleet.Options, cfg stage.Config) *site {
 	fleet.Reserve(t, fleet.Standard)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
 	s := &site{t: t, ctx: ctx, bin: t.TempDir(), store: t.TempDir()}
 	s.install(release.Dir(todaysPrograms(t), from))
-	opts := fleet.Options{BinDir: s.bin, Flavor: flavor, Trust: api.TrustClosed, Legacy: everyRelease}
-	if release.Early(from) {
-		opts.Trust = api.TrustOpen
-		cfg.NoClones = true
-	}
+	opts.BinDir, cfg.NoClones = s.bin, release.Early(from)
 	f := fleet.ForTest(t, opts)
 	t.Cleanup(func() {
 		if t.Failed() && s.Stage != nil {

@@ -3,6 +3,7 @@ package upgrade
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,18 +20,73 @@ import (
 // TestSavedSnapshots restores a keeper from a file that a release has saved.
 // The host group then moves to other addresses, as docs/by-hand/operate.md says. No server runs at any of them.
 func TestSavedSnapshots(t *testing.T) {
-	today := todaysPrograms(t)
 	for _, name := range release.Names() {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			fleet.Reserve(t, fleet.Idle)
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-			defer cancel()
-			s := &site{t: t, ctx: ctx, bin: t.TempDir()}
-			s.install(release.Dir(today, name))
-			s.Stage = &stage.Stage{Fleet: fleet.ForTest(t, fleet.Options{BinDir: s.bin, Trust: api.TrustOpen, Legacy: everyRelease})}
-			s.restoreKeeper(today)
-		})
+		t.Run(name, func(t *testing.T) { newEmptySite(t, name).restoreKeeper(todaysPrograms(t)) })
+	}
+}
+
+// TestStoredKeepers starts today's keepers on the directories of a release's stopped ones.
+func TestStoredKeepers(t *testing.T) {
+	for _, name := range release.Names() {
+		for _, store := range []string{"boltdb", "wal"} {
+			t.Run(name+"-"+store, func(t *testing.T) { newEmptySite(t, name).reopenKeepers(name, store) })
+		}
+	}
+}
+
+// newEmptySite returns a site that has a release's programs, and runs none yet.
+func newEmptySite(t *testing.T, from string) *site {
+	today := todaysPrograms(t)
+	fleet.OldData(t, from)
+	t.Parallel()
+	fleet.Reserve(t, fleet.Idle)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	t.Cleanup(cancel)
+	s := &site{t: t, ctx: ctx, bin: t.TempDir()}
+	s.install(release.Dir(today, from))
+	s.Stage = &stage.Stage{Fleet: fleet.ForTest(t, fleet.Options{BinDir: s.bin, Trust: api.TrustOpen, Legacy: everyRelease})}
+	return s
+}
+
+func (s *site) reopenKeepers(from, store string) {
+	cfg := fleet.KeeperConfig{Args: append([]string{"--log-store", store}, smallLogs...)}
+	var err error
+	s.Keepers, err = s.Fleet.NewKeepers(s.ctx, cfg, cfg, cfg)
+	s.must(err)
+	s.startKeepers()
+	s.runsRelease(from, true)
+	s.push(s.freeAddr())
+	notes := 0
+	note := func() {
+		notes++
+		s.ctl("section", "put", "site", fmt.Sprint(notes), fmt.Sprintf("<note %d>", notes))
+	}
+	s.eventually("every keeper has a snapshot", func() error {
+		note()
+		for _, k := range s.Keepers {
+			if saved, err := filepath.Glob(filepath.Join(s.dataDir(k.Proc), "snapshots", "*[0-9]")); len(saved) == 0 {
+				return errors.Join(fmt.Errorf("%s has none", k.Name()), err)
+			}
+		}
+		return nil
+	})
+	note()
+	former := s.view()
+	for _, k := range s.Keepers {
+		s.must(k.Stop(s.ctx))
+	}
+
+	s.install(todaysPrograms(s.t))
+	s.startKeepers()
+	s.runsRelease(from, false)
+	if now := s.view(); now.ClusterID != former.ClusterID || now.Epoch != former.Epoch || len(now.Groups) != 1 {
+		s.t.Errorf("the keepers have %+v, after %+v", now, former)
+	}
+	note()
+	for i := 1; i <= notes; i++ {
+		if got := s.ctl("section", "get", "site", fmt.Sprint(i)); !strings.Contains(got, fmt.Sprintf("<note %d>", i)) {
+			s.t.Errorf("section %d has %q", i, got)
+		}
 	}
 }
 
@@ -84,9 +140,10 @@ users: [{name: app, password: "${env:APP}", host_group: %[1]s}]
 
 // clusterView is a part of the status.
 type clusterView struct {
-	ClusterID string
-	Epoch     uint64
-	Groups    []struct {
+	ClusterID    string
+	Epoch        uint64
+	FeatureLevel uint32
+	Groups       []struct {
 		Primary   string
 		Frozen    string
 		Suspended bool

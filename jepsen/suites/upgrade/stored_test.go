@@ -18,10 +18,13 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
+// smallLogs are the flags with which a keeper's state lies partly in snapshots and partly in the log.
+var smallLogs = []string{"--snapshot-entries", "20", "--trailing-entries", "10", "--snapshot-interval", "500ms"}
+
 func TestStoredData(t *testing.T) {
 	testkit.NeedMaria(t)
 	t.Parallel()
-	for _, name := range release.Names()[1:] { // the first has no history, tunnels or backups; G13 opens its keepers' data
+	for _, name := range release.Names()[1:] { // the first has no history, tunnels or backups; TestStoredKeepers opens its keepers' data
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			storedData(t, name, testkit.FlavorMariaDB)
@@ -39,15 +42,15 @@ func TestMySQLStoredData(t *testing.T) {
 
 // storedData uses all that a release can store. After the early releases, that includes a closed fleet and an encrypted, rewound archive.
 func storedData(t *testing.T, from, flavor string) {
+	fleet.OldData(t, from)
 	early := release.Early(from)
 	var lease fleet.Lease
 	if !early {
 		lease = fleet.Lease{Length: 6 * time.Second, Because: "a released agent whose restart nearly outlasts its lease kills a slow server"}
 	}
-	s := newSite(t, from, flavor, stage.Config{
+	s := newSite(t, from, byHand(from, flavor), stage.Config{
 		Proxies: 1, Servers: 2, Switch: []string{"policy: lossless"}, Lease: lease,
-		// The state then lies partly in snapshots and partly in the log.
-		KeeperArgs: []string{"--snapshot-entries", "20", "--trailing-entries", "10", "--snapshot-interval", "500ms"},
+		KeeperArgs: smallLogs,
 	})
 	s.runsRelease(from, true)
 	if !early {

@@ -16,9 +16,6 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// beforeUsers is the last release without ports on the nodes, users, and listeners' ids on data connections.
-const beforeUsers = "e8d12b4"
-
 // peer is a tunnel client that may dial one target.
 type peer struct{ TunnelID, AuthCode string }
 
@@ -26,7 +23,7 @@ type peer struct{ TunnelID, AuthCode string }
 func TestMixedTunnels(t *testing.T) {
 	today := todaysPrograms(t)
 	t.Parallel()
-	old := release.Dir(today, beforeUsers)
+	old := release.Dir(today, release.Newest())
 	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Light, BinDir: today, Trust: api.TrustOpen, Legacy: everyRelease})
 	s := &site{Stage: &stage.Stage{Fleet: f}, t: t, ctx: t.Context(), bin: t.TempDir()}
 	s.install(old)
@@ -47,34 +44,23 @@ func TestMixedTunnels(t *testing.T) {
 			urls = append(urls, "http://"+listen+"/metrics")
 		}
 	}
+	s.ctl(s.reach(oldPeer, target, "transfer", "add", "port", "--tunnel", oldPeer.TunnelID, "--port", port)...)
+	urls = append(urls, "http://127.0.0.1:"+port+"/metrics")
 	allWork := func() {
 		for _, url := range urls {
 			s.reaches(url, "zero_")
 		}
+		for _, node := range []*fleet.Proxy{oldNode, newNode} {
+			s.prints(s.reach(oldPeer, target, "tunnel", "connect", oldPeer.TunnelID, "--node", node.Frames()), "200 OK")
+		}
 	}
 	allWork()
-
-	onNodes := s.reach(oldPeer, target, "transfer", "add", "port", "--tunnel", oldPeer.TunnelID, "--port", port)
-	connect := func(node *fleet.Proxy) []string {
-		return s.reach(oldPeer, target, "tunnel", "connect", oldPeer.TunnelID, "--node", node.Frames())
-	}
-	s.prints(onNodes, false, "feature level 14: upgrade keeper")
-	s.prints(connect(oldNode), false, "upgrade the node and the keepers")
-	s.prints(connect(newNode), false, "upgrade the node and the keepers")
 
 	s.install(today)
-	s.must(keepers[0].Restart(s.ctx))
-	s.must(keepers[1].Restart(s.ctx))
-	s.must(keepers[2].Stop(s.ctx)) // one of today's keepers must lead
-	s.prints(onNodes, false, "feature level 14: upgrade keeper")
-	s.prints(connect(newNode), false, "feature level 14 of every keeper: first upgrade "+keepers[2].Name())
-	s.must(keepers[2].Start(s.ctx))
-	allWork()
-
-	s.must(oldNode.Kill()) // a user's stream cannot pass it
-	s.prints(connect(newNode), true, "200 OK")
-	s.ctl(onNodes...)
-	s.reaches("http://127.0.0.1:"+port+"/metrics", "zero_")
+	for _, k := range s.leaderLast() {
+		s.must(k.Restart(s.ctx))
+		allWork()
+	}
 }
 
 // nodeOf starts a node with the programs in dir.
@@ -109,14 +95,14 @@ func (s *site) reach(to peer, target string, args ...string) []string {
 	return append(args, "--auth-code-ref", s.secret("code-"+to.TunnelID, to.AuthCode), "--target", target)
 }
 
-// prints gives zeroctl an HTTP request as its input, until it ends as wanted with a text. The pause keeps it below a node's rate of auth codes.
-func (s *site) prints(args []string, succeeds bool, text string) {
+// prints gives zeroctl an HTTP request as its input, until it succeeds with a text. The pause keeps it below a node's rate of auth codes.
+func (s *site) prints(args []string, text string) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, patience)
 	defer cancel()
 	s.must(testkit.Poll(ctx, 2*time.Second, func(ctx context.Context) error {
 		res, err := s.Fleet.ZeroctlInput(ctx, "GET /livez HTTP/1.0\r\n\r\n", args...)
-		if err == nil && ((res.Code == 0) != succeeds || !strings.Contains(res.Stdout+res.Stderr, text)) {
+		if err == nil && (res.Code != 0 || !strings.Contains(res.Stdout+res.Stderr, text)) {
 			err = fmt.Errorf("zeroctl %q: want %q, got %+v", args[:2], text, res)
 		}
 		return err

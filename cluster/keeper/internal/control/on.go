@@ -3,4 +3,4 @@
 package control
 
 // The safeguards that keeper.Break disables. off.go explains them.
-var WallClock, UnprovenGrants, NoWaits, NoMarks bool
+var WallClock, UnprovenGrants, NoWaits, NoMarks, NoStrangers bool

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/control"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
@@ -41,7 +42,7 @@ func DescribeStranger(mark fsm.Stranger) string {
 // A recorded replica that is known not to acknowledge would hide a stranger in the count.
 func (r *Record) strangersIn(state *fsm.State, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) string {
 	seen := beat.Acknowledgers
-	if seen == nil || len(seen.Unrecorded) == 0 || beat.Committed != g.Committed {
+	if seen == nil || len(seen.Unrecorded) == 0 || beat.Committed != g.Committed || control.NoStrangers {
 		return ""
 	}
 	recorded := map[string]string{} // address by server_id
