@@ -22,16 +22,19 @@ const (
 
 type login struct{ user, password string }
 
-// choices are what the operator has last chosen.
+// choices are what the operator has last chosen, and the rows that commands have shown to clients.
 type choices struct {
 	settings map[string]int  // of the servers
 	keys     map[string]int  // of zero's configuration
 	logins   map[login]bool  // whether it works
 	events   map[string]bool // whether it is enabled
+	seen     map[string]int  // numbers of rows, by what follows FROM
+
+	hasMemoryTable bool
 }
 
 func newChoices() *choices {
-	return &choices{map[string]int{}, map[string]int{}, map[login]bool{}, map[string]bool{}}
+	return &choices{settings: map[string]int{}, keys: map[string]int{}, logins: map[login]bool{}, events: map[string]bool{}, seen: map[string]int{}}
 }
 
 // choose records a value once its command has completed. After a failure, either value may be in force.

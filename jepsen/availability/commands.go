@@ -34,6 +34,10 @@ var commands = []*kind{
 	{name: "restore-table", command: &command{takes: 15 * time.Second, play: (*job).bringTableBack}},
 	{name: "load", command: &command{takes: 2 * time.Second, play: (*job).loadDump}},
 	{name: "inquire", command: &command{takes: 3 * time.Second, play: (*job).inquire}},
+	{name: "unlogged-load", needsThree: true, command: &command{undisturbed: true, loses: true, play: (*job).loadUnlogged}},
+	{name: "root-on-replica", command: &command{takes: 200 * time.Millisecond, play: (*job).writeOnReplica}},
+	{name: "memory-table", command: &command{takes: 15 * time.Second, play: (*job).useMemoryTable}},
+	{name: "scheduler-off", command: &command{undisturbed: true, moves: true, play: (*job).stopScheduler}},
 }
 
 func (j *job) switchOver(ctx context.Context) error {
@@ -75,9 +79,9 @@ func (j *job) addUser(ctx context.Context) error {
 }
 
 func (j *job) createAccount(ctx context.Context) error {
-	create := j.sqlScript(fmt.Sprintf("CREATE USER IF NOT EXISTS %[1]s IDENTIFIED BY '%[1]s-first'; GRANT SELECT ON shop.* TO %[1]s", j.clerk()))
+	create := fmt.Sprintf("CREATE USER IF NOT EXISTS %[1]s IDENTIFIED BY '%[1]s-first'; GRANT SELECT ON shop.* TO %[1]s", j.clerk())
 	return choose(j.chosen.logins, login{j.clerk(), j.clerk() + "-first"}, true, func() error {
-		return j.withRoles(func(ctx context.Context, now roles) error { return j.do(ctx, now.primary, create) })(ctx)
+		return j.onPrimary(create)(ctx)
 	})
 }
 

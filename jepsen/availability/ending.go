@@ -47,10 +47,10 @@ func (l *life) restoreOnSpareHost(ctx context.Context) error {
 }
 
 // compareTables compares the rows of the application's tables, without zero's own comparison. It does not use CHECKSUM TABLE,
-// because on MariaDB that gives changing results for a table with a generated column.
+// because on MariaDB that gives changing results for a table with a generated column. Only the primary has the rows of a MEMORY table.
 func (l *life) compareTables(ctx context.Context, hosts []string) error {
 	const checksums = `tables=$(mariadb -Ne "SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES
-			WHERE TABLE_SCHEMA IN ('shop', 'loaded') ORDER BY 1")
+			WHERE TABLE_SCHEMA IN ('shop', 'loaded') AND ENGINE <> 'MEMORY' ORDER BY 1")
 		for table in $tables; do
 			sum=$(mariadb --quick -Ne "SELECT * FROM $table ORDER BY 1" | md5sum)
 			echo "$table $sum"

@@ -13,8 +13,11 @@ type command struct {
 	takes   time.Duration // about; a fault strikes within this time
 	reboots bool          // a host goes away, so the clients of its proxy get errors
 	moves   bool          // the primary moves, unless the command is aimed at another host
-	loses   bool          // it begins with the loss of a host, which may cost what any fault costs
+	loses   bool          // it has the loss of a host or an outage of the primary, which may cost what any fault costs
 	play    func(*job, context.Context) error
+
+	// undisturbed keeps drawn faults out of the command, because a crash at the wrong moment may undo it.
+	undisturbed bool
 }
 
 // repeatEvery is the pause before an operator repeats a command.
@@ -24,6 +27,7 @@ const repeatEvery = 3 * time.Second
 type job struct {
 	*strike
 	chosen  *choices
+	inbox   *inbox
 	number  int             // of the step, from which names and values are made
 	desk    string          // the host with the operator's terminal
 	calm    <-chan struct{} // closed once the step's faults have ended

@@ -120,6 +120,8 @@ func (l *life) play(ctx context.Context, number int, s step, c *cost) error {
 		return err
 	}
 	l.judgeRows(s, c)
+	l.checkSeen(ctx)
+	l.check(rowsKept, l.checkMemoryTable(ctx, number))
 	l.check(oneWriter, l.checkWriter(ctx))
 	l.check(chosen, l.checkChoices(ctx))
 	l.checkMessages(ctx, s, began, c)
@@ -158,7 +160,7 @@ func (l *life) act(ctx context.Context, number int, s step, at roles, c *cost) (
 		}
 		k.began, strikes = time.Now(), append(strikes, k)
 		if t.command != nil {
-			j := &job{strike: k, chosen: l.chosen, number: number, desk: l.servers[number%len(l.servers)], calm: calm}
+			j := &job{strike: k, chosen: l.chosen, inbox: l.inbox, number: number, desk: l.servers[number%len(l.servers)], calm: calm}
 			jobs.Go(func() { l.work(ctx, j, s) })
 			continue
 		}

@@ -22,6 +22,11 @@ func TestSeedDecidesTheLife(t *testing.T) {
 			t.Errorf("300 steps lack %s", k.name)
 		}
 	}
+	for _, s := range steps {
+		if s.amid.kind != nil && s.amid.command != nil && s.amid.command.undisturbed {
+			t.Errorf("%s has a fault during a command that bears none", s)
+		}
+	}
 	for _, s := range drawSteps(7, layout{"two"}, 300) {
 		if s.has(func(t trouble) bool { return t.needsThree }) {
 			t.Errorf("%s is drawn for two servers", s)

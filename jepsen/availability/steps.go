@@ -112,6 +112,10 @@ func drawSteps(seed uint64, site layout, count int) (steps []step) {
 			s.trouble = fault()
 		case faultDuringCommand:
 			s.trouble, s.amid = fault(), typed.draw(rng).draw(rng)
+			if s.amid.command.undisturbed {
+				s = step{trouble: s.amid}
+				break
+			}
 			s.delay = within(rng, s.amid.command.takes)
 			if s.amid.name == replaceHost { // the primary's disk and a second fault may lose rows
 				s.amid.target = atReplica
