@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
@@ -17,6 +18,11 @@ func (s *session) dispatch(ctx context.Context, c *frontend.Command) error {
 	if s.login.QuotedByGreeting(c) {
 		if err := s.keepQuoting(); err != nil {
 			return err
+		}
+	}
+	if s.readsWholeAtReader(c) {
+		if err := s.client.ReadWhole(c); err != nil {
+			return fmt.Errorf("client: %w", err)
 		}
 	}
 	switch c.Code() {
@@ -37,7 +43,7 @@ func (s *session) dispatch(ctx context.Context, c *frontend.Command) error {
 		return s.stmtLongData(c)
 	case packet.ComStmtClose:
 		s.state.Prepared.Close(c, s.ctl.backend)
-		return s.client.SkipCommand(c) // the command has no answer
+		return nil // the command has no answer
 	case packet.ComPing:
 		return s.ping(c)
 	case packet.ComInitDB:
@@ -89,7 +95,6 @@ func (s *session) query(ctx context.Context, cmd *frontend.Command) error {
 	}
 	if info.Reads&sqltext.LeftWarnings != 0 {
 		if answer := s.inspector().SavedWarnings(text); answer != nil && cmd.Complete {
-			s.client.FinishCommand(cmd)
 			return s.client.Write(answer)
 		}
 	}
@@ -133,10 +138,7 @@ func (s *session) ping(cmd *frontend.Command) error {
 	if e := s.pingThroughOutage(); e != nil {
 		return s.fatal(cmd, e)
 	}
-	if err := s.client.SkipCommand(cmd); err != nil {
-		return err
-	}
-	return s.sendOK(cmd.Seq)
+	return s.sendOK(cmd)
 }
 
 // setOption serves COM_SET_OPTION, which turns multiple statements on (0) and off (1).

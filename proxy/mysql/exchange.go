@@ -341,7 +341,7 @@ func (s *session) sendBytes(b *backend.Conn, x *exchange) error {
 		err = swapSides(c.Pass())
 	}
 	c.PassTo(nil)
-	x.seq = seq
+	x.seq, x.Cmd.Seq = seq, seq
 	return err
 }
 
@@ -363,7 +363,6 @@ func (s *session) send(b *backend.Conn, x *exchange, p []byte) error {
 
 // afterAnswer updates the session after a complete answer.
 func (s *session) afterAnswer(b *backend.Conn, x *exchange) error {
-	s.client.FinishCommand(x.Cmd)
 	s.srv.stats.queries.Add(1)
 	if x.Err != nil {
 		s.srv.stats.errors.Add(1)

@@ -42,9 +42,8 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 		err, x.sent, x.began = errReadWrites, true, true
 	} else if refused != nil && !x.sent {
 		// The prepared statement could not be restored, or a KILL was refused. The client gets that error.
-		s.client.FinishCommand(x.Cmd)
 		if s.state.RecordMissingObject(refused) {
-			return false, errors.Join(s.settleTicket(b), s.sendError(x.seq, refused))
+			return false, errors.Join(s.settleTicket(b), s.reject(x.Cmd, refused))
 		}
 		return false, errors.Join(s.settleTicket(b), s.deny(x, refused, false))
 	}
@@ -117,6 +116,10 @@ func (s *session) afterFailure(b *backend.Conn, x *exchange, err error) (again b
 	default:
 		e = errOutcomeUnknown(s.group.Name, why)
 		s.srv.stats.unknown.Add(1)
+	}
+	if !x.sent && !x.began {
+		s.ctl.releaseTicket() // no switch waits while the client sends the rest of its command
+		return false, errors.Join(s.fatal(x.Cmd, e), err)
 	}
 	if werr := s.sendError(x.seq, e); werr != nil {
 		return false, fmt.Errorf("client: %w", werr)

@@ -30,10 +30,7 @@ func (s *session) serveReader(ctx context.Context, cmd *frontend.Command) error 
 		return s.reject(cmd, packet.Errorf(packet.CodeUnknownCommand, packet.StateConnectionFailure,
 			"Replication does not go through the proxy for user %s: give it read_binlog: true, or connect to the server itself", user.Name))
 	case cmd.Code() == packet.ComRegisterSlave: // the agents take a registered server_id for that replica
-		if err := s.client.SkipCommand(cmd); err != nil {
-			return err
-		}
-		return s.sendOK(cmd.Seq)
+		return s.sendOK(cmd)
 	case !cmd.Complete:
 		return s.reject(cmd, packet.Errorf(packet.CodeMalformed, packet.StateGeneral, "The dump command is longer than %d bytes", srv.cfg.MaxBufferedBytes))
 	case s.state.Bound():
@@ -57,7 +54,9 @@ func (s *session) serveReader(ctx context.Context, cmd *frontend.Command) error 
 	s.ctl.releaseTicket()
 	s.followWriteTimeout()
 	command, endsWithOK := slices.Clone(cmd.Data), s.client.Caps&packet.CapDeprecateEOF
-	s.client.FinishCommand(cmd)
+	if err := s.client.SkipCommand(cmd); err != nil {
+		return err
+	}
 
 	ctx, done, err := s.ctl.beginWait(ctx)
 	if err != nil {

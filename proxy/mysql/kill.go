@@ -40,20 +40,17 @@ func (s *session) processKill(ctx context.Context, cmd *frontend.Command) error 
 // caller's privileges, and relays the server's answer. The proxy itself kills a target that is held
 // or has no server connection. Such a target must belong to the same user.
 func (s *session) kill(ctx context.Context, cmd *frontend.Command, id uint32, query bool) error {
-	if err := s.client.SkipCommand(cmd); err != nil {
-		return err
-	}
 	if id == s.client.ID { // as a server does when a connection kills itself
 		e := packet.Errorf(packet.CodeQueryInterrupted, "70100", "Query execution was interrupted")
 		if query {
-			return s.sendError(cmd.Seq, e)
+			return s.reject(cmd, e)
 		}
 		return s.fatal(cmd, e)
 	}
 	if e := s.srv.killSession(ctx, s, id, query); e != nil {
-		return s.sendError(cmd.Seq, e)
+		return s.reject(cmd, e)
 	}
-	return s.sendOK(cmd.Seq)
+	return s.sendOK(cmd)
 }
 
 // killSession kills a session or its current statement on behalf of by. The session may be on

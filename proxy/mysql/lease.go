@@ -142,7 +142,7 @@ func (s *session) tellAborted(cmd *frontend.Command) error {
 	case packet.ComQuit:
 		return errSessionOver
 	case packet.ComStmtClose, packet.ComStmtSendLongData: // have no answer
-		return s.client.SkipCommand(cmd)
+		return nil
 	}
 	return s.fatal(cmd, s.recovery.Aborted())
 }

@@ -123,7 +123,6 @@ func (s *session) answerCommitted(ctx context.Context, b *backend.Conn, x *excha
 		return fmt.Errorf("client: %w", err)
 	}
 	s.commits.Keep(&m.Answer)
-	s.client.FinishCommand(x.Cmd)
 	s.srv.stats.queries.Add(1)
 	x.Check = m.Check
 	s.state.Recorder(b).RecordAnswer(&x.Statement)
@@ -147,7 +146,7 @@ func (s *session) commitAgain(ctx context.Context, x *exchange) error {
 		}
 		if s.perform(b, x) == nil && x.Err == nil {
 			x.diverted = false
-			if err := s.sendOK(x.Cmd.Seq); err != nil {
+			if err := s.sendOK(x.Cmd); err != nil {
 				return err
 			}
 			defer s.chainJournal()
@@ -158,6 +157,5 @@ func (s *session) commitAgain(ctx context.Context, x *exchange) error {
 	}
 	s.recovery.Abort(lost)
 	x.Err = nil
-	s.client.FinishCommand(x.Cmd)
-	return s.sendOK(x.Cmd.Seq)
+	return s.sendOK(x.Cmd)
 }

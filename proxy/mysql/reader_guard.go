@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/frontend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/outcome"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
@@ -59,6 +60,16 @@ var singleStatements = []string{
 	"commit", "rollback", "savepoint", "release", "prepare", "deallocate", "lock", "unlock", "kill", "get", "create", "drop",
 }
 
+// readsWholeAtReader reports whether to read all of a text that exceeds the buffer. Its unread part could hold further statements,
+// so it would count as a script, which cannot run inside a transaction or LOCK TABLES. Only a single packet's size is known.
+func (s *session) readsWholeAtReader(cmd *frontend.Command) bool {
+	if s.reader == nil || cmd.Complete || cmd.Size >= min(packet.MaxPayload, s.srv.cfg.MaxPacketBytes) {
+		return false
+	}
+	hasText := cmd.Code() == packet.ComQuery || cmd.Code() == packet.ComStmtPrepare
+	return hasText && (s.state.InTransaction() || s.state.LocksTables())
+}
+
 func (s *session) isScript(x *exchange) bool {
 	switch code := x.Cmd.Code(); {
 	case code != packet.ComQuery && code != packet.ComStmtExecute && code != packet.ComStmtBulkExecute:
@@ -108,7 +119,7 @@ func (s *session) guardReader(b *backend.Conn, x *exchange) error {
 	xid := rand.Text()
 	err := b.Exec("XA START '"+xid+"'", s.srv.cfg.ReadTimeout)
 	if _, refused := errors.AsType[*packet.Error](err); refused {
-		return errReaderPort("CALL, EXECUTE and multi-statement queries cannot run here inside a transaction or LOCK TABLES, so COMMIT first")
+		return errReaderPort("CALL, EXECUTE, multi-statement queries and queries of 16 MiB or more cannot run here inside a transaction or LOCK TABLES, so COMMIT first")
 	}
 	g.enclosed, g.xid = b, xid
 	return err

@@ -12,10 +12,6 @@ import (
 
 // refuse answers a command that was not sent.
 func (s *session) refuse(x *exchange, err error) error {
-	if serr := s.client.SkipCommand(x.Cmd); serr != nil {
-		return serr
-	}
-	x.seq = x.Cmd.Seq
 	var e *packet.Error
 	var over bool
 	switch {
@@ -61,16 +57,14 @@ func (s *session) deny(x *exchange, e *packet.Error, over bool) error {
 	if !over && s.state.CountedOn(&x.Statement) {
 		e, over = errCountedOn(e), true
 	}
-	if err := s.sendError(x.seq, e); err != nil {
-		return fmt.Errorf("client: %w", err)
-	}
 	if over {
-		return fmt.Errorf("%w: %w", errSessionOver, e)
+		return s.fatal(x.Cmd, e)
 	}
-	return nil
+	return s.reject(x.Cmd, e)
 }
 
-// reject answers a command with the proxy's own error. The session continues.
+// reject answers a command with an error, and the session continues. Every refusal of a command ends here. It first consumes the
+// whole command, because a client reads only after it has written, and expects the sequence id that follows its last packet.
 func (s *session) reject(cmd *frontend.Command, e *packet.Error) error {
 	if err := s.client.SkipCommand(cmd); err != nil {
 		return err
@@ -89,7 +83,7 @@ func (s *session) fatal(cmd *frontend.Command, e *packet.Error) error {
 	return fmt.Errorf("%w: %w", errSessionOver, e)
 }
 
-// sendError answers the client with an error. seq is that of the packet before.
+// sendError ends a login, or an answer that is under way, with an error. seq is that of the packet before.
 func (s *session) sendError(seq byte, e *packet.Error) error {
 	seq, e = s.recovery.Explain(&s.cmd, seq, e)
 	s.activity.refusal = e.Code
@@ -97,8 +91,11 @@ func (s *session) sendError(seq byte, e *packet.Error) error {
 	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendERR(nil, e)))
 }
 
-// sendOK answers the client with a plain OK.
-func (s *session) sendOK(seq byte) error {
+// sendOK consumes a command, and answers it with a plain OK.
+func (s *session) sendOK(cmd *frontend.Command) error {
+	if err := s.client.SkipCommand(cmd); err != nil {
+		return err
+	}
 	s.login.ForgetGreeting()
-	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendOK(nil, s.statusForClient())))
+	return s.client.Write(packet.AppendPacket(nil, cmd.Seq+1, packet.AppendOK(nil, s.statusForClient())))
 }

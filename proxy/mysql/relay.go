@@ -255,7 +255,9 @@ func (s *session) relayInfile(b *backend.Conn, x *exchange, request link.Head) e
 	if err := b.Pass(); err != nil {
 		return err
 	}
-	s.client.FinishCommand(x.Cmd)
+	if err := s.client.SkipCommand(x.Cmd); err != nil {
+		return &link.PassError{Err: err}
+	}
 	c := &s.client
 	c.PassTo(&b.Link)
 	defer c.PassTo(nil)

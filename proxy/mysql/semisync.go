@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
-	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -144,14 +143,7 @@ func (s *session) performSparingCommits(ctx context.Context, b *backend.Conn, x 
 	if !kills {
 		return s.perform(b, x)
 	}
-	x.seq = x.Cmd.Seq
 	seen, err := awaitKillable(ctx, b, thread, s.srv.cfg.ReadTimeout)
-	if e := (*packet.Error)(nil); errors.As(err, &e) {
-		if err := s.client.SkipCommand(x.Cmd); err != nil {
-			return &link.PassError{Err: err}
-		}
-		x.seq = x.Cmd.Seq
-	}
 	if err != nil {
 		return err
 	}

@@ -104,6 +104,9 @@ func (s *session) run(ctx context.Context) {
 			err = s.dispatch(ctx, &s.cmd)
 		}
 		if err == nil {
+			err = s.client.SkipCommand(&s.cmd) // so that no command is served twice, whatever has answered it
+		}
+		if err == nil {
 			s.recovery.EndCommand()
 			continue
 		}

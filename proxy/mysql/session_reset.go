@@ -81,7 +81,7 @@ func (s *session) resetConnection(ctx context.Context, cmd *frontend.Command) er
 	if err := s.connectEarly(ctx); err != nil {
 		s.log.Debug("the server refuses a session after its reset; its next statement tries again", "user", s.user.Name, "error", err)
 	}
-	return s.sendOK(cmd.Seq)
+	return s.sendOK(cmd)
 }
 
 // startOver leaves the server, for a session whose state the caller resets next.

@@ -43,7 +43,6 @@ func (s *session) servedByReplica(x, y *exchange, read sqltext.Read, rows uint64
 	*x, s.splitting.lastRead = *y, last
 	s.state.RecordReplicaRead(&x.Statement)
 	s.borrower.counting = false
-	s.client.FinishCommand(x.Cmd)
 	s.srv.stats.queries.Add(1)
 	if x.Err != nil {
 		s.srv.stats.errors.Add(1)

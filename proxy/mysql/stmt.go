@@ -83,19 +83,18 @@ func (s *session) stmtCommand(ctx context.Context, cmd *frontend.Command) error 
 		s.state.Prepared.DropLongData(st)
 		if s.ctl.backend.Stmt(st.ID) == nil { // unknown to the server: nothing to reset there
 			st.Cursor = false
-			s.client.FinishCommand(cmd)
-			return s.sendOK(cmd.Seq)
+			return s.sendOK(cmd)
 		}
 	default:
 		x.Info, shape = &st.Info, st.Shape
 	}
-	fetches := cmd.Code() == packet.ComStmtFetch // a long command overwrites its own first bytes
+	fetches, executes := cmd.Code() == packet.ComStmtFetch, cmd.Executes() // a long command overwrites its own first bytes
 	err := s.timed(ctx, x, shape)
 	if fetches {
 		st.Cursor = st.Cursor && x.Err == nil && x.Last.Status&packet.StatusLastRowSent == 0
 	} else {
 		st.Cursor = x.Cursor
-		if cmd.Executes() && !x.sent && st.LongDataSent() {
+		if executes && !x.sent && st.LongDataSent() {
 			s.ctl.backend.Forget(st.ID) // the server still has long data that the client considers consumed
 		}
 		s.state.Prepared.DropLongData(st)
@@ -126,15 +125,11 @@ func (s *session) prepareExecution(b *backend.Conn, x *exchange) error {
 // the execution sends the data again.
 func (s *session) stmtLongData(cmd *frontend.Command) error {
 	forward, err := s.state.Prepared.AddLongData(s.ctl.backend, &s.client, cmd, s.srv.cfg.MaxLongDataBytes)
-	if err != nil {
+	if err != nil || !forward {
 		return err
-	}
-	if !forward {
-		return s.client.SkipCommand(cmd)
 	}
 	err = s.sendCommand(s.ctl.backend, &exchange{Statement: state.Statement{Cmd: cmd, Info: sqltext.InfoSession}})
 	if err == nil {
-		s.client.FinishCommand(cmd)
 		return nil
 	}
 	var pass *link.PassError
@@ -145,6 +140,5 @@ func (s *session) stmtLongData(cmd *frontend.Command) error {
 	if lost := s.afterLoss(inTx, err); lost != nil || !whole {
 		return fmt.Errorf("%w: %w", errSessionOver, err)
 	}
-	s.client.FinishCommand(cmd)
 	return nil
 }

@@ -75,15 +75,8 @@ func (c *Conn) ReadWhole(cmd *Command) error {
 	return nil
 }
 
-// FinishCommand consumes the client's command if it is still in the buffer.
-func (c *Conn) FinishCommand(cmd *Command) {
-	if cmd.Raw != nil && cmd.Complete {
-		_ = c.Skip(len(cmd.Raw)) // in the buffer: cannot fail
-		cmd.Raw = nil
-	}
-}
-
-// SkipCommand consumes a command, including the part beyond the buffer.
+// SkipCommand consumes a command, including the part beyond the buffer, which overwrites cmd.Data. It does nothing if the
+// command has left the buffer.
 func (c *Conn) SkipCommand(cmd *Command) error {
 	if cmd.Raw == nil {
 		return nil
