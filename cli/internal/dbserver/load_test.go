@@ -54,6 +54,7 @@ func existingServer(t *testing.T, programs testkit.Programs, options ...string) 
 	if s.Pick("MariaDB", "") != "" {
 		t.Run("history", s.history)
 	}
+	t.Run("retyped files", s.retypedFiles)
 	t.Run("bad files", s.badFiles)
 	t.Run("long writes", s.longWrites)
 	t.Run("disables events", s.disablesEvents)
@@ -132,6 +133,27 @@ func (s loadSite) allDatabases(t *testing.T) {
 	if got := s.ask(t, "SHOW CREATE TABLE copy.plain"); !strings.Contains(got, ") ENGINE="+s.Pick("MyISAM", "InnoDB")) {
 		t.Error(got)
 	}
+}
+
+func (s loadSite) retypedFiles(t *testing.T) {
+	must(t, s.root.Exec(t.Context(), "CREATE DATABASE typed", "CREATE TABLE typed.t (b BLOB, s TEXT CHARSET utf8mb4)", "INSERT INTO typed.t VALUES (X'FFE9', 'cafe')"))
+	whole := string(s.dump(t, "typed"))
+	load := func(text string, accept bool) error {
+		_, err := s.root.Load(t.Context(), strings.NewReader(text), sqlload.Options{Replace: true, AcceptReplaced: accept})
+		return err
+	}
+	must(t, load(strings.ReplaceAll(whole, "\n", "  \n"), false))
+	latin1 := strings.Replace(whole, "cafe", "caf\xe9", 1)
+	if err := load(latin1, false); !errors.Is(err, sqlload.ErrReplaced) {
+		t.Errorf("a Latin-1 letter: %v", err)
+	}
+	must(t, load(latin1, true))
+	for text, says := range map[string]string{"\xff\xfe-\x00-\x00": "UTF-16", "mysqldump: [Warning] a password\n" + whole: "message of the dump program"} {
+		if err := load(text, false); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("want %q: %v", says, err)
+		}
+	}
+	must(t, s.root.Exec(t.Context(), "DROP DATABASE typed"))
 }
 
 func (s loadSite) badFiles(t *testing.T) {

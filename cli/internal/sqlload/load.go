@@ -22,6 +22,8 @@ type Options struct {
 	Replace bool
 	// Script is for SQL that was written for this server. It implies Replace, may create accounts, starts its events, and may end anywhere.
 	Script bool
+	// AcceptReplaced goes on when the server replaces bytes that the character set lacks. Script implies it.
+	AcceptReplaced bool
 	// Progress, if not nil, is called before each statement, with the bytes of text so far.
 	Progress func(line int, bytes int64)
 }
@@ -31,6 +33,7 @@ var (
 	ErrReadOnly = errors.New("this server is not the writable primary")
 	ErrCutOff   = errors.New("the file is cut off")
 	ErrOccupied = errors.New("it has tables, which the dump may drop")
+	ErrReplaced = errors.New("the server has stored other values than the file has")
 )
 
 // LineError is a failure of the statement that begins at Line.
@@ -114,7 +117,7 @@ func (l *loader) run(ctx context.Context, in io.Reader) error {
 // The comments of mariadb-dump and mysqldump.
 var (
 	opening = regexp.MustCompile(`^-- (MySQL|MariaDB) dump \d`)
-	heading = regexp.MustCompile(`^-- Host: .*?    Database: ([^\r\n]+)`)
+	heading = regexp.MustCompile(`^-- Host: .*?    Database: ([^\r\n]*\S)`)
 	section = regexp.MustCompile(`^-- Dumping (events|routines) for`)
 	closing = regexp.MustCompile(`^-- Dump completed`)
 )
@@ -272,6 +275,9 @@ func (l *loader) change(ctx context.Context, s *tokens, t target) (err error) {
 		text = l.disableEvent(tokensOf(text, l.mode), t)
 	}
 	err = l.write(ctx, text)
+	if err == nil && s.at(0).Is("INSERT", "REPLACE") && !l.trial && !l.Script && !l.AcceptReplaced {
+		err = l.storedAsWritten(ctx)
+	}
 	switch {
 	case err == nil:
 		return nil

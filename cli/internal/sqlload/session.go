@@ -20,6 +20,7 @@ const statementTimeout = 24 * time.Hour
 const (
 	unknownDatabase = 1049
 	rowTooLarge     = 1118
+	incorrectValue  = 1366
 	inTransaction   = 1568
 )
 
@@ -38,8 +39,8 @@ type session struct {
 }
 
 func (s *session) begin(ctx context.Context) error {
-	// The program at the other end of a pipe may pause for long.
-	err := s.exec(ctx, "SET autocommit = 1, sql_log_bin = 1, sql_mode = DEFAULT, wait_timeout = 86400 /*M! , max_statement_time = 0 */")
+	// The program at the other end of a pipe may pause for long. Harmless warnings about BLOBs must not crowd out those of storedAsWritten.
+	err := s.exec(ctx, "SET autocommit = 1, sql_log_bin = 1, sql_mode = DEFAULT, wait_timeout = 86400, max_error_count = 65535 /*M! , max_statement_time = 0 */")
 	if err == nil {
 		err = s.scan(ctx, "SELECT 1 /*M! - 1 */, @@max_allowed_packet", &s.mysql, &s.maxPacket)
 	}
@@ -85,6 +86,28 @@ func (s *session) write(ctx context.Context, statements ...string) error {
 		}
 	}
 	return nil
+}
+
+// storedAsWritten refuses the last statement if the server has replaced a value. A dump turns strict mode off, so that is only a warning.
+func (s *session) storedAsWritten(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	warnings, err := s.conn.QueryContext(ctx, "SHOW WARNINGS")
+	if err != nil {
+		return fmt.Errorf("read the warnings: %w", err)
+	}
+	defer warnings.Close()
+	for warnings.Next() {
+		var level, message string
+		var number int
+		if err := warnings.Scan(&level, &number, &message); err != nil {
+			return fmt.Errorf("read the warnings: %w", err)
+		}
+		if number == incorrectValue {
+			return fmt.Errorf("%w (%s): dump again in the character set that the file names, and load that with --replace, or add --accept-replaced", ErrReplaced, message)
+		}
+	}
+	return warnings.Err()
 }
 
 // committed refuses an open transaction, which the end of the session would roll back in silence.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
@@ -17,21 +18,29 @@ const maxStatement = 1 << 30
 
 var (
 	delimiterLine = regexp.MustCompile(`^(?i:delimiter)[ \t]+(\S+)[^\n]*`)
-	sandboxLine   = regexp.MustCompile(`^/\*M?!999999\\-[^\n*]*\*/`) // a command for MariaDB's client
+	sandboxLine   = regexp.MustCompile(`^/\*M?!999999\\-[^\n*]*\*/`)                            // a command for MariaDB's client
+	programLine   = regexp.MustCompile(`^(\S*/)?(mysqldump|mariadb-dump)(\.exe)?: |^Warning: `) // from the standard error
 )
 
 // unpack returns the text of a plain or gzip file.
 func unpack(in io.Reader) (io.Reader, error) {
 	buffered := bufio.NewReader(in)
-	magic, err := buffered.Peek(3)
+	magic, err := buffered.Peek(256)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	switch string(magic) {
-	case "\x1f\x8b\x08":
+	begins := func(marks ...string) bool {
+		return slices.ContainsFunc(marks, func(mark string) bool { return bytes.HasPrefix(magic, []byte(mark)) })
+	}
+	switch {
+	case begins("\x1f\x8b\x08"):
 		return gzip.NewReader(buffered)
-	case "BZh", "\xfd7z", "\x28\xb5\x2f", "PK\x03":
+	case begins("BZh", "\xfd7z", "\x28\xb5\x2f", "PK\x03"):
 		return nil, errors.New("the file is compressed, but not with gzip: unpack it into the standard input")
+	case begins("\xff\xfe", "\xfe\xff"):
+		return nil, errors.New("the file is UTF-16, as PowerShell's > writes it, which can damage its values: dump again with --result-file")
+	case programLine.Match(magic):
+		return nil, errors.New("the file begins with a message of the dump program, and may have others: dump again without 2>&1, or delete those lines")
 	}
 	return buffered, nil
 }

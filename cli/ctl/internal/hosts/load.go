@@ -50,6 +50,7 @@ The load of a file goes on if the terminal closes, and "zeroctl work" shows the 
 	}
 	cmd.Flags().StringVar(&o.Database, "database", "", "database for a dump without USE (default: the dumped one)")
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "also load into databases that have tables, which the dump may drop")
+	cmd.Flags().BoolVar(&o.AcceptReplaced, "accept-replaced", false, "go on when the server stores ? for bytes that the character set lacks")
 	cmd.Flags().StringVar(&c.options.Socket, "socket", "", "the server's unix socket, in an installation by hand")
 	c.loginFlags(cmd)
 	return hangup.Outlive(a, cmd)
