@@ -129,8 +129,11 @@ func (m *mapping) integer(name string) (o optional[int64]) {
 // duration is a key's duration, in the range of the schema.
 func (m *mapping) duration(name string) (o optional[time.Duration]) {
 	want := "an integer (seconds) or a duration such as 250ms or 1m30s"
-	if longTimes[name].months {
+	switch long, isLong := longTimes[name]; {
+	case long.months:
 		want = "a duration such as 12h, 30d or 52w; months and years have no unit"
+	case isLong:
+		want = "a duration such as 3h or 5h30m, not a time of day"
 	}
 	n, d, ok := scalar(m, name, want, literal.Seconds)
 	if !ok {

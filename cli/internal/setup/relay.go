@@ -18,7 +18,10 @@ import (
 // relayPort names the port of services and tunnels, and the step that opens it.
 const relayPort = "relay"
 
-var relaySetting = regexp.MustCompile(`(?m)^frame-listen *:`)
+var (
+	relaySetting    = regexp.MustCompile(`(?m)^frame-listen *:`)
+	sectionsSetting = regexp.MustCompile(`(?m)^frame-sections-from *:`)
+)
 
 // takeRelayPort lets a repeated command choose a port that is not open yet. It returns the ports that must equal the record's.
 func (r *record) takeRelayPort(given map[string]int) map[string]int {
@@ -99,7 +102,16 @@ func (r *record) writeRelay() error {
 	if err != nil || relaySetting.Match(settings) {
 		return err
 	}
-	return durable.Write(settingsFile(api.RoleProxy), fmt.Appendf(settings, "\nframe-listen: %q\nframe-advertise: %q\n", r.bind(relayPort), r.listen(relayPort)), 0o644)
+	return durable.Write(settingsFile(api.RoleProxy), r.withRelay(settings), 0o644)
+}
+
+// withRelay keeps the key-value entries from the host's users, who would need no certificate at this port.
+func (r *record) withRelay(settings []byte) []byte {
+	settings = fmt.Appendf(settings, "\nframe-listen: %q\nframe-advertise: %q\n", r.bind(relayPort), r.listen(relayPort))
+	if sectionsSetting.Match(settings) {
+		return settings
+	}
+	return append(settings, "frame-sections-from: none\n"...)
 }
 
 func (v view) node(name string) *api.Node {
