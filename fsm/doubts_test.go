@@ -18,7 +18,7 @@ func TestADoubtOutlastsTheDrift(t *testing.T) {
 	v.Full = VerifyRun{ID: "clean", Started: rebuilt + 1, Servers: []ServerStart{{Address: "v-b:1"}, {Address: "v-c:1"}}, Skipped: []Omission{{Name: "v-c:1"}}}
 	r.do(0, &RecordVerify{v})
 	v = comparisonsOf(r)
-	disputed := Difference{Sides: []Side{{[]string{"v-a:1"}}, {[]string{"v-b:1"}}}}
+	disputed := Difference{Sides: []Side{{Servers: []string{"v-a:1"}}, {Servers: []string{"v-b:1"}}}}
 	v.Differences, v.Doubts = append(slices.Clone(found), disputed), nil
 	r.do(0, &RecordVerify{v})
 	if got, want := comparisonsOf(r).Doubts, []Doubt{{"v-c:1", 0, rebuilt}, {"v-b:1", rebuilt + 1, 0}, {"v-c:1", rebuilt, 0}}; !slices.Equal(got, want) {

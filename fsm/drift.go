@@ -19,10 +19,16 @@ type Difference struct {
 	Odd     string   // the primary of that time, if a majority outvoted it
 	Run     string   // that last found the difference
 	Found   int64
+
+	Harmless bool   `level:"26"` // no table or row that clients rely on depends on it, as with an index
+	Crashed  string `level:"26"` // the primary after whose crash it was first found; the recovery may have caused it
 }
 
 // Side is a set of servers that agree with each other.
-type Side struct{ Servers []string }
+type Side struct {
+	Servers []string
+	Absent  bool `level:"26"` // they have none of what differs: not the object, or none of the rows
+}
 
 // SideOf returns the index of a server's side, or -1.
 func (d Difference) SideOf(address string) int {
@@ -34,7 +40,7 @@ func (d Difference) Without(gone func(address string) bool) Difference {
 	var sides []Side
 	for _, s := range d.Sides {
 		if rest := slices.DeleteFunc(slices.Clone(s.Servers), gone); len(rest) > 0 {
-			sides = append(sides, Side{rest})
+			sides = append(sides, Side{rest, s.Absent})
 		}
 	}
 	if d.Sides, d.Drifted = sides, slices.DeleteFunc(slices.Clone(d.Drifted), gone); len(d.Drifted) == 0 {

@@ -119,6 +119,7 @@ var chapters = []struct {
 	{"testdata/level23-restoration.golden", restorations},
 	{"testdata/level23-retention.golden", unconfirmedRetention},
 	{"testdata/level24-restarts.golden", rollingRestarts},
+	{"testdata/level26-differences.golden", weighedDifferences},
 }
 
 // story is a run through every command.

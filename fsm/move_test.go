@@ -21,7 +21,7 @@ func TestMovedServerKeepsItsPlaceAndMarks(t *testing.T) {
 	r.members("g9")
 	r.do(0, &RegisterAgent{Address: "old:1", ID: "db3", ServerID: "3"})
 	r.do(0, &BeginReign{Group: "g9", Received: []Received{{"old:1", "0-1-5"}}})
-	r.do(0, &RecordVerify{Verification{Group: "g9", Differences: []Difference{{Sides: []Side{{[]string{"a:1", "b:1"}}, {[]string{"old:1"}}}, Drifted: []string{"old:1"}}}}})
+	r.do(0, &RecordVerify{Verification{Group: "g9", Differences: []Difference{{Sides: []Side{{Servers: []string{"a:1", "b:1"}}, {Servers: []string{"old:1"}}}, Drifted: []string{"old:1"}}}}})
 	before := r.m.State()
 
 	r.moveServer(CodeConflict, "old:1", "b:1", "a:1", "b:1")

@@ -37,6 +37,18 @@ func recentTables(r *rig) {
 	r.do(0, &CancelVerify{Group: "compared", By: "me"})
 }
 
+// weighedDifferences is a chapter of level 26.
+func weighedDifferences(r *rig) {
+	for _, m := range r.m.State().Members() {
+		r.do(0, &RegisterMember{ID: m.ID, Name: m.Name, Address: m.Address, FeatureLevel: 26})
+	}
+	r.do(0, &RaiseFeatureLevel{Level: 26})
+	v := comparisonsOf(r)
+	sides := []Side{{Servers: []string{"v-a:1"}}, {Servers: []string{"v-b:1"}, Absent: true}}
+	v.Differences = []Difference{{Kind: "rows", Table: "app.t", Sides: sides, Crashed: "v-a:1"}, {Kind: "view", Table: "app.v", Sides: sides, Harmless: true}}
+	r.do(0, &RecordVerify{v})
+}
+
 func TestCopyOfTheSourceCountsAsARebuild(t *testing.T) {
 	r := newRig(t)
 	r.newStandby()

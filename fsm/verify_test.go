@@ -13,7 +13,7 @@ func drifted(r *rig) {
 	r.do(0, &PublishConfig{Cluster: "compared", ConfigID: "1.0.0", Content: []byte("1"), Groups: []GroupSpec{spec}})
 	r.do(0, &StartVerify{Group: "compared", Run: VerifyRun{By: "me"}})
 	v := comparisonsOf(r)
-	v.Differences = []Difference{{Kind: "rows", Table: "shop.orders", Sides: []Side{{[]string{"v-a:1", "v-b:1"}}, {[]string{"v-c:1"}}}, Drifted: []string{"v-c:1"}}}
+	v.Differences = []Difference{{Kind: "rows", Table: "shop.orders", Sides: []Side{{Servers: []string{"v-a:1", "v-b:1"}}, {Servers: []string{"v-c:1"}}}, Drifted: []string{"v-c:1"}}}
 	r.do(0, &RecordVerify{v})
 }
 

@@ -49,6 +49,22 @@ type CompareRequest struct {
 	Nontransactional bool `json:"nontransactional,omitempty"`
 	// Recent chooses only these tables, and those that some server lacks. It needs AgentTasks.CanCompareRecent.
 	Recent *RecentTables `json:"recent,omitempty"`
+	// Unlogged makes the order a look for writes that have bypassed the binary log. It may run beside another comparison.
+	Unlogged *UnloggedLook `json:"unlogged,omitempty"`
+}
+
+// UnloggedLook chooses the tables that some server lacks, those that the primary has changed later than a replica, and those of
+// Recent. It reads only the beginning of a large table, and then names it in CompareAnswer.Unfinished.
+type UnloggedLook struct {
+	CountOnly bool  `json:"countOnly,omitempty"` // compare nothing, and answer with CompareAnswer.Writes
+	WithinMS  int64 `json:"withinMs,omitempty"`  // older changes do not count
+	LagMS     int64 `json:"lagMs"`               // a replica that needs longer to reach the primary's position is an obstacle
+}
+
+// WriteCount is what a server's process has written, with or without the binary log.
+type WriteCount struct {
+	DDL  uint64 `json:"ddl"` // statements on tables, also failed ones
+	Rows uint64 `json:"rows"`
 }
 
 // CompareAnswer is the result of one slice.
@@ -71,11 +87,21 @@ type CompareAnswer struct {
 
 	// Nontransactional answers an empty cursor. It names up to MaxCompareResults chosen tables whose engine has no transactions.
 	Nontransactional []string `json:"nontransactional,omitempty"`
+
+	// These answer an UnloggedLook.
+	Writes     map[string]WriteCount `json:"writes,omitempty"` // by server
+	Unfinished []string              `json:"unfinished,omitempty"`
 }
 
 // DifferentRows is the Kind of a DataDifference in a table's rows. The other kinds name the type of the object whose definition
 // differs: database, table, view, trigger, routine or event.
 const DifferentRows = "rows"
+
+// DifferentTable is the Kind of a DataDifference in a table's definition.
+const DifferentTable = "table"
+
+// DifferentGTIDs is the Kind of a StandingDifference in the GTIDs that a MySQL dump has added to gtid_purged.
+const DifferentGTIDs = "gtids"
 
 // DataDifference is a confirmed difference between the servers of a group.
 type DataDifference struct {
@@ -89,6 +115,10 @@ type DataDifference struct {
 	// Sides divides all compared servers into those that agree with each other. The primary is Sides[0][0].
 	Sides  [][]string `json:"sides"`
 	Detail string     `json:"detail,omitempty"` // quotes no row
+	// Absent are the servers that have none of what differs: not the object, or none of the rows.
+	Absent []string `json:"absent,omitempty"`
+	// Harmless means that no table or row that clients rely on depends on the difference, as with an index.
+	Harmless bool `json:"harmless,omitempty"`
 }
 
 // Uncompared is an object that could not be compared, or only in part.

@@ -347,6 +347,9 @@ type AgentHeartbeatRequest struct {
 	// restarts of the server and the agent.
 	LastCrash int64 `json:"lastCrash,omitempty"`
 
+	// Written changes whenever the server writes, with or without the binary log. 0: unknown.
+	Written uint64 `json:"written,omitempty"`
+
 	// NoFollow are the group's other servers that this one could not replicate from, with the reason.
 	NoFollow map[string]string `json:"noFollow,omitempty"`
 	// Locks are the sessions of the server that others wait for; nil: none.

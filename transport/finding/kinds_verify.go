@@ -9,8 +9,9 @@ var (
 	PrimaryDrifted  = critical("primary-drifted", "The replicas may have rows that the primary lacks, so rebuild none of them yet. "+
 		"Correct the rows or switch over, and compare again.")
 	PrimaryOutvoted = warning("primary-outvoted", "Look at the rows on both sides. If the primary is right, rebuild the replicas from it. "+
-		"Otherwise switch over, and rebuild it.")
+		"Otherwise switch over with --accept-differences, and rebuild it.")
 	DataDisputed = warning("data-disputed", "Look at the rows on each side, and decide which is right. Rebuild the other servers from that side.")
+	NoFitReplica = critical("no-fit-replica", "Save the rows that only the replicas have, if you need any. Then rebuild the replicas from the primary, one at a time.")
 
 	VerifyFailed     = warning("verify-failed", "Fix the cause, and compare again. The schedule tries again within an hour.")
 	VerifyOverdue    = warning("verify-overdue", "Run a comparison, and fix what stops it or what it leaves out.")
