@@ -32,7 +32,13 @@ func (a *Agent) serveComparisons() {
 		}
 		return nil
 	}}
-	Answer(a, api.CompareDatasource, engine.Compare, "hostGroup", "primary", "replicas")
+	looks := &comparing.Engine{Logins: engine.Logins, Permit: engine.Permit} // a hand-over must not wait for a long comparison
+	Answer(a, api.CompareDatasource, func(ctx context.Context, r api.CompareRequest) (api.CompareAnswer, error) {
+		if r.Unlogged != nil {
+			return looks.Compare(ctx, r)
+		}
+		return engine.Compare(ctx, r)
+	}, "hostGroup", "primary", "replicas")
 	Answer(a, api.RecentTablesFetch, func(ctx context.Context, r api.RecentTablesRequest) (api.RecentTables, error) {
 		return recenttables.Tables(ctx, db, r)
 	})

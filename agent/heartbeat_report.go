@@ -34,7 +34,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		HighWater: now.HighWater.String(), Reign: m.Reign, Forgot: m.MayLackReceived(),
 		HostCrashed: m.Host.Crashed, BootedMS: a.memory.SinceBoot(m).Milliseconds(),
 		ServerID: cmp.Or(s.Identity, m.ServerID), ReadOnly: s.ReadOnly, Role: convert.Role(s), Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos,
-		UptimeS: int64(s.Uptime), Started: s.Started, Restart: start.Report(now), ServerCrashed: start.AfterCrash(s), LastCrash: start.LastCrash(),
+		UptimeS: int64(s.Uptime), Started: s.Started, Written: s.Written, Restart: start.Report(now), ServerCrashed: start.AfterCrash(s), LastCrash: start.LastCrash(),
 		Findings: now.Findings, Alarm: now.Alarm, Unfit: now.Unfit,
 		HungMS: now.Hung.Milliseconds(), StalledMS: now.Stalled.Milliseconds(), DiskHungMS: a.lease.DiskHung().Milliseconds(),
 		SemiSync: semiSync.Report(now), Acknowledgers: a.strangers.Report(),

@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // The kinds of objects.
 const (
 	kindDatabase = "database"
-	kindTable    = "table"
+	kindTable    = api.DifferentTable
 	kindView     = "view"
 	kindTrigger  = "trigger"
 	kindRoutine  = "routine"
@@ -61,6 +62,7 @@ const (
 	listTriggers
 	listRoutines
 	listEvents
+	listChanged // see changedTables
 )
 
 // entry is an object in a nameList.
@@ -68,27 +70,30 @@ type entry struct {
 	object
 	table   string // of a trigger, on some server when it was listed
 	partial bool   // some server did not list it
+	ahead   bool   // the primary has changed it later than a replica
+}
+
+// selectVia begins a query of information_schema. If one database has most objects, MySQL scans those of all databases for each of
+// the others. These hints make it begin at the database and follow the indexes. They use the aliases in information_schema's views,
+// and an unknown alias is only a warning.
+func (s *server) selectVia(aliases string) string {
+	return s.pick("SELECT ", "SELECT /*+ JOIN_PREFIX(cat,sch,"+aliases+") SET_VAR(max_seeks_for_key=1) */ ")
 }
 
 // listQuery selects names of one kind. A second column has the type of a table, which may be VIEW, or the table of a trigger.
 func (s *server) listQuery(l nameList, schema string) (query, kind string) {
-	// If one database has most objects, MySQL scans those of all databases for each of the others. These hints make it begin at the
-	// database and follow the indexes. They use the aliases in information_schema's views, and an unknown alias is only a warning.
-	selectVia := func(aliases string) string {
-		return s.pick("SELECT ", "SELECT /*+ JOIN_PREFIX(cat,sch,"+aliases+") SET_VAR(max_seeks_for_key=1) */ ")
-	}
 	in := quote(schema)
 	switch l {
 	case listTablesAndViews: // MariaDB's information_schema would parse each table's definition
-		return s.pick("SHOW FULL TABLES FROM "+sqlquote.Name(schema), selectVia("tbl")+"table_name, table_type FROM information_schema.tables WHERE table_schema="+in), kindTable
+		return s.pick("SHOW FULL TABLES FROM "+sqlquote.Name(schema), s.selectVia("tbl")+"table_name, table_type FROM information_schema.tables WHERE table_schema="+in), kindTable
 	case listNontransactional:
-		return selectVia("tbl") + "table_name, table_type" + nontransactionalTables + " AND table_schema=" + in, kindTable
+		return s.selectVia("tbl") + "table_name, table_type" + nontransactionalTables + " AND table_schema=" + in, kindTable
 	case listTriggers:
-		return selectVia("tbl,trg") + "trigger_name, event_object_table FROM information_schema.triggers WHERE event_object_schema=" + in, kindTrigger
+		return s.selectVia("tbl,trg") + "trigger_name, event_object_table FROM information_schema.triggers WHERE event_object_schema=" + in, kindTrigger
 	case listRoutines:
-		return selectVia("rtn") + s.pick("name FROM mysql.proc WHERE db=", "routine_name FROM information_schema.routines WHERE routine_schema=") + in, kindRoutine
+		return s.selectVia("rtn") + s.pick("name FROM mysql.proc WHERE db=", "routine_name FROM information_schema.routines WHERE routine_schema=") + in, kindRoutine
 	default:
-		return selectVia("evt") + s.pick("name FROM mysql.event WHERE db=", "event_name FROM information_schema.events WHERE event_schema=") + in, kindEvent
+		return s.selectVia("evt") + s.pick("name FROM mysql.event WHERE db=", "event_name FROM information_schema.events WHERE event_schema=") + in, kindEvent
 	}
 }
 

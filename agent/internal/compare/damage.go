@@ -38,16 +38,19 @@ func (c *slice) compareDamaged(ctx context.Context, o object) error {
 	}
 	all := c.servers
 	var sound []*server
+	var broken []string
 	for i, s := range all {
 		if faults[i] == nil {
 			sound = append(sound, s)
+		} else {
+			broken = append(broken, s.address)
 		}
 	}
 	if len(sound) == 0 {
 		return fault
 	}
 	// No two errors are equal, so damaged servers never form a majority.
-	c.differs(api.DataDifference{Kind: api.DifferentRows, Sides: sidesOf(all, faults), Detail: reason(fmt.Errorf("it cannot be read on %w", fault))})
+	c.differs(api.DataDifference{Kind: api.DifferentRows, Sides: sidesOf(all, faults), Absent: broken, Detail: reason(fmt.Errorf("it cannot be read on %w", fault))})
 	if faults[0] != nil { // only the primary's locks can confirm a difference between the replicas
 		return fault
 	}

@@ -19,6 +19,9 @@ type definition struct {
 	facts   []part // alike in all versions
 	printed []part // another version may spell or choose these differently
 	table   string // of a trigger
+
+	// stored names a table's columns. It is empty for other objects, and for a table on whose rows no client can rely.
+	stored []string
 }
 
 func (d definition) exists() bool { return len(d.facts) > 0 }
@@ -84,8 +87,27 @@ func (c *slice) compareDefinitions(ctx context.Context, seen []definition, read 
 			return nil
 		}
 	}
-	c.differs(api.DataDifference{Kind: c.at.Object.Kind, Sides: sidesOf(c.servers, digests(seen, parts)), Detail: c.contrast(seen, parts)})
+	d := api.DataDifference{Kind: c.at.Object.Kind, Sides: sidesOf(c.servers, digests(seen, parts)), Detail: c.contrast(seen, parts), Harmless: true}
+	if held := heldOfPrimary(seen); !allEqual(held) { // a server that only differs in an index must not share the side of a loss
+		d.Sides, d.Harmless = sidesOf(c.servers, held), false
+		for i, s := range c.servers {
+			if len(seen[i].stored) == 0 {
+				d.Absent = append(d.Absent, s.address)
+			}
+		}
+	}
+	c.differs(d)
 	return nil
+}
+
+// heldOfPrimary says for each server whether it has the table, and which of the primary's columns it lacks. Further columns, as
+// during a rolling schema change, take nothing from clients.
+func heldOfPrimary(seen []definition) (list []string) {
+	for _, d := range seen {
+		lacks := slices.DeleteFunc(slices.Clone(seen[0].stored), func(name string) bool { return slices.Contains(d.stored, name) })
+		list = append(list, digest(len(d.stored) > 0, lacks))
+	}
+	return list
 }
 
 // versionsExplain reports whether all servers with the same facts and the same version print the same.

@@ -53,8 +53,10 @@ func (e *Engine) Compare(ctx context.Context, r api.CompareRequest) (api.Compare
 	now, length := time.Now(), time.Duration(cmp.Or(r.SliceMS, defaultSliceMS))*time.Millisecond
 	c := &slice{logins: e.Logins, only: r.Only, nontransactional: r.Nontransactional, names: e.names, at: at, locker: &server{address: r.Primary},
 		pace: pace{cmp.Or(r.Percent, defaultPercent), now}, ends: now.Add(length)}
-	if r.Recent != nil {
+	if c.unlogged = r.Unlogged; r.Recent != nil || r.Unlogged != nil {
 		c.recent = map[string]bool{}
+	}
+	if r.Recent != nil {
 		for _, name := range r.Recent.Tables {
 			c.recent[name] = true
 		}
@@ -117,6 +119,8 @@ func validate(r api.CompareRequest) error {
 		return api.Errorf(api.BadRequest, "a slice of %d ms: want at most %d", r.SliceMS, api.MaxCompareSliceMS)
 	case r.Percent < 0 || r.Percent > 100:
 		return api.Errorf(api.BadRequest, "a comparison for %d percent of the time: want 1 to 100", r.Percent)
+	case r.Unlogged != nil && (r.Unlogged.LagMS < 1 || r.Unlogged.LagMS > lagLimit.Milliseconds()):
+		return api.Errorf(api.BadRequest, "a wait of %d ms for the replicas: want 1 to %d", r.Unlogged.LagMS, lagLimit.Milliseconds())
 	case len(r.Only) > maxOnly:
 		return api.Errorf(api.BadRequest, "a comparison of %d names: want at most %d", len(r.Only), maxOnly)
 	}

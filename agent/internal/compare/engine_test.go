@@ -41,7 +41,7 @@ func scenarios(t *testing.T, programs testkit.Programs) {
 	}{
 		{"drifts", false, drifts}, {"keys", false, keys}, {"drawn", false, drawn}, {"hot", false, hotRows}, {"ddl", false, ddlPeriods}, {"accounts", false, accounts},
 		{"growth", false, growth}, {"meanwhile", false, meanwhile}, {"details", false, details}, {"damage", false, damage}, {"unopenable", false, unopenable},
-		{"recent", false, recentOnly}, {"alike", false, alike},
+		{"recent", false, recentOnly}, {"alike", false, alike}, {"losses", false, losses}, {"unlogged", false, unlogged},
 		{"named", false, named}, {"refusals", false, refusals}, {"locked", true, lockedRows}, {"behind", true, behind}, {"crowded", true, crowded}, {"switch", false, resumes},
 	} {
 		if *long || !s.slow {

@@ -84,11 +84,18 @@ func (v *inventory) review(ctx context.Context, servers []*server) error {
 	return nil
 }
 
-// list returns in order what any of the servers has. The caller must not change it. listDatabases ignores schema.
-func (v *inventory) list(ctx context.Context, servers []*server, l nameList, schema string) ([]entry, error) {
-	if l != listDatabases && schema != v.schema {
+// enter forgets the lists of another database.
+func (v *inventory) enter(schema string) {
+	if schema != v.schema {
 		v.schema = schema
 		maps.DeleteFunc(v.lists, func(l nameList, _ []entry) bool { return l != listDatabases })
+	}
+}
+
+// list returns in order what any of the servers has. The caller must not change it. listDatabases ignores schema.
+func (v *inventory) list(ctx context.Context, servers []*server, l nameList, schema string) ([]entry, error) {
+	if l != listDatabases {
+		v.enter(schema)
 	}
 	entries, known := v.lists[l]
 	if known && !v.outdated[l] {

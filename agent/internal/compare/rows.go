@@ -33,7 +33,12 @@ func (w *walk) run(ctx context.Context) error {
 	if id := digest(t.key); at.Key != id || !t.key.fits(at.After) {
 		at.Key, at.After, at.Size = id, "", firstChunk
 	}
-	for w.guide = w.servers[0]; ; {
+	w.guide = w.servers[0]
+	for chunks := 0; ; chunks++ {
+		if w.unlogged != nil && chunks == lookChunks {
+			w.answer.Unfinished = append(w.answer.Unfinished, at.Object.String())
+			return nil
+		}
 		upTo, err := t.border(ctx, w.guide, at.After, at.Size)
 		if err == nil {
 			err = w.chunk(ctx, upTo)
@@ -57,6 +62,9 @@ func (w *walk) run(ctx context.Context) error {
 		at.After = upTo
 		if upTo == "" {
 			return nil
+		}
+		if w.unlogged != nil { // lookChunks counts within one slice
+			continue
 		}
 		if err := w.rest(ctx); err != nil {
 			return err
@@ -90,6 +98,7 @@ func (w *walk) chunk(ctx context.Context, upTo point) error {
 // suspects are points at which the servers disagree in the same way, in the order of the key.
 type suspects struct {
 	sides  [][]string
+	absent []string // the servers without these rows
 	detail string
 	points []point
 }
@@ -113,7 +122,8 @@ func (w *walk) unequal(lists []listing, among []point) (groups []suspects) {
 			if allEqual(sums) || among != nil && !wanted[p] || slices.IndexFunc(sums, func(s sum) bool { return s.Rows > 0 }) != n {
 				continue
 			}
-			found := suspects{sides: sidesOf(w.servers, sums), detail: w.detail(sums)}
+			found := suspects{sides: sidesOf(w.servers, sums)}
+			found.absent, found.detail = w.detail(sums)
 			i := slices.IndexFunc(groups, found.like)
 			if i < 0 {
 				i, groups = len(groups), append(groups, found)
@@ -124,8 +134,7 @@ func (w *walk) unequal(lists []listing, among []point) (groups []suspects) {
 	return groups
 }
 
-func (w *walk) detail(sums []sum) string {
-	var lacking []string
+func (w *walk) detail(sums []sum) (lacking []string, _ string) {
 	for i, s := range sums {
 		if s.Rows == 0 {
 			lacking = append(lacking, w.servers[i].address)
@@ -133,11 +142,11 @@ func (w *walk) detail(sums []sum) string {
 	}
 	switch {
 	case len(lacking) > 0:
-		return "rows are absent on " + strings.Join(lacking, ", ")
+		return lacking, "rows are absent on " + strings.Join(lacking, ", ")
 	case slices.ContainsFunc(sums, func(s sum) bool { return s.Rows != sums[0].Rows }):
-		return "the number of rows differs"
+		return nil, "the number of rows differs"
 	}
-	return "values differ"
+	return nil, "values differ"
 }
 
 // examine finds the rows that make a chunk unequal. Most are in transit, and are equal when they are read again.
@@ -211,7 +220,10 @@ func (w *walk) confirm(ctx context.Context, where string, points []point) ([]sus
 	}
 	for _, g := range found {
 		k := w.table.key
-		w.differs(api.DataDifference{Kind: api.DifferentRows, Key: k.names(), From: k.show(g.points[0]), To: k.show(g.points[len(g.points)-1]), Sides: g.sides, Detail: g.detail})
+		w.differs(api.DataDifference{
+			Kind: api.DifferentRows, Key: k.names(), From: k.show(g.points[0]), To: k.show(g.points[len(g.points)-1]),
+			Sides: g.sides, Detail: g.detail, Absent: g.absent, Harmless: w.table.holdsChecksums(),
+		})
 	}
 	return found, nil
 }

@@ -43,6 +43,7 @@ type slice struct {
 	only             []string
 	nontransactional bool            // only such tables are wanted
 	recent           map[string]bool // unless nil, only these tables are wanted, and those that some server lacks
+	unlogged         *api.UnloggedLook
 	names            *inventory
 	servers          []*server // the primary first
 	locker           *server   // a second session on the primary, opened on demand
@@ -58,6 +59,9 @@ func (c *slice) run(ctx context.Context) error {
 	defer c.close(ctx)
 	if err := c.connect(ctx); err != nil {
 		return err
+	}
+	if c.unlogged != nil && c.unlogged.CountOnly {
+		return c.countWrites(ctx)
 	}
 	first := c.at.Object == object{} && c.recent == nil // the lists and estimates of a first slice open every table
 	var picked map[object]bool
@@ -139,7 +143,7 @@ func (c *slice) connect(ctx context.Context) error {
 	if err := c.servers[0].stillPrimary(ctx); err != nil {
 		return err
 	}
-	err := catchUp(ctx, c.servers, lagLimit)
+	err := catchUp(ctx, c.servers, c.lag())
 	networkTime(c.servers) // the logins do not count
 	c.pace.since = time.Now()
 	return err
@@ -152,7 +156,7 @@ func (c *slice) wanted(o object) bool {
 // chosen is wanted for a listed object.
 func (c *slice) chosen(e entry) bool {
 	if c.recent != nil {
-		return e.partial || c.recent[e.String()]
+		return e.partial || e.ahead || c.recent[e.String()]
 	}
 	return c.wanted(e.object)
 }
@@ -201,6 +205,10 @@ func (c *slice) allObjects(ctx context.Context, database entry) ([][]entry, erro
 
 // objects lists a database's objects of the kinds that the order wants.
 func (c *slice) objects(ctx context.Context, database entry) ([][]entry, error) {
+	if c.unlogged != nil {
+		tables, err := c.changedTables(ctx, database.Schema)
+		return [][]entry{tables}, err
+	}
 	if c.recent != nil {
 		tables, err := c.names.list(ctx, c.servers, listTablesAndViews, database.Schema)
 		return [][]entry{tables}, err
@@ -315,7 +323,7 @@ func (c *slice) rest(ctx context.Context) error {
 	}
 	// Under constant DDL each slice lists names again. It then goes on for as long again, so that listing is at most half of the work.
 	ends := c.ends.Add(min(c.pace.span(2*c.names.relisting), overtime/4))
-	if time.Now().After(ends) || max(len(c.answer.Differences), len(c.answer.Uncompared)) >= api.MaxCompareResults/2 {
+	if time.Now().After(ends) || max(len(c.answer.Differences), len(c.answer.Uncompared), len(c.answer.Unfinished)) >= api.MaxCompareResults/2 {
 		return errSliceOver
 	}
 	return nil
@@ -329,7 +337,8 @@ func (c *slice) differs(d api.DataDifference) {
 	})
 	switch {
 	case i >= 0:
-		c.answer.Differences[i].To = d.To
+		known := &c.answer.Differences[i]
+		known.To, known.Harmless = d.To, known.Harmless && d.Harmless
 	case len(c.answer.Differences) < api.MaxCompareResults:
 		c.answer.Differences = append(c.answer.Differences, d)
 	default:

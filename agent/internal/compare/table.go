@@ -119,7 +119,18 @@ func (s *server) describe(ctx context.Context, o object) (*table, error) {
 	if err := t.readColumns(ctx, s, where); err != nil {
 		return nil, err
 	}
+	if t.engine == "memory" || t.rowless() || t.holdsChecksums() {
+		t.stored = nil
+	}
 	return t, t.readIndexes(ctx, s)
+}
+
+// holdsChecksums recognises the table of pt-table-checksum under any name. Each server is meant to have its own values there.
+func (t *table) holdsChecksums() bool {
+	has := func(name string) bool {
+		return slices.ContainsFunc(t.columns, func(c column) bool { return c.name == name })
+	}
+	return has("this_crc") && has("this_cnt") && (has("master_crc") || has("source_crc"))
 }
 
 func (t *table) readColumns(ctx context.Context, s *server, where string) error {
@@ -135,6 +146,7 @@ func (t *table) readColumns(ctx context.Context, s *server, where string) error 
 			c.members = strings.Count(r[2], "','") + 1
 		}
 		t.facts = append(t.facts, part{"column " + c.name, fmt.Sprintln(i, c.kind, c.charset, c.nullable)})
+		t.stored = append(t.stored, strings.ToLower(c.name))
 		t.printed = append(t.printed, part{"the collation of column " + c.name, c.collation})
 		if !s.mysql && strings.HasSuffix(r[1], "char") && lossyLiteral.MatchString(r[8]) {
 			// DEFAULT() needs a row, which COUNT(*) gives even an empty table.

@@ -69,6 +69,7 @@ type State struct {
 	RedoCurrent uint64 `json:"-"`
 	RedoFlushed uint64 `json:"-"`
 	RedoPolicy  string `json:"-"` // innodb_flush_log_at_trx_commit
+	Written     uint64 `json:"-"` // changes with each write, also outside the binary log
 	Kills       uint64 `json:"-"` // KILL statements since the start
 	// ReplicaLogins is MariaDB's Slave_connections.
 	ReplicaLogins uint64

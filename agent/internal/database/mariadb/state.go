@@ -17,7 +17,7 @@ const variablesQuery = `SHOW GLOBAL VARIABLES WHERE Variable_name IN (
 const statusQuery = `SELECT LOWER(VARIABLE_NAME) AS Variable_name, VARIABLE_VALUE AS Value FROM information_schema.GLOBAL_STATUS
 WHERE VARIABLE_NAME IN ('Threads_connected','Uptime','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients',
 'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx','Rpl_semi_sync_slave_status','Slave_connections',
-'Innodb_lsn_current','Innodb_lsn_flushed','Com_kill','Rpl_semi_sync_master_no_tx','Rpl_semi_sync_master_no_times')
+'Innodb_lsn_current','Innodb_lsn_flushed','Handler_write','Com_create_table','Com_kill','Rpl_semi_sync_master_no_tx','Rpl_semi_sync_master_no_times')
 UNION ALL SELECT 'now', UNIX_TIMESTAMP()`
 
 func (c *session) state(ctx context.Context) (core.State, error) {
@@ -43,6 +43,7 @@ func (c *session) state(ctx context.Context) (core.State, error) {
 	st.Connections, st.Uptime = status.Uint("threads_connected"), status.Uint("uptime")
 	st.Started = int64(status.Uint("now") - st.Uptime)
 	st.RedoCurrent, st.RedoFlushed = status.Uint("innodb_lsn_current"), status.Uint("innodb_lsn_flushed")
+	st.Written = st.RedoCurrent + status.Uint("handler_write") + status.Uint("com_create_table") // other engines leave the redo log alone
 	st.SemiSync.Unacknowledged = status.Uint("rpl_semi_sync_master_no_tx")
 	st.SemiSync.SwitchOffs = status.Uint("rpl_semi_sync_master_no_times")
 	st.Kills, st.ReplicaLogins = status.Uint("com_kill"), status.Uint("slave_connections")
