@@ -80,6 +80,7 @@ func newComponents(cfg Config, env *feature.Env, t *term) components {
 	r.rotation = keyrotation.New(env)
 	r.locks = locks.New(env, f.Connections)
 	r.verify = verify.New(env)
+	r.switches.LookForUnlogged = r.verify.LookForUnlogged
 	r.secrets = secrets.New(env, f.Connections)
 	r.roster.ReadSecret = r.secrets.Read
 	r.server.CheckKeyDue = r.secrets.CheckKeyDue

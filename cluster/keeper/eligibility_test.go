@@ -29,12 +29,20 @@ func differing(drifted ...string) *fsm.Verification {
 	return &fsm.Verification{Group: "orders", Differences: []fsm.Difference{{Table: "shop.items", Sides: sides, Drifted: drifted}}}
 }
 
+// lacking is a table that the primary has, and these replicas lack.
+func lacking(replicas ...string) *fsm.Verification {
+	having := slices.DeleteFunc([]string{db0, db1, db2}, func(address string) bool { return slices.Contains(replicas, address) })
+	sides := []fsm.Side{{Servers: having}, {Servers: replicas}}
+	return &fsm.Verification{Group: "orders", Differences: []fsm.Difference{{Kind: api.DifferentTable, Table: "shop.items", Sides: sides}}}
+}
+
 var troubles = map[string]trouble{
 	"none":              {keeps: "failover switchover reads ready"},
 	"never":             {settings: "  never: " + db1 + "\n", keeps: "reads ready"},
 	"another preferred": {settings: "  prefer: " + db2 + "\n", keeps: "reads ready"},
 	"another zone":      {says: func(b *heartbeat) { b.Zone = "far" }, keeps: "reads ready"},
 	"disputed rows":     {compared: differing(), keeps: "reads ready"},
+	"missing rows":      {compared: lacking(db1), settings: "  prefer: " + db1 + "\n"},
 	"drift":             {compared: differing(db1)},
 	"a crash":           {settings: "  verify_every: 24h\n", says: func(b *heartbeat) { b.LastCrash = 5 }, keeps: "reads ready"},
 	"errant":            {says: func(b *heartbeat) { b.Role, b.Position = "replica", "0-1-99,7-"+b.ServerID+"-1" }},
@@ -143,6 +151,35 @@ func TestCleanRestartOutwaitsADriftedReplica(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNoReplicaThatLacksRowsReplacesThePrimary(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := troubledWorld(t, trouble{compared: lacking(db1, db2)})
+		for _, to := range []int{api.AnyIndex, 2} {
+			if dry := f.dryRun(api.SwitchStartRequest{ToIndex: to}); dry.Would || !strings.Contains(dry.Error, "--accept-differences") {
+				t.Errorf("a switchover to %d: %+v", to, dry)
+			}
+			if dry := f.dryRun(api.SwitchStartRequest{ToIndex: to, AcceptDifferences: true}); !dry.Would {
+				t.Errorf("an accepted switchover to %d: %s", to, dry.Error)
+			}
+			if dry := f.dryRun(api.SwitchStartRequest{ToIndex: to, Kind: api.KindFailover}); dry.Code != api.MayLoseWrites {
+				t.Errorf("a failover to %d: %d %s", to, dry.Code, dry.Error)
+			}
+		}
+		f.agents[0].announcesStop("0")
+		f.hears(f.agents[0], true, "it stays the primary: "+db1+": it lacks rows")
+		f.agents[0].announcesStop("")
+		f.kill()
+		time.Sleep(10 * time.Minute)
+		if switches := f.state().Switches(); len(switches) > 0 || !f.agents[0].beat().NoFailover {
+			t.Fatalf("the primary's start waits for a failover; the switches are %+v", switches)
+		}
+		if s := f.ended(f.failOver(api.AnyIndex, fsm.PolicyAvailable)); s.State != fsm.StateDone || !strings.Contains(s.MayBeLost, "shop.items") {
+			t.Errorf("the accepted loss: %+v", s)
+		}
+	})
 }
 
 func TestABarHoldsForANamedCandidate(t *testing.T) {

@@ -28,7 +28,8 @@ func TestRecentTablesFirst(t *testing.T) {
 			succeeds(t, unloggedApplication(s, ctx))
 			succeeds(t, s.Servers[0].Exec(ctx, slices.Concat([]string{"USE zero_demo"}, numberedSQL("CREATE TABLE b%d (id INT PRIMARY KEY)", lockedTables),
 				[]string{"CREATE TABLE hot LIKE b0", "CREATE TABLE old LIKE b0", "CREATE TABLE truncated LIKE b0", "INSERT INTO truncated VALUES (1)"},
-				[]string{"SET sql_log_bin = 0", "INSERT INTO old VALUES (7)", "SET sql_log_bin = 1"})...))
+				// The logged row hides the other from the look for unlogged writes.
+				[]string{"INSERT INTO old VALUES (6)", "SET sql_log_bin = 0", "INSERT INTO old VALUES (7)", "SET sql_log_bin = 1"})...))
 			succeeds(t, s.CaughtUp(ctx, 0))
 			flush := "FLUSH LOCAL TABLES old, truncated, " + strings.Join(numberedSQL("b%d", lockedTables), ", ") + " FOR EXPORT"
 			for _, server := range s.Servers {

@@ -170,15 +170,17 @@ func (s driftScene) findAcrossASwitchover(db *sql.DB) {
 		result, err = s.Fleet.Zeroctl(ctx, "group", "verify", stage.Group, "--unthrottled", "-o", "json")
 		verified <- err
 	}()
-	s.until("the first slice", func(_ api.Group, v *api.Verification) bool { return len(v.Differences) == driftedTables })
+	s.until("the first slice", func(_ api.Group, v *api.Verification) bool {
+		return v.Summary.Running && v.Run.Tables >= driftedTables && len(v.Differences) == driftedTables
+	})
 	s.says(exitRefused, "--follow", "group", "verify", stage.Group)
-	// Only a run that began again would find this row.
-	succeeds(t, s.Servers[0].Exec(ctx, "SET sql_log_bin = 0", "INSERT INTO zero_demo.a VALUES (7)", "SET sql_log_bin = 1"))
 	go func() {
 		_, err := s.Fleet.Switch(ctx, stage.Group, 2, "test")
 		switched <- err
 	}()
 	s.until("a switch during the run", func(g api.Group, v *api.Verification) bool { return g.OpenSwitch != "" && v.Summary.Running })
+	// Only a run that began again would find this row. The look before the switchover is over.
+	succeeds(t, s.Servers[0].Force(ctx, "SET sql_log_bin = 0", "INSERT INTO zero_demo.a VALUES (7)", "SET sql_log_bin = 1"))
 	unlock()
 	succeeds(t, <-switched)
 	succeeds(t, <-verified)

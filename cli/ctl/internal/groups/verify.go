@@ -125,6 +125,8 @@ func verificationText(t *text.Writer, v api.Verification, whole bool) {
 		switch {
 		case d.Table == "":
 			what = "Further objects differ"
+		case d.Kind == api.DifferentGTIDs:
+			what = "Some servers lack " + d.Table
 		case d.Kind == api.DifferentRows && cmp.Or(d.From, d.To) != "":
 			what = fmt.Sprintf("The rows of %s differ, with %s from %s to %s", d.Table, d.Key, d.From, d.To)
 		case d.Kind == api.DifferentRows:

@@ -13,9 +13,14 @@ import (
 
 // The conditions under which a replica's rows may not be the primary's, although it has every GTID.
 //
-// Most only demote a candidate, because a few wrong rows usually cost less than an outage. Such a replica has received
-// every write, so it keeps acknowledging, and others may catch up from it.
+// Only a confirmed loss bars a candidate. The others demote it, because a doubt costs less than an outage. Such a replica has
+// received every write, so it keeps acknowledging, and others may catch up from it.
 var (
+	// LacksRows is waived by the policy available, and by a switchover that accepts differences.
+	LacksRows = &Condition{summary: "it lacks rows of the primary, or has other values", private: true, holds: func(s *Server) string {
+		table := LackedTable(s.Compared, s.primaryAddress(), s.Address)
+		return textIf(table != "", "it lacks rows of the primary, or has other values, in "+table)
+	}}
 	Drifted = &Condition{summary: "it has drifted", private: true, holds: func(s *Server) string {
 		return changed(fit.Verdict{Drift: s.Drift})
 	}}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -18,6 +19,37 @@ func DisputedTable(v fsm.Verification, primary, address string) string {
 		}
 	}
 	return ""
+}
+
+// LackedTable names a table of which a server is known to lack rows that the primary has, or returns "".
+func LackedTable(v fsm.Verification, primary, address string) string {
+	for _, d := range v.Differences {
+		if Lacks(d, primary, address) {
+			return cmp.Or(d.Table, "some tables")
+		}
+	}
+	return ""
+}
+
+// Lacks reports whether a difference means that clients would miss a table or a row, or get other values, if a server replaced the
+// primary. Votes do not count, because clients know the primary's rows. They may not know those that its crash recovery has left.
+func Lacks(d fsm.Difference, primary, address string) bool {
+	own, other := d.SideOf(address), d.SideOf(primary)
+	if min(own, other) < 0 || own == other || d.Sides[other].Absent || d.Harmless || d.Crashed == primary {
+		return false
+	}
+	switch d.Kind {
+	case api.DifferentTable:
+		return !phrase.IsAboutIndex(d.Detail)
+	case api.DifferentRows:
+		return d.Table != "percona.checksums" // as release 0.6 has stored it
+	}
+	return d.Kind == api.DifferentGTIDs || d.Table == ""
+}
+
+// AllLackRows reports whether there are such servers, and each is known to lack rows of the primary.
+func AllLackRows(v fsm.Verification, primary string, servers []string) bool {
+	return len(servers) > 0 && !slices.ContainsFunc(servers, func(address string) bool { return LackedTable(v, primary, address) == "" })
 }
 
 // Errant returns the last GTIDs that a replica has certainly made outside the group's history.

@@ -45,6 +45,7 @@ var table = []struct {
 
 	{Filtered, effects{ignored, checked, bars, bars, bars}},
 	{Drifted, effects{demotes, demotes, bars, bars, bars}},
+	{LacksRows, effects{bars, bars, bars, bars, bars}},
 	{errantWrites, effects{demotes, demotes, bars, bars, bars}},
 	{failedAsPrimary, effects{demotes, demotes, bars, bars, bars}},
 	{DisputedRows, effects{demotes, demotes, ignored, demotes, ignored}},

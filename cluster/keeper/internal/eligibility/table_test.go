@@ -36,15 +36,18 @@ func apart(why string) func(*Server) {
 
 // causes makes each condition hold.
 var causes = map[*Condition]func(*Server){
-	inMaintenance:   apart(fsm.ApartHandsOff),
-	abandoned:       apart(fsm.ApartAbandoned),
-	agentSilent:     func(s *Server) { s.Fresh = false },
-	oldAgent:        func(s *Server) { s.KnowsFlavor = false },
-	knowsNoSites:    func(s *Server) { s.Group.Site.Role = fsm.SiteStandby },
-	Stopping:        func(s *Server) { s.Stopping = "1" },
-	empty:           func(s *Server) { s.Empty = true },
-	Filtered:        func(s *Server) { s.Clients.Filters["binlog_ignore_db"] = "secret" },
-	Drifted:         func(s *Server) { s.Drift = "secret.t differs" },
+	inMaintenance: apart(fsm.ApartHandsOff),
+	abandoned:     apart(fsm.ApartAbandoned),
+	agentSilent:   func(s *Server) { s.Fresh = false },
+	oldAgent:      func(s *Server) { s.KnowsFlavor = false },
+	knowsNoSites:  func(s *Server) { s.Group.Site.Role = fsm.SiteStandby },
+	Stopping:      func(s *Server) { s.Stopping = "1" },
+	empty:         func(s *Server) { s.Empty = true },
+	Filtered:      func(s *Server) { s.Clients.Filters["binlog_ignore_db"] = "secret" },
+	Drifted:       func(s *Server) { s.Drift = "secret.t differs" },
+	LacksRows: func(s *Server) {
+		s.Compared.Differences = []fsm.Difference{{Kind: api.DifferentRows, Table: "secret.t", Sides: []fsm.Side{{Servers: []string{"a"}}, {Servers: []string{"b"}}}}}
+	},
 	errantWrites:    func(s *Server) { s.Position = "0-1-9,5-2-1" },
 	failedAsPrimary: func(s *Server) { s.Uncompared = true },
 	DisputedRows: func(s *Server) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -13,7 +14,7 @@ import (
 const readySoonAfterCrash, readySoonAfterStop = 5 * time.Second, 2 * time.Second
 
 // noFailoverSoon reports whether a dead primary should start without waiting for a failover: it has written alone (R44), the last
-// failover blocks the next, or no replica is ready soon (R52). That block does not apply to a clean stop.
+// failover blocks the next, every replica lacks its rows, or none is ready soon (R52). That block does not apply to a clean stop.
 func (s *Server) noFailoverSoon(state *fsm.State, primary api.AgentHeartbeatRequest) bool {
 	g, i := state.GroupOf(primary.Address)
 	if !primary.Dead || g == nil || i != g.Writable || g.Rewind.Holds() || g.IsFrozen() {
@@ -25,6 +26,13 @@ func (s *Server) noFailoverSoon(state *fsm.State, primary api.AgentHeartbeatRequ
 	}
 	if open := state.Switch(g.OpenSwitch); open != nil {
 		return !open.Committed() && s.leastLag(g)+catchingUpFor(open, s.env.Now()) >= soon
+	}
+	mayLose := g.Settings.Policy == fsm.PolicyAvailable && primary.Stopping == ""
+	members := slices.DeleteFunc(g.ReplicaSet(), func(address string) bool {
+		return address == g.Primary() || slices.Contains(g.Settings.Never, address)
+	})
+	if !mayLose && eligibility.AllLackRows(fsm.VerificationOf(state, g), g.Primary(), members) {
+		return true
 	}
 	blocking, _ := g.AckPending(s.env.Now().Add(s.times.Lease).UnixNano())
 	return g.Degraded.Alone || blocking != "" && primary.Stopping == "" || s.leastLag(g) >= soon

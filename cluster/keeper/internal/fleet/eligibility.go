@@ -75,6 +75,9 @@ func (s *Server) describe(state *fsm.State, g *fsm.HostGroup, address string) *e
 func tellVerdict(grant *api.Grant, replica *eligibility.Server) {
 	grant.Errant = eligibility.Errant(&replica.Primary.AgentHeartbeatRequest, &replica.AgentHeartbeatRequest)
 	grant.Drift, grant.Uncompared = replica.Drift, replica.Uncompared
+	if table := eligibility.LackedTable(replica.Compared, replica.Group.Primary(), replica.Address); table != "" {
+		grant.Drift = cmp.Or(grant.Drift, table+" differs from the primary")
+	}
 	lacks := eligibility.Judge(eligibility.Readiness, replica).Bar()
 	grant.Membership = &api.Membership{Started: replica.Started, Lacks: lacks.Public()} // /memberz needs no token
 }

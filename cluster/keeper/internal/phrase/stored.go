@@ -71,3 +71,7 @@ func IsConfigRefused(comment, id string) bool { return comment == ConfigRefused(
 func IsHostMove(comment string) bool {
 	return strings.HasPrefix(comment, "host ") && strings.HasSuffix(comment, " moves")
 }
+
+// IsAboutIndex reports whether the Detail of a difference in a table's definition names an index. Release 0.6 has stored no
+// field that says whether a difference is harmless.
+func IsAboutIndex(detail string) bool { return strings.HasPrefix(detail, "index ") }

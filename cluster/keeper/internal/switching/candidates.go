@@ -30,14 +30,14 @@ func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 			c.received = beat.Applied // Gtid_IO_Pos is empty after a restart; the failover reads the relay log before it chooses
 		}
 		c.judge(state, v.describe(state, g, address))
-		c.verdict = c.verdict.Without(eligibility.NotMember)         // a joining replica is here only if it may be promoted
-		c.verdict = c.verdict.Without(eligibility.LeftBehind)        // checkDegraded decides, because it knows the failover's policy
-		c.excluded = c.verdict.Without(eligibility.OwnFilters).Bar() // see screenFiltered
+		c.verdict = c.verdict.Without(eligibility.NotMember)  // a joining replica is here only if it may be promoted
+		c.verdict = c.verdict.Without(eligibility.LeftBehind) // checkDegraded decides, because it knows the failover's policy
+		c.excluded = c.verdict.Without(incomplete...).Bar()   // see screenIncomplete
 		c.noSource = cmp.Or(c.verdict.Broken().Text, c.noSource)
 		list = append(list, c)
 	}
 	v.screenErrants(g, list)
-	screenFiltered(list, g.Settings.Policy)
+	screenIncomplete(list, g.Settings.Policy)
 	return list
 }
 
@@ -102,7 +102,7 @@ func (d *driver) exclusion(s *fsm.Switch, c contender, incarnation string) eligi
 	case prepared != incarnation: // R13
 		return because("its agent was restarted since it was prepared")
 	}
-	return because(d.barredByFilters(s, c.address))
+	return because(d.barredForRows(s, c.address))
 }
 
 // checkNamed refuses a barred candidate that the keepers did not choose. It follows the checks that ask the servers, which
@@ -130,7 +130,7 @@ func waivedBy(s *fsm.Switch) []*eligibility.Condition {
 		waived = append(waived, eligibility.InNever, eligibility.Stalled)
 	}
 	if s.Policy == fsm.PolicyAvailable {
-		waived = append(waived, eligibility.LeftBehind)
+		waived = append(waived, eligibility.LeftBehind, eligibility.LacksRows)
 	}
 	if len(s.StandIns) > 0 {
 		waived = append(waived, eligibility.Observer)
@@ -138,8 +138,8 @@ func waivedBy(s *fsm.Switch) []*eligibility.Condition {
 	if !refusesFiltered(s) {
 		waived = append(waived, eligibility.OwnFilters)
 	}
-	if !failover(s) { // its preflight has asked the agent
-		waived = append(waived, eligibility.Stopping)
+	if !failover(s) { // its preflight has asked the agent, and knows whether differences are accepted
+		waived = append(waived, eligibility.Stopping, eligibility.LacksRows)
 	}
 	return waived
 }

@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/phrase"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
@@ -26,6 +28,8 @@ const (
 	stopReaders = 20 * time.Second
 	// stopPrimary is how long a replica's stop waits for that of the primary.
 	stopPrimary = 15 * time.Second
+	// stopLook is how long the primary's stop waits for the comparison of tables that may have unlogged writes.
+	stopLook = 15 * time.Second
 	// staleNames is how long DNS may give the old address of a keeper that has restarted.
 	staleNames = 30 * time.Second
 )
@@ -166,10 +170,17 @@ func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.Hos
 			return true, fmt.Sprintf("%sswitch %s was rolled back: %s", kept, last.ID, last.Error)
 		}
 	}
+	if !c.LookForUnlogged(ctx, g.Name) && time.Since(c.began) < stopLook {
+		return false, "the tables that may have been written with sql_log_bin=0 are being compared"
+	}
+	state = c.Env.Store.State()
 	var objections []string
-	hopeless := 0
+	hopeless, lacking := 0, ""
 	for _, next := range c.Survey.successors(state, g) {
 		if !next.eligible() {
+			if lacks := next.verdict.Reason(eligibility.LacksRows); lacks.Holds() {
+				lacking = sentences(lacking, next.address+": "+lacks.Text)
+			}
 			continue
 		}
 		request := c.request(state, g, next.address)
@@ -203,7 +214,7 @@ func (c *cleanStop) switchOver(ctx context.Context, state *fsm.State, g *fsm.Hos
 		return false, "switch " + id + " is running"
 	}
 	if len(objections) == 0 {
-		return len(g.Datasources) == 1 || c.heardAll(g), kept + "no replica that may be promoted keeps running"
+		return len(g.Datasources) == 1 || c.heardAll(g), kept + cmp.Or(lacking, "no replica that may be promoted keeps running")
 	}
 	return hopeless == len(objections), kept + strings.Join(objections, "; ")
 }

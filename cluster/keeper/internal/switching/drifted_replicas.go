@@ -10,21 +10,64 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// This file has what a switch tells its operator about a new primary whose rows are in doubt.
+// This file has what a switch does about a new primary whose rows differ, or are in doubt.
+
+const ruleRows = "the candidate has the primary's rows"
+
+func (v Survey) eligibleContenders(g *fsm.HostGroup) []contender {
+	return slices.DeleteFunc(v.contenders(g, false), func(c contender) bool { return !c.eligible() })
+}
+
+// everyCandidateLacks says what any failover would take from the clients now, or returns "".
+func (v Survey) everyCandidateLacks(g *fsm.HostGroup) (why string) {
+	if len(fsm.VerificationOf(v.Env.Store.State(), g).Differences) == 0 {
+		return ""
+	}
+	for _, c := range v.eligibleContenders(g) {
+		lacks := c.verdict.Reason(eligibility.LacksRows)
+		if !lacks.Holds() {
+			return ""
+		}
+		why = sentences(why, c.address+": "+lacks.Text)
+	}
+	return why
+}
+
+// checkRows refuses a lossless failover to a replica that lacks rows of the primary. A sound candidate adds no check.
+func checkRows(state *fsm.State, s *fsm.Switch) []fsm.Check {
+	table := lackedTable(state, s.FromAddress, s.ToAddress)
+	if table == "" {
+		return nil
+	}
+	return []fsm.Check{{
+		Rule: ruleRows, OK: s.Policy == fsm.PolicyAvailable, Input: s.ToAddress + " lacks rows of the primary, or has other values, in " + table,
+		Detail: "clients have seen those rows: " + strangerRemedy,
+	}}
+}
+
+func lackedTable(state *fsm.State, primary, address string) string {
+	return eligibility.LackedTable(comparisons(state, address), primary, address)
+}
 
 // lostByDrift describes what a new primary may lack although its GTIDs are complete, or returns "".
-func (v Survey) lostByDrift(address string) string {
+func (v Survey) lostByDrift(primary, address string) string {
 	if drift := fsm.Drift(v.Env.Store.State(), address); drift != "" {
 		return "the rows in which " + address + " had drifted (" + drift + ")"
+	}
+	if table := lackedTable(v.Env.Store.State(), primary, address); table != "" {
+		return "the rows that " + address + " lacked, as in " + table
 	}
 	return ""
 }
 
-// driftAsDifference makes a planned switch refuse a drifted or uncompared candidate, unless the operator accepts differences.
-// Any other known difference in the rows is only a remark.
+// driftAsDifference makes a planned switch refuse a candidate that has drifted, lacks rows or is uncompared, unless the operator
+// accepts differences. Any other known difference in the rows is only a remark.
 func (v Survey) driftAsDifference(primary, address string) []api.Difference {
 	if drift := fsm.Drift(v.Env.Store.State(), address); drift != "" {
 		return []api.Difference{{Name: rowsName, Primary: "the rows of the majority", Candidate: drift, Effect: "clients would get other rows", Refuses: true}}
+	}
+	if table := lackedTable(v.Env.Store.State(), primary, address); table != "" {
+		return []api.Difference{{Name: rowsName, Primary: "the rows that clients know", Candidate: "lacks rows of " + table, Effect: "clients would lose rows", Refuses: true}}
 	}
 	if fsm.Uncompared(v.Env.Store.State(), address) {
 		return []api.Difference{{

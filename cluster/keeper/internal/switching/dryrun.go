@@ -23,6 +23,7 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	if c.Body.Reason == "" {
 		return api.SwitchDryRunAnswer{}, api.Errorf(api.BadRequest, "a switch needs a reason: it is what the others will read")
 	}
+	looked := sw.lookBefore(ctx, operatorRequest(sw.Env.Store.State(), c.Caller.ID, c.Body))
 	state, err := sw.Env.Store.Linearizable(ctx)
 	if err != nil {
 		return api.SwitchDryRunAnswer{}, err
@@ -58,6 +59,9 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 		return refuse(&api.Error{Code: api.Code(refusal.Code), Msg: refusal.Msg})
 	}
 	answer.Policy, answer.Warnings = s.Policy, s.Warnings
+	if !looked {
+		answer.Warnings = append(answer.Warnings, "the tables that may have been written with sql_log_bin=0 are still being compared")
+	}
 	if names := sw.Hooks.Vetoes(); len(names) > 0 {
 		answer.Warnings = append(answer.Warnings, "not asked in a dry run: the hooks that may say no, "+strings.Join(names, ", "))
 	}

@@ -34,6 +34,10 @@ func (v Survey) Obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 	}
 	s.ToServer = fleet.Datasource(state, s.ToAddress).ServerID
 	checks := []fsm.Check{identityCheck("candidate identity", candidate(s), state), checkDistinct(state, s), checkDegraded(state, s)}
+	for _, c := range checkRows(state, s) {
+		c.Detail = c.Input // the finding no-fit-replica has the remedy
+		checks = append(checks, c)
+	}
 	if g.IsMySQL() {
 		checks = append(append(checks, v.checkLength(g)), v.foreseeShutdown(g, s.Policy)...)
 	}

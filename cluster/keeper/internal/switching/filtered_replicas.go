@@ -16,14 +16,19 @@ func (c contender) filtered() bool { return c.verdict.Has(eligibility.OwnFilters
 // refusesFiltered reports whether a switch must not promote a filtered replica.
 func refusesFiltered(s *fsm.Switch) bool { return s.Any && s.Policy != fsm.PolicyAvailable }
 
-// screenFiltered excludes the filtered replicas from a provisional choice, unless no other is eligible. An operator may
+// incomplete are the bars of replicas that have every GTID and lack rows. The policy available waives them.
+var incomplete = []*eligibility.Condition{eligibility.OwnFilters, eligibility.LacksRows}
+
+func (c contender) incomplete() bool { return slices.ContainsFunc(incomplete, c.verdict.Has) }
+
+// screenIncomplete excludes such replicas from a provisional choice, unless no other is eligible. An operator may
 // still override the policy for those.
-func screenFiltered(list []contender, policy string) {
-	if policy == fsm.PolicyAvailable || !slices.ContainsFunc(list, func(c contender) bool { return c.eligible() && !c.filtered() }) {
+func screenIncomplete(list []contender, policy string) {
+	if policy == fsm.PolicyAvailable || !slices.ContainsFunc(list, func(c contender) bool { return c.eligible() && !c.incomplete() }) {
 		return
 	}
 	for i, c := range list {
-		if c.eligible() && c.filtered() {
+		if c.eligible() && c.incomplete() {
 			list[i].excluded = c.verdict.Bar()
 		}
 	}

@@ -52,13 +52,17 @@ func (f *freshFilters) unread(address string) string {
 	return ""
 }
 
-// barredByFilters says why its filters keep a replica from becoming the primary in this switch, or returns "".
-func (d *driver) barredByFilters(s *fsm.Switch, address string) string {
+// barredForRows says why its filters, or rows that it lacks, keep a replica from becoming the primary in this switch, or returns "".
+func (d *driver) barredForRows(s *fsm.Switch, address string) string {
 	state := d.Env.Store.State()
 	g := state.Group(s.Group)
-	if g == nil || !refusesFiltered(s) {
+	if g == nil {
 		return ""
 	}
-	verdict := eligibility.Judge(eligibility.Failover, d.survey.describe(state, g, address))
-	return cmp.Or(verdict.Reason(eligibility.OwnFilters).Text, d.filters.unread(address)) // R38
+	verdict := eligibility.Judge(eligibility.Failover, d.survey.describe(state, g, address)).Without(waivedBy(s)...)
+	why := cmp.Or(verdict.Reason(eligibility.LacksRows), verdict.Reason(eligibility.OwnFilters)).Text
+	if refusesFiltered(s) {
+		return cmp.Or(why, d.filters.unread(address)) // R38
+	}
+	return why
 }

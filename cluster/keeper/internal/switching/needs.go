@@ -26,6 +26,9 @@ type Needs struct {
 	Replicas    Replicas
 	Hooks       Hooks
 	ReplayHolds ReplayHolds
+	// LookForUnlogged compares what a group's primary has lately changed outside its binary log, and reports whether that has
+	// ended within a few seconds. It must precede a hand-over's switch, because comparisons give way to an open one.
+	LookForUnlogged func(ctx context.Context, group string) (ended bool)
 	// OfferHolds fails if the other site's consent to a promotion is too old. The keeper sets it before the first term.
 	OfferHolds func(*fsm.HostGroup) error
 	// WithoutHousekeeping takes from some transactions of an outside source those of its provider. The keeper sets it likewise.

@@ -41,6 +41,7 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 		d.checkFitFailover(s),
 		{Rule: ruleBinlog, OK: true, Input: "skipped: in a failover everything that was received is applied before the commit"},
 	}
+	checks = append(checks, checkRows(state, s)...)
 	if g := state.Group(s.Group); s.Any && g != nil {
 		checks = append(checks, d.survey.choiceSoFar(g, d.survey.takesJoining(s)))
 	}

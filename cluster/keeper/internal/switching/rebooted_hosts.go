@@ -42,6 +42,9 @@ func (v Survey) AwaitsPrimary(g *fsm.HostGroup) error {
 		return api.Errorf(api.MayLoseWrites, "%s went down uncleanly without sync_relay_log=1, so the last acknowledged writes may be only on %s",
 			strings.Join(unsynced, " and "), primary)
 	}
+	if why := v.everyCandidateLacks(g); why != "" && g.Settings.Policy != fsm.PolicyAvailable {
+		return api.Errorf(api.MayLoseWrites, "%s", why)
+	}
 	if left := v.coldStartLeft(g); left > 0 {
 		return api.Errorf(api.PrimaryAlive, "the group's hosts have restarted, and %s has another %v to start before a failover", primary, left.Round(time.Second))
 	}
@@ -66,8 +69,10 @@ func (v Survey) cleanRestartLeft(address string) time.Duration {
 
 // onlyDriftedCandidates reports whether a failover would have to give the clients rows that are known to be wrong.
 func (v Survey) onlyDriftedCandidates(g *fsm.HostGroup) bool {
-	candidates := slices.DeleteFunc(v.contenders(g, false), func(c contender) bool { return !c.eligible() })
-	return len(candidates) > 0 && !slices.ContainsFunc(candidates, func(c contender) bool { return !c.verdict.Has(eligibility.Drifted) })
+	candidates := v.eligibleContenders(g)
+	return len(candidates) > 0 && !slices.ContainsFunc(candidates, func(c contender) bool {
+		return !c.verdict.Has(eligibility.Drifted) && !c.verdict.Has(eligibility.LacksRows)
+	})
 }
 
 // coldStartLeft is positive while every host that answers has restarted, and the primary still has time to start. One

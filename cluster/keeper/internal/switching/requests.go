@@ -103,6 +103,7 @@ func (sw *Switches) openSwitch(ctx context.Context, req *wire.Request, request *
 	if request.Reason == "" {
 		return "", api.Errorf(api.BadRequest, "a switch needs a reason: it is what the others will read")
 	}
+	sw.lookBefore(ctx, request)
 	if err := sw.Survey.fillCandidate(sw.Env.Store.State(), request); err != nil {
 		sw.memory.refusals.note(sw.Env.Store.State(), sw.Env.Now(), request, err)
 		return "", err
@@ -116,6 +117,11 @@ func (sw *Switches) openSwitch(ctx context.Context, req *wire.Request, request *
 	sw.Env.Log.Info("switch requested", "switch", id, "group", request.Group, "from", request.From, "to", request.To, "by", request.RequestedBy,
 		"reason", request.Reason)
 	return id, nil
+}
+
+// lookBefore gives a switch that a person or a proxy plans the newest knowledge of unlogged writes. A mere suspicion refuses nothing.
+func (sw *Switches) lookBefore(ctx context.Context, request *fsm.RequestSwitch) (ended bool) {
+	return request.Kind != fsm.KindPlanned || sw.LookForUnlogged(ctx, request.Group)
 }
 
 // awaitSwitch waits until a switch is over. When ctx ends first the outcome is

@@ -23,11 +23,11 @@ func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
 	if s.ChangesRole() {
 		return d.secureTurn(ctx, s)
 	}
-	if s.Position.GTIDPos == "" || !d.primaryHasAll(s) || d.barredByFilters(s, s.ToAddress) != "" {
+	if s.Position.GTIDPos == "" || !d.primaryHasAll(s) || d.barredForRows(s, s.ToAddress) != "" {
 		return d.gatherReceived(ctx, s, "")
 	}
 	out := d.reachPosition(ctx, s)
-	if out.to == fsm.StateRollingBack && failover(s) && ctx.Err() == nil && (d.anotherHas(s) || d.barredByFilters(s, s.ToAddress) != "") {
+	if out.to == fsm.StateRollingBack && failover(s) && ctx.Err() == nil && (d.anotherHas(s) || d.barredForRows(s, s.ToAddress) != "") {
 		return d.gatherReceived(ctx, s, out.Error)
 	}
 	return out
@@ -83,7 +83,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	case reached.Incarnation != incarnationOf(s, s.ToAddress): // R13
 		return undo(fsm.StateRollingBack, api.Errorf(api.NotPrepared, "the agent of %s was restarted since it was prepared", s.ToAddress))
 	}
-	if why := d.barredByFilters(s, s.ToAddress); why != "" { // R38
+	if why := d.barredForRows(s, s.ToAddress); why != "" { // R38
 		return undo(fsm.StateRollingBack, api.Errorf(api.MayLoseWrites, "%s cannot become the primary: %s", s.ToAddress, why))
 	}
 	loss := d.survey.confirmedLoss(s.Group, s.FromAddress, position.Read(s.Position.GTIDPos))
@@ -96,7 +96,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	}
 	out := next(fsm.StatePromoting, note)
 	if failover(s) {
-		out.MayBeLost = sentences(d.lostByFilters(s.ToAddress), d.survey.lostByDrift(s.ToAddress))
+		out.MayBeLost = sentences(d.lostByFilters(s.ToAddress), d.survey.lostByDrift(s.FromAddress, s.ToAddress))
 	}
 	out.MayBeLost = sentences(out.MayBeLost, loss)
 	out.Received = replicas.Storable(d.Env, fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
@@ -165,7 +165,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 	if text := replicas.Degradation(d.Env.Store.State().Group(s.Group)); text != "" { // the preflight checked that the policy allows this
 		found.lost = sentences(found.lost, "the group was "+text)
 	}
-	found.lost = sentences(found.lost, unsynced, d.lostByJoining(s, found.address), d.lostByFilters(found.address), d.survey.lostByDrift(found.address))
+	found.lost = sentences(found.lost, unsynced, d.lostByJoining(s, found.address), d.lostByFilters(found.address), d.survey.lostByDrift(s.FromAddress, found.address))
 	note := fmt.Sprintf("%s has applied all that it received, %s", found.address, position.Brief(chosen.received))
 	if found.lost == "" {
 		note += ", and no replica ever had more"

@@ -27,7 +27,7 @@ func (d *driver) applyRelayLog(ctx context.Context, s *fsm.Switch, chosen conten
 		return state, api.Errorf(api.NotDrained, "%s had received %s, and has only %q: its relay log was deleted, as a restart of replication does",
 			chosen.address, chosen.received, appliedOf(state))
 	}
-	if why := d.barredByFilters(s, chosen.address); why != "" { // R38: a filter may have been set while it applied
+	if why := d.barredForRows(s, chosen.address); why != "" { // R38: a filter may have been set while it applied
 		return state, api.Errorf(api.MayLoseWrites, "%s cannot become the primary: %s", chosen.address, why)
 	}
 	return state, nil

@@ -65,7 +65,7 @@ func (d *driver) settleOnPrimary(ctx context.Context, s *fsm.Switch, g *stoppedR
 		if failure == nil {
 			failure, least = err, chosen.received
 		}
-		why := cmp.Or(d.barredByFilters(s, chosen.address), notApplied)
+		why := cmp.Or(d.barredForRows(s, chosen.address), notApplied)
 		chosen.excluded, chosen.noSource = because(why), why
 		g.tell(fsm.Check{Rule: ruleApplied, Input: chosen.address + " has received " + position.Brief(chosen.received), Detail: display.Line(err)}, display.Line(err))
 	}

@@ -40,6 +40,7 @@ var refusalCodes = map[string]api.Code{
 	ruleConfirmed: api.MayLoseWrites,
 	ruleDegraded:  api.MayLoseWrites,
 	ruleStranger:  api.MayLoseWrites,
+	ruleRows:      api.MayLoseWrites,
 	ruleShutdown:  api.MayLoseWrites,
 	ruleCatchUp:   api.MayLoseWrites,
 	ruleSecond:    api.MayLoseWrites,

@@ -13,14 +13,14 @@ import (
 
 // successors ranks a group's replicas for a planned switch: the best first, and the barred ones last. Whoever wants such a
 // switch takes the first one whose preflight passes. A clean stop calls this itself, and zeroctl gets the list from a dry run.
-func (v Survey) successors(state *fsm.State, g *fsm.HostGroup) []contender {
+func (v Survey) successors(state *fsm.State, g *fsm.HostGroup, waived ...*eligibility.Condition) []contender {
 	var list []contender
 	for i, address := range g.Datasources {
 		if i == g.Writable {
 			continue
 		}
 		server := v.describe(state, g, address)
-		verdict := eligibility.Judge(eligibility.Switchover, server)
+		verdict := eligibility.Judge(eligibility.Switchover, server).Without(waived...)
 		list = append(list, contender{
 			address: address, received: server.Received, applied: server.Applied, zone: state.Zone(address), verdict: verdict, excluded: verdict.Bar(),
 		})
@@ -52,6 +52,9 @@ func (v Survey) screenOtherRows(list []contender) {
 func (v Survey) fillSuccessor(ctx context.Context, state *fsm.State, g *fsm.HostGroup, request *fsm.RequestSwitch) ([]api.SwitchCandidate, error) {
 	v.awaitFirstHeartbeats(ctx, g)
 	list := v.successors(state, g)
+	if len(list) > 0 && !list[0].eligible() { // the preflight refuses missing rows too, and names the flag that accepts them
+		list = v.successors(state, g, eligibility.LacksRows)
+	}
 	if len(list) > 0 && list[0].eligible() {
 		request.To = slices.Index(g.Datasources, list[0].address)
 		return viewOf(list, list[0].address), nil

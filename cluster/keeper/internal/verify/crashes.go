@@ -42,6 +42,15 @@ func (g group) primaryRestarted(v fsm.Verification) bool {
 	})
 }
 
+// crashedPrimary names the primary if the open run is the comparison after its crash, or returns "".
+func (g group) crashedPrimary(v fsm.Verification) string {
+	beat, _ := g.agents.Beat(g.Primary())
+	if eligibility.CrashNotFullyCompared(v, g.Primary(), &beat) || v.Run.Nontransactional && beat.ServerCrashed && g.primaryRestarted(v) {
+		return g.Primary()
+	}
+	return ""
+}
+
 // awaitingPass returns the servers whose recently written tables can be compared now, and have not been since their crash.
 func (g group) awaitingPass(v fsm.Verification) (list []fsm.ServerStart) {
 	if !g.comparesRecent(g.Primary()) || !slices.ContainsFunc(g.replicas(), g.present) {

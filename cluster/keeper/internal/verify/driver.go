@@ -1,7 +1,9 @@
 package verify
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +26,7 @@ type Driver struct {
 
 	mu      sync.Mutex          // a leaf
 	working map[string]progress // by host group, while it has a worker
+	watched map[string]*watcher // the same for its watcher
 }
 
 // progress is what a worker knows of an open run beyond the record.
@@ -34,9 +37,11 @@ type progress struct {
 }
 
 // New returns a Driver.
-func New(env *feature.Env) *Driver { return &Driver{env: env, working: map[string]progress{}} }
+func New(env *feature.Env) *Driver {
+	return &Driver{env: env, working: map[string]progress{}, watched: map[string]*watcher{}}
+}
 
-// Lead implements feature.Feature. Each host group with a run or a schedule has a worker.
+// Lead implements feature.Feature. Each host group with a run or a schedule has a worker, and each with a replica a watcher.
 func (d *Driver) Lead(ctx context.Context, term uint64) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
@@ -47,6 +52,11 @@ func (d *Driver) Lead(ctx context.Context, term uint64) {
 			if _, taken := d.working[g.Name]; !taken && hasWork(state, g) {
 				d.working[g.Name] = progress{}
 				workers.Go(func() { d.newWorker(term).work(ctx, g.Name) })
+			}
+			if d.watched[g.Name] == nil && hasReplicas(g) {
+				w := d.newWatcher(term, g.Name)
+				d.watched[g.Name] = w
+				workers.Go(func() { w.watch(ctx) })
 			}
 		}
 		d.mu.Unlock()
@@ -121,16 +131,32 @@ func (w *worker) propose(ctx context.Context, c fsm.Command) error {
 }
 
 func (w *worker) save(ctx context.Context) error {
-	if err := w.propose(ctx, &fsm.RecordVerify{Record: w.record}); err != nil {
+	command := &fsm.RecordVerify{Record: w.record}
+	if !propose.Supported(w.env, command) { // until NEXT
+		command.Record.Differences = asOfRelease(w.record.Differences)
+	}
+	if err := w.propose(ctx, command); err != nil {
 		return err
 	}
 	w.record.Version, w.saved = w.record.Version+1, time.Now()
 	return nil
 }
 
+// asOfRelease leaves out the fields that a keeper of the last release cannot store.
+func asOfRelease(differences []fsm.Difference) (list []fsm.Difference) { // until NEXT
+	for _, d := range differences {
+		d.Harmless, d.Crashed, d.Sides = false, "", slices.Clone(d.Sides)
+		for i := range d.Sides {
+			d.Sides[i].Absent = false
+		}
+		list = append(list, d)
+	}
+	return list
+}
+
 // order has the primary's agent compare one slice. It stops waiting when a switch or another change outdates the order.
 func (w *worker) order(ctx context.Context, g group, request api.CompareRequest) (answer api.CompareAnswer, err error) {
-	request.HostGroup, request.Primary, request.SliceMS = g.Name, g.Primary(), slice.Milliseconds()
+	request.HostGroup, request.Primary, request.SliceMS = g.Name, g.Primary(), cmp.Or(request.SliceMS, slice.Milliseconds())
 	outdated := func() bool {
 		state := w.env.Store.State()
 		now := state.Group(g.Name)

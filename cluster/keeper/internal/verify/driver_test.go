@@ -34,6 +34,8 @@ type site struct {
 	boots  int64                                        // of all servers
 	third  func(*api.AgentHeartbeatRequest)             // changes the heartbeat of db3; without an address it is silent
 	result func(api.CompareRequest, *api.CompareAnswer) // changes a slice's answer
+	every  func(*api.AgentHeartbeatRequest)             // changes each heartbeat
+	look   func(api.CompareRequest, *api.CompareAnswer) // answers a look for unlogged writes
 	recent func() ([]string, error)                     // answers RecentTablesFetch; nil: the agents are too old
 }
 
@@ -41,7 +43,7 @@ func newSite(t *testing.T, every time.Duration) *site {
 	s := &site{t: t, tables: 2, resign: func() {}}
 	s.env, s.store = envtest.New(t)
 	s.env.Agents = s
-	s.store.Must(&fsm.RaiseFeatureLevel{Level: fsm.ChecksLevel})
+	s.store.Must(&fsm.RaiseFeatureLevel{Level: fsm.FeatureLevel()})
 	s.store.Must(&fsm.PublishConfig{Cluster: "shop", ConfigID: "1.0.1", Previous: "1.0.0", Content: []byte("new"), Groups: []fsm.GroupSpec{
 		{Name: "orders", Datasources: envtest.Servers, Settings: fsm.Settings{VerifyEvery: int64(every)}},
 	}})
@@ -70,6 +72,9 @@ func (s *site) Beat(address string) (api.AgentHeartbeatRequest, bool) {
 	s.locked(func() {
 		beat.Started += s.boots
 		beat.Tasks.CanCompareRecent = s.recent != nil
+		if s.every != nil {
+			s.every(&beat)
+		}
 		if address == db3 && s.third != nil {
 			s.third(&beat)
 		}
@@ -82,10 +87,14 @@ func (s *site) Order(ctx context.Context, _, _ string, body, answer any) (err er
 		s.locked(func() { a.Tables, err = s.recent() })
 		return err
 	}
+	r, a := body.(api.CompareRequest), answer.(*api.CompareAnswer)
+	if r.Unlogged != nil {
+		s.locked(func() { s.look(r, a) })
+		return nil
+	}
 	if !wait.Sleep(ctx, slice) {
 		return ctx.Err()
 	}
-	r, a := body.(api.CompareRequest), answer.(*api.CompareAnswer)
 	s.locked(func() {
 		s.orders++
 		*a = api.CompareAnswer{Cursor: r.Cursor + "x", Tables: len(r.Cursor) + 1, Done: len(r.Cursor)+1 == s.tables || r.Nontransactional}
@@ -155,13 +164,13 @@ func TestANewLeaderResumes(t *testing.T) {
 	})
 }
 
-func TestOnlyAMajorityWithThePrimaryBars(t *testing.T) {
+func TestOnlyAMajorityWithThePrimaryDrifts(t *testing.T) {
 	for kind, sides := range map[string][][]string{"primary-outvoted": {{db1}, {db2, db3}}, "data-disputed": {{db1}, {db2}, {db3}}} {
 		simnet.Bubble(t, func(t *testing.T) {
 			s := newSite(t, 0)
 			s.differ(sides...)
 			s.start()
-			if v := s.after(time.Minute, kind); v.Summary.Result != api.VerifyDiffers || len(v.Differences[0].Drifted) > 0 {
+			if v := s.after(time.Minute, "no-fit-replica", kind); v.Summary.Result != api.VerifyDiffers || len(v.Differences[0].Drifted) > 0 {
 				t.Errorf("got %+v", v)
 			}
 		})
@@ -409,8 +418,8 @@ func TestEveryServerThatDiffersIsNamed(t *testing.T) {
 		s := driftedSite(t)
 		s.differ([]string{db1}, []string{db2}, []string{db3})
 		s.start("shop.orders")
-		d, g := s.after(time.Minute, "replica-drifted", "data-disputed").Differences, s.group()
-		if f := Findings(s, g.state, g.HostGroup, time.Now())[1]; len(d) != 1 || !strings.Contains(d[0].Verdict, db2) || !strings.Contains(f.Text, db2) {
+		d, g := s.after(time.Minute, "no-fit-replica", "replica-drifted", "data-disputed").Differences, s.group()
+		if f := Findings(s, g.state, g.HostGroup, time.Now())[2]; len(d) != 1 || !strings.Contains(d[0].Verdict, db2) || !strings.Contains(f.Text, db2) {
 			t.Errorf("got %+v and %+v", d, f)
 		}
 		s.store.Must(&fsm.SetHandsOff{Group: "orders", Address: db2, On: true, By: "me", Reason: "disks"})
@@ -420,7 +429,7 @@ func TestEveryServerThatDiffersIsNamed(t *testing.T) {
 			}
 		})
 		s.start("shop.orders")
-		if again := s.after(time.Minute, "replica-drifted", "data-disputed").Differences; len(again) != 1 {
+		if again := s.after(time.Minute, "no-fit-replica", "replica-drifted", "data-disputed").Differences; len(again) != 1 {
 			t.Errorf("shown twice: %+v", again)
 		}
 	})

@@ -16,7 +16,7 @@ import (
 // send findings elsewhere. No finding offers a clone as a command, because only an operator can decide to give rows up.
 func Findings(agents feature.Agents, state *fsm.State, hostGroup *fsm.HostGroup, now time.Time) []api.Finding {
 	g, v := group{hostGroup, state, agents}, recordOf(state, hostGroup)
-	list := differenceFindings(g, v)
+	list := append(noFitReplica(g, v), differenceFindings(g, v)...)
 	again := finding.Zeroctl("group", "verify", g.Name)
 	for _, address := range g.Datasources {
 		switch beat, _ := agents.Beat(address); {
@@ -65,6 +65,36 @@ func overdue(g *fsm.HostGroup, r fsm.VerifyRun, since, now int64) bool {
 	return now-since > 2*g.Settings.VerifyEvery+int64(longestDelay)
 }
 
+// noFitReplica reports that every replica which may be promoted lacks rows of the primary.
+func noFitReplica(g group, v fsm.Verification) []api.Finding {
+	replicas := slices.DeleteFunc(g.replicas(), func(address string) bool {
+		return g.state.Apart(g.HostGroup, address) == fsm.ApartObserver || slices.Contains(g.Settings.Never, address)
+	})
+	drifted := fsm.Drift(g.state, g.Primary()) != "" // primary-drifted is as urgent, and advises against a rebuild
+	if drifted || !eligibility.AllLackRows(v, g.Primary(), replicas) {
+		return nil
+	}
+	var tables []string
+	for _, d := range v.Differences {
+		if slices.ContainsFunc(replicas, func(address string) bool { return eligibility.Lacks(d, g.Primary(), address) }) {
+			tables = union(tables, []string{cmp.Or(d.Table, "further tables")})
+		}
+	}
+	f := finding.NoFitReplica.About(g.Name, "every replica of host group %s lacks rows of its primary %s, or has other values, in %s: "+
+		"only the primary has what clients have seen, and no lossless failover or hand-over can replace it", g.Name, g.Primary(), some(tables))
+	return []api.Finding{f.Advise("`%s` shows where they differ. %s Begin with `%s`.", finding.Zeroctl("group", "verify", g.Name, "--last").Shell, f.Remedy,
+		finding.Zeroctl("clone", "start", replicas[0], "--from", g.Primary(), "--force").Shell)}
+}
+
+const unbarred = "no server is rebuilt for that, and only one that lacks rows of the primary is barred"
+
+func promotion(v fsm.Verification, g group, address string) string {
+	if eligibility.LackedTable(v, g.Primary(), address) != "" {
+		return "does not replace the primary"
+	}
+	return "is promoted last"
+}
+
 func differenceFindings(g group, v fsm.Verification) (list []api.Finding) {
 	// add reports the differences that match, in one finding. format takes the subject, the group and the objects.
 	add := func(kind finding.Kind, subject, format string, match func(fsm.Difference) bool) {
@@ -89,12 +119,12 @@ func differenceFindings(g group, v fsm.Verification) (list []api.Finding) {
 			add(finding.PrimaryDrifted, address, "server %s became the primary of host group %s after it had drifted, so clients may miss rows of %s", drifted)
 		} else {
 			add(finding.ReplicaDrifted, address, "server %s of host group %s differs from the majority in %s: it still acknowledges, "+
-				"but gives no reads, clones or backups, and is promoted last", drifted)
+				"but gives no reads, clones or backups, and "+promotion(v, g, address), drifted)
 		}
-		add(finding.PrimaryOutvoted, address, "server %s, as the primary of host group %s, differed from a majority of replicas in %s: no server is barred or rebuilt for that",
+		add(finding.PrimaryOutvoted, address, "server %s, as the primary of host group %s, differed from a majority of replicas in %s: "+unbarred,
 			func(d fsm.Difference) bool { return d.Odd == address && !drifted(d) })
 	}
-	add(finding.DataDisputed, g.Name, "the servers of host group %[2]s differ in %[3]s, and no majority agrees: no server is barred or rebuilt for that",
+	add(finding.DataDisputed, g.Name, "the servers of host group %[2]s differ in %[3]s, and no majority agrees: "+unbarred,
 		func(d fsm.Difference) bool { return undecided(d) && (d.Odd == "" || slices.Contains(d.Drifted, d.Odd)) })
 	return list
 }

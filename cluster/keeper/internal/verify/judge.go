@@ -24,10 +24,10 @@ func short(text string) string { return clip.Marked(text, maxText) }
 func judge(reported api.DataDifference, primary string, copies []fsm.Copy) fsm.Difference {
 	d := fsm.Difference{
 		Kind: short(reported.Kind), Table: short(reported.Table), Key: short(reported.Key), Detail: short(reported.Detail),
-		From: short(reported.From), To: short(reported.To),
+		From: short(reported.From), To: short(reported.To), Harmless: reported.Harmless,
 	}
 	for _, servers := range reported.Sides {
-		d.Sides = append(d.Sides, fsm.Side{Servers: slices.Sorted(slices.Values(servers))})
+		d.Sides = append(d.Sides, fsm.Side{Servers: slices.Sorted(slices.Values(servers)), Absent: slices.Contains(reported.Absent, servers[0])})
 	}
 	slices.SortFunc(d.Sides, func(a, b fsm.Side) int { return slices.Compare(a.Servers, b.Servers) })
 	switch winner := majority(d, copies); {
@@ -120,6 +120,7 @@ func addDifference(v *fsm.Verification, d fsm.Difference) (news bool) {
 	for _, earlier := range v.Differences {
 		if sameObject(earlier, d) {
 			d.Drifted = union(d.Drifted, stillDrifted(earlier, d))
+			d.Crashed = earlier.Crashed // what was known before a crash is not its effect, and its effect stays one
 		}
 	}
 	alike := func(o fsm.Difference) bool {
@@ -127,6 +128,7 @@ func addDifference(v *fsm.Verification, d fsm.Difference) (news bool) {
 	}
 	list := slices.Clone(v.Differences)
 	if len(list) >= namedDifferences && !slices.ContainsFunc(list, alike) {
+		d.Harmless = d.Harmless || d.Kind != api.DifferentRows && d.Kind != api.DifferentTable
 		d.Kind, d.Table, d.Key, d.From, d.To, d.Detail = "", "", "", "", "", ""
 	}
 	switch i := slices.IndexFunc(list, alike); {
@@ -134,9 +136,13 @@ func addDifference(v *fsm.Verification, d fsm.Difference) (news bool) {
 		known := list[i]
 		d.Drifted = union(d.Drifted, known.Drifted)
 		if known.Run == d.Run {
-			d.From = cmp.Or(known.From, d.From)
+			d.From, d.Harmless = cmp.Or(known.From, d.From), d.Harmless && known.Harmless
+			for i, side := range known.Sides {
+				d.Sides[i].Absent = d.Sides[i].Absent && side.Absent
+			}
 		}
-		d.Found, news = known.Found, len(d.Drifted) > len(known.Drifted)
+		sameLoss := d.Harmless == known.Harmless && slices.EqualFunc(d.Sides, known.Sides, func(a, b fsm.Side) bool { return a.Absent == b.Absent })
+		d.Found, news = known.Found, len(d.Drifted) > len(known.Drifted) || !sameLoss
 		list[i] = d
 	case len(list) < fsm.MaxVerifyItems:
 		list, news = append(list, d), true
@@ -144,7 +150,8 @@ func addDifference(v *fsm.Verification, d fsm.Difference) (news bool) {
 		last := &list[len(list)-1]
 		drifted := union(last.Drifted, d.Drifted)
 		news = len(drifted) > len(last.Drifted)
-		*last = fsm.Difference{Sides: eachAlone(union(servers(*last), servers(d))), Drifted: drifted, Run: d.Run, Found: last.Found}
+		*last = fsm.Difference{Sides: eachAlone(union(servers(*last), servers(d))), Drifted: drifted, Run: d.Run, Found: last.Found,
+			Harmless: last.Harmless && d.Harmless}
 	}
 	v.Differences = list
 	return news

@@ -151,7 +151,7 @@ func (w *worker) advancePass(ctx context.Context, g group) (time.Duration, error
 	if err != nil {
 		return w.awaitInPass(ctx, g.Primary(), err.Error(), behindPatience)
 	}
-	moved, news := answer.Cursor != pass.Cursor, w.takeDifferences(g, answer)
+	moved, news := answer.Cursor != pass.Cursor, w.takeDifferences(g, answer, g.crashedPrimary(w.record))
 	if moved || answer.Done {
 		pass.Cursor, w.advanced = answer.Cursor, time.Now()
 		w.waits = fmt.Sprintf("the tables written before a crash go first, and %d of them are compared", answer.Tables)

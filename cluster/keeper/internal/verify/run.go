@@ -175,14 +175,15 @@ func (w *worker) take(g group, a api.CompareAnswer) (news bool) {
 			r.Uncompared = append(slices.Clip(r.Uncompared), fsm.Omission{Name: name, Reason: short(u.Reason)})
 		}
 	}
-	return w.takeDifferences(g, a)
+	return w.takeDifferences(g, a, g.crashedPrimary(*v))
 }
 
-func (w *worker) takeDifferences(g group, a api.CompareAnswer) (news bool) {
+// takeDifferences enters what a slice has found. crashed names the primary if its crash recovery may be the cause.
+func (w *worker) takeDifferences(g group, a api.CompareAnswer, crashed string) (news bool) {
 	v := &w.record
 	for _, reported := range a.Differences {
 		d := withClones(judge(reported, g.Primary(), v.Copies), v.Copies, v.Run)
-		d.Found = w.env.Now().UnixNano()
+		d.Found, d.Crashed = w.env.Now().UnixNano(), crashed
 		if addDifference(v, d) {
 			w.env.Log.Warn("the servers' data differs", "group", g.Name, "kind", d.Kind, "object", d.Table, "drifted", d.Drifted)
 			news = true

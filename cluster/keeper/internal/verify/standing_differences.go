@@ -48,7 +48,7 @@ const (
 
 // evidenceOn weighs the finished run against d. A run proves nothing about a server that it has skipped.
 func evidenceOn(v *fsm.Verification, d fsm.Difference) evidence {
-	if d.Run == v.Run.ID || !comparedObject(v, d) {
+	if d.Run == v.Run.ID || d.Kind == api.DifferentGTIDs || !comparedObject(v, d) {
 		return notDisproved
 	}
 	if comparedAll(v.Run, servers(d)) {
@@ -85,8 +85,7 @@ func comparedObject(v *fsm.Verification, d fsm.Difference) bool {
 	if unnamed(d) {
 		return r.Whole() && len(r.Uncompared) == 0
 	}
-	// A name in the run's lists is that of an object, or of a whole database.
-	includesObject := func(name string) bool { return d.Table == name || strings.HasPrefix(d.Table, name+".") }
+	includesObject := func(name string) bool { return includes(name, d) }
 	omitted := slices.ContainsFunc(r.Uncompared, func(o fsm.Omission) bool { return includesObject(o.Name) })
 	switch {
 	case omitted, r.Truncated: // a truncated list of omissions may lack the object
@@ -96,6 +95,11 @@ func comparedObject(v *fsm.Verification, d fsm.Difference) bool {
 	default:
 		return r.Whole() || slices.ContainsFunc(r.Only, includesObject)
 	}
+}
+
+// includes reports whether a name is that of d's object, or of its database.
+func includes(name string, d fsm.Difference) bool {
+	return d.Table == name || strings.HasPrefix(d.Table, name+".")
 }
 
 // foundInObject reports whether the finished run has found a difference that is, or may be, in d's object.

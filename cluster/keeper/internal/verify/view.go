@@ -30,10 +30,10 @@ func timeOf(nanos int64) time.Time {
 	return display.Time(nanos)
 }
 
-// Summary says whether and when a group's data was compared. It is nil for a group without a schedule and without a run.
+// Summary says whether and when a group's data was compared. It is nil for a group without a schedule, a run and a difference.
 func Summary(state *fsm.State, g *fsm.HostGroup) *api.VerifySummary {
 	v := recordOf(state, g)
-	if g.Settings.VerifyEvery == 0 && v.Run.ID == "" {
+	if g.Settings.VerifyEvery == 0 && v.Run.ID == "" && len(v.Differences) == 0 {
 		return nil
 	}
 	s := &api.VerifySummary{EveryMS: time.Duration(g.Settings.VerifyEvery).Milliseconds(), Compared: timeOf(v.Full.Ended), Running: v.Run.Running()}
