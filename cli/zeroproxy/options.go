@@ -62,7 +62,7 @@ func (o *options) app() daemon.App {
 	o.rehearse = drill.DefaultEvery
 	o.mysql, o.drain = defaultMySQL, 20*time.Second
 	o.drainIdle, o.reloadDrain = 4*time.Second, time.Hour
-	o.tls, o.tlsLeast = true, "1.0"
+	o.tls, o.tlsLeast = true, "1.2"
 	o.digests, o.slowLogSize = true, mysql.DefaultSlowLogSize
 	return daemon.App{
 		Name:  "zeroproxy",

@@ -3,7 +3,9 @@ package main
 import (
 	"crypto/tls"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -26,6 +28,17 @@ func (o *options) clientTLS(env *daemon.Env) (*tls.Config, error) {
 		Name: "zero_proxy_certificate_expiry_seconds", Help: "When the certificate for MySQL clients expires, in unix time.",
 	}, func() float64 { return float64(certificates.Expiry().Unix()) }))
 	cfg := &tls.Config{GetCertificate: certificates.Get, MinVersion: tlsVersions[o.tlsLeast]}
+	// A client gets only an alert of TLS, which does not name the flag. Scanners try old versions too, so one line must do.
+	var told sync.Once
+	cfg.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if !slices.ContainsFunc(hello.SupportedVersions, func(v uint16) bool { return v >= cfg.MinVersion }) {
+			told.Do(func() {
+				env.Log.Warn("a client is refused for its old version of TLS: upgrade it, turn its TLS off, or lower --tls-min-version",
+					"client", hello.Conn.RemoteAddr(), "minimum", o.tlsLeast)
+			})
+		}
+		return nil, nil
+	}
 	for _, s := range tls.CipherSuites() {
 		cfg.CipherSuites = append(cfg.CipherSuites, s.ID)
 	}
