@@ -38,6 +38,8 @@ type exchange struct {
 	wantsCursor  bool           // the client has asked for one
 	suppliesGTID bool           // body has replaced @@last_gtid or a saved count, so the names of the columns must be changed back
 
+	logBin sqltext.LogBinUse // what the text does to sql_log_bin
+
 	commit   confirmed.Commit
 	executed *gtid.Set // MySQL's own transactions after the current result; nil: not asked
 
@@ -76,6 +78,9 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 	}
 	if s.writesAtStandby(x) {
 		return s.reject(x.Cmd, errStandby())
+	}
+	if s.turnsLogBinOff(x) {
+		return s.reject(x.Cmd, errLogBinOff)
 	}
 	if s.user.Replay {
 		if x.Info.Reads&sqltext.LeftReportedID != 0 {
@@ -154,6 +159,12 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 			var missing string
 			if missing, err = s.readyFor(b, x); missing != "" {
 				return s.refuse(x, state.ErrUnmovable(s.group.Name, missing))
+			}
+		}
+		if err == nil {
+			var answered bool
+			if answered, err = s.guardLogBin(b, x); answered {
+				return err
 			}
 		}
 		if err == nil && s.reader != nil {

@@ -221,6 +221,8 @@ func (r outcomeRig) unknown() {
 	}
 	r.run("sql_log_bin=0", func(t *testing.T, r outcomeRig) {
 		defer r.admin("SET sql_log_bin=0; DELETE FROM shop.paid; SET sql_log_bin=1")()
-		r.want(r.last("SET sql_log_bin=0|"+payInTx+"COMMIT", lostOK), packet.CodeOutcomeUnknown, 1, "0 0 0")
+		r.a.exec(t, "CREATE PROCEDURE shop.unlogs() SET sql_log_bin=0")
+		const unasked = "INSERT INTO paid VALUES (1,1+0*ROW_COUNT())" // the proxy's question would change that count
+		r.want(r.last("CALL unlogs()|BEGIN|"+unasked+"|COMMIT", lostOK), packet.CodeOutcomeUnknown, 1, "0 0 0")
 	})
 }

@@ -84,6 +84,8 @@ func TestRefusalConsumesTheCommand(t *testing.T) {
 			s.must("DO 0")
 			return queryOf("DELETE FROM only_here")
 		}},
+		{name: "sql_log_bin", code: codeNeedsPrivilege, stage: always(queryOf("SET sql_log_bin=0")...)},
+		{name: "sql_log_bin from a variable", code: codeNeedsPrivilege, stage: always(queryOf("SET sql_log_bin=@unset")...)},
 		{name: "held too long", code: packet.CodeReadOnly, stage: hold("DELETE FROM only_here")},
 		{name: "BEGIN is held too long", ends: true, code: packet.CodeConnectionKilled, stage: hold("BEGIN")},
 		{name: "transaction is lost", ends: true, code: packet.CodeConnectionKilled, stage: func(s refusalScene) []byte {

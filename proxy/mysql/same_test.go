@@ -50,7 +50,7 @@ func TestSameAfterAMove(t *testing.T) {
 		"renamed temporary table":            {"CREATE TEMPORARY TABLE t (s INT)|ALTER TABLE t RENAME side|DROP TABLE IF EXISTS t|SELECT s FROM side", "temporary tables"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			steps := strings.Split("SET sql_log_bin=0|USE east|"+tt.script, "|")
+			steps := strings.Split("USE east|"+tt.script, "|")
 			if !slices.Contains(steps, "move") {
 				steps = slices.Insert(steps, len(steps)-1, "move")
 			}

@@ -163,14 +163,10 @@ func TestSplitAnswersLikeThePrimary(t *testing.T) {
 		{"session", []string{"CREATE TEMPORARY TABLE regs (id INT)", read}},
 		{"session", []string{"SELECT CONNECTION_ID()>0", "SELECT name FROM here"}},
 		{"session", []string{"SELECT GET_LOCK('l',60)", "SELECT name FROM here", "SELECT RELEASE_LOCK('l')"}},
-		{"session", []string{"SET sql_log_bin=0", "SELECT name FROM here"}},
 		{"transaction", []string{"SET autocommit=0", "SELECT name FROM here", "COMMIT"}},
 		{"transaction", []string{"START TRANSACTION READ ONLY", "SELECT name FROM here", "COMMIT"}},
 		{"error", []string{"SELECT missing FROM regs", "SHOW WARNINGS"}},
 	} {
-		if onMySQL(t) && c.script[0] == "SET sql_log_bin=0" {
-			continue // the account may not
-		}
 		want := p.playOn(t, a.addr, c.script...)
 		p.routes(t, c.reason, func() {
 			if got := p.playOn(t, p.addr, c.script...); got != want {

@@ -16,7 +16,7 @@ var (
 	// suiteReaches matches what reaches past the test's two servers, or takes their replication apart.
 	suiteReaches = regexp.MustCompile(`(?im)(?:^|[{;])\s*(?:--)?\s*(?:exec|execw|exec_in_background|system|perl|shutdown|shutdown_server|send_shutdown)\b|` +
 		`change\s+master|(?:start|stop)\s+(?:all\s+)?(?:slave|replica)|reset\s+master|foreign\s+data\s+wrapper|federated|` +
-		`install\s+(?:plugin|soname)|(?:data|index)\s+directory|_log_file\s*=|MYSOCK`)
+		`install\s+(?:plugin|soname)|(?:data|index)\s+directory|_log_file\s*=|MYSOCK|sql_log_bin\s*:?=\s*(?:0|off|false)`)
 )
 
 // suiteFile is a file of mysql-test's main suite.

@@ -27,7 +27,6 @@ var clientKinds = []uint32{0, packet.CapSessionTrack | packet.CapDeprecateEOF, p
 
 func hiddenSession(t *testing.T, address string, kind uint32) *rawClient {
 	c := raw(t, address, rawCaps&^(packet.CapNoSchema|packet.CapDeprecateEOF)|kind)
-	c.must("SET sql_log_bin=0")
 	c.must("USE hidden")
 	return c
 }
@@ -77,7 +76,7 @@ func TestHiddenStateIsSameOrClosed(t *testing.T) {
 	for name, tt := range map[string]struct{ script, closed string }{
 		"trigger sets a variable":       {script: "INSERT t VALUES ('set')|switch|SELECT @a"},
 		"trigger sets the zone":         {script: "?INSERT t VALUES ('zone')|!|switch|SELECT @@time_zone"},
-		"trigger after a reset":         {script: "DO 1|reset|SET sql_log_bin=0|INSERT t VALUES ('zone')|switch|SELECT @@time_zone"},
+		"trigger after a reset":         {script: "DO 1|reset|INSERT t VALUES ('zone')|switch|SELECT @@time_zone"},
 		"client turns tracking off":     {script: "DO 1|SET session_track_state_change=0|INSERT t VALUES ('zone')|switch|SELECT @@time_zone, @@session_track_state_change"},
 		"trigger, then a crash":         {"INSERT t VALUES ('zone')|crash|SELECT @@time_zone", "a trigger"},
 		"trigger makes a table":         {"INSERT t VALUES ('temporary')|switch|SELECT * FROM scratch", "temporary tables"},
@@ -85,7 +84,8 @@ func TestHiddenStateIsSameOrClosed(t *testing.T) {
 		"trigger fills a new variable":  {"INSERT t VALUES ('into')|switch|SELECT @a", "@`a`"},
 		"trigger fills a read variable": {script: "SELECT @a|INSERT t VALUES ('into')|switch|SELECT @a"},
 		"trigger after the move":        {script: "DO 1|switch|INSERT t VALUES ('into')|SELECT @a"},
-		"nothing hidden":                {script: "SET @a='x'|SET STATEMENT sql_mode='' FOR SELECT 1|INSERT t VALUES ('')|USE shop|INSERT hidden.t VALUES ('')|rest|crash|SELECT @a"},
+		"nothing hidden":                {script: "SET @a='x'|INSERT t VALUES ('')|SET STATEMENT sql_mode='' FOR SELECT 1|USE shop|INSERT hidden.t VALUES ('')|rest|crash|SELECT @a"},
+		"write after SET STATEMENT":     {script: "SET @a='x'|SET STATEMENT sql_mode='' FOR SELECT 1|INSERT t VALUES ('')|switch|SELECT @a"},
 		"view":                          {script: "SELECT * FROM v|switch|SELECT @a"},
 		"warnings":                      {"SELECT 1/0|switch|SHOW WARNINGS", "warnings"},
 		"count of warnings":             {"SELECT 1/0|switch|SELECT @@warning_count", "warnings"},

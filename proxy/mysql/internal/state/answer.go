@@ -81,6 +81,7 @@ func (rec Recorder) RecordAnswer(x *Statement) {
 		s.unseen = x.Info.Unseen
 	}
 	rec.noteReports(x)
+	rec.doubtLogBin(x)
 	rec.noteCaller(x)
 	rec.noteLeftovers(x)
 	if s.unseen != "" && s.Unpins {

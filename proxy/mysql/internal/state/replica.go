@@ -73,8 +73,6 @@ func (s *State) Settings() Settings {
 // bindsReads reports whether a recorded SET makes reads depend on the session's own connection.
 func bindsReads(key, text string) bool {
 	switch key {
-	case "sql_log_bin": // its writes may have reached no replica
-		return true
 	case "rand_seed1", "rand_seed2": // each RAND() changes the connection
 		return true
 	case "profiling", "optimizer_trace", "sql_auto_is_null", "session_track_transaction_info":

@@ -19,7 +19,7 @@ func TakeSnapshot(s *State) Snapshot {
 	c.records, c.once, c.computed = maps.Clone(s.records), maps.Clone(s.once), maps.Clone(s.computed)
 	c.tempTables, c.userLocks, c.pins = maps.Clone(s.tempTables), maps.Clone(s.userLocks), maps.Clone(s.pins)
 	c.unread, c.savedCounts, c.locks.names = slices.Clone(s.unread), slices.Clone(s.savedCounts), slices.Clone(s.locks.names)
-	c.login.retaken = slices.Clone(s.login.retaken)
+	c.login.retaken, c.logBin.called = slices.Clone(s.login.retaken), slices.Clone(s.logBin.called)
 	return Snapshot{c}
 }
 

@@ -71,6 +71,7 @@ type resettable struct {
 	scopeUnknown  bool     // sql_mode or a character set may differ from the records
 	clockUnknown  bool     // that routine or statement may have set timestamp without a report; valid with unseen
 	after         afterRoutines
+	logBin        logBin
 
 	// What no statement can set on another connection.
 	left        leftovers

@@ -114,7 +114,7 @@ func TestReplicaSettings(t *testing.T) {
 	if after(zone, "SET @a=1").Settings().Key != key || after().Settings().Key == key || after(zone, "USE other").Settings().Key == key {
 		t.Error("sessions must share a replica's connection exactly if their settings and databases are equal")
 	}
-	for text, want := range map[string]bool{zone: false, "BEGIN": true, "CALL p()": true, "SET sql_log_bin=0": true} {
+	for text, want := range map[string]bool{zone: false, "BEGIN": true, "CALL p()": true, "SET profiling=1": true} {
 		if s := after(text); (s.ReadsNeedPrimary() || s.Settings().NeedPrimary) != want {
 			t.Errorf("after %s, reads need the primary: %v", text, !want)
 		}

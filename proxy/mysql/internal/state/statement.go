@@ -17,6 +17,8 @@ type Statement struct {
 	Stmt     *prepared.Stmt    // the statement that a COM_STMT_ command names
 	Prepares *sqltext.Analysis // of the text of a COM_STMT_PREPARE
 
+	namesLogBin bool // see State.LogBinUse
+
 	InTx    bool          // the command was sent inside a transaction
 	Cursor  bool          // the server has opened a cursor
 	Rows    uint32        // of all results; the count stops above MaxFoundRows
