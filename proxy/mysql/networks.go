@@ -29,7 +29,9 @@ func (u User) admits(from netip.AddrPort) bool {
 		return true
 	}
 	for entry := range strings.SplitSeq(u.Networks, ",") {
-		if network, err := netip.ParsePrefix(entry); err == nil && network.Contains(from.Addr()) || entry == "socket" && !from.IsValid() {
+		network, err := netip.ParsePrefix(entry)
+		removed := network.IsSingleIP() && network.Addr().IsUnspecified() // conf.NoNetwork, which a PROXY header could match
+		if err == nil && !removed && network.Contains(from.Addr()) || entry == "socket" && !from.IsValid() {
 			return true
 		}
 	}

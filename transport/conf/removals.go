@@ -47,12 +47,20 @@ func userRemovals(live, next *Config) []string {
 	}
 	var removed, replaced []string
 	for _, u := range live.Users {
-		if kept[u.Name] == nil && next.serverAccountsIn(u.HostGroup) {
+		now := kept[u.Name]
+		switch {
+		case u.Removed():
+			if now == nil && next.serverAccountsIn(u.HostGroup) || now != nil && !now.Removed() {
+				removed = append(removed, fmt.Sprintf("undoes the removal of user %s of host group %s: its account can log in again", u.Name, u.HostGroup))
+			}
+		case now == nil && next.serverAccountsIn(u.HostGroup):
 			removed = append(removed, fmt.Sprintf("removes user %s of host group %s: its sessions end, and an account of that name then logs in without the entry's options", u.Name, u.HostGroup))
-		} else if kept[u.Name] == nil {
+		case now == nil || now.Removed():
 			removed = append(removed, fmt.Sprintf("removes user %s of host group %s: its clients can no longer log in", u.Name, u.HostGroup))
-		} else if line := replacedPassword(&u, kept[u.Name]); line != "" {
-			replaced = append(replaced, line)
+		default:
+			if line := replacedPassword(&u, now); line != "" {
+				replaced = append(replaced, line)
+			}
 		}
 	}
 	if more := len(removed) - MaxUsers; more > 0 {

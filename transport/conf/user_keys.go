@@ -18,6 +18,13 @@ const (
 	maxNetworks = 64
 )
 
+// NoNetwork is the value of networks that admits no client. It uses no key of its own, so every program that reads networks
+// enforces it, and a standby site takes it over with a user's other keys.
+const NoNetwork = "0.0.0.0/32"
+
+// Removed reports whether the entry only keeps its name out, so that the servers' account does not log in by server_accounts.
+func (u User) Removed() bool { return u.Networks == NoNetwork }
+
 // texts returns the entries of a comma list in text, or of a list of such texts.
 func (m *mapping) texts(name string, limit int) (all []string) {
 	n, ok := m.node(name)

@@ -225,10 +225,15 @@ func (d *document) usersWith(key, value string) (found []path) {
 	return found
 }
 
-// AddUser adds a user whose password is a reference. One that exists in that host group stays as it is.
+// AddUser adds a user whose password is a reference. One that exists in that host group stays as it is, unless it is removed.
 func AddUser(name, group, password string) Edit {
 	return edit(func(d *document, c *conf.Config) error {
-		if old, exists := c.User(name); !exists && password == "" { // the servers own the account
+		old, exists := c.User(name)
+		if exists && old.Removed() {
+			d.removeUser(name)
+			exists = false
+		}
+		if !exists && password == "" { // the servers own the account
 			d.add(path{"users"}, "- name: "+quote(name), "  host_group: "+quote(group))
 		} else if !exists {
 			d.add(path{"users"}, "- name: "+quote(name), "  password: "+quote(password), "  host_group: "+quote(group))
@@ -259,14 +264,18 @@ func SetPasswords(name, first, second string) Edit {
 // RemoveUser removes a user's entry, or its name from an entry with names.
 func RemoveUser(name string) Edit {
 	return edit(func(d *document, _ *conf.Config) error {
-		for _, user := range d.usersWith("name", name) {
-			d.set(user, "")
-		}
-		for _, user := range d.usersWith("names", name) {
-			if d.drop(user.to("names"), func(word string) bool { return word == name }) {
-				d.set(user, "")
-			}
-		}
+		d.removeUser(name)
 		return nil
 	})
+}
+
+func (d *document) removeUser(name string) {
+	for _, user := range d.usersWith("name", name) {
+		d.set(user, "")
+	}
+	for _, user := range d.usersWith("names", name) {
+		if d.drop(user.to("names"), func(word string) bool { return word == name }) {
+			d.set(user, "")
+		}
+	}
 }

@@ -77,13 +77,7 @@ func entryLines(names []string, like conf.User, keys site.Keys) []string {
 	}
 	lines := []string{"- name: " + quote(names[0]), "  host_group: " + quote(like.HostGroup)}
 	if like.Listed {
-		words := slices.Clone(names)
-		for i, name := range words {
-			if strings.ContainsAny(name, `,"[`) {
-				words[i] = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
-			}
-		}
-		lines[0] = "- names: " + quote(strings.Join(words, ", "))
+		lines[0] = "- names: " + namesValue(names)
 	}
 	add := func(key, value string, has bool) {
 		if has {
@@ -99,6 +93,17 @@ func entryLines(names []string, like conf.User, keys site.Keys) []string {
 		add(key, keyValue(keys[key]), true)
 	}
 	return lines
+}
+
+// namesValue spells the value of the key names.
+func namesValue(names []string) string {
+	words := slices.Clone(names)
+	for i, name := range words {
+		if strings.ContainsAny(name, `,"[`) {
+			words[i] = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+		}
+	}
+	return quote(strings.Join(words, ", "))
 }
 
 // keyValue quotes all but a number, true, and the empty value.

@@ -178,7 +178,7 @@ func (h *host) grantChecks(ctx context.Context) error {
 				h.result.next("User %s did not get its markers (%v): run `zeroctl user replay %[1]s`.", user.Name, err)
 			}
 		}
-		if user.HostGroup != h.Group || user.Mapped {
+		if user.HostGroup != h.Group || user.Mapped || user.Removed() {
 			continue
 		}
 		request := api.AccountRequest{Action: api.AccountGrant, HostGroup: h.Group, User: user.Name}

@@ -68,6 +68,8 @@ func checkLocalAccounts(c *conf.Config, names []string, r *Result) error {
 		case !listed:
 			r.next("%s is not in the configuration, so the primary must have an account of that name that admits the new host.", name)
 			continue
+		case u.Removed():
+			return refuse("user %q was removed from cluster %s: add it again with `zeroctl user add`", name, c.Name)
 		case u.Networks != "":
 			r.next("User %s is limited to the networks %s. A local proxy's clients come from 127.0.0.1 or socket.", name, u.Networks)
 		}

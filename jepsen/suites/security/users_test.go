@@ -104,6 +104,39 @@ func (s userSite) hides(passwords ...string) {
 	must(s.t, expect(len(copies) == len(passwords), "the search found %d of %d passwords in the proxies' copies", len(copies), len(passwords)))
 }
 
+// removes takes a user with a password through its removal, and through each way back.
+func (s userSite) removes(proxy, primary, user, password string) {
+	ctx := s.t.Context()
+	db, err := sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/", user, password, proxy))
+	must(s.t, err)
+	defer db.Close()
+	session, err := db.Conn(ctx)
+	must(s.t, err)
+	defer session.Close()
+	remove := func() {
+		s.says(0, "The proxies refuse user "+user, "", "user remove "+user)
+		s.admits(proxy, user, password, false)
+	}
+	remove()
+	_, err = session.ExecContext(ctx, "DO 1")
+	must(s.t, expect(err != nil, "a session has outlasted its user"))
+	s.admits(primary, user, password, true)
+	s.says(0, "refuse the removed users: "+user, "", "user list")
+	remove()
+	s.says(0, "", "", "config rollback")
+	s.admits(proxy, user, password, true)
+	remove()
+	s.says(3, "was not added", "wrong\n", "user add "+user+" --password-stdin")
+	s.admits(proxy, user, password, false)
+	s.says(0, "existing account", password+"\n", "user add "+user+" --password-stdin")
+	remove()
+	s.says(0, "the servers check its password", "", "user add "+user+" --existing")
+	s.admits(proxy, user, password, true)
+	s.says(0, "also log in without an entry", "", "user remove "+user)
+	s.admits(proxy, user, password, true)
+	must(s.t, expect(!strings.Contains(s.says(0, "", "", "config show"), ": "+user+"\n"), "the configuration still has the user"))
+}
+
 func TestUsers(t *testing.T) { users(t, testkit.FlavorMariaDB) }
 
 func TestMySQLUsers(t *testing.T) {
@@ -143,9 +176,7 @@ func users(t *testing.T, flavor string) {
 	s.says(0, "existing account", "it's old\n", "user add old --password-stdin")
 	s.says(3, "was not changed", "wrong\n", "user password old --existing --now --password-stdin")
 	s.admits(proxy, "old", "it's old", true)
-	s.says(0, "also log in without an entry", "", "user remove old")
-	s.admits(proxy, "old", "it's old", true)
-	must(t, expect(!strings.Contains(s.says(0, "", "", "config show"), "name: old"), "the configuration still has the user"))
+	s.removes(proxy, primary.Addr(), "old", "it's old")
 
 	second := s.password("user password web")
 	s.says(0, second, "", "user password web")
@@ -161,7 +192,7 @@ func users(t *testing.T, flavor string) {
 	s.says(0, "no account batch", "", "user remove batch --drop-account")
 	left, err := primary.Value(ctx, "SELECT COUNT(*) FROM mysql.user WHERE User = 'batch'")
 	must(t, errors.Join(err, expect(left == "0", "%s accounts of batch are left", left)))
-	s.says(0, "secret demo.user.web.", "", "user list")
+	must(t, expect(!strings.Contains(s.says(0, "secret demo.user.web.", "", "user list"), "batch"), "the name of a dropped account is still refused"))
 	must(t, s.Healthy(ctx))
 	s.hides(first, second)
 	s.readsBinlog(primary)

@@ -63,6 +63,10 @@ func (u *editor) add(ctx context.Context, c *conf.Config) (err error) {
 	if u.serverOwned(c, given) {
 		return u.addServerOwned(ctx, c, given)
 	}
+	undo := confedit.RemoveUser(u.name)
+	if _, was := u.removedEntry(); was {
+		undo = confedit.DismissUser(u.name)
+	}
 	origin, err := u.configure(ctx, &given)
 	if err != nil {
 		return err
@@ -84,7 +88,7 @@ func (u *editor) add(ctx context.Context, c *conf.Config) (err error) {
 	result := u.logIn(ctx, c, user, cmp.Or(password, given))
 	if origin == userAdopted && result.refused() {
 		u.Yes = true
-		_, err := u.Apply(ctx, "user add "+u.name+" is undone", confedit.RemoveUser(u.name))
+		_, err := u.Apply(ctx, "user add "+u.name+" is undone", undo)
 		return errors.Join(exit.BadInputf("user %s was not added; check its password, its database, and that its host matches the proxies: %v", u.name, result.err), err)
 	}
 	if origin == userKnown && u.database != "" && result.refused() {

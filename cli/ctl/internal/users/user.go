@@ -22,7 +22,6 @@ import (
 	"github.com/zerokeeper/zero/cli/ctl/internal/printer"
 	"github.com/zerokeeper/zero/cli/ctl/internal/terminal"
 	"github.com/zerokeeper/zero/cli/ctl/internal/text"
-	"github.com/zerokeeper/zero/cli/internal/confedit"
 	"github.com/zerokeeper/zero/cli/internal/proxysecrets"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -37,7 +36,8 @@ type editor struct {
 	stdin, existing, replay     bool
 	finish, now, dropAccount    bool
 	readBinlog                  bool
-	standby, followed           bool // see readRole
+	standby, followed           bool        // see readRole
+	removed                     []conf.User // see Live
 }
 
 // Command is "zeroctl user".
@@ -47,15 +47,17 @@ func Command(a *app.App) *cobra.Command {
 		Use: "list", Short: "List the users", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return u.list(cmd.Context()) },
 	}, &u.Flags)
-	remove := u.command(u.remove, &cobra.Command{
-		Use: "remove USER", Short: "Remove a user from the proxies",
-		Long:    "Ends the user's sessions at once. The account stays on the servers unless you add\n--drop-account. No database is dropped.",
-		Example: "  zeroctl user remove app --drop-account",
-	})
-	remove.Flags().BoolVar(&u.dropAccount, "drop-account", false, "also drop the user's accounts and markers on the primary")
-	u.GroupFlag(remove, &u.group)
-	configs.YesFlag(remove, &u.Yes)
-	return command.Parent("user", "The users that applications log in with", u.addCommand(), list, u.passwordCommand(), u.replayCommand(), remove)
+	return command.Parent("user", "The users that applications log in with", u.addCommand(), list, u.passwordCommand(), u.replayCommand(), u.removeCommand())
+}
+
+// Live is Editor.Live without the entries of removed users, which it keeps in u.removed.
+func (u *editor) Live(ctx context.Context) (*api.ConfigShowAnswer, *conf.Config, error) {
+	live, c, err := u.Editor.Live(ctx)
+	if err == nil {
+		u.removed = slices.DeleteFunc(slices.Clone(c.Users), func(o conf.User) bool { return !o.Removed() })
+		c.Users = slices.DeleteFunc(c.Users, conf.User.Removed)
+	}
+	return live, c, err
 }
 
 // command completes a command whose argument is a user.
@@ -178,37 +180,6 @@ func (u *editor) sole(c *conf.Config) error {
 	return nil
 }
 
-func (u *editor) remove(ctx context.Context, c *conf.Config) (err error) {
-	if !u.dropAccount {
-		return u.Run(ctx, "user remove "+u.name, confedit.RemoveUser(u.name),
-			fmt.Sprintf("The proxies have no user %s. An account of that name stays on the servers; --drop-account drops it.%s", u.name, unlistedNote(c)))
-	}
-	if u.group, err = configs.ChosenGroup(c, u.group); err == nil {
-		err = u.sole(c)
-	}
-	if _, known := c.User(u.name); err == nil && !known && !u.Yes {
-		err = exit.Usagef("the proxies have no user %s: add --yes to drop an account of that name all the same", u.name)
-	}
-	if err != nil {
-		return err
-	}
-	if err := u.needMain(ctx, "leave --drop-account out"); err != nil {
-		return err
-	}
-	changed, err := u.Apply(ctx, "user remove "+u.name+" --drop-account", confedit.RemoveUser(u.name))
-	if err != nil {
-		return err
-	}
-	hosts, err := u.change(ctx, api.AccountRequest{Action: api.AccountDrop})
-	if err != nil {
-		return fmt.Errorf("the proxies have no user %s, but its account may remain: %w", u.name, err)
-	}
-	if err := u.forgetUnfinished(ctx); err != nil {
-		return err
-	}
-	return u.Report(changed || len(hosts) > 0, fmt.Sprintf("Host group %s has no user and no account %s. Its databases stay.", u.group, u.name))
-}
-
 func (u *editor) list(ctx context.Context) error {
 	_, c, err := u.Live(ctx)
 	if err != nil {
@@ -230,12 +201,19 @@ func (u *editor) list(ctx context.Context) error {
 		}
 		return ref.String()
 	}
-	return u.App.Printer.Answer(printer.Output{JSON: map[string]any{"users": rows}, Text: func(t *text.Writer) {
+	answer, removed := map[string]any{"users": rows}, lists.Map(u.removed, func(o conf.User) string { return o.Name })
+	if len(removed) > 0 {
+		answer["removed"] = removed
+	}
+	return u.App.Printer.Answer(printer.Output{JSON: answer, Text: func(t *text.Writer) {
 		t.Table([]string{"USER", "GROUP", "PASSWORD", "SECOND PASSWORD", "REPLAY"}, lists.Map(rows, func(r row) []any {
 			return []any{r.Name, r.HostGroup, cmp.Or(where(r.Password), "on the servers"), where(r.SecondPassword), text.YesNo(r.Replay)}
 		}))
 		if note := unlistedNote(c); note != "" {
 			t.Line("%s", strings.TrimSpace(note))
+		}
+		if len(removed) > 0 {
+			t.Line("The proxies refuse the removed users: %s.", strings.Join(removed, ", "))
 		}
 	}})
 }
