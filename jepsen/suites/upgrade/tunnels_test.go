@@ -44,8 +44,6 @@ func TestMixedTunnels(t *testing.T) {
 			urls = append(urls, "http://"+listen+"/metrics")
 		}
 	}
-	s.ctl(s.reach(oldPeer, target, "transfer", "add", "port", "--tunnel", oldPeer.TunnelID, "--port", port)...)
-	urls = append(urls, "http://127.0.0.1:"+port+"/metrics")
 	allWork := func() {
 		for _, url := range urls {
 			s.reaches(url, "zero_")
@@ -61,6 +59,10 @@ func TestMixedTunnels(t *testing.T) {
 		s.must(k.Restart(s.ctx))
 		allWork()
 	}
+
+	s.must(oldNode.Stop(s.ctx)) // two nodes on one host cannot open the same port
+	s.ctl(s.reach(oldPeer, target, "transfer", "add", "port", "--tunnel", oldPeer.TunnelID, "--port", port)...)
+	s.reaches("http://127.0.0.1:"+port+"/metrics", "zero_")
 }
 
 // nodeOf starts a node with the programs in dir.
