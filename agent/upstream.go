@@ -3,7 +3,9 @@ package agent
 import (
 	"context"
 
+	"github.com/zerokeeper/zero/agent/internal/adminfence"
 	"github.com/zerokeeper/zero/agent/internal/ownaccounts"
+	"github.com/zerokeeper/zero/agent/internal/rolestate"
 	"github.com/zerokeeper/zero/agent/internal/sqlcopy"
 	"github.com/zerokeeper/zero/agent/internal/upstream"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -33,8 +35,11 @@ func (a *Agent) upstreamScene() upstream.Scene {
 }
 
 // KeepOwnAccounts has the agent undo what a standby's source does to dba and to users, which are zero's own (R51), and exempt
-// users from a global max_user_connections. It does nothing if dba has no user. Call it before Run.
+// users from a global max_user_connections. Both need a user in dba. The agent also makes read_only stop the administrators of a
+// MariaDB replica, for which root without a password stands in for a missing user. Call KeepOwnAccounts before Run.
 func KeepOwnAccounts(a *Agent, db *mysql.Server, dba mysql.DBA, users []string) {
+	within := func(ctx context.Context, change func() error) error { return a.ownAccounts.Change(ctx, change) }
+	a.loops = append(a.loops, adminfence.New(adminfence.Config{Database: db, DBA: dba, Scene: a.adminScene, Within: within, Log: a.log}).Run)
 	if dba.User == "" {
 		return
 	}
@@ -51,4 +56,22 @@ func KeepOwnAccounts(a *Agent, db *mysql.Server, dba mysql.DBA, users []string) 
 		},
 	})
 	a.loops = append(a.loops, a.ownAccounts.Run, func(ctx context.Context) { a.keepOwnLimits(ctx, db, dba, users) })
+}
+
+func (a *Agent) adminScene() adminfence.Scene {
+	now := a.server.Status()
+	s, assigned := now.State, now.Memory.Role
+	scene := adminfence.Scene{Reachable: s.Reachable && !now.Dead, Started: s.Started}
+	if now.Seen.Flavor != mysql.MySQL && now.Memory.Flavor != api.FlavorMySQL && !now.Clone.Suspended {
+		scene.DataDir = a.server.DataDir()
+	}
+	follows := s.Channel != nil || s.Replication != nil && assigned != rolestate.RolePrimary
+	switch {
+	case !scene.Reachable:
+	case !s.ReadOnly && !follows && assigned != rolestate.RoleNotPrimary:
+		scene.Role = adminfence.Primary
+	case follows && s.ReadOnly, assigned == rolestate.RoleNotPrimary && s.ReadOnly && !a.Switching(): // a fence would stop to kill the session
+		scene.Role = adminfence.Replica
+	}
+	return scene
 }

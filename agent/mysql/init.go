@@ -2,10 +2,12 @@ package mysql
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/zerokeeper/zero/agent/internal/database/core"
 	"github.com/zerokeeper/zero/agent/internal/database/mariadb"
 	"github.com/zerokeeper/zero/agent/internal/database/mysql8"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // InitSQL returns the SQL that an administrator runs on each server, with the server's settings as comments. The SQL
@@ -49,5 +51,5 @@ func Unlogged(f Flavor, statement string) string {
 	if f == MySQL {
 		return mysql8.Unlogged(statement)
 	}
-	return "SET STATEMENT sql_log_bin=0 FOR " + statement
+	return strings.ReplaceAll(accounts.TakeRepairRole, "\n", " ") + "; SET STATEMENT sql_log_bin=0 FOR " + statement
 }

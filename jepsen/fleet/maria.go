@@ -84,7 +84,7 @@ func (f *Fleet) newMaria(ctx context.Context, cfg MariaConfig) (*Maria, error) {
 		return nil, err
 	}
 	server := testkit.ServerConfig{
-		Name: cfg.Name, Programs: cfg.Programs, ID: cfg.ServerID, Host: cfg.Host.IP(), Settings: f.opts.ServerSettings,
+		Name: cfg.Name, Programs: cfg.Programs, ID: cfg.ServerID, Host: cfg.Host.IP(), Settings: f.opts.ServerSettings, Repairs: true,
 		Args: append([]string{"--max-connections=500", "--innodb-buffer-pool-size=64M", "--character-set-server=utf8mb4"}, cfg.Args...),
 	}
 	if cfg.Programs.Server == nil {

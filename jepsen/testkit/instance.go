@@ -35,6 +35,8 @@ type ServerConfig struct {
 	Settings func(id uint32, host string, port uint16) (string, error)
 	// Args are further options, which override all others.
 	Args []string
+	// Repairs lets root's sessions write on a MariaDB replica that has an agent. It costs a statement at each login.
+	Repairs bool
 }
 
 // Instance is a database server without its process: files, command line and root's connections.
@@ -77,7 +79,7 @@ func (m *Instance) create(ctx context.Context) (err error) {
 	if err := errors.Join(os.Mkdir(m.tmp(), 0o700), os.WriteFile(m.SettingsFile(), []byte(settings), 0o600), m.Reinstall(ctx)); err != nil {
 		return err
 	}
-	m.db, err = openSocket(m.Socket())
+	m.db, err = openSocket(m.Socket(), m.cfg.Repairs && m.Flavor() == FlavorMariaDB)
 	return err
 }
 

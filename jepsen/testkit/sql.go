@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,7 +16,7 @@ const sqlTimeout = 30 * time.Second
 
 // openSocket prepares root's pool without connecting. It discards the driver's log, because tests kill servers on purpose and callers get
 // the error.
-func openSocket(socket string) (*sql.DB, error) {
+func openSocket(socket string, repairs bool) (*sql.DB, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Net, cfg.Addr = "root", "unix", socket
 	cfg.Timeout = AttemptTimeout
@@ -25,10 +26,28 @@ func openSocket(socket string) (*sql.DB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("root's connections to %s: %w", socket, err)
 	}
+	if repairs {
+		connector = repairing{connector}
+	}
 	db := sql.OpenDB(connector)
 	db.SetMaxOpenConns(16)
 	db.SetMaxIdleConns(1)
 	return db, nil
+}
+
+// repairing gives each session the role with which root writes on a replica that has an agent. Other servers refuse that role.
+type repairing struct{ driver.Connector }
+
+func (r repairing) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := r.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_, err = conn.(driver.ExecerContext).ExecContext(ctx, "SET ROLE zero_repair", nil)
+	if _, refused := errors.AsType[*mysql.MySQLError](err); err != nil && !refused {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return conn, nil
 }
 
 func bounded(ctx context.Context) (context.Context, context.CancelFunc) {

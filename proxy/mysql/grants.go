@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/grants"
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
@@ -60,7 +61,14 @@ func askGrants(l *link.Link, granted func(Grants)) error {
 	return nil
 }
 
+// withheld stands for the READ_ONLY ADMIN that an administrator gets back when its MariaDB replica is promoted. Until then
+// SHOW GRANTS spells ALL PRIVILEGES as a list.
+var withheld = Grant{"ROLE", accounts.RepairRole}
+
 func (g Grants) add(line string) {
+	if grants.Role(line) == sqlquote.Name(accounts.RepairRole) {
+		g[withheld] = true
+	}
 	for _, one := range grants.Read(line) {
 		if one.Revoked {
 			one.Privilege = revoked + one.Privilege
@@ -75,6 +83,10 @@ func (g Grants) Lack(other Grants) (lacks []string) {
 		return nil
 	}
 	for want := range other {
+		returns := want == Grant{"READ_ONLY ADMIN", "*.*"} || want == Grant{"ALL PRIVILEGES", "*.*"} && g[Grant{"SUPER", "*.*"}]
+		if want == withheld || g[withheld] && returns {
+			continue
+		}
 		whole, _, _ := strings.Cut(want.Privilege, " (") // without its columns
 		database := sqlquote.Name(grants.Grant{On: want.On}.Database()) + ".*"
 		wider := []string{want.On, database, "*.*"}

@@ -15,6 +15,9 @@ func TestGrantsLack(t *testing.T) {
 	}
 	for _, test := range [][3]string{ // on the primary, on the replica, and what that lacks
 		{"USAGE ON *.*", "SELECT ON *.*", ""},
+		{"ALL PRIVILEGES ON *.*", "`zero_repair`;SELECT, SUPER ON *.*", ""},
+		{"ALL PRIVILEGES ON *.*", "SELECT, SUPER ON *.*", "ALL PRIVILEGES ON *.*"},
+		{"`zero_repair`;INSERT, READ_ONLY ADMIN ON *.*", "`zero_repair`;SELECT ON *.*", "INSERT ON *.*"},
 		{"SELECT, INSERT ON `shop`.*", "SELECT ON `shop`.*", "INSERT ON `shop`.*"},
 		{"ALL PRIVILEGES ON `shop`.*", "SELECT, UPDATE ON `shop`.*", "ALL PRIVILEGES ON `shop`.*"},
 		{"SELECT, LOCK TABLES ON `shop`.*", `SELECT, LOCK TABLES ON "shop".*`, ""},

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/omittedtables"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // mariaDB restores a backup that mariadb-backup has taken.
@@ -61,16 +62,16 @@ func (mariaDB) prepare(ctx context.Context, s *stage, t *settings) error {
 }
 
 // serve starts a private server on the restored data, and runs work in its only session. The session's account is dropped
-// right after the login, so that it does not stay in the result.
+// right after the login, so that it does not stay in the result. The administrators of a replica's backup get READ_ONLY ADMIN back.
 func (mariaDB) serve(ctx context.Context, s *stage, zone string, options []string, work func(context.Context, session) error) error {
 	if err := s.indexRelayLog(); err != nil {
 		return err
 	}
-	server := child.Server{Dir: s.path(""), Grant: "GRANT ALL ON *.* TO %s IDENTIFIED BY '%s';\n", Run: func(ctx context.Context) error {
+	server := child.Server{Dir: s.path(""), Grant: "GRANT ALL ON *.* TO %s IDENTIFIED BY '%s' WITH GRANT OPTION;\n", Run: func(ctx context.Context) error {
 		return mariabackup.ServeInZone(ctx, s.path(dataDir), zone, serverOptions(s, options)...)
 	}}
 	return server.Visit(ctx, func(ctx context.Context, conn *sql.Conn, account string) error {
-		if err := child.Exec(ctx, conn, "DROP USER "+account); err != nil {
+		if err := child.Exec(ctx, conn, accounts.DropRepairRole, "DROP USER "+account); err != nil {
 			return err
 		}
 		return work(ctx, session{conn: conn})

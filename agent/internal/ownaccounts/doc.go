@@ -5,7 +5,7 @@
 // session open for that, because a session keeps its global privileges when its account is changed or dropped.
 //
 // A change counts as the source's if the binary log has any statement about accounts since the rows were last seen unchanged.
-// Any other change was made on this server, and stays. Grants of roles are left to the source.
+// Any other change was made on this server, and stays. Grants of roles other than zero_repair are left to the source.
 //
 // A statement can also fail here, as CREATE USER does for an account that exists. The agent then gives the account the state that
 // the statement needs, and starts the applier again. Nothing is skipped, so the GTIDs stay equal to the source's. If MariaDB has

@@ -8,18 +8,19 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/sqlconn"
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 // grantTables have the columns User and Host. The first has the accounts themselves.
 var grantTables = map[mysql.Flavor][]string{
-	mysql.MariaDB: {"global_priv", "db", "tables_priv", "columns_priv", "procs_priv", "proxies_priv"},
+	mysql.MariaDB: {"global_priv", "db", "tables_priv", "columns_priv", "procs_priv", "proxies_priv", "roles_mapping"},
 	mysql.MySQL:   {"user", "global_grants", "db", "tables_priv", "columns_priv", "procs_priv", "proxies_priv"},
 }
 
 // keyColumns make up the primary keys of those tables.
-var keyColumns = []string{"Host", "User", "HOST", "USER", "PRIV", "Db", "Table_name", "Column_name", "Routine_name", "Routine_type", "Proxied_host", "Proxied_user"}
+var keyColumns = []string{"Host", "User", "HOST", "USER", "PRIV", "Db", "Table_name", "Column_name", "Routine_name", "Routine_type", "Proxied_host", "Proxied_user", "Role"}
 
 type account struct {
 	User string `json:"user"`
@@ -45,9 +46,12 @@ func (k *Restorer) owns(a account) bool {
 	return a.Host != "" && (slices.Contains(k.cfg.Users, a.User) || a == account{k.admin.User, k.admin.Host})
 }
 
+// repairRole is kept too, with the kept accounts' membership. The administrator's kept row lacks the privilege that lies there.
+var repairRole = account{User: accounts.RepairRole}
+
 // read returns the rows of the kept accounts, in a fixed order.
 func (k *Restorer) read(ctx context.Context) (all []grantRow, _ error) {
-	users := literal(k.admin.User)
+	users := literal(k.admin.User) + ", " + literal(accounts.RepairRole)
 	for _, user := range k.cfg.Users {
 		users += ", " + literal(user)
 	}
@@ -59,11 +63,15 @@ func (k *Restorer) read(ctx context.Context) (all []grantRow, _ error) {
 		slices.SortFunc(rows, func(a, b grantRow) int { return strings.Compare(a.Key, b.Key) })
 		all = append(all, rows...)
 	}
-	return slices.DeleteFunc(all, func(r grantRow) bool { return !k.owns(r.Account) }), nil
+	return slices.DeleteFunc(all, func(r grantRow) bool { return !k.owns(r.Account) && r.Account != repairRole }), nil
 }
 
 func readTable(ctx context.Context, conn *sql.Conn, table, users string) (list []grantRow, _ error) {
-	rows, err := conn.QueryContext(ctx, "SELECT * FROM mysql."+table+" WHERE User IN ("+users+")")
+	query := "SELECT * FROM mysql." + table + " WHERE User IN (" + users + ")"
+	if table == "roles_mapping" {
+		query += " AND Role = " + literal(accounts.RepairRole)
+	}
+	rows, err := conn.QueryContext(ctx, query)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,8 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/sqlconn"
 )
 
@@ -82,8 +84,14 @@ func (a Admin) config() *driver.Config {
 	return cfg
 }
 
+// connect gives use a session that MariaDB's read_only does not stop.
 func (a Admin) connect(ctx context.Context, use func(context.Context, session) error) error {
-	return connect(ctx, a.config(), sessionTimeout, use)
+	return connect(ctx, a.config(), sessionTimeout, func(ctx context.Context, s session) error {
+		if _, err := s.conn.ExecContext(ctx, accounts.SetRepairRole); err != nil && !mysql.Answered(err) {
+			return fmt.Errorf("%s: %w", accounts.SetRepairRole, err)
+		}
+		return use(ctx, s)
+	})
 }
 
 // Exec runs statements in one session.

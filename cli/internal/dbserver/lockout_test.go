@@ -2,6 +2,7 @@ package dbserver
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -13,6 +14,21 @@ func TestReset(t *testing.T) { resets(t, testkit.MariaDB(), "--read-only") }
 func TestMySQLReset(t *testing.T) {
 	testkit.NeedMySQL(t)
 	resets(t, testkit.MySQL(), "--super-read-only", "--gtid-mode=ON", "--enforce-gtid-consistency")
+}
+
+func TestReleaseGivesRootItsPrivilegeBack(t *testing.T) {
+	ctx, server := t.Context(), testkit.StartServer(t, testkit.ServerConfig{Args: []string{"--read-only", "--log-bin=binlog"}})
+	err := server.Exec(ctx, "SET sql_log_bin=0; CREATE ROLE zero_repair; GRANT READ_ONLY ADMIN ON *.* TO zero_repair; REVOKE READ_ONLY ADMIN ON *.* FROM root@localhost")
+	if err == nil { // as an agent leaves a replica
+		err = Admin{Socket: server.Socket(), User: "root"}.Release(ctx, Release{Managed: true, Detach: true})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	rights, err := server.Value(ctx, "SHOW GRANTS FOR root@localhost") // the first line would name a role
+	if position, _ := server.Position(ctx); !strings.HasPrefix(rights, "GRANT ALL PRIVILEGES ON *.*") || position != "" {
+		t.Errorf("root has %q (%v), at the position %q", rights, err, position)
+	}
 }
 
 // resets gives a read-only server an administrator and zero's accounts, without a GTID.

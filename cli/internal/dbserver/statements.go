@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/site"
 	"github.com/zerokeeper/zero/transport/tuning"
 )
@@ -109,6 +110,14 @@ func (s *Server) PrepareAppliers(ctx context.Context, a Admin) error {
 	return a.Exec(ctx, "SET GLOBAL "+name+" = "+managed[name])
 }
 
+// Unfence gives the administrators of a MariaDB replica the READ_ONLY ADMIN that its agent has revoked.
+func (a Admin) Unfence(ctx context.Context, flavor mysql.Flavor) error {
+	if flavor != mysql.MariaDB {
+		return nil
+	}
+	return a.Exec(ctx, "SET SESSION sql_mode = ''", accounts.DropRepairRole)
+}
+
 // Release is what Admin.Release does beside dropping zero's accounts.
 type Release struct {
 	Managed  bool // semi-sync has zero's endless timeout, and is turned off
@@ -121,6 +130,9 @@ type Release struct {
 func (a Admin) Release(ctx context.Context, r Release) error {
 	f, err := a.Inspect(ctx)
 	if err != nil {
+		return err
+	}
+	if err := a.Unfence(ctx, f.Flavor()); err != nil {
 		return err
 	}
 	var statements []string

@@ -176,6 +176,9 @@ func (s *supervisor) upgradeTables(ctx context.Context, server *child) {
 		}
 	}
 	err := awaitLogin(ctx, server, s.root())
+	if err == nil { // the agent, which does this too, may not run yet
+		err = s.root().Unfence(ctx, mysql.MariaDB)
+	}
 	if err == nil {
 		s.Log.Info("running mariadb-upgrade", "version", s.Server.version)
 		err = s.children.run(ctx, os.Stderr, s.Server.tool("mariadb-upgrade"), "--defaults-file="+s.Volume.clientOptions(), "--skip-write-binlog", "--silent")

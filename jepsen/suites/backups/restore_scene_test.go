@@ -69,7 +69,9 @@ func (s *scene) momentOf(db *fleet.Maria) moment {
 	s.must(err)
 	tables, err := db.Rows(s.Context(), "SELECT table_name AS name FROM information_schema.tables WHERE table_schema = 'app'")
 	s.must(err)
-	queries := []string{"SELECT user, host FROM mysql.user", "SELECT * FROM mysql.roles_mapping", "SELECT name, body FROM mysql.event"}
+	queries := []string{ // only a replica has that role
+		"SELECT user, host FROM mysql.user WHERE user <> 'zero_repair'", "SELECT * FROM mysql.roles_mapping WHERE role <> 'zero_repair'", "SELECT name, body FROM mysql.event",
+	}
 	for _, table := range tables {
 		queries = append(queries, "SELECT * FROM app.`"+table["name"]+"`")
 	}
@@ -102,6 +104,9 @@ func (s *scene) restores(want moment, args ...string) (*fleet.Maria, restore.Rep
 	}
 	s.must(expect(len(got.rows) == len(want.rows) && got.gtid == want.gtid && report.Position == want.gtid,
 		"%d rows at %s, want %d at %s", len(got.rows), got.gtid, len(want.rows), want.gtid))
+	grants, err := db.Rows(s.Context(), "SHOW GRANTS FOR root@localhost")
+	rights := fmt.Sprint(grants)
+	s.must(expect(strings.Contains(rights, "GRANT ALL PRIVILEGES ON *.*") && !strings.Contains(rights, "zero_repair"), "the restored root has %s, %v", rights, err))
 	sources, err := db.Rows(s.Context(), "SHOW ALL SLAVES STATUS")
 	s.must(expect(len(sources) == 0 && err == nil, "the restored server has a source: %v, %v", sources, err))
 	return db, report

@@ -94,7 +94,7 @@ var questions = []string{
 	"SELECT id, twice FROM zoo.derived FORCE INDEX (twice) WHERE twice > 100",
 	"SELECT id, n, row_start, row_end FROM zoo.versioned FOR SYSTEM_TIME ALL",
 	"SELECT id, UNIX_TIMESTAMP(at) AS at, zoo.half(id) AS half FROM zoo.paid",
-	"SELECT user, host, plugin FROM mysql.user",
+	"SELECT user, host, plugin FROM mysql.user WHERE user <> 'zero_repair'", // only a replica has that role
 	"SELECT trigger_name, action_statement FROM information_schema.triggers WHERE trigger_schema = 'zoo'",
 	"SELECT table_name, row_format FROM information_schema.tables WHERE table_schema = 'zoo' AND engine = 'InnoDB'",
 }

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // inDoubt is how many errors the loss of a primary may cost.
@@ -109,7 +111,7 @@ func (o *operator) tasks(p *Page) {
 		})
 	}
 	task("Add a database host", 0, "db4")
-	o.on("db3", "mariadb -e 'CREATE DATABASE stray'")
+	o.on("db3", `mariadb -e "`+accounts.TakeRepairRole+`; CREATE DATABASE stray"`)
 	task("Rebuild a database server", 0)
 	o.prints("db3", "[ -e /var/lib/mysql/stray ] || echo gone", "gone")
 	task("Remove a database host", 0)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/accounts"
 )
 
 // installer is an operator who uses zeroctl setup, join and leave.
@@ -50,6 +52,9 @@ func (i *installer) run(host, script string) string {
 
 func (i *installer) sql(host, statements string) string {
 	i.Helper()
+	if !i.mysql { // tests also write on replicas
+		statements = accounts.TakeRepairRole + ";\n" + statements
+	}
 	return i.run(host, "mariadb -N <<'END'\n"+statements+"\nEND")
 }
 
@@ -84,7 +89,7 @@ func (i *installer) footprint(host string) string {
 	i.Helper()
 	return i.run(host, `find /etc/zero /etc/mysql /etc/systemd/system ! -type d ! -name 'operator.pem.*' ! -name zero.cnf -printf '%p %s %T@\n' | sort
 		ls /var/lib/zero; systemctl show -p MainPID mariadb zero{keeper,proxy,agent}
-		mariadb -N -e 'SELECT User, Host FROM mysql.user ORDER BY 1, 2; SHOW DATABASES; SELECT @@read_only, @@sync_binlog'`)
+		mariadb -N -e 'SELECT User, Host FROM mysql.user WHERE Host <> "" ORDER BY 1, 2; SHOW DATABASES; SELECT @@read_only, @@sync_binlog'`)
 }
 
 // changesNothing requires a command to end with that exit code and those words, and to leave the host as it was.

@@ -85,7 +85,7 @@ func ownAccounts(t *testing.T, flavor string) {
 	c := write(t, 20, s.a.db)
 	succeeds(t, s.b.Healthy(ctx))
 	primary, source := s.b.primary(), s.a.Servers[s.a.primary()]
-	const digest = "SELECT SUM(CRC32(CONCAT(User, Host, authentication_string))) FROM mysql.user WHERE User LIKE 'zero%' OR User = 'root'"
+	const digest = "SELECT SUM(CRC32(CONCAT(User, Host, authentication_string))) FROM mysql.user WHERE User LIKE 'zero%' AND Host <> '' OR User = 'root'"
 	want, err := s.b.Servers[primary].Value(ctx, digest)
 	succeeds(t, err)
 

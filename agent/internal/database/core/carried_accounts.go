@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
@@ -57,6 +58,10 @@ func (a Carried) Script(ctx context.Context, c *Session, tables ...string) (stri
 	return script.String() + "FLUSH PRIVILEGES;\n", nil
 }
 
+// unfencedPriv has the bit of READ_ONLY ADMIN again for a member of accounts.RepairRole, because roles are not carried.
+const unfencedPriv = "IF((User, Host) IN (SELECT User, Host FROM mysql.roles_mapping WHERE Role = '" + accounts.RepairRole + "'), " +
+	"JSON_SET(Priv, '$.access', CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) | 1 << 33), Priv)"
+
 // CarryRows returns a line of SQL for each matching row of a table in the database mysql, and nothing for a table that the
 // agent may not read.
 func (c *Session) CarryRows(ctx context.Context, table, where string) (string, error) {
@@ -70,6 +75,9 @@ func (c *Session) CarryRows(ctx context.Context, table, where string) (string, e
 	for _, column := range columns {
 		name := sqlquote.Name(column["name"])
 		names = append(names, name)
+		if table == "global_priv" && column["name"] == "Priv" {
+			name = unfencedPriv
+		}
 		literal := "CONCAT('_utf8mb4 X''', HEX(CONVERT(" + name + " USING utf8mb4)), '''')"
 		if column["type"] == "timestamp" { // its text depends on time_zone, which a standby takes from its source
 			literal = "CONCAT('FROM_UNIXTIME(NULLIF(', UNIX_TIMESTAMP(" + name + "), ', 0))')"

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 
+	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -15,7 +16,7 @@ type DBA struct {
 	Inherited func() (api.AdminLogin, error)
 }
 
-// Open logs in outside the lanes, so that the session delays no switch.
+// Open logs in outside the lanes, so that the session delays no switch. On MariaDB, read_only does not stop the session.
 func (d DBA) Open(ctx context.Context, s *Server) (*Remote, error) {
 	r, _, err := d.open(ctx, s)
 	return r, err
@@ -57,5 +58,10 @@ func openAs(ctx context.Context, s *Server, user string, password func() (string
 		_ = db.Close() // nothing is open
 		return nil, err
 	}
-	return &Remote{Session: &Session{Conn: conn, Timeout: s.Cfg.StatementTimeout, local: s}, db: db}, nil
+	r := &Remote{Session: &Session{Conn: conn, Timeout: s.Cfg.StatementTimeout, local: s}, db: db}
+	if _, err := r.Query(ctx, "take the role "+accounts.RepairRole, accounts.SetRepairRole); err != nil && ErrNumber(err) == 0 {
+		r.End()
+		return nil, err
+	}
+	return r, nil
 }

@@ -1,5 +1,7 @@
 package mariadb
 
+import "github.com/zerokeeper/zero/transport/accounts"
+
 // takingHash returns a compound statement that runs statement, which gives one of zero's accounts the hash of a password.
 //
 // With a password plugin, strict_password_validation refuses every hash: with error 1290, which ALTER USER turns into 1396.
@@ -19,6 +21,7 @@ func takingHash(statement string) string {
 // accountScript encloses lines of SQL that stay on one server, and may come from hashLines.
 func accountScript(lines string) string {
 	return "SET SESSION sql_log_bin=0;\n" +
+		"-- On a replica, an administrator needs this role to write.\n" + accounts.TakeRepairRole + ";\n" +
 		"SET @zero_mode=@@sql_mode, SESSION sql_mode='NO_AUTO_CREATE_USER';\n" +
 		"-- If a password plugin refuses a hash, this lifts strict_password_validation for that one statement.\n" +
 		"PREPARE zero_account FROM '" + takingHash("EXECUTE IMMEDIATE @zero_sql") + "';\n" +

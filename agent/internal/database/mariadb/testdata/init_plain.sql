@@ -1,5 +1,8 @@
 -- Accounts of zero. Run on every server of the group, as an administrator.
 SET SESSION sql_log_bin=0;
+-- On a replica, an administrator needs this role to write.
+SET @zero_role=(SELECT IF(COUNT(*), 'SET ROLE zero_repair', 'DO 0') FROM information_schema.APPLICABLE_ROLES WHERE ROLE_NAME='zero_repair');
+EXECUTE IMMEDIATE @zero_role;
 SET @zero_mode=@@sql_mode, SESSION sql_mode='NO_AUTO_CREATE_USER';
 -- If a password plugin refuses a hash, this lifts strict_password_validation for that one statement.
 PREPARE zero_account FROM 'BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR 1290, 1396 IF @@global.strict_password_validation THEN BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET GLOBAL strict_password_validation=1; RESIGNAL; END; SET GLOBAL strict_password_validation=0; EXECUTE IMMEDIATE @zero_sql; SET GLOBAL strict_password_validation=1; END; ELSE RESIGNAL; END IF; EXECUTE IMMEDIATE @zero_sql; END';
