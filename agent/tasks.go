@@ -28,7 +28,14 @@ func Answer[B, A any](a *Agent, request string, f func(context.Context, B) (A, e
 
 // Report puts a task's state into the next heartbeats. It never blocks. Heartbeats repeat the newest
 // api.ReportedOutcomes tasks of each kind.
-func (a *Agent) Report(r api.TaskReport) { a.reports.Add(r) }
+func (a *Agent) Report(r api.TaskReport) {
+	if r.Kind == api.TaskClone && r.State == api.TaskRunning {
+		errant, release := a.follower.Hold()
+		release()
+		r.Saved = errant.OwnWrites()
+	}
+	a.reports.Add(r)
+}
 
 // ReportNow is Report for a state that the keepers wait for.
 func (a *Agent) ReportNow(r api.TaskReport) {

@@ -42,6 +42,8 @@ type TaskReport struct {
 	InPlace string `json:"inPlace,omitempty"`
 	// Lacks names the tables whose rows a finished copy lacks. The keepers know it for as long as the agent repeats the report.
 	Lacks string `json:"lacks,omitempty"`
+	// Saved is the agent's copy of the writes that only a clone's recipient had. The keepers know it for as long as Lacks.
+	Saved string `json:"saved,omitempty"`
 }
 
 // Task is a clone or a backup as the keepers know it.

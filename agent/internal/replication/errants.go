@@ -39,6 +39,15 @@ type Errant struct {
 	copy    string // where the last attempt saved them
 	copies  int    // attempts to save the errant transactions since the server last followed
 	saved   string // the errant GTIDs of a MySQL server that a complete copy has
+	routine bool   // they are the commits of a replaced MySQL primary, for which no client has got an OK
+}
+
+// OwnWrites returns the copy of the writes that somebody has made on this server alone, or "".
+func (e Errant) OwnWrites() string {
+	if e.routine {
+		return ""
+	}
+	return e.copy
 }
 
 // Hold returns the state, which cannot change before release.
@@ -86,7 +95,10 @@ func needsRebuild(err error) bool {
 // markErrant records why the server cannot follow source. It saves errant transactions before it asks for a rebuild.
 func (f *Follower) markErrant(ctx context.Context, s mysql.State, source mysql.Source, why error) {
 	was := f.errant
-	now := Errant{refusedAt: refusedPositions(s, source), copy: was.copy, copies: was.copies, saved: was.saved}
+	now := Errant{refusedAt: refusedPositions(s, source), copy: was.copy, copies: was.copies, saved: was.saved, routine: was.routine}
+	if was == (Errant{}) {
+		now.routine = s.Flavor == mysql.MySQL && s.Replication == nil
+	}
 	if was.refusedAt == now.refusedAt && was.rebuild != "" {
 		return // repeating a failed copy could keep the disk full
 	}

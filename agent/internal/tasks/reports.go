@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
@@ -17,7 +18,7 @@ type Reports struct {
 	list []api.TaskReport // oldest first
 }
 
-// Add replaces the earlier report on the same task.
+// Add replaces the earlier report on the same task. Saved stays, because a clone's server forgets its errant transactions before the end.
 func (rs *Reports) Add(r api.TaskReport) {
 	r.Error, r.Lacks = clip.Valid(r.Error, maxReportText), clip.Valid(r.Lacks, maxReportText)
 	rs.mu.Lock()
@@ -26,6 +27,9 @@ func (rs *Reports) Add(r api.TaskReport) {
 	room := api.ReportedOutcomes - 1
 	for _, old := range slices.Backward(rs.list) {
 		if old.Kind == r.Kind {
+			if old.ID == r.ID {
+				r.Saved = cmp.Or(r.Saved, old.Saved)
+			}
 			if old.ID == r.ID || old.State == api.TaskRunning || room == 0 { // one task of a kind runs at a time
 				continue
 			}

@@ -45,8 +45,12 @@ func (v view) findings() (list []api.Finding) {
 		}
 		if clones := v.history(address, fsm.TaskClone); len(clones) > 0 && clones[0].Auto && clones[0].By != byFilling && clones[0].Outcome.State == fsm.TaskDone {
 			if ended := time.Unix(0, clones[0].Ended); v.now.Sub(ended) < rebuiltLately {
-				add(finding.RebuildDone.About(address, "auto_clone has replaced the data of server %s of host group %s at %s, so writes that only this server had are in no database now",
-					address, name, ended.UTC().Format(time.RFC3339)))
+				done := finding.RebuildDone.About(address, "auto_clone has replaced the data of server %s of host group %s at %s, so writes that only this server had are in no database now",
+					address, name, ended.UTC().Format(time.RFC3339))
+				if saved := v.show(clones[0]).Saved; saved != "" {
+					done = done.Advise("If you miss a write, read the binary logs in %s on that host.", saved)
+				}
+				add(done)
 			}
 		}
 	}

@@ -148,7 +148,7 @@ func (v view) show(t *fsm.Task) api.Task {
 	if live, ok := v.servers[t.Key.Address].report(t.Key); ok && t.Running() {
 		report = live
 	} else if ok {
-		report.Lacks = live.Lacks
+		report.Lacks, report.Saved = live.Lacks, live.Saved
 	}
 	report.State, report.Donor = o.State, t.Donor
 	return api.Task{

@@ -31,6 +31,7 @@ func TestAutoClone(t *testing.T) {
 	s.sh("test -f %s/app/t.ibd; cd db1; grep -rq errant agent/errant; grep -rq errant logs/.zero-clone; ls logs/other.000001 data/lost+found", p.OldDir)
 	old.metric(`zero_clone_outcomes_total{state="done"} 1`)
 	s.settled(next)
+	s.says("agent/errant/", "status", "-o", "json")
 	stop()
 	s.switchTo(old)
 	old.sql("INSERT INTO app.t (v) VALUES ('after the switch')")

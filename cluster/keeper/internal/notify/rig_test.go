@@ -30,6 +30,7 @@ type rig struct {
 	findings []api.Finding
 	fault    func(*incident.Reports) // changes the reports of a sound group; optional
 	silent   bool                    // the agents
+	tasks    []api.TaskReport        // of every agent
 	hung     string                  // a kind of receiver
 	got      map[string][]receiver.Message
 }
@@ -89,7 +90,7 @@ func (r *rig) Reports(_ *fsm.State, g *fsm.HostGroup, findings []api.Finding) in
 
 func (r *rig) Beat(string) (beat api.AgentHeartbeatRequest, fresh bool) {
 	beat.MySQL.Status = 1
-	r.locked(func() { fresh = !r.silent })
+	r.locked(func() { fresh, beat.Tasks.Reports = !r.silent, r.tasks })
 	return beat, fresh
 }
 

@@ -62,7 +62,7 @@ func (t *tracker) look(ctx context.Context, targets []target) error {
 	v.findings = t.Health.Findings()
 	t.observe(v)
 	v.groups = t.groups
-	return errors.Join(t.tellGroups(ctx, v), t.tellTroubles(ctx, v), t.tellCrashes(ctx, v), t.tellEnds(ctx, v), t.tidy(ctx, v))
+	return errors.Join(t.tellGroups(ctx, v), t.tellTroubles(ctx, v), t.tellCrashes(ctx, v), t.tellRebuilds(ctx, v), t.tellEnds(ctx, v), t.tidy(ctx, v))
 }
 
 // observe gives each group its findings, and keeps the others.

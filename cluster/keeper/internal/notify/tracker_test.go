@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
@@ -63,6 +64,30 @@ func TestBriefCrashIsAWarning(t *testing.T) {
 		stop()
 		r.lead()
 		r.show(2 * time.Minute)
+		r.want("mail", "began over")
+		r.want("pagerduty", "")
+	})
+}
+
+func TestRebuildThatDiscardsWritesNamesTheirCopy(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, "mail", "pagerduty")
+		_, stop := r.lead()
+		clone := func(id, saved string) {
+			r.locked(func() { r.tasks = []api.TaskReport{{ID: id, Kind: api.TaskClone, State: api.TaskDone, Saved: saved}} })
+			r.store.Must(&fsm.RecordTask{
+				Group: "orders", Key: fsm.TaskKey{Address: envtest.Servers[2], Kind: fsm.TaskClone, ID: id}, Reported: true, Outcome: fsm.Outcome{State: fsm.TaskDone},
+			})
+			r.show(2 * time.Second)
+		}
+		clone("routine", "")
+		r.want("mail", "")
+		clone("errant", "/var/lib/zero/agent/errant/0-3-7")
+		r.want("mail", "began", "db3 has discarded writes", "/var/lib/zero/agent/errant/0-3-7")
+		r.show(2 * time.Minute)
+		stop()
+		r.lead()
+		r.show(2 * time.Hour)
 		r.want("mail", "began over")
 		r.want("pagerduty", "")
 	})
