@@ -63,7 +63,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	a.wireBinlogCut()
 	a.wireRoleChanges()
 	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.Cancel(ErrSwitch) }, Log: a.log}
-	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.files.Run, a.reconciler.Run)
+	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, store.KeepRelayLogSynced, a.files.Run, a.reconciler.Run)
 	a.wireRehearsal()
 	a.handlers = a.handlerTable()
 	a.serveComparisons()

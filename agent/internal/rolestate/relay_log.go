@@ -1,11 +1,13 @@
 package rolestate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,32 +18,39 @@ import (
 // A Stop event has only a header, and a checksum if the server writes those.
 const longestStopLen = binlogevent.HeaderSize + crc32.Size
 
-// syncRelayLog syncs the files base.NUMBER, and returns the newest.
-func syncRelayLog(base string) (newest string, err error) {
+// relayFiles returns the paths of the files base.NUMBER, oldest first.
+func relayFiles(base string) ([]string, error) {
 	dir := filepath.Dir(base)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return "", fmt.Errorf("sync the relay log: %w", err)
+		return nil, err
 	}
-	var highest uint64
+	var paths []string
 	for _, entry := range entries {
 		suffix, ours := strings.CutPrefix(entry.Name(), filepath.Base(base)+".")
-		number, err := strconv.ParseUint(suffix, 10, 64)
-		if !ours || err != nil {
-			continue
+		if _, err := strconv.ParseUint(suffix, 10, 64); ours && err == nil {
+			paths = append(paths, filepath.Join(dir, entry.Name()))
 		}
-		path := filepath.Join(dir, entry.Name())
+	}
+	slices.SortStableFunc(paths, func(a, b string) int { return cmp.Compare(len(a), len(b)) }) // the numbers outgrow their six digits
+	return paths, nil
+}
+
+// syncRelayLog syncs the files base.NUMBER, and returns the newest.
+func syncRelayLog(base string) (newest string, err error) {
+	files, err := relayFiles(base)
+	if err != nil {
+		return "", fmt.Errorf("sync the relay log: %w", err)
+	}
+	if len(files) == 0 {
+		return "", fmt.Errorf("sync the relay log %s: %w", base, os.ErrNotExist)
+	}
+	for _, path := range files {
 		if err := syncFile(path); err != nil {
 			return "", fmt.Errorf("sync the relay log: %w", err)
 		}
-		if number > highest {
-			highest, newest = number, path
-		}
 	}
-	if newest == "" {
-		return "", fmt.Errorf("sync the relay log %s: %w", base, os.ErrNotExist)
-	}
-	return newest, nil
+	return files[len(files)-1], nil
 }
 
 // syncFile syncs a file if it exists. The server deletes a relay log's file when it has applied it.

@@ -39,7 +39,8 @@ func (v Survey) AwaitsPrimary(g *fsm.HostGroup) error {
 		return api.Errorf(api.MayLoseWrites, "%s has written in asynchronous fallback since %s, and no replica has caught up", primary, display.Time(g.Degraded.Since).Format(time.RFC3339))
 	}
 	if unsynced := v.unsynced(g); len(unsynced) > 0 && g.Settings.Policy != fsm.PolicyAvailable {
-		return api.Errorf(api.MayLoseWrites, "%s went down uncleanly without sync_relay_log=1, so the last acknowledged writes may be only on %s",
+		return api.Errorf(api.MayLoseWrites, "%s went down uncleanly without sync_relay_log=1, so the last acknowledged writes may be only on %s: "+
+			"about those of the last 0.1 s, if the agents ran and the disks kept up",
 			strings.Join(unsynced, " and "), primary)
 	}
 	if why := v.everyCandidateLacks(g); why != "" && g.Settings.Policy != fsm.PolicyAvailable {
