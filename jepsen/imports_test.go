@@ -168,7 +168,7 @@ func ctlPackage(name string, families ...string) layer {
 }
 
 // agentGround is what every component of the agent may import.
-var agentGround = []string{"agent/internal/atrest", "agent/internal/database", "agent/internal/fileowner", "agent/internal/rolestate", "agent/internal/rolelock", "agent/internal/statefile", "agent/mysql", "transport"}
+var agentGround = []string{"agent/internal/atrest", "agent/internal/database", "agent/internal/fileowner", "agent/internal/redact", "agent/internal/rolestate", "agent/internal/rolelock", "agent/internal/statefile", "agent/mysql", "transport"}
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/child"
 	"github.com/zerokeeper/zero/agent/internal/crashes"
+	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/agent/internal/statefile"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -167,10 +168,12 @@ func (s service) launch(ctx context.Context, name, command string, log *statefil
 	return ended
 }
 
-// tail returns the last words of a file, as far as they can be read.
+// tail returns the last words of a file, as far as they can be read and quote no rows. The command may be the server itself.
 func tail(f *os.File) string {
-	text := make([]byte, 300)
+	const shown = 300
+	text := make([]byte, 1<<20) // a statement that began earlier would not be recognised
 	size, _ := f.Seek(0, io.SeekEnd)
 	n, _ := f.ReadAt(text, max(0, size-int64(len(text))))
-	return strings.Join(strings.Fields(strings.ToValidUTF8(string(text[:n]), "")), " ")
+	words := redact.Text(string(text[:n]))
+	return strings.ToValidUTF8(words[max(0, len(words)-shown):], "")
 }

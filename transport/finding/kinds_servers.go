@@ -13,7 +13,7 @@ var (
 	ReplicaWritable   = critical("replica-writable", "Read the agent's log. Stop any tool that changes read_only.")
 	ReplicaLag        = warning("replica-lag", "Look in SHOW PROCESSLIST there for a lock or a long transaction. If the replica is just slow, give it more apply threads.")
 	ReplicaDelayed    = warning("replica-delayed", "Run STOP SLAVE; CHANGE MASTER TO MASTER_DELAY=0; START SLAVE there. To keep the delay, make it a read replica.")
-	ReplicationBroken = critical("replication-broken", "Fix the quoted error. The agent starts replication again by itself.")
+	ReplicationBroken = critical("replication-broken", "Fix the named error, whose full text `zeroctl agent log SERVER` shows. The agent starts replication again by itself.")
 	ReplicaUnrecorded = warning("replica-unrecorded", "Wait while the replica joins or leaves the semi-sync set. If that lasts, fix its other findings.")
 	ReplicaRemoved    = warning("replica-removed", "Keep the removed server's agent running. If its host is lost, use `zeroctl group drop-replica`.")
 	ReplicaDiffers    = warning("replica-differs", "Correct the differences that `zeroctl group show` lists, also in my.cnf.")

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+
+	"github.com/zerokeeper/zero/agent/internal/redact"
 )
 
 // Mirror copies tables under their own names into a server that nobody else uses. The caller sees to a consistent snapshot.
@@ -51,7 +53,11 @@ func (m *Mirror) Fill(ctx context.Context, name Name, tableType string) error {
 	if tableType == "SEQUENCE" {
 		return m.d.sequenceState(ctx, table{Name: name}, name)
 	}
-	return m.d.rows(ctx, table{Name: name, versioned: tableType == "SYSTEM VERSIONED"}, name)
+	err := m.d.rows(ctx, table{Name: name, versioned: tableType == "SYSTEM VERSIONED"}, name)
+	if isComplaint(err) { // zero's own text
+		return err
+	}
+	return redact.Statement(err) // a copy's failure reaches findings and events
 }
 
 // Define runs a statement in the kind of session that a row of SHOW CREATE describes. The Mirror stays usable after a refusal.

@@ -16,7 +16,6 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/atrest"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
 	"github.com/zerokeeper/zero/agent/internal/omittedtables"
-	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -120,7 +119,7 @@ func (f mySQL) apply(ctx context.Context, db session, c replayRange) error {
 			return c.pauses.at(ctx, db, size)
 		case status["Last_SQL_Error"] != "" || stop == size:
 			if added, err := hollow.add(ctx, status, c.file, size); !added || err != nil {
-				return errors.Join(applierFailure(ctx, db, status["Last_SQL_Error"]), err)
+				return errors.Join(applierFailure(ctx, db, status["Last_SQL_Errno"], status["Last_SQL_Error"]), err)
 			}
 			continue
 		case stop == hollow.until:
@@ -172,12 +171,12 @@ func (mySQL) applyUntil(ctx context.Context, db session, c replayRange, until, s
 
 // applierFailure asks the workers for the cause, because their coordinator only points to them.
 // Error 3030 comes last, because it only says that another worker has failed.
-func applierFailure(ctx context.Context, db session, why string) error {
-	workers, err := db.query(ctx, "SELECT last_error_message AS why FROM performance_schema.replication_applier_status_by_worker WHERE last_error_number <> 0 "+
-		"ORDER BY last_error_number = 3030")
+func applierFailure(ctx context.Context, db session, errno, why string) error {
+	workers, err := db.query(ctx, "SELECT last_error_number AS errno, last_error_message AS why FROM performance_schema.replication_applier_status_by_worker "+
+		"WHERE last_error_number <> 0 ORDER BY last_error_number = 3030")
 	if len(workers) > 0 {
-		why = workers[0]["why"]
+		errno, why = workers[0]["errno"], workers[0]["why"]
 	}
 	reached, readErr := mysqld.Executed(ctx, db.conn)
-	return errors.Join(fmt.Errorf("%w after %q: %s", ErrReplay, reached, redact.ApplierError(why)), err, readErr)
+	return errors.Join(replayFailure(reached.String(), errno, why), err, readErr)
 }

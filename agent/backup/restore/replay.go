@@ -97,7 +97,7 @@ func (s session) apply(ctx context.Context, file string, pauses *liveCheck) (app
 		switch why := status["Last_SQL_Error"]; {
 		case why != "":
 			if added, err := hollow.add(ctx, why); !added || err != nil {
-				return 0, errors.Join(fmt.Errorf("%w after %q: %s", ErrReplay, status["Gtid_Slave_Pos"], redact.ApplierError(why)), err)
+				return 0, errors.Join(replayFailure(status["Gtid_Slave_Pos"], status["Last_SQL_Errno"], why), err)
 			}
 			applied-- // the applier counts the failed transaction again
 			// The filter ends before the next change of the schema. It would skip that change, and the name may then be another table's.
@@ -116,6 +116,12 @@ func (s session) apply(ctx context.Context, file string, pauses *liveCheck) (app
 			return 0, err
 		}
 	}
+}
+
+// replayFailure words an applier's error without the server's text, because a restore test reports it to the keepers.
+func replayFailure(reached, errno, message string) error {
+	return fmt.Errorf("%w after %q: %s (the server's text can quote rows; `zeroctl backup find` lists the next transaction)",
+		ErrReplay, reached, redact.Numbered(errno, message))
 }
 
 // nextDDL returns where the schema next changes after the transaction at which the applier stands.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
@@ -36,7 +37,7 @@ func (s session) checkTables(ctx context.Context) (tables []Table, err error) {
 		}
 		for _, m := range messages {
 			if strings.EqualFold(m["Msg_type"], "error") {
-				return nil, fmt.Errorf("%w: %s: %s", ErrTable, name, m["Msg_text"])
+				return nil, fmt.Errorf("%w: %s: %s", ErrTable, name, redact.Text(m["Msg_text"]))
 			}
 		}
 		if err := s.conn.QueryRowContext(ctx, "SELECT COUNT(*) FROM "+name).Scan(&t.Rows); err != nil {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+
+	"github.com/zerokeeper/zero/agent/internal/redact"
 )
 
 // Bounds of a log.
@@ -19,6 +21,7 @@ type Log struct {
 	last       string
 	complaints []string
 	completed  bool
+	shown      redact.Output
 }
 
 func (l *Log) Write(p []byte) (int, error) {
@@ -40,8 +43,11 @@ func (l *Log) endLine() {
 	if l.Watch != nil {
 		l.Watch(line)
 	}
-	l.last = fmt.Sprintf("%.300s", line)
 	l.completed = l.completed || strings.HasSuffix(line, "completed OK!")
+	if line = l.shown.Line(line); line == "" { // the summary reaches findings and events
+		return
+	}
+	l.last = fmt.Sprintf("%.300s", line)
 	lower := strings.ToLower(line)
 	bad := strings.Contains(lower, "error") || strings.Contains(lower, "errcode") || strings.Contains(lower, "failed")
 	// A backup's option file and its table of plugins may name the same plugin.

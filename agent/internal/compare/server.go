@@ -13,6 +13,7 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/sqlconn"
@@ -39,6 +40,8 @@ var (
 	interrupted = []uint16{1053, 1317, 1927, 4031}
 	// MySQL 8.4 draws a plugin for an unknown account, and answers 1524 if that is the disabled mysql_native_password.
 	refused = []uint16{1045, 1130, 1524, 1698, 1820, 1862, 3118, 4151}
+	// These quote a value, or a statement with the keys of a chunk. The others name only tables, columns and accounts.
+	quoting = []uint16{1064, 1292, 1300, 1366, 1367, 1411, 1525, 1690, 1918, 1977, 3140, 3141, 3854}
 )
 
 func isOneOf(err error, numbers []uint16) bool {
@@ -146,6 +149,9 @@ func (s *server) failed(err error) error {
 		return nil
 	}
 	if _, answered := errors.AsType[*driver.MySQLError](err); answered && !isOneOf(err, interrupted) {
+		if isOneOf(err, quoting) {
+			err = redact.Statement(err)
+		}
 		return fmt.Errorf("%s: %w", s.address, err)
 	}
 	s.abandoned = s.abandoned || errors.Is(err, context.Canceled)

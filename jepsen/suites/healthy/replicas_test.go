@@ -30,7 +30,7 @@ var replicaEntries = []*entry{
 		r.local("DROP TABLE shop.stock")
 		s.primary().sql("UPDATE shop.stock SET amount = 1 WHERE id = 8")
 		s.must(s.until(func(st status) error {
-			return expect(strings.Contains(st.String(), "'shop.stock' doesn't exist"), "status does not quote the applier's error")
+			return expect(strings.Contains(st.String(), "missing table (table shop.stock)"), "status does not name the applier's error")
 		}))
 		return effect{}
 	}},

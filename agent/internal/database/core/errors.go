@@ -207,7 +207,7 @@ func (e *ErrantError) Is(target error) bool { return target == ErrErrant }
 type ReplicationError struct {
 	Thread string // io or sql
 	Errno  uint
-	Text   string // the server's message
+	Text   string // the receiver's message, or Replication.SQLError
 }
 
 func (e *ReplicationError) Error() string {

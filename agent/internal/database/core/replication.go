@@ -6,6 +6,8 @@ import (
 	"net"
 	"strconv"
 	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/redact"
 )
 
 // Replication is a replica's status. Positions are byte offsets in files.
@@ -28,8 +30,10 @@ type Replication struct {
 	IOErrno    uint   `json:"ioErrno,omitempty"`
 	IOError    string `json:"ioError,omitempty"`
 	SQLErrno   uint   `json:"sqlErrno,omitempty"`
-	SQLError   string `json:"sqlError,omitempty"`
+	SQLError   string `json:"sqlError,omitempty"` // without the server's text
 
+	// StoppedByHand says that a person has stopped the SQL thread. Follow and Resume then start only the IO thread.
+	StoppedByHand bool `json:"-"`
 	// WaitsForSpace says that the receiver waits for disk space, although it counts as running.
 	WaitsForSpace bool `json:"-"`
 
@@ -57,6 +61,19 @@ type Replication struct {
 	// OtherOptions names the options of the connection that differ from those which Follow sets, apart from TLS.
 	// On MySQL only State includes the heartbeat period.
 	OtherOptions string `json:"-"`
+}
+
+// SetApplierError takes the error of a status whose positions r has. The server's message can quote rows, so SQLError gets zero's
+// own words.
+func SetApplierError(r *Replication, errno uint, message string) {
+	r.SQLErrno, r.SQLError = errno, redact.ApplierError(errno, message)
+	if r.SQLError == "" {
+		return
+	}
+	if r.RelaySourceFile != "" {
+		r.SQLError += fmt.Sprintf(", after %s:%d of its source", r.RelaySourceFile, r.ExecSourcePos)
+	}
+	r.SQLError += " (`zeroctl agent log` shows the server's text, which can quote rows)"
 }
 
 // Source is the address that the server replicates from.

@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"github.com/zerokeeper/zero/agent/internal/database/core"
-	"github.com/zerokeeper/zero/agent/internal/redact"
 )
 
 func parseReplication(row core.Record) *core.Replication {
@@ -21,8 +20,6 @@ func parseReplication(row core.Record) *core.Replication {
 		SQLState:   row["Slave_SQL_Running_State"],
 		IOErrno:    uint(row.Uint("Last_IO_Errno")),
 		IOError:    row["Last_IO_Error"],
-		SQLErrno:   uint(row.Uint("Last_SQL_Errno")),
-		SQLError:   redact.ApplierError(row["Last_SQL_Error"]),
 
 		WaitsForSpace: core.WaitsForSpace(row["Slave_IO_State"]),
 
@@ -45,6 +42,7 @@ func parseReplication(row core.Record) *core.Replication {
 	if n, err := strconv.ParseInt(row["Seconds_Behind_Master"], 10, 64); err == nil {
 		r.SecondsBehind = n
 	}
+	core.SetApplierError(r, uint(row.Uint("Last_SQL_Errno")), row["Last_SQL_Error"])
 	core.NoteHeartbeat(r, row["Slave_heartbeat_period"])
 	core.NoteOption(r, "USE_GTID", r.UsingGTID == core.UsingSlavePos)
 	return r

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/internal/database/core"
-	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/transport/site"
 )
 
@@ -162,7 +161,7 @@ WHERE CHANNEL_NAME = ? AND LAST_ERROR_NUMBER NOT IN (0, ?) ORDER BY LAST_ERROR_T
 	}
 	for _, w := range workers {
 		if errno := uint(w.Uint("errno")); errno == r.SQLErrno || r.SQLErrno == numEarlierWorkerFailed {
-			r.SQLErrno, r.SQLError = errno, redact.ApplierError(w["message"])
+			core.SetApplierError(r, errno, w["message"])
 			return
 		}
 	}
@@ -186,8 +185,7 @@ func parseReplication(row core.Record) (*core.Replication, error) {
 		TLS: row["Source_SSL_Allowed"] == "Yes", TLSSettings: core.ParseTLS(row, "Source"),
 
 		IORunning: row["Replica_IO_Running"], IOErrno: uint(row.Uint("Last_IO_Errno")), IOError: attempt.ReplaceAllString(row["Last_IO_Error"], ""),
-		SQLRunning: row["Replica_SQL_Running"], SQLErrno: uint(row.Uint("Last_SQL_Errno")), SQLError: redact.ApplierError(row["Last_SQL_Error"]),
-		SQLState: row["Replica_SQL_Running_State"], WaitsForSpace: core.WaitsForSpace(row["Replica_IO_State"]),
+		SQLRunning: row["Replica_SQL_Running"], SQLState: row["Replica_SQL_Running_State"], WaitsForSpace: core.WaitsForSpace(row["Replica_IO_State"]),
 
 		SecondsBehind: -1, SQLDelay: int64(row.Uint("SQL_Delay")), ConnectRetry: int64(row.Uint("Connect_Retry")),
 
@@ -198,6 +196,7 @@ func parseReplication(row core.Record) (*core.Replication, error) {
 		// The retrieved set survives a restart, omits a half transaction, and is empty after the relay log's deletion.
 		UsingGTID: "No", Retrieved: retrieved.String(), GtidIOPos: retrieved.Union(executed).String(),
 	}
+	core.SetApplierError(r, uint(row.Uint("Last_SQL_Errno")), row["Last_SQL_Error"])
 	core.NoteOption(r, "RETRY_COUNT", row["Source_Retry_Count"] == "0")
 	core.NoteOption(r, "GET_SOURCE_PUBLIC_KEY", row.On("Get_Source_public_key"))
 	if row.On("Auto_Position") {
