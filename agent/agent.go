@@ -104,8 +104,9 @@ type Agent struct {
 	beating atomic.Bool    // a heartbeat is in flight
 	ahead   sync.WaitGroup // rotateAhead and standByAhead
 
-	mu  sync.Mutex // taken before every component's lock
-	lag int64      // last known replication lag, ms; -1: unknown
+	mu    sync.Mutex // taken before every component's lock
+	lag   int64      // last known replication lag, ms; -1: unknown
+	lagAt time.Time  // of the last heartbeat
 }
 
 // Open loads an agent's memory and locks the data directory until Close. Errors include ErrForeign, durable.ErrInUse

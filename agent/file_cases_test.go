@@ -154,6 +154,7 @@ var fileCases = map[*statefile.Row]fileCase{
 	statefile.KeptRelayLog:   withoutOwner(statefile.KeptRelayLog),
 	statefile.Lifted:         withoutOwner(statefile.Lifted),
 
+	statefile.Running:     withoutOwner(statefile.Running), // TestStopsOutliveTheAgent there drives it
 	statefile.SourceLoss:  withoutOwner(statefile.SourceLoss),
 	statefile.OwnAccounts: withoutOwner(statefile.OwnAccounts),
 

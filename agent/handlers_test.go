@@ -131,3 +131,17 @@ func FuzzOrders(f *testing.F) {
 		}
 	})
 }
+
+func TestLagOfAStoppedApplierGrows(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		state := replica()
+		state.Replication.SQLRunning, state.Replication.SecondsBehind, state.Replication.StoppedByHand = "No", -1, true
+		r := newRig(t, state)
+		r.probe(state)
+		r.heartbeat(1)
+		time.Sleep(time.Minute)
+		if beat := r.heartbeat(2); beat.LagMS != -1 || beat.LastLagMS != time.Minute.Milliseconds() {
+			t.Errorf("the lag is %d ms, and a failover takes it for %d", beat.LagMS, beat.LastLagMS)
+		}
+	})
+}

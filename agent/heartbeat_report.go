@@ -2,6 +2,7 @@ package agent
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
@@ -103,6 +104,10 @@ func (a *Agent) reportSource(beat *api.AgentHeartbeatRequest, now health.Status)
 			beat.LagMS = r.SecondsBehind * 1000
 			a.lag = beat.LagMS
 		}
+		if r.StoppedByHand && !a.lagAt.IsZero() { // the server reports no lag, and a failover should prefer another replica
+			a.lag = max(a.lag, 0) + time.Since(a.lagAt).Milliseconds()
+		}
 	}
+	a.lagAt = time.Now()
 	beat.LastLagMS = a.lag // a server forgets its lag when it loses its source, just when a failover needs the value
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -136,6 +137,8 @@ func (n *node) order(t *testing.T, s api.Stamp, name string, body any) api.Agent
 // somebody broke.
 func TestRealPair(t *testing.T) {
 	a, b := pair(t)
+	recorded := make(chan api.Event, 8)
+	RecordEventsWith(b.Agent, func(e api.Event) { recorded <- e })
 	named := func(s api.Stamp, committed uint64, n *node) []api.Grant {
 		g := grant(s, committed, n.me.Address, true)
 		g.Primary, g.Acknowledge = n.me, true
@@ -201,15 +204,24 @@ func TestRealPair(t *testing.T) {
 	}
 	say(stamp(2, api.StepIdle), 1, b, true)
 
-	// What somebody breaks by hand, the reconcile loop fixes.
+	// What somebody breaks by hand, the reconcile loop fixes. It leaves a stopped applier alone.
 	a.exec(t, "STOP SLAVE; SET GLOBAL read_only=0")
 	b.exec(t, "SET GLOBAL read_only=1")
 	eventually(t, "the primary is writable again", func() bool { return b.value(t, "SELECT @@global.read_only") == "0" })
-	eventually(t, "the other one follows again, read-only", func() bool {
+	eventually(t, "an event", func() bool { return len(recorded) > 0 })
+	if e := <-recorded; e.Request != "ReadOnlyUndone" || len(recorded) > 0 {
+		t.Errorf("the event is %+v, and %d more follow", e, len(recorded))
+	}
+	eventually(t, "the other one receives again, read-only", func() bool {
 		s, err := a.server.Probe(t.Context())
-		return err == nil && s.ReadOnly && s.Replication != nil && s.Replication.Running()
+		return err == nil && s.ReadOnly && s.Replication.Receiving()
 	})
-	b.exec(t, "INSERT INTO app.t VALUES (3)")
+	b.exec(t, "INSERT INTO app.t VALUES (3)") // it acknowledges
+	eventually(t, "a finding", func() bool { return strings.Contains(a.View().Alarm, "stopped its SQL thread") })
+	if rows := a.value(t, "SELECT COUNT(*) FROM app.t"); rows != "2" {
+		t.Errorf("the stopped applier has brought the table to %s rows", rows)
+	}
+	a.exec(t, "START SLAVE")
 	eventually(t, "the rows are the same", func() bool { return a.value(t, "SELECT COUNT(*) FROM app.t") == "3" })
 	for _, n := range []*node{a, b} {
 		eventually(t, "no alarm", func() bool { return n.View().Alarm == "" })

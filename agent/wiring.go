@@ -71,6 +71,8 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		a.wireAdoption(db)
 		a.wireUpstream(db)
 		inner := (*database.Server)(db)
+		inner.Shared().Stops.Open(cfg.DataDir, a.log)
+		a.reconciler.ReleaseApplier, a.reconciler.Fences = inner.Shared().Stops.ReleaseApplier, inner.Shared().Fences.Load
 		a.watchLocks(inner)
 		a.loops = append(a.loops, func(ctx context.Context) { a.backlog.Watch(ctx, a.server.Status, db.Backlog, a.alarms) })
 		a.watchOrphans(inner)
@@ -111,10 +113,16 @@ func (a *Agent) wireHealth(pid int, now func() time.Time) {
 	}
 	if !a.lacks.view {
 		trouble := func() error { return a.server.Status().Trouble }
-		a.clients = clients.New(clients.Config{
+		cfg := clients.Config{
 			Database: a.db, Dir: a.cfg.DataDir, Lease: a.toWrite(a.lease), Trouble: trouble, Alarms: a.alarms, Log: a.log,
 			Timeout: a.cfg.StateTimeout, Every: a.cfg.RehearseEvery, Hurry: a.contact.Hurry,
-		})
+		}
+		if db, own := a.cfg.Database.(*mysql.Server); own {
+			cfg.InheritScheduler = func(ctx context.Context, may mysql.Permit, stopped bool) error {
+				return (*database.Server)(db).Greeted().InheritScheduler(ctx, may, stopped)
+			}
+		}
+		a.clients = clients.New(cfg)
 		a.loops = append(a.loops, a.clients.Run)
 		a.watchTables()
 	}
@@ -172,6 +180,9 @@ func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
 		a.contact.Hurry()
 	}
 	a.lookForCut(s)
+	if a.clients != nil && s.Open() {
+		a.clients.SawScheduler(s.EventScheduler)
+	}
 	if a.memory.Get().Admits(s) { // this writes redo.json, and the checks must go on to report a stalled disk
 		a.redoWrite.Run(func() { a.restarts.Look(ctx, s) })
 		return

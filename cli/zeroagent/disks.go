@@ -35,6 +35,7 @@ func (h *host) openDisks(backups *policyFollower) {
 	purger := &disks.Purger{
 		Meter: w.meter, Allowed: func() bool { return agent.MayPurgeForSpace(h.agent) }, Purge: w.purge, RotateRelayLog: w.rotateRelayLog,
 	}
+	agent.RecordEventsWith(h.agent, w.events.add)
 	agent.ReportDisks(h.agent, purger.Report)
 	h.loops = append(h.loops, w.followPaths, w.meter.Run, abandonable(purger.Run), w.events.run)
 }

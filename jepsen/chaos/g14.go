@@ -193,7 +193,11 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 		if err := now.Ping(ctx); err != nil {
 			return err
 		}
-		return endDelays(ctx, slices.DeleteFunc(slices.Clone(replicas), func(h *DBHost) bool { return h == now }))
+		others := slices.DeleteFunc(slices.Clone(replicas), func(h *DBHost) bool { return h == now })
+		if err := endDelays(ctx, others); err != nil || one.late.name != forgotten.name && one.early.name != forgotten.name {
+			return err
+		}
+		return startAppliers(ctx, others)
 	}); err != nil {
 		return err
 	}
@@ -215,6 +219,23 @@ func endDelays(ctx context.Context, replicas []*DBHost) error {
 			return err
 		}
 		return replicas[i].Exec(ctx, "STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY=0", "START SLAVE")
+	})
+}
+
+// startAppliers is the operator's part after STOP SLAVE, because without a new primary the agent starts only the receiver.
+// It fails until the agent has done so.
+func startAppliers(ctx context.Context, replicas []*DBHost) error {
+	return each(len(replicas), func(i int) error {
+		rows, err := replicas[i].Rows(ctx, "SHOW SLAVE STATUS")
+		switch {
+		case err != nil || len(rows) == 0 || rows[0]["Slave_SQL_Running"] == "Yes":
+			return err
+		case rows[0]["Slave_IO_Running"] != "No":
+			return replicas[i].Exec(ctx, "START SLAVE SQL_THREAD")
+		case rows[0]["Last_IO_Errno"] != "0" || rows[0]["Last_SQL_Errno"] != "0": // mend deals with it
+			return nil
+		}
+		return fmt.Errorf("%s does not receive yet", replicas[i].Name())
 	})
 }
 

@@ -1,5 +1,7 @@
 package api
 
+import "maps"
+
 // ClientView lists the properties of a server that clients depend on, apart from its data. A missing field
 // is unknown and does not count as a difference.
 type ClientView struct {
@@ -14,6 +16,9 @@ type ClientView struct {
 	Asleep []string `json:"asleep,omitempty"`
 	// PrimaryEvents is the last Grant.PrimaryEvents. After a promotion, it lists only those that are still in Asleep.
 	PrimaryEvents []string `json:"primaryEvents,omitempty"`
+	// EventMarks are about Events and Asleep, and PrimaryMarks about PrimaryEvents.
+	EventMarks   EventMarks `json:"eventMarks,omitzero"`
+	PrimaryMarks EventMarks `json:"primaryMarks,omitzero"`
 	// NoEvents is why the agent would not enable the previous primary's events; empty when no reason is known.
 	NoEvents string `json:"noEvents,omitempty"`
 	// Refused lists the configured users that cannot log in, with the error. Proxies test the logins, because
@@ -23,6 +28,39 @@ type ClientView struct {
 	Damaged map[string]string `json:"damaged,omitempty"`
 	// XA is nil on MySQL, from an older agent, and if the server has too many to list.
 	XA *PreparedXA `json:"xa,omitempty"`
+}
+
+// EventMarks keep a new primary from starting scheduled events that a person has stopped.
+type EventMarks struct {
+	// Altered is the time of each event's last CREATE or ALTER, in unix seconds. A replica gets that time with the statement, but
+	// cannot see whether the statement has disabled the event.
+	Altered map[string]int64 `json:"altered,omitempty"`
+	// SchedulerStopped says that a person has turned event_scheduler off.
+	SchedulerStopped bool `json:"schedulerStopped,omitempty"`
+}
+
+// Mark sets an event's time. It leaves out 0, which is unknown.
+func (m *EventMarks) Mark(name string, altered int64) {
+	if altered == 0 {
+		return
+	}
+	if m.Altered == nil {
+		m.Altered = map[string]int64{}
+	}
+	m.Altered[name] = altered
+}
+
+// Take adds the marks that from has about the named events.
+func (m *EventMarks) Take(from EventMarks, names ...string) {
+	for _, name := range names {
+		m.Mark(name, from.Altered[name])
+		m.SchedulerStopped = m.SchedulerStopped || from.SchedulerStopped
+	}
+}
+
+// Equal compares two sets of marks.
+func (m EventMarks) Equal(other EventMarks) bool {
+	return m.SchedulerStopped == other.SchedulerStopped && maps.Equal(m.Altered, other.Altered)
 }
 
 // PreparedXA lists a MariaDB server's prepared XA transactions, by the checksums of their ids. A crash during

@@ -185,6 +185,8 @@ type Grant struct {
 	// PrimaryEvents tells a replica's agent the events that run on the primary. It is nil if the leader does not know them,
 	// or if the agent has reported the same list.
 	PrimaryEvents []string `json:"primaryEvents,omitzero"`
+	// EventMarks are about Events or PrimaryEvents, as the primary on which those ran had them.
+	EventMarks EventMarks `json:"eventMarks,omitzero"`
 	// Apart tells a replica's agent why its server stays outside the record, if it does.
 	Apart string `json:"apart,omitempty"`
 	// Errant and Drift tell a replica's agent what the keepers hold against its server's data: the GTIDs of its own writes, and

@@ -4,6 +4,7 @@ package finding
 var (
 	RoleWrong          = critical("role-wrong", "Fix the quoted error. The agent tries again by itself.")
 	SourceRemoved      = warning("source-removed", "Tell whoever set the source, and load its rows through a proxy instead. The finding clears after an hour, or when the agent restarts.")
+	ApplierStopped     = warning("applier-stopped", "When it may go on, run START REPLICA SQL_THREAD there.")
 	ReplicaUnfit       = critical("replica-unfit", "Correct the replica's source, or rebuild the server.")
 	ErrantTransactions = warning("errant-transactions", "Keep the binary logs, apply what you need of them on the primary, and rebuild the server.")
 	DataRewound        = critical("data-rewound", "Fail over if it is the primary, then rebuild it. Set sync_binlog and innodb_flush_log_at_trx_commit to 1.")

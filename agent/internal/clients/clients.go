@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -47,6 +48,9 @@ type Config struct {
 	Log      hclog.Logger
 	Timeout  time.Duration // of one call of the database
 	Every    time.Duration // between two readings of the view; 0 or more than viewEvery: viewEvery
+
+	// InheritScheduler turns a new primary's event scheduler off if a person had stopped the old one's, and otherwise on. It is optional.
+	InheritScheduler func(ctx context.Context, may mysql.Permit, stopped bool) error
 }
 
 // Watcher reads the client view for heartbeats, and enables the old primary's events on a new primary.
@@ -56,19 +60,20 @@ type Watcher struct {
 
 	mu      sync.Mutex      // a leaf
 	view    *api.ClientView // nil: never seen
-	events  []string        // to enable here
+	events  primaryEvents   // to enable here
 	leads   bool            // the server is the primary
 	told    told
 	xa      xaAges
 	damaged map[string]string // the last result of Tables
 
-	primaryEvents []string // see api.ClientView.PrimaryEvents
+	primaryEvents primaryEvents // see api.ClientView.PrimaryEvents
 
 	filing sync.Mutex // a leaf; guards the file of past filters
 
-	owed         []string // of Run: events that could not be enabled
-	stored       told     // of Run: what was last written to verdict.json
-	storedEvents []string // of Run: what was last written to events.json
+	owed         primaryEvents // of Run: events that could not be enabled
+	inherited    bool          // of Run: the scheduler was set since the promotion
+	stored       told          // of Run: what was last written to verdict.json
+	storedEvents primaryEvents // of Run: what was last written to events.json
 }
 
 // New returns a Watcher that has not read its server yet.
@@ -90,14 +95,21 @@ func (w *Watcher) Granted(grants []api.Grant) {
 		w.told = told{Errant: grants[0].Errant, Drift: grants[0].Drift, Uncompared: grants[0].Uncompared}
 		w.leads = grants[0].Primary.Address == address
 		if grants[0].PrimaryEvents != nil {
-			w.primaryEvents = grants[0].PrimaryEvents
+			w.primaryEvents = primaryEvents{grants[0].PrimaryEvents, grants[0].EventMarks}
 		}
 	}
-	if slices.Equal(events, w.events) && w.told == before && slices.Equal(w.primaryEvents, eventsBefore) {
+	if events.equal(w.events) && w.told == before && w.primaryEvents.equal(eventsBefore) {
 		return
 	}
 	w.events = events
 	w.refresh()
+}
+
+// SawScheduler takes a primary's event_scheduler from each check of the server, so that a failover misses as little as possible.
+func (w *Watcher) SawScheduler(value string) {
+	if view := w.View(); view != nil && len(view.Events) > 0 && cmp.Or(view.Settings["event_scheduler"], value) != value {
+		w.refresh()
+	}
 }
 
 // refresh makes Run begin its next round at once.
@@ -164,10 +176,10 @@ func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if led && w.leads {
-		w.primaryEvents = stillAsleep(w.primaryEvents, view.Asleep)
+		w.primaryEvents = w.primaryEvents.stillAsleep(view.Asleep)
 	}
-	view.Damaged, view.PrimaryEvents = w.damaged, w.primaryEvents
-	if w.view != nil && !slices.Equal(view.Events, w.view.Events) {
+	view.Damaged, view.PrimaryEvents, view.PrimaryMarks = w.damaged, w.primaryEvents.Names, w.primaryEvents.Marks
+	if w.view != nil && !(slices.Equal(view.Events, w.view.Events) && view.EventMarks.Equal(w.view.EventMarks)) {
 		w.cfg.Hurry() // a switchover reads the view first, and ends before the next regular heartbeat
 	}
 	w.view = &view
@@ -175,13 +187,13 @@ func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
 }
 
 // eventsToWake returns the events that the keepers want enabled here.
-func eventsToWake(grants []api.Grant, address string) []string {
+func eventsToWake(grants []api.Grant, address string) primaryEvents {
 	for _, g := range grants {
 		if g.Open && g.Site.Writes() && g.Primary.Address == address {
-			return g.Events
+			return primaryEvents{g.Events, g.EventMarks}
 		}
 	}
-	return nil
+	return primaryEvents{}
 }
 
 // wakeEvents enables the granted events and returns the pause until the next check. An event stays owed after the keepers
@@ -189,26 +201,22 @@ func eventsToWake(grants []api.Grant, address string) []string {
 func (w *Watcher) wakeEvents(ctx context.Context) time.Duration {
 	w.mu.Lock()
 	if !w.leads {
-		w.owed = nil
+		w.owed, w.inherited = primaryEvents{}, false
 	}
-	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(w.events, w.owed))))
+	due := w.owed.with(w.events)
 	w.mu.Unlock()
-	if len(names) == 0 {
+	if len(due.Names) == 0 {
 		w.cfg.Alarms.SetWarning(finding.EventsDisabled, "")
 		return viewEvery
 	}
 	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
 	defer cancel()
-	woken, err := w.cfg.Database.WakeEvents(limited, w.cfg.Lease, names)
-	if len(woken) > 0 {
-		w.cfg.Log.Info("enabled events that ran on the old primary", "events", strings.Join(woken, ", "))
-	}
-	switch {
+	switch err := w.enable(limited, due); {
 	case err == nil:
-		w.owed = nil
+		w.owed = primaryEvents{}
 		w.cfg.Alarms.SetWarning(finding.EventsDisabled, "")
 	case errors.Is(err, mysql.ErrEventsAsleep):
-		w.owed = names
+		w.owed = due
 		w.cfg.Alarms.SetWarning(finding.EventsDisabled, err.Error())
 	case errors.Is(err, mysql.ErrFencedMeanwhile):
 		return eventsAgain // a promotion is in flight
@@ -216,4 +224,30 @@ func (w *Watcher) wakeEvents(ctx context.Context) time.Duration {
 		w.cfg.Log.Warn("events of the old primary may still be disabled here", "error", err)
 	}
 	return viewEvery
+}
+
+// enable enables those of the old primary's events that nobody may have disabled.
+func (w *Watcher) enable(ctx context.Context, due primaryEvents) error {
+	names, altered := due.Names, []string(nil)
+	if len(due.Marks.Altered) > 0 {
+		here, err := w.ReadView(ctx) // the last reading may predate the end of the relay log
+		if err != nil {
+			return err
+		}
+		names, altered = due.splitAltered(here)
+	}
+	if len(names) > 0 && !w.inherited && w.cfg.InheritScheduler != nil {
+		if err := w.cfg.InheritScheduler(ctx, w.cfg.Lease, due.Marks.SchedulerStopped); err != nil {
+			return err
+		}
+		w.inherited = true // from now on a person's SET GLOBAL event_scheduler holds
+	}
+	woken, err := w.cfg.Database.WakeEvents(ctx, w.cfg.Lease, names)
+	if len(woken) > 0 {
+		w.cfg.Log.Info("enabled the old primary's events", "events", strings.Join(woken, ", "), "scheduler_stays_off", due.Marks.SchedulerStopped)
+	}
+	if err == nil && len(altered) > 0 {
+		err = fmt.Errorf("%w: %s: an ALTER EVENT just before the switch may have been a DISABLE", mysql.ErrEventsAsleep, strings.Join(altered, ", "))
+	}
+	return err
 }

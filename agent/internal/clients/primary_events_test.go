@@ -1,9 +1,12 @@
 package clients
 
 import (
+	"context"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -31,6 +34,44 @@ func TestPrimaryEventsOutliveTheAgentUntilTheyAreEnabled(t *testing.T) {
 	check("after its promotion", own, nil, "shop.tick")
 	db.view = api.ClientView{Events: []string{"shop.tick"}, Asleep: []string{"shop.off"}}
 	check("once the event is enabled", own, nil)
+}
+
+func TestStoppedEventsStayStopped(t *testing.T) {
+	db := &hosted{view: api.ClientView{
+		Asleep: []string{"shop.sweep", "shop.tick"}, EventMarks: api.EventMarks{Altered: map[string]int64{"shop.sweep": 200, "shop.tick": 100}},
+	}}
+	w := watcher(db)
+	var inherited []bool
+	w.cfg.Dir, w.cfg.Hurry = t.TempDir(), func() {}
+	w.cfg.InheritScheduler = func(_ context.Context, _ mysql.Permit, stopped bool) error {
+		if len(db.asked) > 0 {
+			t.Error("events were enabled before the scheduler was set")
+		}
+		inherited = append(inherited, stopped)
+		return nil
+	}
+	seen := api.EventMarks{Altered: map[string]int64{"shop.sweep": 100, "shop.tick": 100}, SchedulerStopped: true}
+	w.Granted([]api.Grant{{Primary: api.Datasource{Address: other}, PrimaryEvents: db.view.Asleep, EventMarks: seen}})
+	w.storePrimaryEvents()
+	if view, err := New(w.cfg).ReadView(t.Context()); err != nil || !view.PrimaryMarks.Equal(seen) {
+		t.Errorf("the agent's next process reports %+v: %v", view, err)
+	}
+
+	w.Granted([]api.Grant{{Open: true, Primary: api.Datasource{Address: own}, Events: db.view.Asleep, EventMarks: seen}})
+	w.wakeEvents(t.Context())
+	w.Granted([]api.Grant{{Open: true, Primary: api.Datasource{Address: own}}})
+	w.wakeEvents(t.Context())
+	if slices.Contains(slices.Concat(db.asked...), "shop.sweep") || !slices.Contains(db.asked[0], "shop.tick") || !strings.Contains(db.alarm, "shop.sweep") {
+		t.Errorf("it has enabled %v, with the alarm %q", db.asked, db.alarm)
+	}
+	if !slices.Equal(inherited, []bool{true}) {
+		t.Errorf("the scheduler was set to stopped: %v", inherited)
+	}
+	db.view.Asleep = nil // a person has decided
+	w.wakeEvents(t.Context())
+	if db.alarm != "" {
+		t.Errorf("the alarm stays: %q", db.alarm)
+	}
 }
 
 func TestChangedEventsAreReportedAtOnce(t *testing.T) {

@@ -54,6 +54,7 @@ type fencer interface {
 	Rotate(ctx context.Context, limit uint64) error
 	Bypass(ctx context.Context) ([]string, error)
 	WakeEvents(ctx context.Context, may core.Permit, names []string) (woken []string, err error)
+	InheritScheduler(ctx context.Context, may core.Permit, stopped bool) error
 }
 
 // follower receives, drains, follows and waits.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zerokeeper/zero/agent/internal/database"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -76,6 +77,7 @@ func (k *Restorer) relayed(ctx context.Context, s stopped, gtids []string) (stri
 
 // moveTo leaves both threads stopped and the relay log in place. The reconcile loop goes on from there as after a fence.
 func (k *Restorer) moveTo(ctx context.Context, s stopped, position string) error {
+	(*database.Server)(k.cfg.Database).Shared().Stops.ReleaseApplier() // without its error, the stop would seem a person's
 	if _, err := k.admin.Conn.ExecContext(ctx, "STOP SLAVE ?", s.channel); err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 // Package reconcile makes the server match the keepers' newest grant (R14).
 //
 // Orders change a server at once, but an order can be lost, the agent can be down, and an operator can run SET GLOBAL
-// read_only or STOP SLAVE. So after each check of the server the [Loop] does this, under the role lock:
+// read_only or stop the receiver. So after each check of the server the [Loop] does this, under the role lock:
 //
 //  1. Adopt stores the grant in the memory.
 //  2. compareWith derives one action from the memory, the grant and the server's state. It does no I/O.

@@ -56,6 +56,11 @@ type Config struct {
 	Examines func(*mysql.Replication) bool
 
 	CloseAlone func(context.Context) error // see mysql.CloseAlone; nil: the database cannot
+
+	// These are optional, and concern what a person has done to the server.
+	ReleaseApplier func()          // makes the applier's stop count as zero's
+	Fences         func() uint64   // counts the agent's fences outside of switches
+	Record         func(api.Event) // adds to the event log, and does not block
 }
 
 // Loop is the reconcile loop.
@@ -63,6 +68,7 @@ type Loop struct {
 	Config
 	wake   chan struct{}
 	source primarySource
+	byHand byHand
 }
 
 // New returns a loop that waits for Run and Wake.
@@ -138,6 +144,8 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		p = compareWith(m, grant, seen)
 	}
 	l.watchSource(grant, seen)
+	l.watchApplier(grant, seen)
+	reopens := l.closedByHand(p, grant, seen)
 	l.Follower.ReportOptions(grant, seen)
 	if r := seen.Replication; m.Lost() && r != nil && r.Running() && r.Source() == m.Primary {
 		if err := l.Memory.EndTruncation(); err != nil { // server-conf-unwritable tells the operator, and the next answer tries again
@@ -195,6 +203,9 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 	case setReadOnly, stopReceiving, followIfSameServer, followIfLoginWorks: // needs no further check
 	}
 	err = l.changeRole(ctx, taken, p, grant)
+	if err == nil && reopens {
+		l.reportReopening()
+	}
 	if !rolelock.GaveWay(taken) {
 		retry.Ended(err)
 	}

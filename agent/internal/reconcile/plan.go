@@ -20,7 +20,8 @@ const (
 	setReadOnly
 	closeForClone
 	stopReceiving
-	// follow points replication at the primary and starts stopped threads. It refuses errant transactions, and skips no failed one.
+	// follow points replication at the primary and starts stopped threads, except an applier that a person has stopped.
+	// It refuses errant transactions, and skips no failed one.
 	follow
 	followIfSameServer // the source may be the primary under another name
 	followIfLoginWorks // replication is refused or retries too rarely, so it gets new options once the agent can log in
@@ -146,6 +147,9 @@ func (l *Loop) refine(ctx context.Context, p plan, primary api.Datasource, s mys
 		if p, err = l.renamed(ctx, p, primary, s); err != nil {
 			return p, err
 		}
+	}
+	if r := s.Replication; s.Flavor == mysql.MySQL && r.Receiving() && r.StoppedByHand && p.do == nothing {
+		return p, nil // new options would delete the relay log
 	}
 	p = withAddress(p, primary, s.Replication)
 	p = withLogin(p, primary, s.Replication)

@@ -36,6 +36,11 @@ func TestCompareWith(t *testing.T) {
 		s.Flavor, s.ServerID, s.Replication.SourceServerID, s.Replication.IgnoredServers = mysql.MySQL, id, 2, servers
 		return s
 	}
+	byHand := func(address, io string) mysql.State {
+		s := with(replica(), source(address, io, "No"))
+		s.Replication.StoppedByHand = true
+		return s
+	}
 	known := idle(3, primary)
 	known.Primary.ServerID = "2"
 	for _, test := range []struct {
@@ -65,6 +70,9 @@ func TestCompareWith(t *testing.T) {
 		{name: "the old primary, right after the commit", grant: grant(stamp(5, api.StepPromoting), 5, primary, true), state: fenced(), do: follow},
 		{name: "a replica of another", grant: idle(3, primary), state: with(replica(), source(other, "Yes", "Yes")), do: follow},
 		{name: "a replica that was stopped", grant: idle(3, primary), state: with(replica(), source(primary, "No", "No")), do: follow},
+		{name: "an applier that a person has stopped", grant: idle(3, primary), state: byHand(primary, "Yes")},
+		{name: "the same, with the receiver", grant: idle(3, primary), state: byHand(primary, "No"), do: follow},
+		{name: "the same, after a switch", grant: idle(3, primary), state: byHand(other, "Yes"), do: follow},
 		{name: "a replica that has stopped applying", grant: idle(3, primary), state: with(replica(), source(primary, "Yes", "No")), do: follow},
 		{name: "a replica that cannot connect", grant: idle(3, primary), state: with(replica(), source(primary, "Connecting", "Yes"))},
 		{name: "a replica that says why it cannot connect", grant: idle(3, primary), state: with(replica(), func(s *mysql.State) {

@@ -14,7 +14,7 @@ type replicaState int
 
 const (
 	// The source is the primary's address.
-	replicates              replicaState = iota // both threads run without an error; the I/O thread may still be Connecting
+	replicates              replicaState = iota // no error; the I/O thread may still be Connecting, and a person may have stopped the SQL thread
 	retriesWithError                            // both run, and the receiver tries again by itself
 	retriesWithStaleOptions                     // as before, but its stored password is refused, or it tries too rarely
 	stoppedOrRefused                            // a thread has stopped, or the primary refuses the position
@@ -59,7 +59,7 @@ func stateTowardsPrimary(grant api.Grant, s mysql.State) replicaState {
 		return wouldDropTransactions
 	case r.Receiving() && replication.OtherSource(r, grant.Primary):
 		return reachesWrongServer
-	case !r.ReceiverRuns() || !r.Applying() || positionRefused(r):
+	case !r.ReceiverRuns() || !r.Applying() && !r.StoppedByHand || positionRefused(r):
 		return stoppedOrRefused
 	case errors.Is(err, mysql.ErrReplicationLogin), errors.Is(err, mysql.ErrSourceUnreachable) && r.ConnectRetry > 1:
 		return retriesWithStaleOptions

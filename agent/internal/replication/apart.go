@@ -35,13 +35,20 @@ func (f *Follower) lacksOwnWrites(source mysql.Source) error {
 	return fmt.Errorf("%w: this server has lost its own transaction %s, and takes that back only while it acknowledges", mysql.ErrPurged, missing[0])
 }
 
-// stopUnapplied stops the IO thread of an acknowledging replica whose applier stands still. Turning acknowledgements off
-// would restart that thread, which deletes the relay log.
+// stopUnapplied stops the IO thread of a replica whose applier stands still, if its acknowledgements must change. That change would
+// restart the thread, which deletes the relay log. Follow keeps the log when it starts the thread again.
 func (ss *SemiSync) stopUnapplied(ctx context.Context, grant api.Grant, s mysql.State) error {
-	if r := s.Replication; grant.Apart == "" || r == nil || !s.SemiSync.ReplicaActive || !r.ReceiverRuns() || r.Applying() {
+	r, active := s.Replication, s.SemiSync.ReplicaActive
+	if !r.ReceiverRuns() || r.Applying() {
 		return nil
 	}
-	ss.Log.Info("stopping the IO thread: this replica must not acknowledge, and its applier does not run", "datasource", ss.Address)
+	leaves := grant.Apart != "" && active
+	changes := r.StoppedByHand && r.Receiving() && active != grant.Acknowledge
+	if !leaves && !changes {
+		return nil
+	}
+	defer ss.Server.Recheck()
+	ss.Log.Info("stopping the IO thread: its acknowledgements must change, and the applier does not run", "datasource", ss.Address)
 	_, err := ss.Database.StopReceiving(ctx)
 	return err
 }

@@ -196,7 +196,7 @@ func (f *Follower) RecheckErrant(ctx context.Context, primary api.Datasource, s 
 	}
 	f.Alarms.SetWarning(finding.GTIDsUnreadable, "")
 	if !errant.Empty() {
-		if s.Replication != nil && s.Replication.Running() {
+		if r := s.Replication; r.Running() || r.Receiving() && r.StoppedByHand {
 			f.markErrant(ctx, s, source, errUndecided) // a server that replicates needs no rebuild
 			return
 		}

@@ -191,7 +191,7 @@ func (ss *SemiSync) setReplicaSide(ctx context.Context, want bool, s mysql.State
 				return false, err
 			}
 		}
-		runs := !dead && r != nil && (r.Receiving() || connecting) && r.Applying()
+		runs := !dead && r != nil && (r.Receiving() || connecting) && (r.Applying() || r.StoppedByHand)
 		if !runs || s.SemiSync.ReplicaEnabled && (s.SemiSync.ReplicaActive || connecting) {
 			return true, nil // already on, or deferred until the replica receives
 		}

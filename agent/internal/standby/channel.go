@@ -123,6 +123,12 @@ func (c *Channel) Tend(ctx context.Context, grant api.Grant, s mysql.State) {
 	case !ok:
 		c.attempt(ctx, func() error { return c.cfg.Database.DropChannel(ctx) })
 		return
+	case r != nil && r.StoppedByHand: // no commit waits for the receiver, so that stays as it is too
+		c.note(errStoppedByHand)
+		if r.ReceiverRuns() && (c.cfg.Lost() != "" || untrusted != nil) {
+			c.hold(ctx, r)
+		}
+		return
 	case c.cfg.Lost() != "": // the relay log may have the only copy of what the source has lost
 		c.hold(ctx, r)
 		return

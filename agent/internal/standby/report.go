@@ -16,7 +16,10 @@ const (
 	fatalAfter = 5 * time.Second
 )
 
-var errSilent = errors.New("the source does not answer the login")
+var (
+	errSilent        = errors.New("the source does not answer the login")
+	errStoppedByHand = errors.New("somebody has stopped the SQL thread")
+)
 
 // problem is the channel's last failure. It outlasts the attempts, each of which clears the server's error.
 type problem struct {
@@ -73,6 +76,8 @@ func remedy(err error) (advice string, lasts bool) {
 	switch {
 	case errors.Is(err, mysql.ErrChannelStopping), errors.Is(err, mysql.ErrWaitingForAck):
 		return "it goes on once its last transaction has ended, and a replica of this site has acknowledged that", false
+	case errors.Is(err, errStoppedByHand):
+		return "start it on this site's primary when it may go on", true
 	case errors.Is(err, mysql.ErrPurged):
 		return "the source has purged binary logs that this site needs, so " + copyAgain, true
 	case errors.Is(err, mysql.ErrErrant):

@@ -111,6 +111,11 @@ var (
 		Storage: Synced, Failure: Repeated,
 		Damage: Discard, Consequence: "That source counts as another server until DNS works.",
 	})
+	Running = declare(Row{
+		Name: "running.json", Content: "whether the agent has left the applier and the event scheduler running, and whether a person has turned that scheduler off",
+		Storage: Unsynced, Failure: Repeated,
+		Damage: Discard, Consequence: "The agent starts an applier that a person has stopped, and a promotion starts the event scheduler.",
+	})
 	Lifted = declare(Row{
 		Name: "lifted.json", Content: "a `MASTER_DELAY` or a parallel replication mode that the agent has yet to restore",
 		Storage: Synced, Failure: Repeated,

@@ -46,7 +46,7 @@ func TestReplicaAsSource(t *testing.T) {
 	s.step("a filtered replica", func(s *scene) {
 		const why = "is a filtered replica (replicate_wild_ignore_table=billing.%)"
 		before := s.segmentsOf(1)
-		s.await(func() error { // the agent may start the applier in between
+		s.await(func() error {
 			return s.dbs[1].Exec(s.Context(), "STOP SLAVE SQL_THREAD", "SET GLOBAL replicate_wild_ignore_table='billing.%'", "START SLAVE SQL_THREAD")
 		})
 		s.sql(0, "INSERT INTO app.held VALUES (5, 'filtered')")

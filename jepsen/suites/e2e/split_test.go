@@ -361,7 +361,7 @@ func (s *scene) splitFaults(t *testing.T, ctx context.Context) {
 func (s *scene) splitFilter(t *testing.T, ctx context.Context) {
 	_, replicas := s.others(t, ctx)
 	server := s.Servers[replicas[slices.IndexFunc(replicas, func(i int) bool { return s.Servers[i].Running() })]]
-	eventually(t, ctx, settled, "a filter", func(ctx context.Context) error { // the agent starts a stopped applier
+	eventually(t, ctx, settled, "a filter", func(ctx context.Context) error {
 		return server.Exec(ctx, server.SQL("STOP SLAVE SQL_THREAD"),
 			server.Pick("SET GLOBAL replicate_ignore_db='none'", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB=(none)"), server.SQL("START SLAVE SQL_THREAD"))
 	})

@@ -95,7 +95,7 @@ var replicaEntries = []*entry{
 		}}
 	}},
 	{name: "stop-slave", do: func(s *site, r *server) effect {
-		r.sql("STOP SLAVE")
+		r.sql("STOP SLAVE IO_THREAD")
 		s.must(r.WaitCaughtUp(s.Context(), s.primary().Maria))
 		s.recovers()
 		return effect{}

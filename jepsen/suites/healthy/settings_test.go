@@ -8,7 +8,7 @@ import (
 
 var settingEntries = []*entry{
 	{name: "statement-format", kinds: kinds("setting-risky"), do: func(_ *site, r *server) effect {
-		r.sql(pick("", "STOP REPLICA SQL_THREAD; ") + "SET GLOBAL binlog_format=STATEMENT")
+		r.sql(pick("", "STOP REPLICA SQL_THREAD; ") + "SET GLOBAL binlog_format=STATEMENT" + pick("", "; START REPLICA SQL_THREAD"))
 		return effect{}
 	}},
 	only(testkit.FlavorMariaDB, global("gtid-not-strict", kinds("setting-unsafe"), onReplica, "gtid_strict_mode=0")),

@@ -36,7 +36,7 @@ func TestMySQLCloneBeside(t *testing.T) {
 	s.run("a repair by hand", func() {
 		s.sh("touch db3/data/zero-clone-incomplete")
 		s.must(s.zeroctl("group", "maintenance", "orders", "on", "--reason", "no automatic clone"))
-		h.sql("STOP REPLICA")
+		h.sql("STOP REPLICA IO_THREAD")
 		s.statusSays("zeroctl repair rebuilt")
 		s.must(s.zeroctl("repair", "rebuilt", h.db.Addr()))
 		s.must(s.zeroctl("group", "maintenance", "orders", "off"))

@@ -121,6 +121,7 @@ func (o *Roles) beginFollowing(ctx context.Context, c *Session, may Permit, fenc
 		return err
 	}
 	o.s.Swept.Store(false)
+	o.s.Stops.releaseFenced()
 	o.s.channel.following.Store(true)
 	return o.stillFollowing(ctx, may, fences)
 }

@@ -39,16 +39,22 @@ func (c *Session) BinlogFilters(ctx context.Context, statement string) (map[stri
 	return found, err
 }
 
-// SplitEvents names the enabled events and the others, for a client view. The rows have the columns db, name and status.
-func SplitEvents(list []Record) (enabled, asleep []string) {
+// ReadEvents fills in a view's events. query has the columns db, name, status, altered in unix seconds, and own, which says that the
+// last change was made on this server. It lists no disabled events.
+func (c *Session) ReadEvents(ctx context.Context, query string, view *api.ClientView) error {
+	list, err := c.Query(ctx, "list events", query)
 	for _, r := range list {
-		into := &asleep
-		if r["status"] == "ENABLED" {
-			into = &enabled
+		into, name, enabled := &view.Asleep, r["db"]+"."+r["name"], r["status"] == "ENABLED"
+		if enabled {
+			into = &view.Events
 		}
-		if len(*into) < api.MaxEvents {
-			*into = append(*into, r["db"]+"."+r["name"])
+		if len(*into) == api.MaxEvents {
+			continue
+		}
+		*into = append(*into, name)
+		if enabled || !r.On("own") { // the time of a dump's load says nothing about the primary
+			view.EventMarks.Mark(name, int64(r.Uint("altered")))
 		}
 	}
-	return enabled, asleep
+	return err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
@@ -63,6 +64,38 @@ func (o *Roles) wakeEvents(ctx context.Context, c *Session, may func() error, na
 		woken = append(woken, r["db"]+"."+r["name"])
 	}
 	return woken, nil
+}
+
+// InheritScheduler leaves a new primary's scheduler as the old primary had it: turned off by a person, or running. It comes before
+// WakeEvents.
+func (o *Roles) InheritScheduler(ctx context.Context, may Permit, stopped bool) error {
+	m := &o.s.Stops
+	if !o.s.Cfg.ManageEvents || !stopped && !m.noted().SchedulerStopped {
+		return nil
+	}
+	return o.s.Change(ctx, "setting the event scheduler", func(c *Session) error {
+		m.update(func() { m.left.SchedulerStopped = stopped })
+		if stopped {
+			_, err := o.StopScheduler(ctx, c)
+			m.update(func() { m.left.SchedulerStopped = true }) // State may have seen it run meanwhile
+			return err
+		}
+		if on, err := c.ReadOnly(ctx); err != nil || on || may.Holds() != nil {
+			return err // the promotion starts it
+		}
+		return o.startScheduler(ctx, c)
+	})
+}
+
+// MarkScheduler adds to a view whether a person has turned the scheduler off.
+func (o *Roles) MarkScheduler(ctx context.Context, view *api.ClientView) error {
+	if o.s.Stops.noted().Scheduler && view.Settings["event_scheduler"] == "OFF" { // State tells that from a restart
+		if _, err := o.State(ctx); err != nil {
+			return err
+		}
+	}
+	view.EventMarks.SchedulerStopped = o.s.Stops.noted().SchedulerStopped
+	return nil
 }
 
 // EventNames returns db.name for each row.

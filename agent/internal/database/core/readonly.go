@@ -183,16 +183,18 @@ func (o *Roles) SetReadOnly(ctx context.Context) error {
 }
 
 // startScheduler turns the scheduler on under ManageEvents. The server must be writable first, because events fail on a
-// read-only server.
+// read-only server. A scheduler that a person has turned off stays off.
 func (o *Roles) startScheduler(ctx context.Context, c *Session) error {
-	if !o.s.Cfg.ManageEvents {
+	m := &o.s.Stops
+	if left := m.noted(); !o.s.Cfg.ManageEvents || left.Scheduler || left.SchedulerStopped {
 		return nil
 	}
 	now, err := c.Value(ctx, "read event_scheduler", "SELECT @@global.event_scheduler")
 	if err != nil || now != "OFF" {
 		return err // ON already, or DISABLED at start, which cannot be changed
 	}
-	return c.Exec(ctx, "start event scheduler", "SET GLOBAL event_scheduler=ON")
+	start := func() error { return c.Exec(ctx, "start event scheduler", "SET GLOBAL event_scheduler=ON") }
+	return m.send(func() {}, start, func() { m.left.Scheduler = true })
 }
 
 // undoScheduler starts the scheduler again after a fence that changed nothing else.
@@ -216,5 +218,7 @@ func (o *Roles) StopScheduler(ctx context.Context, c *Session) (string, error) {
 	if err != nil || was != "ON" || !o.s.Cfg.ManageEvents {
 		return was, err
 	}
-	return was, c.Exec(ctx, "stop event scheduler", "SET GLOBAL event_scheduler=OFF")
+	m := &o.s.Stops
+	stop := func() error { return c.Exec(ctx, "stop event scheduler", "SET GLOBAL event_scheduler=OFF") }
+	return was, m.send(func() { m.left.Scheduler = false }, stop, func() {})
 }

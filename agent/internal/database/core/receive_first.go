@@ -1,6 +1,9 @@
 package core
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
 
 // OnlyStopped reports whether a start of its threads is all that a replica needs to receive from src. Options that merely
 // differ from zero's can wait until it has caught up.
@@ -41,4 +44,25 @@ func (o *Roles) ReceiveBesideBacklog(ctx context.Context, c *Session, src Source
 		err = f.Replication.Err()
 	}
 	return true, o.s.Explained(ctx, src, err)
+}
+
+// ReceivesAlone reports whether Follow must leave the applier of r stopped. A change of the source needs the applier, and so ends
+// a person's stop. r may be nil.
+func (s *Server) ReceivesAlone(r *Replication, src Source) bool {
+	if r == nil || !r.StoppedByHand {
+		return false
+	}
+	if r.Source() == src.Address() {
+		return true
+	}
+	s.Log.Warn("a person has stopped the applier, and the change of the source needs it", "source", src.Address())
+	s.Stops.ReleaseApplier()
+	return false
+}
+
+// NeedsApplier is the refusal to receive beside an applier that a person has stopped. It does not wrap why, because a start of the
+// applier mends what would otherwise call for a rebuild.
+func NeedsApplier(why error) error {
+	return fmt.Errorf("%w, and the receiver cannot connect before the relay log is applied (%v): run START REPLICA SQL_THREAD there",
+		ErrStoppedByHand, why)
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -138,6 +139,10 @@ func (c *Session) ReadConnections(ctx context.Context, st *State) error {
 
 // Connections reads them all with one query.
 func (c *Session) Connections(ctx context.Context) (Connections, error) {
+	var at reading
+	if c.local != nil {
+		at = c.local.Stops.reading()
+	}
 	all, err := c.dialect.Connections(ctx, c)
 	if err != nil {
 		return Connections{}, err
@@ -145,6 +150,7 @@ func (c *Session) Connections(ctx context.Context) (Connections, error) {
 	r := all.Default
 	if c.local != nil {
 		c.local.channel.saw(all.Channel)
+		c.local.Stops.sawApplier(at, cmp.Or(r, all.Channel))
 		c.local.tls.saw(r)
 		c.local.nameSource(r)
 		if r != nil {

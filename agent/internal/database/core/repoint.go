@@ -47,6 +47,8 @@ func (o *Roles) endReceiver(ctx context.Context, c *Session) (*Replication, erro
 // *ReplicationError explains a failure: the server retries ErrSourceUnreachable, while ErrErrant and ErrPurged need a
 // rebuild.
 //
+// An applier that a person has stopped stays stopped, unless the source changes.
+//
 // Follow refuses with ErrWaitingForAck while commits wait, because turning the semi-sync source off would report them
 // as safe. Such a server must be killed and restarted as a replica (R22).
 func (o *Roles) Follow(ctx context.Context, src Source) (Following, error) {
@@ -61,7 +63,8 @@ func (o *Roles) Follow(ctx context.Context, src Source) (Following, error) {
 		}
 		renews := o.s.StaleLogin.Load() && !src.Stopped
 		err := o.steps.Follow(ctx, c, src, &f)
-		if err == nil && renews {
+		keptLogin := o.s.Flavor() == MySQL && o.s.Stops.ApplierStoppedByHand() // its relay log forbids the change
+		if err == nil && renews && !keptLogin {
 			o.s.StaleLogin.Store(false)
 		}
 		return err

@@ -84,6 +84,7 @@ type Server struct {
 
 	Lifts Lifts
 	Kept  KeptLogs
+	Stops Stops
 
 	dumpOwners dumpOwners
 	channel    channelState
@@ -127,6 +128,7 @@ func (s *Server) Close() error {
 	s.end()
 	s.asking.Wait()
 	s.Behind.Wait()
+	s.Stops.awaitFile()
 	s.processes.mu.Lock()
 	s.processes.release()
 	s.processes.mu.Unlock()

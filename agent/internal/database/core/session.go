@@ -146,10 +146,12 @@ func (c *Session) ExecWithin(ctx context.Context, timeout time.Duration, what, s
 			return fmt.Errorf("%s: not sent: %w", what, err)
 		}
 	}
-	if _, err := c.Conn.ExecContext(ctx, statement); err != nil {
-		return ExecError(what, err)
-	}
-	return nil
+	return c.noting(ctx, statement, func() error {
+		if _, err := c.Conn.ExecContext(ctx, statement); err != nil {
+			return ExecError(what, err)
+		}
+		return nil
+	})
 }
 
 // Record is one row by column name, without the NULLs.

@@ -16,7 +16,7 @@ import (
 func (o *Roles) State(ctx context.Context) (State, error) {
 	st, err := Ask(ctx, o.s, o.s.StateOf, func(ctx context.Context, c *Session) (State, error) {
 		forgetting, asked := o.s.forgetting.Load(), time.Now()
-		unfencing := o.s.Unfencing.Load()
+		unfencing, at := o.s.Unfencing.Load(), o.s.Stops.reading()
 		st, err := c.dialect.State(ctx, c)
 		if err != nil {
 			return st, err
@@ -29,6 +29,9 @@ func (o *Roles) State(ctx context.Context) (State, error) {
 			st.Replication = nil
 		}
 		o.s.channel.judge(&st)
+		if err := o.s.judgeStops(ctx, c, at, &st); err != nil { // the next reading tries again
+			o.s.Log.Debug("cannot see whether the applier is about to stop", "error", err)
+		}
 		o.source.saw(st.Replication, asked)
 		if err := o.commits(ctx, c, &st); err != nil { // the rest is known
 			st.Commits = nil

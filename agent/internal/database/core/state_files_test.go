@@ -12,6 +12,35 @@ import (
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
+func TestStopsOutliveTheAgent(t *testing.T) {
+	dir := t.TempDir()
+	stoppedByHand := func(started int64, applying string) bool {
+		var m Stops
+		m.Open(dir, hclog.NewNullLogger())
+		st, at := State{Started: started, Replication: &Replication{SQLRunning: applying}}, m.reading()
+		m.sawApplier(at, st.Replication)
+		if m.sawState(at, &st, true) {
+			m.update(func() { m.left.Applier = true })
+		}
+		m.mu.Lock()
+		written := m.writing
+		m.mu.Unlock()
+		if written != nil {
+			<-written
+		}
+		return st.Replication.StoppedByHand
+	}
+	if stoppedByHand(1, "No") || stoppedByHand(1, "Yes") || !stoppedByHand(1, "No") || stoppedByHand(2, "No") || stoppedByHand(2, "Yes") {
+		t.Error("only a stop of an applier that ran in the same process of the server is a person's")
+	}
+	if err := os.WriteFile(statefile.Running.In(dir).Path(), []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if stoppedByHand(2, "No") {
+		t.Error("a damaged file keeps the applier stopped")
+	}
+}
+
 func TestStateFiles(t *testing.T) {
 	dir, log := filepath.Join(t.TempDir(), "agent"), hclog.NewNullLogger()
 	process := func() *Server {

@@ -127,7 +127,12 @@ func (s *Server) repointTo(ctx context.Context, c *session, src core.Source, id 
 	if err := c.stopSource(ctx); err != nil {
 		return err
 	}
-	if err := s.repoint(ctx, c, src, change, until, new(core.Following)); err != nil {
+	start := "START SLAVE"
+	if until != nil {
+		start += " UNTIL master_gtid_pos='" + until.String() + "'"
+	}
+	s.Stops.ReleaseApplier() // the failover needs it
+	if err := s.repoint(ctx, c, src, change, start, new(core.Following)); err != nil {
 		return err
 	}
 	return s.Explained(ctx, src, c.awaitFetching(ctx, end))

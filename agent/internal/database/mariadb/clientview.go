@@ -26,6 +26,9 @@ func (s *Server) ClientView(ctx context.Context) (api.ClientView, error) {
 		}
 		return view, err
 	})
+	if err == nil {
+		err = s.MarkScheduler(ctx, &view)
+	}
 	if err != nil {
 		return view, fmt.Errorf("what clients depend on at %s: %w", s.Cfg.Address, err)
 	}
@@ -58,7 +61,7 @@ func (c *session) clientView(ctx context.Context) (api.ClientView, error) {
 	if view.XA, err = c.listPreparedXA(ctx); err != nil {
 		return view, err
 	}
-	view.Events, view.Asleep, err = c.events(ctx)
+	err = c.ReadEvents(ctx, eventsQuery, &view)
 	return view, err
 }
 

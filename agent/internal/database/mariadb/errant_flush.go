@@ -66,7 +66,7 @@ func (s *Server) takeBack(ctx context.Context, c *session, source core.GTIDState
 			err = c.beginLogAnew(ctx, left, applied, moved)
 		}
 	}
-	if receives && !moved { // a running IO thread keeps the relay log; otherwise Follow restarts the applier
+	if receives && !moved && !s.Stops.ApplierStoppedByHand() { // a running IO thread keeps the relay log; otherwise Follow restarts the applier
 		err = errors.Join(err, c.Exec(ctx, "start applying", "START SLAVE SQL_THREAD"))
 	}
 	if err == nil {

@@ -1,25 +1,10 @@
 package mariadb
 
-import (
-	"context"
+import "context"
 
-	"github.com/zerokeeper/zero/transport/api"
-)
-
-// events names the enabled events, and the events that replication disabled.
-func (c *session) events(ctx context.Context) (enabled, asleep []string, err error) {
-	list, err := c.Query(ctx, "list events", "SELECT db, name, status FROM mysql.event WHERE status <> 'DISABLED' ORDER BY db, name")
-	for _, r := range list {
-		into := &asleep
-		if r["status"] == "ENABLED" {
-			into = &enabled
-		}
-		if len(*into) < api.MaxEvents {
-			*into = append(*into, r["db"]+"."+r["name"])
-		}
-	}
-	return enabled, asleep, err
-}
+// eventsQuery is for core.Session.ReadEvents.
+const eventsQuery = `SELECT db, name, status, UNIX_TIMESTAMP(modified) AS altered, originator = @@global.server_id AS own
+FROM mysql.event WHERE status <> 'DISABLED' ORDER BY db, name`
 
 // noEvents returns the reason why WakeEvents cannot work on this server, or "".
 func (s *Server) noEvents(ctx context.Context, c *session) (string, error) {

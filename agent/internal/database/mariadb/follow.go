@@ -47,6 +47,9 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 	if err := s.demote(ctx, c, r, f); err != nil {
 		return err
 	}
+	if s.ReceivesAlone(r, src) {
+		return s.receiveAlone(ctx, c, r, src, change, f)
+	}
 	if s.OnlyStopped(r, src) && r.Applying() {
 		if started, err := s.ReceiveBesideBacklog(ctx, c.Session, src, f); started || err != nil {
 			return err
@@ -65,7 +68,7 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 		return err
 	}
 	stop := s.Unblock(ctx) // a blocked applier delays STOP SLAVE, and so the acknowledgements
-	err = s.repoint(ctx, c, src, change+delay, nil, f)
+	err = s.repoint(ctx, c, src, change+delay, "START SLAVE", f)
 	stop()
 	if err != nil {
 		return err
@@ -187,8 +190,8 @@ func (s *Server) demote(ctx context.Context, c *session, r *core.Replication, f 
 	return nil
 }
 
-// repoint changes the source and starts replication, which stops by itself at until unless that is nil.
-func (s *Server) repoint(ctx context.Context, c *session, src core.Source, change string, until core.GTIDPos, f *core.Following) error {
+// repoint changes the source, and starts replication with the statement start.
+func (s *Server) repoint(ctx context.Context, c *session, src core.Source, change, start string, f *core.Following) error {
 	if err := s.interrupting(ctx, src, c.stopThreads); err != nil {
 		return err
 	}
@@ -219,10 +222,7 @@ func (s *Server) repoint(ctx context.Context, c *session, src core.Source, chang
 	if err := s.changeSource(ctx, c, src, change); err != nil {
 		return err
 	}
-	if until != nil {
-		return c.Exec(ctx, "start slave", "START SLAVE UNTIL master_gtid_pos='"+until.String()+"'")
-	}
-	return c.Exec(ctx, "start slave", "START SLAVE")
+	return c.Exec(ctx, "start slave", start)
 }
 
 // stopThreads stops the IO thread, and then the applier.

@@ -32,6 +32,12 @@ func (s *Server) Resume(ctx context.Context) error {
 		if r.UsingGTID != core.UsingSlavePos && r.ReceiverRuns() { // Drain turns GTIDs off too, but stops the IO thread
 			return fmt.Errorf("%w: it uses %q: make it follow its source again", core.ErrNotGTID, r.UsingGTID)
 		}
+		if r.StoppedByHand && r.ReceiverRuns() {
+			return nil
+		}
+		if r.StoppedByHand {
+			return fmt.Errorf("%w: only Follow starts the receiver alone", core.ErrStoppedByHand)
+		}
 		return c.restart(ctx, r, s.Cfg.StatementTimeout)
 	})
 }

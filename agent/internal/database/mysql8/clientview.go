@@ -28,6 +28,9 @@ func (s *Server) ClientView(ctx context.Context) (api.ClientView, error) {
 		}
 		return view, err
 	})
+	if err == nil {
+		err = s.MarkScheduler(ctx, &view)
+	}
 	if err != nil {
 		return view, fmt.Errorf("what clients depend on at %s: %w", s.Cfg.Address, err)
 	}
@@ -64,7 +67,7 @@ func clientView(ctx context.Context, c *core.Session) (view api.ClientView, err 
 	if view.Settings[fit.Plugins], err = c.Value(ctx, "list plugins", pluginsQuery); err != nil {
 		return view, err
 	}
-	view.Events, view.Asleep, err = scheduledEvents(ctx, c)
+	err = c.ReadEvents(ctx, eventsQuery, &view)
 	return view, err
 }
 
@@ -73,13 +76,9 @@ func globalVariables(ctx context.Context, c *core.Session, names []string) (core
 	return c.Settings(ctx, "read variables", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('"+strings.Join(names, "','")+"')")
 }
 
-// scheduledEvents names the enabled events, and those that replication disabled. An account without EVENT sees none.
-func scheduledEvents(ctx context.Context, c *core.Session) (enabled, asleep []string, err error) {
-	list, err := c.Query(ctx, "list events", `SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, STATUS AS status FROM information_schema.EVENTS
-WHERE STATUS <> 'DISABLED' ORDER BY 1, 2`)
-	enabled, asleep = core.SplitEvents(list)
-	return enabled, asleep, err
-}
+// eventsQuery is for core.Session.ReadEvents. An account without EVENT sees none.
+const eventsQuery = `SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, STATUS AS status, UNIX_TIMESTAMP(LAST_ALTERED) AS altered,
+ORIGINATOR = @@global.server_id AS own FROM information_schema.EVENTS WHERE STATUS <> 'DISABLED' ORDER BY 1, 2`
 
 // noEvents returns the reason why WakeEvents cannot work on this server, or "".
 func (s *Server) noEvents(ctx context.Context, c *core.Session) (string, error) {

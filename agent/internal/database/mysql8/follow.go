@@ -54,6 +54,9 @@ func (t steps) Follow(ctx context.Context, c *core.Session, src core.Source, f *
 			return err
 		}
 	}
+	if t.ReceivesAlone(r, src) {
+		return t.Explained(ctx, src, t.receiveAlone(ctx, c, src, options, f))
+	}
 	if t.OnlyStopped(r, src) {
 		if started, err := t.receiveFirst(ctx, c, src, f); started || err != nil {
 			return err

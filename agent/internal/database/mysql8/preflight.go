@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/zerokeeper/zero/agent/internal/database/core"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -17,12 +18,12 @@ func (s *Server) Preflight(ctx context.Context, o core.PreflightOptions) ([]core
 				more, err := Dialect{}.Hazards(ctx, c) // those of the primary are no reason to stay on it
 				return append(append(list, more...), s.candidateFindings(st, o)...), err
 			}
-			enabled, _, err := scheduledEvents(ctx, c)
-			if err != nil {
+			var view api.ClientView
+			if err := c.ReadEvents(ctx, eventsQuery, &view); err != nil {
 				return list, err
 			}
 			more, err := s.PrimaryFindings(ctx, c, st, o)
-			return append(append(list, s.EventsFinding(st, enabled)), more...), err
+			return append(append(list, s.EventsFinding(st, view.Events)), more...), err
 		})
 }
 

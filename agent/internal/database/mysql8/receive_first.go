@@ -26,6 +26,60 @@ func (s *Server) receiveFirst(ctx context.Context, c *core.Session, src core.Sou
 	return s.ReceiveBesideBacklog(ctx, c, src, f)
 }
 
+// receiveAlone is Follow for a replica of src whose applier a person has stopped. Commits may wait for the receiver (R53).
+// A change of the options would delete the relay log, so it needs one that is applied.
+func (s *Server) receiveAlone(ctx context.Context, c *core.Session, src core.Source, options []string, f *core.Following) error {
+	r, err := readRelay(ctx, c)
+	if err != nil {
+		return err
+	}
+	unfit := s.needsChange(ctx, c, r)
+	if unfit != nil && !r.drained() {
+		return core.NeedsApplier(unfit)
+	}
+	if err := s.EndReceiving(ctx, c); err != nil {
+		return err
+	}
+	if r, err = readRelay(ctx, c); err != nil {
+		return err
+	}
+	if unfit != nil && r.drained() {
+		err = s.repoint(ctx, c, src, options, false)
+		unfit = nil
+	} else {
+		err = s.startReceiving(ctx, c, src)
+	}
+	if err == nil {
+		f.Replication, err = c.AwaitConnected(ctx, s.ConnectTimeout(src.Address()))
+	}
+	if err == nil && unfit != nil { // a transaction has arrived meanwhile
+		err = core.NeedsApplier(unfit)
+	}
+	return err
+}
+
+// needsChange says why a start of the receiver does not do, or returns nil. A stale password works until its rotation ends.
+func (s *Server) needsChange(ctx context.Context, c *core.Session, r relay) error {
+	switch {
+	case r.UsingGTID != core.UsingSlavePos:
+		return errors.New("SOURCE_AUTO_POSITION is 0")
+	case s.LacksTLS(r.Replication), r.ReceiverRuns() && (r.Readdress || r.StaleLogin || r.IOErrno != 0):
+		return errors.New("it needs other options")
+	case !s.readsOn(ctx, c):
+		return errors.New("a crash may have torn its end")
+	}
+	return nil
+}
+
+func (s *Server) startReceiving(ctx context.Context, c *core.Session, src core.Source) error {
+	if s.Cfg.SemiSync {
+		if err := (steps{s}).SetReplica(ctx, c, !src.Async); err != nil {
+			return err
+		}
+	}
+	return c.Exec(ctx, "start the receiver", startReceiver)
+}
+
 // readsOn reports whether the applier will get past the present end of the relay log. A crash can end a file within an event.
 // From 8.4 on the server trims that at its start.
 func (s *Server) readsOn(ctx context.Context, c *core.Session) bool {

@@ -203,6 +203,7 @@ func (s *Server) stopApplying(ctx context.Context, c *core.Session) (relay, erro
 
 // endApplier stops or kills the applier, and does not wait for a killed one.
 func (s *Server) endApplier(ctx context.Context, c *core.Session, r relay, channel string) error {
+	s.Stops.ReleaseApplier() // for a KILL
 	half, err := endsWithHalf(ctx, c, r)
 	if err == nil && half {
 		s.Log.Info("the relay log ends with half a transaction, which nobody has acknowledged: killing the applier")
@@ -270,6 +271,10 @@ func (s *Server) Resume(ctx context.Context) error {
 			return err
 		case r.UsingGTID != core.UsingSlavePos:
 			return fmt.Errorf("%w: SOURCE_AUTO_POSITION is 0: make it follow its source again", core.ErrNotGTID)
+		case r.StoppedByHand && !s.readsOn(ctx, c):
+			return core.NeedsApplier(errors.New("a crash may have torn its end"))
+		case r.StoppedByHand:
+			return c.Exec(ctx, "start the receiver", startReceiver)
 		case r.SourceUser == nobody: // an agent ended within changeDelay
 			err = steps{s}.StopReceiver(ctx, c)
 		case !r.ReceiverRuns() && !r.Applying() && r.SQLDelay == 0 && !s.readsOn(ctx, c):

@@ -132,11 +132,11 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		if one.Primary.Address == address {
 			s.fleet.ReplayHolds.notePrimary(g.Name, address, held)
 			one.Lost, one.Full = s.fleet.Presence.lostReplicas(state, g)
-			one.Events = s.eventsToWake(state, g)
+			one.Events, one.EventMarks = s.eventsToWake(state, g)
 			_, one.ClosedForClone = s.closedForClone(state, g)
 		} else {
 			tellVerdict(&one, s.describe(state, g, address))
-			one.PrimaryEvents = s.primaryEvents(state, g, address)
+			one.PrimaryEvents, one.EventMarks = s.primaryEvents(state, g, address)
 			one.Replaced = s.replaced(state, g, address)
 			one.InUse = InUse(s.fleet.Presence.Proxy, state, g, address)
 		}

@@ -181,6 +181,7 @@ var classes = []class{
 		finding.ServerUnsupported, finding.FlavorDiffers, finding.SeriesUntested, finding.SeriesDiffers, finding.StartUnsafe,
 		finding.OptionFilesUnsafe, finding.SettingUnsafe, finding.SettingRisky, finding.SettingPending, finding.SettingUnsaved,
 		finding.SettingReverted, finding.ReadOnlyBypassed, finding.HostsBlockable, finding.EventsDisabled, finding.EventsIdle,
+		finding.ApplierStopped,
 	}},
 
 	// How a daemon is set up.
