@@ -56,7 +56,7 @@ func eventCipherOf(start []byte) *eventCipher {
 	return c
 }
 
-// unlock reads the key, and tries it on the GTID list, which comes first. The file does not say whether it is in CBC or CTR.
+// unlock reads the key, and tries it on the first event, which in a binary log is the GTID list. The file does not say whether it is in CBC or CTR.
 func (c *eventCipher) unlock(file io.ReaderAt, find Finder) error {
 	source, err := find.source()
 	if err != nil {
@@ -73,11 +73,21 @@ func (c *eventCipher) unlock(file io.ReaderAt, find Finder) error {
 			return nil
 		case err != nil:
 			return err
-		case h.Type == binlogevent.GTIDList && h.End == uint32(at)+h.Size:
+		case h.Type == binlogevent.GTIDList && h.End == uint32(at)+h.Size, c.beginsRelayLog(file, at, h):
 			return nil
 		}
 	}
 	return fmt.Errorf("%w: key 1 of %s does not fit", ErrKey, source.File)
+}
+
+// beginsRelayLog reports whether the event at an offset is a whole rotation or format description. Its position is the source's.
+func (c *eventCipher) beginsRelayLog(file io.ReaderAt, at int64, h binlogevent.Header) bool {
+	if h.Type != binlogevent.Rotate && h.Type != binlogevent.FormatDescription || h.Size < eventHeader+crc32.Size || h.Size > chunk {
+		return false
+	}
+	event, end := make([]byte, h.Size), h.Size-crc32.Size
+	_, err := io.ReadFull(c.section(file, at, at+int64(h.Size)), event)
+	return err == nil && crc32.ChecksumIEEE(event[:end]) == le.Uint32(event[end:])
 }
 
 func (c *eventCipher) section(file io.ReaderAt, from, to int64) io.Reader {
