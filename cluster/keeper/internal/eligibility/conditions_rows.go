@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/fit"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -18,6 +19,9 @@ import (
 var (
 	// LacksRows is waived by the policy available, and by a switchover that accepts differences.
 	LacksRows = &Condition{summary: "it lacks rows of the primary, or has other values", private: true, holds: func(s *Server) string {
+		if s.Reports(finding.ConvertedRowsMissing) { // a failover does not wait until that is stored as a difference
+			return "it lacks rows of a table that was converted from MEMORY"
+		}
 		table := LackedTable(s.Compared, s.primaryAddress(), s.Address)
 		return textIf(table != "", "it lacks rows of the primary, or has other values, in "+table)
 	}}
@@ -35,7 +39,8 @@ var (
 	Crashed = when("it went through crash recovery, and its rows were not compared since", func(s *Server) bool {
 		return CrashUncompared(s.Compared, s.Address, &s.AgentHeartbeatRequest)
 	})
-	damagedTables = when("it has tables that do not open", func(s *Server) bool { return s.Clients != nil && len(s.Clients.Damaged) > 0 })
+	lacksMemoryRows = when("it has yet to copy the rows of MEMORY tables", func(s *Server) bool { return s.Reports(finding.MemoryRowsMissing) })
+	damagedTables   = when("it has tables that do not open", func(s *Server) bool { return s.Clients != nil && len(s.Clients.Damaged) > 0 })
 
 	// errantWrites has only the certain cases. These two also hold while heartbeats of different ages leave a doubt.
 	aheadOfPrimary = when("it has written transactions that the primary lacks", func(s *Server) bool {
@@ -61,6 +66,11 @@ var (
 		return ""
 	}}
 )
+
+// Reports says whether the heartbeat has a finding of that kind.
+func (r Report) Reports(kind finding.Kind) bool {
+	return slices.ContainsFunc(r.Findings, func(f api.Finding) bool { return f.Kind == string(kind) })
+}
 
 // changed uses the words of the replica's agent, which gets the same facts with its grant.
 func changed(data fit.Verdict) string { return textIf(data.Changed() != "", "it "+data.Changed()) }

@@ -88,6 +88,7 @@ var table = []struct {
 	{UnfitForClients, effects{demotes, demotes, ignored, ignored, ignored}},
 	{olderSeries, effects{demotes, demotes, ignored, ignored, ignored}},
 	{Lagging, effects{demotes, demotes, ignored, ignored, checked}},
+	{lacksMemoryRows, effects{demotes, demotes, bars, ignored, ignored}},
 	{Crashed, effects{demotes, demotes, ignored, ignored, ignored}},
 
 	{damagedTables, effects{ignored, ignored, ignored, demotes, ignored}},

@@ -95,6 +95,7 @@ var causes = map[*Condition]func(*Server){
 	UnfitForClients:  func(s *Server) { s.Clients.Settings["sql_mode"] = "ANSI" },
 	olderSeries:      func(s *Server) { s.ServerVersion = "10.11.9" },
 	Lagging:          func(s *Server) { s.LastLagMS, s.Applied = 2000, "0-1-1" },
+	lacksMemoryRows:  func(s *Server) { s.Findings = []api.Finding{{Kind: "memory-rows-missing"}} },
 	Crashed:          func(s *Server) { s.LastCrash, s.Compared.Scheduled = 5, 1 },
 	damagedTables:    func(s *Server) { s.Clients.Damaged = map[string]string{"secret.t": "1877"} },
 	localWrite:       func(s *Server) { s.Position = "0-2-9" },

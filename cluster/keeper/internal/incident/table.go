@@ -166,6 +166,7 @@ var classes = []class{
 		finding.CommitsLost, finding.CommitsUnprotected, finding.TablesDamaged, finding.TransactionsSkipped, finding.ErrorsSkipped,
 		finding.XAUnreplicated, finding.GTIDSetLong, finding.ReplicaDrifted, finding.PrimaryDrifted, finding.PrimaryOutvoted,
 		finding.DataDisputed, finding.NontransactionalTables, finding.RebuildDone, finding.CloneVolatile, finding.CloneLacksRows,
+		finding.MemoryRowsMissing, finding.ConvertedRowsMissing,
 		finding.VerifyFailed, finding.VerifyIncomplete,
 	}},
 	{kinds: kinds{finding.VerifyOverdue}, causes: kinds{finding.VerifyFailed}},

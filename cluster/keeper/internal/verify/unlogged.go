@@ -110,7 +110,7 @@ func (w *watcher) watch(ctx context.Context) {
 			w.release()
 			return
 		}
-		err := w.noteDump(ctx, g)
+		err := errors.Join(w.noteConversions(ctx, g), w.noteDump(ctx, g))
 		if err == nil && (len(w.waiting) > 0 || time.Now().After(w.next)) {
 			err = w.look(ctx, g)
 		}
