@@ -129,7 +129,10 @@ func (s *site) cut() {
 }
 
 // cutWithLag cuts the power while the replicas have acknowledged rows only in their relay logs.
-func (s *site) cutWithLag() {
+func (s *site) cutWithLag() { s.cutDuringLag(func() {}) }
+
+// cutDuringLag is cutWithLag with a last step before the cut.
+func (s *site) cutDuringLag(last func()) {
 	s.write(20)
 	s.must(s.CaughtUp(s.Context(), 0))
 	for _, replica := range s.Servers[1:] {
@@ -140,6 +143,7 @@ func (s *site) cutWithLag() {
 		s.must(err)
 	}
 	s.write(40)
+	last()
 	s.cut()
 }
 

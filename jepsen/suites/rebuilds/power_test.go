@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
@@ -118,14 +119,23 @@ func (s *site) tornRelayLogs() {
 	}
 }
 
-// primaryLost also shows that the cut takes acknowledged rows from the replicas.
+// primaryLost also shows which acknowledged rows the cut takes from the replicas: only those since their agents' last sync.
 func (s *site) primaryLost() {
-	s.cutWithLag()
+	const window = time.Second // ten times the agents' period, for a busy machine
+	var synced int
+	s.cutDuringLag(func() {
+		synced = s.rows
+		time.Sleep(window)
+		for _, agent := range s.Agents[1:] {
+			s.must(agent.Kill())
+		}
+		s.write(10)
+	})
 	s.powerOn(1, 2)
 	s.awaitsPrimary()
 	s.must(s.Zeroctl(s.Context(), nil, strings.Fields(giveUp)...))
-	if n := s.count(s.writable()); n >= s.rows {
-		s.Errorf("the cut has dropped nothing: %d of %d rows", n, s.rows)
+	if n := s.count(s.writable()); n < synced || n >= s.rows {
+		s.Errorf("the cut has left %d of %d rows, of which %d were synced", n, s.rows, synced)
 	}
 	s.says("went down uncleanly", "switch", "list", "-o", "json")
 	s.write(1)
