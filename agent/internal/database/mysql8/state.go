@@ -23,7 +23,7 @@ IS_USED_LOCK(` + scriptLock + `) AS script,
 
 // statusQuery reads the clock with the uptime. Both count to the statement's start, so their difference is exact.
 const statusQuery = `SELECT VARIABLE_NAME AS Variable_name, VARIABLE_VALUE AS Value FROM performance_schema.global_status
-WHERE VARIABLE_NAME IN ('Threads_connected','Uptime','Innodb_redo_log_current_lsn','Innodb_redo_log_flushed_to_disk_lsn')
+WHERE VARIABLE_NAME IN ('Threads_connected','Uptime','Innodb_os_log_written','Innodb_redo_log_current_lsn','Innodb_redo_log_flushed_to_disk_lsn')
 UNION ALL SELECT 'now', UNIX_TIMESTAMP()`
 
 // State reads the variables, the status and the replication. It also reads a server that cannot take part in a group, so
@@ -49,6 +49,7 @@ func (Dialect) State(ctx context.Context, c *core.Session) (st core.State, err e
 	}
 	st.Connections, st.Uptime = status.Uint("Threads_connected"), status.Uint("Uptime")
 	st.Started = int64(status.Uint("now") - st.Uptime)
+	st.Written = status.Uint("Innodb_os_log_written") // the data dictionary is in InnoDB too
 	st.RedoCurrent, st.RedoFlushed = status.Uint("Innodb_redo_log_current_lsn"), status.Uint("Innodb_redo_log_flushed_to_disk_lsn")
 	p, err := readPlugins(ctx, c)
 	if err != nil {

@@ -101,7 +101,7 @@ var classes = []class{
 
 	// What follows for the host group.
 	{kinds: kinds{finding.WritesWait, finding.CommitsWait, finding.FailoverRefused}, anchor: inGroup, causes: anyFault, stops: true},
-	{kinds: kinds{finding.StrangerWrites}, anchor: inGroup},
+	{kinds: kinds{finding.StrangerWrites, finding.NoFitReplica}, anchor: inGroup},
 	{kinds: kinds{finding.StandbyBehind}, anchor: inGroup, causes: anyFault, viaPrimary: true},
 	{kinds: kinds{finding.ServiceAddressUnheld}, anchor: inGroup, stops: true},
 	{kinds: kinds{finding.ServiceAddressNoSpare}, anchor: inGroup, by: ProxyStop | Reload, span: whileSettling, hidden: AdoptedFleet},
