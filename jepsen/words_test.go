@@ -59,6 +59,7 @@ var keptPhrases = []keptPhrase{
 	// Other released values: a step of setup, and a configuration's comment.
 	{"cli/internal/setup/service_address.go", "service address"},
 	{"cli/ctl/internal/configs/edition.go", "edition "},
+	{"cli/ctl/internal/importer/import.go", "edition: %d\n"},
 
 	// Not sentences: the prefix of a signed message, and the JSON members that an event keeps.
 	{"transport/trust/seal.go", "zero roster seal 1\x00"},

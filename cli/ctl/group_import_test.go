@@ -55,6 +55,9 @@ func TestGroupImport(t *testing.T) {
 	if !ok || parsed.Name != "prod" || len(group.Write) != 2 || group.Write[0].Address != "10.0.1.1:3306" {
 		t.Errorf("cluster %q, group %+v", parsed.Name, group)
 	}
+	if parsed.Edition != conf.NewestEdition || !group.Switch.AutoFailover || group.Switch.AutoClone || group.ServerAccounts {
+		t.Errorf("want the newest defaults, except those that need a consent: defaults version %d, %+v", parsed.Edition, group)
+	}
 	golden(t, "import.yaml", strings.ReplaceAll(got.out, secret, "/etc/zero/db.pw"))
 	own := run{discover: discoverer(t, replicating, "hunter2")}.do(importArgs(ref, "--probe-user", "prober", "--probe-password-ref", "${file:/etc/zero/probe.password}")...)
 	if own.code != 0 || !strings.Contains(own.out, "user: \"prober\"\n  password: \"${file:/etc/zero/probe.password}\"\n") || strings.Contains(own.out, secret) {

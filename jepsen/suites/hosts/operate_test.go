@@ -51,11 +51,10 @@ func (o *operator) drills() {
 	o.drill("one keeper is cut off, then a second", 0, func() {
 		o.cut("k1")
 		o.names("k1")
+		primary := o.primary()
 		o.cut("k1", "k2")
-		o.eventually(failoverWithin, "a primary without keepers that is read-only", func(ctx context.Context) error {
-			_, err := o.lab.Run(ctx, "db1", "[ $(mariadb -N -e 'SELECT @@read_only') = 1 ]")
-			return err
-		})
+		o.on("ops", "if zeroctl section put site quorum lost; then exit 1; fi") // its timeout outlasts a lease
+		o.on(primary, "[ $(mariadb -N -e 'SELECT @@read_only') = 0 ]")          // by failsafe
 		o.cut()
 	})
 	restart := func(service string, hosts ...string) {

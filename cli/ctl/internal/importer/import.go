@@ -165,11 +165,17 @@ func showImported(a *app.App, found *Topology, content string) error {
 	return a.Printer.Answer(v)
 }
 
+const editionComment = `# The defaults version, as zeroctl setup installs it. It has automatic failover, and failsafe, for which the agents need --listen.
+# When a disk is short of space, it purges binary logs early, and a clone deletes its replica's data first.
+`
+
 // importYAML renders a setup's configuration. Unreachable servers are commented out, because a switch to them
-// would fail.
+// would fail. The defaults that need a consent and have a key are declined.
 func importYAML(f importFlags, found *Topology, now time.Time) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Written by zeroctl group import from %s, %s UTC.\n", found.Primary.Address, now.UTC().Format("2006-01-02 15:04"))
+	b.WriteString(editionComment)
+	fmt.Fprintf(&b, "edition: %d\n", conf.NewestEdition)
 	fmt.Fprintf(&b, "basic:\n  config_name: %q\n", f.cluster)
 	b.WriteString("  # The account with which proxies probe the databases: it needs no privilege.\n")
 	fmt.Fprintf(&b, "  user: %q\n", f.probeUser)
@@ -180,7 +186,10 @@ func importYAML(f importFlags, found *Topology, now time.Time) string {
 	if found.Flavor == api.FlavorMySQL {
 		b.WriteString("    flavor: mysql\n    switch:\n")
 		b.WriteString("      # A MySQL primary that crashes often keeps transactions that no replica has. It returns through a clone.\n      auto_clone: true\n")
+	} else {
+		b.WriteString("    switch:\n      # With true, a clone replaces the data of a replica that cannot rejoin, as after zeroctl setup.\n      auto_clone: false\n")
 	}
+	b.WriteString("    # With true, every ordinary account of the servers logs in through the proxies, as after zeroctl setup.\n    server_accounts: false\n")
 	b.WriteString("    # The position is the index; index 0 is the primary now.\n    active_write: 0\n    write:\n")
 	fmt.Fprintf(&b, "      - %q%s\n", found.Primary.Address, comment(found.Primary.Version))
 	for _, r := range found.Replicas {
