@@ -64,7 +64,7 @@ func contents(dir string) ([]fs.DirEntry, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	ignored := []string{"lost+found", "before-reset", "former-keepers.json"}
+	ignored := []string{"lost+found", "before-reset", "former-keepers.json", "new-defaults"}
 	return slices.DeleteFunc(found, func(e fs.DirEntry) bool { return slices.Contains(ignored, e.Name()) }), err
 }
 

@@ -158,6 +158,7 @@ type frame struct {
 	entered  bool // the command line was accepted
 	code     int
 	warnings []string // about settings and flags
+	former   []string // the settings that keep a former default
 
 	httpAddr string
 	access   httpAccess
@@ -250,6 +251,10 @@ func (f *frame) enter(cmd *cobra.Command) error {
 func (f *frame) load(cmd *cobra.Command) error {
 	if err := f.settings.Load(f.process.getenv); err != nil {
 		return usageError{err}
+	}
+	var err error
+	if f.former, err = f.settings.KeepFormer(); err != nil {
+		return err
 	}
 	level, err := parseLevel(f.logLevel)
 	if err != nil {

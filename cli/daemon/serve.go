@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -29,6 +30,12 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 	typos.WarnOfSpaces(func(path string) { log.Warn(typos.TrailingSpace, "file", path) })
 	for _, warning := range f.warnings {
 		log.Warn("a setting is probably not meant as it was read", "setting", warning)
+	}
+	if len(f.former) > 0 {
+		log.Info("this data directory keeps former defaults, which a new one does not get: write them into the settings of every host", "settings", strings.Join(f.former, ", "))
+	}
+	if err := f.settings.MarkNew(); err != nil {
+		return ExitFailed, err
 	}
 	registry := newRegistry()
 	state := newHealth(registry)

@@ -40,13 +40,13 @@ type backupOptions struct {
 }
 
 func (b *backupOptions) flags() []settings.Flag {
-	b.user, b.binlogRetention = "zero_backup", 7*24*time.Hour
+	b.user, b.binlogRetention, b.exclusive = "zero_backup", 7*24*time.Hour, true
 	return slices.Concat([]settings.Flag{
 		{Name: "backup-user", Value: &b.user, Arg: "name", Usage: "account for full backups, and for clones of MariaDB"},
 		{Name: "backup-password-ref", Value: &b.password, Arg: "reference", Usage: "password of --backup-user: ${file:/path} or ${env:NAME} (default: a backup logs in as --user)"},
 	}, b.storage.Flags(), b.snapshots.flags(), []settings.Flag{
 		{Name: "backup-continuous", Value: &b.continuous, Usage: "archive the binary log while the server writes it"},
-		{Name: "backup-exclusive", Value: &b.exclusive, Usage: "mark the archive, so that a restored copy gets a new server_id, and takes the archive only through zeroctl backup adopt"},
+		{Name: "backup-exclusive", Value: &b.exclusive, Former: "false", Usage: "mark the archive, so that a restored copy gets a new server_id, and takes the archive only through zeroctl backup adopt"},
 		{Name: "backup-every", Value: &b.every, Long: true, Usage: "time between the group's full backups, the same on all its agents; 0: no schedule"},
 		{Name: "backup-offset", Value: &b.offset, Usage: "shift of the schedule: 3h with --backup-every 24h means 03:00 UTC"},
 		{Name: "backup-retention", Value: &b.retention, Long: true, Usage: "how far back restores stay possible; older backups are deleted; 0: delete nothing"},

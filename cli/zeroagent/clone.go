@@ -40,6 +40,7 @@ type cloneOptions struct {
 
 func (c *cloneOptions) flags() []settings.Flag {
 	c.rate, c.keepOld = clone.DefaultRate, clone.DefaultKeepOld
+	c.beside, c.optionFiles = true, true
 	return []settings.Flag{
 		{Name: "clone-start-command", Value: &c.start, Arg: "command", Usage: "shell command that starts the server; allows restarts and clones of this server, and clones from it with --listen"},
 		{Name: "clone-stop-command", Value: &c.stop, Arg: "command", Usage: "shell command that stops the database server (default: the agent sends SIGTERM)"},
@@ -47,8 +48,8 @@ func (c *cloneOptions) flags() []settings.Flag {
 		{Name: "clone-donate-outside", Value: &c.outside, Usage: "with mTLS required, still give a clone to whoever proves --clone-token-ref, without a permit of the keepers"},
 		{Name: "clone-token-ref", Value: &c.token, Arg: "reference", Usage: "token that protects clones while one side has no identity in the fleet: ${file:/path} or ${env:NAME} (default: --peer-token-ref, which failsafe sends in clear)"},
 		{Name: "clone-rate", Value: &c.rate, Usage: "most data to donate per second"},
-		{Name: "clone-beside", Value: &c.beside, Usage: "keep a MySQL server's data until its clone is complete; where that is not possible, a cancel needs --force"},
-		{Name: "check-option-files", Value: &c.optionFiles, Usage: "warn, and refuse to restart the server, if my.cnf would start it writable, replicating or acknowledging"},
+		{Name: "clone-beside", Value: &c.beside, Former: "false", Usage: "keep a MySQL server's data until its clone is complete; where that is not possible, a cancel needs --force"},
+		{Name: "check-option-files", Value: &c.optionFiles, Former: "false", Usage: "warn, and refuse to restart the server, if my.cnf would start it writable, replicating or acknowledging"},
 		{Name: "clone-keep-old", Value: &c.keepOld, Usage: "how long to keep the data that a clone replaced"},
 		{Name: "clone-external-donor", Value: &c.external.Address, Arg: "host:port", Usage: "donor outside the group: the --listen address of a MariaDB server's agent, or a MySQL server"},
 		{Name: "clone-external-user", Value: &c.external.User, Arg: "name", Usage: "account with BACKUP_ADMIN on an external MySQL donor"},

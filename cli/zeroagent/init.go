@@ -18,7 +18,7 @@ import (
 // initFailed makes the SQL client at the end of a pipe fail, because the pipe hides init's exit code.
 const initFailed = "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT='zeroagent init failed, nothing was changed: its own message says why';\n"
 
-// sharedProbePassword warns of the default that only --strict-accounts changes.
+// sharedProbePassword warns of what happens without --strict-accounts.
 const sharedProbePassword = "-- Warning: a new probe account gets the agent's password, which every proxy could then read. Add --probe-password-ref.\n"
 
 // importUser is the account of zeroctl group import.
@@ -56,11 +56,11 @@ passwords as hashes. With --backup-password-ref, init adds an account for full b
 With --replication-tls the replication account requires TLS, and with
 --replication-tls-cert a client certificate. Otherwise it keeps what it requires.
 
-Use --strict-accounts for a new installation, and give it to the agents too. The accounts
-then need different passwords, MySQL's replication account may not clone, and the SQL
-installs the procedure with which proxies look for temporary tables. It also creates
-zero_verify, with which agents read all tables for "zeroctl group verify" and restore tests.
---only-verify-account adds that account to an existing installation.
+With --strict-accounts, the accounts need different passwords, MySQL's replication account
+may not clone, and the SQL installs the procedure with which proxies look for temporary
+tables. It also creates zero_verify, with which agents read all tables for "zeroctl group
+verify" and restore tests. --only-verify-account adds that account to an installation
+without strict accounts. --strict-accounts and --manage-events must be those of the agents.
 
 The settings appear as comments in the SQL. If the SQL goes to a pipe or a file, init
 also prints the settings on stderr. You can restart a server with these settings at any

@@ -1,10 +1,12 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/dbserver"
 )
 
 // initWith runs "zeroagent init" into a pipe.
@@ -23,12 +25,10 @@ func initOptions(t *testing.T) *options {
 	t.Helper()
 	o := new(options)
 	o.app()
-	file := filepath.Join(t.TempDir(), "password")
-	o.password, o.replPass = "${file:"+file+"}", "${file:"+file+"}"
+	t.Setenv("AGENT_PASSWORD", "secret")
+	t.Setenv("REPLICATION_PASSWORD", "other secret")
+	o.password, o.replPass = "${env:AGENT_PASSWORD}", "${env:REPLICATION_PASSWORD}"
 	o.mysql, o.serverConf = "10.0.0.21:3307", "/etc/mysql/zero.cnf"
-	if err := os.WriteFile(file, []byte("secret\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	return o
 }
 
@@ -52,6 +52,20 @@ func TestInitIntoAPipe(t *testing.T) {
 		if strings.HasPrefix(line, "log_bin") {
 			t.Errorf("a binary log is renamed: %s", line)
 		}
+	}
+}
+
+// TestANewAgentHasWhatSetupWrites, and the agent of an earlier installation keeps what it had.
+func TestANewAgentHasWhatSetupWrites(t *testing.T) {
+	flags := new(options).app().Flags
+	for _, name := range dbserver.AgentSwitches {
+		f := flags[slices.IndexFunc(flags, func(f settings.Flag) bool { return f.Name == name })]
+		if !*f.Value.(*bool) || f.Former != "false" {
+			t.Errorf("--%s is %v, and was %q", name, *f.Value.(*bool), f.Former)
+		}
+	}
+	if sql, _, err := initWith(initOptions(t), "--print-sql"); err != nil || !strings.Contains(sql, "zero_verify") || !strings.Contains(sql, "EVENT") {
+		t.Errorf("%v: %s", err, sql)
 	}
 }
 

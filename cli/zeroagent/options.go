@@ -64,7 +64,7 @@ type options struct {
 
 func (o *options) app() daemon.App {
 	o.user, o.replUser, o.semiSync, o.guard, o.adminUsers = "zero_agent", "zero_repl", true, true, []string{"root"}
-	o.rehearse = drill.DefaultEvery
+	o.rehearse, o.strict, o.events = drill.DefaultEvery, true, true
 	app := daemon.App{
 		Name:  "zeroagent",
 		Short: "zeroagent runs on a database host and makes its server writable or read-only as the keepers decide",
@@ -89,8 +89,8 @@ func (o *options) app() daemon.App {
 			{Name: "replication-password-ref", Value: &o.replPass, Arg: "reference", Usage: "password of --replication-user: ${file:/path} or ${env:NAME}; required"},
 			{Name: "admin-users", Value: &o.adminUsers, Arg: "name,…", Usage: "accounts allowed to hold READ_ONLY ADMIN"},
 			{Name: "semi-sync", Value: &o.semiSync, Usage: "enable semi-synchronous replication to match the server's role"},
-			{Name: "strict-accounts", Value: &o.strict, Usage: "use the accounts that init prints with this flag, which share no password and give MySQL's clones their own; host-based grants that a proxy would merge are then critical"},
-			{Name: "manage-events", Value: &o.events, Usage: "turn the event scheduler on and off with the server's role; --user needs SUPER"},
+			{Name: "strict-accounts", Value: &o.strict, Former: "false", Usage: "use the accounts that init prints with this flag, which share no password and give MySQL's clones their own; host-based grants that a proxy would merge are then critical"},
+			{Name: "manage-events", Value: &o.events, Former: "false", Usage: "turn the event scheduler on and off with the server's role; --user needs SUPER"},
 			{Name: "guard", Value: &o.guard, Usage: "run a guard process: if the agent dies or hangs, the guard makes the server read-only before the lease ends"},
 			{Name: "listen", Value: &o.listen, Arg: "host:port", Usage: "address for clones, and for failsafe: the group's other agents and proxies call it while no keeper is reachable"},
 			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which other hosts reach --listen (default: --listen)"},

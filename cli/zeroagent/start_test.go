@@ -56,9 +56,10 @@ func TestAwaitStartFindsTheAgent(t *testing.T) {
 	defer agent.Close()
 	address := strings.TrimPrefix(agent.URL, "http://")
 	t.Setenv("ZERO_AGENT_PASSWORD", "a")
+	t.Setenv("ZERO_REPLICATION_PASSWORD", "b")
 	for _, args := range [][]string{
 		{"await-start", "--http", address, "--wait", "10s"},
-		{"init", "--print-sql", "--http", address, "--password-ref", "${env:ZERO_AGENT_PASSWORD}", "--replication-password-ref", "${env:ZERO_AGENT_PASSWORD}"},
+		{"init", "--print-sql", "--http", address, "--password-ref", "${env:ZERO_AGENT_PASSWORD}", "--replication-password-ref", "${env:ZERO_REPLICATION_PASSWORD}"},
 	} {
 		var out strings.Builder
 		root := &cobra.Command{Use: "zeroagent", SilenceUsage: true}

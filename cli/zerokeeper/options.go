@@ -30,6 +30,7 @@ type options struct {
 	advertise string
 	join      []string
 	expect    int
+	foundOpen bool // --bootstrap-open
 	dev       bool
 	profile   string
 
@@ -59,14 +60,15 @@ func (o *options) app() daemon.App {
 	o.listen, o.profile, o.expect = "127.0.0.1:7001", "default", defaultExpect
 	o.lease, o.lostAfter, o.removeAfter, o.sessionIdle = lease.Default, 15*time.Second, 25*time.Second, time.Hour
 	o.network = network
-	o.rehearse = drill.DefaultEvery
+	o.rehearse, o.skipVetoes = drill.DefaultEvery, true
 	storage := cluster.DefaultConfig()
 	o.snapshotEntries, o.trailingEntries, o.snapshotInterval = storage.SnapshotThreshold, storage.TrailingLogs, storage.SnapshotInterval
 	o.diskTimeout, o.diskReserve, o.logStore = storage.DiskTimeout, settings.Size(storage.DiskReserve), storage.LogStore
 	return daemon.App{
 		Name:  "zerokeeper",
 		Short: "zerokeeper is a member of the Raft group that stores the fleet's state",
-		Example: `  Three keepers, the same command line on each except for name, data and addresses:
+		Example: `  Three keepers, the same command line on each except for name, data and addresses.
+  Each has /etc/zero/zerokeeper.join, from zeroctl trust init:
   zerokeeper --name k1 --data /var/lib/zero/k1 --listen 10.0.0.1:7001 --http 10.0.0.1:7101 \
              --bootstrap-expect 3 --join 10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001
 
@@ -83,6 +85,7 @@ func (o *options) app() daemon.App {
 			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "control port address that other hosts connect to (default: --listen)"},
 			{Name: "join", Value: &o.join, Arg: "host:port,…", Usage: "control ports of the keepers to form a group with, or to join; may include this keeper"},
 			{Name: "bootstrap-expect", Value: &o.expect, Arg: "n", Usage: "number of fresh keepers that form a new group; the same on each keeper"},
+			{Name: "bootstrap-open", Value: &o.foundOpen, Usage: "found a group without a join file although --listen is beyond loopback; every caller is then an operator"},
 			{Name: "raft-profile", Value: &o.profile, Arg: "name", Usage: "default or fast; fast elects sooner and needs dedicated cores and disks"},
 			{Name: "snapshot-entries", Value: &o.snapshotEntries, Arg: "n", Usage: "log entries between snapshots"},
 			{Name: "snapshot-interval", Value: &o.snapshotInterval, Arg: "duration", Usage: "how often to check whether a snapshot is due"},
@@ -98,7 +101,7 @@ func (o *options) app() daemon.App {
 			{Name: "session-idle", Value: &o.sessionIdle, Arg: "duration", Usage: "how long the keepers remember their answers to an idle client, to recognise retries; the same on each keeper"},
 			o.unwatched.Flag(),
 			{Name: "rehearse-every", Value: &o.rehearse, Arg: "duration", Usage: "interval of readiness checks of this keeper's disk and hooks; six times as long for a webhook"},
-			{Name: "skip-broken-vetoes", Value: &o.skipVetoes, Usage: "let a failover go on if a veto hook gives no answer; the same on each keeper"},
+			{Name: "skip-broken-vetoes", Value: &o.skipVetoes, Former: "false", Usage: "let a failover go on if a veto hook gives no answer; the same on each keeper"},
 			{Name: "hooks", Value: &o.hooksFile, Arg: "path", Usage: "YAML file of programs and webhooks that the leader notifies of switches; writable by its owner only; the same on each keeper"},
 			{Name: "dev", Value: &o.dev, Usage: "run a single keeper in memory and accept literal passwords; all state is lost at exit"},
 		}, o.network.Flags("zerokeeper"), o.monitoring.flags(), o.node.flags()),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
 	"github.com/zerokeeper/zero/fsm"
@@ -46,6 +47,9 @@ older than a rotation of the CA.`,
 			saved, err := readSaved(snapshot)
 			if err == nil && forget {
 				saved, err = saved.WithoutTrust()
+			}
+			if err == nil {
+				err = settings.MarkNew(o.data) // as the keepers that join this one
 			}
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)

@@ -36,6 +36,9 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	defer expiry.Watch(env.Log, env.Registry, o.certificateFiles)()
 	givenJoin := o.join
 	o.join = o.withFormerKeepers(env.Log)
+	if err := o.refuseOpenGroup(ctx, env); err != nil {
+		return err
+	}
 	files := daemon.MaxFiles()
 	own, err := o.openOwnNode(ctx, env)
 	if err != nil {

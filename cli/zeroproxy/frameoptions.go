@@ -31,13 +31,12 @@ type frameOptions struct {
 
 func (o *frameOptions) flags() []settings.Flag {
 	o.sectionsFrom, o.registerRate = []string{"127.0.0.0/8", "::1"}, node.DefaultRegisterRate
-	o.savedServices = true
 	return append([]settings.Flag{
 		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses for services and tunnels, usually port 4885 (default: off)"},
 		{Name: "frame-advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which tunnel clients and other nodes reach this node (default: the first of --frame-listen)"},
 		{Name: "frame-sections-from", Value: &o.sectionsFrom, Arg: "network,…", Usage: "sources that may update and query key-value entries (op 0) at --frame-listen, or none"},
 		{Name: "allow-targets", Value: &o.allowTargets, Arg: "network,…", Usage: "networks in which services may reach loopback, link-local and metadata addresses, and the cluster's own ports"},
-		{Name: "saved-services", Value: &o.savedServices, Usage: "after a restart without keepers, serve the services and tokens of the last run; false waits for a leader, and so misses no revocation"},
+		{Name: "saved-services", Value: &o.savedServices, Former: "true", Usage: "after a restart without keepers, serve the services and tokens of the last run; false waits for a leader, and so misses no revocation"},
 		{Name: "enrol-key-ref", Value: &o.enrolKeyRef, Arg: "reference", Usage: "key that lets a tunnel client register without a join token: ${file:/path} or ${env:NAME} (default: anybody may register, unless mTLS is required)"},
 		{Name: "register-anybody", Value: &o.registerAnybody, Usage: "without --enrol-key-ref, let anybody register a tunnel client even with mTLS required"},
 		{Name: "register-rate", Value: &o.registerRate, Arg: "number", Usage: "registrations of tunnel clients per minute from one source"},

@@ -43,7 +43,7 @@ func (f *Fleet) runIn(ctx context.Context, dir, stdin, name string, args ...stri
 	defer context.AfterFunc(f.closing, cancel)()
 	var stdout, stderr bytes.Buffer
 	cmd := exec.Command(path, args...)
-	cmd.Dir, cmd.Env = dir, f.environment()
+	cmd.Dir, cmd.Env = dir, append(f.environment(), f.legacySettings()...)
 	cmd.Stdin = strings.NewReader(stdin)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	cmd.WaitDelay = outputDelay

@@ -25,7 +25,7 @@ var ErrClosed = errors.New("the fleet is closed")
 type Options struct {
 	// BinDir holds zero's four programs. The default is $ZERO_BIN. Without either, the fleet builds the programs at their first use.
 	BinDir string
-	// Legacy says why the fleet is one that was made by hand: edition 0, the daemons' own defaults, the accounts of `zeroagent init`
+	// Legacy says why the fleet is one that was made by hand with an earlier release: edition 0, the former defaults, the accounts of `zeroagent init`
 	// without flags, and no TLS to the servers. Empty: it has what `zeroctl setup` ships, unless BinDir is an older release's.
 	Legacy string
 	// Flavor is testkit.FlavorMariaDB or testkit.FlavorMySQL. Empty: what ZERO_FLAVOR in the environment says, or MariaDB.

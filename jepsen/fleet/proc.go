@@ -137,7 +137,7 @@ func (p *Proc) launch(extra []string) (*run, error) {
 	}
 	cmd := exec.Command(p.cfg.Path, args...)
 	cmd.Dir = p.dir
-	cmd.Env = slices.Concat(os.Environ(), []string{noIdentity, unwatchedDisks}, p.cfg.Env)
+	cmd.Env = slices.Concat(os.Environ(), []string{noIdentity, unwatchedDisks, openGroups}, p.fleet.legacySettings(), p.cfg.Env)
 	cmd.Stdout, cmd.Stderr = logFile, logFile
 	fmt.Fprintf(logFile, "--- %s %s %q\n", time.Now().Format(time.RFC3339Nano), p.cfg.Path, args)
 
@@ -267,3 +267,17 @@ func (p *Proc) SetProgram(path string) {
 
 // unwatchedDisks keeps a fleet's health from depending on how full this machine is. A test of volumes sets the flag.
 const unwatchedDisks = "ZERO_UNWATCHED_DISKS=all"
+
+// openGroups lets keepers without a join file form a group on the fleet's own hosts. A test of the refusal sets the flag.
+const openGroups = "ZERO_BOOTSTRAP_OPEN=true"
+
+// legacySettings are the former defaults, which a Legacy fleet gives its new hosts too. They are variables, which older programs ignore.
+func (f *Fleet) legacySettings() []string {
+	if f.Shipped() {
+		return nil
+	}
+	return []string{
+		"ZERO_SKIP_BROKEN_VETOES=false", "ZERO_SAVED_SERVICES=true", "ZERO_STRICT_ACCOUNTS=false", "ZERO_MANAGE_EVENTS=false",
+		"ZERO_CLONE_BESIDE=false", "ZERO_CHECK_OPTION_FILES=false", "ZERO_BACKUP_EXCLUSIVE=false",
+	}
+}

@@ -246,6 +246,7 @@ var (
 	_            = declare(Row{Name: "trust.*", Content: "the mark of a fleet that requires mTLS, and identities that `zeroagent trust reset` has set aside"})
 	_            = declare(Row{Name: "fleet-secrets", Content: "secrets that the keepers have sent"})
 	_            = declare(Row{Name: "lock", Content: "the lock that keeps a second agent out"})
+	_            = declare(Row{Name: "new-defaults", Content: "the mark of a directory that began with today's defaults of the settings"})
 	_            = declare(Row{Name: "before-reset", Content: "what `zeroagent reset` has set aside"})
 	_            = declare(Row{Name: "zero-drills-*", Content: "the data of a running restore test"})
 	_            = declare(Row{Name: ".snapshot-*", Content: "a keepers' snapshot on its way to the repository"})

@@ -35,6 +35,8 @@ type Flag struct {
 	Usage  string // one line: what it does, with unit
 	Secret bool   // its value is never printed
 	Long   bool   // a duration that is usually days long, although its default is not; 6m then gets a warning
+	// Former is the default for a data directory that began before the default changed, as a flag spells it. See [Set.KeepFormer].
+	Former string
 }
 
 // Env is the name of the row's environment variable.

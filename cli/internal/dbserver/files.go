@@ -42,7 +42,8 @@ type Server struct {
 // NewServerID draws an id that a group's history cannot contain, even at a former host's address.
 func NewServerID() string { return strconv.Itoa(1<<24 + rand.IntN(math.MaxInt32-1<<24)) }
 
-// AgentSwitches are the agent's settings that are off for the sake of earlier installations, and on for a server that zero prepares.
+// AgentSwitches are the agent's settings that are off in the data directory of an earlier installation. A server that zero prepares
+// needs them on whatever its agent's directory holds.
 var AgentSwitches = []string{"manage-events", "strict-accounts", "clone-beside", "check-option-files", "backup-exclusive"}
 
 // Address is the server's host:port in its group.

@@ -173,7 +173,7 @@ func isFresh(dataDir string) (bool, error) {
 		return false, fmt.Errorf("open data directory: %w", err)
 	}
 	return !slices.ContainsFunc(found, func(e fs.DirEntry) bool {
-		return e.Name() != "lost+found" && e.Name() != "before-reset" && e.Name() != "trust" && !strings.HasPrefix(e.Name(), "trust.")
+		return !slices.Contains([]string{"lost+found", "before-reset", settings.NewDefaultsFile, "trust"}, e.Name()) && !strings.HasPrefix(e.Name(), "trust.")
 	}), nil
 }
 

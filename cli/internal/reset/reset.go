@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -62,7 +63,7 @@ func All(dir string) (names []string, _ error) {
 
 func isState(name string) bool {
 	first, _, _ := strings.Cut(filepath.ToSlash(name), "/")
-	return filepath.IsLocal(name) && !slices.Contains([]string{".", Dir, lockFile, "lost+found"}, first)
+	return filepath.IsLocal(name) && !slices.Contains([]string{".", Dir, lockFile, "lost+found", settings.NewDefaultsFile}, first)
 }
 
 // SetAside moves files of dir into Dir, and says what it did. A relative path starts at dir. SetAside moves nothing if a

@@ -148,7 +148,7 @@ func (s *scene) initSQL(t *testing.T, ctx context.Context) {
 		t.Fatal(err)
 	}
 	printed := program(t, ctx, s.Fleet, exitOK, "zeroagent", "init", "--print-sql", "--user", user, "--replication-user", "zero_other_repl",
-		"--password-ref", secret, "--replication-password-ref", secret).Stdout
+		"--password-ref", secret, "--replication-password-ref", secret, "--strict-accounts=false").Stdout // zero_verify keeps its password
 	has(t, "zeroagent init", printed, "CREATE USER", user, "zero_other_repl", "GRANT", "read_only", "server_id", "gtid_strict_mode")
 	server := s.Servers[len(s.Servers)-1]
 	before, err := server.Value(ctx, "SELECT @@gtid_binlog_pos")
