@@ -76,7 +76,8 @@ func init() {
 
 // interventionLines are the log lines expected about dead primaries and refused failovers.
 var interventionLines = slices.Concat(errantAlarms, deadLines, []string{
-	`zeroagent\.agent: this server needs a person: .*sql thread: replication error: 1964 Commit failed due to failure of an earlier commit`,
+	`zeroagent\.agent: this server needs a person: .*sql thread: replication error: 1964 an earlier transaction has failed`,
+	`zeroagent\.agent: this server needs a person: .*somebody has stopped its SQL thread`,
 	`zeroagent\.agent: this server needs a person: .*it may be errant, and the primary does not say what it has`,
 })
 

@@ -26,6 +26,7 @@ var meanings = map[uint]string{
 	1590: "an incident in the source's binary log", 13119: "an incident in the source's binary log",
 	1594: "unreadable relay log", 13121: "unreadable relay log",
 	1677: "a column of another type", 13146: "a column of another type",
+	1964: "an earlier transaction has failed", 3030: "an earlier transaction has failed",
 	numGTIDOrder: "GTID out of order",
 }
 
