@@ -53,7 +53,8 @@ func (e *Engine) Compare(ctx context.Context, r api.CompareRequest) (api.Compare
 	now, length := time.Now(), time.Duration(cmp.Or(r.SliceMS, defaultSliceMS))*time.Millisecond
 	c := &slice{logins: e.Logins, only: r.Only, nontransactional: r.Nontransactional, names: e.names, at: at, locker: &server{address: r.Primary},
 		pace: pace{cmp.Or(r.Percent, defaultPercent), now}, ends: now.Add(length)}
-	if c.unlogged = r.Unlogged; r.Recent != nil || r.Unlogged != nil {
+	c.unlogged = r.Unlogged
+	if r.Recent != nil || r.Unlogged != nil {
 		c.recent = map[string]bool{}
 	}
 	if r.Recent != nil {

@@ -44,7 +44,8 @@ func TestWhatAReplicaLacks(t *testing.T) {
 		"a comparison that skipped it": {func(d *difference) { d.Sides[1].Servers = []string{"c"} }, false},
 	} {
 		d := difference{Kind: api.DifferentRows, Table: "shop.items", Sides: []fsm.Side{{Servers: []string{"a"}}, {Servers: []string{"b", "c"}}}}
-		if c.change(&d); Lacks(d, "a", "b") != c.lacks {
+		c.change(&d)
+		if Lacks(d, "a", "b") != c.lacks {
 			t.Errorf("%s: want %v", name, c.lacks)
 		}
 	}

@@ -57,7 +57,8 @@ func (w *watcher) noteDump(ctx context.Context, g group) error {
 	if slices.Equal(lacking, wasLacking) || len(others) == fsm.MaxVerifyItems { // a full record bars the replicas anyway
 		return nil
 	}
-	if w.record.Differences = others; len(lacking) > 0 {
+	w.record.Differences = others
+	if len(lacking) > 0 {
 		w.record.Differences = append(others, fsm.Difference{
 			Kind: api.DifferentGTIDs, Table: loadedDump, Found: w.env.Now().UnixNano(),
 			Detail: "the primary has GTIDs in gtid_purged that were never in its binary log, as from a dump without --set-gtid-purged=OFF",

@@ -307,8 +307,10 @@ func (w *watcher) compareChanged(ctx context.Context, g group, due map[string]ma
 		if err != nil || answer.Done {
 			return err
 		}
-		if cursor = answer.Cursor; len(w.waiting) == 0 {
-			if w.rest(ctx, lookRest*time.Since(began)); len(w.waiting) > 0 {
+		cursor = answer.Cursor
+		if len(w.waiting) == 0 {
+			w.rest(ctx, lookRest*time.Since(began))
+			if len(w.waiting) > 0 {
 				return errHandOver
 			}
 		}

@@ -37,12 +37,14 @@ func (s *watchedSite) answer(r api.CompareRequest, a *api.CompareAnswer) {
 		a.Obstacles = []api.CompareObstacle{{Server: s.behind, Kind: api.ObstacleBehind}}
 		return
 	}
-	if a.Done = true; r.Unlogged.CountOnly {
+	a.Done = true
+	if r.Unlogged.CountOnly {
 		s.counts++
 		a.Writes = map[string]api.WriteCount{db1: s.writes[db1], db2: s.writes[db2], db3: s.writes[db3]}
 		return
 	}
-	if s.scans++; s.loaded {
+	s.scans++
+	if s.loaded {
 		a.Differences = []api.DataDifference{{Kind: api.DifferentTable, Table: "shop.new", Sides: [][]string{{db1}, r.Replicas}, Absent: r.Replicas}}
 	}
 	if s.large {
@@ -128,7 +130,8 @@ func TestALaggingReplicaIsLookedAtLater(t *testing.T) {
 		s := newWatchedSite(t)
 		s.locked(func() { s.behind = db3 })
 		s.load(true)
-		if s.after(time.Hour, "data-disputed"); !slices.Equal(s.lacking(), []string{db2}) {
+		s.after(time.Hour, "data-disputed")
+		if !slices.Equal(s.lacking(), []string{db2}) {
 			t.Errorf("these lack rows: %v", s.lacking())
 		}
 		s.locked(func() { s.behind = "" })
@@ -195,7 +198,8 @@ func TestTheGTIDsOfADumpBarTheReplicasThatLackThem(t *testing.T) {
 				g := w.read()
 				mysql := *g.HostGroup
 				mysql.Flavor, g.HostGroup = fsm.FlavorMySQL, &mysql
-				if seq++; w.noteDump(t.Context(), g) != nil {
+				seq++
+				if w.noteDump(t.Context(), g) != nil {
 					t.Fatal("the record was not stored")
 				}
 			}
