@@ -123,6 +123,10 @@ var fileCases = map[*statefile.Row]fileCase{
 		},
 		stored: "shop",
 	},
+	statefile.MemoryTables: {
+		damaged: func(r *rig) bool { return r.memoryTables() != nil && r.heartbeat(1).Alarm == "" },
+		write:   goesOn(func(r *rig) { briefly(r.memoryTables().Run) }), stored: "2000",
+	},
 	statefile.Verdict: {
 		damaged: func(r *rig) bool {
 			v, _ := r.clientWatcher().Verdict()

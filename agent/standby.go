@@ -32,7 +32,7 @@ func standbyOf(db Database) standbyDriver {
 
 func (a *Agent) wireStandby(now func() time.Time) {
 	a.standby = standby.Open(standby.Config{
-		Dir: a.cfg.DataDir, Database: standbyOf(a.cfg.Database), Permit: a.permit, Recheck: a.server.Recheck, Now: now, Log: a.log,
+		Dir: a.cfg.DataDir, Database: a.channelDatabase(), Permit: a.permit, Recheck: a.server.Recheck, Now: now, Log: a.log,
 		Lost:      func() string { return a.upstream.Lost() },
 		Answers:   func() bool { return a.upstream.Answers() },
 		Untrusted: func() error { return a.upstream.Untrusted() },

@@ -49,6 +49,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	a.lease, pid = lease.Open(lease.Config{
 		Dir: cfg.DataDir, Boot: boot, Guard: cfg.Guard, Promised: promises.Left, Hurry: a.contact.Hurry, Alarms: a.alarms, Log: a.log,
 	}, store.Get())
+	a.wireMemoryTables()
 	a.wireHealth(pid, now)
 	a.permit = writePermit{lease: a.lease, server: a.server, dir: cfg.DataDir}
 	if err := a.wireReplication(boot, now); err != nil {

@@ -99,6 +99,7 @@ var layers = []layer{
 	{dir: "agent/internal/sqlcopy", own: append([]string{"agent/backup/dump", "agent/internal/child", "agent/internal/omittedtables", "agent/internal/upstream"}, agentGround...)},
 	{dir: "agent/internal/mysqld", own: []string{"agent/internal/mysqld", "agent/internal/atrest", "agent/internal/child", "transport"}},
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert", "agent/internal/crashes"}, agentGround...)},
+	{dir: "agent/internal/memorytables", own: append([]string{"agent/backup/binlog", "agent/internal/omittedtables"}, agentGround...)},
 	{dir: "agent/internal/recenttables", own: append([]string{"agent/backup/binlog"}, agentGround...)},
 	{dir: "agent/internal/upstream", own: append([]string{"agent/backup/binlog", "agent/internal/child"}, agentGround...)},
 	{dir: "agent/internal/ownaccounts", own: append([]string{"agent/internal/child"}, agentGround...)},

@@ -71,7 +71,7 @@ func (r *Readiness) surveyed(began time.Time, took time.Duration) {
 func (r *Readiness) volatile() (found []api.Finding) {
 	var lacks []string
 	if len(r.tables.Memory) > 0 {
-		lacks = append(lacks, "has no rows of MEMORY tables ("+omittedtables.List(r.tables.Memory)+"), and stops replicating when one of those rows changes, as does a replica after a restart")
+		lacks = append(lacks, "has no rows of MEMORY tables ("+omittedtables.List(r.tables.Memory)+") until its agent has copied them from the primary")
 	}
 	if len(r.tables.Archive) > 0 {
 		lacks = append(lacks, "can lack rows of ARCHIVE tables ("+omittedtables.List(r.tables.Archive)+") that are written during the copy")

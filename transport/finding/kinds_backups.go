@@ -8,7 +8,7 @@ var (
 	RebuildRunning = warning("rebuild-running", "Wait for the clone.")
 	RebuildDone    = note("rebuild-done", "If you miss a write, read the binary logs in errant/ below that agent's data directory.")
 	CloneVolatile  = note("clone-volatile", "Convert those tables to InnoDB on the primary, before the next clone.")
-	CloneLacksRows = note("clone-lacks-rows", "On the primary, empty and refill those tables, or convert them to InnoDB and clone this server again.")
+	CloneLacksRows = note("clone-lacks-rows", "MEMORY tables need nothing once memory-rows-missing has cleared. Convert other tables to InnoDB on the primary, and clone this server again.")
 	BackupFailed   = warning("backup-failed", "Fix the quoted error, and take a backup.")
 	ExpiryFailed   = warning("expiry-failed", "Fix the quoted error before the backup repository fills up. The agent repeats the expiry by itself.")
 	ArchiveForeign = warning("archive-foreign", "Give this cluster another --backup-storage, or adopt the archive if it is this cluster's.")

@@ -62,7 +62,7 @@ func (s Server) Tables(ctx context.Context) ([]Remark, error) {
 		about(uncloned, true, "MySQL's clones and backups copy only InnoDB, and would fail for %s"+convert),
 		about(unreadable, s.Dump, "the server cannot open %s: repair or drop them"+orAccept),
 		about(fragile, false, "a crash can lose rows of %s, whose engine has no transactions"+convert),
-		about(memory, false, "a restart or a clone empties the MEMORY tables %s, and a change of a lost row then stops that replica"+convert+", or arm with --accept-uncompared"),
+		about(memory, false, "a restart empties the MEMORY tables %s, a failover may too, and zero does not compare their rows"+convert+", or arm with --accept-uncompared"),
 		about(foreign, false, "zero cannot compare the rows of %s, and backups may lack them"+convert+", or arm with --accept-uncompared"),
 		about(keyless, false, "there is no primary key in %s, so a replica may scan the table for each changed row, and a large one cannot be compared: add one"))
 	switch {

@@ -71,7 +71,7 @@ func (t MemoryTable) mark(root *os.Root, uid, gid int) error {
 func (t Tables) Lacking() string {
 	var lacks []string
 	if len(t.Memory) > 0 {
-		lacks = append(lacks, "the rows of MEMORY tables ("+List(t.Memory)+"), and replication stops when one of those rows changes")
+		lacks = append(lacks, "the rows of MEMORY tables ("+List(t.Memory)+"), which only a replica of a writable primary gets afterwards")
 	}
 	if len(t.Archive) > 0 {
 		lacks = append(lacks, "rows that ARCHIVE tables ("+List(t.Archive)+") may have got during the copy")

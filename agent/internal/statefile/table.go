@@ -86,6 +86,11 @@ var (
 		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind, Rebuilt},
 		Damage: AssumeWorst, Consequence: "The replica counts as having had a filter.",
 	})
+	MemoryTables = declare(Row{
+		Name: "memory-tables.json", Content: "the MEMORY tables whose rows the replica lacks, also after their conversion",
+		Storage: Synced, Failure: Repeated, ClearedBy: []Event{Clone, Rewind, Rebuilt},
+		Damage: Discard, Consequence: "The MEMORY tables are copied again. Only a comparison finds what a converted table lacks.",
+	})
 	// Verdict outlasts a clone, because only the keepers may withdraw it.
 	Verdict = declare(Row{
 		Name: "verdict.json", Content: "whether the keepers found the replica errant, drifted or uncompared",

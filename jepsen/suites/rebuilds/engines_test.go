@@ -19,7 +19,7 @@ func (s *scene) says(text string, args ...string) {
 	})
 }
 
-// cloneWithoutRows clones h while the group has a MEMORY table, and follows the finding's remedy.
+// cloneWithoutRows clones h while the group has a MEMORY table, whose rows its agent then copies.
 func (s *scene) cloneWithoutRows(primary, donor, h *host) {
 	primary.sql("CREATE DATABASE cache /*!80016 ENCRYPTION='N' */", "CREATE TABLE cache.m (n INT) ENGINE=MEMORY", "INSERT INTO cache.m VALUES (1)")
 	donor.shows("SELECT n FROM cache.m", "1")
@@ -27,8 +27,11 @@ func (s *scene) cloneWithoutRows(primary, donor, h *host) {
 	h.ends("done")
 	s.says("MEMORY tables (cache.m)", "clone", "status", h.db.Addr())
 	s.says("clone-lacks-rows", "status", "-o", "json")
-	h.shows("SELECT COUNT(*) FROM cache.m", "0")
-	primary.sql("TRUNCATE cache.m", "INSERT INTO cache.m VALUES (1)", "UPDATE cache.m SET n = 2")
+	s.await(func() error { // a read before that would be the table's first, which is logged
+		return expect(strings.Contains(h.agent.LogTail(1000), "copied the primary's rows of a MEMORY table"), "the agent has copied no rows")
+	})
+	h.shows("SELECT n FROM cache.m", "1")
+	primary.sql("UPDATE cache.m SET n = 2")
 	h.shows("SELECT n FROM cache.m", "2")
 	s.settled(primary)
 }

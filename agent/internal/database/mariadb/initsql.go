@@ -43,6 +43,8 @@ func InitSQL(p core.InitParams) (string, error) {
 		a := account{p.AgentUser, host}.String()
 		writeAccount(&b, a, p.AgentPassword, "")
 		fmt.Fprintf(&b, "GRANT %s ON *.* TO %s;\n", strings.Join(agentGrants, ", "), a)
+		b.WriteString("-- The agent gives a restarted replica the rows of its MEMORY tables back with this one.\n")
+		fmt.Fprintf(&b, "GRANT BINLOG REPLAY ON *.* TO %s;\n", a)
 		for _, table := range tablesOf(p.Strict) {
 			fmt.Fprintf(&b, "GRANT SELECT ON %s TO %s;\n", table, a)
 		}

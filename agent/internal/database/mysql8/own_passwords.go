@@ -78,6 +78,22 @@ func (s *Server) Unfenced(ctx context.Context, c *core.Session, write func() err
 	if scheduler == "ON" && !s.Cfg.ManageEvents {
 		return errors.New("events could write while super_read_only is lifted for the change: set event_scheduler=OFF on this server")
 	}
+	return s.lift(ctx, c, write)
+}
+
+// UnfencedWithoutEvents is Unfenced for a server that has no enabled event, whose scheduler may therefore run.
+func (s *Server) UnfencedWithoutEvents(ctx context.Context, c *core.Session, write func() error) error {
+	on, err := steps{s}.Fenced(ctx, c)
+	if err != nil {
+		return err
+	}
+	if !on {
+		return write()
+	}
+	return s.lift(ctx, c, write)
+}
+
+func (s *Server) lift(ctx context.Context, c *core.Session, write func() error) error {
 	busy, err := core.ApplierBusy(ctx, c)
 	if err != nil {
 		return err

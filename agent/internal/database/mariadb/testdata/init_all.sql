@@ -12,6 +12,8 @@ GRANT USAGE ON *.* TO 'zero_agent'@'localhost' WITH MAX_USER_CONNECTIONS 100000;
 SET @zero_sql="ALTER USER 'zero_agent'@'localhost' IDENTIFIED BY PASSWORD '*667F407DE7C6AD07358FA38DAED7828A72014B4E'";
 EXECUTE zero_account;
 GRANT BINLOG ADMIN, BINLOG MONITOR, CONNECTION ADMIN, PROCESS, READ_ONLY ADMIN, RELOAD, REPLICA MONITOR, REPLICATION MASTER ADMIN, REPLICATION SLAVE ADMIN ON *.* TO 'zero_agent'@'localhost';
+-- The agent gives a restarted replica the rows of its MEMORY tables back with this one.
+GRANT BINLOG REPLAY ON *.* TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.event TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.global_priv TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.roles_mapping TO 'zero_agent'@'localhost';
